@@ -1,10 +1,15 @@
 package cli_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"holdfast/internal/console/consoletest"
 )
@@ -12,7 +17,7 @@ import (
 // sites are a source, and a cluster whose link old leads to it.
 type sites struct{ old, new patient }
 
-var quickGroups = []string{"offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0"}
+var quickGroups = []string{"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}
 
 func startSites(t *testing.T, brokers int) sites {
 	t.Helper()
@@ -33,7 +38,12 @@ func startLinked(t *testing.T, brokers int, link ...string) patient {
 // mirror runs a command of that family as on a broker's machine.
 func (p patient) mirror(line string) result {
 	p.t.Helper()
-	return p.run("mirror " + line + " -X broker.secret.file=" + filepath.Join(filepath.Dir(p.Dir(0)), "secret"))
+	return p.operate("mirror " + line)
+}
+
+func (p patient) operate(line string) result {
+	p.t.Helper()
+	return p.run(line + " -X broker.secret.file=" + filepath.Join(filepath.Dir(p.Dir(0)), "secret"))
 }
 
 func (p patient) produce(line, input string) result {
@@ -48,17 +58,141 @@ func numbered(from, to int) (lines string) {
 	return lines
 }
 
-func TestMirror_MovesTopicsAndGroups(t *testing.T) {
+func wantJSON(t *testing.T, r result) {
+	t.Helper()
+	if !json.Valid([]byte(r.out)) {
+		t.Errorf("not one JSON document: %s", r.out)
+	}
+}
+
+func TestMirror_LifeOfALink(t *testing.T) {
 	t.Parallel()
-	s := startSites(t, 3)
-	s.old.run("topic create orders payments -p 1").want(t, 0)
+	s := startSites(t, 1)
+	s.old.run("topic create orders taken -p 1").want(t, 0)
+	s.new.run("topic create taken -p 1").want(t, 0)
 	s.old.produce("orders", numbered(0, 10)).want(t, 0)
 	s.old.run("consume orders -g billing -o start -n 4").want(t, 0)
-	for _, line := range []string{"mirror status", "mirror create old --topics .* --dry-run", "mirror create old --topics .* -y", "mirror status",
-		"mirror verify --link old", "mirror status -O wide", "mirror move-group billing --link old -y", "mirror promote --link old --idle 0s -y", "mirror status", "mirror promote --link old", "mirror remove old -y"} {
-		r := s.new.mirror(strings.TrimPrefix(line, "mirror ")).want(t, 0)
-		t.Log(line, "\n", r.out, r.err)
+
+	s.new.run("mirror create old --topics .* -y").want(t, 1, "needs the right ALTER on the cluster", "broker's secret")
+	s.new.mirror("status").want(t, 0, "Link old copies nothing")
+	s.new.mirror("check old").want(t, 10, "problem  topics: these names are taken here: taken", "1 problem")
+	s.new.mirror("check other").want(t, 10, "mirror.link.other.bootstrap.servers")
+	s.new.mirror("create old --topics order*").want(t, 1, "no topic at the source", "whole names")
+	s.new.mirror("create old --topics orders --dry-run").want(t, 0, "orders  1", "are free", "nothing was changed")
+	s.new.mirror("create old --topics orders").want(t, 2, "This copies 1 topic", "--yes")
+	s.new.mirror("status old").want(t, 1, "copies nothing")
+
+	s.new.mirror("create old --topics .* --throttle 1MiB -y").want(t, 1, "1 mirror created", "error: taken: topic taken exists here")
+	wantJSON(t, s.new.mirror("create old --topics orders -O json").want(t, 0, `"result": "exists"`))
+	s.new.mirror("throttle old none").want(t, 0, "is none (before: 1.0 MiB/s")
+	wantJSON(t, s.new.mirror("verify --link old -O json").want(t, 0, `"result": "equal"`, `"records": 10`))
+	wantJSON(t, s.new.mirror("status old -O json").want(t, 0, `"state": "caught-up"`))
+	s.new.run("topic list").want(t, 0, "MIRROR OF\n", "1  old\n", "1  -\n")
+	s.new.run("topic describe orders").want(t, 0, "Mirror:              of link old")
+	s.new.produce("orders", "x\n").want(t, 1, "topic orders is a mirror", "holdfast mirror promote")
+	s.new.produce("orders --transaction", "x\n").want(t, 1, "topic orders is a mirror")
+	s.new.mirror("remove old -y").want(t, 1, "still copies", "orders")
+
+	s.new.mirror("move-group billing nobody --link old --dry-run").want(t, 1, "billing  1        1", "error: group nobody")
+	s.new.mirror("promote --link old --topics nothing").want(t, 1, "no topic of link old matches")
+	member, err := kgo.NewClient(kgo.SeedBrokers(s.old.Addresses...), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"),
+		kgo.DisableAutoCommit())
+	if err != nil {
+		t.Fatal(err)
 	}
+	s.old.awaitSays("group describe billing", "Stable")
+	s.new.mirror("promote --link old --idle 0s -y").want(t, 1, "- group billing: it has members at the source", "Stop these consumers",
+		"No topic was promoted")
+	member.Close()
+	s.new.mirror("promote --link old --idle 0s --dry-run").want(t, 0, "billing  1        1", "nothing was changed")
+	s.new.mirror("promote --link old --idle 0s").want(t, 2, "cannot be taken back")
+	wantJSON(t, s.new.mirror("promote --link old --idle 0s -y -O json").want(t, 0, `"open": true`))
 	s.new.produce("orders", "10\n").want(t, 0)
-	s.new.run("consume orders -g billing -n 7 -f %v\\n").want(t, 0, numbered(4, 11))
+	s.new.run(`consume orders -g billing -n 7 -f %v\n`).want(t, 0, numbered(4, 11))
+	s.new.mirror("promote --link old").want(t, 0, "Promoted before: orders", "open for writes")
+	s.new.mirror("create old --topics orders").want(t, 0, "is promoted already")
+
+	s.new.mirror("remove old -y").want(t, 0, "removed")
+	s.new.mirror("remove old").want(t, 0, "nothing was changed")
+}
+
+func TestMirror_WrongCommandLines(t *testing.T) {
+	for line, text := range map[string]string{
+		"create old":                              "topics",
+		"create Old --topics a":                   "not the name of a link",
+		"create old --topics (":                   "not a regular expression",
+		"create old --topics a --throttle fast":   "not a rate",
+		"create old --topics a -r 0":              "expected 1 or more",
+		"throttle old NaN":                        "not a rate",
+		"throttle old 0.5":                        "not a rate",
+		"promote":                                 "link",
+		"promote --link old --topics=":            "not a regular expression",
+		"promote --link old --skip-offsets 5":     "--force",
+		"promote --link old --verified-at monday": "mirror verify",
+		"verify --link old --wait -1s":            "expected a time",
+	} {
+		hf(t, "", append(strings.Fields("mirror "+line), "-b", freeAddress())...).want(t, 2, text)
+	}
+}
+
+func TestMirror_CheckOfSourcesThatWillNotDo(t *testing.T) {
+	t.Parallel()
+	secured := patient{consoletest.Start(t, consoletest.Options{Secure: true, Set: quickGroups}), t}
+	secured.AddUser("mirror")
+	if _, err := secured.Admin.CreateTopic(t.Context(), 1, 1, nil, "orders"); err != nil {
+		t.Fatal(err)
+	}
+	secured.operate("acl create mirror --allow describe --topic orders").want(t, 0)
+	withoutIDs, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"), kfake.MaxVersions(kversion.V2_7_0()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer withoutIDs.Close()
+	o := consoletest.Options{Set: []string{"mirror.link.down.bootstrap.servers=" + freeAddress(),
+		"mirror.link.aged.bootstrap.servers=" + withoutIDs.ListenAddrs()[0]}}
+	for name, password := range map[string]string{"wrong": "not the password", "weak": consoletest.Password} {
+		for _, property := range []string{"bootstrap.servers=" + secured.Addresses[0], "security.protocol=SASL_PLAINTEXT",
+			"sasl.mechanism=SCRAM-SHA-256", "sasl.username=mirror", "sasl.password=" + password} {
+			o.Set = append(o.Set, "mirror.link."+name+"."+property)
+		}
+	}
+	p := patient{consoletest.Start(t, o), t}
+	p.mirror("check down").want(t, 10, "problem  source", "mirror.link.down.bootstrap.servers")
+	p.mirror("create aged --topics orders --dry-run").want(t, 0, "warning: the source tells no topic ids")
+	if r := p.mirror("check wrong").want(t, 10, "problem  source", "SASL settings"); strings.Contains(r.out+r.err, "not the password") {
+		t.Errorf("the password is shown: %s", r.out)
+	}
+	p.mirror("check weak").want(t, 10, "may not read these: orders", "DESCRIBE_CONFIGS on them", "the size is not known",
+		"warning  acls: they are not known")
+	p.mirror("check weak --print-access").want(t, 1, "DESCRIBE and DESCRIBE_CONFIGS on the cluster")
+}
+
+func TestMirror_PrintsAFileThatUserApplyTakes(t *testing.T) {
+	t.Parallel()
+	s := startSites(t, 1)
+	s.old.run("topic create orders -p 1").want(t, 0)
+	for _, line := range []string{
+		"user create billing",
+		"acl create billing --allow read,describe --topic orders-* --group 010",
+		"acl create billing --deny read --topic orders-raw --host 10.0.0.0/8",
+		`acl create CN=shop,O=x --allow write --transactional-id yes\* --topic *`,
+		"acl create * --allow describe-configs,idempotent-write --cluster",
+		"acl create User:Group:x --allow all --group a:b",
+		"quota set consumer_byte_rate=50MiB request_percentage=12.5 --user billing",
+		"quota set producer_byte_rate=1GiB --user billing --default-client-id",
+		"quota set producer_byte_rate=1000 --user other",
+		"quota set connection_creation_rate=5 --ip 10.0.0.7",
+	} {
+		s.old.operate(line).want(t, 0)
+	}
+	s.new.mirror("check old").want(t, 10, "users: missing here: billing", "problem  acls: missing here", "warning  quotas: missing here")
+	file := s.new.mirror("check old --print-access").want(t, 0, "add password_file for billing").out
+	s.new.operate("user apply -f "+properties(t, file)).want(t, 0)
+	s.new.operate("user create billing").want(t, 0)
+	for _, line := range []string{"acl list -O json", "quota list -O json"} {
+		if there, here := s.old.operate(line).want(t, 0).out, s.new.operate(line).out; here != there {
+			t.Errorf("%s here:\n%s\nat the source:\n%s\nthe file:\n%s", line, here, there, file)
+		}
+	}
+	s.new.mirror("check old").want(t, 0, "0 problems, 0 warnings")
 }

@@ -155,7 +155,7 @@ func (x *script) chooseDirectory() {
 }
 
 const notKafkas = " holds the data of Apache Kafka, which Holdfast cannot open; nothing was changed. Mount a new volume in " +
-	"its place, and copy the records that you need with MirrorMaker 2 (isolation.level=read_committed)"
+	"its place, and copy the topics that you need from a running Kafka with `holdfast mirror create`"
 
 // checkDirectory judges a directory that somebody has named. own are the usual places that hold a broker's data.
 func (x *script) checkDirectory(key, dir string, own []string) {

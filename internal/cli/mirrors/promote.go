@@ -47,7 +47,7 @@ func promoteCommand(a *connect.App) *cobra.Command {
 	o.linkFlag(cmd)
 	o.topicsFlag(cmd, "only the mirrors that match this regular expression")
 	f.DurationVar(&o.promotion.Idle, "idle", idleDefault, "how long the source must have taken no write and no commit")
-	f.StringVar(&o.verified, "verified-at", "", "the time that a successful 'mirror verify' printed; saves comparing compacted topics again")
+	f.StringVar(&o.verified, "verified-at", "", "the time that 'mirror verify' printed; saves comparing compacted topics again")
 	f.BoolVar(&o.promotion.Force, "force", false, "promote without the source and without the checks; what was not copied is lost")
 	f.Int64Var(&o.promotion.Skip, "skip-offsets", 0, "with --force, leave so many offsets unused behind each end")
 	o.waitFlag(cmd, "how long to wait for the copies, and then for the leaders")
@@ -107,7 +107,8 @@ func (o *promote) promote(ctx context.Context, l cutover.Link) error {
 // unasked tells of --force where the source does not answer.
 func (o *promote) unasked(err error) error {
 	if why, is := errors.AsType[*source.Error](err); is && why.Cause == source.Unreachable {
-		return failure.WithFix(errors.New(err.Error()), "%s.\nIf the source is lost, --force promotes without it.", cutover.Cure(o.name, why.Cause))
+		return failure.WithFix(errors.New(err.Error()), "%s.\nIf the source is lost, --force promotes without it.",
+			cutover.Cure(o.name, why.Cause))
 	}
 	return err
 }
@@ -210,6 +211,7 @@ func (o *promote) writeResult(p *page, plan cutover.PromotionPlan) {
 	}
 	if len(plan.Held) > 0 {
 		p.line("Retention by age and compaction wait for a day in %s.", display.SomeNames(plan.Held))
-		p.line("To end that for a topic, lower its retention by any amount: `holdfast topic alter TOPIC --set retention.ms=MS`.")
+		p.line("To end that for a topic, lower its retention by any amount: `holdfast topic alter TOPIC --set retention.ms=MS`,")
+		p.line("or delete.retention.ms if it is compacted.")
 	}
 }

@@ -123,7 +123,12 @@ func writeLink(p *page, l mirrored.Link) {
 		p.grid([]any{"TOPIC", "PARTITION", "OFFSETS"}, late)
 	}
 	for _, t := range l.Troubles {
-		p.line("%s: %s", t.Severity, t)
+		if t.Severity == mirrored.Passing { // the cure is for when it stays
+			p.line("for now: %s", t.Text)
+			continue
+		}
+		p.line("%s: %s.", t.Severity, t.Text)
+		p.line("  %s.", t.Cure)
 	}
 }
 

@@ -247,7 +247,8 @@ func (g grants) file() (f AccessFile) {
 }
 
 func entryOf(r access.Rule, operation string) map[string]any {
-	entry := map[string]any{rights.ACLWord(r.Permission): operation, ruleFields[r.Resource]: access.Name{Pattern: r.Pattern, Text: r.Name}.String()}
+	name := access.Name{Pattern: r.Pattern, Text: r.Name}
+	entry := map[string]any{rights.ACLWord(r.Permission): operation, ruleFields[r.Resource]: name.String()}
 	if r.Resource == access.Cluster {
 		entry["cluster"] = true
 	}

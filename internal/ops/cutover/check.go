@@ -218,7 +218,8 @@ func (r *Report) ofGroups(groups []source.Group, topics []string, here map[strin
 	r.conclude("groups", "%d have offsets in these topics, and %d of them have members", moving, running)
 	r.addIfAny(Finding{Level: Warning, About: "groups", Text: "these also read topics that are not copied", Names: split,
 		Cure: "Copy all topics of a group, since its consumers read from one cluster"})
-	r.addIfAny(Finding{Level: Warning, About: "groups", Text: "these exist here already, and keep offsets that are higher here", Names: taken})
+	r.addIfAny(Finding{Level: Warning, About: "groups", Text: "these exist here already, and keep offsets that are higher here",
+		Names: taken})
 }
 
 func (r *Report) ofAccess(told source.Access, here grants) {

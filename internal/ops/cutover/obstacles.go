@@ -62,6 +62,14 @@ func isLasting(c source.Cause) bool {
 		source.OldFormat, source.NameTaken, source.HasMembers, mirrored.LeftOut, Written, Consumed}, c)
 }
 
+// worthWaiting is the first of the obstacles if all may pass by themselves, and else empty.
+func worthWaiting(list []Obstacle) string {
+	if len(list) == 0 || slices.ContainsFunc(list, func(o Obstacle) bool { return isLasting(o.Cause) }) {
+		return ""
+	}
+	return list[0].String()
+}
+
 // lagOf says why a partition has not reached an offset.
 func lagOf(p link.Progress, offset kafka.Offset) *source.Error {
 	switch {
@@ -150,7 +158,8 @@ func (s scope) changes(before, after sight) (list []Obstacle) {
 		for i, end := range after.ends[t.Name] {
 			index := kafka.PartitionIndex(i)
 			if was := before.ends.Of(t.Name, index); was != kafka.NoOffset && end > was {
-				list = append(list, obstacle(Written, at(t.Name, index).String(), "its end at the source has moved from %d to %d", was, end))
+				list = append(list, obstacle(Written, at(t.Name, index).String(), "its end at the source has moved from %d to %d",
+					was, end))
 			}
 		}
 	}

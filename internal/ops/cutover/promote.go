@@ -77,7 +77,8 @@ func (r Promotion) scopeOf(status link.Status) (scope, error) {
 		s.pattern = &pattern
 		return s, err
 	case !r.Topics.IsAll() && slices.ContainsFunc(s.topics, func(t link.Topic) bool { return t.Phase == standbyPhase }):
-		return s, failure.WithFix(fmt.Errorf("link %s is a standby, whose topics are promoted together", status.Name), "Leave out --topics.")
+		return s, failure.WithFix(fmt.Errorf("link %s is a standby, whose topics are promoted together", status.Name),
+			"Leave out --topics.")
 	case !r.Topics.IsAll() && len(r.Topics.here(status)) == 0:
 		return s, failure.WithFix(fmt.Errorf("no topic of link %s matches %q", status.Name, r.Topics),
 			"`holdfast mirror status %s` lists its topics.", status.Name)
@@ -213,10 +214,7 @@ func (l Link) settle(ctx context.Context, r Promotion, p *PromotionPlan) (err er
 			p.Obstacles = []Obstacle{obstacle(Unequal, "", "the source has only just told all of its ends and offsets")}
 			p.sight, rounds = now, s.status.Rounds
 		}
-		if len(p.Obstacles) == 0 || slices.ContainsFunc(p.Obstacles, func(o Obstacle) bool { return isLasting(o.Cause) }) {
-			return "", nil
-		}
-		return p.Obstacles[0].String(), nil
+		return worthWaiting(p.Obstacles), nil
 	})
 	return err
 }
@@ -234,7 +232,8 @@ func (s sight) covers(later sight) bool {
 // needsComparison reports whether the source may have removed a tombstone that neither the copy nor a comparison has seen.
 func (r Promotion) needsComparison(t link.Topic, now time.Time) bool {
 	kept, err := strconv.ParseInt(t.Settings["delete.retention.ms"], 10, 64)
-	return isCompacted(t) && (err != nil || r.VerifiedAt.IsZero() || r.VerifiedAt.After(now) || now.Sub(r.VerifiedAt).Milliseconds() >= kept)
+	isRecent := err == nil && !r.VerifiedAt.IsZero() && !r.VerifiedAt.After(now) && now.Sub(r.VerifiedAt).Milliseconds() < kept
+	return isCompacted(t) && !isRecent
 }
 
 // compareCompacted begins after the last write. The time to confirm comes on top of VerifiedAt, so Promote asks again.
@@ -330,7 +329,7 @@ func (l Link) lookAgain(ctx context.Context, r Promotion, p *PromotionPlan) erro
 		if err != nil {
 			return "", err
 		}
-		if !slices.EqualFunc(s.topics, p.scope.topics, func(a, b link.Topic) bool { return a.ID == b.ID && isCompacted(a) == isCompacted(b) }) {
+		if !slices.EqualFunc(s.topics, p.scope.topics, isSame) {
 			return "", failure.WithFix(errors.New("the topics of the link have changed since they were checked"), "Run the command again.")
 		}
 		now, err := l.see(ctx, namesOf(s.topics))
@@ -341,13 +340,12 @@ func (l Link) lookAgain(ctx context.Context, r Promotion, p *PromotionPlan) erro
 		if len(p.Obstacles) == 0 && !p.sight.covers(now) {
 			return "", failure.WithFix(errors.New("the source has changed since it was checked"), "Run the command again.")
 		}
-		if len(p.Obstacles) == 0 || slices.ContainsFunc(p.Obstacles, func(o Obstacle) bool { return isLasting(o.Cause) }) {
-			return "", nil
-		}
-		return p.Obstacles[0].String(), nil
+		return worthWaiting(p.Obstacles), nil
 	})
 	return err
 }
+
+func isSame(a, b link.Topic) bool { return a.ID == b.ID && isCompacted(a) == isCompacted(b) }
 
 func (l Link) enter(ctx context.Context, r Promotion, p *PromotionPlan) (err error) {
 	if r.Force { // a source that lives has been copied further, and offsets are skipped from the end

@@ -163,7 +163,8 @@ type sides interface {
 
 // compare returns what it has found also if it cannot finish.
 func compare(ctx context.Context, j job, s sides, keysMax int) Comparison {
-	c := Comparison{Topic: j.topic.Name, Partition: j.partition, Compacted: isCompacted(j.topic), To: max(0, j.end), Unfinished: j.unfinished}
+	c := Comparison{Topic: j.topic.Name, Partition: j.partition, Compacted: isCompacted(j.topic), To: max(0, j.end),
+		Unfinished: j.unfinished}
 	t := tally{into: &c, isWhole: j.topic.IsCopying()}
 	if c.Compacted {
 		t.keys = newKeys(0, keysMax)

@@ -1,0 +1,113 @@
+package cli_test
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"holdfast/internal/console/consoletest"
+)
+
+// guide is the commands of a page that are still to be run, each with what the page says that it prints.
+type guide struct {
+	p     patient
+	steps []guideStep
+}
+
+type guideStep struct{ line, prints string }
+
+func readGuide(p patient, name string) *guide {
+	text, err := os.ReadFile("../../docs/guide/" + name)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	g := &guide{p: p}
+	for _, block := range regexp.MustCompile("(?s)```console\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
+		for _, step := range strings.Split(block[1], "$ holdfast ")[1:] {
+			line, prints, _ := strings.Cut(step, "\n")
+			g.steps = append(g.steps, guideStep{strings.ReplaceAll(line, "'", ""), prints})
+		}
+	}
+	p.t.Cleanup(func() {
+		if len(g.steps) > 0 && !p.t.Failed() {
+			p.t.Errorf("%s: nothing has run %q", name, g.steps[0].line)
+		}
+	})
+	return g
+}
+
+// byChance is what differs from run to run: sizes, times, cluster ids, and the width of columns.
+var byChance = regexp.MustCompile(`[\d.]+ (B|[KMGTP]iB)\b|\b(\d+m)?\d+s\b|\d{4}-\S+Z|cluster [\w-]{22}| +`)
+
+// run runs the next commands. A status is asked for until it shows what the page does.
+func (g *guide) run(commands int) {
+	g.p.t.Helper()
+	for _, step := range g.steps[:commands] {
+		var r result
+		isSo := func() bool {
+			r = g.p.operate(strings.Replace(step.line, "promote --link old", "promote --link old --idle 100ms", 1)) // 5 s less to wait
+			return byChance.ReplaceAllString(r.out, " ") == byChance.ReplaceAllString(step.prints, " ")
+		}
+		if strings.HasPrefix(step.line, "mirror status") {
+			g.await(step, isSo, &r)
+		} else if !isSo() {
+			g.p.t.Errorf("%s prints\n%s%s\nand the page has\n%s", step.line, r.out, r.err, step.prints)
+		}
+		r.want(g.p.t, 0)
+	}
+	g.steps = g.steps[commands:]
+}
+
+func (g *guide) await(step guideStep, isSo func() bool, last *result) {
+	done := false
+	defer func() {
+		if !done {
+			g.p.t.Logf("%s prints\n%s%s", step.line, last.out, last.err)
+		}
+	}()
+	g.p.Await(step.line+" prints\n"+step.prints, isSo)
+	done = true
+}
+
+func fillShop(t *testing.T, p patient) {
+	p.run("topic create orders -p 6").want(t, 0)
+	p.run("topic create prices -p 1 -c cleanup.policy=compact").want(t, 0)
+	for partition := range 6 {
+		p.produce("orders -p "+string(rune('0'+partition)), numbered(0, 2000)).want(t, 0)
+	}
+	p.produce("prices -k tea", numbered(0, 3)).want(t, 0)
+	p.produce("prices -k milk", numbered(0, 3)).want(t, 0)
+	p.run("group seek billing --topic orders --to end --execute").want(t, 0)
+}
+
+func TestMirror_TheGuideToMoveFromKafka(t *testing.T) {
+	t.Parallel()
+	s := startSites(t, 3)
+	fillShop(t, s.old)
+	s.old.run("group seek reports --topic prices --to start --execute").want(t, 0)
+	g := readGuide(s.new, "move-from-kafka.md")
+	g.run(6)
+	s.old.produce("orders -p 2", numbered(0, 3)).want(t, 0) // the forgotten producer
+	g.run(1)
+	late := s.old.run("consume orders -p 2 -o 2000:end --read-committed -f jsonl").want(t, 0).out
+	s.new.produce("orders -f jsonl --keep-partitions", late).want(t, 0, "acknowledged=3")
+}
+
+func TestMirror_TheGuideToAStandby(t *testing.T) {
+	t.Parallel()
+	main := patient{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
+	fillShop(t, main)
+	o := consoletest.Options{Brokers: 3, Set: append([]string{"mirror.link.main.bootstrap.servers=" + main.Addresses[0]}, quickGroups...)}
+	p := patient{consoletest.Start(t, o), t}
+	g := readGuide(p, "standby.md")
+	g.run(2)
+	main.Stop(0)
+	g.run(1)
+	p.produce("orders -p 0", "new\n").want(t, 0)
+	p.run(`consume orders -g billing -n 1 -f %o=%v\n`).want(t, 0, "2000=new")
+
+	p.run("topic alter orders --set retention.ms=604799999").want(t, 0)
+	p.run("topic alter prices --set delete.retention.ms=86399999").want(t, 0)
+	p.Await("the hold has ended", func() bool { return !strings.Contains(p.mirror("status -O json").out, "held_until") })
+}

@@ -1,0 +1,20 @@
+package mirrors
+
+import (
+	"strconv"
+	"testing"
+)
+
+// A rate that is taken is never negative, and is no limit only where that was meant.
+func FuzzParseRate(f *testing.F) {
+	for _, seed := range []string{"50MiB", "1.5 GiB/s", "none", "0", "0.5", "-1", "NaN", "Inf", "1e30", ""} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		rate, err := parseRate(text)
+		plain, notPlain := strconv.ParseFloat(text, 64)
+		if err == nil && (rate < 0 || rate == 0 && notPlain == nil && plain != 0) {
+			t.Errorf("%q is %d", text, rate)
+		}
+	})
+}

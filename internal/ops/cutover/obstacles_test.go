@@ -1,0 +1,172 @@
+package cutover
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/internal/config"
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/protocol/kafka"
+)
+
+// atRest is a source whose one partition ends at 100, with a group at 40, and a copy that has all of it.
+func atRest() (scope, sight) {
+	settings := map[string]string{"cleanup.policy": "compact", "retention.ms": "1000", "delete.retention.ms": "60000"}
+	topic := link.Topic{Name: "t", SourceID: kafka.TopicID{1}, Phase: "mirror", Settings: config.Followed(settings, false),
+		Partitions: []link.Progress{{State: link.Copying, End: 100, Reached: 100, SourceEnd: 100, Heard: time.Second}}}
+	return scope{status: link.Status{Source: "c"}, topics: []link.Topic{topic}}, sight{
+		cluster: source.Cluster{ID: "c",
+			Topics: map[string]source.Topic{"t": {ID: topic.SourceID, Partitions: make([]source.Partition, 1)}}},
+		settings: map[string]map[string]string{"t": settings}, starts: source.Offsets{"t": {0}}, ends: source.Offsets{"t": {100}},
+		groups: []source.Group{{Name: "g", Commits: []source.Commit{{Topic: "t", Offset: 40}}}}}
+}
+
+func causesOf(list []Obstacle) (causes []source.Cause) {
+	for _, o := range list {
+		causes = append(causes, o.Cause)
+	}
+	return slices.Compact(causes)
+}
+
+func TestObstacles(t *testing.T) {
+	type world struct {
+		*scope
+		*sight
+		p *link.Progress
+	}
+	pause := func(cause source.Cause) func(world) {
+		return func(w world) { w.p.State, w.p.Trouble = link.Paused, &source.Error{Cause: cause} }
+	}
+	topic := func(id byte, partitions int) source.Topic {
+		return source.Topic{ID: kafka.TopicID{id}, Partitions: make([]source.Partition, partitions)}
+	}
+	for name, c := range map[string]struct {
+		change func(world)
+		want   source.Cause
+	}{
+		"nothing":                        {func(world) {}, ""},
+		"a hole at the end":              {func(w world) { w.p.End = 95 }, ""},
+		"members that read other topics": {func(w world) { w.groups = append(w.groups, source.Group{Name: "h", Members: 1}) }, ""},
+		"a write":                        {func(w world) { w.ends["t"][0], w.p.End, w.p.Reached = 101, 101, 101 }, Written},
+		"members":                        {func(w world) { w.groups[0].Members = 1 }, Consumed},
+		"a commit without members":       {func(w world) { w.groups[0].Commits[0].Offset++ }, Consumed},
+		"hidden offsets":                 {func(w world) { w.groups[0].Error = &source.Error{Cause: source.Forbidden} }, source.Forbidden},
+		"lag":                            {func(w world) { w.p.End, w.p.Reached = 99, 99 }, Behind},
+		"an answer from before the ends": {func(w world) { w.p.Heard = time.Minute }, Behind},
+		"an open transaction":            {func(w world) { w.p.Reached, w.p.Blocked = 90, time.Second }, mirrored.OpenTransaction},
+		"no check yet":                   {func(w world) { w.p.State = link.Checking }, mirrored.Unchecked},
+		"old messages":                   {pause(source.OldFormat), source.OldFormat},
+		"a full disk":                    {pause(source.Refused), source.Refused},
+		"the source is shorter":          {func(w world) { w.ends["t"][0] = 99 }, source.Shorter},
+		"the source has no leader":       {func(w world) { w.ends["t"][0] = kafka.NoOffset }, source.NoLeader},
+		"keys below the source's start":  {func(w world) { w.starts["t"][0] = 5 }, Untrimmed},
+		"more partitions":                {func(w world) { w.cluster.Topics["t"] = topic(1, 2) }, Unequal},
+		"another setting":                {func(w world) { w.settings["t"]["retention.ms"] = "-1" }, Unequal},
+		"hidden settings":                {func(w world) { delete(w.settings, "t") }, source.Forbidden},
+		"a new topic of the name":        {func(w world) { w.cluster.Topics["t"] = topic(2, 1) }, source.Recreated},
+		"another cluster":                {func(w world) { w.cluster.ID = "d" }, source.OtherCluster},
+		"a standby lacks a topic":        {func(w world) { w.pattern, w.cluster.Topics["new"] = &Choice{}, topic(2, 1) }, Unequal},
+	} {
+		_, before := atRest()
+		s, now := atRest()
+		c.change(world{&s, &now, &s.topics[0].Partitions[0]})
+		got := append(causesOf(slices.Concat(s.changes(before, now), s.obstacles(now, 5*time.Second))), "")
+		if got[0] != c.want || len(got) > 2 {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+// The sight is 10 seconds old, and the standby had ended 7 rounds then.
+func TestObstacles_ARoundHasToBeginAfterTheSight(t *testing.T) {
+	for _, c := range []struct {
+		status link.Status
+		want   []source.Cause
+	}{
+		{link.Status{Rounds: 7, Window: time.Second}, []source.Cause{mirrored.NoRound}},
+		{link.Status{Rounds: 8, Window: 12 * time.Second}, []source.Cause{mirrored.NoRound}},
+		{link.Status{Rounds: 8, Window: 3 * time.Second}, nil},
+		{link.Status{Rounds: 9, Window: 12 * time.Second}, nil},
+		{link.Status{Rounds: 9, Listed: 1}, []source.Cause{mirrored.LeftOut}},
+	} {
+		if got := causesOf(scope{status: c.status, pattern: &Choice{}}.ofRound(7, 10*time.Second)); !slices.Equal(got, c.want) {
+			t.Errorf("%+v: %q, want %q", c.status, got, c.want)
+		}
+	}
+}
+
+func TestPromotion_BelievesAComparisonForAsLongAsTombstonesStay(t *testing.T) {
+	s, _ := atRest()
+	now := time.Unix(1e9, 0)
+	for verified, want := range map[time.Time]bool{{}: true, now.Add(-59 * time.Second): false, now.Add(-time.Minute): true,
+		now.Add(time.Second): true} {
+		if got := (Promotion{VerifiedAt: verified}).needsComparison(s.topics[0], now); got != want {
+			t.Errorf("verified at %s: %v", verified, got)
+		}
+	}
+}
+
+func TestMove_StaysWithinTheCopy(t *testing.T) {
+	here := copiesOf([]link.Topic{{Name: "copying", Partitions: []link.Progress{{End: 95, Reached: 100}}},
+		{Name: "promoted", Ends: []kafka.Offset{10, kafka.NoOffset}}})
+	m := here.moveOf(source.Group{Commits: []source.Commit{{Topic: "copying", Offset: 100, Metadata: "m"}, {Topic: "other", Offset: 1},
+		{Topic: "promoted", Offset: 12}, {Topic: "promoted", Partition: 1, Offset: 3}}})
+	want := []source.Commit{{Topic: "copying", Offset: 95, Metadata: "m"}, {Topic: "promoted", Offset: 10}}
+	if !slices.Equal(m.Offsets, want) || !slices.Equal(m.Left, []string{"other", "promoted"}) {
+		t.Errorf("%+v", m)
+	}
+}
+
+func TestGrowth(t *testing.T) {
+	for _, c := range []struct {
+		policy, ms, bytes string
+		hold              time.Duration
+		want              int64
+	}{
+		{"delete", "3600000", "-1", 0, 1000},
+		{"delete", "3600000", "-1", 24 * time.Hour, 24_000},
+		{"delete", "3600000", "1500", 24 * time.Hour, 500},
+		{"delete", "-1", "-1", 0, 0},
+		{"compact", "3600000", "-1", 0, 0},
+	} {
+		topic := link.Topic{Partitions: []link.Progress{{Bytes: 1000}},
+			Settings: map[string]string{"cleanup.policy": c.policy, "retention.ms": c.ms, "retention.bytes": c.bytes}}
+		if got := growthOf(topic, c.hold); got != c.want {
+			t.Errorf("%+v: %d", c, got)
+		}
+	}
+}
+
+func TestUncopied(t *testing.T) {
+	got := uncopied(map[string]string{"retention.ms": "5", "flush.ms": "9223372036854775807", "min.insync.replicas": "1",
+		"preallocate": "false", "confluent.key.schema.validation": "false",
+		"confluent.value.schema.validation": "true", "delete.retention.ms": "soon", "segment.bytes": "14", "segment.jitter.ms": "7",
+		"unclean.leader.election.enable": "true"})
+	want := []string{"confluent.value.schema.validation=true is no setting", "delete.retention.ms=soon is not valid here, and becomes",
+		"segment.bytes=14 is not valid here, and gets the default", "segment.jitter.ms=7 is not copied",
+		"unclean.leader.election.enable=true has no effect"}
+	if !slices.EqualFunc(got, want, strings.HasPrefix) {
+		t.Errorf("%q", got)
+	}
+}
+
+func TestGrants_ADenialThatCannotBeStatedIsNotLeftOutInSilence(t *testing.T) {
+	const topic, token, literal, read, deny, allow = 2, 6, 3, 3, 2, 3
+	for _, c := range []struct {
+		acl    source.ACL
+		denies bool
+	}{
+		{source.ACL{Resource: token, Name: "t", Pattern: literal, Principal: "User:a", Host: "*",
+			Operation: read, Permission: allow}, false},
+		{source.ACL{Resource: topic, Name: "t", Pattern: literal, Principal: "Group:a", Host: "*",
+			Operation: read, Permission: deny}, true},
+	} {
+		if g := grantsOf(source.Access{ACLs: []source.ACL{c.acl}}); len(g.foreign) != 1 || g.denies != c.denies || len(g.file().Users) > 0 {
+			t.Errorf("%+v: %+v", c.acl, g)
+		}
+	}
+}
