@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/shell"
 )
 
 const createLong = `Copy topics from the source of a link, with the same offsets. Each becomes a mirror: consumers can
@@ -83,15 +84,15 @@ func (o *create) create(ctx context.Context, l cutover.Link) error {
 	}
 	if len(plan.Topics) == 0 {
 		return failure.WithFix(fmt.Errorf("no topic at the source of link %s matches %q", l.Name, o.topics),
-			"The pattern is for whole names: write 'orders.*', not 'orders*'. `holdfast mirror check %s -O wide` lists the topics that "+
-				"the link's user may see.", l.Name)
+			"The pattern is for whole names: write 'orders.*', not 'orders*'. `%s` lists the topics that the link's user may see.",
+			shell.Holdfast("mirror check", l.Name).With("-O", "wide"))
 	}
 	due := len(plan.Named(cutover.ToCreate))
 	question := fmt.Sprintf("This copies %s to %s.", count(due, "topic"), o.Target)
 	return o.carryOut(&plan, due > 0, question, func() (string, error) {
 		err := l.Create(ctx, o.creation, &plan)
 		if n := len(plan.Named(cutover.Created)); n > 0 {
-			return fmt.Sprintf("%s created; `holdfast mirror status %s` shows the progress", count(n, "mirror"), l.Name), err
+			return fmt.Sprintf("%s created; `%s` shows the progress", count(n, "mirror"), cutover.StatusCommand(l.Name)), err
 		}
 		return "no mirror was created", err
 	})
@@ -111,7 +112,7 @@ func (o *create) stand(ctx context.Context, l cutover.Link) error {
 	}
 	return o.carryOut(&plan, plan.Pattern != o.topics.String(), question, func() (string, error) {
 		plan.Pattern = o.topics.String()
-		return fmt.Sprintf("link %s is a standby of %q; `holdfast mirror status %[1]s` shows the loss window", l.Name, o.topics),
+		return fmt.Sprintf("link %s is a standby of %q; `%s` shows the loss window", l.Name, o.topics, cutover.StatusCommand(l.Name)),
 			l.Stand(ctx, o.creation)
 	})
 }

@@ -67,8 +67,8 @@ func (r *run) remove(ctx context.Context, l cutover.Link) error {
 	case !found:
 		return done("unchanged", "the cluster has no such link; "+nothingChanged)
 	case status.Watch != nil && status.Watch.LateOffsets > 0:
-		r.say("warning: the source has %s that this cluster lacks; `holdfast mirror status %s` names them until the link is removed",
-			count(status.Watch.LateOffsets, "offset"), l.Name)
+		r.say("warning: the source has %s that this cluster lacks; `%s` names them until the link is removed",
+			count(status.Watch.LateOffsets, "offset"), cutover.StatusCommand(l.Name))
 	}
 	if r.dryRun {
 		return done("would-remove", "would be removed; "+nothingChanged)

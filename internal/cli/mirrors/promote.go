@@ -207,7 +207,7 @@ func (o *promote) writeResult(p *page, plan cutover.PromotionPlan) {
 	if plan.Open {
 		p.line("%s promoted and open for writes. Start the clients with the address of this cluster.",
 			count(len(plan.Topics)+len(plan.Before), "topic"))
-		p.line("`holdfast mirror status %s` names what is still written at the source.", o.name)
+		p.line("`%s` names what is still written at the source.", cutover.StatusCommand(o.name))
 	}
 	if len(plan.Held) > 0 {
 		p.line("Retention by age and compaction wait for a day in %s.", display.SomeNames(plan.Held))

@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/platform/shell"
 )
 
 const statusLong = `Show how far the links have copied: the lag in offsets, the bytes and the time left, the loss window
@@ -87,7 +88,7 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 			}
 		}
 		for _, name := range all.Unused {
-			p.line("Link %s copies nothing; `holdfast mirror check %[1]s` is the first step.", name)
+			p.line("Link %s copies nothing; `%s` is the first step.", name, shell.Holdfast("mirror check", name))
 		}
 		if len(all.Links)+len(all.Unused) == 0 {
 			p.line("There is no link. Set %sNAME.%s on every broker to name one.", config.LinkPrefix, config.LinkServers)

@@ -94,7 +94,7 @@ func (r *run) writeVerification(p *page, v cutover.Verification) {
 	case result == different:
 		p.line("The copy differs. Save what you need of it. %s.", cutover.Cure(r.name, cutover.Differs))
 	case result == unknown:
-		p.line("No difference was found, but not everything was compared. `holdfast mirror status %s` says what is wrong.", r.name)
+		p.line("No difference was found, but not everything was compared. `%s` says what is wrong.", cutover.StatusCommand(r.name))
 	case slices.ContainsFunc(v.Partitions, func(c cutover.Comparison) bool { return c.Compacted }):
 		p.line("Both sides are equal. To promote these topics without comparing them again, add --verified-at %s",
 			v.Began.UTC().Format(time.RFC3339))

@@ -332,30 +332,32 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 	for i := range list {
 		rows[i] = list[i]
 	}
-	err = a.Print(command.Listing{Value: list, Rows: rows, Text: func(wide bool) error {
-		header := []any{"NAME", "PARTITIONS", "REPLICAS"}
-		if wide {
-			header = append(header, "UNDER-REPLICATED", "INTERNAL", "ID")
-		}
-		hasMirrors := slices.ContainsFunc(list, func(t listedTopic) bool { return t.MirrorOf != "" })
-		if hasMirrors {
-			header = append(header, "MIRROR OF")
-		}
-		var grid [][]any
-		for _, t := range list {
-			if t.Error != "" {
-				continue
-			}
-			row := []any{t.Topic, t.Partitions, t.ReplicationFactor}
-			if wide {
-				row = append(row, t.UnderReplicated, t.Internal, t.ID)
-			}
-			if hasMirrors {
-				row = append(row, display.Dash(t.MirrorOf))
-			}
-			grid = append(grid, row)
-		}
-		return a.Grid(header, grid)
-	}})
+	err = a.Print(command.Listing{Value: list, Rows: rows, Text: func(wide bool) error { return a.printListed(list, wide) }})
 	return display.CmpOr(err, firstErr)
+}
+
+func (a *App) printListed(list []listedTopic, wide bool) error {
+	header := []any{"NAME", "PARTITIONS", "REPLICAS"}
+	if wide {
+		header = append(header, "UNDER-REPLICATED", "INTERNAL", "ID")
+	}
+	hasMirrors := slices.ContainsFunc(list, func(t listedTopic) bool { return t.MirrorOf != "" })
+	if hasMirrors {
+		header = append(header, "MIRROR OF")
+	}
+	var grid [][]any
+	for _, t := range list {
+		if t.Error != "" {
+			continue
+		}
+		row := []any{t.Topic, t.Partitions, t.ReplicationFactor}
+		if wide {
+			row = append(row, t.UnderReplicated, t.Internal, t.ID)
+		}
+		if hasMirrors {
+			row = append(row, display.Dash(t.MirrorOf))
+		}
+		grid = append(grid, row)
+	}
+	return a.Grid(header, grid)
 }

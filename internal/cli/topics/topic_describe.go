@@ -63,6 +63,8 @@ type describedPartition struct {
 	GivenUp []admin.GivenUp `json:"given_up,omitempty"`
 	// Compaction is how far each replica is compacted.
 	Compaction []describedCompaction `json:"compaction,omitempty"`
+
+	isMirror bool
 }
 
 type describedConfig struct {
@@ -146,10 +148,11 @@ func (a *App) describeTopics(ctx context.Context, adm *kadm.Client, names []stri
 	if err := a.rates(ctx, adm, list, o.over); err != nil {
 		return err
 	}
-	stale, links := knownFromBefore(ctx, open), a.mirrorLinks(ctx)
+	a.describeMirrors(ctx, list)
+	stale := knownFromBefore(ctx, open)
 	rows := make([]any, len(list))
 	for i := range list {
-		list[i].Stale, list[i].MirrorOf, rows[i] = stale, links[list[i].Topic], &list[i]
+		list[i].Stale, rows[i] = stale, &list[i]
 	}
 	defer a.TellTroubles(ctx)
 	text := func(bool) error { return a.printTopics(list, o.short) }

@@ -3,9 +3,11 @@ package topics
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/shell"
 )
 
 // mirrorLinks has the link of each topic that is a mirror. It is empty where the cluster does not tell: it is older, is not
@@ -25,11 +27,24 @@ func (a *App) mirrorLinks(ctx context.Context) map[string]string {
 	return links
 }
 
+// describeMirrors asks for the links only if a leader has said that it leads a mirror.
+func (a *App) describeMirrors(ctx context.Context, list []DescribedTopic) {
+	if !slices.ContainsFunc(list, func(t DescribedTopic) bool {
+		return slices.ContainsFunc(t.Partitions, func(p describedPartition) bool { return p.isMirror })
+	}) {
+		return
+	}
+	links := a.mirrorLinks(ctx)
+	for i := range list {
+		list[i].MirrorOf = links[list[i].Topic]
+	}
+}
+
 // mirrorLine is empty for other topics.
 func (t DescribedTopic) mirrorLine() string {
 	if t.MirrorOf == "" {
 		return ""
 	}
-	return fmt.Sprintf("Mirror:              of link %s; it takes no writes until `holdfast mirror promote --link %[1]s`\n",
-		display.Clean(t.MirrorOf))
+	return fmt.Sprintf("Mirror:              of link %s; it takes no writes until `%s`\n", display.Clean(t.MirrorOf),
+		shell.Holdfast("mirror promote").With("--link", t.MirrorOf))
 }

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/copying/link"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/shell"
 )
 
 // Level is how bad a finding is.
@@ -225,7 +226,7 @@ func (r *Report) ofGroups(groups []source.Group, topics []string, here map[strin
 func (r *Report) ofAccess(told source.Access, here grants) {
 	there := grantsOf(told)
 	users, rules, quotas := there.without(here)
-	file := fmt.Sprintf("`holdfast mirror check %s --print-access` prints a file for `holdfast user apply`", r.Link)
+	file := fmt.Sprintf("`%s` prints a file for `holdfast user apply`", shell.Holdfast("mirror check", r.Link).With("--print-access"))
 	for _, part := range []struct {
 		about, cure string
 		untold      *source.Error

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/copying/link"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/platform/shell"
 )
 
 // Step is what becomes of a topic.
@@ -185,7 +186,7 @@ func (l Link) PlanRemoval(ctx context.Context) (_ link.Status, found bool, _ err
 	s, found, err := l.find(ctx)
 	if names := namesOf(copying(s.Topics)); len(names) > 0 {
 		err = failure.WithFix(fmt.Errorf("link %s still copies %d topic(s), such as %s", l.Name, len(names), names[0]),
-			"Promote them with `holdfast mirror promote --link %s`, or delete them with `holdfast topic delete`.", l.Name)
+			"Promote them with `%s`, or delete them with `holdfast topic delete`.", shell.Holdfast("mirror promote").With("--link", l.Name))
 	}
 	return s, found, err
 }

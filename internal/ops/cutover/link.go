@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/mirrored"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/shell"
 )
 
 const (
@@ -133,6 +134,9 @@ func (l Link) Status(ctx context.Context) (link.Status, error) {
 	}
 	return s, err
 }
+
+// StatusCommand is the one that shows a link.
+func StatusCommand(link string) shell.Command { return shell.Holdfast("mirror status", link) }
 
 func (l Link) tell(format string, args ...any) {
 	if l.Tell != nil {

@@ -81,7 +81,7 @@ func (r Promotion) scopeOf(status link.Status) (scope, error) {
 			"Leave out --topics.")
 	case !r.Topics.IsAll() && len(r.Topics.here(status)) == 0:
 		return s, failure.WithFix(fmt.Errorf("no topic of link %s matches %q", status.Name, r.Topics),
-			"`holdfast mirror status %s` lists its topics.", status.Name)
+			"`%s` lists its topics.", StatusCommand(status.Name))
 	}
 	return s, nil
 }
@@ -359,8 +359,7 @@ func (l Link) enter(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 		order.Topics = append(order.Topics, link.Ends{ID: t.ID, Ends: p.Topics[i].Ends})
 	}
 	if _, err = l.call(ctx, link.Call{Kind: link.Promote, Promotion: &order}); err != nil {
-		return failure.WithFix(err, "`holdfast mirror status %s` shows whether the topics were promoted. The command can be run again.",
-			l.Name)
+		return failure.WithFix(err, "`%s` shows whether the topics were promoted. The command can be run again.", StatusCommand(l.Name))
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ func (l Link) Verify(ctx context.Context, topics Choice) (v Verification, _ erro
 	}
 	names := namesOf(topics.here(status))
 	if len(names) == 0 {
-		return v, failure.WithFix(fmt.Errorf("link %s has no such topic", l.Name), "`holdfast mirror status %s` lists its topics.", l.Name)
+		return v, failure.WithFix(fmt.Errorf("link %s has no such topic", l.Name), "`%s` lists its topics.", StatusCommand(l.Name))
 	}
 	stable, err := l.offsets(ctx, names, source.Stable)
 	if err != nil {
