@@ -333,13 +333,23 @@ func TestCutover_GoesOnAfterAnInterruptionAtAnyStep(t *testing.T) {
 	})
 }
 
-func TestCutover_ReturnsOnlyWhenTheLeadersTakeWrites(t *testing.T) {
+func TestCutover_SucceedsOnlyWhenTheLeadersTakeWrites(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		s := startOrders(t, 3)
+		s := startSites(t, 3, 1)
+		s.topic("orders", 1)
+		s.write("orders", 0, 10)
+		s.call(link.Call{Kind: link.Create, Topics: []string{"orders"}, Replicas: 1})
 		s.awaitEnd("orders", 10)
-		p := s.plan(planned)
-		s.here.leader(s.here.admin, "orders", 0).slowDisk(400 * time.Millisecond)
-		s.carryOut(planned, p)
+		s.here.leader(s.here.admin, "orders", 0).kill(1)
+		<-time.After(10 * time.Second)
+		p := s.plan(forced)
+		hurried := s.link()
+		hurried.Wait = 5 * time.Second
+		if err := hurried.Promote(t.Context(), forced, p); err == nil || !p.Entered || p.Open {
+			t.Fatalf("without a leader: %+v, %v", p, err)
+		}
+		s.here.startAll()
+		s.wantPromoted(forced)
 		s.here.producer("shop").commit("first", "orders")
 	})
 }

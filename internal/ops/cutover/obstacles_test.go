@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops/mirrored"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
 )
 
 // atRest is a source whose one partition ends at 100, with a group at 40, and a copy that has all of it.
@@ -167,6 +168,20 @@ func TestGrants_ADenialThatCannotBeStatedIsNotLeftOutInSilence(t *testing.T) {
 	} {
 		if g := grantsOf(source.Access{ACLs: []source.ACL{c.acl}}); len(g.foreign) != 1 || g.denies != c.denies || len(g.file().Users) > 0 {
 			t.Errorf("%+v: %+v", c.acl, g)
+		}
+	}
+}
+
+func TestLeaders_AreOpenOnlyInTheirNewEpoch(t *testing.T) {
+	promoted := []link.Topic{{Name: "t", Ends: []kafka.Offset{100}}}
+	for want, p := range map[string]admin.PartitionStatus{
+		"":                    {HighWatermark: 100},
+		"has not heard":       {HighWatermark: 100, Mirror: true},
+		"NOT_ENOUGH_REPLICAS": {HighWatermark: 100, Refused: "NOT_ENOUGH_REPLICAS"},
+		"offset 100":          {HighWatermark: 95},
+	} {
+		if got := (leaders{at("t", 0): p}).closed(promoted); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%+v: %q", p, got)
 		}
 	}
 }
