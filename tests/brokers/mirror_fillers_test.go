@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"holdfast/internal/copying/link"
 	"holdfast/internal/ops"
@@ -42,7 +43,7 @@ func (s sites) awaitSource(topic string) {
 }
 
 // reply describes the batches of one fetch as "[first offset, end):records", and says whether it has waited.
-func (f *txnFlock) reply(from int64, session bool) string {
+func (f *txnFlock) reply(c *kgo.Client, from int64, session bool) string {
 	f.t.Helper()
 	const wait = 2 * time.Second
 	topics, err := kadm.NewClient(f.admin).ListTopics(f.t.Context(), "orders")
@@ -56,7 +57,7 @@ func (f *txnFlock) reply(from int64, session bool) string {
 	if session {
 		q.SessionEpoch = 0
 	}
-	leader, began := f.admin.Broker(int(topics["orders"].Partitions[0].Leader)), time.Now()
+	leader, began := c.Broker(int(topics["orders"].Partitions[0].Leader)), time.Now()
 	answer, err := q.RequestWith(f.t.Context(), leader)
 	if err != nil {
 		f.t.Fatal(err)
@@ -114,13 +115,20 @@ func TestMirror_ConsumersGetNoRunOfFillers(t *testing.T) {
 				0: "[4,5):1 [5,6):0 [6,7):1", 7: "[10,11):1", 11: "[14,16):0 waited", 15: "[14,16):0 waited", 16: "waited",
 			} {
 				for _, session := range []bool{false, true} {
-					if got := s.here.reply(from, session); got != want {
+					if got := s.here.reply(s.here.admin, from, session); got != want {
 						t.Errorf("%s, from %d, session: %v: %q, want %q", when, from, session, got, want)
 					}
 				}
 			}
 		}
 		want("in the mirror")
+		versions := kversion.Stable()
+		versions.SetMaxKeyVersion(int16(kmsg.Fetch), 4)
+		old := s.here.client(kgo.MaxVersions(versions))
+		defer old.Close()
+		if got := s.here.reply(old, 7, false) + ", " + s.here.reply(old, 11, false); got != "[10,11):1, waited" {
+			t.Errorf("with version 4: %q", got)
+		}
 		s.here.wantScanned(4, 6, 10)
 
 		s.here.seek("readers", "orders", 11)
@@ -144,7 +152,7 @@ func TestMirror_ConsumersGetNoRunOfFillers(t *testing.T) {
 			s.here.produce(s.here.admin, "orders", 0, 0, 1)
 		})
 		defer func() { <-written }()
-		if got := s.here.reply(11, false); got != "[16,17):1" {
+		if got := s.here.reply(s.here.admin, 11, false); got != "[16,17):1" {
 			t.Errorf("a fetch that waits behind fillers gets %q", got)
 		}
 	})

@@ -29,7 +29,7 @@ package api
 //   - A reply that has records and leaves committed ones behind does not wait for
 //     fetch.min.bytes, whichever limit has cut it short.
 //   - A consumer gets no two batches without records in a row. Where no record follows, it gets
-//     the last of them, and waits for that as for an empty reply.
+//     the last of them, and waits for that as for an empty reply. With version 4 and read_uncommitted it gets none.
 //   - A request waits for at most 5 minutes.
 //   - Sessions make room only when they have not been used for 2 minutes; until
 //     then new requests are answered without a session (session.go).

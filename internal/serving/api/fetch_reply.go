@@ -99,6 +99,10 @@ func (a *answered) leavesRecords(from, visible kafka.Offset) bool {
 // committed reports whether a consumer reads only what transactions have committed.
 func (f *fetching) committed() bool { return f.q.IsolationLevel == 1 && !f.reader.isReplica() }
 
+// failsWithoutRecord reports whether the consumer may be kafka-python up to 2.0.2, which raises an IndexError at a reply with
+// batches and no record. It had better stay behind its last record, below the high watermark.
+func (f *fetching) failsWithoutRecord() bool { return f.request.Header.Version == 4 && !f.committed() }
+
 // visible is how far a consumer may read.
 func (f *fetching) visible(o partition.Offsets) kafka.Offset {
 	if f.committed() {
@@ -130,6 +134,10 @@ func (f *fetching) look(b *building, w session.Want, s *session.Partition) answe
 		}
 		if out.ReadResult = part.Read(read); out.Pushed {
 			hears.pushed.Store(true)
+		}
+		if out.Range.Hollow && f.failsWithoutRecord() {
+			out.Range.Source.Release()
+			out.Range = log.Range{Base: out.Range.End, End: out.Range.End}
 		}
 	}
 	if out.Code != kafka.ErrNone && out.Code != kafka.ErrOffsetOutOfRange && !f.reader.isReplica() {
