@@ -158,6 +158,34 @@ func TestMirror_ConsumersGetNoRunOfFillers(t *testing.T) {
 	})
 }
 
+// TestMirror_ConsumersPassHolesOfTheSource: the mirror's own cleaner has not been there, so nothing says that it is compacted.
+func TestMirror_ConsumersPassHolesOfTheSource(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := newSites(t, 1, 1)
+		s.there.extra = append(s.there.extra, setting("log.cleaner.backoff.ms", "500"))
+		s.here.extra = append(s.here.extra, setting("log.cleaner.backoff.ms", "3600000"))
+		s.there.begin()
+		s.here.begin()
+		s.topic("orders", 1, "cleanup.policy", "compact", "max.compaction.lag.ms", "1000")
+		c := s.there.client(kgo.DefaultProduceTopic("orders"), kgo.ManualFlushing())
+		defer c.Close()
+		for _, batch := range []string{"abb", "b", "c"} {
+			for _, key := range batch {
+				c.Produce(t.Context(), kgo.KeyStringRecord(string(key), "v"), nil)
+			}
+			if err := c.Flush(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		s.there.within(time.Minute, "the source is compacted", func() bool { return len(s.there.records("orders")) == 3 })
+		s.mirror("orders")
+		s.awaitEnd("orders", 5)
+		if got := s.here.reply(s.here.admin, 1, false); got != "[3,4):1 [4,5):1" {
+			t.Errorf("from the hole at the end of a batch: %q", got)
+		}
+	})
+}
+
 // TestMirror_LongFillers has 2^33 offsets without a record between two that have one. Then the way back: the source mirrors that.
 func TestMirror_LongFillers(t *testing.T) {
 	busyBubble(t, func(t *testing.T) {

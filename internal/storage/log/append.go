@@ -271,9 +271,10 @@ func (l *Log) noteLocked(s *Segment, at int64, data []byte, headers []record.Hea
 // index gets an entry for the first batch after more than interval bytes, as
 // Kafka has it.
 func (s *segmentState) noteBatch(h *record.Header, at, interval int64) {
-	if h.IsEmpty() {
+	if h.Count <= h.LastOffsetDelta { // also one that was copied from a compacted log, and ends in a hole
 		s.sparse = true
-	} else if h.MaxTimestamp > s.maxTimestamp {
+	}
+	if !h.IsEmpty() && h.MaxTimestamp > s.maxTimestamp {
 		s.maxTimestamp, s.maxLast = h.MaxTimestamp, h.End()-1
 	}
 	if at-lastPosition(s.index) > interval {

@@ -22,7 +22,7 @@ type Range struct {
 	Cold bool
 	// Hollow: it is one batch, without a record that was asked for. Only PassEmpty says so.
 	Hollow        bool
-	sparse        bool // a batch may have no records
+	sparse        bool // a batch may have offsets without a record
 	transactional bool // a batch may belong to a transaction
 }
 

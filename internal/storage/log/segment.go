@@ -69,7 +69,7 @@ type segmentState struct {
 	// closed: no more appends. The sidecar is written at the next checkpoint.
 	closed bool
 	sealed bool // the sidecar is on disk and the segment is synced
-	sparse bool // a batch may have no records
+	sparse bool // a batch may have offsets without a record
 	// changes counts how often stored bytes were cut off or mended.
 	changes int
 

@@ -1,0 +1,26 @@
+package health
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops/mirrored"
+)
+
+func TestMirrors_SilenceFailsAndAPauseDoesNot(t *testing.T) {
+	if reasons, _ := ofMirrors(nil, errors.New("no answer")); (verdict.Verdict{Reasons: reasons}).Well() {
+		t.Errorf("healthy, though nobody has answered: %v", reasons)
+	}
+	for severity, want := range map[mirrored.Severity]struct {
+		lines int
+		well  bool
+	}{mirrored.Passing: {0, true}, mirrored.Warning: {1, true}, mirrored.Problem: {1, false}} {
+		reasons, _ := ofMirrors([]mirrored.Link{{Troubles: []mirrored.Trouble{{Severity: severity, Text: "of the source\x1b[2J"}}}}, nil)
+		if len(reasons) != want.lines || (verdict.Verdict{Reasons: reasons}).Well() != want.well ||
+			want.lines > 0 && strings.Contains(reasons[0].Text, "\x1b") {
+			t.Errorf("%s: %+v", severity, reasons)
+		}
+	}
+}
