@@ -4,7 +4,6 @@ import (
 	"html"
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 
@@ -36,11 +35,12 @@ func TestMirrors_EverybodyTellsOfThemAndNobodyOfThePassword(t *testing.T) {
 	source.run("topic create orders taken -p 1 -F "+login).want(t, 0)
 	hf(t, "a\nb\n", "produce", "orders", "--transaction", "-b", source.Addresses[0], "-F", login).want(t, 0)
 	p.run("topic create taken").want(t, 0)
-	if _, err := ops.CallLink(t.Context(), &ops.Conn{Client: p.Client}, link.Call{Kind: link.Stand, Link: "old", Pattern: ".*"}); err != nil {
+	conn := &ops.Conn{Client: p.Client}
+	if _, err := ops.CallLink(t.Context(), conn, link.Call{Kind: link.Stand, Link: "old", Pattern: ".*"}); err != nil {
 		t.Fatal(err)
 	}
 	p.Await("the marker is copied", func() bool {
-		all, err := ops.Mirrors(t.Context(), &ops.Conn{Client: p.Client}, "old")
+		all, err := ops.Mirrors(t.Context(), conn, "old")
 		return err == nil && all.Links[0].Rounds > 0 && all.Links[0].Topics[0].Partitions[0].End == 3
 	})
 
@@ -76,8 +76,10 @@ func TestMirrors_EverybodyTellsOfThemAndNobodyOfThePassword(t *testing.T) {
 		}
 		shown = append(shown, string(body))
 	}
-	if at := slices.IndexFunc(shown, func(s string) bool { return strings.Contains(html.UnescapeString(s), consoletest.Password) }); at >= 0 {
-		t.Errorf("the password is in:\n%s", shown[at])
+	for _, text := range shown {
+		if strings.Contains(html.UnescapeString(text), consoletest.Password) {
+			t.Errorf("the password is in:\n%s", text)
+		}
 	}
 }
 

@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"cmp"
-	"slices"
 
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/copying/source"
@@ -35,7 +34,10 @@ func addMirrors(c *risk.Cluster, links []mirrored.Link, err error) {
 				here.IsMirror, copied = true, append(copied, t.Name)
 			}
 		}
-		for _, x := range slices.DeleteFunc(slices.Clone(l.Troubles), func(x mirrored.Trouble) bool { return x.Severity == mirrored.Passing }) {
+		for _, x := range l.Troubles {
+			if x.Severity == mirrored.Passing {
+				continue
+			}
 			why := display.Clean("link " + l.Name + ": " + x.Text)
 			if x.Cause == mirrored.Unanswered {
 				c.UnknownOfClients = append(c.UnknownOfClients, why)

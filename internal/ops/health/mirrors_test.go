@@ -10,7 +10,7 @@ import (
 )
 
 func TestMirrors_SilenceFailsAndAPauseDoesNot(t *testing.T) {
-	if reasons, _ := ofMirrors(nil, errors.New("no answer")); (verdict.Verdict{Reasons: reasons}).Well() {
+	if reasons, _ := ofMirrors(nil, errors.New("no answer")); (&verdict.Health{Reasons: reasons}).Well() {
 		t.Errorf("healthy, though nobody has answered: %v", reasons)
 	}
 	for severity, want := range map[mirrored.Severity]struct {
@@ -18,7 +18,7 @@ func TestMirrors_SilenceFailsAndAPauseDoesNot(t *testing.T) {
 		well  bool
 	}{mirrored.Passing: {0, true}, mirrored.Warning: {1, true}, mirrored.Problem: {1, false}} {
 		reasons, _ := ofMirrors([]mirrored.Link{{Troubles: []mirrored.Trouble{{Severity: severity, Text: "of the source\x1b[2J"}}}}, nil)
-		if len(reasons) != want.lines || (verdict.Verdict{Reasons: reasons}).Well() != want.well ||
+		if len(reasons) != want.lines || (&verdict.Health{Reasons: reasons}).Well() != want.well ||
 			want.lines > 0 && strings.Contains(reasons[0].Text, "\x1b") {
 			t.Errorf("%s: %+v", severity, reasons)
 		}
