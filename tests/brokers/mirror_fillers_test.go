@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"holdfast/internal/copying/link"
 	"holdfast/internal/ops"
@@ -42,7 +43,7 @@ func (s sites) awaitSource(topic string) {
 }
 
 // reply describes the batches of one fetch as "[first offset, end):records", and says whether it has waited.
-func (f *txnFlock) reply(from int64, session bool) string {
+func (f *txnFlock) reply(c *kgo.Client, from int64, session bool) string {
 	f.t.Helper()
 	const wait = 2 * time.Second
 	topics, err := kadm.NewClient(f.admin).ListTopics(f.t.Context(), "orders")
@@ -56,7 +57,7 @@ func (f *txnFlock) reply(from int64, session bool) string {
 	if session {
 		q.SessionEpoch = 0
 	}
-	leader, began := f.admin.Broker(int(topics["orders"].Partitions[0].Leader)), time.Now()
+	leader, began := c.Broker(int(topics["orders"].Partitions[0].Leader)), time.Now()
 	answer, err := q.RequestWith(f.t.Context(), leader)
 	if err != nil {
 		f.t.Fatal(err)
@@ -114,13 +115,20 @@ func TestMirror_ConsumersGetNoRunOfFillers(t *testing.T) {
 				0: "[4,5):1 [5,6):0 [6,7):1", 7: "[10,11):1", 11: "[14,16):0 waited", 15: "[14,16):0 waited", 16: "waited",
 			} {
 				for _, session := range []bool{false, true} {
-					if got := s.here.reply(from, session); got != want {
+					if got := s.here.reply(s.here.admin, from, session); got != want {
 						t.Errorf("%s, from %d, session: %v: %q, want %q", when, from, session, got, want)
 					}
 				}
 			}
 		}
 		want("in the mirror")
+		versions := kversion.Stable()
+		versions.SetMaxKeyVersion(int16(kmsg.Fetch), 4)
+		old := s.here.client(kgo.MaxVersions(versions))
+		defer old.Close()
+		if got := s.here.reply(old, 7, false) + ", " + s.here.reply(old, 11, false); got != "[10,11):1, waited" {
+			t.Errorf("with version 4: %q", got)
+		}
 		s.here.wantScanned(4, 6, 10)
 
 		s.here.seek("readers", "orders", 11)
@@ -144,8 +152,36 @@ func TestMirror_ConsumersGetNoRunOfFillers(t *testing.T) {
 			s.here.produce(s.here.admin, "orders", 0, 0, 1)
 		})
 		defer func() { <-written }()
-		if got := s.here.reply(11, false); got != "[16,17):1" {
+		if got := s.here.reply(s.here.admin, 11, false); got != "[16,17):1" {
 			t.Errorf("a fetch that waits behind fillers gets %q", got)
+		}
+	})
+}
+
+// TestMirror_ConsumersPassHolesOfTheSource: the mirror's own cleaner has not been there, so nothing says that it is compacted.
+func TestMirror_ConsumersPassHolesOfTheSource(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := newSites(t, 1, 1)
+		s.there.extra = append(s.there.extra, setting("log.cleaner.backoff.ms", "500"))
+		s.here.extra = append(s.here.extra, setting("log.cleaner.backoff.ms", "3600000"))
+		s.there.begin()
+		s.here.begin()
+		s.topic("orders", 1, "cleanup.policy", "compact", "max.compaction.lag.ms", "1000")
+		c := s.there.client(kgo.DefaultProduceTopic("orders"), kgo.ManualFlushing())
+		defer c.Close()
+		for _, batch := range []string{"abb", "b", "c"} {
+			for _, key := range batch {
+				c.Produce(t.Context(), kgo.KeyStringRecord(string(key), "v"), nil)
+			}
+			if err := c.Flush(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		s.there.within(time.Minute, "the source is compacted", func() bool { return len(s.there.records("orders")) == 3 })
+		s.mirror("orders")
+		s.awaitEnd("orders", 5)
+		if got := s.here.reply(s.here.admin, 1, false); got != "[3,4):1 [4,5):1" {
+			t.Errorf("from the hole at the end of a batch: %q", got)
 		}
 	})
 }
