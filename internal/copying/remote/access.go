@@ -58,7 +58,10 @@ func (s *Source) acls(ctx context.Context) (list []source.ACL, _ *source.Error) 
 
 func (s *Source) users(ctx context.Context) (names []string, _ *source.Error) {
 	const what = "ask the source for its users"
-	answer, err := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest().RequestWith(ctx, s.client)
+	q := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
+	// Empty stands for all, as null does. Kafka 4.4 throws an exception where it has to refuse null, and never answers.
+	q.Users = []kmsg.DescribeUserSCRAMCredentialsRequestUser{}
+	answer, err := q.RequestWith(ctx, s.client)
 	if err != nil {
 		return nil, failure(what, err)
 	}
