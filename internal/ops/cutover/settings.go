@@ -22,7 +22,7 @@ func uncopied(ofSource map[string]string) (texts []string) {
 			text = fmt.Sprintf("is not valid here, and becomes %q", here)
 		case slices.Contains(keys, name):
 			text = "is not valid here, and gets the default of this cluster"
-		case !known && !slices.Contains([]string{"", "false", "none", "-1"}, value):
+		case !known && !slices.Contains([]string{"", "false", "none", "-1"}, value) && !isHarmless(name, value):
 			text = "is no setting of Holdfast"
 		case !known, value == key.Default, isHarmless(name, value):
 		case key.Ignored != "":
@@ -42,6 +42,10 @@ func isHarmless(name, value string) bool {
 	switch name {
 	case "flush.messages", "flush.ms", "message.format.version", "remote.log.copy.disable", "remote.log.delete.on.disable":
 		return true
+	case "max.decompressed.message.bytes": // the defaults of Kafka 4.4
+		return value == "2147483639"
+	case "remote.copy.lag.ms":
+		return value == "0"
 	case "min.insync.replicas":
 		return value == "1" || value == "2"
 	}
