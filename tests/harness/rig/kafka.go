@@ -26,7 +26,7 @@ var kafkaArtifacts []byte
 // HOLDFAST_PEER_KAFKA names a script that fetches them instead: "install" puts them
 // into $KAFKA_HOME/libs.
 var KafkaClasspath = sync.OnceValues(func() (string, error) {
-	home, err := kafkaHome(os.Getenv("HOLDFAST_PEER_KAFKA"))
+	home, err := kafkaHome(os.Getenv("HOLDFAST_PEER_KAFKA"), kafkaArtifacts)
 	if err != nil {
 		return "", fmt.Errorf("fetch Apache Kafka: %w", err)
 	}
@@ -36,11 +36,11 @@ var KafkaClasspath = sync.OnceValues(func() (string, error) {
 // kafkaHome returns the directory of the jars that the script installs, or, without
 // one, Maven. It is named after what says which jars they are, and there only when it
 // is complete.
-func kafkaHome(script string) (string, error) {
+func kafkaHome(script string, artifacts []byte) (string, error) {
 	if _, err := exec.LookPath("java"); err != nil {
 		return "", err
 	}
-	recipe := kafkaArtifacts
+	recipe := artifacts
 	if script != "" {
 		var err error
 		if recipe, err = os.ReadFile(script); err != nil {
@@ -72,16 +72,16 @@ func kafkaHome(script string) (string, error) {
 		return "", err
 	}
 	defer os.RemoveAll(part)
-	if err := fetchKafka(script, part); err != nil {
+	if err := fetchKafka(script, part, artifacts); err != nil {
 		return "", err
 	}
 	return home, os.Rename(part, home)
 }
 
 // fetchKafka puts the jars into the directory libs of home.
-func fetchKafka(script, home string) error {
+func fetchKafka(script, home string, artifacts []byte) error {
 	project := filepath.Join(home, "pom.xml")
-	if err := os.WriteFile(project, kafkaArtifacts, 0o644); err != nil {
+	if err := os.WriteFile(project, artifacts, 0o644); err != nil {
 		return err
 	}
 	cmd := exec.Command("mvn", "-q", "-B", "-f", project, "dependency:copy-dependencies", "-DoutputDirectory="+filepath.Join(home, "libs"))
@@ -104,6 +104,16 @@ func Kafka(tb testing.TB) string {
 		Missing(tb, "kafka", err.Error())
 	}
 	return jars
+}
+
+// KafkaOf is Kafka for another release, whose jars a project of Maven names.
+func KafkaOf(tb testing.TB, artifacts []byte) string {
+	tb.Helper()
+	home, err := kafkaHome("", artifacts)
+	if err != nil {
+		Missing(tb, "kafka", err.Error())
+	}
+	return filepath.Join(home, "libs", "*")
 }
 
 // KafkaTool is one of Apache Kafka's own tools, named by its main class.

@@ -1,0 +1,183 @@
+//go:build rig
+
+package mirror_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/tests/harness/rig"
+	"holdfast/tests/harness/sites"
+)
+
+func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// within ends when a step hangs.
+func within(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+// patient is for brokers that share a busy machine.
+var patient = kgo.RequestTimeoutOverhead(20 * time.Second)
+
+func newClient(t *testing.T, addr string) *kgo.Client {
+	return rig.NewClient(t, addr, patient, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+}
+
+// place is a partition.
+type place struct {
+	topic     string
+	partition int32
+}
+
+func placeOf(r *kgo.Record) place { return place{r.Topic, r.Partition} }
+
+// logs are records in their order.
+type logs map[place][]*kgo.Record
+
+func (l logs) count() (n int) {
+	for _, records := range l {
+		n += len(records)
+	}
+	return n
+}
+
+// text has all that a mirror must keep of a record. Nil and empty differ in it.
+func text(r *kgo.Record) string {
+	return fmt.Sprintf("offset %d, time %d of type %d, key %s, value %s, headers %#v",
+		r.Offset, r.Timestamp.UnixMilli(), r.Attrs.TimestampType(), quoted(r.Key), quoted(r.Value), r.Headers)
+}
+
+func quoted(b []byte) string {
+	if b == nil {
+		return "null"
+	}
+	return fmt.Sprintf("%q", b)
+}
+
+// read has all that is committed now. It sends fetches itself, because a consumer does not tell that it has passed the
+// empty batches or markers that a partition ends in.
+func read(t *testing.T, cl *kgo.Client, topics ...string) (all logs) {
+	t.Helper()
+	sites.Await(t, "all is read", func() (err error) {
+		all, err = tryToRead(within(t), cl, topics)
+		return err
+	})
+	return all
+}
+
+func tryToRead(ctx context.Context, cl *kgo.Client, topics []string) (logs, error) {
+	adm := kadm.NewClient(cl)
+	details, err := adm.ListTopics(ctx, topics...)
+	if err != nil || details.Error() != nil {
+		return nil, fmt.Errorf("describe %v: %v, %v", topics, err, details.Error())
+	}
+	ends, err := adm.ListCommittedOffsets(ctx, topics...)
+	if err != nil || ends.Error() != nil {
+		return nil, fmt.Errorf("ask for the ends of %v: %v, %v", topics, err, ends.Error())
+	}
+	all := logs{}
+	for _, topic := range details {
+		for _, p := range topic.Partitions {
+			at := place{p.Topic, p.Partition}
+			if all[at], err = readPartition(ctx, cl.Broker(int(p.Leader)), topic.ID, at, ends[p.Topic][p.Partition].Offset); err != nil {
+				return nil, fmt.Errorf("read %v: %w", at, err)
+			}
+		}
+	}
+	return all, nil
+}
+
+func readPartition(ctx context.Context, leader *kgo.Broker, id kadm.TopicID, at place, end int64) (records []*kgo.Record, _ error) {
+	for next := int64(0); next < end; {
+		q, p := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
+		p.Partition, p.FetchOffset, p.PartitionMaxBytes = at.partition, next, 4<<20
+		q.IsolationLevel, q.MaxWaitMillis = 1, 10
+		q.Topics = []kmsg.FetchRequestTopic{{Topic: at.topic, TopicID: id, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+		answer, err := q.RequestWith(ctx, leader)
+		if err != nil {
+			return nil, err
+		}
+		if len(answer.Topics) != 1 {
+			return nil, fmt.Errorf("error code %d", answer.ErrorCode)
+		}
+		how := kgo.ProcessFetchPartitionOpts{Offset: next, IsolationLevel: kgo.ReadCommitted(), Topic: at.topic, Partition: at.partition}
+		var got kgo.FetchPartition
+		if got, next = kgo.ProcessFetchPartition(how, &answer.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil); got.Err != nil {
+			return nil, got.Err
+		}
+		records = append(records, got.Records...)
+	}
+	return records, nil
+}
+
+// wantEqual names the first difference of each partition.
+func wantEqual(t *testing.T, what string, got, want logs) {
+	t.Helper()
+	for at, records := range want {
+		if len(got[at]) != len(records) {
+			t.Errorf("%s, %v: got %d records, want %d", what, at, len(got[at]), len(records))
+		}
+		for i := range min(len(records), len(got[at])) {
+			if a, b := text(got[at][i]), text(records[i]); a != b {
+				t.Errorf("%s, %v:\n got %s\nwant %s", what, at, a, b)
+				break
+			}
+		}
+	}
+}
+
+// group is a program that consumes in a group, in several runs.
+type group struct {
+	name   string
+	topics []string
+	seen   logs
+}
+
+// consume reads so many records, commits them and leaves. Without an offset it would begin at the start, and repeat records.
+func (g *group) consume(t *testing.T, addr string, count int) {
+	t.Helper()
+	cl := rig.NewClient(t, addr, patient, kgo.ConsumerGroup(g.name), kgo.ConsumeTopics(g.topics...), kgo.DisableAutoCommit(),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(200*time.Millisecond), kgo.FetchMaxPartitionBytes(8<<10))
+	defer cl.Close()
+	ctx := within(t)
+	for count > 0 {
+		fetches := cl.PollRecords(ctx, count)
+		if ctx.Err() != nil {
+			t.Fatalf("group %s still waits for %d records", g.name, count)
+		}
+		for r := range fetches.RecordsAll() {
+			g.seen[placeOf(r)] = append(g.seen[placeOf(r)], r)
+			count--
+		}
+	}
+	must(t, cl.CommitUncommittedOffsets(ctx))
+}
+
+// committed are a group's offsets.
+func committed(t *testing.T, cl *kgo.Client, group string) (offsets kadm.OffsetResponses) {
+	t.Helper()
+	sites.Await(t, "group "+group+" tells its offsets", func() (err error) {
+		if offsets, err = kadm.NewClient(cl).FetchOffsets(within(t), group); err != nil {
+			return err
+		}
+		return offsets.Error()
+	})
+	return offsets
+}
