@@ -318,6 +318,30 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
+		text: "Topics and groups move in from Apache Kafka 4.4 and 2.8 with the same offsets and records, " +
+			"under load and with kills on both sides",
+		suites: "mirror",
+		tests:  "TestMoveFromKafka44 TestMoveFromKafka28 TestMoveWithoutTopicIDs TestMoveOverSASLWithACLs",
+	},
+	{
+		text:    "A Kafka Streams program with exactly-once moves in from Apache Kafka, and its results are exact",
+		suites:  "mirror",
+		tests:   "TestStreamsMoveWithExactlyOnce",
+		figures: true,
+	},
+	{
+		text:   "A mirror stops and keeps the records that its source loses in a power cut, and pauses at messages from before Kafka 0.11",
+		suites: "mirror",
+		tests:  "TestKafkaLosesRecordsInPowerCut TestOldMessageFormatPauses",
+		plain:  true,
+	},
+	{
+		text:    "When a site is killed, its standby has every record from before the loss window, and no group is ahead of its results",
+		suites:  "mirror",
+		tests:   "TestStandbyKeepsItsWindow",
+		figures: true,
+	},
+	{
 		text:   "The console works behind nginx under a path, and shows the records of Confluent's Python serializers in Chromium",
 		suites: "console",
 		plain:  true,

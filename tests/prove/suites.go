@@ -101,6 +101,7 @@ var suites = []suite{
 		args: []string{"-run", "^TestKillNothingIsLost$"}},
 	{name: "powercut-tls", pkg: "./tests/faults/powercut", tags: "rig", full: 10 * time.Minute, parallel: 2, once: true, env: overTLS,
 		args: []string{"-run", "NothingIsLost$"}},
+	{name: "mirror", pkg: "./tests/compat/mirror", tags: "rig", full: 30 * time.Minute, parallel: 3},
 	{name: "console", pkg: "./tests/compat/console", tags: "rig", full: 20 * time.Minute},
 	{name: "install", pkg: "./tests/release/install", tags: "rig", full: 40 * time.Minute, parallel: 1},
 	{name: "quickstart", pkg: "./tests/release/quickstart", tags: "rig", full: 10 * time.Minute, alone: true,
