@@ -101,6 +101,7 @@ type Topic struct {
 	LeaderThrottled, FollowerThrottled ReplicaList
 
 	Mirrored bool // it is or was a mirror. No setting says so, but the metadata
+	Copied   bool // it still is one
 }
 
 // ReplicaList is a checked list of replicas, PARTITION:BROKER,... or * for all.

@@ -12,12 +12,14 @@ import (
 	"holdfast/internal/copying/mirror"
 	"holdfast/internal/copying/remote"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
 	"holdfast/internal/serving/admin"
 )
 
 func newMirrors(n *Node) *mirror.Service {
 	return mirror.New(mirror.Options{Self: n.dir.Identity().NodeID, Clock: n.o.Env.Clock, Log: n.o.Log, Config: n.o.Config,
-		Quorum: n.quorum, Broker: n.broker, Groups: n.coord, Send: n.send, Open: n.openSource})
+		Quorum: n.quorum, Broker: n.broker, Groups: n.coord, Send: n.send, Open: n.openSource,
+		Clean: func(p *partition.Partition) { n.cleaner.Watch(p) }})
 }
 
 func (n *Node) openSource(properties []config.Setting) (mirror.Source, error) {

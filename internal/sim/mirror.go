@@ -187,6 +187,8 @@ func (n *node) copy() {
 		return
 	}
 	for _, r := range n.order {
+		// The source's settings never change, and a world is too short to wait until they are read again.
+		r.p.NotePolicyRead(stampOf(n.w.moment().Add(3*time.Second-n.w.upTo(2*time.Second))), stampOf(n.w.moment()))
 		epoch := r.p.Offsets().Epoch
 		if _, stopped := t.Mirror.DivergenceOf(r.id.Partition); r.id.TopicID != t.ID || stopped || !r.p.Mirror(epoch).Leads() {
 			continue

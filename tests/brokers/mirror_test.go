@@ -28,6 +28,9 @@ func TestMirror_KeepsOffsetsThroughKillsOnBothSides(t *testing.T) {
 		s.there.mustTrim("orders", 4)
 		s.mirror("orders")
 		s.wantEqual("orders", 6)
+		if skipped := s.awaitEnd("orders", 10).Skipped; skipped > 0 {
+			t.Errorf("a first copy has skipped %d offsets", skipped)
+		}
 
 		p := s.there.producer("shop", kgo.ProducerBatchCompression(kgo.ZstdCompression()))
 		for round := range uint64(2) {
@@ -118,6 +121,13 @@ func TestMirror_ASourceThatLosesRecords(t *testing.T) {
 					t.Errorf("%v, want it %s", trouble, want)
 				}
 				s.wantItStaysDiverged(copied)
+				if err := s.promote(link.Promotion{Force: true}); err != nil {
+					t.Fatal(err)
+				}
+				s.here.within(time.Minute, "all that only the source has is named", func() bool {
+					late := s.status().Watch.Late
+					return len(late) == 1 && late[0].From == test.at
+				})
 			})
 		})
 	}

@@ -3,6 +3,7 @@ package controller
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -35,7 +36,7 @@ type SetLink struct {
 // RemoveLink ends a link whose topics are promoted or deleted.
 type RemoveLink struct{ Link string }
 
-// EndRound stores when a round of a standby began.
+// EndRound stores when a round began.
 type EndRound struct {
 	Link, Pattern string
 	After         int64 // Link.Rounds when it began
@@ -60,6 +61,10 @@ type PromoteMirrors struct {
 type PromotedTopic struct {
 	ID   kafka.TopicID
 	Ends []kafka.Offset
+	// Hold gives it the hold of a forced promotion: retention would at once delete records that a group has not read.
+	Hold bool
+	// Groups and GroupsMax are its source's retention.groups, which it goes on waiting for, and their limit.
+	Groups, GroupsMax string
 }
 
 // linkTo is a copy of the link, or a new one. It refuses another source than the link has.
@@ -138,7 +143,7 @@ func (d *decision) detach(t *meta.Topic) {
 
 func (c EndRound) decide(d *decision) (Reply, error) {
 	l := d.image.Link(c.Link)
-	if l == nil || l.Pattern == "" || l.Pattern != c.Pattern || l.Rounds != c.After {
+	if l == nil || l.Pattern != c.Pattern || l.Rounds != c.After {
 		return Reply{}, refuse(kafka.ErrPolicyViolation, "link %s has changed since the round began", clip(c.Link))
 	}
 	next := *l
@@ -155,22 +160,22 @@ func (c PromoteMirrors) decide(d *decision) (Reply, error) {
 	case c.Skip < 0 || c.Skip > SkipOffsetsMax || c.Skip > 0 && !c.Force:
 		return Reply{}, refuse(kafka.ErrInvalidRequest, "only a forced promotion skips offsets, and at most %d", int64(SkipOffsetsMax))
 	}
-	ends := map[kafka.TopicID][]kafka.Offset{}
+	asked := map[kafka.TopicID]PromotedTopic{}
 	for _, t := range c.Topics {
-		ends[t.ID] = t.Ends
+		asked[t.ID] = t
 		if here := d.image.Served().TopicByID(t.ID); here == nil || here.Mirror == nil || here.Mirror.Link != c.Link {
 			return Reply{}, refuse(kafka.ErrUnknownTopicID, "topic %s is no mirror of link %s; run the command again", t.ID, c.Link)
 		}
 	}
 	var reply Reply
 	for t := range d.image.TopicsOf(c.Link) {
-		if _, named := ends[t.ID]; !t.Mirror.IsCopying() || t.Deleted != nil || !named && !c.All {
+		if _, named := asked[t.ID]; !t.Mirror.IsCopying() || t.Deleted != nil || !named && !c.All {
 			continue
 		}
-		if err := c.check(t, ends[t.ID]); err != nil {
+		if err := cmp.Or(c.check(t, asked[t.ID].Ends), d.adoptGroups(t, asked[t.ID])); err != nil {
 			return Reply{}, err
 		}
-		c.promote(d, t, ends[t.ID])
+		c.promote(d, t, asked[t.ID])
 		reply.Topics = append(reply.Topics, TopicResult{Name: t.Name, ID: t.ID, Partitions: len(t.Partitions)})
 	}
 	if c.All && l.Pattern != "" {
@@ -203,12 +208,32 @@ func (c PromoteMirrors) check(t *meta.Topic, ends []kafka.Offset) *Error {
 	return nil
 }
 
+// adoptGroups adds the source's named groups to those of the topic. Its limit comes along only where the topic names none.
+func (d *decision) adoptGroups(t *meta.Topic, asked PromotedTopic) *Error {
+	own := t.Configs[config.GroupsKey]
+	if asked.Groups == "" {
+		return nil
+	}
+	after := maps.Clone(t.Configs)
+	after[config.GroupsKey] = string(config.ParseGroups(own + "," + asked.Groups))
+	if own == "" && asked.GroupsMax != "" {
+		after[config.GroupsMaxKey] = asked.GroupsMax
+	}
+	if err := config.ValidateTopic(after); err != nil {
+		return refuse(kafka.ErrInvalidConfig, "topic %s cannot wait for the groups that its source names: %v", t.Name, err)
+	}
+	d.emitDifference(meta.TopicResource(t.Name), t.Configs, after)
+	return nil
+}
+
 // promote begins new leader epochs, so that no copy and no trim that is under way meets a producer's records.
-func (c PromoteMirrors) promote(d *decision, t *meta.Topic, ends []kafka.Offset) {
+func (c PromoteMirrors) promote(d *decision, t *meta.Topic, asked PromotedTopic) {
 	m := *t.Mirror
-	m.Phase, m.Ends, m.Skip = meta.Promoted, ends, c.Skip
+	m.Phase, m.Ends, m.Skip = meta.Promoted, asked.Ends, c.Skip
 	if c.Force {
 		m.Phase = meta.Forced
+	}
+	if c.Force || asked.Hold {
 		fate := t.Fate
 		fate.HeldUntil = max(fate.HeldUntil, cmp.Or(c.At, d.in.Now)+kafka.Timestamp(ForcedHold.Milliseconds()))
 		d.emit(&meta.TopicFate{ID: t.ID, Name: t.Name, Fate: fate})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
@@ -153,18 +154,25 @@ func (d *decision) follow(t *meta.Topic, link string, source SourceTopic) *Error
 	if err := checkMirrorOf(t, link, source.SourceID); err != nil {
 		return err
 	}
-	if t.Mirror.SourceID.IsZero() && !source.SourceID.IsZero() {
-		m := *t.Mirror
-		m.SourceID = source.SourceID
-		d.emit(&m)
-	}
+	m := *t.Mirror
+	m.SourceID = cmp.Or(m.SourceID, source.SourceID)
 	if source.Settings != nil {
-		d.emitDifference(meta.TopicResource(t.Name), t.Configs, WithFollowed(t, source.Settings))
+		after := WithFollowed(t, source.Settings)
+		m.WasCompacted = m.WasCompacted || Compacts(t.Configs) && !Compacts(after)
+		d.emitDifference(meta.TopicResource(t.Name), t.Configs, after)
+	}
+	if m.SourceID != t.Mirror.SourceID || m.WasCompacted != t.Mirror.WasCompacted {
+		d.emit(&m)
 	}
 	if source.Partitions <= len(t.Partitions) {
 		return nil
 	}
 	return d.growTopic(t, &MorePartitions{Topic: t.Name, Count: source.Partitions}, &TopicResult{})
+}
+
+// Compacts reports whether a mirror with these settings is compacted. It always has a policy of its own.
+func Compacts(settings map[string]string) bool {
+	return strings.Contains(settings["cleanup.policy"], "compact")
 }
 
 // WithFollowed are the settings of a mirror once it has those of its source.

@@ -19,7 +19,8 @@ type Link struct {
 	// Pattern chooses the topics of a standby, now and later; empty: the link is none.
 	Pattern string
 	Since   kafka.Timestamp // it has this pattern
-	// Rounds counts the finished rounds of a standby. The last began at RoundAt, which is 0 before the first of this pattern,
+	// Rounds counts the finished rounds: of a standby, or those that read the settings of compacted mirrors.
+	// The last began at RoundAt, which is 0 before the first of this pattern,
 	// and left out so many topics, partitions and groups.
 	Rounds  int64
 	RoundAt kafka.Timestamp
@@ -63,6 +64,8 @@ type Mirror struct {
 	Ends     []kafka.Offset
 	Skip     int64
 	Diverged []Divergence // ascending
+	// WasCompacted: the source has compacted it, and no longer does. The copy may still have missed a tombstone.
+	WasCompacted bool
 }
 
 // IsCopying reports whether only the link writes to the topic. m may be nil.
@@ -200,7 +203,7 @@ func (m *Mirror) body(dst []byte) []byte {
 		dst = bin.AppendUvarint(dst, uint32(d.Partition))
 		dst = bin.AppendString(bin.AppendVarlong(dst, int64(d.At)), d.Reason, true)
 	}
-	return dst
+	return bin.AppendBool(dst, m.WasCompacted)
 }
 
 func decodeMirror(r *bin.Reader) *Mirror {
@@ -217,6 +220,7 @@ func decodeMirror(r *bin.Reader) *Mirror {
 		m.Diverged = append(m.Diverged, Divergence{Partition: kafka.PartitionIndex(bounded(r, math.MaxInt32)),
 			At: kafka.Offset(r.Varlong()), Reason: text(r, textMax)})
 	}
+	m.WasCompacted = flag(r)
 	return m
 }
 
@@ -231,5 +235,6 @@ func (m *Mirror) text() string {
 	if m == nil {
 		return ""
 	}
-	return fmt.Sprintf(" %s of %q %s ends %v+%d diverged %v", m.Phase, m.Link, m.SourceID, m.Ends, m.Skip, m.Diverged)
+	return fmt.Sprintf(" %s of %q %s ends %v+%d diverged %v was compacted %t", m.Phase, m.Link, m.SourceID, m.Ends, m.Skip,
+		m.Diverged, m.WasCompacted)
 }

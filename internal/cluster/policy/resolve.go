@@ -29,7 +29,7 @@ func InForce(b *config.Broker, t *meta.Topic) (config.Topic, []config.Doubt) {
 		}
 		settings = held
 	}
-	settings.Mirrored = t.Mirror != nil
+	settings.Mirrored, settings.Copied = t.Mirror != nil, t.Mirror.IsCopying()
 	if t.Mirror.IsCopying() {
 		settings.RetentionMs, settings.RetentionBytes = -1, -1
 	}

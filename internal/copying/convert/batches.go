@@ -46,7 +46,7 @@ func batchesOf(data []byte, aborted []source.Aborted) iter.Seq2[batch, *source.E
 func firstBatch(data []byte) (batch, *source.Error) {
 	if record.IsOldFormat(data) {
 		return batch{}, source.Errorf(source.OldFormat, "the source has messages in a format from before Kafka 0.11, which Holdfast "+
-			"does not store; wait until retention has deleted them there, or copy this topic with MirrorMaker 2")
+			"does not store; raise message.format.version there and let retention delete them, or copy it with MirrorMaker 2")
 	}
 	if len(data) < record.HeaderSize {
 		return batch{}, nil

@@ -77,6 +77,10 @@ type Promotion struct {
 type Ends struct {
 	ID   kafka.TopicID  `json:"id"`
 	Ends []kafka.Offset `json:"ends"`
+	// These are those of controller.PromotedTopic.
+	Hold      bool   `json:"hold,omitzero"`
+	Groups    string `json:"groups,omitzero"`
+	GroupsMax string `json:"groups_max,omitzero"`
 }
 
 // Answer has the fields that the Kind names, or Error.

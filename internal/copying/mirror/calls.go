@@ -63,7 +63,8 @@ func (s *Service) order(ctx context.Context, call link.Call, submit Submit) (res
 		p := call.Promotion
 		promote := controller.PromoteMirrors{Link: call.Link, All: p.All, Force: p.Force, Skip: p.Skip, At: s.o.Broker.Confirmer().Stamp()}
 		for _, t := range p.Topics {
-			promote.Topics = append(promote.Topics, controller.PromotedTopic{ID: t.ID, Ends: t.Ends})
+			promote.Topics = append(promote.Topics, controller.PromotedTopic{ID: t.ID, Ends: t.Ends, Hold: t.Hold,
+				Groups: t.Groups, GroupsMax: t.GroupsMax})
 		}
 		command = promote
 	}

@@ -20,6 +20,7 @@
 //	copier.go    the partitions of one link: routes, throttle, divergences
 //	lane.go      those that one broker of the source leads
 //	trim.go      following the source's log start
+//	compaction.go only under a policy that the source has confirmed
 //	keeper.go    the controller's look at a link, and a standby's rounds
 //	follow.go    topics, partitions and settings of the source; writes there after a promotion
 //	groups.go    committing offsets of groups here

@@ -179,6 +179,9 @@ func (k *keeper) alter(ctx context.Context, l meta.Link, v survey) (listed []lin
 			continue
 		}
 		x := controller.FollowedTopic{ID: t.ID, SourceTopic: v.topic(t.Name)}
+		if x.Settings == nil && isCompacted(t) { // it may be compacted no longer
+			x.Settings = map[string]string{}
+		}
 		adopts := t.Mirror.SourceID.IsZero() && !there.ID.IsZero()
 		if adopts && progress == nil {
 			progress, _ = k.s.progress(ctx, image, l.Name)
@@ -215,10 +218,11 @@ func hasPassed(t *meta.Topic, progress map[kafka.TopicIDPartition]link.Progress)
 // producer that was forgotten goes on writing there.
 func (k *keeper) watchPromoted(ctx context.Context, from Source, l meta.Link, cluster source.Cluster) error {
 	var promoted []*meta.Topic
-	counts := map[string]int{}
+	counts, isAnother := map[string]int{}, map[string]bool{}
 	for t := range k.s.o.Quorum.Image().TopicsOf(l.Name) {
-		if there, gone := cluster.Find(l.Source, t.Name, t.Mirror.SourceID); gone == nil && !t.Mirror.IsCopying() {
-			promoted, counts[t.Name] = append(promoted, t), len(there.Partitions)
+		there, gone := cluster.Find(l.Source, t.Name, t.Mirror.SourceID)
+		if (gone == nil || gone.Cause == source.Recreated) && !t.Mirror.IsCopying() { // a producer may have its topic created
+			promoted, counts[t.Name], isAnother[t.Name] = append(promoted, t), len(there.Partitions), gone != nil
 		}
 	}
 	ctx, cancel := k.s.within(ctx)
@@ -232,7 +236,14 @@ func (k *keeper) watchPromoted(ctx context.Context, from Source, l meta.Link, cl
 	for _, t := range promoted {
 		for i, end := range ends[t.Name] {
 			index := kafka.PartitionIndex(i)
-			if from := max(t.Mirror.End(index), 0); end > from {
+			from := max(t.Mirror.End(index), 0)
+			if d, diverged := t.Mirror.DivergenceOf(index); diverged {
+				from = min(from, d.At)
+			}
+			if isAnother[t.Name] {
+				from = 0
+			}
+			if end > from {
 				late, offsets = append(late, link.Late{Topic: t.Name, Partition: index, From: from, To: end}), offsets+int64(end-from)
 			}
 		}

@@ -97,7 +97,7 @@ func (s *Service) commitSome(ctx context.Context, call link.Call, commits []sour
 	code := kafka.ErrNone
 	for range loadTries {
 		// Just before the commit: a round that has outlasted a promotion would move a group that reads here by now.
-		topics, refused := committable(s.o.Quorum.Image(), call, commits)
+		topics, refused := committable(s.o.Quorum.Image(), call, commits, s.o.Broker.Settings().OffsetMetadataMax)
 		if refused != nil {
 			return refused
 		}
@@ -125,12 +125,15 @@ func (s *Service) commitSome(ctx context.Context, call link.Call, commits []sour
 }
 
 // committable finds the topics of the commits, if the link may commit for them. Only rounds do for a standby.
-func committable(image *meta.Image, call link.Call, commits []source.Commit) (map[string]kafka.TopicID, *source.Error) {
+func committable(image *meta.Image, call link.Call, commits []source.Commit, metadataMax int) (map[string]kafka.TopicID, *source.Error) {
 	ids := map[string]kafka.TopicID{}
 	for _, c := range commits {
 		switch t := image.Served().TopicByName(c.Topic); {
 		case t == nil || t.Mirror == nil || t.Mirror.Link != call.Link || c.Partition < 0 || int(c.Partition) >= len(t.Partitions):
 			return nil, source.Errorf(source.Refused, "%s-%d is no mirror of link %s", c.Topic, c.Partition, call.Link)
+		case len(c.Metadata) > metadataMax: // said in a dry run too, before any group has moved
+			return nil, source.Errorf(source.Refused, "its offset in %s-%d has %d bytes of metadata; raise offset.metadata.max.bytes here, "+
+				"which is %d", c.Topic, c.Partition, len(c.Metadata), metadataMax)
 		case c.Offset < 0:
 			return nil, source.Errorf(source.Refused, "%d is no offset", c.Offset)
 		case t.Mirror.IsStandby() && call.Kind != link.CopyGroups:

@@ -96,7 +96,7 @@ func (k *keeper) look(ctx context.Context) time.Duration {
 		return RoundEvery
 	case err != nil:
 	case l.Pattern == "":
-		_, listed, err = k.follow(ctx, from, *l)
+		listed, err = k.followOnly(ctx, from, *l)
 	default:
 		listed, err = k.round(ctx, from, *l)
 	}

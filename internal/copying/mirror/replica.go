@@ -60,7 +60,7 @@ type sight struct {
 
 func newReplica(who identity, p *partition.Partition, now time.Time) *replica {
 	r := &replica{identity: who, p: p}
-	r.course.Begin(convert.Tail{}, false)
+	r.course.Begin(convert.Tail{Last: kafka.NoOffset}, false)
 	r.shown.Store(&sight{state: link.Checking, stopped: now, course: r.course})
 	if d := who.stopped; d.Reason != "" {
 		r.halt(now, link.Diverged, divergedAt(d.At, d.Reason), nil)

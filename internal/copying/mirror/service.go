@@ -19,6 +19,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/broker"
+	"holdfast/internal/replication/partition"
 )
 
 const (
@@ -45,6 +46,8 @@ type Options struct {
 	Broker *broker.Broker
 	Groups *coord.Coordinator
 	Send   func(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, request, response wire.Message) error
+	// Clean has the cleaner look at a replica again.
+	Clean func(*partition.Partition)
 	// Open makes the source of a link from its properties. It does not connect.
 	Open func(properties []config.Setting) (Source, error)
 }

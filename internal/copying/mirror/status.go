@@ -106,7 +106,7 @@ func (s *Service) statusOf(ctx context.Context, image *meta.Image, l *meta.Link)
 			continue
 		}
 		topic := link.Topic{Name: t.Name, ID: t.ID, SourceID: t.Mirror.SourceID, Phase: t.Mirror.Phase.String(), Settings: t.Configs,
-			Ends: t.Mirror.Ends, HeldUntil: t.HeldUntil}
+			WasCompacted: t.Mirror.WasCompacted, Ends: t.Mirror.Ends, HeldUntil: t.HeldUntil}
 		for _, state := range t.Partitions {
 			p, told := progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: state.Index}]
 			if !told {

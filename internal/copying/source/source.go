@@ -120,7 +120,9 @@ type Group struct {
 	Name    string   `json:"name"`
 	Members int      `json:"members,omitzero"`
 	Commits []Commit `json:"commits,omitzero"`
-	Error   *Error   `json:"error,omitzero"` // its offsets are not known
+	// Shares are the topics that the members of a share group read. It has no committed offsets, and cannot move.
+	Shares []string `json:"shares,omitzero"`
+	Error  *Error   `json:"error,omitzero"` // its offsets are not known
 }
 
 // Commit is a committed offset.

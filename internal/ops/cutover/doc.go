@@ -24,4 +24,5 @@
 //	obstacles.go  judges whether mirrors may be promoted
 //	promote.go    the order of a promotion
 //	leaders.go    what the leaders here say of promoted partitions
+//	overdue.go    unread records that retention would take at a promotion
 package cutover

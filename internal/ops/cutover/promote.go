@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/controller"
+	"holdfast/internal/config"
 	"holdfast/internal/copying/link"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops/failure"
@@ -36,6 +37,10 @@ type Opening struct {
 	// Skipped counts offsets that the source had deleted before they were copied.
 	Skipped   int64 `json:"skipped,omitzero"`
 	Compacted bool  `json:"compacted,omitzero"`
+	// Overdue: a group has not read records that are older than retention.ms, so the topic is held for a day.
+	Overdue bool `json:"overdue,omitzero"`
+	// Groups are the source's retention.groups, which it goes on waiting for.
+	Groups string `json:"retention_groups,omitzero"`
 }
 
 // PromotionPlan is what a Promotion would do, or has done.
@@ -58,12 +63,13 @@ type PromotionPlan struct {
 	Open    bool `json:"open"`
 	// Raised are the groups whose offsets lay below the starts, after a forced promotion.
 	Raised []Move `json:"raised,omitzero"`
-	// Held are the topics whose retention waits, after a forced promotion.
+	// Held are the topics whose retention waits for a day.
 	Held []string `json:"held,omitzero"`
 
 	scope    scope
 	sight    sight
 	compared map[kafka.TopicID]bool
+	overdue  map[string]bool
 }
 
 // IsDue reports whether anything is left to promote.
@@ -125,7 +131,8 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 func (p PromotionPlan) openings(r Promotion) []Opening {
 	list := []Opening{}
 	for _, t := range p.scope.topics {
-		o := Opening{Topic: t.Name, Bytes: bytesOf(t), Compacted: isCompacted(t)}
+		o := Opening{Topic: t.Name, Bytes: bytesOf(t), Compacted: isCompacted(t), Overdue: p.overdue[t.Name],
+			Groups: p.sight.settings[t.Name][config.GroupsKey]}
 		for _, x := range t.Partitions {
 			end := x.End
 			if !r.Force { // a hole at the source's end is filled
@@ -164,7 +171,7 @@ func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 	if p.Obstacles, err = l.compareCompacted(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
 		return err
 	}
-	p.Groups = p.moves()
+	p.Groups, p.overdue = p.moves(), l.overdue(ctx, p.scope.topics, p.sight)
 	if err := l.raise(ctx, p.Groups, true); err != nil {
 		return err
 	}
@@ -233,7 +240,7 @@ func (s sight) covers(later sight) bool {
 func (r Promotion) needsComparison(t link.Topic, now time.Time) bool {
 	kept, err := strconv.ParseInt(t.Settings["delete.retention.ms"], 10, 64)
 	isRecent := err == nil && !r.VerifiedAt.IsZero() && !r.VerifiedAt.After(now) && now.Sub(r.VerifiedAt).Milliseconds() < kept
-	return isCompacted(t) && !isRecent
+	return isCompacted(t) && !isRecent || t.WasCompacted
 }
 
 // compareCompacted begins after the last write. The time to confirm comes on top of VerifiedAt, so Promote asks again.
@@ -242,7 +249,7 @@ func (l Link) compareCompacted(ctx context.Context, r Promotion, p *PromotionPla
 	for _, t := range p.scope.topics {
 		if r.needsComparison(t, l.Conn.Clock.Now()) && !p.compared[t.ID] {
 			for _, x := range t.Partitions {
-				jobs = append(jobs, job{topic: t, partition: x.Partition, end: p.sight.ends.Of(t.Name, x.Partition)})
+				jobs = append(jobs, job{topic: t, partition: x.Partition, end: p.sight.ends.Of(t.Name, x.Partition), byKey: true})
 			}
 			p.compared[t.ID] = true
 		}
@@ -356,7 +363,8 @@ func (l Link) enter(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 	}
 	order := link.Promotion{All: r.Topics.IsAll(), Force: r.Force, Skip: r.Skip}
 	for i, t := range p.scope.topics {
-		order.Topics = append(order.Topics, link.Ends{ID: t.ID, Ends: p.Topics[i].Ends})
+		order.Topics = append(order.Topics, link.Ends{ID: t.ID, Ends: p.Topics[i].Ends, Hold: p.Topics[i].Overdue,
+			Groups: p.Topics[i].Groups, GroupsMax: p.sight.settings[t.Name][config.GroupsMaxKey]})
 	}
 	if _, err = l.call(ctx, link.Call{Kind: link.Promote, Promotion: &order}); err != nil {
 		return failure.WithFix(err, "`%s` shows whether the topics were promoted. The command can be run again.", StatusCommand(l.Name))
@@ -390,12 +398,12 @@ func (l Link) open(ctx context.Context, r Promotion, p *PromotionPlan) error {
 		return all.closed(promoted), nil
 	})
 	p.Open = err == nil && waits == ""
-	forced := slices.DeleteFunc(promoted, func(t link.Topic) bool { return t.Phase != forcedPhase })
-	for _, t := range forced {
+	for _, t := range promoted {
 		if t.HeldUntil != 0 {
 			p.Held = append(p.Held, t.Name)
 		}
 	}
+	forced := slices.DeleteFunc(promoted, func(t link.Topic) bool { return t.Phase != forcedPhase })
 	if err == nil && len(forced) > 0 { // also while one partition is down: the consumers of the others may start
 		if p.Raised, err = l.belowStarts(ctx, forced, all); err == nil {
 			err = l.raise(ctx, p.Raised, false)

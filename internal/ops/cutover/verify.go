@@ -40,6 +40,7 @@ type job struct {
 	topic     link.Topic
 	partition kafka.PartitionIndex
 	end       kafka.Offset
+	byKey     bool // also if the topic is no longer compacted
 	// unfinished is why that is not all.
 	unfinished *source.Error
 }
@@ -163,7 +164,7 @@ type sides interface {
 
 // compare returns what it has found also if it cannot finish.
 func compare(ctx context.Context, j job, s sides, keysMax int) Comparison {
-	c := Comparison{Topic: j.topic.Name, Partition: j.partition, Compacted: isCompacted(j.topic), To: max(0, j.end),
+	c := Comparison{Topic: j.topic.Name, Partition: j.partition, Compacted: j.byKey || isCompacted(j.topic), To: max(0, j.end),
 		Unfinished: j.unfinished}
 	t := tally{into: &c, isWhole: j.topic.IsCopying()}
 	if c.Compacted {

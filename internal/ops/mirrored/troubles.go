@@ -232,7 +232,7 @@ func ofTombstones(s link.Status) (found []finding) {
 
 func ofPromoted(s link.Status) (found []finding) {
 	for _, t := range s.Topics {
-		if s.Crowded && t.HeldUntil != 0 && t.Phase == "forced" {
+		if s.Crowded && t.HeldUntil != 0 && !t.IsCopying() {
 			until := time.UnixMilli(int64(t.HeldUntil)).UTC().Format(time.RFC3339)
 			found = append(found, finding{severity: Warning, cause: Held, topic: t.Name, place: t.Name,
 				predicate: "a disk is nearly full, and retention waits after the forced promotion", detail: "it goes on at " + until})

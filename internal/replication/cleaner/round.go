@@ -74,7 +74,7 @@ func (j *Job) look(p Replica, sealed kafka.Offset) (x look, err error) {
 	now := j.Now()
 	p.Ripen(now)
 	marks, held := p.Cleanable(j.Settings.ReplicaWait)
-	x.View = compaction.View{HighWatermark: marks.HighWatermark, LastStable: marks.LastStable, Now: now, Asked: j.Asked,
+	x.View = compaction.View{HighWatermark: marks.HighWatermark, LastStable: marks.LastStable, Now: now, Asked: j.Asked, Copied: c.Copied,
 		Wanted: marks.Wanted, Full: j.Full, Everywhere: j.Faults.everywhere(marks.Everywhere, marks.HighWatermark)}
 	if err := p.Log().Layout(&x.View); err != nil {
 		return x, err

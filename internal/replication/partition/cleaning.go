@@ -78,6 +78,9 @@ func (p *Partition) Cleanable(patience time.Duration) (Cleanable, error) {
 	defer p.release(&a)
 	o := p.offsetsLocked()
 	c := Cleanable{HighWatermark: o.HighWatermark, LastStable: o.LastStable, Behind: kafka.NoBroker}
+	if p.config.Load().Copied {
+		c.LastStable = min(c.LastStable, p.mu.policy.confirmedEnd())
+	}
 	switch f := &p.mu.following; {
 	case p.errLocked() != nil:
 		return c, p.errLocked()

@@ -156,3 +156,38 @@ func (p *Partition) IsMirror() bool {
 	defer p.mu.Unlock()
 	return p.mu.term.IsMirror
 }
+
+// sourcePolicy is how far a replica of a mirror may be compacted. The source may have changed to cleanup.policy=delete, and
+// then keeps every record that it has taken since. So records count once its settings were read after they had arrived.
+type sourcePolicy struct {
+	confirmed, seen kafka.Offset
+	seenAt          kafka.Timestamp
+}
+
+// stampsApart is by how many milliseconds the cluster's time may differ on two brokers.
+const stampsApart = 2000
+
+func (s *sourcePolicy) confirmedEnd() kafka.Offset {
+	if s == nil {
+		return 0
+	}
+	return s.confirmed
+}
+
+// NotePolicyRead tells a replica of a mirror when the reading of the settings began that it goes by. Both times are the cluster's.
+// It reports whether more may be compacted now.
+func (p *Partition) NotePolicyRead(readAt, now kafka.Timestamp) (more bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.mu.policy == nil {
+		p.mu.policy = &sourcePolicy{}
+	}
+	s := p.mu.policy
+	if readAt > s.seenAt+stampsApart {
+		more, s.confirmed = s.seen > s.confirmed, s.seen
+	}
+	if s.confirmed == s.seen {
+		s.seen, s.seenAt = p.offsetsLocked().HighWatermark, now
+	}
+	return more
+}

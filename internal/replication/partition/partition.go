@@ -162,9 +162,10 @@ type Partition struct {
 		pushes    *pushes // of a leader; nil before the first small append of its epoch
 		sent      lastSent
 		blind     isr.BlindSpot
-		lastCut   *Cut     // since the partition was opened; nil without one
-		reaping   *reaping // nil where compaction has never mattered
-		heeded    *heeded  // nil where no group was ever named
+		lastCut   *Cut          // since the partition was opened; nil without one
+		reaping   *reaping      // nil where compaction has never mattered
+		policy    *sourcePolicy // nil where it was never a compacted mirror
+		heeded    *heeded       // nil where no group was ever named
 		// high is the largest high watermark that this replica knew when its role
 		// began (see highLocked). Nothing below it is ever cut.
 		high  kafka.Offset

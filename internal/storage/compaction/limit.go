@@ -9,6 +9,8 @@ type Marks struct {
 	LastStable    kafka.Offset // no transaction is open below it
 	Active        kafka.Offset // where the segment begins that is being written
 	Young         kafka.Offset // the first record that min.compaction.lag.ms protects
+	// Copied: it is a mirror, and LastStable is where the records end whose policy the source has confirmed.
+	Copied bool
 }
 
 // HeldByLag is what Limit says of records that are too young.
@@ -17,12 +19,16 @@ const HeldByLag = "min.compaction.lag.ms"
 // Limit is where cleaning ends, exclusive, and what holds it up.
 func (m Marks) Limit() (kafka.Offset, string) {
 	limit, why := m.Active, "the segment that is being written to close"
+	unstable := "a transaction that is open"
+	if m.Copied {
+		unstable = "the source to confirm the cleanup.policy of the mirror"
+	}
 	for _, x := range [...]struct {
 		at  kafka.Offset
 		why string
 	}{
 		{m.HighWatermark, "records that are not committed yet"},
-		{m.LastStable, "a transaction that is open"},
+		{m.LastStable, unstable},
 		{m.Young, HeldByLag},
 	} {
 		if x.at < limit {

@@ -29,6 +29,7 @@ type View struct {
 	Ledger   Ledger
 	// Everywhere and Wanted: see Told.
 	HighWatermark, LastStable, Everywhere, Wanted kafka.Offset
+	Copied                                        bool // see Marks
 	Now                                           kafka.Timestamp
 	// Asked: somebody wants everything below it cleaned now, whatever the ratio.
 	Asked kafka.Offset
@@ -110,7 +111,7 @@ func Decide(v View, s Settings) Plan {
 // measure finds the limit and counts the bytes. It returns when the oldest dirty segment began.
 func (p *Plan) measure(v *View, s Settings) (oldest kafka.Timestamp) {
 	closed := v.Segments[:len(v.Segments)-1]
-	m := Marks{HighWatermark: v.HighWatermark, LastStable: v.LastStable, Active: v.Segments[len(closed)].Base}
+	m := Marks{HighWatermark: v.HighWatermark, LastStable: v.LastStable, Active: v.Segments[len(closed)].Base, Copied: v.Copied}
 	m.Young = m.Active
 	for _, x := range closed {
 		if x.End > p.Dirty && s.MinLag > 0 && !p.over(later(x.Newest, s.MinLag), v.Now) {
