@@ -72,7 +72,7 @@ func TestKafkaLosesRecordsInPowerCut(t *testing.T) {
 	here.AwaitPartitions(old, "two partitions have diverged", stopped)
 	here.AwaitSaid("diverged", "mirror", "status", old)
 	here.AwaitSaid("diverged", "cluster", "health")
-	here.Refuses("diverged", "mirror", "promote", "--link", old, "--yes")
+	here.Refuses("the only copy", "mirror", "promote", "--link", old, "--yes")
 	here.KillAll()
 	here.Start()
 	here.AwaitPartitions(old, "they are still diverged", stopped)

@@ -113,6 +113,9 @@ func (k Kafka) properties(tb testing.TB, p rig.Place) []string {
 		return slices.Concat(lines, []string{fmt.Sprint("broker.id=", p.ID), "listeners=" + listeners, "zookeeper.connect=" + k.zooKeeper,
 			fmt.Sprint("zookeeper.session.timeout.ms=", ZooKeeperSession.Milliseconds()), "zookeeper.connection.timeout.ms=120000"}, k.Set)
 	}
+	if replicas > 1 { // the others take over soon
+		lines = append(lines, "broker.heartbeat.interval.ms=500", "broker.session.timeout.ms=4000")
+	}
 	roles := "broker"
 	if p.ID == 1 {
 		roles, listeners = "broker,controller", listeners+",CONTROLLER://"+p.Admin
@@ -120,7 +123,7 @@ func (k Kafka) properties(tb testing.TB, p rig.Place) []string {
 	return slices.Concat(lines, []string{fmt.Sprint("node.id=", p.ID), "process.roles=" + roles, "listeners=" + listeners,
 		"controller.quorum.voters=1@" + p.Members[0].Admin, "controller.listener.names=CONTROLLER",
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_SSL:SASL_SSL",
-		"broker.heartbeat.interval.ms=500", "broker.session.timeout.ms=4000", "initial.broker.registration.timeout.ms=240000"}, k.Set)
+		"initial.broker.registration.timeout.ms=240000"}, k.Set)
 }
 
 // ZooKeeperSession is how long a broker that was killed stays registered. One that starts sooner gives up.
