@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,12 +16,24 @@ import (
 
 // Groups implements mirror.Source. It fails if a broker does not tell its groups: they would be left behind in silence.
 func (s *Source) Groups(ctx context.Context, names []string, exact bool) ([]source.Group, error) {
-	if len(names) == 0 {
-		var err error
-		if names, err = s.listGroups(ctx); err != nil || len(names) == 0 {
-			return nil, err
-		}
+	if len(names) > 0 {
+		return s.consumerGroups(ctx, names, exact)
 	}
+	names, shares, err := s.listGroups(ctx)
+	var groups []source.Group
+	if err == nil && len(names) > 0 {
+		groups, err = s.consumerGroups(ctx, names, exact)
+	}
+	if err != nil || !exact {
+		return groups, err
+	}
+	sharing, err := s.shareGroups(ctx, shares)
+	groups = append(groups, sharing...)
+	slices.SortFunc(groups, func(a, b source.Group) int { return strings.Compare(a.Name, b.Name) })
+	return groups, err
+}
+
+func (s *Source) consumerGroups(ctx context.Context, names []string, exact bool) ([]source.Group, error) {
 	groups := map[string]*source.Group{}
 	q := kmsg.NewPtrOffsetFetchRequest()
 	q.RequireStable = exact
@@ -77,25 +90,27 @@ func commitsOf(g kmsg.OffsetFetchResponseGroup) (commits []source.Commit, _ *sou
 	return commits, nil
 }
 
-// listGroups leaves out share groups, which have no committed offsets.
-func (s *Source) listGroups(ctx context.Context) (names []string, _ error) {
+// listGroups names share groups apart: they have no committed offsets.
+func (s *Source) listGroups(ctx context.Context) (names, shares []string, _ error) {
 	const what = "ask the source for its groups"
 	for _, shard := range s.client.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest()) {
 		if shard.Err != nil {
-			return nil, failure(what, shard.Err)
+			return nil, nil, failure(what, shard.Err)
 		}
 		answer := shard.Resp.(*kmsg.ListGroupsResponse)
 		if err := refusal(what, answer.ErrorCode); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		for _, g := range answer.Groups {
-			if g.ProtocolType != "share" {
+			if g.ProtocolType == "share" {
+				shares = append(shares, g.Group)
+			} else {
 				names = append(names, g.Group)
 			}
 		}
 	}
 	slices.Sort(names)
-	return slices.Compact(names), nil
+	return slices.Compact(names), shares, nil
 }
 
 // countMembers knows classic groups by their members, and the other kinds by their state: one member stands for any number.
