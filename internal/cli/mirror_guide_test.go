@@ -47,7 +47,8 @@ func (g *guide) run(commands int) {
 		var r result
 		isSo := func() bool {
 			r = g.p.operate(strings.Replace(step.line, "promote --link old", "promote --link old --idle 100ms", 1)) // 5 s less to wait
-			return byChance.ReplaceAllString(r.out, " ") == byChance.ReplaceAllString(step.prints, " ")
+			out := strings.ReplaceAll(r.out, " -b "+strings.Join(g.p.Addresses, ",")+"`", "`")                      // the pages need no -b
+			return byChance.ReplaceAllString(out, " ") == byChance.ReplaceAllString(step.prints, " ")
 		}
 		if strings.HasPrefix(step.line, "mirror status") {
 			g.await(step, isSo, &r)
@@ -102,7 +103,14 @@ func TestMirror_TheGuideToAStandby(t *testing.T) {
 	p := patient{consoletest.Start(t, o), t}
 	g := readGuide(p, "standby.md")
 	g.run(2)
+	p.Await("--force is advised against", func() bool {
+		return strings.Contains(p.mirror("promote main --force --dry-run").err, "the source has just answered")
+	})
 	main.Stop(0)
+	p.Await("the lag is not known", func() bool { return strings.Contains(p.mirror("status").out, "not known how far behind\n") })
+	if r := p.mirror("promote main --force --dry-run").want(t, 0); strings.Contains(r.err, "just answered") {
+		t.Errorf("of a dead source: %s", r.err)
+	}
 	g.run(1)
 	p.produce("orders -p 0", "new\n").want(t, 0)
 	p.run(`consume orders -g billing -n 1 -f %o=%v\n`).want(t, 0, "2000=new")
@@ -110,4 +118,5 @@ func TestMirror_TheGuideToAStandby(t *testing.T) {
 	p.run("topic alter orders --set retention.ms=604799999").want(t, 0)
 	p.run("topic alter prices --set delete.retention.ms=86399999").want(t, 0)
 	p.Await("the hold has ended", func() bool { return !strings.Contains(p.mirror("status -O json").out, "held_until") })
+	p.mirror("remove main -y").want(t, 0, "the source has not told its topics", "removed")
 }

@@ -116,6 +116,67 @@ func TestMirror_LifeOfALink(t *testing.T) {
 	s.new.mirror("remove old").want(t, 0, "nothing was changed")
 }
 
+func TestMirror_SaysWhatIsLeftBehind(t *testing.T) {
+	t.Parallel()
+	s := startSites(t, 1)
+	here := " -b " + s.new.Addresses[0] + "`"
+	s.old.run("topic create orders shop.carts -p 1").want(t, 0)
+	for line, code := range map[string]int{"check olf": 10, "status olf": 1, "create olf --topics a": 1, "promote olf": 1, "remove olf": 0} {
+		r := s.new.mirror(line).want(t, code, s.new.Addresses[0]+` has no link "olf"; its links: old`, "that receives the copy")
+		if strings.Contains(r.out+r.err, "restart") {
+			t.Errorf("%s: %s%s", line, r.out, r.err)
+		}
+	}
+	s.old.mirror("status old").want(t, 1, `has no link "old"; its links: none`)
+	s.new.mirror("status --link old").want(t, 1, "`holdfast mirror check old"+here)
+	for _, line := range []string{"check", "standby --dry-run", "create -y"} {
+		s.new.mirror(line+" --link old --topics orders,paymnts,shop*").want(t, 0, `"paymnts" matches no topic`, "write 'shop.*'",
+			"leaves out 1 ", "of the source: shop.carts")
+	}
+	s.old.run("topic create later -p 1").want(t, 0)
+	const left = "of the source: later, shop.carts"
+	s.new.mirror("check old").want(t, 0, "no mirror here for 2 "+left)
+	s.new.mirror("throttle --link old 1GiB").want(t, 0, "is 1.0 GiB/s")
+	s.new.mirror("verify old").want(t, 0, "equal")
+	s.new.mirror("promote old --idle 0s --dry-run -O json").want(t, 0, `"unmirrored"`, `"later"`)
+	s.new.mirror("promote old --idle 0s -y").want(t, 0, left, "`holdfast mirror status old"+here)
+	s.new.mirror("remove --link old -y").want(t, 0, left, "removed")
+
+	s.new.mirror(`standby old --topics shop\..* -y`).want(t, 0, `a standby of "shop\..*"`)
+	s.new.mirror("standby old --topics later --dry-run").want(t, 0, `replaces "shop\..*"`)
+}
+
+func TestMirror_CheckOfALinkToItself(t *testing.T) {
+	t.Parallel()
+	address := freeAddress()
+	p := patient{consoletest.Start(t, consoletest.Options{Set: []string{"listeners=PLAINTEXT://" + address,
+		"mirror.link.old.bootstrap.servers=" + address}}), t}
+	p.mirror("check old").want(t, 10, "problem  source: the link leads to this very cluster")
+}
+
+// The broker's secret may promote, and may not read the offsets that have to be raised afterwards.
+func TestMirror_AFailOverNamesItsLoginBeforeItChangesAnything(t *testing.T) {
+	t.Parallel()
+	old := patient{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
+	old.run("topic create orders -p 1").want(t, 0)
+	old.run("group seek billing --topic orders --to end --execute").want(t, 0)
+	p := patient{consoletest.Start(t, consoletest.Options{Secure: true,
+		Set: append([]string{"mirror.link.old.bootstrap.servers=" + old.Addresses[0]}, quickGroups...)}), t}
+	p.mirror("standby old --topics .* -y").want(t, 0)
+	p.Await("a round has ended", func() bool { return strings.Contains(p.mirror("status").out, "It has everything up to") })
+	old.Stop(0)
+	p.mirror("promote old --force -y").want(t, 1, "the broker's secret may not", "Nothing was changed", "DESCRIBE on all")
+
+	p.AddUser("oncall")
+	p.operate("acl create oncall --allow alter,describe --cluster").want(t, 0)
+	login := properties(t, "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-256", "sasl.username=oncall",
+		"sasl.password="+consoletest.Password)
+	p.run("mirror promote old --force -y -F "+login).want(t, 1, "this login may not: billing")
+	p.mirror("status").want(t, 0, "Standby of")
+	p.operate("acl create oncall --allow describe --group * --topic *").want(t, 0)
+	p.run("mirror promote old --force -y -F "+login).want(t, 0, "open for writes")
+}
+
 func TestMirror_WrongCommandLines(t *testing.T) {
 	for line, text := range map[string]string{
 		"create old":                              "topics",
@@ -126,6 +187,10 @@ func TestMirror_WrongCommandLines(t *testing.T) {
 		"throttle old NaN":                        "not a rate",
 		"throttle old 0.5":                        "not a rate",
 		"promote":                                 "link",
+		"promote old --link new":                  "two links",
+		"throttle 5MiB":                           "name the link",
+		"status --link Old":                       "not the name of a link",
+		`create old --topics \.(`:                 `"\.(" is not`,
 		"promote --link old --topics=":            "not a regular expression",
 		"promote --link old --skip-offsets 5":     "--force",
 		"promote --link old --verified-at monday": "mirror verify",

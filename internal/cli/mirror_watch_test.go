@@ -31,7 +31,7 @@ func TestMirrors_EverybodyTellsOfThemAndNobodyOfThePassword(t *testing.T) {
 	p := patient{consoletest.Start(t, consoletest.Options{
 		Set: append(linkTo(source.Addresses[0], consoletest.Password), "super.users=User:ANONYMOUS")}, pages.All()...), t}
 	browser := p.Browser()
-	browser.Await("/mirrors", "holdfast mirror check old")
+	browser.Await("/mirrors", "holdfast mirror check old -b "+p.Addresses[0])
 	source.run("topic create orders taken -p 1 -F "+login).want(t, 0)
 	hf(t, "a\nb\n", "produce", "orders", "--transaction", "-b", source.Addresses[0], "-F", login).want(t, 0)
 	p.run("topic create taken").want(t, 0)
@@ -51,6 +51,8 @@ func TestMirrors_EverybodyTellsOfThemAndNobodyOfThePassword(t *testing.T) {
 		p.run("cluster config get").want(t, 0).out,
 		browser.Await("/mirrors", "left out (name-taken)").Body,
 		browser.Await("/topics/orders", "This topic is a mirror").Body,
+		browser.Await("/mirrors", "holdfast mirror promote --link old -b "+p.Addresses[0]).Body,
+		browser.Await("/", "This cluster is a standby").Body,
 		browser.Get("/brokers/1").Body,
 	}
 	if page := browser.Get("/topics/taken").Text(); strings.Contains(page, "This topic is a mirror") {

@@ -25,7 +25,7 @@ Exit status: 0, or 10 if there is a problem, such as an ACL that denies and that
 func checkCommand(a *connect.App) *cobra.Command {
 	o, printAccess := &run{App: a}, false
 	cmd := &cobra.Command{Use: "check LINK", Short: "Say what would not work if the source moved here", Long: checkLong,
-		Args: command.Words(1, 1), Example: "  holdfast mirror check old\n  holdfast mirror check old --print-access > users.yaml"}
+		Args: command.Words(0, 1), Example: "  holdfast mirror check old\n  holdfast mirror check old --print-access > users.yaml"}
 	o.topicsFlag(cmd, "only the topics that match this regular expression")
 	cmd.Flags().BoolVar(&printAccess, "print-access", false, "print the source's ACLs and quotas as a file for 'user apply'")
 	cmd.MarkFlagsMutuallyExclusive("topics", "print-access")

@@ -2,6 +2,7 @@ package mirrors
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -18,6 +19,8 @@ import (
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/platform/shell"
 )
 
 const (
@@ -37,6 +40,7 @@ func Commands(with *connect.App) []*cobra.Command {
 type run struct {
 	*connect.App
 	name        string
+	after       int // how many arguments follow the link; command.NoMost: it is no argument
 	pattern     string
 	topics      cutover.Choice
 	wait        time.Duration
@@ -46,11 +50,11 @@ type run struct {
 // does makes f the work of a command. prepare reads the rest of the command line, and may be nil.
 func (r *run) does(cmd *cobra.Command, prepare func(args []string) error, f func(context.Context, cutover.Link) error) {
 	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) (err error) {
-		if cmd.Flags().Lookup("link") == nil {
-			r.name = args[0]
+		if args, err = r.takeLink(cmd, args); err != nil {
+			return err
 		}
-		if err := config.CheckLinkName(r.name); err != nil {
-			return failure.Usagef("%w", err)
+		if r.name == "" {
+			return failure.Usagef("missing argument: name the link, as in `%s %s`", cmd.Parent().CommandPath(), cmd.Use)
 		}
 		if cmd.Flags().Changed("topics") {
 			if r.topics, err = cutover.Choose(r.pattern); err != nil {
@@ -65,23 +69,60 @@ func (r *run) does(cmd *cobra.Command, prepare func(args []string) error, f func
 				return err
 			}
 		}
-		return r.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
+		return aimedError(r.App, r.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
 			r.Silence.Stop() // it is mostly the source that takes its time, and the steps say so
 			return f(ctx, cutover.Link{Conn: r.Conn, Name: r.name, Wait: r.wait, Tell: func(text string) { r.say("%s", text) }})
-		})
+		}))
 	})
-	cmd.ValidArgsFunction = cobra.NoFileCompletions
-	if cmd.Flags().Lookup("link") == nil {
-		cmd.ValidArgsFunction = completeFirstLink(r.App)
-	}
+	r.linkFlag(cmd)
 	r.OutputFlag(cmd)
 	r.ClientFlags(cmd)
 }
 
 func (r *run) linkFlag(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&r.name, "link", "", "the name of the link")
-	_ = cmd.MarkFlagRequired("link")
+	usage, complete := "the name of the link, instead of the argument", completeFirstLink(r.App)
+	if r.after == command.NoMost {
+		usage, complete = "the name of the link", cobra.NoFileCompletions
+	}
+	cmd.ValidArgsFunction = complete
+	cmd.Flags().StringVar(&r.name, "link", "", usage)
 	_ = cmd.RegisterFlagCompletionFunc("link", completeLinks(r.App))
+}
+
+// takeLink reads the link from the first argument or from --link, and returns the other arguments. There may be no link.
+func (r *run) takeLink(cmd *cobra.Command, args []string) ([]string, error) {
+	isFlag, isArgument := cmd.Flags().Changed("link"), r.after != command.NoMost && len(args) > r.after
+	switch {
+	case isArgument && isFlag && args[0] != r.name:
+		return nil, failure.Usagef("two links are named, %q and --link %q; name one", args[0], r.name)
+	case isArgument:
+		r.name, args = args[0], args[1:]
+	case !isFlag:
+		return args, nil
+	}
+	if err := config.CheckLinkName(r.name); err != nil {
+		return nil, failure.Usagef("%w", err)
+	}
+	return args, nil
+}
+
+// flagsHere lead another command to the cluster of this one. Two clusters are at hand, and a hint must not go to the other.
+func flagsHere(a *connect.App) string {
+	var flags []string
+	if a.Profile != "" {
+		flags = append(flags, "--profile", shell.Word(a.Profile))
+	}
+	if len(a.Brokers) > 0 {
+		flags = append(flags, "-b", shell.Word(strings.Join(a.Brokers, ",")))
+	}
+	return strings.Join(flags, " ")
+}
+
+func aimedError(a *connect.App, err error) error {
+	if f, is := errors.AsType[*failure.Failure](err); is {
+		f.Fix = mirrored.Aimed(f.Fix, flagsHere(a))
+	}
+	return err
 }
 
 func (r *run) topicsFlag(cmd *cobra.Command, usage string) {
@@ -121,7 +162,7 @@ func completeFirstLink(a *connect.App) cobra.CompletionFunc {
 
 // say is one line on stderr, whatever the source has put into it.
 func (r *run) say(format string, args ...any) {
-	r.Talk("%s", display.Clean(fmt.Sprintf(format, args...)))
+	r.Talk("%s", mirrored.Aimed(display.Clean(fmt.Sprintf(format, args...)), flagsHere(r.App)))
 }
 
 // page is text for stdout.
@@ -142,7 +183,7 @@ func show(a *connect.App, value any, write func(p *page, wide bool)) error {
 	return a.Print(command.Listing{Value: value, Text: func(wide bool) error {
 		var p page
 		write(&p, wide)
-		_, err := io.WriteString(a.Streams.Out, p.String())
+		_, err := io.WriteString(a.Streams.Out, mirrored.Aimed(p.String(), flagsHere(a)))
 		return err
 	}})
 }
@@ -158,7 +199,7 @@ func (r *run) preview(write func(p *page, wide bool)) error {
 	if write(&p, false); r.yes {
 		return nil
 	}
-	_, err := io.WriteString(r.Streams.Err, p.String())
+	_, err := io.WriteString(r.Streams.Err, mirrored.Aimed(p.String(), flagsHere(r.App)))
 	return err
 }
 
@@ -186,6 +227,10 @@ func sizeText(bytes int64) string {
 		return "?"
 	}
 	return display.BytesText(bytes)
+}
+
+func unmirroredText(left cutover.Sample) string {
+	return fmt.Sprintf("no mirror here for %s of the source: %s", count(left.Count, "topic"), left)
 }
 
 // count is "1 topic" or "2 topics".

@@ -29,7 +29,7 @@ a mirror, now or later, and the offsets of their groups are copied every 10 seco
 belong to the source, so consumers here need other names.
 
 "mirror status" shows the loss window, and "mirror promote --force" fails over. Run the command
-again to change the pattern; mirrors that no longer match stay.`
+again to replace the pattern; mirrors that no longer match go on.`
 
 const topicsUsage = `a regular expression for whole names, such as orders,payments or 'shop\..*'`
 
@@ -43,7 +43,7 @@ type create struct {
 func createCommand(a *connect.App) *cobra.Command {
 	o := &create{run: run{App: a}}
 	cmd := &cobra.Command{Use: "create LINK --topics PATTERN", Short: "Copy topics from another cluster, with the same offsets",
-		Long: createLong, Args: command.Words(1, 1),
+		Long: createLong, Args: command.Words(0, 1),
 		Example: "  holdfast mirror create old --topics '.*' --dry-run\n" +
 			"  holdfast mirror create old --topics orders,payments --throttle 50MiB"}
 	cmd.Flags().IntVarP(&o.creation.Replicas, "replication-factor", "r", 0, "replicas of each partition (default: as for a new topic)")
@@ -54,7 +54,7 @@ func createCommand(a *connect.App) *cobra.Command {
 func standbyCommand(a *connect.App) *cobra.Command {
 	o := &create{run: run{App: a}}
 	cmd := &cobra.Command{Use: "standby LINK --topics PATTERN", Short: "Follow the topics and groups of another cluster, to fail over",
-		Long: standbyLong, Args: command.Words(1, 1), Example: "  holdfast mirror standby main --topics '.*'"}
+		Long: standbyLong, Args: command.Words(0, 1), Example: "  holdfast mirror standby main --topics '.*'"}
 	o.flags(cmd, o.stand)
 	return cmd
 }
@@ -83,8 +83,11 @@ func (o *create) create(ctx context.Context, l cutover.Link) error {
 		return err
 	}
 	if len(plan.Topics) == 0 {
-		return failure.WithFix(fmt.Errorf("no topic at the source of link %s matches %q", l.Name, o.topics),
-			"The pattern is for whole names: write 'orders.*', not 'orders*'. `%s` lists the topics that the link's user may see.",
+		for _, text := range plan.Doubts {
+			o.say("warning: %s", text)
+		}
+		return failure.WithFix(fmt.Errorf("no topic at the source of link %s matches %s", l.Name, cutover.Quoted(o.pattern)),
+			"The pattern is for whole names. `%s` lists the topics that the link's user may see.",
 			shell.Holdfast("mirror check", l.Name).With("-O", "wide"))
 	}
 	due := len(plan.Named(cutover.ToCreate))
@@ -103,16 +106,15 @@ func (o *create) stand(ctx context.Context, l cutover.Link) error {
 	if err != nil {
 		return err
 	}
-	if len(plan.Topics) == 0 {
-		o.say("warning: no topic at the source matches %q yet. The pattern is for whole names: write 'orders.*', not 'orders*'", o.topics)
-	}
+	pattern := cutover.Quoted(o.pattern)
 	question := fmt.Sprintf("This makes %s a standby of link %s.", o.Target, l.Name)
-	if plan.Pattern != "" {
-		question = fmt.Sprintf("This changes the pattern of link %s from %q to %q.", l.Name, plan.Pattern, o.topics)
+	if plan.Pattern != "" && plan.Pattern != o.pattern {
+		plan.Replaces = plan.Pattern
+		question = fmt.Sprintf("This changes the pattern of link %s from %s to %s.", l.Name, cutover.Quoted(plan.Pattern), pattern)
 	}
 	return o.carryOut(&plan, plan.Pattern != o.topics.String(), question, func() (string, error) {
 		plan.Pattern = o.topics.String()
-		return fmt.Sprintf("link %s is a standby of %q; `%s` shows the loss window", l.Name, o.topics, cutover.StatusCommand(l.Name)),
+		return fmt.Sprintf("link %s is a standby of %s; `%s` shows the loss window", l.Name, pattern, cutover.StatusCommand(l.Name)),
 			l.Stand(ctx, o.creation)
 	})
 }
@@ -170,6 +172,15 @@ func writeCopies(p *page, topics []cutover.Copy) {
 
 func writeCopyPlan(p *page, plan cutover.CopyPlan) {
 	writeCopies(p, plan.Topics)
+	if plan.Replaces != "" {
+		p.line("This pattern replaces %s. The mirrors that exist go on.", cutover.Quoted(plan.Replaces))
+	}
+	if plan.Unmatched.Count > 0 {
+		p.line("The pattern leaves out %s of the source: %s", count(plan.Unmatched.Count, "topic"), plan.Unmatched)
+	}
+	for _, text := range plan.Doubts {
+		p.line("warning: %s", text)
+	}
 	p.line("Disks: %s.", plan.Room)
 	if plan.Room.IsShort() {
 		p.line("warning: the copy does not fit. It pauses when a disk is full, and that disk then refuses the writes of other topics, too")

@@ -16,15 +16,17 @@ type change struct {
 	Link     string `json:"link"`
 	Result   string `json:"result"` // throttled, removed, unchanged, would-...
 	Throttle *int64 `json:"throttle,omitzero"`
+	// Unmirrored are the topics that a link which is removed leaves at the source.
+	Unmirrored cutover.Sample `json:"unmirrored,omitzero"`
 }
 
 func throttleCommand(a *connect.App) *cobra.Command {
-	o, rate := &run{App: a}, int64(0)
+	o, rate := &run{App: a, after: 1}, int64(0)
 	cmd := &cobra.Command{Use: "throttle LINK RATE", Short: "Limit the bytes a second that each broker copies for a link",
-		Args: command.Words(2, 2), Example: "  holdfast mirror throttle old 50MiB\n  holdfast mirror throttle old none"}
+		Args: command.Words(1, 2), Example: "  holdfast mirror throttle old 50MiB\n  holdfast mirror throttle old none"}
 	o.planFlags(cmd)
 	o.does(cmd, func(args []string) (err error) {
-		rate, err = parseRate(args[1])
+		rate, err = parseRate(args[0])
 		return err
 	}, func(ctx context.Context, l cutover.Link) error {
 		status, err := l.Status(ctx)
@@ -49,7 +51,7 @@ Afterwards, take the mirror.link settings out of the brokers' files.`
 
 func removeCommand(a *connect.App) *cobra.Command {
 	o := &run{App: a}
-	cmd := &cobra.Command{Use: "remove LINK", Short: "End a link after its promotion", Long: removeLong, Args: command.Words(1, 1),
+	cmd := &cobra.Command{Use: "remove LINK", Short: "End a link after its promotion", Long: removeLong, Args: command.Words(0, 1),
 		Example: "  holdfast mirror remove old"}
 	o.planFlags(cmd)
 	o.does(cmd, nil, o.remove)
@@ -57,18 +59,29 @@ func removeCommand(a *connect.App) *cobra.Command {
 }
 
 func (r *run) remove(ctx context.Context, l cutover.Link) error {
+	var left cutover.Sample
 	done := func(result, text string) error {
-		return show(r.App, change{Link: l.Name, Result: result}, func(p *page, _ bool) { p.line("link %s: %s", l.Name, text) })
+		return show(r.App, change{Link: l.Name, Result: result, Unmirrored: left}, func(p *page, _ bool) {
+			p.line("link %s: %s", l.Name, text)
+		})
 	}
 	status, found, err := l.PlanRemoval(ctx)
 	switch {
 	case err != nil:
 		return err
 	case !found:
-		return done("unchanged", "the cluster has no such link; "+nothingChanged)
+		if unknown := l.Unknown(ctx); unknown != nil { // no error, since it may have been removed before
+			r.say("%v. %s.", unknown, cutover.Cure(l.Name, cutover.NoLink))
+		}
+		return done("unchanged", "there is nothing to remove; "+nothingChanged)
 	case status.Watch != nil && status.Watch.LateOffsets > 0:
 		r.say("warning: the source has %s that this cluster lacks; `%s` names them until the link is removed",
 			count(status.Watch.LateOffsets, "offset"), cutover.StatusCommand(l.Name))
+	}
+	if left, err = l.Unmirrored(ctx, status); err != nil {
+		r.say("the source has not told its topics, so it is not known whether some have no mirror here")
+	} else if left.Count > 0 {
+		r.say("warning: %s. %s.", unmirroredText(left), cutover.CopyMore(l.Name, status.Pattern))
 	}
 	if r.dryRun {
 		return done("would-remove", "would be removed; "+nothingChanged)

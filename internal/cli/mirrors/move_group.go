@@ -22,11 +22,10 @@ A group must have no members in either cluster. Offsets are only raised, so the 
 rewind a group that has moved already. "mirror promote" moves the groups that are left.`
 
 func moveGroupCommand(a *connect.App) *cobra.Command {
-	o := &run{App: a}
+	o := &run{App: a, after: command.NoMost}
 	var names []string
 	cmd := &cobra.Command{Use: "move-group GROUP... --link LINK", Short: "Copy the offsets of groups, so that consumers can move first",
 		Long: moveGroupLong, Args: command.Words(1, command.NoMost), Example: "  holdfast mirror move-group billing --link old"}
-	o.linkFlag(cmd)
 	o.waitFlag(cmd, "how long to wait until the mirrors have what the groups have read")
 	o.planFlags(cmd)
 	o.does(cmd, func(args []string) error {
@@ -35,6 +34,7 @@ func moveGroupCommand(a *connect.App) *cobra.Command {
 		}
 		return nil
 	}, func(ctx context.Context, l cutover.Link) error { return o.moveGroups(ctx, l, names) })
+	_ = cmd.MarkFlagRequired("link")
 	return cmd
 }
 
@@ -87,7 +87,7 @@ func writeMoves(p *page, moves []cutover.Move, wide bool) {
 			offsets = append(offsets, []any{m.Group, x.Topic, fmt.Sprint(x.Partition), fmt.Sprint(x.Offset)})
 		}
 	}
-	p.grid([]any{"GROUP", "OFFSETS", "TO RAISE"}, rows)
+	p.grid([]any{"GROUP", "OFFSETS", "TO UPDATE"}, rows)
 	if wide {
 		p.grid([]any{"GROUP", "TOPIC", "PARTITION", "OFFSET"}, offsets)
 	}

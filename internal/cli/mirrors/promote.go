@@ -39,12 +39,11 @@ type promote struct {
 
 func promoteCommand(a *connect.App) *cobra.Command {
 	o := &promote{run: run{App: a}}
-	cmd := &cobra.Command{Use: "promote --link LINK", Short: "Check the mirrors, move their groups, and open them for writes",
-		Long: promoteLong, Args: command.Words(0, 0),
-		Example: "  holdfast mirror promote --link old --dry-run\n  holdfast mirror promote --link old --topics 'shop\\..*'\n" +
-			"  holdfast mirror promote --link main --force     the source is lost"}
+	cmd := &cobra.Command{Use: "promote LINK", Short: "Check the mirrors, move their groups, and open them for writes",
+		Long: promoteLong, Args: command.Words(0, 1),
+		Example: "  holdfast mirror promote old --dry-run\n  holdfast mirror promote old --topics 'shop\\..*'\n" +
+			"  holdfast mirror promote main --force     the source is lost"}
 	f := cmd.Flags()
-	o.linkFlag(cmd)
 	o.topicsFlag(cmd, "only the mirrors that match this regular expression")
 	f.DurationVar(&o.promotion.Idle, "idle", idleDefault, "how long the source must have taken no write and no commit")
 	f.StringVar(&o.verified, "verified-at", "", "the time that 'mirror verify' printed; saves comparing compacted topics again")
@@ -82,6 +81,9 @@ func (o *promote) promote(ctx context.Context, l cutover.Link) error {
 	write := func(p *page, _ bool) { o.writePlan(p, plan) }
 	if len(plan.Obstacles) > 0 {
 		return o.refuse(plan)
+	}
+	if plan.SourceAnswers {
+		o.say("warning: the source has just answered. If it still runs, stop its clients and leave out --force: then nothing is lost")
 	}
 	if o.dryRun {
 		defer o.Talk(nothingChanged)
@@ -174,6 +176,9 @@ func (o *promote) writePlan(p *page, plan cutover.PromotionPlan) {
 		}
 	}
 	writeMoves(p, plan.Groups, false)
+	if plan.Unmirrored.Count > 0 {
+		p.line("warning: %s. %s.", unmirroredText(plan.Unmirrored), cutover.CopyMore(o.name, ""))
+	}
 	if o.promotion.Force {
 		o.writeLoss(p, plan)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,7 +16,6 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/mirrored"
 	"holdfast/internal/platform/shell"
 )
@@ -35,22 +33,22 @@ type statuses struct {
 }
 
 func statusCommand(a *connect.App) *cobra.Command {
-	var watch bool
+	o, watch := &run{App: a}, false
 	cmd := &cobra.Command{Use: "status [LINK]", Short: "Show the lag, the time left and the loss window of links", Long: statusLong,
-		Aliases: []string{"list"}, Args: command.Words(0, 1), ValidArgsFunction: completeFirstLink(a),
+		Aliases: []string{"list"}, Args: command.Words(0, 1),
 		Example: "  holdfast mirror status\n  holdfast mirror status old --watch",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
-			name := strings.Join(args, "")
-			if err := config.CheckLinkName(name); err != nil && len(args) > 0 {
-				return failure.Usagef("%w", err)
+			if _, err := o.takeLink(cmd, args); err != nil {
+				return err
 			}
-			look := func(ctx context.Context, _ *kadm.Client) error { return showStatus(ctx, a, name) }
+			look := func(ctx context.Context, _ *kadm.Client) error { return aimedError(a, showStatus(ctx, a, o.name)) }
 			if watch {
 				return a.Watch(cmd, look)
 			}
 			return a.Ask(cmd, look)
 		})}
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until Ctrl-C")
+	o.linkFlag(cmd)
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd
@@ -65,6 +63,7 @@ func askStatus(ctx context.Context, a *connect.App, name string) (link.Links, er
 }
 
 func showStatus(ctx context.Context, a *connect.App, name string) error {
+	asked := a.Clock.Now()
 	told, err := askStatus(ctx, a, name)
 	if err != nil {
 		return err
@@ -82,7 +81,7 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 			if i > 0 {
 				p.line("")
 			}
-			writeLink(p, l)
+			writeLink(p, l, asked)
 			if wide {
 				writePartitions(p, told.Links[i])
 			}
@@ -91,22 +90,29 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 			p.line("Link %s copies nothing; `%s` is the first step.", name, shell.Holdfast("mirror check", name))
 		}
 		if len(all.Links)+len(all.Unused) == 0 {
-			p.line("There is no link. Set %sNAME.%s on every broker to name one.", config.LinkPrefix, config.LinkServers)
+			p.line("%s has no link. Mirror commands go to the cluster that receives the copy.", a.Target)
+			p.line("To name a link, set %sNAME.%s on every broker.", config.LinkPrefix, config.LinkServers)
 		}
 	}), verdict)
 }
 
-func writeLink(p *page, l mirrored.Link) {
+func writeLink(p *page, l mirrored.Link, asked time.Time) {
 	p.line("Link %s, from cluster %s: %s", l.Name, display.Dash(l.Source), progressText(l))
 	if l.Throttle > 0 {
 		p.line("Throttle: %s", rateText(l.Throttle))
 	}
 	if l.Pattern != "" {
-		p.line("Standby of %q. Loss window: %s", l.Pattern, windowText(l.Window))
+		p.line("Standby of %s. Loss window: %s", cutover.Quoted(l.Pattern), windowText(l.Window))
+	}
+	if l.Pattern != "" && l.Window != link.Never {
+		p.line("It has everything up to %s, unless a line below says otherwise.", asked.Add(-l.Window).UTC().Format(time.RFC3339))
 	}
 	var rows, late [][]any
 	for _, t := range l.Topics {
 		row := []any{t.Name, string(t.State), fmt.Sprint(t.Partitions), lagText(t.Totals), sizeText(t.Bytes), sizeText(t.BytesLeft)}
+		if t.IsStopped() && t.Lag == 0 {
+			row[len(row)-1] = sizeText(mirrored.NotKnown)
+		}
 		if t.State == mirrored.Promoted {
 			row = []any{t.Name, t.Phase, fmt.Sprint(t.Partitions), "-", "-", "-"}
 		}
@@ -125,7 +131,7 @@ func writeLink(p *page, l mirrored.Link) {
 	}
 	for _, t := range l.Troubles {
 		if t.Severity == mirrored.Passing { // the cure is for when it stays
-			p.line("for now: %s", t.Text)
+			p.line("note: %s. This may pass by itself.", t.Text)
 			continue
 		}
 		p.line("%s: %s.", t.Severity, t.Text)
@@ -140,24 +146,32 @@ func progressText(l mirrored.Link) string {
 	case l.State == mirrored.Promoted, l.State == mirrored.CaughtUp:
 		return string(l.State)
 	}
-	text := fmt.Sprintf("%s, %s offsets behind, at %s/s", l.State, lagText(l.Totals), display.BytesText(l.Rate))
+	text := fmt.Sprintf("%s, %s offsets behind", l.State, lagText(l.Totals))
+	if !l.KnowsLag() && l.Lag == 0 {
+		text = fmt.Sprintf("%s, and it is not known how far behind", l.State)
+	}
+	if !l.IsStopped() {
+		text += fmt.Sprintf(", at %s/s", display.BytesText(l.Rate))
+	}
 	if l.TimeLeft > 0 {
 		text += fmt.Sprintf(", %s and about %s left", sizeText(l.BytesLeft), l.TimeLeft.Round(time.Second))
 	}
 	return text
 }
 
-// lagText has a + where not every partition knows its lag.
 func lagText(t mirrored.Totals) string {
-	if t.Untold > 0 {
-		return fmt.Sprintf("%d+", t.Lag)
+	switch {
+	case t.KnowsLag():
+		return fmt.Sprint(t.Lag)
+	case t.Lag == 0:
+		return "?"
 	}
-	return fmt.Sprint(t.Lag)
+	return fmt.Sprintf("at least %d", t.Lag)
 }
 
 func windowText(window time.Duration) string {
 	if window == link.Never {
-		return "unknown, because no round has ended yet"
+		return "not known until the first copy is complete"
 	}
 	return (window + time.Second - 1).Truncate(time.Second).String() // never less than it is
 }

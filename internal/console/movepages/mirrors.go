@@ -1,11 +1,15 @@
 package movepages
 
 import (
+	"net"
+	"strconv"
+	"strings"
 	"time"
 
 	"holdfast/internal/console"
 	"holdfast/internal/copying/link"
 	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/platform/shell"
 	"holdfast/internal/serving/admin"
 )
 
@@ -17,6 +21,25 @@ type mirrorsPage struct {
 	Links  []mirrored.Link
 	Topics []mirror
 	Pager  console.Pager
+	Here   string // the flag that leads a command to this cluster
+}
+
+// Aimed is a cure whose commands lead to this cluster.
+func (p mirrorsPage) Aimed(cure string) string { return mirrored.Aimed(cure, p.Here) }
+
+// addressesShown are enough for a command to find a broker that lives.
+const addressesShown = 3
+
+func flagHere(r *console.Request) string {
+	brokers, err := r.Brokers()
+	if err != nil || len(brokers) == 0 {
+		return "-b ADDRESS"
+	}
+	var addresses []string
+	for _, b := range brokers[:min(len(brokers), addressesShown)] {
+		addresses = append(addresses, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))))
+	}
+	return "-b " + shell.Word(strings.Join(addresses, ","))
 }
 
 type mirror struct {
@@ -29,7 +52,7 @@ func showMirrors(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	page := mirrorsPage{report: got}
+	page := mirrorsPage{report: got, Here: flagHere(r)}
 	if got.Value != nil {
 		page.Links = mirrored.All(*got.Value)
 	}

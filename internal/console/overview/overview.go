@@ -56,6 +56,7 @@ type overview struct {
 	Traffic traffic
 	Ledger  part[ledger]
 	Moving  *moving
+	Links   []linkLine
 }
 
 func (p *pages) overview(r *console.Request) error {
@@ -72,6 +73,7 @@ func (p *pages) overview(r *console.Request) error {
 	all.Go(func() { o.Traffic = p.traffic(r) })
 	all.Go(func() { o.Ledger = partOf(newestEntries(r)) })
 	all.Go(func() { o.Moving = movingNow(r) })
+	all.Go(func() { o.Links = linksNow(r) })
 	all.Wait()
 	if v := o.Verdict.Value; v != nil {
 		o.Age = r.Conn.Clock.Since(v.At).Truncate(time.Second)

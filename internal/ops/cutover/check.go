@@ -7,9 +7,13 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"holdfast/internal/copying/link"
 	"holdfast/internal/copying/source"
+	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/shell"
 )
 
@@ -83,6 +87,9 @@ func (l Link) Check(ctx context.Context, topics Choice) (Report, error) {
 		err = r.refused("source", err)
 		return r, err
 	}
+	if err := l.checkNotItself(ctx, &r, plan.Source); err != nil || len(r.Findings) > 0 {
+		return r, err
+	}
 	r.Topics = plan.Topics
 	r.conclude("source", "cluster %s answers, with %d broker(s)", display.Dash(plan.Source), plan.cluster.Brokers)
 	told, err := l.call(ctx, link.Call{Kind: link.AskAccess})
@@ -91,6 +98,7 @@ func (l Link) Check(ctx context.Context, topics Choice) (Report, error) {
 		return r, err
 	}
 	r.ofTopics(plan, told.Access.Unreadable)
+	r.ofOmitted(plan)
 	names := slices.Concat(plan.Named(ToCreate), plan.Named(Exists))
 	slices.Sort(names)
 	if settings, failed := l.settings(ctx, names); failed != nil {
@@ -108,6 +116,34 @@ func (l Link) Check(ctx context.Context, topics Choice) (Report, error) {
 	here, err := l.grantsHere(ctx)
 	r.ofAccess(told.Access, here)
 	return r, err
+}
+
+func (l Link) checkNotItself(ctx context.Context, r *Report, sourceID string) error {
+	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
+	defer cancel()
+	here, err := kadm.NewClient(l.Conn.Client).BrokerMetadata(ctx)
+	if err != nil {
+		return fmt.Errorf("ask %s for its cluster id: %w", l.Conn.Target, err)
+	}
+	if here.Cluster == sourceID {
+		r.add(Finding{Level: Problem, About: "source", Text: "the link leads to this very cluster: both have the id " + sourceID,
+			Cure: fmt.Sprintf("Point mirror.link.%s.bootstrap.servers at the cluster to copy from", l.Name)})
+	}
+	return nil
+}
+
+func (r *Report) ofOmitted(plan CopyPlan) {
+	for _, text := range plan.Doubts {
+		r.add(Finding{Level: Warning, About: "topics", Text: text})
+	}
+	if plan.Unmatched.Count > 0 && len(plan.status.Topics) == 0 {
+		r.add(Finding{Level: Warning, About: "topics",
+			Text: fmt.Sprintf("the pattern leaves out %d of the source: %s", plan.Unmatched.Count, plan.Unmatched)})
+	}
+	if left := sampleOf(unmirrored(plan.cluster, plan.status)); left.Count > 0 && len(plan.status.Topics) > 0 {
+		r.add(Finding{Level: Warning, About: "topics", Text: fmt.Sprintf("no mirror here for %d of the source: %s", left.Count, left),
+			Cure: CopyMore(r.Link, plan.Pattern)})
+	}
 }
 
 func (r *Report) ofTopics(plan CopyPlan, unreadable []string) {

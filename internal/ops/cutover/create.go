@@ -52,8 +52,14 @@ type CopyPlan struct {
 	Unidentified []string `json:"without_ids,omitzero"`
 	// Pattern is the one that the link is a standby of already.
 	Pattern string `json:"standby_of,omitzero"`
+	// Replaces is the pattern that a standby gives up.
+	Replaces string `json:"replaces,omitzero"`
+	// Unmatched are the source's topics that do not match, and have no mirror. Doubts are warnings about parts of the pattern.
+	Unmatched Sample   `json:"unmatched,omitzero"`
+	Doubts    []string `json:"pattern_warnings,omitzero"`
 
 	cluster source.Cluster
+	status  link.Status
 }
 
 // Named are the topics with a result.
@@ -88,6 +94,10 @@ func (l Link) PlanCopy(ctx context.Context, c Creation) (CopyPlan, error) {
 	sizes, unsized := l.sizes(ctx, names)
 	plan, needed := planOf(cluster, status, checked.Results, sizes)
 	plan.Link, plan.Room = l.Name, l.roomFor(ctx, needed)
+	plan.Doubts = c.Topics.doubts(cluster)
+	plan.Unmatched = sampleOf(slices.DeleteFunc(unmirrored(cluster, status), func(name string) bool {
+		return c.Topics.has(name, cluster.Topics[name])
+	}))
 	if unsized != nil {
 		plan.Room.Needed, plan.Room.Unknown = NotKnown, unsized.Error()
 	}
@@ -112,7 +122,7 @@ func (l Link) sizes(ctx context.Context, topics []string) (map[string]int64, err
 
 // planOf also returns the bytes that all replicas still need.
 func planOf(cluster source.Cluster, status link.Status, results []link.Result, sizes map[string]int64) (p CopyPlan, needed int64) {
-	p = CopyPlan{Source: cluster.ID, Topics: []Copy{}, Pattern: status.Pattern, cluster: cluster}
+	p = CopyPlan{Source: cluster.ID, Topics: []Copy{}, Pattern: status.Pattern, cluster: cluster, status: status}
 	here := map[string]link.Topic{}
 	for _, t := range status.Topics {
 		here[t.Name] = t

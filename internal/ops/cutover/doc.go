@@ -18,6 +18,7 @@
 //	access.go     users, ACLs and quotas that are missing, and their file
 //	room.go       whether the bytes fit
 //	create.go     mirrors and standbys; the throttle; the end of a link
+//	omitted.go    topics of the source that a pattern or a link leaves out
 //	verify.go     compares both sides
 //	tally.go      judges the digests of one partition
 //	groups.go     moves the offsets of groups

@@ -3,16 +3,20 @@ package cutover
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/copying/link"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 )
@@ -244,22 +248,55 @@ func (l Link) raise(ctx context.Context, moves []Move, dryRun bool) error {
 	return send()
 }
 
-// belowStarts are the moves that bring the groups here up to the starts of some topics. Their consumers would otherwise
-// follow auto.offset.reset, and mostly skip to the end.
-func (l Link) belowStarts(ctx context.Context, topics []link.Topic, all leaders) (moves []Move, _ error) {
+// offsetsHere are those of all groups of this cluster.
+func (l Link) offsetsHere(ctx context.Context) (kadm.FetchOffsetsResponses, error) {
 	active, err := l.activeHere(ctx)
 	if err != nil || len(active) == 0 {
 		return nil, err
 	}
 	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
 	defer cancel()
-	names := make([]string, 0, len(active))
-	for name := range active {
-		names = append(names, name)
+	return kadm.NewClient(l.Conn.Client).FetchManyOffsets(ctx, slices.Sorted(maps.Keys(active))...), nil
+}
+
+// mayReadOffsets refuses a login that could promote by force, and then not finish with belowStarts.
+func (l Link) mayReadOffsets(ctx context.Context) error {
+	if !l.Conn.Secret.IsZero() { // it would be told of no group, and take that for nothing to raise
+		return needsLogin("the broker's secret may not")
 	}
-	slices.Sort(names)
-	here, fetched := copiesOf(topics), kadm.NewClient(l.Conn.Client).FetchManyOffsets(ctx, names...)
-	for _, name := range names {
+	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
+	defer cancel()
+	fetched, _ := l.offsetsHere(ctx) // a broker that is down stops no fail-over; belowStarts asks again, and reports it
+	var hidden []string
+	for _, name := range slices.Sorted(maps.Keys(fetched)) {
+		if errors.Is(fetched[name].Err, kerr.GroupAuthorizationFailed) {
+			hidden = append(hidden, name)
+		}
+	}
+	if len(hidden) == 0 {
+		return nil
+	}
+	return needsLogin("this login may not: " + display.Clean(display.SomeNames(hidden)))
+}
+
+func needsLogin(why string) error {
+	return failure.WithFix(errors.New("a forced promotion has to read the offsets of groups, and "+why),
+		"Nothing was changed. Log in (-F FILE or --profile) as a user with ALTER and DESCRIBE on the cluster, and DESCRIBE on all\n"+
+			"groups and topics. The broker's secret can make such a user:\n"+
+			"  `holdfast user create NAME --ask-password`\n"+
+			"  `holdfast acl create NAME --allow alter,describe --cluster`\n"+
+			"  `holdfast acl create NAME --allow describe --group '*' --topic '*'`")
+}
+
+// belowStarts are the moves that bring the groups here up to the starts of some topics. Their consumers would otherwise
+// follow auto.offset.reset, and mostly skip to the end.
+func (l Link) belowStarts(ctx context.Context, topics []link.Topic, all leaders) (moves []Move, _ error) {
+	fetched, err := l.offsetsHere(ctx)
+	if err != nil {
+		return nil, err
+	}
+	here := copiesOf(topics)
+	for _, name := range slices.Sorted(maps.Keys(fetched)) {
 		m := Move{Group: name}
 		if err := cmp.Or(fetched[name].Err, fetched[name].Fetched.Error()); err != nil {
 			m.Error = source.Errorf(source.Failed, "read its offsets: %s", display.Clean(err.Error()))

@@ -1,6 +1,7 @@
 package cutover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"holdfast/internal/copying/link"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/mirrored"
 	"holdfast/internal/platform/clock"
@@ -46,8 +48,15 @@ type Choice struct {
 // Choose reads a pattern.
 func Choose(text string) (Choice, error) {
 	pattern, err := link.ParsePattern(text)
-	return Choice{text, pattern}, err
+	if err != nil {
+		return Choice{}, fmt.Errorf(`%s is not a regular expression for the names of topics, such as orders,payments or 'shop\..*'`,
+			Quoted(text))
+	}
+	return Choice{text, pattern}, nil
 }
+
+// Quoted is a pattern as it was typed, for a terminal. %q would double its backslashes.
+func Quoted(pattern string) string { return `"` + display.Clean(pattern) + `"` }
 
 // IsAll reports whether no pattern was given.
 func (c Choice) IsAll() bool { return c.text == "" }
@@ -106,12 +115,35 @@ func (l Link) call(ctx context.Context, call link.Call) (link.Answer, error) {
 	if a.Error == nil {
 		return a, err
 	}
+	if a.Error.Cause == source.NoSettings {
+		if unknown := l.Unknown(ctx); unknown != nil {
+			return a, unknown
+		}
+	}
 	err = fmt.Errorf("link %s: %w", l.Name, a.Error)
 	switch a.Error.Cause {
 	case source.NoSettings, source.Unreachable, source.LoginRefused, source.Forbidden, source.OtherCluster:
 		return a, failure.WithFix(err, "%s.", mirrored.Cure(l.Name, a.Error.Cause))
 	}
 	return a, err
+}
+
+// Unknown is the error for a name that is no link of this cluster. It is nil if it is one, or if the cluster does not say:
+// it only explains what has failed already.
+func (l Link) Unknown(ctx context.Context) error {
+	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
+	defer cancel()
+	all, err := ops.Mirrors(ctx, l.Conn, "")
+	names := all.Unused
+	for _, s := range all.Links {
+		names = append(names, s.Name)
+	}
+	if err == nil && !slices.Contains(names, l.Name) {
+		slices.Sort(names)
+		why := source.Errorf(NoLink, "%s has no link %q; its links: %s", l.Conn.Target, l.Name, cmp.Or(strings.Join(names, ", "), "none"))
+		return failure.WithFix(why, "%s.", Cure(l.Name, NoLink))
+	}
+	return nil
 }
 
 // find is the status of the link, if the cluster has it.
@@ -129,8 +161,8 @@ func (l Link) find(ctx context.Context) (_ link.Status, found bool, _ error) {
 func (l Link) Status(ctx context.Context) (link.Status, error) {
 	s, found, err := l.find(ctx)
 	if err == nil && !found {
-		err = failure.WithFix(fmt.Errorf("link %s copies nothing at %s", l.Name, l.Conn.Target),
-			"`holdfast mirror status` lists the links, and `holdfast mirror create` begins a copy.")
+		err = cmp.Or(l.Unknown(ctx), failure.WithFix(fmt.Errorf("link %s copies nothing at %s", l.Name, l.Conn.Target),
+			"`%s` is the first step.", shell.Holdfast("mirror check", l.Name)))
 	}
 	return s, err
 }

@@ -25,6 +25,9 @@ const (
 	Unmoved   source.Cause = "unmoved"   // the offsets of a group cannot be committed here
 )
 
+// NoLink is the cause of an error: the cluster has neither a link of that name nor its settings.
+const NoLink source.Cause = "no-link"
+
 var cures = map[source.Cause]string{
 	Written:   "Stop the producers at the source",
 	Consumed:  "Stop these consumers at the source. One that was killed stays a member until its session.timeout.ms is over",
@@ -34,6 +37,8 @@ var cures = map[source.Cause]string{
 	Differs:   "Copy the topic anew: `holdfast topic delete TOPIC`, and `holdfast mirror create LINK --topics TOPIC`",
 	Unmoved:   "Stop the consumers that use this group here, if it has any",
 
+	NoLink: "Mirror commands go to the cluster that receives the copy; -b HOST:PORT chooses it. " +
+		"A new link needs mirror.link.LINK.bootstrap.servers in the settings of its brokers",
 	mirrored.NoRound: "`holdfast mirror status LINK` says what the round waits for; --wait waits longer",
 }
 
@@ -211,6 +216,18 @@ func (s scope) listed() (list []Obstacle) {
 		list = append(list, obstacle(n.Cause, place, "%s", n.Text))
 	}
 	return list
+}
+
+// justNow is longer than a source that lives leaves a fetch unanswered.
+const justNow = 5 * time.Second
+
+// hearsSource reports whether all partitions copy, and have just had an answer.
+func (s scope) hearsSource() bool {
+	isDeaf := func(p link.Progress) bool {
+		return p.State != link.Copying || p.Heard == link.Never || p.Heard > justNow
+	}
+	hasDeaf := func(t link.Topic) bool { return slices.ContainsFunc(t.Partitions, isDeaf) }
+	return len(s.topics) > 0 && !slices.ContainsFunc(s.topics, hasDeaf)
 }
 
 // missing is what the copies are known to lack, without a word from the source.

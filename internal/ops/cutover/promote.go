@@ -53,6 +53,10 @@ type PromotionPlan struct {
 	Window  time.Duration `json:"window_ns"`
 	// Missing is what a forced promotion is known to lose.
 	Missing []Obstacle `json:"missing,omitzero"`
+	// Unmirrored are the source's topics that stay behind. A forced promotion does not know them.
+	Unmirrored Sample `json:"unmirrored,omitzero"`
+	// SourceAnswers: a forced promotion is about partitions that have all just heard from the source.
+	SourceAnswers bool `json:"source_answers,omitzero"`
 	// Entered: the cluster has taken the promotion. Open: its leaders take writes.
 	Entered bool `json:"promoted"`
 	Open    bool `json:"open"`
@@ -80,7 +84,7 @@ func (r Promotion) scopeOf(status link.Status) (scope, error) {
 		return s, failure.WithFix(fmt.Errorf("link %s is a standby, whose topics are promoted together", status.Name),
 			"Leave out --topics.")
 	case !r.Topics.IsAll() && len(r.Topics.here(status)) == 0:
-		return s, failure.WithFix(fmt.Errorf("no topic of link %s matches %q", status.Name, r.Topics),
+		return s, failure.WithFix(fmt.Errorf("no topic of link %s matches %s", status.Name, Quoted(r.Topics.text)),
 			"`%s` lists its topics.", StatusCommand(status.Name))
 	}
 	return s, nil
@@ -100,15 +104,21 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 	if p.scope, err = l.scope(ctx, r); err != nil {
 		return p, err
 	}
+	if r.Force {
+		if err := l.mayReadOffsets(ctx); err != nil {
+			return p, err
+		}
+	}
 	switch {
 	case len(p.scope.topics) == 0 && p.scope.pattern == nil:
 	case r.Force:
-		p.Missing = p.scope.missing()
+		p.Missing, p.SourceAnswers = p.scope.missing(), p.scope.hearsSource()
 	default:
 		if err := l.check(ctx, r, &p); err != nil {
 			return p, err
 		}
 	}
+	p.Unmirrored = sampleOf(unmirrored(p.sight.cluster, p.scope.status))
 	p.Link, p.Topics, p.Window = l.Name, p.openings(r), link.Never
 	if p.scope.pattern != nil {
 		p.Standby, p.Window = p.scope.pattern.String(), p.scope.status.Window

@@ -2,6 +2,7 @@ package mirrored
 
 import (
 	"cmp"
+	"regexp"
 	"strings"
 
 	"holdfast/internal/copying/source"
@@ -11,6 +12,8 @@ const (
 	copyAnew = "Save what you need of the copy, then `holdfast topic delete TOPIC` and mirror it again; " +
 		"or keep it with `holdfast mirror promote --link LINK --force`"
 	seeStatus = "`holdfast mirror status LINK` shows the rest; the link tries again by itself"
+	lateStays = "This line stays even then, until `holdfast mirror remove LINK`"
+	siteDown  = "When it is back, the link names the records that only it has. If it is gone for good, `holdfast mirror remove LINK`"
 )
 
 // LINK stands for the name of the link.
@@ -38,11 +41,26 @@ var cures = map[source.Cause]string{
 	NoRound:         "A first copy takes its time; `holdfast mirror status LINK` shows how much is left",
 	LeftOut:         "The loss window does not hold for them. `holdfast mirror status LINK` names the first after the next round",
 	Tombstones:      "When the link has caught up, run `holdfast mirror verify --link LINK`, and delete the topics that differ",
-	LateWrites:      "Move the producers that still write there, and save those records. `holdfast mirror remove LINK` ends the watch",
+	LateWrites:      "Move the producers that still write there, and save those records. " + lateStays,
 	Held:            "Make room, or end the hold by lowering the retention: `holdfast topic alter TOPIC --set retention.ms=MS`",
 }
 
 // Cure says what to do about a cause on a link.
 func Cure(link string, cause source.Cause) string {
-	return strings.ReplaceAll(cmp.Or(cures[cause], seeStatus), "LINK", link)
+	return named(cmp.Or(cures[cause], seeStatus), link)
+}
+
+func named(cure, link string) string { return strings.ReplaceAll(cure, "LINK", link) }
+
+// commandsHere leaves out `holdfast txn list`, which is for the source.
+var commandsHere = regexp.MustCompile("`holdfast (mirror|topic|cluster|user|acl) [^`]*`")
+
+// Aimed adds flags, such as "-b b.example:9092", to the commands in a text that are for the cluster with the copy.
+func Aimed(text, flags string) string {
+	if flags == "" {
+		return text
+	}
+	return commandsHere.ReplaceAllStringFunc(text, func(command string) string {
+		return strings.TrimSuffix(command, "`") + " " + flags + "`"
+	})
 }

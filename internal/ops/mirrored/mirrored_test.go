@@ -135,3 +135,20 @@ func TestThousandPartitionsOfOneCauseAreOneShortTrouble(t *testing.T) {
 		t.Errorf("%+v", troubles)
 	}
 }
+
+func TestADeadSourceIsExpectedOnlyAfterAForcedPromotion(t *testing.T) {
+	for phase, want := range map[string]string{"forced": "as expected after a forced promotion", "promoted": "Check the source"} {
+		s := statusOf()
+		s.Topics, s.Watch.Trouble = []link.Topic{{Name: "t0", Phase: phase}}, source.Errorf(source.Unreachable, "nobody answers")
+		if troubles := Summarize(s).Troubles; len(troubles) != 1 || !strings.Contains(troubles[0].String(), want) {
+			t.Errorf("%s: %v", phase, troubles)
+		}
+	}
+}
+
+func TestCommandsForTheSourceAreNotAimedHere(t *testing.T) {
+	const want = "`holdfast mirror remove old -b $1`, `holdfast txn list`"
+	if got := Aimed("`holdfast mirror remove old`, `holdfast txn list`", "-b $1"); got != want {
+		t.Error(got)
+	}
+}

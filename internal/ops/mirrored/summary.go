@@ -51,6 +51,12 @@ type Totals struct {
 	LateOffsets int64 `json:"late_offsets,omitzero"`
 }
 
+// IsStopped reports whether some partition does not copy.
+func (t Totals) IsStopped() bool { return ranks[t.State] > ranks[Copying] }
+
+// KnowsLag reports whether Lag is all that is left. A partition that has stopped does not hear what the source takes.
+func (t Totals) KnowsLag() bool { return t.Untold == 0 && !t.IsStopped() }
+
 // Topic is a mirror, or what was one.
 type Topic struct {
 	Name  string `json:"name"`
@@ -123,7 +129,7 @@ func (l *Link) estimate() {
 		left += float64(t.BytesLeft)
 	}
 	switch l.BytesLeft = bounded(left); {
-	case ranks[l.State] > ranks[Copying], l.BytesLeft > 0 && l.Rate <= 0:
+	case l.IsStopped(), l.BytesLeft > 0 && l.Rate <= 0:
 		l.TimeLeft = NotKnown
 	case l.BytesLeft > 0:
 		l.TimeLeft = time.Duration(bounded(math.Ceil(left/float64(l.Rate)) * float64(time.Second)))

@@ -59,6 +59,7 @@ type finding struct {
 	topic     string
 	place     string // empty: the link
 	detail    string
+	cure      string // empty: that of the cause
 }
 
 func troublesOf(s link.Status) []Trouble {
@@ -84,7 +85,7 @@ func gather(name string, found []finding) []Trouble {
 	for _, f := range firsts {
 		parts := slices.DeleteFunc([]string{some(places[kindOf(f)]), f.predicate, f.detail}, func(s string) bool { return s == "" })
 		troubles = append(troubles, Trouble{Severity: f.severity, Cause: f.cause, Text: strings.Join(parts, ": "),
-			Topics: slices.Compact(slices.Sorted(slices.Values(topics[kindOf(f)]))), Cure: Cure(name, f.cause)})
+			Topics: slices.Compact(slices.Sorted(slices.Values(topics[kindOf(f)]))), Cure: cmp.Or(named(f.cure, name), Cure(name, f.cause))})
 	}
 	slices.SortStableFunc(troubles, func(a, b Trouble) int { return order[a.Severity] - order[b.Severity] })
 	return troubles
@@ -159,8 +160,10 @@ func ofWindow(s link.Status) []finding {
 		f = finding{severity: Problem, cause: WideWindow,
 			predicate: fmt.Sprintf("the loss window is %s, and mirror.window.max.ms allows %s", rounded(s.Window), s.WindowMax)}
 	default:
-		f = finding{severity: Warning, cause: NoRound,
-			predicate: fmt.Sprintf("the standby vouches for nothing yet, as its first round has not ended in %s", rounded(s.Standing))}
+		f = finding{severity: Warning, cause: NoRound, predicate: "the standby has no complete copy yet"}
+		if s.Standing >= link.Patience {
+			f.predicate += fmt.Sprintf(", after %s", rounded(s.Standing))
+		}
 		if isWide {
 			f.severity = Problem
 		}
@@ -193,6 +196,9 @@ func ofWatch(s link.Status, known []finding) (found []finding) {
 		if w.Looked == link.Never {
 			f.severity = Warning
 		}
+		if f.cause == source.Unreachable && hasFailedOver(s) {
+			f.predicate, f.cure = "the source does not answer, as expected after a forced promotion while the old site is down", siteDown
+		}
 		found = append(found, f)
 	}
 	for _, n := range w.Listed {
@@ -210,6 +216,11 @@ func ofWatch(s link.Status, known []finding) (found []finding) {
 			predicate: fmt.Sprintf("the last round has left out %d topics, partitions or groups", s.Listed)})
 	}
 	return found
+}
+
+func hasFailedOver(s link.Status) bool {
+	return s.Pattern == "" && !slices.ContainsFunc(s.Topics, link.Topic.IsCopying) &&
+		slices.ContainsFunc(s.Topics, func(t link.Topic) bool { return t.Phase == "forced" })
 }
 
 // ofTombstones finds the compacted topics whose source may have removed a tombstone that was never copied.

@@ -1,0 +1,108 @@
+package cutover
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/shell"
+)
+
+// sampleMax bounds the names of a Sample.
+const sampleMax = 100
+
+// Sample is how many topics there are, and the first of them.
+type Sample struct {
+	Count int      `json:"count"`
+	First []string `json:"first"`
+}
+
+func sampleOf(names []string) Sample {
+	if len(names) == 0 {
+		return Sample{}
+	}
+	return Sample{len(names), names[:min(len(names), sampleMax)]}
+}
+
+// String names a few.
+func (s Sample) String() string {
+	if s.Count <= display.SomeShown {
+		return strings.Join(s.First, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(s.First[:display.SomeShown], ", "), s.Count-display.SomeShown)
+}
+
+// unmirrored are the topics of the source that the link neither copies nor has promoted, sorted.
+func unmirrored(cluster source.Cluster, status link.Status) []string {
+	here := copiesOf(status.Topics)
+	return slices.DeleteFunc(Choice{}.atSource(cluster), func(name string) bool { return here[name].Name != "" })
+}
+
+// CopyMore says how a link gets more topics. standbyOf is its pattern, if it has one.
+func CopyMore(link, standbyOf string) string {
+	if standbyOf != "" {
+		return fmt.Sprintf("If you need them, widen the pattern with `%s`",
+			shell.Holdfast("mirror standby", link).With("--topics", "PATTERN"))
+	}
+	return fmt.Sprintf("If you need them, copy them with `%s`", shell.Holdfast("mirror create", link).With("--topics", "PATTERN"))
+}
+
+// glanceMax bounds a question that a command can do without.
+const glanceMax = 3 * time.Second
+
+// Unmirrored asks the source for its topics that have no mirror, and gives a silent one up soon.
+func (l Link) Unmirrored(ctx context.Context, status link.Status) (Sample, error) {
+	ctx, cancel := clock.Within(ctx, l.Conn.Clock, glanceMax)
+	defer cancel()
+	cluster, err := l.cluster(ctx)
+	return sampleOf(unmirrored(cluster, status)), err
+}
+
+// parts are what the commas of a pattern divide. Those in a{1,3} or (a,b) divide nothing.
+func (c Choice) parts() (parts []Choice) {
+	if strings.Contains(c.text, "{") {
+		return []Choice{c}
+	}
+	for text := range strings.FieldsFuncSeq(strings.ReplaceAll(c.text, " ", ""), func(r rune) bool { return r == ',' }) {
+		part, err := Choose(text)
+		if err != nil {
+			return []Choice{c}
+		}
+		parts = append(parts, part)
+	}
+	return parts
+}
+
+var globSigns = strings.NewReplacer(`\*`, ".*", `\?`, ".")
+
+// doubts has a warning for each part of a pattern that seems to be a slip.
+func (c Choice) doubts(cluster source.Cluster) (warnings []string) {
+	all := Choice{}.atSource(cluster)
+	left := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return c.has(name, cluster.Topics[name]) })
+	for _, part := range c.parts() {
+		var says []string
+		if !slices.ContainsFunc(all, func(name string) bool { return part.has(name, cluster.Topics[name]) }) {
+			says = append(says, "matches no topic at the source")
+		}
+		meant := slices.DeleteFunc(slices.Clone(left), func(name string) bool {
+			matches, err := path.Match(part.text, name)
+			return err != nil || !matches
+		})
+		if len(meant) > 0 {
+			says = append(says, fmt.Sprintf("is a regular expression, not a glob: write '%s' to get %s",
+				globSigns.Replace(regexp.QuoteMeta(part.text)), display.SomeNames(meant)))
+		}
+		if len(says) > 0 {
+			warnings = append(warnings, Quoted(part.text)+" "+strings.Join(says, ". It "))
+		}
+	}
+	return warnings
+}
