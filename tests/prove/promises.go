@@ -324,6 +324,12 @@ var promises = []promise{
 		tests:  "TestMoveFromKafka44 TestMoveFromKafka28 TestMoveWithoutTopicIDs TestMoveOverSASLWithACLs",
 	},
 	{
+		text:   "Every client reads mirrors of compacted, transactional and trimmed topics, and waits at their ends without spinning",
+		suites: "compat",
+		tests:  "TestMirroredTopics",
+		plain:  true,
+	},
+	{
 		text:    "A Kafka Streams program with exactly-once moves in from Apache Kafka, and its results are exact",
 		suites:  "mirror",
 		tests:   "TestStreamsMoveWithExactlyOnce",

@@ -98,6 +98,7 @@ func writeMoves(p *page, moves []cutover.Move, wide bool) {
 		}
 		if len(higher) > 0 {
 			p.line("group %s is further here, and stays there: %s", m.Group, display.SomeNames(higher))
+			p.line("  That is right if its consumers have moved. If it was set back at the source, do the same here with `group seek`.")
 		}
 		if len(m.Left) > 0 {
 			p.line("warning: group %s also has offsets in what is not copied: %s", m.Group, display.SomeNames(m.Left))

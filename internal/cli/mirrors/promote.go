@@ -174,6 +174,13 @@ func (o *promote) writePlan(p *page, plan cutover.PromotionPlan) {
 		if t.Skipped > 0 {
 			p.line("warning: %s: the source deleted %s before they were copied", t.Topic, count(t.Skipped, "offset"))
 		}
+		if t.Overdue {
+			p.line("warning: %s: a group has not read records that are older than retention.ms. They are kept for a day; "+
+				"retention.groups keeps them until they are read", t.Topic)
+		}
+		if t.Groups != "" {
+			p.line("%s goes on waiting for these groups: %s", t.Topic, display.Clean(t.Groups))
+		}
 	}
 	writeMoves(p, plan.Groups, false)
 	if plan.Unmirrored.Count > 0 {

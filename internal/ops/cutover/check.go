@@ -176,7 +176,7 @@ func (r *Report) ofTopics(plan CopyPlan, unreadable []string) {
 }
 
 func (r *Report) ofSettings(topics []string, settings map[string]map[string]string) {
-	var hidden, compacted []string
+	var hidden, compacted, old []string
 	byText := map[string][]string{}
 	for _, name := range topics {
 		own, told := settings[name]
@@ -186,12 +186,17 @@ func (r *Report) ofSettings(topics []string, settings map[string]map[string]stri
 		if hasPolicy(own, "compact") {
 			compacted = append(compacted, name)
 		}
+		if isOldFormat(own["message.format.version"]) {
+			old = append(old, name)
+		}
 		for _, text := range uncopied(own) {
 			byText[text] = append(byText[text], name)
 		}
 	}
 	r.addIfAny(Finding{Level: Problem, About: "settings", Text: "the source does not tell them, so these topics cannot be promoted",
 		Names: hidden, Cure: "Give the link's user DESCRIBE_CONFIGS on them at the source"})
+	r.addIfAny(Finding{Level: Problem, About: "settings", Text: "these topics have a message format from before Kafka 0.11", Names: old,
+		Cure: "Raise message.format.version at the source, and let retention delete the old messages"})
 	for _, text := range slices.Sorted(maps.Keys(byText)) {
 		r.add(Finding{Level: Warning, About: "settings", Text: text, Names: byText[text]})
 	}
@@ -225,9 +230,12 @@ func (l Link) checkGroups(ctx context.Context, r *Report, topics []string) error
 	return err
 }
 
+// usualMetadataMax is the default of offset.metadata.max.bytes.
+const usualMetadataMax = 4096
+
 // ofGroups takes sorted topics, and the groups here with whether they have members.
 func (r *Report) ofGroups(groups []source.Group, topics []string, here map[string]bool) {
-	var hidden, split, taken []string
+	var hidden, split, taken, sharing, wordy []string
 	moving, running := 0, 0
 	for _, g := range groups {
 		inside := 0
@@ -238,6 +246,12 @@ func (r *Report) ofGroups(groups []source.Group, topics []string, here map[strin
 		}
 		if g.Error != nil {
 			hidden = append(hidden, g.Name)
+		}
+		if slices.ContainsFunc(g.Shares, func(topic string) bool { return slices.Contains(topics, topic) }) {
+			sharing = append(sharing, g.Name)
+		}
+		if slices.ContainsFunc(g.Commits, func(x source.Commit) bool { return len(x.Metadata) > usualMetadataMax }) && inside > 0 {
+			wordy = append(wordy, g.Name)
 		}
 		if inside == 0 {
 			continue
@@ -252,6 +266,10 @@ func (r *Report) ofGroups(groups []source.Group, topics []string, here map[strin
 	}
 	r.addIfAny(Finding{Level: Problem, About: "groups", Text: "the source does not tell their offsets", Names: hidden,
 		Cure: "Give the link's user DESCRIBE on all groups at the source"})
+	r.addIfAny(Finding{Level: Problem, About: "groups", Text: "these are share groups, which Holdfast does not have", Names: sharing,
+		Cure: "Leave their topics at the source"})
+	r.addIfAny(Finding{Level: Warning, About: "groups", Text: "their offsets have more metadata than the default allows", Names: wordy,
+		Cure: "Give offset.metadata.max.bytes here the value that it has at the source"})
 	r.conclude("groups", "%d have offsets in these topics, and %d of them have members", moving, running)
 	r.addIfAny(Finding{Level: Warning, About: "groups", Text: "these also read topics that are not copied", Names: split,
 		Cure: "Copy all topics of a group, since its consumers read from one cluster"})

@@ -35,7 +35,7 @@ var cures = map[source.Cause]string{
 	Unequal:   "The link follows the source every 10 seconds; `holdfast mirror status LINK` says what it cannot follow",
 	Untrimmed: "The copy follows the source's start by itself, unless deletion.paused is set or a named group holds it",
 	Differs:   "Copy the topic anew: `holdfast topic delete TOPIC`, and `holdfast mirror create LINK --topics TOPIC`",
-	Unmoved:   "Stop the consumers that use this group here, if it has any",
+	Unmoved:   "If consumers use such a group here, stop them",
 
 	NoLink: "Mirror commands go to the cluster that receives the copy; -b HOST:PORT chooses it. " +
 		"A new link needs mirror.link.LINK.bootstrap.servers in the settings of its brokers",
@@ -117,6 +117,8 @@ func (s scope) obstacles(there sight, ago time.Duration) (list []Obstacle) {
 			list = append(list, obstacle(g.Error.Cause, "group "+g.Name, "its offsets are not known: %s", g.Error.Text))
 		case g.Members > 0 && len(here.of(g)) > 0:
 			list = append(list, obstacle(Consumed, "group "+g.Name, "it has members at the source"))
+		case slices.ContainsFunc(g.Shares, func(topic string) bool { return here[topic].Name != "" }):
+			list = append(list, obstacle(Consumed, "share group "+g.Name, "it has members at the source, and share groups cannot move"))
 		}
 	}
 	return list
@@ -244,5 +246,8 @@ func (s scope) missing() (list []Obstacle) {
 			}
 		}
 	}
-	return append(list, s.listed()...)
+	// The round lists what has diverged, too.
+	return append(list, slices.DeleteFunc(s.listed(), func(o Obstacle) bool {
+		return slices.ContainsFunc(list, func(said Obstacle) bool { return said.Place == o.Place })
+	})...)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"holdfast/internal/config"
 )
@@ -42,6 +43,8 @@ func isHarmless(name, value string) bool {
 	switch name {
 	case "flush.messages", "flush.ms", "message.format.version", "remote.log.copy.disable", "remote.log.delete.on.disable":
 		return true
+	case config.GroupsKey, config.GroupsMaxKey: // they come along at the promotion
+		return true
 	case "max.decompressed.message.bytes": // the defaults of Kafka 4.4
 		return value == "2147483639"
 	case "remote.copy.lag.ms":
@@ -50,4 +53,9 @@ func isHarmless(name, value string) bool {
 		return value == "1" || value == "2"
 	}
 	return false
+}
+
+// isOldFormat reads a message.format.version, such as 0.10.2-IV0.
+func isOldFormat(version string) bool {
+	return strings.HasPrefix(version, "0.") && !strings.HasPrefix(version, "0.11")
 }

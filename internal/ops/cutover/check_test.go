@@ -1,0 +1,26 @@
+package cutover
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"holdfast/internal/copying/source"
+)
+
+func TestCheck_NamesWhatCannotMove(t *testing.T) {
+	var r Report
+	topics := []string{"new", "old"}
+	r.ofSettings(topics, map[string]map[string]string{
+		"new": {"message.format.version": "0.11.0-IV2"}, "old": {"message.format.version": "0.10.2-IV0"}})
+	r.ofGroups([]source.Group{
+		{Name: "elsewhere", Members: 1, Shares: []string{"other"}},
+		{Name: "workers", Members: 1, Shares: []string{"new"}},
+		{Name: "wordy", Commits: []source.Commit{{Topic: "new", Metadata: strings.Repeat("x", 5000)}}},
+	}, topics, nil)
+	for text, want := range map[string]string{"before Kafka 0.11": "old", "share groups": "workers", "metadata": "wordy"} {
+		if !slices.ContainsFunc(r.Findings, func(f Finding) bool { return strings.Contains(f.Text, text) && slices.Equal(f.Names, []string{want}) }) {
+			t.Errorf("no finding about %s names just %s: %+v", text, want, r.Findings)
+		}
+	}
+}
