@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/decode"
 )
 
 // parseAll reads an input as produce does, until its end or a fault.
@@ -92,7 +93,7 @@ func FuzzJSONL(f *testing.F) {
 		sameInPieces(t, data, o)
 		var line bytes.Buffer
 		c := consuming{out: bufio.NewWriter(&line), o: consumeOptions{format: command.FormatJSONL}}
-		if err := errors.Join(c.printJSON(&kgo.Record{Key: data, Value: data}), c.out.Flush()); err != nil {
+		if err := errors.Join(c.printJSON(&kgo.Record{Key: data, Value: data}, decode.Results{}), c.out.Flush()); err != nil {
 			t.Fatal(err)
 		}
 		records, fault := parseAll(t, &line, o)
