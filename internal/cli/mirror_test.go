@@ -121,7 +121,8 @@ func TestMirror_SaysWhatIsLeftBehind(t *testing.T) {
 	s := startSites(t, 1)
 	here := " -b " + s.new.Addresses[0] + "`"
 	s.old.run("topic create orders shop.carts -p 1").want(t, 0)
-	for line, code := range map[string]int{"check olf": 10, "status olf": 1, "create olf --topics a": 1, "promote olf": 1, "remove olf": 0} {
+	for line, code := range map[string]int{"check olf": 10, "status olf": 1, "create olf --topics a": 1, "promote olf": 1,
+		"remove olf": 0} {
 		r := s.new.mirror(line).want(t, code, s.new.Addresses[0]+` has no link "olf"; its links: old`, "that receives the copy")
 		if strings.Contains(r.out+r.err, "restart") {
 			t.Errorf("%s: %s%s", line, r.out, r.err)

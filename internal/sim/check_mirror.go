@@ -20,7 +20,7 @@ func (c *checker) mirrors(r *replica, h *history, x span) {
 	case slices.ContainsFunc(earlier, func(own span) bool { return !own.isCopy() }):
 		c.w.find("%s commits the copy %s behind a record of its own", r, x)
 	}
-	s, at := m.sources[r.id.Partition], c.w.moment().UnixMilli()
+	s, at := m.sources[r.id.Partition], int64(0) // a filler keeps no segment
 	if x.count > 0 {
 		b := s.all[sourceKey{x.base, x.crc}]
 		if b == nil {
@@ -29,8 +29,6 @@ func (c *checker) mirrors(r *replica, h *history, x span) {
 		c.followsInSource(r, earlier, b, s.start)
 		c.w.count(copiedBatches)
 		at = b.at
-	} else {
-		at = 0 // a filler keeps no segment
 	}
 	c.retention.of(r.id).book.Add("", at, int64(len(c.written[x])))
 }

@@ -97,7 +97,8 @@ func (m *mirroring) command(create controller.CreateTopics) controller.Command {
 		}
 	}
 	there := controller.SourceTopic{Name: t.Name, SourceID: kafka.TopicID{7}, Partitions: t.Partitions, Settings: stated}
-	return controller.CreateMirrors{Link: linkName, Source: "source", Topics: []controller.SourceTopic{there}, Replicas: t.ReplicationFactor}
+	return controller.CreateMirrors{Link: linkName, Source: "source", Topics: []controller.SourceTopic{there},
+		Replicas: t.ReplicationFactor}
 }
 
 // isSetUp reports whether the mirror has the settings that no source gives it, and asks for them.

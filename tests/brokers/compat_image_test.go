@@ -100,7 +100,8 @@ func TestCompatImage_VotersAndASecretMakeOneCluster(t *testing.T) {
 		wantValues(t, f.readAll("orders", 0, 10), numbers(0, 10))
 
 		alive := f.leader(c, "orders", 0)
-		for name, login := range map[string][]kgo.Opt{"no login": nil, "a login": {kgo.SASL(plain.Auth{User: "a", Pass: "b"}.AsMechanism())}} {
+		some := kgo.SASL(plain.Auth{User: "a", Pass: "b"}.AsMechanism())
+		for name, login := range map[string][]kgo.Opt{"no login": nil, "a login": {some}} {
 			stranger := f.client(append(login, kgo.SeedBrokers(alive.host+":9093"), kgo.RequestRetries(0))...)
 			if _, err := kadm.NewClient(stranger).BrokerMetadata(t.Context()); err == nil {
 				t.Errorf("a client with %s got in at the controller's port", name)

@@ -126,7 +126,9 @@ func (s sites) awaitEnd(topic string, end kafka.Offset) link.Progress {
 
 func (s sites) awaitTrouble(topic string, cause source.Cause) link.Progress {
 	s.t.Helper()
-	return s.await(topic, "has the trouble "+string(cause), func(p link.Progress) bool { return p.Trouble != nil && p.Trouble.Cause == cause })
+	return s.await(topic, "has the trouble "+string(cause), func(p link.Progress) bool {
+		return p.Trouble != nil && p.Trouble.Cause == cause
+	})
 }
 
 // awaitRounds waits until a round of the standby has ended that begins after now.

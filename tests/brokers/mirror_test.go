@@ -285,7 +285,8 @@ func TestMirror_KeepsToItsThrottle(t *testing.T) {
 		c := s.there.client(kgo.ProducerBatchCompression(kgo.NoCompression()))
 		defer c.Close()
 		for range 40 {
-			if err := c.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: bytes.Repeat([]byte("x"), 10_000)}).FirstErr(); err != nil {
+			r := &kgo.Record{Topic: "orders", Value: bytes.Repeat([]byte("x"), 10_000)}
+			if err := c.ProduceSync(t.Context(), r).FirstErr(); err != nil {
 				t.Fatal(err)
 			}
 		}

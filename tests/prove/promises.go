@@ -312,7 +312,8 @@ var promises = []promise{
 		figures: true,
 	},
 	{
-		text:   "Avro, Protobuf and JSON Schema records of Confluent's Python serializers decode to what was written, also through Apicurio",
+		text: "Avro, Protobuf and JSON Schema records of Confluent's Python serializers decode to what was written, " +
+			"also through Apicurio",
 		suites: "compat",
 		tests:  "TestDecodeWhatConfluentWrote TestDecodeThroughApicurio",
 		plain:  true,

@@ -13,7 +13,8 @@ import (
 const readyPause = 20 * time.Millisecond
 
 // readyLines are what Testcontainers and scripts search the log of a Kafka for.
-const readyLines = `ready, in Kafka's words for those who wait for them: [BrokerLifecycleManager id=%[1]d] Transitioning from RECOVERY to RUNNING
+const readyLines = `ready, in Kafka's words for those who wait for them: ` +
+	`[BrokerLifecycleManager id=%[1]d] Transitioning from RECOVERY to RUNNING
 ready, in Kafka's words for those who wait for them: [KafkaServer id=%[1]d] started (kafka.server.KafkaServer)
 ready, in Kafka's words for those who wait for them: [KafkaRaftServer nodeId=%[1]d] Kafka Server started (kafka.server.KafkaRaftServer)
 `

@@ -13,7 +13,8 @@ func mirrorSamples() map[string]meta.Record {
 			Rounds: 300, RoundAt: 1234567899999, Listed: 2},
 		"remove-link": &meta.RemoveLink{Name: "old"},
 		"mirror": &meta.Mirror{ID: kafka.TopicID{1}, Link: "old", SourceID: kafka.TopicID{2}, Phase: meta.Forced, WasCompacted: true,
-			Ends: []kafka.Offset{100, kafka.NoOffset}, Skip: 1000, Diverged: []meta.Divergence{{Partition: 1, At: 90, Reason: "another record"}}},
+			Ends: []kafka.Offset{100, kafka.NoOffset}, Skip: 1000, Diverged: []meta.Divergence{{Partition: 1, At: 90,
+				Reason: "another record"}}},
 	}
 }
 

@@ -15,8 +15,9 @@ import (
 
 // batch has one record for each letter. A producer other than 0 writes it in a transaction.
 func batch(base kafka.Offset, letters string, producer kafka.ProducerID) []byte {
-	b := record.NewBuilder(record.Options{BaseOffset: base, Compression: record.Compression{Codec: record.Zstd}, Transactional: producer > 0,
-		Producer: &record.Producer{ID: producer}})
+	b := record.NewBuilder(record.Options{BaseOffset: base, Compression: record.Compression{Codec: record.Zstd},
+		Transactional: producer > 0,
+		Producer:      &record.Producer{ID: producer}})
 	for _, letter := range []byte(letters) {
 		b.Append(1000, []byte("key"), []byte{letter}, record.KeyValue{Key: "h", Value: []byte{letter}})
 	}
@@ -49,7 +50,8 @@ func picture(t *testing.T, from kafka.Offset, c convert.Copy) string {
 	rest := c.Batches
 	for _, h := range c.Headers {
 		b := rest[:h.Size()]
-		if parsed, err := record.ParseHeader(b); err != nil || parsed != h || record.Verify(b) != nil || h.BaseOffset != from || h.HasProducer() {
+		if parsed, err := record.ParseHeader(b); err != nil || parsed != h || record.Verify(b) != nil || h.BaseOffset != from ||
+			h.HasProducer() {
 			t.Fatalf("at offset %d there is %+v (%v)", from, h, err)
 		}
 		if h.IsEmpty() {

@@ -28,7 +28,9 @@ func (s *Service) surveyOf(ctx context.Context, from Source, chooses func(string
 	if err != nil {
 		return survey{}, err
 	}
-	names := slices.DeleteFunc(slices.Sorted(maps.Keys(before.Topics)), func(name string) bool { return !chooses(name, before.Topics[name]) })
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(before.Topics)), func(name string) bool {
+		return !chooses(name, before.Topics[name])
+	})
 	if len(names) == 0 {
 		return survey{Cluster: before}, nil
 	}
@@ -189,7 +191,8 @@ func (k *keeper) alter(ctx context.Context, l meta.Link, v survey) (listed []lin
 		if adopts && !hasPassed(t, progress) { // it may be the id of another topic of that name
 			continue
 		}
-		if adopts || x.Partitions > len(t.Partitions) || x.Settings != nil && !maps.Equal(t.Configs, controller.WithFollowed(t, x.Settings)) {
+		isAltered := x.Settings != nil && !maps.Equal(t.Configs, controller.WithFollowed(t, x.Settings))
+		if adopts || isAltered || x.Partitions > len(t.Partitions) {
 			changed = append(changed, x)
 		}
 	}

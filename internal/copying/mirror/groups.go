@@ -132,12 +132,14 @@ func committable(image *meta.Image, call link.Call, commits []source.Commit, met
 		case t == nil || t.Mirror == nil || t.Mirror.Link != call.Link || c.Partition < 0 || int(c.Partition) >= len(t.Partitions):
 			return nil, source.Errorf(source.Refused, "%s-%d is no mirror of link %s", c.Topic, c.Partition, call.Link)
 		case len(c.Metadata) > metadataMax: // said in a dry run too, before any group has moved
-			return nil, source.Errorf(source.Refused, "its offset in %s-%d has %d bytes of metadata; raise offset.metadata.max.bytes here, "+
-				"which is %d", c.Topic, c.Partition, len(c.Metadata), metadataMax)
+			return nil, source.Errorf(source.Refused,
+				"its offset in %s-%d has %d bytes of metadata; raise offset.metadata.max.bytes here, "+
+					"which is %d", c.Topic, c.Partition, len(c.Metadata), metadataMax)
 		case c.Offset < 0:
 			return nil, source.Errorf(source.Refused, "%d is no offset", c.Offset)
 		case t.Mirror.IsStandby() && call.Kind != link.CopyGroups:
-			return nil, source.Errorf(source.Refused, "topic %s belongs to a standby, which copies the offsets of groups by itself", c.Topic)
+			return nil, source.Errorf(source.Refused, "topic %s belongs to a standby, which copies the offsets of groups by itself",
+				c.Topic)
 		case !t.Mirror.IsStandby() && call.Kind == link.CopyGroups:
 			return nil, source.Errorf(source.Refused, "topic %s was promoted", c.Topic)
 		default:
@@ -167,7 +169,8 @@ func (s *Service) differing(ctx context.Context, kind link.Kind, group string, t
 	q := wire.FindPositionsRequestGroup{Group: group,
 		CoordinatorEpoch: int32(offsets.Partitions[coord.PartitionOf(group, len(offsets.Partitions))].LeaderEpoch)}
 	for _, c := range commits {
-		q.Partitions = append(q.Partitions, wire.FindPositionsRequestGroupPartition{TopicID: topics[c.Topic], Partition: int32(c.Partition)})
+		q.Partitions = append(q.Partitions, wire.FindPositionsRequestGroupPartition{TopicID: topics[c.Topic],
+			Partition: int32(c.Partition)})
 	}
 	var response func() *wire.FindPositionsResponse
 	s.await(ctx, func(w *purgatory.Waiter) {
@@ -189,7 +192,8 @@ func (s *Service) differing(ctx context.Context, kind link.Kind, group string, t
 }
 
 // commitOffsets commits as nobody's member, and without a leader epoch: those of the source mean nothing here.
-func (s *Service) commitOffsets(ctx context.Context, group string, topics map[string]kafka.TopicID, commits []source.Commit) kafka.ErrorCode {
+func (s *Service) commitOffsets(ctx context.Context, group string, topics map[string]kafka.TopicID,
+	commits []source.Commit) kafka.ErrorCode {
 	q := wire.NewOffsetCommitRequest()
 	q.Group, q.Generation, q.RetentionTimeMillis = group, -1, -1
 	for _, c := range commits {

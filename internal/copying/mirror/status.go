@@ -69,7 +69,9 @@ func Window(l *meta.Link, now kafka.Timestamp) time.Duration {
 // Status asks the cluster how far one link has come, or with no name all of them.
 func (s *Service) Status(ctx context.Context, name string) link.Links {
 	image := s.o.Quorum.Image()
-	all := link.Links{Links: []link.Status{}, Unused: slices.DeleteFunc(s.o.Config.Links(), func(n string) bool { return image.Link(n) != nil })}
+	all := link.Links{Links: []link.Status{}, Unused: slices.DeleteFunc(s.o.Config.Links(), func(n string) bool {
+		return image.Link(n) != nil
+	})}
 	links := map[int]*meta.Link{}
 	for l := range image.Links() {
 		if name == "" || l.Name == name {

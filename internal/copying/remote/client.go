@@ -65,7 +65,8 @@ func Open(properties []config.Setting, e env.Env) (*Source, error) {
 	if s.login, err = security.SASL(e.FS); err != nil {
 		return nil, err
 	}
-	s.client, err = s.newClient(new(atomic.Int64), kgo.SeedBrokers(s.servers...), kgo.RequestRetries(2), kgo.MetadataMinAge(100*time.Millisecond))
+	s.client, err = s.newClient(new(atomic.Int64), kgo.SeedBrokers(s.servers...), kgo.RequestRetries(2),
+		kgo.MetadataMinAge(100*time.Millisecond))
 	return s, err
 }
 
@@ -117,7 +118,8 @@ func failure(what string, err error) *source.Error {
 	case untrusted, noToken, alert != nil && alert.Op == "remote error":
 		return source.Errorf(source.LoginRefused, "%s: %v; check the link's settings for TLS and SASL", what, err)
 	case hungUp:
-		return source.Errorf(source.LoginRefused, "%s: the source has closed the connection at once; check the link's security.protocol", what)
+		return source.Errorf(source.LoginRefused,
+			"%s: the source has closed the connection at once; check the link's security.protocol", what)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		return source.Errorf(source.Unreachable, "%s: the source has not answered in time", what)
 	case errors.Is(err, io.EOF):

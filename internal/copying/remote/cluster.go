@@ -64,7 +64,8 @@ func (s *Source) Settings(ctx context.Context, topics []string) (map[string]map[
 	for some := range slices.Chunk(topics, settingsAtOnce) {
 		q := kmsg.NewPtrDescribeConfigsRequest()
 		for _, name := range some {
-			q.Resources = append(q.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name})
+			q.Resources = append(q.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic,
+				ResourceName: name})
 		}
 		answer, err := q.RequestWith(ctx, s.client)
 		if err != nil {

@@ -127,7 +127,8 @@ func (s *session) request(f mirror.Fetch) *kmsg.FetchRequest {
 			q.Topics = append(q.Topics, kmsg.FetchRequestTopic{Topic: w.Topic, TopicID: w.ID})
 		}
 		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.FetchOffset, p.CurrentLeaderEpoch, p.PartitionMaxBytes = int32(w.Partition), int64(w.From), int32(w.Epoch), partitionBytes
+		p.Partition, p.FetchOffset = int32(w.Partition), int64(w.From)
+		p.CurrentLeaderEpoch, p.PartitionMaxBytes = int32(w.Epoch), partitionBytes
 		t := &q.Topics[places[w.Topic]]
 		t.Partitions = append(t.Partitions, p)
 	}
@@ -169,7 +170,8 @@ func (s *session) answers(answer *kmsg.FetchResponse, what string) map[int]sourc
 			if k == nil {
 				continue
 			}
-			f := source.Fetched{Start: kafka.Offset(p.LogStartOffset), Stable: kafka.Offset(p.LastStableOffset), End: kafka.Offset(p.HighWatermark),
+			f := source.Fetched{Start: kafka.Offset(p.LogStartOffset), Stable: kafka.Offset(p.LastStableOffset),
+				End:     kafka.Offset(p.HighWatermark),
 				Batches: p.RecordBatches, OutOfRange: p.ErrorCode == kerr.OffsetOutOfRange.Code}
 			if !f.OutOfRange {
 				f.Error = refusal(what, p.ErrorCode)
@@ -215,7 +217,8 @@ func (r *reader) findStarts(ctx context.Context, wants []source.Want, answers ma
 	}
 	for _, t := range answer.Topics {
 		for _, p := range t.Partitions {
-			if i, ok := asked[kafka.TopicPartition{Topic: t.Topic, Partition: kafka.PartitionIndex(p.Partition)}]; ok && p.ErrorCode == 0 && p.Offset >= 0 {
+			i, ok := asked[kafka.TopicPartition{Topic: t.Topic, Partition: kafka.PartitionIndex(p.Partition)}]
+			if ok && p.ErrorCode == 0 && p.Offset >= 0 {
 				answers[i] = source.Fetched{OutOfRange: true, Start: kafka.Offset(p.Offset), Stable: kafka.NoOffset, End: kafka.NoOffset}
 			}
 		}

@@ -47,7 +47,8 @@ func (m *model) groups() []source.Group {
 func (m *model) progress() map[kafka.TopicIDPartition]link.Progress {
 	all := map[kafka.TopicIDPartition]link.Progress{}
 	for i, end := range []kafka.Offset{m.input, m.results} {
-		all[kafka.TopicIDPartition{TopicID: topics[i].ID}] = link.Progress{State: link.Copying, End: m.copied[i], Reached: m.copied[i], SourceEnd: end}
+		all[kafka.TopicIDPartition{TopicID: topics[i].ID}] = link.Progress{State: link.Copying, End: m.copied[i],
+			Reached: m.copied[i], SourceEnd: end}
 	}
 	return all
 }
@@ -136,7 +137,8 @@ func TestRound_WhatItWaitsFor(t *testing.T) {
 		"it has skipped offsets":         {func(p *link.Progress) { p.Skipped = 3 }, rounds.ReadEnds, 0},
 		"it has a new leader":            {func(p *link.Progress) { p.Epoch = 1 }, rounds.ReadEnds, 0},
 		"it has trimmed for a full disk": {func(p *link.Progress) { p.Crowded = true }, rounds.CommitOffsets, 1},
-		"it has diverged":                {func(p *link.Progress) { p.Trouble = &source.Error{Cause: source.Diverged} }, rounds.CommitOffsets, 1},
+		"it has diverged": {func(p *link.Progress) { p.Trouble = &source.Error{Cause: source.Diverged} },
+			rounds.CommitOffsets, 1},
 	} {
 		var r rounds.Round
 		now, id, p := time.Unix(1000, 0), kafka.TopicIDPartition{TopicID: topics[0].ID}, reached
@@ -144,7 +146,8 @@ func TestRound_WhatItWaitsFor(t *testing.T) {
 		r.TookEnds(source.Offsets{"input": {10}}, now)
 		r.Look(map[kafka.TopicIDPartition]link.Progress{id: {State: link.Copying, SourceEnd: 10}}, now)
 		test.change(&p)
-		if r.Look(map[kafka.TopicIDPartition]link.Progress{id: p}, now.Add(time.Second)); r.Step() != test.next || len(r.Listed()) != test.listed {
+		if r.Look(map[kafka.TopicIDPartition]link.Progress{id: p}, now.Add(time.Second)); r.Step() != test.next ||
+			len(r.Listed()) != test.listed {
 			t.Errorf("%s: the next step is %d, and it lists %v", name, r.Step(), r.Listed())
 		}
 	}

@@ -138,7 +138,8 @@ func (r *Round) judge(topic string, id kafka.TopicIDPartition, p link.Progress, 
 	case p.Blocked > 0:
 		return source.Errorf(source.Failed, "a transaction at the source has been open for %s", p.Blocked.Round(time.Second)), false
 	}
-	return source.Errorf(source.Failed, "%d offsets are left to copy", max(0, end-p.Reached)), p.SourceEnd != kafka.NoOffset && p.SourceEnd < end
+	hasShrunk := p.SourceEnd != kafka.NoOffset && p.SourceEnd < end
+	return source.Errorf(source.Failed, "%d offsets are left to copy", max(0, end-p.Reached)), hasShrunk
 }
 
 // IsLasting reports whether waiting would hold the other topics up for good.

@@ -19,7 +19,9 @@ func TestCheck_NamesWhatCannotMove(t *testing.T) {
 		{Name: "wordy", Commits: []source.Commit{{Topic: "new", Metadata: strings.Repeat("x", 5000)}}},
 	}, topics, nil)
 	for text, want := range map[string]string{"before Kafka 0.11": "old", "share groups": "workers", "metadata": "wordy"} {
-		if !slices.ContainsFunc(r.Findings, func(f Finding) bool { return strings.Contains(f.Text, text) && slices.Equal(f.Names, []string{want}) }) {
+		if !slices.ContainsFunc(r.Findings, func(f Finding) bool {
+			return strings.Contains(f.Text, text) && slices.Equal(f.Names, []string{want})
+		}) {
 			t.Errorf("no finding about %s names just %s: %+v", text, want, r.Findings)
 		}
 	}

@@ -49,7 +49,10 @@ func TestObstacles(t *testing.T) {
 		change func(world)
 		want   source.Cause
 	}{
-		"a share group reads":            {func(w world) { w.groups = []source.Group{{Members: 1, Shares: []string{w.topics[0].Name}}} }, Consumed},
+		"a share group reads": {func(w world) {
+			w.groups = []source.Group{{Members: 1,
+				Shares: []string{w.topics[0].Name}}}
+		}, Consumed},
 		"nothing":                        {func(world) {}, ""},
 		"a hole at the end":              {func(w world) { w.p.End = 95 }, ""},
 		"members that read other topics": {func(w world) { w.groups = append(w.groups, source.Group{Name: "h", Members: 1}) }, ""},

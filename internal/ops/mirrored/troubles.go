@@ -85,7 +85,8 @@ func gather(name string, found []finding) []Trouble {
 	for _, f := range firsts {
 		parts := slices.DeleteFunc([]string{some(places[kindOf(f)]), f.predicate, f.detail}, func(s string) bool { return s == "" })
 		troubles = append(troubles, Trouble{Severity: f.severity, Cause: f.cause, Text: strings.Join(parts, ": "),
-			Topics: slices.Compact(slices.Sorted(slices.Values(topics[kindOf(f)]))), Cure: cmp.Or(named(f.cure, name), Cure(name, f.cause))})
+			Topics: slices.Compact(slices.Sorted(slices.Values(topics[kindOf(f)]))),
+			Cure:   cmp.Or(named(f.cure, name), Cure(name, f.cause))})
 	}
 	slices.SortStableFunc(troubles, func(a, b Trouble) int { return order[a.Severity] - order[b.Severity] })
 	return troubles

@@ -18,7 +18,8 @@ func TestOrder_EveryAPIStatesIt(t *testing.T) {
 		for _, x := range rightsByAPI[h.key] {
 			// A topic that is created in passing takes nothing away, and producers ask on the connection that they write on.
 			// Only our own commands call about links. They wait for each answer before a change, and compare side by side.
-			if slices.Contains(changing, x.op) && x.field != "AllowAutoTopicCreation" && h.key != wire.KeyDescribeCluster && h.order != Alone {
+			if slices.Contains(changing, x.op) && x.field != "AllowAutoTopicCreation" && h.key != wire.KeyDescribeCluster &&
+				h.order != Alone {
 				t.Errorf("%s needs the right %s, and its order is not Alone", wire.Name(h.key), x.op)
 			}
 		}

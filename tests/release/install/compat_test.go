@@ -108,7 +108,8 @@ func (s *setUp) read(want []string) {
 	s.t.Helper()
 	var got []string
 	if s.program.Network != "" {
-		got = append(got, s.job(fmt.Sprintf("kafka-console-consumer --bootstrap-server %s --topic events --from-beginning --max-messages %d",
+		got = append(got, s.job(fmt.Sprintf(
+			"kafka-console-consumer --bootstrap-server %s --topic events --from-beginning --max-messages %d",
 			s.program.Network, len(want))))
 	}
 	if s.program.Host != "" {

@@ -21,7 +21,8 @@ var modules = []struct {
 	name, needs, install, run string
 	containers                int
 }{
-	{"java", "mvn", "mvn -q -B dependency:copy-dependencies -DoutputDirectory=libs", `java -XX:TieredStopAtLevel=1 -cp 'libs/*' Main.java`, 3},
+	{"java", "mvn", "mvn -q -B dependency:copy-dependencies -DoutputDirectory=libs",
+		`java -XX:TieredStopAtLevel=1 -cp 'libs/*' Main.java`, 3},
 	{"go", "go", "go build -o main .", "./main", 1},
 	{"python", "python3", "python3 -m venv venv && venv/bin/pip install -q -r requirements.txt", "venv/bin/python main.py", 1},
 	{"node", "npm", "npm install --no-audit --no-fund --no-package-lock --silent && npx tsc", "node main.js", 1},
