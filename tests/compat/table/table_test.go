@@ -23,7 +23,7 @@ func TestMarkdown_CountsAndExplains(t *testing.T) {
 	}
 	got := table.Clients.Replace("", rows, "")
 	for _, want := range []string{
-		"| c | 1 | 1/1 |  |  | 0/1 |",
+		"| c | 1 | 1/1 |  |  |  | 0/1 |",
 		"not in this client: produce zstd: no codec", "failed: group join: a/b", "not run: everything: no toolchain",
 		"differs: suite TestA: it is skipped (also suite TestB)",
 	} {
