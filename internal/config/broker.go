@@ -30,6 +30,7 @@ type Broker struct {
 	Container      Container
 
 	MirrorWindowMax time.Duration // the longest loss window of a healthy standby
+	Archive         Archive
 
 	registryURLs []string             // see SchemaRegistry
 	links        map[string][]Setting // see Link
@@ -281,7 +282,7 @@ func assemble(l layers) (*Broker, []*ValueError) {
 	b := &Broker{layers: l}
 	b.fill(values)
 	rules := slices.Concat(l.checkListenerSettings(), b.fillIdentity(values), b.fillAccess(values), b.fillDoors(values, l.host),
-		b.fillLogins(), b.fillLinks(), b.needBootstrap(values), b.checkCluster())
+		b.fillLogins(), b.fillLinks(), b.fillArchive(values), b.needBootstrap(values), b.checkCluster())
 	for _, err := range rules {
 		if !slices.ContainsFunc(errs, func(e *ValueError) bool { return e.Key == err.Key }) {
 			errs = append(errs, err)

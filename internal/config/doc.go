@@ -42,6 +42,7 @@
 //	group.go         the settings of single groups
 //	readers.go   the groups that retention waits for
 //	mirror.go        links, and what a mirror takes from its source
+//	archive.go       backups, and their stores
 //	growth.go        those of planned moves, and of deleted topics
 //	broker.go        Broker, dynamic settings
 //	in_force.go      stored settings that are invalid or contradict each other; holding deletion

@@ -33,7 +33,7 @@ func (d Doubt) String() string {
 // strictest stand in for values that do not parse. A file or a default might promise less.
 var strictest = map[string]string{
 	"acks.policy": "upgrade", "durability": "fsync", "delete.topic.enable": "false", SecurityModeKey: SecurityEnforce,
-	ReplaceAfterKey: "-1", SlowBrokerKey: "0", IDExpirationKey: "2147483647",
+	ReplaceAfterKey: "-1", SlowBrokerKey: "0", IDExpirationKey: "2147483647", ArchiveHistoryKey: "31536000000",
 }
 
 // InForce returns the broker with other dynamic settings: those of every broker and its own. They were stored,

@@ -180,6 +180,9 @@ func Classify(s Setting) Classified {
 	if isOfProvider(s.Key) {
 		return Classified{Sensitive: !strings.HasSuffix(s.Key, ".class")}
 	}
+	if _, k, ok := storeRow(s.Key); ok {
+		return Classified{Sensitive: k.Sensitive}
+	}
 	if strings.HasPrefix(s.Key, LinkPrefix) {
 		return Classified{Sensitive: !strings.HasSuffix(s.Key, "."+LinkServers)}
 	}

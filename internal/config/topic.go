@@ -100,6 +100,8 @@ type Topic struct {
 
 	LeaderThrottled, FollowerThrottled ReplicaList
 
+	Unarchived bool // archive.enable is false
+
 	Mirrored bool // it is or was a mirror. No setting says so, but the metadata
 	Copied   bool // it still is one
 }
@@ -212,6 +214,7 @@ func typedTopic(v map[string]Value) Topic {
 		SegmentMs:          v["segment.ms"].Int,
 		SegmentJitter:      millis(v["segment.jitter.ms"].Int),
 		Preallocate:        v["preallocate"].Bool,
+		Unarchived:         !v[ArchiveEnableKey].Bool,
 		RetentionMs:        v["retention.ms"].Int,
 		RetentionBytes:     v["retention.bytes"].Int,
 		GroupsMaxMs:        v[GroupsMaxKey].Int,

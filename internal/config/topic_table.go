@@ -21,6 +21,8 @@ func one(names ...string) []Synonym {
 var topicTable = []Key{
 	{Name: "acks.policy", Type: String, Default: "upgrade", Rule: oneOf("upgrade", "warn", "allow", "reject"), Importance: High, Broker: one("acks.policy"),
 		Doc: "What acks=0 and acks=1 mean: upgrade treats acks=1 as acks=all, allow does what Kafka does, warn does the same and logs it, reject refuses both."},
+	{Name: ArchiveEnableKey, Type: Bool, Default: "true", Importance: Medium,
+		Doc: "Whether the topic is backed up, in a cluster that has an archive."},
 	{Name: "cleanup.policy", Type: List, Default: "delete", Rule: someOf("delete", "compact"), Importance: Medium, Broker: one("log.cleanup.policy"),
 		Doc: "Whether old segments are deleted by retention, compacted by key, or both. Empty keeps everything."},
 	{Name: "compression.gzip.level", Type: Int, Default: "-1", Rule: Rule{Text: "-1 or from 1 to 9", Check: gzipLevel}, Broker: one("compression.gzip.level"),

@@ -239,7 +239,8 @@ func (d *decision) alterTopic(r meta.Resource, before, after map[string]string) 
 		}
 	}
 	d.emitDifference(r, before, after)
-	if was, _ := d.settings().TopicInForce(before); t.IsHeld() && len(policy.DeletesMore(was, settings)) > 0 {
+	was, _ := d.settings().TopicInForce(before)
+	if was.Unarchived = settings.Unarchived; t.IsHeld() && len(policy.DeletesMore(was, settings)) > 0 {
 		d.endHold(t) // who keeps less wants the space now
 	}
 	if _, err := obeyed(d.settings(), after); err == nil { // otherwise min ISR stays as it was

@@ -28,6 +28,9 @@ var dynamicSince = map[string]meta.FeatureLevel{
 	config.IDExpirationKey:        meta.LevelKeepsKnown,
 	config.GroupsKey:              meta.LevelUnread,
 	config.GroupsMaxKey:           meta.LevelUnread,
+	config.ArchiveEnableKey:       meta.LevelArchive,
+	config.ArchiveIntervalKey:     meta.LevelArchive,
+	config.ArchiveHistoryKey:      meta.LevelArchive,
 	config.GroupsFillKey:          meta.LevelUnread,
 }
 
@@ -133,7 +136,7 @@ func (d *decision) checkBrokerSettings(r meta.Resource, before, after map[string
 		}
 	}
 	for _, key := range []string{config.SecurityModeKey, config.DeletionPausedKey, config.ReplaceAfterKey, config.MoveFillKey,
-		config.DeletedKeptForKey, config.PurgeFillKey} {
+		config.DeletedKeptForKey, config.PurgeFillKey, config.ArchiveIntervalKey, config.ArchiveHistoryKey} {
 		if _, is := set[key]; is && !r.IsCluster() {
 			return refuse(kafka.ErrInvalidConfig, "%s applies to the whole cluster: set it for all brokers", key)
 		}

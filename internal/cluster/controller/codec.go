@@ -42,25 +42,32 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"AlterQuotas":         decodeBody[AlterQuotas],
 	"AlterReassignments":  decodeBody[AlterReassignments],
 	"BalanceLeaders":      decodeBody[BalanceLeaders],
+	"BeginRestore":        decodeBody[BeginRestore],
 	"CancelReassignments": decodeBody[CancelReassignments],
 	"CreateMirrors":       decodeBody[CreateMirrors],
 	"CreatePartitions":    decodeBody[CreatePartitions],
 	"CreateTopics":        decodeBody[CreateTopics],
 	"DeleteTopics":        decodeBody[DeleteTopics],
 	"DemoteBroker":        decodeBody[DemoteBroker],
+	"DistrustManifests":   decodeBody[DistrustManifests],
 	"ElectLeaders":        decodeBody[ElectLeaders],
 	"EndHolds":            decodeBody[EndHolds],
+	"EndRestore":          decodeBody[EndRestore],
 	"EndRound":            decodeBody[EndRound],
 	"EnsureReplication":   decodeBody[EnsureReplication],
+	"ExpirePoints":        decodeBody[ExpirePoints],
 	"FenceBroker":         decodeBody[FenceBroker],
 	"FinalizeLevel":       decodeBody[FinalizeLevel],
 	"FollowSource":        decodeBody[FollowSource],
 	"ForceRecovery":       decodeBody[ForceRecovery],
+	"GiveUpArchive":       decodeBody[GiveUpArchive],
 	"GiveUpRecords":       decodeBody[GiveUpRecords],
 	"Heartbeat":           decodeBody[Heartbeat],
 	"LeaveISR":            decodeBody[LeaveISR],
 	"MarkBrokers":         decodeBody[MarkBrokers],
 	"NoteGoing":           decodeBody[NoteGoing],
+	"NotePoint":           decodeBody[NotePoint],
+	"OfferManifests":      decodeBody[OfferManifests],
 	"PromoteBroker":       decodeBody[PromoteBroker],
 	"PromoteMirrors":      decodeBody[PromoteMirrors],
 	"PurgeTopics":         decodeBody[PurgeTopics],
@@ -71,10 +78,12 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"ReportDiverged":      decodeBody[ReportDiverged],
 	"ReportLost":          decodeBody[ReportLost],
 	"ReportTails":         decodeBody[ReportTails],
+	"RetireTopics":        decodeBody[RetireTopics],
 	"SetBalancing":        decodeBody[SetBalancing],
 	"SetLink":             decodeBody[SetLink],
 	"StartMoves":          decodeBody[StartMoves],
 	"StateDefaults":       decodeBody[StateDefaults],
+	"TakeArchive":         decodeBody[TakeArchive],
 	"UndeleteTopic":       decodeBody[UndeleteTopic],
 	"UnregisterBroker":    decodeBody[UnregisterBroker],
 }
@@ -93,7 +102,7 @@ type envelope struct {
 func IsRepeatable(command Command) bool {
 	switch command.(type) {
 	case RegisterBroker, Heartbeat, FenceBroker, AlterISR, FinalizeLevel, MarkBrokers, SetBalancing, DemoteBroker, PromoteBroker,
-		CreateMirrors, FollowSource, ReportDiverged, SetLink, RemoveLink, PromoteMirrors:
+		CreateMirrors, FollowSource, ReportDiverged, SetLink, RemoveLink, PromoteMirrors, OfferManifests, DistrustManifests, RetireTopics:
 		return true
 	}
 	return false

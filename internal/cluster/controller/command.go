@@ -138,6 +138,8 @@ type Reply struct {
 	Users       []UserResult  `json:",omitzero"` // of AlterCredentials, in the order in which it first names them
 	Quotas      []QuotaResult `json:",omitzero"` // of AlterQuotas, in the order of the command
 
+	Restore int64 `json:",omitzero"` // of BeginRestore: its number
+
 	Confirmed *Confirmation `json:",omitzero"` // of Confirm, see Reply.Confirmation
 }
 

@@ -107,6 +107,7 @@
 //	confirm.go           the command that only asks what is committed
 //	errors.go            refusals
 //	mirrors.go           mirrors: creating, following their sources, divergences
+//	archive.go, restores.go  backups; restores
 //	links.go             links, the rounds of a standby, promotions
 //	mutant/              wrong deciders that the models and the seeded world refute
 //

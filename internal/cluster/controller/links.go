@@ -79,7 +79,7 @@ func (d *decision) linkTo(name, source string) (*meta.Link, *Error) {
 	case source == d.image.ClusterID().String():
 		return nil, refuse(kafka.ErrInconsistentClusterID, "link %s leads to a cluster with the id of this one, %s; correct %s%[1]s.%[4]s",
 			name, source, config.LinkPrefix, config.LinkServers)
-	case l == nil && len(slices.Collect(d.image.Links())) >= LinksMax:
+	case l == nil && len(slices.Collect(d.image.ClusterLinks())) >= LinksMax:
 		return nil, refuse(kafka.ErrPolicyViolation, "a cluster has at most %d links; remove one with `holdfast mirror remove`", LinksMax)
 	case l == nil:
 		return &meta.Link{Name: name, Source: source}, nil
@@ -118,7 +118,7 @@ func (c SetLink) decide(d *decision) (Reply, error) {
 }
 
 func (c RemoveLink) decide(d *decision) (Reply, error) {
-	if d.image.Link(c.Link) == nil {
+	if d.image.Link(c.Link) == nil || meta.IsRestoreLink(c.Link) {
 		return Reply{}, nil
 	}
 	for t := range d.image.TopicsOf(c.Link) {
@@ -155,7 +155,7 @@ func (c EndRound) decide(d *decision) (Reply, error) {
 func (c PromoteMirrors) decide(d *decision) (Reply, error) {
 	l := d.image.Link(c.Link)
 	switch {
-	case l == nil:
+	case l == nil || meta.IsRestoreLink(c.Link):
 		return Reply{}, refuse(kafka.ErrInvalidRequest, "there is no link %q", clip(c.Link))
 	case c.Skip < 0 || c.Skip > SkipOffsetsMax || c.Skip > 0 && !c.Force:
 		return Reply{}, refuse(kafka.ErrInvalidRequest, "only a forced promotion skips offsets, and at most %d", int64(SkipOffsetsMax))

@@ -202,6 +202,10 @@ func checkUnfollowed(t *meta.Topic, before, after map[string]string) *Error {
 }
 
 func refuseForMirror(t *meta.Topic, what string) *Error {
+	if meta.IsRestoreLink(t.Mirror.Link) {
+		return refuse(kafka.ErrPolicyViolation, "topic %s is being restored, and %s cannot change until that has ended; see "+
+			"`holdfast archive status`", t.Name, what)
+	}
 	return refuse(kafka.ErrPolicyViolation, "topic %s is a mirror, and takes %s from the source of link %s; change it there, or "+
 		"promote the topic first", t.Name, what, t.Mirror.Link)
 }

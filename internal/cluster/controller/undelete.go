@@ -90,7 +90,8 @@ func (c UndeleteTopic) decide(d *decision) (Reply, error) {
 	held := at + (at - t.Deleted.At) + max(0, t.HeldUntil-t.Deleted.At)
 	d.noteReused(c.Name, t.ID)
 	d.emit(&meta.TopicFate{ID: t.ID, Name: c.Name, Fate: meta.Fate{HeldUntil: held, Restored: true}})
-	if t.Mirror != nil && c.Name != t.PlainName() { // the source has no topic of that name
+	// The source of a link has no topic of another name. That of a restore goes by ids.
+	if t.Mirror != nil && c.Name != t.PlainName() && !meta.IsRestoreLink(t.Mirror.Link) {
 		d.detach(t)
 	}
 	d.beginEpochs(t, d.image.FirstLeaderEpoch()) // clients ignore metadata with a lower epoch than they have seen under this name

@@ -59,7 +59,8 @@ type applier struct {
 	security  bool
 	quotas    bool
 	incidents bool
-	rules     *access.Edit // nil: none changed
+	rules     *access.Edit                         // nil: none changed
+	manifests map[kafka.TopicIDPartition]*Manifest // changed ones; nil: removed
 }
 
 func (a *applier) apply(r Record) error {
@@ -125,6 +126,10 @@ func (a *applier) apply(r Record) error {
 		return a.applyRemoveLink(r)
 	case *Mirror:
 		return a.applyMirror(r)
+	case *Archive, *Manifest, *Point, *RemovePoint, *Retired:
+		return a.applyBackup(r)
+	case *Restore:
+		return a.applyRestore(r)
 	}
 	return fmt.Errorf("record of type %T: %w", r, errUnknown)
 }
@@ -137,6 +142,8 @@ func levelOf(r Record) FeatureLevel {
 	switch kind, version := r.Kind(), r.version(); {
 	case (kind == KindPartition || kind == KindPartitionChange) && version > 4:
 		return LevelKeepsKnown
+	case kind >= KindArchive:
+		return LevelArchive
 	case kind >= KindLink:
 		return LevelMirrors
 	case kind >= KindDemotion:
@@ -367,6 +374,9 @@ func (a *applier) applyRemoveTopic(r *RemoveTopic) error {
 	}
 	for n := range t.Partitions {
 		a.note(r.ID, kafka.PartitionIndex(n))
+		if a.next.backups.archive != nil {
+			a.setManifest(kafka.TopicIDPartition{TopicID: r.ID, Partition: kafka.PartitionIndex(n)}, nil)
+		}
 	}
 	a.next.partitions -= len(t.Partitions)
 	a.topics[r.ID] = nil
@@ -500,6 +510,9 @@ func (a *applier) finish() error {
 	}
 	a.next.topicsByID = a.next.topicsByID.With(byID)
 	a.next.topics = a.next.topics.With(byName)
+	if len(a.manifests) > 0 {
+		a.finishManifests()
+	}
 	if len(a.topics) > 0 {
 		a.index()
 	}

@@ -38,6 +38,7 @@
 //	moves.go            drains, balances, and why a partition moves
 //	demotion.go  the broker that writes do not wait for
 //	deleted.go          deleted topics, and those that clients may know of
+//	archive.go, restore.go, codec_archive.go  backups and restores
 //	mirror.go           links, and the topics that they copy
 //	incident.go         the loss ledger: incidents in two rings
 //	codec_incident.go   their bodies

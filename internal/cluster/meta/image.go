@@ -47,7 +47,9 @@ type Image struct {
 	demotions ordered.Map[kafka.BrokerID, *Demotion]
 	demoted   *Demotion // one of them, see Demoted
 
-	links ordered.Map[string, *Link]
+	links    ordered.Map[string, *Link]
+	backups  backups
+	restores []*Restore
 }
 
 // Topic is a topic with its partitions, which are 0 to n-1 without a gap.
@@ -97,6 +99,7 @@ func Empty() *Image {
 		departures:  ordered.New[kafka.BrokerID, *Departure](cmp.Compare[kafka.BrokerID]),
 		demotions:   ordered.New[kafka.BrokerID, *Demotion](cmp.Compare[kafka.BrokerID]),
 		links:       ordered.New[string, *Link](cmp.Compare[string]),
+		backups:     newBackups(nil),
 		odd:         ordered.New[string, kafka.TopicID](cmp.Compare[string]),
 	}
 }
@@ -255,6 +258,10 @@ func (i *Image) Records() []Record {
 			out = append(out, p.PartitionRecord)
 		}
 		out = appendConfigs(out, TopicResource(t.Name), t.Configs)
+	}
+	out = i.backups.appendRecords(out)
+	for _, r := range i.restores {
+		out = append(out, r)
 	}
 	if i.producers.Next > 0 {
 		p := i.producers

@@ -45,6 +45,14 @@ const (
 	KindLink       Kind = 25
 	KindRemoveLink Kind = 26
 	KindMirror     Kind = 27
+
+	// What follows is for LevelArchive.
+	KindArchive     Kind = 28
+	KindManifest    Kind = 29
+	KindPoint       Kind = 30
+	KindRemovePoint Kind = 31
+	KindRetired     Kind = 32
+	KindRestore     Kind = 33
 )
 
 var kindNames = map[Kind]string{
@@ -59,6 +67,8 @@ var kindNames = map[Kind]string{
 	KindIncident: "incident", KindAcceptance: "acceptance",
 	KindDeparture: "departure", KindBalancing: "balancing", KindTopicFate: "topic-fate", KindDemotion: "demotion",
 	KindLink: "link", KindRemoveLink: "remove-link", KindMirror: "mirror",
+	KindArchive: "archive", KindManifest: "manifest", KindPoint: "point", KindRemovePoint: "remove-point", KindRetired: "retired",
+	KindRestore: "restore",
 }
 
 // String is the kind's name as pictures and errors print it.
@@ -91,7 +101,7 @@ const FeatureName = "holdfast.version"
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelMirrors
+	FeatureLevelMax FeatureLevel = LevelArchive
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -145,6 +155,9 @@ const LevelUnread FeatureLevel = 15
 
 // LevelMirrors allows links and mirror topics. An older leader would let producers write to them.
 const LevelMirrors FeatureLevel = 16
+
+// LevelArchive allows backups and restores. An older leader would upload nothing.
+const LevelArchive FeatureLevel = 17
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Change is a setting of a topic, offsets.retention.minutes or deletion.paused, with its value in force before
+// Change is a setting of a topic, offsets.retention.minutes, archive.history.ms or deletion.paused, with its value in force before
 // and after.
 type Change struct {
 	Key, From, To string
@@ -30,6 +30,9 @@ func DeletesMore(before, after config.Topic) (list []Change) {
 		if uint64(to) < uint64(from) { // -1 is beyond every limit
 			list = append(list, Change{key, strconv.FormatInt(from, 10), strconv.FormatInt(to, 10)})
 		}
+	}
+	if after.Unarchived && !before.Unarchived {
+		list = append(list, Change{config.ArchiveEnableKey, "true", "false"})
 	}
 	if len(before.Groups.Without(after.Groups)) > 0 {
 		list = append(list, Change{config.GroupsKey, string(before.Groups), string(after.Groups)})
@@ -80,6 +83,10 @@ func Shortened(file *config.Broker, self kafka.BrokerID, before, after *meta.Ima
 	if is.OffsetsRetention < was.OffsetsRetention {
 		minutes := func(d time.Duration) string { return strconv.FormatInt(int64(d/time.Minute), 10) }
 		c := Change{config.OffsetsRetentionKey, minutes(was.OffsetsRetention), minutes(is.OffsetsRetention)}
+		list = append(list, Shortening{Change: c})
+	}
+	if from, to := was.Archive.History.Milliseconds(), is.Archive.History.Milliseconds(); to < from && after.Archive() != nil {
+		c := Change{config.ArchiveHistoryKey, strconv.FormatInt(from, 10), strconv.FormatInt(to, 10)}
 		list = append(list, Shortening{Change: c})
 	}
 	changes := func(from, to map[string]string) []Change {

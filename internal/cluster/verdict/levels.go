@@ -57,6 +57,8 @@ func Brings(level int) []string {
 		}
 	case 16:
 		return []string{"mirrors of another cluster's topics, to move in or as a standby: `holdfast mirror`"}
+	case 17:
+		return []string{"continuous backups, and restores to a point in time: `holdfast archive`"}
 	}
 	return nil
 }

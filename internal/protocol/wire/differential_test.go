@@ -88,6 +88,7 @@ var ownMembers = map[string]ownMember{
 	"DescribeClusterRequest.Route":   {100, 0},
 	"DescribeClusterRequest.Member":  {101, -1},
 	"DescribeClusterRequest.Call":    {CallTag, 0},
+	"DescribeClusterRequest.Backup":  {BackupTag, 0},
 	"DescribeClusterResponse.Report": {100, 0},
 
 	"FetchRequest.TakesPushes":                            {100, 0},

@@ -11,6 +11,7 @@ import (
 type DescribeClusterRequest struct {
 	Route                              string // tag 100
 	Call                               []byte // tag 102
+	Backup                             []byte // tag 103
 	Member                             int32  // tag 101, default -1
 	IncludeClusterAuthorizedOperations bool
 	EndpointType                       int8 // since version 1, default 1
@@ -75,6 +76,9 @@ func (v *DescribeClusterRequest) decode(r *bin.Reader, version int16, flex bool)
 		case 102:
 			v.Call = r.Bytes(flex)
 			r.CloseTag(rest)
+		case 103:
+			v.Backup = r.Bytes(flex)
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -105,6 +109,10 @@ func (v *DescribeClusterRequest) append(dst []byte, version int16, flex bool) []
 	if hasCall {
 		n++
 	}
+	hasBackup := len(v.Backup) > 0
+	if hasBackup {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasRoute {
 		dst = append(dst, 100)
@@ -122,6 +130,12 @@ func (v *DescribeClusterRequest) append(dst []byte, version int16, flex bool) []
 		dst = append(dst, 102)
 		mark := len(dst)
 		dst = bin.AppendBytes(dst, v.Call, flex)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasBackup {
+		dst = append(dst, 103)
+		mark := len(dst)
+		dst = bin.AppendBytes(dst, v.Backup, flex)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst

@@ -25,6 +25,8 @@ type reaping struct {
 	inherited kafka.LeaderEpoch
 	// orphaned is the Reaped that a leader tells at least, if its ledger could not be stored.
 	orphaned kafka.Offset
+	// spared counts the backups that are reading the log.
+	spared int
 }
 
 // laggard is where a replica fetches that is not in sync, and since when. That goes back when it begins
@@ -94,6 +96,9 @@ func (p *Partition) Cleanable(patience time.Duration) (Cleanable, error) {
 		}
 	}
 	c.Everywhere = min(p.everywhereLocked(), o.HighWatermark)
+	if r := p.mu.reaping; r != nil && r.spared > 0 {
+		c.Everywhere = 0
+	}
 	if p.mu.role == follows {
 		c.Wanted = p.wantedLocked()
 	}
@@ -142,6 +147,19 @@ func (p *Partition) countLocked(high kafka.Offset, patience time.Duration) kafka
 		}
 	}
 	return slowest
+}
+
+// SpareTombstones keeps them all on this replica, until the function that it returns is called. A backup that had read K=v1
+// would never learn that K was deleted.
+func (p *Partition) SpareTombstones() (end func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.reapingLocked().spared++
+	return func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.reapingLocked().spared--
+	}
 }
 
 // Unreadable tells that somebody else could not read stored records.

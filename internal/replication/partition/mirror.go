@@ -21,7 +21,8 @@ type Mirror struct {
 func (p *Partition) Mirror(epoch kafka.LeaderEpoch) Mirror { return Mirror{p, epoch} }
 
 // MirrorRefusal is why clients cannot change the records of a mirror.
-const MirrorRefusal = "the topic is a mirror, and only its link writes to it; use the source, or run holdfast mirror promote"
+const MirrorRefusal = "the topic is a mirror, and only its link writes to it; use the source, or run holdfast mirror promote. " +
+	"If it is being restored, holdfast archive status shows how far that has come"
 
 func (m Mirror) leadsLocked() bool {
 	p := m.p

@@ -41,6 +41,8 @@ type ReadRequest struct {
 	Again bool
 	// Mends: the records are to replace another replica's, with all that belongs to them.
 	Mends bool
+	// Archives: they are for a backup, which counts as no reader's traffic. It needs what Mends brings.
+	Archives bool
 	// Pusher is set for a follower that takes pushes, whose session has been answered in this epoch and subscribes.
 	Pusher Pusher
 }
@@ -190,7 +192,7 @@ func (p *Partition) readTo(bound kafka.Offset, r ReadRequest, result ReadResult)
 		read = p.log.ReadVerified
 	}
 	rng, err := read(r.From, bound, r.MaxBytes, r.MinOne)
-	if err == nil && r.Replica == kafka.NoBroker {
+	if err == nil && r.Replica == kafka.NoBroker && !r.Archives {
 		if !r.Mends {
 			rng = p.log.PassEmpty(rng, r.From, bound, r.MaxBytes, r.MinOne)
 		}

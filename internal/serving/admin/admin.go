@@ -69,6 +69,8 @@ type Options struct {
 	Transactions func() View
 	// Planned answers MovesRoute and DeletedRoute, in JSON. Nil: there are no such routes.
 	Planned func(ctx context.Context, route string, query url.Values) ([]byte, error)
+	// Archive answers ArchiveRoute, in JSON. Nil: there is no such route.
+	Archive func(ctx context.Context, route string, query url.Values) ([]byte, error)
 	// Mirrors answers MirrorsRoute, in JSON. Nil: there is no such route.
 	Mirrors  func(ctx context.Context, route string, query url.Values) ([]byte, error)
 	Profiles Profiles

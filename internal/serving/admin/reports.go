@@ -23,6 +23,9 @@ func NewReports(o Options) *Reports {
 // MirrorsRoute answers link.Links for the whole cluster. With ?link=NAME it has only that link.
 const MirrorsRoute = "/v1/mirrors"
 
+// ArchiveRoute answers backup.Status for the whole cluster.
+const ArchiveRoute = "/v1/archive"
+
 // reportRoutes are on the admin listener, too. They only read.
 func reportRoutes(o Options) *http.ServeMux {
 	if o.Brief == nil {
@@ -43,6 +46,9 @@ func reportRoutes(o Options) *http.ServeMux {
 		both := planned(o.Planned)
 		mux.HandleFunc("GET "+MovesRoute, both)
 		mux.HandleFunc("GET "+DeletedRoute, both)
+	}
+	if o.Archive != nil {
+		mux.HandleFunc("GET "+ArchiveRoute, planned(o.Archive))
 	}
 	if o.Mirrors != nil {
 		mux.HandleFunc("GET "+MirrorsRoute, planned(o.Mirrors))

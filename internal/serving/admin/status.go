@@ -20,6 +20,7 @@ type BrokerStatus struct {
 	Quorum    QuorumStatus   `json:"quorum"`
 	Topics    int            `json:"topics,omitempty"`  // of the cluster
 	Links     int            `json:"links,omitempty"`   // of the cluster; MirrorsRoute says how they are
+	Archive   bool           `json:"archive,omitempty"` // ArchiveRoute has something to say
 	Members   []Member       `json:"members,omitempty"` // none while it starts
 	// Access has the settings on access in its file, to be compared with those of others. Users are a digest.
 	Access map[string]string `json:"access_settings,omitempty"`
@@ -206,7 +207,7 @@ func status(look func() View) http.HandlerFunc {
 			s.Checks = append(s.Checks, CheckStatus(c))
 		}
 		s.Topics, s.Members, s.Access = v.Topics, v.Members, v.AccessSettings
-		s.LeftOut, s.Links = v.LeftOut, v.LinkCount
+		s.LeftOut, s.Links, s.Archive = v.LeftOut, v.LinkCount, v.Archive != nil
 		q := v.Quorum
 		s.Quorum = QuorumStatus{Leader: q.Leader, Term: q.Term, Committed: q.HighWatermark, Applied: q.Applied, End: q.LogEnd,
 			Voters: append([]kafka.BrokerID{}, q.Voters...)}

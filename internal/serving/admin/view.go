@@ -5,6 +5,7 @@ import (
 
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/copying/backup"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -51,6 +52,9 @@ type View struct {
 	// LinkCount is that of the cluster, and Links has what this broker does for each.
 	LinkCount int
 	Links     []Link
+	// Archive is nil without archive.url, an archive and a restore that runs. ArchiveWork is what this broker does for it.
+	Archive     *backup.Outline
+	ArchiveWork backup.Work
 	// Transactions is nil while the broker starts.
 	Transactions *verdict.Transactions
 	Endings      Endings

@@ -285,6 +285,11 @@ func (d *decision) settings() {
 // wishes ends a balance, and the drains of the survivors. They were meant for another cluster: in this one a survivor
 // may have the only copies, and the only vote.
 func (d *decision) wishes() {
+	if a := d.image.Archive(); a.IsOwned() { // a drill knows the manifests, and would expire production's points
+		next := *a
+		next.Ownership = meta.Recovered
+		d.emit(&next)
+	}
 	if d.image.IsBalancing() {
 		d.emit(&meta.Balancing{})
 	}

@@ -1,0 +1,200 @@
+package controller
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Limits of restores.
+const (
+	RestoresMax = 8  // that run at once
+	NotesMax    = 20 // that an ended one keeps
+)
+
+// BeginRestore creates topics as mirrors of a restore point. Many topics take several commands, of which the first has no Number.
+// A topic that is this mirror already counts as made. If one cannot be made, none of the command is.
+type BeginRestore struct {
+	Number int64
+	Origin meta.Origin
+	All    bool
+	Topics []RestoredTopic
+	Last   bool
+	At     kafka.Timestamp
+
+	ValidateOnly bool
+}
+
+// RestoredTopic is a topic of the point, under the name that it gets.
+type RestoredTopic struct {
+	Name       string
+	SourceID   kafka.TopicID
+	Partitions int
+	Replicas   int // or Default
+	Settings   map[string]string
+}
+
+// EndRestore opens the topics of a restore for writes.
+type EndRestore struct {
+	Number int64
+	Topics []PromotedTopic
+	// Force is for topics that have not reached these ends, and lack these offsets.
+	Force   bool
+	Lacking []meta.Range
+	// Hold is how long retention by age and compaction wait, if that is longer than after a forced promotion.
+	Hold   time.Duration
+	Groups int
+	Notes  []string
+	At     kafka.Timestamp
+	By     kafka.Principal // see WithPrincipal
+}
+
+func (d *decision) runningRestore(number int64) (*meta.Restore, *Error) {
+	for _, r := range d.image.Restores() {
+		if r.Number == number && r.IsRunning() {
+			return new(*r), nil
+		}
+	}
+	return nil, refuse(kafka.ErrInvalidRequest, "restore %d is not running; see `holdfast archive status`", number)
+}
+
+func (c BeginRestore) restore(d *decision) (*meta.Restore, *Error) {
+	if c.Number != 0 {
+		return d.runningRestore(c.Number)
+	}
+	r, running := &meta.Restore{Number: 1, Origin: c.Origin, Phase: meta.Creating, All: c.All, Began: c.At}, 0
+	for _, x := range d.image.Restores() {
+		if r.Number = x.Number + 1; x.IsRunning() {
+			running++
+		}
+	}
+	switch a, point := d.image.Archive(), c.Origin.Point; {
+	case running >= RestoresMax:
+		return nil, refuse(kafka.ErrPolicyViolation, "%d restores are running, and no more may; wait for one of them", running)
+	case len(c.Origin.Store)+len(c.Origin.Archive) > RegistrationTextMax || point.Generation < 0 || point.Number < 0:
+		return nil, refuse(kafka.ErrInvalidRequest, "that is not the name of a point")
+	case a != nil && a.ID == c.Origin.Archive && a.Horizon > 0 && point.Compare(meta.PointID{Generation: a.Generation, Number: a.Horizon}) < 0:
+		return nil, refuse(kafka.ErrPolicyViolation, "point %s has expired; choose a later one", point)
+	}
+	d.emit(&meta.Link{Name: r.Link()})
+	return r, nil
+}
+
+func (c BeginRestore) decide(d *decision) (Reply, error) {
+	if err := d.needLevel(meta.LevelArchive, "a restore"); err != nil {
+		return Reply{}, err
+	}
+	r, err := c.restore(d)
+	if err != nil {
+		return Reply{}, err
+	}
+	n := newNaming(d)
+	for _, t := range c.Topics {
+		n.asked[t.Name]++
+	}
+	reply, failed := Reply{Restore: r.Number}, false
+	for _, t := range c.Topics {
+		result := TopicResult{Name: t.Name}
+		if err := d.createRestored(r, t, n, &result); err != nil {
+			result, failed = TopicResult{Name: t.Name, Code: err.Code, Message: err.Message}, true
+		}
+		reply.Topics = append(reply.Topics, result)
+	}
+	if c.Last {
+		r.Phase = meta.Restoring
+	}
+	d.emit(r)
+	d.giveWay()
+	if c.ValidateOnly || failed {
+		d.records, reply.Restore = nil, c.Number
+	}
+	return reply, nil
+}
+
+func (d *decision) createRestored(r *meta.Restore, t RestoredTopic, n *naming, result *TopicResult) *Error {
+	if have := d.image.Served().TopicByName(t.Name); have != nil && checkMirrorOf(have, r.Link(), t.SourceID) == nil {
+		result.ID, result.Partitions, result.ReplicationFactor = have.ID, len(have.Partitions), have.Partitions[0].TargetReplicas
+		return nil
+	}
+	if t.Partitions < 1 { // which could mean the default
+		return refuse(kafka.ErrInvalidPartitions, "topic %s has no partitions in the point", clip(t.Name))
+	}
+	topic := NewTopic{Name: t.Name, Partitions: t.Partitions, ReplicationFactor: t.Replicas}
+	for _, key := range slices.Sorted(maps.Keys(t.Settings)) {
+		topic.Configs = append(topic.Configs, Setting{Key: key, Value: new(t.Settings[key])})
+	}
+	if err := d.createTopic(&topic, n, result); err != nil {
+		return err
+	}
+	d.emit(&meta.Mirror{ID: result.ID, Link: r.Link(), SourceID: t.SourceID, Phase: meta.Copying})
+	return nil
+}
+
+func (c EndRestore) decide(d *decision) (Reply, error) {
+	r, err := d.runningRestore(c.Number)
+	if err != nil {
+		return Reply{}, err
+	}
+	asked := map[kafka.TopicID]PromotedTopic{}
+	for _, t := range c.Topics {
+		asked[t.ID] = t
+	}
+	var reply Reply
+	for t := range d.image.TopicsOf(r.Link()) {
+		if t.Deleted != nil {
+			d.detach(t)
+			c.Notes = slices.Insert(slices.Clip(c.Notes), 0, "topic "+t.PlainName()+" was deleted during the restore, and is not complete")
+			continue
+		}
+		if err := c.open(d, t, asked[t.ID]); err != nil {
+			return Reply{}, err
+		}
+		reply.Topics = append(reply.Topics, TopicResult{Name: t.Name, ID: t.ID, Partitions: len(t.Partitions)})
+	}
+	switch r.Ended, r.Topics, r.Groups, r.NoteCount = c.At, len(reply.Topics), max(c.Groups, 0), len(c.Notes); {
+	case r.Topics == 0:
+		r.Phase = meta.Cancelled
+	case c.Force:
+		r.Phase = meta.CutShort
+		d.emit(c.incident(r, d.in.Now))
+	case r.Phase == meta.Creating:
+		return Reply{}, refuse(kafka.ErrPolicyViolation, "restore %d has not created all of its topics; run its command again", r.Number)
+	default:
+		r.Phase = meta.Restored
+	}
+	for _, line := range c.Notes[:min(len(c.Notes), NotesMax)] {
+		r.Notes = append(r.Notes, line[:min(len(line), 1000)])
+	}
+	d.emit(r, &meta.RemoveLink{Name: r.Link()})
+	return reply, nil
+}
+
+func (c EndRestore) incident(r *meta.Restore, now kafka.Timestamp) *meta.Incident {
+	x := meta.Incident{Cause: meta.RecoveryForced}
+	x.At, x.By = now, c.By
+	x.Reason = fmt.Sprintf("restore %d was cut short: these records of point %s are missing", r.Number, r.Point)
+	for _, lacking := range c.Lacking {
+		x.Add(lacking)
+	}
+	return x.Fitted()
+}
+
+// open begins new leader epochs, as a promotion does, and lets the topic outlive the link.
+func (c EndRestore) open(d *decision, t *meta.Topic, asked PromotedTopic) *Error {
+	if len(asked.Ends) != len(t.Partitions) || slices.Min(asked.Ends) < 0 || len(t.Mirror.Diverged) > 0 && !c.Force {
+		return refuse(kafka.ErrPolicyViolation, "topic %s is not complete", t.Name)
+	}
+	if err := d.adoptGroups(t, asked); err != nil {
+		return err
+	}
+	m, fate := *t.Mirror, t.Fate
+	m.Link, m.Phase, m.Ends = "", meta.Promoted, asked.Ends
+	fate.HeldUntil = max(fate.HeldUntil, c.At+kafka.Timestamp(max(c.Hold, ForcedHold).Milliseconds()))
+	d.emit(&meta.TopicFate{ID: t.ID, Name: t.Name, Fate: fate}, &m)
+	d.beginEpochs(t, 0)
+	return nil
+}

@@ -1,0 +1,127 @@
+package meta
+
+import (
+	"math"
+
+	"holdfast/internal/protocol/bin"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Kind implements Record.
+func (*Archive) Kind() Kind { return KindArchive }
+
+// Kind implements Record.
+func (*Manifest) Kind() Kind { return KindManifest }
+
+// Kind implements Record.
+func (*Point) Kind() Kind { return KindPoint }
+
+// Kind implements Record.
+func (*RemovePoint) Kind() Kind { return KindRemovePoint }
+
+// Kind implements Record.
+func (*Retired) Kind() Kind { return KindRetired }
+
+// Kind implements Record.
+func (*Restore) Kind() Kind { return KindRestore }
+
+func (*Archive) version() uint8     { return 1 }
+func (*Manifest) version() uint8    { return 1 }
+func (*Point) version() uint8       { return 1 }
+func (*RemovePoint) version() uint8 { return 1 }
+func (*Retired) version() uint8     { return 1 }
+func (*Restore) version() uint8     { return 1 }
+
+func decodeBackup(kind Kind, r *bin.Reader) Record {
+	switch kind {
+	case KindArchive:
+		return &Archive{ID: text(r, textMax), Generation: natural(r), Claim: r.Uvarlong(), Since: timestamp(r),
+			Ownership: numbered(r, Displaced), NextPoint: natural(r), Horizon: natural(r)}
+	case KindManifest:
+		return decodeManifest(r)
+	case KindPoint:
+		return &Point{ID: decodePointID(r), Began: timestamp(r), Stored: timestamp(r), Lacking: int(bounded(r, math.MaxInt32))}
+	case KindRemovePoint:
+		return &RemovePoint{Number: natural(r)}
+	case KindRetired:
+		return &Retired{ID: kafka.TopicID(r.UUID()), Since: natural(r)}
+	}
+	return decodeRestore(r)
+}
+
+func timestamp(r *bin.Reader) kafka.Timestamp { return kafka.Timestamp(r.Varlong()) }
+
+// numbered reads one of the values from 1 to last.
+func numbered[T ~uint8](r *bin.Reader, last T) T {
+	v := T(bounded(r, uint32(last)))
+	if r.OK() && v == 0 {
+		r.Fail(errValue)
+	}
+	return v
+}
+
+func appendNaturals(dst []byte, values ...int64) []byte {
+	for _, v := range values {
+		dst = bin.AppendUvarlong(dst, uint64(v))
+	}
+	return dst
+}
+
+func (a *Archive) body(dst []byte) []byte {
+	dst = appendNaturals(bin.AppendString(dst, a.ID, true), a.Generation)
+	dst = bin.AppendVarlong(bin.AppendUvarlong(dst, a.Claim), int64(a.Since))
+	return appendNaturals(dst, int64(a.Ownership), a.NextPoint, a.Horizon)
+}
+
+func (m *Manifest) body(dst []byte) []byte {
+	dst = appendNaturals(bin.AppendUUID(dst, m.ID.TopicID), int64(m.ID.Partition), m.Version)
+	dst = bin.AppendUvarlong(dst, m.Random)
+	dst = appendNaturals(dst, int64(m.Size), int64(m.Sum), int64(m.State), int64(m.Start), int64(m.End), m.Bytes, int64(m.Epoch), m.Break)
+	return appendNaturals(bin.AppendVarlong(dst, int64(m.WholeAt)), int64(m.Used))
+}
+
+func decodeManifest(r *bin.Reader) *Manifest {
+	id := kafka.TopicIDPartition{TopicID: kafka.TopicID(r.UUID()), Partition: kafka.PartitionIndex(bounded(r, math.MaxInt32))}
+	return &Manifest{ID: id, Version: natural(r), Random: r.Uvarlong(), Size: int(bounded(r, math.MaxInt32)), Sum: r.Uvarint(),
+		State: numbered(r, Damaged), Start: kafka.Offset(natural(r)), End: kafka.Offset(natural(r)), Bytes: natural(r),
+		Epoch: kafka.LeaderEpoch(bounded(r, math.MaxInt32)), Break: natural(r), WholeAt: timestamp(r), Used: kafka.Offset(natural(r))}
+}
+
+func (p PointID) append(dst []byte) []byte {
+	return bin.AppendUvarlong(appendNaturals(dst, p.Generation, p.Number), p.Random)
+}
+
+func decodePointID(r *bin.Reader) PointID {
+	return PointID{Generation: natural(r), Number: natural(r), Random: r.Uvarlong()}
+}
+
+func (p *Point) body(dst []byte) []byte {
+	dst = bin.AppendVarlong(bin.AppendVarlong(p.ID.append(dst), int64(p.Began)), int64(p.Stored))
+	return appendNaturals(dst, int64(p.Lacking))
+}
+
+func (p *RemovePoint) body(dst []byte) []byte { return appendNaturals(dst, p.Number) }
+
+func (t *Retired) body(dst []byte) []byte { return appendNaturals(bin.AppendUUID(dst, t.ID), t.Since) }
+
+func (x *Restore) body(dst []byte) []byte {
+	dst = bin.AppendString(bin.AppendString(appendNaturals(dst, x.Number), x.Store, true), x.Archive, true)
+	dst = bin.AppendBool(appendNaturals(x.Point.append(dst), int64(x.Phase)), x.All)
+	dst = bin.AppendVarlong(bin.AppendVarlong(dst, int64(x.Began)), int64(x.Ended))
+	dst = appendNaturals(dst, int64(x.Topics), int64(x.Groups), int64(x.NoteCount), int64(len(x.Notes)))
+	for _, line := range x.Notes {
+		dst = bin.AppendString(dst, line, true)
+	}
+	return dst
+}
+
+func decodeRestore(r *bin.Reader) *Restore {
+	x := &Restore{Number: int64(bounded(r, math.MaxInt32)),
+		Origin: Origin{Store: text(r, textMax), Archive: text(r, textMax), Point: decodePointID(r)},
+		Phase:  numbered(r, Cancelled), All: flag(r), Began: timestamp(r), Ended: timestamp(r),
+		Topics: int(bounded(r, math.MaxInt32)), Groups: int(bounded(r, math.MaxInt32)), NoteCount: int(bounded(r, math.MaxInt32))}
+	for range count(r, math.MaxInt32, 1) {
+		x.Notes = append(x.Notes, text(r, textMax))
+	}
+	return x
+}

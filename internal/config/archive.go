@@ -1,0 +1,175 @@
+package config
+
+import (
+	"cmp"
+	"maps"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Settings of the archive.
+const (
+	ArchiveURLKey      = "archive.url"
+	ArchiveIntervalKey = "archive.interval.ms"
+	ArchiveHistoryKey  = "archive.history.ms"
+	ArchiveEnableKey   = "archive.enable" // of a topic
+	// StorePrefix begins the settings of further stores, which are only restored from: archive.store.NAME.url, and so on.
+	StorePrefix = "archive.store."
+
+	archivePrefix = "archive."
+)
+
+// storeTable says where a store is, and how to log in.
+var storeTable = []Key{
+	{Name: ArchiveURLKey, Type: String, NoDefault: true, Importance: High,
+		Doc: "Where backups go: a directory that every broker and controller has mounted, such as /mnt/backups, or " +
+			"s3://BUCKET/PREFIX. `holdfast archive init` begins them."},
+	{Name: "archive.s3.endpoint", Type: String, NoDefault: true, Importance: Medium,
+		Doc: "The address of a store that is not Amazon's, such as https://minio.example.com:9000."},
+	{Name: "archive.s3.region", Type: String, NoDefault: true, Importance: Medium,
+		Doc: "The region of the bucket. Without it, that of archive.credentials=environment applies, or us-east-1."},
+	{Name: "archive.s3.addressing", Type: String, Default: "auto", Rule: oneOf("auto", "path", "host"), Importance: Low,
+		Doc: "Whether the bucket's name goes into the path or into the host name; auto means the path if there is an endpoint."},
+	{Name: "archive.s3.access.key.id", Type: Password, NoDefault: true, Sensitive: true, Importance: Medium,
+		Doc: "The access key for the bucket."},
+	{Name: "archive.s3.secret.access.key", Type: Password, NoDefault: true, Sensitive: true, Importance: Medium,
+		Doc: "The secret of that access key."},
+	{Name: "archive.s3.credentials.file", Type: String, NoDefault: true, Importance: Medium,
+		Doc: "A file in the form of ~/.aws/credentials, whose profile default has the keys instead. It is read again every minute."},
+	{Name: "archive.s3.ca.file", Type: String, NoDefault: true, Importance: Low,
+		Doc: "A PEM file with the CAs that sign the endpoint's certificate, instead of the system's."},
+	{Name: "archive.credentials", Type: String, Default: "settings", Rule: oneOf("settings", "environment"), Importance: Medium,
+		Doc: "Where the keys come from. environment looks where AWS's tools do, also for the role of a pod, a task or an instance. " +
+			"With settings, no metadata address is ever asked."},
+}
+
+var archiveTable = []Key{
+	{Name: ArchiveIntervalKey, Type: Long, Default: "900000", Rule: between(1000, 86_400_000), Importance: Medium, Dynamic: true,
+		Doc: "How often a restore point is made. The value on the controller applies."},
+	{Name: ArchiveHistoryKey, Type: Long, Default: "259200000", Rule: between(0, 31_536_000_000), Importance: High, Dynamic: true,
+		Doc: "How long a restore point is kept after the next one was stored, for the whole cluster. Deleted records stay in the " +
+			"store so long."},
+}
+
+// Archive are the settings of backups.
+type Archive struct {
+	Interval, History time.Duration
+	stores            map[string]Store
+}
+
+// Store returns that of archive.url for the empty name, or a further one.
+func (a Archive) Store(name string) (Store, bool) {
+	s, ok := a.stores[name]
+	return s, ok
+}
+
+// Stores are the names of all, the empty one first.
+func (a Archive) Stores() []string { return slices.Sorted(maps.Keys(a.stores)) }
+
+// Store is where an archive lies: in Directory, or in Bucket.
+type Store struct {
+	URL       string // as it was given; it has no secret
+	Directory string
+
+	Bucket, Prefix   string // the prefix has no slash at either end
+	Endpoint, Region string
+	PathStyle        bool
+	CAFile           string
+
+	// One of the three says where the keys come from.
+	AccessKey, SecretKey string
+	CredentialsFile      string
+	FromEnvironment      bool
+}
+
+// String leaves the keys out.
+func (s Store) String() string { return s.URL }
+
+// GoString is String.
+func (s Store) GoString() string { return s.URL }
+
+// ParseStore reads the store of archive.url from settings with the names of a broker's file, and passes over all others.
+// The error is a *ValueError.
+func ParseStore(settings map[string]string) (Store, error) {
+	s, refusal := parseStore(settings, archivePrefix)
+	if refusal != nil {
+		return s, refusal
+	}
+	return s, nil
+}
+
+// parseStore repeats no value in its refusal: a wrong one may hold a secret.
+func parseStore(settings map[string]string, prefix string) (Store, *ValueError) {
+	get := func(name string) string { return strings.TrimSpace(settings[prefix+name]) }
+	refuse := func(name, cause string) (Store, *ValueError) {
+		return Store{}, &ValueError{Key: prefix + name, Cause: cause}
+	}
+	s := Store{URL: get("url"), Endpoint: get("s3.endpoint"), Region: get("s3.region"), CAFile: get("s3.ca.file"),
+		AccessKey: get("s3.access.key.id"), SecretKey: get("s3.secret.access.key"), CredentialsFile: get("s3.credentials.file"),
+		FromEnvironment: get("credentials") == "environment"}
+	addressing := cmp.Or(get("s3.addressing"), "auto")
+	s.PathStyle = addressing == "path" || addressing == "auto" && s.Endpoint != ""
+	if dir := strings.TrimPrefix(s.URL, "file://"); strings.HasPrefix(dir, "/") {
+		s.Directory = path.Clean(dir)
+		return s, nil
+	}
+	rest, isBucket := strings.CutPrefix(s.URL, "s3://")
+	s.Bucket, s.Prefix, _ = strings.Cut(rest, "/")
+	s.Prefix = strings.Trim(path.Clean("/"+s.Prefix), "/")
+	logins := len(slices.DeleteFunc([]bool{s.AccessKey+s.SecretKey != "", s.CredentialsFile != "", s.FromEnvironment},
+		func(is bool) bool { return !is }))
+	switch endpoint, err := url.Parse(s.Endpoint); {
+	case !isBucket || s.Bucket == "" || strings.ContainsAny(s.Bucket, "@:?# ") || strings.ContainsAny(rest, "@?#"):
+		return refuse("url", "expected an absolute path such as /mnt/backups, or s3://BUCKET/PREFIX without keys or options")
+	case s.Endpoint != "" && (err != nil || endpoint.Scheme != "http" && endpoint.Scheme != "https" || endpoint.Hostname() == "" ||
+		strings.ContainsAny(s.Endpoint, "@?#")):
+		return refuse("s3.endpoint", "expected an address such as https://minio.example.com:9000, without keys")
+	case !slices.Contains([]string{"auto", "path", "host"}, addressing):
+		return refuse("s3.addressing", "expected auto, path or host")
+	case !slices.Contains([]string{"", "settings", "environment"}, get("credentials")):
+		return refuse("credentials", "expected settings or environment")
+	case logins != 1 || (s.AccessKey == "") != (s.SecretKey == ""):
+		return refuse("url", "a bucket needs exactly one of these: "+prefix+"s3.access.key.id with "+prefix+"s3.secret.access.key; "+
+			prefix+"s3.credentials.file; "+prefix+"credentials=environment, for a cloud role")
+	}
+	return s, nil
+}
+
+// storeRow is the row of archive.store.NAME.PROPERTY.
+func storeRow(key string) (name string, _ Key, ok bool) {
+	rest, ok := strings.CutPrefix(key, StorePrefix)
+	name, property, _ := strings.Cut(rest, ".")
+	i := slices.IndexFunc(storeTable, func(k Key) bool { return k.Name == archivePrefix+property })
+	if !ok || i < 0 || !linkName.MatchString(name) {
+		return "", Key{}, false
+	}
+	return name, storeTable[i], true
+}
+
+func (b *Broker) fillArchive(v map[string]Value) (refused []*ValueError) {
+	b.Archive = Archive{Interval: millis(v[ArchiveIntervalKey].Int), History: millis(v[ArchiveHistoryKey].Int), stores: map[string]Store{}}
+	prefixes := map[string]string{}
+	if strings.TrimSpace(b.layers.static[ArchiveURLKey]) != "" {
+		prefixes[""] = archivePrefix
+	}
+	for key := range b.layers.static {
+		if name, _, ok := storeRow(key); ok {
+			prefixes[name] = StorePrefix + name + "."
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(prefixes)) {
+		if s, refusal := parseStore(b.layers.static, prefixes[name]); refusal != nil {
+			refused = append(refused, refusal)
+		} else {
+			b.Archive.stores[name] = s
+		}
+	}
+	if text := b.layers.static[ArchiveHistoryKey]; text != "" { // else one controller's file could expire every point
+		refused = append(refused, &ValueError{Key: ArchiveHistoryKey, Value: clip(text), Cause: "the whole cluster shares it: run " +
+			"`holdfast cluster config set " + ArchiveHistoryKey + "=MILLISECONDS` while the cluster is running"})
+	}
+	return refused
+}

@@ -1,0 +1,235 @@
+package archive
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
+	"holdfast/internal/storage/objects/bucket"
+)
+
+// OpenStore does not call the store.
+func OpenStore(s config.Store, e env.Env) (*objects.Guard, error) {
+	if s.Directory != "" {
+		return objects.NewGuard(objects.Directory{FS: e.FS, Root: s.Directory}, e.Clock), nil
+	}
+	store, err := bucket.Open(s, e)
+	if err != nil {
+		return nil, err
+	}
+	return objects.NewGuard(store, e.Clock), nil
+}
+
+// Archive is one in a store. It is a value, and safe for concurrent use.
+type Archive struct {
+	Store objects.Store
+	ID    string
+}
+
+func (a Archive) path(name string) string { return a.ID + "/" + name }
+
+// damaged is the error of an object that was read, and cannot be believed.
+func (a Archive) damaged(name string, err error) error {
+	if errors.Is(err, catalog.ErrNewer) {
+		return objects.Errorf(objects.Failed, "cannot read %s: %v", a.path(name), err)
+	}
+	return objects.Errorf(objects.Corrupt, "%s is corrupt: %v", a.path(name), err)
+}
+
+// get says Missing only of an archive that is there. With a wrong prefix, every object of a bucket is missing.
+func (a Archive) get(ctx context.Context, name string, from, most int) ([]byte, error) {
+	content, err := a.Store.Get(ctx, a.path(name), int64(from), most)
+	if objects.CauseOf(err) != objects.Missing {
+		return content, err
+	}
+	if name == objects.Marker {
+		return nil, objects.Errorf(objects.NoStore, "the store does not have %s", a.path(name))
+	}
+	if _, err := a.Marker(ctx); err != nil {
+		return nil, err
+	}
+	return nil, objects.Errorf(objects.Missing, "%s is missing in the store", a.path(name))
+}
+
+// Begin stores the marker.
+func (a Archive) Begin(ctx context.Context, cluster kafka.ClusterID, now kafka.Timestamp) error {
+	marker, _ := json.Marshal(catalog.Marker{Format: catalog.Format, ID: a.ID, Cluster: cluster.String(), Created: now}) // plain fields
+	return a.Store.Put(ctx, a.path(objects.Marker), append(marker, '\n'))
+}
+
+const markerBytesMax = 4096
+
+// Marker proves that the store is the one that was meant.
+func (a Archive) Marker(ctx context.Context) (m catalog.Marker, _ error) {
+	content, err := a.get(ctx, objects.Marker, 0, markerBytesMax)
+	switch {
+	case err != nil:
+		return m, err
+	case json.Unmarshal(content, &m) != nil || m.ID != a.ID:
+		// Not Corrupt: that is of one object, and has it uploaded anew.
+		return m, objects.Errorf(objects.Failed, "%s has other bytes than were stored", a.path(objects.Marker))
+	case m.Format > catalog.Format:
+		return m, a.damaged(objects.Marker, catalog.ErrNewer)
+	}
+	return m, nil
+}
+
+// archivesMax bounds those of one store.
+const archivesMax = 1000
+
+// All lists the archives in a store, the oldest first. One that was begun and never taken by a cluster is none.
+func All(ctx context.Context, store objects.Store) (all []catalog.Marker, _ error) {
+	entries, err := store.List(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	entries = slices.DeleteFunc(entries, func(e objects.Entry) bool { return !e.IsDir || !catalog.IsArchiveID(e.Name) })
+	if len(entries) > archivesMax {
+		return nil, fmt.Errorf("the store has %d archives, at most %d; use a directory or a prefix of its own", len(entries), archivesMax)
+	}
+	for _, e := range entries {
+		a := Archive{store, e.Name}
+		roll, err := a.Roll(ctx)
+		if objects.CauseOf(err) == objects.NoStore || err == nil && roll.Generation() == 0 {
+			continue
+		}
+		var marker catalog.Marker
+		if err == nil {
+			marker, err = a.Marker(ctx)
+		}
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, marker)
+	}
+	slices.SortFunc(all, func(x, y catalog.Marker) int { return int(x.Created - y.Created) })
+	return all, nil
+}
+
+// names are those of the objects in a directory.
+func (a Archive) names(ctx context.Context, dir string) (names []string, _ error) {
+	entries, err := a.Store.List(ctx, a.path(dir))
+	for _, e := range entries {
+		if !e.IsDir {
+			names = append(names, e.Name)
+		}
+	}
+	return names, err
+}
+
+// Roll lists its points, claims and conflicts.
+func (a Archive) Roll(ctx context.Context) (catalog.Roll, error) {
+	names, err := a.names(ctx, catalog.PointsDir)
+	return catalog.RollOf(names), err
+}
+
+// Note stores a claim or a conflict. Only its name counts.
+func (a Archive) Note(ctx context.Context, kind string, generation int64, random uint64, cluster kafka.ClusterID) error {
+	name := catalog.PointName(meta.PointID{Generation: generation, Random: random}, kind)
+	return a.Store.Put(ctx, a.path(name), fmt.Appendf(nil, "by cluster %s\n", cluster))
+}
+
+// PutPoint stores one, and reads it back.
+func (a Archive) PutPoint(ctx context.Context, id meta.PointID, p *catalog.Point) error {
+	p.Point = id.String()
+	content, err := p.Encode()
+	if err == nil {
+		err = a.Store.Put(ctx, a.path(catalog.PointName(id, catalog.KindPoint)), content)
+	}
+	if err == nil {
+		_, err = a.Point(ctx, id)
+	}
+	return err
+}
+
+// Head reads the first line of a point.
+func (a Archive) Head(ctx context.Context, id meta.PointID) (catalog.Head, error) {
+	h, _, err := a.head(ctx, id)
+	return h, err
+}
+
+func (a Archive) head(ctx context.Context, id meta.PointID) (h catalog.Head, bodyAt int, _ error) {
+	name := catalog.PointName(id, catalog.KindPoint)
+	first, err := a.get(ctx, name, 0, catalog.HeadBytesMax)
+	if err != nil {
+		return h, 0, err
+	}
+	if h, bodyAt, err = catalog.ParseHead(first); err == nil && h.Point != id.String() {
+		err = errors.New("it is another point")
+	}
+	if err != nil {
+		return h, 0, a.damaged(name, err)
+	}
+	return h, bodyAt, nil
+}
+
+// Point reads all of one.
+func (a Archive) Point(ctx context.Context, id meta.PointID) (*catalog.Point, error) {
+	h, bodyAt, err := a.head(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	name := catalog.PointName(id, catalog.KindPoint)
+	body, err := a.get(ctx, name, bodyAt, h.BodySize+1)
+	if err != nil {
+		return nil, err
+	}
+	p, err := catalog.ParseBody(h, body)
+	if err != nil {
+		return nil, a.damaged(name, err)
+	}
+	return p, nil
+}
+
+// listing reads a manifest or a page.
+func (a Archive) listing(ctx context.Context, dir string, o catalog.Object) (l catalog.Listing, _ error) {
+	content, err := a.get(ctx, dir+"/"+o.Name, 0, o.Size+1)
+	if err != nil {
+		return l, err
+	}
+	if l, err = catalog.ParseListing(content, o); err != nil {
+		return l, a.damaged(dir+"/"+o.Name, err)
+	}
+	return l, nil
+}
+
+// page reads those of its chunks that count in a manifest with that start.
+func (a Archive) page(ctx context.Context, dir string, e catalog.Entry, start kafka.Offset) (catalog.Listing, error) {
+	l, err := a.listing(ctx, dir, e.Object)
+	if err == nil && (l.Start != e.From || l.End() != e.To || len(l.Pages) > 0) {
+		err = a.damaged(dir+"/"+e.Name, errors.New("it has other offsets than its manifest says"))
+	}
+	return l.From(start), err
+}
+
+// listed names a manifest with its pages and chunks.
+func (a Archive) listed(ctx context.Context, dir string, manifest catalog.Object) (map[string]bool, error) {
+	names := map[string]bool{}
+	if manifest.Name == "" {
+		return names, nil
+	}
+	l, err := a.listing(ctx, dir, manifest)
+	if err != nil {
+		return nil, err
+	}
+	all := slices.Concat(l.Pages, l.Chunks, []catalog.Entry{{Object: manifest}})
+	for _, e := range l.Pages {
+		page, err := a.page(ctx, dir, e, l.Start)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, page.Chunks...)
+	}
+	for _, e := range all {
+		names[e.Name] = true
+	}
+	return names, nil
+}

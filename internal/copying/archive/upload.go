@@ -1,0 +1,245 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/convert"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
+)
+
+// LogOf looks at a replica. ok is false unless it leads in the epoch of that state. m may be nil.
+func LogOf(p *partition.Partition, state meta.Partition, m *meta.Manifest) (l catalog.Log, ok bool) {
+	o := p.Offsets()
+	if !o.Leading || o.Epoch != state.LeaderEpoch {
+		return l, false
+	}
+	fits := catalog.Fits(m, state.Forced.LostAt(), func(epoch kafka.LeaderEpoch) kafka.Offset {
+		_, end := p.Log().EpochFloor(epoch)
+		return end
+	})
+	l = catalog.Log{Epoch: o.Epoch, Start: o.LogStart, Stable: o.LastStable, High: o.HighWatermark, End: o.LogEnd, Bytes: p.Log().Size(),
+		Told: p.Log().Told(), Excluded: p.Config().Unarchived, Fits: fits}
+	if o.HighWatermark < o.EpochStart {
+		l.High = kafka.NoOffset
+	}
+	return l, true
+}
+
+// Buffers is the memory of large chunks, which the uploads of one broker share.
+type Buffers struct {
+	turns chan struct{}
+	pool  sync.Pool
+}
+
+// buffer has a chunk, and the block that is being read.
+type buffer struct{ chunk, block []byte }
+
+// NewBuffers lets so many large chunks be made at once.
+func NewBuffers(n int) *Buffers {
+	b := &Buffers{turns: make(chan struct{}, n)}
+	b.pool.New = func() any {
+		return &buffer{make([]byte, 0, catalog.ChunkBytes+catalog.BlockBytes*9/8), make([]byte, 0, catalog.BlockBytes)}
+	}
+	return b
+}
+
+// Upload is one task of a leader. The fields are set before Run.
+type Upload struct {
+	Archive
+	Replica  *partition.Partition
+	Task     catalog.Task
+	Previous *meta.Manifest // may be nil
+	Next     meta.Manifest  // see catalog.Task.Manifest
+	Rand     env.Rand
+	Buffers  *Buffers
+	// ChunkBytes and PageChunks stand for catalog's where they are set, in a world that is small.
+	ChunkBytes, PageChunks int
+
+	// Stored counts the bytes that were put.
+	Stored int64
+
+	listing catalog.Listing
+	end     kafka.Offset // of what was read
+	goal    kafka.Offset
+	chunks  int
+	copy    convert.Copy
+	blocks  []catalog.Block
+	scratch []byte
+	large   *buffer
+}
+
+// ErrOvertaken says that the log has changed under an upload. The next one begins from what is there then.
+var ErrOvertaken = errors.New("the log has changed during the upload")
+
+// LogError is a failure of the replica, and not of the store.
+type LogError struct{ error }
+
+// Run stores the chunks and the manifest, and returns the record to offer. An error whose cause is damage is about the previous
+// manifest.
+func (u *Upload) Run(ctx context.Context) (meta.Manifest, error) {
+	if u.Task.Action == catalog.Exclude {
+		return u.Next, nil
+	}
+	defer u.giveBack()
+	err := u.begin(ctx)
+	for err == nil && u.end < u.goal {
+		if err = u.readBlock(ctx); err == nil && (u.end >= u.goal || u.isFull()) {
+			err = u.putChunk(ctx)
+		}
+	}
+	m := u.Next
+	m.Start, m.End, m.Bytes = u.listing.Start, u.listing.End(), u.listing.Bytes()
+	if err != nil || m.Start == m.End {
+		return m, err
+	}
+	m.Random = catalog.Random(u.Rand.Uint64())
+	content, o := u.listing.Encode()
+	m.Size, m.Sum = o.Size, o.Sum
+	return m, u.put(ctx, catalog.ObjectOf(&m).Name, content)
+}
+
+func (u *Upload) dir() string { return catalog.Dir(u.Next.ID) }
+
+func (u *Upload) put(ctx context.Context, name string, content []byte) error {
+	err := u.Store.Put(ctx, u.path(u.dir()+"/"+name), content)
+	if err == nil {
+		u.Stored += int64(len(content))
+	}
+	return err
+}
+
+func (u *Upload) name(kind string) string {
+	return catalog.Name(u.Next.Version, catalog.Random(u.Rand.Uint64()), kind)
+}
+
+// begin takes over what stays of the previous manifest.
+func (u *Upload) begin(ctx context.Context) error {
+	t := u.Task
+	u.end, u.goal, u.listing = t.From, t.Goal(0, t.Log.Told, t.Log.End), catalog.Listing{Start: t.Start}
+	if t.Action != catalog.Extend || t.Start == t.From {
+		return nil
+	}
+	l, err := u.Archive.listing(ctx, u.dir(), catalog.ObjectOf(u.Previous))
+	if err != nil {
+		return err
+	}
+	if u.listing = l.From(t.Start); len(u.listing.Pages) > 0 && t.Start > l.Start {
+		first, err := u.page(ctx, u.dir(), u.listing.Pages[0], t.Start)
+		u.listing.Pages[0].Bytes = first.Bytes()
+		return err
+	}
+	return nil
+}
+
+func (u *Upload) isFull() bool {
+	return len(u.copy.Batches) >= cmp.Or(u.ChunkBytes, catalog.ChunkBytes) || len(u.blocks) == catalog.BlocksMax
+}
+
+// takeLarge comes before the second block of a chunk, so that many small partitions need little memory.
+func (u *Upload) takeLarge(ctx context.Context) error {
+	if u.large != nil || len(u.copy.Batches) < catalog.BlockBytes/2 && u.Task.Log.Backlog(u.Previous) < catalog.BlockBytes {
+		return nil
+	}
+	select {
+	case u.Buffers.turns <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	u.large = u.Buffers.pool.Get().(*buffer)
+	u.copy.Batches, u.scratch = append(u.large.chunk, u.copy.Batches...), u.large.block
+	return nil
+}
+
+func (u *Upload) giveBack() {
+	if u.large == nil {
+		return
+	}
+	if len(u.copy.Batches) == 0 { // else a put that has failed may still be reading it
+		u.Buffers.pool.Put(u.large)
+	}
+	<-u.Buffers.turns
+}
+
+// readBlock adds verified batches to the chunk, as a mirror would have them.
+func (u *Upload) readBlock(ctx context.Context) error {
+	if err := u.takeLarge(ctx); err != nil {
+		return err
+	}
+	f, result, err := u.read()
+	if err != nil {
+		return err
+	}
+	if u.Task.Misses(u.end, result.Told, result.Offsets.LogEnd) {
+		return ErrOvertaken
+	}
+	position := len(u.copy.Batches)
+	u.copy.Headers = u.copy.Headers[:0]
+	end, unread := u.copy.Add(u.end, f)
+	switch {
+	case unread != nil:
+		return LogError{fmt.Errorf("read its log at offset %d: %s", u.end, unread.Text)}
+	case end == u.end: // Used lies beyond what is committed here
+		return ErrOvertaken
+	}
+	u.blocks = append(u.blocks, catalog.BlockOf(u.copy.Batches, position, u.copy.Headers))
+	u.end = end
+	ahead := u.chunks
+	if u.isFull() {
+		ahead++
+	}
+	u.goal = u.Task.Goal(ahead, result.Told, result.Offsets.LogEnd)
+	return nil
+}
+
+func (u *Upload) read() (f source.Fetched, _ partition.ReadResult, err error) {
+	result := u.Replica.Read(partition.ReadRequest{From: u.end, MaxBytes: min(catalog.BlockBytes, cmp.Or(u.ChunkBytes, catalog.BlockBytes)),
+		MinOne: true, CurrentEpoch: u.Task.Log.Epoch, LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, Committed: true,
+		Mends: true, Archives: true})
+	switch rng := result.Range; {
+	case result.Code == kafka.ErrKafkaStorageError:
+		err = result.Code
+	case result.Code != kafka.ErrNone:
+		return f, result, ErrOvertaken
+	case rng.Source != nil:
+		defer rng.Source.Release()
+		u.scratch = slices.Grow(u.scratch[:0], int(rng.Length))[:rng.Length]
+		_, err = rng.Source.ReadAt(u.scratch, rng.Position)
+		f.Batches = u.scratch
+	}
+	if err != nil {
+		return f, result, LogError{fmt.Errorf("read its log at offset %d: %w", u.end, err)}
+	}
+	for _, x := range result.Aborted {
+		f.Aborted = append(f.Aborted, source.Aborted(x))
+	}
+	return f, result, nil
+}
+
+func (u *Upload) putChunk(ctx context.Context) error {
+	content, e := catalog.Seal(u.copy.Batches, u.blocks, u.end)
+	e.Name = u.name(catalog.KindChunk)
+	if err := u.put(ctx, e.Name, content); err != nil {
+		return err
+	}
+	u.copy.Reset()
+	u.blocks, u.chunks = u.blocks[:0], u.chunks+1
+	if u.listing.Chunks = append(u.listing.Chunks, e); len(u.listing.Chunks) < cmp.Or(u.PageChunks, catalog.PageChunks) {
+		return nil
+	}
+	page := catalog.Listing{Start: u.listing.Chunks[0].From, Chunks: u.listing.Chunks}
+	content, o := page.Encode()
+	o.Name = u.name(catalog.KindPage)
+	u.listing.Pages = append(u.listing.Pages, catalog.Entry{Object: o, From: page.Start, To: page.End(), Bytes: page.Bytes()})
+	u.listing.Chunks = nil
+	return u.put(ctx, o.Name, content)
+}

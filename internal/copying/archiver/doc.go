@@ -1,0 +1,2 @@
+// Package archiver makes backups and restores.
+package archiver

@@ -1,0 +1,198 @@
+package backup
+
+import (
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
+)
+
+// Kind is what a Call wants. The comments name the fields of the Call that count, and those of the Answer.
+type Kind string
+
+// These only read a store. archive.Reader answers them, in a broker or without one.
+const (
+	List   Kind = "list"   // Choice.Store, Choice.Archive: Archives; and if one is chosen, Archive, Points, Conflict
+	Show   Kind = "show"   // Choice, Topics (none for all): Archive, Point, Topics
+	Verify Kind = "verify" // Choice with its Point, Topics, Place: Verified, for some seconds' work
+)
+
+// These need a cluster.
+const (
+	Init    Kind = "init"    // Beside, DryRun: Archive, Archives, Checks
+	Claim   Kind = "claim"   // Choice.Archive, DryRun: Archive, Points, Conflict, Checks
+	Check   Kind = "check"   // Checks
+	Point   Kind = "point"   // After, 0 the first time: After, and Point once one is stored that began later
+	Restore Kind = "restore" // Choice, Topics, Restore, DryRun: Plan
+	Finish  Kind = "finish"  // Number, DryRun: Lacking. It opens the topics of a restore as they are
+)
+
+// Only brokers send these.
+const (
+	TellWork   Kind = "work"       // Work
+	TellWatch  Kind = "watch"      // Watch
+	TellMarks  Kind = "marks"      // Marks, of all that it leads
+	TellGroups Kind = "groups"     // Number, a partition of __consumer_offsets: Groups
+	Reach      Kind = "reach"      // Wants
+	CheckHere  Kind = "check-here" // Choice.Archive: Checks
+	PointHere  Kind = "point-here" // as Point
+)
+
+// IsOfBrokers reports whether clients may not send it.
+func (k Kind) IsOfBrokers() bool {
+	return k == TellWork || k == TellWatch || k == TellMarks || k == TellGroups || k == Reach || k == CheckHere || k == PointHere
+}
+
+// Choice says which point is meant. The zero value is the newest of the cluster's own archive, or of the only one in its store.
+type Choice struct {
+	Store   string          `json:"store,omitzero"` // NAME of archive.store.NAME.url; empty: archive.url
+	Archive string          `json:"archive,omitzero"`
+	Point   string          `json:"point,omitzero"`
+	Time    kafka.Timestamp `json:"time,omitzero"` // the newest that was finished by then
+}
+
+// Call is a question or an order. It is the tag Backup of DescribeCluster.
+type Call struct {
+	Kind   Kind     `json:"kind"`
+	Choice Choice   `json:"choice,omitzero"`
+	Topics []string `json:"topics,omitzero"`
+	DryRun bool     `json:"dry_run,omitzero"`
+
+	Beside  bool            `json:"beside,omitzero"` // a new archive may begin where there are others
+	After   kafka.Timestamp `json:"after,omitzero"`
+	Place   Place           `json:"place,omitzero"`
+	Restore Wish            `json:"restore,omitzero"`
+	Number  int64           `json:"number,omitzero"`
+	Wants   []Want          `json:"wants,omitzero"`
+}
+
+// Wish is how topics are restored.
+type Wish struct {
+	All             bool   `json:"all,omitzero"` // every topic, and users, ACLs, quotas and the settings of groups
+	As              string `json:"as,omitzero"`  // the name of the only topic
+	Replicas        int    `json:"replicas,omitzero"`
+	SkipExisting    bool   `json:"skip_existing,omitzero"`
+	AllowIncomplete bool   `json:"allow_incomplete,omitzero"`
+}
+
+// Place is where a verification goes on. The zero value is its beginning.
+type Place struct {
+	Topic     int                  `json:"topic"` // in the point
+	Partition kafka.PartitionIndex `json:"partition"`
+	Offset    kafka.Offset         `json:"offset"`
+}
+
+// Want is catalog.Want of a partition.
+type Want struct {
+	ID kafka.TopicIDPartition `json:"id"`
+	catalog.Want
+}
+
+// Mark is catalog.Mark of a partition.
+type Mark struct {
+	ID kafka.TopicIDPartition `json:"id"`
+	catalog.Mark
+}
+
+// The causes that are not the store's.
+const (
+	Refused    objects.Cause = "refused"    // its text says what to do
+	Incomplete objects.Cause = "incomplete" // a partition of a point
+	Unreadable objects.Cause = "unreadable" // a log here
+	Waits      objects.Cause = "waits"      // a restore, for a leader, followers or room here
+)
+
+// Answer has the fields that the Kind names. With Error it may still have Archives and Checks.
+type Answer struct {
+	Error *objects.Error `json:"error,omitzero"`
+
+	Archive  string           `json:"archive,omitzero"`
+	Archives []catalog.Marker `json:"archives,omitzero"`
+	Points   []Listed         `json:"points,omitzero"` // the oldest first
+	Conflict bool             `json:"conflict,omitzero"`
+	Point    *catalog.Head    `json:"point,omitzero"`
+	Topics   []catalog.Topic  `json:"topics,omitzero"`
+	Verified Verified         `json:"verified,omitzero"`
+	Checks   []Checked        `json:"checks,omitzero"`
+	After    kafka.Timestamp  `json:"after,omitzero"`
+	Plan     *Plan            `json:"plan,omitzero"`
+	Lacking  []Note           `json:"lacking,omitzero"`
+
+	Work   Work            `json:"work,omitzero"`
+	Watch  Watch           `json:"watch,omitzero"`
+	Marks  []Mark          `json:"marks,omitzero"`
+	Groups []catalog.Group `json:"groups,omitzero"`
+}
+
+// Listed is a point in a store. With Error, its head has only the name.
+type Listed struct {
+	catalog.Head
+	Error *objects.Error `json:"error,omitzero"`
+}
+
+// Note is a partition that something is wrong with.
+type Note struct {
+	Topic     string               `json:"topic"`
+	Partition kafka.PartitionIndex `json:"partition"`
+	objects.Error
+}
+
+// NotesMax bounds each list of notes.
+const NotesMax = 100
+
+// Verified is a part of a verification. A partition is read up to its first damage.
+type Verified struct {
+	Next       Place  `json:"next"`
+	Done       bool   `json:"done,omitzero"`
+	Partitions int    `json:"partitions"` // that it has finished
+	Records    int64  `json:"records"`
+	Bytes      int64  `json:"bytes"`
+	Damaged    []Note `json:"damaged,omitzero"`
+}
+
+// Checked is how one member has fared with the store.
+type Checked struct {
+	Broker   kafka.BrokerID `json:"broker"`
+	URL      string         `json:"url,omitzero"`
+	Error    *objects.Error `json:"error,omitzero"`
+	Warnings []string       `json:"warnings,omitzero"`
+}
+
+// Plan is what a restore does. With Obstacles nothing was done.
+type Plan struct {
+	Archive string       `json:"archive"`
+	Point   catalog.Head `json:"point"`
+	// Number is that of the restore once it has begun. Resumed: an earlier command had begun it.
+	Number  int64 `json:"number,omitzero"`
+	Resumed bool  `json:"resumed,omitzero"`
+
+	Topics []Planned `json:"topics"`
+	Left   []Left    `json:"left,omitzero"`
+	// Groups have offsets in these topics. The others count what is added here; what exists already stays as it is.
+	Groups        int `json:"groups"`
+	Users         int `json:"users"`
+	ACLs          int `json:"acls"`
+	Quotas        int `json:"quotas"`
+	GroupSettings int `json:"group_settings"`
+
+	Warnings  []string `json:"warnings,omitzero"`
+	Obstacles []string `json:"obstacles,omitzero"` // each says what to do
+}
+
+// Planned is a topic that comes back.
+type Planned struct {
+	Name       string `json:"name"`
+	As         string `json:"as"`
+	Partitions int    `json:"partitions"`
+	Replicas   int    `json:"replicas"`
+	Offsets    int64  `json:"offsets"`
+	Bytes      int64  `json:"bytes"` // of one copy
+	// Settings are its own, and those defaults of then that differ here.
+	Settings   map[string]string `json:"settings,omitzero"`
+	Incomplete []Note            `json:"incomplete,omitzero"`
+}
+
+// Left is a topic of the point that a restore of all leaves out.
+type Left struct {
+	Name string `json:"name"`
+	Why  string `json:"why"`
+}

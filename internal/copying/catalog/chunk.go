@@ -1,0 +1,88 @@
+package catalog
+
+import (
+	"encoding/binary"
+	"errors"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+)
+
+// A chunk is record batches in blocks, and a footer:
+//
+//	+---------+---------+-----+---------+---------+-----+-------+--------+
+//	| block 0 | block 1 | ... | entry 0 | entry 1 | ... | count | "HFC1" |
+//	+---------+---------+-----+---------+---------+-----+-------+--------+
+const (
+	// ChunkBytes is the size at which a chunk is closed, and BlockBytes that of a block. A larger batch is a block alone.
+	ChunkBytes = 16 << 20
+	BlockBytes = 1 << 20
+	// BlocksMax bounds those of a chunk, and ChunkBytesMax what a reader believes of its size.
+	BlocksMax     = 4096
+	ChunkBytesMax = 1 << 30
+
+	entryBytes   = 8 + 8 + 4 + 4
+	trailerBytes = 4 + 4
+	chunkMagic   = "HFC1"
+)
+
+// Block is whole batches, which are read and checked together.
+type Block struct {
+	From         kafka.Offset
+	MaxTimestamp kafka.Timestamp
+	Position     int // in the chunk
+	Size         int
+	Sum          uint32
+}
+
+// BlockOf describes the batches at the end of a chunk, from a position on.
+func BlockOf(chunk []byte, position int, headers []record.Header) Block {
+	b := Block{From: headers[0].BaseOffset, MaxTimestamp: kafka.NoTimestamp, Position: position, Size: len(chunk) - position,
+		Sum: Sum(chunk[position:])}
+	for i := range headers {
+		b.MaxTimestamp = max(b.MaxTimestamp, headers[i].MaxTimestamp)
+	}
+	return b
+}
+
+// FooterBytes is the size of the footer of so many blocks.
+func FooterBytes(blocks int) int { return blocks*entryBytes + trailerBytes }
+
+// Seal appends the footer to the blocks of a chunk that ends at an offset, and returns its entry, which has no name yet.
+func Seal(chunk []byte, blocks []Block, to kafka.Offset) ([]byte, Entry) {
+	footer := len(chunk)
+	for _, b := range blocks {
+		chunk = binary.BigEndian.AppendUint64(chunk, uint64(b.From))
+		chunk = binary.BigEndian.AppendUint64(chunk, uint64(b.MaxTimestamp))
+		chunk = binary.BigEndian.AppendUint32(chunk, uint32(b.Size))
+		chunk = binary.BigEndian.AppendUint32(chunk, b.Sum)
+	}
+	chunk = append(binary.BigEndian.AppendUint32(chunk, uint32(len(blocks))), chunkMagic...)
+	return chunk, Entry{Object: Object{Size: len(chunk), Sum: Sum(chunk[footer:])}, From: blocks[0].From, To: to, Blocks: len(blocks)}
+}
+
+// ErrChecksum says that bytes are not those that were stored.
+var ErrChecksum = errors.New("its size or its checksum is wrong")
+
+var errFooter = errors.New("its footer does not fit its entry in the manifest")
+
+// ParseFooter reads the last FooterBytes of a chunk.
+func ParseFooter(footer []byte, e Entry) ([]Block, error) {
+	if len(footer) != FooterBytes(e.Blocks) || Sum(footer) != e.Sum {
+		return nil, ErrChecksum
+	}
+	blocks, position := make([]Block, e.Blocks), 0
+	for i := range blocks {
+		x := footer[i*entryBytes:]
+		b := Block{From: kafka.Offset(binary.BigEndian.Uint64(x)), MaxTimestamp: kafka.Timestamp(binary.BigEndian.Uint64(x[8:])),
+			Position: position, Size: int(binary.BigEndian.Uint32(x[16:])), Sum: binary.BigEndian.Uint32(x[20:])}
+		if i == 0 && b.From != e.From || i > 0 && b.From <= blocks[i-1].From || b.From >= e.To || b.Size < record.HeaderSize {
+			return nil, errFooter
+		}
+		blocks[i], position = b, position+b.Size
+	}
+	if position+len(footer) != e.Size || string(footer[len(footer)-len(chunkMagic):]) != chunkMagic {
+		return nil, errFooter
+	}
+	return blocks, nil
+}

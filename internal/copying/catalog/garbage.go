@@ -1,0 +1,84 @@
+package catalog
+
+import (
+	"slices"
+	"strings"
+
+	"holdfast/internal/cluster/meta"
+)
+
+// Roll is what lies in PointsDir, the oldest first.
+type Roll struct {
+	Points, Claims, Conflicts []meta.PointID
+}
+
+// RollOf reads the names there, and passes over those that it does not know.
+func RollOf(names []string) (r Roll) {
+	lists := map[string]*[]meta.PointID{KindPoint: &r.Points, KindClaim: &r.Claims, KindConflict: &r.Conflicts}
+	for _, name := range names {
+		text, kind, _ := strings.Cut(name, ".")
+		if id, ok := ParsePointID(text); ok && lists[kind] != nil {
+			*lists[kind] = append(*lists[kind], id)
+		}
+	}
+	for _, list := range lists {
+		slices.SortFunc(*list, meta.PointID.Compare)
+	}
+	return r
+}
+
+// Generation is the highest that anything there has.
+func (r Roll) Generation() (highest int64) {
+	for _, id := range slices.Concat(r.Points, r.Claims, r.Conflicts) {
+		highest = max(highest, id.Generation)
+	}
+	return highest
+}
+
+// HasConflict reports whether two histories have written points, and nobody has claimed the archive since.
+func (r Roll) HasConflict() bool {
+	return len(r.Conflicts) > 0 && r.Conflicts[len(r.Conflicts)-1].Generation == r.Generation()
+}
+
+// Ownership judges a cluster that believes to be the owner. A clone of its machines does, too, and shows only by its points.
+// The image is at least as new as the listing.
+func (r Roll) Ownership(image *meta.Image) meta.Ownership {
+	a := image.Archive()
+	isForeign := func(id meta.PointID) bool {
+		own := image.Point(id.Number)
+		return id.Generation == a.Generation && id.Number >= a.Horizon && (own == nil || own.ID != id)
+	}
+	isRival := func(id meta.PointID) bool { return id.Generation == a.Generation && id.Random != a.Claim }
+	switch {
+	case r.Generation() > a.Generation:
+		return meta.Displaced
+	case slices.ContainsFunc(r.Points, isForeign), slices.ContainsFunc(r.Claims, isRival),
+		slices.ContainsFunc(r.Conflicts, func(id meta.PointID) bool { return id.Generation == a.Generation }):
+		return meta.Conflicted
+	}
+	return meta.Owner
+}
+
+// Expired are the points below the horizon. No other object is deleted while one of them is there.
+func (r Roll) Expired(a *meta.Archive) []meta.PointID {
+	if a.Horizon == 0 {
+		return nil
+	}
+	i, _ := slices.BinarySearchFunc(r.Points, meta.PointID{Generation: a.Generation, Number: a.Horizon}, meta.PointID.Compare)
+	return r.Points[:i]
+}
+
+// Garbage chooses among the names in a partition's directory. version is that of its manifest in the oldest point that is kept,
+// 0 without one, and listed has that manifest with all that it lists. Deleting what no manifest names would hit uploads in progress.
+func Garbage(names []string, a *meta.Archive, version int64, listed map[string]bool) (garbage []string) {
+	version = max(version, a.NextVersion(nil)-1) // no point of an earlier generation is left
+	for _, name := range names {
+		if v, ok := VersionOf(name); ok && v <= version && !listed[name] {
+			garbage = append(garbage, name)
+		}
+	}
+	return garbage
+}
+
+// LastVersion is the highest that a generation can have. A retired topic loses all objects up to it.
+func LastVersion(a *meta.Archive) int64 { return (a.Generation+1)*meta.VersionsApart - 1 }

@@ -1,0 +1,191 @@
+package catalog
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// Head is the first line of a point, which a list of points reads alone.
+type Head struct {
+	Format  int    `json:"format"`
+	Point   string `json:"point"`
+	Cluster string `json:"cluster"`
+	// It has what was committed when it Began, and nothing that was written after it had Finished.
+	Began    kafka.Timestamp `json:"began"`
+	Finished kafka.Timestamp `json:"finished"`
+
+	Topics     int   `json:"topics"`
+	Partitions int   `json:"partitions"`
+	Bytes      int64 `json:"bytes"`
+	Groups     int   `json:"groups"`
+	Incomplete int   `json:"incomplete"` // partitions
+	// Silent counts the partitions of __consumer_offsets whose groups have the offsets of an earlier point, or none.
+	Silent int `json:"silent"`
+
+	BodySize int    `json:"body_size"`
+	BodySum  uint32 `json:"body_crc32c"`
+}
+
+// IsComplete reports whether it lacks nothing.
+func (h Head) IsComplete() bool { return h.Incomplete == 0 && h.Silent == 0 }
+
+// Body is all that a point has.
+type Body struct {
+	Topics []Topic `json:"topics"`
+	Groups []Group `json:"groups"`
+	// Settings are the dynamic ones of the whole cluster.
+	Settings map[string]string `json:"settings,omitzero"`
+	// Access are metadata records: credentials, ACLs, quotas and the settings of groups.
+	Access []byte `json:"access,omitzero"`
+}
+
+// Topic is one that is not internal.
+type Topic struct {
+	ID       TopicID `json:"id"`
+	Name     string  `json:"name"`
+	Deleted  bool    `json:"deleted,omitzero"`  // and not purged yet
+	Excluded bool    `json:"excluded,omitzero"` // by archive.enable=false: it cannot be restored
+	Replicas int     `json:"replicas"`
+	// Settings are its own, and Defaults those of the cluster that decide what it keeps and takes.
+	Settings   map[string]string `json:"settings,omitzero"`
+	Defaults   map[string]string `json:"defaults,omitzero"`
+	Partitions []Partition       `json:"partitions"`
+}
+
+// Partition is the offsets [From, To) of a manifest.
+type Partition struct {
+	From     kafka.Offset `json:"from"`
+	To       kafka.Offset `json:"to"`
+	Bytes    int64        `json:"bytes,omitzero"`
+	Version  int64        `json:"version,omitzero"` // of the manifest, also of one without an object
+	Manifest Object       `json:"manifest,omitzero"`
+	// Lacks says why it is incomplete; empty: it is not.
+	Lacks string `json:"incomplete,omitzero"`
+}
+
+// Group is the committed offsets of one.
+type Group struct {
+	Name    string   `json:"name"`
+	Commits []Commit `json:"commits"`
+}
+
+// Commit is one committed offset.
+type Commit struct {
+	Topic     TopicID              `json:"topic"`
+	Partition kafka.PartitionIndex `json:"partition"`
+	Offset    kafka.Offset         `json:"offset"`
+	Metadata  string               `json:"metadata,omitzero"`
+}
+
+// Point is a restore point.
+type Point struct {
+	Head
+	Body Body `json:"body"`
+}
+
+// Partition is zero where the point has no such one.
+func (t *Topic) Partition(index kafka.PartitionIndex) Partition {
+	if t == nil || index < 0 || int(index) >= len(t.Partitions) {
+		return Partition{}
+	}
+	return t.Partitions[index]
+}
+
+// ByID has its topics.
+func (p *Point) ByID() map[kafka.TopicID]*Topic {
+	all := make(map[kafka.TopicID]*Topic, len(p.Body.Topics))
+	for i := range p.Body.Topics {
+		all[kafka.TopicID(p.Body.Topics[i].ID)] = &p.Body.Topics[i]
+	}
+	return all
+}
+
+const (
+	// HeadBytesMax is enough for the first line.
+	HeadBytesMax = 1024
+	// BodyBytesMax bounds a body, packed or not.
+	BodyBytesMax = 512 << 20
+
+	pointMagic = "HOLDFAST-POINT "
+	headAt     = len(pointMagic) + len("00000000 ")
+)
+
+// Encode counts what the head says of the body, and returns the object.
+func (p *Point) Encode() ([]byte, error) {
+	p.Head = Head{Format: Format, Point: p.Point, Cluster: p.Cluster, Began: p.Began, Finished: p.Finished, Silent: p.Silent,
+		Groups: len(p.Body.Groups)}
+	for _, t := range p.Body.Topics {
+		p.count(t)
+	}
+	text, err := json.Marshal(p.Body)
+	if err == nil && len(text) > BodyBytesMax {
+		err = fmt.Errorf("it has %d bytes, at most %d", len(text), BodyBytesMax)
+	}
+	var body bytes.Buffer
+	packer := gzip.NewWriter(&body)
+	_, packed := packer.Write(text)
+	if err := errors.Join(err, packed, packer.Close()); err != nil {
+		return nil, fmt.Errorf("encode point %s: %w", p.Point, err)
+	}
+	p.BodySize, p.BodySum = body.Len(), Sum(body.Bytes())
+	head, _ := json.Marshal(p.Head) // it has only numbers and names
+	return append(fmt.Appendf(nil, "%s%08x %s\n", pointMagic, Sum(head), head), body.Bytes()...), nil
+}
+
+func (h *Head) count(t Topic) {
+	if t.Excluded {
+		return
+	}
+	h.Topics, h.Partitions = h.Topics+1, h.Partitions+len(t.Partitions)
+	for _, x := range t.Partitions {
+		if h.Bytes += x.Bytes; x.Lacks != "" {
+			h.Incomplete++
+		}
+	}
+}
+
+// ParseHead reads the first bytes of a point, and says where its body begins.
+func ParseHead(first []byte) (h Head, bodyAt int, _ error) {
+	line, _, whole := bytes.Cut(first, []byte("\n"))
+	if !whole || len(line) < headAt || string(line[:headAt]) != fmt.Sprintf("%s%08x ", pointMagic, Sum(line[headAt:])) {
+		return h, 0, ErrChecksum
+	}
+	switch err := json.Unmarshal(line[headAt:], &h); {
+	case h.Format > Format:
+		return h, 0, ErrNewer
+	case err != nil || h.BodySize < 1 || h.BodySize > BodyBytesMax:
+		return h, 0, errors.New("it is no restore point")
+	}
+	return h, len(line) + 1, nil
+}
+
+// ParseBody reads the rest.
+func ParseBody(h Head, packed []byte) (*Point, error) {
+	if len(packed) != h.BodySize || Sum(packed) != h.BodySum {
+		return nil, ErrChecksum
+	}
+	p := &Point{Head: h}
+	text, err := gzip.NewReader(bytes.NewReader(packed))
+	if err == nil {
+		err = json.NewDecoder(io.LimitReader(text, BodyBytesMax)).Decode(&p.Body)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("it is no restore point: %w", err)
+	}
+	for _, t := range p.Body.Topics {
+		for i, x := range t.Partitions {
+			_, named := VersionOf(x.Manifest.Name)
+			isSound := named && x.Manifest.Size > 0 && x.Manifest.Size <= ListingBytesMax || x.Manifest == Object{} && x.From == x.To
+			if !isSound || x.From < 0 || x.From > x.To {
+				return nil, fmt.Errorf("it has no manifest for the offsets of %.300q, partition %d", t.Name, i)
+			}
+		}
+	}
+	return p, nil
+}

@@ -1,0 +1,47 @@
+package ops
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/serving/admin"
+)
+
+// Archive asks how the backups and restores of the cluster are. The error is ErrNoSuchReport where brokers know none.
+func Archive(ctx context.Context, a *Conn) (status backup.Status, err error) {
+	err = askAnyBroker(ctx, a, admin.ArchiveRoute, &status)
+	return status, withoutArchive(a, err)
+}
+
+// CallArchive has any broker answer. What that says has failed is the error, too: an *objects.Error.
+func CallArchive(ctx context.Context, a *Conn, call backup.Call) (answer backup.Answer, _ error) {
+	text, err := json.Marshal(call)
+	if err != nil {
+		return answer, fmt.Errorf("encode a call about the archive: %w", err)
+	}
+	q := kmsg.NewPtrDescribeClusterRequest()
+	q.UnknownTags.Set(wire.BackupTag, kbin.AppendCompactBytes(nil, text))
+	if err := askFor(ctx, patiently{a.Client}, q, &answer); err != nil {
+		return answer, withoutArchive(a, err)
+	}
+	if answer.Error != nil {
+		return answer, answer.Error
+	}
+	return answer, nil
+}
+
+func withoutArchive(a *Conn, err error) error {
+	if !errors.Is(err, ErrNoSuchReport) {
+		return err
+	}
+	return failure.WithFix(fmt.Errorf("a broker at %s knows no archive: %w", a.Target, ErrNoSuchReport),
+		"Run this against a Holdfast cluster, and upgrade it if it is older than this command.")
+}

@@ -1,0 +1,156 @@
+package objects
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"path"
+	"strings"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/storage/permit"
+)
+
+// Directory is a store in a directory that exists: it never makes its root, for that may be a mount that is missing.
+// Its calls wait for the disk whatever their context says, see Guard.
+type Directory struct {
+	FS   vfs.FS
+	Root string
+}
+
+// Put implements Store. It looks at the marker before and after: what is written beside a mount is in no backup.
+func (d Directory) Put(_ context.Context, name string, content []byte) error {
+	top, rest, _ := strings.Cut(name, "/")
+	proof := path.Join(top, Marker)
+	if rest == Marker {
+		proof = ""
+	}
+	if err := d.isMounted(proof); err != nil {
+		return err
+	}
+	if err := d.makeParents(name); err != nil {
+		return d.failure("make the directory of", name, err)
+	}
+	if err := vfs.WritePrivateFile(d.FS, path.Join(d.Root, name), content); err != nil {
+		_ = d.FS.Remove(path.Join(d.Root, name) + ".tmp") // a full store needs the room; else it goes with its version
+		return d.failure("write", name, err)
+	}
+	return d.isMounted(proof)
+}
+
+// makeParents syncs them every time. One that exists may have been made by a put that has not come so far.
+func (d Directory) makeParents(name string) error {
+	if err := d.FS.MkdirAll(path.Join(d.Root, path.Dir(name))); err != nil {
+		return err
+	}
+	for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) {
+		if err := d.FS.SyncDir(path.Join(d.Root, path.Dir(dir))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isMounted looks for the root, or for a marker in it.
+func (d Directory) isMounted(proof string) error {
+	_, err := d.FS.Stat(path.Join(d.Root, proof))
+	switch {
+	case err == nil:
+		return nil
+	case !errors.Is(err, fs.ErrNotExist):
+		return d.failure("look at", proof, err)
+	case proof == "":
+		return Errorf(NoStore, "the directory %s does not exist", d.Root)
+	}
+	return Errorf(NoStore, "the directory %s does not have %s", d.Root, proof)
+}
+
+// Get implements Store. It reads from the disk, and not what a put has left in the page cache.
+func (d Directory) Get(_ context.Context, name string, from int64, most int) ([]byte, error) {
+	f, err := d.FS.OpenFile(path.Join(d.Root, name), 0)
+	if errors.Is(err, fs.ErrNotExist) {
+		top, _, _ := strings.Cut(name, "/")
+		if err := d.isMounted(path.Join(top, Marker)); err != nil {
+			return nil, err
+		}
+		_, _ = d.FS.ReadDir(path.Join(d.Root, path.Dir(name))) // NFS remembers a missing file until it has looked at its directory
+		f, err = d.FS.OpenFile(path.Join(d.Root, name), 0)
+	}
+	if err != nil {
+		return nil, d.failure("open", name, err)
+	}
+	content, err := readPart(f, from, most)
+	if err := errors.Join(err, f.Close()); err != nil {
+		return nil, d.failure("read", name, err)
+	}
+	return content, nil
+}
+
+func readPart(f vfs.File, from int64, most int) ([]byte, error) {
+	size, err := f.Size()
+	if err != nil || size <= from {
+		return nil, err
+	}
+	content := make([]byte, min(int64(most), size-from))
+	f.DropCache(from, int64(len(content)))
+	return content, vfs.ReadFull(f, content, from)
+}
+
+// List implements Store.
+func (d Directory) List(_ context.Context, dir string) ([]Entry, error) {
+	found, err := d.FS.ReadDir(path.Join(d.Root, dir))
+	switch top, _, _ := strings.Cut(dir, "/"); {
+	case errors.Is(err, fs.ErrNotExist) && dir == "":
+		return nil, d.isMounted("")
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, d.isMounted(path.Join(top, Marker))
+	case err != nil:
+		return nil, d.failure("list", dir, err)
+	case len(found) > ListMax:
+		return nil, Errorf(Failed, "%s has more than %d entries", path.Join(d.Root, dir), ListMax)
+	}
+	list := make([]Entry, len(found))
+	for i, e := range found {
+		list[i] = Entry(e)
+	}
+	return list, nil
+}
+
+// Delete implements Store. It is durable, so that no point comes back without its chunks.
+func (d Directory) Delete(_ context.Context, allowed permit.Objects, name string) error {
+	if err := allowed.Allow(name); err != nil {
+		return err
+	}
+	top, _, _ := strings.Cut(name, "/")
+	err := d.FS.Remove(path.Join(d.Root, name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return d.isMounted(path.Join(top, Marker))
+	}
+	if err == nil {
+		err = d.FS.SyncDir(path.Join(d.Root, path.Dir(name)))
+	}
+	if err != nil {
+		return d.failure("delete", name, err)
+	}
+	// The last object of a purged topic takes the directories of its partition and its topic along. One that is not empty refuses.
+	if dir := path.Dir(name); strings.Count(dir, "/") > 1 && d.FS.Remove(path.Join(d.Root, dir)) == nil {
+		_ = d.FS.Remove(path.Join(d.Root, path.Dir(dir)))
+	}
+	return nil
+}
+
+func (d Directory) failure(verb, name string, err error) error {
+	cause := Failed
+	switch {
+	case errors.Is(err, vfs.ErrNoSpace):
+		cause = Full
+	case errors.Is(err, fs.ErrPermission):
+		cause = Denied
+	case errors.Is(err, fs.ErrNotExist) && verb == "open":
+		cause = Missing
+	}
+	if inner, is := errors.AsType[*fs.PathError](err); is {
+		err = inner.Err
+	}
+	return Errorf(cause, "%s %s: %v", verb, path.Join(d.Root, name), err)
+}

@@ -1,0 +1,87 @@
+package objects
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"holdfast/internal/storage/permit"
+)
+
+// Store has objects under names such as a/b/c. It is safe for concurrent use.
+type Store interface {
+	// Put stores a new object. After an error it may still be reading content, which must then stay as it is.
+	Put(ctx context.Context, name string, content []byte) error
+	// Get reads up to most bytes, at least one, from a position on. It returns fewer only where the object ends.
+	Get(ctx context.Context, name string, from int64, most int) ([]byte, error)
+	// List names what lies directly in a directory, in no order; "" is the top. One that does not exist is empty.
+	// It refuses more than ListMax.
+	List(ctx context.Context, dir string) ([]Entry, error)
+	// Delete succeeds also where there is no such object.
+	Delete(ctx context.Context, allowed permit.Objects, name string) error
+}
+
+// Entry is an object or a directory.
+type Entry struct {
+	Name  string // without its directory
+	IsDir bool
+}
+
+// ListMax bounds a listing. So many chunks of one partition are 16 TiB.
+const ListMax = 1 << 20
+
+// Marker is the first object of a directory at the top. A store without it is another one than was meant.
+const Marker = "archive.json"
+
+// Cause says what is wrong with a store. The words are in reports and metrics.
+type Cause string
+
+// The causes.
+const (
+	NoSettings  Cause = "no-settings" // they are missing, or cannot be used
+	NoStore     Cause = "no-store"    // the directory or the bucket does not exist, or lacks the archive
+	Denied      Cause = "denied"      // wrong keys, or too few rights
+	Unreachable Cause = "unreachable"
+	Hangs       Cause = "hangs"
+	Throttled   Cause = "throttled"
+	Full        Cause = "full"
+	Missing     Cause = "missing" // one object
+	Corrupt     Cause = "corrupt" // an object has other bytes than were stored
+	Failed      Cause = "failed"  // anything else
+)
+
+// IsDamage reports whether the cause is one object, and not the store.
+func (c Cause) IsDamage() bool { return c == Missing || c == Corrupt }
+
+// Error is a failure with its cause. Its text has no secret in it.
+type Error struct {
+	Cause Cause  `json:"cause"`
+	Text  string `json:"text"`
+}
+
+// Error implements error.
+func (e *Error) Error() string { return e.Text }
+
+// Errorf makes one.
+func Errorf(cause Cause, format string, args ...any) *Error {
+	return &Error{Cause: cause, Text: fmt.Sprintf(format, args...)}
+}
+
+// ErrorOf gives any error a cause. It is nil for nil.
+func ErrorOf(err error) *Error {
+	if err == nil {
+		return nil
+	}
+	if known, ok := errors.AsType[*Error](err); ok {
+		return &Error{Cause: known.Cause, Text: err.Error()}
+	}
+	return &Error{Cause: Failed, Text: err.Error()}
+}
+
+// CauseOf is empty for nil.
+func CauseOf(err error) Cause {
+	if err == nil {
+		return ""
+	}
+	return ErrorOf(err).Cause
+}
