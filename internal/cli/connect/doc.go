@@ -16,6 +16,7 @@
 //	watch.go             --watch
 //	follow.go            --wait for work that the cluster does, with its progress
 //	hanging.go           brokers that turn clients away because their disks hang
+//	page.go              text for stdout and stderr, whose hints lead to the same cluster
 //	confirm.go           the question before something is destroyed
 //	explain.go           errors of the client, with cause and fix
 //	needs.go             the rights that each command needs, for its refusals

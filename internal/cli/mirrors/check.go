@@ -43,7 +43,7 @@ func (r *run) check(ctx context.Context, l cutover.Link) error {
 	if err != nil {
 		return err
 	}
-	if err := show(r.App, report, func(p *page, wide bool) { writeReport(p, report, wide) }); err != nil {
+	if err := r.Show(report, func(p *page, wide bool) { writeReport(p, report, wide) }); err != nil {
 		return err
 	}
 	if report.Count(cutover.Problem) > 0 {
@@ -60,17 +60,17 @@ func writeReport(p *page, report cutover.Report, wide bool) {
 		head := fmt.Sprintf("%-8s %s: %s", f.Level, f.About, f.Text)
 		switch {
 		case len(f.Names) == 0:
-			p.line("%s", head)
+			p.Line("%s", head)
 		case wide:
-			p.line("%s: %s", head, strings.Join(f.Names, ", "))
+			p.Line("%s: %s", head, strings.Join(f.Names, ", "))
 		default:
-			p.line("%s: %s", head, display.SomeNames(f.Names))
+			p.Line("%s: %s", head, display.SomeNames(f.Names))
 		}
 		if f.Cure != "" {
-			p.line("%8s %s.", "", f.Cure)
+			p.Line("%8s %s.", "", f.Cure)
 		}
 	}
-	p.line("%s, %s.", count(report.Count(cutover.Problem), "problem"), count(report.Count(cutover.Warning), "warning"))
+	p.Line("%s, %s.", count(report.Count(cutover.Problem), "problem"), count(report.Count(cutover.Warning), "warning"))
 }
 
 func (r *run) printAccess(ctx context.Context, l cutover.Link) error {
@@ -78,23 +78,23 @@ func (r *run) printAccess(ctx context.Context, l cutover.Link) error {
 	if err != nil {
 		return err
 	}
-	if r.isText() {
+	if r.IsText() {
 		r.Format = command.FormatYAML
 	}
 	if err := r.Print(command.Listing{Value: export.File}); err != nil {
 		return err
 	}
 	if len(export.File.Users)+len(export.File.Quotas) == 0 {
-		r.say("the source has no user, ACL or quota; there is nothing to apply")
+		r.Say("the source has no user, ACL or quota; there is nothing to apply")
 	}
 	if len(export.Passwords) > 0 {
-		r.say("passwords cannot be read at the source; add password_file for %s", display.SomeNames(export.Passwords))
+		r.Say("passwords cannot be read at the source; add password_file for %s", display.SomeNames(export.Passwords))
 	}
 	for _, text := range export.Left {
-		r.say("warning: not in the file: %s", text)
+		r.Say("warning: not in the file: %s", text)
 	}
 	if export.Opens {
-		r.say("error: the file lacks an ACL that denies, so somebody may do more here than at the source")
+		r.Say("error: the file lacks an ACL that denies, so somebody may do more here than at the source")
 		return command.Exit(command.ExitBad)
 	}
 	return nil

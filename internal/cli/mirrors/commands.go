@@ -2,9 +2,7 @@ package mirrors
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"math"
 	"strings"
 	"time"
@@ -19,8 +17,6 @@ import (
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/mirrored"
-	"holdfast/internal/platform/shell"
 )
 
 const (
@@ -35,6 +31,8 @@ func Commands(with *connect.App) []*cobra.Command {
 		[]string{"mirrors"}, checkCommand(with), createCommand(with), standbyCommand(with), statusCommand(with), verifyCommand(with),
 		moveGroupCommand(with), promoteCommand(with), throttleCommand(with), removeCommand(with))}
 }
+
+type page = connect.Page
 
 // run is one run of a command about a link, with the flags that several have.
 type run struct {
@@ -69,9 +67,9 @@ func (r *run) does(cmd *cobra.Command, prepare func(args []string) error, f func
 				return err
 			}
 		}
-		return aimedError(r.App, r.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
+		return r.Aim(r.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
 			r.Silence.Stop() // it is mostly the source that takes its time, and the steps say so
-			return f(ctx, cutover.Link{Conn: r.Conn, Name: r.name, Wait: r.wait, Tell: func(text string) { r.say("%s", text) }})
+			return f(ctx, cutover.Link{Conn: r.Conn, Name: r.name, Wait: r.wait, Tell: func(text string) { r.Say("%s", text) }})
 		}))
 	})
 	r.linkFlag(cmd)
@@ -104,25 +102,6 @@ func (r *run) takeLink(cmd *cobra.Command, args []string) ([]string, error) {
 		return nil, failure.Usagef("%w", err)
 	}
 	return args, nil
-}
-
-// flagsHere lead another command to the cluster of this one. Two clusters are at hand, and a hint must not go to the other.
-func flagsHere(a *connect.App) string {
-	var flags []string
-	if a.Profile != "" {
-		flags = append(flags, "--profile", shell.Word(a.Profile))
-	}
-	if len(a.Brokers) > 0 {
-		flags = append(flags, "-b", shell.Word(strings.Join(a.Brokers, ",")))
-	}
-	return strings.Join(flags, " ")
-}
-
-func aimedError(a *connect.App, err error) error {
-	if f, is := errors.AsType[*failure.Failure](err); is {
-		f.Fix = mirrored.Aimed(f.Fix, flagsHere(a))
-	}
-	return err
 }
 
 func (r *run) topicsFlag(cmd *cobra.Command, usage string) {
@@ -158,49 +137,6 @@ func completeFirstLink(a *connect.App) cobra.CompletionFunc {
 		}
 		return completeLinks(a)(cmd, args, toComplete)
 	}
-}
-
-// say is one line on stderr, whatever the source has put into it.
-func (r *run) say(format string, args ...any) {
-	r.Talk("%s", mirrored.Aimed(display.Clean(fmt.Sprintf(format, args...)), flagsHere(r.App)))
-}
-
-// page is text for stdout.
-type page struct{ strings.Builder }
-
-func (p *page) line(format string, args ...any) {
-	p.WriteString(display.Clean(fmt.Sprintf(format, args...)) + "\n")
-}
-
-func (p *page) grid(header []any, rows [][]any) {
-	if len(rows) > 0 {
-		p.WriteString(command.GridText(header, rows))
-	}
-}
-
-// show prints the value, or the page that write fills.
-func show(a *connect.App, value any, write func(p *page, wide bool)) error {
-	return a.Print(command.Listing{Value: value, Text: func(wide bool) error {
-		var p page
-		write(&p, wide)
-		_, err := io.WriteString(a.Streams.Out, mirrored.Aimed(p.String(), flagsHere(a)))
-		return err
-	}})
-}
-
-func (r *run) isText() bool { return r.Format == command.FormatText || r.Format == command.FormatWide }
-
-// preview shows a plan that is about to be carried out. Where a program reads the result, only a person who is asked sees it.
-func (r *run) preview(write func(p *page, wide bool)) error {
-	if r.isText() {
-		return show(r.App, nil, write)
-	}
-	var p page
-	if write(&p, false); r.yes {
-		return nil
-	}
-	_, err := io.WriteString(r.Streams.Err, mirrored.Aimed(p.String(), flagsHere(r.App)))
-	return err
 }
 
 // parseRate reads bytes a second; 0 is no limit.

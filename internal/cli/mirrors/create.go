@@ -84,7 +84,7 @@ func (o *create) create(ctx context.Context, l cutover.Link) error {
 	}
 	if len(plan.Topics) == 0 {
 		for _, text := range plan.Doubts {
-			o.say("warning: %s", text)
+			o.Say("warning: %s", text)
 		}
 		return failure.WithFix(fmt.Errorf("no topic at the source of link %s matches %s", l.Name, cutover.Quoted(o.pattern)),
 			"The pattern is for whole names. `%s` lists the topics that the link's user may see.",
@@ -123,13 +123,13 @@ func (o *create) stand(ctx context.Context, l cutover.Link) error {
 func (o *create) carryOut(plan *cutover.CopyPlan, isNew bool, question string, change func() (string, error)) error {
 	write := func(p *page, _ bool) { writeCopyPlan(p, *plan) }
 	if o.dryRun {
-		if err := show(o.App, plan, write); err != nil {
+		if err := o.Show(plan, write); err != nil {
 			return err
 		}
 		o.Talk(nothingChanged)
 		return o.refusals(*plan)
 	}
-	if err := o.preview(write); err != nil {
+	if err := o.Preview(o.yes, write); err != nil {
 		return err
 	}
 	if err := o.Confirm(o.yes || !isNew, question); err != nil {
@@ -139,7 +139,7 @@ func (o *create) carryOut(plan *cutover.CopyPlan, isNew bool, question string, c
 	if err != nil {
 		return err
 	}
-	if err := show(o.App, plan, func(p *page, _ bool) { p.line("%s", done) }); err != nil {
+	if err := o.Show(plan, func(p *page, _ bool) { p.Line("%s", done) }); err != nil {
 		return err
 	}
 	return o.refusals(*plan)
@@ -148,7 +148,7 @@ func (o *create) carryOut(plan *cutover.CopyPlan, isNew bool, question string, c
 func (o *create) refusals(plan cutover.CopyPlan) (err error) {
 	for _, t := range plan.Topics {
 		if t.Error != nil {
-			o.say("error: %s: %s", t.Topic, t.Error.Text)
+			o.Say("error: %s: %s", t.Topic, t.Error.Text)
 			err = command.Exit(command.ExitFailed)
 		}
 	}
@@ -167,26 +167,26 @@ func writeCopies(p *page, topics []cutover.Copy) {
 		}
 		rows = append(rows, []any{t.Topic, fmt.Sprint(t.Partitions), replicas, sizeText(t.Bytes), stepWords[t.Result]})
 	}
-	p.grid([]any{"TOPIC", "PARTITIONS", "REPLICAS", "SIZE", "PLAN"}, rows)
+	p.Grid([]any{"TOPIC", "PARTITIONS", "REPLICAS", "SIZE", "PLAN"}, rows)
 }
 
 func writeCopyPlan(p *page, plan cutover.CopyPlan) {
 	writeCopies(p, plan.Topics)
 	if plan.Replaces != "" {
-		p.line("This pattern replaces %s. The mirrors that exist go on.", cutover.Quoted(plan.Replaces))
+		p.Line("This pattern replaces %s. The mirrors that exist go on.", cutover.Quoted(plan.Replaces))
 	}
 	if plan.Unmatched.Count > 0 {
-		p.line("The pattern leaves out %s of the source: %s", count(plan.Unmatched.Count, "topic"), plan.Unmatched)
+		p.Line("The pattern leaves out %s of the source: %s", count(plan.Unmatched.Count, "topic"), plan.Unmatched)
 	}
 	for _, text := range plan.Doubts {
-		p.line("warning: %s", text)
+		p.Line("warning: %s", text)
 	}
-	p.line("Disks: %s.", plan.Room)
+	p.Line("Disks: %s.", plan.Room)
 	if plan.Room.IsShort() {
-		p.line("warning: the copy does not fit. It pauses when a disk is full, and that disk then refuses the writes of other topics, too")
+		p.Line("warning: the copy does not fit. It pauses when a disk is full, and that disk then refuses the writes of other topics, too")
 	}
 	if len(plan.Unidentified) > 0 {
-		p.line("warning: %s", cutover.UnidentifiedWarning)
+		p.Line("warning: %s", cutover.UnidentifiedWarning)
 	}
 	var texts []string
 	warned := map[string][]string{}
@@ -197,6 +197,6 @@ func writeCopyPlan(p *page, plan cutover.CopyPlan) {
 		warned[t.Warning] = append(warned[t.Warning], t.Topic)
 	}
 	for _, text := range texts {
-		p.line("warning: %s: %s", display.SomeNames(warned[text]), text)
+		p.Line("warning: %s: %s", display.SomeNames(warned[text]), text)
 	}
 }

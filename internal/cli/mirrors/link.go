@@ -37,8 +37,8 @@ func throttleCommand(a *connect.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return show(a, result, func(p *page, _ bool) {
-			p.line("link %s: the throttle %s %s (before: %s)", l.Name, verb, rateText(rate), rateText(status.Throttle))
+		return a.Show(result, func(p *page, _ bool) {
+			p.Line("link %s: the throttle %s %s (before: %s)", l.Name, verb, rateText(rate), rateText(status.Throttle))
 		})
 	})
 	return cmd
@@ -61,8 +61,8 @@ func removeCommand(a *connect.App) *cobra.Command {
 func (r *run) remove(ctx context.Context, l cutover.Link) error {
 	var left cutover.Sample
 	done := func(result, text string) error {
-		return show(r.App, change{Link: l.Name, Result: result, Unmirrored: left}, func(p *page, _ bool) {
-			p.line("link %s: %s", l.Name, text)
+		return r.Show(change{Link: l.Name, Result: result, Unmirrored: left}, func(p *page, _ bool) {
+			p.Line("link %s: %s", l.Name, text)
 		})
 	}
 	status, found, err := l.PlanRemoval(ctx)
@@ -71,17 +71,17 @@ func (r *run) remove(ctx context.Context, l cutover.Link) error {
 		return err
 	case !found:
 		if unknown := l.Unknown(ctx); unknown != nil { // no error, since it may have been removed before
-			r.say("%v. %s.", unknown, cutover.Cure(l.Name, cutover.NoLink))
+			r.Say("%v. %s.", unknown, cutover.Cure(l.Name, cutover.NoLink))
 		}
 		return done("unchanged", "there is nothing to remove; "+nothingChanged)
 	case status.Watch != nil && status.Watch.LateOffsets > 0:
-		r.say("warning: the source has %s that this cluster lacks; `%s` names them until the link is removed",
+		r.Say("warning: the source has %s that this cluster lacks; `%s` names them until the link is removed",
 			count(status.Watch.LateOffsets, "offset"), cutover.StatusCommand(l.Name))
 	}
 	if left, err = l.Unmirrored(ctx, status); err != nil {
-		r.say("the source has not told its topics, so it is not known whether some have no mirror here")
+		r.Say("the source has not told its topics, so it is not known whether some have no mirror here")
 	} else if left.Count > 0 {
-		r.say("warning: %s. %s.", unmirroredText(left), cutover.CopyMore(l.Name, status.Pattern))
+		r.Say("warning: %s. %s.", unmirroredText(left), cutover.CopyMore(l.Name, status.Pattern))
 	}
 	if r.dryRun {
 		return done("would-remove", "would be removed; "+nothingChanged)

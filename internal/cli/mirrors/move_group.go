@@ -49,9 +49,9 @@ func (r *run) moveGroups(ctx context.Context, l cutover.Link, names []string) er
 	}
 	if r.dryRun || movable() == 0 {
 		defer r.Talk(nothingChanged)
-		return display.CmpOr(show(r.App, moves, write), r.failedMoves(moves))
+		return display.CmpOr(r.Show(moves, write), r.failedMoves(moves))
 	}
-	if err := r.preview(write); err != nil {
+	if err := r.Preview(r.yes, write); err != nil {
 		return err
 	}
 	isNew := slices.ContainsFunc(moves, func(m cutover.Move) bool { return m.Raised > 0 })
@@ -61,9 +61,9 @@ func (r *run) moveGroups(ctx context.Context, l cutover.Link, names []string) er
 	if moves, err = l.MoveGroups(ctx, moves); err != nil {
 		return err
 	}
-	return display.CmpOr(show(r.App, moves, func(p *page, _ bool) {
+	return display.CmpOr(r.Show(moves, func(p *page, _ bool) {
 		if movable() > 0 {
-			p.line("%s moved. Start the consumers with the address of this cluster.", count(movable(), "group"))
+			p.Line("%s moved. Start the consumers with the address of this cluster.", count(movable(), "group"))
 		}
 	}), r.failedMoves(moves))
 }
@@ -71,7 +71,7 @@ func (r *run) moveGroups(ctx context.Context, l cutover.Link, names []string) er
 func (r *run) failedMoves(moves []cutover.Move) (err error) {
 	for _, m := range moves {
 		if m.Error != nil {
-			r.say("error: group %s: %s", m.Group, m.Error.Text)
+			r.Say("error: group %s: %s", m.Group, m.Error.Text)
 			err = command.Exit(command.ExitFailed)
 		}
 	}
@@ -87,9 +87,9 @@ func writeMoves(p *page, moves []cutover.Move, wide bool) {
 			offsets = append(offsets, []any{m.Group, x.Topic, fmt.Sprint(x.Partition), fmt.Sprint(x.Offset)})
 		}
 	}
-	p.grid([]any{"GROUP", "OFFSETS", "TO UPDATE"}, rows)
+	p.Grid([]any{"GROUP", "OFFSETS", "TO UPDATE"}, rows)
 	if wide {
-		p.grid([]any{"GROUP", "TOPIC", "PARTITION", "OFFSET"}, offsets)
+		p.Grid([]any{"GROUP", "TOPIC", "PARTITION", "OFFSET"}, offsets)
 	}
 	for _, m := range moves {
 		var higher []string
@@ -97,11 +97,11 @@ func writeMoves(p *page, moves []cutover.Move, wide bool) {
 			higher = append(higher, fmt.Sprintf("%s-%d at %d", x.Topic, x.Partition, x.Offset))
 		}
 		if len(higher) > 0 {
-			p.line("group %s is further here, and stays there: %s", m.Group, display.SomeNames(higher))
-			p.line("  That is right if its consumers have moved. If it was set back at the source, do the same here with `group seek`.")
+			p.Line("group %s is further here, and stays there: %s", m.Group, display.SomeNames(higher))
+			p.Line("  That is right if its consumers have moved. If it was set back at the source, do the same here with `group seek`.")
 		}
 		if len(m.Left) > 0 {
-			p.line("warning: group %s also has offsets in what is not copied: %s", m.Group, display.SomeNames(m.Left))
+			p.Line("warning: group %s also has offsets in what is not copied: %s", m.Group, display.SomeNames(m.Left))
 		}
 	}
 }

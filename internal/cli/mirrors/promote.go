@@ -83,13 +83,13 @@ func (o *promote) promote(ctx context.Context, l cutover.Link) error {
 		return o.refuse(plan)
 	}
 	if plan.SourceAnswers {
-		o.say("warning: the source has just answered. If it still runs, stop its clients and leave out --force: then nothing is lost")
+		o.Say("warning: the source has just answered. If it still runs, stop its clients and leave out --force: then nothing is lost")
 	}
 	if o.dryRun {
 		defer o.Talk(nothingChanged)
-		return show(o.App, plan, write)
+		return o.Show(plan, write)
 	}
-	if err := o.preview(write); err != nil {
+	if err := o.Preview(o.yes, write); err != nil {
 		return err
 	}
 	if err := o.Confirm(o.yes || !plan.IsDue(), o.question(plan)); err != nil {
@@ -102,7 +102,7 @@ func (o *promote) promote(ctx context.Context, l cutover.Link) error {
 	case !plan.Entered:
 		return err
 	}
-	err = display.CmpOr(err, show(o.App, plan, func(p *page, _ bool) { o.writeResult(p, plan) }))
+	err = display.CmpOr(err, o.Show(plan, func(p *page, _ bool) { o.writeResult(p, plan) }))
 	return display.CmpOr(err, o.failedMoves(plan.Raised))
 }
 
@@ -124,7 +124,7 @@ func (o *promote) question(plan cutover.PromotionPlan) string {
 }
 
 func (o *promote) refuse(plan cutover.PromotionPlan) error {
-	err := show(o.App, plan, func(p *page, wide bool) {
+	err := o.Show(plan, func(p *page, wide bool) {
 		writeObstacles(p, plan.Obstacles, wide, func(c source.Cause) string { return cutover.Cure(o.name, c) })
 	})
 	return display.CmpOr(err, failure.WithFix(fmt.Errorf("the promotion is refused: %s", display.Clean(plan.Obstacles[0].String())),
@@ -146,21 +146,21 @@ func writeObstacles(p *page, list []cutover.Obstacle, all bool, cure func(source
 				continue
 			}
 			if n++; all || n <= display.SomeShown {
-				p.line("- %s", x)
+				p.Line("- %s", x)
 			}
 		}
 		if !all && n > display.SomeShown {
-			p.line("- and %d more; -O wide lists them", n-display.SomeShown)
+			p.Line("- and %d more; -O wide lists them", n-display.SomeShown)
 		}
 		if cure != nil {
-			p.line("  %s.", cure(cause))
+			p.Line("  %s.", cure(cause))
 		}
 	}
 }
 
 func (o *promote) writePlan(p *page, plan cutover.PromotionPlan) {
 	if len(plan.Before) > 0 {
-		p.line("Promoted before: %s", display.SomeNames(plan.Before))
+		p.Line("Promoted before: %s", display.SomeNames(plan.Before))
 	}
 	if !plan.IsDue() {
 		return
@@ -169,61 +169,61 @@ func (o *promote) writePlan(p *page, plan cutover.PromotionPlan) {
 	for _, t := range plan.Topics {
 		rows = append(rows, []any{t.Topic, fmt.Sprint(len(t.Ends)), sizeText(t.Bytes)})
 	}
-	p.grid([]any{"TOPIC", "PARTITIONS", "SIZE"}, rows)
+	p.Grid([]any{"TOPIC", "PARTITIONS", "SIZE"}, rows)
 	for _, t := range plan.Topics {
 		if t.Skipped > 0 {
-			p.line("warning: %s: the source deleted %s before they were copied", t.Topic, count(t.Skipped, "offset"))
+			p.Line("warning: %s: the source deleted %s before they were copied", t.Topic, count(t.Skipped, "offset"))
 		}
 		if t.Overdue {
-			p.line("warning: %s: a group has not read records that are older than retention.ms. They are kept for a day; "+
+			p.Line("warning: %s: a group has not read records that are older than retention.ms. They are kept for a day; "+
 				"retention.groups keeps them until they are read", t.Topic)
 		}
 		if t.Groups != "" {
-			p.line("%s goes on waiting for these groups: %s", t.Topic, display.Clean(t.Groups))
+			p.Line("%s goes on waiting for these groups: %s", t.Topic, display.Clean(t.Groups))
 		}
 	}
 	writeMoves(p, plan.Groups, false)
 	if plan.Unmirrored.Count > 0 {
-		p.line("warning: %s. %s.", unmirroredText(plan.Unmirrored), cutover.CopyMore(o.name, ""))
+		p.Line("warning: %s. %s.", unmirroredText(plan.Unmirrored), cutover.CopyMore(o.name, ""))
 	}
 	if o.promotion.Force {
 		o.writeLoss(p, plan)
 	}
-	p.line("Disks, until retention has caught up: %s.", plan.Room)
+	p.Line("Disks, until retention has caught up: %s.", plan.Room)
 	if plan.Room.IsShort() {
-		p.line("warning: that does not fit. Add disks, or lower retention.ms after the promotion")
+		p.Line("warning: that does not fit. Add disks, or lower retention.ms after the promotion")
 	}
 }
 
 func (o *promote) writeLoss(p *page, plan cutover.PromotionPlan) {
 	if plan.Standby != "" {
-		p.line("Loss window: %s. What the source took in that time may be missing, and groups may repeat work.", windowText(plan.Window))
+		p.Line("Loss window: %s. What the source took in that time may be missing, and groups may repeat work.", windowText(plan.Window))
 	} else {
-		p.line("What the source took since its last answer is missing, and no group is moved: this link is no standby.")
+		p.Line("What the source took since its last answer is missing, and no group is moved: this link is no standby.")
 	}
 	if len(plan.Missing) > 0 {
-		p.line("Known to be missing:")
+		p.Line("Known to be missing:")
 		writeObstacles(p, plan.Missing, o.Format == command.FormatWide, nil)
 	}
 	if o.promotion.Skip > 0 {
-		p.line("In each partition, %s stay unused.", count(o.promotion.Skip, "offset"))
+		p.Line("In each partition, %s stay unused.", count(o.promotion.Skip, "offset"))
 	}
 }
 
 func (o *promote) writeResult(p *page, plan cutover.PromotionPlan) {
 	for _, m := range plan.Raised {
 		if m.Raised > 0 {
-			p.line("group %s: %s raised to the start of the log", m.Group, count(m.Raised, "offset"))
+			p.Line("group %s: %s raised to the start of the log", m.Group, count(m.Raised, "offset"))
 		}
 	}
 	if plan.Open {
-		p.line("%s promoted and open for writes. Start the clients with the address of this cluster.",
+		p.Line("%s promoted and open for writes. Start the clients with the address of this cluster.",
 			count(len(plan.Topics)+len(plan.Before), "topic"))
-		p.line("`%s` names what is still written at the source.", cutover.StatusCommand(o.name))
+		p.Line("`%s` names what is still written at the source.", cutover.StatusCommand(o.name))
 	}
 	if len(plan.Held) > 0 {
-		p.line("Retention by age and compaction wait for a day in %s.", display.SomeNames(plan.Held))
-		p.line("To end that for a topic, lower its retention by any amount: `holdfast topic alter TOPIC --set retention.ms=MS`,")
-		p.line("or delete.retention.ms if it is compacted.")
+		p.Line("Retention by age and compaction wait for a day in %s.", display.SomeNames(plan.Held))
+		p.Line("To end that for a topic, lower its retention by any amount: `holdfast topic alter TOPIC --set retention.ms=MS`,")
+		p.Line("or delete.retention.ms if it is compacted.")
 	}
 }

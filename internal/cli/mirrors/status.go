@@ -41,7 +41,7 @@ func statusCommand(a *connect.App) *cobra.Command {
 			if _, err := o.takeLink(cmd, args); err != nil {
 				return err
 			}
-			look := func(ctx context.Context, _ *kadm.Client) error { return aimedError(a, showStatus(ctx, a, o.name)) }
+			look := func(ctx context.Context, _ *kadm.Client) error { return a.Aim(showStatus(ctx, a, o.name)) }
 			if watch {
 				return a.Watch(cmd, look)
 			}
@@ -76,10 +76,10 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 		}
 		all.Links = append(all.Links, l)
 	}
-	return display.CmpOr(show(a, all, func(p *page, wide bool) {
+	return display.CmpOr(a.Show(all, func(p *page, wide bool) {
 		for i, l := range all.Links {
 			if i > 0 {
-				p.line("")
+				p.Line("")
 			}
 			writeLink(p, l, asked)
 			if wide {
@@ -87,25 +87,25 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 			}
 		}
 		for _, name := range all.Unused {
-			p.line("Link %s copies nothing; `%s` is the first step.", name, shell.Holdfast("mirror check", name))
+			p.Line("Link %s copies nothing; `%s` is the first step.", name, shell.Holdfast("mirror check", name))
 		}
 		if len(all.Links)+len(all.Unused) == 0 {
-			p.line("%s has no link. Mirror commands go to the cluster that receives the copy.", a.Target)
-			p.line("To name a link, set %sNAME.%s on every broker.", config.LinkPrefix, config.LinkServers)
+			p.Line("%s has no link. Mirror commands go to the cluster that receives the copy.", a.Target)
+			p.Line("To name a link, set %sNAME.%s on every broker.", config.LinkPrefix, config.LinkServers)
 		}
 	}), verdict)
 }
 
 func writeLink(p *page, l mirrored.Link, asked time.Time) {
-	p.line("Link %s, from cluster %s: %s", l.Name, display.Dash(l.Source), progressText(l))
+	p.Line("Link %s, from cluster %s: %s", l.Name, display.Dash(l.Source), progressText(l))
 	if l.Throttle > 0 {
-		p.line("Throttle: %s", rateText(l.Throttle))
+		p.Line("Throttle: %s", rateText(l.Throttle))
 	}
 	if l.Pattern != "" {
-		p.line("Standby of %s. Loss window: %s", cutover.Quoted(l.Pattern), windowText(l.Window))
+		p.Line("Standby of %s. Loss window: %s", cutover.Quoted(l.Pattern), windowText(l.Window))
 	}
 	if l.Pattern != "" && l.Window != link.Never {
-		p.line("It has everything up to %s, unless a line below says otherwise.", asked.Add(-l.Window).UTC().Format(time.RFC3339))
+		p.Line("It has everything up to %s, unless a line below says otherwise.", asked.Add(-l.Window).UTC().Format(time.RFC3339))
 	}
 	var rows, late [][]any
 	for _, t := range l.Topics {
@@ -118,24 +118,24 @@ func writeLink(p *page, l mirrored.Link, asked time.Time) {
 		}
 		rows = append(rows, row)
 	}
-	p.grid([]any{"TOPIC", "STATE", "PARTITIONS", "LAG", "COPIED", "LEFT"}, rows)
+	p.Grid([]any{"TOPIC", "STATE", "PARTITIONS", "LAG", "COPIED", "LEFT"}, rows)
 	if l.Skipped > 0 {
-		p.line("The source deleted %s before they were copied.", count(l.Skipped, "offset"))
+		p.Line("The source deleted %s before they were copied.", count(l.Skipped, "offset"))
 	}
 	for _, x := range l.Late {
 		late = append(late, []any{x.Topic, fmt.Sprint(x.Partition), fmt.Sprintf("%d to %d", x.From, x.To-1)})
 	}
 	if len(late) > 0 {
-		p.line("Written at the source after the promotion, and missing here:")
-		p.grid([]any{"TOPIC", "PARTITION", "OFFSETS"}, late)
+		p.Line("Written at the source after the promotion, and missing here:")
+		p.Grid([]any{"TOPIC", "PARTITION", "OFFSETS"}, late)
 	}
 	for _, t := range l.Troubles {
 		if t.Severity == mirrored.Passing { // the cure is for when it stays
-			p.line("note: %s. This may pass by itself.", t.Text)
+			p.Line("note: %s. This may pass by itself.", t.Text)
 			continue
 		}
-		p.line("%s: %s.", t.Severity, t.Text)
-		p.line("  %s.", t.Cure)
+		p.Line("%s: %s.", t.Severity, t.Text)
+		p.Line("  %s.", t.Cure)
 	}
 }
 
@@ -188,5 +188,5 @@ func writePartitions(p *page, s link.Status) {
 				command.Offset(int64(x.Start)), command.Offset(int64(x.End)), command.Offset(int64(x.SourceEnd)), cause})
 		}
 	}
-	p.grid([]any{"TOPIC", "PARTITION", "LEADER", "STATE", "START", "END", "SOURCE END", "CAUSE"}, rows)
+	p.Grid([]any{"TOPIC", "PARTITION", "LEADER", "STATE", "START", "END", "SOURCE END", "CAUSE"}, rows)
 }

@@ -59,7 +59,7 @@ func (r *run) verify(ctx context.Context, l cutover.Link) error {
 		return err
 	}
 	result := resultOf(v.Partitions)
-	err = show(r.App, struct {
+	err = r.Show(struct {
 		Result string `json:"result"`
 		cutover.Verification
 	}{result, v}, func(p *page, _ bool) { r.writeVerification(p, v) })
@@ -85,39 +85,39 @@ func (r *run) writeVerification(p *page, v cutover.Verification) {
 		}
 		rows, rest = append(rows, []any{rest[0].Topic, fmt.Sprint(n), compared, resultOf(rest[:n])}), rest[n:]
 	}
-	p.grid([]any{"TOPIC", "PARTITIONS", "EQUAL", "RESULT"}, rows)
+	p.Grid([]any{"TOPIC", "PARTITIONS", "EQUAL", "RESULT"}, rows)
 	for _, c := range v.Partitions {
 		writeComparison(p, c)
 	}
 	switch result := resultOf(v.Partitions); {
 	case result == different:
-		p.line("The copy differs. Save what you need of it. %s.", cutover.Cure(r.name, cutover.Differs))
+		p.Line("The copy differs. Save what you need of it. %s.", cutover.Cure(r.name, cutover.Differs))
 	case result == unknown:
-		p.line("No difference was found, but not everything was compared. `%s` says what is wrong.", cutover.StatusCommand(r.name))
+		p.Line("No difference was found, but not everything was compared. `%s` says what is wrong.", cutover.StatusCommand(r.name))
 	case slices.ContainsFunc(v.Partitions, func(c cutover.Comparison) bool { return c.Compacted }):
-		p.line("Both sides are equal. To promote these topics without comparing them again, add --verified-at %s",
+		p.Line("Both sides are equal. To promote these topics without comparing them again, add --verified-at %s",
 			v.Began.UTC().Format(time.RFC3339))
 	default:
-		p.line("Both sides are equal.")
+		p.Line("Both sides are equal.")
 	}
 }
 
 func writeComparison(p *page, c cutover.Comparison) {
 	place := fmt.Sprintf("%s-%d", c.Topic, c.Partition)
 	for _, d := range c.First {
-		p.line("%s: %s", place, d)
+		p.Line("%s: %s", place, d)
 	}
 	if more := c.Differences - int64(len(c.First)); more > 0 {
-		p.line("%s: and %d more", place, more)
+		p.Line("%s: and %d more", place, more)
 	}
 	for _, x := range c.Removed {
 		side := "this cluster"
 		if x.AtSource {
 			side = "the source"
 		}
-		p.line("%s: offsets %d to %d were not compared, because %s has deleted them", place, x.From, x.To-1, side)
+		p.Line("%s: offsets %d to %d were not compared, because %s has deleted them", place, x.From, x.To-1, side)
 	}
 	if c.Unfinished != nil {
-		p.line("%s: not compared to its end (%s): %s", place, c.Unfinished.Cause, c.Unfinished.Text)
+		p.Line("%s: not compared to its end (%s): %s", place, c.Unfinished.Cause, c.Unfinished.Text)
 	}
 }

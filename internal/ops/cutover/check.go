@@ -205,7 +205,7 @@ func (r *Report) ofSettings(topics []string, settings map[string]map[string]stri
 		Names: compacted, Cure: "Run `holdfast mirror verify` before you stop the producers, to keep that out of the downtime"})
 }
 
-func (r *Report) ofRoom(room Room) {
+func (r *Report) ofRoom(room ops.Room) {
 	f := Finding{Level: Fine, About: "disks", Text: room.String()}
 	switch {
 	case room.IsShort():

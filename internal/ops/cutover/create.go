@@ -8,6 +8,7 @@ import (
 
 	"holdfast/internal/copying/link"
 	"holdfast/internal/copying/source"
+	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
 )
@@ -44,10 +45,10 @@ type Creation struct {
 
 // CopyPlan is what a Creation would do, or has done.
 type CopyPlan struct {
-	Link   string `json:"link"`
-	Source string `json:"source"` // its cluster id
-	Topics []Copy `json:"topics"`
-	Room   Room   `json:"room"`
+	Link   string   `json:"link"`
+	Source string   `json:"source"` // its cluster id
+	Topics []Copy   `json:"topics"`
+	Room   ops.Room `json:"room"`
 	// Unidentified are the topics that have no id at the source.
 	Unidentified []string `json:"without_ids,omitzero"`
 	// Pattern is the one that the link is a standby of already.
@@ -93,7 +94,7 @@ func (l Link) PlanCopy(ctx context.Context, c Creation) (CopyPlan, error) {
 	}
 	sizes, unsized := l.sizes(ctx, names)
 	plan, needed := planOf(cluster, status, checked.Results, sizes)
-	plan.Link, plan.Room = l.Name, l.roomFor(ctx, needed)
+	plan.Link, plan.Room = l.Name, ops.RoomFor(ctx, l.Conn, needed)
 	plan.Doubts = c.Topics.doubts(cluster)
 	plan.Unmatched = sampleOf(slices.DeleteFunc(unmirrored(cluster, status), func(name string) bool {
 		return c.Topics.has(name, cluster.Topics[name])

@@ -8,12 +8,9 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"holdfast/internal/copying/link"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -23,16 +20,6 @@ type leaders map[kafka.TopicPartition]admin.PartitionStatus
 
 func at(topic string, index kafka.PartitionIndex) kafka.TopicPartition {
 	return kafka.TopicPartition{Topic: topic, Partition: index}
-}
-
-func (l Link) doors(ctx context.Context) ([]ops.Door, error) {
-	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
-	defer cancel()
-	brokers, err := ops.ListBrokers(ctx, l.Conn.Client)
-	if err != nil {
-		return nil, err
-	}
-	return l.Conn.Doors(ctx, kadm.NewClient(l.Conn.Client), brokers), nil
 }
 
 // replicas also counts the replicas of each topic, by the partition that has most.

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/copying/link"
 	"holdfast/internal/copying/source"
+	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -52,7 +53,7 @@ type PromotionPlan struct {
 	Obstacles []Obstacle `json:"obstacles,omitzero"`
 	Groups    []Move     `json:"groups,omitzero"`
 	// Room is what the topics can grow by before retention catches up.
-	Room Room `json:"room"`
+	Room ops.Room `json:"room"`
 	// Standby is the pattern that ends. Window is its loss window, or link.Never.
 	Standby string        `json:"standby,omitzero"`
 	Window  time.Duration `json:"window_ns"`
@@ -155,10 +156,10 @@ func (p PromotionPlan) openings(r Promotion) []Opening {
 	return list
 }
 
-func (l Link) roomAfter(ctx context.Context, r Promotion, topics []link.Topic) Room {
-	doors, err := l.doors(ctx)
+func (l Link) roomAfter(ctx context.Context, r Promotion, topics []link.Topic) ops.Room {
+	doors, err := ops.ListDoors(ctx, l.Conn)
 	if err != nil {
-		return Room{Needed: NotKnown, Free: NotKnown, Unknown: err.Error()}
+		return ops.Room{Needed: NotKnown, Free: NotKnown, Unknown: err.Error()}
 	}
 	hold, needed := time.Duration(0), int64(0)
 	if r.Force {
@@ -170,7 +171,7 @@ func (l Link) roomAfter(ctx context.Context, r Promotion, topics []link.Topic) R
 			needed = min(needed+growthOf(t, hold)*int64(factors[t.Name]), 1<<60)
 		}
 	}
-	return l.roomFor(ctx, needed)
+	return ops.RoomFor(ctx, l.Conn, needed)
 }
 
 // check goes on to the dearer checks only while nothing is in the way.
@@ -397,7 +398,7 @@ func (l Link) open(ctx context.Context, r Promotion, p *PromotionPlan) error {
 		if len(copying(promoted)) > 0 {
 			return "a broker has not heard of the promotion", nil
 		}
-		doors, err := l.doors(ctx)
+		doors, err := ops.ListDoors(ctx, l.Conn)
 		if err != nil || len(promoted) == 0 {
 			return "", err
 		}

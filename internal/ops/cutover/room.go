@@ -1,62 +1,16 @@
 package cutover
 
 import (
-	"context"
-	"fmt"
-	"maps"
 	"math"
-	"slices"
 	"strconv"
 	"time"
 
 	"holdfast/internal/copying/link"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/display"
 )
 
 // NotKnown stands for a size that nobody has told.
-const NotKnown = -1
-
-// Room is disk space on all brokers together.
-type Room struct {
-	Needed int64 `json:"needed"` // by all replicas, or NotKnown
-	Free   int64 `json:"free"`   // or NotKnown
-	// Unknown says why one of them is not known.
-	Unknown string `json:"unknown,omitzero"`
-}
-
-// IsShort reports whether the bytes are known not to fit.
-func (r Room) IsShort() bool { return r.Free != NotKnown && r.Needed > r.Free }
-
-// String is one line.
-func (r Room) String() string {
-	switch {
-	case r.Needed == NotKnown:
-		return "the size is not known: " + r.Unknown
-	case r.Free == NotKnown:
-		return fmt.Sprintf("%s are needed, and the free space is not known: %s", display.BytesText(r.Needed), r.Unknown)
-	}
-	return fmt.Sprintf("%s are needed, and %s are free", display.BytesText(r.Needed), display.BytesText(r.Free))
-}
-
-// roomFor asks the brokers. What they keep in reserve is not free.
-func (l Link) roomFor(ctx context.Context, needed int64) Room {
-	doors, err := l.doors(ctx)
-	if err != nil {
-		return Room{Needed: needed, Free: NotKnown, Unknown: err.Error()}
-	}
-	all, silent := ops.BrokerStatuses(ctx, doors)
-	if ids := slices.Sorted(maps.Keys(silent)); len(ids) > 0 {
-		return Room{Needed: needed, Free: NotKnown, Unknown: fmt.Sprintf("broker %d: %s", ids[0], silent[ids[0]])}
-	}
-	r := Room{Needed: needed}
-	for _, s := range all {
-		if s.Disk != nil {
-			r.Free += max(0, s.Disk.Free-s.Disk.Reserve)
-		}
-	}
-	return r
-}
+const NotKnown = ops.NotKnown
 
 func bytesOf(t link.Topic) (n int64) {
 	for _, p := range t.Partitions {

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/copying/convert"
 	"holdfast/internal/copying/link"
 	"holdfast/internal/copying/source"
+	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/fanout"
 	"holdfast/internal/platform/clock"
@@ -252,7 +253,7 @@ func (p partitionAsked) end(ctx context.Context) (kafka.Offset, error) {
 	if err != nil {
 		return 0, err
 	}
-	doors, err := p.link.doors(ctx)
+	doors, err := ops.ListDoors(ctx, p.link.Conn)
 	if err != nil {
 		return 0, err
 	}
