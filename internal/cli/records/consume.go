@@ -1,9 +1,7 @@
 package records
 
 import (
-	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -27,15 +25,13 @@ import (
 )
 
 type consumeOptions struct {
+	Printing
 	offset     string
 	partitions []int32
 	number     int64
-	format     string
-	metaOnly   bool
 	regex      bool
 	committed  bool
 	group      string
-	output     string // -O: json, jsonl or empty
 	decode     decodeOptions
 }
 
@@ -89,17 +85,12 @@ func (a *app) consumeCommand() *cobra.Command {
 	f.StringVarP(&o.offset, "offset", "o", "start", "where to begin, and where to end")
 	f.Int32SliceVarP(&o.partitions, "partitions", "p", nil, "only these partitions")
 	f.Int64VarP(&o.number, "num", "n", 0, "stop after this many records; 0 is no limit")
-	f.StringVarP(&o.format, "format", "f", "json", `format of a record, such as '%v\n'; json is JSON over several lines, jsonl on one`)
-	f.StringVarP(&o.output, "output", "O", "", "json or jsonl: the same as -f json, -f jsonl")
 	f.StringVarP(&o.group, "group", "g", "", "read as a member of this consumer group; commit only what was written out")
-	f.BoolVar(&o.metaOnly, "meta-only", false, "print the sizes of keys and values instead of their bytes")
 	f.BoolVarP(&o.regex, "regex", "r", false, "treat topics as regular expressions")
 	f.BoolVar(&o.committed, "read-committed", false, "do not print records of aborted or open transactions")
 	_ = cmd.RegisterFlagCompletionFunc("offset", cobra.FixedCompletions([]string{"start", "end", ":end", "@-1h"}, cobra.ShellCompDirectiveNoFileComp))
-	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{command.FormatJSON, command.FormatJSONL}, cobra.ShellCompDirectiveNoFileComp))
-	_ = cmd.RegisterFlagCompletionFunc("format", cobra.FixedCompletions([]string{command.FormatJSON, command.FormatJSONL, `%v\n`, `%k %v\n`}, cobra.ShellCompDirectiveNoFileComp))
 	_ = cmd.RegisterFlagCompletionFunc("group", a.CompleteGroups)
-	cmd.MarkFlagsMutuallyExclusive("output", "format")
+	o.Flags(cmd)
 	a.decodeFlags(cmd, &o.decode)
 	a.ClientFlags(cmd)
 	return cmd
@@ -107,16 +98,6 @@ func (a *app) consumeCommand() *cobra.Command {
 
 // check refuses what does not fit together, before anything is asked.
 func (o *consumeOptions) check(span position.OffsetRange) error {
-	switch o.output {
-	case "":
-	case command.FormatJSON, command.FormatJSONL:
-		o.format = o.output
-	default:
-		return failure.Usagef("-O %s: records are printed as json or jsonl; -f takes a format such as '%%v\\n'", o.output)
-	}
-	if o.format == command.FormatYAML || o.format == command.FormatText || o.format == command.FormatWide {
-		return failure.Usagef("-f %s: records are printed as json or jsonl, or by a format such as '%%v\\n'", o.format)
-	}
 	if o.number < 0 {
 		return failure.Usagef("-n %d: expected a number of records", o.number)
 	}
@@ -139,12 +120,11 @@ func (o *consumeOptions) check(span position.OffsetRange) error {
 type consuming struct {
 	app      *app
 	o        consumeOptions
-	out      *bufio.Writer
-	format   *kgo.RecordFormatter // nil: JSON
-	left     int64                // records to go; -1: without limit
-	chosen   []string             // the topics, with patterns resolved
-	least    int64                // records before this offset are not printed
-	decoding *decoding            // nil: keys and values are printed as they are
+	out      *Printer
+	left     int64     // records to go; -1: without limit
+	chosen   []string  // the topics, with patterns resolved
+	least    int64     // records before this offset are not printed
+	decoding *decoding // nil: keys and values are printed as they are
 	// altered: it was said that records came with a wrong checksum.
 	altered bool
 	// uncommitted: it was said that records of transactions are printed, however those end.
@@ -162,26 +142,22 @@ func (a *app) consume(ctx context.Context, topics []string, o consumeOptions) er
 		return failure.Usagef("-o %s: %v", o.offset, err)
 	}
 	o.decode.on = o.decode.on || a.SchemaRegistry != "" // the flag; a variable or a profile does not ask for decoding
+	out, err := o.Printer(a.Streams)
+	if err != nil {
+		return err
+	}
 	if err := o.check(span); err != nil {
 		return err
 	}
 	if err := position.CheckUnits(o.offset); err != nil {
 		a.Talk("warning: -o: %v", err)
 	}
-	c := &consuming{app: a, o: o, out: bufio.NewWriterSize(command.Verbatim(a.Streams.Out), 64<<10), left: o.number}
+	c := &consuming{app: a, o: o, out: out, left: o.number}
 	if o.number == 0 {
 		c.left = -1
 	}
-	if o.format != command.FormatJSON && o.format != command.FormatJSONL {
-		if command.WordFormat.MatchString(o.format) {
-			return command.WordAsFormat(o.format, "the only names it knows are json and jsonl")
-		}
-		if c.format, err = kgo.NewRecordFormatter(command.OfKcat(o.format)); err != nil {
-			return command.BadFormat(o.format, err)
-		}
-	}
 	if o.decode.asked() {
-		if c.decoding, err = a.newDecoding(o.decode, o.format); err != nil {
+		if c.decoding, err = a.newDecoding(o.decode, out.name); err != nil {
 			return err
 		}
 		defer c.decoding.close()
@@ -480,15 +456,7 @@ func (c *consuming) print(ctx context.Context, r *kgo.Record) error {
 			return err
 		}
 	}
-	if c.format == nil {
-		return c.printJSON(r, decoded)
-	}
-	r.Key, r.Value = textOf(decoded.Key, r.Key), textOf(decoded.Value, r.Value)
-	if c.o.metaOnly {
-		r.Key, r.Value = nil, nil
-	}
-	_, err := c.out.Write(c.format.AppendRecord(c.out.AvailableBuffer(), r))
-	return err
+	return c.out.print(r, decoded)
 }
 
 // passedEnds closes the partitions that have been read to their end, and reports
@@ -515,52 +483,4 @@ func (c *consuming) close(topic string, number int32) {
 	if len(c.ends[topic]) == 0 {
 		delete(c.ends, topic)
 	}
-}
-
-// printedRecord is a record in JSON.
-type printedRecord struct {
-	Topic       string                  `json:"topic"`
-	Partition   int32                   `json:"partition"`
-	Offset      int64                   `json:"offset"`
-	LeaderEpoch int32                   `json:"leader_epoch"`
-	Timestamp   int64                   `json:"timestamp"` // milliseconds since 1970
-	Headers     []command.PrintedHeader `json:"headers,omitempty"`
-	Key         *string                 `json:"key,omitempty"`
-	KeyBase64   string                  `json:"key_base64,omitempty"`
-	KeySize     *int                    `json:"key_size,omitempty"`
-	Value       *string                 `json:"value"`
-	ValueBase64 string                  `json:"value_base64,omitempty"`
-	ValueSize   *int                    `json:"value_size,omitempty"`
-	printedDecoding
-}
-
-// printedMeta is a record in JSON without its bytes.
-type printedMeta struct {
-	Topic       string `json:"topic"`
-	Partition   int32  `json:"partition"`
-	Offset      int64  `json:"offset"`
-	LeaderEpoch int32  `json:"leader_epoch"`
-	Timestamp   int64  `json:"timestamp"`
-	KeySize     int    `json:"key_size"`
-	ValueSize   int    `json:"value_size"`
-}
-
-func (c *consuming) printJSON(r *kgo.Record, decoded decode.Results) error {
-	enc := json.NewEncoder(c.out)
-	enc.SetEscapeHTML(false)
-	if c.o.format == command.FormatJSON {
-		enc.SetIndent("", "  ")
-	}
-	if c.o.metaOnly {
-		return enc.Encode(printedMeta{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, LeaderEpoch: r.LeaderEpoch,
-			Timestamp: r.Timestamp.UnixMilli(), KeySize: len(r.Key), ValueSize: len(r.Value)})
-	}
-	p := printedRecord{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, LeaderEpoch: r.LeaderEpoch, Timestamp: r.Timestamp.UnixMilli()}
-	p.Key, p.KeyBase64 = command.Printable(r.Key)
-	p.Value, p.ValueBase64 = command.Printable(r.Value)
-	p.printedDecoding = printedOf(decoded)
-	for _, h := range r.Headers {
-		p.Headers = append(p.Headers, command.PrintableHeader(h.Key, h.Value))
-	}
-	return enc.Encode(p)
 }
