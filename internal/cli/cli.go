@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"holdfast/internal/cli/archives"
 	"holdfast/internal/cli/bench"
 	"holdfast/internal/cli/cluster"
 	"holdfast/internal/cli/command"
@@ -116,7 +117,7 @@ func (a *app) root() *cobra.Command {
 		"broker": slices.Concat(serve.Commands(client), lab.Commands(a.App)),
 		"client": slices.Concat(topics.Commands(client), records.Commands(client), groups.Commands(client),
 			transactions.Commands(client), security.Commands(client), cluster.Commands(client), verify.Commands(client),
-			bench.Commands(client), mirrors.Commands(client)),
+			bench.Commands(client), mirrors.Commands(client), archives.Commands(client)),
 		"tools": slices.Concat(logs.Commands(a.App), simulate.Commands(a.App), settings.Commands(a.App),
 			profiles.Commands(client), diagnose.Commands(client), []*cobra.Command{a.versionCommand()}),
 	} {

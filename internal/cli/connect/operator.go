@@ -29,12 +29,12 @@ import (
 	"holdfast/internal/security/auth"
 )
 
-// managesAccess reports whether a command manages users, access rules, quotas, security settings or links.
+// managesAccess reports whether a command manages users, access rules, quotas, security settings, links or backups.
 // Whoever can read the broker's secret may do that on the broker's machine, also when there is
 // no administrator yet, or nobody can log in any more.
 func managesAccess(cmd *cobra.Command) bool {
 	path := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ") + " "
-	if strings.HasPrefix(path, "mirror ") {
+	if strings.HasPrefix(path, "mirror ") || strings.HasPrefix(path, "archive ") {
 		return !showsCluster(cmd)
 	}
 	if path != "cluster config set " {
@@ -119,7 +119,8 @@ func (a *App) connectFor(ctx context.Context, cmd *cobra.Command, c ops.ClientCo
 // shows. An operator may do that; where everybody may, no secret is needed.
 func showsCluster(cmd *cobra.Command) bool {
 	switch strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ") {
-	case "cluster health", "cluster moves", "cluster config get", "upgrade-check", "loss list", "loss accept", "mirror status":
+	case "cluster health", "cluster moves", "cluster config get", "upgrade-check", "loss list", "loss accept", "mirror status",
+		"archive status":
 		return true
 	case "mirror promote": // by force it asks the source nothing, and reads offsets of groups, which an operator may not
 		force, _ := cmd.Flags().GetBool("force")

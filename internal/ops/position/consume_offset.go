@@ -135,6 +135,23 @@ func (p Point) Offset() kgo.Offset {
 	return o.AtStart()
 }
 
+// Between is the point in a partition with the offsets from start to below end. A time is open: only the records can tell it.
+func (p Point) Between(start, end, open int64) int64 {
+	switch p.Kind {
+	case PointStart:
+		return start
+	case PointEnd:
+		return end
+	case PointExact:
+		return min(max(p.N, start), end)
+	case pointAfter:
+		return start + min(p.N, end-start)
+	case pointBefore:
+		return end - min(p.N, end-start)
+	}
+	return open
+}
+
 // Marks are the first and the next offset of partitions.
 type Marks struct {
 	Starts, Ends kadm.ListedOffsets

@@ -1,0 +1,171 @@
+package archives
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/restore"
+	"holdfast/internal/ops/restore/backups"
+	"holdfast/internal/storage/objects"
+)
+
+const initLong = `Begin continuous backups. First set archive.url in the file of every broker and controller: a directory
+that all of them have mounted, or s3://BUCKET/PREFIX. Each of them must be able to write and read there.
+
+From then on the cluster makes a restore point every 15 minutes. Running the command again changes
+nothing. It refuses a store that has the archive of another cluster: "archive claim" goes on with that
+one, and --beside begins a second one.`
+
+const claimLong = `Make this cluster the one that writes to an archive: after "archive restore --all" into a new cluster,
+after "cluster recover", or when two clusters have written to it.
+
+The points in the store are kept, and expire in time. Every partition is uploaded anew. The former
+owner, if it still runs, stops its backups, so never claim the archive of production in a drill.`
+
+const checkLong = `Have every broker and controller store, read, list and delete an object in the store of archive.url.
+A bucket is also asked for lifecycle rules, which could delete what a restore point needs.
+
+Exit status: 0 all of them can use the store, 10 one cannot.`
+
+func initCommand(a *connect.App) *cobra.Command {
+	o, beside := &run{App: a}, false
+	cmd := &cobra.Command{Use: "init", Short: "Begin backups to the store of archive.url", Long: initLong, Args: command.Words(0, 0),
+		Example: "  holdfast archive init\n  holdfast archive init --beside     the store has the archive of another cluster"}
+	cmd.Flags().BoolVar(&beside, "beside", false, "begin a new archive in a store that has others")
+	o.planFlags(cmd)
+	_ = cmd.Flags().MarkHidden("yes") // it destroys nothing, so it does not ask
+	return o.asks(cmd, func(ctx context.Context, c restore.Cluster) error { return o.begin(ctx, c, beside) })
+}
+
+func (r *run) begin(ctx context.Context, c restore.Cluster, beside bool) error {
+	a, err := c.Call(ctx, backup.Call{Kind: backup.Init, Beside: beside, DryRun: r.dryRun})
+	if err != nil {
+		return r.refused(a, err)
+	}
+	if r.dryRun {
+		defer r.Talk(nothingChanged)
+		return r.Show(a, func(p *page, _ bool) { writeChecks(p, a.Checks) })
+	}
+	s, unknown := c.Status(ctx)
+	return r.Show(a, func(p *page, _ bool) {
+		writeChecks(p, a.Checks)
+		switch {
+		case unknown != nil || s.Archive != a.Archive: // the broker that was asked may be behind
+			p.Line("This cluster has archive %s. `holdfast archive status` shows its restore points.", a.Archive)
+		case s.Ownership != meta.Owner.String():
+			p.Line("This cluster has archive %s, but makes no backups. `holdfast archive status` says why.", a.Archive)
+		default:
+			p.Line("Backups go to archive %s in %s: a restore point every %s, kept for %s.",
+				a.Archive, s.URL, spanText(s.Interval), spanText(s.History))
+			p.Line("`holdfast archive point` makes one now, and `holdfast archive status` shows the newest.")
+		}
+	})
+}
+
+// refused shows what the members have said, before the error.
+func (r *run) refused(a backup.Answer, err error) error {
+	if len(a.Checks) == 0 {
+		return err
+	}
+	return display.CmpOr(r.Show(a, func(p *page, _ bool) { writeCheckTable(p, a.Checks) }), err)
+}
+
+func claimCommand(a *connect.App) *cobra.Command {
+	o, id := &run{App: a}, ""
+	cmd := &cobra.Command{Use: "claim", Short: "Go on with the backups of an archive, in place of its owner", Long: claimLong,
+		Args: command.Words(0, 0), Example: "  holdfast archive claim --dry-run\n  holdfast archive claim"}
+	cmd.Flags().StringVar(&id, "archive", "", "the id of the archive, if the store has several")
+	o.planFlags(cmd)
+	return o.asks(cmd, func(ctx context.Context, c restore.Cluster) error { return o.claim(ctx, c, id) })
+}
+
+func (r *run) claim(ctx context.Context, c restore.Cluster, id string) error {
+	plan, err := c.Call(ctx, backup.Call{Kind: backup.Claim, Choice: backup.Choice{Archive: id}, DryRun: true})
+	if err != nil {
+		return r.refused(plan, err)
+	}
+	agreed, err := r.agree(plan, func(p *page, wide bool) { r.writeClaim(p, plan, wide) },
+		fmt.Sprintf("This makes %s the owner of archive %s.", r.Target, plan.Archive))
+	if !agreed {
+		return err
+	}
+	a, err := c.Call(ctx, backup.Call{Kind: backup.Claim, Choice: backup.Choice{Archive: plan.Archive}})
+	if err != nil {
+		return r.refused(a, err)
+	}
+	return r.Show(a, func(p *page, _ bool) {
+		p.Line("This cluster owns archive %s. `holdfast archive point` returns when its first point is complete.", a.Archive)
+	})
+}
+
+func (r *run) writeClaim(p *page, plan backup.Answer, wide bool) {
+	writeChecks(p, plan.Checks)
+	shown := plan.Points
+	if !wide {
+		shown = shown[max(0, len(shown)-display.SomeShown):]
+	}
+	p.Line("Archive %s has %s, which this cluster adopts.", plan.Archive, count(len(plan.Points), "restore point"))
+	if len(shown) < len(plan.Points) {
+		p.Line("These are the newest; -O wide lists all.")
+	}
+	r.writePoints(p, shown, true)
+	if plan.Conflict {
+		p.Line("Two clusters have written to it. Stop the other one, or give it another archive.url.")
+	}
+	p.Line("Every partition is uploaded anew, so the store needs room for a second copy until these points expire.")
+	p.Line("The former owner, if it still runs, stops its backups.")
+}
+
+func checkCommand(a *connect.App) *cobra.Command {
+	o := &run{App: a}
+	return o.asks(&cobra.Command{Use: "check", Short: "Try the store from every broker", Long: checkLong, Args: command.Words(0, 0),
+		Example: "  holdfast archive check"}, o.check)
+}
+
+func (r *run) check(ctx context.Context, c restore.Cluster) error {
+	a, err := c.Call(ctx, backup.Call{Kind: backup.Check})
+	if len(a.Checks) == 0 && err != nil {
+		return err
+	}
+	if slices.ContainsFunc(a.Checks, func(c backup.Checked) bool { return c.Error != nil }) {
+		err = command.Exit(command.ExitBad)
+	}
+	return display.CmpOr(r.Show(a, func(p *page, _ bool) { writeChecks(p, a.Checks) }), err)
+}
+
+// writeChecks has each cure once.
+func writeChecks(p *page, checks []backup.Checked) {
+	writeCheckTable(p, checks)
+	var causes []objects.Cause
+	for _, c := range checks {
+		if c.Error != nil && !slices.Contains(causes, c.Error.Cause) {
+			causes = append(causes, c.Error.Cause)
+			p.Line("%s: %s.", c.Error.Cause, backups.Cure(c.Error.Cause))
+		}
+	}
+}
+
+func writeCheckTable(p *page, checks []backup.Checked) {
+	var rows [][]any
+	var warnings []string
+	for _, c := range checks {
+		result := "ok"
+		if c.Error != nil {
+			result = fmt.Sprintf("%s: %s", c.Error.Cause, c.Error.Text)
+		}
+		rows, warnings = append(rows, []any{fmt.Sprint(c.Broker), display.Dash(c.URL), result}), append(warnings, c.Warnings...)
+	}
+	p.Grid([]any{"BROKER", "STORE", "RESULT"}, rows)
+	slices.Sort(warnings)
+	for _, text := range slices.Compact(warnings) {
+		p.Line("warning: %s", text)
+	}
+}

@@ -1,0 +1,121 @@
+package archives
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cli/records"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/position"
+	"holdfast/internal/ops/restore"
+	"holdfast/internal/protocol/kafka"
+)
+
+const catLong = `Print the records that a restore point has of a topic, one partition after the other. It reads the store
+and needs no cluster. Without --point or --time, it takes the newest point that has the topic.
+
+Name the store with --url, with --config and the file of a broker, or with HOLDFAST_ARCHIVE_URL. Keys come
+from that file or from the brokers' variables, such as HOLDFAST_ARCHIVE_S3_SECRET_ACCESS_KEY.
+
+-o and -f are those of "consume". A missing or corrupt object ends the command with status 1.`
+
+// cat is one run of archive cat.
+type cat struct {
+	reading
+	records.Printing
+	offset     string
+	partitions []int32
+	number     int64
+	printed    int64
+}
+
+func catCommand(a *connect.App) *cobra.Command {
+	o := &cat{reading: reading{run: run{App: a}}}
+	cmd := &cobra.Command{Use: "cat TOPIC", Short: "Print the records of a topic from the store, without a cluster", Long: catLong,
+		Args: command.Words(1, 1), ValidArgsFunction: cobra.NoFileCompletions, RunE: command.Run(o.cat),
+		Example: "  holdfast archive cat orders --url /mnt/backups -f jsonl\n" +
+			"  holdfast archive cat orders --config server.properties --time -2h -p 0 -o 100:200 -f '%o %v\\n'"}
+	f := cmd.Flags()
+	f.StringVarP(&o.offset, "offset", "o", "start", "where to begin, and where to end")
+	f.Int32SliceVarP(&o.partitions, "partitions", "p", nil, "only these partitions")
+	f.Int64VarP(&o.number, "num", "n", 0, "stop after this many records; 0 is no limit")
+	o.Flags(cmd)
+	o.storeFlags(cmd)
+	return cmd
+}
+
+// cat leaves signals alone: they end the process with a status other than 0.
+func (o *cat) cat(cmd *cobra.Command, args []string) error {
+	span, err := position.ParseOffsets(o.offset, o.Streams.Clock.Now())
+	switch err = display.CmpOr(err, position.CheckUnits(o.offset)); {
+	case err != nil:
+		return failure.Usagef("-o %s: %v", o.offset, err)
+	case o.number < 0:
+		return failure.Usagef("-n %d: expected a number of records", o.number)
+	}
+	out, err := o.Printer(o.Streams)
+	if err = display.CmpOr(err, o.choose(cmd, o.Streams)); err != nil {
+		return err
+	}
+	store, err := o.open()
+	if err != nil {
+		return err
+	}
+	c, err := store.Choose(cmd.Context(), o.choice, "", args)
+	if err != nil {
+		return store.Explain(err)
+	}
+	err = o.printTopic(cmd.Context(), c, c.Topic(args[0]), span, out)
+	return display.CmpOr(store.Explain(err), out.Flush())
+}
+
+var errPrinted = errors.New("so many records are printed")
+
+func (o *cat) printTopic(ctx context.Context, c *archive.Chosen, t *catalog.Topic, span position.OffsetRange, out *records.Printer) error {
+	if i := slices.IndexFunc(o.partitions, func(p int32) bool { return p < 0 || int(p) >= len(t.Partitions) }); i >= 0 {
+		return failure.Usagef("-p %d: topic %s has %s in point %s", o.partitions[i], t.Name, count(len(t.Partitions), "partition"), c.ID)
+	}
+	o.Say("reading point %s", o.pointText(c.Head))
+	for i, part := range t.Partitions {
+		if len(o.partitions) > 0 && !slices.Contains(o.partitions, int32(i)) {
+			continue
+		}
+		if part.Lacks != "" {
+			o.Say("warning: %s-%d is incomplete in this point: %s", t.Name, i, part.Lacks)
+		}
+		if isOutside(span.From, part) || isOutside(span.To, part) {
+			o.Say("warning: of %s-%d, this point has only the offsets from %d to below %d", t.Name, i, part.From, part.To)
+		}
+		err := restore.Records(ctx, c.Archive, t, kafka.PartitionIndex(i), span, func(r *kgo.Record) error { return o.print(out, r) })
+		if errors.Is(err, errPrinted) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func isOutside(p position.Point, part catalog.Partition) bool {
+	return p.Kind == position.PointExact && (p.N < int64(part.From) || p.N > int64(part.To))
+}
+
+func (o *cat) print(out *records.Printer, r *kgo.Record) error {
+	if err := out.Print(r); err != nil {
+		return err
+	}
+	if o.printed++; o.printed == o.number {
+		return errPrinted
+	}
+	return nil
+}

@@ -1,0 +1,155 @@
+package archives
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/config"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/position"
+	"holdfast/internal/ops/restore"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/protocol/kafka"
+)
+
+const (
+	// latest is what --point takes for the newest.
+	latest = "latest"
+
+	withoutCluster = `Without a cluster, name the store with --url, or with --config and the file of a broker. Keys come
+from that file or from the brokers' variables, such as HOLDFAST_ARCHIVE_S3_SECRET_ACCESS_KEY.`
+)
+
+// choosing is the flags that say which point is meant.
+type choosing struct {
+	choice backup.Choice
+	time   string
+}
+
+func (c *choosing) pointFlags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&c.choice.Point, "point", "", "the restore point, as 'archive list' names it, or "+latest)
+	f.StringVar(&c.time, "time", "", "the newest point that was finished by then: 2026-01-31T12:00:00Z, a date, or -2h")
+	f.StringVar(&c.choice.Archive, "archive", "", "the id of the archive, if the store has several")
+	f.StringVar(&c.choice.Store, "from", "", "the store of archive.store.NAME.url, instead of archive.url")
+	cmd.MarkFlagsMutuallyExclusive("point", "time")
+}
+
+// choose reads the flags. One that is given and empty, as from a script's unset variable, must not mean the newest point.
+func (c *choosing) choose(cmd *cobra.Command, s command.Streams) error {
+	for _, name := range []string{"point", "time", "archive", "from"} {
+		if f := cmd.Flag(name); f.Changed && f.Value.String() == "" {
+			return failure.Usagef("--%s is empty; give it a value, or leave it out", name)
+		}
+	}
+	if c.choice.Point == latest {
+		c.choice.Point = ""
+	}
+	if _, ok := catalog.ParsePointID(c.choice.Point); !ok && c.choice.Point != "" {
+		return failure.Usagef("--point %q: expected a name that `holdfast archive list` shows; --time takes a time", c.choice.Point)
+	}
+	if c.time == "" {
+		return nil
+	}
+	text := strings.TrimPrefix(c.time, "@")
+	at, err := position.ParseTime(text, s.Clock.Now())
+	if err = errors.Join(err, position.CheckUnit(text)); err != nil {
+		return failure.Usagef("--time %s: %v", c.time, err)
+	}
+	c.choice.Time = kafka.Timestamp(max(at.UnixMilli(), 1)) // 0 is the newest
+	return nil
+}
+
+// reading is one run of a command that only reads a point, and so needs no cluster.
+type reading struct {
+	run
+	choosing
+	url, file string
+	set       []string
+}
+
+func (r *reading) storeFlags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	r.pointFlags(cmd)
+	f.StringVar(&r.url, "url", "", "read this store without a cluster: a directory, or s3://BUCKET/PREFIX")
+	f.StringVar(&r.file, "config", "", "read the store that this file of a broker names, without a cluster")
+	f.StringArrayVar(&r.set, "set", nil, "a setting of the store, such as archive.s3.endpoint=URL; may be repeated")
+	_ = cmd.MarkFlagFilename("config", "properties")
+}
+
+// reads makes f the work of a command, with the store if the flags name one, and else with the cluster.
+func (r *reading) reads(cmd *cobra.Command, f func(context.Context, restore.Source) error) *cobra.Command {
+	r.storeFlags(cmd)
+	return r.does(cmd, func(cmd *cobra.Command, _ []string) error {
+		if err := r.choose(cmd, r.Streams); err != nil {
+			return err
+		}
+		if given := cmd.Flags().Changed; !given("url") && !given("config") && !given("set") {
+			return r.ask(cmd, func(ctx context.Context, c restore.Cluster) error { return f(ctx, c) })
+		}
+		store, err := r.open()
+		if err != nil {
+			return err
+		}
+		return f(cmd.Context(), store)
+	})
+}
+
+func (r *reading) open() (restore.Store, error) {
+	sources, err := r.sources()
+	if err != nil {
+		return restore.Store{}, err
+	}
+	where, found, err := config.LoadStore(sources, r.choice.Store)
+	switch {
+	case err != nil:
+		return restore.Store{}, failure.Usagef("%w", err)
+	case !found:
+		return restore.Store{}, failure.Usagef("no store is named: add --url STORE, or --config with a file that has %s",
+			config.StoreURLKey(r.choice.Store))
+	}
+	e := env.NewReal()
+	e.Clock = r.Streams.Clock
+	store, err := archive.OpenStore(where, e)
+	if err != nil {
+		return restore.Store{}, restore.Store{}.Explain(fmt.Errorf("open %s: %w", where, err))
+	}
+	return restore.Store{Reader: &archive.Reader{Store: store, Clock: e.Clock}}, nil
+}
+
+func (r *reading) sources() (s config.Sources, err error) {
+	s = config.Sources{Env: r.Streams.Env, ReadFile: command.ReadProvided}
+	if r.file != "" {
+		if s.File, err = command.ReadProperties(r.Streams, r.file); err != nil {
+			return s, err
+		}
+	}
+	for _, text := range r.set {
+		key, value, isPair := strings.Cut(text, "=")
+		set := config.Setting{Key: key, Value: value, Origin: "--set"}
+		switch c := config.Classify(set); { // the text may be a secret
+		case !isPair:
+			return s, failure.Usagef("--set: expected KEY=VALUE, such as archive.s3.region=eu-west-1")
+		case c.Fate == config.Unknown:
+			return s, failure.Usagef("--set %s: %s", key, strings.Replace(c.Warning, ", ignored", "", 1))
+		}
+		s.Flags = append(s.Flags, set)
+	}
+	url := r.url
+	if url != "" && !strings.Contains(url, ":") {
+		url, err = filepath.Abs(url)
+	}
+	if url != "" {
+		s.Flags = append(s.Flags, config.Setting{Key: config.StoreURLKey(r.choice.Store), Value: url, Origin: "--url"})
+	}
+	return s, err
+}

@@ -1,0 +1,133 @@
+package archives
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/restore"
+	"holdfast/internal/protocol/kafka"
+)
+
+const nothingChanged = "nothing was changed"
+
+// Commands are the commands that this package adds to the root command.
+func Commands(with *connect.App) []*cobra.Command {
+	return []*cobra.Command{command.Parent("archive", "Back up to a directory or S3, and restore topics or the whole cluster",
+		[]string{"backup"}, initCommand(with), checkCommand(with), claimCommand(with), pointCommand(with), statusCommand(with),
+		listCommand(with), verifyCommand(with), catCommand(with), restoreCommand(with), finishCommand(with))}
+}
+
+type page = connect.Page
+
+// run is one run of a command, with the flags that several have.
+type run struct {
+	*connect.App
+	yes, dryRun bool
+}
+
+// does makes f the work of a command.
+func (r *run) does(cmd *cobra.Command, f func(cmd *cobra.Command, args []string) error) *cobra.Command {
+	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) error { return r.Aim(f(cmd, args)) })
+	cmd.ValidArgsFunction = cobra.NoFileCompletions
+	r.OutputFlag(cmd)
+	r.ClientFlags(cmd)
+	return cmd
+}
+
+// asks is does for a command that has nothing to read before it connects.
+func (r *run) asks(cmd *cobra.Command, f func(context.Context, restore.Cluster) error) *cobra.Command {
+	return r.does(cmd, func(cmd *cobra.Command, _ []string) error { return r.ask(cmd, f) })
+}
+
+func (r *run) ask(cmd *cobra.Command, f func(context.Context, restore.Cluster) error) error {
+	return r.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error {
+		r.Silence.Stop() // it is mostly the store that takes its time
+		return f(ctx, restore.Cluster{Conn: r.Conn, Tell: func(text string) { r.Say("%s", text) }})
+	})
+}
+
+func (r *run) planFlags(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&r.dryRun, "dry-run", false, "show the plan, but change nothing")
+	cmd.Flags().BoolVarP(&r.yes, "yes", "y", false, "do not ask")
+}
+
+// agree shows a plan, and asks. After a dry run it reports false.
+func (r *run) agree(plan any, write func(p *page, wide bool), question string) (bool, error) {
+	if r.dryRun {
+		defer r.Talk(nothingChanged)
+		return false, r.Show(plan, write)
+	}
+	if err := r.Preview(r.yes, write); err != nil {
+		return false, err
+	}
+	err := r.Confirm(r.yes, question)
+	return err == nil, err
+}
+
+func (r *run) ago(at kafka.Timestamp) string {
+	return spanText(r.Streams.Clock.Now().Sub(time.UnixMilli(int64(at))))
+}
+
+// pointText is such as "1-7-0123456789ab of 2026-01-31T12:00:00Z (5m ago)".
+func (r *run) pointText(h catalog.Head) string {
+	return fmt.Sprintf("%s of %s (%s ago)", h.Point, timeText(h.Began), r.ago(h.Began))
+}
+
+func timeText(at kafka.Timestamp) string { return time.UnixMilli(int64(at)).UTC().Format(time.RFC3339) }
+
+// spanText has the two largest units, such as 3d4h or 15m.
+func spanText(d time.Duration) string {
+	const day = 24 * time.Hour
+	d = max(d, 0)
+	two := func(large time.Duration, name string, small time.Duration, smallName string) string {
+		if d%large < small {
+			return fmt.Sprintf("%d%s", d/large, name)
+		}
+		return fmt.Sprintf("%d%s%d%s", d/large, name, d%large/small, smallName)
+	}
+	switch {
+	case d >= day:
+		return two(day, "d", time.Hour, "h")
+	case d >= time.Hour:
+		return two(time.Hour, "h", time.Minute, "m")
+	case d >= time.Minute:
+		return two(time.Minute, "m", time.Second, "s")
+	}
+	return fmt.Sprintf("%ds", d/time.Second)
+}
+
+// count is "1 topic" or "2 topics".
+func count[N int | int64](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+// writeNotes has the first few, or all.
+func writeNotes(p *page, label string, notes []backup.Note, all bool) {
+	for i, n := range notes {
+		if !all && i == display.SomeShown {
+			p.Line("%s: %d more; -O wide lists them", label, len(notes)-i)
+			return
+		}
+		p.Line("%s: %s", label, restore.NoteText(n))
+	}
+}
+
+// writeSilent tells of groups that a point could not ask.
+func writeSilent(p *page, h catalog.Head) {
+	if h.Silent > 0 {
+		p.Line("incomplete: the groups of %s of __consumer_offsets have the offsets of an earlier point, or none",
+			count(h.Silent, "partition"))
+	}
+}

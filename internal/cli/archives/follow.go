@@ -1,0 +1,111 @@
+package archives
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/restore"
+	"holdfast/internal/ops/restore/backups"
+	"holdfast/internal/platform/shell"
+)
+
+// outcome is what archive restore prints as data.
+type outcome struct {
+	restore.Plan
+	Restore *backup.Restoration `json:"restore,omitzero"` // nil: it was not waited for
+}
+
+// following is the wait for one restore, and what was seen last.
+type following struct {
+	plan    restore.Plan
+	watcher restore.Watcher
+
+	outline backup.Outline
+	seen    backup.Restoration
+	stage   restore.Stage
+}
+
+func (o *restoring) follow(ctx context.Context, c restore.Cluster, plan restore.Plan) error {
+	f := &following{plan: plan, watcher: restore.Watcher{Clock: o.Clock, Number: plan.Number}}
+	err := connect.Follow(ctx, o.App, connect.Endless, func(ctx context.Context) (connect.Progress, error) { return f.look(ctx, c) })
+	if err != nil {
+		return connect.IfUnfinished(err, fmt.Sprintf("Restore %d goes on in the cluster. Run the command again to follow it, or see "+
+			"`holdfast archive status`.\nDeleting its topics cancels it.", plan.Number))
+	}
+	return display.CmpOr(o.Show(outcome{plan, &f.seen}, func(p *page, _ bool) { f.write(p, o.request) }), f.failure())
+}
+
+func (f *following) look(ctx context.Context, c restore.Cluster) (connect.Progress, error) {
+	s, err := c.Status(ctx)
+	if err != nil {
+		return connect.Progress{}, err
+	}
+	f.outline = s.Outline
+	if f.seen, f.stage, err = f.watcher.See(s); err != nil || f.stage > restore.Running {
+		return connect.Progress{}, err
+	}
+	progress := connect.Progress{Waits: fmt.Sprintf("restore %d runs", f.plan.Number)}
+	if f.stage == restore.Unseen {
+		return progress, nil
+	}
+	progress.Figures = copiedText(f.seen)
+	if left := f.plan.SecondsLeft(f.seen); left > 0 {
+		progress.Figures += ", " + ops.TimeText(left) + " left"
+	}
+	for _, t := range restore.Troubles(f.seen) {
+		if t.Cause != backup.Waits || f.seen.Stopped >= ops.Patience { // each new partition waits a moment for its leader
+			progress.Waits = fmt.Sprintf("%s. %s", t.Text, backups.Cure(t.Cause))
+			break
+		}
+	}
+	return progress, nil
+}
+
+func (f *following) failure() error {
+	n := f.plan.Number
+	switch f.stage {
+	case restore.Damaged:
+		var lines []string
+		for _, e := range restore.Damage(f.seen) {
+			lines = append(lines, display.Clean(e.Text))
+		}
+		return failure.WithFix(fmt.Errorf("restore %d cannot end:\n%s", n, strings.Join(lines[:min(len(lines), display.SomeShown)], "\n")),
+			"The other partitions go on, and its topics take no writes. Choose one:\n"+
+				"- Put the object back, as from an older version in the bucket. The restore goes on by itself.\n"+
+				"- Delete its topics, and restore an earlier point that `holdfast archive verify --point POINT` passes.\n"+
+				"- `%s` opens the topics without what is missing.", shell.Holdfast("archive finish", fmt.Sprint(n)))
+	case restore.CutShort:
+		return failure.WithFix(fmt.Errorf("restore %d was cut short, so its topics lack records", n), "`holdfast loss list` names them.")
+	case restore.Cancelled:
+		return fmt.Errorf("restore %d was cancelled: its topics were deleted", n)
+	}
+	return nil
+}
+
+func (f *following) write(p *page, asked restore.Request) {
+	writeRestoreNotes(p, f.seen)
+	if f.stage != restore.Restored {
+		return
+	}
+	p.Line("Restore %d is done: %s restored and open for writes, with the offsets of %s.", f.seen.Number, count(f.seen.Topics, "topic"),
+		count(f.seen.Groups, "group"))
+	p.Line("Retention by age and compaction wait for %s, so that consumers can catch up.", spanText(f.plan.Hold(f.seen)))
+	p.Line("To end that for a topic, lower its retention by any amount: `holdfast topic alter TOPIC --set retention.ms=MS`,")
+	p.Line("or delete.retention.ms if it is compacted.")
+	switch {
+	case !asked.Wish.All || f.outline.Ownership == meta.Owner.String():
+	case asked.Choice.Store != "":
+		p.Line("This cluster makes no backups. `holdfast archive status` says how to begin them.")
+	default:
+		p.Line("This cluster makes no backups yet. If the old one is gone for good, go on with its archive: `%s`.",
+			shell.Holdfast("archive claim").With("--archive", f.plan.Archive))
+		p.Line("If it still runs, as in a drill, leave its archive alone; `holdfast archive init --beside` begins another.")
+	}
+}

@@ -1,0 +1,154 @@
+package archives
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/restore"
+	"holdfast/internal/ops/restore/backups"
+)
+
+const listLong = `List the restore points of an archive, the oldest first, and the other archives in its store. With
+--point or --time, list the topics of that point instead.
+
+` + withoutCluster
+
+func listCommand(a *connect.App) *cobra.Command {
+	o := &reading{run: run{App: a}}
+	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List restore points, or the topics of one", Long: listLong,
+		Args: command.Words(0, 0),
+		Example: "  holdfast archive list\n  holdfast archive list --point latest\n  holdfast archive list --time -2h\n" +
+			"  holdfast archive list --url /mnt/backups"}
+	return o.reads(cmd, func(ctx context.Context, from restore.Source) error {
+		if cmd.Flags().Changed("point") || cmd.Flags().Changed("time") {
+			return o.listTopics(ctx, from)
+		}
+		return o.listPoints(ctx, from)
+	})
+}
+
+func (r *reading) listPoints(ctx context.Context, from restore.Source) error {
+	a, err := from.Call(ctx, backup.Call{Kind: backup.List, Choice: r.choice})
+	if err != nil {
+		return err
+	}
+	return r.Show(struct {
+		Archive  string           `json:"archive,omitzero"`
+		Conflict bool             `json:"conflict,omitzero"`
+		Points   []backup.Listed  `json:"points"`
+		Archives []catalog.Marker `json:"archives"`
+	}{a.Archive, a.Conflict, append([]backup.Listed{}, a.Points...), append([]catalog.Marker{}, a.Archives...)}, func(p *page, wide bool) {
+		if a.Archive != "" {
+			p.Line("Archive %s has %s.", a.Archive, count(len(a.Points), "restore point"))
+		}
+		r.writePoints(p, a.Points, wide || a.Conflict)
+		if a.Conflict {
+			p.Line("Two clusters have written to it, so a restore must name its point. `holdfast archive claim` ends that.")
+		}
+		writeArchives(p, a)
+	})
+}
+
+func (r *run) writePoints(p *page, points []backup.Listed, withCluster bool) {
+	header := []any{"POINT", "BEGAN", "FINISHED", "AGE", "TOPICS", "SIZE", "STATE", "CLUSTER"}
+	if !withCluster {
+		header = header[:len(header)-1]
+	}
+	var rows [][]any
+	for _, x := range points {
+		row := []any{x.Point, timeText(x.Began), timeText(x.Finished), r.ago(x.Began), fmt.Sprint(x.Topics), display.BytesText(x.Bytes),
+			stateText(x.Head), x.Cluster}
+		if x.Error != nil {
+			row = []any{x.Point, "?", "?", "?", "?", "?", string(x.Error.Cause), "?"}
+		}
+		rows = append(rows, row[:len(header)])
+	}
+	p.Grid(header, rows)
+	if i := slices.IndexFunc(points, func(x backup.Listed) bool { return x.Error != nil }); i >= 0 {
+		p.Line("warning: %s. %s.", points[i].Error, backups.Cure(points[i].Error.Cause))
+	}
+}
+
+func stateText(h catalog.Head) string {
+	switch {
+	case h.IsComplete():
+		return "complete"
+	case h.Incomplete == 0:
+		return "incomplete: groups"
+	}
+	return "incomplete: " + count(h.Incomplete, "partition")
+}
+
+func writeArchives(p *page, a backup.Answer) {
+	var rows [][]any
+	for _, m := range a.Archives {
+		if m.ID != a.Archive {
+			rows = append(rows, []any{m.ID, timeText(m.Created), m.Cluster})
+		}
+	}
+	switch {
+	case len(rows) == 0 && a.Archive == "":
+		p.Line("The store has no archive. If it should, check its address, and that it is mounted.")
+	case a.Archive == "":
+		p.Line("The store has these archives; --archive chooses one:")
+	case len(rows) > 0:
+		p.Line("The store also has these archives; --archive chooses one:")
+	}
+	p.Grid([]any{"ARCHIVE", "BEGUN", "BY CLUSTER"}, rows)
+}
+
+func (r *reading) listTopics(ctx context.Context, from restore.Source) error {
+	c, err := restore.Show(ctx, from, r.choice, nil)
+	if err != nil {
+		return err
+	}
+	return r.Show(c, func(p *page, wide bool) {
+		p.Line("Point %s in archive %s, with the offsets of %s.", r.pointText(c.Point), c.Archive, count(c.Point.Groups, "group"))
+		var rows [][]any
+		for _, t := range c.Topics {
+			rows = append(rows, topicRow(t))
+		}
+		p.Grid([]any{"TOPIC", "PARTITIONS", "OFFSETS", "SIZE", "STATE"}, rows)
+		if wide {
+			writePartitions(p, c.Topics)
+		}
+		writeNotes(p, "incomplete", c.Incomplete(), wide)
+		writeSilent(p, c.Point)
+	})
+}
+
+func topicRow(t catalog.Topic) []any {
+	if t.Excluded {
+		return []any{t.Name, fmt.Sprint(len(t.Partitions)), "-", "-", "not backed up: archive.enable=false"}
+	}
+	offsets, bytes, state := int64(0), int64(0), "complete"
+	for _, x := range t.Partitions {
+		if offsets, bytes = offsets+int64(x.To-x.From), bytes+x.Bytes; x.Lacks != "" {
+			state = "incomplete"
+		}
+	}
+	if t.Deleted {
+		state += ", deleted"
+	}
+	return []any{t.Name, fmt.Sprint(len(t.Partitions)), fmt.Sprint(offsets), display.BytesText(bytes), state}
+}
+
+func writePartitions(p *page, topics []catalog.Topic) {
+	var rows [][]any
+	for _, t := range topics {
+		for i, x := range t.Partitions {
+			if !t.Excluded {
+				rows = append(rows, []any{t.Name, fmt.Sprint(i), fmt.Sprint(x.From), fmt.Sprint(x.To), display.BytesText(x.Bytes)})
+			}
+		}
+	}
+	p.Grid([]any{"TOPIC", "PARTITION", "START", "END", "SIZE"}, rows)
+}

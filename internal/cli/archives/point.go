@@ -1,0 +1,121 @@
+package archives
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/restore"
+	"holdfast/internal/ops/restore/backups"
+	"holdfast/internal/protocol/kafka"
+)
+
+const pointLong = `Make a restore point now, as before an upgrade, and wait until it is in the store. It has every record
+that was committed when the command began, except in partitions that it names as incomplete.
+
+Exit status: 0 the point is complete, 10 it is not, 1 none was made in time.`
+
+// pointDefault outlasts a point that is being made and the next one, each of which may wait for an interval.
+const pointDefault = 35 * time.Minute
+
+// point is one run of archive point.
+type point struct {
+	run
+	timeout time.Duration
+
+	after kafka.Timestamp // the cluster's time of the first call
+	made  *catalog.Head
+}
+
+func pointCommand(a *connect.App) *cobra.Command {
+	o := &point{run: run{App: a}}
+	cmd := &cobra.Command{Use: "point", Short: "Make a restore point now, and wait until it is complete", Long: pointLong,
+		Args: command.Words(0, 0), Example: "  holdfast archive point\n  holdfast archive point --timeout 2h     the first one of a large cluster"}
+	cmd.Flags().DurationVar(&o.timeout, "timeout", pointDefault, "how long to wait")
+	return o.does(cmd, func(cmd *cobra.Command, _ []string) error {
+		if o.timeout <= 0 {
+			return failure.Usagef("--timeout %s: expected a time such as 10m", o.timeout)
+		}
+		return o.ask(cmd, o.make)
+	})
+}
+
+func (o *point) make(ctx context.Context, c restore.Cluster) error {
+	err := connect.Follow(ctx, o.App, o.timeout, func(ctx context.Context) (connect.Progress, error) { return o.look(ctx, c) })
+	if err != nil {
+		return connect.IfUnfinished(err, "The cluster goes on with the point. `holdfast archive status` shows what it waits for.")
+	}
+	result := struct {
+		Point      catalog.Head  `json:"point"`
+		Incomplete []backup.Note `json:"incomplete,omitzero"`
+	}{Point: *o.made}
+	if o.made.Incomplete > 0 {
+		contents, err := restore.Show(ctx, c, backup.Choice{Point: o.made.Point}, nil)
+		if err != nil {
+			return fmt.Errorf("point %s has %s; ask which: %w", o.made.Point, count(o.made.Incomplete, "incomplete partition"), err)
+		}
+		result.Incomplete = contents.Incomplete()
+	}
+	err = o.Show(result, func(p *page, wide bool) { writeMade(p, result.Point, result.Incomplete, wide) })
+	if !o.made.IsComplete() {
+		return display.CmpOr(err, command.Exit(command.ExitBad))
+	}
+	return err
+}
+
+func (o *point) look(ctx context.Context, c restore.Cluster) (connect.Progress, error) {
+	a, err := c.Try(ctx, backup.Call{Kind: backup.Point, After: o.after})
+	if err != nil {
+		return connect.Progress{}, err
+	}
+	if o.after == 0 {
+		o.after = a.After
+	}
+	if o.made = a.Point; o.made != nil {
+		return connect.Progress{}, nil
+	}
+	s, err := c.Status(ctx)
+	return makingOf(s), err
+}
+
+// makingOf is what the next point waits for.
+func makingOf(s backup.Status) connect.Progress {
+	progress, backlog := connect.Progress{Waits: "the point is being made"}, int64(0)
+	for _, w := range s.Brokers {
+		if backlog += w.Backlog; w.Trouble != nil {
+			progress.Waits = fmt.Sprintf("broker %d: %s. %s", w.Broker, w.Trouble, backups.Cure(w.Trouble.Cause))
+		}
+	}
+	w := s.Watch
+	if w == nil {
+		return progress
+	}
+	if w.Trouble != nil {
+		progress.Waits = fmt.Sprintf("%s. %s", w.Trouble, backups.Cure(w.Trouble.Cause))
+	}
+	if len(w.WaitsFor) > 0 {
+		progress.Figures = fmt.Sprintf("about %s to upload; it waits for %s, first %s", display.BytesText(backlog),
+			count(w.Waiting, "partition"), restore.NoteText(w.WaitsFor[0]))
+	}
+	return progress
+}
+
+func writeMade(p *page, h catalog.Head, incomplete []backup.Note, wide bool) {
+	what := fmt.Sprintf("%s, %s, %s", count(h.Topics, "topic"), count(h.Groups, "group"), display.BytesText(h.Bytes))
+	if h.IsComplete() {
+		p.Line("Point %s is complete: %s.", h.Point, what)
+		return
+	}
+	p.Line("Point %s is stored, but not complete: %s.", h.Point, what)
+	writeNotes(p, "incomplete", incomplete, wide)
+	writeSilent(p, h)
+	p.Line("%s.", backups.Cure(backup.Incomplete))
+}

@@ -1,0 +1,195 @@
+package archives
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/restore"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/vnet"
+)
+
+const restoreLong = `Bring topics back from a restore point, with their offsets, settings and the offsets of their groups.
+--all brings back every topic, and users, ACLs and quotas, also into a new cluster that has only the
+same archive.url. Without --point or --time, it takes the newest point that has the topics.
+
+A restore creates topics, and never overwrites one: --as gives it another name. Consumers can read
+a topic while it is filled, and producers can write when the restore has ended.
+
+The cluster does the work, and goes on if this command is interrupted. Run it again to follow the same
+restore. Deleting its topics cancels it.`
+
+const restoreExample = `  holdfast archive restore --topic orders --as orders-before --time -2h
+  holdfast archive restore --all --dry-run
+  holdfast archive restore --all --from production --yes`
+
+// restoring is one run of archive restore.
+type restoring struct {
+	run
+	choosing
+	request restore.Request
+	noWait  bool
+}
+
+func restoreCommand(a *connect.App) *cobra.Command {
+	o := &restoring{run: run{App: a}}
+	cmd := &cobra.Command{Use: "restore (--topic TOPIC | --all)", Short: "Bring back topics or the whole cluster from a restore point",
+		Long: restoreLong, Example: restoreExample, Args: command.Words(0, 0)}
+	f, wish := cmd.Flags(), &o.request.Wish
+	f.StringSliceVar(&o.request.Topics, "topic", nil, "the topic to restore; may be repeated")
+	f.StringVar(&wish.As, "as", "", "the name that the one topic gets")
+	f.BoolVar(&wish.All, "all", false, "every topic, and users, ACLs, quotas and the settings of groups")
+	f.IntVarP(&wish.Replicas, "replicas", "r", 0, "replicas of each partition (default: as many as it had)")
+	f.BoolVar(&wish.SkipExisting, "skip-existing", false, "leave out the topics that exist here")
+	f.BoolVar(&wish.AllowIncomplete, "allow-incomplete", false, "take what the point has of partitions that are incomplete")
+	f.BoolVar(&o.noWait, "no-wait", false, "return when the restore has begun")
+	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics)
+	o.pointFlags(cmd)
+	o.planFlags(cmd)
+	return o.does(cmd, func(cmd *cobra.Command, _ []string) error {
+		if err := o.prepare(cmd); err != nil {
+			return err
+		}
+		return o.askWhenStarted(cmd)
+	})
+}
+
+func (o *restoring) prepare(cmd *cobra.Command) error {
+	given, topics, wish := cmd.Flags().Changed, o.request.Topics, o.request.Wish
+	switch {
+	case wish.All == given("topic"):
+		return failure.Usagef("say what to restore: either --topic TOPIC or --all")
+	case given("topic") && (len(topics) == 0 || slices.Contains(topics, "")):
+		return failure.Usagef("--topic is empty; name a topic")
+	case given("as") && (len(topics) != 1 || wish.As == ""):
+		return failure.Usagef("--as needs a name, and exactly one --topic")
+	case given("replicas") && wish.Replicas < 1:
+		return failure.Usagef("--replicas %d: expected 1 or more", wish.Replicas)
+	}
+	err := o.choose(cmd, o.Streams)
+	o.request.Choice, o.request.Topics = o.choice, slices.Compact(slices.Sorted(slices.Values(topics)))
+	return err
+}
+
+// askWhenStarted waits for the brokers of a new cluster, which close each connection until they have found each other.
+func (o *restoring) askWhenStarted(cmd *cobra.Command) error {
+	now := o.Streams.Clock
+	for began, tries := now.Now(), 0; ; tries++ {
+		connected := false
+		err := o.ask(cmd, func(ctx context.Context, c restore.Cluster) error {
+			connected = true
+			return o.restore(ctx, c)
+		})
+		if connected || !errors.Is(err, io.EOF) && !vnet.IsReset(err) || now.Since(began) >= restore.AwayMax {
+			return err
+		}
+		if tries == 0 {
+			o.Talk("waiting: the broker closes each connection, as it does until its cluster has started")
+		}
+		ctx, cancel := o.Interruptible(cmd.Context())
+		goesOn := clock.Wait(ctx, now, time.Second, nil)
+		if cancel(); !goesOn {
+			return err
+		}
+	}
+}
+
+func (o *restoring) restore(ctx context.Context, c restore.Cluster) error {
+	plan, err := c.Plan(ctx, o.request)
+	if err != nil {
+		return err
+	}
+	write := func(p *page, wide bool) { o.writePlan(p, plan, wide) }
+	if len(plan.Obstacles) > 0 {
+		return display.CmpOr(o.Show(plan, write), refusal(plan))
+	}
+	o.yes = o.yes || plan.Resumed // somebody has agreed to it
+	question := fmt.Sprintf("This restores %s to %s.", count(len(plan.Topics), "topic"), o.Target)
+	if agreed, err := o.agree(plan, write, question); !agreed {
+		return err
+	}
+	switch plan, err = c.Begin(ctx, o.request, plan); {
+	case err != nil && ctx.Err() != nil:
+		return failure.WithFix(errors.New("interrupted"), "The restore may have begun. Run the command again to go on with it.")
+	case err != nil:
+		return err
+	case len(plan.Obstacles) > 0:
+		return display.CmpOr(o.Show(plan, func(*page, bool) {}), refusal(plan))
+	case plan.Number == 0:
+		return o.Show(outcome{Plan: plan}, func(p *page, _ bool) { p.Line("No topic had to be restored.") })
+	case o.noWait:
+		return o.Show(outcome{Plan: plan}, func(p *page, _ bool) {
+			p.Line("Restore %d has begun. `holdfast archive status` shows its progress.", plan.Number)
+		})
+	}
+	return o.follow(ctx, c, plan)
+}
+
+func refusal(plan restore.Plan) error {
+	lines := make([]string, len(plan.Obstacles))
+	for i, text := range plan.Obstacles {
+		lines[i] = "- " + display.Clean(text)
+	}
+	return failure.WithFix(errors.New("the restore is refused, and nothing was changed"), "%s", strings.Join(lines, "\n"))
+}
+
+func (o *restoring) writePlan(p *page, plan restore.Plan, wide bool) {
+	p.Line("From point %s in archive %s:", o.pointText(plan.Point), plan.Archive)
+	var rows [][]any
+	var incomplete []backup.Note
+	for _, t := range plan.Topics {
+		rows = append(rows, []any{t.Name, t.As, fmt.Sprint(t.Partitions), fmt.Sprint(t.Replicas), fmt.Sprint(t.Offsets),
+			display.BytesText(t.Bytes)})
+		incomplete = append(incomplete, t.Incomplete...)
+	}
+	p.Grid([]any{"TOPIC", "AS", "PARTITIONS", "REPLICAS", "OFFSETS", "SIZE"}, rows)
+	if wide {
+		writeSettings(p, plan.Topics)
+	}
+	if o.request.Wish.All {
+		p.Line("Also: the offsets of %s, %s, %s, %s, and the settings of %s.", count(plan.Groups, "group"), count(plan.Users, "user"),
+			count(plan.ACLs, "ACL"), count(plan.Quotas, "quota"), count(plan.GroupSettings, "group"))
+	} else if plan.Groups > 0 {
+		p.Line("Also: the offsets of %s.", count(plan.Groups, "group"))
+	}
+	for _, x := range plan.Left {
+		p.Line("left out: %s: %s", x.Name, x.Why)
+	}
+	writeNotes(p, "incomplete", incomplete, wide)
+	for _, text := range plan.Warnings {
+		p.Line("warning: %s", text)
+	}
+	if plan.Resumed {
+		p.Line("This is restore %d, which an earlier command has begun.", plan.Number)
+		return
+	}
+	if len(plan.Topics) > 0 {
+		p.Line("Disks: %s.", plan.Room)
+	}
+	if plan.Room.IsShort() {
+		p.Line("warning: that does not fit, and full disks refuse all producers. Add disks, or restore fewer topics or --replicas")
+	}
+}
+
+func writeSettings(p *page, topics []backup.Planned) {
+	var rows [][]any
+	for _, t := range topics {
+		for _, key := range slices.Sorted(maps.Keys(t.Settings)) {
+			rows = append(rows, []any{t.As, key, t.Settings[key]})
+		}
+	}
+	p.Grid([]any{"TOPIC", "SETTING", "VALUE"}, rows)
+}

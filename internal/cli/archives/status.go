@@ -1,0 +1,148 @@
+package archives
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/restore/backups"
+)
+
+const statusLong = `Show how old the newest restore point is, what is not uploaded yet, and how far restores have come.
+The age of the newest complete point is what the loss of the whole cluster would cost.
+
+Exit status: 10 if there is a problem for which "cluster health" fails.`
+
+func statusCommand(a *connect.App) *cobra.Command {
+	o, watch := &run{App: a}, false
+	cmd := &cobra.Command{Use: "status", Short: "Show the age of the backup, what is wrong with it, and restores", Long: statusLong,
+		Args: command.Words(0, 0), Example: "  holdfast archive status\n  holdfast archive status --watch"}
+	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until Ctrl-C")
+	return o.does(cmd, func(cmd *cobra.Command, _ []string) error {
+		if watch {
+			return a.Watch(cmd, o.status)
+		}
+		return a.Ask(cmd, o.status)
+	})
+}
+
+func (r *run) status(ctx context.Context, _ *kadm.Client) error {
+	s, err := ops.Archive(ctx, r.Conn)
+	if err != nil {
+		return err
+	}
+	troubles := append([]backups.Trouble{}, backups.Troubles(s)...)
+	err = r.Show(struct {
+		backup.Status
+		Troubles []backups.Trouble `json:"troubles"`
+	}{s, troubles}, func(p *page, wide bool) {
+		r.writeBackup(p, s, wide)
+		r.writeRestores(p, s.Restores, wide)
+		for _, t := range troubles {
+			p.Line("%s: %s.", t.Severity, t.Text)
+			p.Line("  %s.", t.Cure)
+		}
+	})
+	if slices.ContainsFunc(troubles, func(t backups.Trouble) bool { return t.Severity == backups.Problem }) {
+		return display.CmpOr(err, command.Exit(command.ExitBad))
+	}
+	return err
+}
+
+func (r *run) writeBackup(p *page, s backup.Status, wide bool) {
+	switch {
+	case s.Archive == "" && s.URL == "":
+		p.Line("%s makes no backups. Set %s on every broker, then run `holdfast archive init`.", r.Target, config.ArchiveURLKey)
+		return
+	case s.Archive == "":
+		p.Line("%s makes no backups yet. `holdfast archive init` begins them in %s.", r.Target, s.URL)
+		return
+	case s.Ownership != meta.Owner.String():
+		p.Line("Archive %s in %s: this cluster only reads it (%s).", s.Archive, display.Dash(s.URL), s.Ownership)
+		return
+	}
+	p.Line("Archive %s in %s: a point every %s, kept for %s.", s.Archive, display.Dash(s.URL), spanText(s.Interval), spanText(s.History))
+	if s.Points > 0 {
+		p.Line("%s; the oldest began %s, and the newest %s.", count(s.Points, "restore point"), ageText(s.OldestAge), ageText(s.Age))
+	}
+	p.Line("Newest complete point: %s.", ageText(s.CompleteAge))
+	if s.Kept != "" {
+		p.Line("No point expires: %s.", s.Kept)
+	}
+	if w := s.Watch; w != nil {
+		writeNotes(p, "incomplete", w.Incomplete, wide)
+		if w.Making > 0 {
+			p.Line("The next point began %s, and waits for %s.", ageText(w.Making), count(w.Waiting, "partition"))
+			writeNotes(p, "waiting", w.WaitsFor, wide)
+		}
+	}
+	writeWork(p, s.Brokers)
+}
+
+func ageText(age time.Duration) string {
+	if age == backup.Never {
+		return "none yet"
+	}
+	return spanText(age) + " ago"
+}
+
+func writeWork(p *page, brokers []backup.Work) {
+	var rows [][]any
+	for _, w := range brokers {
+		row := []any{fmt.Sprint(w.Broker), "ok", display.BytesText(w.Backlog), display.BytesText(w.Uploaded)}
+		switch {
+		case w.Silent:
+			row = []any{row[0], "no answer", "?", "?"}
+		case w.Trouble != nil:
+			row[1] = fmt.Sprintf("%s for %s", w.Trouble.Cause, spanText(w.Troubled))
+		}
+		rows = append(rows, row)
+	}
+	p.Grid([]any{"BROKER", "STORE", "TO UPLOAD", "UPLOADED"}, rows)
+}
+
+func (r *run) writeRestores(p *page, all []backup.Restoration, wide bool) {
+	var rows [][]any
+	for _, x := range all {
+		topics, progress := count(x.Topics, "topic"), fmt.Sprintf("ended %s ago", r.ago(x.Ended))
+		if x.Running {
+			progress = copiedText(x)
+		}
+		if len(x.Names) == x.Topics && x.Topics > 0 {
+			topics = strings.Join(x.Names, ",")
+		}
+		rows = append(rows, []any{fmt.Sprint(x.Number), x.Phase, x.Point, topics, progress})
+	}
+	p.Grid([]any{"RESTORE", "STATE", "POINT", "TOPICS", "PROGRESS"}, rows)
+	for i, x := range all {
+		if wide || i == len(all)-1 {
+			writeRestoreNotes(p, x)
+		}
+	}
+}
+
+func copiedText(x backup.Restoration) string {
+	return fmt.Sprintf("%d of %s, %s at %s/s", x.Copied, count(x.Partitions, "partition"), display.BytesText(x.Bytes),
+		display.BytesText(x.Rate))
+}
+
+func writeRestoreNotes(p *page, x backup.Restoration) {
+	for _, text := range x.Notes {
+		p.Line("note on restore %d: %s", x.Number, text)
+	}
+	if more := x.NoteCount - len(x.Notes); more > 0 {
+		p.Line("note on restore %d: and %d more", x.Number, more)
+	}
+}

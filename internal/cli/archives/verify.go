@@ -1,0 +1,76 @@
+package archives
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/restore"
+	"holdfast/internal/ops/restore/backups"
+	"holdfast/internal/storage/objects"
+)
+
+const verifyLong = `Read every byte of a restore point from the store, and compare it with its checksums. Without --point
+or --time, that is the newest point. Partitions that the point lists as incomplete are named, too.
+
+` + withoutCluster + `
+
+Exit status: 0 all of it can be read, 10 an object is missing or corrupt, 1 the store fails.`
+
+// tellEvery is how often a verification says where it stands.
+const tellEvery = 5 * time.Second
+
+func verifyCommand(a *connect.App) *cobra.Command {
+	o := &reading{run: run{App: a}}
+	cmd := &cobra.Command{Use: "verify", Short: "Read a whole restore point, and name what is damaged", Long: verifyLong,
+		Args: command.Words(0, 0),
+		Example: "  holdfast archive verify\n  holdfast archive verify --time -24h --topic orders\n" +
+			"  holdfast archive verify --config /etc/holdfast/server.properties"}
+	topics := cmd.Flags().StringSlice("topic", nil, "only this topic; may be repeated")
+	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics)
+	return o.reads(cmd, func(ctx context.Context, from restore.Source) error { return o.verify(ctx, from, *topics) })
+}
+
+func (r *reading) verify(ctx context.Context, from restore.Source, topics []string) error {
+	now := r.Streams.Clock
+	toldAt := now.Now()
+	v, err := restore.Verify(ctx, from, r.choice, topics, func(v restore.Verification) {
+		if now.Since(toldAt) >= tellEvery {
+			r.Say("reading: %d of %s, %s", v.Read, count(v.Partitions, "partition"), display.BytesText(v.Bytes))
+			toldAt = now.Now()
+		}
+	})
+	if f, is := errors.AsType[*failure.Failure](err); is && objects.CauseOf(err).IsDamage() { // of the point itself
+		f.Code = command.ExitBad
+	}
+	if err != nil {
+		for _, n := range v.Damaged {
+			r.Say("damaged: %s", restore.NoteText(n))
+		}
+		return err
+	}
+	err = r.Show(v, func(p *page, _ bool) { r.writeVerification(p, v) })
+	if len(v.Damaged) > 0 {
+		return display.CmpOr(err, command.Exit(command.ExitBad))
+	}
+	return err
+}
+
+func (r *run) writeVerification(p *page, v restore.Verification) {
+	p.Line("Point %s: read %s in %s, %s.", r.pointText(v.Point), count(v.Records, "record"), count(v.Read, "partition"),
+		display.BytesText(v.Bytes))
+	writeNotes(p, "incomplete", v.Incomplete, true)
+	writeSilent(p, v.Point)
+	writeNotes(p, "damaged", v.Damaged, true)
+	if len(v.Damaged) == 0 {
+		p.Line("Nothing is damaged.")
+		return
+	}
+	p.Line("%s cannot be restored from this point. %s.", count(len(v.Damaged), "partition"), backups.Cure(v.Damaged[0].Cause))
+}

@@ -1,0 +1,95 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/ops/position"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+)
+
+// pieceBytes is how much is read from the store at once.
+const pieceBytes = 4 << 20
+
+var errEnough = errors.New("the end of the range is reached")
+
+// Records hands on those of a partition that lie in a range, in their order. It stops at the first error of each.
+func Records(ctx context.Context, a archive.Archive, t *catalog.Topic, index kafka.PartitionIndex, span position.OffsetRange,
+	each func(*kgo.Record) error) error {
+	part, cursor := t.Partition(index), a.Cursor(t, index)
+	start, end := int64(part.From), int64(part.To)
+	r := reading{topic: t.Name, index: index, each: each, since: span.From.Time(), until: span.To.Time(),
+		from: kafka.Offset(span.From.Between(start, end, start)), to: kafka.Offset(span.To.Between(start, end, end))}
+	for at := r.from; at < r.to; {
+		piece, err := cursor.Read(ctx, at, pieceBytes)
+		if err == nil {
+			err = r.batches(piece.Batches)
+		}
+		switch {
+		case errors.Is(err, errEnough):
+			return nil
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err != nil:
+			return fmt.Errorf("read %s-%d from offset %d: %w", t.Name, index, at, err)
+		}
+		at = piece.End
+	}
+	return nil
+}
+
+// reading is one partition on its way out. As for a consumer, a time stands for the first record that is not older.
+type reading struct {
+	topic        string
+	index        kafka.PartitionIndex
+	from, to     kafka.Offset
+	since, until time.Time // zero: no bound, or one that is passed
+	each         func(*kgo.Record) error
+}
+
+func (r *reading) batches(rest []byte) error {
+	for len(rest) > 0 {
+		h, err := record.ParseHeader(rest)
+		if err != nil {
+			return err
+		}
+		batch := rest[:h.Size()] // a cursor returns whole ones
+		if rest = rest[h.Size():]; h.IsEmpty() || h.IsGap() || h.Attributes.Control() {
+			continue
+		}
+		if err := record.Verify(batch); err != nil {
+			return err
+		}
+		if err := record.Iterate(batch, math.MaxInt32, func(x record.Record) error { return r.record(h, x) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *reading) record(h record.Header, x record.Record) error {
+	at := time.UnixMilli(int64(x.Timestamp))
+	switch {
+	case x.Offset < r.from:
+		return nil
+	case x.Offset >= r.to, !r.until.IsZero() && !at.Before(r.until):
+		return errEnough
+	case at.Before(r.since):
+		return nil
+	}
+	r.since = time.Time{}
+	out := &kgo.Record{Topic: r.topic, Partition: int32(r.index), Offset: int64(x.Offset), LeaderEpoch: int32(h.LeaderEpoch), Timestamp: at,
+		Key: x.Key, Value: x.Value, ProducerID: int64(h.ProducerID), ProducerEpoch: int16(h.ProducerEpoch)}
+	for _, kv := range x.Headers {
+		out.Headers = append(out.Headers, kgo.RecordHeader{Key: kv.Key, Value: kv.Value})
+	}
+	return r.each(out)
+}

@@ -1,0 +1,82 @@
+package restore
+
+import (
+	"context"
+	"errors"
+
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/catalog"
+)
+
+// Contents are the topics of a point.
+type Contents struct {
+	Archive string          `json:"archive"`
+	Point   catalog.Head    `json:"point"`
+	Topics  []catalog.Topic `json:"topics"`
+}
+
+// Show reads the point that is meant: the topics of these names, or with none all.
+func Show(ctx context.Context, from Source, choice backup.Choice, topics []string) (Contents, error) {
+	a, err := from.Call(ctx, backup.Call{Kind: backup.Show, Choice: choice, Topics: topics})
+	switch {
+	case err != nil:
+		return Contents{}, err
+	case a.Point == nil:
+		return Contents{}, errors.New("the broker has answered without a point")
+	}
+	return Contents{a.Archive, *a.Point, append([]catalog.Topic{}, a.Topics...)}, nil
+}
+
+// Incomplete are such partitions, the first of each topic.
+func (c Contents) Incomplete() (notes []backup.Note) {
+	for i := range c.Topics {
+		notes = append(notes, archive.Incomplete(&c.Topics[i])...)
+	}
+	return notes
+}
+
+// Verification is what was found in a point so far.
+type Verification struct {
+	Archive string       `json:"archive"`
+	Point   catalog.Head `json:"point"`
+	// Read counts the partitions that are finished, of so many.
+	Read       int           `json:"partitions_read"`
+	Partitions int           `json:"partitions"`
+	Records    int64         `json:"records"`
+	Bytes      int64         `json:"bytes"`
+	Damaged    []backup.Note `json:"damaged,omitzero"`
+	Incomplete []backup.Note `json:"incomplete,omitzero"`
+}
+
+// Verify reads every byte that a restore of these topics would, and tells its progress between two calls. Damage is no error.
+func Verify(ctx context.Context, from Source, choice backup.Choice, topics []string, tell func(Verification)) (Verification, error) {
+	c, err := Show(ctx, from, choice, topics)
+	if err != nil {
+		return Verification{}, err
+	}
+	v := Verification{Archive: c.Archive, Point: c.Point, Incomplete: c.Incomplete()}
+	for _, t := range c.Topics {
+		if !t.Excluded {
+			v.Partitions += len(t.Partitions)
+		}
+	}
+	choice = backup.Choice{Store: choice.Store, Archive: c.Archive, Point: c.Point.Point}
+	for call := (backup.Call{Kind: backup.Verify, Choice: choice, Topics: topics}); ; tell(v) {
+		a, err := from.Call(ctx, call)
+		if err != nil {
+			return v, err
+		}
+		v.add(a.Verified)
+		if call.Place = a.Verified.Next; a.Verified.Done {
+			return v, nil
+		}
+	}
+}
+
+func (v *Verification) add(part backup.Verified) {
+	v.Read += part.Partitions
+	v.Records += part.Records
+	v.Bytes += part.Bytes
+	v.Damaged = append(v.Damaged, part.Damaged...)
+}
