@@ -3,6 +3,7 @@ package archives
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -131,7 +132,7 @@ func checkCommand(a *connect.App) *cobra.Command {
 }
 
 func (r *run) check(ctx context.Context, c restore.Cluster) error {
-	a, err := c.Call(ctx, backup.Call{Kind: backup.Check})
+	a, err := c.Try(ctx, backup.Call{Kind: backup.Check})
 	if len(a.Checks) == 0 && err != nil {
 		return err
 	}
@@ -155,17 +156,21 @@ func writeChecks(p *page, checks []backup.Checked) {
 
 func writeCheckTable(p *page, checks []backup.Checked) {
 	var rows [][]any
-	var warnings []string
+	warned := map[string][]int32{}
 	for _, c := range checks {
 		result := "ok"
 		if c.Error != nil {
 			result = fmt.Sprintf("%s: %s", c.Error.Cause, c.Error.Text)
+		} else if c.URL == "" {
+			result = "not asked"
 		}
-		rows, warnings = append(rows, []any{fmt.Sprint(c.Broker), display.Dash(c.URL), result}), append(warnings, c.Warnings...)
+		rows = append(rows, []any{fmt.Sprint(c.Broker), display.Dash(c.URL), result})
+		for _, text := range c.Warnings {
+			warned[text] = append(warned[text], int32(c.Broker))
+		}
 	}
 	p.Grid([]any{"BROKER", "STORE", "RESULT"}, rows)
-	slices.Sort(warnings)
-	for _, text := range slices.Compact(warnings) {
-		p.Line("warning: %s", text)
+	for _, text := range slices.Sorted(maps.Keys(warned)) {
+		p.Line("warning: broker %s: %s", display.Joined(warned[text], ", "), text)
 	}
 }

@@ -3,6 +3,7 @@ package settings
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"holdfast/internal/config"
@@ -16,7 +17,7 @@ func (a *app) checkFiles(s config.Sources, load loader, settings []config.Settin
 	if err != nil {
 		return nil
 	}
-	return append(a.checkCertificates(b, settings), checkLinks(b, settings)...)
+	return slices.Concat(a.checkCertificates(b, settings), checkLinks(b, settings), checkStores(b, settings))
 }
 
 // checkCertificates opens the files that the listeners encrypt with.

@@ -25,13 +25,16 @@ type missingRecords struct {
 	Cluster   string `json:"cluster"`
 	// Transactions says what the loss means for them; empty: the cluster has never had one.
 	Transactions string `json:"transactions,omitempty"`
+	// Backup says what the newest restore point has; empty: the cluster has no archive.
+	Backup string `json:"backup,omitempty"`
 }
 
 // undecidedChoices are the values of --undecided.
 var undecidedChoices = map[string]int8{"abort": wire.UndecidedAbort, "commit": wire.UndecidedCommit}
 
 // goOnWithout asks the leader of a partition what is missing, or to go on without it.
-func (a *App) goOnWithout(ctx context.Context, adm *kadm.Client, topic string, o topicRecover, leader int32) error {
+func (a *App) goOnWithout(ctx context.Context, adm *kadm.Client, t kadm.TopicDetail, o topicRecover, leader int32) error {
+	topic := t.Topic
 	if o.from >= 0 && o.from != leader {
 		return fmt.Errorf("partition %d of %s is led by broker %d: --from is only for a partition without a leader", o.partition, topic, leader)
 	}
@@ -62,10 +65,14 @@ func (a *App) goOnWithout(ctx context.Context, adm *kadm.Client, topic string, o
 		return err
 	}
 	r.Transactions = lossOfTransactions(ctx, adm, topic)
+	r.Backup = a.backupOf(ctx, t, o.partition)
 	return a.Print(command.Listing{Value: r, Text: func(bool) error {
 		text := r.text()
 		if r.Transactions != "" {
 			text += "\n" + r.Transactions + "\n"
+		}
+		if r.Backup != "" {
+			text += "\n" + r.Backup + "\n"
 		}
 		_, err := fmt.Fprint(a.Streams.Out, text)
 		return err

@@ -29,19 +29,26 @@ func (a *App) mirrorLinks(ctx context.Context) map[string]string {
 
 // describeMirrors asks for the links only if a leader has said that it leads a mirror.
 func (a *App) describeMirrors(ctx context.Context, list []DescribedTopic) {
-	if !slices.ContainsFunc(list, func(t DescribedTopic) bool {
-		return slices.ContainsFunc(t.Partitions, func(p describedPartition) bool { return p.isMirror })
-	}) {
+	if !slices.ContainsFunc(list, DescribedTopic.isCopied) {
 		return
 	}
-	links := a.mirrorLinks(ctx)
+	links, restores := a.mirrorLinks(ctx), a.archiveOutline(ctx).Restoring
 	for i := range list {
-		list[i].MirrorOf = links[list[i].Topic]
+		t := &list[i]
+		t.MirrorOf = links[t.Topic]
+		t.Restoring = t.isCopied() && t.MirrorOf == "" && restores > 0 // the link of a restore is in no list
 	}
+}
+
+func (t DescribedTopic) isCopied() bool {
+	return slices.ContainsFunc(t.Partitions, func(p describedPartition) bool { return p.isMirror })
 }
 
 // mirrorLine is empty for other topics.
 func (t DescribedTopic) mirrorLine() string {
+	if t.Restoring {
+		return "Restore:             it is being restored, and takes no writes until that ends; see `holdfast archive status`\n"
+	}
 	if t.MirrorOf == "" {
 		return ""
 	}

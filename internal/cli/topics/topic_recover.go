@@ -96,6 +96,8 @@ type recovery struct {
 	Cluster   string             `json:"cluster"`
 	// Transactions says what the loss means for them; empty: the cluster has never had one.
 	Transactions string `json:"transactions,omitempty"`
+	// Backup says what the newest restore point has; empty: the cluster has no archive.
+	Backup string `json:"backup,omitempty"`
 	// Seeks are the commands that the groups of retention.groups need afterwards.
 	Seeks []string `json:"group_seeks,omitempty"`
 }
@@ -121,7 +123,7 @@ func (a *App) recoverPartition(ctx context.Context, adm *kadm.Client, topic stri
 	case !ok:
 		return failure.Usagef("-p %d: topic %s has %d partitions", o.partition, topic, len(details[topic].Partitions))
 	case d.Leader >= 0:
-		return a.goOnWithout(ctx, adm, topic, o, d.Leader)
+		return a.goOnWithout(ctx, adm, details[topic], o, d.Leader)
 	case o.execute && o.from < 0:
 		return failure.Usagef("partition %d of %s has no leader: --execute needs --from BROKER as well", o.partition, topic)
 	}
@@ -142,6 +144,7 @@ func (a *App) recoverPartition(ctx context.Context, adm *kadm.Client, topic stri
 		}
 		r.Executed = o.execute
 	}
+	r.Backup = a.backupOf(ctx, details[topic], o.partition)
 	return a.printRecovery(r, o)
 }
 
@@ -240,6 +243,9 @@ func (a *App) printRecovery(r recovery, o topicRecover) error {
 		}
 		if r.Transactions != "" {
 			fmt.Fprintf(out, "\n%s\n", r.Transactions)
+		}
+		if r.Backup != "" {
+			fmt.Fprintf(out, "\n%s\n", r.Backup)
 		}
 		if len(r.Seeks) > 0 {
 			fmt.Fprintf(out, "\n%s\n  %s\n", seeksText, strings.Join(r.Seeks, "\n  "))

@@ -26,6 +26,9 @@ func (a *App) printShort(t DescribedTopic) error {
 	if t.MirrorOf != "" {
 		text += ", a mirror of link " + display.Clean(t.MirrorOf)
 	}
+	if t.Restoring {
+		text += ", being restored"
+	}
 	var trouble []string
 	for _, p := range t.Partitions {
 		if text := p.judged().Trouble(p.Error); text != "" {

@@ -74,7 +74,7 @@ func (o *topicUndelete) run(ctx context.Context, name string) error {
 	}
 	all, err := deleted.chosen([]string{name}, o.id)
 	if err != nil {
-		return err
+		return o.orFromArchive(ctx, err, name)
 	}
 	t := all[len(all)-1]
 	if len(all) > 1 {

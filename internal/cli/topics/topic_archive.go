@@ -1,0 +1,64 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/protocol/kafka"
+)
+
+// archiveOutline is zero where the cluster does not tell: it is older, is not Holdfast, or this login may not describe it.
+func (a *App) archiveOutline(ctx context.Context) backup.Outline {
+	ctx, cancel := context.WithTimeout(ctx, ops.SilenceMax)
+	defer cancel()
+	s, _ := ops.Archive(ctx, a.Conn)
+	return s.Outline
+}
+
+// backupOf says what the newest restore point has of a partition. It is empty without one, and for a user who may not ask.
+func (a *App) backupOf(ctx context.Context, t kadm.TopicDetail, partition int32) string {
+	ctx, cancel := context.WithTimeout(ctx, ops.SilenceMax)
+	defer cancel()
+	if t.IsInternal || a.archiveOutline(ctx).Archive == "" {
+		return ""
+	}
+	restore := commandHere(a, "archive restore").With("--topic", t.Topic, "--as", t.Topic+"-restored")
+	answer, err := ops.CallArchive(ctx, a.Conn, backup.Call{Kind: backup.Show, Topics: []string{t.Topic}})
+	switch {
+	case answer.Error != nil && answer.Error.Cause == backup.Refused:
+		return "The archive: " + display.Clean(answer.Error.Text) + "."
+	case err != nil || answer.Point == nil || len(answer.Topics) != 1:
+		return fmt.Sprintf("The archive may have these records: `%s` shows what it has.", restore.With("--dry-run"))
+	}
+	has := answer.Topics[0].Partition(kafka.PartitionIndex(partition))
+	point := fmt.Sprintf("Restore point %s of %s", display.Clean(answer.Point.Point),
+		time.UnixMilli(int64(answer.Point.Began)).UTC().Format(time.RFC3339))
+	if kadm.TopicID(answer.Topics[0].ID) != t.ID || has.From == has.To {
+		return point + " has no record of this partition."
+	}
+	return fmt.Sprintf("%s has offsets %d to %d of this partition. This brings them back as another topic:\n  %s",
+		point, has.From, has.To-1, restore.With("--point", answer.Point.Point))
+}
+
+// orFromArchive adds the way that is left for a topic that is not kept.
+func (a *App) orFromArchive(ctx context.Context, err error, topic string) error {
+	if f, is := errors.AsType[*failure.Failure](err); is && f.Code == failure.Failed && a.archiveOutline(ctx).Archive != "" {
+		f.Fix += fmt.Sprintf("\nThe archive may still have it: `%s`.", commandHere(a, "archive restore").With("--topic", topic))
+	}
+	return err
+}
+
+// tellOfArchive is for whoever purges in order to erase.
+func (a *App) tellOfArchive(ctx context.Context) {
+	if a.archiveOutline(ctx).Archive != "" {
+		a.Talk("What was backed up stays in the archive until its restore points expire; `%s` shows them.", commandHere(a, "archive list"))
+	}
+}
