@@ -36,8 +36,12 @@ func (o *restoring) follow(ctx context.Context, c restore.Cluster, plan restore.
 	f := &following{plan: plan, watcher: restore.Watcher{Clock: o.Clock, Number: plan.Number}}
 	err := connect.Follow(ctx, o.App, connect.Endless, func(ctx context.Context) (connect.Progress, error) { return f.look(ctx, c) })
 	if err != nil {
-		return connect.IfUnfinished(err, fmt.Sprintf("Restore %d goes on in the cluster. Run the command again to follow it, or see "+
-			"`holdfast archive status`.\nDeleting its topics cancels it.", plan.Number))
+		again := "run the command again"
+		if o.time != "" { // which may mean another point by then
+			again += " with --point " + plan.Point.Point + " in place of --time"
+		}
+		return connect.IfUnfinished(err, fmt.Sprintf("Restore %d goes on in the cluster, and deleting its topics cancels it.\n"+
+			"To follow it, see `holdfast archive status`, or %s.", plan.Number, again))
 	}
 	return display.CmpOr(o.Show(outcome{plan, &f.seen}, func(p *page, _ bool) { f.write(p, o.request) }), f.failure())
 }
@@ -100,9 +104,9 @@ func (f *following) write(p *page, asked restore.Request) {
 	p.Line("To end that for a topic, lower its retention by any amount: `holdfast topic alter TOPIC --set retention.ms=MS`,")
 	p.Line("or delete.retention.ms if it is compacted.")
 	switch {
-	case !asked.Wish.All || f.outline.Ownership == meta.Owner.String():
+	case !asked.Wish.All || f.outline.Ownership == meta.Owner.String() || f.outline.URL == "": // the last is a drill
 	case asked.Choice.Store != "":
-		p.Line("This cluster makes no backups. `holdfast archive status` says how to begin them.")
+		p.Line("This cluster makes no backups yet. `holdfast archive init` begins them.")
 	default:
 		p.Line("This cluster makes no backups yet. If the old one is gone for good, go on with its archive: `%s`.",
 			shell.Holdfast("archive claim").With("--archive", f.plan.Archive))

@@ -14,6 +14,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/backup"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -114,6 +115,7 @@ func (o *restoring) restore(ctx context.Context, c restore.Cluster) error {
 	}
 	write := func(p *page, wide bool) { o.writePlan(p, plan, wide) }
 	if len(plan.Obstacles) > 0 {
+		o.tellOfEnded(ctx, c, plan)
 		return display.CmpOr(o.Show(plan, write), refusal(plan))
 	}
 	o.yes = o.yes || plan.Resumed // somebody has agreed to it
@@ -121,7 +123,17 @@ func (o *restoring) restore(ctx context.Context, c restore.Cluster) error {
 	if agreed, err := o.agree(plan, write, question); !agreed {
 		return err
 	}
-	switch plan, err = c.Begin(ctx, o.request, plan); {
+	return o.carryOut(ctx, c, plan)
+}
+
+func (o *restoring) carryOut(ctx context.Context, c restore.Cluster, shown restore.Plan) error {
+	plan, err := c.Begin(ctx, o.request, shown)
+	for _, text := range plan.Warnings { // such as of a user whom the cluster has refused
+		if !slices.Contains(shown.Warnings, text) {
+			o.Say("warning: %s", text)
+		}
+	}
+	switch {
 	case err != nil && ctx.Err() != nil:
 		return failure.WithFix(errors.New("interrupted"), "The restore may have begun. Run the command again to go on with it.")
 	case err != nil:
@@ -136,6 +148,18 @@ func (o *restoring) restore(ctx context.Context, c restore.Cluster) error {
 		})
 	}
 	return o.follow(ctx, c, plan)
+}
+
+// tellOfEnded is for whoever runs the command again after its restore has ended by itself, and would be told to delete its topics.
+func (o *restoring) tellOfEnded(ctx context.Context, c restore.Cluster, plan restore.Plan) {
+	s, err := c.Status(ctx)
+	if err != nil || len(plan.Topics) > 0 || len(s.Restores) == 0 {
+		return
+	}
+	if last := s.Restores[len(s.Restores)-1]; last.Phase == meta.Restored.String() && last.Archive == plan.Archive {
+		o.Say("note: restore %d has brought back %s from point %s, and ended %s ago. If that was this command, nothing is left to do",
+			last.Number, count(last.Topics, "topic"), last.Point, o.ago(last.Ended))
+	}
 }
 
 func refusal(plan restore.Plan) error {

@@ -3,11 +3,14 @@ package restore
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/copying/backup"
 	"holdfast/internal/ops"
+	"holdfast/internal/platform/clock"
 )
 
 // Request is a restore as somebody asks for it.
@@ -44,9 +47,20 @@ func (p Plan) Hold(r backup.Restoration) time.Duration {
 	return max(controller.ForcedHold, time.Duration(r.Ended-p.Point.Began)*time.Millisecond)
 }
 
-// Plan changes nothing.
+// Plan changes nothing. It waits for the brokers that it needs: a new cluster answers before the last one has started.
 func (c Cluster) Plan(ctx context.Context, r Request) (Plan, error) {
+	began, absent := c.Conn.Clock.Now(), c.absent(ctx) // first: one that comes while the plan is made is not in it
 	planned, err := c.restore(ctx, r, true)
+	for told := false; err == nil && absent.hinder(planned) && c.Conn.Clock.Since(began) < AwayMax; told = true {
+		if !told {
+			c.Tell(fmt.Sprintf("waiting: only %d of %d brokers run", absent.live, absent.all))
+		}
+		if !clock.Wait(ctx, c.Conn.Clock, pauseLast/2, nil) {
+			return Plan{}, ctx.Err()
+		}
+		absent = c.absent(ctx)
+		planned, err = c.restore(ctx, r, true)
+	}
 	if err != nil {
 		return Plan{}, err
 	}
@@ -55,6 +69,32 @@ func (c Cluster) Plan(ctx context.Context, r Request) (Plan, error) {
 		needed += t.Bytes * int64(t.Replicas)
 	}
 	return Plan{planned, ops.RoomFor(ctx, c.Conn, needed)}, nil
+}
+
+// absence counts brokers.
+type absence struct{ live, all int }
+
+// absent is zero where the cluster does not tell. The plan then says what is in the way.
+func (c Cluster) absent(ctx context.Context) (a absence) {
+	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
+	defer cancel()
+	members, _ := ops.Members(ctx, c.Conn)
+	for _, m := range members {
+		hasCome := m.Address != ""
+		if m.Broker || !hasCome {
+			a.all++
+		}
+		if m.Broker && hasCome && !m.Fenced {
+			a.live++
+		}
+	}
+	return a
+}
+
+// hinder reports whether a plan is refused, and has more replicas than only the live brokers can take.
+func (a absence) hinder(p backup.Plan) bool {
+	lacksBrokers := func(t backup.Planned) bool { return a.live < t.Replicas && t.Replicas <= a.all }
+	return len(p.Obstacles) > 0 && slices.ContainsFunc(p.Topics, lacksBrokers)
 }
 
 // Begin carries a plan out, with the point that it has shown. With obstacles in the result, nothing was done.
