@@ -173,3 +173,14 @@ func (b *Broker) fillArchive(v map[string]Value) (refused []*ValueError) {
 	}
 	return refused
 }
+
+// KeptDefaults are the defaults in force that decide what a topic keeps and takes. A restore keeps them.
+func (b *Broker) KeptDefaults() map[string]string {
+	defaults := map[string]string{}
+	for _, d := range b.DescribeTopic(nil, 1, FollowedKeys(false)...) {
+		if d.Value != nil {
+			defaults[d.Key.Name] = *d.Value
+		}
+	}
+	return defaults
+}

@@ -40,6 +40,7 @@
 //	reporter.go     the same for clients of any broker
 //	moves.go        the planner: what it is told of this disk, and who asks for its plan
 //	mirrors.go      links to other clusters
+//	archive.go      backups and restores
 //	trail.go        the audit log
 //	access.go       what access rules would refuse
 //	access_settings.go  what its file says on access, for comparison

@@ -19,7 +19,8 @@ import (
 func newMirrors(n *Node) *mirror.Service {
 	return mirror.New(mirror.Options{Self: n.dir.Identity().NodeID, Clock: n.o.Env.Clock, Log: n.o.Log, Config: n.o.Config,
 		Quorum: n.quorum, Broker: n.broker, Groups: n.coord, Send: n.send, Open: n.openSource,
-		Clean: func(p *partition.Partition) { n.cleaner.Watch(p) }})
+		Restored: func(link string) (mirror.Records, error) { return n.restorer.Source(link) },
+		Clean:    func(p *partition.Partition) { n.cleaner.Watch(p) }})
 }
 
 func (n *Node) openSource(properties []config.Setting) (mirror.Source, error) {
@@ -56,7 +57,7 @@ func (n *Node) mirrorStatus(ctx context.Context, _ string, query url.Values) ([]
 
 // fillLinks adds what this broker does for each link.
 func (n *Node) fillLinks(image *meta.Image, v *admin.View) {
-	for l := range image.Links() {
+	for l := range image.ClusterLinks() {
 		shown := admin.Link{Status: n.mirrors.Outline(l), Work: n.mirrors.Work(l.Name), Names: map[kafka.TopicID]string{}}
 		if watch, keeps := n.mirrors.Watch(l.Name); keeps {
 			shown.Watch = &watch

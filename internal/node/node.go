@@ -20,9 +20,12 @@ import (
 	"holdfast/internal/coordinator/notice"
 	"holdfast/internal/coordinator/readers"
 	"holdfast/internal/coordinator/txncoord"
+	"holdfast/internal/copying/archiver"
 	"holdfast/internal/copying/mirror"
+	"holdfast/internal/copying/restorer"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/vfs"
 	"holdfast/internal/replication/broker"
 	"holdfast/internal/replication/cleaner"
 	"holdfast/internal/replication/fetcher"
@@ -43,6 +46,8 @@ type Options struct {
 	Env     env.Env
 	Config  *config.Broker
 	DataDir string
+	// Mounts has the directories of archives, where simulated machines share them. Nil: Env.FS has them.
+	Mounts vfs.FS
 	// Ephemeral says why DataDir may not outlast a boot or its container; empty: nothing is known against it.
 	Ephemeral string
 	// Memory is the most that the process may use, in bytes; 0: as much as there is.
@@ -95,6 +100,8 @@ type Node struct {
 	life       *lifecycle.Lifecycle
 	mover      *mover.Mover
 	mirrors    *mirror.Service
+	restorer   *restorer.Service
+	archiver   *archiver.Service
 	api        *api.API
 	door       *api.Door
 	server     *server.Server

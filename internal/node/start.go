@@ -261,6 +261,7 @@ func (n *Node) build(background context.Context) {
 	n.transactions = newTransactions(n)
 	n.mover = newMover(n)
 	n.mirrors = newMirrors(n)
+	n.buildArchive()
 	n.probe = newProbe(n)
 	// Their parts are there before anything is reconciled.
 	n.life = lifecycle.New(lifecycle.Options{Env: n.o.Env, Log: n.o.Log, Quorum: n.quorum, Peers: n.others(), Registration: n.registration(),
@@ -399,7 +400,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	n.api = api.New(api.Options{Broker: n.broker, Flusher: n.dir, Coord: n.coord, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log,
 		Self: id.NodeID, BrokerEpoch: epoch, Logs: n.life.ReplicaLogs, Forward: n.forward, Operator: n.operator, Login: login,
 		Audit: n.auditLog(), Cleaner: n.cleaner, Transactions: n.transactions, Verifier: n.transactions, Readers: n.readers,
-		Reporter: reports, Pushes: n.apiPushes(), Refusal: n.drainRefusal, Notices: n.notices, Links: n.mirrors})
+		Reporter: reports, Pushes: n.apiPushes(), Refusal: n.drainRefusal, Notices: n.notices, Links: n.mirrors, Archiver: n.archiver})
 	n.built.Store(true)
 	for _, reason := range n.openListeners() {
 		n.o.Log.Warn("open listener: " + reason)
@@ -414,6 +415,8 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	n.group.Go(func() { n.mover.Run(background) })
 	n.sayUnusableLinks()
 	n.group.Go(func() { n.mirrors.Run(background) })
+	n.group.Go(func() { n.archiver.Run(background) })
+	n.group.Go(func() { n.restorer.Run(background) })
 	n.group.Go(func() { n.notices.Run(background) })
 	n.group.Go(func() { n.tellUsage(background) })
 	n.group.Go(func() { n.trimMemory(background) })

@@ -49,7 +49,8 @@ func (n *Node) outline(image *meta.Image) admin.View {
 		Topics: image.Served().TopicCount(), Brokers: len(image.Hosts()), Access: n.accessStatus,
 		Members: n.members(image), AccessSettings: accessSettings(n.o.Config, id.ClusterID)}
 	v.Losses = func() admin.LossLedger { return lossLedger(image) }
-	for range image.Links() {
+	v.Archive = n.archiver.Outline(image)
+	for range image.ClusterLinks() {
 		v.LinkCount++
 	}
 	d := n.quorum.Describe()
@@ -85,6 +86,7 @@ func (n *Node) view() admin.View {
 	n.fillGroups(&v)
 	n.fillUnread(&v)
 	n.fillLinks(image, &v)
+	v.ArchiveWork = n.archiver.Work()
 	n.fillTransactions(image, &v)
 	n.fillCleaner(&v)
 	n.fillTrail(&v)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/copying/backup"
+	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/admin"
@@ -44,4 +45,22 @@ func withoutArchive(a *Conn, err error) error {
 	}
 	return failure.WithFix(fmt.Errorf("a broker at %s knows no archive: %w", a.Target, ErrNoSuchReport),
 		"Run this against a Holdfast cluster, and upgrade it if it is older than this command.")
+}
+
+// Backups lists what is wrong with backups and restores. A cluster whose brokers know of none is not asked.
+func (s *survey) Backups(ctx context.Context, a *Conn) ([]backups.Trouble, error) {
+	has := false
+	for _, status := range s.Statuses {
+		has = has || status.Archive
+	}
+	if !has {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*DoorAnswerMax)
+	defer cancel()
+	status, err := Archive(ctx, a)
+	if err != nil {
+		return nil, fmt.Errorf("the cluster has not said how its backups are: %w", err)
+	}
+	return backups.Troubles(status), nil
 }

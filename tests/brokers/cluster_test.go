@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/node"
 	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/auth"
 	"holdfast/tests/harness/sizetest"
@@ -31,6 +32,7 @@ type flock struct {
 	shared string
 	extra  []config.Setting
 	boxes  []*box
+	mounts vfs.FS // has the directories of archives; nil: each has its own
 	doors  bool   // each has an admin listener
 	faults string // planted ones, in a build with the tag "faults"
 }
@@ -100,7 +102,7 @@ func (b *box) start(ctx context.Context) error {
 		log = slog.New(slog.NewTextHandler(b.said, nil))
 	}
 	b.node, err = node.Start(ctx, node.Options{Env: b.ground.Env, Config: c, DataDir: dataDir, Version: "test", Secret: b.f.secret,
-		UserSecret: b.f.shared, Log: log, Faults: b.f.faults, Level: b.level})
+		UserSecret: b.f.shared, Log: log, Faults: b.f.faults, Level: b.level, Mounts: b.f.mounts})
 	return err
 }
 

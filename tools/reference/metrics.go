@@ -17,6 +17,7 @@ import (
 
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/copying/backup"
 	"holdfast/internal/copying/link"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/protocol/kafka"
@@ -69,6 +70,7 @@ func oneOfEverything() admin.View {
 		Unread:       admin.Unread{Kept: []admin.GroupAmount{{}}, Missed: []admin.GroupAmount{{}}},
 		Links: []admin.Link{{Status: link.Status{Pattern: "orders", Watch: &link.Watch{}}, Names: map[kafka.TopicID]string{{}: "orders"},
 			Work: link.Work{Partitions: []link.Progress{{Trouble: &source.Error{}}}}}},
+		Archive:      &backup.Outline{Archive: "0123456789abcdef"},
 		Risks:        func() risk.Report { return risk.Report{} },
 		Transactions: &verdict.Transactions{},
 		Losses:       func() admin.LossLedger { return admin.LossLedger{Entries: []admin.Incident{{Cause: "records-lost"}}} },

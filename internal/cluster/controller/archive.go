@@ -46,7 +46,8 @@ type OfferManifests struct {
 	Manifests []meta.Manifest
 }
 
-// DistrustManifests has partitions uploaded anew, because an object that their manifests list is damaged.
+// DistrustManifests has partitions uploaded anew, because an object that these manifests list is damaged. Later ones list it, too,
+// unless the partition was uploaded anew since.
 type DistrustManifests struct {
 	Claim
 	Manifests []ManifestVersion
@@ -130,7 +131,9 @@ func (c OfferManifests) decide(d *decision) (Reply, error) {
 	seen := map[kafka.TopicIDPartition]bool{}
 	for _, m := range c.Manifests {
 		p, exists := d.image.Partition(m.ID)
-		if exists && !seen[m.ID] && p.LeaderEpoch == m.Epoch && m.Version == a.NextVersion(d.image.Manifest(m.ID)) && isSound(m) {
+		old := d.image.Manifest(m.ID)
+		keepsDamage := old != nil && old.State == meta.Damaged && m.Whole != m.Version
+		if exists && !seen[m.ID] && p.LeaderEpoch == m.Epoch && m.Version == a.NextVersion(old) && !keepsDamage && isSound(m) {
 			seen[m.ID] = true
 			d.emit(&m)
 		}
@@ -141,7 +144,7 @@ func (c OfferManifests) decide(d *decision) (Reply, error) {
 // isSound reports whether the metadata can hold a manifest.
 func isSound(m meta.Manifest) bool {
 	return (m.State == meta.Following || m.State == meta.Excluded) && 0 <= m.Start && m.Start <= m.End &&
-		m.Size >= 0 && m.Size < 1<<31 && m.Bytes >= 0 && m.Break >= 0 && m.Used >= 0
+		m.Size >= 0 && m.Size < 1<<31 && m.Bytes >= 0 && m.Break >= 0 && m.Whole >= 0 && m.Used >= 0
 }
 
 func (c DistrustManifests) decide(d *decision) (Reply, error) {
@@ -149,7 +152,7 @@ func (c DistrustManifests) decide(d *decision) (Reply, error) {
 		return Reply{}, err
 	}
 	for _, x := range c.Manifests {
-		if m := d.image.Manifest(x.ID); m != nil && m.Version == x.Version && m.State == meta.Following {
+		if m := d.image.Manifest(x.ID); m != nil && m.Whole <= x.Version && m.State == meta.Following {
 			damaged := *m
 			damaged.State = meta.Damaged
 			d.emit(&damaged)
@@ -241,7 +244,7 @@ func (c RetireTopics) decide(d *decision) (Reply, error) {
 	}
 	for _, id := range c.Found {
 		if d.image.TopicByID(id) == nil && !d.image.IsRetired(id) {
-			d.emit(&meta.Retired{ID: id, Since: a.NextPoint})
+			d.emit(&meta.Retired{ID: id, Since: a.NextPoint + 1}) // the point that is under way may have it
 		}
 	}
 	for _, id := range c.Emptied {

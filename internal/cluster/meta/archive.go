@@ -80,7 +80,8 @@ type Manifest struct {
 	Epoch      kafka.LeaderEpoch // of the leader that has offered it
 	// Break is the last version that began anew because the log no longer had what was archived; 0: there was none.
 	Break int64
-	// WholeAt is when the log was last uploaded from its start, and Used how far compaction had come by then.
+	// Whole is the last version for which the log was uploaded from its start. Used is how far compaction had come by then.
+	Whole   int64
 	WholeAt kafka.Timestamp
 	Used    kafka.Offset
 }

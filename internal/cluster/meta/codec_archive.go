@@ -76,7 +76,8 @@ func (a *Archive) body(dst []byte) []byte {
 func (m *Manifest) body(dst []byte) []byte {
 	dst = appendNaturals(bin.AppendUUID(dst, m.ID.TopicID), int64(m.ID.Partition), m.Version)
 	dst = bin.AppendUvarlong(dst, m.Random)
-	dst = appendNaturals(dst, int64(m.Size), int64(m.Sum), int64(m.State), int64(m.Start), int64(m.End), m.Bytes, int64(m.Epoch), m.Break)
+	dst = appendNaturals(dst, int64(m.Size), int64(m.Sum), int64(m.State), int64(m.Start), int64(m.End), m.Bytes, int64(m.Epoch),
+		m.Break, m.Whole)
 	return appendNaturals(bin.AppendVarlong(dst, int64(m.WholeAt)), int64(m.Used))
 }
 
@@ -84,7 +85,8 @@ func decodeManifest(r *bin.Reader) *Manifest {
 	id := kafka.TopicIDPartition{TopicID: kafka.TopicID(r.UUID()), Partition: kafka.PartitionIndex(bounded(r, math.MaxInt32))}
 	return &Manifest{ID: id, Version: natural(r), Random: r.Uvarlong(), Size: int(bounded(r, math.MaxInt32)), Sum: r.Uvarint(),
 		State: numbered(r, Damaged), Start: kafka.Offset(natural(r)), End: kafka.Offset(natural(r)), Bytes: natural(r),
-		Epoch: kafka.LeaderEpoch(bounded(r, math.MaxInt32)), Break: natural(r), WholeAt: timestamp(r), Used: kafka.Offset(natural(r))}
+		Epoch: kafka.LeaderEpoch(bounded(r, math.MaxInt32)), Break: natural(r), Whole: natural(r),
+		WholeAt: timestamp(r), Used: kafka.Offset(natural(r))}
 }
 
 func (p PointID) append(dst []byte) []byte {

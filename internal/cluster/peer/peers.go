@@ -34,11 +34,12 @@ const (
 	Overdue      // both, once they were answered "not yet"; questions about old transactions
 	Position     // where groups stand; it waits for their commits
 	Notice       // what groups have missed
-	Mirror       // offsets that a link commits, and records that it compares
+	Mirror       // offsets that a link commits, and records that it compares; checks of a store
+	Archive      // what a restore point asks
 )
 
 var purposeNames = [...]string{"data", "raft", "control", "command", "pull", "report", "marker", "verification", "overdue", "position",
-	"notice", "mirror"}
+	"notice", "mirror", "archive"}
 
 // String is the purpose's name in the log.
 func (p Purpose) String() string { return purposeNames[p] }

@@ -58,6 +58,9 @@ const (
 	MirrorDiffers   Cause = "mirror-differs"
 	LateWrites      Cause = "late-writes"
 	HeldRetention   Cause = "held-retention"
+
+	BackupBehind     Cause = "backup-behind"
+	BackupSharesDisk Cause = "backup-shares-disk"
 )
 
 // Finding is one thing to fix.

@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/mirrored"
 	"holdfast/internal/protocol/kafka"
 )
@@ -17,7 +18,7 @@ import (
 //go:embed *.html
 var templates embed.FS
 
-// Pages are those of moves, of mirrors and of deleted topics.
+// Pages are those of moves, of mirrors, of backups and of deleted topics.
 func Pages() console.Family {
 	return console.Family{
 		Templates: templates,
@@ -25,9 +26,11 @@ func Pages() console.Family {
 			"millis":       func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
 			"stateTone":    func(s mirrored.State) string { return stateTones[s] },
 			"severityTone": func(s mirrored.Severity) string { return severityTones[s] },
+			"backupTone":   func(s backups.Severity) string { return backupTones[s] },
 			"moment":       func(at kafka.Timestamp) time.Time { return time.UnixMilli(int64(at)) }},
-		Nav:    []console.Link{{Title: "Moves", URL: "/moves"}, {Title: "Mirrors", URL: "/mirrors"}},
-		Routes: map[string]func(*console.Request) error{"GET /moves": showMoves, "GET /mirrors": showMirrors, "GET /deleted": showDeleted},
+		Nav: []console.Link{{Title: "Moves", URL: "/moves"}, {Title: "Mirrors", URL: "/mirrors"}, {Title: "Backups", URL: "/backups"}},
+		Routes: map[string]func(*console.Request) error{"GET /moves": showMoves, "GET /mirrors": showMirrors, "GET /backups": showBackups,
+			"GET /deleted": showDeleted},
 	}
 }
 

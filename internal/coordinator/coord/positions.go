@@ -37,3 +37,8 @@ func (c *Coordinator) Positions(w *purgatory.Waiter, q *wire.FindPositionsReques
 		return out
 	}
 }
+
+// Committed has the offsets of all groups in one partition of the internal topic, for a backup: []group.Committed.
+func (c *Coordinator) Committed(w *purgatory.Waiter, index kafka.PartitionIndex) *Ticket {
+	return host.Read(c.host.Shard(index), w, func(m *groups) group.Read[[]group.Committed] { return m.Committed() })
+}

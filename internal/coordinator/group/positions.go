@@ -39,3 +39,29 @@ func (g *group) position(id kafka.TopicID, p kafka.PartitionIndex) committed {
 	})
 	return least
 }
+
+// Committed is one offset of a group.
+type Committed struct {
+	Group string
+	kafka.TopicIDPartition
+	Offset   kafka.Offset
+	Metadata string
+}
+
+// Committed lists all of them, group by group, also those of deleted topics. None of an open transaction is among them.
+func (m *Machine) Committed() Read[[]Committed] {
+	var all []Committed
+	catalog := m.catalog()
+	for _, name := range m.names() {
+		g := m.groups[name]
+		for _, tp := range g.partitions() {
+			c := g.offsets[tp.Topic].partitions[tp.Partition]
+			id := kafka.TopicIDPartition{TopicID: c.topicID, Partition: tp.Partition}
+			if id.TopicID.IsZero() && catalog != nil {
+				id.TopicID = catalog.ID(tp.Topic)
+			}
+			all = append(all, Committed{Group: name, TopicIDPartition: id, Offset: c.offset, Metadata: c.metadata})
+		}
+	}
+	return Read[[]Committed]{After: m.seq, Value: all}
+}

@@ -17,9 +17,11 @@ import (
 )
 
 // OpenStore does not call the store.
-func OpenStore(s config.Store, e env.Env) (*objects.Guard, error) {
+func OpenStore(s config.Store, e env.Env) (*objects.Guard, error) { return open(s, e, "") }
+
+func open(s config.Store, e env.Env, dataDir string) (*objects.Guard, error) {
 	if s.Directory != "" {
-		return objects.NewGuard(objects.Directory{FS: e.FS, Root: s.Directory}, e.Clock), nil
+		return objects.NewGuard(objects.Directory{FS: e.FS, Root: s.Directory, DataDir: dataDir}, e.Clock), nil
 	}
 	store, err := bucket.Open(s, e)
 	if err != nil {

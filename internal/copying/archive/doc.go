@@ -12,6 +12,7 @@
 // # File map
 //
 //	archive.go  its marker, points and lists of chunks
+//	stores.go   those of a broker
 //	check.go    trying a store
 //	upload.go   a log becomes chunks and a manifest
 //	cursor.go   reading a partition of a point

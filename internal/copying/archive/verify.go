@@ -35,6 +35,9 @@ func (c *Chosen) Verify(ctx context.Context, now clock.Clock, names []string, at
 		switch {
 		case IsDamage(err):
 			v.Damaged = append(v.Damaged, backup.Note{Topic: t.Name, Partition: at.Partition, Error: *objects.ErrorOf(err)})
+			p := t.Partitions[at.Partition]
+			v.Spoiled = append(v.Spoiled, backup.Spoiled{ID: kafka.TopicIDPartition{TopicID: kafka.TopicID(t.ID), Partition: at.Partition},
+				Version: p.Version, Offset: max(at.Offset, p.From)})
 		case err != nil:
 			return v, err
 		case end < t.Partitions[at.Partition].To:

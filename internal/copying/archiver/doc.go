@@ -1,2 +1,30 @@
-// Package archiver makes backups and restores.
+// Package archiver makes the backups of a cluster. The leader of each partition uploads it and deletes its old objects, and
+// the active controller makes restore points and lets them expire.
+//
+// What it is not: it decides neither what is uploaded nor what is deleted (catalog does), and restores nothing (restorer does).
+//
+// # Invariants
+//
+//  1. Nothing that serves a client waits for the store, but a trim while a point is being made, for trimWait at most.
+//  2. A partition has one upload at a time, until the metadata here shows what became of its manifest.
+//  3. A point notes log starts, then the offsets of groups, then high watermarks. In another order, a job's input would count as
+//     read although its results are not in the point.
+//  4. Whoever adds a point or deletes anything has just listed the points, and judged them by metadata that is newer.
+//  5. What the controller remembers may be lost at any time.
+//
+// # File map
+//
+//	service.go   what all parts share
+//	run.go       their goroutines
+//	reach.go     whether this broker can use the store
+//	uploader.go  which partitions are uploaded now
+//	offers.go    their manifests go to the controller together
+//	sweeper.go   a leader deletes, and looks for missing objects
+//	keeper.go    the controller's turn: ownership, expiry, purged topics
+//	point.go     making one
+//	groups.go    its offsets
+//	body.go      its topics, settings and users
+//	claim.go     archive init, claim and check
+//	calls.go     what commands and other brokers ask
+//	status.go    how the backups are
 package archiver

@@ -1,6 +1,8 @@
 package backup
 
 import (
+	"cmp"
+
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
@@ -30,9 +32,9 @@ const (
 const (
 	TellWork   Kind = "work"       // Work
 	TellWatch  Kind = "watch"      // Watch
-	TellMarks  Kind = "marks"      // Marks, of all that it leads
+	TellMarks  Kind = "marks"      // Number of the point, Metadata that it has to have: Marks, of all that it leads
 	TellGroups Kind = "groups"     // Number, a partition of __consumer_offsets: Groups
-	Reach      Kind = "reach"      // Wants
+	Reach      Kind = "reach"      // Number of the point, Wants
 	CheckHere  Kind = "check-here" // Choice.Archive: Checks
 	PointHere  Kind = "point-here" // as Point
 )
@@ -57,12 +59,13 @@ type Call struct {
 	Topics []string `json:"topics,omitzero"`
 	DryRun bool     `json:"dry_run,omitzero"`
 
-	Beside  bool            `json:"beside,omitzero"` // a new archive may begin where there are others
-	After   kafka.Timestamp `json:"after,omitzero"`
-	Place   Place           `json:"place,omitzero"`
-	Restore Wish            `json:"restore,omitzero"`
-	Number  int64           `json:"number,omitzero"`
-	Wants   []Want          `json:"wants,omitzero"`
+	Beside   bool            `json:"beside,omitzero"` // a new archive may begin where there are others
+	After    kafka.Timestamp `json:"after,omitzero"`
+	Place    Place           `json:"place,omitzero"`
+	Restore  Wish            `json:"restore,omitzero"`
+	Number   int64           `json:"number,omitzero"`
+	Metadata kafka.Offset    `json:"metadata,omitzero"`
+	Wants    []Want          `json:"wants,omitzero"`
 }
 
 // Wish is how topics are restored.
@@ -98,7 +101,7 @@ const (
 	Refused    objects.Cause = "refused"    // its text says what to do
 	Incomplete objects.Cause = "incomplete" // a partition of a point
 	Unreadable objects.Cause = "unreadable" // a log here
-	Waits      objects.Cause = "waits"      // a restore, for a leader, followers or room here
+	Waits      objects.Cause = "waits"      // for a leader, followers or room here; it is worth asking again
 )
 
 // Answer has the fields that the Kind names. With Error it may still have Archives and Checks.
@@ -136,17 +139,30 @@ type Note struct {
 	objects.Error
 }
 
+// Compare orders notes by their partitions.
+func (n Note) Compare(o Note) int {
+	return cmp.Or(cmp.Compare(n.Topic, o.Topic), cmp.Compare(n.Partition, o.Partition))
+}
+
 // NotesMax bounds each list of notes.
 const NotesMax = 100
 
 // Verified is a part of a verification. A partition is read up to its first damage.
 type Verified struct {
-	Next       Place  `json:"next"`
-	Done       bool   `json:"done,omitzero"`
-	Partitions int    `json:"partitions"` // that it has finished
-	Records    int64  `json:"records"`
-	Bytes      int64  `json:"bytes"`
-	Damaged    []Note `json:"damaged,omitzero"`
+	Next       Place     `json:"next"`
+	Done       bool      `json:"done,omitzero"`
+	Partitions int       `json:"partitions"` // that it has finished
+	Records    int64     `json:"records"`
+	Bytes      int64     `json:"bytes"`
+	Damaged    []Note    `json:"damaged,omitzero"`
+	Spoiled    []Spoiled `json:"-"` // one for each of Damaged
+}
+
+// Spoiled is where a manifest could not be read on.
+type Spoiled struct {
+	ID      kafka.TopicIDPartition
+	Version int64
+	Offset  kafka.Offset
 }
 
 // Checked is how one member has fared with the store.

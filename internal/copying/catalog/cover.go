@@ -50,6 +50,15 @@ func (c Cover) Want() Want {
 	return Want{Start: c.Start, End: c.End.High}
 }
 
+// Asks reports whether the leader has anything to do for it. m may be nil.
+func (c Cover) Asks(m *meta.Manifest) bool {
+	w := c.Want()
+	if m == nil {
+		return w.End > w.Start
+	}
+	return w.End > m.End || w.Start > m.Start
+}
+
 // Of judges a manifest, which may be nil. lostAt is meta.ForcedRecovery.LostAt. isFinal: no upload can complete it.
 func (c Cover) Of(m *meta.Manifest, lostAt kafka.LeaderEpoch) (p Partition, isFinal bool) {
 	start := c.start(m)

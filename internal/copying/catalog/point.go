@@ -39,6 +39,8 @@ func (h Head) IsComplete() bool { return h.Incomplete == 0 && h.Silent == 0 }
 type Body struct {
 	Topics []Topic `json:"topics"`
 	Groups []Group `json:"groups"`
+	// Defaults are those in force that decide what a topic keeps and takes.
+	Defaults map[string]string `json:"defaults,omitzero"`
 	// Settings are the dynamic ones of the whole cluster.
 	Settings map[string]string `json:"settings,omitzero"`
 	// Access are metadata records: credentials, ACLs, quotas and the settings of groups.
@@ -47,14 +49,12 @@ type Body struct {
 
 // Topic is one that is not internal.
 type Topic struct {
-	ID       TopicID `json:"id"`
-	Name     string  `json:"name"`
-	Deleted  bool    `json:"deleted,omitzero"`  // and not purged yet
-	Excluded bool    `json:"excluded,omitzero"` // by archive.enable=false: it cannot be restored
-	Replicas int     `json:"replicas"`
-	// Settings are its own, and Defaults those of the cluster that decide what it keeps and takes.
-	Settings   map[string]string `json:"settings,omitzero"`
-	Defaults   map[string]string `json:"defaults,omitzero"`
+	ID         TopicID           `json:"id"`
+	Name       string            `json:"name"`
+	Deleted    bool              `json:"deleted,omitzero"`  // and not purged yet
+	Excluded   bool              `json:"excluded,omitzero"` // by archive.enable=false: it cannot be restored
+	Replicas   int               `json:"replicas"`
+	Settings   map[string]string `json:"settings,omitzero"` // its own
 	Partitions []Partition       `json:"partitions"`
 }
 

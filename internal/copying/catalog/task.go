@@ -44,7 +44,8 @@ func (l Log) mustBeginAnew(m *meta.Manifest) bool {
 	return m == nil || !l.Fits || m.State == meta.Damaged || l.Start > m.End || l.reaped() > m.End
 }
 
-// Want is what a point asks of a partition: all below End, and nothing below Start any more.
+// Want is what a point asks of a partition: all below End, and nothing below Start any more. That may have been noted
+// before a forced recovery, so what the log still has stays.
 type Want struct{ Start, End kafka.Offset }
 
 // Action is what a task does to a manifest.
@@ -92,14 +93,14 @@ func Next(m *meta.Manifest, l Log, w Want, isQuiet bool, now kafka.Timestamp) Ta
 	case m != nil && isQuiet && l.used() > m.Used && l.Stable >= m.End && (m.Bytes > 2*l.Bytes || now-m.WholeAt > renewEvery):
 		t.Floor = m.End
 		return t
-	case m != nil && (min(w.End, l.Stable) > m.End || min(w.Start, max(l.Start, m.End)) > m.Start):
+	case m != nil && (min(w.End, l.Stable) > m.End || min(w.Start, l.Start) > m.Start):
 	case full > 0:
 		t.Chunks = full // the rest would make a small chunk
 	default:
 		return Task{}
 	}
 	if !l.mustBeginAnew(m) {
-		t.Action, t.Start, t.From = Extend, max(m.Start, min(w.Start, m.End)), m.End
+		t.Action, t.Start, t.From = Extend, max(m.Start, min(w.Start, l.Start)), m.End
 	}
 	return t
 }
@@ -122,7 +123,8 @@ func (t Task) Goal(chunks int, told compaction.Told, logEnd kafka.Offset) kafka.
 
 // Manifest is the record that follows m, without its object, offsets and bytes.
 func (t Task) Manifest(id kafka.TopicIDPartition, version int64, m *meta.Manifest, now kafka.Timestamp) meta.Manifest {
-	next := meta.Manifest{ID: id, Version: version, State: meta.Following, Epoch: t.Log.Epoch, WholeAt: now, Used: t.Log.used()}
+	next := meta.Manifest{ID: id, Version: version, State: meta.Following, Epoch: t.Log.Epoch,
+		Whole: version, WholeAt: now, Used: t.Log.used()}
 	if m != nil {
 		next.Break = m.Break
 	}
@@ -130,7 +132,7 @@ func (t Task) Manifest(id kafka.TopicIDPartition, version int64, m *meta.Manifes
 	case t.Action == Exclude:
 		next.State = meta.Excluded
 	case t.Action == Extend:
-		next.WholeAt, next.Used = m.WholeAt, m.Used
+		next.Whole, next.WholeAt, next.Used = m.Whole, m.WholeAt, m.Used
 	case !t.Log.Fits:
 		next.Break = version
 	}

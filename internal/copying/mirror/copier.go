@@ -26,6 +26,7 @@ type copier struct {
 	meter    meter
 	followed kafka.Offset // the metadata that its replicas are made of; of the goroutine that follows it
 	said     source.Cause // of the router
+	restored Records      // of the router
 
 	mu       sync.Mutex
 	replicas map[kafka.TopicIDPartition]*replica // replaced, and never changed in place
@@ -137,7 +138,7 @@ func (c *copier) assign(ctx context.Context, list []*replica) (left []*replica) 
 	ctx, cancel := c.s.within(ctx)
 	defer cancel()
 	var cluster source.Cluster
-	from, err := c.s.source(c.name)
+	from, err := c.records()
 	if err == nil {
 		cluster, err = from.Describe(ctx, topicsOf(list))
 	}
@@ -157,6 +158,17 @@ func (c *copier) assign(ctx context.Context, list []*replica) (left []*replica) 
 	}
 	c.say(left)
 	return left
+}
+
+// records is the source. A restore has its own, which goes with the copier.
+func (c *copier) records() (_ Records, err error) {
+	if !meta.IsRestoreLink(c.name) {
+		return c.s.source(c.name)
+	}
+	if c.restored == nil {
+		c.restored, err = c.s.o.Restored(c.name)
+	}
+	return c.restored, err
 }
 
 // say logs a cause once, however many partitions have it and however often they try.
@@ -180,7 +192,7 @@ func topicsOf(list []*replica) []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-func (c *copier) enter(from Source, key laneKey, r *replica) *source.Error {
+func (c *copier) enter(from Records, key laneKey, r *replica) *source.Error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	l := c.lanes[key]

@@ -186,7 +186,7 @@ func (k *keeper) alter(ctx context.Context, l meta.Link, v survey) (listed []lin
 		}
 		adopts := t.Mirror.SourceID.IsZero() && !there.ID.IsZero()
 		if adopts && progress == nil {
-			progress, _ = k.s.progress(ctx, image, l.Name)
+			progress, _ = k.s.Progress(ctx, image, l.Name)
 		}
 		if adopts && !hasPassed(t, progress) { // it may be the id of another topic of that name
 			continue

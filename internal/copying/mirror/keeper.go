@@ -174,7 +174,7 @@ func (k *keeper) await(ctx context.Context, r *rounds.Round, l meta.Link, pause 
 		return source.Errorf(source.Failed, "the link or its topics have changed during the round")
 	}
 	asked := k.s.o.Clock.Now()
-	progress, _ := k.s.progress(ctx, image, k.name)
+	progress, _ := k.s.Progress(ctx, image, k.name)
 	waitsFor := r.Look(progress, asked)
 	k.note(func(w *link.Watch) { w.WaitsFor, w.Trouble = firstNotes(waitsFor), nil })
 	return nil

@@ -46,13 +46,13 @@ func (s *Service) follow(ctx context.Context, group *sync.WaitGroup, image *meta
 		if s.copiers[name] == nil {
 			s.copiers[name] = s.startCopier(ctx, group, name)
 		}
-		if s.keepers[name] == nil && keeps {
+		if copiers = append(copiers, s.copiers[name]); !keeps || meta.IsRestoreLink(name) { // a point never changes
+			continue
+		}
+		if s.keepers[name] == nil {
 			s.keepers[name] = s.startKeeper(ctx, group, name)
 		}
-		if keeps {
-			s.keepers[name].see(image.Link(name))
-		}
-		copiers = append(copiers, s.copiers[name])
+		s.keepers[name].see(image.Link(name))
 	}
 	return copiers
 }

@@ -50,6 +50,8 @@ type Options struct {
 	Clean func(*partition.Partition)
 	// Open makes the source of a link from its properties. It does not connect.
 	Open func(properties []config.Setting) (Source, error)
+	// Restored is the source of the link of a restore.
+	Restored func(link string) (Records, error)
 }
 
 // Service is the links of one broker. It is safe for concurrent use.

@@ -9,11 +9,19 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Source is another cluster; *remote.Source is the real one. Its errors have a cause, see source.ErrorOf. It is safe for
-// concurrent use.
-type Source interface {
+// Records is all that copying needs of a source, which may be a restore point. Its errors have a cause, see source.ErrorOf.
+// It is safe for concurrent use.
+type Records interface {
 	// Describe asks anew for some topics, or with none for all.
 	Describe(ctx context.Context, topics []string) (source.Cluster, error)
+	// Reader connects at its first use. byID: every topic that it is asked for has one.
+	Reader(address string, byID bool) (Reader, error)
+	Close()
+}
+
+// Source is another cluster; *remote.Source is the real one.
+type Source interface {
+	Records
 	// Settings are those in effect. A topic that does not tell them has no entry.
 	Settings(ctx context.Context, topics []string) (map[string]map[string]string, error)
 	// Offsets takes the number of partitions of each topic.
@@ -22,9 +30,6 @@ type Source interface {
 	Groups(ctx context.Context, names []string, exact bool) ([]source.Group, error)
 	Sizes(ctx context.Context, topics map[string]int) (map[string]int64, error)
 	Access(ctx context.Context) (source.Access, error)
-	// Reader connects at its first use. byID: every topic that it is asked for has one.
-	Reader(address string, byID bool) (Reader, error)
-	Close()
 }
 
 // Reader fetches from one broker of a source. It is for one goroutine.

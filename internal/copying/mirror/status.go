@@ -16,9 +16,9 @@ import (
 // tellWait leaves a report, which has 2.5 s in all, the time to say who is silent.
 const tellWait = 1500 * time.Millisecond
 
-// progress asks the leaders of a link's partitions, and adds what the metadata says has diverged. A partition has no entry
+// Progress asks the leaders of a link's partitions, and adds what the metadata says has diverged. A partition has no entry
 // if the leader of its present epoch has not answered. rate is that of all brokers.
-func (s *Service) progress(ctx context.Context, image *meta.Image, name string) (_ map[kafka.TopicIDPartition]link.Progress, rate int64) {
+func (s *Service) Progress(ctx context.Context, image *meta.Image, name string) (_ map[kafka.TopicIDPartition]link.Progress, rate int64) {
 	all, leaders := map[kafka.TopicIDPartition]link.Progress{}, map[kafka.BrokerID]bool{}
 	for _, t := range mirrorsOf(image, name) {
 		for _, p := range t.Partitions {
@@ -73,7 +73,7 @@ func (s *Service) Status(ctx context.Context, name string) link.Links {
 		return image.Link(n) != nil
 	})}
 	links := map[int]*meta.Link{}
-	for l := range image.Links() {
+	for l := range image.ClusterLinks() {
 		if name == "" || l.Name == name {
 			links[len(all.Links)] = l
 			all.Links = append(all.Links, link.Status{})
@@ -96,7 +96,7 @@ func (s *Service) Outline(l *meta.Link) link.Status {
 
 func (s *Service) statusOf(ctx context.Context, image *meta.Image, l *meta.Link) link.Status {
 	status := s.Outline(l)
-	progress, rate := s.progress(ctx, image, l.Name)
+	progress, rate := s.Progress(ctx, image, l.Name)
 	status.Rate = rate
 	ctx, cancel := clock.Within(ctx, s.o.Clock, tellWait/2)
 	defer cancel()

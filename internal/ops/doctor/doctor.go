@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// Survey gathers the facts of some topics, or of all, with their writers and links.
+// Survey gathers the facts of some topics, or of all, with their writers, links and backups.
 func Survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string) (risk.Cluster, error) {
 	s, m, err := a.Survey(ctx, adm, topics...)
 	if err != nil {
@@ -26,6 +26,8 @@ func Survey(ctx context.Context, a *ops.Conn, adm *kadm.Client, topics []string)
 	addWriters(ctx, s.Doors(), &facts)
 	links, err := s.Mirrors(ctx, a)
 	addMirrors(&facts, links, err)
+	troubles, err := s.Backups(ctx, a)
+	addBackups(&facts, troubles, err)
 	return facts, nil
 }
 

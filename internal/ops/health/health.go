@@ -61,11 +61,13 @@ func JudgeOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client) (Health, erro
 	}
 	ofLinks, linksMayPass := ofMirrors(s.Mirrors(ctx, a))
 	linksMayPass = linksMayPass && v.Well() // a broker that is down does not answer the next time either
-	v.Reasons = append(v.Reasons, ofLinks...)
+	ofArchive, archiveMayPass := ofBackups(s.Backups(ctx, a))
+	archiveMayPass = archiveMayPass && v.Well()
+	v.Reasons = slices.Concat(v.Reasons, ofLinks, ofArchive)
 	return Health{Healthy: v.Well(), Reasons: v.Of(verdict.Problem, verdict.Unknown), Warnings: v.Of(verdict.Warning),
 		Brokers: s.LiveBrokers(), Topics: max(len(m.Topics), s.Topics()), Partitions: len(s.Partitions),
 		Leaderless: v.Leaderless, Refusing: v.Refusing, UnderReplicated: v.UnderReplicated, Seen: &s.Cluster, Metadata: m,
-		mayPass: v.Refusing > 0 || s.HasNewcomer() || s.Shifted || linksMayPass ||
+		mayPass: v.Refusing > 0 || s.HasNewcomer() || s.Shifted || linksMayPass || archiveMayPass ||
 			slices.ContainsFunc(s.Partitions, func(p verdict.Partition) bool { return p.MinISR == 0 && !s.Foreign }),
 	}, nil
 }

@@ -87,7 +87,7 @@ func (OS) Stat(name string) (Info, error) {
 	if err != nil {
 		return Info{}, mapError(err)
 	}
-	return Info{Size: s.Size(), IsDir: s.IsDir(), Shared: shared(s), Modified: s.ModTime(), Inode: inodeOf(s)}, nil
+	return Info{Size: s.Size(), IsDir: s.IsDir(), Shared: shared(s), Modified: s.ModTime(), Inode: inodeOf(s), Device: deviceOf(s)}, nil
 }
 
 // SyncDir implements FS.

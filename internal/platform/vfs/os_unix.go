@@ -57,6 +57,13 @@ func ownerOf(info os.FileInfo) (owner, group uint32, known bool) {
 	return s.Uid, s.Gid, true
 }
 
+func deviceOf(info os.FileInfo) uint64 {
+	if s, ok := info.Sys().(*syscall.Stat_t); ok {
+		return uint64(s.Dev) //nolint:unconvert // it is an int32 on macOS
+	}
+	return 0
+}
+
 func inodeOf(info os.FileInfo) uint64 {
 	if s, ok := info.Sys().(*syscall.Stat_t); ok {
 		return s.Ino

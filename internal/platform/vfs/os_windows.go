@@ -47,6 +47,8 @@ func readAtOnce(int, int64) error       { return errors.ErrUnsupported }
 func readAhead(int, int64, int64) error { return errors.ErrUnsupported }
 func dropCache(int, int64, int64) error { return errors.ErrUnsupported }
 
+func deviceOf(os.FileInfo) uint64 { return 0 }
+
 func inodeOf(os.FileInfo) uint64 { return 0 }
 
 func hasNoLinks(os.FileInfo) bool { return false }

@@ -112,6 +112,8 @@ type Info struct {
 	Modified time.Time
 	// Inode tells a file from a copy of it; 0: unknown.
 	Inode uint64
+	// Device tells its file system from others; 0: unknown.
+	Device uint64
 }
 
 // File is an open file. Methods are safe for concurrent use on disjoint ranges.

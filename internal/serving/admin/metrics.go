@@ -48,6 +48,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	for i := range v.Links {
 		e.link(&v.Links[i])
 	}
+	e.archive(v.Archive, &v.ArchiveWork)
 	e.replicaManager(&v)
 }
 

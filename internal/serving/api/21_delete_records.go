@@ -39,6 +39,7 @@ func (a *API) deleteRecords(r *Request) (*Reply, Pending) {
 	compacting := a.newCompacting(r, &q)
 	return nil, a.later(r, time.Duration(q.TimeoutMillis)*time.Millisecond, func(ctx context.Context) wire.Message {
 		out := wire.NewDeleteRecordsResponse()
+		a.archiveBeforeTrims(ctx, r, &q)
 		releases := a.releasesFor(ctx, r, &q)
 		var trims []trimming
 		for i := range q.Topics {

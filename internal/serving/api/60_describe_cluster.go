@@ -7,7 +7,8 @@ package api
 // Deviations from Apache Kafka:
 //   - Authorised operations on the cluster do not include ClusterAction, which only
 //     brokers perform.
-//   - With a tag of ours it answers how a member is (report.go), and with another a call about a link (links.go).
+//   - With a tag of ours it answers how a member is (report.go), and with others a call about a link (links.go) or
+//     the archive (archive.go).
 
 import (
 	"holdfast/internal/protocol/kafka"
@@ -30,6 +31,9 @@ func (a *API) describeCluster(r *Request) (*Reply, Pending) {
 	}
 	if len(q.Call) > 0 && a.o.Links != nil {
 		return a.callLink(r, &q)
+	}
+	if len(q.Backup) > 0 && a.o.Archiver != nil {
+		return a.callArchive(r, &q)
 	}
 	out := wire.NewDescribeClusterResponse()
 	switch q.EndpointType {

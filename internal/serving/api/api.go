@@ -265,6 +265,8 @@ type Options struct {
 	Reporter Reporter
 	// Links answers calls about links; nil: there are none.
 	Links Links
+	// Archiver answers calls about the archive; nil: there is none.
+	Archiver Archiver
 	// Refusal says why brokers cannot be emptied as the cluster is; empty: they can. Nil: only the controller checks.
 	Refusal func(context.Context, controller.MarkBrokers) (string, error)
 }

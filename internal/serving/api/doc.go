@@ -77,5 +77,6 @@
 //	fetch_reply.go    replies of Fetch, encoded by hand
 //	hints.go          who leads what somebody asked us for (KIP-951)
 //	NN_*.go           one API each
+//	archive.go  calls about backups and restores
 //	links.go          calls about links to other clusters
 package api

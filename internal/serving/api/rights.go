@@ -120,6 +120,7 @@ var rights = []right{
 	{wire.KeyUpdateFeatures, "", access.Alter, access.Cluster, 0},
 	{wire.KeyDescribeCluster, "", access.Describe, access.Cluster, 0}, // for reports, and what it says about rights
 	{wire.KeyDescribeCluster, "Link", access.Alter, access.Cluster, security},
+	{wire.KeyDescribeCluster, "Archive", access.Alter, access.Cluster, security},
 	{wire.KeyDescribeCluster, "Promote", access.Alter, access.Cluster, 0},
 	{wire.KeyDescribeProducers, "Topics", access.Read, access.Topic, 0},
 	{wire.KeyUnregisterBroker, "", access.Alter, access.Cluster, 0},

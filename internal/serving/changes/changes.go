@@ -51,6 +51,8 @@ func By(command controller.Command, reply *controller.Reply, failed kafka.ErrorC
 		}
 	case controller.CreateMirrors, controller.SetLink, controller.RemoveLink, controller.PromoteMirrors:
 		changedLinks(c, reply, add)
+	case controller.TakeArchive, controller.BeginRestore, controller.EndRestore:
+		changedArchive(c, reply, add)
 	case controller.AlterACLs:
 		changedRules(c, reply, add)
 	case controller.AlterCredentials:

@@ -16,6 +16,8 @@ import (
 type Directory struct {
 	FS   vfs.FS
 	Root string
+	// DataDir is that of the broker, in which no archive begins; empty: there is none.
+	DataDir string
 }
 
 // Put implements Store. It looks at the marker before and after: what is written beside a mount is in no backup.
@@ -24,6 +26,9 @@ func (d Directory) Put(_ context.Context, name string, content []byte) error {
 	proof := path.Join(top, Marker)
 	if rest == Marker {
 		proof = ""
+	}
+	if proof == "" && d.isInDataDir() {
+		return Errorf(NoSettings, "%s lies in the data directory, and would be lost with it; choose a directory on another disk", d.Root)
 	}
 	if err := d.isMounted(proof); err != nil {
 		return err
@@ -36,6 +41,33 @@ func (d Directory) Put(_ context.Context, name string, content []byte) error {
 		return d.failure("write", name, err)
 	}
 	return d.isMounted(proof)
+}
+
+// isInDataDir goes upwards by "..", which follows links.
+func (d Directory) isInDataDir() bool {
+	data, err := d.FS.Stat(d.DataDir)
+	if d.DataDir == "" || err != nil {
+		return false
+	}
+	for dir, n := d.Root, 0; n < 32 && data.Inode != 0; dir, n = dir+"/..", n+1 {
+		if above, err := d.FS.Stat(dir); err == nil && above.Inode == data.Inode && above.Device == data.Device {
+			return true
+		}
+	}
+	return strings.HasPrefix(d.Root+"/", path.Clean(d.DataDir)+"/")
+}
+
+// SharesDisk is the warning of a directory.
+const SharesDisk = "the store is on the disk of the data directory, and is lost with it; mount another disk there, or use S3"
+
+// Warnings implements Warner.
+func (d Directory) Warnings(context.Context) []string {
+	data, err1 := d.FS.Stat(d.DataDir)
+	root, err2 := d.FS.Stat(d.Root)
+	if err1 != nil || err2 != nil || root.Device == 0 || root.Device != data.Device {
+		return nil
+	}
+	return []string{SharesDisk}
 }
 
 // makeParents syncs them every time. One that exists may have been made by a put that has not come so far.

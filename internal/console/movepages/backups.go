@@ -1,0 +1,41 @@
+package movepages
+
+import (
+	"slices"
+	"time"
+
+	"holdfast/internal/console"
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/ops/backups"
+	"holdfast/internal/serving/admin"
+)
+
+// backupsEvery is long, because every broker is asked.
+const backupsEvery = 5 * time.Second
+
+type backupsPage struct {
+	report[backup.Status]
+	Troubles []backups.Trouble
+	Backlog  int64
+	Restores []backup.Restoration // the newest first
+	Here     string               // the flag that leads a command to this cluster
+}
+
+func showBackups(r *console.Request) error {
+	got, err := reportOf[backup.Status](r, admin.ArchiveRoute, backupsEvery)
+	if err != nil {
+		return err
+	}
+	page := backupsPage{report: got, Here: flagHere(r)}
+	if s := got.Value; s != nil {
+		page.Troubles, page.Restores = backups.Troubles(*s), slices.Clone(s.Restores)
+		slices.Reverse(page.Restores)
+		for _, w := range s.Brokers {
+			page.Backlog += w.Backlog
+		}
+	}
+	return r.Render(console.Page{Title: "Backups", Template: "backups", Data: page, Live: backupsEvery,
+		Lead: "Restore points in the archive, and the restores of this cluster."})
+}
+
+var backupTones = map[backups.Severity]string{backups.Problem: "bad", backups.Warning: "warn", backups.Passing: "info"}

@@ -1,0 +1,55 @@
+package archive
+
+import (
+	"sync"
+
+	"holdfast/internal/config"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
+)
+
+// Stores are those that the file of one broker names. The fields are set. It is safe for concurrent use.
+type Stores struct {
+	DataDir string
+	Self    kafka.BrokerID
+	Config  *config.Broker
+	Env     env.Env
+
+	mu      sync.Mutex
+	readers map[string]*Reader
+}
+
+// Reader is that of archive.url for the empty name. Files that it needs are read again after a failure.
+func (s *Stores) Reader(name string) (*Reader, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if r := s.readers[name]; r != nil {
+		return r, nil
+	}
+	settings, has := s.Config.Archive.Store(name)
+	if key := config.ArchiveURLKey; !has {
+		if name != "" {
+			key = config.StorePrefix + name[:min(len(name), 63)] + ".url"
+		}
+		return nil, objects.Errorf(objects.NoSettings, "broker %d has no %s", s.Self, key)
+	}
+	store, err := open(settings, s.Env, s.DataDir)
+	if err != nil {
+		return nil, err
+	}
+	if s.readers == nil {
+		s.readers = map[string]*Reader{}
+	}
+	s.readers[name] = &Reader{Store: store, Clock: s.Env.Clock}
+	return s.readers[name], nil
+}
+
+// Archive is one in a store. It does not call that.
+func (s *Stores) Archive(store, id string) (Archive, error) {
+	r, err := s.Reader(store)
+	if err != nil {
+		return Archive{}, err
+	}
+	return Archive{r.Store, id}, nil
+}

@@ -1,0 +1,179 @@
+package archiver
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/peer"
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/mirror"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/storage/objects"
+)
+
+// answerLimit leaves a call, which has a minute, the time to say that the store hangs.
+const answerLimit = 2*askLimit + askLimit/2
+
+// Answer answers a call whose sender has the right to it. submit gives commands in the sender's name.
+func (s *Service) Answer(ctx context.Context, call backup.Call, submit mirror.Submit) (a backup.Answer) {
+	ctx, cancel := s.within(ctx, answerLimit)
+	defer cancel()
+	var err error
+	switch call.Kind {
+	case backup.List, backup.Show, backup.Verify:
+		return s.read(ctx, call)
+	case backup.Init:
+		a, err = s.begin(ctx, call, submit)
+	case backup.Claim:
+		a, err = s.claim(ctx, call, submit)
+	case backup.Check:
+		image := s.o.Quorum.Image()
+		a.Archive = ownID(image)
+		a.Checks, err = s.check(ctx, image, a.Archive)
+	case backup.Point:
+		call.Kind = backup.PointHere
+		return s.call(ctx, s.o.Quorum.Describe().Leader, call)
+	case backup.Restore:
+		a.Plan, err = s.o.Restorer.Begin(ctx, call, submit)
+	case backup.Finish:
+		a.Lacking, err = s.o.Restorer.Finish(ctx, call, submit)
+	default:
+		a, err = s.answerBroker(ctx, call)
+	}
+	a.Error = objects.ErrorOf(err)
+	return a
+}
+
+func (s *Service) answerBroker(ctx context.Context, call backup.Call) (a backup.Answer, err error) {
+	switch call.Kind {
+	case backup.TellWork:
+		a.Work = s.Work()
+	case backup.TellWatch:
+		a.Watch, err = s.watch()
+	case backup.TellMarks:
+		a.Marks, err = s.marks(ctx, call)
+	case backup.TellGroups:
+		a.Groups, err = s.groupsHere(ctx, kafka.PartitionIndex(call.Number))
+	case backup.Reach:
+		s.uploader.noteMaking(call.Number)
+		s.uploader.want(call.Wants)
+	case backup.CheckHere:
+		a.Checks = []backup.Checked{s.checkHere(ctx, call.Choice.Archive)}
+	case backup.PointHere:
+		a, err = s.askPoint(call.After)
+	default:
+		err = fmt.Errorf("broker %d does not know the call %.40q, because it runs an older version", s.o.Self, call.Kind)
+	}
+	return a, err
+}
+
+// read has the partitions uploaded anew in which a verification of the cluster's own archive finds damage. Later points have the
+// same chunks.
+func (s *Service) read(ctx context.Context, call backup.Call) backup.Answer {
+	r, err := s.o.Stores.Reader(call.Choice.Store)
+	if err != nil {
+		return backup.Answer{Error: objects.ErrorOf(err)}
+	}
+	image, own := s.o.Quorum.Image(), ""
+	if call.Choice.Store == "" {
+		own = ownID(image)
+	}
+	a := r.Answer(ctx, call, own)
+	if a.Archive != own || !image.Archive().IsOwned() || len(a.Verified.Damaged) == 0 {
+		return a
+	}
+	claim := controller.ClaimOf(image.Archive())
+	for i, x := range a.Verified.Spoiled {
+		if m := image.Manifest(x.ID); m != nil && x.Offset >= m.Start {
+			s.distrust(ctx, claim, &meta.Manifest{ID: x.ID, Version: x.Version}, &a.Verified.Damaged[i].Error)
+		}
+	}
+	return a
+}
+
+func (s *Service) askPoint(after kafka.Timestamp) (a backup.Answer, _ error) {
+	switch of := s.o.Quorum.Image().Archive(); {
+	case of == nil:
+		return a, refuse("the cluster has no archive; set archive.url on every broker, and run `holdfast archive init`")
+	case !of.IsOwned():
+		return a, refuse("this cluster only reads archive %s (%s); `holdfast archive claim` makes it the owner", of.ID, of.Ownership)
+	case !s.isController():
+		return a, s.notController()
+	}
+	if a.After = after; after == 0 || after > s.stamp() {
+		a.After = s.stamp()
+	}
+	a.Point = s.keeper.ask(a.After)
+	return a, nil
+}
+
+func (s *Service) notController() error {
+	return objects.Errorf(backup.Waits, "broker %d is no longer the active controller", s.o.Self)
+}
+
+// marks are made by metadata that is no older than the controller's.
+func (s *Service) marks(ctx context.Context, call backup.Call) (marks []backup.Mark, _ error) {
+	s.uploader.noteMaking(call.Number) // first: a trim from now on uploads what it deletes
+	ctx, cancel := s.within(ctx, startsWait/2)
+	defer cancel()
+	if err := s.o.Broker.AwaitApplied(ctx, call.Metadata); err != nil {
+		return nil, err
+	}
+	image := s.o.Quorum.Image()
+	s.eachLed(image, func(_ *meta.Topic, state meta.Partition) {
+		x, leads := s.see(image, state)
+		mark := catalog.Mark{Epoch: x.log.Epoch, Start: x.log.Start, High: x.log.High, Fits: x.log.Fits}
+		if x.manifest != nil {
+			mark.Version = x.manifest.Version
+		}
+		if leads {
+			marks = append(marks, backup.Mark{ID: idOf(state), Mark: mark})
+		}
+	})
+	return marks, nil
+}
+
+// call has a member answer, which may be this one.
+func (s *Service) call(ctx context.Context, to kafka.BrokerID, call backup.Call) (a backup.Answer) {
+	limit, purpose := startsWait, peer.Archive
+	switch call.Kind { // a connection answers in order
+	case backup.TellWork, backup.TellWatch, backup.PointHere:
+		purpose = peer.Report
+	case backup.CheckHere:
+		limit, purpose = askLimit, peer.Mirror
+	}
+	ctx, cancel := s.within(ctx, limit)
+	defer cancel()
+	switch to {
+	case kafka.NoBroker:
+		return backup.Answer{Error: objects.Errorf(backup.Waits, "there is no leader to ask")}
+	case s.o.Self:
+		return s.Answer(ctx, call, nil)
+	}
+	q, response := wire.NewDescribeClusterRequest(), wire.NewDescribeClusterResponse()
+	var err error
+	if q.Backup, err = json.Marshal(call); err == nil {
+		err = s.o.Send(ctx, to, purpose, &q, &response)
+	}
+	if err == nil && response.ErrorCode != 0 {
+		err = kafka.ErrorCode(response.ErrorCode)
+	}
+	if err == nil {
+		err = json.Unmarshal(response.Report, &a)
+	}
+	if err != nil {
+		return backup.Answer{Error: objects.Errorf(backup.Waits, "ask broker %d: %v", to, err)}
+	}
+	return a
+}
+
+func sortNotes(notes []backup.Note) []backup.Note {
+	slices.SortFunc(notes, backup.Note.Compare)
+	return notes
+}

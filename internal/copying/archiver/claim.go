@@ -1,0 +1,183 @@
+package archiver
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/mirror"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
+)
+
+// ownID is empty before `archive init`.
+func ownID(image *meta.Image) string {
+	if a := image.Archive(); a != nil {
+		return a.ID
+	}
+	return ""
+}
+
+// forOrder returns the store and current metadata, to begin or claim an archive with.
+func (s *Service) forOrder(ctx context.Context) (*archive.Reader, *meta.Image, error) {
+	r, err := s.o.Stores.Reader("")
+	if err != nil {
+		return nil, nil, err
+	}
+	image, err := s.current(ctx)
+	if err == nil && image.FeatureLevel() < meta.LevelArchive {
+		err = refuse("an archive needs feature level %d, but the cluster is at %d: when every broker runs this version, run "+
+			"`holdfast cluster upgrade`", meta.LevelArchive, image.FeatureLevel())
+	}
+	return r, image, err
+}
+
+// begin is `archive init`. A cluster that owns an archive in this store keeps it.
+func (s *Service) begin(ctx context.Context, call backup.Call, submit mirror.Submit) (answer backup.Answer, _ error) {
+	r, image, err := s.forOrder(ctx)
+	if err != nil {
+		return answer, err
+	}
+	if answer.Archives, err = archive.All(ctx, r.Store); err != nil {
+		return answer, err
+	}
+	had := image.Archive()
+	isThere := slices.ContainsFunc(answer.Archives, func(m catalog.Marker) bool { return m.ID == ownID(image) })
+	switch {
+	case isThere && had.IsOwned():
+		answer.Archive = had.ID
+		answer.Checks, err = s.check(ctx, image, had.ID)
+		return answer, err
+	case call.Beside:
+	case had != nil && !isThere:
+		return answer, objects.Errorf(objects.NoStore, "the store does not have this cluster's archive %s; if it is meant to be "+
+			"another store, `holdfast archive init --beside` begins a new archive there", had.ID)
+	case len(answer.Archives) > 0:
+		return answer, refuse("the store has an archive already: %s. `holdfast archive restore --all` restores it here, `holdfast "+
+			"archive claim` goes on with it, and `holdfast archive init --beside` begins another one", archive.Describe(answer.Archives))
+	}
+	if call.DryRun {
+		answer.Checks, err = s.check(ctx, image, "")
+		return answer, err
+	}
+	a := archive.Archive{Store: r.Store, ID: catalog.ArchiveID(s.o.Env.Rand.Uint64())}
+	if err := a.Begin(ctx, image.ClusterID(), s.stamp()); err != nil {
+		return answer, err
+	}
+	if answer.Checks, err = s.check(ctx, image, a.ID); err != nil {
+		return answer, err
+	}
+	answer.Archive = a.ID
+	return answer, s.take(ctx, a, 1, image, submit)
+}
+
+// claim makes this cluster the owner of an archive that exists.
+func (s *Service) claim(ctx context.Context, call backup.Call, submit mirror.Submit) (answer backup.Answer, _ error) {
+	r, image, err := s.forOrder(ctx)
+	if err != nil {
+		return answer, err
+	}
+	a, err := r.Archive(ctx, call.Choice.Archive, ownID(image))
+	if err != nil {
+		return answer, err
+	}
+	roll, err := a.Roll(ctx)
+	if err == nil {
+		image, err = s.current(ctx)
+	}
+	if err != nil {
+		return answer, err
+	}
+	generation := roll.Generation()
+	if had := image.Archive(); had != nil && had.ID == a.ID {
+		if generation = max(generation, had.Generation); had.IsOwned() && roll.Generation() == had.Generation && roll.Ownership(image) == meta.Owner {
+			return answer, refuse("this cluster owns archive %s already", a.ID)
+		}
+	}
+	if answer = r.Answer(ctx, backup.Call{Kind: backup.List}, a.ID); answer.Error != nil {
+		return answer, answer.Error
+	}
+	if call.DryRun {
+		return answer, nil
+	}
+	if answer.Checks, err = s.check(ctx, image, a.ID); err != nil {
+		return answer, err
+	}
+	return answer, s.take(ctx, a, generation+1, image, submit)
+}
+
+// take stores the claim first, so that the former owner has stopped before this one begins.
+func (s *Service) take(ctx context.Context, a archive.Archive, generation int64, image *meta.Image, submit mirror.Submit) error {
+	command := controller.TakeArchive{Claim: controller.Claim{Archive: a.ID, Generation: generation},
+		Random: catalog.Random(s.o.Env.Rand.Uint64()), At: s.stamp()}
+	if had := image.Archive(); had != nil {
+		command.Replaces = controller.ClaimOf(had)
+	}
+	if err := a.Note(ctx, catalog.KindClaim, generation, command.Random, image.ClusterID()); err != nil {
+		return err
+	}
+	_, err := submit(ctx, command)
+	return err
+}
+
+// check has every member try an archive, or without one the store. The error is that of the first that fails.
+func (s *Service) check(ctx context.Context, image *meta.Image, id string) (all []backup.Checked, _ error) {
+	members := map[kafka.BrokerID]*meta.Broker{}
+	for _, b := range image.Brokers() {
+		members[b.ID] = b
+	}
+	var mu sync.Mutex
+	sideBySide(members, func(to kafka.BrokerID, b *meta.Broker) {
+		checked := backup.Checked{Broker: to, Warnings: []string{"it is down, and was not asked; check again when it is back"}}
+		if !b.Fenced {
+			answer := s.call(ctx, to, backup.Call{Kind: backup.CheckHere, Choice: backup.Choice{Archive: id}})
+			if checked = (backup.Checked{Broker: to, Error: answer.Error}); len(answer.Checks) == 1 {
+				checked = answer.Checks[0]
+			}
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		all = append(all, checked)
+	})
+	slices.SortFunc(all, func(x, y backup.Checked) int { return cmp.Compare(x.Broker, y.Broker) })
+	for _, c := range all {
+		if c.Error != nil {
+			return all, fmt.Errorf("broker %d cannot use the store: %w", c.Broker, c.Error)
+		}
+	}
+	return all, nil
+}
+
+// checkHere only reads a store in which no archive is named.
+func (s *Service) checkHere(ctx context.Context, id string) backup.Checked {
+	ctx, cancel := s.within(ctx, checkLimit)
+	defer cancel()
+	settings, _ := s.o.Stores.Config.Archive.Store("")
+	checked := backup.Checked{Broker: s.o.Self, URL: settings.URL}
+	a, err := s.o.Stores.Archive("", id)
+	switch {
+	case err != nil:
+	case id == "":
+		_, err = archive.All(ctx, a.Store)
+	default:
+		err = a.Check(ctx, s.o.Env.Rand)
+	}
+	if checked.Error = objects.ErrorOf(err); err == nil {
+		checked.Warnings = a.Store.(objects.Warner).Warnings(ctx)
+	}
+	return checked
+}
+
+// sharesDisk: that is all that a directory warns of.
+func (s *Service) sharesDisk(ctx context.Context) bool {
+	settings, _ := s.o.Stores.Config.Archive.Store("")
+	r, err := s.o.Stores.Reader("")
+	return err == nil && settings.Directory != "" && slices.Contains(r.Store.(objects.Warner).Warnings(ctx), objects.SharesDisk)
+}

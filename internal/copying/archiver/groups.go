@@ -1,0 +1,105 @@
+package archiver
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/group"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/purgatory"
+)
+
+// groupsWait is how long a point waits for a coordinator. It outlasts an election and a load.
+const groupsWait = 20 * time.Second
+
+// groups asks every coordinator. The groups of one that stays silent keep the offsets of the last point: those are behind,
+// so that work is repeated and none is skipped.
+func (s *Service) groups(ctx context.Context, a archive.Archive) (all []catalog.Group, silent int, _ error) {
+	offsets := s.o.Quorum.Image().TopicByName(kafka.OffsetsTopic)
+	if offsets == nil {
+		return nil, 0, nil
+	}
+	untold := map[kafka.PartitionIndex]bool{}
+	for _, p := range offsets.Partitions {
+		untold[p.Index] = true
+	}
+	for began := s.now(); ; {
+		all = append(all, s.askCoordinators(ctx, untold)...)
+		if len(untold) == 0 || s.now().Sub(began) >= groupsWait || !s.wait(ctx, askPause/4, nil) {
+			break
+		}
+	}
+	if newest := newestStored(s.o.Quorum.Image()); len(untold) > 0 && newest != nil {
+		last, err := a.Point(ctx, newest.ID)
+		if err != nil && !archive.IsDamage(err) { // else the new point has none, and says so
+			return nil, 0, fmt.Errorf("read the offsets of the last point: %w", err)
+		}
+		for i := 0; last != nil && i < len(last.Body.Groups); i++ {
+			if g := last.Body.Groups[i]; untold[coord.PartitionOf(g.Name, len(offsets.Partitions))] {
+				all = append(all, g)
+			}
+		}
+	}
+	slices.SortFunc(all, func(x, y catalog.Group) int { return strings.Compare(x.Name, y.Name) })
+	return all, len(untold), nil
+}
+
+// askCoordinators takes those out of untold that have answered.
+func (s *Service) askCoordinators(ctx context.Context, untold map[kafka.PartitionIndex]bool) (all []catalog.Group) {
+	byLeader := map[kafka.BrokerID][]meta.Partition{}
+	for _, p := range s.o.Quorum.Image().TopicByName(kafka.OffsetsTopic).Partitions {
+		if untold[p.Index] {
+			byLeader[p.Leader] = append(byLeader[p.Leader], p)
+		}
+	}
+	var mu sync.Mutex
+	ctx, cancel := s.within(ctx, groupsWait/2)
+	defer cancel()
+	sideBySide(byLeader, func(to kafka.BrokerID, shards []meta.Partition) {
+		for _, p := range shards {
+			answer := s.call(ctx, to, backup.Call{Kind: backup.TellGroups, Number: int64(p.Index)})
+			mu.Lock()
+			if answer.Error == nil {
+				all = append(all, answer.Groups...)
+				delete(untold, p.Index)
+			}
+			mu.Unlock()
+		}
+	})
+	return all
+}
+
+// groupsHere are those of one partition of __consumer_offsets.
+func (s *Service) groupsHere(ctx context.Context, index kafka.PartitionIndex) (all []catalog.Group, _ error) {
+	answered := make(chan struct{})
+	w := purgatory.New(1, func() { close(answered) })
+	ticket := s.o.Groups.Committed(w, index)
+	s.wait(ctx, groupsWait/10, answered)
+	w.Finish()
+	outcome, done := ticket.Outcome()
+	if !done {
+		ticket.Abandon()
+		return nil, kafka.ErrRequestTimedOut
+	}
+	if outcome.Code != kafka.ErrNone {
+		return nil, outcome.Code
+	}
+	for _, x := range outcome.Value.([]group.Committed) {
+		if len(all) == 0 || all[len(all)-1].Name != x.Group {
+			all = append(all, catalog.Group{Name: x.Group})
+		}
+		g := &all[len(all)-1]
+		g.Commits = append(g.Commits, catalog.Commit{Topic: catalog.TopicID(x.TopicID), Partition: x.Partition, Offset: x.Offset,
+			Metadata: x.Metadata})
+	}
+	return all, nil
+}

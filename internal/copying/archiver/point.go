@@ -1,0 +1,222 @@
+package archiver
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
+)
+
+const (
+	// waitLeast is how long a point waits for uploads, however short the interval is. It outlasts an election.
+	waitLeast = 30 * time.Second
+	// startsWait is how long it waits for a leader to tell its log start. Without that it has some deleted records, too.
+	startsWait = 5 * time.Second
+	// It looks at the manifests every pollPause, and asks leaders again every askPause.
+	pollPause = 50 * time.Millisecond
+	askPause  = time.Second
+	// wantsAtOnce keeps a call at about a megabyte.
+	wantsAtOnce = 10_000
+	// pendingKept is how many points that never reached the store stay known, in case their put is only late.
+	pendingKept = 8
+)
+
+// making is one point on its way.
+type making struct {
+	k      *keeper
+	s      *Service
+	number int64
+	// open are the partitions that are not settled yet, and settled those that are complete, or never will be.
+	open    map[kafka.TopicIDPartition]*catalog.Cover
+	settled map[kafka.TopicIDPartition]catalog.Partition
+}
+
+var errDeposed = refuse("broker is no longer the active controller")
+
+func (k *keeper) makePoint(ctx context.Context, a archive.Archive) (*catalog.Point, error) {
+	k.note(func() { k.began = k.s.now() })
+	point := &catalog.Point{Head: catalog.Head{Began: k.s.stamp()}}
+	_, first, err := k.roll(ctx)
+	if err != nil {
+		return nil, err
+	}
+	m := making{k: k, s: k.s, number: first.Archive().NextPoint, settled: map[kafka.TopicIDPartition]catalog.Partition{}}
+	starts := m.noteStarts(ctx, first)
+	if point.Body.Groups, point.Silent, err = k.s.groups(ctx, a); err != nil {
+		return nil, err
+	}
+	listed, err := k.s.current(ctx) // it has the topics that the groups have written their results to
+	if err != nil {
+		return nil, err
+	}
+	m.open = map[kafka.TopicIDPartition]*catalog.Cover{}
+	for id := range k.s.backedUp(listed) {
+		m.open[id] = &catalog.Cover{Before: first.Manifest(id), Start: starts[id]}
+	}
+	last, err := m.await(ctx)
+	if err != nil {
+		return nil, err
+	}
+	point.Cluster, point.Finished = last.ClusterID().String(), k.s.stamp()
+	k.s.fillBody(&point.Body, listed, last, m.settled)
+	return point, m.store(ctx, a, point)
+}
+
+// marks asks the leaders of partitions. One counts if its leader still leads afterwards.
+func (m *making) marks(ctx context.Context, ids func(yield func(kafka.TopicIDPartition) bool)) map[kafka.TopicIDPartition]catalog.Mark {
+	image, leaders := m.s.o.Quorum.Image(), map[kafka.BrokerID]bool{}
+	for id := range ids {
+		if p, exists := image.Partition(id); exists && p.Leader != kafka.NoBroker {
+			leaders[p.Leader] = true
+		}
+	}
+	var mu sync.Mutex
+	var told []backup.Mark
+	sideBySide(leaders, func(to kafka.BrokerID, _ bool) {
+		marks := m.s.call(ctx, to, backup.Call{Kind: backup.TellMarks, Number: m.number, Metadata: image.Offset()}).Marks
+		mu.Lock()
+		defer mu.Unlock()
+		told = append(told, marks...)
+	})
+	marks := map[kafka.TopicIDPartition]catalog.Mark{}
+	image, err := m.s.current(ctx)
+	for _, x := range told {
+		if err != nil { // they are asked again
+			break
+		}
+		if p, exists := image.Partition(x.ID); exists && p.LeaderEpoch == x.Epoch {
+			marks[x.ID] = x.Mark
+		}
+	}
+	return marks
+}
+
+func (m *making) noteStarts(ctx context.Context, image *meta.Image) map[kafka.TopicIDPartition]kafka.Offset {
+	starts, began := map[kafka.TopicIDPartition]kafka.Offset{}, m.s.now()
+	for untold := slices.Collect(m.s.backedUp(image)); len(untold) > 0; {
+		marks := m.marks(ctx, slices.Values(untold))
+		untold = slices.DeleteFunc(untold, func(id kafka.TopicIDPartition) bool {
+			mark, told := marks[id]
+			starts[id] = mark.Start
+			return told
+		})
+		if len(untold) > 0 && (m.s.now().Sub(began) >= startsWait || !m.s.wait(ctx, askPause, nil)) {
+			break
+		}
+	}
+	return starts
+}
+
+// await notes the high watermarks, and waits until the manifests reach them, for one interval at most.
+func (m *making) await(ctx context.Context) (*meta.Image, error) {
+	began, askedAt, seen := m.s.now(), time.Time{}, kafka.NoOffset
+	for {
+		asks := m.s.now().Sub(askedAt) >= askPause
+		if asks {
+			m.ask(ctx)
+			askedAt = m.s.now()
+		}
+		image := m.s.o.Quorum.Image()
+		isLate := m.s.now().Sub(began) >= max(m.s.o.Broker.Settings().Archive.Interval, waitLeast)
+		if !isOf(image, m.k.claim) || !m.s.isController() {
+			return nil, errDeposed
+		}
+		if asks || isLate || image.Offset() != seen {
+			seen = image.Offset()
+			m.settle(image, isLate)
+		}
+		if len(m.open) == 0 {
+			return image, nil
+		}
+		if !m.s.wait(ctx, pollPause, nil) {
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// ask gets the marks that are missing, and tells the leaders what is wanted. They may be new ones.
+func (m *making) ask(ctx context.Context) {
+	var unmarked []kafka.TopicIDPartition
+	for id, c := range m.open {
+		if c.End == nil {
+			unmarked = append(unmarked, id)
+		}
+	}
+	if len(unmarked) > 0 {
+		marks := m.marks(ctx, slices.Values(unmarked))
+		for _, id := range unmarked {
+			if mark, told := marks[id]; told && mark.High != kafka.NoOffset {
+				m.open[id].End = &mark
+			}
+		}
+	}
+	image, wants := m.s.o.Quorum.Image(), map[kafka.BrokerID][]backup.Want{}
+	for id, c := range m.open {
+		if p, exists := image.Partition(id); exists && c.Asks(image.Manifest(id)) {
+			wants[p.Leader] = append(wants[p.Leader], backup.Want{ID: id, Want: c.Want()})
+		}
+	}
+	sideBySide(wants, func(to kafka.BrokerID, all []backup.Want) {
+		for some := range slices.Chunk(all, wantsAtOnce) {
+			m.s.call(ctx, to, backup.Call{Kind: backup.Reach, Number: m.number, Wants: some}) // who has not heard is asked again
+		}
+	})
+}
+
+// settle takes the first manifest that is complete: retention may spoil a later one while the point waits for others.
+func (m *making) settle(image *meta.Image, isLate bool) {
+	var waitsFor []backup.Note
+	for id, c := range m.open {
+		state, exists := image.Partition(id)
+		if !exists || isExcluded(image.TopicByID(id.TopicID)) {
+			delete(m.open, id)
+			continue
+		}
+		p, isFinal := c.Of(image.Manifest(id), state.Forced.LostAt())
+		if p.Lacks == "" || isFinal || isLate {
+			m.settled[id] = p
+			delete(m.open, id)
+		} else if len(waitsFor) < backup.NotesMax {
+			waitsFor = append(waitsFor, noteOf(image, id, objects.Errorf(backup.Incomplete, "%s", p.Lacks)))
+		}
+	}
+	m.k.note(func() { m.k.watch.Waiting, m.k.watch.WaitsFor = len(m.open), sortNotes(waitsFor) })
+}
+
+// store names the point in the metadata first: one that is in the store and not there would be a clone's.
+func (m *making) store(ctx context.Context, a archive.Archive, point *catalog.Point) error {
+	roll, image, err := m.k.roll(ctx)
+	if err != nil {
+		return err
+	}
+	id := meta.PointID{Generation: m.k.claim.Generation, Number: m.number, Random: catalog.Random(m.s.o.Env.Rand.Uint64())}
+	note := controller.NotePoint{Claim: m.k.claim, Point: meta.Point{ID: id, Began: point.Began}}
+	for _, p := range image.Points() {
+		if _, isThere := slices.BinarySearchFunc(roll.Points, p.ID, meta.PointID.Compare); p.Stored == 0 && !isThere {
+			note.Forget = append(note.Forget, p.ID.Number)
+		}
+	}
+	note.Forget = note.Forget[:max(0, len(note.Forget)-pendingKept)]
+	if err := m.s.submit(ctx, note); err != nil {
+		return err
+	}
+	if err := a.PutPoint(ctx, id, point); err != nil {
+		return err
+	}
+	if err := m.k.judge(ctx); err != nil {
+		return err
+	}
+	note.Forget, note.Point.Stored, note.Point.Lacking = nil, max(m.s.stamp(), 1), point.Incomplete+point.Silent
+	if !point.IsComplete() {
+		m.s.o.Log.Warn("restore point is incomplete", "point", point.Point, "partitions", point.Incomplete, "coordinators", point.Silent)
+	}
+	return m.s.submit(ctx, note)
+}

@@ -1,0 +1,52 @@
+package archiver
+
+import (
+	"context"
+	"sync"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// workers is how many partitions a broker uploads at once. At 30 ms for each of three calls, 10,000 take two minutes.
+const workers = 8
+
+// Run makes backups until ctx ends. It does not wait for calls that hang in the store.
+func (s *Service) Run(ctx context.Context) {
+	var group sync.WaitGroup
+	defer group.Wait()
+	every := func(look func(context.Context), signal chan struct{}) {
+		group.Go(func() {
+			for s.wait(ctx, lookEvery, signal) {
+				look(ctx)
+			}
+		})
+	}
+	every(s.reach.look, nil)
+	every(func(ctx context.Context) { s.uploader.look(ctx, &group) }, s.uploader.kick)
+	every(s.uploader.offers.send, s.uploader.offers.kick)
+	every(s.sweeper.look, nil)
+	every(s.keeper.look, s.keeper.kick)
+}
+
+// start has a worker upload a partition, as soon as one is free.
+func (u *uploader) start(ctx context.Context, group *sync.WaitGroup, id kafka.TopicIDPartition) {
+	select {
+	case u.workers <- struct{}{}:
+	case <-ctx.Done():
+		return
+	}
+	u.change(id, func(c *course) { c.isBusy = true })
+	group.Go(func() {
+		defer func() { <-u.workers }()
+		u.upload(ctx, id)
+	})
+}
+
+// sideBySide calls do for each key, and returns when all are through.
+func sideBySide[K comparable, V any](all map[K]V, do func(K, V)) {
+	var group sync.WaitGroup
+	for k, v := range all {
+		group.Go(func() { do(k, v) })
+	}
+	group.Wait()
+}

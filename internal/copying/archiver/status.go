@@ -1,0 +1,107 @@
+package archiver
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/protocol/kafka"
+)
+
+// tellWait leaves a report, which has 2.5 s in all, the time to say who is silent.
+const tellWait = 1500 * time.Millisecond
+
+// Outline asks nobody. It is nil for a broker without archive.url, in a cluster without an archive or a restore that runs.
+func (s *Service) Outline(image *meta.Image) *backup.Outline {
+	settings, of := s.o.Broker.Settings(), image.Archive()
+	store, _ := settings.Archive.Store("")
+	o := &backup.Outline{URL: store.URL, OldestAge: backup.Never, Age: backup.Never, CompleteAge: backup.Never}
+	for _, r := range image.Restores() {
+		if r.IsRunning() {
+			o.Restoring++
+		}
+	}
+	switch {
+	case of == nil && o.URL == "" && o.Restoring == 0:
+		return nil
+	case of == nil:
+		return o
+	}
+	now := s.stamp()
+	age := func(at kafka.Timestamp) time.Duration { return time.Duration(max(0, now-at)) * time.Millisecond }
+	o.Archive, o.Ownership, o.Owned = of.ID, of.Ownership.String(), age(of.Since)
+	o.Interval, o.History, o.Kept = settings.Archive.Interval, settings.Archive.History, controller.WhyNothingExpires(image, settings)
+	for _, p := range image.Points() {
+		if p.Stored == 0 {
+			continue
+		}
+		if o.Points++; o.Points == 1 {
+			o.OldestAge = age(p.Began)
+		}
+		if o.Age, o.Lacking = age(p.Began), p.Lacking; p.Lacking == 0 {
+			o.CompleteAge = o.Age
+		}
+	}
+	return o
+}
+
+// Work is what this broker does. It asks nobody.
+func (s *Service) Work() backup.Work {
+	w, image := backup.Work{Broker: s.o.Self, Deleted: s.deleted.Load()}, s.o.Quorum.Image()
+	s.reach.tell(&w)
+	s.uploader.tell(image, &w)
+	s.sweeper.tell(&w)
+	sortNotes(w.Failing)
+	return w
+}
+
+func (s *Service) watch() (backup.Watch, error) {
+	if !s.isController() {
+		return backup.Watch{}, s.notController()
+	}
+	w := s.keeper.watched()
+	w.Stalled = s.o.Restorer.Stalled()
+	return w, nil
+}
+
+// Status asks the cluster.
+func (s *Service) Status(ctx context.Context) backup.Status {
+	image := s.o.Quorum.Image()
+	status := backup.Status{Outline: backup.Outline{OldestAge: backup.Never, Age: backup.Never, CompleteAge: backup.Never}}
+	if o := s.Outline(image); o != nil {
+		status.Outline = *o
+	}
+	ctx, cancel := s.within(ctx, tellWait)
+	defer cancel()
+	var mu sync.Mutex
+	asks := map[int]func(){
+		-1: func() { status.Restores = s.o.Restorer.Status(ctx, image) },
+		-2: func() {
+			if a := s.call(ctx, s.o.Quorum.Describe().Leader, backup.Call{Kind: backup.TellWatch}); a.Error == nil {
+				status.Watch = &a.Watch
+			}
+		}}
+	for _, b := range image.Brokers() {
+		if image.Archive() == nil || b.Fenced {
+			continue
+		}
+		asks[int(b.ID)] = func() {
+			a := s.call(ctx, b.ID, backup.Call{Kind: backup.TellWork})
+			a.Work.Broker, a.Work.Silent = b.ID, a.Error != nil
+			mu.Lock()
+			defer mu.Unlock()
+			status.Brokers = append(status.Brokers, a.Work)
+		}
+	}
+	sideBySide(asks, func(_ int, ask func()) { ask() })
+	slices.SortFunc(status.Brokers, func(x, y backup.Work) int { return cmp.Compare(x.Broker, y.Broker) })
+	for i := 0; status.Watch != nil && i < len(status.Restores); i++ {
+		status.Restores[i].Stalled = status.Watch.Stalled[status.Restores[i].Number]
+	}
+	return status
+}

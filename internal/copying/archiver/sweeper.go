@@ -1,0 +1,182 @@
+package archiver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
+)
+
+const (
+	// sweepFirst is how long after its start a broker sweeps, at the latest: it may never run for a day.
+	sweepFirst = 10 * time.Minute
+	// sweepAgain is the pause after a sweep that could not end, and between two while the store is full.
+	sweepAgain = time.Minute
+	// sweepAtOnce is how many partitions go by one look at the points.
+	sweepAtOnce = 200
+)
+
+// sweeper deletes the old objects of the partitions that are led here, and looks whether their present ones are all there.
+type sweeper struct {
+	s *Service
+	// These are of its goroutine.
+	lastAt time.Time
+	rest   time.Duration // from then on, unless the settings make it shorter
+
+	mu      sync.Mutex
+	failing []backup.Note
+}
+
+// sweepEvery is daily by default.
+func (s *Service) sweepEvery() time.Duration {
+	settings := s.o.Broker.Settings().Archive
+	return min(max(settings.History/3, settings.Interval), 24*time.Hour)
+}
+
+func (w *sweeper) look(ctx context.Context) {
+	image := w.s.o.Quorum.Image()
+	if w.lastAt.IsZero() || !image.Archive().IsOwned() {
+		w.lastAt, w.rest = w.s.now(), sweepFirst
+		return
+	}
+	if w.s.reach.isFull() {
+		w.rest = min(w.rest, sweepAgain)
+	}
+	if w.s.now().Sub(w.lastAt) < min(w.rest, w.s.sweepEvery()) {
+		return
+	}
+	var led []kafka.TopicIDPartition
+	w.s.eachLed(image, func(_ *meta.Topic, p meta.Partition) { led = append(led, idOf(p)) })
+	pass := sweepPass{s: w.s, claim: controller.ClaimOf(image.Archive())}
+	var err error
+	for some := range slices.Chunk(led, sweepAtOnce) {
+		if err = pass.sweep(ctx, some); err != nil {
+			break
+		}
+	}
+	if w.lastAt, w.rest = w.s.now(), 24*time.Hour; err != nil {
+		w.rest = sweepAgain
+	}
+	if err != nil && !errors.Is(err, errNotNow) && ctx.Err() == nil {
+		w.s.o.Log.Warn("old objects of the archive stay until the next try", "error", err)
+		pass.fail(led[0], err)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.failing = pass.failing
+}
+
+func (w *sweeper) tell(work *backup.Work) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	work.Failing = append(work.Failing, w.failing[:min(len(w.failing), backup.NotesMax-len(work.Failing))]...)
+}
+
+// errNotNow ends a sweep for a reason that passes, or that the status shows anyway.
+var errNotNow = errors.New("nothing may be deleted now")
+
+// permitted lists the points, and has the settings confirmed. Its sweep is nil where the metadata lets nothing expire.
+func (s *Service) permitted(ctx context.Context, claim controller.Claim) (*archive.Sweep, catalog.Roll, *meta.Image, error) {
+	a, err := s.o.Stores.Archive("", claim.Archive)
+	if err != nil {
+		return nil, catalog.Roll{}, nil, err
+	}
+	now, noTime := s.o.Broker.Confirmer().Now()
+	roll, err := a.Roll(ctx)
+	if err != nil {
+		return nil, roll, nil, err
+	}
+	confirmed, unconfirmed := s.o.Broker.Confirmer().Confirm(ctx, now)
+	image, behind := s.current(ctx)
+	if errors.Join(noTime, unconfirmed, behind) != nil || !isOf(image, claim) || roll.Ownership(image) != meta.Owner {
+		return nil, roll, image, errNotNow
+	}
+	if controller.WhyNothingExpires(image, s.o.Broker.Settings()) != "" {
+		return nil, roll, image, nil
+	}
+	return &archive.Sweep{Archive: a, Of: image.Archive(), Confirmed: confirmed}, roll, image, nil
+}
+
+// sweepPass is one over all partitions.
+type sweepPass struct {
+	s       *Service
+	claim   controller.Claim
+	horizon meta.PointID
+	oldest  map[kafka.TopicID]*catalog.Topic // of the point at the horizon
+	failing []backup.Note
+}
+
+func (p *sweepPass) fail(id kafka.TopicIDPartition, err error) {
+	if len(p.failing) < backup.NotesMax {
+		p.failing = append(p.failing, noteOf(p.s.o.Quorum.Image(), id, objects.ErrorOf(fmt.Errorf("delete old objects: %w", err))))
+	}
+}
+
+func (p *sweepPass) sweep(ctx context.Context, ids []kafka.TopicIDPartition) error {
+	if _, works := p.s.reach.archive(p.claim.Archive); !works && !p.s.reach.isFull() {
+		return errNotNow
+	}
+	if err := p.audit(ctx, ids); err != nil {
+		return err
+	}
+	sweep, roll, image, err := p.s.permitted(ctx, p.claim)
+	switch {
+	case err != nil || sweep == nil || sweep.Of.Horizon == 0:
+		return err
+	case len(roll.Expired(sweep.Of)) > 0: // the controller is about to delete them
+		return errNotNow
+	}
+	defer func() { p.s.deleted.Add(sweep.Deleted) }()
+	if id := image.Point(sweep.Of.Horizon).ID; id != p.horizon {
+		point, err := sweep.Point(ctx, id)
+		if err != nil {
+			return p.unlessPassed(sweep, err)
+		}
+		p.horizon, p.oldest = id, point.ByID()
+	}
+	for _, id := range ids {
+		if now := p.s.o.Quorum.Image(); !isOf(now, p.claim) || controller.WhyNothingExpires(now, p.s.o.Broker.Settings()) != "" {
+			return errNotNow
+		}
+		err := p.unlessPassed(sweep, sweep.Partition(ctx, id, p.oldest[id.TopicID].Partition(id.Partition)))
+		if archive.IsDamage(err) {
+			p.fail(id, err)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// unlessPassed: an object of a point that has expired meanwhile may well be missing.
+func (p *sweepPass) unlessPassed(sweep *archive.Sweep, err error) error {
+	if archive.IsDamage(err) && p.s.o.Quorum.Image().Archive().Horizon != sweep.Of.Horizon {
+		return errNotNow
+	}
+	return err
+}
+
+func (p *sweepPass) audit(ctx context.Context, ids []kafka.TopicIDPartition) error {
+	a, err := p.s.o.Stores.Archive("", p.claim.Archive)
+	for _, id := range ids {
+		m := p.s.o.Quorum.Image().Manifest(id)
+		if err != nil || m == nil || m.State != meta.Following {
+			continue
+		}
+		if err = a.Audit(ctx, m); archive.IsDamage(err) {
+			p.s.distrust(ctx, p.claim, m, err)
+			p.failing, err = append(p.failing, noteOf(p.s.o.Quorum.Image(), id, objects.ErrorOf(err))), nil
+		}
+	}
+	return err
+}

@@ -1,0 +1,274 @@
+package archiver
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/objects"
+)
+
+const (
+	// largeChunks is how many of them a broker holds in memory at once.
+	largeChunks = 2
+	// makingFor is how long a leader believes that a point is being made, unless the metadata shows its end.
+	makingFor = 45 * time.Second
+	// trimWait bounds how long a trim waits for the upload of what it deletes, and trimPause is how often it looks.
+	trimWait  = 10 * time.Second
+	trimPause = 20 * time.Millisecond
+)
+
+// uploader has the partitions that this broker leads.
+type uploader struct {
+	s        *Service
+	kick     chan struct{}
+	workers  chan struct{}
+	buffers  *archive.Buffers
+	offers   *offers
+	uploaded atomic.Int64
+	backlog  atomic.Int64
+
+	mu      sync.Mutex
+	courses map[kafka.TopicIDPartition]course // most partitions have none
+	making  int64                             // the number of the point that a controller has last asked for
+	until   time.Time
+}
+
+// course is what a leader remembers of a partition.
+type course struct {
+	want    catalog.Want
+	isBusy  bool
+	failure *objects.Error // of its last upload, if that was not the store's
+	retryAt time.Time
+}
+
+func newUploader(s *Service) *uploader {
+	u := &uploader{s: s, kick: make(chan struct{}, 1), workers: make(chan struct{}, workers), buffers: archive.NewBuffers(largeChunks),
+		courses: map[kafka.TopicIDPartition]course{}}
+	u.offers = &offers{u: u, kick: make(chan struct{}, 1)}
+	return u
+}
+
+func (u *uploader) change(id kafka.TopicIDPartition, do func(*course)) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	c := u.courses[id]
+	if do(&c); c == (course{}) {
+		delete(u.courses, id)
+	} else {
+		u.courses[id] = c
+	}
+}
+
+func (u *uploader) course(id kafka.TopicIDPartition) course {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.courses[id]
+}
+
+// want has partitions uploaded so far.
+func (u *uploader) want(wants []backup.Want) {
+	for _, w := range wants {
+		u.change(w.ID, func(c *course) { c.want = catalog.Want{Start: max(c.want.Start, w.Start), End: max(c.want.End, w.End)} })
+	}
+	signal(u.kick)
+}
+
+func (u *uploader) noteMaking(number int64) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.making, u.until = number, u.s.now().Add(makingFor)
+}
+
+func (u *uploader) isMaking(a *meta.Archive) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return a.IsOwned() && a.NextPoint == u.making && u.s.now().Before(u.until)
+}
+
+// sight is a partition that is led here, at one moment.
+type sight struct {
+	replica  *partition.Partition
+	manifest *meta.Manifest
+	log      catalog.Log
+}
+
+func (s *Service) see(image *meta.Image, state meta.Partition) (x sight, leads bool) {
+	x.manifest = image.Manifest(idOf(state))
+	if x.replica, _ = s.o.Broker.ByID(state.TopicID, state.Index); x.replica != nil { // health names one that does not open
+		x.log, leads = archive.LogOf(x.replica, state, x.manifest)
+	}
+	return x, leads
+}
+
+// look starts the uploads that are due, first those that a point waits for.
+func (u *uploader) look(ctx context.Context, group *sync.WaitGroup) {
+	image := u.s.o.Quorum.Image()
+	wanted, others := u.due(image)
+	for _, id := range append(wanted, others...) {
+		if _, works := u.s.reach.archive(image.Archive().ID); !works {
+			return
+		}
+		u.start(ctx, group, id)
+	}
+	if len(wanted)+len(others) > 0 {
+		u.s.wait(ctx, trimPause, nil) // each look goes over all partitions
+	}
+}
+
+func (u *uploader) due(image *meta.Image) (wanted, others []kafka.TopicIDPartition) {
+	u.forgetOthers(image)
+	if !image.Archive().IsOwned() {
+		u.backlog.Store(0)
+		return nil, nil
+	}
+	isQuiet, stamp, now, backlog := !u.isMaking(image.Archive()), u.s.stamp(), u.s.now(), int64(0)
+	u.s.eachLed(image, func(_ *meta.Topic, state meta.Partition) {
+		x, leads := u.s.see(image, state)
+		id := idOf(state)
+		c := u.course(id)
+		if !leads {
+			return
+		}
+		backlog += x.log.Backlog(x.manifest)
+		switch task := catalog.Next(x.manifest, x.log, c.want, isQuiet, stamp); {
+		case c.isBusy || now.Before(c.retryAt):
+		case task.Action == catalog.Rest && isQuiet && c != course{}:
+			u.change(id, func(now *course) { *now = course{want: unless(now.want, c.want)} })
+		case task.Action == catalog.Rest:
+		case c.want != catalog.Want{}:
+			wanted = append(wanted, id)
+		default:
+			others = append(others, id)
+		}
+	})
+	u.backlog.Store(backlog)
+	return wanted, others
+}
+
+// unless is a want that has come since one was met.
+func unless(now, met catalog.Want) catalog.Want {
+	if now == met {
+		return catalog.Want{}
+	}
+	return now
+}
+
+func (u *uploader) forgetOthers(image *meta.Image) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for id, c := range u.courses {
+		if p, exists := image.Partition(id); !c.isBusy && (!exists || p.Leader != u.s.o.Self || !image.Archive().IsOwned()) {
+			delete(u.courses, id)
+		}
+	}
+}
+
+// prepare looks again: the partition may have waited for a worker.
+func (u *uploader) prepare(id kafka.TopicIDPartition) (*archive.Upload, controller.Claim) {
+	image := u.s.o.Quorum.Image()
+	of := image.Archive()
+	state, exists := image.Partition(id)
+	if !exists || !of.IsOwned() {
+		return nil, controller.Claim{}
+	}
+	a, works := u.s.reach.archive(of.ID)
+	x, leads := u.s.see(image, state)
+	now := u.s.stamp()
+	task := catalog.Next(x.manifest, x.log, u.course(id).want, !u.isMaking(of), now)
+	if !works || !leads || task.Action == catalog.Rest {
+		return nil, controller.Claim{}
+	}
+	return &archive.Upload{Archive: a, Replica: x.replica, Task: task, Previous: x.manifest, Rand: u.s.o.Env.Rand, Buffers: u.buffers,
+		Next: task.Manifest(id, of.NextVersion(x.manifest), x.manifest, now)}, controller.ClaimOf(of)
+}
+
+func (u *uploader) upload(ctx context.Context, id kafka.TopicIDPartition) {
+	x, claim := u.prepare(id)
+	if x == nil {
+		u.change(id, func(c *course) { c.isBusy = false })
+		return
+	}
+	if x.Replica.Config().Compact {
+		defer u.s.o.Clean(x.Replica)
+		defer x.Replica.SpareTombstones()()
+	}
+	m, err := x.Run(ctx)
+	u.uploaded.Add(x.Stored)
+	var failure *objects.Error
+	switch _, isOfLog := errors.AsType[archive.LogError](err); {
+	case err == nil:
+		if x.Stored > 0 {
+			u.s.reach.work()
+		}
+		u.offers.add(claim, m)
+		return
+	case errors.Is(err, archive.ErrOvertaken):
+	case isOfLog:
+		failure = objects.Errorf(backup.Unreadable, "%v", err)
+	case archive.IsDamage(err) && x.Previous != nil:
+		failure = objects.ErrorOf(err)
+		u.s.distrust(ctx, claim, x.Previous, err)
+	default:
+		u.s.reach.fail(ctx, err, true)
+	}
+	u.change(id, func(c *course) { c.isBusy, c.failure, c.retryAt = false, failure, u.s.now().Add(retryFirst) })
+}
+
+// distrust has a partition uploaded anew. If the controller does not hear of it, the next look finds the damage again.
+func (s *Service) distrust(ctx context.Context, claim controller.Claim, m *meta.Manifest, damage error) {
+	err := s.submit(ctx, controller.DistrustManifests{Claim: claim, Manifests: []controller.ManifestVersion{{ID: m.ID, Version: m.Version}}})
+	s.o.Log.Error("the backup of a partition is damaged, and it is uploaded anew; earlier points may not restore it",
+		"topic_id", m.ID.TopicID, "partition", m.ID.Partition, "error", errors.Join(damage, err))
+}
+
+func (u *uploader) tell(image *meta.Image, w *backup.Work) {
+	w.Backlog, w.Uploaded = u.backlog.Load(), u.uploaded.Load()
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for id, c := range u.courses {
+		if c.failure != nil && len(w.Failing) < backup.NotesMax {
+			w.Failing = append(w.Failing, noteOf(image, id, c.failure))
+		}
+	}
+}
+
+// BeforeTrim uploads what trims will delete, if a point is being made. Kafka Streams purges a repartition topic, and the point
+// would have neither those records nor their results. It waits for at most half of the patience of the client.
+func (s *Service) BeforeTrim(ctx context.Context, patience time.Duration, trims map[*partition.Partition]kafka.Offset) {
+	of := s.o.Quorum.Image().Archive()
+	if !s.uploader.isMaking(of) {
+		return
+	}
+	var wants []backup.Want
+	for p, before := range trims {
+		o := p.Offsets()
+		if before < 0 || before > o.LastStable {
+			before = o.LastStable
+		}
+		if o.Leading && before > o.LogStart && !p.Config().Unarchived {
+			wants = append(wants, backup.Want{ID: p.ID(), Want: catalog.Want{End: before}})
+		}
+	}
+	s.uploader.want(wants)
+	ctx, cancel := s.within(ctx, min(trimWait, patience/2))
+	defer cancel()
+	for len(wants) > 0 {
+		image := s.o.Quorum.Image()
+		_, works := s.reach.archive(of.ID)
+		if m := image.Manifest(wants[0].ID); m != nil && m.End >= wants[0].End {
+			wants = wants[1:]
+		} else if !works || !s.uploader.isMaking(image.Archive()) || !s.wait(ctx, trimPause, nil) {
+			return
+		}
+	}
+}

@@ -1,0 +1,199 @@
+package restorer
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirror"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
+)
+
+const (
+	// trimWait is how long an end waits for the logs to start where the point's did. While deletion is paused they do not,
+	// and begin with offsets that have no record.
+	trimWait = 5 * time.Second
+	// endLimit bounds one try to end a restore.
+	endLimit = 5 * time.Minute
+)
+
+// ending is the controller's watch over one restore.
+type ending struct {
+	s        *Service
+	point    *archive.Chosen
+	copiedAt time.Time // since when it waits only for trims
+}
+
+// standing is how far the topics of a restore are.
+type standing struct {
+	topics    []controller.PromotedTopic
+	here      map[kafka.TopicID]string // their names, by their ids in the point
+	lacking   []meta.Range
+	untrimmed int
+}
+
+// standingOf asks the leaders. Without a point, a partition ends where it is.
+func (s *Service) standingOf(ctx context.Context, r *meta.Restore, point map[kafka.TopicID]*catalog.Topic) standing {
+	image := s.o.Quorum.Image()
+	progress, _ := s.o.Mirrors.Progress(ctx, image, r.Link())
+	x := standing{here: map[kafka.TopicID]string{}}
+	for _, t := range topicsOf(image, r) {
+		then, promoted := point[t.Mirror.SourceID], controller.PromotedTopic{ID: t.ID}
+		if x.here[t.Mirror.SourceID] = t.Name; then != nil {
+			promoted.Groups, promoted.GroupsMax = then.Settings[config.GroupsKey], then.Settings[config.GroupsMaxKey]
+		}
+		for _, state := range t.Partitions {
+			p, told := progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: state.Index}]
+			want := then.Partition(state.Index)
+			lacks := meta.Range{Topic: t.Name, Partition: state.Index, From: max(p.End, want.From), To: want.To}
+			switch {
+			case then == nil:
+				lacks.To = kafka.NoOffset
+				fallthrough
+			case !told || p.End < want.To || p.State == link.Diverged:
+				x.lacking = append(x.lacking, lacks)
+			case p.Start < want.From:
+				x.untrimmed++
+			}
+			promoted.Ends = append(promoted.Ends, max(want.To, p.End, 0))
+		}
+		x.topics = append(x.topics, promoted)
+	}
+	return x
+}
+
+// look ends the restore if it is through, or if its topics were deleted.
+func (e *ending) look(ctx context.Context, r *meta.Restore) (err error) {
+	s := e.s
+	ctx, cancel := clock.Within(ctx, s.o.Clock, endLimit)
+	defer cancel()
+	if len(topicsOf(s.o.Quorum.Image(), r)) == 0 {
+		_, err := s.o.Quorum.Submit(ctx, controller.EndRestore{Number: r.Number, At: s.o.Broker.Confirmer().Stamp()})
+		return err
+	}
+	if r.Phase == meta.Creating {
+		return nil
+	}
+	if e.point == nil {
+		if e.point, err = s.point(ctx, r.Origin); err != nil {
+			return err
+		}
+	}
+	x := s.standingOf(ctx, r, e.point.ByID())
+	if len(x.lacking) > 0 || e.copiedAt.IsZero() {
+		e.copiedAt = s.o.Clock.Now()
+	}
+	if len(x.lacking) > 0 || x.untrimmed > 0 && s.o.Clock.Since(e.copiedAt) < trimWait {
+		return nil
+	}
+	return s.end(ctx, r, e.point, x, controller.EndRestore{}, s.o.Quorum.Submit)
+}
+
+// Finish opens the topics of a restore as they are, and returns what they lack.
+func (s *Service) Finish(ctx context.Context, call backup.Call, submit mirror.Submit) (lacking []backup.Note, _ error) {
+	all := s.o.Quorum.Image().Restores()
+	i := slices.IndexFunc(all, func(r *meta.Restore) bool { return r.Number == call.Number && r.IsRunning() })
+	if i < 0 {
+		return nil, refuse("restore %d is not running; see `holdfast archive status`", call.Number)
+	}
+	command := controller.EndRestore{Force: true}
+	bounded, cancel := clock.Within(ctx, s.o.Clock, 10*time.Second)
+	defer cancel()
+	var topics map[kafka.TopicID]*catalog.Topic
+	point, err := s.point(bounded, all[i].Origin)
+	if err != nil {
+		command.Notes = []string{fmt.Sprintf("no group has got its offsets, because the point cannot be read: %v", err)}
+	} else {
+		topics = point.ByID()
+	}
+	x := s.standingOf(ctx, all[i], topics)
+	for _, r := range x.lacking[:min(len(x.lacking), backup.NotesMax)] {
+		text := fmt.Sprintf("offsets %d to %d are not copied", r.From, r.To-1)
+		if r.To <= r.From {
+			text = fmt.Sprintf("what follows offset %d is not known to be copied", r.From-1)
+		}
+		lacking = append(lacking, backup.Note{Topic: r.Topic, Partition: r.Partition, Error: objects.Error{Cause: backup.Incomplete, Text: text}})
+	}
+	if call.DryRun {
+		return lacking, nil
+	}
+	command.Lacking = x.lacking[:min(len(x.lacking), controller.ArchiveStep)]
+	return lacking, s.end(ctx, all[i], point, x, command, submit)
+}
+
+// end gives the groups their offsets first: a consumer without one would start at the end. point may be nil.
+func (s *Service) end(ctx context.Context, r *meta.Restore, point *archive.Chosen, x standing, command controller.EndRestore,
+	submit mirror.Submit) error {
+	command.Number, command.Topics, command.At = r.Number, x.topics, s.o.Broker.Confirmer().Stamp()
+	if point != nil {
+		command.Hold = time.Duration(command.At-point.Began) * time.Millisecond
+		if err := s.commit(ctx, r, groupsOf(point, x), &command); err != nil {
+			return err
+		}
+	}
+	if _, err := submit(ctx, command); err != nil {
+		return err
+	}
+	s.o.Log.Info("restore has ended", "restore", r.Number, "point", r.Point.String(), "topics", len(x.topics), "groups", command.Groups,
+		"cut_short", command.Force, "notes", len(command.Notes))
+	return nil
+}
+
+// groupsOf limits the offsets to the starts and ends: one outside of them resets the consumer. A partition that lacks records
+// ends, for now, where they begin.
+func groupsOf(point *archive.Chosen, x standing) (groups []source.Group) {
+	topics, ends := point.ByID(), map[kafka.TopicPartition]kafka.Offset{}
+	for _, r := range x.lacking {
+		ends[kafka.TopicPartition{Topic: r.Topic, Partition: r.Partition}] = r.From
+	}
+	for _, g := range point.Body.Groups {
+		group := source.Group{Name: g.Name}
+		for _, c := range g.Commits {
+			name, t := x.here[kafka.TopicID(c.Topic)], topics[kafka.TopicID(c.Topic)]
+			if name == "" || t == nil || c.Offset < 0 || c.Partition < 0 || int(c.Partition) >= len(t.Partitions) {
+				continue
+			}
+			p := t.Partitions[c.Partition]
+			if end, lacks := ends[kafka.TopicPartition{Topic: name, Partition: c.Partition}]; lacks {
+				p.To = end
+			}
+			group.Commits = append(group.Commits, source.Commit{Topic: name, Partition: c.Partition, Offset: min(max(c.Offset, p.From), p.To),
+				Metadata: c.Metadata})
+		}
+		if len(group.Commits) > 0 {
+			groups = append(groups, group)
+		}
+	}
+	return groups
+}
+
+// commit notes the groups that can never take their offsets, and fails for one that may later.
+func (s *Service) commit(ctx context.Context, r *meta.Restore, groups []source.Group, command *controller.EndRestore) error {
+	for _, m := range s.o.Mirrors.Answer(ctx, link.Call{Kind: link.MoveGroups, Link: r.Link(), Commits: groups}, nil).Moved {
+		switch {
+		case m.Error == nil && len(m.Higher) > 0:
+			h := m.Higher[0]
+			command.Notes = append(command.Notes, fmt.Sprintf("group %.300q keeps %d offsets that are higher here, such as %d in %s-%d",
+				m.Group, len(m.Higher), h.Offset, h.Topic, h.Partition))
+			fallthrough
+		case m.Error == nil:
+			command.Groups++
+		case m.Error.Cause == source.HasMembers, m.Error.Cause == source.Refused, command.Force:
+			command.Notes = append(command.Notes, fmt.Sprintf("group %.300q has not got its offsets: %s", m.Group, m.Error.Text))
+		default:
+			return objects.Errorf(backup.Waits, "group %.300q cannot take its offsets yet: %s", m.Group, m.Error.Text)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,240 @@
+package restorer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/mirror"
+	"holdfast/internal/protocol/kafka"
+)
+
+// What one command creates.
+const (
+	topicsAtOnce     = 500
+	partitionsAtOnce = 2000
+)
+
+// planning is one call to restore.
+type planning struct {
+	backup.Plan
+	s       *Service
+	call    backup.Call
+	submit  mirror.Submit
+	image   *meta.Image
+	point   *archive.Chosen
+	resumed *meta.Restore // may be nil
+	topics  []controller.RestoredTopic
+}
+
+// Begin plans a restore, and begins it unless the call is a dry run or something is in the way.
+func (s *Service) Begin(ctx context.Context, call backup.Call, submit mirror.Submit) (*backup.Plan, error) {
+	switch wish := call.Restore; {
+	case wish.All == (len(call.Topics) > 0):
+		return nil, refuse("a restore needs either the names of topics, or all")
+	case wish.As != "" && len(call.Topics) != 1:
+		return nil, refuse("only one topic can get another name")
+	}
+	call.Topics = slices.Compact(slices.Sorted(slices.Values(call.Topics)))
+	reply, err := s.o.Quorum.Submit(ctx, controller.Confirm())
+	if err == nil {
+		err = s.o.Broker.AwaitApplied(ctx, reply.Offset)
+	}
+	if err != nil {
+		return nil, err
+	}
+	p := &planning{s: s, call: call, submit: submit, image: s.o.Quorum.Image()}
+	if err := p.choose(ctx); err != nil {
+		return nil, err
+	}
+	p.listTopics()
+	p.countGroups()
+	var access []controller.Command
+	if call.Restore.All {
+		if access, err = p.listAccess(); err != nil {
+			return nil, err
+		}
+	}
+	if len(p.topics)+len(access) == 0 && len(p.Obstacles) == 0 {
+		p.obstruct("point %s has nothing that this cluster lacks; `holdfast archive list` shows the others", p.Point.Point)
+	}
+	if err := p.create(ctx, true); err != nil || call.DryRun || len(p.Obstacles) > 0 {
+		return &p.Plan, err
+	}
+	if err := p.giveAccess(ctx, access); err != nil { // first: no record is here before its ACLs
+		return &p.Plan, err
+	}
+	return &p.Plan, p.create(ctx, false)
+}
+
+func (p *planning) obstruct(format string, args ...any) {
+	if len(p.Obstacles) < backup.NotesMax {
+		p.Obstacles = append(p.Obstacles, fmt.Sprintf(format, args...))
+	}
+}
+
+func (p *planning) warn(format string, args ...any) {
+	if len(p.Warnings) < backup.NotesMax {
+		p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
+	}
+}
+
+// begun is the restore that the same call has begun before, or nil.
+func (p *planning) begun() *meta.Restore {
+	for _, r := range p.image.Restores() {
+		isOfIt := func(name string) bool {
+			t := p.image.Served().TopicByName(cmp.Or(p.call.Restore.As, name))
+			return t != nil && t.Mirror != nil && t.Mirror.Link == r.Link()
+		}
+		if r.IsRunning() && r.Store == p.call.Choice.Store && (r.All && p.call.Restore.All || slices.ContainsFunc(p.call.Topics, isOfIt)) {
+			return r
+		}
+	}
+	return nil
+}
+
+// choose takes the point of a restore that was interrupted, although there may be a newer one by now.
+func (p *planning) choose(ctx context.Context) error {
+	choice, begun, own := p.call.Choice, p.begun(), ""
+	if begun != nil && choice.Point == "" && choice.Time == 0 {
+		choice.Archive, choice.Point = cmp.Or(choice.Archive, begun.Archive), begun.Point.String()
+	}
+	if a := p.image.Archive(); a != nil && choice.Store == "" {
+		own = a.ID
+	}
+	r, err := p.s.o.Stores.Reader(choice.Store)
+	if err != nil {
+		return err
+	}
+	if p.point, err = r.Choose(ctx, choice, own, p.call.Topics); err != nil {
+		return err
+	}
+	if p.Archive, p.Point = p.point.Archive.ID, p.point.Head; begun != nil && begun.Origin == p.origin() {
+		p.resumed, p.Resumed, p.Number = begun, true, begun.Number
+	}
+	if p.Point.Silent > 0 {
+		p.warn("%d coordinators were silent when the point was made: their groups get older offsets, or none", p.Point.Silent)
+	}
+	return nil
+}
+
+func (p *planning) origin() meta.Origin {
+	return meta.Origin{Store: p.call.Choice.Store, Archive: p.Archive, Point: p.point.ID}
+}
+
+func (p *planning) listTopics() {
+	wish, defaults, incomplete := p.call.Restore, p.s.o.Broker.Settings().KeptDefaults(), 0
+	for _, t := range p.point.Named(p.call.Topics) {
+		name := cmp.Or(wish.As, t.Name)
+		here := p.image.Served().TopicByName(name)
+		isTaken := here != nil && (p.resumed == nil || here.Mirror == nil || here.Mirror.Link != p.resumed.Link())
+		switch {
+		case t.Excluded:
+			p.Left = append(p.Left, backup.Left{Name: t.Name, Why: "it had archive.enable=false"})
+		case t.Deleted && wish.All:
+			p.Left = append(p.Left, backup.Left{Name: t.Name, Why: "it was deleted; restore it by its name"})
+		case isTaken && wish.SkipExisting:
+			p.Left = append(p.Left, backup.Left{Name: t.Name, Why: "it exists here"})
+		case isTaken && wish.All:
+			p.obstruct("topic %s exists here; delete it, or leave such topics as they are with --skip-existing", name)
+		case isTaken:
+			p.obstruct("topic %s exists here; delete it, or restore under another name with --as", name)
+		default:
+			planned := p.addTopic(&t, name, defaults)
+			incomplete += len(planned.Incomplete)
+		}
+	}
+	if incomplete > 0 && !wish.AllowIncomplete {
+		p.obstruct("point %s lacks records of these topics; choose a complete point of `holdfast archive list` with --point, or take "+
+			"what this one has with --allow-incomplete", p.Point.Point)
+	}
+}
+
+func (p *planning) addTopic(t *catalog.Topic, name string, defaults map[string]string) backup.Planned {
+	x := backup.Planned{Name: t.Name, As: name, Partitions: len(t.Partitions), Replicas: cmp.Or(p.call.Restore.Replicas, t.Replicas),
+		Incomplete: archive.Incomplete(t)}
+	for _, part := range t.Partitions {
+		x.Offsets, x.Bytes = x.Offsets+int64(part.To-part.From), x.Bytes+part.Bytes
+	}
+	x.Settings = p.settingsOf(t, x.Replicas, defaults)
+	for deleted := range p.image.DeletedAs(t.Name) {
+		if deleted.ID == kafka.TopicID(t.ID) {
+			p.warn("topic %s is deleted and still kept: `holdfast topic undelete %[1]s` brings it back at once, with all its records", t.Name)
+		}
+	}
+	created := maps.Clone(x.Settings) // its groups come at the end: until then they would hold up the trim to its start
+	delete(created, config.GroupsKey)
+	delete(created, config.GroupsMaxKey)
+	p.Topics = append(p.Topics, x)
+	p.topics = append(p.topics, controller.RestoredTopic{Name: name, SourceID: kafka.TopicID(t.ID), Partitions: x.Partitions,
+		Replicas: x.Replicas, Settings: created})
+	return x
+}
+
+// settingsOf are those that were in force. The default then may have been to keep records for ever, and here it is a week.
+func (p *planning) settingsOf(t *catalog.Topic, replicas int, defaults map[string]string) map[string]string {
+	settings := map[string]string{}
+	for key, value := range p.point.Body.Defaults {
+		if value != defaults[key] {
+			settings[key] = value
+		}
+	}
+	maps.Copy(settings, t.Settings)
+	delete(settings, "leader.replication.throttled.replicas") // they name the brokers of then
+	delete(settings, "follower.replication.throttled.replicas")
+	if minISR, _ := strconv.Atoi(settings["min.insync.replicas"]); minISR > replicas {
+		delete(settings, "min.insync.replicas")
+		p.warn("topic %s loses its min.insync.replicas=%d, because it gets only %d replicas", t.Name, minISR, replicas)
+	}
+	return settings
+}
+
+func (p *planning) countGroups() {
+	restored := map[catalog.TopicID]bool{}
+	for _, t := range p.topics {
+		restored[catalog.TopicID(t.SourceID)] = true
+	}
+	for _, g := range p.point.Body.Groups {
+		if slices.ContainsFunc(g.Commits, func(c catalog.Commit) bool { return restored[c.Topic] }) {
+			p.Groups++
+		}
+	}
+}
+
+// create gives the commands in pieces that the controller takes. What that refuses of a topic is an obstacle.
+func (p *planning) create(ctx context.Context, validateOnly bool) error {
+	for rest := p.topics; len(rest) > 0; {
+		n, partitions := 1, rest[0].Partitions
+		for ; n < min(len(rest), topicsAtOnce) && partitions+rest[n].Partitions <= partitionsAtOnce; n++ {
+			partitions += rest[n].Partitions
+		}
+		reply, err := p.submit(ctx, controller.BeginRestore{Number: p.Number, Origin: p.origin(), All: p.call.Restore.All, Topics: rest[:n],
+			Last: n == len(rest), At: p.s.o.Broker.Confirmer().Stamp(), ValidateOnly: validateOnly})
+		if err != nil {
+			return refuse("%v", err)
+		}
+		p.Number, rest = reply.Restore, rest[n:]
+		for _, t := range reply.Topics {
+			switch t.Code {
+			case kafka.ErrNone:
+			case kafka.ErrInvalidReplicationFactor:
+				p.obstruct("topic %s: %s. Start all brokers, or choose fewer replicas with --replicas", t.Name, t.Message)
+			default:
+				p.obstruct("topic %s: %s", t.Name, t.Message)
+			}
+		}
+		if !validateOnly && len(p.Obstacles) > 0 {
+			return refuse("%s. Then run the command again", p.Obstacles[0])
+		}
+	}
+	return nil
+}

@@ -1,0 +1,122 @@
+package restorer
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirror"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/broker"
+	"holdfast/internal/storage/objects"
+)
+
+// Options are what a service is made of. All are set.
+type Options struct {
+	Self    kafka.BrokerID
+	Clock   clock.Clock
+	Log     *slog.Logger
+	Quorum  mirror.Quorum
+	Broker  *broker.Broker
+	Mirrors *mirror.Service
+	Stores  *archive.Stores
+}
+
+// Service is the restores of one broker. It is safe for concurrent use.
+type Service struct {
+	o       Options
+	endings map[int64]*ending // of the controller's goroutine
+
+	mu      sync.Mutex
+	stalled map[int64]*objects.Error
+}
+
+// New makes one that ends no restore until it runs.
+func New(o Options) *Service { return &Service{o: o} }
+
+func refuse(format string, args ...any) error { return objects.Errorf(backup.Refused, format, args...) }
+
+// Stalled says why restores cannot end, on the active controller.
+func (s *Service) Stalled() map[int64]*objects.Error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return maps.Clone(s.stalled)
+}
+
+// point reads that of a restore.
+func (s *Service) point(ctx context.Context, o meta.Origin) (*archive.Chosen, error) {
+	r, err := s.o.Stores.Reader(o.Store)
+	if err != nil {
+		return nil, err
+	}
+	return r.Read(ctx, archive.Archive{Store: r.Store, ID: o.Archive}, o.Point)
+}
+
+// topicsOf are those that a restore copies now.
+func topicsOf(image *meta.Image, r *meta.Restore) []*meta.Topic {
+	return slices.DeleteFunc(slices.Collect(image.TopicsOf(r.Link())), func(t *meta.Topic) bool { return t.Deleted != nil })
+}
+
+// Status asks the leaders how far the restores have come.
+func (s *Service) Status(ctx context.Context, image *meta.Image) (all []backup.Restoration) {
+	for _, r := range image.Restores() {
+		x := backup.Restoration{Number: r.Number, Store: r.Store, Archive: r.Archive, Point: r.Point.String(), Phase: r.Phase.String(),
+			Running: r.IsRunning(), Began: r.Began, Ended: r.Ended, Topics: r.Topics, Groups: r.Groups, Notes: r.Notes, NoteCount: r.NoteCount}
+		if r.IsRunning() {
+			s.addProgress(ctx, image, r, &x)
+		}
+		all = append(all, x)
+	}
+	return all
+}
+
+func (s *Service) addProgress(ctx context.Context, image *meta.Image, r *meta.Restore, x *backup.Restoration) {
+	var progress map[kafka.TopicIDPartition]link.Progress
+	progress, x.Rate = s.o.Mirrors.Progress(ctx, image, r.Link())
+	for _, t := range topicsOf(image, r) {
+		if x.Topics++; len(x.Names) < backup.NotesMax {
+			x.Names = append(x.Names, t.Name)
+		}
+		for _, state := range t.Partitions {
+			p, told := progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: state.Index}]
+			if !told {
+				p.Trouble = source.Errorf(source.NoLeader, "it has no leader here, or that has not answered")
+			}
+			x.Partitions, x.Bytes, x.Left, x.Stopped = x.Partitions+1, x.Bytes+p.Bytes, x.Left+p.Lag(), max(x.Stopped, stoppedFor(p))
+			if p.State == link.Copying && p.SourceEnd != kafka.NoOffset && p.End >= p.SourceEnd {
+				x.Copied++
+			}
+			if p.Trouble != nil && len(x.Troubles) < backup.NotesMax {
+				x.Troubles = append(x.Troubles, backup.Note{Topic: t.Name, Partition: state.Index, Error: troubleOf(p.Trouble)})
+			}
+		}
+	}
+}
+
+// stoppedFor leaves out a partition that only waits for its turn.
+func stoppedFor(p link.Progress) time.Duration {
+	if p.Trouble == nil {
+		return 0
+	}
+	return p.Stopped
+}
+
+// troubleOf undoes errorOf.
+func troubleOf(e *source.Error) objects.Error {
+	switch e.Cause {
+	case source.NoLeader, source.Refused:
+		return objects.Error{Cause: backup.Waits, Text: e.Text}
+	case source.Diverged, source.Shorter:
+		return objects.Error{Cause: objects.Corrupt, Text: e.Text}
+	}
+	return objects.Error{Cause: objects.Cause(e.Cause), Text: e.Text}
+}

@@ -1,0 +1,153 @@
+package restorer
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/mirror"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
+)
+
+const (
+	// lanes is how many partitions a broker reads from the store at once.
+	lanes = 8
+	// fetchFor is when a fetch begins no further read.
+	fetchFor = 2 * time.Second
+	// cursorsMax bounds those that a lane keeps. Each has up to two lists of chunks.
+	cursorsMax = 128
+)
+
+// pointSource is a point as the source of a link. It is safe for concurrent use.
+type pointSource struct {
+	s       *Service
+	restore meta.Restore
+	read    atomic.Pointer[readPoint]
+}
+
+type readPoint struct {
+	archive archive.Archive
+	topics  map[kafka.TopicID]*catalog.Topic
+}
+
+// Source is that of the link of a restore.
+func (s *Service) Source(link string) (mirror.Records, error) {
+	r := s.o.Quorum.Image().RestoreOf(link)
+	if r == nil {
+		return nil, source.Errorf(source.Missing, "%s has ended", link)
+	}
+	return &pointSource{s: s, restore: *r}, nil
+}
+
+// errorOf keeps the cause of the store.
+func errorOf(err error) *source.Error {
+	e := objects.ErrorOf(err)
+	return &source.Error{Cause: source.Cause(e.Cause), Text: e.Text}
+}
+
+// Describe has the topics under their names here, and a lane in the place of each leader.
+func (p *pointSource) Describe(_ context.Context, names []string) (source.Cluster, error) {
+	image, c := p.s.o.Quorum.Image(), source.Cluster{Topics: map[string]source.Topic{}}
+	for _, name := range names {
+		t := image.TopicByName(name)
+		if t == nil || t.Mirror == nil {
+			continue
+		}
+		described := source.Topic{ID: t.Mirror.SourceID}
+		for _, x := range t.Partitions {
+			// With the remainder alone, one of four brokers would get two lanes.
+			lane := (int(t.ID[0]) + int(x.Index) + int(x.Index)/lanes) % lanes
+			described.Partitions = append(described.Partitions, source.Partition{Leader: fmt.Sprint("lane ", lane)})
+		}
+		c.Topics[name] = described
+	}
+	return c, nil
+}
+
+func (p *pointSource) Reader(string, bool) (mirror.Reader, error) { return &lane{pointSource: p}, nil }
+
+func (*pointSource) Close() {}
+
+func (p *pointSource) point(ctx context.Context) (*readPoint, error) {
+	if read := p.read.Load(); read != nil {
+		return read, nil
+	}
+	c, err := p.s.point(ctx, p.restore.Origin)
+	if err != nil {
+		return nil, err
+	}
+	p.read.Store(&readPoint{c.Archive, c.ByID()})
+	return p.read.Load(), nil
+}
+
+// lane reads partitions in turn. It is for one goroutine.
+type lane struct {
+	*pointSource
+	turn    int
+	cursors map[kafka.TopicIDPartition]*archive.Cursor
+}
+
+// Fetch answers for every partition. The reply counts as throttled, because a point has no hole that silence could prove.
+func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) {
+	point, err := l.point(ctx)
+	if err != nil {
+		return mirror.Reply{}, errorOf(err)
+	}
+	reply := mirror.Reply{Answers: make(map[int]source.Fetched, len(f.Wants)), Throttled: true}
+	now := l.s.o.Clock
+	room, began, first, isIdle := f.MaxBytes, now.Now(), l.turn, f.Scope == mirror.Changes
+	for n := range f.Wants {
+		i := (first + n) % len(f.Wants)
+		w := f.Wants[i]
+		part := point.topics[w.ID].Partition(w.Partition)
+		answer := source.Fetched{Start: part.From, Stable: part.To, End: part.To, OutOfRange: w.From < part.From || w.From > part.To}
+		isIdle = isIdle && w.From == part.To
+		for from := w.From; !answer.OutOfRange && from < part.To && room > 0 && now.Since(began) < fetchFor; {
+			piece, err := l.cursor(point, w).Read(ctx, from, room)
+			if archive.IsDamage(err) {
+				if answer.Batches == nil { // else the next fetch says it
+					answer.Error = errorOf(err)
+				}
+				break
+			}
+			if err != nil {
+				return mirror.Reply{}, errorOf(err)
+			}
+			answer.Batches = join(answer.Batches, piece.Batches)
+			from, room, l.turn = piece.End, room-max(len(piece.Batches), catalog.BlockBytes/16), i+1
+			if room < catalog.BlockBytes {
+				room = 0
+			}
+		}
+		reply.Answers[i] = answer
+	}
+	if isIdle {
+		clock.Wait(ctx, now, f.Wait, nil)
+	}
+	return reply, nil
+}
+
+func join(first, second []byte) []byte {
+	if first == nil {
+		return second
+	}
+	return append(first, second...)
+}
+
+func (l *lane) cursor(point *readPoint, w source.Want) *archive.Cursor {
+	id := kafka.TopicIDPartition{TopicID: w.ID, Partition: w.Partition}
+	if l.cursors[id] == nil {
+		if l.cursors == nil || len(l.cursors) >= cursorsMax {
+			l.cursors = map[kafka.TopicIDPartition]*archive.Cursor{}
+		}
+		l.cursors[id] = point.archive.Cursor(point.topics[w.ID], w.Partition)
+	}
+	return l.cursors[id]
+}

@@ -1,0 +1,39 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/archiver"
+	"holdfast/internal/copying/restorer"
+	"holdfast/internal/replication/partition"
+)
+
+// buildArchive comes after the mirrors, which copy the records of restores.
+func (n *Node) buildArchive() {
+	self := n.dir.Identity().NodeID
+	stores := &archive.Stores{Self: self, DataDir: n.o.DataDir, Config: n.o.Config, Env: n.o.Env}
+	if n.o.Mounts != nil {
+		stores.Env.FS = n.o.Mounts
+	}
+	n.restorer = restorer.New(restorer.Options{Self: self, Clock: n.o.Env.Clock, Log: n.o.Log, Quorum: n.quorum, Broker: n.broker,
+		Mirrors: n.mirrors, Stores: stores})
+	n.archiver = archiver.New(archiver.Options{Self: self, Env: n.o.Env, Log: n.o.Log, Quorum: n.quorum, Broker: n.broker, Groups: n.coord,
+		Stores: stores, Restorer: n.restorer, Send: n.send, Clean: func(p *partition.Partition) { n.cleaner.Watch(p) }})
+}
+
+// archiveStatus is admin.Options.Archive.
+func (n *Node) archiveStatus(ctx context.Context, _ string, _ url.Values) ([]byte, error) {
+	if !n.built.Load() {
+		return nil, errors.New("the broker is starting")
+	}
+	report, err := json.Marshal(n.archiver.Status(ctx))
+	if err != nil {
+		return nil, fmt.Errorf("encode the status of the archive: %w", err)
+	}
+	return report, nil
+}

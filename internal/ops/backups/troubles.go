@@ -1,0 +1,225 @@
+// Package backups says what is wrong with the backups and restores of a cluster, and what cures it. Health, the doctor, the
+// console and the commands all take it from here. It is pure.
+package backups
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/storage/objects"
+)
+
+// Severity is what a trouble means for health.
+type Severity string
+
+// The severities, the worst first.
+const (
+	Problem Severity = "problem" // health fails: the backup is not what the operator believes it to be
+	Warning Severity = "warning"
+	Passing Severity = "passing" // younger than backup.Patience, or usual: health leaves it out
+)
+
+// The causes that no broker reports, and that follow from a status.
+const (
+	NotBegun    objects.Cause = "not-begun"
+	NotOwner    objects.Cause = "not-owner"
+	Stale       objects.Cause = "stale"
+	Unanswered  objects.Cause = "unanswered"
+	Kept        objects.Cause = "kept"
+	SharesDisk  objects.Cause = "shares-disk"
+	Interrupted objects.Cause = "interrupted"
+	Restoring   objects.Cause = "restoring"
+)
+
+// Trouble is one thing that is wrong.
+type Trouble struct {
+	Severity Severity      `json:"severity"`
+	Cause    objects.Cause `json:"cause"`
+	Restore  int64         `json:"restore,omitzero"` // its number; 0: it is about the backups
+	Text     string        `json:"text"`             // without a full stop
+	Cure     string        `json:"cure"`             // commands stand in backticks
+}
+
+// String is the text with its cure.
+func (t Trouble) String() string { return strings.TrimSuffix(t.Text+". "+t.Cure, " ") }
+
+var cures = map[objects.Cause]string{
+	objects.NoSettings: "Give every broker and controller the same archive.url with its keys, and restart them one by one.",
+	objects.NoStore: "Mount or create the directory, or create the bucket, and check that archive.url is the same store on every " +
+		"broker. `holdfast archive check` tries it.",
+	objects.Denied:      "Correct the keys, or let the brokers put, get, list and delete there. `holdfast archive check` tries it.",
+	objects.Unreachable: "Start the store, or correct archive.s3.endpoint and the network. It is tried again by itself.",
+	objects.Hangs:       "Check the store's server and the network, or mount it again. It is tried again by itself.",
+	objects.Throttled:   "It is tried again by itself. If this lasts, raise the store's limits or archive.interval.ms.",
+	objects.Full:        "Make room in the store, or lower archive.history.ms with `holdfast cluster config set`.",
+	objects.Missing: "Put the object back, and stop whatever deletes in the store, such as a lifecycle rule. " +
+		"`holdfast archive verify` shows whether a point is whole.",
+	objects.Corrupt:   "Check the store's disks. `holdfast archive verify` shows whether a point is whole.",
+	objects.Failed:    "`holdfast archive check` tries the store from every broker.",
+	backup.Incomplete: "The next point tries again. `holdfast cluster health` names partitions without a leader, and stuck transactions.",
+	backup.Unreadable: "`holdfast cluster health` says how the replica is repaired.",
+	backup.Waits:      "It goes on by itself; `holdfast cluster health` shows what the cluster lacks.",
+}
+
+// Cure says what to do about a cause, in sentences. It is empty for backup.Refused, whose text has that.
+func Cure(cause objects.Cause) string { return cures[cause] }
+
+// Troubles lists them, the worst first.
+func Troubles(s backup.Status) []Trouble {
+	all := ofBackups(s)
+	for _, r := range s.Restores {
+		if r.Running {
+			t := ofRestore(r)
+			t.Restore = r.Number
+			all = append(all, t)
+		}
+	}
+	order := []Severity{Problem, Warning, Passing}
+	slices.SortStableFunc(all, func(x, y Trouble) int { return slices.Index(order, x.Severity) - slices.Index(order, y.Severity) })
+	return all
+}
+
+var whyNotOwner = map[string]string{
+	"recovered": "this cluster was recovered, or is a copy",
+	"conflict":  "another cluster has written points there, as a clone of these machines would",
+	"displaced": "another cluster has claimed it",
+}
+
+func ofBackups(s backup.Status) []Trouble {
+	why, isReader := whyNotOwner[s.Ownership]
+	switch {
+	case s.Archive == "" && (s.URL == "" || s.Restoring > 0):
+		return nil
+	case s.Archive == "":
+		return []Trouble{{Severity: Warning, Cause: NotBegun, Text: "archive.url is set, and no backups are made yet",
+			Cure: "`holdfast archive init` begins them, and `holdfast archive claim` goes on with an archive that this cluster was restored from."}}
+	case isReader && s.URL == "": // a rehearsal
+		return []Trouble{{Severity: Warning, Cause: NotOwner, Text: "no backups are made, because " + why,
+			Cure: "For backups of its own, set archive.url and run `holdfast archive init --beside`."}}
+	case isReader:
+		return []Trouble{{Severity: Problem, Cause: NotOwner, Text: fmt.Sprintf("no backups go to archive %s, because %s", s.Archive, why),
+			Cure: "Run `holdfast archive claim` on the cluster that is in production, and `holdfast archive init --beside` on a copy."}}
+	}
+	return slices.Concat(ofPoints(s), ofBrokers(s))
+}
+
+func ofPoints(s backup.Status) (all []Trouble) {
+	if age := s.Exposure(); age > s.AgeMax() {
+		text := fmt.Sprintf("the newest complete restore point began %s ago", ageText(age))
+		if s.CompleteAge == backup.Never {
+			text = fmt.Sprintf("there is no complete restore point, after %s", ageText(age))
+		}
+		all = append(all, Trouble{Severity: Problem, Cause: Stale, Text: text, Cure: "`holdfast archive status` shows what the next one waits for."})
+	}
+	if s.Kept != "" {
+		all = append(all, Trouble{Severity: Warning, Cause: Kept, Text: "no restore point expires, and the store grows: " + s.Kept})
+	}
+	w := s.Watch
+	if w == nil {
+		return append(all, Trouble{Severity: Warning, Cause: Unanswered, Text: "the controller has not said how the points are", Cure: "Ask again."})
+	}
+	if s.Lacking > 0 {
+		text := fmt.Sprintf("the newest restore point lacks the offsets of some groups, or records of %d partitions", s.Lacking)
+		if len(w.Incomplete) > 0 && w.Newest != nil {
+			text = "the newest restore point is incomplete in " + places(w.Incomplete, w.Newest.Incomplete)
+		}
+		all = append(all, Trouble{Severity: Warning, Cause: backup.Incomplete, Text: text, Cure: Cure(backup.Incomplete)})
+	}
+	if w.Trouble != nil {
+		t := Trouble{Severity: Warning, Cause: w.Trouble.Cause, Cure: Cure(w.Trouble.Cause),
+			Text: fmt.Sprintf("the controller cannot make or expire restore points (%s): %s", w.Trouble.Cause, w.Trouble.Text)}
+		all = append(all, t)
+	}
+	if w.Waiting > 0 && len(w.WaitsFor) > 0 {
+		t := Trouble{Severity: Passing, Cause: backup.Waits,
+			Text: fmt.Sprintf("the next point has waited %s for %s", ageText(w.Making), places(w.WaitsFor, w.Waiting))}
+		all = append(all, t)
+	}
+	return all
+}
+
+// ofBrokers has one trouble for each cause, with the text of the first broker.
+func ofBrokers(s backup.Status) (all []Trouble) {
+	byCause, first := map[objects.Cause][]string{}, map[objects.Cause]Trouble{}
+	add := func(w backup.Work, t Trouble) {
+		if byCause[t.Cause] = append(byCause[t.Cause], fmt.Sprint(w.Broker)); first[t.Cause].Severity != Warning {
+			first[t.Cause] = t
+		}
+	}
+	for _, w := range s.Brokers {
+		if w.Trouble != nil {
+			add(w, Trouble{Severity: afterPatience(w.Troubled), Cause: w.Trouble.Cause, Cure: Cure(w.Trouble.Cause),
+				Text: fmt.Sprintf("cannot use the store (%s): %s", w.Trouble.Cause, w.Trouble.Text)})
+		}
+		if w.Silent {
+			add(w, Trouble{Severity: Warning, Cause: Unanswered, Text: "no answer on the backups", Cure: "Ask again."})
+		}
+		if w.SharesDisk { // the doctor tells: it is usual in a first try
+			add(w, Trouble{Severity: Passing, Cause: SharesDisk, Text: "the store is on the disk of the data directory, and is lost with it",
+				Cure: "Mount another disk there, or use S3."})
+		}
+		if len(w.Failing) > 0 {
+			all = append(all, Trouble{Severity: Warning, Cause: w.Failing[0].Cause, Cure: Cure(w.Failing[0].Cause),
+				Text: fmt.Sprintf("broker %d: the backup has a fault in %s", w.Broker, places(w.Failing, len(w.Failing)))})
+		}
+	}
+	for cause, ids := range byCause {
+		t := first[cause]
+		t.Text = fmt.Sprintf("broker %s: %s", strings.Join(ids, ", "), t.Text)
+		all = append(all, t)
+	}
+	slices.SortFunc(all, func(x, y Trouble) int { return strings.Compare(x.Text, y.Text) })
+	return all
+}
+
+func afterPatience(lasted time.Duration) Severity {
+	if lasted < backup.Patience {
+		return Passing
+	}
+	return Warning
+}
+
+// ofRestore is never less than a warning: its topics take no writes, and have only some of their records.
+func ofRestore(r backup.Restoration) Trouble {
+	name := fmt.Sprintf("restore %d", r.Number)
+	giveUp := fmt.Sprintf("Or delete its topics and restore an earlier point, or open them as they are with `holdfast archive finish %d`.", r.Number)
+	if i := slices.IndexFunc(r.Troubles, func(n backup.Note) bool { return n.Cause.IsDamage() }); i >= 0 {
+		return Trouble{Severity: Problem, Cause: r.Troubles[i].Cause, Text: name + " has stopped in " + places(r.Troubles[i:i+1], 1),
+			Cure: "Put the object back, and it goes on. " + giveUp}
+	}
+	switch {
+	case r.Phase == "creating":
+		return Trouble{Severity: Warning, Cause: Interrupted, Text: name + " has not created all of its topics",
+			Cure: "If its command has ended, run that again."}
+	case r.Stalled != nil && r.Stalled.Cause.IsDamage():
+		return Trouble{Severity: Problem, Cause: r.Stalled.Cause, Text: name + " cannot read its point: " + r.Stalled.Text,
+			Cure: "Put the object back, and it goes on. " + giveUp}
+	case r.Stalled != nil:
+		return Trouble{Severity: Warning, Cause: r.Stalled.Cause, Text: name + " cannot end: " + r.Stalled.Text, Cure: Cure(r.Stalled.Cause)}
+	case len(r.Troubles) > 0:
+		return Trouble{Severity: Warning, Cause: r.Troubles[0].Cause, Cure: Cure(r.Troubles[0].Cause),
+			Text: name + " waits in " + places(r.Troubles, len(r.Troubles))}
+	}
+	return Trouble{Severity: Warning, Cause: Restoring, Cure: "`holdfast archive status` shows how far it has come.",
+		Text: fmt.Sprintf("%s has copied %d of %d partitions, and its topics take no writes yet", name, r.Copied, r.Partitions)}
+}
+
+// places names the first of so many partitions, with what is wrong there.
+func places(notes []backup.Note, count int) string {
+	n, more := notes[0], ""
+	if count > 1 {
+		more = fmt.Sprintf(" and %d more", count-1)
+	}
+	return fmt.Sprintf("%s-%d%s: %s", n.Topic, n.Partition, more, n.Text)
+}
+
+// ageText is 45s, 12m or 3h5m.
+func ageText(d time.Duration) string {
+	if d < 5*time.Minute {
+		return d.Round(time.Second).String()
+	}
+	return strings.TrimSuffix(d.Round(time.Minute).String(), "0s")
+}

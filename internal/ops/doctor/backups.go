@@ -1,0 +1,28 @@
+package doctor
+
+import (
+	"holdfast/internal/cluster/risk"
+	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/display"
+)
+
+// addBackups gives every topic the troubles that leave the backups behind, or would take them along.
+func addBackups(c *risk.Cluster, troubles []backups.Trouble, err error) {
+	if err != nil {
+		c.UnknownOfClients = append(c.UnknownOfClients, display.Clean(err.Error()))
+	}
+	for _, x := range troubles {
+		f := risk.Finding{Level: risk.Warning, Cause: risk.BackupBehind, What: "a restore would lack records", Why: display.Clean(x.Text),
+			Advice: x.Cure}
+		switch {
+		case x.Cause == backups.SharesDisk:
+			f.Cause, f.What = risk.BackupSharesDisk, "one disk takes a replica and the backup with it"
+		case x.Cause == backups.Unanswered:
+			c.UnknownOfClients = append(c.UnknownOfClients, f.Why)
+			continue
+		case x.Severity == backups.Passing, x.Restore != 0, x.Cause == backups.Kept:
+			continue
+		}
+		c.OfBackups = append(c.OfBackups, f)
+	}
+}

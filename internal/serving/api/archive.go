@@ -1,0 +1,61 @@
+package api
+
+// Calls about the archive: DescribeCluster with the tag Backup (decisions/0046). Package archiver answers them.
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/mirror"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/partition"
+)
+
+// Archiver makes backups; *archiver.Service is the real one.
+type Archiver interface {
+	Answer(ctx context.Context, call backup.Call, submit mirror.Submit) backup.Answer
+	BeforeTrim(ctx context.Context, patience time.Duration, trims map[*partition.Partition]kafka.Offset)
+}
+
+// callArchive needs an administrator in every security.mode: a restore reads any topic, and brings users and ACLs.
+func (a *API) callArchive(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pending) {
+	refuse := func(code kafka.ErrorCode, why string) (*Reply, Pending) { return respond(r, noReport(code, why)), nil }
+	var call backup.Call
+	switch {
+	case !a.may(r.Conn, wire.KeyDescribeCluster, "Archive", ""):
+		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, wire.KeyDescribeCluster, "Archive", ""))
+	case len(q.Backup) > callBytesMax || json.Unmarshal(q.Backup, &call) != nil:
+		return refuse(kafka.ErrInvalidRequest, fmt.Sprintf("a call is JSON of at most %d bytes", callBytesMax))
+	case call.Kind.IsOfBrokers() && !isBroker(r.Conn):
+		return refuse(kafka.ErrInvalidRequest, "only brokers may send this call")
+	}
+	conn := r.Conn
+	return nil, a.later(r, backgroundMax, func(ctx context.Context) wire.Message {
+		report, err := json.Marshal(a.o.Archiver.Answer(ctx, call, func(ctx context.Context, c controller.Command) (controller.Reply, error) {
+			return a.submitFor(ctx, r, c)
+		}))
+		return reportReply(conn, report, err)
+	})
+}
+
+// archiveBeforeTrims lets a restore point that is being made have what the request deletes.
+func (a *API) archiveBeforeTrims(ctx context.Context, r *Request, q *wire.DeleteRecordsRequest) {
+	if a.o.Archiver == nil {
+		return
+	}
+	trims := map[*partition.Partition]kafka.Offset{}
+	for _, t := range q.Topics {
+		for _, in := range t.Partitions {
+			part, _ := a.byName(t.Topic, in.Partition)
+			if part != nil && in.Offset >= -1 && !kafka.IsInternalTopic(t.Topic) && a.sees(r.Conn, wire.KeyDeleteRecords, "Topics", t.Topic) {
+				trims[part] = kafka.Offset(in.Offset)
+			}
+		}
+	}
+	a.o.Archiver.BeforeTrim(ctx, time.Duration(q.TimeoutMillis)*time.Millisecond, trims)
+}

@@ -1,0 +1,220 @@
+package brokers_test
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/backups"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/security/auth"
+	"holdfast/internal/storage/objects"
+)
+
+const storeDir = "/backups"
+
+// vault is a cluster whose brokers have all mounted one store.
+type vault struct {
+	*txnFlock
+	store *vfs.Mem
+}
+
+// newVault makes one with an empty store, and does not start it.
+func newVault(t *testing.T, brokers int, settings ...string) vault {
+	store := vfs.NewMem(55)
+	if err := store.MkdirAll(storeDir); err != nil {
+		t.Fatal(err)
+	}
+	return mounting(t, store, brokers, settings...)
+}
+
+func mounting(t *testing.T, store *vfs.Mem, brokers int, settings ...string) vault {
+	v := vault{newTxnFlock(t, 2, brokers, append(settings, "archive.url", storeDir, "super.users", "User:ANONYMOUS")...), store}
+	v.mounts = store
+	return v
+}
+
+// startVault starts one, and begins its archive.
+func startVault(t *testing.T, brokers int, settings ...string) vault {
+	v := newVault(t, brokers, settings...)
+	v.begin()
+	v.call(backup.Call{Kind: backup.Init})
+	return v
+}
+
+// another starts a new cluster that has only the same archive.url.
+func (v vault) another(brokers int, settings ...string) vault {
+	w := mounting(v.t, v.store, brokers, settings...)
+	w.world, w.secret = v.world, auth.NewSecret(v.world.Rand)
+	for i, b := range w.boxes {
+		b.host = fmt.Sprint("new", b.id)
+		b.ground = v.world.Host(b.host, uint64(5500+i))
+	}
+	w.begin()
+	return w
+}
+
+func (v vault) topic(name string, partitions int32, settings ...string) {
+	v.t.Helper()
+	sites{t: v.t, there: v.txnFlock}.topic(name, partitions, settings...)
+}
+
+func (v vault) try(call backup.Call) (backup.Answer, error) {
+	defer settle()
+	return ops.CallArchive(v.t.Context(), &ops.Conn{Client: v.admin}, call)
+}
+
+func (v vault) call(call backup.Call) backup.Answer {
+	v.t.Helper()
+	answer, err := v.try(call)
+	if err != nil {
+		v.t.Fatalf("%s: %v", call.Kind, err)
+	}
+	return answer
+}
+
+func (v vault) wantFailure(call backup.Call, cause objects.Cause, text string) {
+	v.t.Helper()
+	if _, err := v.try(call); objects.CauseOf(err) != cause || !strings.Contains(err.Error(), text) {
+		v.t.Fatalf("%s should fail as %s with %q: %s, %v", call.Kind, cause, text, objects.CauseOf(err), err)
+	}
+}
+
+// state is empty while no broker answers.
+func (v vault) state() backup.Status {
+	status, _ := ops.Archive(v.t.Context(), &ops.Conn{Client: v.admin})
+	return status
+}
+
+func (v vault) eventually(what string, done func() bool) {
+	v.t.Helper()
+	for range 1200 {
+		if done() {
+			return
+		}
+		<-time.After(250 * time.Millisecond)
+	}
+	v.t.Fatalf("not within five minutes: %s; troubles: %v", what, backups.Troubles(v.state()))
+}
+
+// anyPoint returns one that begins after now.
+func (v vault) anyPoint() catalog.Head {
+	v.t.Helper()
+	call, answer := backup.Call{Kind: backup.Point}, backup.Answer{}
+	v.eventually("a point is made", func() bool {
+		answer, _ = v.try(call)
+		call.After = max(call.After, answer.After)
+		return answer.Point != nil
+	})
+	return *answer.Point
+}
+
+func (v vault) point() catalog.Head {
+	v.t.Helper()
+	h := v.anyPoint()
+	if !h.IsComplete() {
+		v.t.Fatalf("the point is not complete: %+v", v.state().Watch)
+	}
+	return h
+}
+
+// beginRestore returns its number.
+func (v vault) beginRestore(call backup.Call) int64 {
+	v.t.Helper()
+	call.Kind = backup.Restore
+	plan := v.call(call).Plan
+	if len(plan.Obstacles) > 0 {
+		v.t.Fatal(plan.Obstacles)
+	}
+	return plan.Number
+}
+
+func (v vault) awaitRestore(number int64) (r backup.Restoration) {
+	v.t.Helper()
+	v.eventually("the restore ends", func() bool {
+		all := v.state().Restores
+		if i := slices.IndexFunc(all, func(x backup.Restoration) bool { return x.Number == number }); i >= 0 {
+			r = all[i]
+		}
+		return r.Number == number && !r.Running
+	})
+	return r
+}
+
+func restoreAs(topic, as, point string) backup.Call {
+	return backup.Call{Kind: backup.Restore, Topics: []string{topic}, Restore: backup.Wish{As: as}, Choice: backup.Choice{Point: point}}
+}
+
+// wantRestored restores a topic under a new name, and compares the records of its first partition.
+func (v vault) wantRestored(topic, point string, want []string) {
+	v.t.Helper()
+	as := fmt.Sprint("restored", len(v.state().Restores))
+	r := v.awaitRestore(v.beginRestore(restoreAs(topic, as, point)))
+	if got := v.records(as); r.Phase != "restored" || !slices.Equal(got, want) {
+		v.t.Fatalf("%s is %s with\n%q\nand should have\n%q", topic, r.Phase, got, want)
+	}
+}
+
+func (v vault) awaitTrouble(cause objects.Cause, severity backups.Severity) {
+	v.t.Helper()
+	v.eventually(fmt.Sprintf("there is the %s %s", severity, cause), func() bool {
+		return slices.ContainsFunc(backups.Troubles(v.state()), func(t backups.Trouble) bool { return t.Cause == cause && t.Severity == severity })
+	})
+}
+
+func (v vault) awaitNoTrouble() {
+	v.t.Helper()
+	v.eventually("all troubles end", func() bool {
+		s := v.state()
+		return s.Watch != nil && len(backups.Troubles(s)) == 0
+	})
+}
+
+func (v vault) setForAll(key, value string) {
+	v.t.Helper()
+	answers, err := kadm.NewClient(v.admin).AlterBrokerConfigs(v.t.Context(), []kadm.AlterConfig{{Name: key, Value: &value}})
+	if err != nil || answers[0].Err != nil {
+		v.t.Fatal(err, answers)
+	}
+}
+
+// stored lists the files of the store that end so.
+func (v vault) stored(suffix string) (names []string) {
+	for dirs := []string{storeDir}; len(dirs) > 0; dirs = dirs[1:] {
+		entries, _ := v.store.ReadDir(dirs[0]) // it may just have gone
+		for _, e := range entries {
+			if name := path.Join(dirs[0], e.Name); e.IsDir {
+				dirs = append(dirs, name)
+			} else if strings.HasSuffix(name, suffix) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
+}
+
+func (v vault) must(err error) {
+	v.t.Helper()
+	if err != nil {
+		v.t.Fatal(err)
+	}
+}
+
+// damage is what a verification of a point finds.
+func (v vault) damage(point string) (notes []backup.Note) {
+	v.t.Helper()
+	for call := (backup.Call{Kind: backup.Verify, Choice: backup.Choice{Point: point}}); ; {
+		x := v.call(call).Verified
+		if notes, call.Place = append(notes, x.Damaged...), x.Next; x.Done {
+			return notes
+		}
+	}
+}
