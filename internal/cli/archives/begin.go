@@ -12,9 +12,9 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/backup"
+	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/restore"
-	"holdfast/internal/ops/restore/backups"
 	"holdfast/internal/storage/objects"
 )
 

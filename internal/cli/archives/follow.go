@@ -9,10 +9,10 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/backup"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/restore"
-	"holdfast/internal/ops/restore/backups"
 	"holdfast/internal/platform/shell"
 )
 

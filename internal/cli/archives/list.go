@@ -11,9 +11,9 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/copying/backup"
 	"holdfast/internal/copying/catalog"
+	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/restore"
-	"holdfast/internal/ops/restore/backups"
 )
 
 const listLong = `List the restore points of an archive, the oldest first, and the other archives in its store. With

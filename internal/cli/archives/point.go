@@ -11,10 +11,10 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/copying/backup"
 	"holdfast/internal/copying/catalog"
+	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/restore"
-	"holdfast/internal/ops/restore/backups"
 	"holdfast/internal/protocol/kafka"
 )
 

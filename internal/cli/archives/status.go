@@ -16,8 +16,8 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/copying/backup"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/restore/backups"
 )
 
 const statusLong = `Show how old the newest restore point is, what is not uploaded yet, and how far restores have come.

@@ -9,10 +9,10 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/restore"
-	"holdfast/internal/ops/restore/backups"
 	"holdfast/internal/storage/objects"
 )
 

@@ -10,8 +10,8 @@ import (
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/backup"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/failure"
-	"holdfast/internal/ops/restore/backups"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/storage/objects"
 )
