@@ -13,6 +13,9 @@ import (
 type guide struct {
 	p     patient
 	steps []guideStep
+	// here turns the names of the page into those of the test, and alike makes what is printed fit to be compared.
+	here  *strings.Replacer
+	alike func(string) string
 }
 
 type guideStep struct{ line, prints string }
@@ -22,7 +25,7 @@ func readGuide(p patient, name string) *guide {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	g := &guide{p: p}
+	g := &guide{p: p, here: strings.NewReplacer(), alike: func(text string) string { return byChance.ReplaceAllString(text, " ") }}
 	for _, block := range regexp.MustCompile("(?s)```console\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
 		for _, step := range strings.Split(block[1], "$ holdfast ")[1:] {
 			line, prints, _ := strings.Cut(step, "\n")
@@ -45,12 +48,13 @@ func (g *guide) run(commands int) {
 	g.p.t.Helper()
 	for _, step := range g.steps[:commands] {
 		var r result
+		line := strings.Replace(g.here.Replace(step.line), "promote --link old", "promote --link old --idle 100ms", 1) // 5 s less to wait
 		isSo := func() bool {
-			r = g.p.operate(strings.Replace(step.line, "promote --link old", "promote --link old --idle 100ms", 1)) // 5 s less to wait
-			out := strings.ReplaceAll(r.out, " -b "+strings.Join(g.p.Addresses, ",")+"`", "`")                      // the pages need no -b
-			return byChance.ReplaceAllString(out, " ") == byChance.ReplaceAllString(step.prints, " ")
+			r = g.typed(line)
+			out := strings.ReplaceAll(r.out, " -b "+strings.Join(g.p.Addresses, ",")+"`", "`") // the pages need no -b
+			return g.alike(out) == g.alike(g.here.Replace(step.prints))
 		}
-		if strings.HasPrefix(step.line, "mirror status") {
+		if strings.HasPrefix(step.line, "mirror status") || strings.HasPrefix(step.line, "archive status") {
 			g.await(step, isSo, &r)
 		} else if !isSo() {
 			g.p.t.Errorf("%s prints\n%s%s\nand the page has\n%s", step.line, r.out, r.err, step.prints)
@@ -58,6 +62,14 @@ func (g *guide) run(commands int) {
 		r.want(g.p.t, 0)
 	}
 	g.steps = g.steps[commands:]
+}
+
+// typed runs a line as on a broker's machine. A store's address leads to no cluster.
+func (g *guide) typed(line string) result {
+	if strings.Contains(line, " --url ") {
+		return hf(g.p.t, "", strings.Fields(line)...)
+	}
+	return g.p.operate(line)
 }
 
 func (g *guide) await(step guideStep, isSo func() bool, last *result) {

@@ -149,7 +149,7 @@ func writeChecks(p *page, checks []backup.Checked) {
 	for _, c := range checks {
 		if c.Error != nil && !slices.Contains(causes, c.Error.Cause) {
 			causes = append(causes, c.Error.Cause)
-			p.Line("%s: %s.", c.Error.Cause, backups.Cure(c.Error.Cause))
+			p.Line("%s: %s", c.Error.Cause, backups.Cure(c.Error.Cause))
 		}
 	}
 }

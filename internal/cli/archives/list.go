@@ -73,7 +73,7 @@ func (r *run) writePoints(p *page, points []backup.Listed, withCluster bool) {
 	}
 	p.Grid(header, rows)
 	if i := slices.IndexFunc(points, func(x backup.Listed) bool { return x.Error != nil }); i >= 0 {
-		p.Line("warning: %s. %s.", points[i].Error, backups.Cure(points[i].Error.Cause))
+		p.Line("warning: %s. %s", points[i].Error, backups.Cure(points[i].Error.Cause))
 	}
 }
 

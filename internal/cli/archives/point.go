@@ -117,5 +117,5 @@ func writeMade(p *page, h catalog.Head, incomplete []backup.Note, wide bool) {
 	p.Line("Point %s is stored, but not complete: %s.", h.Point, what)
 	writeNotes(p, "incomplete", incomplete, wide)
 	writeSilent(p, h)
-	p.Line("%s.", backups.Cure(backup.Incomplete))
+	p.Line("%s", backups.Cure(backup.Incomplete))
 }

@@ -51,8 +51,7 @@ func (r *run) status(ctx context.Context, _ *kadm.Client) error {
 		r.writeBackup(p, s, wide)
 		r.writeRestores(p, s.Restores, wide)
 		for _, t := range troubles {
-			p.Line("%s: %s.", t.Severity, t.Text)
-			p.Line("  %s.", t.Cure)
+			writeTrouble(p, t)
 		}
 	})
 	if slices.ContainsFunc(troubles, func(t backups.Trouble) bool { return t.Severity == backups.Problem }) {
@@ -61,13 +60,23 @@ func (r *run) status(ctx context.Context, _ *kadm.Client) error {
 	return err
 }
 
+func writeTrouble(p *page, t backups.Trouble) {
+	label := string(t.Severity)
+	if t.Severity == backups.Passing {
+		label = "note"
+	}
+	if p.Line("%s: %s.", label, t.Text); t.Cure != "" {
+		p.Line("  %s", t.Cure)
+	}
+}
+
 func (r *run) writeBackup(p *page, s backup.Status, wide bool) {
 	switch {
 	case s.Archive == "" && s.URL == "":
 		p.Line("%s makes no backups. Set %s on every broker, then run `holdfast archive init`.", r.Target, config.ArchiveURLKey)
 		return
 	case s.Archive == "":
-		p.Line("%s makes no backups yet. `holdfast archive init` begins them in %s.", r.Target, s.URL)
+		p.Line("%s has no archive in %s yet.", r.Target, s.URL)
 		return
 	case s.Ownership != meta.Owner.String():
 		p.Line("Archive %s in %s: this cluster only reads it (%s).", s.Archive, display.Dash(s.URL), s.Ownership)
@@ -78,9 +87,6 @@ func (r *run) writeBackup(p *page, s backup.Status, wide bool) {
 		p.Line("%s; the oldest began %s, and the newest %s.", count(s.Points, "restore point"), ageText(s.OldestAge), ageText(s.Age))
 	}
 	p.Line("Newest complete point: %s.", ageText(s.CompleteAge))
-	if s.Kept != "" {
-		p.Line("No point expires: %s.", s.Kept)
-	}
 	if w := s.Watch; w != nil {
 		writeNotes(p, "incomplete", w.Incomplete, wide)
 		if w.Making > 0 {

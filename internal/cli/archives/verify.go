@@ -72,5 +72,5 @@ func (r *run) writeVerification(p *page, v restore.Verification) {
 		p.Line("Nothing is damaged.")
 		return
 	}
-	p.Line("%s cannot be restored from this point. %s.", count(len(v.Damaged), "partition"), backups.Cure(v.Damaged[0].Cause))
+	p.Line("%s cannot be restored from this point. %s", count(len(v.Damaged), "partition"), backups.Cure(v.Damaged[0].Cause))
 }

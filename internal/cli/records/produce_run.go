@@ -300,7 +300,8 @@ func refusal(r *kgo.Record, err error) string {
 	}
 	if errors.Is(err, kerr.PolicyViolation) { // the client drops the broker's message, and nothing else gives a write this code
 		return fmt.Sprintf("POLICY_VIOLATION: topic %s is a mirror, and only its link writes to it. Write to the source, or make it an "+
-			"ordinary topic with `holdfast mirror promote`", display.Clean(r.Topic))
+			"ordinary topic with `holdfast mirror promote`. If it is being restored, wait for that: see `holdfast archive status`",
+			display.Clean(r.Topic))
 	}
 	if errors.Is(err, kerr.InvalidRecord) && r.Key == nil {
 		return err.Error() + " A compacted topic (cleanup.policy) needs a key in every record: use -k KEY, or %k in -f. " +

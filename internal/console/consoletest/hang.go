@@ -2,7 +2,9 @@ package consoletest
 
 import (
 	"path/filepath"
+	"strings"
 	"sync"
+	"sync/atomic"
 
 	"holdfast/internal/platform/vfs"
 )
@@ -15,13 +17,28 @@ func (c *Cluster) Hang(i int) (repair func()) {
 	return repair
 }
 
+// Fill has every broker find no room for a new file below a directory, until that is freed.
+func (c *Cluster) Fill(dir string) (free func()) {
+	set := func(full *string) {
+		for i := range c.disks {
+			c.disks[i].full.Store(full)
+		}
+	}
+	set(&dir)
+	return func() { set(nil) }
+}
+
 type disk struct {
 	roomyFS
 	held sync.Mutex
+	full atomic.Pointer[string]
 }
 
 // OpenFile implements vfs.FS.
 func (d *disk) OpenFile(name string, flag vfs.Flag) (vfs.File, error) {
+	if full := d.full.Load(); full != nil && flag&vfs.Create != 0 && strings.HasPrefix(name, *full) {
+		return nil, vfs.ErrNoSpace
+	}
 	f, err := d.roomyFS.OpenFile(name, flag)
 	if err != nil || filepath.Base(name) != "holdfast.probe" {
 		return f, err

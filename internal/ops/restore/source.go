@@ -47,13 +47,10 @@ func (Store) Explain(err error) error {
 
 func withCure(err error) error {
 	why, is := errors.AsType[*objects.Error](err)
-	switch {
-	case !is:
+	if !is {
 		return err
-	case why.Cause == backup.Refused: // its text says what to do
-		return &failure.Failure{Code: failure.Failed, Err: err}
 	}
-	return failure.WithFix(err, "%s.", backups.Cure(why.Cause))
+	return failure.WithFix(err, "%s", backups.Cure(why.Cause))
 }
 
 const (

@@ -1,0 +1,47 @@
+package cli_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"holdfast/internal/console/consoletest"
+)
+
+var (
+	// ofArchive is what differs from run to run, beyond byChance: names, and how many points have come before.
+	ofArchive = regexp.MustCompile(`\b[0-9a-f]{16}\b|\b1-\d+-[0-9a-f]{12}\b|\d+ restore points?|\(\w+ ago\)`)
+	// A test has only one disk.
+	sharesDisk = regexp.MustCompile(`(?m)^(warning|note): .*disk.*\n(  .*\n)?`)
+)
+
+func readArchiveGuide(a archived, name string) *guide {
+	g := readGuide(a.patient, name)
+	g.here = strings.NewReplacer("/mnt/backups", a.store)
+	g.alike = func(text string) string {
+		return byChance.ReplaceAllString(ofArchive.ReplaceAllString(sharesDisk.ReplaceAllString(text, ""), "-"), " ")
+	}
+	return g
+}
+
+func TestArchive_TheGuidesToBackUpAndToRestore(t *testing.T) {
+	t.Parallel()
+	a := startOn(t, t.TempDir(), consoletest.Options{Brokers: 3})
+	fillShop(t, a.patient)
+	g := readArchiveGuide(a, "backup.md")
+	g.run(4)
+	drill := consoletest.Options{Set: append([]string{"archive.store.production.url=" + a.store}, quickGroups...)}
+	g.p = patient{consoletest.Start(t, drill), t}
+	g.run(2)
+	g.p.produce("orders -p 0", "new\n").want(t, 0)
+	g.p.run(`consume orders -g billing -n 1 -f %o=%v\n`).want(t, 0, "2000=new")
+
+	a.run("topic trim orders -o end -y").want(t, 0)
+	readArchiveGuide(a, "restore.md").run(3)
+	a.run(`consume orders-before -p 3 -o :end -f %v\n`).want(t, 0).prints(t, numbered(0, 2000))
+	for _, line := range []string{"cluster config set archive.history.ms=1209600000", "cluster config set archive.interval.ms=300000",
+		"topic alter prices --set archive.enable=false", "topic alter orders-before --set retention.ms=604799999"} {
+		a.run(line).want(t, 0)
+	}
+	a.awaitSays("archive status", "a point every 5m, kept for 14d")
+}
