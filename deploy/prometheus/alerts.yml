@@ -236,6 +236,19 @@ groups:
         annotations:
           summary: "Link {{ $labels.link }} of {{ $labels.job }} leaves topics or groups out: see holdfast mirror status"
 
+      - alert: HoldfastBackupStale
+        expr: max by (job) (holdfast_archive_point_age_seconds - holdfast_archive_point_age_max_seconds) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The newest complete backup of {{ $labels.job }} is too old: see holdfast archive status"
+
+      - alert: HoldfastBackupStoreFails
+        expr: holdfast_archive_store_failing_seconds > 600
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the store of its backups: see holdfast archive check"
+
       - alert: HoldfastCertificateExpires
         expr: holdfast_certificate_expiry_time_seconds - time() < 14 * 86400
         labels: {severity: warning}

@@ -201,3 +201,23 @@ tests:
         exp_alerts:
           - exp_labels: {job: holdfast, link: old, severity: warning}
             exp_annotations: {summary: "Link old of holdfast leaves topics or groups out: see holdfast mirror status"}
+
+  - name: a backup is quiet through one point that fails, and has one alert for each thing that lasts
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_archive_point_age_seconds{job="holdfast",instance="a"}', values: 0+60x60}
+      - {series: 'holdfast_archive_point_age_max_seconds{job="holdfast",instance="a"}', values: 2760x60}
+      - {series: 'holdfast_archive_store_failing_seconds{job="holdfast",instance="a"}', values: 0 60 120 0x30 60+60x30}
+    alert_rule_test:
+      - {eval_time: 31m, alertname: HoldfastBackupStale}
+      - eval_time: 50m
+        alertname: HoldfastBackupStale
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations: {summary: "The newest complete backup of holdfast is too old: see holdfast archive status"}
+      - {eval_time: 2m, alertname: HoldfastBackupStoreFails}
+      - eval_time: 50m
+        alertname: HoldfastBackupStoreFails
+        exp_alerts:
+          - exp_labels: {job: holdfast, instance: a, severity: warning}
+            exp_annotations: {summary: "a cannot use the store of its backups: see holdfast archive check"}

@@ -89,6 +89,7 @@ func newAssessment(c Cluster) *assessment {
 		}
 		a.places = append(a.places, p)
 	}
+	a.ofAll = append(a.ofAll, c.OfBackups...)
 	a.doubtPlaces()
 	a.judgeVoters(c.NoController)
 	return a

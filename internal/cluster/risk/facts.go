@@ -18,7 +18,7 @@ type Cluster struct {
 	Unknown []string
 	// UnknownOfClients says the same of writers, groups and links, on which no Margin depends.
 	UnknownOfClients []string
-	// OfBackups are the findings about the archive, which concern every topic that is not internal.
+	// OfBackups are the findings about the archive, which concern every topic.
 	OfBackups []Finding
 }
 
