@@ -1,13 +1,225 @@
-// Package bucket is a store of objects on S3.
 package bucket
 
 import (
+	"bytes"
+	"context"
+	"crypto/md5"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"path"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/smithy-go/middleware"
+
 	"holdfast/internal/config"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/storage/objects"
+	"holdfast/internal/storage/permit"
 )
 
-// Open does not connect.
-func Open(s config.Store, _ env.Env) (objects.Store, error) {
-	return nil, objects.Errorf(objects.NoSettings, "%s: this version has no S3", s.URL)
+// pagesMax ends a listing whose pages never do. Amazon's have 1,000 names.
+const pagesMax = objects.ListMax / 100
+
+type store struct {
+	settings config.Store
+	env      env.Env
+	keys     keys
+	client   *s3.Client
 }
+
+// Open does not connect, and does not look for keys yet.
+func Open(settings config.Store, e env.Env) (objects.Store, error) {
+	transport, err := newTransport(settings.CAFile, e)
+	if err != nil {
+		return nil, err
+	}
+	options := s3.Options{
+		HTTPClient:                 wire{transport},
+		UsePathStyle:               settings.PathStyle,
+		Retryer:                    aws.NopRetryer{},
+		RequestChecksumCalculation: aws.RequestChecksumCalculationWhenRequired,
+		ResponseChecksumValidation: aws.ResponseChecksumValidationWhenRequired,
+		APIOptions:                 []func(*middleware.Stack) error{leaveEncodingUnsigned},
+	}
+	if settings.Endpoint != "" {
+		options.BaseEndpoint = &settings.Endpoint
+	}
+	return &store{settings: settings, env: e, keys: keysOf(settings, e), client: s3.New(options)}, nil
+}
+
+func (s *store) key(name string) string { return path.Join(s.settings.Prefix, name) }
+
+// prefix is what the keys in a directory begin with.
+func (s *store) prefix(dir string) string { return strings.TrimPrefix(s.key(dir)+"/", "/") }
+
+// Put implements objects.Store. MD5 is the one checksum that every server checks.
+func (s *store) Put(ctx context.Context, name string, content []byte) error {
+	sum := md5.Sum(content)
+	return s.try(ctx, "put", name, func(as login) error {
+		_, err := s.client.PutObject(ctx, &s3.PutObjectInput{Bucket: &s.settings.Bucket, Key: new(s.key(name)),
+			Body: bytes.NewReader(content), ContentMD5: new(base64.StdEncoding.EncodeToString(sum[:]))}, as.apply)
+		return err
+	})
+}
+
+// Get implements objects.Store.
+func (s *store) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
+	content, err := s.get(ctx, name, from, most)
+	if objects.CauseOf(err) == objects.Missing {
+		if err := s.hasArchiveOf(ctx, name); err != nil {
+			return nil, err
+		}
+	}
+	return content, err
+}
+
+func (s *store) get(ctx context.Context, name string, from int64, most int) (content []byte, err error) {
+	err = s.try(ctx, "get", name, func(as login) error {
+		out, err := s.client.GetObject(ctx, &s3.GetObjectInput{Bucket: &s.settings.Bucket, Key: new(s.key(name)),
+			Range: new(fmt.Sprintf("bytes=%d-%d", from, from+int64(most)-1))}, as.apply)
+		if r, is := errors.AsType[*refusal](err); is && r.status == http.StatusRequestedRangeNotSatisfiable {
+			content = nil
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		defer out.Body.Close()
+		content, err = readPart(out, from, int64(most))
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return content, nil
+}
+
+// readPart also takes the whole object, from a server that ignores Range.
+func readPart(out *s3.GetObjectOutput, from, most int64) ([]byte, error) {
+	var first, last, size int64
+	switch {
+	case out.ContentRange != nil:
+		if _, err := fmt.Sscanf(*out.ContentRange, "bytes %d-%d/%d", &first, &last, &size); err != nil ||
+			first < 0 || first > from || size > from && last < min(from+most, size)-1 {
+			return nil, nonsense(fmt.Sprintf("it has %q for %d bytes from %d", *out.ContentRange, most, from))
+		}
+	case out.ContentLength != nil && *out.ContentLength >= 0:
+		size = *out.ContentLength
+	default:
+		return nil, nonsense("it does not say how long the object is")
+	}
+	if size <= from {
+		return nil, nil
+	}
+	content := make([]byte, min(most, size-from))
+	_, err := io.CopyN(io.Discard, out.Body, from-first)
+	if err == nil {
+		_, err = io.ReadFull(out.Body, content)
+	}
+	if err != nil {
+		return nil, broken{err}
+	}
+	return content, nil
+}
+
+// hasArchiveOf tells an object that is missing from a wrong prefix, or a bucket that was made anew.
+func (s *store) hasArchiveOf(ctx context.Context, name string) error {
+	top, _, _ := strings.Cut(name, "/")
+	marker := path.Join(top, objects.Marker)
+	_, err := s.get(ctx, marker, 0, 1)
+	if objects.CauseOf(err) == objects.Missing {
+		return objects.Errorf(objects.NoStore, "%s does not have %s", s.settings.URL, marker)
+	}
+	return err
+}
+
+// List implements objects.Store.
+func (s *store) List(ctx context.Context, dir string) ([]objects.Entry, error) {
+	found := listing{prefix: s.prefix(dir), seen: map[objects.Entry]bool{}}
+	var token *string
+	for range pagesMax {
+		page, err := s.page(ctx, dir, token)
+		if err != nil {
+			return nil, err
+		}
+		found.addPage(page)
+		if len(found.entries) > objects.ListMax {
+			break
+		}
+		if *page.IsTruncated {
+			token = page.NextContinuationToken
+			continue
+		}
+		if len(found.entries) == 0 && dir != "" {
+			return nil, s.hasArchiveOf(ctx, dir)
+		}
+		return found.entries, nil
+	}
+	return nil, objects.Errorf(objects.Failed, "list %s: it has more than %d entries or %d pages", s.url(dir), objects.ListMax, pagesMax)
+}
+
+func (s *store) page(ctx context.Context, dir string, token *string) (page *s3.ListObjectsV2Output, err error) {
+	err = s.try(ctx, "list", dir, func(as login) (err error) {
+		page, err = s.client.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: &s.settings.Bucket, Prefix: new(s.prefix(dir)),
+			Delimiter: new("/"), ContinuationToken: token}, as.apply)
+		if err != nil {
+			return err
+		}
+		switch next := aws.ToString(page.NextContinuationToken); {
+		case page.IsTruncated == nil:
+			return nonsense("it is not a listing")
+		case *page.IsTruncated && (next == "" || next == aws.ToString(token)):
+			return nonsense("it names no next page, although there is one")
+		}
+		return nil
+	})
+	return page, err
+}
+
+// listing has each name once: some servers repeat a directory that goes on in the next page.
+type listing struct {
+	prefix  string
+	entries []objects.Entry
+	seen    map[objects.Entry]bool
+}
+
+func (l *listing) addPage(page *s3.ListObjectsV2Output) {
+	for _, object := range page.Contents {
+		l.add(aws.ToString(object.Key))
+	}
+	for _, dir := range page.CommonPrefixes {
+		l.add(aws.ToString(dir.Prefix))
+	}
+}
+
+func (l *listing) add(key string) {
+	rest, isInside := strings.CutPrefix(key, l.prefix)
+	var e objects.Entry
+	e.Name, _, e.IsDir = strings.Cut(rest, "/")
+	if isInside && e.Name != "" && !l.seen[e] { // a web console makes a folder as an object without a name
+		l.seen[e] = true
+		l.entries = append(l.entries, e)
+	}
+}
+
+// Delete implements objects.Store.
+func (s *store) Delete(ctx context.Context, allowed permit.Objects, name string) error {
+	if err := allowed.Allow(name); err != nil {
+		return err
+	}
+	err := s.try(ctx, "delete", name, func(as login) error {
+		_, err := s.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &s.settings.Bucket, Key: new(s.key(name))}, as.apply)
+		return err
+	})
+	if objects.CauseOf(err) == objects.Missing { // Google's answer
+		return nil
+	}
+	return err
+}
+
+func (s *store) url(name string) string { return "s3://" + path.Join(s.settings.Bucket, s.key(name)) }

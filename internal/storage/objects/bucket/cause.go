@@ -1,0 +1,198 @@
+package bucket
+
+import (
+	"cmp"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/aws/smithy-go"
+
+	"holdfast/internal/storage/objects"
+)
+
+// verdict is what a failure means.
+type verdict struct {
+	cause objects.Cause
+	retry time.Duration
+	text  string
+}
+
+func (v verdict) Error() string { return v.text }
+
+// nonsense is an answer that S3 would not give.
+func nonsense(why string) verdict {
+	return verdict{objects.Failed, briefly, "the answer cannot be used, for " + why + "; check that archive.s3.endpoint is S3's port"}
+}
+
+// broken is a failure of the connection.
+type broken struct{ error }
+
+func (b broken) Unwrap() error { return b.error }
+
+var (
+	noBucket = verdict{objects.NoStore, never, "the bucket does not exist; create it, or correct archive.url"}
+	noRegion = verdict{objects.NoSettings, never, "the bucket is in another region; correct archive.s3.region"}
+	wrongKey = verdict{objects.Denied, never, "the store does not know the access key; correct it"}
+	noToken  = verdict{objects.Denied, never, "the session token is wrong or has expired; renew the keys"}
+	noRights = verdict{objects.Denied, never, "access is denied; check the keys, and allow them s3:PutObject, s3:GetObject, " +
+		"s3:DeleteObject and s3:ListBucket"}
+	skewed    = verdict{objects.Denied, never, "the clocks of this machine and of the store differ too much; set them right"}
+	throttled = verdict{objects.Throttled, long, "the store is overloaded or limits requests; if that lasts, raise its limits"}
+	full      = verdict{objects.Full, never, "the store is full; give it room, raise its quota, or shorten archive.history.ms"}
+	altered   = verdict{objects.Failed, long, "the bytes were altered on their way to the store; check the network and its proxies"}
+	failing   = verdict{objects.Failed, long, "the store fails; its own log says why, such as a disk that is full"}
+)
+
+// byCode has the codes of Amazon, and of the servers that are named.
+var byCode = map[string]verdict{
+	"NoSuchKey":         {objects.Missing, never, "there is no such object"},
+	"NoSuchBucket":      noBucket,
+	"InvalidBucketName": {objects.NoSettings, never, "that is no name of a bucket; correct archive.url"},
+
+	"PermanentRedirect":                  noRegion,
+	"AuthorizationHeaderMalformed":       noRegion,
+	"IllegalLocationConstraintException": noRegion,
+	"InvalidRegion":                      noRegion, // MinIO
+	"TemporaryRedirect":                  {objects.Unreachable, long, "the bucket is too new for this address; set archive.s3.region"},
+
+	"InvalidAccessKeyId":    wrongKey,
+	"SignatureDoesNotMatch": {objects.Denied, never, "the secret is not that of the access key, or a proxy alters requests; correct it"},
+	"ExpiredToken":          noToken,
+	"InvalidToken":          noToken,
+	"TokenRefreshRequired":  noToken,
+	"RequestTimeTooSkewed":  skewed,
+	"InvalidObjectState": {objects.Denied, never, "the object was moved to a class such as Glacier; restore it there, " +
+		"and remove the bucket's lifecycle rule"},
+
+	"SlowDown":             throttled,
+	"RequestLimitExceeded": throttled,
+	"RequestTimeout":       {objects.Unreachable, long, "the request came too slowly for the store; check the network"},
+	"OperationAborted":     failing,
+
+	"BadDigest":                 altered,
+	"IncompleteBody":            altered,
+	"XAmzContentSHA256Mismatch": altered,
+	"InvalidDigest":             altered, // Garage
+
+	"XMinioStorageFull":              full,
+	"XMinioAdminBucketQuotaExceeded": full,
+	"QuotaExceeded":                  full, // Ceph
+	"InsufficientCapacity":           full, // Ceph
+}
+
+// byMessage is for servers that have no code of their own for a cause.
+var byMessage = []struct {
+	words string
+	verdict
+}{
+	{"quota is reached", full}, // Garage
+	{"no such key: ", wrongKey},
+	{"date is too old", skewed},
+}
+
+func judge(err error) verdict {
+	if v, is := errors.AsType[verdict](err); is {
+		return v
+	}
+	if r, is := errors.AsType[*refusal](err); is {
+		v := r.meaning()
+		if v == noRegion && r.Region != "" {
+			v.text = fmt.Sprintf("the bucket is in another region; set archive.s3.region=%s", r.Region)
+		}
+		v.text += " (" + r.Error() + ")"
+		return v
+	}
+	if b, is := errors.AsType[broken](err); is {
+		return b.meaning()
+	}
+	if _, is := errors.AsType[*smithy.DeserializationError](err); is {
+		return nonsense("it is not S3's XML")
+	}
+	return verdict{objects.NoSettings, never, fmt.Sprintf("no request can be made of the settings archive.s3.*: %v", err)}
+}
+
+func (r *refusal) meaning() verdict {
+	if v, is := byCode[r.Code]; is {
+		return v
+	}
+	for _, m := range byMessage {
+		if r.status/100 == 4 && strings.Contains(strings.ToLower(r.Message), m.words) {
+			return m.verdict
+		}
+	}
+	switch r.status {
+	case http.StatusUnauthorized, http.StatusForbidden:
+		return noRights
+	case http.StatusNotFound: // without NoSuchKey it may be any web server, and says nothing of an object
+		return verdict{objects.NoStore, never, "the address has no such bucket; check archive.s3.endpoint and archive.s3.addressing"}
+	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
+		return throttled
+	case http.StatusInsufficientStorage:
+		return full
+	case http.StatusBadGateway, http.StatusGatewayTimeout, http.StatusRequestTimeout:
+		return verdict{objects.Unreachable, briefly, "a proxy cannot reach the store; check that it runs"}
+	case http.StatusRequestEntityTooLarge:
+		return verdict{objects.Failed, never, "the object is too large for a proxy; raise its limit on requests"}
+	}
+	switch {
+	case r.status/100 == 3 && r.Region != "":
+		return noRegion
+	case r.status/100 == 3:
+		return verdict{objects.NoSettings, never, "the address redirects; put the final one into archive.s3.endpoint"}
+	case r.status/100 == 5 && r.status != http.StatusNotImplemented:
+		return failing
+	}
+	return verdict{objects.Failed, never, "the store refuses the request; check that archive.s3.endpoint is S3's port"}
+}
+
+func (b broken) meaning() verdict {
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](b)
+	_, plain := errors.AsType[tls.RecordHeaderError](b)
+	_, unanswered := errors.AsType[undialled](b)
+	_, unnamed := errors.AsType[*net.DNSError](b)
+	switch {
+	case untrusted:
+		return verdict{objects.NoSettings, never, fmt.Sprintf("%v; name the store's CA in archive.s3.ca.file, and its host as "+
+			"its certificate does", b)}
+	case plain:
+		return verdict{objects.NoSettings, never, "the store does not speak TLS; begin archive.s3.endpoint with http://"}
+	case unnamed:
+		return verdict{objects.Unreachable, briefly, fmt.Sprintf("%v; check archive.s3.endpoint, .region and .addressing", b)}
+	case unanswered:
+		return verdict{objects.Unreachable, briefly, fmt.Sprintf("%v; check that the store runs, and archive.s3.endpoint", b)}
+	case errors.Is(b, os.ErrDeadlineExceeded):
+		return verdict{objects.Hangs, long, fmt.Sprintf("the store has been silent for %v; check it and the network", silenceLimit)}
+	}
+	return verdict{objects.Unreachable, briefly, fmt.Sprintf("the connection broke: %v; check the store and the network", b)}
+}
+
+// refusal is an answer other than success.
+type refusal struct {
+	status                int
+	Code, Message, Region string
+}
+
+func (r *refusal) Error() string {
+	said := fmt.Sprint(r.status, " ", cmp.Or(r.Code, http.StatusText(r.status)))
+	if r.Message != "" {
+		said += ": " + r.Message
+	}
+	return said
+}
+
+// printable keeps what a server has said from filling a log, or steering a terminal.
+func printable(text string) string {
+	return fmt.Sprintf("%.600s", strings.Map(func(r rune) rune {
+		if unicode.IsPrint(r) {
+			return r
+		}
+		return ' '
+	}, text))
+}

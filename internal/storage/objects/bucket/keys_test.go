@@ -1,0 +1,182 @@
+package bucket
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/storage/objects"
+	"holdfast/internal/storage/objects/objectstest"
+)
+
+const (
+	roleKey, roleToken, webToken = "the-role-key", "the-role-token", "the-web-token"
+	roleAddress                  = "127.0.0.1:7000"
+)
+
+// roles is a mock of STS and of the endpoint for containers. Its keys last an hour.
+type roles struct {
+	requests atomic.Int32
+	refuses  atomic.Bool
+}
+
+func (r *roles) ServeHTTP(p http.ResponseWriter, q *http.Request) {
+	key, until := fmt.Sprint(roleKey, r.requests.Add(1)), time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
+	switch {
+	case r.refuses.Load() && q.URL.Path == "/container":
+		reply(403, `{"code":"AccessDenied","message":"not `+webToken+`"}`, "Content-Type", "application/json")(p, q)
+	case r.refuses.Load():
+		reply(403, "<ErrorResponse><Error><Code>AccessDenied</Code><Message>not "+webToken+"</Message></Error></ErrorResponse>")(p, q)
+	case q.URL.Path == "/container" && q.Header.Get("Authorization") == webToken:
+		fmt.Fprintf(p, `{"AccessKeyId":%q,"SecretAccessKey":%q,"Token":%q,"Expiration":%q}`, key, secretKey, roleToken, until)
+	case q.FormValue("WebIdentityToken") == webToken:
+		fmt.Fprintf(p, "<AssumeRoleWithWebIdentityResponse><AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>%s</AccessKeyId>"+
+			"<SecretAccessKey>%s</SecretAccessKey><SessionToken>%s</SessionToken><Expiration>%s</Expiration></Credentials>"+
+			"</AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>", key, secretKey, roleToken, until)
+	default:
+		p.WriteHeader(http.StatusBadRequest)
+	}
+}
+
+// withRoles runs a test as a pod with a web identity, and as a container with an endpoint.
+func withRoles(t *testing.T, test func(*testing.T, *world, *roles)) {
+	token := filepath.Join(t.TempDir(), "token")
+	must(t, os.WriteFile(token, []byte(webToken), 0o600))
+	for name, variables := range map[string]map[string]string{
+		"STS": {"AWS_WEB_IDENTITY_TOKEN_FILE": token, "AWS_ROLE_ARN": "arn:aws:iam::123456789012:role/backups",
+			"AWS_ENDPOINT_URL_STS": "http://" + roleAddress},
+		"container": {"AWS_CONTAINER_CREDENTIALS_FULL_URI": "http://" + roleAddress + "/container",
+			"AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": token},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(t *testing.T, w *world) {
+				for variable, value := range variables {
+					t.Setenv(variable, value)
+				}
+				t.Setenv("AWS_REGION", "eu-north-1")
+				r := &roles{}
+				w.serve(roleAddress, &http.Server{Handler: r})
+				test(t, w, r)
+			})
+		})
+	}
+}
+
+func (w *world) fromEnvironment() objects.Store {
+	w.settings.AccessKey, w.settings.SecretKey, w.settings.FromEnvironment = "", "", true
+	return w.open()
+}
+
+// signs demands the key, region and token of the next request.
+func (w *world) signs(s objects.Store, key, region, token string) {
+	w.t.Helper()
+	w.seen()
+	objectstest.Put(w.t, s, chunk, nil)
+	h := w.seen()[0].Header
+	if signed := h.Get("Authorization"); !strings.Contains(signed, "="+key+"/") || !strings.Contains(signed, "/"+region+"/") ||
+		h.Get("X-Amz-Security-Token") != token {
+		w.t.Errorf("got the headers %v, want key %s in %s with token %q", h, key, region, token)
+	}
+}
+
+func TestRoleIsTakenAndRenewed(t *testing.T) {
+	withRoles(t, func(t *testing.T, w *world, r *roles) {
+		t.Setenv("AWS_ENDPOINT_URL_S3", "http://"+roleAddress) // only keys and region are taken
+		s := w.fromEnvironment()
+		if r.requests.Load() != 0 {
+			t.Error("Open has asked for keys")
+		}
+		w.signs(s, roleKey+"1", "eu-north-1", roleToken)
+		time.Sleep(50 * time.Minute)
+		w.signs(s, roleKey+"1", "eu-north-1", roleToken)
+		time.Sleep(8 * time.Minute)
+		w.signs(s, roleKey+"2", "eu-north-1", roleToken)
+
+		w.fail(1, refuse(400, "InvalidToken", roleToken))
+		fails(t, s.Put(t.Context(), chunk, nil), objects.Denied, "renew")
+		w.settings.Region = "us-west-2"
+		w.signs(w.open(), roleKey+"3", "us-west-2", roleToken)
+	})
+}
+
+func TestRoleIsRefused(t *testing.T) {
+	withRoles(t, func(t *testing.T, w *world, r *roles) {
+		r.refuses.Store(true)
+		s := w.fromEnvironment()
+		fails(t, s.Put(t.Context(), chunk, nil), objects.Denied, "refused with AccessDenied")
+		r.refuses.Store(false)
+		objectstest.Put(t, s, chunk, nil)
+	})
+}
+
+func TestByDefaultNoRoleIsAsked(t *testing.T) {
+	withRoles(t, func(t *testing.T, w *world, r *roles) {
+		s := w.open()
+		w.signs(s, accessKey, defaultRegion, "")
+		w.fail(1, refuse(403, "InvalidAccessKeyId", ""))
+		objectstest.Fails(t, s.Put(t.Context(), chunk, nil), objects.Denied)
+		w.settings.AccessKey, w.settings.SecretKey = "", ""
+		objectstest.Fails(t, w.open().Put(t.Context(), chunk, nil), objects.NoSettings)
+		w.settings.CredentialsFile = "missing"
+		objectstest.Fails(t, w.open().Put(t.Context(), chunk, nil), objects.NoSettings)
+		if n := r.requests.Load(); n != 0 {
+			t.Errorf("the mock of roles got %d requests", n)
+		}
+	})
+}
+
+func TestKeysInVariables(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		t.Setenv("AWS_ACCESS_KEY_ID", roleKey)
+		t.Setenv("AWS_SECRET_ACCESS_KEY", secretKey)
+		w.signs(w.fromEnvironment(), roleKey, defaultRegion, "")
+	})
+}
+
+func TestFileIsReadAgain(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.settings.AccessKey, w.settings.SecretKey, w.settings.CredentialsFile = "", "", "keys"
+		write := func(text string) { must(t, vfs.WriteFile(w.disk, "keys", []byte(text))) }
+		s := w.open()
+		fails(t, s.Put(t.Context(), chunk, nil), objects.NoSettings, "archive.s3.credentials.file")
+		write("[other]\naws_access_key_id=" + accessKey + "\naws_secret_access_key=" + secretKey)
+		fails(t, s.Put(t.Context(), chunk, nil), objects.NoSettings, "[default]")
+		write("# keys\r\n[default]\r\naws_access_key_id = one # new\r\naws_secret_access_key = a/b=\r\n[other]\r\naws_access_key_id=x\r\n")
+		w.signs(s, "one", defaultRegion, "")
+		write("[default]\naws_access_key_id=two\naws_secret_access_key=s\naws_session_token=t==")
+		w.signs(s, "one", defaultRegion, "")
+		time.Sleep(fileLife)
+		w.signs(s, "two", defaultRegion, "t==")
+	})
+}
+
+func FuzzParseKeys(f *testing.F) {
+	f.Add("[default]\naws_access_key_id = a\naws_secret_access_key=\"b\"\n")
+	f.Add("[\n=\n[default")
+	f.Fuzz(func(t *testing.T, text string) {
+		if keys := parseKeys(text); !strings.Contains(text, keys.SecretAccessKey) || strings.Contains(keys.AccessKeyID, "\n") {
+			t.Errorf("got %+v", keys)
+		}
+	})
+}
+
+// certificateOf signs itself, and is also returned as PEM.
+func certificateOf(t *testing.T, host string) (tls.Certificate, []byte) {
+	public, private, err := ed25519.GenerateKey(rand.Reader)
+	must(t, err)
+	template := &x509.Certificate{DNSNames: []string{host}, NotAfter: time.Now().Add(time.Hour)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	must(t, err)
+	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
+}

@@ -1,0 +1,160 @@
+package objectstest
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"golang.org/x/sync/errgroup"
+
+	"holdfast/internal/storage/objects"
+	"holdfast/internal/storage/permit"
+)
+
+// Archive is the directory that Begin makes.
+const Archive = "archive"
+
+// Begin stores the marker.
+func Begin(t *testing.T, s objects.Store) {
+	t.Helper()
+	Put(t, s, Archive+"/"+objects.Marker, []byte("{}"))
+}
+
+// Put has to succeed.
+func Put(t *testing.T, s objects.Store, name string, content []byte) {
+	t.Helper()
+	if err := s.Put(t.Context(), name, content); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Has demands an object's whole content.
+func Has(t *testing.T, s objects.Store, name string, want []byte) {
+	t.Helper()
+	if got, err := s.Get(t.Context(), name, 0, len(want)+1); err != nil || !bytes.Equal(got, want) {
+		t.Fatalf("%s: got %d bytes and error %v, want the %d that were stored", name, len(got), err, len(want))
+	}
+}
+
+// Fails demands a cause.
+func Fails(t *testing.T, err error, want objects.Cause) {
+	t.Helper()
+	if got := objects.CauseOf(err); got != want {
+		t.Errorf("got cause %q of error %v, want %q", got, err, want)
+	}
+}
+
+// Permit allows everything in Archive to be deleted.
+func Permit(t *testing.T) permit.Objects {
+	t.Helper()
+	confirmed, err := permit.Confirm(1, 0, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	allowed, err := permit.ExpiredIn(Archive, confirmed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return allowed
+}
+
+// Conform tries an empty store. One listing has so many objects, and a tenth as many directories.
+func Conform(t *testing.T, s objects.Store, many int) {
+	lists(t, s, "")
+	_, err := s.Get(t.Context(), Archive+"/a", 0, 1)
+	Fails(t, err, objects.NoStore)
+	_, err = s.List(t.Context(), Archive+"/points")
+	Fails(t, err, objects.NoStore)
+
+	Begin(t, s)
+	lists(t, s, "", objects.Entry{Name: Archive, IsDir: true})
+	lists(t, s, Archive+"/points")
+	_, err = s.Get(t.Context(), Archive+"/a", 0, 1)
+	Fails(t, err, objects.Missing)
+
+	ranges(t, s)
+	deletions(t, s)
+	listing(t, s, many)
+}
+
+func ranges(t *testing.T, s objects.Store) {
+	for _, size := range []int{0, 1, 1000, 3<<20 + 1} {
+		name, content := fmt.Sprint(Archive, "/ranges/", size), make([]byte, size)
+		_, _ = rand.NewChaCha8([32]byte{}).Read(content) // it never fails
+		Put(t, s, name, content)
+		Put(t, s, name, content) // as after a reply that was lost
+		Has(t, s, name, content)
+		for _, from := range []int{0, size / 2, max(size-1, 0), size, size + 7} {
+			for _, most := range []int{1, 300, 1 << 30} {
+				want := content[min(from, size):min(from+most, size)]
+				if got, err := s.Get(t.Context(), name, int64(from), most); err != nil || !bytes.Equal(got, want) {
+					t.Errorf("%d bytes from %d of %d: got %d bytes and error %v, want %d", most, from, size, len(got), err, len(want))
+				}
+			}
+		}
+	}
+}
+
+func deletions(t *testing.T, s objects.Store) {
+	const dir = Archive + "/-Topic_id/0"
+	const gone, kept = dir + "/1-a", dir + "/1-ab"
+	Put(t, s, gone, []byte("gone"))
+	Put(t, s, kept, []byte("kept"))
+	Put(t, s, dir+"1/1-a", []byte("of a neighbour whose name begins alike"))
+	for _, narrow := range []permit.Objects{{}, permit.Probes(Archive)} {
+		if err := s.Delete(t.Context(), narrow, gone); !errors.Is(err, permit.ErrNoObjects) {
+			t.Errorf("a deletion without a permit: got error %v", err)
+		}
+	}
+	Has(t, s, gone, []byte("gone"))
+	for range 2 {
+		if err := s.Delete(t.Context(), Permit(t), gone); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, err := s.Get(t.Context(), gone, 0, 1)
+	Fails(t, err, objects.Missing)
+	Has(t, s, kept, []byte("kept"))
+	lists(t, s, dir, objects.Entry{Name: "1-ab"})
+	if err := s.Delete(t.Context(), Permit(t), kept); err != nil {
+		t.Fatal(err)
+	}
+	lists(t, s, dir)
+}
+
+func listing(t *testing.T, s objects.Store, many int) {
+	const dir = Archive + "/many"
+	var want []objects.Entry
+	var puts errgroup.Group
+	puts.SetLimit(objects.CallsMax)
+	put := func(name string) { puts.Go(func() error { return s.Put(t.Context(), dir+"/"+name, []byte(name)) }) }
+	for i := range many {
+		want = append(want, objects.Entry{Name: fmt.Sprint(i, "-object")})
+		put(fmt.Sprint(i, "-object"))
+		if i%10 == 0 {
+			want = append(want, objects.Entry{Name: fmt.Sprint(i), IsDir: true})
+			put(fmt.Sprint(i, "/one"))
+			put(fmt.Sprint(i, "/other"))
+		}
+	}
+	if err := puts.Wait(); err != nil {
+		t.Fatal(err)
+	}
+	lists(t, s, dir, want...)
+}
+
+func lists(t *testing.T, s objects.Store, dir string, want ...objects.Entry) {
+	t.Helper()
+	got, err := s.List(t.Context(), dir)
+	byName := func(a, b objects.Entry) int { return cmp.Compare(a.Name, b.Name) }
+	slices.SortFunc(got, byName)
+	slices.SortFunc(want, byName)
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("list %q: got %d entries and error %v, want %d\n got %.500s\nwant %.500s", dir, len(got), err, len(want),
+			fmt.Sprint(got), fmt.Sprint(want))
+	}
+}
