@@ -49,6 +49,35 @@ secret:
   # manifests are made without the cluster (helm template, Argo CD): each run would draw another.
   existing: ""
 
+# Where backups go. They begin with `holdfast archive init`: see docs/guide/kubernetes.md.
+archive:
+  # s3://BUCKET/PREFIX, or the path at which to mount volume, such as /mnt/backups.
+  url: ""
+  # For a path: a volume that all brokers share, as Kubernetes writes it, such as
+  # {persistentVolumeClaim: {claimName: backups}} or {nfs: {server: nas, path: /backups}}.
+  volume: {}
+  # For a store that is not Amazon's, such as https://minio.example.com:9000.
+  endpoint: ""
+  region: ""
+  # Whether the bucket's name goes into the path or into the host name: auto, path or host.
+  addressing: auto
+  # The name of a Secret with the endpoint's CA under the key ca.crt. Empty: it is a public one.
+  caSecret: ""
+  # Where the keys for a bucket come from.
+  #   file       existingSecret has the key credentials, in the form of ~/.aws/credentials.
+  #              Brokers take new keys without a restart.
+  #   variables  existingSecret has the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
+  #   role       the cloud role of the pod, see serviceAccount
+  keys: file
+  existingSecret: ""
+
+# That of the brokers, for a cloud role. Without a name or annotations, it is the namespace's default.
+serviceAccount:
+  # Either the name of one that exists ...
+  existing: ""
+  # ... or the annotations of one that the chart makes, such as {eks.amazonaws.com/role-arn: ARN}.
+  annotations: {}
+
 # Port 9092, without encryption and logins. Close it when all clients use port 9093.
 plaintext:
   enabled: true

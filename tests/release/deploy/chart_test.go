@@ -69,6 +69,7 @@ type release struct {
 	services []core.Service
 	configs  []core.ConfigMap
 	secrets  []core.Secret
+	accounts []core.ServiceAccount
 	budgets  []policy.PodDisruptionBudget
 	jobs     []batch.Job
 	others   map[string]string // manifests by their kind
@@ -111,6 +112,8 @@ func (r *release) add(t *testing.T, document string) {
 		r.budgets = append(r.budgets, decode[policy.PodDisruptionBudget](t, document))
 	case "batch/v1 Job":
 		r.jobs = append(r.jobs, decode[batch.Job](t, document))
+	case "v1 ServiceAccount":
+		r.accounts = append(r.accounts, decode[core.ServiceAccount](t, document))
 	case "networking.k8s.io/v1 Ingress":
 		decode[networking.Ingress](t, document)
 		r.others[kind.Kind] = document

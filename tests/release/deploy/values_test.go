@@ -62,7 +62,7 @@ func TestChart_RefusesWithTheFix(t *testing.T) {
 // TestChart_OlderValues: with --reuse-values, the values that an older chart lacked have no defaults.
 func TestChart_OlderValues(t *testing.T) {
 	old := install(t, "plaintext=null,tls=null,auth=null,external=null,console=null,serviceMonitor=null,racks=null",
-		"scaleDown=null,scaleUp=null")
+		"scaleDown=null,scaleUp=null,archive=null,serviceAccount=null")
 	if now := install(t); !reflect.DeepEqual(old.sets, now.sets) || !reflect.DeepEqual(old.configs, now.configs) {
 		t.Error("the defaults of the templates are not those of values.yaml")
 	}

@@ -11,6 +11,8 @@ here because `helm upgrade --reuse-values` from an older chart does not read val
   "console" (dict "ingress" dict)
   "serviceMonitor" (dict "interval" "30s")
   "racks" dict
+  "archive" (dict "url" "" "addressing" "auto" "keys" "file")
+  "serviceAccount" dict
   "scaleUp" (dict "balance" true "waitMinutes" 3 "from" 0)
   "scaleDown" (dict "waitMinutes" 4 "from" 0) }}
 {{- range $part, $defaults := $p }}
@@ -29,6 +31,7 @@ here because `helm upgrade --reuse-values` from an older chart does not read val
 {{- $_ = set $p "adminTLS" (and $p.tls.enabled $p.tls.admin) }}
 {{- $_ = set $p "tlsSecret" ($p.tls.existingSecret | default (printf "%s-tls" (include "holdfast.name" .))) }}
 {{- $_ = set $p "adminSecret" ($p.auth.existingSecret | default (printf "%s-admin" (include "holdfast.name" .))) }}
+{{- $_ = set $p "bucketKeys" (ternary $p.archive.keys "" (hasPrefix "s3://" $p.archive.url)) }}
 {{- toYaml $p }}
 {{- end }}
 
@@ -68,6 +71,26 @@ here because `helm upgrade --reuse-values` from an older chart does not read val
 {{- if and $p.racks.fromZones (not $p.racks.podLabel) (semverCompare "<1.35.0-0" .Capabilities.KubeVersion.Version) }}
 {{- fail "racks.fromZones: Kubernetes tells pods their zone only from 1.35 on. Have the zone copied into a label of each pod, and set racks.podLabel" }}
 {{- end }}
+{{- if ne (hasPrefix "/" $p.archive.url) (not (empty $p.archive.volume)) }}
+{{- fail "backups in a directory need both: set archive.url to a path such as /mnt/backups, and archive.volume to what is mounted there" }}
+{{- end }}
+{{- range list "emptyDir" "ephemeral" }}
+{{- if hasKey ($p.archive.volume | default dict) . }}
+{{- fail "that archive.volume ends with its pod, and is another one for each broker: set archive.volume.persistentVolumeClaim.claimName" }}
+{{- end }}
+{{- end }}
+{{- if and (not $p.bucketKeys) (or $p.archive.endpoint $p.archive.region $p.archive.caSecret $p.archive.existingSecret) }}
+{{- fail "these values of archive are for a bucket: set archive.url=s3://BUCKET/PREFIX" }}
+{{- end }}
+{{- if and $p.bucketKeys (eq (empty $p.archive.existingSecret) (ne $p.bucketKeys "role")) }}
+{{- fail "a bucket needs one source of keys: set either archive.existingSecret or archive.keys=role" }}
+{{- end }}
+{{- if and $p.archive.url (hasKey (.Values.settings | default dict) "archive.url") }}
+{{- fail "the store is named twice: remove archive.url from settings" }}
+{{- end }}
+{{- if and $p.serviceAccount.existing $p.serviceAccount.annotations }}
+{{- fail "the chart does not change a service account that exists: set either serviceAccount.existing or serviceAccount.annotations" }}
+{{- end }}
 {{- with lookup "v1" "Service" .Release.Namespace (include "holdfast.brokers" .) }}
 {{- $ports := list }}
 {{- range .spec.ports }}{{ $ports = append $ports (int .port) }}{{ end }}
@@ -97,6 +120,15 @@ here because `helm upgrade --reuse-values` from an older chart does not read val
 {{- end }}
 {{- if $p.auth.enabled }}{{ $_ := set $s "sasl.enabled.mechanisms" "SCRAM-SHA-512,SCRAM-SHA-256" }}{{ end }}
 {{- if $p.external.enabled }}{{ $_ := set $s "listener.security.protocol.map" "PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL" }}{{ end }}
+{{- with $p.archive.url }}{{ $_ := set $s "archive.url" . }}{{ end }}
+{{- if $p.bucketKeys }}
+{{- $_ := set $s "archive.s3.addressing" $p.archive.addressing }}
+{{- with $p.archive.endpoint }}{{ $_ = set $s "archive.s3.endpoint" . }}{{ end }}
+{{- with $p.archive.region }}{{ $_ = set $s "archive.s3.region" . }}{{ end }}
+{{- if $p.archive.caSecret }}{{ $_ = set $s "archive.s3.ca.file" "/etc/holdfast/archive-ca/ca.crt" }}{{ end }}
+{{- if eq $p.bucketKeys "file" }}{{ $_ = set $s "archive.s3.credentials.file" "/etc/holdfast/archive-keys/credentials" }}{{ end }}
+{{- if eq $p.bucketKeys "role" }}{{ $_ = set $s "archive.credentials" "environment" }}{{ end }}
+{{- end }}
 {{- range $key, $value := .Values.settings }}{{ $_ := set $s $key $value }}{{ end }}
 {{- if $p.auth.enabled }}
 {{- /* A user in the settings exists from the first start on, before anybody could create one. */}}

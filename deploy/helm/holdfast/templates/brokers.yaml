@@ -30,12 +30,19 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
         checksum/settings: {{ include "holdfast.properties" . | sha256sum }}
+        {{- with $p.serviceAccount.annotations }}
+        # A pod gets its role when it is made.
+        checksum/role: {{ toYaml . | sha256sum }}
+        {{- end }}
         {{- if and $p.external.enabled (eq $p.external.type "NodePort") }}
         holdfast/first-node-port: {{ $p.external.firstNodePort | quote }}
         {{- end }}
     spec:
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
       {{- include "holdfast.pod" . | nindent 6 }}
+      {{- if or $p.serviceAccount.existing $p.serviceAccount.annotations }}
+      serviceAccountName: {{ $p.serviceAccount.existing | default (include "holdfast.name" .) | quote }}
+      {{- end }}
       {{- if eq .Values.sameNode "DoNotSchedule" }}
       affinity:
         podAntiAffinity:
@@ -118,6 +125,15 @@ spec:
                 fieldRef:
                   fieldPath: metadata.labels['{{ $p.racks.podLabel | default "topology.kubernetes.io/zone" }}']
             {{- end }}
+            {{- if eq $p.bucketKeys "variables" }}
+            {{- range list "ACCESS_KEY_ID" "SECRET_ACCESS_KEY" }}
+            - name: HOLDFAST_ARCHIVE_S3_{{ . }}
+              valueFrom:
+                secretKeyRef:
+                  name: {{ $p.archive.existingSecret | quote }}
+                  key: AWS_{{ . }}
+            {{- end }}
+            {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -180,6 +196,20 @@ spec:
               mountPath: /etc/holdfast/admin
               readOnly: true
             {{- end }}
+            {{- if $p.archive.volume }}
+            - name: archive
+              mountPath: {{ $p.archive.url | quote }}
+            {{- end }}
+            {{- if eq $p.bucketKeys "file" }}
+            - name: archive-keys
+              mountPath: /etc/holdfast/archive-keys
+              readOnly: true
+            {{- end }}
+            {{- if $p.archive.caSecret }}
+            - name: archive-ca
+              mountPath: /etc/holdfast/archive-ca
+              readOnly: true
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -201,6 +231,22 @@ spec:
         - name: admin
           secret:
             secretName: {{ $p.adminSecret }}
+            defaultMode: 0440
+        {{- end }}
+        {{- with $p.archive.volume }}
+        - name: archive
+          {{- toYaml . | nindent 10 }}
+        {{- end }}
+        {{- if eq $p.bucketKeys "file" }}
+        - name: archive-keys
+          secret:
+            secretName: {{ $p.archive.existingSecret | quote }}
+            defaultMode: 0440
+        {{- end }}
+        {{- with $p.archive.caSecret }}
+        - name: archive-ca
+          secret:
+            secretName: {{ . | quote }}
             defaultMode: 0440
         {{- end }}
         {{- with .Values.extraVolumes }}
