@@ -9,7 +9,7 @@ import (
 
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/storage/objects"
-	"holdfast/internal/storage/objects/objectstest"
+	"holdfast/tests/harness/objectstest"
 )
 
 // deadMount is a store whose puts wait, whatever their context says.

@@ -11,7 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/tests/harness/rig"
 	"holdfast/tests/harness/sites"
@@ -71,60 +70,14 @@ func quoted(b []byte) string {
 	return fmt.Sprintf("%q", b)
 }
 
-// read has all that is committed now. It sends fetches itself, because a consumer does not tell that it has passed the
-// empty batches or markers that a partition ends in.
-func read(t *testing.T, cl *kgo.Client, topics ...string) (all logs) {
+// read has all that is committed now.
+func read(t *testing.T, cl *kgo.Client, topics ...string) logs {
 	t.Helper()
-	sites.Await(t, "all is read", func() (err error) {
-		all, err = tryToRead(within(t), cl, topics)
-		return err
-	})
-	return all
-}
-
-func tryToRead(ctx context.Context, cl *kgo.Client, topics []string) (logs, error) {
-	adm := kadm.NewClient(cl)
-	details, err := adm.ListTopics(ctx, topics...)
-	if err != nil || details.Error() != nil {
-		return nil, fmt.Errorf("describe %v: %v, %v", topics, err, details.Error())
-	}
-	ends, err := adm.ListCommittedOffsets(ctx, topics...)
-	if err != nil || ends.Error() != nil {
-		return nil, fmt.Errorf("ask for the ends of %v: %v, %v", topics, err, ends.Error())
-	}
 	all := logs{}
-	for _, topic := range details {
-		for _, p := range topic.Partitions {
-			at := place{p.Topic, p.Partition}
-			if all[at], err = readPartition(ctx, cl.Broker(int(p.Leader)), topic.ID, at, ends[p.Topic][p.Partition].Offset); err != nil {
-				return nil, fmt.Errorf("read %v: %w", at, err)
-			}
-		}
+	for at, records := range sites.Read(t, cl, topics...) {
+		all[place{at.Topic, at.Partition}] = records
 	}
-	return all, nil
-}
-
-func readPartition(ctx context.Context, leader *kgo.Broker, id kadm.TopicID, at place, end int64) (records []*kgo.Record, _ error) {
-	for next := int64(0); next < end; {
-		q, p := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.FetchOffset, p.PartitionMaxBytes = at.partition, next, 4<<20
-		q.IsolationLevel, q.MaxWaitMillis = 1, 10
-		q.Topics = []kmsg.FetchRequestTopic{{Topic: at.topic, TopicID: id, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-		answer, err := q.RequestWith(ctx, leader)
-		if err != nil {
-			return nil, err
-		}
-		if len(answer.Topics) != 1 {
-			return nil, fmt.Errorf("error code %d", answer.ErrorCode)
-		}
-		how := kgo.ProcessFetchPartitionOpts{Offset: next, IsolationLevel: kgo.ReadCommitted(), Topic: at.topic, Partition: at.partition}
-		var got kgo.FetchPartition
-		if got, next = kgo.ProcessFetchPartition(how, &answer.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil); got.Err != nil {
-			return nil, got.Err
-		}
-		records = append(records, got.Records...)
-	}
-	return records, nil
+	return all
 }
 
 // wantEqual names the first difference of each partition.

@@ -13,9 +13,10 @@ type Cluster struct {
 	// Places may be changed for the next start.
 	Places []rig.Place
 
-	tb     testing.TB
-	target rig.Target
-	procs  []*rig.Process
+	tb       testing.TB
+	target   rig.Target
+	procs    []*rig.Process
+	confined []string
 }
 
 func newCluster(tb testing.TB, target rig.Target, brokers int) *Cluster {

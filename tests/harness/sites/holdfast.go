@@ -19,10 +19,25 @@ type Holdfast struct{ *Cluster }
 // StartHoldfast gives every broker the settings, as key=value.
 func StartHoldfast(tb testing.TB, brokers int, set ...string) Holdfast {
 	tb.Helper()
-	h := Holdfast{newCluster(tb, rig.Holdfast{}, brokers)}
-	h.Set(set...)
+	h := NewHoldfast(tb, brokers, set...)
 	h.Start()
 	return h
+}
+
+// NewHoldfast does not start them yet.
+func NewHoldfast(tb testing.TB, brokers int, set ...string) Holdfast {
+	tb.Helper()
+	h := Holdfast{newCluster(tb, rig.Holdfast{}, brokers)}
+	h.Set(set...)
+	return h
+}
+
+// Confine gives brokers and commands these variables, as KEY=value, and none that the test has inherited.
+func (h Holdfast) Confine(env ...string) {
+	h.confined = env
+	for i := range h.Places {
+		h.Places[i].Env = env
+	}
 }
 
 // Link are the settings of a link, of properties as key=value.
@@ -45,7 +60,11 @@ func (h Holdfast) Set(set ...string) {
 func (h Holdfast) Try(args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	out, err := h.Places[0].Tool(ctx, rig.Binary(h.tb), args...).CombinedOutput()
+	cmd := h.Places[0].Tool(ctx, rig.Binary(h.tb), args...)
+	if h.confined != nil {
+		cmd.Env = append([]string{"XDG_CONFIG_HOME=" + h.Places[0].Shared}, h.confined...)
+	}
+	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
 

@@ -17,7 +17,7 @@ import (
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/storage/objects"
-	"holdfast/internal/storage/objects/objectstest"
+	"holdfast/tests/harness/objectstest"
 )
 
 func TestConforms(t *testing.T) {
@@ -287,6 +287,7 @@ func TestWarnings(t *testing.T) {
 		says            string
 	}{
 		"no rules":       {none, plain, ""},
+		"none at Garage": {reply(404, ""), plain, ""},
 		"no such thing":  {reply(501, ""), reply(501, ""), ""},
 		"expiry":         {rule(on + expires), plain, "deletes old objects"},
 		"inside":         {rule(on + expires + "<Filter><Prefix>prod/a</Prefix></Filter>"), plain, "deletes old objects"},
@@ -331,7 +332,8 @@ func FuzzReadPart(f *testing.F) {
 	f.Add("bytes -1--1/-1", "", uint16(0), uint16(9))
 	f.Fuzz(func(t *testing.T, contentRange, body string, from, most uint16) {
 		out := &s3.GetObjectOutput{ContentRange: &contentRange, Body: io.NopCloser(strings.NewReader(body))}
-		if got, err := readPart(out, int64(from), int64(most)); err == nil && (len(got) > int(most) || !strings.Contains(body, string(got))) {
+		got, err := readPart(out, int64(from), int64(most))
+		if err == nil && (len(got) > int(most) || !strings.Contains(body, string(got))) {
 			t.Errorf("got %q", got)
 		}
 	})

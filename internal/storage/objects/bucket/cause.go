@@ -43,11 +43,12 @@ var (
 	noToken  = verdict{objects.Denied, never, "the session token is wrong or has expired; renew the keys"}
 	noRights = verdict{objects.Denied, never, "access is denied; check the keys, and allow them s3:PutObject, s3:GetObject, " +
 		"s3:DeleteObject and s3:ListBucket"}
-	skewed    = verdict{objects.Denied, never, "the clocks of this machine and of the store differ too much; set them right"}
-	throttled = verdict{objects.Throttled, long, "the store is overloaded or limits requests; if that lasts, raise its limits"}
-	full      = verdict{objects.Full, never, "the store is full; give it room, raise its quota, or shorten archive.history.ms"}
-	altered   = verdict{objects.Failed, long, "the bytes were altered on their way to the store; check the network and its proxies"}
-	failing   = verdict{objects.Failed, long, "the store fails; its own log says why, such as a disk that is full"}
+	wrongSecret = verdict{objects.Denied, never, "the secret is not that of the access key, or a proxy alters requests; correct it"}
+	skewed      = verdict{objects.Denied, never, "the clocks of this machine and of the store differ too much; set them right"}
+	throttled   = verdict{objects.Throttled, long, "the store is overloaded or limits requests; if that lasts, raise its limits"}
+	full        = verdict{objects.Full, never, "the store is full; give it room, raise its quota, or shorten archive.history.ms"}
+	altered     = verdict{objects.Failed, long, "the bytes were altered on their way to the store; check the network and its proxies"}
+	failing     = verdict{objects.Failed, long, "the store fails; its own log says why, such as a full disk or a quota"}
 )
 
 // byCode has the codes of Amazon, and of the servers that are named.
@@ -63,7 +64,7 @@ var byCode = map[string]verdict{
 	"TemporaryRedirect":                  {objects.Unreachable, long, "the bucket is too new for this address; set archive.s3.region"},
 
 	"InvalidAccessKeyId":    wrongKey,
-	"SignatureDoesNotMatch": {objects.Denied, never, "the secret is not that of the access key, or a proxy alters requests; correct it"},
+	"SignatureDoesNotMatch": wrongSecret,
 	"ExpiredToken":          noToken,
 	"InvalidToken":          noToken,
 	"TokenRefreshRequired":  noToken,
@@ -79,7 +80,7 @@ var byCode = map[string]verdict{
 	"BadDigest":                 altered,
 	"IncompleteBody":            altered,
 	"XAmzContentSHA256Mismatch": altered,
-	"InvalidDigest":             altered, // Garage
+	"InvalidDigest":             altered,
 
 	"XMinioStorageFull":              full,
 	"XMinioAdminBucketQuotaExceeded": full,
@@ -87,12 +88,13 @@ var byCode = map[string]verdict{
 	"InsufficientCapacity":           full, // Ceph
 }
 
-// byMessage is for servers that have no code of their own for a cause.
+// byMessage is for Garage, which has one code for several causes.
 var byMessage = []struct {
 	words string
 	verdict
 }{
-	{"quota is reached", full}, // Garage
+	{"quota is reached", full},
+	{"invalid signature", wrongSecret},
 	{"no such key: ", wrongKey},
 	{"date is too old", skewed},
 }

@@ -17,7 +17,7 @@ import (
 
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/objects"
-	"holdfast/internal/storage/objects/objectstest"
+	"holdfast/tests/harness/objectstest"
 )
 
 const (

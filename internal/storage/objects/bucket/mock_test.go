@@ -21,7 +21,7 @@ import (
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/storage/objects"
-	"holdfast/internal/storage/objects/objectstest"
+	"holdfast/tests/harness/objectstest"
 )
 
 const (

@@ -70,7 +70,8 @@ func (s *store) isVersioned(ctx context.Context) (is bool, err error) {
 
 // unlessAbsent is nil where the bucket has no such setting, or the server no such feature.
 func unlessAbsent(err error) error {
-	if r, is := errors.AsType[*refusal](err); is && (r.Code == "NoSuchLifecycleConfiguration" || r.status == http.StatusNotImplemented) {
+	r, is := errors.AsType[*refusal](err)
+	if is && (r.status == http.StatusNotFound && r.Code != "NoSuchBucket" || r.status == http.StatusNotImplemented) {
 		return nil
 	}
 	return err

@@ -7,9 +7,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"testing"
-
-	"golang.org/x/sync/errgroup"
 
 	"holdfast/internal/storage/objects"
 	"holdfast/internal/storage/permit"
@@ -129,9 +128,17 @@ func deletions(t *testing.T, s objects.Store) {
 func listing(t *testing.T, s objects.Store, many int) {
 	const dir = Archive + "/many"
 	var want []objects.Entry
-	var puts errgroup.Group
-	puts.SetLimit(objects.CallsMax)
-	put := func(name string) { puts.Go(func() error { return s.Put(t.Context(), dir+"/"+name, []byte(name)) }) }
+	var puts sync.WaitGroup
+	places := make(chan struct{}, objects.CallsMax)
+	put := func(name string) {
+		places <- struct{}{}
+		puts.Go(func() {
+			if err := s.Put(t.Context(), dir+"/"+name, []byte(name)); err != nil {
+				t.Error(err)
+			}
+			<-places
+		})
+	}
 	for i := range many {
 		want = append(want, objects.Entry{Name: fmt.Sprint(i, "-object")})
 		put(fmt.Sprint(i, "-object"))
@@ -141,9 +148,7 @@ func listing(t *testing.T, s objects.Store, many int) {
 			put(fmt.Sprint(i, "/other"))
 		}
 	}
-	if err := puts.Wait(); err != nil {
-		t.Fatal(err)
-	}
+	puts.Wait()
 	lists(t, s, dir, want...)
 }
 

@@ -1,0 +1,60 @@
+package stores
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"holdfast/tests/harness/rig"
+)
+
+// program is the path of a package's program. Where it cannot be had, the test is Missing the package's name.
+func program(tb testing.TB, pkg, version, name string) string {
+	tb.Helper()
+	prefix, err := install(tb.Context(), pkg, version)
+	if err != nil {
+		rig.Missing(tb, pkg, fmt.Sprintf("install it from conda-forge with micromamba: %v", err))
+	}
+	return filepath.Join(prefix, "bin", name)
+}
+
+// install marks what is complete: an environment of conda cannot be renamed.
+func install(ctx context.Context, pkg, version string) (string, error) {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		return "", err
+	}
+	cache = filepath.Join(cache, "holdfast-rig")
+	if err := os.MkdirAll(cache, 0o755); err != nil {
+		return "", err
+	}
+	prefix := filepath.Join(cache, pkg+"-"+version)
+	lock, err := os.OpenFile(prefix+".lock", os.O_CREATE|os.O_RDWR, 0o644)
+	if err != nil {
+		return "", err
+	}
+	defer lock.Close()
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil { // one process fetches, the others wait
+		return "", err
+	}
+	complete := filepath.Join(prefix, "complete")
+	if _, err := os.Stat(complete); err == nil {
+		return prefix, nil
+	}
+	if err := os.RemoveAll(prefix); err != nil {
+		return "", err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
+	defer cancel()
+	out, err := exec.CommandContext(ctx, "micromamba", "create", "--yes", "--quiet", "--root-prefix", filepath.Join(cache, "conda"),
+		"--prefix", prefix, "--override-channels", "--channel", "conda-forge", pkg+"="+version).CombinedOutput()
+	if err != nil {
+		return "", fmt.Errorf("%w\n%.2000s", err, out)
+	}
+	return prefix, os.WriteFile(complete, nil, 0o644)
+}

@@ -1,0 +1,166 @@
+package stores
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/internal/config"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/storage/objects"
+	"holdfast/internal/storage/objects/bucket"
+	"holdfast/tests/harness/rig"
+	"holdfast/tests/harness/sites"
+)
+
+// Store can be taken away from its brokers. It ends with the test.
+type Store interface {
+	// Settings are those of a broker, as key=value.
+	Settings() []string
+	// Kill does not wait for calls that are under way.
+	Kill()
+	// Start returns when it serves again.
+	Start()
+}
+
+// Parse reads settings as a broker does. A later one replaces an earlier one.
+func Parse(tb testing.TB, settings ...string) config.Store {
+	tb.Helper()
+	values := map[string]string{}
+	for _, line := range settings {
+		key, value, _ := strings.Cut(line, "=")
+		values[key] = value
+	}
+	s, err := config.ParseStore(values)
+	must(tb, err)
+	return s
+}
+
+// Environment is for a process that uses a store. It leaves it no keys to find, and no metadata address to ask.
+func Environment(tb testing.TB) []string {
+	return []string{"HOME=" + tb.TempDir(), "AWS_EC2_METADATA_DISABLED=true"}
+}
+
+// Directory is a mount: a link that is gone while the store is down.
+type Directory struct {
+	tb          testing.TB
+	disk, mount string
+}
+
+// StartDirectory puts it below dir.
+func StartDirectory(tb testing.TB, dir string) Directory {
+	d := Directory{tb, filepath.Join(dir, "disk"), filepath.Join(dir, "backups")}
+	must(tb, os.Mkdir(d.disk, 0o700))
+	d.Start()
+	return d
+}
+
+// Settings implements Store.
+func (d Directory) Settings() []string { return []string{"archive.url=" + d.mount} }
+
+// Start implements Store.
+func (d Directory) Start() { must(d.tb, os.Symlink(d.disk, d.mount)) }
+
+// Kill implements Store.
+func (d Directory) Kill() {
+	must(d.tb, os.Remove(d.mount))
+}
+
+// The keys have the form that Garage demands.
+const (
+	bucketName = "backups"
+	accessKey  = "GK0123456789abcdef01234567"
+	secretKey  = "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
+)
+
+// Server speaks S3, and has one bucket.
+type Server struct {
+	Addr string // host:port
+
+	tb      testing.TB
+	region  string
+	command rig.Command
+	process *rig.Process
+}
+
+func newServer(tb testing.TB, program, region string) *Server {
+	dir := rig.TempDir(tb)
+	s := &Server{Addr: loopback(tb), tb: tb, region: region,
+		command: rig.Command{Path: program, Dir: dir, Log: filepath.Join(dir, "server.log"), Env: Environment(tb)}}
+	tb.Cleanup(func() {
+		if s.process != nil {
+			s.Kill()
+		}
+	})
+	return s
+}
+
+func loopback(tb testing.TB) string { return fmt.Sprint("127.0.0.1:", rig.FreePort(tb)) }
+
+// Settings implements Store.
+func (s *Server) Settings() []string {
+	return []string{"archive.url=s3://" + bucketName + "/rig", "archive.s3.endpoint=http://" + s.Addr, "archive.s3.region=" + s.region,
+		"archive.s3.access.key.id=" + accessKey, "archive.s3.secret.access.key=" + secretKey}
+}
+
+// Kill implements Store.
+func (s *Server) Kill() { s.process.Kill() }
+
+// Start implements Store.
+func (s *Server) Start() {
+	s.launch()
+	s.awaitBucket()
+}
+
+func (s *Server) launch() {
+	var err error
+	s.process, err = rig.Start(s.command)
+	must(s.tb, err)
+}
+
+// awaitBucket writes beside the prefix of the brokers.
+func (s *Server) awaitBucket() {
+	beside, err := bucket.Open(Parse(s.tb, append(s.Settings(), "archive.url=s3://"+bucketName+"/ready")...), env.NewReal())
+	must(s.tb, err)
+	s.await("the bucket takes an object", func() error { return beside.Put(s.tb.Context(), objects.Marker, []byte("{}")) })
+}
+
+func (s *Server) await(what string, condition func() error) {
+	s.tb.Helper()
+	sites.Await(s.tb, what, func() error {
+		if !s.process.Alive() {
+			s.tb.Fatalf("%s has ended:\n%s", s.command.Path, s.process.Tail(2000))
+		}
+		return condition()
+	})
+}
+
+// tool runs the server's program as its own client.
+func (s *Server) tool(input string, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(s.tb.Context(), time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, s.command.Path, args...)
+	cmd.Dir, cmd.Env, cmd.Stdin = s.command.Dir, s.command.Env, strings.NewReader(input)
+	out, err := cmd.Output()
+	if exit, is := errors.AsType[*exec.ExitError](err); is {
+		err = fmt.Errorf("%s: %w\n%s%s", strings.Join(cmd.Args, " "), err, out, exit.Stderr)
+	}
+	return string(out), err
+}
+
+func (s *Server) write(name, text string) {
+	must(s.tb, os.WriteFile(filepath.Join(s.command.Dir, name), []byte(text), 0o600))
+}
+
+func must(tb testing.TB, err error) {
+	tb.Helper()
+	if err != nil {
+		tb.Fatal(err)
+	}
+}
