@@ -349,6 +349,19 @@ var promises = []promise{
 		figures: true,
 	},
 	{
+		text: "After all disks are wiped, a new cluster restores what was committed when the last complete point began, " +
+			"with offsets, groups, users and ACLs",
+		suites:  "drill",
+		tests:   "TestDrillWithDirectory TestDrillWithGarage TestDrillWithSeaweedFS",
+		figures: true,
+	},
+	{
+		text:   "Garage and SeaweedFS work as stores, and a wrong bucket or key is named with its cure",
+		suites: "stores",
+		tests:  "TestGarageConforms TestSeaweedFSConforms",
+		plain:  true,
+	},
+	{
 		text:   "The console works behind nginx under a path, and shows the records of Confluent's Python serializers in Chromium",
 		suites: "console",
 		plain:  true,
