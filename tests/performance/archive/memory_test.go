@@ -1,0 +1,73 @@
+//go:build rig
+
+package archive_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/prometheus/procfs"
+
+	"holdfast/tests/harness/sites"
+	"holdfast/tests/harness/sizetest"
+)
+
+// BenchmarkMemory gives two single brokers the same partitions and records, and compares the most memory that each has held.
+// One of them makes backups, and is its own controller. Its second point finds every partition idle.
+func BenchmarkMemory(b *testing.B) {
+	for _, count := range []int{100, sizetest.Pick(300, 10_000)} {
+		b.Run(fmt.Sprint(count, "-partitions"), func(b *testing.B) {
+			store := inMemory(b)
+			plain, backed := start(b, 1, ""), start(b, 1, store)
+			do(b, backed, "archive", "init", "--yes")
+			fill(b, plain, count)
+			fill(b, backed, count)
+			b.ReportMetric(timePoint(b, backed), "first-point-s")
+			uploaded := objectsOfPartitions(b, store)
+			b.ReportMetric(timePoint(b, backed), "idle-point-s")
+			if now := objectsOfPartitions(b, store); len(uploaded) < count || !slices.Equal(now, uploaded) {
+				b.Errorf("%d partitions have uploaded %d objects, and %d after a point at rest", count, len(uploaded), len(now))
+			}
+			off, on := peak(b, plain), peak(b, backed)
+			b.ReportMetric(off, "MB-off")
+			b.ReportMetric(on, "MB-on")
+			b.ReportMetric(on-off, "MB-more")
+			b.ReportMetric(0, "ns/op")
+		})
+	}
+}
+
+// fill gives every partition a record, and ten of them enough for whole chunks.
+func fill(b *testing.B, h sites.Holdfast, count int) {
+	p := newProducer(b, h)
+	defer p.cl.Close()
+	each := min(count, 1000)
+	for i := range count / each {
+		p.create(fmt.Sprint("topic-", i), int32(each), true)
+	}
+	p.flood("topic-0", 10, sizetest.Pick(10_000, 400_000))
+}
+
+func timePoint(b *testing.B, h sites.Holdfast) float64 {
+	began := time.Now()
+	do(b, h, "archive", "point")
+	return time.Since(began).Seconds()
+}
+
+// objectsOfPartitions are ARCHIVE/TOPIC/PARTITION/NAME.
+func objectsOfPartitions(b *testing.B, store string) []string {
+	names, err := filepath.Glob(filepath.Join(store, "*/*/*/*"))
+	must(b, err)
+	return names
+}
+
+func peak(b *testing.B, h sites.Holdfast) float64 {
+	proc, err := procfs.NewProc(h.Processes()[0].PID())
+	must(b, err)
+	status, err := proc.NewStatus()
+	must(b, err)
+	return float64(status.VmHWM) / 1e6
+}

@@ -1,0 +1,187 @@
+//go:build rig
+
+package archive_test
+
+import (
+	"crypto/rand"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/tests/harness/rig"
+	"holdfast/tests/harness/sites"
+	"holdfast/tests/harness/sizetest"
+	"holdfast/tests/harness/stores"
+)
+
+func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
+
+const (
+	partitions  = 3
+	recordBytes = 1000
+)
+
+func must(b *testing.B, err error) {
+	b.Helper()
+	if err != nil {
+		b.Fatal(err)
+	}
+}
+
+func inMemory(b *testing.B) string {
+	dir, err := os.MkdirTemp("/dev/shm", "holdfast-backups-")
+	must(b, err)
+	b.Cleanup(func() { must(b, os.RemoveAll(dir)) })
+	return dir
+}
+
+func start(b *testing.B, brokers int, store string) sites.Holdfast {
+	h := sites.NewHoldfast(b, brokers, "archive.url="+store, "topic.delete.retention.ms=0")
+	h.Confine(stores.Environment(b)...)
+	h.Start()
+	return h
+}
+
+// do is quiet: a benchmark prints all that it logs.
+func do(b *testing.B, h sites.Holdfast, args ...string) {
+	b.Helper()
+	if out, err := h.Try(args...); err != nil {
+		b.Fatalf("holdfast %v: %v\n%s", args, err, out)
+	}
+}
+
+// producer writes large batches without compression, when it has the records for them.
+type producer struct {
+	b     *testing.B
+	cl    *kgo.Client
+	value []byte
+}
+
+func newProducer(b *testing.B, h sites.Holdfast) producer {
+	p := producer{b, rig.NewClient(b, h.Addr(), kgo.RequestTimeoutOverhead(time.Minute), kgo.ProducerLinger(0),
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.MaxBufferedRecords(20_000)), make([]byte, recordBytes)}
+	_, err := rand.Read(p.value)
+	must(b, err)
+	return p
+}
+
+// create returns when every partition has taken a record.
+func (p producer) create(topic string, partitions int32, backedUp bool) {
+	adm := kadm.NewClient(p.cl)
+	adm.SetTimeoutMillis(120_000)
+	must(p.b, rig.CreateTopic(p.b.Context(), adm, rig.Topic{Name: topic, Partitions: partitions, Replicas: rig.DefaultReplicas,
+		Configs: map[string]string{"archive.enable": fmt.Sprint(backedUp)}}))
+	p.flood(topic, partitions, int(partitions))
+}
+
+// flood returns MB/s.
+func (p producer) flood(topic string, partitions int32, records int) float64 {
+	began, first := time.Now(), kgo.AbortingFirstErrPromise(p.cl)
+	for i := range records {
+		p.cl.Produce(p.b.Context(), &kgo.Record{Topic: topic, Partition: int32(i) % partitions, Value: p.value}, first.Promise())
+	}
+	must(p.b, first.Err())
+	return rateOf(records, began)
+}
+
+func rateOf(records int, since time.Time) float64 {
+	return float64(records) * recordBytes / 1e6 / time.Since(since).Seconds()
+}
+
+// pace writes 15 MB/s, and returns the 99th percentile in ms. A record waits from when it was due.
+func (p producer) pace(topic string, d time.Duration) float64 {
+	const each = time.Second / 15_000
+	var answers sync.WaitGroup
+	waits, began := make([]float64, d/each), time.Now()
+	for i := range waits {
+		due := began.Add(time.Duration(i) * each).Truncate(time.Millisecond)
+		time.Sleep(time.Until(due))
+		answers.Add(1)
+		p.cl.Produce(p.b.Context(), &kgo.Record{Topic: topic, Partition: int32(i % partitions), Value: p.value},
+			func(_ *kgo.Record, err error) {
+				if waits[i] = time.Since(due).Seconds() * 1000; err != nil {
+					p.b.Error(err)
+				}
+				answers.Done()
+			})
+	}
+	answers.Wait()
+	return percentile(waits, 99)
+}
+
+func percentile(values []float64, n int) float64 {
+	return slices.Sorted(slices.Values(values))[len(values)*n/100]
+}
+
+// BenchmarkProducers takes turns on three brokers between a topic with backups and one without, and reports medians.
+// catch-up-s is how long a point takes after a flood: uploads that were merely put off would show there.
+func BenchmarkProducers(b *testing.B) {
+	h := start(b, 3, inMemory(b))
+	do(b, h, "archive", "init", "--yes")
+	p, figures := newProducer(b, h), map[string][]float64{}
+	note := func(name string, value float64) { figures[name] = append(figures[name], value) }
+	p.create("warm-up", partitions, false)
+	p.flood("warm-up", partitions, sizetest.Pick(1000, 100_000))
+	for round := range sizetest.Pick(2, 6) {
+		backedUp, mode := false, "off"
+		if round%4 == 1 || round%4 == 2 { // neither is always the later one
+			backedUp, mode = true, "on"
+		}
+		topic := fmt.Sprint("round-", round)
+		p.create(topic, partitions, backedUp)
+		note("p99-ms-"+mode, p.pace(topic, sizetest.Pick(time.Second, 10*time.Second)))
+		note("MB/s-"+mode, p.flood(topic, partitions, sizetest.Pick(20_000, 400_000)))
+		began := time.Now()
+		do(b, h, "archive", "point")
+		note("catch-up-s-"+mode, time.Since(began).Seconds())
+	}
+	median := func(name string) float64 { return percentile(figures[name], 50) }
+	for name := range figures {
+		b.ReportMetric(median(name), name)
+	}
+	b.Logf("each round: %.1f", figures)
+	b.ReportMetric(median("MB/s-on")/median("MB/s-off"), "rate-ratio")
+	b.ReportMetric(median("p99-ms-on")/median("p99-ms-off"), "p99-ratio")
+	b.ReportMetric(0, "ns/op")
+}
+
+// BenchmarkRestore times the whole command in a new cluster, against a producer in that cluster. Neither is backed up there.
+func BenchmarkRestore(b *testing.B) {
+	store, records := inMemory(b), sizetest.Pick(20_000, 1_500_000)
+	lost := start(b, 3, store)
+	do(b, lost, "archive", "init", "--yes")
+	p := newProducer(b, lost)
+	p.create("orders", partitions, true)
+	p.flood("orders", partitions, records)
+	do(b, lost, "archive", "point")
+	p.cl.Close()
+	lost.KillAll()
+	for _, place := range lost.Places {
+		must(b, os.RemoveAll(place.DataDir))
+	}
+
+	h := start(b, 3, store)
+	p = newProducer(b, h)
+	p.create("produced", partitions, false)
+	produced, began := p.flood("produced", partitions, records), time.Now()
+	do(b, h, "archive", "restore", "--topic", "orders", "--yes")
+	restored := rateOf(records, began)
+
+	ends, err := kadm.NewClient(p.cl).ListEndOffsets(b.Context(), "orders")
+	must(b, err)
+	lacking := int64(records + partitions)
+	if ends.Each(func(end kadm.ListedOffset) { lacking -= end.Offset }); lacking != 0 {
+		b.Fatalf("the restored topic lacks %d records", lacking)
+	}
+	b.ReportMetric(produced, "MB/s-producer")
+	b.ReportMetric(restored, "MB/s-restore")
+	b.ReportMetric(restored/produced, "ratio")
+	b.ReportMetric(0, "ns/op")
+}
