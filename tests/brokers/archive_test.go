@@ -421,3 +421,65 @@ func TestArchive_ACopyOfTheClusterDeletesNothing(t *testing.T) {
 		})
 	}
 }
+
+func TestArchive_AControllerThatHoldsNoPartition(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := newVault(t, 2, config.ArchiveIntervalKey, "5000")
+		v.boxes[0].role, v.boxes[1].role = "controller", "broker"
+		v.begin()
+		v.call(backup.Call{Kind: backup.Init})
+		v.topic("orders", 1)
+		v.produce(v.admin, "orders", 0, 0, 3)
+		v.seek("billing", "orders", 2)
+		v.setForAll(config.ArchiveHistoryKey, "0")
+		first := v.point()
+		v.eventually("a point expires", func() bool {
+			return !slices.ContainsFunc(v.stored(".point"), func(name string) bool { return strings.Contains(name, first.Point) })
+		})
+		v.wantRestored("orders", "", v.records("orders"))
+		if at := v.position("billing", "restored0"); at != 2 {
+			t.Errorf("the group is at %d", at)
+		}
+	})
+}
+
+func TestArchive_ASilentCoordinatorKeepsItsLastOffsets(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 3, "offsets.topic.replication.factor", "1")
+		v.topic("orders", 1)
+		v.produce(v.admin, "orders", 0, 0, 3)
+		v.seek("billing", "orders", 2)
+		v.point()
+		v.seek("billing", "orders", 3)
+		v.flock.coordinator(v.admin, "billing").kill(1)
+		h := v.anyPoint()
+		if h.Silent != 1 || h.Incomplete != 0 || h.Groups != 1 {
+			t.Fatalf("%+v", h)
+		}
+		v.startAll()
+		v.wantRestored("orders", h.Point, v.records("orders"))
+		if at := v.position("billing", "restored0"); at != 2 {
+			t.Errorf("the group is at %d", at)
+		}
+	})
+}
+
+func TestArchive_DeletingItsTopicCancelsARestore(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.topic("orders", 1)
+		v.produce(v.admin, "orders", 0, 0, 3)
+		v.point()
+		v.store.Inject(vfs.Fault{Op: vfs.OpRead, Path: "*.chunk"})
+		number := v.beginRestore(restoreAs("orders", "copy", ""))
+		if h := v.anyPoint(); h.Incomplete != 1 {
+			t.Errorf("a point of a topic that is being restored: %+v", h)
+		}
+		_, err := kadm.NewClient(v.admin).DeleteTopic(t.Context(), "copy")
+		v.must(err)
+		if r := v.awaitRestore(number); r.Phase != "cancelled" || len(r.Notes) != 1 {
+			t.Errorf("%+v", r)
+		}
+		v.point()
+	})
+}

@@ -12,11 +12,16 @@ const workers = 8
 
 // Run makes backups until ctx ends. It does not wait for calls that hang in the store.
 func (s *Service) Run(ctx context.Context) {
+	for s.o.Quorum.Image().Archive() == nil { // a cluster without backups has one look a second, and not five
+		if !s.wait(ctx, lookEvery, nil) {
+			return
+		}
+	}
 	var group sync.WaitGroup
 	defer group.Wait()
 	every := func(look func(context.Context), signal chan struct{}) {
 		group.Go(func() {
-			for s.wait(ctx, lookEvery, signal) {
+			for ok := true; ok; ok = s.wait(ctx, lookEvery, signal) {
 				look(ctx)
 			}
 		})

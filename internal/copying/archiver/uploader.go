@@ -112,16 +112,14 @@ func (s *Service) see(image *meta.Image, state meta.Partition) (x sight, leads b
 
 // look starts the uploads that are due, first those that a point waits for.
 func (u *uploader) look(ctx context.Context, group *sync.WaitGroup) {
-	image := u.s.o.Quorum.Image()
+	image, began := u.s.o.Quorum.Image(), u.s.now()
 	wanted, others := u.due(image)
+	defer u.s.wait(ctx, 20*u.s.now().Sub(began), nil) // each accepted manifest asks for a look, and that goes over all partitions
 	for _, id := range append(wanted, others...) {
 		if _, works := u.s.reach.archive(image.Archive().ID); !works {
 			return
 		}
 		u.start(ctx, group, id)
-	}
-	if len(wanted)+len(others) > 0 {
-		u.s.wait(ctx, trimPause, nil) // each look goes over all partitions
 	}
 }
 
