@@ -384,10 +384,8 @@ func TestArchive_WhileABrokerIsDown(t *testing.T) {
 	a.awaitSays("topic recover single -p 0", "Restore point "+point.Point)
 	a.awaitSays("topic recover single -p 0", "has offsets 0 to 9 of this partition")
 	a.awaitSays("archive check", "not asked")
-	c, wait := a.begin("restore --topic orders --as copy -y", 0)
-	c.err.wait(t, "waiting: only 2 of 3 brokers run")
-	c.interrupts <- os.Interrupt
-	wait().want(t, 1)
+	a.run("archive restore --topic orders --as copy -y").want(t, 0)
+	a.has("copy", numbered(0, 10))
 	a.run("archive restore --topic single --as single-restored -y").want(t, 0)
 	a.has("single-restored", numbered(0, 10))
 }
@@ -406,7 +404,7 @@ func TestArchive_ARestoreWaitsForABrokerThatTurnsClientsAway(t *testing.T) {
 	}()
 	c, code := newCall(""), make(chan int, 1)
 	c.clock = scaled{by: 0}
-	go func() { code <- c.run(t, "archive", "restore", "--all", "-b", door.Addr().String()) }()
+	go func() { code <- c.run(t, "archive", "restore", "--all", "-b", door.Addr().String()+","+freeAddress()) }()
 	c.err.wait(t, "waiting: the broker closes each connection")
 	c.interrupts <- os.Interrupt
 	result{<-code, c.out.String(), c.err.String()}.want(t, 1)
@@ -450,7 +448,8 @@ func TestConfigCheck_OpensStoresAndHidesTheirKeys(t *testing.T) {
 	missing := filepath.Join(t.TempDir(), "missing")
 	r := hf(t, "", "config", "check", properties(t, "archive.url="+missing, "archive.store.old.url=s3://bucket",
 		"archive.store.old.s3.access.key.id=hush", "archive.store.old.s3.secret.access.key=hush", "archive.store.old.s3.ca.file="+missing))
-	r.want(t, 10, "accepted  archive.url="+missing, "a broker needs it mounted", "refused   archive.store.old.url", "could not use this store")
+	r.want(t, 10, "accepted  archive.url="+missing, "a broker needs it mounted",
+		"refused   archive.store.old.url", "could not use this store")
 	if strings.Contains(r.out+r.err, "hush") {
 		t.Errorf("it shows a secret: %s%s", r.out, r.err)
 	}

@@ -58,6 +58,7 @@
 //	admission.go     ignored settings that would decide who gets in
 //	provider.go      placeholders, filled from files and the environment
 //	jaas.go          users in Java's login configuration
+//	load_store.go    one store, for a command without a cluster
 //	load.go          flags over environment over file; known, ignored, unknown
 //	alone.go         settings that suggest other brokers
 //	environment.go   settings from environment variables

@@ -95,7 +95,8 @@ func (o *cat) printTopic(ctx context.Context, c *archive.Chosen, t *catalog.Topi
 		if isOutside(span.From, part) || isOutside(span.To, part) {
 			o.Say("warning: of %s-%d, this point has only the offsets from %d to below %d", t.Name, i, part.From, part.To)
 		}
-		err := restore.Records(ctx, c.Archive, t, kafka.PartitionIndex(i), span, func(r *kgo.Record) error { return o.print(out, r) })
+		from := restore.Partition{Archive: c.Archive, Topic: t, Index: kafka.PartitionIndex(i)}
+		err := from.Records(ctx, span, func(r *kgo.Record) error { return o.print(out, r) })
 		if errors.Is(err, errPrinted) {
 			return nil
 		}

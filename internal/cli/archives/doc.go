@@ -11,7 +11,12 @@
 //	commands.go  what the commands share
 //	choice.go    the flags that choose a point, and a store without a cluster
 //	begin.go     init, claim and check
-//	restore.go   restore and its plan; follow.go waits for it
-//
-// The other files have one command each.
+//	point.go     point, and what that waits for
+//	status.go    status
+//	list.go      list: points, or the topics of one
+//	verify.go    verify
+//	cat.go       cat
+//	restore.go   restore and its plan
+//	follow.go    restore: its progress and its end
+//	finish.go    finish
 package archives

@@ -38,7 +38,8 @@ type point struct {
 func pointCommand(a *connect.App) *cobra.Command {
 	o := &point{run: run{App: a}}
 	cmd := &cobra.Command{Use: "point", Short: "Make a restore point now, and wait until it is complete", Long: pointLong,
-		Args: command.Words(0, 0), Example: "  holdfast archive point\n  holdfast archive point --timeout 2h     the first one of a large cluster"}
+		Args:    command.Words(0, 0),
+		Example: "  holdfast archive point\n  holdfast archive point --timeout 2h     the first one of a large cluster"}
 	cmd.Flags().DurationVar(&o.timeout, "timeout", pointDefault, "how long to wait")
 	return o.does(cmd, func(cmd *cobra.Command, _ []string) error {
 		if o.timeout <= 0 {

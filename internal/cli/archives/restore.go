@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -16,11 +15,11 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/backup"
+	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/restore"
 	"holdfast/internal/platform/clock"
-	"holdfast/internal/platform/vnet"
 )
 
 const restoreLong = `Bring topics back from a restore point, with their offsets, settings and the offsets of their groups.
@@ -94,7 +93,7 @@ func (o *restoring) askWhenStarted(cmd *cobra.Command) error {
 			connected = true
 			return o.restore(ctx, c)
 		})
-		if connected || !errors.Is(err, io.EOF) && !vnet.IsReset(err) || now.Since(began) >= restore.AwayMax {
+		if connected || !o.mayBeStarting(err) || now.Since(began) >= restore.AwayMax {
 			return err
 		}
 		if tries == 0 {
@@ -106,6 +105,12 @@ func (o *restoring) askWhenStarted(cmd *cobra.Command) error {
 			return err
 		}
 	}
+}
+
+// mayBeStarting is false where nothing listens at all: that is rather a wrong address. Of several, the error names only one.
+func (o *restoring) mayBeStarting(err error) bool {
+	c, unread := o.ClientConfig()
+	return unread == nil && (ops.IsAway(err) || errors.Is(err, connect.ErrRefused)) && slices.ContainsFunc(c.Brokers, ops.Listens)
 }
 
 func (o *restoring) restore(ctx context.Context, c restore.Cluster) error {

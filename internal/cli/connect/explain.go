@@ -43,6 +43,9 @@ func refusedAddress(err error) string {
 // ErrHTTP: an address is one of HTTP.
 var ErrHTTP = errors.New("speaks HTTP, not Kafka's protocol")
 
+// ErrRefused says that nothing listens at an address that was given.
+var ErrRefused = errors.New("connection refused")
+
 // Explain turns an error of the client into a cause and a fix.
 func Explain(brokers []string, err error) error {
 	if err == nil {
@@ -65,7 +68,7 @@ func Explain(brokers []string, err error) error {
 		if at := refusedAddress(err); at != "" && len(brokers) > 1 {
 			where = at
 		}
-		return failure.WithFix(fmt.Errorf("cannot connect to %s: connection refused", where),
+		return failure.WithFix(fmt.Errorf("cannot connect to %s: %w", where, ErrRefused),
 			"Is a broker running there? `holdfast dev` starts one on this machine; -b HOST:PORT or HOLDFAST_BROKERS selects another.")
 	case errors.As(err, &dns):
 		return failure.WithFix(fmt.Errorf("cannot connect to %s: the name %q cannot be resolved", where, dns.Name),

@@ -34,5 +34,6 @@
 //	consume_committed.go  consume: --read-committed, its end and its waits
 //	consume_decode.go  consume: --decode, and where it stops
 //	consume_types.go   consume: the flags of decoding, .proto files and numbers
+//	printer.go         the formats of records, also for archive cat
 //	consume_wait.go    consume: what it says while the broker is away
 package records

@@ -16,7 +16,7 @@
 //	check.go      what would not work here
 //	settings.go   which settings of the source do not come along
 //	access.go     users, ACLs and quotas that are missing, and their file
-//	room.go       whether the bytes fit
+//	room.go       how many bytes have to fit
 //	create.go     mirrors and standbys; the throttle; the end of a link
 //	omitted.go    topics of the source that a pattern or a link leaves out
 //	verify.go     compares both sides

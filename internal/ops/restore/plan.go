@@ -3,7 +3,6 @@ package restore
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	"holdfast/internal/copying/backup"
 	"holdfast/internal/ops"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/serving/admin"
 )
 
 // Request is a restore as somebody asks for it.
@@ -47,54 +47,39 @@ func (p Plan) Hold(r backup.Restoration) time.Duration {
 	return max(controller.ForcedHold, time.Duration(r.Ended-p.Point.Began)*time.Millisecond)
 }
 
-// Plan changes nothing. It waits for the brokers that it needs: a new cluster answers before the last one has started.
+// Plan changes nothing. It waits for the brokers that it needs: a new cluster answers before all of its founders have come.
 func (c Cluster) Plan(ctx context.Context, r Request) (Plan, error) {
-	began, absent := c.Conn.Clock.Now(), c.absent(ctx) // first: one that comes while the plan is made is not in it
-	planned, err := c.restore(ctx, r, true)
-	for told := false; err == nil && absent.hinder(planned) && c.Conn.Clock.Since(began) < AwayMax; told = true {
-		if !told {
-			c.Tell(fmt.Sprintf("waiting: only %d of %d brokers run", absent.live, absent.all))
+	for began, tries := c.Conn.Clock.Now(), 0; ; tries++ {
+		isStarting := c.isStarting(ctx) // first: a broker that comes while the plan is made is not in it
+		planned, err := c.restore(ctx, r, true)
+		if err != nil {
+			return Plan{}, err
 		}
-		if !clock.Wait(ctx, c.Conn.Clock, pauseLast/2, nil) {
+		if !isStarting || len(planned.Obstacles) == 0 || c.Conn.Clock.Since(began) >= AwayMax {
+			return Plan{planned, ops.RoomFor(ctx, c.Conn, neededBy(planned))}, nil
+		}
+		if tries == 0 {
+			c.Tell("waiting: not all brokers of the new cluster have started")
+		}
+		if !clock.Wait(ctx, c.Conn.Clock, time.Second, nil) {
 			return Plan{}, ctx.Err()
 		}
-		absent = c.absent(ctx)
-		planned, err = c.restore(ctx, r, true)
 	}
-	if err != nil {
-		return Plan{}, err
-	}
-	var needed int64
-	for _, t := range planned.Topics {
-		needed += t.Bytes * int64(t.Replicas)
-	}
-	return Plan{planned, ops.RoomFor(ctx, c.Conn, needed)}, nil
 }
 
-// absence counts brokers.
-type absence struct{ live, all int }
-
-// absent is zero where the cluster does not tell. The plan then says what is in the way.
-func (c Cluster) absent(ctx context.Context) (a absence) {
+// isStarting is false where the cluster does not tell. The plan then says what is in the way.
+func (c Cluster) isStarting(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
 	defer cancel()
 	members, _ := ops.Members(ctx, c.Conn)
-	for _, m := range members {
-		hasCome := m.Address != ""
-		if m.Broker || !hasCome {
-			a.all++
-		}
-		if m.Broker && hasCome && !m.Fenced {
-			a.live++
-		}
-	}
-	return a
+	return slices.ContainsFunc(members, func(m admin.Member) bool { return m.Address == "" })
 }
 
-// hinder reports whether a plan is refused, and has more replicas than only the live brokers can take.
-func (a absence) hinder(p backup.Plan) bool {
-	lacksBrokers := func(t backup.Planned) bool { return a.live < t.Replicas && t.Replicas <= a.all }
-	return len(p.Obstacles) > 0 && slices.ContainsFunc(p.Topics, lacksBrokers)
+func neededBy(p backup.Plan) (bytes int64) {
+	for _, t := range p.Topics {
+		bytes += t.Bytes * int64(t.Replicas)
+	}
+	return bytes
 }
 
 // Begin carries a plan out, with the point that it has shown. With obstacles in the result, nothing was done.

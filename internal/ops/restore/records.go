@@ -21,12 +21,18 @@ const pieceBytes = 4 << 20
 
 var errEnough = errors.New("the end of the range is reached")
 
-// Records hands on those of a partition that lie in a range, in their order. It stops at the first error of each.
-func Records(ctx context.Context, a archive.Archive, t *catalog.Topic, index kafka.PartitionIndex, span position.OffsetRange,
-	each func(*kgo.Record) error) error {
-	part, cursor := t.Partition(index), a.Cursor(t, index)
+// Partition is one of a point.
+type Partition struct {
+	Archive archive.Archive
+	Topic   *catalog.Topic
+	Index   kafka.PartitionIndex
+}
+
+// Records hands on those that lie in a range, in their order. It stops at the first error of each.
+func (p Partition) Records(ctx context.Context, span position.OffsetRange, each func(*kgo.Record) error) error {
+	part, cursor := p.Topic.Partition(p.Index), p.Archive.Cursor(p.Topic, p.Index)
 	start, end := int64(part.From), int64(part.To)
-	r := reading{topic: t.Name, index: index, each: each, since: span.From.Time(), until: span.To.Time(),
+	r := reading{topic: p.Topic.Name, index: p.Index, each: each, since: span.From.Time(), until: span.To.Time(),
 		from: kafka.Offset(span.From.Between(start, end, start)), to: kafka.Offset(span.To.Between(start, end, end))}
 	for at := r.from; at < r.to; {
 		piece, err := cursor.Read(ctx, at, pieceBytes)
@@ -39,7 +45,7 @@ func Records(ctx context.Context, a archive.Archive, t *catalog.Topic, index kaf
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err != nil:
-			return fmt.Errorf("read %s-%d from offset %d: %w", t.Name, index, at, err)
+			return fmt.Errorf("read %s-%d from offset %d: %w", r.topic, r.index, at, err)
 		}
 		at = piece.End
 	}

@@ -45,7 +45,8 @@ func (w *Watcher) See(s backup.Status) (backup.Restoration, Stage, error) {
 	r := s.Restores[i]
 	switch {
 	case r.Number != w.Number:
-		return backup.Restoration{}, Unseen, failure.WithFix(fmt.Errorf("restore %d has ended, and the cluster no longer knows how", w.Number),
+		err := fmt.Errorf("restore %d has ended, and the cluster no longer knows how", w.Number)
+		return backup.Restoration{}, Unseen, failure.WithFix(err,
 			"`holdfast topic list` shows whether its topics are there, and `holdfast loss list` whether it was cut short.")
 	case r.Running:
 		return r, w.running(r), nil
