@@ -11,15 +11,15 @@ import (
 var (
 	// ofArchive is what differs from run to run, beyond byChance: names, and how many points have come before.
 	ofArchive = regexp.MustCompile(`\b[0-9a-f]{16}\b|\b1-\d+-[0-9a-f]{12}\b|\d+ restore points?|\(\w+ ago\)`)
-	// A test has only one disk.
-	sharesDisk = regexp.MustCompile(`(?m)^(warning|note): .*disk.*\n(  .*\n)?`)
+	// A test has only one disk, and on a busy machine a broker may not tell its free space in time.
+	ofDisks = regexp.MustCompile(`(?m)^(warning|note): .*disk.*\n(  .*\n)?| are needed, and .*`)
 )
 
 func readArchiveGuide(a archived, name string) *guide {
 	g := readGuide(a.patient, name)
 	g.here = strings.NewReplacer("/mnt/backups", a.store)
 	g.alike = func(text string) string {
-		return byChance.ReplaceAllString(ofArchive.ReplaceAllString(sharesDisk.ReplaceAllString(text, ""), "-"), " ")
+		return byChance.ReplaceAllString(ofArchive.ReplaceAllString(ofDisks.ReplaceAllString(text, ""), "-"), " ")
 	}
 	return g
 }

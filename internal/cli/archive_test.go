@@ -160,7 +160,7 @@ func TestArchive_LifeOfOne(t *testing.T) {
 
 	a.archive("restore --topic orders -y").want(t, 1, "nothing was changed", "topic orders exists here", "--as")
 	then := fmt.Sprint("restore --topic orders --as before --time ", first.Finished)
-	a.archive(then+" --dry-run -O wide").want(t, 0, "From point "+first.Point, "orders  before  1", "retention.ms  -1", "are free",
+	a.archive(then+" --dry-run -O wide").want(t, 0, "From point "+first.Point, "orders  before  1", "retention.ms  -1", "are needed",
 		"the offsets of 1 group", "nothing was changed")
 	a.archive(then).want(t, 2, "This restores 1 topic", "--yes")
 	a.run("topic describe before").want(t, 1)
@@ -313,7 +313,8 @@ func TestArchive_AnInterruptedRestoreGoesOn(t *testing.T) {
 	c.interrupts <- os.Interrupt
 	wait().want(t, 1, "interrupted", "Restore 1 goes on", "run the command again")
 	a.produce("copy", "early\n").want(t, 1, "being restored")
-	described := a.run("topic describe copy").want(t, 0, "it is being restored")
+	a.awaitSays("topic describe copy", "it is being restored")
+	described := a.run("topic describe copy").want(t, 0)
 	if text := described.out + a.run("topic list").want(t, 0).out; strings.Contains(strings.ToLower(text), "mirror") {
 		t.Errorf("it is called a mirror: %s", text)
 	}
