@@ -92,7 +92,7 @@ func FuzzJSONL(f *testing.F) {
 		o := inputOptions{Format: command.FormatJSONL}
 		sameInPieces(t, data, o)
 		var line bytes.Buffer
-		c := consuming{out: bufio.NewWriter(&line), o: consumeOptions{format: command.FormatJSONL}}
+		c := Printer{out: bufio.NewWriter(&line), name: command.FormatJSONL}
 		if err := errors.Join(c.printJSON(&kgo.Record{Key: data, Value: data}, decode.Results{}), c.out.Flush()); err != nil {
 			t.Fatal(err)
 		}
