@@ -53,10 +53,15 @@ func NewBuffers(n int) *Buffers {
 	return b
 }
 
+// Replica is what an upload needs of a *partition.Partition.
+type Replica interface {
+	Read(partition.ReadRequest) partition.ReadResult
+}
+
 // Upload is one task of a leader. The fields are set before Run.
 type Upload struct {
 	Archive
-	Replica  *partition.Partition
+	Replica  Replica
 	Task     catalog.Task
 	Previous *meta.Manifest // may be nil
 	Next     meta.Manifest  // see catalog.Task.Manifest
