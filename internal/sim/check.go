@@ -25,6 +25,8 @@ type checker struct {
 	ledger    *ledger
 	// looksAway: what becomes of logs now is going to be undone.
 	looksAway bool
+	// unseen is a partition whose new records are going to be given up.
+	unseen kafka.TopicIDPartition
 	// stirred: this event has changed the metadata, or a shadow in a way that the offsets of its replica do not show.
 	stirred bool
 	// datedAhead: a broker has gone by a clock that is ahead, as it does while it cannot tell which one is right.
@@ -66,7 +68,7 @@ func (c *checker) step(n *node) {
 		}
 		c.datedAhead = c.datedAhead || c.w.plan.isOperated() && n.time.Stamp(n.clock.Now()) > stampOf(c.w.moment().Add(datedWithin))
 		for _, r := range n.order {
-			if o := r.p.Offsets(); o != r.seen || c.stirred {
+			if o := r.p.Offsets(); r.id != c.unseen && (o != r.seen || c.stirred) {
 				r.seen = o
 				c.look(r)
 				if p, ok := c.newest.Partition(r.id); ok {
@@ -197,6 +199,7 @@ func (c *checker) changed(before, image *meta.Image) {
 		w.growth.applied(image)
 	}
 	w.undeleter.applied(before, image)
+	w.archiving.applied(image)
 	if before.Demoted() == nil && image.Demoted() != nil {
 		w.count(demoted)
 	}

@@ -177,6 +177,7 @@ func (c *checker) opened(r *replica) {
 func (c *checker) look(r *replica) {
 	s, h, o := c.shadowOf(r), c.historyOf(r.id), r.p.Offsets()
 	c.retention.look(r, s, h)
+	c.w.archiving.looked(r, o.LogStart)
 	switch end := s.end(); {
 	case o.LogEnd < end:
 		s.cut(o.LogEnd)
@@ -249,6 +250,7 @@ func (c *checker) commit(r *replica, s *shadow, h *history) {
 			c.ownsOffset(r, next)
 		}
 		switch {
+		case r.p.Topic() == restoredName: // it is compared with its point when it is whole
 		case next.isCopy() && !r.isInternal():
 			c.mirrors(r, h, next)
 		case next.transactional:
@@ -278,7 +280,7 @@ func (c *checker) tryReadFrom(r *replica, from, to kafka.Offset) (list []span, e
 		if h.BaseOffset < r.l.Told().Used {
 			was = c.original(r.id, from, h, b)
 		} else if c.w.plan.compacted && (r.isInternal() || was[0].transactional) || r.p.Topic() == kafka.OffsetsTopic ||
-			was[0].isCopy() && !r.isInternal() {
+			(was[0].isCopy() || was[0].transactional && c.w.archiving != nil) && !r.isInternal() {
 			c.written[was[0]] = slices.Clone(b)
 		}
 		if len(was) == 0 || was[0].base != from {

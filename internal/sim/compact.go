@@ -55,6 +55,9 @@ func (w *World) keyed(value []byte) (key, kept []byte) {
 // clean takes the next step of each replica's round, or begins one. Anything may happen between two steps.
 func (n *node) clean() {
 	for _, r := range n.order {
+		if r.id == n.w.check.unseen {
+			continue
+		}
 		var err error
 		n.w.check.unread.cleans(r)
 		wasCleaning := r.round != nil

@@ -55,6 +55,9 @@
 // Where the topic names groups, only a forced trim and retention.groups.max.ms take what these had not committed at some moment of
 // the pass; tombstones wait, too; and the topic takes no batch once a disk is known to be down to twice its reserve.
 // A mirror commits one history of its source at the same offsets, and no client gets an offset before its promotion.
+// A point of the archive has the committed records of its offsets and no others, or of a compacted topic each key's last value;
+// where it lacks nothing, these are all that were there when it began. No object of a kept point is deleted, a restored topic
+// equals its point, and in peace a point lacks nothing.
 // All of this holds for a deleted topic too, and in peace every move that the planner owes ends.
 // Where there are trials, writes, commits of transactions and their markers end within a bound while most voters, an eligible
 // leader and min ISR replicas are sound; where they do not, health is not 0. A move ends, or is listed as stuck.
@@ -64,6 +67,7 @@
 //	world.go        Run: one event after the other
 //	event.go        what is to come
 //	loop.go         what a process does again and again
+//	errand.go       what it does with waits in the middle
 //	network.go      messages and questions
 //	node.go         one broker's process
 //	death.go        how it ends, and starts again
@@ -110,6 +114,11 @@
 //	resolve.go      the transactions that this leaves: inspectors, an operator, repeated commits
 //	mirror.go       the topic begins as a mirror: its leaders copy, and an operator promotes it
 //	source.go       what they copy from
+//	archive.go      backups: leaders upload and sweep
+//	points.go       the controller claims the archive, and makes and expires points
+//	from_point.go   a topic is restored from one
+//	rewind.go       a forced recovery gives up archived records
+//	objects.go      their store, and its faults
 //	racks.go        racks, and what placements and moves owe them
 //	moves.go        what brokers do there: plan, hand votes over, purge
 //	hang.go         disks that hang, and what their brokers do
@@ -118,6 +127,7 @@
 //	plant.go        faults that are built in and must be found
 //	plant_vote.go   one of them: votes in the log of the metadata
 //	plant_unread.go others: what leaders make of named groups
+//	plant_upload.go others: what an upload reads
 //	hunt.go         the search for one
 //	check.go        metadata, and who may be elected
 //	check_log.go    logs
@@ -128,6 +138,7 @@
 //	check_groups.go owners of partitions, and committed offsets
 //	check_unread.go what waits for named groups
 //	check_mirror.go what a mirror commits
+//	check_archive.go what a point has, and what may be deleted
 //	check_room.go   the room for their commits
 //	check_progress.go what may wait, and who must say so
 //	report.go       sums

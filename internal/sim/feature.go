@@ -82,6 +82,7 @@ func features() []feature {
 		{name: namedGroups, oneIn: 4, shape: shapeNamed, arm: armNamed, sign: keptForGroup},
 		{name: soughtBack, oneIn: 2, arm: armSeeks},
 		{name: mirrored, oneIn: 5, arm: armMirror, sign: copiedBatches},
+		{name: archived, oneIn: 5, arm: armArchive, sign: completeParts},
 		{name: progressing, oneIn: onRequest, shape: shapeProgress},
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/cluster/walltime"
 	"holdfast/internal/config"
+	"holdfast/internal/copying/catalog"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
@@ -272,6 +273,9 @@ func (n *node) begin() {
 	if n.w.plan.has(mirrored) {
 		n.every(copyEvery, n.copy)
 	}
+	if n.w.plan.has(archived) {
+		n.beginArchiving()
+	}
 	if n.w.plan.has(demotion) || n.w.plan.hasTrials() {
 		n.relief = newRelief(n)
 	}
@@ -424,7 +428,8 @@ type replica struct {
 	rot      *log.CorruptionError // that was found and is not mended
 	round    *cleaner.Round
 	copier   *copier
-	mending  bool // another replica was asked
+	want     catalog.Want // of the last point
+	mending  bool         // another replica was asked
 }
 
 func (r *replica) String() string {

@@ -46,6 +46,7 @@ func (w *World) heal() {
 			w.result.Liveness = w.now - began
 			w.check.rest()
 			w.trap = false
+			w.archiving.rest()
 			w.awaitGone()
 			if w.plan.has(minorityAway) && w.result.Faults[minorityAway] == 0 {
 				w.leaveOneBehind()
@@ -59,6 +60,7 @@ func (w *World) heal() {
 			if w.plan.isOperated() {
 				w.routine()
 			}
+			w.archiving.rewind()
 			return
 		}
 	}
@@ -154,6 +156,9 @@ func (w *World) unrest() string {
 	}
 	if w.mirroring.isCopying() {
 		return "the mirror is not promoted"
+	}
+	if why := w.archiving.unrest(); why != "" {
+		return why
 	}
 	if w.check.anyRotten() {
 		return "bit rot is not repaired"

@@ -80,7 +80,8 @@ func (w *World) chooseFeatures() (list []feature) {
 		_, _ = name.Write([]byte(f.name)) // a hash takes everything
 		dice := rand.New(rand.NewPCG(w.o.Seed, name.Sum64()))
 		f.every = f.every/2 + time.Duration(dice.Int64N(int64(3*f.every/2)+1))
-		isDrawn := wanted == nil && (slices.Contains(w.plant.with, f.name) || f.oneIn != onRequest && dice.IntN(f.oneIn) == 0)
+		isForced := f.name == w.o.With || slices.Contains(w.plant.with, f.name)
+		isDrawn := wanted == nil && (isForced || f.oneIn != onRequest && dice.IntN(f.oneIn) == 0)
 		if isDrawn || slices.Contains(wanted, f.name) && (!slices.Contains(wanted, progressing) || fitsTrials(f)) {
 			list = append(list, f)
 		}

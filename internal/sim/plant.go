@@ -37,6 +37,8 @@ type plant struct {
 	doubtAll, forgetDecision                                          bool
 	ackCommitEarly, freeUnrevoked, keepLeftovers, keepSegments        bool
 	rememberOffset, askDeposed, doubtReleases, noRoomForCommits       bool
+	archiveAnyHistory, sweepByNewest                                  bool
+	upload                                                            uploadFaults
 	copyUnchecked                                                     bool
 	partition                                                         partition.Faults
 	cleaner                                                           cleaner.Faults
@@ -191,6 +193,18 @@ var plants = map[string]plant{
 		faults: []string{progressing}, shape: trial(3, markAndDeath), isr: isr.SpareAlways},
 	"copy-unchecked": {text: "a mirror goes on copying after its source has restarted, without a look at its own end", shows: "the source",
 		faults: []string{mirrored}, copyUnchecked: true},
+	"archive-below-used": {text: "a backup of a compacted log ends before the records that have superseded others", shows: "LACKING",
+		faults: []string{archived, compacting}, upload: uploadFaults{ignoreUsed: true}},
+	"archive-past-reaped": {text: "a backup goes on although tombstones beyond its end are gone", shows: "UNDELETED",
+		faults: []string{archived, compacting}, upload: uploadFaults{ignoreReaped: true}},
+	"archive-any-history": {text: "a backup goes on after a forced recovery", shows: "WRONG",
+		faults: []string{archived}, archiveAnyHistory: true},
+	"archive-open": {text: "a backup reads up to the high watermark", shows: "point",
+		faults: []string{archived, transacting}, upload: uploadFaults{passStable: true}},
+	"archive-aborted": {text: "a backup keeps aborted records", shows: "WRONG",
+		faults: []string{archived, transacting}, upload: uploadFaults{keepAborted: true}},
+	"sweep-by-newest": {text: "a leader deletes the objects that its newest manifest does not list", shows: "SWEPT",
+		faults: []string{archived, compacting}, sweepByNewest: true},
 	"doubt-all": {text: "a recovery puts transactions in doubt although the survivor has every record", shows: "IN DOUBT",
 		with: []string{forcedRecovery, transacting}, doubtAll: true},
 	"forget-decision": {text: "a transaction in doubt can be resolved against its stored decision", shows: "CONTRADICTED",

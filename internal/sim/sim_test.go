@@ -17,6 +17,7 @@ var (
 	from    = flag.Uint64("from", 0, "the first seed")
 	planted = flag.String("planted", "", "a fault that is built in")
 	faults  = flag.String("faults", "", "the kinds of faults, separated by commas; empty: the seed chooses")
+	with    = flag.String("with", "", "a feature that every world has beside those that its seed chooses")
 	tell    = flag.Bool("tell", false, "print what happens")
 )
 
@@ -24,7 +25,7 @@ const workers = 2
 
 func TestWorld(t *testing.T) {
 	began := time.Now()
-	o := sim.Options{Seed: *from, Planted: *planted}
+	o := sim.Options{Seed: *from, Planted: *planted, With: *with}
 	if *faults != "" {
 		o.Faults = strings.Split(*faults, ",")
 	}

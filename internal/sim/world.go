@@ -21,6 +21,8 @@ type Options struct {
 	Steps int
 	// Faults are the kinds of faults that happen; nil: the seed chooses.
 	Faults []string
+	// With is a feature that the world has beside those that the seed chooses; empty: none.
+	With string
 	// Planted is the name of a fault that is built into the brokers on purpose, see
 	// Plants; empty: none.
 	Planted string
@@ -68,9 +70,11 @@ type World struct {
 	growth     *growth    // nil: the brokers stay
 	undeleter  *undeleter // nil: the topic stays
 	mirroring  *mirroring // nil: the topic is an ordinary one
+	archiving  *archiving // nil: there are no backups
 	recovery   *recovery  // nil: the majority stays
 	trials     *trials    // nil until they begin
 	backup     *backup    // nil: there is none
+	errands    []func()   // end them
 	context    context.Context
 	began      time.Duration // the safety phase
 	healing    bool          // the liveness phase has begun
@@ -133,6 +137,9 @@ func Run(o Options) (result Result) {
 
 // end sums up.
 func (w *World) end() Result {
+	for _, stop := range w.errands {
+		stop()
+	}
 	w.result.Steps, w.result.Digest = w.steps, w.hash
 	w.result.Happened = w.plan.happened(w.result.Faults)
 	if !w.healing {

@@ -1,0 +1,230 @@
+package sim
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
+	"holdfast/internal/storage/permit"
+)
+
+// archived is the feature in which the cluster makes backups, and a topic is restored from one.
+const archived = "archive"
+
+// What happens there.
+const (
+	uploadsExtended  = "manifests extended"
+	uploadsRenewed   = "manifests renewed"
+	uploadsOvertaken = "uploads overtaken"
+	distrusted       = "manifests distrusted"
+	excludedTopic    = "topic excluded"
+	objectsSwept     = "objects swept"
+)
+
+const (
+	archiveID   = "00000000000000a1"
+	uploadEvery = 100 * time.Millisecond
+	sweepEvery  = 2 * time.Second
+)
+
+// archiving is the store and its operator. A world without the feature has nil.
+type archiving struct {
+	w     *World
+	shelf *shelf
+	check *archiveCheck
+
+	interval, history      time.Duration
+	chunkBytes, pageChunks int
+	restoreAt              time.Duration
+}
+
+func armArchive(w *World) {
+	disk := vfs.NewMem(w.r.Uint64())
+	if err := disk.MkdirAll("/backups"); err != nil {
+		w.find("the store is not made: %v", err)
+	}
+	x := &archiving{w: w, interval: w.between(200*time.Millisecond, 1500*time.Millisecond), history: w.upTo(time.Second),
+		chunkBytes: 1024 << w.r.IntN(5), pageChunks: 2 + w.r.IntN(6), restoreAt: w.now + w.between(2*time.Second, 12*time.Second)}
+	x.shelf = &shelf{w: w, directory: objects.Directory{FS: disk, Root: "/backups"}, listed: map[string][]objects.Entry{},
+		slowest: w.between(time.Millisecond, 10*time.Millisecond), failsOneIn: []int{0, 200, 60}[w.r.IntN(3)]}
+	x.check = newArchiveCheck(w, x.shelf.directory)
+	w.archiving = x
+	w.after(time.Second, x.operate)
+}
+
+// beginArchiving starts what a process does for the archive.
+func (n *node) beginArchiving() {
+	buffers := archive.NewBuffers(1)
+	when := func(f func(*archiving, *errand)) func(*errand) {
+		return func(e *errand) {
+			if x := n.w.archiving; x != nil && !n.hang.blocks() {
+				f(x, e)
+			}
+		}
+	}
+	n.repeatedly(2*uploadEvery, when(func(x *archiving, e *errand) {
+		for _, r := range slices.Clone(n.order) {
+			x.upload(e, r, buffers)
+			x.restore(e, r)
+		}
+	}))
+	n.repeatedly(sweepEvery, when((*archiving).sweep))
+	n.repeatedly(2*uploadEvery, when((*archiving).keep))
+}
+
+func (x *archiving) of(e *errand) archive.Archive {
+	return archive.Archive{Store: remoteShelf{x.shelf, e}, ID: archiveID}
+}
+
+// operate sets the history, and at times takes the topic out of the backups for a moment.
+func (x *archiving) operate() {
+	w := x.w
+	w.after(w.upTo(time.Second), x.operate)
+	alter := func(kind string, r meta.Resource, change controller.ConfigChange) {
+		w.order(kind, controller.AlterConfigs{Resources: []controller.ResourceChange{{Resource: r, Changes: []controller.ConfigChange{change}}}})
+	}
+	switch t := w.check.newest.TopicByID(w.load.topic); {
+	case t == nil:
+	case t.Configs[config.ArchiveEnableKey] != "":
+		alter("topic included", meta.TopicResource(t.Name), controller.ConfigChange{Key: config.ArchiveEnableKey, Op: controller.ConfigDelete})
+	case w.healing:
+	case w.check.newest.Config(meta.ClusterResource())[config.ArchiveHistoryKey] == "":
+		alter("history set", meta.ClusterResource(),
+			controller.ConfigChange{Key: config.ArchiveHistoryKey, Op: controller.ConfigSet, Value: new(fmt.Sprint(x.history.Milliseconds()))})
+	case w.chance(40):
+		alter(excludedTopic, meta.TopicResource(t.Name),
+			controller.ConfigChange{Key: config.ArchiveEnableKey, Op: controller.ConfigSet, Value: new("false")})
+	}
+}
+
+// logOf is what a leader knows of its log, and of its manifest in an image.
+func (r *replica) logOf(image *meta.Image) (l catalog.Log, ok bool) {
+	state, exists := image.Partition(r.id)
+	if !exists || !r.isOpen() || r.isInternal() || !image.Archive().IsOwned() {
+		return l, false
+	}
+	m, planted := image.Manifest(r.id), r.n.w.plant
+	if l, ok = archive.LogOf(r.p, state, m); planted.archiveAnyHistory && m != nil && m.State == meta.Following {
+		l.Fits = true
+	}
+	if planted.upload.passStable {
+		l.Stable = max(l.Stable, l.High)
+	}
+	l.Told = planted.upload.bend(l.Told)
+	return l, ok
+}
+
+// upload does the next task of a leader, and offers its manifest.
+func (x *archiving) upload(e *errand, r *replica, buffers *archive.Buffers) {
+	w, image := x.w, e.n.quorum.Image()
+	l, leads := r.logOf(image)
+	if !leads {
+		return
+	}
+	a, m, want, now := image.Archive(), image.Manifest(r.id), r.want, stampOf(w.moment())
+	if w.chance(10) { // as if it had a full chunk
+		want.End = l.Stable
+	}
+	task := catalog.Next(m, l, want, w.chance(2), now)
+	if task.Action == catalog.Rest {
+		return
+	}
+	if task.Chunks = 1 + w.r.IntN(16); task.Action == catalog.Renew {
+		defer r.p.SpareTombstones()()
+	}
+	u := archive.Upload{Archive: x.of(e), Replica: bentReplica{r.p, w.plant.upload}, Task: task, Previous: m, Next: task.Manifest(r.id, a.NextVersion(m), m, now),
+		Rand: e.n.rand, Buffers: buffers, ChunkBytes: x.chunkBytes, PageChunks: x.pageChunks}
+	next, err := u.Run(w.context)
+	w.note("%s uploads %+v: %+v, %v", r, task, next, err)
+	switch _, ofLog := errors.AsType[archive.LogError](err); {
+	case err == nil:
+		if e.submit(controller.OfferManifests{Claim: controller.ClaimOf(a), Manifests: []meta.Manifest{next}}) == nil {
+			w.count([...]string{catalog.Exclude: "manifests emptied", catalog.Extend: uploadsExtended, catalog.Renew: uploadsRenewed}[task.Action])
+		}
+	case errors.Is(err, archive.ErrOvertaken):
+		w.count(uploadsOvertaken)
+	case ofLog && e.n.sick == 0 && !e.n.disk.Crashed() && !w.mayFail(e.n, err):
+		w.find("%s is not uploaded: %v", r, err)
+	case archive.IsDamage(err):
+		of := []controller.ManifestVersion{{ID: r.id, Version: m.Version}}
+		if e.submit(controller.DistrustManifests{Claim: controller.ClaimOf(a), Manifests: of}) == nil {
+			w.count(distrusted)
+		}
+	}
+}
+
+// sweeper has the settings confirmed. It is nil where nothing may be deleted.
+func (x *archiving) sweeper(e *errand) *archive.Sweep {
+	n := e.n
+	if a := n.quorum.Image().Archive(); !a.IsOwned() || a.Horizon == 0 || e.submit(controller.Confirm()) != nil {
+		return nil
+	}
+	image := n.quorum.Image()
+	confirmed, err := permit.Confirm(stampOf(x.w.moment()), 0, 0)
+	if err != nil || controller.WhyNothingExpires(image, n.settings.at(n, image)) != "" {
+		return nil
+	}
+	return &archive.Sweep{Archive: x.of(e), Of: image.Archive(), Confirmed: confirmed}
+}
+
+// sweep deletes what the partitions that are led here had before the oldest point.
+func (x *archiving) sweep(e *errand) {
+	w, n := x.w, e.n
+	s := x.sweeper(e)
+	if s == nil {
+		return
+	}
+	oldest := n.quorum.Image().Point(s.Of.Horizon)
+	roll, err := s.Roll(w.context)
+	if oldest == nil || err != nil || roll.Ownership(n.quorum.Image()) != meta.Owner || len(roll.Expired(s.Of)) > 0 {
+		return
+	}
+	point, err := s.Point(w.context, oldest.ID)
+	for _, r := range slices.Clone(n.order) {
+		if err != nil || r.isInternal() || !r.p.Offsets().Leading {
+			continue
+		}
+		part := point.ByID()[r.id.TopicID].Partition(r.id.Partition)
+		if m := n.quorum.Image().Manifest(r.id); m != nil && w.plant.sweepByNewest {
+			part = catalog.Partition{Version: m.Version, Manifest: catalog.ObjectOf(m)}
+		}
+		err = s.Partition(w.context, r.id, part)
+	}
+	w.result.Faults[objectsSwept] += int(s.Deleted)
+}
+
+// unrest says what is not as it should be in peace. It takes nil for a world without the feature.
+func (x *archiving) unrest() string {
+	if x == nil {
+		return ""
+	}
+	return unless(!slices.ContainsFunc(x.w.check.newest.Restores(), (*meta.Restore).IsRunning), "a restore has not ended")
+}
+
+// rest wants a point that lacks nothing, and reads all that are kept once more.
+func (x *archiving) rest() {
+	if x == nil || x.w.load.isPurged() {
+		return
+	}
+	began := x.w.now
+	for i := range x.w.plan.partitions {
+		x.awaitComplete(x.w.load.partition(i), began)
+	}
+	x.check.rest()
+}
+
+// awaitComplete waits for a point that begins from a time on, and has all of a partition.
+func (x *archiving) awaitComplete(id kafka.TopicIDPartition, from time.Duration) {
+	x.w.await("no point is complete", func() string {
+		return unless(x.check.completeAt[id] >= from || x.w.load.isPurged(), fmt.Sprintf("partition %d: %s", id.Partition, x.check.lacks[id]))
+	})
+}

@@ -1,0 +1,243 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/objects"
+)
+
+// completeParts counts the partitions of points that had records, and lacked none.
+const completeParts = "complete partitions read"
+
+// archiveCheck reads every point as soon as it has a name, and sees every deletion.
+type archiveCheck struct {
+	w      *World
+	store  objects.Store
+	points map[meta.PointID]*checkedPoint
+	order  []meta.PointID
+	// expiredBelow is the highest horizon that the metadata has had.
+	expiredBelow meta.PointID
+	// starts are the highest that any replica has had.
+	starts map[kafka.TopicIDPartition]kafka.Offset
+	// completeAt is when the last point began that had all of a partition, and lacks what the last one says of it.
+	completeAt map[kafka.TopicIDPartition]time.Duration
+	lacks      map[kafka.TopicIDPartition]string
+	// Points of the partition that began before rewoundUntil may have records that the checkers have not seen.
+	rewound      kafka.TopicIDPartition
+	rewoundUntil time.Duration
+}
+
+type checkedPoint struct {
+	*catalog.Point
+	needs   map[string]bool // the objects that were read for it
+	records map[kafka.TopicIDPartition][]plainRecord
+}
+
+// plainRecord is what a consumer gets.
+type plainRecord struct {
+	At         kafka.Offset
+	Time       kafka.Timestamp
+	Key, Value string
+	Deletes    bool
+}
+
+func plainOf(r record.Record) plainRecord {
+	return plainRecord{r.Offset, r.Timestamp, string(r.Key), string(r.Value), r.Value == nil}
+}
+
+func newArchiveCheck(w *World, store objects.Store) *archiveCheck {
+	return &archiveCheck{w: w, store: store, points: map[meta.PointID]*checkedPoint{}, starts: map[kafka.TopicIDPartition]kafka.Offset{},
+		completeAt: map[kafka.TopicIDPartition]time.Duration{}, lacks: map[kafka.TopicIDPartition]string{}}
+}
+
+// looked and applied take nil for a world without the feature.
+func (x *archiving) looked(r *replica, start kafka.Offset) {
+	if x != nil {
+		x.check.starts[r.id] = max(x.check.starts[r.id], start)
+	}
+}
+
+func (x *archiving) applied(image *meta.Image) {
+	if a := image.Archive(); x != nil && a != nil && a.Horizon > 0 {
+		x.check.expiredBelow = meta.PointID{Generation: a.Generation, Number: a.Horizon}
+	}
+}
+
+// debt is what a point has to have: the offsets that are committed, and not deleted, when its starts have been noted.
+type debt struct {
+	began    time.Duration
+	from, to map[kafka.TopicIDPartition]kafka.Offset
+}
+
+func (c *archiveCheck) owed(ids []kafka.TopicIDPartition, began time.Duration) debt {
+	d := debt{began, maps.Clone(c.starts), map[kafka.TopicIDPartition]kafka.Offset{}}
+	for _, id := range ids {
+		d.to[id] = c.w.check.historyOf(id).end()
+	}
+	return d
+}
+
+// noting is a store that notes what is read.
+type noting struct {
+	objects.Store
+	names map[string]bool
+}
+
+// Get implements objects.Store.
+func (s noting) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
+	s.names[name] = true
+	return s.Store.Get(ctx, name, from, most)
+}
+
+func (c *archiveCheck) read(id meta.PointID, p *checkedPoint, t *catalog.Topic, index kafka.PartitionIndex) (list []plainRecord) {
+	cursor, part := archive.Archive{Store: noting{c.store, p.needs}, ID: archiveID}.Cursor(t, index), t.Partition(index)
+	for at := part.From; at < part.To; {
+		piece, err := cursor.Read(c.w.context, at, 1<<20)
+		for rest := piece.Batches; err == nil && len(rest) > 0; {
+			h, _ := record.ParseHeader(rest) // the cursor has
+			err = record.Iterate(rest[:h.Size()], 0, func(r record.Record) error {
+				if r.Offset >= at && !h.IsFiller() {
+					list = append(list, plainOf(r))
+				}
+				return nil
+			})
+			rest = rest[h.Size():]
+		}
+		if err != nil {
+			c.w.find("UNREADABLE: point %s, partition %d of %s: %v", id, index, t.Name, err)
+		}
+		at = piece.End
+	}
+	return list
+}
+
+// recorded is told of a point that the metadata has a name for. From now on it may be in the store.
+func (c *archiveCheck) recorded(id meta.PointID, point *catalog.Point, owed debt) {
+	p := &checkedPoint{point, map[string]bool{archiveID + "/" + catalog.PointName(id, catalog.KindPoint): true},
+		map[kafka.TopicIDPartition][]plainRecord{}}
+	if c.w.note("point %s: %+v", id, point.Body.Topics); !c.isKept(id) { // its controller was paused
+		return
+	}
+	c.points[id], c.order = p, append(c.order, id)
+	for _, t := range point.Body.Topics {
+		for i, part := range t.Partitions {
+			at := kafka.TopicIDPartition{TopicID: kafka.TopicID(t.ID), Partition: kafka.PartitionIndex(i)}
+			if t.Excluded {
+				c.lacks[at] = "it is excluded"
+				continue
+			}
+			p.records[at], c.lacks[at] = c.read(id, p, &t, at.Partition), part.Lacks
+			if at == c.rewound && (owed.began < c.rewoundUntil || part.Lacks != "") {
+				continue
+			}
+			what := fmt.Sprintf("point %s, partition %d of %s, [%d, %d)", id, i, t.Name, part.From, part.To)
+			if c.compare(what, at, part, p.records[at]); part.Lacks != "" {
+				c.w.count("incomplete partitions read")
+				continue
+			}
+			if from, to := owed.from[at], owed.to[at]; from < to && (part.From > from || part.To < to) {
+				c.w.find("INCOMPLETE: %s says that it lacks nothing, and [%d, %d) was committed and not deleted", what, from, to)
+			}
+			c.completeAt[at] = owed.began
+			c.w.result.Faults[completeParts] += min(len(p.records[at]), 1)
+		}
+	}
+}
+
+// committedIn lists what a reader of committed records gets of some offsets, if nothing was ever removed.
+func (c *checker) committedIn(id kafka.TopicIDPartition, from, to kafka.Offset) (list []plainRecord) {
+	for _, x := range c.historyOf(id).before(from, to) {
+		if x.count > 0 && c.ledger.counts(id, x) {
+			c.eachSent(x, func(r record.Record) { list = append(list, plainOf(r)) })
+		}
+	}
+	return list
+}
+
+// compare: a point has the committed records of its offsets and no others. Where the topic is compacted it may lack some, if its
+// reader still ends with the last value of each key.
+func (c *archiveCheck) compare(what string, id kafka.TopicIDPartition, part catalog.Partition, got []plainRecord) {
+	w := c.w
+	if end := w.check.ledger.decidedBelow(id, w.check.historyOf(id).end()); part.From < part.To && part.To > end {
+		w.find("UNDECIDED: %s has records from %d on, which are not committed", what, end)
+	}
+	want, last := w.check.committedIn(id, part.From, part.To), map[string]plainRecord{}
+	rest := want
+	for _, r := range got {
+		i := slices.Index(rest, r)
+		if i < 0 {
+			w.find("WRONG: %s has a record at %d that was not committed there", what, r.At)
+		}
+		rest, last[r.Key] = rest[i+1:], r
+	}
+	if !w.plan.compacted && len(got) != len(want) {
+		w.find("LACKING: %s has %d of %d records", what, len(got), len(want))
+	}
+	seen := map[string]bool{}
+	for _, r := range slices.Backward(want) {
+		has, ok := last[r.Key]
+		switch {
+		case seen[r.Key], has == r, r.Deletes && (!ok || has.Deletes):
+		case r.Deletes:
+			w.find("UNDELETED: %s has key %s at %d, which was deleted at %d", what, r.Key, has.At, r.At)
+		default:
+			w.find("LACKING: %s has not the last value of key %s, at %d", what, r.Key, r.At)
+		}
+		seen[r.Key] = true
+	}
+}
+
+func (c *archiveCheck) isKept(id meta.PointID) bool {
+	isRead := func(r *meta.Restore) bool { return r.IsRunning() && r.Point == id }
+	return id.Compare(c.expiredBelow) >= 0 || slices.ContainsFunc(c.w.check.newest.Restores(), isRead)
+}
+
+// deletes: no object of a point that is kept is deleted.
+func (c *archiveCheck) deletes(by *node, name string) {
+	for _, id := range c.order {
+		if c.points[id].needs[name] && c.isKept(id) {
+			c.w.find("SWEPT: %s deletes %s, and point %s is kept", by, name, id)
+		}
+	}
+}
+
+// restored: a restored topic has the records of its point, at their offsets.
+func (c *archiveCheck) restored(id meta.PointID, t *meta.Topic) {
+	for _, p := range t.Partitions {
+		want := c.points[id].records[kafka.TopicIDPartition{TopicID: t.Mirror.SourceID, Partition: p.Index}]
+		if got := c.w.check.committedIn(idOf(p), 0, c.w.check.historyOf(idOf(p)).end()); !slices.Equal(got, want) {
+			c.w.find("RESTORED: partition %d has %d records, and not the %d of point %s", p.Index, len(got), len(want), id)
+		}
+	}
+}
+
+// rest: every point that the metadata calls stored reads as it did when it was made.
+func (c *archiveCheck) rest() {
+	for _, stored := range c.w.check.newest.Points() {
+		if stored.Stored == 0 {
+			continue
+		}
+		point, err := archive.Archive{Store: c.store, ID: archiveID}.Point(c.w.context, stored.ID)
+		if err != nil {
+			c.w.find("UNREADABLE: %v", err)
+		}
+		was := c.points[stored.ID]
+		for _, t := range point.Body.Topics {
+			for i := range t.Partitions {
+				at := kafka.TopicIDPartition{TopicID: kafka.TopicID(t.ID), Partition: kafka.PartitionIndex(i)}
+				if !t.Excluded && !slices.Equal(c.read(stored.ID, was, &t, at.Partition), was.records[at]) {
+					c.w.find("WRONG: point %s has other records in partition %d than it had", stored.ID, i)
+				}
+			}
+		}
+	}
+}

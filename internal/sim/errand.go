@@ -1,0 +1,80 @@
+package sim
+
+import (
+	"iter"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+)
+
+// errand is code of a process that waits in the middle, as a call to a store does. It is a coroutine: it runs only within an
+// event of its process, so the seed still decides everything.
+type errand struct {
+	n      *node
+	life   int
+	resume func() (struct{}, bool)
+	yield  func(struct{}) bool
+}
+
+// worldOver unwinds an errand.
+type worldOver struct{}
+
+// repeatedly has this life of the node run f, with pauses of up to d.
+func (n *node) repeatedly(d time.Duration, f func(*errand)) {
+	e := &errand{n: n, life: n.life}
+	resume, stop := iter.Pull(func(yield func(struct{}) bool) {
+		defer func() {
+			if what := recover(); what != nil && what != (worldOver{}) {
+				panic(what)
+			}
+		}()
+		for e.yield = yield; ; e.sleep(n.w.upTo(d)) {
+			f(e)
+		}
+	})
+	e.resume, n.w.errands = resume, append(n.w.errands, stop)
+	e.wakeIn(n.w.upTo(d))
+}
+
+func (e *errand) wakeIn(d time.Duration) {
+	e.n.w.push(&event{at: e.n.w.now + d, node: e.n, life: e.life, run: func() { e.resume() }})
+}
+
+func (e *errand) park() {
+	if !e.yield(struct{}{}) {
+		panic(worldOver{})
+	}
+}
+
+func (e *errand) sleep(d time.Duration) {
+	e.wakeIn(d)
+	e.park()
+}
+
+// submit waits for the outcome of a command. If that was accepted, it waits a while until this process has it, too.
+func (e *errand) submit(command controller.Command) error {
+	var got outcome
+	e.n.submit(command, func(r controller.Reply, err error) {
+		got = outcome{r, err}
+		e.wakeIn(0)
+	})
+	e.park()
+	e.n.w.note("%s asks %T%+v: %v", e.n, command, command, got.err)
+	for until := e.n.w.now + commandLimit; got.err == nil && e.n.quorum.Image().Offset() < got.reply.Offset; e.sleep(tickEvery) {
+		if e.n.w.now > until {
+			return errNoAnswer
+		}
+	}
+	return got.err
+}
+
+// call waits for the answer of another process.
+func call[T any](e *errand, to *node, handle func() T) (answer T, ok bool) {
+	ask(e.n.w, rpc[T]{from: e.n, to: to, limit: commandLimit / 4, handle: func(reply func(T)) { reply(handle()) },
+		done: func(got T, arrived bool) {
+			answer, ok = got, arrived
+			e.wakeIn(0)
+		}})
+	e.park()
+	return answer, ok
+}

@@ -1,0 +1,210 @@
+package sim
+
+import (
+	"maps"
+	"slices"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/protocol/kafka"
+)
+
+// What a controller does for the archive.
+const (
+	claimed       = "archive claimed"
+	pointsStored  = "points stored"
+	pointsExpired = "points expired"
+)
+
+// keep is one turn of the controller, which also gives the operator's commands.
+func (x *archiving) keep(e *errand) {
+	w, n := x.w, e.n
+	switch a := n.quorum.Image().Archive(); {
+	case !n.quorum.Decides() || w.load.topic.IsZero():
+	case !a.IsOwned() || !w.healing && w.chance(60):
+		x.claim(e, a)
+	default:
+		next := w.now + x.interval
+		x.makePoint(e)
+		x.expire(e)
+		x.orderRestore(e)
+		e.sleep(max(0, next-w.now))
+	}
+}
+
+// claim is `archive init` or `archive claim`.
+func (x *archiving) claim(e *errand, had *meta.Archive) {
+	w, store := x.w, x.of(e)
+	take := controller.TakeArchive{Random: catalog.Random(w.r.Uint64()), At: stampOf(w.moment())}
+	if had != nil {
+		take.Replaces = controller.ClaimOf(had)
+	} else if store.Begin(w.context, theCluster, 1) != nil {
+		return
+	}
+	roll, err := store.Roll(w.context)
+	take.Claim = controller.Claim{Archive: archiveID, Generation: max(roll.Generation(), take.Replaces.Generation) + 1}
+	if err == nil && store.Note(w.context, catalog.KindClaim, take.Generation, take.Random, theCluster) == nil && e.submit(take) == nil {
+		w.count(claimed)
+	}
+}
+
+// owns lists the points, and gives the archive up where they say so. A claim of this cluster's that has failed does.
+func (x *archiving) owns(e *errand) (roll catalog.Roll, ok bool) {
+	roll, err := x.of(e).Roll(x.w.context)
+	image := e.n.quorum.Image()
+	if err != nil || !image.Archive().IsOwned() || !e.n.quorum.Decides() {
+		return roll, false
+	}
+	ownership := roll.Ownership(image)
+	if ownership != meta.Owner && e.submit(controller.GiveUpArchive{Claim: controller.ClaimOf(image.Archive()), Why: ownership}) == nil {
+		x.w.count("archive given up")
+	}
+	return roll, ownership == meta.Owner
+}
+
+// draft is a point that is being made.
+type draft struct {
+	x      *archiving
+	e      *errand
+	ids    []kafka.TopicIDPartition
+	covers map[kafka.TopicIDPartition]*catalog.Cover
+}
+
+type marks map[kafka.TopicIDPartition]catalog.Mark
+
+// askLeaders tells them what the point wants, and returns what they say of their logs.
+func (d *draft) askLeaders() marks {
+	image, all := d.e.n.quorum.Image(), marks{}
+	for _, n := range d.x.w.nodes {
+		wants := map[kafka.TopicIDPartition]catalog.Want{}
+		for _, id := range d.ids {
+			if p, ok := image.Partition(id); ok && p.Leader == n.id {
+				wants[id] = d.covers[id].Want()
+			}
+		}
+		if len(wants) == 0 {
+			continue
+		}
+		got, _ := call(d.e, n, func() marks { return n.mark(wants) }) // a silent one has no marks
+		maps.Copy(all, got)
+	}
+	return all
+}
+
+func (n *node) mark(wants map[kafka.TopicIDPartition]catalog.Want) marks {
+	image, all := n.quorum.Image(), marks{}
+	for _, r := range n.order {
+		want, isAsked := wants[r.id]
+		if l, leads := r.logOf(image); leads && isAsked {
+			mark := catalog.Mark{Epoch: l.Epoch, Start: l.Start, High: l.High, Fits: l.Fits}
+			if m := image.Manifest(r.id); m != nil {
+				mark.Version = m.Version
+			}
+			r.want, all[r.id] = want, mark
+		}
+	}
+	return all
+}
+
+// noteEnds takes the high watermarks of leaders that are sure of them, and still lead afterwards.
+func (d *draft) noteEnds() {
+	got := d.askLeaders()
+	isNews := func(id kafka.TopicIDPartition) bool {
+		mark, has := got[id]
+		return has && d.covers[id].End == nil && mark.High != kafka.NoOffset
+	}
+	if !slices.ContainsFunc(d.ids, isNews) || d.e.submit(controller.Confirm()) != nil {
+		return
+	}
+	for _, id := range d.ids {
+		if p, ok := d.e.n.quorum.Image().Partition(id); ok && isNews(id) && p.LeaderEpoch == got[id].Epoch {
+			d.covers[id].End = new(got[id])
+		}
+	}
+}
+
+// point is what the manifests of an image are worth. isFinal: waiting cannot make it better.
+func (d *draft) point(image *meta.Image) (p *catalog.Point, isFinal bool) {
+	n := d.e.n
+	p, isFinal = &catalog.Point{}, true
+	for _, t := range image.Topics() {
+		if d.covers[kafka.TopicIDPartition{TopicID: t.ID}] == nil {
+			continue
+		}
+		topic := catalog.Topic{ID: catalog.TopicID(t.ID), Name: t.PlainName(), Deleted: t.Deleted != nil,
+			Excluded: n.policyOf(image, n.settings.at(n, image), t).Unarchived}
+		for _, state := range t.Partitions {
+			part, isLost := d.covers[idOf(state)].Of(image.Manifest(idOf(state)), state.Forced.LostAt())
+			topic.Partitions, isFinal = append(topic.Partitions, part), isFinal && (part.Lacks == "" || isLost || topic.Excluded)
+		}
+		p.Body.Topics = append(p.Body.Topics, topic)
+	}
+	return p, isFinal
+}
+
+// makePoint notes the starts, then the ends, waits for the uploads, records the name and stores the point.
+func (x *archiving) makePoint(e *errand) {
+	w, image := x.w, e.n.quorum.Image()
+	a, began := image.Archive(), w.now
+	d := &draft{x: x, e: e, covers: map[kafka.TopicIDPartition]*catalog.Cover{}}
+	for _, p := range partitionsOf(image) {
+		if !kafka.IsInternalTopic(image.TopicByID(p.TopicID).Name) {
+			d.ids, d.covers[idOf(p)] = append(d.ids, idOf(p)), &catalog.Cover{Before: image.Manifest(idOf(p))}
+		}
+	}
+	for id, mark := range d.askLeaders() {
+		d.covers[id].Start = mark.Start
+	}
+	owed := x.check.owed(d.ids, began)
+	point, isFinal := d.point(image)
+	for until := w.now + x.interval; !isFinal && w.now < until; point, isFinal = d.point(e.n.quorum.Image()) {
+		d.noteEnds()
+		e.sleep(uploadEvery)
+	}
+	noted := controller.NotePoint{Claim: controller.ClaimOf(a), Point: meta.Point{Began: stampOf(epochOfWorld.Add(began)),
+		ID: meta.PointID{Generation: a.Generation, Number: a.NextPoint, Random: catalog.Random(w.r.Uint64())}}}
+	if _, ok := x.owns(e); !ok || e.submit(noted) != nil {
+		return
+	}
+	x.check.recorded(noted.Point.ID, point, owed)
+	if x.of(e).PutPoint(w.context, noted.Point.ID, point) != nil {
+		return
+	}
+	noted.Point.Stored = stampOf(w.moment())
+	if _, ok := x.owns(e); ok && e.submit(noted) == nil {
+		w.count(pointsStored)
+	}
+}
+
+// expire moves the horizon, deletes the points below it, and empties the topics that none of the others has.
+func (x *archiving) expire(e *errand) {
+	w, n := x.w, e.n
+	roll, ok := x.owns(e)
+	if !ok {
+		return
+	}
+	image, now := n.quorum.Image(), stampOf(w.moment())
+	claim, horizon := controller.ClaimOf(image.Archive()), controller.Horizon(image, n.settings.at(n, image), now)
+	if horizon > image.Archive().Horizon && e.submit(controller.ExpirePoints{Claim: claim, Horizon: horizon, At: now}) == nil {
+		w.count(pointsExpired)
+	}
+	if s := x.sweeper(e); s != nil && s.Points(w.context, roll) == nil && w.undeleter != nil {
+		x.retire(e, s)
+	}
+}
+
+func (x *archiving) retire(e *errand, s *archive.Sweep) {
+	w, command := x.w, controller.RetireTopics{Claim: controller.ClaimOf(s.Of)}
+	found, _ := s.Topics(w.context) // else the next time
+	command.Found = slices.DeleteFunc(found, func(id kafka.TopicID) bool { return e.n.quorum.Image().TopicByID(id) != nil })
+	for t := range e.n.quorum.Image().Retired() {
+		if t.Since <= s.Of.Horizon && s.Topic(w.context, t.ID) == nil {
+			command.Emptied = append(command.Emptied, t.ID)
+		}
+	}
+	if len(command.Found)+len(command.Emptied) > 0 && e.submit(command) == nil {
+		w.result.Faults["topics emptied"] += len(command.Emptied)
+	}
+}

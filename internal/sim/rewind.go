@@ -1,0 +1,112 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/partition"
+)
+
+// rewound is the last act of a world with an archive: `topic recover` gives up records that are in a point, and others take
+// their offsets.
+const rewound = "archived records given up"
+
+// rewind begins at rest. The checkers do not see the records that are given up, and the brokers that have them never serve again.
+func (x *archiving) rewind() {
+	if x == nil || x.w.load.isPurged() || slices.ContainsFunc(x.w.nodes, (*node).isDown) || x.w.chance(2) {
+		return
+	}
+	w := x.w
+	if w.plan.pageCache {
+		w.leavePageCache()
+	}
+	w.await("before a forced recovery", w.unrest)
+	p, _ := w.somePartition() // it is not purged
+	id, state := idOf(p), func() meta.Partition { now, _ := w.check.newest.Partition(idOf(p)); return now }
+	if len(p.Replicas) < 2 {
+		return
+	}
+	change := controller.ResourceChange{Resource: meta.TopicResource(w.load.name()),
+		Changes: []controller.ConfigChange{{Key: "min.insync.replicas", Op: controller.ConfigSet, Value: new("1")}}}
+	w.insist(controller.AlterConfigs{Resources: []controller.ResourceChange{change}}, func() bool { return state().MinISR == 1 })
+	behind := w.node(p.Replicas[w.r.IntN(len(p.Replicas))])
+	behind.die(death{kind: processEnd, back: -1})
+	w.await("a follower stays in sync", func() string {
+		return unless(!state().InSync(behind.id) && len(state().ELR) == 0 && state().Leader != kafka.NoBroker, state().String())
+	})
+
+	x.archiveUnseen(id, state)
+	for _, n := range w.nodes {
+		if n != behind && state().HasReplica(n.id) {
+			n.die(death{kind: processEnd, back: -1})
+			n.boot()
+			n.asking = true // it votes, and does not register
+		}
+	}
+	w.check.unseen = kafka.TopicIDPartition{}
+	behind.boot()
+	w.net.heal()
+	x.force(behind, id, state)
+
+	for range 1 + w.r.IntN(6) {
+		w.load.writeNow()
+		w.goOn(uploadEvery)
+	}
+	x.check.rewoundUntil = w.now
+	x.awaitComplete(id, w.now)
+}
+
+// archiveUnseen has records committed and uploaded that no client hears of.
+func (x *archiving) archiveUnseen(id kafka.TopicIDPartition, state func() meta.Partition) {
+	w := x.w
+	w.check.unseen, x.check.rewound, x.check.rewoundUntil = id, id, time.Duration(1<<62)
+	for _, n := range w.nodes {
+		w.net.cut[n.id][clients], w.net.cut[clients][n.id] = true, true
+	}
+	end := w.check.historyOf(id).end()
+	w.await("records are not uploaded", func() string {
+		if n := w.node(state().Leader); n != nil && n.replicas[id] != nil && n.replicas[id].l.End() == end {
+			n.after(0, func() { n.replicas[id].appendUnseen() })
+		}
+		m := w.check.newest.Manifest(id)
+		return unless(m != nil && m.End > end, fmt.Sprintf("the manifest is %+v", m))
+	})
+}
+
+func (r *replica) appendUnseen() {
+	w, builder := r.n.w, record.NewBuilder(record.Options{})
+	for range 1 + w.r.IntN(20) {
+		builder.Append(w.recordTime(), []byte("unseen"), []byte("given up"))
+	}
+	data, err := builder.Build(nil)
+	if err != nil {
+		w.find("a batch is not built: %v", err)
+	}
+	r.p.Append(partition.AppendRequest{Records: data, Own: true, Epoch: r.p.Offsets().Epoch})
+}
+
+// force is `topic recover`.
+func (x *archiving) force(behind *node, id kafka.TopicIDPartition, state func() meta.Partition) {
+	w, before := x.w, state().Forced.LostAt()
+	for _, other := range state().Replicas {
+		if b := w.check.newest.Broker(other); other != behind.id {
+			w.insist(controller.FenceBroker{Broker: other, Epoch: b.Epoch, Reason: "silent"},
+				func() bool { return w.check.newest.Broker(other).Fenced })
+		}
+	}
+	w.await("a forced recovery", func() string {
+		if state().Forced.LostAt() > before {
+			return ""
+		}
+		if held, ok := behind.holds(id); ok {
+			w.order(rewound, controller.ForceRecovery{TopicID: id.TopicID, Partition: id.Partition, Broker: behind.id,
+				Reports: []controller.LogReport{held.LogReport}, Reason: "the others are lost"})
+		}
+		return state().String()
+	})
+}
