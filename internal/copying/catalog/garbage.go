@@ -71,6 +71,9 @@ func (r Roll) Expired(a *meta.Archive) []meta.PointID {
 // Garbage chooses among the names in a partition's directory. version is that of its manifest in the oldest point that is kept,
 // 0 without one, and listed has that manifest with all that it lists. Deleting what no manifest names would hit uploads in progress.
 func Garbage(names []string, a *meta.Archive, version int64, listed map[string]bool) (garbage []string) {
+	if a.Horizon == 0 { // points of earlier generations are kept, whose versions are all lower
+		return nil
+	}
 	version = max(version, a.NextVersion(nil)-1) // no point of an earlier generation is left
 	for _, name := range names {
 		if v, ok := VersionOf(name); ok && v <= version && !listed[name] {
