@@ -162,6 +162,7 @@ func TestCodec_Damage(t *testing.T) {
 	}
 	all["demotion"] = demotionSample()
 	maps.Copy(all, mirrorSamples())
+	maps.Copy(all, archiveSamples())
 	for name, r := range growthSamples() {
 		all[name+" of growth"] = r
 	}
@@ -212,6 +213,9 @@ func FuzzDecodeRecords(f *testing.F) {
 		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
 	}
 	for _, r := range mirrorSamples() {
+		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
+	}
+	for _, r := range archiveSamples() {
 		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
 	}
 	f.Add(meta.AppendRecords(nil, all))

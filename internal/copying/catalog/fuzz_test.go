@@ -1,0 +1,187 @@
+package catalog_test
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+)
+
+// The targets give their input the right checksum, or nothing behind that would ever run.
+
+// FuzzParseFooter: the blocks that are taken lie one behind the other, within the chunk and its offsets.
+func FuzzParseFooter(f *testing.F) {
+	const size = record.HeaderSize
+	chunk, e := catalog.Seal(make([]byte, 2*size), []catalog.Block{{From: 5, Size: size}, {From: 7, Position: size, Size: size}}, 9)
+	if _, err := catalog.ParseFooter(chunk[2*size:], e); err != nil {
+		f.Fatal(err)
+	}
+	f.Add(chunk[2*size:], uint16(2), int64(5), int64(9), e.Size)
+	f.Add(chunk[2*size:], uint16(2), int64(5), int64(7), e.Size)
+	f.Add(chunk[len(chunk)-8:], uint16(0), int64(0), int64(1), 8)
+	f.Fuzz(func(t *testing.T, footer []byte, count uint16, from, to int64, size int) {
+		e := catalog.Entry{Object: catalog.Object{Size: size, Sum: catalog.Sum(footer)}, From: kafka.Offset(from), To: kafka.Offset(to),
+			Blocks: int(count)}
+		blocks, err := catalog.ParseFooter(footer, e)
+		position, next := 0, e.From
+		for _, b := range blocks {
+			if b.Position != position || b.Size < record.HeaderSize || b.From < next || b.From >= e.To {
+				t.Fatalf("%+v of %+v", blocks, e)
+			}
+			position, next = position+b.Size, b.From+1
+		}
+		if err == nil && position+len(footer) != size {
+			t.Fatalf("%+v do not fill %+v", blocks, e)
+		}
+	})
+}
+
+func entry(kind string, from, to kafka.Offset) catalog.Entry {
+	return catalog.Entry{Object: catalog.Object{Name: catalog.Name(5, uint64(from), kind), Size: 200}, From: from, To: to, Blocks: 1}
+}
+
+func parseListing(content []byte) (catalog.Listing, error) {
+	return catalog.ParseListing(content, catalog.Object{Size: len(content), Sum: catalog.Sum(content)})
+}
+
+// FuzzParseListing: what is taken has every offset once, and names nothing outside its directory.
+func FuzzParseListing(f *testing.F) {
+	good, _ := catalog.Listing{Start: 3, Pages: []catalog.Entry{entry(catalog.KindPage, 0, 10)},
+		Chunks: []catalog.Entry{entry(catalog.KindChunk, 10, 20), entry(catalog.KindChunk, 20, 21)}}.Encode()
+	if _, err := parseListing(good); err != nil {
+		f.Fatal(err)
+	}
+	f.Add(good)
+	for _, edit := range [][2]string{{`"from":20`, `"from":19`}, {`"to":10`, `"to":9`}, {`"name":"`, `"name":"../`},
+		{`"format":1`, `"format":2`}, {`"start":3`, `"start":10`},
+		{`"size":200`, `"size":-1`}, {`"to":21,"blocks":1`, `"to":21,"blocks":99`}, {`{`, `[`}} {
+		bad := bytes.Replace(good, []byte(edit[0]), []byte(edit[1]), 1)
+		if _, err := parseListing(bad); err == nil {
+			f.Errorf("taken with %s", edit[1])
+		}
+		f.Add(bad)
+	}
+	f.Fuzz(func(t *testing.T, content []byte) {
+		l, err := parseListing(content)
+		if err != nil {
+			return
+		}
+		end := l.Start
+		for i, e := range slices.Concat(l.Pages, l.Chunks) {
+			if e.From > end || i > 0 && e.From != end || e.To <= end || strings.Contains(e.Name, "/") {
+				t.Fatalf("%+v", l)
+			}
+			end = e.To
+		}
+		again, _ := l.From(l.Start).Encode()
+		if back, err := parseListing(again); err != nil || back.End() != end {
+			t.Fatalf("%s became %s: %v", content, again, err)
+		}
+	})
+}
+
+func samplePoint() *catalog.Point {
+	part := catalog.Partition{From: 3, To: 21, Bytes: 400, Version: 5, Manifest: entry(catalog.KindManifest, 0, 0).Object, Lacks: "why"}
+	return &catalog.Point{Head: catalog.Head{Point: "1-1-000000000001", Cluster: "c", Began: 1, Finished: 2}, Body: catalog.Body{
+		Topics: []catalog.Topic{{ID: catalog.TopicID{1}, Name: "orders", Partitions: []catalog.Partition{part, {From: 7, To: 7}}},
+			{ID: catalog.TopicID{2}, Name: "cache", Excluded: true, Partitions: []catalog.Partition{{}}}},
+		Groups: []catalog.Group{{Name: "g", Commits: []catalog.Commit{{Topic: catalog.TopicID{1}, Offset: 9}}}}}}
+}
+
+func TestPoint_ComesBackWithItsSums(t *testing.T) {
+	p := samplePoint()
+	content, err := p.Encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	h, bodyAt, err := catalog.ParseHead(content)
+	if err != nil || h.Topics != 1 || h.Partitions != 2 || h.Bytes != 400 || h.Groups != 1 || h.Incomplete != 1 || h.IsComplete() {
+		t.Fatalf("%+v, %v", h, err)
+	}
+	if back, err := catalog.ParseBody(h, content[bodyAt:]); err != nil || !reflect.DeepEqual(back, p) {
+		t.Errorf("got %+v, %v", back, err)
+	}
+}
+
+// FuzzParseHead: the body of a head that is taken lies behind it, and has a size that a reader can hold.
+func FuzzParseHead(f *testing.F) {
+	for _, line := range []string{`{"format":1,"point":"1-1-000000000001","body_size":20}`, `{"format":2}`, `{"body_size":-1}`,
+		`{"body_size":9999999999}`, `null`, "\n", ""} {
+		f.Add([]byte(line))
+	}
+	f.Fuzz(func(t *testing.T, line []byte) {
+		for _, first := range [][]byte{line, fmt.Appendf(nil, "HOLDFAST-POINT %08x %s\nbody", catalog.Sum(line), line)} {
+			h, bodyAt, err := catalog.ParseHead(first)
+			if err == nil && (first[bodyAt-1] != '\n' || h.BodySize < 1 || h.BodySize > catalog.BodyBytesMax || h.Format > catalog.Format) {
+				t.Fatalf("%+v, body at %d", h, bodyAt)
+			}
+		}
+	})
+}
+
+// FuzzParseBody: a partition that is taken has a manifest for its offsets, within its directory.
+func FuzzParseBody(f *testing.F) {
+	good, err := json.Marshal(samplePoint().Body)
+	if err != nil {
+		f.Fatal(err)
+	}
+	for _, edit := range [][2]string{{"", ""}, {`"to":7`, `"to":8`}, {`"from":3`, `"from":30`},
+		{`"name":"5`, `"name":"../5`}, {`"id":"01`, `"id":"`}} {
+		f.Add(bytes.Replace(good, []byte(edit[0]), []byte(edit[1]), 1))
+	}
+	f.Fuzz(func(t *testing.T, text []byte) {
+		var packed bytes.Buffer
+		packer := gzip.NewWriter(&packed)
+		if _, err := packer.Write(text); err != nil || packer.Close() != nil {
+			t.Fatal("it is not packed: ", err)
+		}
+		for _, body := range [][]byte{text, packed.Bytes()} {
+			p, err := catalog.ParseBody(catalog.Head{BodySize: len(body), BodySum: catalog.Sum(body)}, body)
+			if err != nil {
+				continue
+			}
+			for _, topic := range p.Body.Topics {
+				for _, x := range topic.Partitions {
+					if x.From < 0 || x.From > x.To || x.From < x.To && x.Manifest.Size < 1 || strings.Contains(x.Manifest.Name, "/") {
+						t.Fatalf("%+v", x)
+					}
+				}
+			}
+		}
+	})
+}
+
+// FuzzNames: each name that is taken has one spelling, and no path.
+func FuzzNames(f *testing.F) {
+	for _, name := range []string{catalog.Name(meta.VersionsApart+1, 1<<48-1, catalog.KindPage), "1-000000000001.chunk.tmp",
+		"9999999999999999999-000000000001.chunk", "01-000000000001.chunk", "1-000000000001.chunk\n", "1-42-9f3a1c07b2e4",
+		"1-042-9f3a1c07b2e4", "1-0-9F3A1C07B2E4", catalog.TopicID{0xab}.String(), strings.ToUpper(catalog.TopicID{0xab}.String()),
+		catalog.ArchiveID(7), "../" + catalog.ArchiveID(7), ""} {
+		f.Add(name)
+	}
+	f.Fuzz(func(t *testing.T, name string) {
+		if v, ok := catalog.VersionOf(name); ok && (v < 1 ||
+			!strings.HasPrefix(name, fmt.Sprint(v, "-")) || strings.ContainsAny(name, "/\n")) {
+			t.Errorf("version %d", v)
+		}
+		if id, ok := catalog.ParsePointID(name); ok && (id.String() != name ||
+			catalog.LastVersion(&meta.Archive{Generation: id.Generation + 1}) < 0) {
+			t.Errorf("point %s", id)
+		}
+		if id := (catalog.TopicID{}); id.UnmarshalText([]byte(name)) == nil && id.String() != name {
+			t.Errorf("topic %s", id)
+		}
+		if catalog.IsArchiveID(name) && (len(name) != 16 || strings.ContainsAny(name, "/.\n")) {
+			t.Error("an archive")
+		}
+	})
+}
