@@ -22,13 +22,14 @@ const archived = "archive"
 
 // What happens there.
 const (
-	uploadsExtended  = "manifests extended"
-	uploadsRenewed   = "manifests renewed"
 	uploadsOvertaken = "uploads overtaken"
 	distrusted       = "manifests distrusted"
 	excludedTopic    = "topic excluded"
 	objectsSwept     = "objects swept"
 )
+
+var uploadCounts = [...]string{catalog.Exclude: "manifests emptied", catalog.Extend: "manifests extended",
+	catalog.Renew: "manifests renewed"}
 
 const (
 	archiveID   = "00000000000000a1"
@@ -90,16 +91,19 @@ func (x *archiving) operate() {
 	w := x.w
 	w.after(w.upTo(time.Second), x.operate)
 	alter := func(kind string, r meta.Resource, change controller.ConfigChange) {
-		w.order(kind, controller.AlterConfigs{Resources: []controller.ResourceChange{{Resource: r, Changes: []controller.ConfigChange{change}}}})
+		of := controller.ResourceChange{Resource: r, Changes: []controller.ConfigChange{change}}
+		w.order(kind, controller.AlterConfigs{Resources: []controller.ResourceChange{of}})
 	}
 	switch t := w.check.newest.TopicByID(w.load.topic); {
 	case t == nil:
 	case t.Configs[config.ArchiveEnableKey] != "":
-		alter("topic included", meta.TopicResource(t.Name), controller.ConfigChange{Key: config.ArchiveEnableKey, Op: controller.ConfigDelete})
+		alter("topic included", meta.TopicResource(t.Name),
+			controller.ConfigChange{Key: config.ArchiveEnableKey, Op: controller.ConfigDelete})
 	case w.healing:
 	case w.check.newest.Config(meta.ClusterResource())[config.ArchiveHistoryKey] == "":
 		alter("history set", meta.ClusterResource(),
-			controller.ConfigChange{Key: config.ArchiveHistoryKey, Op: controller.ConfigSet, Value: new(fmt.Sprint(x.history.Milliseconds()))})
+			controller.ConfigChange{Key: config.ArchiveHistoryKey, Op: controller.ConfigSet,
+				Value: new(fmt.Sprint(x.history.Milliseconds()))})
 	case w.chance(40):
 		alter(excludedTopic, meta.TopicResource(t.Name),
 			controller.ConfigChange{Key: config.ArchiveEnableKey, Op: controller.ConfigSet, Value: new("false")})
@@ -115,6 +119,9 @@ func (r *replica) logOf(image *meta.Image) (l catalog.Log, ok bool) {
 	m, planted := image.Manifest(r.id), r.n.w.plant
 	if l, ok = archive.LogOf(r.p, state, m); planted.archiveAnyHistory && m != nil && m.State == meta.Following {
 		l.Fits = true
+	}
+	if planted.markUnsure {
+		l.High = r.p.Offsets().HighWatermark
 	}
 	if planted.upload.passStable {
 		l.Stable = max(l.Stable, l.High)
@@ -138,17 +145,21 @@ func (x *archiving) upload(e *errand, r *replica, buffers *archive.Buffers) {
 	if task.Action == catalog.Rest {
 		return
 	}
-	if task.Chunks = 1 + w.r.IntN(16); task.Action == catalog.Renew {
+	if m != nil && m.State != meta.Excluded && !l.Fits && l.Start < m.End && !w.hasLost(r.id) {
+		w.find("%s is uploaded anew, and has lost nothing of %+v", r, *m)
+	}
+	if task.Chunks = 1 + w.r.IntN(16); !w.chance(4) { // a round that is under way spares nothing
 		defer r.p.SpareTombstones()()
 	}
-	u := archive.Upload{Archive: x.of(e), Replica: bentReplica{r.p, w.plant.upload}, Task: task, Previous: m, Next: task.Manifest(r.id, a.NextVersion(m), m, now),
+	u := archive.Upload{Archive: x.of(e), Replica: bentReplica{r.p, w.plant.upload}, Task: task, Previous: m,
+		Next: task.Manifest(r.id, a.NextVersion(m), m, now),
 		Rand: e.n.rand, Buffers: buffers, ChunkBytes: x.chunkBytes, PageChunks: x.pageChunks}
 	next, err := u.Run(w.context)
 	w.note("%s uploads %+v: %+v, %v", r, task, next, err)
 	switch _, ofLog := errors.AsType[archive.LogError](err); {
 	case err == nil:
 		if e.submit(controller.OfferManifests{Claim: controller.ClaimOf(a), Manifests: []meta.Manifest{next}}) == nil {
-			w.count([...]string{catalog.Exclude: "manifests emptied", catalog.Extend: uploadsExtended, catalog.Renew: uploadsRenewed}[task.Action])
+			w.count(uploadCounts[task.Action])
 		}
 	case errors.Is(err, archive.ErrOvertaken):
 		w.count(uploadsOvertaken)
@@ -160,6 +171,12 @@ func (x *archiving) upload(e *errand, r *replica, buffers *archive.Buffers) {
 			w.count(distrusted)
 		}
 	}
+}
+
+// hasLost reports whether a recovery may have given up records of a partition.
+func (w *World) hasLost(id kafka.TopicIDPartition) bool {
+	p, _ := w.check.newest.Partition(id) // one that is gone has none
+	return p.Forced.LostAt() > 0
 }
 
 // sweeper has the settings confirmed. It is nil where nothing may be deleted.
@@ -225,6 +242,7 @@ func (x *archiving) rest() {
 // awaitComplete waits for a point that begins from a time on, and has all of a partition.
 func (x *archiving) awaitComplete(id kafka.TopicIDPartition, from time.Duration) {
 	x.w.await("no point is complete", func() string {
-		return unless(x.check.completeAt[id] >= from || x.w.load.isPurged(), fmt.Sprintf("partition %d: %s", id.Partition, x.check.lacks[id]))
+		isOver := x.check.completeAt[id] >= from || x.w.load.isPurged()
+		return unless(isOver, fmt.Sprintf("partition %d: %s", id.Partition, x.check.lacks[id]))
 	})
 }

@@ -78,10 +78,10 @@ type debt struct {
 	from, to map[kafka.TopicIDPartition]kafka.Offset
 }
 
-func (c *archiveCheck) owed(ids []kafka.TopicIDPartition, began time.Duration) debt {
+func (c *archiveCheck) owed(began time.Duration) debt {
 	d := debt{began, maps.Clone(c.starts), map[kafka.TopicIDPartition]kafka.Offset{}}
-	for _, id := range ids {
-		d.to[id] = c.w.check.historyOf(id).end()
+	for id, h := range c.w.check.committed {
+		d.to[id] = h.end()
 	}
 	return d
 }

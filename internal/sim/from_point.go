@@ -51,7 +51,7 @@ func (x *archiving) endRestore(e *errand, r *meta.Restore) {
 	}
 	topic := controller.PromotedTopic{ID: t.ID}
 	for i, part := range x.check.points[r.Point].ByID()[w.load.topic].Partitions {
-		if part.From < part.To && w.check.historyOf(idOf(t.Partitions[i])).end() < part.To {
+		if part.From < part.To && w.check.historyOf(idOf(t.Partitions[i])).end() < part.To && !w.plant.endRestoreEarly {
 			return
 		}
 		topic.Ends = append(topic.Ends, part.To)

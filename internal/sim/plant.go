@@ -37,7 +37,7 @@ type plant struct {
 	doubtAll, forgetDecision                                          bool
 	ackCommitEarly, freeUnrevoked, keepLeftovers, keepSegments        bool
 	rememberOffset, askDeposed, doubtReleases, noRoomForCommits       bool
-	archiveAnyHistory, sweepByNewest                                  bool
+	archiveAnyHistory, sweepByNewest, markUnsure, endRestoreEarly     bool
 	upload                                                            uploadFaults
 	copyUnchecked                                                     bool
 	partition                                                         partition.Faults
@@ -199,10 +199,14 @@ var plants = map[string]plant{
 		faults: []string{archived, compacting}, upload: uploadFaults{ignoreReaped: true}},
 	"archive-any-history": {text: "a backup goes on after a forced recovery", shows: "WRONG",
 		faults: []string{archived}, archiveAnyHistory: true},
-	"archive-open": {text: "a backup reads up to the high watermark", shows: "point",
+	"archive-open": {text: "a backup reads up to the high watermark", shows: "committed",
 		faults: []string{archived, transacting}, upload: uploadFaults{passStable: true}},
 	"archive-aborted": {text: "a backup keeps aborted records", shows: "WRONG",
 		faults: []string{archived, transacting}, upload: uploadFaults{keepAborted: true}},
+	"archive-unsure": {text: "a point takes the high watermark of a leader that is not sure of it yet", shows: "INCOMPLETE",
+		rare: true, faults: []string{archived, "power cut of all"}, shape: hectic, markUnsure: true},
+	"restore-early": {text: "a restore ends before its records are committed", shows: "RESTORED",
+		rare: true, faults: []string{archived}, endRestoreEarly: true},
 	"sweep-by-newest": {text: "a leader deletes the objects that its newest manifest does not list", shows: "SWEPT",
 		faults: []string{archived, compacting}, sweepByNewest: true},
 	"doubt-all": {text: "a recovery puts transactions in doubt although the survivor has every record", shows: "IN DOUBT",

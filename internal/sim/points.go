@@ -6,6 +6,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/protocol/kafka"
@@ -66,30 +67,37 @@ func (x *archiving) owns(e *errand) (roll catalog.Roll, ok bool) {
 
 // draft is a point that is being made.
 type draft struct {
-	x      *archiving
-	e      *errand
-	ids    []kafka.TopicIDPartition
-	covers map[kafka.TopicIDPartition]*catalog.Cover
+	x *archiving
+	e *errand
+	// open are the partitions that are not settled yet, and settled those that are complete, or never will be.
+	open    map[kafka.TopicIDPartition]*catalog.Cover
+	settled map[kafka.TopicIDPartition]catalog.Partition
 }
 
 type marks map[kafka.TopicIDPartition]catalog.Mark
 
-// askLeaders tells them what the point wants, and returns what they say of their logs.
+// askLeaders tells them what the point wants, and returns the marks of those that still lead afterwards.
 func (d *draft) askLeaders() marks {
 	image, all := d.e.n.quorum.Image(), marks{}
 	for _, n := range d.x.w.nodes {
 		wants := map[kafka.TopicIDPartition]catalog.Want{}
-		for _, id := range d.ids {
+		for id, c := range d.open {
 			if p, ok := image.Partition(id); ok && p.Leader == n.id {
-				wants[id] = d.covers[id].Want()
+				wants[id] = c.Want()
 			}
 		}
-		if len(wants) == 0 {
-			continue
+		if len(wants) > 0 {
+			got, _ := call(d.e, n, func() marks { return n.mark(wants) }) // a silent one has no marks
+			maps.Copy(all, got)
 		}
-		got, _ := call(d.e, n, func() marks { return n.mark(wants) }) // a silent one has no marks
-		maps.Copy(all, got)
 	}
+	if d.e.submit(controller.Confirm()) != nil {
+		return nil
+	}
+	maps.DeleteFunc(all, func(id kafka.TopicIDPartition, mark catalog.Mark) bool {
+		p, exists := d.e.n.quorum.Image().Partition(id)
+		return !exists || p.LeaderEpoch != mark.Epoch
+	})
 	return all
 }
 
@@ -102,67 +110,74 @@ func (n *node) mark(wants map[kafka.TopicIDPartition]catalog.Want) marks {
 			if m := image.Manifest(r.id); m != nil {
 				mark.Version = m.Version
 			}
-			r.want, all[r.id] = want, mark
+			r.want, all[r.id] = catalog.Want{Start: max(r.want.Start, want.Start), End: max(r.want.End, want.End)}, mark
 		}
 	}
 	return all
 }
 
-// noteEnds takes the high watermarks of leaders that are sure of them, and still lead afterwards.
-func (d *draft) noteEnds() {
-	got := d.askLeaders()
-	isNews := func(id kafka.TopicIDPartition) bool {
-		mark, has := got[id]
-		return has && d.covers[id].End == nil && mark.High != kafka.NoOffset
-	}
-	if !slices.ContainsFunc(d.ids, isNews) || d.e.submit(controller.Confirm()) != nil {
-		return
-	}
-	for _, id := range d.ids {
-		if p, ok := d.e.n.quorum.Image().Partition(id); ok && isNews(id) && p.LeaderEpoch == got[id].Epoch {
-			d.covers[id].End = new(got[id])
+// await notes the high watermarks, and takes the first manifest of each partition that is complete.
+func (d *draft) await() {
+	w := d.x.w
+	for until := w.now + d.x.interval; len(d.open) > 0; d.e.sleep(uploadEvery) {
+		for id, mark := range d.askLeaders() {
+			if d.open[id].End == nil && mark.High != kafka.NoOffset {
+				d.open[id].End = &mark
+			}
 		}
+		image := d.e.n.quorum.Image()
+		maps.DeleteFunc(d.open, func(id kafka.TopicIDPartition, c *catalog.Cover) bool {
+			state, exists := image.Partition(id)
+			if !exists || isExcluded(image.TopicByID(id.TopicID)) {
+				return true
+			}
+			part, isFinal := c.Of(image.Manifest(id), state.Forced.LostAt())
+			if isFinal = isFinal || part.Lacks == "" || w.now >= until; isFinal {
+				d.settled[id] = part
+			}
+			return isFinal
+		})
 	}
 }
 
-// point is what the manifests of an image are worth. isFinal: waiting cannot make it better.
-func (d *draft) point(image *meta.Image) (p *catalog.Point, isFinal bool) {
-	n := d.e.n
-	p, isFinal = &catalog.Point{}, true
-	for _, t := range image.Topics() {
-		if d.covers[kafka.TopicIDPartition{TopicID: t.ID}] == nil {
+func isExcluded(t *meta.Topic) bool { return t.Configs[config.ArchiveEnableKey] == "false" }
+
+// point has the topics of the first image that the last one has, too.
+func (d *draft) point(first, last *meta.Image) *catalog.Point {
+	p := &catalog.Point{}
+	for _, t := range first.Topics() {
+		if kafka.IsInternalTopic(t.Name) || last.TopicByID(t.ID) == nil {
 			continue
 		}
-		topic := catalog.Topic{ID: catalog.TopicID(t.ID), Name: t.PlainName(), Deleted: t.Deleted != nil,
-			Excluded: n.policyOf(image, n.settings.at(n, image), t).Unarchived}
+		topic := catalog.Topic{ID: catalog.TopicID(t.ID), Name: t.PlainName(), Deleted: t.Deleted != nil}
 		for _, state := range t.Partitions {
-			part, isLost := d.covers[idOf(state)].Of(image.Manifest(idOf(state)), state.Forced.LostAt())
-			topic.Partitions, isFinal = append(topic.Partitions, part), isFinal && (part.Lacks == "" || isLost || topic.Excluded)
+			part, is := d.settled[idOf(state)]
+			if m := last.Manifest(idOf(state)); !is && m != nil { // a sweep goes by it
+				part = catalog.Partition{Version: m.Version, Manifest: catalog.ObjectOf(m)}
+			}
+			topic.Partitions, topic.Excluded = append(topic.Partitions, part), topic.Excluded || !is
 		}
 		p.Body.Topics = append(p.Body.Topics, topic)
 	}
-	return p, isFinal
+	return p
 }
 
 // makePoint notes the starts, then the ends, waits for the uploads, records the name and stores the point.
 func (x *archiving) makePoint(e *errand) {
-	w, image := x.w, e.n.quorum.Image()
-	a, began := image.Archive(), w.now
-	d := &draft{x: x, e: e, covers: map[kafka.TopicIDPartition]*catalog.Cover{}}
-	for _, p := range partitionsOf(image) {
-		if !kafka.IsInternalTopic(image.TopicByID(p.TopicID).Name) {
-			d.ids, d.covers[idOf(p)] = append(d.ids, idOf(p)), &catalog.Cover{Before: image.Manifest(idOf(p))}
+	w, first := x.w, e.n.quorum.Image()
+	a, began := first.Archive(), w.now
+	d := &draft{x, e, map[kafka.TopicIDPartition]*catalog.Cover{}, map[kafka.TopicIDPartition]catalog.Partition{}}
+	for _, p := range partitionsOf(first) {
+		if !kafka.IsInternalTopic(first.TopicByID(p.TopicID).Name) {
+			d.open[idOf(p)] = &catalog.Cover{Before: first.Manifest(idOf(p))}
 		}
 	}
 	for id, mark := range d.askLeaders() {
-		d.covers[id].Start = mark.Start
+		d.open[id].Start = mark.Start
 	}
-	owed := x.check.owed(d.ids, began)
-	point, isFinal := d.point(image)
-	for until := w.now + x.interval; !isFinal && w.now < until; point, isFinal = d.point(e.n.quorum.Image()) {
-		d.noteEnds()
-		e.sleep(uploadEvery)
-	}
+	owed := x.check.owed(began)
+	d.await()
+	point := d.point(first, e.n.quorum.Image())
 	noted := controller.NotePoint{Claim: controller.ClaimOf(a), Point: meta.Point{Began: stampOf(epochOfWorld.Add(began)),
 		ID: meta.PointID{Generation: a.Generation, Number: a.NextPoint, Random: catalog.Random(w.r.Uint64())}}}
 	if _, ok := x.owns(e); !ok || e.submit(noted) != nil {
