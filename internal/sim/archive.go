@@ -54,7 +54,7 @@ func armArchive(w *World) {
 		w.find("the store is not made: %v", err)
 	}
 	x := &archiving{w: w, interval: w.between(200*time.Millisecond, 1500*time.Millisecond), history: w.upTo(time.Second),
-		chunkBytes: 1024 << w.r.IntN(5), pageChunks: 2 + w.r.IntN(6), restoreAt: w.now + w.between(2*time.Second, 12*time.Second)}
+		chunkBytes: 1024 << w.r.IntN(5), pageChunks: 2 + w.r.IntN(6), restoreAt: w.now + w.between(time.Second, 8*time.Second)}
 	x.shelf = &shelf{w: w, directory: objects.Directory{FS: disk, Root: "/backups"}, listed: map[string][]objects.Entry{},
 		slowest: w.between(time.Millisecond, 10*time.Millisecond), failsOneIn: []int{0, 200, 60}[w.r.IntN(3)]}
 	x.check = newArchiveCheck(w, x.shelf.directory)
@@ -126,7 +126,9 @@ func (r *replica) logOf(image *meta.Image) (l catalog.Log, ok bool) {
 	if planted.upload.passStable {
 		l.Stable = max(l.Stable, l.High)
 	}
-	l.Told = planted.upload.bend(l.Told)
+	if !planted.upload.meanwhile {
+		l.Told = planted.upload.bend(l.Told)
+	}
 	return l, ok
 }
 
@@ -151,7 +153,7 @@ func (x *archiving) upload(e *errand, r *replica, buffers *archive.Buffers) {
 	if task.Chunks = 1 + w.r.IntN(16); !w.chance(4) { // a round that is under way spares nothing
 		defer r.p.SpareTombstones()()
 	}
-	u := archive.Upload{Archive: x.of(e), Replica: bentReplica{r.p, w.plant.upload}, Task: task, Previous: m,
+	u := archive.Upload{Archive: x.of(e), Replica: bentReplica{r.p, w.plant.upload, l.Told}, Task: task, Previous: m,
 		Next: task.Manifest(r.id, a.NextVersion(m), m, now),
 		Rand: e.n.rand, Buffers: buffers, ChunkBytes: x.chunkBytes, PageChunks: x.pageChunks}
 	next, err := u.Run(w.context)

@@ -3,8 +3,10 @@ package sim
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
+	"holdfast/internal/copying/catalog"
 	"holdfast/internal/storage/objects"
 	"holdfast/internal/storage/permit"
 )
@@ -45,11 +47,11 @@ type remoteShelf struct {
 var errStore = objects.Errorf(objects.Unreachable, "the store does not answer")
 
 func (s remoteShelf) reach(name string) error {
-	if d := s.w.upTo(s.slowest); s.w.chance(20) {
-		s.e.sleep(20 * d) // long enough for a round of the cleaner, or an election
-	} else {
-		s.e.sleep(d)
+	slowest := s.slowest
+	if !s.w.healing && strings.HasSuffix(name, catalog.KindChunk) && s.w.chance(15) {
+		slowest = time.Second // long enough for two rounds of the cleaner, a trim or an election
 	}
+	s.e.sleep(s.w.upTo(slowest))
 	if s.does(storeRefuses, name) {
 		return errStore
 	}

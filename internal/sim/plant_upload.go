@@ -6,7 +6,11 @@ import (
 )
 
 // uploadFaults are planted between a leader and its uploads.
-type uploadFaults struct{ ignoreUsed, ignoreReaped, passStable, keepAborted bool }
+type uploadFaults struct {
+	ignoreUsed, ignoreReaped, passStable, keepAborted bool
+	// meanwhile: the first two are only of what changes during an upload.
+	meanwhile bool
+}
 
 func (f uploadFaults) bend(told compaction.Told) compaction.Told {
 	if f.ignoreUsed {
@@ -22,6 +26,7 @@ func (f uploadFaults) bend(told compaction.Told) compaction.Told {
 type bentReplica struct {
 	p *partition.Partition
 	uploadFaults
+	began compaction.Told
 }
 
 // Read implements archive.Replica.
@@ -29,7 +34,15 @@ func (b bentReplica) Read(r partition.ReadRequest) partition.ReadResult {
 	isOpen := b.passStable && r.From >= b.p.Offsets().LastStable
 	r.Committed = r.Committed && !isOpen
 	result := b.p.Read(r)
-	if result.Told = b.bend(result.Told); b.keepAborted {
+	switch {
+	case !b.meanwhile:
+		result.Told = b.bend(result.Told)
+	case b.ignoreUsed:
+		result.Told.Used = b.began.Used
+	case b.ignoreReaped:
+		result.Told.Reaped, result.Told.Reapings = b.began.Reaped, b.began.Reapings
+	}
+	if b.keepAborted {
 		result.Aborted = nil
 	}
 	return result
