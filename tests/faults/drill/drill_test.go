@@ -91,8 +91,9 @@ func run(t *testing.T, name string, store stores.Store) {
 	asked := time.Now().Truncate(time.Millisecond)
 	s.makePoint()
 	time.Sleep(time.Duration(s.rng.Int64N(int64(2500 * time.Millisecond)))) // the next one may be under way
-	s.wipe()
+	s.brokers.KillAll()
 	l.kill()
+	s.wipe()
 
 	s.found()
 	point := s.lastComplete()
@@ -213,7 +214,6 @@ func (s *stage) makePoint() {
 }
 
 func (s *stage) wipe() {
-	s.brokers.KillAll()
 	for _, p := range s.brokers.Places {
 		must(s.t, os.RemoveAll(p.DataDir))
 		must(s.t, os.RemoveAll(p.Shared))
@@ -222,7 +222,7 @@ func (s *stage) wipe() {
 
 func (s *stage) lastComplete() catalog.Head {
 	var listed struct{ Points []backup.Listed }
-	out, err := s.brokers.Try("archive", "list", "--json")
+	out, err := s.brokers.Try("archive", "list", "--output", "json")
 	if err := errors.Join(err, sites.DecodeFirst(out, &listed)); err != nil {
 		s.t.Fatalf("archive list: %v\n%s", err, out)
 	}

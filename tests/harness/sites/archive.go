@@ -10,7 +10,7 @@ import (
 
 // Backups is what `archive status` prints, whether that ends well or not.
 func (h Holdfast) Backups() (s backup.Status, _ error) {
-	out, failure := h.Try("archive", "status", "--json")
+	out, failure := h.Try("archive", "status", "--output", "json")
 	if err := DecodeFirst(out, &s); err != nil {
 		return s, fmt.Errorf("archive status: %v, %w\n%s", failure, err, out)
 	}
