@@ -20,6 +20,7 @@ import (
 
 	"holdfast/internal/copying/backup"
 	"holdfast/internal/copying/catalog"
+	"holdfast/internal/storage/objects"
 	"holdfast/tests/faults/drill"
 	"holdfast/tests/harness/rig"
 	"holdfast/tests/harness/sites"
@@ -175,6 +176,7 @@ func (s *stage) accident(round int, l *load) {
 	case round%2 == 0:
 		s.t.Logf("the store is killed, and then broker %d", victim+1)
 		s.store.Kill()
+		s.brokers.AwaitBackups("the store is missed", missesStore)
 		l.goesOn()
 		s.brokers.Kill(victim)
 		s.store.Start()
@@ -188,6 +190,15 @@ func (s *stage) accident(round int, l *load) {
 	}
 	s.brokers.Start()
 	l.goesOn()
+}
+
+func missesStore(status backup.Status) error {
+	isGone := func(e *objects.Error) bool { return e != nil && (e.Cause == objects.NoStore || e.Cause == objects.Unreachable) }
+	if status.Watch != nil && isGone(status.Watch.Trouble) ||
+		slices.ContainsFunc(status.Brokers, func(w backup.Work) bool { return isGone(w.Trouble) }) {
+		return nil
+	}
+	return fmt.Errorf("the brokers say %+v, and the controller %+v", status.Brokers, status.Watch)
 }
 
 // awaitCompaction returns when most records of every partition are gone.

@@ -146,7 +146,7 @@ func BenchmarkProducers(b *testing.B) {
 	for name := range figures {
 		b.ReportMetric(median(name), name)
 	}
-	b.Logf("each round: %.1f", figures)
+	b.Log("each round:", figures)
 	b.ReportMetric(median("MB/s-on")/median("MB/s-off"), "rate-ratio")
 	b.ReportMetric(median("p99-ms-on")/median("p99-ms-off"), "p99-ratio")
 	b.ReportMetric(0, "ns/op")
