@@ -153,11 +153,13 @@ func BenchmarkProducers(b *testing.B) {
 }
 
 // BenchmarkRestore times the whole command in a new cluster, against a producer in that cluster. Neither is backed up there.
+// empty-s is the part of that time which a topic with three records takes, too.
 func BenchmarkRestore(b *testing.B) {
-	store, records := inMemory(b), sizetest.Pick(20_000, 1_500_000)
+	store, records := inMemory(b), sizetest.Pick(20_000, 2_000_000)
 	lost := start(b, 3, store)
 	do(b, lost, "archive", "init", "--yes")
 	p := newProducer(b, lost)
+	p.create("empty", partitions, true)
 	p.create("orders", partitions, true)
 	p.flood("orders", partitions, records)
 	do(b, lost, "archive", "point")
@@ -172,7 +174,9 @@ func BenchmarkRestore(b *testing.B) {
 	p.create("produced", partitions, false)
 	produced, began := p.flood("produced", partitions, records), time.Now()
 	do(b, h, "archive", "restore", "--topic", "orders", "--yes")
-	restored := rateOf(records, began)
+	restored, began := rateOf(records, began), time.Now()
+	do(b, h, "archive", "restore", "--topic", "empty", "--yes")
+	b.ReportMetric(time.Since(began).Seconds(), "empty-s")
 
 	ends, err := kadm.NewClient(p.cl).ListEndOffsets(b.Context(), "orders")
 	must(b, err)
