@@ -20,6 +20,7 @@ import (
 
 	"holdfast/internal/copying/backup"
 	"holdfast/internal/copying/catalog"
+	"holdfast/internal/storage/objects"
 	"holdfast/tests/faults/drill"
 	"holdfast/tests/harness/rig"
 	"holdfast/tests/harness/sites"
@@ -91,8 +92,9 @@ func run(t *testing.T, name string, store stores.Store) {
 	asked := time.Now().Truncate(time.Millisecond)
 	s.makePoint()
 	time.Sleep(time.Duration(s.rng.Int64N(int64(2500 * time.Millisecond)))) // the next one may be under way
-	s.wipe()
+	s.brokers.KillAll()
 	l.kill()
+	s.wipe()
 
 	s.found()
 	point := s.lastComplete()
@@ -174,6 +176,7 @@ func (s *stage) accident(round int, l *load) {
 	case round%2 == 0:
 		s.t.Logf("the store is killed, and then broker %d", victim+1)
 		s.store.Kill()
+		s.brokers.AwaitBackups("the store is missed", missesStore)
 		l.goesOn()
 		s.brokers.Kill(victim)
 		s.store.Start()
@@ -187,6 +190,15 @@ func (s *stage) accident(round int, l *load) {
 	}
 	s.brokers.Start()
 	l.goesOn()
+}
+
+func missesStore(status backup.Status) error {
+	isGone := func(e *objects.Error) bool { return e != nil && (e.Cause == objects.NoStore || e.Cause == objects.Unreachable) }
+	if status.Watch != nil && isGone(status.Watch.Trouble) ||
+		slices.ContainsFunc(status.Brokers, func(w backup.Work) bool { return isGone(w.Trouble) }) {
+		return nil
+	}
+	return fmt.Errorf("the brokers say %+v, and the controller %+v", status.Brokers, status.Watch)
 }
 
 // awaitCompaction returns when most records of every partition are gone.
@@ -213,7 +225,6 @@ func (s *stage) makePoint() {
 }
 
 func (s *stage) wipe() {
-	s.brokers.KillAll()
 	for _, p := range s.brokers.Places {
 		must(s.t, os.RemoveAll(p.DataDir))
 		must(s.t, os.RemoveAll(p.Shared))
@@ -222,7 +233,7 @@ func (s *stage) wipe() {
 
 func (s *stage) lastComplete() catalog.Head {
 	var listed struct{ Points []backup.Listed }
-	out, err := s.brokers.Try("archive", "list", "--json")
+	out, err := s.brokers.Try("archive", "list", "--output", "json")
 	if err := errors.Join(err, sites.DecodeFirst(out, &listed)); err != nil {
 		s.t.Fatalf("archive list: %v\n%s", err, out)
 	}
