@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"holdfast/internal/platform/shell"
 )
 
 // Settings of the archive.
@@ -169,7 +171,7 @@ func (b *Broker) fillArchive(v map[string]Value) (refused []*ValueError) {
 	}
 	if text := b.layers.static[ArchiveHistoryKey]; text != "" { // else one controller's file could expire every point
 		refused = append(refused, &ValueError{Key: ArchiveHistoryKey, Value: clip(text), Cause: "the whole cluster shares it: run " +
-			"`holdfast cluster config set " + ArchiveHistoryKey + "=MILLISECONDS` while the cluster is running"})
+			"`" + shell.Holdfast("cluster config set", ArchiveHistoryKey+"="+clip(text)).String() + "` while the cluster is running"})
 	}
 	return refused
 }

@@ -166,7 +166,9 @@ func (v vault) wantRestored(topic, point string, want []string) {
 func (v vault) awaitTrouble(cause objects.Cause, severity backups.Severity) {
 	v.t.Helper()
 	v.eventually(fmt.Sprintf("there is the %s %s", severity, cause), func() bool {
-		return slices.ContainsFunc(backups.Troubles(v.state()), func(t backups.Trouble) bool { return t.Cause == cause && t.Severity == severity })
+		return slices.ContainsFunc(backups.Troubles(v.state()), func(t backups.Trouble) bool {
+			return t.Cause == cause && t.Severity == severity
+		})
 	})
 }
 

@@ -318,7 +318,8 @@ func TestArchive_WhatHasExpiredLeavesTheStore(t *testing.T) {
 		v.setForAll(config.DeletedKeptForKey, "0")
 		admin := kadm.NewClient(v.admin)
 		_, deleted := admin.DeleteTopic(t.Context(), "purged")
-		_, altered := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: config.ArchiveEnableKey, Value: new("false")}}, "excluded")
+		_, altered := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: config.ArchiveEnableKey, Value: new("false")}},
+			"excluded")
 		v.must(errors.Join(deleted, altered))
 		v.point()
 		if plan := v.call(backup.Call{Kind: backup.Restore, Topics: []string{"purged"}, DryRun: true}).Plan; plan.Topics[0].Offsets != 3 {

@@ -102,7 +102,8 @@ func (c TakeArchive) decide(d *decision) (Reply, error) {
 	}
 	switch {
 	case had != c.Replaces:
-		return Reply{}, refuse(kafka.ErrPolicyViolation, "somebody else has just begun or claimed an archive; see `holdfast archive status`")
+		return Reply{}, refuse(kafka.ErrPolicyViolation,
+			"somebody else has just begun or claimed an archive; see `holdfast archive status`")
 	case c.Archive == "" || len(c.Archive) > RegistrationTextMax || c.Generation < 1 || c.Generation >= 1<<63/meta.VersionsApart,
 		c.Archive == had.Archive && c.Generation <= had.Generation:
 		return Reply{}, refuse(kafka.ErrInvalidRequest, "generation %d of archive %q cannot follow", c.Generation, clip(c.Archive))

@@ -77,7 +77,8 @@ func (c BeginRestore) restore(d *decision) (*meta.Restore, *Error) {
 		return nil, refuse(kafka.ErrPolicyViolation, "%d restores are running, and no more may; wait for one of them", running)
 	case len(c.Origin.Store)+len(c.Origin.Archive) > RegistrationTextMax || point.Generation < 0 || point.Number < 0:
 		return nil, refuse(kafka.ErrInvalidRequest, "that is not the name of a point")
-	case a != nil && a.ID == c.Origin.Archive && a.Horizon > 0 && point.Compare(meta.PointID{Generation: a.Generation, Number: a.Horizon}) < 0:
+	case a != nil && a.ID == c.Origin.Archive && a.Horizon > 0 &&
+		point.Compare(meta.PointID{Generation: a.Generation, Number: a.Horizon}) < 0:
 		return nil, refuse(kafka.ErrPolicyViolation, "point %s has expired; choose a later one", point)
 	}
 	d.emit(&meta.Link{Name: r.Link()})

@@ -54,12 +54,7 @@ func (i *Image) String() string {
 			fmt.Fprintf(&b, "  %s\n", p.PartitionRecord)
 		}
 	}
-	for _, r := range i.backups.appendRecords(nil) {
-		fmt.Fprintf(&b, "%s %+v\n", r.Kind(), r)
-	}
-	for _, r := range i.restores {
-		fmt.Fprintf(&b, "restore %+v\n", r)
-	}
+	i.pictureBackups(&b)
 	if i.producers.Next > 0 {
 		fmt.Fprintf(&b, "producer ids below %d handed out, last to broker %d epoch %d\n", i.producers.Next, i.producers.Broker, i.producers.Epoch)
 	}
@@ -83,6 +78,15 @@ func (i *Image) String() string {
 		fmt.Fprintf(&b, "%s\n", x)
 	}
 	return b.String()
+}
+
+func (i *Image) pictureBackups(b *strings.Builder) {
+	for _, r := range i.backups.appendRecords(nil) {
+		fmt.Fprintf(b, "%s %+v\n", r.Kind(), r)
+	}
+	for _, r := range i.restores {
+		fmt.Fprintf(b, "restore %+v\n", r)
+	}
 }
 
 func settings(m map[string]string) string {

@@ -183,7 +183,8 @@ func candidates(ctx context.Context, a Archive, choice backup.Choice) ([]meta.Po
 	case err != nil:
 		return nil, err
 	case choice.Point != "" && !slices.Contains(roll.Points, id):
-		return nil, refuse("archive %s has no point %.60q, or that has expired; `holdfast archive list` shows its points", a.ID, choice.Point)
+		return nil, refuse("archive %s has no point %.60q, or that has expired; `holdfast archive list` shows its points",
+			a.ID, choice.Point)
 	case choice.Point != "":
 		return []meta.PointID{id}, nil
 	case len(roll.Points) == 0:

@@ -97,7 +97,8 @@ func (s *Service) claim(ctx context.Context, call backup.Call, submit mirror.Sub
 	}
 	generation := roll.Generation()
 	if had := image.Archive(); had != nil && had.ID == a.ID {
-		if generation = max(generation, had.Generation); had.IsOwned() && roll.Generation() == had.Generation && roll.Ownership(image) == meta.Owner {
+		generation = max(generation, had.Generation)
+		if had.IsOwned() && roll.Generation() == had.Generation && roll.Ownership(image) == meta.Owner {
 			return answer, refuse("this cluster owns archive %s already", a.ID)
 		}
 	}

@@ -167,7 +167,7 @@ func (k *keeper) roll(ctx context.Context) (catalog.Roll, *meta.Image, error) {
 	if err != nil {
 		return catalog.Roll{}, nil, err
 	}
-	roll, err := a.Roll(ctx)
+	roll, err := rollOf(ctx, a, k.claim)
 	if err != nil {
 		return roll, nil, err
 	}
@@ -177,8 +177,6 @@ func (k *keeper) roll(ctx context.Context) (catalog.Roll, *meta.Image, error) {
 		return roll, nil, err
 	case !isOf(image, k.claim):
 		return roll, nil, errNotOwner
-	case roll.Generation() < k.claim.Generation: // an empty list proves nothing
-		return roll, nil, objects.Errorf(objects.NoStore, "the store does not list this cluster's claim of archive %s", a.ID)
 	}
 	why := roll.Ownership(image)
 	if why == meta.Owner {

@@ -85,6 +85,15 @@ func (w *sweeper) tell(work *backup.Work) {
 // errNotNow ends a sweep for a reason that passes, or that the status shows anyway.
 var errNotNow = errors.New("nothing may be deleted now")
 
+// rollOf lists the points. A list without this cluster's own claim would prove nothing about others.
+func rollOf(ctx context.Context, a archive.Archive, claim controller.Claim) (catalog.Roll, error) {
+	roll, err := a.Roll(ctx)
+	if err == nil && roll.Generation() < claim.Generation {
+		err = objects.Errorf(objects.NoStore, "the store does not list this cluster's claim of archive %s", a.ID)
+	}
+	return roll, err
+}
+
 // permitted lists the points, and has the settings confirmed. Its sweep is nil where the metadata lets nothing expire.
 func (s *Service) permitted(ctx context.Context, claim controller.Claim) (*archive.Sweep, catalog.Roll, *meta.Image, error) {
 	a, err := s.o.Stores.Archive("", claim.Archive)
@@ -92,7 +101,7 @@ func (s *Service) permitted(ctx context.Context, claim controller.Claim) (*archi
 		return nil, catalog.Roll{}, nil, err
 	}
 	now, noTime := s.o.Broker.Confirmer().Now()
-	roll, err := a.Roll(ctx)
+	roll, err := rollOf(ctx, a, claim)
 	if err != nil {
 		return nil, roll, nil, err
 	}

@@ -224,7 +224,8 @@ func (u *uploader) upload(ctx context.Context, id kafka.TopicIDPartition) {
 
 // distrust has a partition uploaded anew. If the controller does not hear of it, the next look finds the damage again.
 func (s *Service) distrust(ctx context.Context, claim controller.Claim, m *meta.Manifest, damage error) {
-	err := s.submit(ctx, controller.DistrustManifests{Claim: claim, Manifests: []controller.ManifestVersion{{ID: m.ID, Version: m.Version}}})
+	err := s.submit(ctx, controller.DistrustManifests{Claim: claim,
+		Manifests: []controller.ManifestVersion{{ID: m.ID, Version: m.Version}}})
 	s.o.Log.Error("the backup of a partition is damaged, and it is uploaded anew; earlier points may not restore it",
 		"topic_id", m.ID.TopicID, "partition", m.ID.Partition, "error", errors.Join(damage, err))
 }

@@ -37,6 +37,7 @@ type ending struct {
 
 // standing is how far the topics of a restore are.
 type standing struct {
+	restore   *meta.Restore
 	topics    []controller.PromotedTopic
 	here      map[kafka.TopicID]string // their names, by their ids in the point
 	lacking   []meta.Range
@@ -47,7 +48,7 @@ type standing struct {
 func (s *Service) standingOf(ctx context.Context, r *meta.Restore, point map[kafka.TopicID]*catalog.Topic) standing {
 	image := s.o.Quorum.Image()
 	progress, _ := s.o.Mirrors.Progress(ctx, image, r.Link())
-	x := standing{here: map[kafka.TopicID]string{}}
+	x := standing{restore: r, here: map[kafka.TopicID]string{}}
 	for _, t := range topicsOf(image, r) {
 		then, promoted := point[t.Mirror.SourceID], controller.PromotedTopic{ID: t.ID}
 		if x.here[t.Mirror.SourceID] = t.Name; then != nil {
@@ -97,7 +98,7 @@ func (e *ending) look(ctx context.Context, r *meta.Restore) (err error) {
 	if len(x.lacking) > 0 || x.untrimmed > 0 && s.o.Clock.Since(e.copiedAt) < trimWait {
 		return nil
 	}
-	return s.end(ctx, r, e.point, x, controller.EndRestore{}, s.o.Quorum.Submit)
+	return s.end(ctx, e.point, x, controller.EndRestore{}, s.o.Quorum.Submit)
 }
 
 // Finish opens the topics of a restore as they are, and returns what they lack.
@@ -123,18 +124,19 @@ func (s *Service) Finish(ctx context.Context, call backup.Call, submit mirror.Su
 		if r.To <= r.From {
 			text = fmt.Sprintf("what follows offset %d is not known to be copied", r.From-1)
 		}
-		lacking = append(lacking, backup.Note{Topic: r.Topic, Partition: r.Partition, Error: objects.Error{Cause: backup.Incomplete, Text: text}})
+		lacking = append(lacking, backup.Note{Topic: r.Topic, Partition: r.Partition,
+			Error: objects.Error{Cause: backup.Incomplete, Text: text}})
 	}
 	if call.DryRun {
 		return lacking, nil
 	}
 	command.Lacking = x.lacking[:min(len(x.lacking), controller.ArchiveStep)]
-	return lacking, s.end(ctx, all[i], point, x, command, submit)
+	return lacking, s.end(ctx, point, x, command, submit)
 }
 
 // end gives the groups their offsets first: a consumer without one would start at the end. point may be nil.
-func (s *Service) end(ctx context.Context, r *meta.Restore, point *archive.Chosen, x standing, command controller.EndRestore,
-	submit mirror.Submit) error {
+func (s *Service) end(ctx context.Context, point *archive.Chosen, x standing, command controller.EndRestore, submit mirror.Submit) error {
+	r := x.restore
 	command.Number, command.Topics, command.At = r.Number, x.topics, s.o.Broker.Confirmer().Stamp()
 	if point != nil {
 		command.Hold = time.Duration(command.At-point.Began) * time.Millisecond
@@ -168,8 +170,8 @@ func groupsOf(point *archive.Chosen, x standing) (groups []source.Group) {
 			if end, lacks := ends[kafka.TopicPartition{Topic: name, Partition: c.Partition}]; lacks {
 				p.To = end
 			}
-			group.Commits = append(group.Commits, source.Commit{Topic: name, Partition: c.Partition, Offset: min(max(c.Offset, p.From), p.To),
-				Metadata: c.Metadata})
+			group.Commits = append(group.Commits, source.Commit{Topic: name, Partition: c.Partition,
+				Offset: min(max(c.Offset, p.From), p.To), Metadata: c.Metadata})
 		}
 		if len(group.Commits) > 0 {
 			groups = append(groups, group)

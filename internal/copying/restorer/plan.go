@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/copying/backup"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/copying/mirror"
+	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -168,7 +169,8 @@ func (p *planning) addTopic(t *catalog.Topic, name string, defaults map[string]s
 	x.Settings = p.settingsOf(t, x.Replicas, defaults)
 	for deleted := range p.image.DeletedAs(t.Name) {
 		if deleted.ID == kafka.TopicID(t.ID) {
-			p.warn("topic %s is deleted and still kept: `holdfast topic undelete %[1]s` brings it back at once, with all its records", t.Name)
+			p.warn("topic %s is deleted and still kept: `%s` brings it back at once, with all its records", t.Name,
+				shell.Holdfast("topic undelete", t.Name))
 		}
 	}
 	created := maps.Clone(x.Settings) // its groups come at the end: until then they would hold up the trim to its start

@@ -70,7 +70,8 @@ func topicsOf(image *meta.Image, r *meta.Restore) []*meta.Topic {
 func (s *Service) Status(ctx context.Context, image *meta.Image) (all []backup.Restoration) {
 	for _, r := range image.Restores() {
 		x := backup.Restoration{Number: r.Number, Store: r.Store, Archive: r.Archive, Point: r.Point.String(), Phase: r.Phase.String(),
-			Running: r.IsRunning(), Began: r.Began, Ended: r.Ended, Topics: r.Topics, Groups: r.Groups, Notes: r.Notes, NoteCount: r.NoteCount}
+			Running: r.IsRunning(), Began: r.Began, Ended: r.Ended, Topics: r.Topics, Groups: r.Groups,
+			Notes: r.Notes, NoteCount: r.NoteCount}
 		if r.IsRunning() {
 			s.addProgress(ctx, image, r, &x)
 		}

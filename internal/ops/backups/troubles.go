@@ -95,7 +95,8 @@ func ofBackups(s backup.Status) []Trouble {
 		return nil
 	case s.Archive == "":
 		return []Trouble{{Severity: Warning, Cause: NotBegun, Text: "archive.url is set, and no backups are made yet",
-			Cure: "`holdfast archive init` begins them, and `holdfast archive claim` goes on with an archive that this cluster was restored from."}}
+			Cure: "`holdfast archive init` begins them, and `holdfast archive claim` goes on with an archive that " +
+				"this cluster was restored from."}}
 	case isReader && s.URL == "": // a rehearsal
 		return []Trouble{{Severity: Warning, Cause: NotOwner, Text: "no backups are made, because " + why,
 			Cure: "For backups of its own, set archive.url and run `holdfast archive init --beside`."}}
@@ -112,14 +113,16 @@ func ofPoints(s backup.Status) (all []Trouble) {
 		if s.CompleteAge == backup.Never {
 			text = fmt.Sprintf("there is no complete restore point, after %s", ageText(age))
 		}
-		all = append(all, Trouble{Severity: Problem, Cause: Stale, Text: text, Cure: "`holdfast archive status` shows what the next one waits for."})
+		all = append(all, Trouble{Severity: Problem, Cause: Stale, Text: text,
+			Cure: "`holdfast archive status` shows what the next one waits for."})
 	}
 	if s.Kept != "" {
 		all = append(all, Trouble{Severity: Warning, Cause: Kept, Text: "no restore point expires, and the store grows: " + s.Kept})
 	}
 	w := s.Watch
 	if w == nil {
-		return append(all, Trouble{Severity: Warning, Cause: Unanswered, Text: "the controller has not said how the points are", Cure: "Ask again."})
+		return append(all, Trouble{Severity: Warning, Cause: Unanswered, Text: "the controller has not said how the points are",
+			Cure: "Ask again."})
 	}
 	if s.Lacking > 0 {
 		text := fmt.Sprintf("the newest restore point lacks the offsets of some groups, or records of %d partitions", s.Lacking)
@@ -158,8 +161,8 @@ func ofBrokers(s backup.Status) (all []Trouble) {
 			add(w, Trouble{Severity: Warning, Cause: Unanswered, Text: "no answer on the backups", Cure: "Ask again."})
 		}
 		if w.SharesDisk { // the doctor tells: it is usual in a first try
-			add(w, Trouble{Severity: Passing, Cause: SharesDisk, Text: "the store is on the disk of the data directory, and is lost with it",
-				Cure: "Mount another disk there, or use S3."})
+			add(w, Trouble{Severity: Passing, Cause: SharesDisk, Cure: "Mount another disk there, or use S3.",
+				Text: "the store is on the disk of the data directory, and is lost with it"})
 		}
 		if len(w.Failing) > 0 {
 			all = append(all, Trouble{Severity: Warning, Cause: w.Failing[0].Cause, Cure: Cure(w.Failing[0].Cause),
@@ -185,7 +188,8 @@ func afterPatience(lasted time.Duration) Severity {
 // ofRestore is never less than a warning: its topics take no writes, and have only some of their records.
 func ofRestore(r backup.Restoration) Trouble {
 	name := fmt.Sprintf("restore %d", r.Number)
-	giveUp := fmt.Sprintf("Or delete its topics and restore an earlier point, or open them as they are with `holdfast archive finish %d`.", r.Number)
+	giveUp := fmt.Sprintf("Or delete its topics and restore an earlier point, or open them as they are with `holdfast archive finish %d`.",
+		r.Number)
 	if i := slices.IndexFunc(r.Troubles, func(n backup.Note) bool { return n.Cause.IsDamage() }); i >= 0 {
 		return Trouble{Severity: Problem, Cause: r.Troubles[i].Cause, Text: name + " has stopped in " + places(r.Troubles[i:i+1], 1),
 			Cure: "Put the object back, and it goes on. " + giveUp}
@@ -198,7 +202,8 @@ func ofRestore(r backup.Restoration) Trouble {
 		return Trouble{Severity: Problem, Cause: r.Stalled.Cause, Text: name + " cannot read its point: " + r.Stalled.Text,
 			Cure: "Put the object back, and it goes on. " + giveUp}
 	case r.Stalled != nil:
-		return Trouble{Severity: Warning, Cause: r.Stalled.Cause, Text: name + " cannot end: " + r.Stalled.Text, Cure: Cure(r.Stalled.Cause)}
+		return Trouble{Severity: Warning, Cause: r.Stalled.Cause, Text: name + " cannot end: " + r.Stalled.Text,
+			Cure: Cure(r.Stalled.Cause)}
 	case len(r.Troubles) > 0:
 		return Trouble{Severity: Warning, Cause: r.Troubles[0].Cause, Cure: Cure(r.Troubles[0].Cause),
 			Text: name + " waits in " + places(r.Troubles, len(r.Troubles))}

@@ -36,9 +36,10 @@ func (a *API) callArchive(r *Request, q *wire.DescribeClusterRequest) (*Reply, P
 	}
 	conn := r.Conn
 	return nil, a.later(r, backgroundMax, func(ctx context.Context) wire.Message {
-		report, err := json.Marshal(a.o.Archiver.Answer(ctx, call, func(ctx context.Context, c controller.Command) (controller.Reply, error) {
+		submit := func(ctx context.Context, c controller.Command) (controller.Reply, error) {
 			return a.submitFor(ctx, r, c)
-		}))
+		}
+		report, err := json.Marshal(a.o.Archiver.Answer(ctx, call, submit))
 		return reportReply(conn, report, err)
 	})
 }
@@ -52,7 +53,8 @@ func (a *API) archiveBeforeTrims(ctx context.Context, r *Request, q *wire.Delete
 	for _, t := range q.Topics {
 		for _, in := range t.Partitions {
 			part, _ := a.byName(t.Topic, in.Partition)
-			if part != nil && in.Offset >= -1 && !kafka.IsInternalTopic(t.Topic) && a.sees(r.Conn, wire.KeyDeleteRecords, "Topics", t.Topic) {
+			if part != nil && in.Offset >= -1 && !kafka.IsInternalTopic(t.Topic) &&
+				a.sees(r.Conn, wire.KeyDeleteRecords, "Topics", t.Topic) {
 				trims[part] = kafka.Offset(in.Offset)
 			}
 		}

@@ -51,8 +51,6 @@ func By(command controller.Command, reply *controller.Reply, failed kafka.ErrorC
 		}
 	case controller.CreateMirrors, controller.SetLink, controller.RemoveLink, controller.PromoteMirrors:
 		changedLinks(c, reply, add)
-	case controller.TakeArchive, controller.BeginRestore, controller.EndRestore:
-		changedArchive(c, reply, add)
 	case controller.AlterACLs:
 		changedRules(c, reply, add)
 	case controller.AlterCredentials:
@@ -82,6 +80,7 @@ func By(command controller.Command, reply *controller.Reply, failed kafka.ErrorC
 			add(audit.Cluster, "raise feature level", meta.FeatureName, fmt.Sprintf("level=%d", c.Level), kafka.ErrNone)
 		}
 	default:
+		changedArchive(c, reply, add)
 		if what, whom, detail := orderIn(c); what != "" {
 			add(audit.Cluster, what, whom, detail, kafka.ErrNone)
 		}
