@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/catalog"
@@ -35,10 +34,9 @@ func LogOf(p *partition.Partition, state meta.Partition, m *meta.Manifest) (l ca
 	return l, true
 }
 
-// Buffers is the memory of large chunks, which the uploads of one broker share.
+// Buffers is the memory of large chunks, which the uploads of one broker share. A sync.Pool would keep a further one for each processor.
 type Buffers struct {
-	turns chan struct{}
-	pool  sync.Pool
+	free chan *buffer // nil is one that is not made yet
 }
 
 // buffer has a chunk, and the block that is being read.
@@ -46,9 +44,9 @@ type buffer struct{ chunk, block []byte }
 
 // NewBuffers lets so many large chunks be made at once.
 func NewBuffers(n int) *Buffers {
-	b := &Buffers{turns: make(chan struct{}, n)}
-	b.pool.New = func() any {
-		return &buffer{make([]byte, 0, catalog.ChunkBytes+catalog.BlockBytes*9/8), make([]byte, 0, catalog.BlockBytes)}
+	b := &Buffers{free: make(chan *buffer, n)}
+	for range n {
+		b.free <- nil
 	}
 	return b
 }
@@ -151,11 +149,13 @@ func (u *Upload) takeLarge(ctx context.Context) error {
 		return nil
 	}
 	select {
-	case u.Buffers.turns <- struct{}{}:
+	case u.large = <-u.Buffers.free:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	u.large = u.Buffers.pool.Get().(*buffer)
+	if u.large == nil {
+		u.large = &buffer{make([]byte, 0, catalog.ChunkBytes+catalog.BlockBytes*9/8), make([]byte, 0, catalog.BlockBytes)}
+	}
 	u.copy.Batches, u.scratch = append(u.large.chunk, u.copy.Batches...), u.large.block
 	return nil
 }
@@ -164,10 +164,10 @@ func (u *Upload) giveBack() {
 	if u.large == nil {
 		return
 	}
-	if len(u.copy.Batches) == 0 { // else a put that has failed may still be reading it
-		u.Buffers.pool.Put(u.large)
+	if len(u.copy.Batches) > 0 { // a put that has failed may still be reading it
+		u.large = nil
 	}
-	<-u.Buffers.turns
+	u.Buffers.free <- u.large
 }
 
 // readBlock adds verified batches to the chunk, as a mirror would have them.
