@@ -21,7 +21,7 @@ func BenchmarkMemory(b *testing.B) {
 	for _, count := range []int{100, sizetest.Pick(300, 10_000)} {
 		b.Run(fmt.Sprint(count, "-partitions"), func(b *testing.B) {
 			store := inMemory(b)
-			plain, backed := start(b, 1, ""), start(b, 1, store)
+			plain, backed := startInMemory(b, ""), startInMemory(b, store)
 			do(b, backed, "archive", "init", "--yes")
 			fill(b, plain, count)
 			fill(b, backed, count)
@@ -38,6 +38,14 @@ func BenchmarkMemory(b *testing.B) {
 			b.ReportMetric(0, "ns/op")
 		})
 	}
+}
+
+// startInMemory spares the minutes in which a disk makes and removes 10,000 logs. Their files are not resident memory.
+func startInMemory(b *testing.B, store string) sites.Holdfast {
+	h := newCluster(b, 1, store)
+	h.Places[0].DataDir = filepath.Join(inMemory(b), "data")
+	h.Start()
+	return h
 }
 
 // fill gives every partition a record, and ten of them enough for whole chunks.

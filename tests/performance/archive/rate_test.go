@@ -41,9 +41,14 @@ func inMemory(b *testing.B) string {
 	return dir
 }
 
-func start(b *testing.B, brokers int, store string) sites.Holdfast {
+func newCluster(b *testing.B, brokers int, store string) sites.Holdfast {
 	h := sites.NewHoldfast(b, brokers, "archive.url="+store, "topic.delete.retention.ms=0")
 	h.Confine(stores.Environment(b)...)
+	return h
+}
+
+func start(b *testing.B, brokers int, store string) sites.Holdfast {
+	h := newCluster(b, brokers, store)
 	h.Start()
 	return h
 }
