@@ -193,7 +193,9 @@ func (s *stage) accident(round int, l *load) {
 }
 
 func missesStore(status backup.Status) error {
-	isGone := func(e *objects.Error) bool { return e != nil && (e.Cause == objects.NoStore || e.Cause == objects.Unreachable) }
+	isGone := func(e *objects.Error) bool {
+		return e != nil && (e.Cause == objects.NoStore || e.Cause == objects.Unreachable)
+	}
 	if status.Watch != nil && isGone(status.Watch.Trouble) ||
 		slices.ContainsFunc(status.Brokers, func(w backup.Work) bool { return isGone(w.Trouble) }) {
 		return nil
