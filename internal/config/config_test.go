@@ -72,8 +72,8 @@ func TestTopicTable_HasEverySettingOfKafka(t *testing.T) {
 			t.Errorf("topic setting %s is missing", name)
 		}
 	}
-	if got := len(config.TopicKeys()); got != len(names)+4 {
-		t.Errorf("there are %d topic settings, want Kafka's and acks.policy, durability and the two of retention.groups", got)
+	if got := len(config.TopicKeys()); got != len(names)+5 {
+		t.Errorf("there are %d topic settings, want Kafka's and acks.policy, archive.enable, durability and the two of retention.groups", got)
 	}
 }
 

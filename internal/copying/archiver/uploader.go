@@ -196,9 +196,9 @@ func (u *uploader) upload(ctx context.Context, id kafka.TopicIDPartition) {
 		u.change(id, func(c *course) { c.isBusy = false })
 		return
 	}
-	if x.Replica.Config().Compact {
-		defer u.s.o.Clean(x.Replica)
-		defer x.Replica.SpareTombstones()()
+	if replica := x.Replica.(*partition.Partition); replica.Config().Compact {
+		defer u.s.o.Clean(replica)
+		defer replica.SpareTombstones()()
 	}
 	m, err := x.Run(ctx)
 	u.uploaded.Add(x.Stored)

@@ -249,8 +249,8 @@ func TestRights_EveryAPIIsAsked(t *testing.T) {
 		asked[x.q(&groundwork{}).Key()] = true
 	}
 	for _, n := range api.Needs() {
-		// Kafka has no such settings, no undelete, no retention that waits, no gaps to accept, and no links.
-		ours := []string{"Security", "NamedGroups", "Force", "AcceptGroup", "Accepted", "Link", "Promote"}
+		// Kafka has no such settings, no undelete, no retention that waits, no gaps to accept, no links and no archive.
+		ours := []string{"Security", "NamedGroups", "Force", "AcceptGroup", "Accepted", "Link", "Promote", "Archive"}
 		if slices.Contains(ours, n.Field) || strings.HasPrefix(n.Field, "Undelete") {
 			continue
 		}

@@ -61,7 +61,7 @@ func TestOperator_HasNoDataAndNoBrokersRights(t *testing.T) {
 		"DescribeClientQuotas": true, "AlterClientQuotas": true,
 		"Metadata IncludeClusterAuthorizedOperations": true, "DescribeCluster": true, "DescribeConfigs": true,
 		"DescribeLogDirs": true, "ListPartitionReassignments": true, "DescribeQuorum": true, "ListConfigResources": true,
-		"DescribeCluster Link": true, // as for users and ACLs
+		"DescribeCluster Archive": true, "DescribeCluster Link": true, // as for users and ACLs
 		// How topics are, for cluster health; what is in them is not among it.
 		"Metadata Topics": true, "DescribeTopicPartitions Topics": true, "DescribeConfigs Topics": true,
 		"ListOffsets Topics": true, "OffsetForLeaderEpoch Topics": true, "OffsetFetch Topics": true,
