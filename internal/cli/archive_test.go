@@ -168,7 +168,7 @@ func TestArchive_LifeOfOne(t *testing.T) {
 	a.has("before", numbered(0, 10))
 	a.produce("before", "new\n").want(t, 0)
 	a.run(`consume before -g billing -n 7 -f %v\n`).want(t, 0).prints(t, numbered(4, 10)+"new\n")
-	a.archive(then+" -y").want(t, 1, "restore 1 has brought back 1 topic", "nothing is left to do")
+	a.archive(then+" -y").want(t, 1, "restore 1 has brought back 1 topic", "it is done")
 	a.archive("restore --topic orders --as old --time 1970-01-01 -y").want(t, 1, "no point was finished by")
 
 	a.run("topic delete orders -y").want(t, 0)

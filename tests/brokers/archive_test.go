@@ -46,6 +46,7 @@ func TestArchive_ANewClusterGetsRecordsGroupsAndUsers(t *testing.T) {
 
 		w := v.another(3)
 		w.wantFailure(backup.Call{Kind: backup.Init}, backup.Refused, "archive restore --all")
+		w.wantFailure(backup.Call{Kind: backup.Claim}, backup.Refused, "lacks 2 of the topics")
 		number := w.beginRestore(backup.Call{Restore: backup.Wish{All: true}})
 		w.boxes[1].kill(1)
 		w.startAll()
@@ -416,7 +417,7 @@ func TestArchive_ACopyOfTheClusterDeletesNothing(t *testing.T) {
 				v.wantRestored("orders", point.Point, want)
 				v.wantRestored("orders", v.point().Point, want)
 
-				w.call(backup.Call{Kind: backup.Claim})
+				w.call(backup.Call{Kind: backup.Claim, Force: true})
 				v.eventually("the former owner stops", func() bool { return v.state().Ownership == "displaced" })
 			})
 		})

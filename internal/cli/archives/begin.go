@@ -29,7 +29,8 @@ const claimLong = `Make this cluster the one that writes to an archive: after "a
 after "cluster recover", or when two clusters have written to it.
 
 The points in the store are kept, and expire in time. Every partition is uploaded anew. The former
-owner, if it still runs, stops its backups, so never claim the archive of production in a drill.`
+owner, if it still runs, stops its backups, so never claim the archive of production in a drill.
+A cluster that lacks topics of the archive is refused: restore them first.`
 
 const checkLong = `Have every broker and controller store, read, list and delete an object in the store of archive.url.
 A bucket is also asked for lifecycle rules, which could delete what a restore point needs.
@@ -80,16 +81,18 @@ func (r *run) refused(a backup.Answer, err error) error {
 }
 
 func claimCommand(a *connect.App) *cobra.Command {
-	o, id := &run{App: a}, ""
+	o, call := &run{App: a}, backup.Call{Kind: backup.Claim}
 	cmd := &cobra.Command{Use: "claim", Short: "Go on with the backups of an archive, in place of its owner", Long: claimLong,
 		Args: command.Words(0, 0), Example: "  holdfast archive claim --dry-run\n  holdfast archive claim"}
-	cmd.Flags().StringVar(&id, "archive", "", "the id of the archive, if the store has several")
+	cmd.Flags().StringVar(&call.Choice.Archive, "archive", "", "the id of the archive, if the store has several")
+	cmd.Flags().BoolVar(&call.Force, "force", false, "although this cluster lacks topics of the archive, which then expire there")
 	o.planFlags(cmd)
-	return o.asks(cmd, func(ctx context.Context, c restore.Cluster) error { return o.claim(ctx, c, id) })
+	return o.asks(cmd, func(ctx context.Context, c restore.Cluster) error { return o.claim(ctx, c, call) })
 }
 
-func (r *run) claim(ctx context.Context, c restore.Cluster, id string) error {
-	plan, err := c.Call(ctx, backup.Call{Kind: backup.Claim, Choice: backup.Choice{Archive: id}, DryRun: true})
+func (r *run) claim(ctx context.Context, c restore.Cluster, call backup.Call) error {
+	call.DryRun = true
+	plan, err := c.Call(ctx, call)
 	if err != nil {
 		return r.refused(plan, err)
 	}
@@ -98,7 +101,8 @@ func (r *run) claim(ctx context.Context, c restore.Cluster, id string) error {
 	if !agreed {
 		return err
 	}
-	a, err := c.Call(ctx, backup.Call{Kind: backup.Claim, Choice: backup.Choice{Archive: plan.Archive}})
+	call.DryRun, call.Choice.Archive = false, plan.Archive
+	a, err := c.Call(ctx, call)
 	if err != nil {
 		return r.refused(a, err)
 	}

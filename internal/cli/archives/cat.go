@@ -92,7 +92,11 @@ func (o *cat) printTopic(ctx context.Context, c *archive.Chosen, t *catalog.Topi
 		if part.Lacks != "" {
 			o.Say("warning: %s-%d is incomplete in this point: %s", t.Name, i, part.Lacks)
 		}
-		if isOutside(span.From, part) || isOutside(span.To, part) {
+		switch {
+		case !isOutside(span.From, part) && !isOutside(span.To, part):
+		case part.From == part.To:
+			o.Say("warning: %s-%d is empty in this point", t.Name, i)
+		default:
 			o.Say("warning: of %s-%d, this point has only the offsets from %d to below %d", t.Name, i, part.From, part.To)
 		}
 		from := restore.Partition{Archive: c.Archive, Topic: t, Index: kafka.PartitionIndex(i)}

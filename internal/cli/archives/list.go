@@ -64,7 +64,8 @@ func (r *run) writePoints(p *page, points []backup.Listed, withCluster bool) {
 	}
 	var rows [][]any
 	for _, x := range points {
-		row := []any{x.Point, timeText(x.Began), timeText(x.Finished), r.ago(x.Began), fmt.Sprint(x.Topics), display.BytesText(x.Bytes),
+		finished := timeText(x.Finished + 999) // rounded up, so that it chooses this point as --time
+		row := []any{x.Point, timeText(x.Began), finished, r.ago(x.Began), fmt.Sprint(x.Topics), display.BytesText(x.Bytes),
 			stateText(x.Head), x.Cluster}
 		if x.Error != nil {
 			row = []any{x.Point, "?", "?", "?", "?", "?", string(x.Error.Cause), "?"}

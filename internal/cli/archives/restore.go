@@ -161,8 +161,9 @@ func (o *restoring) tellOfEnded(ctx context.Context, c restore.Cluster, plan res
 	if err != nil || len(plan.Topics) > 0 || len(s.Restores) == 0 {
 		return
 	}
-	if last := s.Restores[len(s.Restores)-1]; last.Phase == meta.Restored.String() && last.Archive == plan.Archive {
-		o.Say("note: restore %d has brought back %s from point %s, and ended %s ago. If that was this command, nothing is left to do",
+	if last := s.Restores[len(s.Restores)-1]; last.Phase == meta.Restored.String() && last.Archive == plan.Archive &&
+		(last.Point == plan.Point.Point || o.choice.Point == "" && o.choice.Time == 0) {
+		o.Say("note: restore %d has brought back %s from point %s, and ended %s ago. If that is what you wanted, it is done",
 			last.Number, count(last.Topics, "topic"), last.Point, o.ago(last.Ended))
 	}
 }

@@ -87,6 +87,9 @@ func (r *run) writeBackup(p *page, s backup.Status, wide bool) {
 		p.Line("%s; the oldest began %s, and the newest %s.", count(s.Points, "restore point"), ageText(s.OldestAge), ageText(s.Age))
 	}
 	p.Line("Newest complete point: %s.", ageText(s.CompleteAge))
+	if s.Adopted {
+		p.Line("The points from before the claim are kept, too, and not counted here: `holdfast archive list` shows all.")
+	}
 	if w := s.Watch; w != nil {
 		writeNotes(p, "incomplete", w.Incomplete, wide)
 		if w.Making > 0 {

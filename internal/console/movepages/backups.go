@@ -35,7 +35,7 @@ func showBackups(r *console.Request) error {
 		}
 	}
 	return r.Render(console.Page{Title: "Backups", Template: "backups", Data: page, Live: backupsEvery,
-		Lead: "Restore points in the archive, and the restores of this cluster."})
+		Lead: "How fresh the backups are, and the restores of this cluster."})
 }
 
 var backupTones = map[backups.Severity]string{backups.Problem: "bad", backups.Warning: "warn", backups.Passing: "info"}

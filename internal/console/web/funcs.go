@@ -170,6 +170,7 @@ var icons = map[string]string{
 	"transactions": "M4 8h15l-4-4M20 16H5l4 4",
 	"brokers":      "M4 4h16v7H4zM4 13h16v7H4zM8 7.5h.1M8 16.5h.1",
 	"moves":        "M3 5h6v6H3zM15 13h6v6h-6zM6 11v5h6M10 14l2 2-2 2",
+	"backups":      "M3 4h18v5H3zM5 9v11h14V9M10 13h4",
 	"mirrors":      "M3 6h6v12H3zM15 6h6v12h-6zM12 3v3M12 10v4M12 18v3",
 	"users":        "M12 4a4 4 0 100 8 4 4 0 000-8zM4.5 20c1-6.5 14-6.5 15 0",
 }

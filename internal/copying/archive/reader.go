@@ -81,7 +81,7 @@ func (r *Reader) Archive(ctx context.Context, named, own string) (Archive, error
 	case err != nil:
 		return Archive{}, err
 	case len(all) == 0:
-		return Archive{}, objects.Errorf(objects.NoStore, "the store has no archive")
+		return Archive{}, objects.Errorf(objects.NoStore, "the store has no archive: it is another one, or `holdfast archive init` has not run")
 	case named != "":
 		return Archive{}, refuse("the store has no archive %.40q; it has %s", named, Describe(all))
 	case len(all) > 1:
@@ -158,7 +158,12 @@ func (r *Reader) Choose(ctx context.Context, choice backup.Choice, own string, t
 	if choice.Point != "" {
 		return nil, refuse("point %s has no topic %.300q", choice.Point, lacks)
 	}
-	return nil, refuse("no point of archive %s has topic %.300q; check its name, and whether it has archive.enable=false", a.ID, lacks)
+	if choice.Time != 0 {
+		return nil, refuse("no point that was finished by %s has topic %.300q; `holdfast archive list` shows the later ones",
+			timeText(int64(choice.Time)), lacks)
+	}
+	return nil, refuse("no point of archive %s has topic %.300q; check its name, and whether it has archive.enable=false. If it is "+
+		"new, `holdfast archive point` makes a point with it", a.ID, lacks)
 }
 
 // Read reads one point, or has it still.
@@ -206,7 +211,8 @@ func candidates(ctx context.Context, a Archive, choice backup.Choice) ([]meta.Po
 		return h.Finished > choice.Time
 	})
 	if err == nil && n == 0 {
-		err = refuse("no point was finished by %s; the oldest is of %s", timeText(int64(choice.Time)), timeText(int64(first.Finished)))
+		err = refuse("no point was finished by %s; the oldest is of %s. Choose a later time, or leave it out for the newest",
+			timeText(int64(choice.Time)), timeText(int64(first.Finished)+999))
 	}
 	return roll.Points[:n], err
 }

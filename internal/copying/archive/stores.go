@@ -1,6 +1,8 @@
 package archive
 
 import (
+	"slices"
+	"strings"
 	"sync"
 
 	"holdfast/internal/config"
@@ -28,11 +30,8 @@ func (s *Stores) Reader(name string) (*Reader, error) {
 		return r, nil
 	}
 	settings, has := s.Config.Archive.Store(name)
-	if key := config.ArchiveURLKey; !has {
-		if name != "" {
-			key = config.StorePrefix + name[:min(len(name), 63)] + ".url"
-		}
-		return nil, objects.Errorf(objects.NoSettings, "broker %d has no %s", s.Self, key)
+	if !has {
+		return nil, s.unknown(name)
 	}
 	store, err := open(settings, s.Env, s.DataDir)
 	if err != nil {
@@ -43,6 +42,16 @@ func (s *Stores) Reader(name string) (*Reader, error) {
 	}
 	s.readers[name] = &Reader{Store: store, Clock: s.Env.Clock}
 	return s.readers[name], nil
+}
+
+func (s *Stores) unknown(name string) error {
+	key := config.StoreURLKey(name[:min(len(name), 63)])
+	others := slices.DeleteFunc(s.Config.Archive.Stores(), func(name string) bool { return name == "" })
+	if len(others) > 0 {
+		return objects.Errorf(objects.NoSettings, "broker %d has no %s, but these stores for --from: %s", s.Self, key,
+			strings.Join(others, ", "))
+	}
+	return objects.Errorf(objects.NoSettings, "broker %d has no %s", s.Self, key)
 }
 
 // Archive is one in a store. It does not call that.

@@ -99,6 +99,9 @@ func (s *Service) read(ctx context.Context, call backup.Call) backup.Answer {
 
 func (s *Service) askPoint(after kafka.Timestamp) (a backup.Answer, _ error) {
 	switch of := s.o.Quorum.Image().Archive(); {
+	case of == nil && slices.Contains(s.o.Stores.Config.Archive.Stores(), ""):
+		return a, refuse("the cluster has no archive; `holdfast archive init` begins one, and `holdfast archive claim` goes on with " +
+			"one that it was restored from")
 	case of == nil:
 		return a, refuse("the cluster has no archive; set archive.url on every broker, and run `holdfast archive init`")
 	case !of.IsOwned():

@@ -105,13 +105,40 @@ func (s *Service) claim(ctx context.Context, call backup.Call, submit mirror.Sub
 	if answer = r.Answer(ctx, backup.Call{Kind: backup.List}, a.ID); answer.Error != nil {
 		return answer, answer.Error
 	}
-	if call.DryRun {
-		return answer, nil
+	if !call.Force {
+		err = checkRestored(ctx, a, answer.Points, image)
+	}
+	if err != nil || call.DryRun {
+		return answer, err
 	}
 	if answer.Checks, err = s.check(ctx, image, a.ID); err != nil {
 		return answer, err
 	}
 	return answer, s.take(ctx, a, generation+1, image, submit)
+}
+
+// checkRestored refuses a cluster that lacks topics of the newest point. The claim would let their only copy expire.
+func checkRestored(ctx context.Context, a archive.Archive, points []backup.Listed, image *meta.Image) error {
+	const cure = "Restore them first with `holdfast archive restore`, or give them up with --force"
+	if len(points) == 0 {
+		return nil
+	}
+	id, _ := catalog.ParsePointID(points[len(points)-1].Point) // it was listed by that name
+	newest, err := a.Point(ctx, id)
+	if err != nil {
+		return refuse("which topics the archive has is not known: %v. %s", err, cure)
+	}
+	var lacked []string
+	for _, t := range newest.Body.Topics {
+		if !t.Deleted && !t.Excluded && image.TopicByName(t.Name) == nil && image.TopicByID(kafka.TopicID(t.ID)) == nil {
+			lacked = append(lacked, t.Name)
+		}
+	}
+	if len(lacked) > 0 {
+		return refuse("this cluster lacks %d of the topics in point %s, such as %.300s, and a claim would let their backup expire. %s",
+			len(lacked), id, lacked[0], cure)
+	}
+	return nil
 }
 
 // take stores the claim first, so that the former owner has stopped before this one begins.

@@ -2,6 +2,7 @@ package archiver
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -10,13 +11,19 @@ import (
 	"holdfast/internal/cluster/meta"
 )
 
-// offerPause is the least time between two commands of one broker: each is a write on every controller.
-const offerPause = 50 * time.Millisecond
+const (
+	// offerPause is the least time between two commands of one broker: each is a write on every controller.
+	offerPause = 50 * time.Millisecond
+	// collectAfter is a number of uploads, which leave 16 KB of garbage each. Go would let that grow as large as all that 10,000
+	// partitions take.
+	collectAfter = 1000
+)
 
 // offers are manifests that are stored, and that the metadata does not name yet. There is one for a partition at most.
 type offers struct {
-	u    *uploader
-	kick chan struct{}
+	u           *uploader
+	kick        chan struct{}
+	uncollected int // of its goroutine
 
 	mu      sync.Mutex
 	waiting map[controller.Claim][]meta.Manifest
@@ -40,6 +47,10 @@ func (o *offers) send(ctx context.Context) {
 	for claim, all := range waiting {
 		for some := range slices.Chunk(all, controller.ArchiveStep) {
 			o.settle(some, o.u.s.submit(ctx, controller.OfferManifests{Claim: claim, Manifests: some}))
+			if o.uncollected += len(some); o.uncollected >= collectAfter {
+				o.uncollected = 0
+				runtime.GC()
+			}
 		}
 		signal(o.u.kick)
 		o.u.s.wait(ctx, offerPause, nil)

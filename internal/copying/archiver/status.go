@@ -35,6 +35,7 @@ func (s *Service) Outline(image *meta.Image) *backup.Outline {
 	now := s.stamp()
 	age := func(at kafka.Timestamp) time.Duration { return time.Duration(max(0, now-at)) * time.Millisecond }
 	o.Archive, o.Ownership, o.Owned = of.ID, of.Ownership.String(), age(of.Since)
+	o.Adopted = of.Generation > 1 && of.Horizon == 0
 	o.Interval, o.History, o.Kept = settings.Archive.Interval, settings.Archive.History, controller.WhyNothingExpires(image, settings)
 	for _, p := range image.Points() {
 		if p.Stored == 0 {

@@ -21,7 +21,7 @@ const (
 // These need a cluster.
 const (
 	Init    Kind = "init"    // Beside, DryRun: Archive, Archives, Checks
-	Claim   Kind = "claim"   // Choice.Archive, DryRun: Archive, Points, Conflict, Checks
+	Claim   Kind = "claim"   // Choice.Archive, Force, DryRun: Archive, Points, Conflict, Checks
 	Check   Kind = "check"   // Checks
 	Point   Kind = "point"   // After, 0 the first time: After, and Point once one is stored that began later
 	Restore Kind = "restore" // Choice, Topics, Restore, DryRun: Plan
@@ -60,6 +60,7 @@ type Call struct {
 	DryRun bool     `json:"dry_run,omitzero"`
 
 	Beside   bool            `json:"beside,omitzero"` // a new archive may begin where there are others
+	Force    bool            `json:"force,omitzero"`  // a cluster may claim an archive whose topics it lacks
 	After    kafka.Timestamp `json:"after,omitzero"`
 	Place    Place           `json:"place,omitzero"`
 	Restore  Wish            `json:"restore,omitzero"`

@@ -22,6 +22,8 @@ type Outline struct {
 	History   time.Duration `json:"history_ns,omitzero"`
 
 	Points int `json:"points"` // of this generation
+	// Adopted: the store may also have points from before the claim.
+	Adopted bool `json:"adopted,omitzero"`
 	// These say how long ago the oldest, the newest and the newest complete point began, or Never.
 	OldestAge   time.Duration `json:"oldest_age_ns"`
 	Age         time.Duration `json:"age_ns"`

@@ -141,6 +141,7 @@ func (p *planning) listTopics() {
 		switch {
 		case t.Excluded:
 			p.Left = append(p.Left, backup.Left{Name: t.Name, Why: "it had archive.enable=false"})
+		case t.Deleted && wish.All && p.point.Topic(t.Name).ID != t.ID: // a later topic has its name
 		case t.Deleted && wish.All:
 			p.Left = append(p.Left, backup.Left{Name: t.Name, Why: "it was deleted; restore it by its name"})
 		case isTaken && wish.SkipExisting:
@@ -166,10 +167,14 @@ func (p *planning) addTopic(t *catalog.Topic, name string, defaults map[string]s
 	for _, part := range t.Partitions {
 		x.Offsets, x.Bytes = x.Offsets+int64(part.To-part.From), x.Bytes+part.Bytes
 	}
+	wasWritten := slices.ContainsFunc(t.Partitions, func(part catalog.Partition) bool { return part.To > 0 })
+	if x.Offsets == 0 && wasWritten && !p.call.Restore.All {
+		p.warn("all records of topic %s were deleted before this point; --time or --point chooses an earlier one", t.Name)
+	}
 	x.Settings = p.settingsOf(t, x.Replicas, defaults)
 	for deleted := range p.image.DeletedAs(t.Name) {
 		if deleted.ID == kafka.TopicID(t.ID) {
-			p.warn("topic %s is deleted and still kept: `%s` brings it back at once, with all its records", t.Name,
+			p.warn("topic %s is deleted and still kept: `%s` brings it back at once, as it was when it was deleted", t.Name,
 				shell.Holdfast("topic undelete", t.Name))
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"sync"
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
@@ -84,7 +86,8 @@ func (l *Log) proveBatches(s *Segment, from, to int64) (int64, error) {
 	w := logfile.NewWalk(s, s.name, from, size)
 	defer w.Close()
 	next, sound := kafka.NoOffset, from
-	var batch []byte
+	kept := proofBuffers.Get().(*[]byte)
+	defer proofBuffers.Put(kept)
 	for w.Position < to {
 		at := w.Position
 		h, err := w.Next()
@@ -97,10 +100,8 @@ func (l *Log) proveBatches(s *Segment, from, to int64) (int64, error) {
 		if h.BaseOffset == next {
 			sound = at
 		}
-		if h.Size() > cap(batch) {
-			batch = make([]byte, h.Size())
-		}
-		batch = batch[:h.Size()]
+		*kept = slices.Grow((*kept)[:0], h.Size())
+		batch := (*kept)[:h.Size()]
 		if err := s.readFull(batch, at); err != nil {
 			return sound, err
 		}
@@ -162,3 +163,6 @@ func (l *Log) proveOffsets(rng Range) error {
 	}
 	return nil
 }
+
+// proofBuffers each hold one batch. A backup verifies every byte that it reads, and would leave as much garbage.
+var proofBuffers = sync.Pool{New: func() any { return new([]byte) }}
