@@ -52,8 +52,8 @@ var archiveTable = []Key{
 	{Name: ArchiveIntervalKey, Type: Long, Default: "900000", Rule: between(1000, 86_400_000), Importance: Medium, Dynamic: true,
 		Doc: "How often a restore point is made. The value on the controller applies."},
 	{Name: ArchiveHistoryKey, Type: Long, Default: "259200000", Rule: between(0, 31_536_000_000), Importance: High, Dynamic: true,
-		Doc: "How long a restore point is kept after the next one was stored, for the whole cluster. Deleted records stay in the " +
-			"store so long."},
+		Doc: "How long a restore point is kept after the next complete one was stored, for the whole cluster. Deleted records " +
+			"stay in the store so long."},
 }
 
 // Archive are the settings of backups.

@@ -73,7 +73,8 @@ func TestTopicTable_HasEverySettingOfKafka(t *testing.T) {
 		}
 	}
 	if got := len(config.TopicKeys()); got != len(names)+5 {
-		t.Errorf("there are %d topic settings, want Kafka's and acks.policy, archive.enable, durability and the two of retention.groups", got)
+		t.Errorf("there are %d topic settings, want Kafka's and acks.policy, archive.enable, durability and the two of retention.groups",
+			got)
 	}
 }
 

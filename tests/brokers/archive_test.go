@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -483,5 +484,64 @@ func TestArchive_DeletingItsTopicCancelsARestore(t *testing.T) {
 			t.Errorf("%+v", r)
 		}
 		v.point()
+	})
+}
+
+// copyStore makes another directory with what the store has now.
+func (v vault) copyStore(to string) {
+	for _, name := range v.stored("") {
+		content, err := vfs.ReadFile(v.store, name, 1<<20)
+		name = to + strings.TrimPrefix(name, storeDir)
+		v.must(errors.Join(err, v.store.MkdirAll(path.Dir(name)), vfs.WriteFile(v.store, name, content)))
+	}
+}
+
+func TestArchive_AStoreThatIsPutBackGetsWhatItLacks(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.topic("orders", 1)
+		v.produce(v.admin, "orders", 0, 0, 3)
+		v.point()
+		v.copyStore("/snapshot")
+		v.produce(v.admin, "orders", 0, 3, 6)
+		v.point()
+		v.must(errors.Join(v.store.Rename(storeDir, "/lost"), v.store.Rename("/snapshot", storeDir)))
+		v.wantRestored("orders", v.point().Point, v.records("orders"))
+	})
+}
+
+func TestArchive_ABrokerOnACopyOfTheStore(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 2)
+		v.createOn(v.admin, "orders", 1, "1", 2) // the other one is the controller
+		v.point()
+		v.copyStore("/stale")
+		v.must(v.boxes[1].stop())
+		v.boxes[1].extra = []config.Setting{setting("archive.url", "/stale")}
+		v.startAll()
+		v.produce(v.admin, "orders", 0, 0, 3)
+		if h := v.anyPoint(); h.Incomplete != 1 {
+			t.Errorf("%+v", h)
+		}
+		v.wantFailure(backup.Call{Kind: backup.Check}, objects.NoStore, "another store")
+	})
+}
+
+func TestArchive_TheLastCompletePointStays(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1, config.ArchiveIntervalKey, "5000")
+		v.topic("orders", 1)
+		v.produce(v.admin, "orders", 0, 0, 3)
+		v.point()
+		p := v.producer("shop", kgo.TransactionTimeout(10*time.Minute))
+		p.open("open", "orders")
+		v.setForAll(config.ArchiveHistoryKey, "1000")
+		<-time.After(3 * time.Minute)
+		v.awaitTrouble(backups.Kept, backups.Warning)
+		if points := v.call(backup.Call{Kind: backup.List}).Points; len(points) < 3 || !points[0].IsComplete() || points[1].IsComplete() {
+			t.Errorf("%+v", points)
+		}
+		p.mustEnd(kgo.TryCommit)
+		v.awaitNoTrouble()
 	})
 }

@@ -201,7 +201,8 @@ func WhyNothingExpires(image *meta.Image, settings *config.Broker) string {
 }
 
 // Horizon is the number of the oldest point that has to be kept at a time; 0 while nothing has expired. A point is kept for
-// the history after the next one was read back: counted from its own time, all good ones would expire after a long outage.
+// the history after the next complete one was read back: counted from its own time, all good ones would expire after a long outage.
+// And after a recovery, the partitions that have no replica left are only in the points before.
 func Horizon(image *meta.Image, settings *config.Broker, now kafka.Timestamp) int64 {
 	a := image.Archive()
 	horizon := a.Horizon
@@ -210,7 +211,7 @@ func Horizon(image *meta.Image, settings *config.Broker, now kafka.Timestamp) in
 		if slices.ContainsFunc(image.Restores(), isPassed) {
 			break
 		}
-		if p.Stored != 0 && p.Stored+kafka.Timestamp(settings.Archive.History.Milliseconds()) <= now {
+		if p.Stored != 0 && p.Lacking == 0 && p.Stored+kafka.Timestamp(settings.Archive.History.Milliseconds()) <= now {
 			horizon = p.ID.Number
 		}
 	}

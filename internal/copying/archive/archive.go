@@ -93,6 +93,9 @@ func All(ctx context.Context, store objects.Store) (all []catalog.Marker, _ erro
 	if err != nil {
 		return nil, err
 	}
+	if slices.Contains(entries, objects.Entry{Name: objects.Marker}) {
+		return nil, refuse("that is the directory of one archive; name the directory above it as the store")
+	}
 	entries = slices.DeleteFunc(entries, func(e objects.Entry) bool { return !e.IsDir || !catalog.IsArchiveID(e.Name) })
 	if len(entries) > archivesMax {
 		return nil, fmt.Errorf("the store has %d archives, at most %d; use a directory or a prefix of its own", len(entries), archivesMax)

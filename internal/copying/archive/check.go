@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
+	"holdfast/internal/copying/catalog"
 	"holdfast/internal/platform/env"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 	"holdfast/internal/storage/permit"
 )
@@ -29,6 +32,58 @@ func (a Archive) Check(ctx context.Context, random env.Rand) error {
 		return left
 	}
 	return err
+}
+
+// WithWitness stores an object for as long as others look for it. A copy of the store has the marker, too, but not that.
+func (a Archive) WithWitness(ctx context.Context, random env.Rand, look func(name string)) error {
+	name := fmt.Sprintf("%016x", random.Uint64())
+	path := a.path(permit.ProbesDir + "/" + name)
+	if err := a.Store.Put(ctx, path, []byte(name)); err != nil {
+		return err
+	}
+	look(name)
+	return a.Store.Delete(ctx, permit.Probes(a.ID), path)
+}
+
+// FindWitness looks for it.
+func (a Archive) FindWitness(ctx context.Context, name string) error {
+	_, err := a.get(ctx, permit.ProbesDir+"/"+name, 0, 1)
+	if objects.CauseOf(err) == objects.Missing {
+		return objects.Errorf(objects.NoStore, "it has another store than the broker that was asked, such as a copy or a stale mount")
+	}
+	return err
+}
+
+// FindManifests reads them, and returns the errors of those that are damaged.
+func (a Archive) FindManifests(ctx context.Context, all map[kafka.TopicIDPartition]catalog.Object) (
+	map[kafka.TopicIDPartition]error, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	ids := slices.Collect(maps.Keys(all))
+	damages := make([]error, len(ids))
+	err := each(len(ids), func(i int) error {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		_, err := a.listing(ctx, catalog.Dir(ids[i]), all[ids[i]])
+		if IsDamage(err) {
+			damages[i], err = err, nil
+		}
+		if err != nil {
+			cancel(err)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, context.Cause(ctx) // the first: the others were cut off
+	}
+	damaged := map[kafka.TopicIDPartition]error{}
+	for i, damage := range damages {
+		if damage != nil {
+			damaged[ids[i]] = damage
+		}
+	}
+	return damaged, nil
 }
 
 func (a Archive) findProbe(ctx context.Context, name string, content []byte) error {

@@ -13,7 +13,7 @@
 //
 //	archive.go  its marker, points and lists of chunks
 //	stores.go   those of a broker
-//	check.go    trying a store
+//	check.go    trying a store, and whether it has what was put
 //	upload.go   a log becomes chunks and a manifest
 //	cursor.go   reading a partition of a point
 //	sweep.go    deleting

@@ -23,7 +23,6 @@ type cluster struct {
 	image    *meta.Image
 	history  int64
 	settings *config.Broker
-	lacking  int // in each point
 	isLost   bool
 	isCopy   bool // it is recovered, and has not claimed the archive
 	recorded map[meta.PointID]bool
@@ -215,7 +214,7 @@ func (e *errand) point() {
 	if e.mutant == numberLate {
 		id.Number = e.image.Archive().NextPoint
 	}
-	note := controller.NotePoint{Claim: controller.ClaimOf(a), Point: meta.Point{ID: id, Lacking: e.lacking}}
+	note := controller.NotePoint{Claim: controller.ClaimOf(a), Point: meta.Point{ID: id}}
 	for _, p := range e.image.Points() {
 		if e.mutant == forgetPending && !slices.Contains(roll.Points, p.ID) {
 			note.Forget = append(note.Forget, p.ID.Number)
@@ -277,14 +276,13 @@ func (e *errand) expire() {
 
 // moveHorizon is the controller's own decision, unless a mutant takes another.
 func (e *errand) moveHorizon(command controller.ExpirePoints) bool {
-	if e.mutant != ownTime && e.mutant != awaitComplete && e.mutant != ignoreRestores {
+	if e.mutant != ownTime && e.mutant != ignoreRestores {
 		return command.Horizon > e.image.Archive().Horizon && e.submit(command)
 	}
 	a, isOver := *e.image.Archive(), false
 	for _, p := range e.image.Points() {
 		isDue := p.Stored != 0 && int64(p.Stored)+e.history <= e.now
-		if e.mutant == ownTime && isOver && p.Stored != 0 && p.ID.Number <= command.Horizon+1 || e.mutant == ignoreRestores && isDue ||
-			e.mutant == awaitComplete && isDue && p.Lacking == 0 && p.ID.Number <= command.Horizon {
+		if e.mutant == ownTime && isOver && p.Stored != 0 && p.ID.Number <= command.Horizon+1 || e.mutant == ignoreRestores && isDue {
 			a.Horizon = p.ID.Number
 		}
 		isOver = isDue && len(e.image.Restores()) == 0

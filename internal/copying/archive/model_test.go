@@ -38,7 +38,6 @@ const (
 	reuseFailed    mutant = "a later version takes the chunk of a failed attempt"
 	numberLate     mutant = "a point gets its number after its manifests"
 	ownTime        mutant = "a point is kept from its own time on"
-	awaitComplete  mutant = "only a complete point ends the one before"
 	ignoreRestores mutant = "a point expires under a restore"
 	chunksFirst    mutant = "chunks go before their point"
 	sweepUnnamed   mutant = "what no manifest names is deleted"
@@ -84,7 +83,6 @@ func TestModel_RefutesMutants(t *testing.T) {
 		{reuseFailed, "KEPT", 61},
 		{numberLate, "KEPT", 67},
 		{ownTime, "KEPT", 1},
-		{awaitComplete, "GARBAGE", 0},
 		{ignoreRestores, "KEPT", 3},
 		{chunksFirst, "LISTED", 172},
 		{sweepUnnamed, "BROKEN", 61},
@@ -258,7 +256,7 @@ func (m *model) lose(c *cluster) {
 	})
 }
 
-// settle leaves one cluster in peace, whose points are all incomplete. Then the store has nothing but what its last ones need.
+// settle leaves one cluster in peace. Then the store has nothing but what its last ones need.
 func (m *model) settle() {
 	m.isCalm = true
 	for _, put := range m.late {
@@ -266,7 +264,6 @@ func (m *model) settle() {
 	}
 	left := slices.DeleteFunc(slices.Clone(m.clusters), func(c *cluster) bool { return c.isLost })
 	c := left[m.r.IntN(len(left))]
-	c.lacking = 1
 	m.do(c, "ends its restore", func(e *errand) { e.endRestore() })
 	if m.do(c, "looks", func(e *errand) { e.owns() }); !c.image.Archive().IsOwned() {
 		m.do(c, "claims", (*errand).claim)

@@ -59,7 +59,7 @@ func (r *Reader) Answer(ctx context.Context, call backup.Call, own string) (a ba
 	if call.Kind == backup.Verify {
 		a.Verified, err = c.Verify(ctx, r.Clock, call.Topics, call.Place)
 	} else {
-		a.Topics = c.Named(call.Topics)
+		a.Topics, a.Groups = c.Named(call.Topics), c.Body.Groups
 	}
 	a.Error = objects.ErrorOf(err)
 	return a
@@ -81,7 +81,8 @@ func (r *Reader) Archive(ctx context.Context, named, own string) (Archive, error
 	case err != nil:
 		return Archive{}, err
 	case len(all) == 0:
-		return Archive{}, objects.Errorf(objects.NoStore, "the store has no archive: it is another one, or `holdfast archive init` has not run")
+		return Archive{}, objects.Errorf(objects.NoStore,
+			"the store has no archive: it is another one, or `holdfast archive init` has not run")
 	case named != "":
 		return Archive{}, refuse("the store has no archive %.40q; it has %s", named, Describe(all))
 	case len(all) > 1:

@@ -64,7 +64,7 @@ func (s *Service) answerBroker(ctx context.Context, call backup.Call) (a backup.
 		s.uploader.noteMaking(call.Number)
 		s.uploader.want(call.Wants)
 	case backup.CheckHere:
-		a.Checks = []backup.Checked{s.checkHere(ctx, call.Choice.Archive)}
+		a.Checks = []backup.Checked{s.checkHere(ctx, call.Choice.Archive, call.Witness)}
 	case backup.PointHere:
 		a, err = s.askPoint(call.After)
 	default:

@@ -5,14 +5,17 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"sync"
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/backup"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/copying/mirror"
+	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -106,7 +109,7 @@ func (s *Service) claim(ctx context.Context, call backup.Call, submit mirror.Sub
 		return answer, answer.Error
 	}
 	if !call.Force {
-		err = checkRestored(ctx, a, answer.Points, image)
+		err = s.checkRestored(ctx, a, answer.Points, image)
 	}
 	if err != nil || call.DryRun {
 		return answer, err
@@ -118,7 +121,7 @@ func (s *Service) claim(ctx context.Context, call backup.Call, submit mirror.Sub
 }
 
 // checkRestored refuses a cluster that lacks topics of the newest point. The claim would let their only copy expire.
-func checkRestored(ctx context.Context, a archive.Archive, points []backup.Listed, image *meta.Image) error {
+func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points []backup.Listed, image *meta.Image) error {
 	const cure = "Restore them first with `holdfast archive restore`, or give them up with --force"
 	if len(points) == 0 {
 		return nil
@@ -137,6 +140,11 @@ func checkRestored(ctx context.Context, a archive.Archive, points []backup.Liste
 	if len(lacked) > 0 {
 		return refuse("this cluster lacks %d of the topics in point %s, such as %.300s, and a claim would let their backup expire. %s",
 			len(lacked), id, lacked[0], cure)
+	}
+	history, _ := strconv.ParseInt(newest.Body.Settings[config.ArchiveHistoryKey], 10, 64) // 0 where it was the default
+	if here := s.o.Broker.Settings().Archive.History.Milliseconds(); here < history {
+		return refuse("the archive's points were kept for longer than this cluster would keep them. Run `%s` first, or shorten that "+
+			"with --force", shell.Holdfast("cluster config set", fmt.Sprint(config.ArchiveHistoryKey, "=", history)))
 	}
 	return nil
 }
@@ -157,6 +165,28 @@ func (s *Service) take(ctx context.Context, a archive.Archive, generation int64,
 
 // check has every member try an archive, or without one the store. The error is that of the first that fails.
 func (s *Service) check(ctx context.Context, image *meta.Image, id string) (all []backup.Checked, _ error) {
+	call := backup.Call{Kind: backup.CheckHere, Choice: backup.Choice{Archive: id}}
+	a, failed := s.o.Stores.Archive("", id)
+	if failed == nil && id != "" {
+		bounded, cancel := s.within(ctx, askLimit+askLimit/4)
+		defer cancel()
+		failed = a.WithWitness(bounded, s.o.Env.Rand, func(name string) {
+			call.Witness = name
+			all = s.askToCheck(ctx, image, call)
+		})
+	}
+	if all == nil { // the checks say better what is wrong
+		all = s.askToCheck(ctx, image, call)
+	}
+	for _, c := range all {
+		if c.Error != nil {
+			return all, fmt.Errorf("broker %d cannot use the store: %w", c.Broker, c.Error)
+		}
+	}
+	return all, failed
+}
+
+func (s *Service) askToCheck(ctx context.Context, image *meta.Image, call backup.Call) (all []backup.Checked) {
 	members := map[kafka.BrokerID]*meta.Broker{}
 	for _, b := range image.Brokers() {
 		members[b.ID] = b
@@ -165,7 +195,7 @@ func (s *Service) check(ctx context.Context, image *meta.Image, id string) (all 
 	sideBySide(members, func(to kafka.BrokerID, b *meta.Broker) {
 		checked := backup.Checked{Broker: to, Warnings: []string{"it is down, and was not asked; check again when it is back"}}
 		if !b.Fenced {
-			answer := s.call(ctx, to, backup.Call{Kind: backup.CheckHere, Choice: backup.Choice{Archive: id}})
+			answer := s.call(ctx, to, call)
 			if checked = (backup.Checked{Broker: to, Error: answer.Error}); len(answer.Checks) == 1 {
 				checked = answer.Checks[0]
 			}
@@ -175,16 +205,11 @@ func (s *Service) check(ctx context.Context, image *meta.Image, id string) (all 
 		all = append(all, checked)
 	})
 	slices.SortFunc(all, func(x, y backup.Checked) int { return cmp.Compare(x.Broker, y.Broker) })
-	for _, c := range all {
-		if c.Error != nil {
-			return all, fmt.Errorf("broker %d cannot use the store: %w", c.Broker, c.Error)
-		}
-	}
-	return all, nil
+	return all
 }
 
 // checkHere only reads a store in which no archive is named.
-func (s *Service) checkHere(ctx context.Context, id string) backup.Checked {
+func (s *Service) checkHere(ctx context.Context, id, witness string) backup.Checked {
 	ctx, cancel := s.within(ctx, checkLimit)
 	defer cancel()
 	settings, _ := s.o.Stores.Config.Archive.Store("")
@@ -196,6 +221,9 @@ func (s *Service) checkHere(ctx context.Context, id string) backup.Checked {
 		_, err = archive.All(ctx, a.Store)
 	default:
 		err = a.Check(ctx, s.o.Env.Rand)
+	}
+	if err == nil && witness != "" {
+		err = a.FindWitness(ctx, witness)
 	}
 	if checked.Error = objects.ErrorOf(err); err == nil {
 		checked.Warnings = a.Store.(objects.Warner).Warnings(ctx)

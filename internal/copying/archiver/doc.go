@@ -22,6 +22,7 @@
 //	sweeper.go   a leader deletes, and looks for missing objects
 //	keeper.go    the controller's turn: ownership, expiry, purged topics
 //	point.go     making one
+//	readback.go  its manifests are in the controller's store
 //	groups.go    its offsets
 //	body.go      its topics, settings and users
 //	claim.go     archive init, claim and check

@@ -26,6 +26,7 @@ type keeper struct {
 	claim    controller.Claim // zero while it is not the controller of an owner
 	failedAt time.Time        // its last point
 	expiry   expiry
+	found    readBack
 
 	mu     sync.Mutex
 	watch  backup.Watch
@@ -78,7 +79,7 @@ func (k *keeper) look(ctx context.Context) {
 		claim = controller.ClaimOf(image.Archive())
 	}
 	if claim != k.claim {
-		k.claim, k.failedAt, k.expiry = claim, time.Time{}, expiry{}
+		k.claim, k.failedAt, k.expiry, k.found = claim, time.Time{}, expiry{}, nil
 		k.note(func() { k.watch, k.pointTrouble, k.expiryTrouble = backup.Watch{}, nil, nil })
 	}
 	if claim == (controller.Claim{}) {

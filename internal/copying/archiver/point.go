@@ -44,9 +44,12 @@ var errDeposed = refuse("broker is no longer the active controller")
 func (k *keeper) makePoint(ctx context.Context, a archive.Archive) (*catalog.Point, error) {
 	k.note(func() { k.began = k.s.now() })
 	point := &catalog.Point{Head: catalog.Head{Began: k.s.stamp()}}
-	_, first, err := k.roll(ctx)
+	roll, first, err := k.roll(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if hasLostNewest(roll, first) {
+		k.found = nil
 	}
 	m := making{k: k, s: k.s, number: first.Archive().NextPoint, settled: map[kafka.TopicIDPartition]catalog.Partition{}}
 	starts := m.noteStarts(ctx, first)
@@ -61,7 +64,7 @@ func (k *keeper) makePoint(ctx context.Context, a archive.Archive) (*catalog.Poi
 	for id := range k.s.backedUp(listed) {
 		m.open[id] = &catalog.Cover{Before: first.Manifest(id), Start: starts[id]}
 	}
-	last, err := m.await(ctx)
+	last, err := m.awaitFound(ctx, a)
 	if err != nil {
 		return nil, err
 	}

@@ -48,6 +48,10 @@ func (s *Service) Outline(image *meta.Image) *backup.Outline {
 			o.CompleteAge = o.Age
 		}
 	}
+	if o.Kept == "" && o.Lacking > 0 && o.Exposure() > max(o.History, o.AgeMax()) {
+		o.Kept = "the last complete one stays until another is complete. Repair what the new ones lack, " +
+			"or give that topic archive.enable=false"
+	}
 	return o
 }
 

@@ -14,7 +14,7 @@ type Kind string
 // These only read a store. archive.Reader answers them, in a broker or without one.
 const (
 	List   Kind = "list"   // Choice.Store, Choice.Archive: Archives; and if one is chosen, Archive, Points, Conflict
-	Show   Kind = "show"   // Choice, Topics (none for all): Archive, Point, Topics
+	Show   Kind = "show"   // Choice, Topics (none for all): Archive, Point, Topics, Groups
 	Verify Kind = "verify" // Choice with its Point, Topics, Place: Verified, for some seconds' work
 )
 
@@ -35,7 +35,7 @@ const (
 	TellMarks  Kind = "marks"      // Number of the point, Metadata that it has to have: Marks, of all that it leads
 	TellGroups Kind = "groups"     // Number, a partition of __consumer_offsets: Groups
 	Reach      Kind = "reach"      // Number of the point, Wants
-	CheckHere  Kind = "check-here" // Choice.Archive: Checks
+	CheckHere  Kind = "check-here" // Choice.Archive, Witness: Checks
 	PointHere  Kind = "point-here" // as Point
 )
 
@@ -66,6 +66,7 @@ type Call struct {
 	Restore  Wish            `json:"restore,omitzero"`
 	Number   int64           `json:"number,omitzero"`
 	Metadata kafka.Offset    `json:"metadata,omitzero"`
+	Witness  string          `json:"witness,omitzero"` // an object that the sender has just stored
 	Wants    []Want          `json:"wants,omitzero"`
 }
 

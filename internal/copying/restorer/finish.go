@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"holdfast/internal/cluster/controller"
@@ -182,7 +183,7 @@ func groupsOf(point *archive.Chosen, x standing) (groups []source.Group) {
 
 // commit notes the groups that can never take their offsets, and fails for one that may later.
 func (s *Service) commit(ctx context.Context, r *meta.Restore, groups []source.Group, command *controller.EndRestore) error {
-	for _, m := range s.o.Mirrors.Answer(ctx, link.Call{Kind: link.MoveGroups, Link: r.Link(), Commits: groups}, nil).Moved {
+	for i, m := range s.o.Mirrors.Answer(ctx, link.Call{Kind: link.MoveGroups, Link: r.Link(), Commits: groups}, nil).Moved {
 		switch {
 		case m.Error == nil && len(m.Higher) > 0:
 			h := m.Higher[0]
@@ -192,10 +193,24 @@ func (s *Service) commit(ctx context.Context, r *meta.Restore, groups []source.G
 		case m.Error == nil:
 			command.Groups++
 		case m.Error.Cause == source.HasMembers, m.Error.Cause == source.Refused, command.Force:
-			command.Notes = append(command.Notes, fmt.Sprintf("group %.300q has not got its offsets: %s", m.Group, m.Error.Text))
+			command.Notes = append(command.Notes, fmt.Sprintf("group %.300q has not got its offsets: %s. It was at %s", m.Group, m.Error.Text,
+				offsetsText(groups[i].Commits)))
 		default:
 			return objects.Errorf(backup.Waits, "group %.300q cannot take its offsets yet: %s", m.Group, m.Error.Text)
 		}
 	}
 	return nil
+}
+
+// offsetsText has the first of them, for `group seek`.
+func offsetsText(commits []source.Commit) string {
+	const shown = 6
+	var parts []string
+	for _, c := range commits[:min(len(commits), shown)] {
+		parts = append(parts, fmt.Sprintf("%d in %s-%d", c.Offset, c.Topic, c.Partition))
+	}
+	if len(commits) > shown {
+		parts = append(parts, "and more, which `holdfast archive list --point POINT -O json` shows")
+	}
+	return strings.Join(parts, ", ")
 }

@@ -14,6 +14,7 @@ type Contents struct {
 	Archive string          `json:"archive"`
 	Point   catalog.Head    `json:"point"`
 	Topics  []catalog.Topic `json:"topics"`
+	Groups  []catalog.Group `json:"groups,omitzero"`
 }
 
 // Show reads the point that is meant: the topics of these names, or with none all.
@@ -25,7 +26,7 @@ func Show(ctx context.Context, from Source, choice backup.Choice, topics []strin
 	case a.Point == nil:
 		return Contents{}, errors.New("the broker has answered without a point")
 	}
-	return Contents{a.Archive, *a.Point, append([]catalog.Topic{}, a.Topics...)}, nil
+	return Contents{a.Archive, *a.Point, append([]catalog.Topic{}, a.Topics...), a.Groups}, nil
 }
 
 // Incomplete are such partitions, the first of each topic.

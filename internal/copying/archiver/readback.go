@@ -1,0 +1,91 @@
+package archiver
+
+import (
+	"context"
+	"slices"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/protocol/kafka"
+)
+
+// readBack are the versions of the manifests that the controller has found in its store. A leader may write to a copy of that, as
+// on a stale mount, or the store may have been put back from a snapshot. Each upload reads the manifest before, so one that is
+// there has its chunks there.
+type readBack map[kafka.TopicIDPartition]int64
+
+// hasLostNewest reports whether the store is older than the metadata.
+func hasLostNewest(roll catalog.Roll, image *meta.Image) bool {
+	newest := newestStored(image)
+	return newest != nil && !slices.Contains(roll.Points, newest.ID)
+}
+
+// awaitFound is await, and has what the store lacks uploaded anew. If that is lacking again, the partition is incomplete.
+func (m *making) awaitFound(ctx context.Context, a archive.Archive) (last *meta.Image, err error) {
+	covers := m.open
+	for _, isLast := range []bool{false, true} {
+		m.open = map[kafka.TopicIDPartition]*catalog.Cover{}
+		for id, c := range covers {
+			if _, is := m.settled[id]; !is {
+				m.open[id] = c
+			}
+		}
+		if last, err = m.await(ctx); err != nil {
+			return nil, err
+		}
+		damaged, err := m.readBack(ctx, a)
+		if err != nil || len(damaged) == 0 {
+			return last, err
+		}
+		for id, why := range damaged {
+			p := m.settled[id]
+			m.settled[id] = catalog.Partition{From: p.From, To: p.From, Version: p.Version, Manifest: p.Manifest,
+				Lacks: "the controller does not find its backup; do all brokers have the same store? " + why.Error()}
+		}
+		if !isLast {
+			err = m.distrust(ctx, damaged)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return last, nil
+}
+
+// readBack returns the partitions whose manifests are missing or corrupt. An idle one costs no call.
+func (m *making) readBack(ctx context.Context, a archive.Archive) (map[kafka.TopicIDPartition]error, error) {
+	unread, found := map[kafka.TopicIDPartition]catalog.Object{}, readBack{}
+	for id, p := range m.settled {
+		if found[id] = p.Version; p.Manifest.Name != "" && m.k.found[id] != p.Version {
+			unread[id] = p.Manifest
+		}
+	}
+	damaged, err := a.FindManifests(ctx, unread)
+	if err != nil {
+		return nil, err
+	}
+	for id := range damaged {
+		delete(found, id)
+	}
+	m.k.found = found
+	return damaged, nil
+}
+
+// distrust opens the partitions again.
+func (m *making) distrust(ctx context.Context, damaged map[kafka.TopicIDPartition]error) error {
+	var all []controller.ManifestVersion
+	for id := range damaged {
+		all = append(all, controller.ManifestVersion{ID: id, Version: m.settled[id].Version})
+		delete(m.settled, id)
+	}
+	m.s.o.Log.Error("the store lacks the backups of partitions, which are uploaded anew; earlier points may not restore them",
+		"partitions", len(all), "error", damaged[all[0].ID])
+	for some := range slices.Chunk(all, controller.ArchiveStep) {
+		if err := m.s.submit(ctx, controller.DistrustManifests{Claim: m.k.claim, Manifests: some}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
