@@ -545,3 +545,17 @@ func TestArchive_TheLastCompletePointStays(t *testing.T) {
 		v.awaitNoTrouble()
 	})
 }
+
+func TestArchive_ATroubleEndsWithNothingLeftToUpload(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1, config.ArchiveIntervalKey, "10000", config.DeletedKeptForKey, "0")
+		v.topic("orders", 1)
+		heal := v.store.Inject(vfs.Fault{Op: vfs.OpWrite, Path: "*.chunk.tmp", Err: vfs.ErrNoSpace})
+		v.produce(v.admin, "orders", 0, 0, 3)
+		v.awaitTrouble(objects.Full, backups.Warning)
+		_, err := kadm.NewClient(v.admin).DeleteTopic(t.Context(), "orders")
+		v.must(err)
+		heal()
+		v.awaitNoTrouble()
+	})
+}

@@ -115,6 +115,9 @@ func (u *uploader) look(ctx context.Context, group *sync.WaitGroup) {
 	image, began := u.s.o.Quorum.Image(), u.s.now()
 	wanted, others := u.due(image)
 	defer u.s.wait(ctx, 20*u.s.now().Sub(began), nil) // each accepted manifest asks for a look, and that goes over all partitions
+	if len(wanted)+len(others) == 0 && u.isIdle() { // the partition whose upload has failed may have another leader by now
+		u.s.reach.work()
+	}
 	for _, id := range append(wanted, others...) {
 		if _, works := u.s.reach.archive(image.Archive().ID); !works {
 			return
@@ -159,6 +162,18 @@ func unless(now, met catalog.Want) catalog.Want {
 		return catalog.Want{}
 	}
 	return now
+}
+
+// isIdle reports whether no upload runs, or has failed and is to be tried again.
+func (u *uploader) isIdle() bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, c := range u.courses {
+		if c.isBusy || !c.retryAt.IsZero() {
+			return false
+		}
+	}
+	return true
 }
 
 func (u *uploader) forgetOthers(image *meta.Image) {

@@ -193,8 +193,8 @@ func (s *Service) commit(ctx context.Context, r *meta.Restore, groups []source.G
 		case m.Error == nil:
 			command.Groups++
 		case m.Error.Cause == source.HasMembers, m.Error.Cause == source.Refused, command.Force:
-			command.Notes = append(command.Notes, fmt.Sprintf("group %.300q has not got its offsets: %s. It was at %s", m.Group, m.Error.Text,
-				offsetsText(groups[i].Commits)))
+			command.Notes = append(command.Notes, fmt.Sprintf("group %.300q has not got its offsets: %s. It was at %s", m.Group,
+				m.Error.Text, offsetsText(groups[i].Commits)))
 		default:
 			return objects.Errorf(backup.Waits, "group %.300q cannot take its offsets yet: %s", m.Group, m.Error.Text)
 		}
