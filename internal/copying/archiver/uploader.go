@@ -115,7 +115,7 @@ func (u *uploader) look(ctx context.Context, group *sync.WaitGroup) {
 	image, began := u.s.o.Quorum.Image(), u.s.now()
 	wanted, others := u.due(image)
 	defer u.s.wait(ctx, 20*u.s.now().Sub(began), nil) // each accepted manifest asks for a look, and that goes over all partitions
-	if len(wanted)+len(others) == 0 && u.isIdle() { // the partition whose upload has failed may have another leader by now
+	if len(wanted)+len(others) == 0 && u.isIdle() {   // the partition whose upload has failed may have another leader by now
 		u.s.reach.work()
 	}
 	for _, id := range append(wanted, others...) {
