@@ -200,41 +200,69 @@ func FuzzShareGroupHeartbeatResponse(f *testing.F) {
 }
 func FuzzShareGroupDescribeRequest(f *testing.F)  { fuzzMessage(f, NewRequest(KeyShareGroupDescribe)) }
 func FuzzShareGroupDescribeResponse(f *testing.F) { fuzzMessage(f, NewResponse(KeyShareGroupDescribe)) }
-func FuzzBrokerHelloRequest(f *testing.F)         { fuzzMessage(f, NewRequest(KeyBrokerHello)) }
-func FuzzBrokerHelloResponse(f *testing.F)        { fuzzMessage(f, NewResponse(KeyBrokerHello)) }
-func FuzzBrokerProofRequest(f *testing.F)         { fuzzMessage(f, NewRequest(KeyBrokerProof)) }
-func FuzzBrokerProofResponse(f *testing.F)        { fuzzMessage(f, NewResponse(KeyBrokerProof)) }
-func FuzzFoundingProbeRequest(f *testing.F)       { fuzzMessage(f, NewRequest(KeyFoundingProbe)) }
-func FuzzFoundingProbeResponse(f *testing.F)      { fuzzMessage(f, NewResponse(KeyFoundingProbe)) }
-func FuzzRaftMessagesRequest(f *testing.F)        { fuzzMessage(f, NewRequest(KeyRaftMessages)) }
-func FuzzRaftMessagesResponse(f *testing.F)       { fuzzMessage(f, NewResponse(KeyRaftMessages)) }
-func FuzzSubmitCommandRequest(f *testing.F)       { fuzzMessage(f, NewRequest(KeySubmitCommand)) }
-func FuzzSubmitCommandResponse(f *testing.F)      { fuzzMessage(f, NewResponse(KeySubmitCommand)) }
-func FuzzPullMetadataRequest(f *testing.F)        { fuzzMessage(f, NewRequest(KeyPullMetadata)) }
-func FuzzPullMetadataResponse(f *testing.F)       { fuzzMessage(f, NewResponse(KeyPullMetadata)) }
-func FuzzReplicaProgressRequest(f *testing.F)     { fuzzMessage(f, NewRequest(KeyReplicaProgress)) }
-func FuzzReplicaProgressResponse(f *testing.F)    { fuzzMessage(f, NewResponse(KeyReplicaProgress)) }
-func FuzzReportHeartbeatRequest(f *testing.F)     { fuzzMessage(f, NewRequest(KeyReportHeartbeat)) }
-func FuzzReportHeartbeatResponse(f *testing.F)    { fuzzMessage(f, NewResponse(KeyReportHeartbeat)) }
-func FuzzReportDeadRequest(f *testing.F)          { fuzzMessage(f, NewRequest(KeyReportDead)) }
-func FuzzReportDeadResponse(f *testing.F)         { fuzzMessage(f, NewResponse(KeyReportDead)) }
-func FuzzReplicaLogsRequest(f *testing.F)         { fuzzMessage(f, NewRequest(KeyReplicaLogs)) }
-func FuzzReplicaLogsResponse(f *testing.F)        { fuzzMessage(f, NewResponse(KeyReplicaLogs)) }
-func FuzzReportUsageRequest(f *testing.F)         { fuzzMessage(f, NewRequest(KeyReportUsage)) }
-func FuzzReportUsageResponse(f *testing.F)        { fuzzMessage(f, NewResponse(KeyReportUsage)) }
-func FuzzWriteMarkersRequest(f *testing.F)        { fuzzMessage(f, NewRequest(KeyWriteMarkers)) }
-func FuzzWriteMarkersResponse(f *testing.F)       { fuzzMessage(f, NewResponse(KeyWriteMarkers)) }
-func FuzzVerifyTransactionRequest(f *testing.F)   { fuzzMessage(f, NewRequest(KeyVerifyTransaction)) }
-func FuzzVerifyTransactionResponse(f *testing.F)  { fuzzMessage(f, NewResponse(KeyVerifyTransaction)) }
-func FuzzFindTransactionsRequest(f *testing.F)    { fuzzMessage(f, NewRequest(KeyFindTransactions)) }
-func FuzzFindTransactionsResponse(f *testing.F)   { fuzzMessage(f, NewResponse(KeyFindTransactions)) }
-func FuzzBeginPushesRequest(f *testing.F)         { fuzzMessage(f, NewRequest(KeyBeginPushes)) }
-func FuzzBeginPushesResponse(f *testing.F)        { fuzzMessage(f, NewResponse(KeyBeginPushes)) }
-func FuzzFindPositionsRequest(f *testing.F)       { fuzzMessage(f, NewRequest(KeyFindPositions)) }
-func FuzzFindPositionsResponse(f *testing.F)      { fuzzMessage(f, NewResponse(KeyFindPositions)) }
-func FuzzFindStartsRequest(f *testing.F)          { fuzzMessage(f, NewRequest(KeyFindStarts)) }
-func FuzzFindStartsResponse(f *testing.F)         { fuzzMessage(f, NewResponse(KeyFindStarts)) }
-func FuzzTellRemovalsRequest(f *testing.F)        { fuzzMessage(f, NewRequest(KeyTellRemovals)) }
-func FuzzTellRemovalsResponse(f *testing.F)       { fuzzMessage(f, NewResponse(KeyTellRemovals)) }
-func FuzzFindRestsRequest(f *testing.F)           { fuzzMessage(f, NewRequest(KeyFindRests)) }
-func FuzzFindRestsResponse(f *testing.F)          { fuzzMessage(f, NewResponse(KeyFindRests)) }
+func FuzzShareFetchRequest(f *testing.F)          { fuzzMessage(f, NewRequest(KeyShareFetch)) }
+func FuzzShareFetchResponse(f *testing.F)         { fuzzMessage(f, NewResponse(KeyShareFetch)) }
+func FuzzShareAcknowledgeRequest(f *testing.F)    { fuzzMessage(f, NewRequest(KeyShareAcknowledge)) }
+func FuzzShareAcknowledgeResponse(f *testing.F)   { fuzzMessage(f, NewResponse(KeyShareAcknowledge)) }
+func FuzzDescribeShareGroupOffsetsRequest(f *testing.F) {
+	fuzzMessage(f, NewRequest(KeyDescribeShareGroupOffsets))
+}
+func FuzzDescribeShareGroupOffsetsResponse(f *testing.F) {
+	fuzzMessage(f, NewResponse(KeyDescribeShareGroupOffsets))
+}
+func FuzzAlterShareGroupOffsetsRequest(f *testing.F) {
+	fuzzMessage(f, NewRequest(KeyAlterShareGroupOffsets))
+}
+func FuzzAlterShareGroupOffsetsResponse(f *testing.F) {
+	fuzzMessage(f, NewResponse(KeyAlterShareGroupOffsets))
+}
+func FuzzDeleteShareGroupOffsetsRequest(f *testing.F) {
+	fuzzMessage(f, NewRequest(KeyDeleteShareGroupOffsets))
+}
+func FuzzDeleteShareGroupOffsetsResponse(f *testing.F) {
+	fuzzMessage(f, NewResponse(KeyDeleteShareGroupOffsets))
+}
+func FuzzBrokerHelloRequest(f *testing.F)        { fuzzMessage(f, NewRequest(KeyBrokerHello)) }
+func FuzzBrokerHelloResponse(f *testing.F)       { fuzzMessage(f, NewResponse(KeyBrokerHello)) }
+func FuzzBrokerProofRequest(f *testing.F)        { fuzzMessage(f, NewRequest(KeyBrokerProof)) }
+func FuzzBrokerProofResponse(f *testing.F)       { fuzzMessage(f, NewResponse(KeyBrokerProof)) }
+func FuzzFoundingProbeRequest(f *testing.F)      { fuzzMessage(f, NewRequest(KeyFoundingProbe)) }
+func FuzzFoundingProbeResponse(f *testing.F)     { fuzzMessage(f, NewResponse(KeyFoundingProbe)) }
+func FuzzRaftMessagesRequest(f *testing.F)       { fuzzMessage(f, NewRequest(KeyRaftMessages)) }
+func FuzzRaftMessagesResponse(f *testing.F)      { fuzzMessage(f, NewResponse(KeyRaftMessages)) }
+func FuzzSubmitCommandRequest(f *testing.F)      { fuzzMessage(f, NewRequest(KeySubmitCommand)) }
+func FuzzSubmitCommandResponse(f *testing.F)     { fuzzMessage(f, NewResponse(KeySubmitCommand)) }
+func FuzzPullMetadataRequest(f *testing.F)       { fuzzMessage(f, NewRequest(KeyPullMetadata)) }
+func FuzzPullMetadataResponse(f *testing.F)      { fuzzMessage(f, NewResponse(KeyPullMetadata)) }
+func FuzzReplicaProgressRequest(f *testing.F)    { fuzzMessage(f, NewRequest(KeyReplicaProgress)) }
+func FuzzReplicaProgressResponse(f *testing.F)   { fuzzMessage(f, NewResponse(KeyReplicaProgress)) }
+func FuzzReportHeartbeatRequest(f *testing.F)    { fuzzMessage(f, NewRequest(KeyReportHeartbeat)) }
+func FuzzReportHeartbeatResponse(f *testing.F)   { fuzzMessage(f, NewResponse(KeyReportHeartbeat)) }
+func FuzzReportDeadRequest(f *testing.F)         { fuzzMessage(f, NewRequest(KeyReportDead)) }
+func FuzzReportDeadResponse(f *testing.F)        { fuzzMessage(f, NewResponse(KeyReportDead)) }
+func FuzzReplicaLogsRequest(f *testing.F)        { fuzzMessage(f, NewRequest(KeyReplicaLogs)) }
+func FuzzReplicaLogsResponse(f *testing.F)       { fuzzMessage(f, NewResponse(KeyReplicaLogs)) }
+func FuzzReportUsageRequest(f *testing.F)        { fuzzMessage(f, NewRequest(KeyReportUsage)) }
+func FuzzReportUsageResponse(f *testing.F)       { fuzzMessage(f, NewResponse(KeyReportUsage)) }
+func FuzzWriteMarkersRequest(f *testing.F)       { fuzzMessage(f, NewRequest(KeyWriteMarkers)) }
+func FuzzWriteMarkersResponse(f *testing.F)      { fuzzMessage(f, NewResponse(KeyWriteMarkers)) }
+func FuzzVerifyTransactionRequest(f *testing.F)  { fuzzMessage(f, NewRequest(KeyVerifyTransaction)) }
+func FuzzVerifyTransactionResponse(f *testing.F) { fuzzMessage(f, NewResponse(KeyVerifyTransaction)) }
+func FuzzFindTransactionsRequest(f *testing.F)   { fuzzMessage(f, NewRequest(KeyFindTransactions)) }
+func FuzzFindTransactionsResponse(f *testing.F)  { fuzzMessage(f, NewResponse(KeyFindTransactions)) }
+func FuzzBeginPushesRequest(f *testing.F)        { fuzzMessage(f, NewRequest(KeyBeginPushes)) }
+func FuzzBeginPushesResponse(f *testing.F)       { fuzzMessage(f, NewResponse(KeyBeginPushes)) }
+func FuzzFindPositionsRequest(f *testing.F)      { fuzzMessage(f, NewRequest(KeyFindPositions)) }
+func FuzzFindPositionsResponse(f *testing.F)     { fuzzMessage(f, NewResponse(KeyFindPositions)) }
+func FuzzFindStartsRequest(f *testing.F)         { fuzzMessage(f, NewRequest(KeyFindStarts)) }
+func FuzzFindStartsResponse(f *testing.F)        { fuzzMessage(f, NewResponse(KeyFindStarts)) }
+func FuzzTellRemovalsRequest(f *testing.F)       { fuzzMessage(f, NewRequest(KeyTellRemovals)) }
+func FuzzTellRemovalsResponse(f *testing.F)      { fuzzMessage(f, NewResponse(KeyTellRemovals)) }
+func FuzzFindRestsRequest(f *testing.F)          { fuzzMessage(f, NewRequest(KeyFindRests)) }
+func FuzzFindRestsResponse(f *testing.F)         { fuzzMessage(f, NewResponse(KeyFindRests)) }
+func FuzzStoreQueuesRequest(f *testing.F)        { fuzzMessage(f, NewRequest(KeyStoreQueues)) }
+func FuzzStoreQueuesResponse(f *testing.F)       { fuzzMessage(f, NewResponse(KeyStoreQueues)) }
+func FuzzWriteLettersRequest(f *testing.F)       { fuzzMessage(f, NewRequest(KeyWriteLetters)) }
+func FuzzWriteLettersResponse(f *testing.F)      { fuzzMessage(f, NewResponse(KeyWriteLetters)) }
+func FuzzMeasureQueuesRequest(f *testing.F)      { fuzzMessage(f, NewRequest(KeyMeasureQueues)) }
+func FuzzMeasureQueuesResponse(f *testing.F)     { fuzzMessage(f, NewResponse(KeyMeasureQueues)) }

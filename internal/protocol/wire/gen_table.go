@@ -183,8 +183,8 @@ var apis = [...]API{
 	75: {Key: KeyDescribeTopicPartitions, Name: "DescribeTopicPartitions", MaxVersion: 0, FlexibleSince: 0, FrameCap: 6684672, DecodeFactor: 10},
 	76: {Key: KeyShareGroupHeartbeat, Name: "ShareGroupHeartbeat", MaxVersion: 1, FlexibleSince: 0, FrameCap: 3342336, DecodeFactor: 20},
 	77: {Key: KeyShareGroupDescribe, Name: "ShareGroupDescribe", MaxVersion: 1, FlexibleSince: 0, FrameCap: 3342336, DecodeFactor: 20},
-	78: {Key: KeyShareFetch, Name: "ShareFetch", MaxVersion: 2, FlexibleSince: 0},
-	79: {Key: KeyShareAcknowledge, Name: "ShareAcknowledge", MaxVersion: 2, FlexibleSince: 0},
+	78: {Key: KeyShareFetch, Name: "ShareFetch", MaxVersion: 2, FlexibleSince: 0, FrameCap: 9568256, DecodeFactor: 7},
+	79: {Key: KeyShareAcknowledge, Name: "ShareAcknowledge", MaxVersion: 2, FlexibleSince: 0, FrameCap: 9568256, DecodeFactor: 7},
 	80: {Key: KeyAddRaftVoter, Name: "AddRaftVoter", MaxVersion: 1, FlexibleSince: 0},
 	81: {Key: KeyRemoveRaftVoter, Name: "RemoveRaftVoter", MaxVersion: 0, FlexibleSince: 0},
 	82: {Key: KeyUpdateRaftVoter, Name: "UpdateRaftVoter", MaxVersion: 0, FlexibleSince: 0},
@@ -195,9 +195,9 @@ var apis = [...]API{
 	87: {Key: KeyReadShareGroupStateSummary, Name: "ReadShareGroupStateSummary", MaxVersion: 1, FlexibleSince: 0},
 	88: {Key: KeyStreamsGroupHeartbeat, Name: "StreamsGroupHeartbeat", MaxVersion: 0, FlexibleSince: 0},
 	89: {Key: KeyStreamsGroupDescribe, Name: "StreamsGroupDescribe", MaxVersion: 0, FlexibleSince: 0},
-	90: {Key: KeyDescribeShareGroupOffsets, Name: "DescribeShareGroupOffsets", MaxVersion: 1, FlexibleSince: 0},
-	91: {Key: KeyAlterShareGroupOffsets, Name: "AlterShareGroupOffsets", MaxVersion: 0, FlexibleSince: 0},
-	92: {Key: KeyDeleteShareGroupOffsets, Name: "DeleteShareGroupOffsets", MaxVersion: 0, FlexibleSince: 0},
+	90: {Key: KeyDescribeShareGroupOffsets, Name: "DescribeShareGroupOffsets", MaxVersion: 1, FlexibleSince: 0, FrameCap: 3932160, DecodeFactor: 17},
+	91: {Key: KeyAlterShareGroupOffsets, Name: "AlterShareGroupOffsets", MaxVersion: 0, FlexibleSince: 0, FrameCap: 3932160, DecodeFactor: 17},
+	92: {Key: KeyDeleteShareGroupOffsets, Name: "DeleteShareGroupOffsets", MaxVersion: 0, FlexibleSince: 0, FrameCap: 6684672, DecodeFactor: 10},
 	93: {Key: KeyStreamsGroupTopologyDescriptionUpdate, Name: "StreamsGroupTopologyDescriptionUpdate", MaxVersion: 0, FlexibleSince: 0},
 	94: {Key: KeyUnregisterController, Name: "UnregisterController", MaxVersion: 0, FlexibleSince: 0},
 }
@@ -267,6 +267,11 @@ var apiMakers = [...]maker{
 	75: {freshRequest[DescribeTopicPartitionsRequest], freshResponse[DescribeTopicPartitionsResponse]},
 	76: {freshRequest[ShareGroupHeartbeatRequest], freshResponse[ShareGroupHeartbeatResponse]},
 	77: {freshRequest[ShareGroupDescribeRequest], freshResponse[ShareGroupDescribeResponse]},
+	78: {freshRequest[ShareFetchRequest], freshResponse[ShareFetchResponse]},
+	79: {freshRequest[ShareAcknowledgeRequest], freshResponse[ShareAcknowledgeResponse]},
+	90: {freshRequest[DescribeShareGroupOffsetsRequest], freshResponse[DescribeShareGroupOffsetsResponse]},
+	91: {freshRequest[AlterShareGroupOffsetsRequest], freshResponse[AlterShareGroupOffsetsResponse]},
+	92: {freshRequest[DeleteShareGroupOffsetsRequest], freshResponse[DeleteShareGroupOffsetsResponse]},
 }
 
 // PrivateFirst is the first key that brokers speak among themselves only.
@@ -293,6 +298,9 @@ const (
 	KeyFindStarts        kafka.APIKey = 30016
 	KeyTellRemovals      kafka.APIKey = 30017
 	KeyFindRests         kafka.APIKey = 30018
+	KeyStoreQueues       kafka.APIKey = 30019
+	KeyWriteLetters      kafka.APIKey = 30020
+	KeyMeasureQueues     kafka.APIKey = 30021
 )
 
 // private is indexed by key minus PrivateFirst.
@@ -316,6 +324,9 @@ var private = [...]API{
 	16: {Key: KeyFindStarts, Name: "FindStarts", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 2},
 	17: {Key: KeyTellRemovals, Name: "TellRemovals", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 2},
 	18: {Key: KeyFindRests, Name: "FindRests", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 2},
+	19: {Key: KeyStoreQueues, Name: "StoreQueues", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 3},
+	20: {Key: KeyWriteLetters, Name: "WriteLetters", MaxVersion: 0, FlexibleSince: 0, FrameCap: 104857600, DecodeFactor: 1},
+	21: {Key: KeyMeasureQueues, Name: "MeasureQueues", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 4},
 }
 
 // privateMakers is indexed as private.
@@ -339,4 +350,7 @@ var privateMakers = [...]maker{
 	16: {freshRequest[FindStartsRequest], freshResponse[FindStartsResponse]},
 	17: {freshRequest[TellRemovalsRequest], freshResponse[TellRemovalsResponse]},
 	18: {freshRequest[FindRestsRequest], freshResponse[FindRestsResponse]},
+	19: {freshRequest[StoreQueuesRequest], freshResponse[StoreQueuesResponse]},
+	20: {freshRequest[WriteLettersRequest], freshResponse[WriteLettersResponse]},
+	21: {freshRequest[MeasureQueuesRequest], freshResponse[MeasureQueuesResponse]},
 }

@@ -1,0 +1,14 @@
+package wire
+
+// QueueTrouble is why a share-partition does not get on. It is QueueFigures.Trouble.
+type QueueTrouble int8
+
+// The troubles.
+const (
+	NoTrouble      QueueTrouble = iota
+	StateUnstored               // its state cannot be loaded or written, so nothing is delivered
+	LettersRefused              // its dead letters cannot be written, so these records stay unfinished
+)
+
+// Lag is how many offsets are unfinished (KIP-1226).
+func (f *QueueFigures) Lag() int64 { return f.Waiting + f.InFlight + f.Archiving }
