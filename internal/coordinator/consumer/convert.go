@@ -40,7 +40,7 @@ func FromClassic(s *Step, name string, from Classic) (*Group, *Refusal) {
 		g.unlink(m)
 		m.revoking, m.seq = grantsOf(leaving, g.epoch), s.Seq
 		g.restore(s, m)
-		s.write(g.changes(nil, m)...)
+		s.Write(g.changes(nil, m)...)
 	}
 	if s.Room < 0 {
 		return nil, stillClassic("its members do not fit into one write; raise max.message.bytes of __consumer_offsets")

@@ -145,7 +145,7 @@ func (g *Group) nextEpoch(s *Step) int32 {
 func (g *Group) setEpoch(s *Step, epoch int32) {
 	if epoch != g.epoch {
 		g.epoch = epoch
-		s.write(g.record())
+		s.Write(g.record())
 	}
 }
 
@@ -184,7 +184,7 @@ func (g *Group) remove(s *Step, m *member) bool {
 	if sizeOf(records)+sizeOf([]effect.Record{g.record()}) > s.Room {
 		return false
 	}
-	s.write(records...)
+	s.Write(records...)
 	g.unlink(m)
 	if len(g.members) > 0 {
 		g.changed(s)
@@ -194,7 +194,7 @@ func (g *Group) remove(s *Step, m *member) bool {
 	g.assignmentEpoch, g.emptySince = g.epoch, s.Wall
 	g.plan.version++
 	g.plan.matched = nil
-	s.write(g.record())
+	s.Write(g.record())
 	return true
 }
 

@@ -68,18 +68,18 @@ func (g *Group) join(s *Step, r *Request) (*member, *Refusal) {
 // leave removes m, or keeps the partitions of a static member for its next run.
 func (g *Group) leave(s *Step, m *member, epoch int32) *Refusal {
 	if !s.Writable {
-		return unwritable()
+		return Unwritable()
 	}
 	if epoch == epochLeave {
 		if !g.remove(s, m) {
-			return unwritable()
+			return Unwritable()
 		}
 		return nil
 	}
 	next := *m
 	next.away, next.revoking, next.revokeBy = true, nil, 0
 	if m.away { // the reply was lost, and this one must wait for a record too
-		s.write(g.name.holdingRecord(m.id, &m.holding))
+		s.Write(g.name.holdingRecord(m.id, &m.holding))
 	}
 	_, no := g.store(s, m, next)
 	return no
@@ -106,9 +106,9 @@ func (g *Group) beat(s *Step, m *member, r *Request) *Refusal {
 	case !s.Writable && g.Plants(mutantFalseSuccess):
 	case !s.Writable && len(m.revoking) > 0 && r.report.releases(m):
 		g.deadlines.setRevokeBy(m, s.Now+kafka.Timestamp(m.rebalanceTimeout)) // it has done its part
-		return unwritable()
+		return Unwritable()
 	case !s.Writable && said:
-		return unwritable() // clients say it only once, unless they get an error
+		return Unwritable() // clients say it only once, unless they get an error
 	case s.Writable && (said || m.behind || m.epoch != g.assignmentEpoch && !g.isPending()):
 		if no := g.move(s, m, p, heard, r.q.MemberEpoch); no != nil {
 			return no

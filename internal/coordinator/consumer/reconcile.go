@@ -56,7 +56,7 @@ func (g *Group) store(s *Step, m *member, next member) (*member, *Refusal) {
 	}
 	switch {
 	case len(records) > 0 && !s.Writable:
-		return nil, unwritable()
+		return nil, Unwritable()
 	case sizeOf(records)+sizeOf([]effect.Record{g.record()}) > s.Room:
 		return nil, refuse(kafka.ErrGroupMaxSizeReached, "the member's subscription and partitions take %d bytes, more than one write "+
 			"holds: subscribe to less, add members, or raise max.message.bytes of __consumer_offsets", sizeOf(records))
@@ -64,7 +64,7 @@ func (g *Group) store(s *Step, m *member, next member) (*member, *Refusal) {
 		return nil, refuse(kafka.ErrGroupMaxSizeReached, "the groups of this broker have reached their memory limit: try again later")
 	}
 	if len(records) > 0 {
-		s.write(records...)
+		s.Write(records...)
 		next.seq = s.Seq
 	}
 	if m == nil {

@@ -64,7 +64,8 @@ func sizeOf(records []effect.Record) (n int) {
 	return n
 }
 
-func (s *Step) write(records ...effect.Record) {
+// Write adds records to those of the step.
+func (s *Step) Write(records ...effect.Record) {
 	s.Records = append(s.Records, records...)
 	s.Room -= sizeOf(records)
 }
@@ -88,7 +89,8 @@ func refuse(code kafka.ErrorCode, format string, args ...any) *Refusal {
 	return &Refusal{Code: code, Why: fmt.Sprintf(format, args...)}
 }
 
-func unwritable() *Refusal {
+// Unwritable refuses a call that would write while the log has no room.
+func Unwritable() *Refusal {
 	return refuse(kafka.ErrCoordinatorNotAvailable, "the coordinator cannot write, for lack of disk space or of replicas: try again")
 }
 

@@ -34,6 +34,7 @@
 //	positions.go  where groups stand, for retention that waits
 //	missed.go   what groups have missed
 //	consumers.go  the requests of the consumer protocol
+//	shares.go   the requests of share groups, and of the leaders of their partitions
 //	assign.go   target assignments, computed outside the shard's lock
 //	metadata.go  topics, racks and rights, as assignments and offsets need them
 //	clean.go    what keeps the internal topic small

@@ -40,6 +40,7 @@ func (c *Coordinator) newGroups(s *shard) *groups {
 	}
 	m := &groups{c: c, shard: s}
 	settings.Surroundings, settings.Catalog = surroundings{m}, c.catalog
+	settings.Share = c.shareSettings
 	settings.Consumer = consumer.Settings{
 		MaxSize: b.ConsumerGroups.MaxSize, Assignors: b.ConsumerGroups.Assignors,
 		Upgrade: b.ConsumerGroups.Upgrade, Downgrade: b.ConsumerGroups.Downgrade,
@@ -83,6 +84,7 @@ func (m *groups) dropped() { m.count(group.Weight{}) }
 // another id. Those of a deleted topic stay until it is purged, unless they have no id.
 func (m *groups) forgetTopics(now kafka.Timestamp) group.Effects {
 	image := m.c.o.Image()
+	m.Shares().TopicsGone(now, func(id kafka.TopicID) bool { return image.TopicByID(id) == nil })
 	gone := slices.DeleteFunc(m.Topics(), func(t group.TopicRef) bool {
 		return image.TopicByID(t.ID) != nil || t.ID.IsZero() && image.TopicByName(t.Name) != nil
 	})

@@ -81,6 +81,10 @@ func (d delegation) end() {
 // Heartbeat handles ConsumerGroupHeartbeat. It makes the group if there is none, and converts a classic one.
 func (c *Consumers) Heartbeat(now kafka.Timestamp, call CallID, r *consumer.Request) Effects {
 	o := c.m.begin(now)
+	if o.shares.owns(r.Group()) {
+		o.reply(call, RefusedHeartbeat(&consumer.Refusal{Code: kafka.ErrGroupIDNotFound, Why: notConsumer(r.Group())}))
+		return o.finish()
+	}
 	g := o.groups[r.Group()]
 	if g == nil {
 		g = o.newGroup(r.Group())
@@ -181,15 +185,17 @@ func (c *Consumers) Reconsider(now kafka.Timestamp, topics []string) Effects {
 func (c *Consumers) Describe(now kafka.Timestamp, name string) Read[wire.ConsumerGroupDescribeResponseGroup] {
 	answer := wire.ConsumerGroupDescribeResponseGroup{Group: name, ErrorCode: int16(kafka.ErrGroupIDNotFound)}
 	switch g := c.m.groups[name]; {
-	case g == nil:
+	case g == nil && !c.m.shares.owns(name):
 		answer.ErrorMessage = new(fmt.Sprintf("Group %s not found.", name))
-	case g.consumer == nil:
-		answer.ErrorMessage = new(fmt.Sprintf("Group %s is not a consumer group.", name))
+	case g == nil, g.consumer == nil:
+		answer.ErrorMessage = new(notConsumer(name))
 	default:
 		answer = g.consumer.Describe(c.step(name, now))
 	}
 	return Read[wire.ConsumerGroupDescribeResponseGroup]{After: c.m.seq, Value: answer}
 }
+
+func notConsumer(name string) string { return fmt.Sprintf("Group %s is not a consumer group.", name) }
 
 // apply replays a record that package consumer takes.
 func (c *Consumers) apply(record Record, written kafka.Timestamp) error {

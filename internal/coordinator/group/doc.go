@@ -118,6 +118,7 @@
 //	fetch.go         OffsetFetch
 //	reads.go         DescribeGroups, ListGroups
 //	consumers.go     groups of the consumer protocol
+//	shares.go        share groups
 //	migration.go     from one protocol to the other; classic members of such groups
 //	summary.go       what metrics show of a group
 //	tick.go          deadlines, retention, topics that are gone

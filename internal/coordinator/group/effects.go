@@ -45,6 +45,7 @@ const (
 	TopicDeleted   Cause = "topic deleted"
 	GroupDeleted   Cause = "group deleted"
 	OffsetsDeleted Cause = "offsets deleted"
+	OffsetsReset   Cause = "offsets reset" // of a share group, with its unfinished records
 )
 
 // Caller says who sent a request.

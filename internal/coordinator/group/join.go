@@ -62,6 +62,9 @@ func (o *operation) checkJoin(r *JoinRequest) kafka.ErrorCode {
 	if !validGroup(r.Group) {
 		return kafka.ErrInvalidGroupID
 	}
+	if o.shares.owns(r.Group) {
+		return kafka.ErrInconsistentGroupProtocol
+	}
 	session := kafka.Timestamp(r.SessionTimeoutMillis)
 	if session < millis(o.settings.MinSession) || session > millis(o.settings.MaxSession) {
 		return kafka.ErrInvalidSessionTimeout

@@ -29,6 +29,8 @@ type Settings struct {
 	// These two are for groups of the consumer protocol.
 	Consumer     consumer.Settings
 	Surroundings Surroundings
+	// Share gives the settings of a share group, which needs Surroundings too.
+	Share func(group string) ShareSettings
 }
 
 // LeastBatchBytes is room for any record that must always be possible: a
@@ -42,6 +44,7 @@ type Machine struct {
 	groups    map[string]*group
 	places    places
 	consumers Consumers
+	shares    Shares
 	timers    timers
 	seq       Seq // of the newest records
 	skipped   int
@@ -71,7 +74,7 @@ func New(settings Settings) *Machine {
 	}
 	m := &Machine{settings: settings, groups: map[string]*group{}, places: places{}, limit: NoLimit,
 		transactions: transactions{}, senders: map[kafka.ProducerID]sender{}, missed: newMissed()}
-	m.consumers.m = m
+	m.consumers.m, m.shares.m = m, m
 	return m
 }
 

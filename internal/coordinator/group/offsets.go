@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/share"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -53,6 +54,8 @@ func (o *operation) checkCommit(r *CommitRequest) (*group, kafka.ErrorCode) {
 	}
 	g := o.groups[r.Group]
 	switch {
+	case o.shares.owns(r.Group):
+		return nil, kafka.ErrGroupIDNotFound
 	case g == nil && r.Generation < 0:
 		return o.newGroup(r.Group), kafka.ErrNone
 	case g == nil && r.Version >= commitNamesMissing:
@@ -249,6 +252,8 @@ func (m *Machine) DeleteGroup(now kafka.Timestamp, call CallID, name string) Eff
 	code := kafka.ErrGroupIDNotFound
 	if g := m.groups[name]; g != nil {
 		code = o.deleteGroup(g)
+	} else if m.shares.owns(name) {
+		m.shares.run(o, func(s *share.Step) { code = m.shares.table.Delete(s, name) })
 	}
 	code = o.deleteMissed(name, code)
 	response := wire.NewDeleteGroupsResponse()

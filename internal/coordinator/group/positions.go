@@ -8,13 +8,19 @@ import (
 // Positions tells a leader how far a group has released its partitions. An offset counts only with the id of its topic.
 func (m *Machine) Positions(q *wire.FindPositionsRequestGroup) Read[wire.FindPositionsResponseGroup] {
 	g := m.groups[q.Group]
-	answer := wire.FindPositionsResponseGroup{Exists: g != nil}
-	if g == nil {
+	answer := wire.FindPositionsResponseGroup{Exists: g != nil || m.shares.owns(q.Group)}
+	if !answer.Exists {
 		return Read[wire.FindPositionsResponseGroup]{After: m.seq, Value: answer}
 	}
 	answer.Positions = make([]wire.FindPositionsResponseGroupPosition, len(q.Partitions))
 	for i, p := range q.Partitions {
-		c := g.position(p.TopicID, kafka.PartitionIndex(p.Partition))
+		id := kafka.TopicIDPartition{TopicID: p.TopicID, Partition: kafka.PartitionIndex(p.Partition)}
+		c := committed{offset: kafka.NoOffset, leaderEpoch: kafka.NoLeaderEpoch}
+		if g != nil {
+			c = g.position(id.TopicID, id.Partition)
+		} else if x, found := m.shares.table.State(q.Group, id); found {
+			c = committed{offset: x.Start, leaderEpoch: x.Epoch}
+		}
 		answer.Positions[i] = wire.FindPositionsResponseGroupPosition{Offset: int64(c.offset), LeaderEpoch: int32(c.leaderEpoch)}
 	}
 	return Read[wire.FindPositionsResponseGroup]{After: m.seq, Value: answer}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/coordinator/share"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -49,7 +50,7 @@ func (g *group) describe(to *wire.DescribeGroupsResponseGroup) {
 }
 
 // List handles ListGroups: the groups of this partition that pass both filters,
-// by name. Filters do not mind upper and lower case.
+// by name, and share groups last. Filters do not mind upper and lower case.
 func (m *Machine) List(r *wire.ListGroupsRequest) Read[[]wire.ListGroupsResponseGroup] {
 	groups := []wire.ListGroupsResponseGroup{}
 	types, states := filter(r.TypesFilter), filter(r.StatesFilter)
@@ -59,6 +60,12 @@ func (m *Machine) List(r *wire.ListGroupsRequest) Read[[]wire.ListGroupsResponse
 			groups = append(groups, wire.ListGroupsResponseGroup{
 				Group: name, ProtocolType: g.protocolType, GroupState: state, GroupType: kind,
 			})
+		}
+	}
+	for _, g := range m.shares.table.Summaries() {
+		if types(share.Kind) && states(g.State) {
+			groups = append(groups,
+				wire.ListGroupsResponseGroup{Group: g.Group, ProtocolType: share.Kind, GroupState: g.State, GroupType: share.Kind})
 		}
 	}
 	return Read[[]wire.ListGroupsResponseGroup]{After: m.seq, Value: groups}

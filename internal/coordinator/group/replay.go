@@ -7,6 +7,7 @@ import (
 
 	"holdfast/internal/coordinator/consumer"
 	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/share"
 	"holdfast/internal/platform/invariant"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -60,6 +61,9 @@ func (m *Machine) Replay(key, value []byte, timestamp kafka.Timestamp) error {
 	invariant.Check(!m.loaded, "group: replay after Loaded")
 	if consumer.Takes(key) {
 		return m.consumers.apply(Record{Key: key, Value: value}, timestamp)
+	}
+	if share.Takes(key) {
+		return m.shares.apply(Record{Key: key, Value: value})
 	}
 	if isMissedKey(key) {
 		return m.replayMissed(key, value)
@@ -176,6 +180,7 @@ func (m *Machine) Loaded(now kafka.Timestamp) Effects {
 	m.nextCheck = now + millis(m.settings.RetentionCheck)
 	o := m.begin(now)
 	m.consumers.load(o)
+	m.shares.load(now)
 	o.loadSenders()
 	for _, name := range m.names() {
 		g := m.groups[name]

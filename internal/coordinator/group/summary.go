@@ -42,6 +42,9 @@ func (m *Machine) Summaries(most int) (all []Summary, hidden int) {
 		}
 		all = append(all, s)
 	}
+	for _, g := range m.shares.table.Summaries() {
+		all = append(all, Summary{Group: g.Group, State: g.State, Members: g.Members})
+	}
 	return all, hidden
 }
 

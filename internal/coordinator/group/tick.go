@@ -24,6 +24,9 @@ func (m *Machine) Next() (deadline kafka.Timestamp, ok bool) {
 		sweepAt = m.noSweep
 	}
 	at, ok := m.timers.next()
+	if due, has := m.shares.table.Next(); has && (!ok || due < at) {
+		at, ok = due, true
+	}
 	if m.loaded && (!ok || sweepAt < at) {
 		return sweepAt, true
 	}
@@ -44,6 +47,7 @@ func (m *Machine) Tick(now kafka.Timestamp) Effects {
 	}
 	o.runSweep()
 	o.saveMissed()
+	m.shares.tick(o)
 	return o.finish()
 }
 

@@ -66,6 +66,8 @@ func (o *operation) checkTxnMember(r *CommitRequest) (*group, kafka.ErrorCode) {
 	}
 	g := o.groups[r.Group]
 	switch {
+	case o.shares.owns(r.Group):
+		return nil, kafka.ErrGroupIDNotFound
 	case g == nil && r.Generation < 0:
 		return o.newGroup(r.Group), kafka.ErrNone
 	case g == nil:

@@ -1,0 +1,87 @@
+package coord
+
+import (
+	"encoding/binary"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/coordinator/consumer"
+	"holdfast/internal/coordinator/group"
+	"holdfast/internal/coordinator/host"
+	"holdfast/internal/coordinator/share"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/purgatory"
+)
+
+func (c *Coordinator) shareSettings(name string) group.ShareSettings {
+	b := c.settings()
+	g := b.ShareGroupInForce(c.o.Image().Config(meta.GroupResource(name)))
+	return group.ShareSettings{Session: kafka.Timestamp(g.SessionTimeout.Milliseconds()),
+		Interval: kafka.Timestamp(g.HeartbeatInterval.Milliseconds()), MaxSize: b.ShareGroups.MaxSize}
+}
+
+// ShareHeartbeat handles a well-formed ShareGroupHeartbeat: *wire.ShareGroupHeartbeatResponse. The machine sees it even when the
+// log has no room, so that sessions go on.
+func (c *Coordinator) ShareHeartbeat(w *purgatory.Waiter, who consumer.Caller, q *wire.ShareGroupHeartbeatRequest) *Ticket {
+	return c.shardOf(q.GroupID).Call(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
+		return m.Shares().Heartbeat(now, id, who, q)
+	})
+}
+
+// StoreQueue handles one load or write of StoreQueues: wire.StoreQueuesResponseQueue.
+func (c *Coordinator) StoreQueue(w *purgatory.Waiter, q *wire.StoreQueuesRequestQueue) *Ticket {
+	var random [8]byte
+	if q.Number == 0 {
+		c.o.Rand.Read(random[:])
+	}
+	token := int64(binary.BigEndian.Uint64(random[:])) | 1 // 0 is nobody's
+	return c.shardOf(q.Group).CallWrite(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
+		return m.Shares().Store(now, id, q, token)
+	})
+}
+
+// ResetShares sets where share-partitions start: kafka.ErrorCode. The positions' epochs are filled in here. Where a partition
+// does not exist any more the caller has to look again: COORDINATOR_LOAD_IN_PROGRESS.
+func (c *Coordinator) ResetShares(w *purgatory.Waiter, name string, to []share.Position) *Ticket {
+	withEpochs := func() kafka.ErrorCode {
+		image := c.o.Image()
+		for i := range to {
+			p, found := image.Partition(to[i].TopicIDPartition)
+			if !found {
+				return kafka.ErrCoordinatorLoadInProgress
+			}
+			to[i].Epoch = p.LeaderEpoch
+		}
+		return kafka.ErrNone
+	}
+	return c.shardOf(name).CallWrite(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
+		return m.Shares().Reset(now, id, name, to)
+	}, withEpochs)
+}
+
+// DeleteShares handles DeleteShareGroupOffsets for topics, with their names: kafka.ErrorCode.
+func (c *Coordinator) DeleteShares(w *purgatory.Waiter, name string, topics map[kafka.TopicID]string) *Ticket {
+	return c.shardOf(name).CallWrite(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
+		return m.Shares().DeleteStates(now, id, name, topics)
+	})
+}
+
+// DescribeShares handles one group of ShareGroupDescribe: wire.ShareGroupDescribeResponseGroup.
+func (c *Coordinator) DescribeShares(w *purgatory.Waiter, name string) *Ticket {
+	return host.Read(c.shardOf(name), w, func(m *groups) group.Read[wire.ShareGroupDescribeResponseGroup] {
+		return m.Shares().Describe(name)
+	})
+}
+
+// ShareStates has the share-partitions of a group: []share.State.
+func (c *Coordinator) ShareStates(w *purgatory.Waiter, name string) *Ticket {
+	return host.Read(c.shardOf(name), w, func(m *groups) group.Read[[]share.State] { return m.Shares().States(name) })
+}
+
+// AllShareStates lists those of the groups that are coordinated here and loaded. They may not be committed yet.
+func (c *Coordinator) AllShareStates() (all []share.State) {
+	for _, s := range c.host.Shards() {
+		s.Look(func(m *groups) { all = append(all, m.Shares().AllStates().Value...) })
+	}
+	return all
+}

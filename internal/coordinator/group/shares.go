@@ -1,0 +1,174 @@
+package group
+
+import (
+	"fmt"
+
+	"holdfast/internal/coordinator/consumer"
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/share"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// ShareSettings are those of one share group.
+type ShareSettings struct {
+	Session, Interval kafka.Timestamp // in milliseconds
+	MaxSize           int
+}
+
+// Shares is the part of a machine for share groups (KIP-932). Package share decides about them. They have nothing in common with
+// other groups but the log, the memory limit, and that a name belongs to one group.
+type Shares struct {
+	m     *Machine
+	table share.Table
+}
+
+// Shares returns that part of the machine.
+func (m *Machine) Shares() *Shares { return &m.shares }
+
+// run makes one call of package share within an operation.
+func (c *Shares) run(o *operation, call func(s *share.Step)) {
+	s := &share.Step{Step: *o.consumers.step("", o.now), SpareStates: o.limit.Offsets - o.weight.Offsets}
+	s.Room = o.settings.MaxBatchBytes - o.bytes
+	before := c.table.Weight()
+	call(s)
+	c.reweigh(before)
+	for _, r := range s.Records {
+		o.record(r.Key, r.Value)
+	}
+	for _, x := range s.Removed {
+		topic := TopicRef{Name: o.standing(x.TopicID).Name, ID: x.TopicID}
+		removed := Removed{Of: RemovedOf{Group: x.Group, Topic: topic, Cause: shareCauses[x.Cause]}, Partition: x.Partition, Offset: x.Start}
+		o.effects.Actions = append(o.effects.Actions, effect.Action[Removed]{Value: removed})
+	}
+	if s.Crowded {
+		o.crowded++
+	}
+}
+
+var shareCauses = map[share.Cause]Cause{share.WasReset: OffsetsReset, share.StatesDeleted: OffsetsDeleted,
+	share.GroupDeleted: GroupDeleted, share.TopicDeleted: TopicDeleted}
+
+func (c *Shares) reweigh(before share.Weight) {
+	c.m.weight.Members += c.table.Weight().Members - before.Members
+	c.m.weight.Offsets += c.table.Weight().States - before.States
+}
+
+func (c *Shares) apply(record Record) error {
+	defer c.reweigh(c.table.Weight())
+	if err := c.table.Replay(record); err != nil {
+		return &CorruptionError{What: "record of a share group", Cause: err}
+	}
+	return nil
+}
+
+func (c *Shares) load(now kafka.Timestamp) {
+	c.table.Loaded(now, func(name string) kafka.Timestamp { return c.m.settings.Share(name).Session })
+}
+
+func (c *Shares) tick(o *operation) {
+	if due, ok := c.table.Next(); ok && due <= o.now {
+		c.run(o, c.table.Tick)
+	}
+}
+
+// owns reports whether a name is a share group's, so that no other kind of group may take it.
+func (c *Shares) owns(name string) bool { return c.table.Has(name) && c.m.groups[name] == nil }
+
+// isForeign reports whether a name is another kind of group's.
+func (c *Shares) isForeign(name string) bool { return !c.table.Has(name) && c.m.groups[name] != nil }
+
+func notShare(name string) string { return fmt.Sprintf("Group %s is not a share group.", name) }
+
+// replyAfter ends an operation whose one reply rests on these records only, and need not wait for later ones.
+func (o *operation) replyAfter(after Seq, call CallID, response any) Effects {
+	o.reply(call, response)
+	e := o.finish()
+	e.Replies[0].After = after
+	return e
+}
+
+// Heartbeat handles a well-formed ShareGroupHeartbeat: *wire.ShareGroupHeartbeatResponse.
+func (c *Shares) Heartbeat(now kafka.Timestamp, call CallID, who consumer.Caller, q *wire.ShareGroupHeartbeatRequest) Effects {
+	o := c.m.begin(now)
+	var (
+		response *wire.ShareGroupHeartbeatResponse
+		after    Seq
+		no       = &share.Refusal{Code: kafka.ErrGroupIDNotFound, Why: notShare(q.GroupID)}
+	)
+	if !c.isForeign(q.GroupID) {
+		c.run(o, func(s *share.Step) {
+			settings := o.settings.Share(q.GroupID)
+			s.Session, s.Interval, s.MaxSize = settings.Session, settings.Interval, settings.MaxSize
+			response, after, no = c.table.Heartbeat(s, who, q)
+		})
+	}
+	if no != nil {
+		response = &wire.ShareGroupHeartbeatResponse{ErrorCode: int16(no.Code), ErrorMessage: &no.Why}
+	}
+	if no != nil && no.Code != kafka.ErrCoordinatorNotAvailable { // that one rests on no record, and the log may be stalled
+		after = o.seq
+	}
+	return o.replyAfter(after, call, response)
+}
+
+// Store handles a load or a write of a leader: wire.StoreQueuesResponseQueue. fresh is a token that was never used.
+func (c *Shares) Store(now kafka.Timestamp, call CallID, q *wire.StoreQueuesRequestQueue, fresh int64) Effects {
+	o := c.m.begin(now)
+	var stored share.Stored
+	c.run(o, func(s *share.Step) { stored = c.table.Store(s, q, fresh) })
+	return o.replyAfter(stored.After, call, stored.Value)
+}
+
+// Reset handles AlterShareGroupOffsets: kafka.ErrorCode.
+func (c *Shares) Reset(now kafka.Timestamp, call CallID, name string, to []share.Position) Effects {
+	return c.change(now, call, name, func(s *share.Step) kafka.ErrorCode { return c.table.Reset(s, name, to) })
+}
+
+// DeleteStates handles DeleteShareGroupOffsets: kafka.ErrorCode.
+func (c *Shares) DeleteStates(now kafka.Timestamp, call CallID, name string, topics map[kafka.TopicID]string) Effects {
+	return c.change(now, call, name, func(s *share.Step) kafka.ErrorCode { return c.table.DeleteStates(s, name, topics) })
+}
+
+func (c *Shares) change(now kafka.Timestamp, call CallID, name string, do func(*share.Step) kafka.ErrorCode) Effects {
+	o := c.m.begin(now)
+	code := kafka.ErrNone
+	switch {
+	case !validGroup(name):
+		code = kafka.ErrInvalidGroupID
+	case c.isForeign(name):
+		code = kafka.ErrGroupIDNotFound
+	default:
+		c.run(o, func(s *share.Step) { code = do(s) })
+	}
+	o.reply(call, code)
+	return o.finish()
+}
+
+// TopicsGone has the next ticks remove the states of topics that are purged.
+func (c *Shares) TopicsGone(now kafka.Timestamp, isGone func(kafka.TopicID) bool) { c.table.TopicsGone(now, isGone) }
+
+// Describe handles one group of ShareGroupDescribe.
+func (c *Shares) Describe(name string) Read[wire.ShareGroupDescribeResponseGroup] {
+	answer := wire.NewShareGroupDescribeResponseGroup()
+	answer.GroupID, answer.ErrorCode = name, int16(kafka.ErrGroupIDNotFound)
+	switch {
+	case c.table.Has(name):
+		answer = c.table.Describe(c.m.settings.Surroundings.Metadata(), name)
+	case c.isForeign(name):
+		answer.ErrorMessage = new(notShare(name))
+	default:
+		answer.ErrorMessage = new(fmt.Sprintf("Group %s not found.", name))
+	}
+	return Read[wire.ShareGroupDescribeResponseGroup]{After: c.m.seq, Value: answer}
+}
+
+// States lists the share-partitions of a group, also those of deleted topics.
+func (c *Shares) States(name string) Read[[]share.State] {
+	return Read[[]share.State]{After: c.m.seq, Value: c.table.States(name)}
+}
+
+// AllStates lists those of all groups.
+func (c *Shares) AllStates() Read[[]share.State] {
+	return Read[[]share.State]{After: c.m.seq, Value: c.table.AllStates()}
+}

@@ -1,0 +1,161 @@
+package queue
+
+import "holdfast/internal/protocol/kafka"
+
+// Appetite is what a fetch would still take.
+type Appetite struct {
+	Records int // it has enough with so many, but takes the rest of a batch
+	Most    int // it takes no more than this
+	// LastAttempt: it may get a record for the last time. It then gets nothing else.
+	LastAttempt bool
+}
+
+// Found is what a read has found.
+type Found struct {
+	Range           // that was read
+	Records []Range // in order, each within a batch; the other offsets hold nothing that may be delivered
+}
+
+// Delivery is records that go to a worker.
+type Delivery struct {
+	Range
+	Count int16
+}
+
+// Taken is what a fetch has got.
+type Taken struct {
+	Deliveries []Delivery
+	Records    int
+	// Enough: they have failed so often that the fetch should take nothing beside them.
+	Enough bool
+}
+
+func (t *Taken) add(r Range, count int16) {
+	t.Records += r.Len()
+	if n := len(t.Deliveries); n > 0 && t.Deliveries[n-1].End == r.First && t.Deliveries[n-1].Count == count {
+		t.Deliveries[n-1].End = r.End
+		return
+	}
+	t.Deliveries = append(t.Deliveries, Delivery{r, count})
+}
+
+func (l Limits) isLast(failed int16) bool { return int(failed)+1 >= l.Deliveries }
+
+// Wanted is the first records that a fetch could get from a log that may be read up to end. It is empty if there are none.
+func (q *Queue) Wanted(a Appetite, l Limits, end kafka.Offset) Range {
+	for i := range q.runs {
+		if r := &q.runs[i]; r.state == available && r.First < end && (a.LastAttempt || !l.isLast(r.count)) {
+			return r.Range
+		}
+	}
+	return Range{q.next, max(q.next, min(end, q.next+kafka.Offset(q.room(l))))}
+}
+
+// room is how many more records may be delivered for the first time.
+func (q *Queue) room(l Limits) int { return max(0, min(l.InFlight, InFlightMax)-q.unfinished) }
+
+// Acquire offers a holder what it may have of a read that began within Wanted. Hand or Withdraw follows.
+func (q *Queue) Acquire(h Holder, a Appetite, l Limits, found Found) Taken {
+	x := acquiring{q: q, holder: h, appetite: a, limits: l}
+	at := found.First
+	for _, r := range found.Records {
+		q.pass(Range{at, r.First})
+		if !x.again(r) || !x.first(r) {
+			return x.Taken
+		}
+		at = r.End
+	}
+	q.pass(Range{at, found.End})
+	return x.Taken
+}
+
+// pass finishes offsets that hold no record.
+func (q *Queue) pass(hole Range) {
+	q.edit(hole, func(r *run) bool {
+		q.changed = q.changed || r.state == available
+		return r.state != available
+	})
+	if hole.First <= q.next && q.next < hole.End {
+		q.next, q.changed = hole.End, true
+	}
+}
+
+// acquiring is one call of Acquire.
+type acquiring struct {
+	Taken
+	q        *Queue
+	holder   Holder
+	appetite Appetite
+	limits   Limits
+}
+
+func (x *acquiring) isFull() bool {
+	return x.Enough || x.Records >= min(x.appetite.Records, x.appetite.Most)
+}
+
+// again takes the records of a batch that were delivered before. It reports whether the fetch wants more.
+func (x *acquiring) again(batch Range) bool {
+	for at := batch.First; !x.isFull(); {
+		rest := x.q.from(at)
+		if len(rest) == 0 || rest[0].First >= batch.End {
+			return true
+		}
+		r := rest[0]
+		part := Range{max(r.First, batch.First), min(r.End, batch.End)}
+		if n := x.share(&r); n > 0 {
+			x.offer(Range{part.First, min(part.End, part.First+kafka.Offset(n))}, r.count+1)
+		}
+		if at = part.End; at == batch.End {
+			return true
+		}
+	}
+	return false
+}
+
+// share is how many records of a run the fetch may get. A record that crashes its worker fails with all that came along, so with
+// a limit of 5 a run of 100 is delivered whole three times, then 50 at a time, and then one by one.
+func (x *acquiring) share(r *run) int {
+	half := (x.limits.Deliveries + 1) / 2
+	switch left := x.appetite.Most - x.Records; {
+	case r.state != available:
+		return 0
+	case x.limits.isLast(r.count):
+		if !x.appetite.LastAttempt || x.Records > 0 {
+			return 0
+		}
+		x.Enough = true
+		return 1
+	case int(r.count) >= half:
+		x.Enough = true
+		return min(left, max(1, min(r.Len(), x.appetite.Records)>>(int(r.count)-half+1)))
+	default:
+		return left
+	}
+}
+
+func (x *acquiring) offer(part Range, count int16) {
+	x.q.edit(part, func(r *run) bool {
+		r.fate = fate{state: offered, holder: x.holder, count: count}
+		return true
+	})
+	x.add(part, count)
+}
+
+// first takes the records of a batch that were never delivered. It reports whether the batch is done with.
+func (x *acquiring) first(batch Range) bool {
+	q := x.q
+	rest := Range{q.next, batch.End}
+	if rest.Len() <= 0 {
+		return true
+	}
+	room := q.room(x.limits)
+	if x.isFull() || q.next < batch.First || room == 0 || room < rest.Len() && x.Records > 0 { // a part costs the whole batch again
+		return false
+	}
+	part := Range{rest.First, rest.First + kafka.Offset(min(rest.Len(), room, x.appetite.Most-x.Records))}
+	q.runs = append(q.runs, run{Range: part})
+	q.next = part.End
+	q.unfinished += part.Len()
+	x.offer(part, 1)
+	return part == rest
+}

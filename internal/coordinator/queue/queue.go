@@ -1,0 +1,214 @@
+package queue
+
+import (
+	"slices"
+	"sort"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// Range is the offsets [First, End).
+type Range struct{ First, End kafka.Offset }
+
+// Len is how many offsets that is.
+func (r Range) Len() int { return int(r.End - r.First) }
+
+// Overlaps reports whether two ranges have an offset in common.
+func (r Range) Overlaps(other Range) bool { return r.First < other.End && other.First < r.End }
+
+// Holder names a session. None is 0.
+type Holder uint64
+
+// Limits are the group's settings. They may change from call to call.
+type Limits struct {
+	Deliveries int // at least 2
+	InFlight   int // unfinished records, at most InFlightMax
+}
+
+// InFlightMax keeps the stored form below 140 KB, which any batch of __consumer_offsets takes.
+const InFlightMax = 10_000
+
+type state uint8
+
+const (
+	available state = iota
+	offered         // it is in a reply that has not left
+	acquired
+	renewed // acquired, and its worker has asked for more time
+	archiving
+)
+
+// Cause is why a record is archiving.
+type Cause uint8
+
+// The causes.
+const (
+	Rejected Cause = iota + 1
+	Exhausted
+)
+
+// run is unfinished records that follow each other, and fare alike.
+type run struct {
+	Range
+	fate
+}
+
+type fate struct {
+	until  kafka.Timestamp // of the lock
+	holder Holder
+	count  int16 // deliveries, with the one that is under way
+	state  state
+	cause  Cause
+}
+
+func (f *fate) isLocked() bool { return f.state == acquired || f.state == renewed }
+
+// Counters say what has become of the finished records.
+type Counters struct{ Accepted, DeadLetters, GivenUp, Expired int64 }
+
+// Queue is one share-partition.
+type Queue struct {
+	runs       []run        // in order
+	next       kafka.Offset // the first offset that was never looked at
+	unfinished int          // offsets in runs
+	counters   Counters
+	changed    bool // since the lease has last asked, in a way that is to be stored
+}
+
+// Start is the lowest unfinished offset.
+func (q *Queue) Start() kafka.Offset {
+	if len(q.runs) > 0 {
+		return q.runs[0].First
+	}
+	return q.next
+}
+
+// Figures are what operators see of a queue.
+type Figures struct {
+	Counters
+	Waiting, InFlight, Archiving int64
+}
+
+// Figures counts the unfinished offsets of a log that ends there.
+func (q *Queue) Figures(end kafka.Offset) Figures {
+	f := Figures{Counters: q.counters, Waiting: int64(max(0, end-q.next))}
+	for i := range q.runs {
+		switch r := &q.runs[i]; r.state {
+		case available:
+			f.Waiting += int64(r.Len())
+		case archiving:
+			f.Archiving += int64(r.Len())
+		default:
+			f.InFlight += int64(r.Len())
+		}
+	}
+	return f
+}
+
+// Trim counts what the log has lost at its start as expired, and returns how much that is. A worker keeps what it holds.
+func (q *Queue) Trim(logStart kafka.Offset) int64 {
+	if q.Start() >= logStart {
+		return 0
+	}
+	gone := int64(max(0, logStart-q.next))
+	q.next = max(q.next, logStart)
+	q.edit(Range{0, logStart}, func(r *run) bool {
+		if r.holder != 0 {
+			return true
+		}
+		gone += int64(r.Len())
+		return false
+	})
+	q.counters.Expired += gone
+	q.changed = q.changed || gone > 0
+	return gone
+}
+
+// Doomed is records that are archiving.
+type Doomed struct {
+	Range
+	Count int16
+	Cause Cause
+}
+
+// Doomed lists them all, in order.
+func (q *Queue) Doomed() (list []Doomed) {
+	for i := range q.runs {
+		if r := &q.runs[i]; r.state == archiving {
+			list = append(list, Doomed{r.Range, r.count, r.cause})
+		}
+	}
+	return list
+}
+
+// Ending is how a record that is archiving gets finished.
+type Ending uint8
+
+// The endings.
+const (
+	Lettered  Ending = iota // its dead letter is committed
+	GivenUp                 // the group has no dead letter topic
+	Compacted               // the log no longer has it
+)
+
+// Bury finishes what is archiving in a range.
+func (q *Queue) Bury(within Range, how Ending) {
+	q.edit(within, func(r *run) bool {
+		if r.state != archiving {
+			return true
+		}
+		switch how {
+		case Lettered:
+			q.counters.DeadLetters += int64(r.Len())
+		case GivenUp:
+			q.counters.GivenUp += int64(r.Len())
+		}
+		q.changed = true
+		return false
+	})
+}
+
+// from is the runs that end after an offset.
+func (q *Queue) from(offset kafka.Offset) []run {
+	return q.runs[sort.Search(len(q.runs), func(i int) bool { return q.runs[i].End > offset }):]
+}
+
+// split makes a run begin at an offset, if one has it, and returns the place of the first run at or after it.
+func (q *Queue) split(at kafka.Offset) int {
+	i := len(q.runs) - len(q.from(at))
+	if i == len(q.runs) || q.runs[i].First >= at {
+		return i
+	}
+	q.runs = slices.Insert(q.runs, i, q.runs[i])
+	q.runs[i].End, q.runs[i+1].First = at, at
+	return i + 1
+}
+
+// edit lets change see the runs within a range. Those for which it returns false are finished.
+func (q *Queue) edit(within Range, change func(*run) (stays bool)) {
+	if within.First >= within.End {
+		return
+	}
+	first := q.split(within.First)
+	end := q.split(within.End)
+	kept := first
+	for i := first; i < min(end+1, len(q.runs)); i++ { // the run behind the range may join the last one
+		r := &q.runs[i]
+		switch {
+		case i < end && !change(r):
+			q.unfinished -= r.Len()
+		case kept > 0 && q.runs[kept-1].End == r.First && q.runs[kept-1].fate == r.fate:
+			q.runs[kept-1].End = r.End
+		default:
+			q.runs[kept] = *r
+			kept++
+		}
+	}
+	q.runs = slices.Delete(q.runs, kept, min(end+1, len(q.runs)))
+	if len(q.runs) == 0 && cap(q.runs) > 4 { // an idle queue takes no room
+		q.runs = nil
+	}
+}
+
+// all is the range of every run.
+func (q *Queue) all() Range { return Range{q.Start(), q.next} }

@@ -1,0 +1,94 @@
+package share
+
+import (
+	"maps"
+	"slices"
+
+	"holdfast/internal/coordinator/consumer"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// Kind is the type and the protocol type of a share group in ListGroups.
+const Kind = "share"
+
+func (g *group) shown() string {
+	if len(g.members) == 0 {
+		return "Empty"
+	}
+	return "Stable"
+}
+
+// Summary is a group in a list.
+type Summary struct {
+	Group, State string
+	Members      int
+}
+
+// Summaries lists the groups by name.
+func (t *Table) Summaries() (list []Summary) {
+	for _, g := range t.sorted() {
+		list = append(list, Summary{g.name, g.shown(), len(g.members)})
+	}
+	return list
+}
+
+// Describe handles one group of ShareGroupDescribe, which exists.
+func (t *Table) Describe(metadata consumer.Metadata, name string) wire.ShareGroupDescribeResponseGroup {
+	g := t.groups[name]
+	out := wire.NewShareGroupDescribeResponseGroup()
+	out.GroupID, out.GroupState, out.GroupEpoch, out.AssignmentEpoch, out.Assignor = name, g.shown(), g.epoch, g.epoch, "simple"
+	for _, id := range slices.Sorted(maps.Keys(g.members)) {
+		m := g.members[id]
+		one := wire.ShareGroupDescribeResponseGroupMember{MemberID: id, MemberEpoch: m.epoch, ClientID: m.ClientID, ClientHost: m.Host,
+			SubscribedTopicNames: m.topics}
+		if m.rack != "" {
+			one.RackID = new(m.rack)
+		}
+		for _, x := range m.assigned {
+			if topic := metadata.Name(x.id); topic != "" {
+				one.Assignment.TopicPartitions = append(one.Assignment.TopicPartitions,
+					wire.ShareGroupDescribeResponseGroupMemberAssignmentTopicPartition{TopicID: x.id, Topic: topic, Partitions: x.numbers()})
+			}
+		}
+		out.Members = append(out.Members, one)
+	}
+	return out
+}
+
+// State is a stored share-partition.
+type State struct {
+	Group string
+	Position
+	Token  int64
+	Stored []byte // a queue.Stored, which must not be changed
+}
+
+// State finds one.
+func (t *Table) State(name string, id kafka.TopicIDPartition) (State, bool) {
+	x := t.state(stateKey{name, id})
+	if x == nil {
+		return State{}, false
+	}
+	s := x.decoded()
+	return State{Group: name, Position: Position{id, s.Start(), s.Epoch}, Token: x.token, Stored: x.stored}, true
+}
+
+// States lists those of a group, also of deleted topics.
+func (t *Table) States(name string) (list []State) {
+	if g := t.groups[name]; g != nil {
+		for _, id := range g.partitions() {
+			x, _ := t.State(name, id)
+			list = append(list, x)
+		}
+	}
+	return list
+}
+
+// AllStates lists those of all groups.
+func (t *Table) AllStates() (list []State) {
+	for _, g := range t.sorted() {
+		list = append(list, t.States(g.name)...)
+	}
+	return list
+}
