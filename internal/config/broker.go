@@ -25,6 +25,7 @@ type Broker struct {
 	Access
 	Transactions   Transactions
 	ConsumerGroups ConsumerGroups
+	ShareGroups    ShareGroups
 	Growth         Growth
 	SlowBroker     time.Duration // 0: no broker is demoted for being slow
 	Container      Container
@@ -337,6 +338,7 @@ func (b *Broker) fill(v map[string]Value) {
 	b.SlowBroker = millis(v[SlowBrokerKey].Int)
 	b.MirrorWindowMax = millis(v["mirror.window.max.ms"].Int)
 	b.ConsumerGroups = consumerGroupsOf(v)
+	b.ShareGroups = shareGroupsOf(v)
 	b.Cluster = Cluster{
 		Role:              roleOf(v["process.roles"].List),
 		Bootstrap:         v["bootstrap"].List,

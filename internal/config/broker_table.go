@@ -4,7 +4,10 @@ package config
 const (
 	notReplicated = "replication has its own fixed limits"
 	votersAgree   = "the brokers in bootstrap choose the voters themselves"
-	notGroups     = "share groups and streams groups are not supported"
+	notStreams    = "streams groups are not supported"
+	noAssignor    = "in a share group every member gets every partition of its topics"
+	withOffsets   = "the state of share groups is stored in the internal topic of consumer groups"
+	madeByHand    = "a dead letter topic is created like any other, with errors.deadletterqueue.group.enable=true"
 	noTuning      = "it needs no tuning here"
 	noTokens      = "delegation tokens are not supported"
 	noKerberos    = "Kerberos is not supported"
@@ -203,12 +206,13 @@ var brokerLaterTable = keysOf(Low, []ignoredKey{
 	{"offsets.topic.compression.codec", Int, "0", "the compression of the internal topic of groups", noTuning},
 	{"offsets.load.buffer.size", Int, "5242880", "the read size when offsets are loaded", noTuning},
 	{"group.coordinator.threads", Int, "4", "the threads of the coordinator", noThreads},
-	{"group.coordinator.rebalance.protocols", List, "classic,consumer,streams", "the supported group protocols", notGroups},
+	{"group.coordinator.rebalance.protocols", List, "classic,consumer,streams", "the supported group protocols",
+		"classic, consumer and share are always on, and " + notStreams},
 	{"transaction.abort.timed.out.transaction.cleanup.interval.ms", Int, "10000", "how often late transactions are aborted", noTuning},
 	{"transaction.partition.verification.enable", Bool, "true", "whether produce checks its transaction", "every transaction is verified"},
-	{"share.coordinator.state.topic.replication.factor", Short, "", "the replication factor of the share-group state", notGroups},
-	{"share.coordinator.state.topic.min.isr", Short, "", "the min ISR of the share-group state", notGroups},
-	{"share.coordinator.state.topic.num.partitions", Int, "50", "the partitions of the share-group state", notGroups},
+	{"share.coordinator.state.topic.replication.factor", Short, "", "the replication factor of the share-group state", withOffsets},
+	{"share.coordinator.state.topic.min.isr", Short, "", "the min ISR of the share-group state", withOffsets},
+	{"share.coordinator.state.topic.num.partitions", Int, "50", "the partitions of the share-group state", withOffsets},
 	{"replica.fetch.min.bytes", Int, "1", "the minimum size of a follower's fetch", notReplicated},
 	{"replica.fetch.max.bytes", Int, "1048576", "the maximum size of one partition in a follower's fetch", notReplicated},
 	{"replica.fetch.wait.max.ms", Int, "500", "how long a follower's fetch waits", notReplicated},
@@ -318,10 +322,10 @@ var families = []family{
 	{"remote.log.", notTiered, false},
 	{"rsm.config.", notTiered, true},
 	{"rlmm.config.", notTiered, true},
-	{"group.share.", notGroups, false},
-	{"group.streams.", notGroups, false},
+	{"group.share.", noTuning, false},
+	{"group.streams.", notStreams, false},
 	{"group.consumer.", noTuning, false},
-	{"share.coordinator.", notGroups, false},
+	{"share.coordinator.", withOffsets, false},
 	{"transaction.state.log.", noTuning, false},
 	{"controller.quorum.", notReplicated, false},
 	{"controller.quota.", fixedWindow, false},

@@ -123,7 +123,7 @@ func someAssignor(v Value) error {
 // dropUnusable takes out the settings of coordinators whose values cannot be used, with a warning for each.
 // Older versions ignored these settings, whatever they said, and their files have to stay valid.
 func dropUnusable(static, origins map[string]string) (warnings []Warning) {
-	for _, k := range coordinatorsTable {
+	for _, k := range slices.Concat(coordinatorsTable, shareBrokerTable) {
 		text, set := static[k.Name]
 		if !set {
 			continue

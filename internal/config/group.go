@@ -22,7 +22,7 @@ var groupIndex = newIndex([]Key{
 	{Name: GroupHeartbeatKey, Type: Int, Default: "5000", Rule: atLeast(1), Importance: Medium, Dynamic: true,
 		Broker: []Synonym{{Name: "group." + GroupHeartbeatKey, Unit: 1}},
 		Doc:    "How often a member with group.protocol=consumer sends a heartbeat."},
-})
+}, shareGroupTable)
 
 // GroupKeys returns the settings of a group, sorted by name.
 func GroupKeys() []Key { return slices.Clone(groupIndex.keys) }
@@ -38,86 +38,120 @@ type Group struct {
 // GroupInForce returns the settings of a group with these overrides. Brokers may have other bounds than
 // the controller had when it accepted a value: the nearest bound counts then.
 func (b *Broker) GroupInForce(overrides map[string]string) Group {
-	c := &b.ConsumerGroups
-	g := Group{SessionTimeout: c.Session, HeartbeatInterval: c.Heartbeat}
-	if d, set := groupValue(overrides, GroupSessionKey); set {
-		g.SessionTimeout = max(c.MinSession, min(d, c.MaxSession))
-	}
-	if d, set := groupValue(overrides, GroupHeartbeatKey); set {
-		g.HeartbeatInterval = max(c.MinHeartbeat, min(d, c.MaxHeartbeat))
-	}
-	if g.HeartbeatInterval >= g.SessionTimeout { // every member would expire between two heartbeats
-		g.HeartbeatInterval = max(g.SessionTimeout/3, time.Millisecond)
-	}
-	return g
+	session := millis(b.bounded(GroupSessionKey).of(overrides, GroupSessionKey))
+	heartbeat := millis(b.bounded(GroupHeartbeatKey).of(overrides, GroupHeartbeatKey))
+	return Group{SessionTimeout: session, HeartbeatInterval: heartbeatWithin(session, heartbeat)}
 }
 
-// groupValue reads what ResolveGroup has written.
-func groupValue(overrides map[string]string, key string) (d time.Duration, set bool) {
-	text, set := overrides[key]
-	if !set {
-		return 0, false
+// heartbeatWithin shortens an interval with which every member would expire between two heartbeats.
+func heartbeatWithin(session, heartbeat time.Duration) time.Duration {
+	if heartbeat >= session {
+		return max(session/3, time.Millisecond)
 	}
-	ms, err := strconv.ParseInt(text, 10, 32)
-	return millis(ms), err == nil
+	return heartbeat
+}
+
+// bounded is what the broker says about a setting of groups that is a number.
+func (b *Broker) bounded(key string) Bounded {
+	c, s := &b.ConsumerGroups, &b.ShareGroups
+	switch key {
+	case GroupSessionKey:
+		return Bounded{Default: c.Session.Milliseconds(), Min: c.MinSession.Milliseconds(), Max: c.MaxSession.Milliseconds()}
+	case GroupHeartbeatKey:
+		return Bounded{Default: c.Heartbeat.Milliseconds(), Min: c.MinHeartbeat.Milliseconds(), Max: c.MaxHeartbeat.Milliseconds()}
+	case ShareSessionKey:
+		return s.SessionMs
+	case ShareHeartbeatKey:
+		return s.HeartbeatMs
+	case ShareLockKey:
+		return s.LockMs
+	case ShareDeliveryLimitKey:
+		return s.DeliveryLimit
+	case ShareInFlightKey:
+		return s.InFlightLimit
+	}
+	return Bounded{}
+}
+
+// boundKeys names the broker's settings that bound a group's: group.share.min.X and group.share.max.X for share.X.
+func boundKeys(key string) (least, most string) {
+	kind, what, _ := strings.Cut(key, ".")
+	return "group." + kind + ".min." + what, "group." + kind + ".max." + what
 }
 
 // ResolveGroup judges a change of a group's settings, and returns them as they are stored. Only values that
 // change are held against the bounds, so that whatever is stored can be removed. The error is a *ValueError.
 func (b *Broker) ResolveGroup(before, after map[string]string) (map[string]string, error) {
-	stored, changed := maps.Clone(after), ""
+	stored := maps.Clone(after)
+	var changed []string
 	for _, name := range slices.Sorted(maps.Keys(after)) {
 		if old, was := before[name]; was && old == after[name] {
 			continue
 		}
-		ms, err := b.ConsumerGroups.parse(name, after[name])
+		text, err := b.parseOfGroup(name, after[name])
 		if err != nil {
 			return nil, err
 		}
-		stored[name], changed = strconv.FormatInt(ms, 10), name
+		stored[name], changed = text, append(changed, name)
 	}
-	session, heartbeat := b.ConsumerGroups.Session, b.ConsumerGroups.Heartbeat
-	if d, set := groupValue(stored, GroupSessionKey); set {
-		session = d
-	}
-	if d, set := groupValue(stored, GroupHeartbeatKey); set {
-		heartbeat = d
-	}
-	if changed != "" && heartbeat >= session {
-		return nil, &ValueError{Key: changed, Value: stored[changed], Cause: fmt.Sprintf(
-			"the heartbeat interval (%d ms) must be shorter than the session timeout (%d ms)",
-			heartbeat.Milliseconds(), session.Milliseconds())}
+	for _, name := range slices.Backward(changed) {
+		if err := b.checkHeartbeat(name, stored); err != nil {
+			return nil, err
+		}
 	}
 	return stored, nil
 }
 
-// parse reads the value of a group's setting, in milliseconds, and holds it against the broker's bounds.
-func (c *ConsumerGroups) parse(name, text string) (int64, error) {
+// checkHeartbeat refuses the change of a session timeout or a heartbeat interval after which the two do not fit.
+func (b *Broker) checkHeartbeat(changed string, stored map[string]string) error {
+	asked := func(key string) int64 {
+		if ms, err := strconv.ParseInt(stored[key], 10, 32); err == nil {
+			return ms
+		}
+		return b.bounded(key).Default
+	}
+	for _, keys := range [][]string{{GroupSessionKey, GroupHeartbeatKey}, {ShareSessionKey, ShareHeartbeatKey}} {
+		if session, heartbeat := asked(keys[0]), asked(keys[1]); slices.Contains(keys, changed) && heartbeat >= session {
+			return &ValueError{Key: changed, Value: stored[changed], Cause: fmt.Sprintf(
+				"the heartbeat interval (%d ms) must be shorter than the session timeout (%d ms)", heartbeat, session)}
+		}
+	}
+	return nil
+}
+
+// parseOfGroup holds the value of a group's setting against the broker's, and returns it in the one form that is stored.
+func (b *Broker) parseOfGroup(name, text string) (string, error) {
 	k, known := groupIndex.find(name)
 	if !known {
-		return 0, unknownOfGroup(name)
+		return "", unknownOfGroup(name)
 	}
 	v, err := k.Parse(text)
-	if err != nil {
-		return 0, err
+	prefix := b.ShareGroups.DeadLetterPrefix
+	switch {
+	case err != nil:
+		return "", err
+	case k.Type == Bool:
+		return strconv.FormatBool(v.Bool), nil
+	case name == DeadLetterTopicKey && v.Text != "" && !strings.HasPrefix(v.Text, prefix):
+		return "", k.refuse(text, fmt.Sprintf("the name of a dead letter topic has to begin with %q, as in %s; the brokers' %s sets this",
+			prefix, clip(prefix+v.Text), DeadLetterPrefixKey))
+	case k.Type == String:
+		return v.Text, nil
 	}
-	least, most := c.MinSession, c.MaxSession
-	if name == GroupHeartbeatKey {
-		least, most = c.MinHeartbeat, c.MaxHeartbeat
+	if bounds := b.bounded(name); v.Int < bounds.Min || v.Int > bounds.Max {
+		least, most := boundKeys(name)
+		return "", k.refuse(text, fmt.Sprintf("expected %d to %d; the brokers' %s and %s set these bounds", bounds.Min, bounds.Max, least, most))
 	}
-	if d := millis(v.Int); d < least || d > most {
-		what := strings.TrimPrefix(name, "consumer.")
-		return 0, k.refuse(text, fmt.Sprintf("expected %d to %d; the brokers' group.consumer.min.%s and "+
-			"group.consumer.max.%s set these bounds", least.Milliseconds(), most.Milliseconds(), what, what))
-	}
-	return v.Int, nil
+	return strconv.FormatInt(v.Int, 10), nil
 }
 
 // unknownOfGroup says why a group has no such setting here, although it may have one in Kafka.
 func unknownOfGroup(name string) *ValueError {
-	switch kind, _, _ := strings.Cut(name, "."); {
-	case kind == "share", kind == "streams", strings.HasPrefix(name, "errors.deadletterqueue."):
-		return &ValueError{Key: clip(name), Cause: notGroups}
+	switch {
+	case strings.HasPrefix(name, "streams."):
+		return &ValueError{Key: clip(name), Cause: notStreams}
+	case name == "share.assignment.interval.ms", name == "share.assignor.offload.enable":
+		return &ValueError{Key: name, Cause: "not supported: " + noAssignor}
 	case name == "consumer.assignment.interval.ms", name == "consumer.assignor.offload.enable":
 		return &ValueError{Key: name, Cause: "not supported: the coordinator decides by itself when it computes an assignment"}
 	}
@@ -126,18 +160,27 @@ func unknownOfGroup(name string) *ValueError {
 
 // DescribeGroup describes every setting of a group with these overrides, sorted by name.
 func (b *Broker) DescribeGroup(overrides map[string]string) []Described {
-	g := b.GroupInForce(overrides)
-	inForce := map[string]time.Duration{GroupSessionKey: g.SessionTimeout, GroupHeartbeatKey: g.HeartbeatInterval}
+	g, s := b.GroupInForce(overrides), b.ShareGroupInForce(overrides)
+	numbers := map[string]int64{
+		GroupSessionKey: g.SessionTimeout.Milliseconds(), GroupHeartbeatKey: g.HeartbeatInterval.Milliseconds(),
+		ShareSessionKey: s.SessionTimeout.Milliseconds(), ShareHeartbeatKey: s.HeartbeatInterval.Milliseconds(),
+		ShareLockKey: s.LockDuration.Milliseconds(), ShareDeliveryLimitKey: int64(s.DeliveryLimit), ShareInFlightKey: int64(s.InFlightLimit),
+	}
 	var list []Described
 	for _, k := range groupIndex.keys {
 		var competing []Competing
 		if text, ok := overrides[k.Name]; ok {
 			competing = append(competing, Competing{Name: k.Name, Value: &text, Source: SourceGroup})
 		}
-		competing = append(competing, b.competing(k.Broker[0].Name)...)
-		competing = append(competing, Competing{Name: k.Broker[0].Name, Value: &k.Default, Source: SourceDefault})
+		ofDefault := k.Name
+		for _, synonym := range k.Broker {
+			competing, ofDefault = append(competing, b.competing(synonym.Name)...), synonym.Name
+		}
+		competing = append(competing, Competing{Name: ofDefault, Value: &k.Default, Source: SourceDefault})
 		d := k.describe(competing, false)
-		d.Value = new(strconv.FormatInt(inForce[k.Name].Milliseconds(), 10))
+		if inForce, ok := numbers[k.Name]; ok {
+			d.Value = new(strconv.FormatInt(inForce, 10))
+		}
 		list = append(list, d)
 	}
 	return list

@@ -100,7 +100,8 @@ type Topic struct {
 
 	LeaderThrottled, FollowerThrottled ReplicaList
 
-	Unarchived bool // archive.enable is false
+	Unarchived  bool // archive.enable is false
+	DeadLetters bool // share groups may write their dead letters to it
 
 	Mirrored bool // it is or was a mirror. No setting says so, but the metadata
 	Copied   bool // it still is one
@@ -215,6 +216,7 @@ func typedTopic(v map[string]Value) Topic {
 		SegmentJitter:      millis(v["segment.jitter.ms"].Int),
 		Preallocate:        v["preallocate"].Bool,
 		Unarchived:         !v[ArchiveEnableKey].Bool,
+		DeadLetters:        v[DeadLettersKey].Bool,
 		RetentionMs:        v["retention.ms"].Int,
 		RetentionBytes:     v["retention.bytes"].Int,
 		GroupsMaxMs:        v[GroupsMaxKey].Int,

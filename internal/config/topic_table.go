@@ -38,6 +38,8 @@ var topicTable = []Key{
 		Doc:    "How long a compacted topic keeps the tombstone of a deleted key."},
 	{Name: "durability", Type: String, Default: "fsync", Rule: oneOf("fsync", "page-cache"), Importance: High, Broker: one("durability"),
 		Doc: "With fsync, a record is acknowledged once it is on stable storage; with page-cache, once the operating system has it, so that a power cut can lose acknowledged records."},
+	{Name: DeadLettersKey, Type: Bool, Default: "false", Importance: Medium,
+		Doc: "Whether share groups may write their dead letters to the topic."},
 	{Name: "file.delete.delay.ms", Type: Long, Default: "60000", Rule: atLeast(0), Broker: one("log.segment.delete.delay.ms"),
 		Doc: "How long the files of a deleted segment stay on disk."},
 	{Name: "flush.messages", Type: Long, Default: "1", Rule: atLeast(1), Broker: one("log.flush.interval.messages"), Ignored: flushedAnyway,

@@ -101,7 +101,7 @@ const FeatureName = "holdfast.version"
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelArchive
+	FeatureLevelMax FeatureLevel = LevelShareGroups
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -158,6 +158,9 @@ const LevelMirrors FeatureLevel = 16
 
 // LevelArchive allows backups and restores. An older leader would upload nothing.
 const LevelArchive FeatureLevel = 17
+
+// LevelShareGroups allows share groups and their settings. An older coordinator would skip their records, and lose their state.
+const LevelShareGroups FeatureLevel = 18
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:

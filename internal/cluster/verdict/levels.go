@@ -59,6 +59,8 @@ func Brings(level int) []string {
 		return []string{"mirrors of another cluster's topics, to move in or as a standby: `holdfast mirror`"}
 	case 17:
 		return []string{"continuous backups, and restores to a point in time: `holdfast archive`"}
+	case 18:
+		return []string{"share groups (KIP-932), which make a topic a queue of jobs, and their dead letter topics"}
 	}
 	return nil
 }

@@ -1,0 +1,209 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// The settings of a single share group.
+const (
+	ShareSessionKey       = "share.session.timeout.ms"
+	ShareHeartbeatKey     = "share.heartbeat.interval.ms"
+	ShareLockKey          = "share.record.lock.duration.ms"
+	ShareDeliveryLimitKey = "share.delivery.count.limit"
+	ShareInFlightKey      = "share.partition.max.record.locks"
+	ShareIsolationKey     = "share.isolation.level"
+	ShareResetKey         = "share.auto.offset.reset"
+	ShareRenewKey         = "share.renew.acknowledge.enable"
+	DeadLetterTopicKey    = "errors.deadletterqueue.topic.name"
+	DeadLetterCopyKey     = "errors.deadletterqueue.copy.record.enable"
+)
+
+// DeadLettersKey is the setting that lets a topic take dead letters.
+const DeadLettersKey = "errors.deadletterqueue.group.enable"
+
+// DeadLetterPrefixKey is the broker's setting for how the names of dead letter topics begin.
+const DeadLetterPrefixKey = "errors.deadletterqueue.topic.name.prefix"
+
+// What holds whatever the brokers' bounds say.
+const (
+	deliveryLimitMin = 2      // the last attempt is made alone, so there is one before it
+	inFlightLimitMax = 10_000 // the state of a partition has to fit into one record
+)
+
+var shareBrokerTable = []Key{
+	{Name: "group.share.session.timeout.ms", Type: Int, Default: "45000", Rule: atLeast(1), Importance: Medium,
+		Doc: "How long a member of a share group may be silent before it is removed."},
+	{Name: "group.share.min.session.timeout.ms", Type: Int, Default: "45000", Rule: atLeast(1), Importance: Medium,
+		Doc: "The shortest share.session.timeout.ms that a single group may be given."},
+	{Name: "group.share.max.session.timeout.ms", Type: Int, Default: "60000", Rule: atLeast(1), Importance: Medium,
+		Doc: "The longest share.session.timeout.ms that a single group may be given."},
+	{Name: "group.share.heartbeat.interval.ms", Type: Int, Default: "5000", Rule: atLeast(1), Importance: Medium,
+		Doc: "How often a member of a share group sends a heartbeat."},
+	{Name: "group.share.min.heartbeat.interval.ms", Type: Int, Default: "5000", Rule: atLeast(1), Importance: Medium,
+		Doc: "The shortest share.heartbeat.interval.ms that a single group may be given."},
+	{Name: "group.share.max.heartbeat.interval.ms", Type: Int, Default: "15000", Rule: atLeast(1), Importance: Medium,
+		Doc: "The longest share.heartbeat.interval.ms that a single group may be given."},
+	{Name: "group.share.record.lock.duration.ms", Type: Int, Default: "30000", Rule: between(1000, 3_600_000), Importance: Medium,
+		Doc: "How long a member of a share group may hold a record before it goes to another."},
+	{Name: "group.share.min.record.lock.duration.ms", Type: Int, Default: "15000", Rule: between(1000, 30_000), Importance: Medium,
+		Doc: "The shortest share.record.lock.duration.ms that a single group may be given."},
+	{Name: "group.share.max.record.lock.duration.ms", Type: Int, Default: "60000", Rule: between(30_000, 3_600_000), Importance: Medium,
+		Doc: "The longest share.record.lock.duration.ms that a single group may be given."},
+	{Name: "group.share.delivery.count.limit", Type: Int, Default: "5", Rule: between(deliveryLimitMin, 10), Importance: Medium,
+		Doc: "How often a share group is given a record before it goes to the dead letter topic, or is given up."},
+	{Name: "group.share.min.delivery.count.limit", Type: Int, Default: "2", Rule: between(deliveryLimitMin, 5), Importance: Medium,
+		Doc: "The lowest share.delivery.count.limit that a single group may be given."},
+	{Name: "group.share.max.delivery.count.limit", Type: Int, Default: "10", Rule: between(5, 25), Importance: Medium,
+		Doc: "The highest share.delivery.count.limit that a single group may be given."},
+	{Name: "group.share.partition.max.record.locks", Type: Int, Default: "2000", Rule: between(100, inFlightLimitMax), Importance: Medium,
+		Doc: "How many records of a partition may be delivered to a share group and not finished."},
+	{Name: "group.share.min.partition.max.record.locks", Type: Int, Default: "100", Rule: between(100, 2000), Importance: Medium,
+		Doc: "The lowest share.partition.max.record.locks that a single group may be given."},
+	{Name: "group.share.max.partition.max.record.locks", Type: Int, Default: "4000", Rule: between(2000, inFlightLimitMax),
+		Importance: Medium, Doc: "The highest share.partition.max.record.locks that a single group may be given."},
+	{Name: "group.share.max.size", Type: Int, Default: "200", Rule: between(1, 1000), Importance: Medium,
+		Doc: "The maximum number of members of a share group."},
+	{Name: "group.share.max.share.sessions", Type: Int, Default: "2000", Rule: atLeast(1), Importance: Medium,
+		Doc: "The maximum number of share sessions on a broker. A member has one on each broker that it reads from."},
+	{Name: DeadLetterPrefixKey, Type: String, Default: "dlq.", Importance: Medium,
+		Doc: "How the name of a share group's dead letter topic has to begin. Empty allows any name."},
+}
+
+var shareGroupTable = []Key{
+	{Name: ShareSessionKey, Type: Int, Default: "45000", Rule: atLeast(1), Importance: Medium, Dynamic: true,
+		Broker: one("group." + ShareSessionKey), Doc: "How long a member of a share group may be silent before it is removed."},
+	{Name: ShareHeartbeatKey, Type: Int, Default: "5000", Rule: atLeast(1), Importance: Medium, Dynamic: true,
+		Broker: one("group." + ShareHeartbeatKey), Doc: "How often a member of a share group sends a heartbeat."},
+	{Name: ShareLockKey, Type: Int, Default: "30000", Rule: atLeast(1000), Importance: Medium, Dynamic: true,
+		Broker: one("group." + ShareLockKey), Doc: "How long a member of a share group may hold a record before it goes to another."},
+	{Name: ShareDeliveryLimitKey, Type: Int, Default: "5", Rule: atLeast(deliveryLimitMin), Importance: Medium, Dynamic: true,
+		Broker: one("group." + ShareDeliveryLimitKey),
+		Doc:    "How often a share group is given a record before it goes to the dead letter topic, or is given up."},
+	{Name: ShareInFlightKey, Type: Int, Default: "2000", Rule: atLeast(100), Importance: Medium, Dynamic: true,
+		Broker: one("group." + ShareInFlightKey), Doc: "How many records of a partition may be delivered to a share group and not finished."},
+	{Name: ShareIsolationKey, Type: String, Default: "read_uncommitted", Rule: oneOf("read_committed", "read_uncommitted"),
+		Importance: Medium, Dynamic: true, Doc: "With read_committed, a share group gets no records of open or aborted transactions."},
+	{Name: ShareResetKey, Type: String, Default: "latest", Importance: Medium, Dynamic: true,
+		Rule: Rule{Text: "latest, earliest or by_duration:PnDTnHnMn.nS", Check: someShareReset},
+		Doc:  "Where a share group begins in a topic that it has not read before. by_duration:PT1H is an hour back."},
+	{Name: ShareRenewKey, Type: Bool, Default: "true", Importance: Medium, Dynamic: true,
+		Doc: "Whether members of a share group may renew their locks."},
+	{Name: DeadLetterTopicKey, Type: String, Importance: Medium, Dynamic: true,
+		Doc: "The topic for records that a share group rejects, or fails on too often. Without one they are given up, and counted. " +
+			"Changing it needs Alter on the cluster."},
+	{Name: DeadLetterCopyKey, Type: Bool, Default: "true", Importance: Medium, Dynamic: true,
+		Doc: "Whether a dead letter holds the record's key, value and headers, or only says where the record is."},
+}
+
+// Bounded is a broker's default for a setting of groups, and the bounds of what a single group may be given.
+type Bounded struct{ Default, Min, Max int64 }
+
+// of takes the nearest bound: brokers may have other bounds than the controller had when it accepted a value.
+func (b Bounded) of(overrides map[string]string, key string) int64 {
+	n, err := strconv.ParseInt(overrides[key], 10, 32)
+	if err != nil {
+		return b.Default
+	}
+	return max(b.Min, min(n, b.Max))
+}
+
+// ShareGroups are a broker's settings of share groups (KIP-932).
+type ShareGroups struct {
+	MaxSize, MaxSessions int
+	DeadLetterPrefix     string
+
+	SessionMs, HeartbeatMs, LockMs Bounded
+	DeliveryLimit, InFlightLimit   Bounded
+}
+
+func shareGroupsOf(v map[string]Value) ShareGroups {
+	bounded := func(key string) Bounded {
+		least, most := boundKeys(key)
+		return Bounded{Default: v["group."+key].Int, Min: v[least].Int, Max: v[most].Int}
+	}
+	return ShareGroups{
+		MaxSize:          int(v["group.share.max.size"].Int),
+		MaxSessions:      int(v["group.share.max.share.sessions"].Int),
+		DeadLetterPrefix: v[DeadLetterPrefixKey].Text,
+		SessionMs:        bounded(ShareSessionKey),
+		HeartbeatMs:      bounded(ShareHeartbeatKey),
+		LockMs:           bounded(ShareLockKey),
+		DeliveryLimit:    bounded(ShareDeliveryLimitKey),
+		InFlightLimit:    bounded(ShareInFlightKey),
+	}
+}
+
+// ShareGroup holds the settings of one share group.
+type ShareGroup struct {
+	SessionTimeout, HeartbeatInterval, LockDuration time.Duration
+	DeliveryLimit, InFlightLimit                    int
+	ReadCommitted, Renew, CopyRecord                bool
+	Reset                                           ShareReset
+	DeadLetterTopic                                 string // empty: records are given up
+}
+
+// ShareReset is where a share group begins in a topic that is new to it. The zero value is the end.
+type ShareReset struct {
+	Earliest bool
+	Back     time.Duration // above 0: at the first record that is no older
+}
+
+// ShareGroupInForce returns the settings of a share group with these overrides, which ResolveGroup has written.
+func (b *Broker) ShareGroupInForce(overrides map[string]string) ShareGroup {
+	s := &b.ShareGroups
+	session := millis(s.SessionMs.of(overrides, ShareSessionKey))
+	g := ShareGroup{
+		SessionTimeout:    session,
+		HeartbeatInterval: heartbeatWithin(session, millis(s.HeartbeatMs.of(overrides, ShareHeartbeatKey))),
+		LockDuration:      millis(s.LockMs.of(overrides, ShareLockKey)),
+		DeliveryLimit:     int(max(s.DeliveryLimit.of(overrides, ShareDeliveryLimitKey), deliveryLimitMin)),
+		InFlightLimit:     int(min(s.InFlightLimit.of(overrides, ShareInFlightKey), inFlightLimitMax)),
+		ReadCommitted:     overrides[ShareIsolationKey] == "read_committed",
+		Renew:             overrides[ShareRenewKey] != "false",
+		CopyRecord:        overrides[DeadLetterCopyKey] != "false",
+		DeadLetterTopic:   overrides[DeadLetterTopicKey],
+	}
+	if text, set := overrides[ShareResetKey]; set {
+		var err error
+		if g.Reset, err = parseShareReset(text); err != nil {
+			g.Reset = ShareReset{Earliest: true} // another version has written it; this skips no record
+		}
+	}
+	return g
+}
+
+// IsShareGroupKey reports whether a setting of a group is one that only share groups obey.
+func IsShareGroupKey(name string) bool {
+	return strings.HasPrefix(name, "share.") || strings.HasPrefix(name, "errors.deadletterqueue.")
+}
+
+// isoDuration is what Java's Duration.parse takes, without signs: days, hours, minutes, and seconds with a fraction.
+var isoDuration = regexp.MustCompile(`^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:[.,]\d{0,9})?)S)?)?$`)
+
+func parseShareReset(text string) (ShareReset, error) {
+	if text == "latest" || text == "earliest" {
+		return ShareReset{Earliest: text == "earliest"}, nil
+	}
+	period, named := strings.CutPrefix(text, "by_duration:")
+	period = strings.ToUpper(period)
+	parts := isoDuration.FindStringSubmatch(period)
+	if !named || parts == nil || period == "P" || strings.HasSuffix(period, "T") {
+		return ShareReset{}, errors.New("expected latest, earliest, or a duration of ISO 8601 such as by_duration:P1DT12H")
+	}
+	days, err := time.ParseDuration("0" + parts[1] + "h")
+	rest, restErr := time.ParseDuration(fmt.Sprintf("0%sh0%sm0%ss", parts[2], parts[3], strings.Replace(parts[4], ",", ".", 1)))
+	if err != nil || restErr != nil || days > (Unbounded-rest)/24 {
+		return ShareReset{Back: Unbounded}, nil //nolint:nilerr // the form is right, so it is only longer than a Duration holds
+	}
+	return ShareReset{Back: 24*days + rest}, nil
+}
+
+func someShareReset(v Value) error {
+	_, err := parseShareReset(v.Text)
+	return err
+}
