@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/cluster/walltime"
 	"holdfast/internal/config"
 	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/dispatch"
 	"holdfast/internal/coordinator/notice"
 	"holdfast/internal/coordinator/readers"
 	"holdfast/internal/coordinator/txncoord"
@@ -95,6 +96,7 @@ type Node struct {
 	time       *walltime.Clock
 	runs       *runNotes
 	readers    *readers.Asker
+	dispatcher *dispatch.Dispatcher
 	notices    *notice.Courier
 	coord      *coord.Coordinator
 	life       *lifecycle.Lifecycle
@@ -210,6 +212,9 @@ func (n *Node) shutdown(ctx context.Context) error {
 	n.leave(ctx)
 	if n.quorum != nil {
 		n.quorum.Deafen()
+	}
+	if n.dispatcher != nil {
+		n.dispatcher.Stopping()
 	}
 	switch {
 	case n.server != nil:

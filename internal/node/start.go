@@ -259,6 +259,7 @@ func (n *Node) build(background context.Context) {
 	n.notices.Groups, n.notices.Partitions = n.coord, n.broker
 	n.readers.Groups, n.readers.Partitions = n.coord, n.broker
 	n.transactions = newTransactions(n)
+	n.dispatcher = newDispatcher(n)
 	n.mover = newMover(n)
 	n.mirrors = newMirrors(n)
 	n.buildArchive()
@@ -400,7 +401,8 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	n.api = api.New(api.Options{Broker: n.broker, Flusher: n.dir, Coord: n.coord, Quorum: n.quorum, Clock: n.o.Env.Clock, Log: n.o.Log,
 		Self: id.NodeID, BrokerEpoch: epoch, Logs: n.life.ReplicaLogs, Forward: n.forward, Operator: n.operator, Login: login,
 		Audit: n.auditLog(), Cleaner: n.cleaner, Transactions: n.transactions, Verifier: n.transactions, Readers: n.readers,
-		Reporter: reports, Pushes: n.apiPushes(), Refusal: n.drainRefusal, Notices: n.notices, Links: n.mirrors, Archiver: n.archiver})
+		Reporter: reports, Pushes: n.apiPushes(), Refusal: n.drainRefusal, Notices: n.notices, Links: n.mirrors, Archiver: n.archiver,
+		Dispatcher: n.dispatcher})
 	n.built.Store(true)
 	for _, reason := range n.openListeners() {
 		n.o.Log.Warn("open listener: " + reason)
@@ -418,6 +420,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	n.group.Go(func() { n.archiver.Run(background) })
 	n.group.Go(func() { n.restorer.Run(background) })
 	n.group.Go(func() { n.notices.Run(background) })
+	n.group.Go(func() { n.dispatcher.Run(background) })
 	n.group.Go(func() { n.tellUsage(background) })
 	n.group.Go(func() { n.trimMemory(background) })
 	n.trafficLog.Add(n.traffic())

@@ -50,7 +50,7 @@ func promptMax(p Purpose) time.Duration {
 	switch p {
 	case Raft, Control:
 		return time.Second
-	case Data, Marker, Verification, Overdue:
+	case Data, Marker, Verification, Overdue, Queue, QueueOverdue:
 		return 2 * time.Second
 	}
 	return 0

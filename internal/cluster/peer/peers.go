@@ -36,10 +36,14 @@ const (
 	Notice       // what groups have missed
 	Mirror       // offsets that a link commits, and records that it compares; checks of a store
 	Archive      // what a restore point asks
+	// Requests about share groups wait 100 ms at most, too.
+	Queue        // loads and writes of share-partitions
+	QueueOverdue // those that were answered "not yet"
+	Letter       // dead letters
 )
 
 var purposeNames = [...]string{"data", "raft", "control", "command", "pull", "report", "marker", "verification", "overdue", "position",
-	"notice", "mirror", "archive"}
+	"notice", "mirror", "archive", "queue", "queue overdue", "letter"}
 
 // String is the purpose's name in the log.
 func (p Purpose) String() string { return purposeNames[p] }

@@ -146,7 +146,9 @@ func (c *Shares) change(now kafka.Timestamp, call CallID, name string, do func(*
 }
 
 // TopicsGone has the next ticks remove the states of topics that are purged.
-func (c *Shares) TopicsGone(now kafka.Timestamp, isGone func(kafka.TopicID) bool) { c.table.TopicsGone(now, isGone) }
+func (c *Shares) TopicsGone(now kafka.Timestamp, isGone func(kafka.TopicID) bool) {
+	c.table.TopicsGone(now, isGone)
+}
 
 // Describe handles one group of ShareGroupDescribe.
 func (c *Shares) Describe(name string) Read[wire.ShareGroupDescribeResponseGroup] {

@@ -8,7 +8,9 @@ func (q *Queue) Hand(h Holder, deliveries []Delivery, until kafka.Timestamp) {
 }
 
 // Withdraw takes back what was offered in a reply that will not leave. No delivery is counted.
-func (q *Queue) Withdraw(h Holder, deliveries []Delivery) { q.editOffered(h, deliveries, (*run).forgive) }
+func (q *Queue) Withdraw(h Holder, deliveries []Delivery) {
+	q.editOffered(h, deliveries, (*run).forgive)
+}
 
 func (q *Queue) editOffered(h Holder, deliveries []Delivery, change func(*run)) {
 	for _, d := range deliveries {

@@ -129,7 +129,9 @@ type topicEntry struct {
 	first        *extent
 }
 
-func (e topicEntry) key() []byte { return bin.AppendString(beginKey(keyTopic, e.group), e.topic, false) }
+func (e topicEntry) key() []byte {
+	return bin.AppendString(beginKey(keyTopic, e.group), e.topic, false)
+}
 
 func (e topicEntry) value() []byte {
 	if e.first == nil {

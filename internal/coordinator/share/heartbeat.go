@@ -19,8 +19,11 @@ const (
 	epochLeave = -1
 )
 
-// MemberIDMax is the length of a UUID with dashes, which Kafka allows too.
-const MemberIDMax = 36
+// The longest member id is a UUID with dashes, as in Kafka. The longest name of a group is what a key can hold.
+const (
+	MemberIDMax = 36
+	NameMax     = math.MaxInt16
+)
 
 // member is replaced, not changed, but for its deadline.
 type member struct {
@@ -52,7 +55,7 @@ func Malformed(q *wire.ShareGroupHeartbeatRequest) string {
 		return "the member id is empty, or longer than 36 bytes"
 	case q.RackID != nil && blank(*q.RackID):
 		return "the rack is empty: give client.rack a value, or leave it out"
-	case len(q.GroupID) > math.MaxInt16, q.RackID != nil && len(*q.RackID) > math.MaxInt16:
+	case len(q.GroupID) > NameMax, q.RackID != nil && len(*q.RackID) > math.MaxInt16:
 		return "the group id or the rack is longer than 32,767 bytes"
 	case slices.ContainsFunc(q.SubscribedTopicNames, func(name string) bool { return len(name) > math.MaxInt16 }):
 		return "the name of a topic is longer than 32,767 bytes"

@@ -53,11 +53,15 @@ func (a *API) describable(c *Conn, g wire.ConsumerGroupDescribeResponseGroup) wi
 				continue
 			}
 			if code := a.refusal(c, wire.KeyConsumerGroupDescribe, "Topics", t.Topic); code != kafka.ErrNone {
-				why := string(c.Principal) + " needs the right Describe on every topic that the group reads"
+				why := needsEveryTopic(c)
 				return wire.ConsumerGroupDescribeResponseGroup{Group: g.Group, ErrorCode: int16(code), ErrorMessage: &why}
 			}
 			allowed[t.Topic] = true
 		}
 	}
 	return g
+}
+
+func needsEveryTopic(c *Conn) string {
+	return string(c.Principal) + " needs the right Describe on every topic that the group reads"
 }

@@ -2,28 +2,75 @@ package api
 
 // ShareGroupHeartbeat, key 76, version 1 (KIP-932).
 //
-// The request is offered because a librdkafka that does not find it looks for another coordinator,
-// for ever and in silence. This answer is a fatal error to it, and to the Java client.
+// Behaviours: it is answered when what the reply says about its member is durable. The request is offered below the feature
+// level that has it, too: a librdkafka that does not find it looks for another coordinator, for ever and in silence.
 //
 // Deviations from Apache Kafka:
-//   - There are no share groups. Every request is answered with UNSUPPORTED_VERSION, as by a Kafka
-//     with share.version 0.
+//   - The answer to the first heartbeat has the assignment, which is every partition of the member's topics.
+//   - A member of a group that is gone gets UNKNOWN_MEMBER_ID, after which clients join again.
 
 import (
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/coordinator/consumer"
+	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/share"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
 
-const noShareGroups = "share groups are not supported: use a consumer group"
+// noShareGroups is what clients are told until the cluster has the feature level.
+const noShareGroups = "this cluster does not have share groups yet: run `holdfast cluster upgrade`, or use a consumer group"
+
+func (a *API) hasShareGroups() bool {
+	return a.o.Quorum.Image().FeatureLevel() >= meta.LevelShareGroups
+}
+
+// shareRefusal is what every request about a share group begins with: the feature level, and the right on the group.
+func (a *API) shareRefusal(r *Request, field, name string) *share.Refusal {
+	if !a.hasShareGroups() {
+		return &share.Refusal{Code: kafka.ErrUnsupportedVersion, Why: noShareGroups}
+	}
+	if code := a.refusal(r.Conn, r.Header.Key, field, name); code != kafka.ErrNone {
+		return &share.Refusal{Code: code, Why: needs(r.Conn, r.Header.Key, field, name)}
+	}
+	return nil
+}
 
 func shareGroupHeartbeat(a *API, r *Request) (*Reply, Pending) {
 	q := wire.NewShareGroupHeartbeatRequest()
 	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
 		return a.malformed(r, err), nil
 	}
-	a.fail(r)
-	out := wire.NewShareGroupHeartbeatResponse()
-	a.complain(r, kafka.ErrUnsupportedVersion, "", noShareGroups)
-	out.ErrorCode, out.ErrorMessage = int16(kafka.ErrUnsupportedVersion), new(noShareGroups)
-	return respond(r, &out), nil
+	if no := a.checkShareHeartbeat(r, &q); no != nil {
+		a.fail(r)
+		a.complainOfHeartbeat(r, q.GroupID, no.Code, no.Why)
+		return respond(r, &wire.ShareGroupHeartbeatResponse{ErrorCode: int16(no.Code), ErrorMessage: &no.Why}), nil
+	}
+	g, from := a.newGrouped(r, 1, groupWait), caller(r)
+	who := consumer.Caller{ClientID: from.ClientID, Host: from.Host, Principal: r.Conn.Principal}
+	return g.await(func(parts []coord.Outcome) wire.Message {
+		if parts[0].Code != kafka.ErrNone {
+			return &wire.ShareGroupHeartbeatResponse{ErrorCode: int16(parts[0].Code)}
+		}
+		out := parts[0].Value.(*wire.ShareGroupHeartbeatResponse)
+		if out.ErrorMessage != nil {
+			a.complainOfHeartbeat(&g.request, q.GroupID, kafka.ErrorCode(out.ErrorCode), *out.ErrorMessage)
+		}
+		return out
+	}, a.o.Coord.ShareHeartbeat(g.waiter, who, &q))
+}
+
+func (a *API) checkShareHeartbeat(r *Request, q *wire.ShareGroupHeartbeatRequest) *share.Refusal {
+	if no := a.shareRefusal(r, "Group", q.GroupID); no != nil {
+		return no
+	}
+	for _, topic := range q.SubscribedTopicNames {
+		if no := a.shareRefusal(r, "Topics", topic); no != nil {
+			return no
+		}
+	}
+	if why := share.Malformed(q); why != "" {
+		return &share.Refusal{Code: kafka.ErrInvalidRequest, Why: why}
+	}
+	return nil
 }

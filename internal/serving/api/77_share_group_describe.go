@@ -2,12 +2,13 @@ package api
 
 // ShareGroupDescribe, key 77, version 1 (KIP-932).
 //
-// Deviations from Apache Kafka:
-//   - There are no share groups. Each one that is named gets UNSUPPORTED_VERSION, with the reason.
+// Behaviours: below the feature level, each group that is named gets UNSUPPORTED_VERSION, with the reason.
 
 import (
+	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/security/access"
 )
 
 func shareGroupDescribe(a *API, r *Request) (*Reply, Pending) {
@@ -15,12 +16,44 @@ func shareGroupDescribe(a *API, r *Request) (*Reply, Pending) {
 	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
 		return a.malformed(r, err), nil
 	}
-	a.fail(r)
-	out, why := wire.NewShareGroupDescribeResponse(), noShareGroups
-	for _, id := range firsts(q.GroupIDs, func(id *string) string { return *id }) {
-		g := wire.NewShareGroupDescribeResponseGroup()
-		g.GroupID, g.ErrorCode, g.ErrorMessage = id, int16(kafka.ErrUnsupportedVersion), &why
-		out.Groups = append(out.Groups, g)
+	names := firsts(q.GroupIDs, func(id *string) string { return *id })
+	g := a.newGrouped(r, len(names), groupWait)
+	tickets := a.once(r, g.waiter, names, func(i int) *coord.Ticket {
+		if !a.hasShareGroups() {
+			return coord.Refused(g.waiter, kafka.ErrUnsupportedVersion)
+		}
+		return a.o.Coord.DescribeShares(g.waiter, names[i])
+	})
+	return g.await(func(parts []coord.Outcome) wire.Message {
+		out := wire.NewShareGroupDescribeResponse()
+		for i, p := range parts {
+			one := wire.NewShareGroupDescribeResponseGroup()
+			one.GroupID, one.ErrorCode = names[i], int16(p.Code)
+			switch p.Code {
+			case kafka.ErrNone:
+				one = a.describableShares(r.Conn, p.Value.(wire.ShareGroupDescribeResponseGroup))
+			case kafka.ErrUnsupportedVersion:
+				one.ErrorMessage = new(noShareGroups)
+			}
+			if q.IncludeAuthorizedOperations && one.ErrorCode == 0 {
+				one.AuthorizedOperations = a.operationsOn(r.Conn, access.Group, one.GroupID)
+			}
+			out.Groups = append(out.Groups, one)
+		}
+		return &out
+	}, tickets...)
+}
+
+// describableShares is the group, or a refusal if it reads a topic that the client may not describe. The refusal does not name it.
+func (a *API) describableShares(c *Conn, g wire.ShareGroupDescribeResponseGroup) wire.ShareGroupDescribeResponseGroup {
+	for _, m := range g.Members {
+		for _, t := range m.Assignment.TopicPartitions {
+			if code := a.refusal(c, wire.KeyShareGroupDescribe, "Topics", t.Topic); code != kafka.ErrNone {
+				out := wire.NewShareGroupDescribeResponseGroup()
+				out.GroupID, out.ErrorCode, out.ErrorMessage = g.GroupID, int16(code), new(needsEveryTopic(c))
+				return out
+			}
+		}
 	}
-	return respond(r, &out), nil
+	return g
 }

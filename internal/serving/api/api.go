@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/dispatch"
 	"holdfast/internal/coordinator/notice"
 	"holdfast/internal/coordinator/readers"
 	"holdfast/internal/coordinator/txncoord"
@@ -80,6 +81,7 @@ type Conn struct {
 	inOrder    inOrder
 	clearances clearances                  // what the client was allowed before
 	session    atomic.Pointer[openSession] // the last one that was used
+	shares     dispatch.Connection
 	admission  admission
 	// The reader's own: whether anything was asked, the handshake under way, and what
 	// seals the connection after it.
@@ -121,6 +123,7 @@ func (c *Conn) Close() {
 	c.clearances.close()
 	c.admission.leave(c)
 	c.endSession()
+	c.shares.Close()
 }
 
 // Software is a client's own name and version.
@@ -235,6 +238,8 @@ type Options struct {
 	// Cleaner compacts; nil: nobody does.
 	Cleaner Cleaner
 	Coord   *coord.Coordinator
+	// Dispatcher serves the workers of share groups.
+	Dispatcher *dispatch.Dispatcher
 	// Readers carries the questions about the groups of retention.groups.
 	Readers *readers.Asker
 	// Notices carries what coordinators need to know of the records that groups have missed.

@@ -57,6 +57,7 @@
 //	login.go          who has logged in, and what others may ask
 //	older.go          error codes for old versions of requests
 //	group_call.go     requests that package coord answers
+//	share_call.go     requests that package dispatch answers
 //	unsent.go    memory of finished replies that stand in line
 //	report.go    DescribeCluster that asks how a member is
 //	compact.go   DeleteRecords that asks for compaction, or for an estimate

@@ -1,6 +1,6 @@
 package api
 
-// The requests of other brokers, keys 30002 to 30018. They come on broker
+// The requests of other brokers, keys 30002 to 30021. They come on broker
 // connections only and are never advertised.
 
 import (
@@ -97,6 +97,8 @@ func (d *Door) private(r *Request) (*Reply, Pending) {
 		return nil, a.aboutReaders(r, q)
 	case *wire.TellRemovalsRequest, *wire.FindRestsRequest:
 		return nil, a.aboutMissed(r, q)
+	case *wire.StoreQueuesRequest, *wire.WriteLettersRequest, *wire.MeasureQueuesRequest:
+		return nil, a.aboutQueues(r, q)
 	}
 	return a.privateOfAPI(r, from, q), nil
 }
@@ -134,6 +136,12 @@ func notYet(key kafka.APIKey) wire.Message {
 	case *wire.TellRemovalsResponse:
 		out.ErrorCode = notThere
 	case *wire.FindRestsResponse:
+		out.ErrorCode = notThere
+	case *wire.StoreQueuesResponse:
+		out.ErrorCode = notThere
+	case *wire.WriteLettersResponse:
+		out.ErrorCode = notThere
+	case *wire.MeasureQueuesResponse:
 		out.ErrorCode = notThere
 	case *wire.BeginPushesResponse:
 		out.ErrorCode = notThere

@@ -135,8 +135,20 @@ var rights = []right{
 	{wire.KeyPushTelemetry, "", nothing, 0, 0},
 	{wire.KeyListConfigResources, "", access.DescribeConfigs, access.Cluster, 0},
 	{wire.KeyDescribeTopicPartitions, "Topics", access.Describe, access.Topic, 0},
-	{wire.KeyShareGroupHeartbeat, "", nothing, 0, 0}, // refused for everybody
-	{wire.KeyShareGroupDescribe, "", nothing, 0, 0},
+	{wire.KeyShareGroupHeartbeat, "Group", access.Read, access.Group, 0},
+	{wire.KeyShareGroupHeartbeat, "Topics", access.Describe, access.Topic, 0},
+	{wire.KeyShareGroupDescribe, "Groups", access.Describe, access.Group, 0},
+	{wire.KeyShareGroupDescribe, "Topics", access.Describe, access.Topic, 0},
+	{wire.KeyShareFetch, "Group", access.Read, access.Group, 0},
+	{wire.KeyShareFetch, "Topics", access.Read, access.Topic, 0},
+	{wire.KeyShareAcknowledge, "Group", access.Read, access.Group, 0},
+	{wire.KeyShareAcknowledge, "Topics", access.Read, access.Topic, 0},
+	{wire.KeyDescribeShareGroupOffsets, "Groups", access.Describe, access.Group, 0},
+	{wire.KeyDescribeShareGroupOffsets, "Topics", access.Describe, access.Topic, 0},
+	{wire.KeyAlterShareGroupOffsets, "Group", access.Read, access.Group, 0},
+	{wire.KeyAlterShareGroupOffsets, "Topics", access.Read, access.Topic, 0},
+	{wire.KeyDeleteShareGroupOffsets, "Group", access.Delete, access.Group, 0},
+	{wire.KeyDeleteShareGroupOffsets, "Topics", access.Read, access.Topic, 0},
 }
 
 // rightsByAPI is the same, for who looks one up.

@@ -87,6 +87,11 @@ func served() []handler {
 		{key: wire.KeyDescribeTopicPartitions, min: 0, max: 0, advertised: 0, order: Overlaps, begin: (*API).describeTopicPartitions},
 		{key: wire.KeyShareGroupHeartbeat, min: 1, max: 1, advertised: 1, order: Overlaps, begin: shareGroupHeartbeat},
 		{key: wire.KeyShareGroupDescribe, min: 1, max: 1, advertised: 1, order: Overlaps, begin: shareGroupDescribe},
+		{key: wire.KeyShareFetch, min: 1, max: 2, advertised: 1, order: Parks, begin: shareFetch},
+		{key: wire.KeyShareAcknowledge, min: 1, max: 2, advertised: 1, order: Overlaps, begin: shareAcknowledge},
+		{key: wire.KeyDescribeShareGroupOffsets, min: 0, max: 1, advertised: 0, order: Overlaps, begin: describeShareOffsets},
+		{key: wire.KeyAlterShareGroupOffsets, min: 0, max: 0, advertised: 0, order: Alone, begin: alterShareOffsets},
+		{key: wire.KeyDeleteShareGroupOffsets, min: 0, max: 0, advertised: 0, order: Alone, begin: deleteShareOffsets},
 	}
 }
 

@@ -1,0 +1,73 @@
+package dispatch
+
+import (
+	"container/heap"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// alarms is a heap of the terms that have something to do at a time. An alarm may ring too early, never too late.
+type alarms []*term
+
+// alarm is a term's place in it.
+type alarm struct {
+	at    kafka.Timestamp // 0: it is not in it
+	place int
+}
+
+func (a alarms) Len() int           { return len(a) }
+func (a alarms) Less(i, j int) bool { return a[i].alarm.at < a[j].alarm.at }
+
+func (a alarms) Swap(i, j int) {
+	a[i], a[j] = a[j], a[i]
+	a[i].alarm.place, a[j].alarm.place = i, j
+}
+
+func (a *alarms) Push(x any) {
+	t := x.(*term)
+	t.alarm.place = len(*a)
+	*a = append(*a, t)
+}
+
+func (a *alarms) Pop() any {
+	last := len(*a) - 1
+	t := (*a)[last]
+	(*a)[last], *a = nil, (*a)[:last]
+	t.alarm = alarm{}
+	return t
+}
+
+// ringBy has a term looked at by a time.
+func (t *term) ringBy(at kafka.Timestamp) {
+	d := t.of.d
+	switch {
+	case t.alarm.at == 0:
+		t.alarm.at = at
+		heap.Push(&d.alarms, t)
+	case at < t.alarm.at:
+		t.alarm.at = at
+		heap.Fix(&d.alarms, t.alarm.place)
+	default:
+		return
+	}
+	if t.alarm.place == 0 {
+		d.poke()
+	}
+}
+
+func (a *alarms) cancel(t *term) {
+	if t.alarm.at != 0 {
+		heap.Remove(a, t.alarm.place)
+	}
+}
+
+// ring ends the locks and the pauses whose time is up.
+func (d *Dispatcher) ring(now kafka.Timestamp) {
+	for len(d.alarms) > 0 && d.alarms[0].alarm.at <= now {
+		t := heap.Pop(&d.alarms).(*term)
+		if q := t.lease.Queue(); q != nil && q.Expire(now, t.limits(), t.blame(now)) {
+			t.crashedAt = now
+		}
+		t.of.stir()
+	}
+}

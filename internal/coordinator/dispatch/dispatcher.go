@@ -1,0 +1,118 @@
+package dispatch
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/peer"
+	"holdfast/internal/config"
+	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/partition"
+)
+
+// Partitions are those of this broker that clients reach; *broker.Broker is the real one.
+type Partitions interface {
+	ServedByID(kafka.TopicID, kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode)
+}
+
+// Options are what a dispatcher is made of. All fields are set, but for Send where it does not Run.
+type Options struct {
+	Self       kafka.BrokerID
+	Partitions Partitions
+	Groups     *coord.Coordinator
+	Image      func() *meta.Image
+	Settings   func() *config.Broker
+	Send       func(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, request, response wire.Message) error
+	Wall       func() kafka.Timestamp // dates dead letters
+	Clock      clock.Clock
+	Rand       interface{ Uint64() uint64 }
+	Log        *slog.Logger
+}
+
+// Dispatcher serves the share groups that read the partitions of one broker. It is safe for concurrent use.
+type Dispatcher struct {
+	o     Options
+	began time.Time
+	kick  chan struct{}
+
+	mu         sync.Mutex
+	sessions   map[sessionKey]*session
+	groups     map[string]*group
+	partitions map[partitionKey]*sharePartition
+	holders    queue.Holder // the last one that was given
+	seats      int          // of all sessions
+	held       int          // bytes of records in replies that have not left
+	stopping   bool
+	alarms     alarms
+	outbox     outbox
+	wakes      []func() // are called when mu is released
+}
+
+// New makes a dispatcher without sessions.
+func New(o Options) *Dispatcher {
+	return &Dispatcher{o: o, began: o.Clock.Now(), kick: make(chan struct{}, 1), sessions: map[sessionKey]*session{},
+		groups: map[string]*group{}, partitions: map[partitionKey]*sharePartition{}, outbox: outbox{underWay: map[route]int{}}}
+}
+
+// Stopping tells that this broker is about to close its connections. That is no failure of their workers.
+func (d *Dispatcher) Stopping() {
+	d.mu.Lock()
+	defer d.unlock()
+	d.stopping = true
+}
+
+// Sessions is how many are open.
+func (d *Dispatcher) Sessions() int {
+	d.mu.Lock()
+	defer d.unlock()
+	return len(d.sessions)
+}
+
+func (d *Dispatcher) unlock() {
+	wakes := d.wakes
+	d.wakes = nil
+	d.mu.Unlock()
+	for _, wake := range wakes {
+		wake()
+	}
+}
+
+func (d *Dispatcher) poke() {
+	select {
+	case d.kick <- struct{}{}:
+	default:
+	}
+}
+
+// now is in milliseconds, passes evenly, and is never 0.
+func (d *Dispatcher) now() kafka.Timestamp { return 1 + millis(d.o.Clock.Since(d.began)) }
+
+func millis(d time.Duration) kafka.Timestamp { return kafka.Timestamp(d.Milliseconds()) }
+
+// group is what the share-partitions of one group have in common.
+type group struct {
+	name  string
+	users int // share-partitions
+
+	inForce config.ShareGroup
+	image   kafka.Offset // of the metadata that inForce is from
+	broker  *config.Broker
+}
+
+func (d *Dispatcher) settingsOf(g *group) *config.ShareGroup {
+	if image, b := d.o.Image(), d.o.Settings(); image.Offset() != g.image || b != g.broker {
+		g.inForce, g.image, g.broker = b.ShareGroupInForce(image.Config(meta.GroupResource(g.name))), image.Offset(), b
+	}
+	return &g.inForce
+}
+
+func limitsOf(s *config.ShareGroup) queue.Limits {
+	return queue.Limits{Deliveries: s.DeliveryLimit, InFlight: s.InFlightLimit}
+}

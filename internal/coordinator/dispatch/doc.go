@@ -1,0 +1,44 @@
+// Package dispatch is the leader's side of share groups (KIP-932). It keeps the sessions of workers, reads their records, stores
+// the state of each share-partition at its group's coordinator, and writes dead letters.
+//
+// What it is not: it decides nothing about a record (package queue does) or a member (package share does), and knows no wire
+// version of a client (package api does).
+//
+// Run gives a dispatcher its goroutines. Without it, a caller does the same by Take, Errand and Respond.
+//
+// # Invariants
+//
+//  1. An acknowledgement is confirmed when its dead letters are committed, and after them its state.
+//  2. Only a leader that is not suspended delivers, and only bytes whose checksum it has just verified.
+//  3. While a state cannot be stored, nothing more is acquired, and no lock that ends counts as a failed delivery.
+//  4. A session that holds the last attempt of a record gets nothing else.
+//  5. No segment is held between two calls, and all that waits is bounded.
+//
+// # Locks
+//
+// Dispatcher.mu guards everything. It is never held across the disk, the network, an append or a call of a coordinator.
+// A partition's own lock may be taken under it.
+//
+// Deviations from Apache Kafka:
+//   - A dead letter is committed before its record is finished, and has the record's own headers too. While it is refused, the
+//     record stays unfinished, and its reject gets REQUEST_TIMED_OUT.
+//   - The in-flight limit counts unfinished records, however far apart they are. While several sessions read a partition, one
+//     holds at most half of it.
+//   - A lock is extended by the time for which a quota mutes its connection.
+//
+// # File map
+//
+//	dispatcher.go  the type, its lock and its time
+//	session.go     sessions, and the partitions in them
+//	exchange.go    one request, from its acknowledgements to its reply
+//	look.go        what a fetch takes
+//	read.go        batches, verified and without their holes
+//	partition.go   a share-partition in memory
+//	alarms.go      when each has something to do
+//	errand.go      requests to other brokers
+//	store.go       loads and writes of states
+//	letters.go     dead letters, and records that are given up
+//	respond.go     the other end of both
+//	measure.go     figures and troubles, for operators
+//	run.go         the goroutines
+package dispatch

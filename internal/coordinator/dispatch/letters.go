@@ -1,0 +1,252 @@
+package dispatch
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"holdfast/internal/cluster/peer"
+	"holdfast/internal/config"
+	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/protocol/wire"
+)
+
+// buryDoomed has the records that are archiving written to the dead letter topic. Without one, it gives them up.
+func (t *term) buryDoomed(now kafka.Timestamp) {
+	q := t.lease.Queue()
+	doomed := q.Doomed()
+	if len(doomed) > 0 && t.settings().DeadLetterTopic != "" {
+		t.begin(&t.letters, &t.of.d.outbox.letters, now)
+		return
+	}
+	if t.letters.busy { // its letters may still be committed
+		return
+	}
+	t.letters, t.posting = chore{}, nil
+	for _, x := range doomed {
+		q.Bury(x.Range, queue.GivenUp)
+		if t.givenUp == nil {
+			t.givenUp = &givenUp{due: now + 1000}
+		}
+		t.givenUp.ranges = append(t.givenUp.ranges, x.Range)
+	}
+	if g := t.givenUp; g != nil && now < g.due && len(g.ranges) < givenUpMax {
+		t.ringBy(g.due)
+		return
+	}
+	t.logGivenUp()
+}
+
+// givenUp is what the log has not been told yet. It gets a line a second, or one for so many ranges.
+type givenUp struct {
+	ranges []queue.Range
+	due    kafka.Timestamp
+}
+
+const givenUpMax = 1000
+
+func (t *term) logGivenUp() {
+	if t.givenUp == nil {
+		return
+	}
+	var offsets []string
+	for _, r := range t.givenUp.ranges {
+		text := strconv.FormatInt(int64(r.First), 10)
+		if r.Len() > 1 {
+			text += "-" + strconv.FormatInt(int64(r.End-1), 10)
+		}
+		offsets = append(offsets, text)
+	}
+	t.givenUp = nil
+	t.warn("a share group has given records up; set its "+config.DeadLetterTopicKey+" to keep such records",
+		"offsets", strings.Join(offsets, ","))
+}
+
+// posting is one batch of dead letters.
+type posting struct {
+	topic   string
+	to      kafka.BrokerID
+	request wire.WriteLettersRequest
+	letters []queue.Range // the records that they are about
+	read    queue.Range   // whatever else is among doomed here has no record any more
+	doomed  []queue.Doomed
+}
+
+// post makes the errand for the next dead letters, or asks for the fate of the last ones. It is nil if there is none.
+func (t *term) post() *Errand {
+	if p := t.posting; p != nil {
+		return &Errand{To: p.to, Purpose: peer.Letter, Prepare: func() wire.Request { return &p.request }, Answered: t.posted(p)}
+	}
+	d, settings := t.of.d, *t.settings()
+	p := &posting{topic: settings.DeadLetterTopic, doomed: t.lease.Queue().Doomed()}
+	if len(p.doomed) == 0 || p.topic == "" {
+		t.letters = chore{}
+		t.of.settle()
+		return nil
+	}
+	if code, why := t.address(p); code != kafka.ErrNone {
+		t.refuseLetters(d.now(), p, code, why)
+		t.of.settle()
+		return nil
+	}
+	// A batch of several may be too large for a segment that would take each.
+	w := letterWriter{posting: p, of: t.of, source: t.part.Name().Plain, copies: settings.CopyRecord, most: lettersBytesMax}
+	if t.letters.code == kafka.ErrRecordListTooLarge {
+		w.most = 1
+	}
+	return &Errand{To: p.to, Purpose: peer.Letter, Answered: t.posted(p), Prepare: func() wire.Request {
+		err := w.write(readAsk{part: t.part, epoch: t.lease.Epoch(), from: p.doomed[0].First, bytes: lettersBytesMax, minOne: true})
+		switch {
+		case err != nil:
+			t.afterReading(func(now kafka.Timestamp) {
+				t.refuseLetters(now, p, kafka.ErrKafkaStorageError, "the records cannot be read: "+err.Error())
+			})
+		case len(p.letters) == 0:
+			t.posted(p)(&wire.WriteLettersResponse{})
+		default:
+			return &p.request
+		}
+		return nil
+	}}
+}
+
+// address finds the partition for a term's dead letters, and its leader.
+func (t *term) address(p *posting) (kafka.ErrorCode, string) {
+	d := t.of.d
+	prefix, topic := d.o.Settings().ShareGroups.DeadLetterPrefix, d.o.Image().Served().TopicByName(p.topic)
+	switch {
+	case !strings.HasPrefix(p.topic, prefix):
+		return kafka.ErrPolicyViolation, fmt.Sprintf("its name does not begin with %q: choose another one", prefix)
+	case topic == nil:
+		return kafka.ErrPolicyViolation, "it does not exist: create it with " + config.DeadLettersKey + "=true"
+	case topic.ID == t.of.id.TopicID:
+		return kafka.ErrPolicyViolation, "the records are from that topic, and would go round for ever: read it with another group"
+	}
+	to := topic.Partitions[int(t.of.id.Partition)%len(topic.Partitions)]
+	if p.to = to.Leader; p.to == kafka.NoBroker {
+		return kafka.ErrLeaderNotAvailable, fmt.Sprintf("its partition %d has no leader", to.Index)
+	}
+	p.request = wire.WriteLettersRequest{TopicID: topic.ID, Partition: int32(to.Index), LeaderEpoch: int32(to.LeaderEpoch)}
+	return kafka.ErrNone, ""
+}
+
+func (t *term) refuseLetters(now kafka.Timestamp, p *posting, code kafka.ErrorCode, why string) {
+	why = fmt.Sprintf("dead letters cannot be written to topic %s: %s", p.topic, why)
+	if code == kafka.ErrPolicyViolation && why != t.letters.why {
+		t.warn(why)
+	}
+	t.letters.failed(now, code, why)
+}
+
+func (t *term) posted(p *posting) func(wire.Message) {
+	return func(response wire.Message) {
+		answer, _ := response.(*wire.WriteLettersResponse)
+		if answer == nil {
+			answer = &wire.WriteLettersResponse{ErrorCode: int16(kafka.ErrBrokerNotAvailable), ErrorMessage: "its leader does not answer"}
+		}
+		t.afterReading(func(now kafka.Timestamp) {
+			code := kafka.ErrorCode(answer.ErrorCode)
+			if t.posting = nil; code == kafka.ErrRequestTimedOut && answer.End > 0 {
+				t.posting, p.request.End, p.request.Records = p, answer.End, nil
+			}
+			if code != kafka.ErrNone {
+				t.refuseLetters(now, p, code, answer.ErrorMessage)
+				return
+			}
+			t.letters = chore{}
+			p.bury(t.lease.Queue())
+		})
+	}
+}
+
+// bury leaves alone what has begun to be archiving since the records were read.
+func (p *posting) bury(q *queue.Queue) {
+	for _, r := range p.letters {
+		q.Bury(r, queue.Lettered)
+	}
+	for _, x := range p.doomed {
+		q.Bury(queue.Range{First: x.First, End: min(x.End, p.read.End)}, queue.Compacted)
+	}
+}
+
+// lettersBytesMax bounds a batch of dead letters, its last record apart.
+const lettersBytesMax = 512 << 10
+
+// letterWriter reads the records of a posting, and makes their batch. It runs without the lock.
+type letterWriter struct {
+	*posting
+	of      *sharePartition
+	source  string
+	copies  bool
+	most    int // bytes
+	builder *record.Builder
+	rest    []queue.Doomed
+}
+
+var errFull = errors.New("the batch is full")
+
+func (w *letterWriter) write(ask readAsk) error {
+	got, code := ask.read(nil)
+	if code != kafka.ErrNone {
+		return code
+	}
+	if len(got.list) == 0 {
+		return kafka.ErrOffsetNotAvailable
+	}
+	w.read, w.rest = got.found.Range, w.doomed
+	w.builder = record.NewBuilder(record.Options{Compression: record.Compression{Codec: got.list[0].header.Attributes.Compression()}})
+	for i := range got.list {
+		b := &got.list[i]
+		if w.skipTo(b.First); len(w.rest) == 0 || w.rest[0].First >= b.End || b.header.Attributes.Control() {
+			continue
+		}
+		err := record.Iterate(b.bytes, ask.inflatedMax(), w.add)
+		if errors.Is(err, errFull) {
+			break
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if w.builder.Count() == 0 {
+		return nil
+	}
+	var err error
+	w.request.Records, err = w.builder.Build(nil)
+	return err
+}
+
+func (w *letterWriter) skipTo(offset kafka.Offset) {
+	for len(w.rest) > 0 && w.rest[0].End <= offset {
+		w.rest = w.rest[1:]
+	}
+}
+
+// Programs compare these texts with Kafka's.
+var causes = map[queue.Cause]string{
+	queue.Rejected:  "Offset rejected by client.",
+	queue.Exhausted: "Offset delivery count exceeded the threshold.",
+}
+
+func (w *letterWriter) add(r record.Record) error {
+	if w.skipTo(r.Offset); len(w.rest) == 0 || r.Offset < w.rest[0].First {
+		return nil
+	}
+	if !w.copies {
+		r = record.Record{Offset: r.Offset}
+	}
+	header := func(name string, value any) record.KeyValue {
+		return record.KeyValue{Key: "__dlq.errors." + name, Value: fmt.Append(nil, value)}
+	}
+	w.builder.Append(w.of.d.o.Wall(), r.Key, r.Value, append(r.Headers, header("topic", w.source),
+		header("partition", int32(w.of.id.Partition)), header("offset", int64(r.Offset)), header("group", w.of.group.name),
+		header("delivery.count", w.rest[0].Count), header("message", causes[w.rest[0].Cause]))...)
+	if w.letters = extended(w.letters, r.Offset); w.builder.Size() < w.most {
+		return nil
+	}
+	w.read.End = r.Offset + 1
+	return errFull
+}

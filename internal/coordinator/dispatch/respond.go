@@ -1,0 +1,112 @@
+package dispatch
+
+import (
+	"cmp"
+	"time"
+
+	"holdfast/internal/config"
+	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/replication/purgatory"
+)
+
+// AnswerWithin is how long a broker waits for a commit before it answers "not yet". Other groups wait behind it on the connection.
+const AnswerWithin = 100 * time.Millisecond
+
+// Response is an answer in the making.
+type Response struct {
+	waiter *purgatory.Waiter
+	finish func() wire.Message
+}
+
+// Respond begins to answer StoreQueues or WriteLetters. It never waits, and keeps no bytes of the request. wake is called when
+// the response is complete.
+func (d *Dispatcher) Respond(request wire.Request, wake func()) *Response {
+	r := &Response{}
+	switch q := request.(type) {
+	case *wire.StoreQueuesRequest:
+		r.waiter = purgatory.New(len(q.Queues)+1, wake)
+		r.finish = d.storeQueues(r.waiter, q)
+	case *wire.WriteLettersRequest:
+		r.waiter = purgatory.New(2, wake)
+		r.finish = d.writeLetters(r.waiter, q)
+	}
+	r.waiter.Arrive()
+	return r
+}
+
+// IsComplete reports whether nothing is waited for any more.
+func (r *Response) IsComplete() bool { return r.waiter.Done() }
+
+// Finish is called once, when the response is complete or after AnswerWithin.
+func (r *Response) Finish() wire.Message {
+	r.waiter.Finish()
+	return r.finish()
+}
+
+func (d *Dispatcher) storeQueues(w *purgatory.Waiter, q *wire.StoreQueuesRequest) func() wire.Message {
+	tickets := make([]*coord.Ticket, len(q.Queues))
+	for i := range q.Queues {
+		tickets[i] = d.o.Groups.StoreQueue(w, &q.Queues[i])
+	}
+	return func() wire.Message {
+		out := &wire.StoreQueuesResponse{Queues: make([]wire.StoreQueuesResponseQueue, len(tickets))}
+		for i, t := range tickets {
+			switch o, ok := t.Outcome(); {
+			case !ok:
+				t.Abandon()
+				out.Queues[i].ErrorCode = int16(kafka.ErrRequestTimedOut)
+			case o.Code != kafka.ErrNone:
+				out.Queues[i].ErrorCode = int16(o.Code)
+			default:
+				out.Queues[i] = o.Value.(wire.StoreQueuesResponseQueue)
+			}
+		}
+		return out
+	}
+}
+
+func (d *Dispatcher) writeLetters(w *purgatory.Waiter, q *wire.WriteLettersRequest) func() wire.Message {
+	part := d.led(kafka.TopicIDPartition{TopicID: q.TopicID, Partition: kafka.PartitionIndex(q.Partition)})
+	result := partition.AppendResult{Receipt: partition.Receipt{Epoch: kafka.LeaderEpoch(q.LeaderEpoch), End: kafka.Offset(q.End)}}
+	if part == nil {
+		result.Code = kafka.ErrNotLeaderOrFollower
+	} else if why := unfit(part.Config()); why != "" {
+		result.Code, result.Message = kafka.ErrPolicyViolation, why
+	} else if q.End == 0 {
+		result = part.Append(partition.AppendRequest{Records: q.Records, Own: true, Epoch: result.Receipt.Epoch, Asked: -1,
+			Wait: partition.WaitISR, Waiter: w})
+	}
+	if !result.Waiting {
+		w.Arrive()
+	}
+	return func() wire.Message {
+		if result.Code != kafka.ErrNone {
+			return &wire.WriteLettersResponse{ErrorCode: int16(result.Code), ErrorMessage: cmp.Or(result.Message, result.Code.Error())}
+		}
+		switch code := part.Outcome(result.Receipt, partition.WaitISR); code {
+		case kafka.ErrNone:
+			return &wire.WriteLettersResponse{}
+		case kafka.ErrRequestTimedOut, kafka.ErrNotEnoughReplicasAfterAppend:
+			return &wire.WriteLettersResponse{ErrorCode: int16(kafka.ErrRequestTimedOut), End: int64(result.Receipt.End),
+				ErrorMessage: "its replicas do not commit them"}
+		default:
+			return &wire.WriteLettersResponse{ErrorCode: int16(code), ErrorMessage: code.Error()}
+		}
+	}
+}
+
+// unfit says why a topic takes no dead letters. A default of the cluster may change that at any time.
+func unfit(c *config.Topic) string {
+	switch {
+	case !c.DeadLetters:
+		return "it does not take them: set its " + config.DeadLettersKey + "=true"
+	case c.Compact:
+		return "it is compacted, so one letter would remove another: set its cleanup.policy=delete"
+	case c.Durability == config.DurabilityPageCache:
+		return "it could lose them in a power cut: set its durability=fsync"
+	}
+	return ""
+}

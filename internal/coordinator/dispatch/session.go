@@ -1,0 +1,233 @@
+package dispatch
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"sync/atomic"
+
+	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/coordinator/share"
+	"holdfast/internal/protocol/kafka"
+)
+
+// The session epochs with which a request opens and closes its session.
+const (
+	EpochOpen  = 0
+	EpochClose = -1
+)
+
+// What all sessions of a broker may have. A seat takes about 100 bytes.
+const (
+	seatsMax      = 2_000_000
+	partitionsMax = 200_000
+)
+
+type sessionKey struct {
+	group, member string
+	principal     kafka.Principal
+}
+
+// session is one worker on this broker.
+type session struct {
+	key     sessionKey
+	holder  queue.Holder
+	conn    *Connection // nil: the session has ended
+	epoch   int32       // of its next request
+	seats   []*seat
+	byID    map[kafka.TopicIDPartition]*seat
+	turn    int       // the seat that the next fetch looks at first
+	waiting *Exchange // its fetch that has looked, and has no records yet
+
+	opened  kafka.Timestamp
+	brokers int // how many lead its topics, about
+	pace    pace
+}
+
+// seat is a partition in a session.
+type seat struct {
+	session *session
+	p       *sharePartition
+	ready   queue.Revision  // that must be stored before it gets records
+	seen    uint64          // the news of its last look
+	told    kafka.ErrorCode // in its last reply
+	fetches bool            // false: it was forgotten, and stays for its locks
+	holds   bool            // it may have locks
+}
+
+// Connection has the sessions that were opened on one, and that end with it. The zero value is ready.
+type Connection struct {
+	d        atomic.Pointer[Dispatcher]
+	closed   atomic.Bool
+	sessions []*session
+}
+
+// Close ends them, and releases their locks.
+func (c *Connection) Close() {
+	c.closed.Store(true)
+	d := c.d.Load()
+	if d == nil {
+		return
+	}
+	d.mu.Lock()
+	defer d.unlock()
+	for len(c.sessions) > 0 {
+		d.endSession(c.sessions[0])
+	}
+}
+
+// Refusal is the error of a whole request.
+type Refusal = share.Refusal
+
+func refuse(code kafka.ErrorCode, format string, args ...any) *Refusal {
+	return &Refusal{Code: code, Why: fmt.Sprintf(format, args...)}
+}
+
+// sessionFor opens or finds the session of a request, and counts its epoch.
+func (d *Dispatcher) sessionFor(r *Request) (*session, *Refusal) {
+	key := sessionKey{r.Group, r.Member, r.Principal}
+	s := d.sessions[key]
+	switch {
+	case r.Epoch == EpochOpen:
+		return d.openSession(key, r.Connection)
+	case s == nil:
+		return nil, refuse(kafka.ErrShareSessionNotFound, "the member has no share session on this broker: open a new one")
+	case r.Epoch != EpochClose && r.Epoch != s.epoch:
+		return nil, refuse(kafka.ErrInvalidShareSessionEpoch, "the share session has epoch %d, not %d: open a new one", s.epoch, r.Epoch)
+	}
+	s.epoch = s.epoch%math.MaxInt32 + 1
+	return s, nil
+}
+
+func (d *Dispatcher) openSession(key sessionKey, c *Connection) (*session, *Refusal) {
+	if old := d.sessions[key]; old != nil {
+		d.endSession(old)
+	}
+	c.d.Store(d)
+	switch most := d.o.Settings().ShareGroups.MaxSessions; {
+	case c.closed.Load():
+		return nil, refuse(kafka.ErrShareSessionNotFound, "the connection has ended")
+	case len(d.sessions) >= most:
+		return nil, refuse(kafka.ErrShareSessionLimitReached,
+			"this broker has %d share sessions: raise group.share.max.share.sessions, or run fewer workers", most)
+	}
+	d.holders++
+	s := &session{key: key, holder: d.holders, conn: c, epoch: 1, byID: map[kafka.TopicIDPartition]*seat{}, opened: d.now(), brokers: 1}
+	d.sessions[key] = s
+	c.sessions = append(c.sessions, s)
+	return s, nil
+}
+
+func (d *Dispatcher) endSession(s *session) {
+	if s.conn == nil {
+		return
+	}
+	delete(d.sessions, s.key)
+	s.conn.sessions = slices.DeleteFunc(s.conn.sessions, func(x *session) bool { return x == s })
+	s.conn = nil
+	s.interrupt()
+	seats, now := s.seats, d.now()
+	s.seats, s.byID = nil, nil
+	for _, x := range seats {
+		if t := x.p.term; x.holds && t != nil && t.lease.Queue() != nil && t.lease.Queue().Leave(s.holder, t.limits(), t.blame(now)) {
+			t.crashedAt = now
+		}
+		x.leave()
+	}
+}
+
+// interrupt has the fetch that waits answered.
+func (s *session) interrupt() {
+	if x := s.waiting; x != nil {
+		x.stopLooking()
+		x.wake()
+	}
+}
+
+func (s *seat) leave() {
+	p := s.p
+	p.d.seats--
+	p.seats = slices.DeleteFunc(p.seats, func(x *seat) bool { return x == s })
+	p.stir()
+}
+
+// add lets a session fetch from a partition. It is false at the bound.
+func (d *Dispatcher) add(s *session, id kafka.TopicIDPartition) bool {
+	x := s.byID[id]
+	if x == nil {
+		key := partitionKey{s.key.group, id}
+		if d.seats >= seatsMax || len(d.partitions) >= partitionsMax && d.partitions[key] == nil {
+			return false
+		}
+		if n := len(s.seats); n == 0 || s.seats[n-1].p.id.TopicID != id.TopicID {
+			s.brokers = max(s.brokers, d.leadersOf(id.TopicID))
+		}
+		x = &seat{session: s, p: d.partitionFor(key)}
+		d.seats++
+		s.byID[id], s.seats, x.p.seats = x, append(s.seats, x), append(x.p.seats, x)
+	}
+	if t := x.p.term; !x.fetches && t != nil {
+		x.ready = t.lease.Join()
+		x.p.settle()
+	}
+	x.fetches = true
+	return true
+}
+
+// leadersOf counts the brokers that lead the first partitions of a topic.
+func (d *Dispatcher) leadersOf(id kafka.TopicID) int {
+	var leaders []kafka.BrokerID
+	if t := d.o.Image().TopicByID(id); t != nil {
+		for _, p := range t.Partitions[:min(len(t.Partitions), 64)] {
+			if !slices.Contains(leaders, p.Leader) {
+				leaders = append(leaders, p.Leader)
+			}
+		}
+	}
+	return len(leaders)
+}
+
+// forget ends the fetching from partitions, and drops the seats that have no other use.
+func (s *session) forget(ids []kafka.TopicIDPartition) {
+	for _, id := range ids {
+		if x := s.byID[id]; x != nil {
+			x.fetches = false
+		}
+	}
+	s.seats = slices.DeleteFunc(s.seats, func(x *seat) bool {
+		if x.fetches {
+			return false
+		}
+		if n, _ := x.holding(); n > 0 {
+			return false
+		}
+		delete(s.byID, x.p.id)
+		x.leave()
+		return true
+	})
+}
+
+func (s *seat) holding() (records int, worst queue.Attempt) {
+	if t := s.p.term; s.holds && t != nil && t.lease.Queue() != nil {
+		records, worst = t.lease.Queue().Holding(s.session.holder, t.limits())
+	}
+	s.holds = records > 0
+	return records, worst
+}
+
+// pace is how fast a worker is. It fetches from all brokers at once, so with three it may hold three times what it has asked
+// for. Until it has shown that it would finish them in half a lock, each broker gives it a third.
+type pace struct {
+	handedAt  kafka.Timestamp
+	perRecord float64 // milliseconds; 0: not known
+}
+
+func (p *pace) acknowledged(now kafka.Timestamp, records int) {
+	if records > 0 && p.handedAt != 0 {
+		p.perRecord = float64(now-p.handedAt+1) / float64(records)
+	}
+}
+
+func (p *pace) keepsUpWith(records int, lock kafka.Timestamp) bool {
+	return p.perRecord > 0 && 2*p.perRecord*float64(records) < float64(lock)
+}

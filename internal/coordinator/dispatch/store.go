@@ -1,0 +1,218 @@
+package dispatch
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast/internal/cluster/peer"
+	"holdfast/internal/config"
+	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/partition"
+)
+
+// route is a connection. What was answered "not yet" takes another one, so that a stalled coordinator holds up only its own groups.
+type route struct {
+	to      kafka.BrokerID
+	purpose peer.Purpose
+}
+
+// The bounds of the requests on one route. What comes meanwhile shares the next request.
+const (
+	routeRequestsMax = 2
+	requestQueuesMax = 1000
+	requestBytesMax  = 1 << 20
+)
+
+// storing is one request.
+type storing struct {
+	route
+	terms   []*term
+	request wire.StoreQueuesRequest
+	bytes   int
+}
+
+func (d *Dispatcher) takeStores(now kafka.Timestamp) (errands []*Errand) {
+	open, waiting := map[route]*storing{}, d.outbox.stores
+	var homeless []*term
+	d.outbox.stores = slices.DeleteFunc(waiting, func(t *term) bool {
+		if !t.isCurrent() {
+			return true
+		}
+		r := t.route()
+		if r.to == kafka.NoBroker {
+			homeless = append(homeless, t)
+			return true
+		}
+		s := open[r]
+		if s == nil || len(s.terms) >= requestQueuesMax || s.bytes >= requestBytesMax {
+			if d.outbox.underWay[r] >= routeRequestsMax {
+				return false
+			}
+			s = &storing{route: r}
+			open[r] = s
+			d.outbox.underWay[r]++
+			errands = append(errands, &Errand{To: r.to, Purpose: r.purpose, Prepare: func() wire.Request { return &s.request },
+				Answered: func(response wire.Message) { d.stored(s, response) }})
+		}
+		s.add(t)
+		return true
+	})
+	for _, t := range homeless {
+		t.stored(now, wire.StoreQueuesResponseQueue{ErrorCode: int16(kafka.ErrCoordinatorNotAvailable)})
+		t.of.settle()
+	}
+	return errands
+}
+
+func (t *term) route() route {
+	r := route{to: kafka.NoBroker, purpose: peer.Queue}
+	if offsets := t.of.d.o.Image().TopicByName(kafka.OffsetsTopic); offsets != nil {
+		r.to = offsets.Partitions[coord.PartitionOf(t.of.group.name, len(offsets.Partitions))].Leader
+	}
+	if t.store.since != 0 {
+		r.purpose = peer.QueueOverdue
+	}
+	return r
+}
+
+func (s *storing) add(t *term) {
+	p, call := t.of, t.lease.Call()
+	s.terms = append(s.terms, t)
+	s.bytes += len(p.group.name) + len(call.State)
+	s.request.Queues = append(s.request.Queues, wire.StoreQueuesRequestQueue{Group: p.group.name, TopicID: p.id.TopicID,
+		Partition: int32(p.id.Partition), LeaderEpoch: int32(t.lease.Epoch()), LogStart: int64(t.logStart),
+		Token: call.Token, Number: call.Number, State: call.State})
+}
+
+func (d *Dispatcher) stored(s *storing, response wire.Message) {
+	d.mu.Lock()
+	defer d.unlock()
+	if d.outbox.underWay[s.route]--; len(d.outbox.stores) > 0 {
+		d.poke()
+	}
+	answers, _ := response.(*wire.StoreQueuesResponse)
+	now := d.now()
+	for i, t := range s.terms {
+		answer := wire.StoreQueuesResponseQueue{ErrorCode: int16(kafka.ErrBrokerNotAvailable)}
+		if answers != nil && answers.ErrorCode == 0 && len(answers.Queues) == len(s.terms) {
+			answer = answers.Queues[i]
+		}
+		if t.isCurrent() {
+			t.stored(now, answer)
+			t.of.stir()
+		}
+	}
+}
+
+func (t *term) stored(now kafka.Timestamp, answer wire.StoreQueuesResponseQueue) {
+	switch code, told := kafka.ErrorCode(answer.ErrorCode), t.refusal(); {
+	case code == kafka.ErrFencedStateEpoch: // a reset, a deletion or another leader
+		t.end()
+	case code == kafka.ErrRequestTimedOut: // the coordinator has waited already
+		t.store.failed(now, code, "its partition of "+kafka.OffsetsTopic+" does not commit")
+		t.store.again = now
+	case code != kafka.ErrNone:
+		if t.store.failed(now, code, whyUnstored(code)); t.refusal() != told {
+			t.of.callAll()
+		}
+	case t.lease.Queue() != nil:
+		t.lease.Written()
+		t.store = chore{}
+	case len(answer.State) == 0:
+		t.of.d.outbox.proposals = append(t.of.d.outbox.proposals, t)
+		t.of.d.poke()
+	default:
+		t.loaded(now, answer)
+	}
+}
+
+func whyUnstored(code kafka.ErrorCode) string {
+	switch code {
+	case kafka.ErrCoordinatorNotAvailable:
+		return "its partition of " + kafka.OffsetsTopic + " lacks a leader, in-sync replicas or disk space"
+	case kafka.ErrGroupMaxSizeReached:
+		return "the groups of its coordinator have reached their memory limit: delete those that are unused"
+	case kafka.ErrBrokerNotAvailable:
+		return "its coordinator does not answer"
+	}
+	return fmt.Sprintf("its coordinator answers %v", code)
+}
+
+// refusal is what workers are told about a state that cannot be loaded. Most causes pass, and they only get no records meanwhile.
+func (t *term) refusal() kafka.ErrorCode {
+	switch t.store.code {
+	case kafka.ErrGroupIDNotFound: // no member subscribes to the topic
+		return kafka.ErrUnknownTopicOrPartition
+	case kafka.ErrFencedLeaderEpoch:
+		return kafka.ErrNotLeaderOrFollower
+	}
+	return kafka.ErrNone
+}
+
+func (t *term) loaded(now kafka.Timestamp, answer wire.StoreQueuesResponseQueue) {
+	s, err := queue.Decode(answer.State)
+	if err != nil {
+		t.store.failed(now, kafka.ErrCorruptMessage, err.Error())
+		return
+	}
+	end := epochEnd(t.part, s.Epoch)
+	if t.refresh(); !t.isCurrent() { // the log may have been cut as a follower's
+		return
+	}
+	if end < s.Next {
+		t.warn("a share group stood beyond the end of the log, and goes back to it", "stood", s.Next, "end", end)
+	}
+	ready := t.lease.Loaded(answer.Token, s, end)
+	for _, seat := range t.of.seats {
+		seat.ready = max(seat.ready, ready)
+	}
+	t.store = chore{}
+}
+
+// epochEnd is where a leader epoch ends in the log. EpochEnd would have no answer if the log has lost its last epoch.
+func epochEnd(part *partition.Partition, epoch kafka.LeaderEpoch) kafka.Offset {
+	_, end := part.Log().EpochFloor(epoch)
+	return end
+}
+
+// proposal finds where a queue begins that has no state yet.
+func (t *term) proposal() *Errand {
+	settings, named := *t.settings(), t.part.Config().Groups.Has(t.of.group.name)
+	return &Errand{Prepare: func() wire.Request {
+		start, err := t.beginning(&settings, named)
+		t.afterReading(func(now kafka.Timestamp) {
+			if err != nil {
+				t.store.failed(now, kafka.ErrOffsetNotAvailable, "its first offset cannot be looked up: "+err.Error())
+				return
+			}
+			t.lease.Propose(start)
+			t.store.busy = false
+		})
+		return nil
+	}}
+}
+
+// beginning is the log start for a group that retention waits for: with "latest" it would release records that it has not read.
+func (t *term) beginning(s *config.ShareGroup, named bool) (kafka.Offset, error) {
+	times := []kafka.Timestamp{kafka.TimestampLatest}
+	switch {
+	case named || s.Reset.Earliest:
+		times[0] = kafka.TimestampEarliest
+	case s.Reset.Back > 0: // the end first: a record may come between the two
+		times = append(times, max(0, t.of.d.o.Wall()-millis(s.Reset.Back)))
+	}
+	start := kafka.NoOffset
+	for _, ts := range times {
+		at, found, err := t.part.LookUp(ts, t.lease.Epoch(), s.ReadCommitted)
+		if err != nil {
+			return 0, err
+		}
+		if found {
+			start = at.Offset
+		}
+	}
+	return start, nil
+}

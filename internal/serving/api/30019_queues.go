@@ -1,0 +1,50 @@
+package api
+
+// StoreQueues, WriteLetters and MeasureQueues, keys 30019 to 30021: what the leaders of share-partitions, the coordinators of their
+// groups and the leaders of dead letter topics ask each other. Package dispatch answers them.
+
+import (
+	"bytes"
+	"context"
+	"time"
+
+	"holdfast/internal/coordinator/dispatch"
+	"holdfast/internal/protocol/wire"
+)
+
+// queueing is a request that waits for a commit, and not for long.
+type queueing struct {
+	request  Request
+	response *dispatch.Response
+}
+
+func (a *API) aboutQueues(r *Request, q wire.Request) Pending {
+	measure, ok := q.(*wire.MeasureQueuesRequest)
+	if !ok {
+		return &queueing{Request{Conn: r.Conn, Received: r.Received, Header: r.Header}, a.o.Dispatcher.Respond(q, r.Conn.Wake)}
+	}
+	for i := range measure.Queues { // the frame ends with Begin
+		measure.Queues[i].State = bytes.Clone(measure.Queues[i].State)
+	}
+	return later(r, shortWaitMax, func(ctx context.Context) wire.Message { return a.o.Dispatcher.MeasureHere(ctx, measure) })
+}
+
+// Finish implements Pending.
+func (q *queueing) Finish(expired bool) (*Reply, bool) {
+	if !expired && !q.response.IsComplete() {
+		return nil, false
+	}
+	return respond(&q.request, q.response.Finish()), true
+}
+
+// Deadline implements Pending.
+func (q *queueing) Deadline() time.Time { return q.request.Received.Add(dispatch.AnswerWithin) }
+
+// Abandon implements Pending.
+func (q *queueing) Abandon() { q.response.Finish() }
+
+// Holds implements Pending.
+func (q *queueing) Holds() bool { return false }
+
+// Idle implements Pending.
+func (q *queueing) Idle() bool { return false }

@@ -1,0 +1,123 @@
+package api
+
+// ShareFetch, key 78, versions 1 and 2 (KIP-932).
+//
+//	2 an exact limit of records (KIP-1206); renewing locks (KIP-1222)
+//
+// Behaviours: its acknowledgements are applied as it begins. It acquires records while they are being written, and is answered
+// after both. The next request of its session ends its wait for records.
+//
+// Deviations from Apache Kafka:
+//   - A reply that has records does not wait for MinBytes, and has at most 4 MiB of them beside its first batch.
+//   - BatchSize is ignored: acquired records that follow each other are one range.
+//   - Package dispatch lists the others.
+
+import (
+	"context"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/coordinator/dispatch"
+	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/coordinator/share"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/security/quota"
+)
+
+// acquireExactly is the acquire mode record_limit.
+const acquireExactly = 1
+
+func shareFetch(a *API, r *Request) (*Reply, Pending) {
+	q := wire.NewShareFetchRequest()
+	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
+		return a.malformed(r, err), nil
+	}
+	pending, no := a.beginShareFetch(r, &q)
+	if no == nil {
+		return nil, pending
+	}
+	a.refusedShare(r, no)
+	out := &wire.ShareFetchResponse{ErrorCode: int16(no.Code), ErrorMessage: &no.Why}
+	if no.Code != kafka.ErrShareSessionLimitReached {
+		return respond(r, out), nil
+	}
+	wait := min(millis(q.MaxWaitMillis), shortWaitMax) // clients ask again at once
+	return nil, a.later(r, 2*shortWaitMax, func(ctx context.Context) wire.Message {
+		clock.Wait(ctx, a.o.Clock, wait, nil)
+		return out
+	})
+}
+
+func (a *API) beginShareFetch(r *Request, q *wire.ShareFetchRequest) (Pending, *share.Refusal) {
+	asked, no := a.shareRequest(r, q.GroupID, q.MemberID, q.ShareSessionEpoch)
+	if no != nil {
+		return nil, no
+	}
+	for _, t := range q.Topics {
+		for _, p := range t.Partitions {
+			named := dispatch.Named{TopicIDPartition: kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}}
+			for _, b := range p.AcknowledgementBatches {
+				named.Acks = append(named.Acks,
+					queue.Ack{First: kafka.Offset(b.FirstOffset), Last: kafka.Offset(b.LastOffset), Verdicts: b.AcknowledgeTypes})
+			}
+			asked.Partitions = append(asked.Partitions, named)
+		}
+	}
+	switch {
+	case q.IsRenewAck && (q.MaxBytes != 0 || q.MinBytes != 0 || q.MaxRecords != 0 || q.MaxWaitMillis != 0):
+		return nil, invalidShare("a fetch that renews locks asks for no records, and does not wait")
+	case asked.Epoch == dispatch.EpochOpen && slices.ContainsFunc(asked.Partitions, func(n dispatch.Named) bool { return len(n.Acks) > 0 }):
+		return nil, invalidShare("the request that opens a session cannot acknowledge records")
+	}
+	asked.Renews, asked.Fetch = q.IsRenewAck, a.shareAppetite(r, q)
+	return a.beginSharing(r, asked, shareFetchResponse)
+}
+
+func (a *API) shareAppetite(r *Request, q *wire.ShareFetchRequest) *dispatch.Fetch {
+	f := &dispatch.Fetch{Records: int(q.MaxRecords), Bytes: min(int(q.MaxBytes), a.settings().FetchBytesMax),
+		Exact: q.ShareAcquireMode == acquireExactly, Wait: min(millis(q.MaxWaitMillis), fetchWaitMax)}
+	if f.Records <= 0 {
+		f.Wait = 0
+	}
+	if w := r.work; w != nil {
+		if rate, limited := w.Share(quota.ConsumedBytes); limited { // many short waits are better than a long one
+			f.Bytes = min(f.Bytes, int(rate))
+		}
+	}
+	for _, t := range q.ForgottenTopicsData {
+		for _, p := range t.Partitions {
+			f.Forget = append(f.Forget, kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p)})
+		}
+	}
+	return f
+}
+
+func shareFetchResponse(s *sharing, outcomes []*dispatch.Outcome) wire.Message {
+	out := &wire.ShareFetchResponse{AcquisitionLockTimeoutMillis: int32(s.x.LockDuration().Milliseconds())}
+	hints := s.a.newHints(s.request.Conn)
+	for _, list := range byTopic(outcomes) {
+		t := wire.ShareFetchResponseTopic{TopicID: list[0].TopicID}
+		for _, o := range list {
+			p := wire.ShareFetchResponseTopicPartition{Partition: int32(o.Partition), ErrorCode: int16(o.Code),
+				AcknowledgeErrorCode: int16(o.AckCode), AcknowledgeErrorMessage: messageOf(o.AckWhy), Records: o.Records}
+			if p.Records == nil {
+				p.Records = []byte{}
+			}
+			leader := leaderOf(&hints, o)
+			p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = int32(leader.leader), int32(leader.epoch)
+			for _, d := range o.Deliveries {
+				p.AcquiredRecords = append(p.AcquiredRecords, wire.ShareFetchResponseTopicPartitionAcquiredRecord{
+					FirstOffset: int64(d.First), LastOffset: int64(d.End - 1), DeliveryCount: d.Count})
+			}
+			t.Partitions = append(t.Partitions, p)
+		}
+		out.Topics = append(out.Topics, t)
+	}
+	hints.each(func(id kafka.BrokerID, e meta.Endpoint, rack *string) {
+		out.NodeEndpoints = append(out.NodeEndpoints,
+			wire.ShareFetchResponseNodeEndpoint{NodeID: int32(id), Host: e.Host, Port: e.Port, Rack: rack})
+	})
+	return out
+}

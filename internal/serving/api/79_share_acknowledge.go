@@ -1,0 +1,77 @@
+package api
+
+// ShareAcknowledge, key 79, versions 1 and 2 (KIP-932).
+//
+//	2 renewing locks (KIP-1222)
+//
+// Behaviours: it is answered when the state is committed, and the dead letters before it. One invalid acknowledgement refuses
+// all of its partition. After REQUEST_TIMED_OUT, any of them may take effect.
+//
+// Deviations from Apache Kafka:
+//   - An acknowledgement below the start offset is INVALID_RECORD_STATE, like any other for a record that the member does not hold.
+//   - Offsets without a record are never acquired, so type 0 for one that was counts as a reject.
+
+import (
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/coordinator/dispatch"
+	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/coordinator/share"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+func shareAcknowledge(a *API, r *Request) (*Reply, Pending) {
+	q := wire.NewShareAcknowledgeRequest()
+	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
+		return a.malformed(r, err), nil
+	}
+	pending, no := a.beginShareAcknowledge(r, &q)
+	if no != nil {
+		a.refusedShare(r, no)
+		return respond(r, &wire.ShareAcknowledgeResponse{ErrorCode: int16(no.Code), ErrorMessage: &no.Why}), nil
+	}
+	return nil, pending
+}
+
+func (a *API) beginShareAcknowledge(r *Request, q *wire.ShareAcknowledgeRequest) (Pending, *share.Refusal) {
+	asked, no := a.shareRequest(r, q.GroupID, q.MemberID, q.ShareSessionEpoch)
+	if no != nil {
+		return nil, no
+	}
+	if asked.Epoch == dispatch.EpochOpen {
+		return nil, &share.Refusal{Code: kafka.ErrInvalidShareSessionEpoch, Why: "only a fetch opens a share session"}
+	}
+	for _, t := range q.Topics {
+		for _, p := range t.Partitions {
+			named := dispatch.Named{TopicIDPartition: kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}}
+			for _, b := range p.AcknowledgementBatches {
+				named.Acks = append(named.Acks,
+					queue.Ack{First: kafka.Offset(b.FirstOffset), Last: kafka.Offset(b.LastOffset), Verdicts: b.AcknowledgeTypes})
+			}
+			asked.Partitions = append(asked.Partitions, named)
+		}
+	}
+	asked.Renews = q.IsRenewAck
+	return a.beginSharing(r, asked, shareAcknowledgeResponse)
+}
+
+func shareAcknowledgeResponse(s *sharing, outcomes []*dispatch.Outcome) wire.Message {
+	out := &wire.ShareAcknowledgeResponse{AcquisitionLockTimeoutMillis: int32(s.x.LockDuration().Milliseconds())}
+	hints := s.a.newHints(s.request.Conn)
+	for _, list := range byTopic(outcomes) {
+		t := wire.ShareAcknowledgeResponseTopic{TopicID: list[0].TopicID}
+		for _, o := range list {
+			p := wire.ShareAcknowledgeResponseTopicPartition{Partition: int32(o.Partition), ErrorCode: int16(o.AckCode),
+				ErrorMessage: messageOf(o.AckWhy)}
+			leader := leaderOf(&hints, o)
+			p.CurrentLeader.LeaderID, p.CurrentLeader.LeaderEpoch = int32(leader.leader), int32(leader.epoch)
+			t.Partitions = append(t.Partitions, p)
+		}
+		out.Topics = append(out.Topics, t)
+	}
+	hints.each(func(id kafka.BrokerID, e meta.Endpoint, rack *string) {
+		out.NodeEndpoints = append(out.NodeEndpoints,
+			wire.ShareAcknowledgeResponseNodeEndpoint{NodeID: int32(id), Host: e.Host, Port: e.Port, Rack: rack})
+	})
+	return out
+}

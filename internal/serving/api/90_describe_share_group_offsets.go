@@ -1,0 +1,118 @@
+package api
+
+// DescribeShareGroupOffsets, key 90, versions 0 and 1 (KIP-932).
+//
+//	1 the lag (KIP-1226)
+//
+// Behaviours: the coordinator asks the leaders of the partitions. Tagged field 100 has all their figures, for our own tools.
+//
+// Deviations from Apache Kafka:
+//   - The start offset is never below the log start.
+//   - Where a leader does not answer within 2 s, the stored start offset comes with the lag -1.
+
+import (
+	"context"
+	"slices"
+
+	"holdfast/internal/coordinator/share"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/purgatory"
+)
+
+type (
+	shareOffsetsTopic     = wire.DescribeShareGroupOffsetsResponseGroupTopic
+	shareOffsetsPartition = wire.DescribeShareGroupOffsetsResponseGroupTopicPartition
+)
+
+func describeShareOffsets(a *API, r *Request) (*Reply, Pending) {
+	q := wire.NewDescribeShareGroupOffsetsRequest()
+	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
+		return a.malformed(r, err), nil
+	}
+	groups := firsts(q.Groups, func(g *wire.DescribeShareGroupOffsetsRequestGroup) string { return g.GroupID })
+	kept := &Request{Conn: r.Conn, Received: r.Received, Header: r.Header}
+	return nil, a.later(r, groupWait, func(ctx context.Context) wire.Message {
+		out := &wire.DescribeShareGroupOffsetsResponse{Groups: make([]wire.DescribeShareGroupOffsetsResponseGroup, len(groups))}
+		var d shareOffsets
+		for i := range groups {
+			one := &out.Groups[i]
+			one.GroupID = groups[i].GroupID
+			states, no := a.shareStates(ctx, kept, one.GroupID)
+			if no != nil {
+				a.fail(kept)
+				one.ErrorCode, one.ErrorMessage = int16(no.Code), messageOf(no.Why)
+				continue
+			}
+			one.Topics = d.describe(a, r.Conn, groups[i].Topics, states)
+		}
+		for i, f := range a.o.Dispatcher.Measure(ctx, d.states) {
+			if p := d.places[i]; f.Known {
+				p.StartOffset, p.Lag, p.Queue = f.Start, f.Lag(), f
+			}
+		}
+		return out
+	})
+}
+
+func (a *API) shareStates(ctx context.Context, r *Request, group string) ([]share.State, *share.Refusal) {
+	if no := a.shareRefusal(r, "Groups", group); no != nil {
+		return nil, no
+	}
+	known := make(chan struct{})
+	ticket := a.o.Coord.ShareStates(purgatory.New(1, func() { close(known) }), group)
+	select {
+	case <-known:
+	case <-ctx.Done():
+		ticket.Abandon()
+		return nil, &share.Refusal{Code: kafka.ErrNotCoordinator}
+	}
+	o, _ := ticket.Outcome()
+	if o.Code != kafka.ErrNone {
+		return nil, &share.Refusal{Code: o.Code}
+	}
+	return o.Value.([]share.State), nil
+}
+
+// shareOffsets are the states that a reply tells of, and where.
+type shareOffsets struct {
+	states []share.State
+	places []*shareOffsetsPartition
+}
+
+// describe answers for the topics that were asked for; without any, for all that the client may see.
+func (d *shareOffsets) describe(a *API, c *Conn, asked []wire.DescribeShareGroupOffsetsRequestGroupTopic,
+	states []share.State) (topics []shareOffsetsTopic) {
+	const key = wire.KeyDescribeShareGroupOffsets
+	image, all := a.o.Quorum.Image().Served(), asked == nil
+	stored := make(map[kafka.TopicIDPartition]share.State, len(states))
+	for _, x := range states {
+		stored[x.TopicIDPartition] = x
+		t := image.TopicByID(x.TopicID)
+		if !all || t == nil || !a.sees(c, key, "Topics", t.Name) {
+			continue
+		}
+		if n := len(asked); n == 0 || asked[n-1].Topic != t.Name {
+			asked = append(asked, wire.DescribeShareGroupOffsetsRequestGroupTopic{Topic: t.Name})
+		}
+		asked[len(asked)-1].Partitions = append(asked[len(asked)-1].Partitions, int32(x.Partition))
+	}
+	for _, in := range firsts(asked, func(t *wire.DescribeShareGroupOffsetsRequestGroupTopic) string { return t.Topic }) {
+		numbers := slices.Compact(slices.Sorted(slices.Values(in.Partitions)))
+		out, code := shareOffsetsTopic{Topic: in.Topic}, a.refusal(c, key, "Topics", in.Topic)
+		if t := image.TopicByName(in.Topic); t != nil && code == kafka.ErrNone {
+			out.TopicID = t.ID
+		}
+		out.Partitions = make([]shareOffsetsPartition, len(numbers))
+		for i, n := range numbers {
+			p := &out.Partitions[i]
+			*p = shareOffsetsPartition{Partition: n, StartOffset: -1, LeaderEpoch: -1, Lag: -1, ErrorCode: int16(code)}
+			if x, found := stored[kafka.TopicIDPartition{TopicID: out.TopicID, Partition: kafka.PartitionIndex(n)}]; found {
+				p.StartOffset, p.LeaderEpoch = int64(x.Start), int32(x.Epoch)
+				d.states, d.places = append(d.states, x), append(d.places, p)
+			}
+		}
+		topics = append(topics, out)
+	}
+	return topics
+}

@@ -1,0 +1,79 @@
+package api
+
+// AlterShareGroupOffsets, key 91, version 0 (KIP-932).
+//
+// Behaviours: the group must have no members, and is created if there is none.
+//
+// Deviations from Apache Kafka:
+//   - A negative offset is INVALID_REQUEST. One beyond the end of the log counts as its end.
+
+import (
+	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/share"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+func alterShareOffsets(a *API, r *Request) (*Reply, Pending) {
+	q := wire.NewAlterShareGroupOffsetsRequest()
+	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
+		return a.malformed(r, err), nil
+	}
+	if no := a.shareRefusal(r, "Group", q.GroupID); no != nil {
+		a.fail(r)
+		return respond(r, &wire.AlterShareGroupOffsetsResponse{ErrorCode: int16(no.Code), ErrorMessage: &no.Why}), nil
+	}
+	out, positions := a.resettable(r, &q)
+	g := a.newGrouped(r, 1, groupWait)
+	return g.await(func(parts []coord.Outcome) wire.Message {
+		if code, why := shareChanged(parts[0]); code != kafka.ErrNone {
+			return &wire.AlterShareGroupOffsetsResponse{ErrorCode: int16(code), ErrorMessage: why}
+		}
+		return out
+	}, g.inTime(r, func() *coord.Ticket { return a.o.Coord.ResetShares(g.waiter, q.GroupID, positions) }))
+}
+
+// shareChanged is what has become of a change of a share group.
+func shareChanged(o coord.Outcome) (kafka.ErrorCode, *string) {
+	code := o.Code
+	if code == kafka.ErrNone {
+		code = o.Value.(kafka.ErrorCode)
+	}
+	switch code {
+	case kafka.ErrNonEmptyGroup:
+		return code, new("the share group has members: stop its workers first")
+	case kafka.ErrGroupIDNotFound:
+		return code, new("there is no share group of that name")
+	}
+	return code, nil
+}
+
+// resettable is the answer if the coordinator agrees, and what it is asked for.
+func (a *API) resettable(r *Request, q *wire.AlterShareGroupOffsetsRequest) (*wire.AlterShareGroupOffsetsResponse, []share.Position) {
+	out, image := &wire.AlterShareGroupOffsetsResponse{}, a.o.Quorum.Image()
+	var positions []share.Position
+	for _, in := range q.Topics {
+		t, refused := a.topicOf(r, image, in.Topic, [16]byte{}, false)
+		one := wire.AlterShareGroupOffsetsResponseTopic{Topic: in.Topic}
+		for _, p := range in.Partitions {
+			code := refused
+			switch {
+			case code != kafka.ErrNone:
+			case p.Partition < 0 || int(p.Partition) >= len(t.Partitions):
+				code = kafka.ErrUnknownTopicOrPartition
+			case p.StartOffset < 0:
+				code = kafka.ErrInvalidRequest
+			default:
+				id := kafka.TopicIDPartition{TopicID: t.ID, Partition: kafka.PartitionIndex(p.Partition)}
+				positions = append(positions, share.Position{TopicIDPartition: id, Start: kafka.Offset(p.StartOffset)})
+			}
+			one.Partitions = append(one.Partitions,
+				wire.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(code)})
+		}
+		if refused == kafka.ErrNone {
+			one.TopicID = t.ID
+		}
+		out.Topics = append(out.Topics, one)
+	}
+	return out, firsts(positions, func(p *share.Position) kafka.TopicIDPartition { return p.TopicIDPartition })
+}

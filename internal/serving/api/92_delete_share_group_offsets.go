@@ -1,0 +1,38 @@
+package api
+
+// DeleteShareGroupOffsets, key 92, version 0 (KIP-932).
+//
+// Behaviours: the group must have no members.
+
+import (
+	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+func deleteShareOffsets(a *API, r *Request) (*Reply, Pending) {
+	q := wire.NewDeleteShareGroupOffsetsRequest()
+	if err := r.decoded(q.Decode(r.body, r.Header.Version)); err != nil {
+		return a.malformed(r, err), nil
+	}
+	if no := a.shareRefusal(r, "Group", q.GroupID); no != nil {
+		a.fail(r)
+		return respond(r, &wire.DeleteShareGroupOffsetsResponse{ErrorCode: int16(no.Code), ErrorMessage: &no.Why}), nil
+	}
+	out, image, topics := &wire.DeleteShareGroupOffsetsResponse{}, a.o.Quorum.Image(), map[kafka.TopicID]string{}
+	for _, in := range q.Topics {
+		t, code := a.topicOf(r, image, in.Topic, [16]byte{}, false)
+		one := wire.DeleteShareGroupOffsetsResponseTopic{Topic: in.Topic, ErrorCode: int16(code)}
+		if code == kafka.ErrNone {
+			one.TopicID, topics[t.ID] = t.ID, t.Name
+		}
+		out.Topics = append(out.Topics, one)
+	}
+	g := a.newGrouped(r, 1, groupWait)
+	return g.await(func(parts []coord.Outcome) wire.Message {
+		if code, why := shareChanged(parts[0]); code != kafka.ErrNone {
+			return &wire.DeleteShareGroupOffsetsResponse{ErrorCode: int16(code), ErrorMessage: why}
+		}
+		return out
+	}, g.inTime(r, func() *coord.Ticket { return a.o.Coord.DeleteShares(g.waiter, q.GroupID, topics) }))
+}
