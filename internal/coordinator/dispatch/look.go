@@ -209,7 +209,10 @@ func (l *looking) keep(s *seat, got *batches, taken queue.Taken) {
 	if o.term == nil {
 		o.term, o.from = s.p.term, l.held
 	}
-	o.Deliveries, o.to = append(o.Deliveries, taken.Deliveries...), len(buffer)
+	for _, d := range taken.Deliveries {
+		o.Deliveries = queue.Append(o.Deliveries, d)
+	}
+	o.to = len(buffer)
 	l.d.held += len(buffer) - l.held
 	l.held, s.holds = len(buffer), true
 	l.records += taken.Records

@@ -30,13 +30,13 @@ type Taken struct {
 	Enough bool
 }
 
-func (t *Taken) add(r Range, count int16) {
-	t.Records += r.Len()
-	if n := len(t.Deliveries); n > 0 && t.Deliveries[n-1].End == r.First && t.Deliveries[n-1].Count == count {
-		t.Deliveries[n-1].End = r.End
-		return
+// Append adds a delivery behind others, or makes the last one longer.
+func Append(list []Delivery, d Delivery) []Delivery {
+	if n := len(list); n > 0 && list[n-1].End == d.First && list[n-1].Count == d.Count {
+		list[n-1].End = d.End
+		return list
 	}
-	t.Deliveries = append(t.Deliveries, Delivery{r, count})
+	return append(list, d)
 }
 
 func (l Limits) isLast(failed int16) bool { return int(failed)+1 >= l.Deliveries }
@@ -138,7 +138,8 @@ func (x *acquiring) offer(part Range, count int16) {
 		r.fate = fate{state: offered, holder: x.holder, count: count}
 		return true
 	})
-	x.add(part, count)
+	x.Deliveries = Append(x.Deliveries, Delivery{part, count})
+	x.Records += part.Len()
 }
 
 // first takes the records of a batch that were never delivered. It reports whether the batch is done with.

@@ -41,15 +41,15 @@ func Restore(s Stored, epochEnd kafka.Offset) *Queue {
 }
 
 func (q *Queue) stored(epoch kafka.LeaderEpoch) Stored {
-	var t Taken
+	s := Stored{Epoch: epoch, Next: q.next, Counters: q.counters}
 	for i := range q.runs {
 		r := q.runs[i]
 		if r.state != available {
 			r.forgive()
 		}
-		t.add(r.Range, r.count)
+		s.Unfinished = Append(s.Unfinished, Delivery{r.Range, r.count})
 	}
-	return Stored{Epoch: epoch, Next: q.next, Counters: q.counters, Unfinished: t.Deliveries}
+	return s
 }
 
 const storedVersion = 0

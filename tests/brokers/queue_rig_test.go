@@ -1,0 +1,214 @@
+package brokers_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/config"
+	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// yard has the topic jobs, led by broker 1, and the share group work, which reads it from its beginning.
+type yard struct {
+	*txnFlock
+	adm *kadm.Client
+}
+
+func inYard(t *testing.T, brokers int, settings []string, test func(y yard)) {
+	bubble(t, func(t *testing.T) {
+		y := yard{txnFlock: newTxnFlock(t, 2, brokers, append(settings, "log.retention.check.interval.ms", "1000")...)}
+		for _, b := range y.boxes {
+			b.ground.Disk.SetCapacity(4 << 30)
+			b.said = &journal{}
+		}
+		y.begin()
+		y.adm = kadm.NewClient(y.admin)
+		y.createOn(y.admin, "jobs", 1, map[int]string{1: "1", 3: "2"}[brokers], []int32{1, 2, 3}[:brokers]...)
+		y.setGroup("share.auto.offset.reset", "earliest")
+		test(y)
+	})
+}
+
+func (y yard) alter(kind kmsg.ConfigResourceType, name, key, value string) {
+	y.t.Helper()
+	q := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kind,
+		ResourceName: name, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: key, Value: &value}}}}}
+	if r := request[*kmsg.IncrementalAlterConfigsResponse](y.t, y.admin, q).Resources[0]; r.ErrorCode != 0 {
+		y.t.Fatalf("set %s: %s", key, *r.ErrorMessage)
+	}
+	<-time.After(time.Second) // every broker hears of it
+}
+
+func (y yard) setGroup(key, value string) { y.alter(kmsg.ConfigResourceTypeGroupConfig, "work", key, value) }
+
+func (y yard) setTopic(topic, key, value string) { y.alter(kmsg.ConfigResourceTypeTopic, topic, key, value) }
+
+func (y yard) createLetters(replicas ...int32) {
+	y.createOn(y.admin, "dlq.work", 1, fmt.Sprint(min(2, len(replicas))), replicas...)
+	y.setTopic("dlq.work", config.DeadLettersKey, "true")
+}
+
+// fill writes one batch of so many jobs. Their keys are k0, k1 and so on.
+func (y yard) fill(n int) {
+	y.t.Helper()
+	c := y.client(kgo.ManualFlushing())
+	defer c.Close()
+	for i := range n {
+		c.Produce(y.t.Context(), &kgo.Record{Topic: "jobs", Key: fmt.Append(nil, "k", i), Value: fmt.Append(nil, i),
+			Headers: []kgo.RecordHeader{{Key: "trace", Value: []byte("t")}}}, nil)
+	}
+	if err := c.Flush(y.t.Context()); err != nil {
+		y.t.Fatal(err)
+	}
+}
+
+// figures are those of a partition of jobs, once its leader tells them. They are zero without a state.
+func (y yard) figures(partition int32) (f wire.QueueFigures) {
+	y.t.Helper()
+	y.within(30*time.Second, "the leader tells the figures", func() bool {
+		l := y.stranger(y.coordinatorOfWork())
+		defer l.close()
+		answer := ask[*kmsg.DescribeShareGroupOffsetsResponse](l, &kmsg.DescribeShareGroupOffsetsRequest{Version: 1,
+			Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: "work",
+				Topics: []kmsg.DescribeShareGroupOffsetsRequestGroupTopic{{Topic: "jobs", Partitions: []int32{partition}}}}}})
+		var ours wire.DescribeShareGroupOffsetsResponse
+		if err := ours.Decode(answer.AppendTo(nil), 1); err != nil || ours.Groups[0].ErrorCode != 0 {
+			return false
+		}
+		p := ours.Groups[0].Topics[0].Partitions[0]
+		f = p.Queue
+		return f.Known || p.StartOffset < 0
+	})
+	return f
+}
+
+func (y yard) coordinatorOfWork() *box { return y.flock.coordinator(y.admin, "work") }
+
+// wantFigures compares the start, and the figures that are not 0.
+func (y yard) wantFigures(want string) {
+	y.t.Helper()
+	<-time.After(time.Second)
+	f := y.figures(0)
+	got := fmt.Sprint("start ", f.Start)
+	names := []string{"waiting", "in flight", "archiving", "accepted", "letters", "given up", "expired"}
+	for i, n := range []int64{f.Waiting, f.InFlight, f.Archiving, f.Accepted, f.DeadLetters, f.GivenUp, f.Expired} {
+		if n != 0 {
+			got += fmt.Sprint(", ", names[i], " ", n)
+		}
+	}
+	if got != want {
+		y.t.Fatalf("the queue has %s; want %s", got, want)
+	}
+}
+
+func (y yard) seek(to int64) kafka.ErrorCode {
+	q := &kmsg.AlterShareGroupOffsetsRequest{GroupID: "work", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: "jobs",
+		Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: to}}}}}
+	return kafka.ErrorCode(request[*kmsg.AlterShareGroupOffsetsResponse](y.t, y.admin, q).ErrorCode)
+}
+
+// hand is a worker that sends single requests to the leader of one partition of jobs.
+type hand struct {
+	yard
+	*line
+	id        string
+	topic     [16]byte
+	partition int32
+	epoch     int32
+}
+
+func (y yard) hire(id string) *hand {
+	y.t.Helper()
+	h := &hand{yard: y, id: id}
+	h.topic = h.beat(0).Assignment.TopicPartitions[0].TopicID
+	h.connect()
+	return h
+}
+
+func (h *hand) beat(epoch int32) (out *kmsg.ShareGroupHeartbeatResponse) {
+	h.yard.t.Helper()
+	h.within(20*time.Second, "a heartbeat succeeds", func() bool {
+		out = request[*kmsg.ShareGroupHeartbeatResponse](h.yard.t, h.admin,
+			&kmsg.ShareGroupHeartbeatRequest{GroupID: "work", MemberID: h.id, MemberEpoch: epoch, SubscribedTopicNames: []string{"jobs"}})
+		return out.ErrorCode == 0
+	})
+	return out
+}
+
+// connect begins a new session.
+func (h *hand) connect() {
+	h.line, h.epoch = h.stranger(h.leader(h.admin, "jobs", h.partition)), 0
+	h.yard.t.Cleanup(h.line.close)
+}
+
+func (h *hand) fetchRequest(records int32) *kmsg.ShareFetchRequest {
+	h.epoch++
+	return &kmsg.ShareFetchRequest{Version: 2, GroupID: new("work"), MemberID: &h.id, ShareSessionEpoch: h.epoch - 1,
+		MaxWaitMillis: 2000, MinBytes: 1, MaxBytes: 50 << 20, MaxRecords: records, ShareAcquireMode: 1,
+		Topics: []kmsg.ShareFetchRequestTopic{{TopicID: h.topic, Partitions: []kmsg.ShareFetchRequestTopicPartition{{Partition: h.partition}}}}}
+}
+
+// acquired is what a reply delivers, such as "0-4x1 7-7x2", or its error.
+func acquired(answer *kmsg.ShareFetchResponse) string {
+	if answer.ErrorCode != 0 {
+		return kafka.ErrorCode(answer.ErrorCode).Error()
+	}
+	p := answer.Topics[0].Partitions[0]
+	if p.ErrorCode != 0 {
+		return kafka.ErrorCode(p.ErrorCode).Error()
+	}
+	var list []string
+	for _, r := range p.AcquiredRecords {
+		list = append(list, fmt.Sprintf("%d-%dx%d", r.FirstOffset, r.LastOffset, r.DeliveryCount))
+	}
+	return strings.Join(list, " ")
+}
+
+func (h *hand) fetch(records int32) string {
+	h.yard.t.Helper()
+	return acquired(ask[*kmsg.ShareFetchResponse](h.line, h.fetchRequest(records)))
+}
+
+func (h *hand) gets(records int32, want string) {
+	h.yard.t.Helper()
+	if got := h.fetch(records); got != want {
+		h.yard.t.Fatalf("%s gets %q, want %q", h.id, got, want)
+	}
+}
+
+func (h *hand) says(verdict queue.Verdict, first, last int64, want kafka.ErrorCode) {
+	h.yard.t.Helper()
+	h.epoch++
+	batches := []kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch{
+		{FirstOffset: first, LastOffset: last, AcknowledgeTypes: []int8{verdict}}}
+	answer := ask[*kmsg.ShareAcknowledgeResponse](h.line, &kmsg.ShareAcknowledgeRequest{Version: 2, GroupID: new("work"), MemberID: &h.id,
+		ShareSessionEpoch: h.epoch - 1, IsRenewAck: verdict == queue.Renew, Topics: []kmsg.ShareAcknowledgeRequestTopic{{TopicID: h.topic,
+			Partitions: []kmsg.ShareAcknowledgeRequestTopicPartition{{Partition: h.partition, AcknowledgementBatches: batches}}}}})
+	code := answer.ErrorCode
+	if code == 0 {
+		code = answer.Topics[0].Partitions[0].ErrorCode
+	}
+	if kafka.ErrorCode(code) != want {
+		h.yard.t.Fatalf("%s says %d of %d-%d, and gets %v; want %v", h.id, verdict, first, last, kafka.ErrorCode(code), want)
+	}
+}
+
+func (h *hand) accepts(first, last int64) {
+	h.yard.t.Helper()
+	h.says(queue.Accept, first, last, kafka.ErrNone)
+}
+
+// crash ends its connection, and comes back.
+func (h *hand) crash() {
+	h.close()
+	<-time.After(time.Second)
+	h.connect()
+}
