@@ -56,7 +56,11 @@ func writeSettings(p *page) error {
 	p.table([]string{"setting", "values", "default", "broker setting", "meaning"}, topic)
 	var group [][]string
 	for _, k := range config.GroupKeys() {
-		group = append(group, []string{code(k.Name), values(k), defaultOf(k), code(k.Broker[0].Name), prose(k.Doc)})
+		ofBroker := ""
+		if len(k.Broker) > 0 {
+			ofBroker = code(k.Broker[0].Name)
+		}
+		group = append(group, []string{code(k.Name), values(k), defaultOf(k), ofBroker, prose(k.Doc)})
 	}
 	p.add("## Group settings\n\n%s", groupIntro)
 	p.table([]string{"setting", "values", "default", "broker setting", "meaning"}, group)

@@ -66,7 +66,7 @@ func (d *decision) alter(r ResourceChange, groups *groupSettings, replace, twice
 		return "", refuse(kafka.ErrInvalidRequest, "%s is listed twice", clip(r.Resource.String()))
 	}
 	if r.Resource.Type == meta.ResourceGroup {
-		return "", groups.alter(r, replace)
+		return groups.alter(r, replace)
 	}
 	if err := d.checkResource(r.Resource); err != nil {
 		return "", err

@@ -32,6 +32,7 @@ var dynamicSince = map[string]meta.FeatureLevel{
 	config.ArchiveIntervalKey:     meta.LevelArchive,
 	config.ArchiveHistoryKey:      meta.LevelArchive,
 	config.GroupsFillKey:          meta.LevelUnread,
+	config.DeadLettersKey:         meta.LevelShareGroups,
 }
 
 // checkKnown refuses what a release of the level in force rejects.

@@ -1,7 +1,12 @@
 package controller
 
 import (
+	"maps"
+	"slices"
+	"strings"
+
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -17,31 +22,59 @@ type groupSettings struct {
 	count int // groups that have settings after the records so far
 }
 
-func (g *groupSettings) alter(r ResourceChange, replace bool) *Error {
+// alter decides on one group. kept is the warning of keepUnnamed.
+func (g *groupSettings) alter(r ResourceChange, replace bool) (kept string, _ *Error) {
 	if err := g.d.needLevel(meta.LevelTransactions, "a setting of a single group"); err != nil {
-		return err
+		return "", err
 	}
 	if n := len(r.Resource.Name); n == 0 || n > GroupNameBytesMax {
-		return refuse(kafka.ErrInvalidRequest, "the name of a group with settings has 1 to %d bytes, not %d", GroupNameBytesMax, n)
+		return "", refuse(kafka.ErrInvalidRequest, "the name of a group with settings has 1 to %d bytes, not %d", GroupNameBytesMax, n)
 	}
 	before := g.d.image.Config(r.Resource)
 	asked, refusal := g.d.changed(r, before, replace)
 	if refusal != nil {
-		return refusal
+		return "", refusal
+	}
+	if replace {
+		kept = g.d.keepUnnamed(r.Resource, before, asked)
 	}
 	after, err := g.d.settings().ResolveGroup(before, asked)
 	if err != nil {
-		return refusedSetting(err)
+		return "", refusedSetting(err)
+	}
+	if refusal := g.checkOfShareGroups(newlySet(before, after)); refusal != nil {
+		return "", refusal
 	}
 	switch had, has := len(before) > 0, len(after) > 0; {
 	case has && !had && g.count >= GroupsWithSettingsMax:
-		return refuse(kafka.ErrPolicyViolation, "%d groups have settings of their own, and no more may: remove those of groups that "+
-			"are gone (`holdfast group config get`), or change the brokers' default", g.count)
+		return "", refuse(kafka.ErrPolicyViolation, "%d groups have settings of their own, and no more may: remove those of groups "+
+			"that are gone (`holdfast group config get`), or change the brokers' default", g.count)
 	case has && !had:
 		g.count++
 	case had && !has:
 		g.count--
 	}
 	g.d.emitDifference(r.Resource, before, after)
+	return kept, nil
+}
+
+// checkOfShareGroups judges what config cannot: the feature level, and the name of the dead letter topic, which need not exist yet.
+func (g *groupSettings) checkOfShareGroups(set map[string]string) *Error {
+	for _, key := range slices.Sorted(maps.Keys(set)) {
+		if err := g.d.needLevel(meta.LevelShareGroups, key); err != nil && config.IsShareGroupKey(key) {
+			return err
+		}
+	}
+	name := set[config.DeadLetterTopicKey]
+	if name == "" {
+		return nil
+	}
+	if err := checkNewTopicName(name); err != nil {
+		return refuse(kafka.ErrInvalidConfig, "%s must be the name of a topic: %s", config.DeadLetterTopicKey, err.Message)
+	}
+	if strings.HasPrefix(name, "__") {
+		return refuse(kafka.ErrInvalidConfig, "%s=%s: names that begin with __ are for internal topics; choose another",
+			config.DeadLetterTopicKey, name)
+	}
 	return nil
 }

@@ -38,7 +38,11 @@ func TestGroupSettings_AreJudged(t *testing.T) {
 		{key: config.GroupSessionKey, value: "soon", says: "consumer.session.timeout.ms=soon"},
 		{key: config.GroupSessionKey, value: "50000", op: controller.ConfigAppend, says: "is not a list"},
 		{key: "consumer.session.timeout", value: "50000", says: "did you mean consumer.session.timeout.ms?"},
-		{key: "share.auto.offset.reset", value: "earliest", says: "share groups and streams groups are not supported"},
+		{key: "streams.num.standby.replicas", value: "1", says: "streams groups are not supported"},
+		{key: config.ShareResetKey, value: "earliest", stored: "earliest"},
+		{key: config.DeadLetterTopicKey, value: "dlq.not-there-yet", stored: "dlq.not-there-yet"},
+		{key: config.DeadLetterTopicKey, value: "jobs", says: `has to begin with "dlq.", as in dlq.jobs`},
+		{key: config.DeadLetterTopicKey, value: "dlq.a/b", says: "a character other than letters"},
 		{key: "consumer.assignment.interval.ms", value: "0", says: "not supported"},
 	} {
 		w := newWorld(t, 1)
@@ -112,5 +116,42 @@ func TestGroupSettings_AreBounded(t *testing.T) {
 	if got[1].Code != kafka.ErrInvalidRequest || got[2].Code != kafka.ErrNone ||
 		w.image.GroupConfigCount() != controller.GroupsWithSettingsMax {
 		t.Errorf("%v, and %d groups", got, w.image.GroupConfigCount())
+	}
+}
+
+func TestShareGroupSettings_NeedTheirLevel(t *testing.T) {
+	w := levelled(t, meta.LevelShareGroups-1, meta.FeatureLevelMax)
+	w.mustDo(controller.CreateTopics{Topics: []controller.NewTopic{{Name: "dlq.a", Partitions: 1, ReplicationFactor: 1}}})
+	g := meta.GroupResource("g")
+	changes := []controller.AlterConfigs{
+		change(g, controller.ConfigSet, config.ShareLockKey, "20000"), change(g, controller.ConfigSet, config.DeadLetterTopicKey, "dlq.a"),
+		change(meta.TopicResource("dlq.a"), controller.ConfigSet, config.DeadLettersKey, "true"),
+	}
+	for _, c := range changes {
+		if got := outcomes(w, c)[0]; got.Code != kafka.ErrUnsupportedVersion || !strings.Contains(got.Message, "feature level 18") {
+			t.Errorf("%+v: %v %q", c, got.Code, got.Message)
+		}
+	}
+	w.mustDo(change(g, controller.ConfigSet, config.GroupSessionKey, "50000"))
+	w.mustDo(controller.FinalizeLevel{Level: meta.LevelShareGroups})
+	for _, c := range changes {
+		w.mustDo(c)
+	}
+}
+
+func TestDeadLetterTopic_IsKeptUnlessNamed(t *testing.T) {
+	w, g := newWorld(t, 1), meta.GroupResource("g")
+	w.mustDo(change(g, controller.ConfigSet, config.DeadLetterTopicKey, "dlq.a"))
+	w.mustDo(change(g, controller.ConfigSet, config.ShareResetKey, "earliest"))
+	replace := change(g, controller.ConfigSet, config.ShareLockKey, "20000")
+	replace.Replace = true
+	got := outcomes(w, replace)[0]
+	if left := w.image.Config(g); len(left) != 2 || left[config.DeadLetterTopicKey] != "dlq.a" || !strings.Contains(got.Warning, "dlq.a") {
+		t.Errorf("left: %v, with the warning %q", left, got.Warning)
+	}
+	replace.Resources = change(g, controller.ConfigSet, config.DeadLetterTopicKey, "").Resources
+	w.mustDo(replace)
+	if name := config.Default().ShareGroupInForce(w.image.Config(g)).DeadLetterTopic; name != "" {
+		t.Errorf("it was named as empty, and is %q", name)
 	}
 }

@@ -33,7 +33,9 @@ func (d *decision) keepUnnamed(r meta.Resource, before, after map[string]string)
 func (d *decision) protects(r meta.Resource, settings map[string]string, key string) bool {
 	switch {
 	case r.Type == meta.ResourceTopic: // a tool sets segment.ms, and a month of unread records would go
-		return key == config.GroupsKey || key == config.GroupsMaxKey || key == config.ArchiveEnableKey
+		return key == config.GroupsKey || key == config.GroupsMaxKey || key == config.ArchiveEnableKey || key == config.DeadLettersKey
+	case r.Type == meta.ResourceGroup: // a tool sets the lock's duration, and rejected records would be dropped
+		return key == config.DeadLetterTopicKey || key == config.DeadLetterCopyKey
 	case key == config.SecurityModeKey, key == config.ReplaceAfterKey, key == config.DeletedKeptForKey,
 		key == config.ArchiveHistoryKey, key == config.ArchiveIntervalKey:
 		return true

@@ -12,11 +12,12 @@ package api
 // Deviations from Apache Kafka:
 //   - An operator asks any broker for the settings of the others.
 //   - Broker loggers are listed without settings; client metrics have none.
-//   - A group has only the session timeout and the heartbeat interval of the consumer protocol.
+//   - A group has no settings of assignors or of streams groups. Those of share groups are listed from their feature level on.
 
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"holdfast/internal/cluster/controller"
@@ -119,6 +120,9 @@ func (a *API) describeResource(c *Conn, q *wire.DescribeConfigsRequest, in *wire
 		}
 		if in.ResourceType == wire.ConfigResourceTypeGroupConfig && image.FeatureLevel() >= meta.LevelTransactions {
 			list = a.settings().DescribeGroup(image.Config(meta.GroupResource(in.ResourceName)))
+		}
+		if image.FeatureLevel() < meta.LevelShareGroups {
+			list = slices.DeleteFunc(list, func(d config.Described) bool { return config.IsShareGroupKey(d.Key.Name) })
 		}
 	default:
 		return refuse(kafka.ErrInvalidRequest, "resources of this type have no settings here")

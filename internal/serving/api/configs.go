@@ -117,6 +117,11 @@ func (a *API) change(ctx context.Context, r *Request, changes *configChanges) {
 
 // configFields are the rows of the table of rights that a change of settings needs.
 func (a *API) configFields(replace bool, kind wire.ConfigResourceType, name string, changes []controller.ConfigChange) (fields []string) {
+	// Whoever chooses the dead letter topic can have the group's records copied to where they may read them.
+	if kind == wire.ConfigResourceTypeGroupConfig &&
+		slices.ContainsFunc(changes, func(c controller.ConfigChange) bool { return c.Key == config.DeadLetterTopicKey }) {
+		return []string{configField(kind), "DeadLetters"}
+	}
 	if kind != wire.ConfigResourceTypeBroker {
 		return []string{configField(kind)}
 	}

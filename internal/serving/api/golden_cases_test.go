@@ -611,7 +611,9 @@ func clusterQuestions() []question {
 // differences are where we do not answer as Kafka, and why.
 var differences = append([]difference{
 	{"32_describe_configs", "a group", "Resources[g].Configs[consumer.assignment.", "the coordinator decides when it assigns"},
-	{"32_describe_configs", "a group", "Resources[g].Configs[share.", "there are no share groups"},
+	{"32_describe_configs", "a group", "Resources[g].Configs[share.assignment.", "every member gets every partition"},
+	{"32_describe_configs", "a group", "Resources[g].Configs[errors.deadletterqueue.", "Kafka has them from 4.4 on"},
+	{"32_describe_configs", "", "Resources[t].Configs[errors.deadletterqueue.", "Kafka has it from 4.4 on"},
 	{"32_describe_configs", "a group", "Resources[g].Configs[streams.", "there are no streams groups"},
 	{"32_describe_configs", "client metrics", "Resources[m].Configs", "client metrics are not supported"},
 	{"32_describe_configs", "no such topic", "Resources[nothing].ErrorMessage", "we say why"},

@@ -90,6 +90,7 @@ var rights = []right{
 	{wire.KeyAlterConfigs, "Topics", access.AlterConfigs, access.Topic, 0},
 	{wire.KeyAlterConfigs, "NamedGroups", access.Read, access.Group, 0}, // of retention.groups
 	{wire.KeyAlterConfigs, "Groups", access.AlterConfigs, access.Group, 0},
+	{wire.KeyAlterConfigs, "DeadLetters", access.Alter, access.Cluster, 0}, // of a group's dead letter topic
 	{wire.KeyAlterConfigs, "", access.AlterConfigs, access.Cluster, 0},
 	{wire.KeyAlterConfigs, "Security", access.Alter, access.Cluster, security}, // of config.IsSecurity
 	{wire.KeyAlterReplicaLogDirs, "", access.Alter, access.Cluster, 0},
@@ -106,6 +107,7 @@ var rights = []right{
 	{wire.KeyIncrementalAlterConfigs, "Topics", access.AlterConfigs, access.Topic, 0},
 	{wire.KeyIncrementalAlterConfigs, "NamedGroups", access.Read, access.Group, 0}, // of retention.groups
 	{wire.KeyIncrementalAlterConfigs, "Groups", access.AlterConfigs, access.Group, 0},
+	{wire.KeyIncrementalAlterConfigs, "DeadLetters", access.Alter, access.Cluster, 0}, // of a group's dead letter topic
 	{wire.KeyIncrementalAlterConfigs, "", access.AlterConfigs, access.Cluster, 0},
 	{wire.KeyIncrementalAlterConfigs, "Security", access.Alter, access.Cluster, security}, // of config.IsSecurity
 	{wire.KeyAlterPartitionAssignments, "", access.Alter, access.Cluster, 0},

@@ -250,7 +250,8 @@ func TestRights_EveryAPIIsAsked(t *testing.T) {
 	}
 	for _, n := range api.Needs() {
 		// Kafka has no such settings, no undelete, no retention that waits, no gaps to accept, no links and no archive.
-		ours := []string{"Security", "NamedGroups", "Force", "AcceptGroup", "Accepted", "Link", "Promote", "Archive"}
+		// It lets whoever may alter a group choose its dead letter topic.
+		ours := []string{"Security", "NamedGroups", "Force", "AcceptGroup", "Accepted", "Link", "Promote", "Archive", "DeadLetters"}
 		if slices.Contains(ours, n.Field) || strings.HasPrefix(n.Field, "Undelete") {
 			continue
 		}
