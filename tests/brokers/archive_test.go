@@ -559,3 +559,22 @@ func TestArchive_ATroubleEndsWithNothingLeftToUpload(t *testing.T) {
 		v.awaitNoTrouble()
 	})
 }
+
+func TestArchive_AClaimIsNotFooledByANameOrAnUnsetHistory(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.topic("orders", 1)
+		v.produce(v.admin, "orders", 0, 0, 10)
+		v.point()
+		v.stopAll()
+
+		w := v.another(1)
+		w.topic("orders", 1)
+		w.wantFailure(backup.Call{Kind: backup.Claim}, backup.Refused, "lacks 1 of the topics")
+		w.awaitRestore(w.beginRestore(restoreAs("orders", "copy", "")))
+		w.setForAll(config.ArchiveHistoryKey, "1000")
+		w.wantFailure(backup.Call{Kind: backup.Claim}, backup.Refused, config.ArchiveHistoryKey+"=259200000")
+		w.setForAll(config.ArchiveHistoryKey, "259200000")
+		w.call(backup.Call{Kind: backup.Claim})
+	})
+}

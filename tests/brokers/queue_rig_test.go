@@ -22,6 +22,8 @@ type yard struct {
 	adm *kadm.Client
 }
 
+func yardOf(f *txnFlock) yard { return yard{f, kadm.NewClient(f.admin)} }
+
 func inYard(t *testing.T, brokers int, settings []string, test func(y yard)) {
 	bubble(t, func(t *testing.T) {
 		y := yard{txnFlock: newTxnFlock(t, 2, brokers, append(settings, "log.retention.check.interval.ms", "1000")...)}
@@ -47,9 +49,13 @@ func (y yard) alter(kind kmsg.ConfigResourceType, name, key, value string) {
 	<-time.After(time.Second) // every broker hears of it
 }
 
-func (y yard) setGroup(key, value string) { y.alter(kmsg.ConfigResourceTypeGroupConfig, "work", key, value) }
+func (y yard) setGroup(key, value string) {
+	y.alter(kmsg.ConfigResourceTypeGroupConfig, "work", key, value)
+}
 
-func (y yard) setTopic(topic, key, value string) { y.alter(kmsg.ConfigResourceTypeTopic, topic, key, value) }
+func (y yard) setTopic(topic, key, value string) {
+	y.alter(kmsg.ConfigResourceTypeTopic, topic, key, value)
+}
 
 func (y yard) createLetters(replicas ...int32) {
 	y.createOn(y.admin, "dlq.work", 1, fmt.Sprint(min(2, len(replicas))), replicas...)

@@ -52,6 +52,7 @@ type Committed struct {
 	kafka.TopicIDPartition
 	Offset   kafka.Offset
 	Metadata string
+	Share    bool // it is the start offset of a share group
 }
 
 // Committed lists all of them, group by group, also those of deleted topics. None of an open transaction is among them.
@@ -68,6 +69,9 @@ func (m *Machine) Committed() Read[[]Committed] {
 			}
 			all = append(all, Committed{Group: name, TopicIDPartition: id, Offset: c.offset, Metadata: c.metadata})
 		}
+	}
+	for _, x := range m.shares.table.AllStates() {
+		all = append(all, Committed{Group: x.Group, TopicIDPartition: x.TopicIDPartition, Offset: x.Start, Share: true})
 	}
 	return Read[[]Committed]{After: m.seq, Value: all}
 }

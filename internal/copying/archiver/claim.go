@@ -131,9 +131,15 @@ func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points [
 	if err != nil {
 		return refuse("which topics the archive has is not known: %v. %s", err, cure)
 	}
+	has := map[kafka.TopicID]bool{} // a name proves nothing: a client may have created an empty topic
+	for t := range image.EachTopic() {
+		if has[t.ID] = true; t.Mirror != nil {
+			has[t.Mirror.SourceID] = true
+		}
+	}
 	var lacked []string
 	for _, t := range newest.Body.Topics {
-		if !t.Deleted && !t.Excluded && image.TopicByName(t.Name) == nil && image.TopicByID(kafka.TopicID(t.ID)) == nil {
+		if !t.Deleted && !t.Excluded && !has[kafka.TopicID(t.ID)] {
 			lacked = append(lacked, t.Name)
 		}
 	}
@@ -141,8 +147,9 @@ func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points [
 		return refuse("this cluster lacks %d of the topics in point %s, such as %.300s, and a claim would let their backup expire. %s",
 			len(lacked), id, lacked[0], cure)
 	}
-	history, _ := strconv.ParseInt(newest.Body.Settings[config.ArchiveHistoryKey], 10, 64) // 0 where it was the default
-	if here := s.o.Broker.Settings().Archive.History.Milliseconds(); here < history {
+	key, _ := config.BrokerKey(config.ArchiveHistoryKey)
+	history, err := strconv.ParseInt(cmp.Or(newest.Body.Settings[key.Name], key.Default), 10, 64)
+	if here := s.o.Broker.Settings().Archive.History.Milliseconds(); err != nil || here < history {
 		return refuse("the archive's points were kept for longer than this cluster would keep them. Run `%s` first, or shorten that "+
 			"with --force", shell.Holdfast("cluster config set", fmt.Sprint(config.ArchiveHistoryKey, "=", history)))
 	}

@@ -99,7 +99,7 @@ func (s *Service) groupsHere(ctx context.Context, index kafka.PartitionIndex) (a
 		}
 		g := &all[len(all)-1]
 		g.Commits = append(g.Commits, catalog.Commit{Topic: catalog.TopicID(x.TopicID), Partition: x.Partition, Offset: x.Offset,
-			Metadata: x.Metadata})
+			Metadata: x.Metadata, Share: x.Share})
 	}
 	return all, nil
 }

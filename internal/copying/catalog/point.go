@@ -81,6 +81,7 @@ type Commit struct {
 	Partition kafka.PartitionIndex `json:"partition"`
 	Offset    kafka.Offset         `json:"offset"`
 	Metadata  string               `json:"metadata,omitzero"`
+	Share     bool                 `json:"share,omitzero"` // it is the start offset of a share group
 }
 
 // Point is a restore point.

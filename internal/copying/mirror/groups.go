@@ -7,6 +7,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/share"
 	"holdfast/internal/copying/link"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/platform/clock"
@@ -39,6 +40,10 @@ func (s *Service) commit(ctx context.Context, call link.Call) []link.Moved {
 	for i, g := range call.Commits {
 		if err != nil {
 			fail([]int{i}, source.ErrorOf(err))
+			continue
+		}
+		if g.IsShare() && s.o.Quorum.Image().FeatureLevel() < meta.LevelShareGroups { // an older coordinator would make a consumer group
+			fail([]int{i}, source.Errorf(source.Refused, "it is a share group, and this cluster has none yet: run `holdfast cluster upgrade`"))
 			continue
 		}
 		home := offsets.Partitions[coord.PartitionOf(g.Name, len(offsets.Partitions))]
@@ -112,7 +117,9 @@ func (s *Service) commitSome(ctx context.Context, call link.Call, commits []sour
 		case kafka.ErrNone:
 			into.Committed, into.Higher = into.Committed+len(due), append(into.Higher, higher...)
 			return nil
-		case kafka.ErrUnknownMemberID:
+		case kafka.ErrGroupIDNotFound:
+			return source.Errorf(source.Refused, "a group of another kind has that name here; delete it, or choose another name")
+		case kafka.ErrUnknownMemberID, kafka.ErrNonEmptyGroup:
 			return source.Errorf(source.HasMembers, "the group has members here, so its offsets are theirs")
 		case kafka.ErrCoordinatorLoadInProgress, kafka.ErrNotCoordinator, kafka.ErrCoordinatorNotAvailable:
 			if clock.Wait(ctx, s.o.Clock, retryFirst, nil) {
@@ -194,6 +201,9 @@ func (s *Service) differing(ctx context.Context, kind link.Kind, group string, t
 // commitOffsets commits as nobody's member, and without a leader epoch: those of the source mean nothing here.
 func (s *Service) commitOffsets(ctx context.Context, group string, topics map[string]kafka.TopicID,
 	commits []source.Commit) kafka.ErrorCode {
+	if commits[0].Share {
+		return s.resetShares(ctx, group, topics, commits)
+	}
 	q := wire.NewOffsetCommitRequest()
 	q.Group, q.Generation, q.RetentionTimeMillis = group, -1, -1
 	for _, c := range commits {
@@ -204,13 +214,7 @@ func (s *Service) commitOffsets(ctx context.Context, group string, topics map[st
 		t.Partitions = append(t.Partitions, wire.OffsetCommitRequestTopicPartition{Partition: int32(c.Partition), Offset: int64(c.Offset),
 			LeaderEpoch: int32(kafka.NoLeaderEpoch), Metadata: &c.Metadata})
 	}
-	var ticket *coord.Ticket
-	s.await(ctx, func(w *purgatory.Waiter) { ticket = s.o.Groups.Commit(w, commitVersion, &q) })
-	outcome, done := ticket.Outcome()
-	if !done {
-		ticket.Abandon()
-		return kafka.ErrRequestTimedOut
-	}
+	outcome := s.outcome(ctx, func(w *purgatory.Waiter) *coord.Ticket { return s.o.Groups.Commit(w, commitVersion, &q) })
 	if outcome.Code != kafka.ErrNone {
 		return outcome.Code
 	}
@@ -222,4 +226,29 @@ func (s *Service) commitOffsets(ctx context.Context, group string, topics map[st
 		}
 	}
 	return kafka.ErrNone
+}
+
+func (s *Service) resetShares(ctx context.Context, group string, topics map[string]kafka.TopicID, commits []source.Commit) kafka.ErrorCode {
+	var to []share.Position
+	for _, c := range commits {
+		id := kafka.TopicIDPartition{TopicID: topics[c.Topic], Partition: c.Partition}
+		to = append(to, share.Position{TopicIDPartition: id, Start: c.Offset})
+	}
+	outcome := s.outcome(ctx, func(w *purgatory.Waiter) *coord.Ticket { return s.o.Groups.ResetShares(w, group, to) })
+	if outcome.Code != kafka.ErrNone {
+		return outcome.Code
+	}
+	return outcome.Value.(kafka.ErrorCode)
+}
+
+// outcome makes one call of the coordinator, and waits for it.
+func (s *Service) outcome(ctx context.Context, call func(*purgatory.Waiter) *coord.Ticket) coord.Outcome {
+	var ticket *coord.Ticket
+	s.await(ctx, func(w *purgatory.Waiter) { ticket = call(w) })
+	outcome, done := ticket.Outcome()
+	if !done {
+		ticket.Abandon()
+		return coord.Outcome{Code: kafka.ErrRequestTimedOut}
+	}
+	return outcome
 }

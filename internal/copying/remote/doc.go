@@ -7,5 +7,5 @@
 //	groups.go   groups and their offsets
 //	access.go   ACLs, users and quotas
 //	reader.go   fetches from one broker, in a session
-//	shares.go   share groups, which cannot move
+//	shares.go   share groups, and their start offsets
 package remote

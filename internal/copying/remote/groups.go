@@ -16,18 +16,19 @@ import (
 
 // Groups implements mirror.Source. It fails if a broker does not tell its groups: they would be left behind in silence.
 func (s *Source) Groups(ctx context.Context, names []string, exact bool) ([]source.Group, error) {
+	others, shares, err := s.listGroups(ctx)
 	if len(names) > 0 {
-		return s.consumerGroups(ctx, names, exact)
+		shares = slices.DeleteFunc(shares, func(name string) bool { return !slices.Contains(names, name) })
+		others = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(shares, name) })
 	}
-	names, shares, err := s.listGroups(ctx)
 	var groups []source.Group
-	if err == nil && len(names) > 0 {
-		groups, err = s.consumerGroups(ctx, names, exact)
+	if err == nil && len(others) > 0 {
+		groups, err = s.consumerGroups(ctx, others, exact)
 	}
-	if err != nil || !exact {
+	if err != nil || len(shares) == 0 {
 		return groups, err
 	}
-	sharing, err := s.shareGroups(ctx, shares)
+	sharing, err := s.shareGroups(ctx, shares, exact)
 	groups = append(groups, sharing...)
 	slices.SortFunc(groups, func(a, b source.Group) int { return strings.Compare(a.Name, b.Name) })
 	return groups, err
@@ -90,7 +91,7 @@ func commitsOf(g kmsg.OffsetFetchResponseGroup) (commits []source.Commit, _ *sou
 	return commits, nil
 }
 
-// listGroups names share groups apart: they have no committed offsets.
+// listGroups names share groups apart: other requests tell their offsets.
 func (s *Source) listGroups(ctx context.Context) (names, shares []string, _ error) {
 	const what = "ask the source for its groups"
 	for _, shard := range s.client.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest()) {

@@ -172,7 +172,7 @@ func groupsOf(point *archive.Chosen, x standing) (groups []source.Group) {
 				p.To = end
 			}
 			group.Commits = append(group.Commits, source.Commit{Topic: name, Partition: c.Partition,
-				Offset: min(max(c.Offset, p.From), p.To), Metadata: c.Metadata})
+				Offset: min(max(c.Offset, p.From), p.To), Metadata: c.Metadata, Share: c.Share})
 		}
 		if len(group.Commits) > 0 {
 			groups = append(groups, group)

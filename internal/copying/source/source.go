@@ -115,12 +115,12 @@ func (o Offsets) Of(topic string, index kafka.PartitionIndex) kafka.Offset {
 	return o[topic][index]
 }
 
-// Group is a consumer group with its committed offsets.
+// Group is a consumer group with its committed offsets, or a share group with its start offsets.
 type Group struct {
 	Name    string   `json:"name"`
 	Members int      `json:"members,omitzero"`
 	Commits []Commit `json:"commits,omitzero"`
-	// Shares are the topics that the members of a share group read. It has no committed offsets, and cannot move.
+	// Shares are the topics that the members of a share group read.
 	Shares []string `json:"shares,omitzero"`
 	Error  *Error   `json:"error,omitzero"` // its offsets are not known
 }
@@ -131,7 +131,12 @@ type Commit struct {
 	Partition kafka.PartitionIndex `json:"partition"`
 	Offset    kafka.Offset         `json:"offset"`
 	Metadata  string               `json:"metadata,omitzero"`
+	// Share: it is the start offset of a share group. The records above it that were finished come again.
+	Share bool `json:"share,omitzero"`
 }
+
+// IsShare reports whether it is a share group, as far as that shows.
+func (g *Group) IsShare() bool { return len(g.Shares) > 0 || len(g.Commits) > 0 && g.Commits[0].Share }
 
 // Want is one partition of a fetch.
 type Want struct {

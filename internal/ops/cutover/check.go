@@ -247,7 +247,7 @@ func (r *Report) ofGroups(groups []source.Group, topics []string, here map[strin
 		if g.Error != nil {
 			hidden = append(hidden, g.Name)
 		}
-		if slices.ContainsFunc(g.Shares, func(topic string) bool { return slices.Contains(topics, topic) }) {
+		if g.IsShare() && inside > 0 || slices.ContainsFunc(g.Shares, func(topic string) bool { return slices.Contains(topics, topic) }) {
 			sharing = append(sharing, g.Name)
 		}
 		if slices.ContainsFunc(g.Commits, func(x source.Commit) bool { return len(x.Metadata) > usualMetadataMax }) && inside > 0 {
@@ -266,8 +266,8 @@ func (r *Report) ofGroups(groups []source.Group, topics []string, here map[strin
 	}
 	r.addIfAny(Finding{Level: Problem, About: "groups", Text: "the source does not tell their offsets", Names: hidden,
 		Cure: "Give the link's user DESCRIBE on all groups at the source"})
-	r.addIfAny(Finding{Level: Problem, About: "groups", Text: "these are share groups, which Holdfast does not have", Names: sharing,
-		Cure: "Leave their topics at the source"})
+	r.addIfAny(Finding{Level: Warning, About: "groups", Text: "of these share groups only the start offsets are copied", Names: sharing,
+		Cure: "Give each its dead letter topic and its other settings here, with `holdfast group config set`, before its workers move"})
 	r.addIfAny(Finding{Level: Warning, About: "groups", Text: "their offsets have more metadata than the default allows", Names: wordy,
 		Cure: "Give offset.metadata.max.bytes here the value that it has at the source"})
 	r.conclude("groups", "%d have offsets in these topics, and %d of them have members", moving, running)

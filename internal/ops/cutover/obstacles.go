@@ -118,7 +118,7 @@ func (s scope) obstacles(there sight, ago time.Duration) (list []Obstacle) {
 		case g.Members > 0 && len(here.of(g)) > 0:
 			list = append(list, obstacle(Consumed, "group "+g.Name, "it has members at the source"))
 		case slices.ContainsFunc(g.Shares, func(topic string) bool { return here[topic].Name != "" }):
-			list = append(list, obstacle(Consumed, "share group "+g.Name, "it has members at the source, and share groups cannot move"))
+			list = append(list, obstacle(Consumed, "share group "+g.Name, "it has members at the source"))
 		}
 	}
 	return list

@@ -1,5 +1,8 @@
 package wire
 
+// QueueTag is the tag of a partition's figures in DescribeShareGroupOffsets.
+const QueueTag = 100
+
 // QueueTrouble is why a share-partition does not get on. It is QueueFigures.Trouble.
 type QueueTrouble int8
 

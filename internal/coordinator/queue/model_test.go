@@ -1,0 +1,437 @@
+package queue_test
+
+import (
+	"fmt"
+	"iter"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"holdfast/internal/coordinator/consumer"
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/coordinator/share"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// mutant is a rule that the model's shell breaks.
+type mutant string
+
+const (
+	sound        mutant = ""
+	anyToken     mutant = "a write is taken with any token"
+	anyNumber    mutant = "a write that comes late is taken"
+	anyEpoch     mutant = "a deposed leader may load"
+	noJoinCheck  mutant = "a new session does not check the token"
+	noCut        mutant = "a load believes offsets that the log has lost"
+	stateFirst   mutant = "a record is finished before its dead letter is committed"
+	earlyConfirm mutant = "an acknowledgement is confirmed before it is stored"
+	earlyAnswer  mutant = "the coordinator answers before its commit"
+)
+
+var (
+	topicID = kafka.TopicID{1}
+	limits  = queue.Limits{Deliveries: 3, InFlight: 4}
+)
+
+// oneTopic is the metadata.
+type oneTopic struct{}
+
+func (oneTopic) Topic(string) (kafka.TopicID, int)        { return topicID, 1 }
+func (oneTopic) Name(kafka.TopicID) string                { return "jobs" }
+func (oneTopic) Names() iter.Seq[string]                  { return nil }
+func (oneTopic) Racks(string) [][]string                  { return nil }
+func (oneTopic) MayDescribe(consumer.Caller, string) bool { return true }
+
+// job is a record. An offset may get another one when the log has lost its tail.
+type job struct {
+	epoch kafka.LeaderEpoch
+	// What has become of it since the last reset.
+	accepted, lettered, skipped, confirmed bool
+}
+
+type leader struct {
+	epoch   kafka.LeaderEpoch
+	log     []*job
+	lease   *queue.Lease
+	session queue.Holder // 0: none
+	ready   queue.Revision
+	held    []kafka.Offset
+	pledges []pledge
+	mail    []queue.Range // dead letters on their way, of stateFirst
+}
+
+type pledge struct {
+	queue.Pledge
+	job *job
+}
+
+type message struct {
+	from   *leader
+	lease  *queue.Lease
+	call   queue.Call
+	answer share.Stored
+}
+
+// model is one share-partition with its leader, the one before that, its coordinator and a network that loses, repeats and delays.
+type model struct {
+	*rand.Rand
+	mutant     mutant
+	old, now   *leader
+	table      *share.Table
+	batches    [][]effect.Record
+	committed  int
+	calls      []message
+	answers    []message
+	lastToken  int64
+	lastNumber int64
+	sessions   queue.Holder
+	fault      error
+}
+
+func newModel(seed uint64, broken mutant) *model {
+	m := &model{Rand: rand.New(rand.NewPCG(seed, 56)), mutant: broken, table: &share.Table{}, now: &leader{}}
+	m.lease(m.now)
+	m.heartbeat(0)
+	m.commit()
+	return m
+}
+
+func (m *model) failf(format string, args ...any) {
+	if m.fault == nil {
+		m.fault = fmt.Errorf(format, args...)
+	}
+}
+
+func (m *model) step(call func(*share.Step)) {
+	s := &share.Step{SpareStates: math.MaxInt64, Step: consumer.Step{Settings: consumer.Settings{MaxSize: 1}, Metadata: oneTopic{},
+		Current: true, Writable: true, Seq: effect.Seq(len(m.batches) + 1), Room: 1 << 20, Spare: math.MaxInt64}}
+	if call(s); len(s.Records) > 0 {
+		m.batches = append(m.batches, s.Records)
+	}
+}
+
+func (m *model) heartbeat(epoch int32) {
+	m.step(func(s *share.Step) {
+		q := &wire.ShareGroupHeartbeatRequest{GroupID: "g", MemberID: "m", MemberEpoch: epoch, SubscribedTopicNames: []string{"jobs"}}
+		if _, _, no := m.table.Heartbeat(s, consumer.Caller{}, q); no != nil {
+			m.failf("heartbeat: %v", no)
+		}
+	})
+}
+
+func (m *model) commit() { m.committed = len(m.batches) }
+
+// replayed is the coordinator's table after a fail-over.
+func (m *model) replayed() *share.Table {
+	table := &share.Table{}
+	for _, r := range slices.Concat(m.batches[:m.committed]...) {
+		if err := table.Replay(r); err != nil {
+			m.failf("replay: %v", err)
+		}
+	}
+	return table
+}
+
+func (m *model) failOver() {
+	m.committed += m.IntN(len(m.batches) - m.committed + 1)
+	m.batches, m.table = m.batches[:m.committed], m.replayed()
+	m.answers = slices.DeleteFunc(m.answers, func(x message) bool { return int(x.answer.After) > m.committed })
+}
+
+func (m *model) lease(l *leader) {
+	l.lease, l.ready, l.held, l.pledges = queue.NewLease(l.epoch, m.Int64()|1), 1, nil, nil
+}
+
+// elect makes a new leader, whose log may lack a tail.
+func (m *model) elect() {
+	log := slices.Clone(m.now.log)
+	if m.IntN(3) == 0 {
+		log = log[:m.IntN(len(log)+1)]
+	}
+	m.old, m.now = m.now, &leader{epoch: m.now.epoch + 1, log: log}
+	m.lease(m.now)
+}
+
+// reset is an operator's: the workers stop, and start again with new sessions.
+func (m *model) reset() {
+	to := m.IntN(len(m.now.log) + 1)
+	m.heartbeat(-1)
+	m.step(func(s *share.Step) {
+		m.table.Reset(s, "g", []share.Position{{TopicIDPartition: kafka.TopicIDPartition{TopicID: topicID},
+			Start: kafka.Offset(to), Epoch: m.now.epoch}})
+	})
+	m.heartbeat(0)
+	m.commit()
+	for _, l := range []*leader{m.old, m.now} {
+		if l != nil {
+			m.leave(l)
+			l.pledges, l.mail = nil, nil
+		}
+	}
+	for i, j := range m.now.log {
+		*j = job{epoch: j.epoch, skipped: i < to}
+	}
+}
+
+func (m *model) leave(l *leader) {
+	if q := l.lease.Queue(); q != nil && l.session != 0 {
+		q.Leave(l.session, limits, queue.Counts)
+	}
+	l.session, l.held = 0, nil
+}
+
+func (m *model) send(l *leader) {
+	if l.lease.IsDue() {
+		m.calls = append(m.calls, message{from: l, lease: l.lease, call: l.lease.Call()})
+	}
+}
+
+// take picks a message, and sometimes leaves a copy.
+func (m *model) take(list *[]message) (x message, ok bool) {
+	if len(*list) == 0 {
+		return x, false
+	}
+	i := max(m.IntN(len(*list)), m.IntN(len(*list)))
+	if x = (*list)[i]; m.IntN(6) > 0 {
+		*list = slices.Delete(*list, i, i+1)
+	}
+	return x, true
+}
+
+func (m *model) serve(x message) {
+	q := &wire.StoreQueuesRequestQueue{Group: "g", TopicID: topicID, LeaderEpoch: int32(x.from.epoch), Token: x.call.Token,
+		Number: x.call.Number, State: x.call.State}
+	m.lastNumber++
+	switch isWrite := q.Number != 0; {
+	case m.mutant == anyToken && isWrite:
+		q.Token = m.lastToken
+	case m.mutant == anyNumber && isWrite:
+		q.Number = m.lastNumber
+	case m.mutant == anyEpoch:
+		q.LeaderEpoch = 1000
+	}
+	m.step(func(s *share.Step) { x.answer = m.table.Store(s, q, m.Int64()|1) })
+	if token := x.answer.Value.Token; token != 0 {
+		m.lastToken = token
+	}
+	m.answers = append(m.answers, x)
+}
+
+func (l *leader) endOf(epoch kafka.LeaderEpoch) kafka.Offset {
+	if i := slices.IndexFunc(l.log, func(j *job) bool { return j.epoch > epoch }); i >= 0 {
+		return kafka.Offset(i)
+	}
+	return kafka.Offset(len(l.log))
+}
+
+// hear takes an answer, if it is to the call that is under way.
+func (m *model) hear(x message) {
+	l, answer := x.from, x.answer.Value
+	if int(x.answer.After) > m.committed && m.mutant != earlyAnswer {
+		m.answers = append(m.answers, x)
+		return
+	}
+	if l.lease != x.lease || !l.lease.IsDue() || l.lease.Call().Number != x.call.Number {
+		return
+	}
+	switch code := kafka.ErrorCode(answer.ErrorCode); {
+	case code == kafka.ErrFencedStateEpoch:
+		m.lease(l)
+	case code != kafka.ErrNone:
+	case x.call.Number > 0:
+		l.lease.Written()
+	case len(answer.State) == 0:
+		l.lease.Propose(0)
+	default:
+		s, _ := queue.Decode(answer.State)
+		end := l.endOf(s.Epoch)
+		if m.mutant == noCut {
+			end = math.MaxInt64
+		}
+		l.ready = max(l.ready, l.lease.Loaded(answer.Token, s, end))
+	}
+}
+
+func (m *model) fetch(l *leader) {
+	if l.session == 0 {
+		m.sessions++
+		if l.session = m.sessions; m.mutant != noJoinCheck {
+			l.ready = l.lease.Join()
+		}
+	}
+	q, a := l.lease.Queue(), queue.Appetite{Records: 2, Most: 3, LastAttempt: true}
+	if q == nil || !l.lease.IsStored(l.ready) {
+		return
+	}
+	read := q.Wanted(a, limits, kafka.Offset(len(l.log)))
+	if read.End = kafka.Offset(len(l.log)); read.Len() <= 0 {
+		return
+	}
+	taken := q.Acquire(l.session, a, limits, queue.Found{Range: read, Records: []queue.Range{read}})
+	q.Hand(l.session, taken.Deliveries, 1)
+	for _, d := range taken.Deliveries {
+		for o := d.First; o < d.End; o++ {
+			if l.held = append(l.held, o); l == m.now && l.log[o].confirmed {
+				m.failf("offset %d is delivered after its acknowledgement was confirmed", o)
+			}
+		}
+	}
+}
+
+func (m *model) acknowledge(l *leader, verdict queue.Verdict) {
+	if len(l.held) == 0 {
+		return
+	}
+	i := m.IntN(len(l.held))
+	o := l.held[i]
+	l.held = slices.Delete(l.held, i, i+1)
+	p, ok := l.lease.Acknowledge(l.session, []queue.Ack{{First: o, Last: o, Verdicts: []queue.Verdict{verdict}}}, limits, 1)
+	if !ok {
+		m.failf("offset %d is held, and cannot be acknowledged", o)
+	}
+	l.log[o].accepted = l.log[o].accepted || verdict == queue.Accept
+	if verdict != queue.Release {
+		l.pledges = append(l.pledges, pledge{p, l.log[o]})
+	}
+}
+
+func (m *model) post(l *leader) {
+	q, arrived := l.lease.Queue(), l.mail
+	if q == nil {
+		return
+	}
+	l.mail = nil
+	for _, d := range q.Doomed() {
+		if q.Bury(d.Range, queue.Lettered); m.mutant == stateFirst {
+			l.mail = append(l.mail, d.Range)
+			continue
+		}
+		arrived = append(arrived, d.Range)
+	}
+	for _, r := range arrived {
+		for _, j := range l.log[r.First:r.End] {
+			j.lettered = true
+		}
+	}
+}
+
+func (m *model) confirm(l *leader) {
+	l.pledges = slices.DeleteFunc(l.pledges, func(p pledge) bool {
+		kept := l.lease.Progress(&p.Pledge) == queue.Kept || m.mutant == earlyConfirm && p.job.accepted
+		p.job.confirmed = p.job.confirmed || kept
+		return kept
+	})
+}
+
+// check holds what a new leader would load against what has become of each job.
+func (m *model) check() {
+	x, found := m.replayed().State("g", kafka.TopicIDPartition{TopicID: topicID})
+	s, _ := queue.Decode(x.Stored)
+	for i, j := range m.now.log {
+		at := queue.Range{First: kafka.Offset(i), End: kafka.Offset(i + 1)}
+		finished := found && at.First < min(s.Next, m.now.endOf(s.Epoch)) &&
+			!slices.ContainsFunc(s.Unfinished, func(d queue.Delivery) bool { return d.Overlaps(at) })
+		if finished && !j.accepted && !j.lettered && !j.skipped {
+			m.failf("offset %d is finished, and has neither been accepted nor got a dead letter", i)
+		}
+		if j.confirmed && !finished {
+			m.failf("offset %d was confirmed, and is stored as unfinished", i)
+		}
+	}
+}
+
+func (m *model) act() {
+	l := m.now
+	if m.old != nil && m.IntN(4) == 0 {
+		l = m.old
+	}
+	switch n := m.IntN(100); {
+	case n < 8:
+		l.log = append(l.log, &job{epoch: l.epoch})
+	case n < 23:
+		m.send(l)
+	case n < 40:
+		if x, ok := m.take(&m.calls); ok {
+			m.serve(x)
+		}
+	case n < 57:
+		if x, ok := m.take(&m.answers); ok {
+			m.hear(x)
+		}
+	case n < 67:
+		m.commit()
+		m.check()
+	case n < 78:
+		m.fetch(l)
+	case n < 90:
+		m.acknowledge(l, []queue.Verdict{queue.Accept, queue.Accept, queue.Release, queue.Reject}[m.IntN(4)])
+	case n < 94:
+		m.post(l)
+	case n < 96:
+		m.leave(l)
+	case n < 98:
+		m.failOver()
+		m.check()
+	case n < 99:
+		m.elect()
+	default:
+		m.reset()
+	}
+	m.confirm(l)
+}
+
+// drain ends the faults. Then every job must get done.
+func (m *model) drain() {
+	l := m.now
+	for range 20 + 4*len(l.log) {
+		m.calls, m.answers = nil, nil
+		if m.send(l); len(m.calls) > 0 {
+			m.serve(m.calls[0])
+			m.commit()
+			m.hear(m.answers[0])
+		}
+		m.fetch(l)
+		m.acknowledge(l, queue.Accept)
+		m.post(l)
+		m.confirm(l)
+	}
+	m.check()
+	if i := slices.IndexFunc(l.log, func(j *job) bool { return !j.accepted && !j.lettered && !j.skipped }); i >= 0 {
+		m.failf("offset %d is never delivered", i)
+	}
+}
+
+func explore(broken mutant, histories uint64) error {
+	for seed := range histories {
+		m := newModel(seed, broken)
+		for range 100 + m.IntN(400) {
+			m.act()
+		}
+		m.drain()
+		m.reset() // of a queue that has nothing left to deliver
+		if m.drain(); m.fault != nil {
+			return fmt.Errorf("history %d: %w", seed, m.fault)
+		}
+	}
+	return nil
+}
+
+const histories = 4000
+
+func TestModel_EveryJobIsAccountedFor(t *testing.T) {
+	if err := explore(sound, histories); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestModel_MutantsAreCaught(t *testing.T) {
+	for _, broken := range []mutant{anyToken, anyNumber, anyEpoch, noJoinCheck, noCut, stateFirst, earlyConfirm, earlyAnswer} {
+		err := explore(broken, histories)
+		if t.Logf("%s: %v", broken, err); err == nil {
+			t.Errorf("nothing is noticed if %s", broken)
+		}
+	}
+}

@@ -1,0 +1,196 @@
+package queue
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"testing"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// cell is one offset of a plain copy of a queue.
+type cell struct {
+	hole, finished bool
+	holder         Holder
+	count          int16
+}
+
+// twin is a queue beside that copy.
+type twin struct {
+	*testing.T
+	*rand.Rand
+	q      *Queue
+	limits Limits
+	log    []cell
+	start  kafka.Offset
+}
+
+func (w *twin) fetch(h Holder) {
+	a := Appetite{Records: 1 + w.IntN(6), Most: 1 + w.IntN(9), LastAttempt: w.IntN(2) == 0}
+	wanted := w.q.Wanted(a, w.limits, kafka.Offset(len(w.log)))
+	if wanted.Len() == 0 {
+		return
+	}
+	found := Found{Range: Range{wanted.First, min(wanted.First+kafka.Offset(1+w.IntN(12)), kafka.Offset(len(w.log)))}}
+	for o := found.First - found.First%4; o < found.End; o++ { // batches of 4
+		switch n := len(found.Records); {
+		case w.log[o].hole:
+		case n > 0 && found.Records[n-1].End == o && o%4 != 0:
+			found.Records[n-1].End++
+		default:
+			found.Records = append(found.Records, Range{o, o + 1})
+		}
+	}
+	taken := w.q.Acquire(h, a, w.limits, found)
+	if taken.Records > a.Most || taken.Records == 0 && !w.log[wanted.First].hole {
+		w.Fatalf("%+v takes %+v of %+v", a, taken, found)
+	}
+	if w.IntN(8) == 0 {
+		w.q.Withdraw(h, taken.Deliveries)
+		return
+	}
+	w.q.Hand(h, taken.Deliveries, kafka.Timestamp(h))
+	for _, d := range taken.Deliveries {
+		for o := d.First; o < d.End; o++ {
+			c := &w.log[o]
+			isLast := int(d.Count) == w.limits.Deliveries
+			if c.hole || c.finished || c.holder != 0 || o < w.start || d.Count != c.count+1 || isLast && (taken.Records > 1 || !a.LastAttempt) {
+				w.Fatalf("offset %d is %+v, and is in %+v", o, c, taken)
+			}
+			c.holder, c.count = h, d.Count
+		}
+	}
+}
+
+func (w *twin) fail(c *cell) { c.holder, c.finished = 0, int(c.count) >= w.limits.Deliveries }
+
+func (w *twin) acknowledge(h Holder) {
+	first := w.q.Start() + kafka.Offset(w.IntN(8))
+	ack, held := Ack{First: first, Last: first + kafka.Offset(w.IntN(3))}, true
+	for o := ack.First; o <= ack.Last; o++ {
+		ack.Verdicts = append(ack.Verdicts, Accept+Verdict(w.IntN(4)))
+		held = held && int(o) < len(w.log) && w.log[o].holder == h
+	}
+	if _, _, ok := w.q.acknowledge(h, []Ack{ack}, w.limits, 0); ok != held {
+		w.Fatalf("%+v of %d is taken: %t", ack, h, ok)
+	}
+	for i := 0; held && i < len(ack.Verdicts); i++ {
+		switch c := &w.log[int(first)+i]; ack.Verdicts[i] {
+		case Accept, Reject:
+			c.holder, c.finished = 0, true
+		case Release:
+			w.fail(c)
+		}
+	}
+}
+
+// expire ends the locks of holders up to h: each one's last until its number.
+func (w *twin) expire(h Holder, b Blame) {
+	w.q.Expire(kafka.Timestamp(h), w.limits, b)
+	for i := range w.log {
+		switch c := &w.log[i]; {
+		case c.holder == 0 || c.holder > h:
+		case b == Counts:
+			w.fail(c)
+		default:
+			c.holder, c.count = 0, c.count-1
+		}
+	}
+}
+
+func (w *twin) compare() {
+	w.q.Bury(w.q.all(), GivenUp)
+	w.q.Trim(w.start)
+	s := w.q.stored(0)
+	if again, err := Decode(s.Encode()); err != nil || !reflect.DeepEqual(again, s) {
+		w.Fatalf("%+v comes back as %+v: %v", s, again, err)
+	}
+	unfinished := 0
+	for i, c := range w.log[:w.q.next] {
+		at := slices.IndexFunc(s.Unfinished, func(d Delivery) bool { return d.Overlaps(Range{kafka.Offset(i), kafka.Offset(i + 1)}) })
+		if c.holder != 0 {
+			c.count--
+		}
+		open := !c.hole && !c.finished && (c.holder != 0 || kafka.Offset(i) >= w.start)
+		if open != (at >= 0) || open && s.Unfinished[at].Count != c.count {
+			w.Fatalf("offset %d is %+v, and the state %+v", i, c, s)
+		}
+		if open {
+			unfinished++
+		}
+	}
+	if unfinished != w.q.unfinished || unfinished > w.limits.InFlight {
+		w.Fatalf("%d are unfinished, and %d counted", unfinished, w.q.unfinished)
+	}
+}
+
+func TestQueue_AgreesWithAPlainCopy(t *testing.T) {
+	for seed := range uint64(300) {
+		w := &twin{T: t, Rand: rand.New(rand.NewPCG(seed, 1)), q: &Queue{}}
+		w.limits = Limits{Deliveries: 2 + w.IntN(5), InFlight: 3 + w.IntN(20)}
+		for range 400 {
+			switch n, h := w.IntN(20), Holder(1+w.IntN(3)); {
+			case n < 4:
+				w.log = append(w.log, cell{hole: w.IntN(6) == 0})
+			case n < 9:
+				w.fetch(h)
+			case n < 17:
+				w.acknowledge(h)
+			case n < 19:
+				w.expire(h, w.IntN(3) > 0)
+			case w.IntN(4) == 0:
+				w.start = min(w.start+kafka.Offset(w.IntN(5)), kafka.Offset(len(w.log)))
+			}
+			w.compare()
+		}
+	}
+}
+
+func TestMalformed(t *testing.T) {
+	one := []Verdict{Accept}
+	for name, acks := range map[string][]Ack{
+		"negative":       {{-1, 0, one}},
+		"backwards":      {{2, 1, one}},
+		"overlapping":    {{0, 1, one}, {1, 2, one}},
+		"without a type": {{0, 0, nil}},
+		"too few types":  {{0, 2, []Verdict{Accept, Accept}}},
+		"a renewal":      {{0, 0, []Verdict{Renew}}},
+		"endless":        {{0, 1<<63 - 1, one}},
+	} {
+		if Malformed(acks, Reject) == "" {
+			t.Errorf("%s passes", name)
+		}
+	}
+	if why := Malformed([]Ack{{0, 9, one}, {10, 11, []Verdict{Gap, Renew}}}, Renew); why != "" {
+		t.Error(why)
+	}
+}
+
+func TestStored_TheLargestFitsIntoAnyBatch(t *testing.T) {
+	s := Stored{Next: 1<<63 - 1}
+	for i := range kafka.Offset(InFlightMax) {
+		s.Unfinished = append(s.Unfinished, Delivery{Range{i << 49, i<<49 + 1}, 30_000})
+	}
+	if _, err := Decode(s.Encode()); err != nil || len(s.Encode()) > 140_000 {
+		t.Errorf("%d bytes: %v", len(s.Encode()), err)
+	}
+}
+
+func FuzzDecode(f *testing.F) {
+	f.Add((&Stored{Epoch: -1}).Encode())
+	f.Add((&Stored{Epoch: 3, Next: 90, Counters: Counters{1, 2, 3, 4}, Unfinished: []Delivery{{Range{5, 9}, 2}, {Range{9, 10}, 0}}}).Encode())
+	f.Fuzz(func(t *testing.T, b []byte) {
+		s, err := Decode(b)
+		if err != nil {
+			return
+		}
+		q := Restore(s, s.Next)
+		kept := q.stored(s.Epoch)
+		again, err := Decode(kept.Encode())
+		if err != nil || q.unfinished > InFlightMax || q.Start() != s.Start() || !bytes.Equal(again.Encode(), kept.Encode()) {
+			t.Fatalf("%+v becomes %+v: %v", s, again, err)
+		}
+	})
+}
