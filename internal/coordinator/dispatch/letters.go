@@ -98,7 +98,7 @@ func (t *term) post() *Errand {
 		w.most = 1
 	}
 	return &Errand{To: p.to, Purpose: peer.Letter, Answered: t.posted(p), Prepare: func() wire.Request {
-		err := w.write(readAsk{part: t.part, epoch: t.lease.Epoch(), from: p.doomed[0].First, bytes: lettersBytesMax, minOne: true})
+		err := w.write(readAsk{part: t.part, epoch: t.lease.Epoch(), from: p.doomed[0].First, bytes: lettersBytesMax})
 		switch {
 		case err != nil:
 			t.afterReading(func(now kafka.Timestamp) {

@@ -170,7 +170,7 @@ func (l *looking) acquire(s *seat, a queue.Appetite, wanted queue.Range) (kafka.
 	}
 	room := min(l.r.Fetch.Bytes, replyBytesMax) - l.held
 	ask := readAsk{part: t.part, epoch: t.lease.Epoch(), from: wanted.First, committed: t.settings().ReadCommitted,
-		bytes: min(room, t.reader.sizeOf(min(a.Records, a.Most, wanted.Len()))), minOne: l.held == 0 || room >= replyBytesMax/4}
+		bytes: min(room, t.reader.sizeOf(min(a.Records, a.Most, wanted.Len())))}
 	t.reader.busy = true
 	l.reads++
 	d.unlock()
@@ -187,6 +187,9 @@ func (l *looking) acquire(s *seat, a queue.Appetite, wanted queue.Range) (kafka.
 		return 0, kafka.ErrNone
 	case code != kafka.ErrNone, l.looks == hasLooked:
 		return 0, code
+	case l.held > 0 && len(got.buffer)-l.held > room: // only the first batch of a reply may be larger
+		l.full = true
+		return 0, kafka.ErrNone
 	}
 	t.reader.saw(&got)
 	l.keep(s, &got, t.lease.Queue().Acquire(l.session.holder, a, t.limits(), got.found))

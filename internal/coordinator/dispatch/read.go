@@ -31,11 +31,11 @@ func (r *reader) saw(got *batches) {
 
 // readAsk is one read of a leader's log.
 type readAsk struct {
-	part              *partition.Partition
-	epoch             kafka.LeaderEpoch
-	from              kafka.Offset
-	bytes             int
-	minOne, committed bool
+	part      *partition.Partition
+	epoch     kafka.LeaderEpoch
+	from      kafka.Offset
+	bytes     int // it reads one batch at least
+	committed bool
 }
 
 // batches are what it has found.
@@ -55,7 +55,7 @@ type batch struct {
 // records wait for their repair, which the second read asks for.
 func (a *readAsk) read(buffer []byte) (batches, kafka.ErrorCode) {
 	for _, again := range []bool{false, true} {
-		result := a.part.Read(partition.ReadRequest{From: a.from, MaxBytes: a.bytes, MinOne: a.minOne, CurrentEpoch: a.epoch,
+		result := a.part.Read(partition.ReadRequest{From: a.from, MaxBytes: a.bytes, MinOne: true, CurrentEpoch: a.epoch,
 			LastFetchedEpoch: kafka.NoLeaderEpoch, Committed: a.committed, Replica: kafka.NoBroker, Again: again})
 		got, rng := batches{found: queue.Found{Range: queue.Range{First: a.from, End: a.from}}, buffer: buffer}, result.Range
 		if rng.Source == nil {

@@ -168,6 +168,9 @@ func (d *Dispatcher) add(s *session, id kafka.TopicIDPartition) bool {
 	}
 	if t := x.p.term; !x.fetches && t != nil {
 		x.ready = t.lease.Join()
+		if t.store.code == kafka.ErrGroupIDNotFound { // that was before this member subscribed
+			t.store.code, t.store.again = kafka.ErrNone, 0
+		}
 		x.p.settle()
 	}
 	x.fetches = true
