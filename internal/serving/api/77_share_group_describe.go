@@ -19,8 +19,11 @@ func shareGroupDescribe(a *API, r *Request) (*Reply, Pending) {
 	names := firsts(q.GroupIDs, func(id *string) string { return *id })
 	g := a.newGrouped(r, len(names), groupWait)
 	tickets := a.once(r, g.waiter, names, func(i int) *coord.Ticket {
-		if !a.hasShareGroups() {
+		switch {
+		case !a.hasShareGroups():
 			return coord.Refused(g.waiter, kafka.ErrUnsupportedVersion)
+		case names[i] == "":
+			return coord.Refused(g.waiter, kafka.ErrInvalidGroupID)
 		}
 		return a.o.Coord.DescribeShares(g.waiter, names[i])
 	})

@@ -78,8 +78,8 @@ func (a *API) beginShareFetch(r *Request, q *wire.ShareFetchRequest) (Pending, *
 func (a *API) shareAppetite(r *Request, q *wire.ShareFetchRequest) *dispatch.Fetch {
 	f := &dispatch.Fetch{Records: int(q.MaxRecords), Bytes: min(int(q.MaxBytes), a.settings().FetchBytesMax),
 		Exact: q.ShareAcquireMode == acquireExactly, Wait: min(millis(q.MaxWaitMillis), fetchWaitMax)}
-	if f.Records <= 0 {
-		f.Wait = 0
+	if q.MaxRecords <= 0 || q.MaxBytes <= 0 { // it only acknowledges
+		f.Records, f.Wait = 0, 0
 	}
 	if w := r.work; w != nil {
 		if rate, limited := w.Share(quota.ConsumedBytes); limited { // many short waits are better than a long one
