@@ -22,6 +22,9 @@
 // (TestNewGroupProtocol). One judge compares what readers got with the markers in the log
 // (judge_test.go). HOLDFAST_COMPAT_KGO is a pattern that chooses among franz-go's own tests.
 //
+// TestWorkers gives jobs to the share consumers of Java, librdkafka and franz-go, also under those kills, and demands that each job is
+// accepted or in the dead letter topic. TestShareTools runs Kafka's tools for share groups.
+//
 // TestRetentionWaits runs five of the clients with their own defaults against topics that name their groups.
 //
 // With HOLDFAST_RIG_ADDR (and HOLDFAST_RIG_DATA for the dump tool) the tests

@@ -60,10 +60,11 @@ var (
 	Clients = Part{
 		heading: "Clients, frameworks and tools",
 		text: "In *survive*, a broker is killed while the client writes. In *compacted*, it reads topics from which compaction has " +
-			"removed records, and in *mirrored*, copies of another cluster's topics. *app* runs a framework, " +
+			"removed records, and in *mirrored*, copies of another cluster's topics. " +
+			"In *share*, two workers of a share group take jobs, also while brokers are killed. *app* runs a framework, " +
 			"*tool* compares what Kafka's own tools say of Holdfast and of Apache Kafka, " +
 			"and *suite* runs a client's own tests.",
-		columns: []string{"produce", "consume", "compacted", "mirrored", "group", "admin", "login", "survive", "app", "tool", "suite"},
+		columns: []string{"produce", "consume", "compacted", "mirrored", "group", "share", "admin", "login", "survive", "app", "tool", "suite"},
 	}
 	Programs = Part{
 		heading: "Transactions and KIP-848 groups",

@@ -67,6 +67,7 @@ public class Main {
             case "produce" -> produce(r);
             case "consume" -> consume(r);
             case "group" -> group(r);
+            case "share" -> share(r);
             case "admin" -> admin(r);
             case "survive" -> survive(r);
             default -> throw new UnsupportedOperationException("verb " + r.path("verb"));
@@ -228,6 +229,57 @@ public class Main {
                 }
             }
         }
+    }
+
+    static void share(JsonNode r) throws InterruptedException {
+        Properties p = properties(r);
+        p.put("group.id", r.path("group").asText());
+        p.put("share.acknowledgement.mode", r.path("mode").asText());
+        boolean explicit = r.path("mode").asText().equals("explicit");
+        Map<List<Long>, Long> begun = new HashMap<>(); // a renewed record comes from every poll, with the same count
+        try (ShareConsumer<String, String> c = new KafkaShareConsumer<>(p, new StringDeserializer(), new StringDeserializer())) {
+            c.subscribe(List.of(r.path("topic").asText()));
+            while (!stopped) {
+                try {
+                    List<ConsumerRecord<String, String>> accepted = new ArrayList<>();
+                    ConsumerRecords<String, String> got = c.poll(Duration.ofMillis(200));
+                    for (ConsumerRecord<String, String> m : got) {
+                        List<Long> delivery = List.of((long) m.partition(), m.offset(), (long) m.deliveryCount().orElseThrow());
+                        boolean renewed = m.value().equals("slow") && begun.containsKey(delivery);
+                        if (!renewed) {
+                            begun.put(delivery, System.currentTimeMillis());
+                            emit(job("record", m));
+                        }
+                        boolean busy = System.currentTimeMillis() - begun.get(delivery) < r.path("time").asLong();
+                        AcknowledgeType type = explicit ? outcome(m, busy) : AcknowledgeType.ACCEPT;
+                        if (explicit) c.acknowledge(m, type);
+                        if (type == AcknowledgeType.ACCEPT) accepted.add(m);
+                        if (renewed) Thread.sleep(50);
+                    }
+                    if (got.isEmpty()) continue;
+                    c.commitSync().forEach((partition, failure) -> {
+                        if (failure.isPresent()) emit(event("failed").put("error", "commit: " + failure.get()));
+                        else accepted.stream().filter(m -> m.partition() == partition.partition()).forEach(m -> emit(job("accepted", m)));
+                    });
+                } catch (org.apache.kafka.common.KafkaException e) {
+                    emit(event("failed").put("error", "poll: " + e));
+                }
+            }
+        }
+    }
+
+    static AcknowledgeType outcome(ConsumerRecord<String, String> m, boolean busy) {
+        return switch (m.value()) {
+            case "bad" -> AcknowledgeType.REJECT;
+            case "never" -> AcknowledgeType.RELEASE;
+            case "again" -> m.deliveryCount().orElseThrow() == 1 ? AcknowledgeType.RELEASE : AcknowledgeType.ACCEPT;
+            case "slow" -> busy ? AcknowledgeType.RENEW : AcknowledgeType.ACCEPT;
+            default -> AcknowledgeType.ACCEPT;
+        };
+    }
+
+    static ObjectNode job(String name, ConsumerRecord<String, String> m) {
+        return event(name).put("key", m.key()).put("index", m.deliveryCount().orElseThrow());
     }
 
     static void admin(JsonNode r) throws Exception {

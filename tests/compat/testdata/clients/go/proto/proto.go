@@ -90,6 +90,11 @@ type Client interface {
 	Survive(r Request, stop <-chan struct{}, emit Emit) error
 }
 
+// Worker is a Client that has a share consumer.
+type Worker interface {
+	Share(r Request, stop <-chan struct{}, emit Emit) error
+}
+
 // Key is the key of record i.
 func Key(i int) string { return fmt.Sprintf("k%d", i%7) }
 
@@ -148,6 +153,10 @@ func answer(module string, c Client, r Request, stop <-chan struct{}, emit Emit)
 		return c.Consume(r, emit)
 	case "group":
 		return c.Group(r, stop, emit)
+	case "share":
+		if w, has := c.(Worker); has {
+			return w.Share(r, stop, emit)
+		}
 	case "admin":
 		return c.Admin(r, emit)
 	case "survive":

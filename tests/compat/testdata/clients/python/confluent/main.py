@@ -1,5 +1,6 @@
 """Drives confluent-kafka, which carries librdkafka."""
 import time
+from typing import Any
 
 import confluent_kafka as ck
 from confluent_kafka import admin as ad
@@ -183,6 +184,43 @@ def admin(r):
     emit("value", value=str(out))
 
 
+def outcome(m: ck.Message) -> ck.AcknowledgeType:
+    if m.value() == b"bad":
+        return ck.AcknowledgeType.REJECT
+    if m.value() == b"never" or m.value() == b"again" and m.delivery_count() == 1:
+        return ck.AcknowledgeType.RELEASE
+    return ck.AcknowledgeType.ACCEPT
+
+
+def share(r: dict[str, Any]) -> None:
+    if r["time"]:
+        raise proto.Unsupported("its share consumer cannot renew a lock")
+    with ck.ShareConsumer({**reach(r), "group.id": r["group"], "share.acknowledgement.mode": r["mode"]}) as c:
+        c.subscribe([r["topic"]])
+        while not stopped.is_set():
+            try:
+                work(c, r["mode"] == "explicit")
+            except ck.KafkaException as e:
+                emit("failed", error=f"poll: {e}")
+
+
+def work(c: ck.ShareConsumer, explicit: bool) -> None:
+    accepted: list[ck.Message] = []
+    for m in c.poll(0.2):
+        emit("record", key=m.key().decode(), index=m.delivery_count())
+        if explicit:
+            c.acknowledge(m, outcome(m))
+        if not explicit or outcome(m) == ck.AcknowledgeType.ACCEPT:
+            accepted.append(m)
+    for partition, failure in c.commit_sync().items():
+        if failure:
+            emit("failed", error=f"commit: {failure}")
+            continue
+        for m in accepted:
+            if m.partition() == partition.partition:
+                emit("accepted", key=m.key().decode(), index=m.delivery_count())
+
+
 def survive(r):
     p = ck.Producer({"bootstrap.servers": r["addr"]})
 
@@ -198,4 +236,4 @@ def survive(r):
     p.flush(60)
 
 
-proto.main({"info": lambda r: emit("info", value=ck.__version__), "produce": produce, "consume": consume, "group": group, "admin": admin, "survive": survive})
+proto.main({"info": lambda r: emit("info", value=ck.__version__), "produce": produce, "consume": consume, "group": group, "share": share, "admin": admin, "survive": survive})
