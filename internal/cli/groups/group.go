@@ -24,7 +24,7 @@ import (
 )
 
 func (a *app) groupCommand() *cobra.Command {
-	return command.Parent("group", "List, describe, move and delete consumer groups", []string{"groups", "g"},
+	return command.Parent("group", "List, describe, move and delete consumer groups and share groups", []string{"groups", "g"},
 		a.groupListCommand(), a.groupDescribeCommand(), a.groupSeekCommand(), a.groupOffsetDeleteCommand(), a.groupDeleteCommand(),
 		a.groupConfigCommand(), a.groupAcceptCommand())
 }
@@ -43,6 +43,11 @@ offset. STABLE-LAG counts up to there, and the transaction is named with its age
 
 For group.protocol=consumer, each member is shown with its CURRENT and its TARGET
 partitions. One that has yet to give a partition up holds up the move, and is named.
+
+A share group shows its queue: WAITING for a worker, IN-FLIGHT with one, and the age of the
+OLDEST unfinished record. Since it began, records that have failed became DEAD-LETTERS, or were
+GIVEN-UP if it has no dead letter topic; EXPIRED ones were deleted before they were finished.
+A queue that is stuck says why, and what to do.
 
 The exit status is 11 if an answer is missing. A warning says what is unknown.`
 
@@ -171,6 +176,9 @@ func lagText(g lag.Group) string {
 }
 
 func (a *app) printGroup(g lag.Group, wide bool) error {
+	if g.IsShare() {
+		return a.printQueue(g, wide)
+	}
 	out := a.Streams.Out
 	fmt.Fprintf(out, "Group:           %s\nState:           %s\nAssignor:        %s\nCoordinator:     %d\nMembers:         %d\n",
 		display.Clean(g.Group), g.State, display.Clean(display.Dash(g.Assignor)), g.Coordinator, len(g.Members))
@@ -346,7 +354,8 @@ func (a *app) groupDeleteCommand() *cobra.Command {
 	var yes, dryRun bool
 	cmd := &cobra.Command{Use: "delete GROUP...", Aliases: []string{"rm"}, Short: "Delete consumer groups and their offsets permanently",
 		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.CompleteGroups,
-		Long:    "Delete consumer groups and all their committed offsets. The broker refuses to delete a\ngroup that has members: stop its consumers first.",
+		Long: "Delete consumer groups and all their committed offsets, or share groups and their state. The\n" +
+			"broker refuses to delete a group that has members: stop its consumers first.",
 		Example: "  holdfast group delete billing --dry-run\n  holdfast group delete billing --yes",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.deleteGroups(ctx, adm, args, yes, dryRun) })
@@ -396,6 +405,10 @@ func (a *app) groupPlan(ctx context.Context, adm *kadm.Client, names []string) (
 		offsets += d.Offsets
 		state := strings.ToLower(a.stateOf(ctx, d.DescribedGroup))
 		detail := fmt.Sprintf("%s, %d members, %d committed offsets", state, len(d.Members), d.Offsets)
+		if d.IsShare {
+			detail = fmt.Sprintf("share group, %s, %d members, state in %d partition(s), unfinished: %s", state, len(d.Members),
+				d.Offsets, recordsText(d.Unfinished))
+		}
 		list = append(list, groupResult{Group: names[i], Result: "would-delete", Detail: detail})
 	}
 	return list, offsets, err
@@ -409,6 +422,13 @@ func (a *app) groupOffsetDeleteCommand() *cobra.Command {
 		Example: "  holdfast group offset-delete billing --topic orders --dry-run\n  holdfast group offset-delete billing --topic orders --yes",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error {
+				progress, err := plan.ProgressOf(ctx, adm, args[0])
+				if err != nil {
+					return err
+				}
+				if progress.IsShare() {
+					return a.deleteQueues(ctx, adm, queuePlan{args[0], topics, progress}, yes, dryRun)
+				}
 				plan, err := offsetPlan(ctx, adm, args[0], topics)
 				switch {
 				case err != nil:

@@ -115,13 +115,20 @@ func sourceOf(s kmsg.ConfigSource) string {
 	return "broker"
 }
 
-const configSetLong = `Give a group its own settings. They count for members with group.protocol=consumer, from their next
-heartbeat on. The group need not exist yet, and its settings stay when it is deleted.
+const configSetLong = `Give a group its own settings. The group need not exist yet, and its settings stay when it is deleted.
 
+For members with group.protocol=consumer, from their next heartbeat on:
   consumer.session.timeout.ms      how long a member may be silent
   consumer.heartbeat.interval.ms   how often it sends a heartbeat
 
-The brokers' group.consumer.min.* and group.consumer.max.* bound them.`
+For a share group, among others that "group config get" shows:
+  errors.deadletterqueue.topic.name   where records go that fail; without it they are given up
+  share.delivery.count.limit          how often a record is delivered
+  share.record.lock.duration.ms       how long a worker may hold one
+  share.auto.offset.reset             where the group begins: latest or earliest
+  share.isolation.level               read_committed leaves out aborted and open transactions
+
+The brokers' group.consumer.min.*, group.share.min.* and their .max.* bound them.`
 
 func (a *app) configSetCommand() *cobra.Command {
 	var del []string
@@ -129,6 +136,7 @@ func (a *app) configSetCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "set GROUP KEY=VALUE...", Short: "Change the settings of a group", Long: configSetLong,
 		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.completeSetting,
 		Example: "  holdfast group config set billing consumer.session.timeout.ms=60000\n" +
+			"  holdfast group config set workers errors.deadletterqueue.topic.name=dlq.jobs\n" +
 			"  holdfast group config set billing --delete consumer.session.timeout.ms",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			changes, err := changesOf(args[1:], del)
@@ -165,8 +173,8 @@ func changesOf(set, del []string) (changes []settingChange, err error) {
 	}
 	for _, key := range del {
 		if _, known := config.GroupKey(key); !known { // the broker would remove nothing, and say yes
-			return nil, failure.Usagef("--delete %s: expected %s or %s", display.Clean(key),
-				config.GroupSessionKey, config.GroupHeartbeatKey)
+			return nil, failure.Usagef("--delete %s: expected a setting that `holdfast group config get GROUP` shows, such as %s",
+				display.Clean(key), config.GroupSessionKey)
 		}
 		changes = append(changes, settingChange{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete})
 	}

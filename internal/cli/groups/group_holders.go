@@ -16,7 +16,7 @@ func heldText(g lag.Group) string {
 	var order []string
 	places := map[string][]string{}
 	for _, p := range g.Offsets {
-		if !p.IsHeld() {
+		if !p.IsHeld() || !g.WaitsForTransactions() {
 			continue
 		}
 		who := "a transaction that has just ended, or that nobody names (`holdfast txn list`)"
@@ -77,6 +77,8 @@ func (a *app) tellGaps(gaps []lag.Gap) (isPartial bool) {
 			a.Talk("warning: the assignments of %s are unknown: %s", whose, display.Detailed(g.Err, g.Message))
 		case lag.WhatMissed:
 			a.Talk("warning: what group %s has missed is unknown: %v", display.Clean(g.Group), g.Err)
+		case lag.WhichSettings:
+			a.Talk("warning: the settings of group %s are unknown: %v", display.Clean(g.Group), g.Err)
 		case lag.WhichOpen:
 			a.Talk("warning: the open transactions are unknown: %v", g.Err)
 		case lag.WhichPending:

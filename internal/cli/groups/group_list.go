@@ -2,6 +2,7 @@ package groups
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -10,6 +11,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/lag"
 	"holdfast/internal/ops/position"
 )
 
@@ -17,22 +19,28 @@ import (
 type listedGroup struct {
 	Group       string `json:"group"`
 	State       string `json:"state"`
-	Type        string `json:"type"` // classic, or consumer (KIP-848)
+	Type        string `json:"type"` // classic, consumer (KIP-848) or share
 	Protocol    string `json:"protocol_type"`
 	Coordinator int32  `json:"coordinator"`
 	Lag         int64  `json:"lag"` // records; -1: unknown
+
+	// Of a share group.
+	Queue    *lag.Queue `json:"queue,omitempty"`
+	BehindMs *int64     `json:"behind_ms,omitempty"` // age of its oldest unfinished record; -1: unknown
+	IsStuck  bool       `json:"stuck,omitempty"`
 }
 
 // groupStates are those of both protocols, of the classic one, and of the consumer protocol.
 var groupStates = []string{"Stable", "Empty", "Dead", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"}
 
-const groupListLong = `List consumer groups. LAG counts offsets, and so also the marker that ends each transaction:
-"holdfast group describe" looks at the records.`
+const groupListLong = `List consumer groups and share groups. LAG counts offsets, and so also the marker that ends each
+transaction: "holdfast group describe" looks at the records, and explains the columns of share groups.`
 
 func (a *app) groupListCommand() *cobra.Command {
 	var states []string
 	var watch bool
-	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List consumer groups", Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
+	cmd := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List consumer groups and share groups",
+		Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Long:    groupListLong,
 		Example: "  holdfast group list\n  holdfast group list --states Stable,Empty -O json",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error {
@@ -63,6 +71,9 @@ func (a *app) listGroups(ctx context.Context, states []string) error {
 	var rows []any
 	for _, g := range found {
 		row := listedGroup{Group: g.Group, State: g.State, Type: g.Type, Protocol: g.Protocol, Coordinator: g.Coordinator, Lag: g.Lag}
+		if g.IsShare() {
+			row.Queue, row.BehindMs, row.IsStuck = g.Queue, &g.BehindMs, len(g.Jams()) > 0
+		}
 		list, rows = append(list, row), append(rows, row)
 	}
 	if err := a.Print(command.Listing{Value: list, Rows: rows, Text: func(wide bool) error {
@@ -70,11 +81,18 @@ func (a *app) listGroups(ctx context.Context, states []string) error {
 		if wide {
 			header = append(header, "PROTOCOL-TYPE", "COORDINATOR", "TYPE")
 		}
+		hasQueues := slices.ContainsFunc(found, lag.Group.IsShare)
+		if hasQueues {
+			header = append(header, queueHeader...)
+		}
 		var grid [][]any
 		for _, g := range list {
 			row := []any{display.Clean(g.Group), g.State, command.Offset(g.Lag)}
 			if wide {
 				row = append(row, g.Protocol, g.Coordinator, g.Type)
+			}
+			if hasQueues {
+				row = append(row, g.queueCells()...)
 			}
 			grid = append(grid, row)
 		}
@@ -83,4 +101,15 @@ func (a *app) listGroups(ctx context.Context, states []string) error {
 		return err
 	}
 	return command.Exit(command.ExitUnknown)
+}
+
+func (g listedGroup) queueCells() []any {
+	if g.Type != lag.Share {
+		return signs("-")
+	}
+	cells := queueCells(g.Queue, *g.BehindMs)
+	if g.IsStuck {
+		cells = append(cells, "stuck")
+	}
+	return cells
 }

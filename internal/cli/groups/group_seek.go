@@ -29,6 +29,7 @@ type groupSeek struct {
 	yes        bool
 	dryRun     bool
 	export     bool
+	share      bool
 }
 
 const groupSeekLong = `Move the committed offsets of a consumer group. Without --execute (or --yes)
@@ -47,13 +48,18 @@ Choose one of:
   --to-group GROUP       the offsets that another group has committed
 
 An offset outside the partition becomes its first or last offset, as in Kafka. Without
---topic, all topics for which the group has committed offsets are moved.`
+--topic, all topics for which the group has committed offsets are moved.
+
+A share group is moved in the same way, from its first unfinished record. It forgets what it
+has finished behind that, and how often it has tried; AGAIN and SKIPPED are upper bounds. A
+group that does not exist yet becomes a consumer group, or with --share a share group.`
 
 const groupSeekExample = `  holdfast group seek billing --to @-24h                   preview
   holdfast group seek billing --to @-24h --execute
   holdfast group seek billing --to start --topic orders -p 0 --execute
   holdfast group seek billing --shift 0 --export > before.csv
-  holdfast group seek billing --from-file before.csv --execute`
+  holdfast group seek billing --from-file before.csv --execute
+  holdfast group seek workers --share --topic jobs --to start --execute`
 
 func (a *app) groupSeekCommand() *cobra.Command {
 	var o groupSeek
@@ -76,6 +82,7 @@ func (a *app) groupSeekCommand() *cobra.Command {
 	f.BoolVarP(&o.yes, "yes", "y", false, "the same as --execute")
 	f.BoolVar(&o.dryRun, "dry-run", false, "only show the plan (the default)")
 	f.BoolVar(&o.export, "export", false, "print the plan as TOPIC,PARTITION,OFFSET lines")
+	f.BoolVar(&o.share, "share", false, "the group is a share group; needed only to create one")
 	cmd.MarkFlagsMutuallyExclusive("to", "shift", "from-file", "to-group")
 	cmd.MarkFlagsMutuallyExclusive("execute", "dry-run")
 	cmd.MarkFlagsMutuallyExclusive("yes", "dry-run")
@@ -103,6 +110,9 @@ type seekRow struct {
 
 func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o groupSeek) error {
 	s, err := plan.StandingOf(ctx, adm, group)
+	if err == nil && o.share {
+		s, err = s.AsShare(ctx, adm)
+	}
 	if err != nil {
 		return err
 	}
@@ -134,7 +144,10 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 	case len(move.Steps) == 0:
 		return failure.WithFix(fmt.Errorf("there is no group %s", group), "`holdfast group list` shows what exists; use --topic to create the group with offsets for these topics.")
 	case !s.Exists && !o.execute && !o.yes:
-		a.Talk("there is no group %s yet: --execute creates it; `holdfast group list` shows what exists", group)
+		a.Talk("there is no group %s yet: --execute creates it %s; `holdfast group list` shows what exists", group, createdAs(s))
+	}
+	if move.IsShare && move.Unknown != nil {
+		a.Talk("warning: AGAIN may be too low: %v", move.Unknown)
 	}
 	a.warnOfDue(ctx, move.Steps)
 	result := "would-seek"
@@ -155,6 +168,13 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 		rows = append(rows, r)
 	}
 	return a.printSeek(rows, o, firstErr)
+}
+
+func createdAs(s plan.Standing) string {
+	if s.IsShare {
+		return "as a share group"
+	}
+	return "as a consumer group (for a share group, add --share)"
 }
 
 // refuseMembers is the error for a group that consumers are in.
@@ -185,11 +205,11 @@ func (a *app) seekTargets(ctx context.Context, adm *kadm.Client, o groupSeek, s 
 			return nil, err
 		}
 	case o.toGroup != "":
-		other, err := adm.FetchOffsets(ctx, o.toGroup)
+		other, err := plan.ProgressOf(ctx, adm, o.toGroup)
 		if err != nil {
-			return nil, fmt.Errorf("group %s: %w", o.toGroup, err)
+			return nil, err
 		}
-		if found = plan.Shifted(other, 0); len(found) == 0 {
+		if found = plan.Shifted(other.Committed, 0); len(found) == 0 {
 			return nil, failure.WithFix(fmt.Errorf("--to-group %s: that group has no committed offsets", o.toGroup), "`holdfast group list` shows what exists.")
 		}
 	case o.to == "":

@@ -196,8 +196,8 @@ func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
 	for _, f := range found {
 		r.Findings = append(r.Findings, a.finding(t, f))
 	}
-	r.Findings = slices.Concat(r.Findings, ofSettings(t, how), ofWriters(t), forMirror(t, ofReaders(t)), ofMissed(t), t.OfLink,
-		a.ofAll, a.members.ofDirectories(t))
+	r.Findings = slices.Concat(r.Findings, ofSettings(t, how), ofWriters(t), forMirror(t, ofReaders(t)), ofMissed(t), ofQueues(t),
+		t.OfLink, a.ofAll, a.members.ofDirectories(t))
 	if slices.ContainsFunc(t.Partitions, needsController) {
 		r.Findings = append(r.Findings, a.ofVoters...)
 	}

@@ -28,5 +28,6 @@
 //	voters.go    findings about the controllers
 //	clients.go   findings about settings, writers and groups
 //	words.go     lists in sentences
+//	queues.go    share groups that give records up
 //	missed.go    groups that have missed records, and those that retention waits for
 package risk

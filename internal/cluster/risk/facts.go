@@ -54,6 +54,7 @@ type Topic struct {
 	Writers    []Writer
 	Readers    []Reader
 	Missed     []Missed
+	Queues     []Queue
 	Unknown    []string
 
 	// IsMirror: only a link writes to it, and its source decides what it keeps.

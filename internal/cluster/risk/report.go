@@ -51,6 +51,7 @@ const (
 	NearRetention   Cause = "near-retention"
 	BehindRetention Cause = "behind-retention"
 	MissedRecords   Cause = "missed-records"
+	NoDeadLetters   Cause = "no-dead-letters"
 	FewVoters       Cause = "few-voters"
 	VotersTogether  Cause = "voters-together"
 	VotersDown      Cause = "voters-down"

@@ -28,6 +28,7 @@
 //	checks.go    what a broker finds in the metadata
 //	disk.go  disks that hang
 //	demoted.go  brokers that are slow or demoted
+//	queues.go    why a share group is stuck, and the cure
 //	access.go    settings on access that differ between brokers
 //	policy.go    settings that cannot be obeyed; deletion that is held
 //	spare_copies.go topics that every restart stops

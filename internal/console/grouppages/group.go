@@ -80,7 +80,11 @@ func showGroup(r *console.Request) error {
 	}
 	v.Positions, v.Pager = console.Paginate(r, positions)
 	query := "?name=" + url.QueryEscape(name)
-	return r.Render(console.Page{Title: display.Clean(name), Template: "group", Data: v, Section: listURL, Live: every,
+	template := "group"
+	if e.IsShare() {
+		template = "queue"
+	}
+	return r.Render(console.Page{Title: display.Clean(name), Template: template, Data: v, Section: listURL, Live: every,
 		Actions: []console.Link{{Title: "Move offsets", URL: "/change/move-group" + query},
 			{Title: "Delete", URL: "/change/delete-group" + query, Class: "danger"}}})
 }

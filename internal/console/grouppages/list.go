@@ -24,6 +24,7 @@ var filters = []filter{
 	{"lagging", "Lagging", func(g *summary) bool { return g.LeastLag > 0 }},
 	{"empty", "No members", func(g *summary) bool { return g.Err == nil && g.members == 0 }},
 	{"expired", "Expired unread", func(g *summary) bool { return g.Unread > 0 }},
+	{"share", "Share groups", func(g *summary) bool { return g.IsShare() }},
 	{"unknown", "Lag unknown", func(g *summary) bool { return g.Lag == lag.Unknown }},
 }
 

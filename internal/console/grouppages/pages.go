@@ -36,6 +36,7 @@ func Pages() console.Family {
 			"ms":        func(ms int64) time.Duration { return time.Duration(min(ms, agesMax)) * time.Millisecond },
 			"label":     func(r lag.Reason) label { return labels[r] },
 			"host":      func(host string) string { return display.Clean(strings.TrimPrefix(host, "/")) },
+			"names":     func(names []string) string { return display.Clean(display.SomeNames(names)) },
 			"places":    placesText,
 			"recordURL": recordURL,
 			"holderURL": holderURL,
@@ -52,6 +53,10 @@ func source(r *console.Request) lag.Source { return lag.Source{Conn: r.Conn, Pat
 type label struct{ Name, Class string }
 
 var labels = map[lag.Reason]label{
+	lag.StuckQueue:      {"stuck", "bad"},
+	lag.GivenUp:         {"given up", "bad"},
+	lag.OldJobs:         {"old jobs", "warn"},
+	lag.NotBegun:        {"not begun", "info"},
 	lag.NoMembers:       {"no members", "warn"},
 	lag.OpenTransaction: {"open transaction", "warn"},
 	lag.PendingOffsets:  {"pending offsets", "warn"},

@@ -2,7 +2,6 @@ package planpages
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"net/url"
@@ -84,6 +83,7 @@ type movePlan struct {
 	Again, Skipped int64
 	Open           int    // partitions in which a transaction is cut
 	Export         string // the command that saves the offsets
+	IsShare        bool
 	Date           string // that the group goes to, if it goes to a time
 }
 
@@ -124,7 +124,7 @@ func proposeMove(r *console.Request, s plan.Standing, f moveForm) (proposal, err
 	if len(m.Steps) == 0 {
 		return proposal{}, failure.Usagef("there is nothing to move: no partition with such an offset matches the topic and partitions")
 	}
-	shown := movePlan{Group: s.Group, Export: exportCommand(s.Group)}
+	shown := movePlan{Group: s.Group, IsShare: s.IsShare, Export: exportCommand(s.Group)}
 	if at, err := position.ParseTarget("@"+f.Time, r.Conn.Clock.Now()); err == nil && f.To == "time" {
 		shown.Date = at.Date()
 	}
@@ -151,9 +151,9 @@ func (f moveForm) target(r *console.Request, s plan.Standing) (plan.Offsets, she
 		}
 		return plan.Shifted(s.Committed, n), line.With("--shift", n), plan.Refresh(ctx, r.Conn.Client, s.Topics()...)
 	case "group":
-		other, err := r.Admin.FetchOffsets(ctx, f.Other)
-		wanted := plan.Shifted(other, 0)
-		if errors.Is(err, kerr.GroupIDNotFound) || err == nil && len(wanted) == 0 {
+		other, err := plan.ProgressOf(ctx, r.Admin, f.Other)
+		wanted := plan.Shifted(other.Committed, 0)
+		if err == nil && len(wanted) == 0 {
 			err = failure.Usagef("group %q has no committed offsets", f.Other)
 		}
 		return wanted, line.With("--to-group", f.Other), cmp.Or(err, plan.Refresh(ctx, r.Conn.Client, slices.Collect(maps.Keys(wanted))...))

@@ -40,7 +40,8 @@ type readers struct {
 func AddReaders(ctx context.Context, a *ops.Conn, c *risk.Cluster) {
 	now := a.Clock.Now()
 	r := &readers{cl: a.Client, cluster: c, topics: byName(c.Topics), all: map[kafka.TopicPartition][]risk.Reader{}}
-	r.addCommitted(ctx)
+	source := lag.Source{Conn: a, Patience: 2 * ops.DoorAnswerMax}
+	r.addCommitted(ctx, source)
 	r.addLimits(ctx)
 	r.list(ctx, func(*risk.Topic) int64 { return atEnd }, func(x *risk.Reader, found kafka.Offset, _ int64) { x.End = found })
 	r.keep(func(x risk.Reader) bool { return x.Committed < x.End })
@@ -55,10 +56,10 @@ func AddReaders(ctx context.Context, a *ops.Conn, c *risk.Cluster) {
 			x.Young = x.End
 		}
 	})
-	r.dropMarkers(ctx, lag.Source{Conn: a, Patience: 2 * ops.DoorAnswerMax})
+	r.dropMarkers(ctx, source)
 	r.addOldest(ctx, now)
 	r.addSizes(ctx)
-	r.addMissed(ctx, lag.Source{Conn: a, Patience: 2 * ops.DoorAnswerMax})
+	r.addMissed(ctx, source)
 	for at, list := range r.all {
 		r.topics[at.Topic].Readers = append(r.topics[at.Topic].Readers, list...)
 	}
@@ -93,7 +94,7 @@ func (r *readers) dropUnanswered(what string, answered func(kafka.TopicPartition
 	}
 }
 
-func (r *readers) addCommitted(ctx context.Context) {
+func (r *readers) addCommitted(ctx context.Context, source lag.Source) {
 	adm := kadm.NewClient(r.cl)
 	groups, err := adm.ListGroups(ctx)
 	if err != nil {
@@ -105,22 +106,33 @@ func (r *readers) addCommitted(ctx context.Context) {
 	if len(groups) == 0 {
 		return
 	}
-	var silent []string
+	var silent, sharing []string
 	fetched := adm.FetchManyOffsets(ctx, groups.Groups()...)
 	for _, name := range groups.Groups() {
 		g, answered := fetched[name]
+		if groups[name].ProtocolType == lag.Share && len(g.Fetched) == 0 {
+			sharing = append(sharing, name)
+			continue
+		}
 		if !answered || g.Err != nil || g.Fetched.Error() != nil {
 			silent = append(silent, name)
 		}
 		g.Fetched.Each(func(o kadm.OffsetResponse) {
-			if t := r.topics[o.Topic]; t != nil && o.Err == nil && o.At >= 0 && int(o.Partition) < len(t.Partitions) {
-				at := kafka.TopicPartition{Topic: o.Topic, Partition: kafka.PartitionIndex(o.Partition)}
-				r.all[at] = append(r.all[at], risk.Reader{Group: name, Partition: at.Partition, Committed: kafka.Offset(o.At)})
+			if o.Err == nil {
+				r.add(name, lag.Place{Topic: o.Topic, Partition: o.Partition}, o.At)
 			}
 		})
 	}
-	if len(silent) > 0 {
+	if silent = append(silent, r.addQueues(ctx, source, sharing)...); len(silent) > 0 {
 		r.unknown("the offsets of these groups are not known: %s", verdict.Some(silent))
+	}
+}
+
+// add notes where a group goes on in a partition, if that is one of those that are assessed.
+func (r *readers) add(group string, p lag.Place, offset int64) {
+	if t := r.topics[p.Topic]; t != nil && offset >= 0 && int(p.Partition) < len(t.Partitions) {
+		at := kafka.TopicPartition{Topic: p.Topic, Partition: kafka.PartitionIndex(p.Partition)}
+		r.all[at] = append(r.all[at], risk.Reader{Group: group, Partition: at.Partition, Committed: kafka.Offset(offset)})
 	}
 }
 

@@ -104,9 +104,10 @@ func (p *probe) age(now time.Time) int64 {
 }
 
 // lagging are the positions that have a record left, the largest lags first, up to a number of them.
+// The leader of a queue has told the age itself.
 func (g *Group) lagging(most int) (list []*Position) {
 	for i := range g.Offsets {
-		if p := &g.Offsets[i]; p.Lag > 0 && p.Start >= 0 && p.Start < p.End {
+		if p := &g.Offsets[i]; p.Lag > 0 && p.Start >= 0 && p.Start < p.End && !p.Queue.IsKnown() {
 			list = append(list, p)
 		}
 	}

@@ -145,17 +145,19 @@ func (s Source) StateOf(ctx context.Context, g kadm.DescribedGroup) (state strin
 	return list[0].State, gaps
 }
 
-// consumerGroups are those of the consumer protocol, as far as brokers tell. One that is too old for the filter names all its groups.
-func (s Source) consumerGroups(ctx context.Context) map[string]bool {
+// newerGroups are the types of all but classic groups, as far as brokers tell. One that is too old for the filter names all its groups.
+func (s Source) newerGroups(ctx context.Context) map[string]string {
 	ctx, cancel := context.WithTimeout(ctx, s.Patience)
 	defer cancel()
 	q := kmsg.NewPtrListGroupsRequest()
-	q.TypesFilter = []string{Consumer}
-	found := map[string]bool{}
+	q.TypesFilter = []string{Consumer, Share}
+	found := map[string]string{}
 	for _, shard := range s.Conn.Client.RequestSharded(ctx, q) {
 		if answer, ok := shard.Resp.(*kmsg.ListGroupsResponse); ok && shard.Err == nil {
 			for _, g := range answer.Groups {
-				found[g.Group] = strings.EqualFold(g.GroupType, Consumer)
+				if kind := strings.ToLower(g.GroupType); slices.Contains(q.TypesFilter, kind) {
+					found[g.Group] = kind
+				}
 			}
 		}
 	}

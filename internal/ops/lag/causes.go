@@ -11,7 +11,8 @@ type Reason uint8
 
 // The reasons, and the fields of a Cause that each sets besides Places.
 const (
-	NoMembers       Reason = iota // Records: nobody reads them
+	StuckQueue      Reason = iota // of a share group: see Jams
+	NoMembers                     // Records: nobody reads them
 	OpenTransaction               // Records behind it, By if somebody names it: readers of committed records wait
 	PendingOffsets                // By: members that begin with the partitions wait
 	HeldUpMove                    // Member: it has yet to give the partitions up
@@ -19,6 +20,9 @@ const (
 	Unassigned                    // Records: the group has members, and none has the partitions
 	SlowMember                    // Member, Records, BehindMs: it commits slowly, or not at all
 	ExpiredUnread                 // Records: deleted before the group read them
+	GivenUp                       // Records of a share group: they have failed, and got no dead letter
+	OldJobs                       // Records, BehindMs: a share group has members, and they do not keep up
+	NotBegun                      // the partitions hold records, and a share group has no state in them
 	BeyondEnd                     // the group has committed offsets that the partitions have not reached
 	NoCommit                      // the partitions hold records, and where the group begins is up to its members
 	NoAnswer                      // the lag of the partitions is unknown
@@ -44,7 +48,11 @@ func (g *Group) Causes() []Cause {
 		c.members[g.Members[i].Member] = &g.Members[i]
 	}
 	for _, p := range g.Offsets {
-		c.ofPosition(g, p)
+		if g.IsShare() {
+			c.ofQueue(g, p)
+		} else {
+			c.ofPosition(g, p)
+		}
 	}
 	if by, places := g.OldestPending(); by != nil && by.AgeMs >= Usual.Milliseconds() {
 		c.list = append(c.list, Cause{Reason: PendingOffsets, Places: places, By: by})

@@ -1,4 +1,4 @@
-// Package lag finds out how far consumer groups are behind, and why, for the command line and the console.
+// Package lag finds out how far consumer groups and share groups are behind, and why, for the command line and the console.
 // It returns values, which each of them puts into its own words.
 //
 // # Invariants
@@ -10,6 +10,8 @@
 //
 //	group.go         a group, its members and positions; their sums
 //	source.go        asks the coordinators
+//	shares.go        asks them about share groups
+//	queue.go         the figures of a share group; why it is stuck, or lags
 //	pieces.go        many groups, a few at a time
 //	marks.go         asks the leaders where partitions begin and end
 //	assignments.go   current and target assignments of the consumer protocol

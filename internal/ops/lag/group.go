@@ -8,6 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops/shares"
 )
 
 // Unknown stands for an offset, a lag or an age that cannot be worked out.
@@ -17,14 +20,15 @@ const Unknown = -1
 const (
 	Classic  = "classic"
 	Consumer = "consumer" // KIP-848
+	Share    = shares.Type
 )
 
 // Group is everything that is known of a group. Its JSON is that of group describe.
 type Group struct {
 	Group       string     `json:"group"`
 	State       string     `json:"state"`
-	Type        string     `json:"type"`                  // Classic or Consumer
-	Epoch       int32      `json:"group_epoch,omitempty"` // of the type Consumer
+	Type        string     `json:"type"`                  // Classic, Consumer or Share
+	Epoch       int32      `json:"group_epoch,omitempty"` // not of the type Classic
 	Protocol    string     `json:"protocol_type"`
 	Assignor    string     `json:"assignor"`
 	Coordinator int32      `json:"coordinator"`
@@ -37,9 +41,14 @@ type Group struct {
 	Pending     []Pending  `json:"pending_offsets,omitempty"`
 	Missed      []Missed   `json:"missed,omitempty"` // see FindMissed
 
-	// LeastLag and LeastBehindMs are of the partitions that are known.
+	// Of a share group.
+	Queue    *Queue           `json:"queue,omitempty"`
+	Settings *shares.Settings `json:"settings,omitempty"` // see Explain; nil: not known
+
+	// LeastLag, LeastBehindMs and LeastQueue are of the partitions that are known.
 	LeastLag      int64 `json:"-"`
 	LeastBehindMs int64 `json:"-"`
+	LeastQueue    Queue `json:"-"`
 	// HasUnstarted says that Lag leaves out partitions with records, in which the group has committed nothing.
 	HasUnstarted bool `json:"-"`
 	// Err is why the coordinator has not described the group or told its offsets.
@@ -51,12 +60,13 @@ func (g Group) IsLagWhole() bool { return g.Lag >= 0 && !g.HasUnstarted }
 
 // Member is one consumer.
 type Member struct {
-	Member       string `json:"member"`
-	Instance     string `json:"instance,omitempty"`
-	Client       string `json:"client"`
-	Host         string `json:"host"`
-	Partitions   int    `json:"partitions"`
-	*Reconciling        // nil in a classic group
+	Member       string   `json:"member"`
+	Instance     string   `json:"instance,omitempty"`
+	Client       string   `json:"client"`
+	Host         string   `json:"host"`
+	Partitions   int      `json:"partitions"`
+	Topics       []string `json:"topics,omitempty"` // of a member of a share group
+	*Reconciling          // only in a group of the type Consumer
 }
 
 // Place is a partition.
@@ -68,7 +78,7 @@ type Place struct {
 // Position is how far a group came in one partition. Each offset, lag and age may be Unknown.
 type Position struct {
 	Place
-	Committed int64   `json:"committed"` // -1: nothing was committed
+	Committed int64   `json:"committed"` // -1: nothing was committed. Of a share group, its first unfinished offset
 	Start     int64   `json:"start_offset"`
 	End       int64   `json:"end_offset"`
 	Lag       int64   `json:"lag"`
@@ -81,6 +91,10 @@ type Position struct {
 	Host      string  `json:"host,omitempty"`
 	Metadata  string  `json:"metadata,omitempty"`
 	Error     string  `json:"error,omitempty"`
+
+	// Of a share group that has begun in the partition.
+	Queue *Queue         `json:"queue,omitempty"`
+	Stuck *verdict.Stuck `json:"stuck,omitempty"`
 
 	route route
 	asOf  time.Time // when the offset was asked for: the group may have come further since
@@ -95,6 +109,9 @@ func (p Position) IsHeld() bool { return p.Stable >= 0 && p.Stable < p.End }
 
 // Expired is how many offsets were deleted before the group came to them.
 func (p Position) Expired() int64 {
+	if p.Queue != nil {
+		return max(0, p.Queue.Expired)
+	}
 	if p.Committed < 0 {
 		return 0
 	}
@@ -192,7 +209,7 @@ func (g *Group) sumUp() {
 		case p.Lag == 0:
 			p.StableLag, p.BehindMs = 0, 0
 		case p.Lag > 0 && p.Stable >= 0:
-			p.StableLag = max(0, p.Stable-p.Committed)
+			p.StableLag = min(max(0, p.Stable-p.Committed), p.Lag)
 		}
 		g.LeastLag += max(0, p.Lag)
 		g.LeastBehindMs = max(g.LeastBehindMs, p.BehindMs)
@@ -205,6 +222,9 @@ func (g *Group) sumUp() {
 	}
 	if g.has(func(p Position) bool { return p.Lag > 0 && p.StableLag == Unknown }) {
 		g.StableLag = Unknown
+	}
+	if g.IsShare() {
+		g.sumQueues()
 	}
 	g.HasUnstarted = g.has(Position.isUnstarted)
 	if g.has(Position.hasFailed) || g.Lag == 0 && g.HasUnstarted {
@@ -221,7 +241,7 @@ func (g *Group) Unanswered() (lags, ages int) {
 		switch {
 		case p.hasFailed() && !p.isHidden:
 			lags++
-		case p.lacksAge, p.Lag > 0 && p.Start == Unknown:
+		case p.lacksAge, p.Lag > 0 && p.Start == Unknown && p.BehindMs == Unknown:
 			ages++
 		}
 	}
@@ -237,6 +257,9 @@ func IsDenied(err error) bool {
 
 // HasStarts reports whether Unread is whole: it is known where each partition begins that the group has an offset for.
 func (g *Group) HasStarts() bool {
+	if g.IsShare() {
+		return g.Queue.IsKnown()
+	}
 	return !g.has(func(p Position) bool { return p.Committed >= 0 && p.Start == Unknown && p.Lag != 0 })
 }
 

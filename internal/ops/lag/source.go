@@ -60,15 +60,18 @@ func Names(list []Group) []string {
 
 // As is a group of Lags, with what Listed has said of it.
 func (g Group) As(listed *Group) Group {
-	g.State, g.Protocol, g.Coordinator, g.Type = listed.State, listed.Protocol, listed.Coordinator, listed.Type
+	g.State, g.Protocol, g.Coordinator = listed.State, listed.Protocol, listed.Coordinator
+	if !g.IsShare() { // the list of types may be missing
+		g.Type = listed.Type
+	}
 	return g
 }
 
 // Listed is List without members, offsets and lags: each group has an Err.
 func (s Source) Listed(ctx context.Context, listing time.Duration, states ...string) (list []Group, silent []kadm.ShardError, err error) {
 	var asking fanout.Group
-	var isNewer map[string]bool
-	asking.Go(func() { isNewer = s.consumerGroups(ctx) })
+	var types map[string]string
+	asking.Go(func() { types = s.newerGroups(ctx) })
 	short, cancel := context.WithTimeout(ctx, listing)
 	defer cancel()
 	found, err := s.admin().ListGroups(short, states...)
@@ -83,9 +86,7 @@ func (s Source) Listed(ctx context.Context, listing time.Duration, states ...str
 		list[i] = failedGroup(name, errNoAnswer)
 		g, listed := &list[i], found[name]
 		g.State, g.Protocol, g.Coordinator = listed.State, listed.ProtocolType, listed.Coordinator
-		if isNewer[g.Group] {
-			g.Type = Consumer
-		}
+		g.Type = cmp.Or(types[g.Group], Classic)
 	}
 	return list, silent, nil
 }
@@ -105,7 +106,7 @@ func Uncoordinated(ctx context.Context, adm *kadm.Client) (partitions int, err e
 	return partitions, err
 }
 
-// Lags describes groups as classic ones, with their lags in records. The result has the order of the names.
+// Lags describes share groups, and all others as classic ones, with their lags in records. The result has the order of the names.
 func (s Source) Lags(ctx context.Context, names []string) []Group {
 	// The offsets come first: they are refused group by group, where one refusal would end the whole description.
 	short, cancel := context.WithTimeout(ctx, s.Patience)
@@ -131,6 +132,7 @@ func (s Source) Lags(ctx context.Context, names []string) []Group {
 		}
 		list[i] = groupOf(d, committed[name].Fetched, m, asOf)
 	}
+	s.findShares(ctx, list)
 	return list
 }
 
@@ -163,11 +165,13 @@ const (
 	WhichPending                     // transactions have sent offsets
 	WhosePending                     // the offsets of a group are: nobody names the transaction to this user
 	WhatMissed                       // a group has, see FindMissed
+	WhichSettings                    // a share group has
 )
 
-// Explain adds to the groups of Lags their assignments, the transactions that they wait for, and the ages of their lags.
+// Explain adds to the groups of Lags their assignments or settings, the transactions that they wait for, and the ages of their lags.
 func (s Source) Explain(ctx context.Context, list []Group, e Effort) []Gap {
 	gaps := s.findAssignments(ctx, list)
+	gaps = append(gaps, s.findSettings(ctx, list)...)
 	gaps = append(gaps, s.findTransactions(ctx, list)...)
 	s.FindAges(ctx, list, e)
 	return gaps

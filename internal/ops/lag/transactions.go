@@ -36,7 +36,7 @@ type Pending struct {
 // findTransactions adds those that hold the last stable offsets, and the pending offsets, the oldest first. The
 // brokers' reports are fetched only if a group has any.
 func (s Source) findTransactions(ctx context.Context, list []Group) (gaps []Gap) {
-	isHeld := slices.ContainsFunc(list, func(g Group) bool { return g.has(Position.IsHeld) })
+	isHeld := slices.ContainsFunc(list, func(g Group) bool { return g.WaitsForTransactions() && g.has(Position.IsHeld) })
 	unstable := s.unstable(ctx, list)
 	if !isHeld && len(unstable) == 0 {
 		return nil

@@ -88,27 +88,30 @@ type GroupDeletion struct {
 	kadm.DescribedGroup
 	Offsets int            // that it has committed
 	ByTopic map[string]int // the same
+	IsShare bool
+	// Unfinished are the records that a share group has still to work on; -1: a leader has not told.
+	Unfinished int64
 }
 
 // DeleteGroups counts what the groups have committed, for the topics that the user may see.
 func DeleteGroups(ctx context.Context, adm *kadm.Client, names ...string) (list []GroupDeletion, err error) {
-	groups, err := adm.DescribeGroups(ctx, names...)
-	if err != nil {
-		return nil, err
-	}
 	for _, name := range names {
-		d := GroupDeletion{DescribedGroup: groups[name], ByTopic: map[string]int{}}
-		committed, err := adm.FetchOffsets(ctx, name)
-		if err = cmp.Or(d.Err, err); err != nil {
-			return nil, fmt.Errorf("group %s: %w", display.Clean(name), err)
+		d := GroupDeletion{ByTopic: map[string]int{}}
+		if d.DescribedGroup, d.IsShare, err = describe(ctx, adm, name); err != nil {
+			return nil, err
 		}
-		committed.Each(func(o kadm.OffsetResponse) {
+		p, err := ProgressOf(ctx, adm, name)
+		if err != nil {
+			return nil, err
+		}
+		p.Committed.Each(func(o kadm.OffsetResponse) {
 			d.Offsets++
 			d.ByTopic[o.Topic]++
 		})
-		if d.State == "Dead" && d.Offsets == 0 {
+		if d.State == dead && d.Offsets == 0 {
 			return nil, fmt.Errorf("group %s: %w", display.Clean(name), kerr.GroupIDNotFound)
 		}
+		d.Unfinished = p.unfinished()
 		list = append(list, d)
 	}
 	return list, nil

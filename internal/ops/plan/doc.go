@@ -15,6 +15,7 @@
 //	named.go       the groups of retention.groups: what they hold, and what a trim takes from them
 //	compaction.go  what replicas say about compaction
 //	records.go     offsets and sizes of partitions; groups that have not read them
+//	progress.go    a group of any type, and how far it has come
 //	deletion.go    what goes with a topic or a group
 //	move.go        what a group skips or reads again when its offsets are moved
 package plan

@@ -12,7 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/position"
+	"holdfast/internal/ops/shares"
+	"holdfast/internal/platform/shell"
 )
 
 // Offsets are by topic and partition.
@@ -22,32 +25,41 @@ type Offsets = map[string]map[int32]int64
 type Standing struct {
 	Group     string
 	Exists    bool
+	IsShare   bool
 	Committed kadm.OffsetResponses
-	// Busy is the group if consumers are in it. They would overwrite what is moved under them, so nothing else was asked.
+	// Busy is the group if consumers are in it. They would overwrite what is moved under them.
 	Busy *kadm.DescribedGroup
 }
 
 // StandingOf asks the coordinator of a group.
 func StandingOf(ctx context.Context, adm *kadm.Client, group string) (Standing, error) {
-	groups, err := adm.DescribeGroups(ctx, group)
+	g, isShare, err := describe(ctx, adm, group)
 	if err != nil {
 		return Standing{}, err
 	}
-	s := Standing{Group: group}
-	switch g := groups[group]; {
-	case errors.Is(g.Err, kerr.GroupIDNotFound):
-	case g.Err != nil:
-		return s, fmt.Errorf("group %s: %w", group, g.Err)
-	case g.State == "Empty":
-		s.Exists = true
-	case g.State != "Dead" && g.State != "": // some brokers call a group dead that never was
-		s.Exists, s.Busy = true, &g
+	s := Standing{Group: group, Exists: g.State != dead, IsShare: isShare}
+	if s.Exists && g.State != empty {
+		s.Busy = &g
+	}
+	p, err := ProgressOf(ctx, adm, group)
+	s.Committed, s.Exists = p.Committed, s.Exists || len(p.Committed) > 0
+	return s, err
+}
+
+// AsShare is the standing of a share group, which a move may have to create.
+func (s Standing) AsShare(ctx context.Context, adm *kadm.Client) (Standing, error) {
+	if s.IsShare {
 		return s, nil
 	}
-	if s.Committed, err = adm.FetchOffsets(ctx, group); err != nil {
-		return s, fmt.Errorf("group %s: %w", group, err)
+	if s.Exists {
+		return s, failure.WithFix(fmt.Errorf("group %s is not a share group", display.Clean(s.Group)),
+			"A name belongs to one type of group. Choose another, or free this one with `%s`.", shell.Holdfast("group delete", s.Group))
 	}
-	s.Exists = s.Exists || len(s.Committed) > 0
+	if _, err := shares.Describe(ctx, adm, s.Group); shares.IsUnsupported(err) {
+		return s, failure.WithFix(errors.New("this cluster has no share groups yet"),
+			"They come when every broker runs a version that has them, with `holdfast cluster upgrade`.")
+	}
+	s.IsShare = true
 	return s, nil
 }
 
@@ -84,6 +96,7 @@ func (s Standing) At(ctx context.Context, adm *kadm.Client, p position.Point, to
 // Move is where each partition of a group goes.
 type Move struct {
 	Group   string
+	IsShare bool
 	Steps   []Step // sorted
 	Unknown error
 }
@@ -102,13 +115,18 @@ type Step struct {
 
 // Move brings the wanted offsets into the bounds of their partitions, of all or of those that are named.
 func (s Standing) Move(ctx context.Context, adm *kadm.Client, wanted Offsets, only []int32) (Move, error) {
-	m, topics := Move{Group: s.Group}, slices.Sorted(maps.Keys(wanted))
+	m, topics := Move{Group: s.Group, IsShare: s.IsShare}, slices.Sorted(maps.Keys(wanted))
 	if len(topics) == 0 {
 		return m, nil
 	}
 	all, err := position.ListStableMarks(ctx, adm, topics)
 	if err != nil {
 		return m, err
+	}
+	var queues kadm.ShareOffsets
+	if s.IsShare { // after the ends, so that records which arrive meanwhile do not seem finished
+		now := shares.Offsets(ctx, adm, s.Group)[s.Group]
+		queues, m.Unknown = now.Offsets, now.Err
 	}
 	for _, topic := range topics {
 		for _, number := range slices.Sorted(maps.Keys(wanted[topic])) {
@@ -130,6 +148,9 @@ func (s Standing) Move(ctx context.Context, adm *kadm.Client, wanted Offsets, on
 			m.Unknown = cmp.Or(m.Unknown, noStable)
 			step := stepOf(from, wanted[topic][number], span{start.Offset, end.Offset}, end.Offset-all.Held(topic, number))
 			step.Topic, step.Partition = topic, number
+			if q, ok := queues.Lookup(topic, number); ok && q.StartOffset >= 0 {
+				m.Unknown = cmp.Or(m.Unknown, step.forget(q, span{start.Offset, end.Offset}))
+			}
 			m.Steps = append(m.Steps, step)
 		}
 	}
@@ -145,6 +166,18 @@ func stepOf(from, wanted int64, held span, stable int64) Step {
 		s.Open = stable
 	}
 	return s
+}
+
+// forget corrects a step of a share group, which forgets what it has finished behind its start offset. Nobody tells which
+// records those are, so both counts are the most that they can be.
+func (s *Step) forget(q kadm.ShareOffset, held span) (unknown error) {
+	if q.Lag < 0 {
+		return position.InPartition(s.Topic, s.Partition, errNoAnswer)
+	}
+	finished := max(0, held.countFrom(q.StartOffset)-q.Lag)
+	s.Again += min(finished, held.countFrom(s.To))
+	s.Skipped = min(s.Skipped, q.Lag)
+	return nil
 }
 
 // Kinds are those of the plan. Its basis is where the group stands, so that a shift is not made twice.
@@ -171,7 +204,7 @@ func (m Move) Make(ctx context.Context, adm *kadm.Client) error {
 	for _, s := range m.Steps {
 		offsets.AddOffset(s.Topic, s.Partition, s.To, -1)
 	}
-	answers, err := adm.CommitOffsets(ctx, m.Group, offsets)
+	answers, err := m.store(ctx, adm, offsets)
 	if err != nil {
 		return fmt.Errorf("group %s: %w", m.Group, err)
 	}
@@ -182,4 +215,18 @@ func (m Move) Make(ctx context.Context, adm *kadm.Client) error {
 		}
 	}
 	return nil
+}
+
+func (m Move) store(ctx context.Context, adm *kadm.Client, offsets kadm.Offsets) (kadm.OffsetResponses, error) {
+	if !m.IsShare {
+		return adm.CommitOffsets(ctx, m.Group, offsets)
+	}
+	altered, err := adm.AlterShareGroupOffsets(ctx, m.Group, offsets)
+	answers := kadm.OffsetResponses{}
+	for topic, partitions := range altered {
+		for number, err := range partitions {
+			answers.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: topic, Partition: number}, Err: err})
+		}
+	}
+	return answers, err
 }

@@ -58,11 +58,13 @@ func (w Waiting) shortenedTo(after Waiting) (list []Limit) {
 	return list
 }
 
-// Commits are what a group has committed in a topic.
+// Commits are what a group has committed in a topic, or the start offsets of a share group.
 type Commits struct {
 	Group   string
 	Offsets map[int32]int64 // without the partitions for which it has none
 	Unknown error
+
+	progress Progress
 }
 
 // CommitsOf asks for all offsets of the groups: where a request names a partition, a named group is told the log start instead.
@@ -72,16 +74,16 @@ func CommitsOf(ctx context.Context, adm *kadm.Client, topic string, groups []str
 	}
 	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
 	defer cancel()
-	answers := adm.FetchManyOffsets(ctx, groups...)
+	answers := progressOf(ctx, adm, groups...)
 	for _, group := range groups {
-		r, answered := answers[group]
-		s, err := Commits{Group: group, Offsets: map[int32]int64{}}, r.Err
-		for p, c := range r.Fetched[topic] {
+		r := answers[group]
+		s, err := Commits{Group: group, Offsets: map[int32]int64{}, progress: r}, r.Err
+		for p, c := range r.Committed[topic] {
 			if err = cmp.Or(err, c.Err); c.Err == nil && c.At >= 0 {
 				s.Offsets[p] = c.At
 			}
 		}
-		if !answered || errors.Is(err, context.DeadlineExceeded) {
+		if errors.Is(err, context.DeadlineExceeded) {
 			err = errNoAnswer
 		}
 		if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
@@ -146,7 +148,7 @@ func (w Waiting) PassedBy(ctx context.Context, adm *kadm.Client, topic string, s
 		}
 		var records int64
 		for p, to := range targets {
-			records += span{starts[p], to}.countFrom(s.Offsets[p])
+			records += s.progress.unread(topic, p, span{starts[p], to}, s.Offsets[p])
 		}
 		if records > 0 {
 			x.Unread = append(x.Unread, Unread{Group: s.Group, Records: records, Most: records})

@@ -170,14 +170,14 @@ func unreadIn(ctx context.Context, adm *kadm.Client, topic string, lost map[int3
 	}
 	all := slices.Compact(slices.Sorted(slices.Values(append(groups.Groups(), named...))))
 	for some := range slices.Chunk(all, groupsAtOnce) {
-		for group, r := range adm.FetchManyOffsets(ctx, some...) {
+		for group, r := range progressOf(ctx, adm, some...) {
 			u, err := Unread{Group: group}, r.Err
-			readsAll := slices.Contains(named, group) && (err == nil || errors.Is(err, kerr.GroupIDNotFound))
+			readsAll := slices.Contains(named, group) && err == nil
 			for p, l := range lost {
-				c, committed := r.Fetched.Lookup(topic, p)
+				c, committed := r.Committed.Lookup(topic, p)
 				if err = cmp.Or(err, c.Err); c.Err == nil && (readsAll || committed && c.At >= 0) {
-					u.Records += l.likely.countFrom(c.At)
-					u.Most += l.possible.countFrom(c.At)
+					u.Records += r.unread(topic, p, l.likely, c.At)
+					u.Most += r.unread(topic, p, l.possible, c.At)
 				}
 			}
 			if err != nil && !errors.Is(err, kerr.GroupAuthorizationFailed) && !errors.Is(err, kerr.GroupIDNotFound) {

@@ -1,0 +1,152 @@
+package groups
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/lag"
+	"holdfast/internal/ops/plan"
+)
+
+var queueHeader = []any{"WAITING", "IN-FLIGHT", "OLDEST", "DEAD-LETTERS", "GIVEN-UP", "EXPIRED"}
+
+// signs fills the columns of queueHeader with one sign.
+func signs(sign string) []any { return slices.Repeat([]any{sign}, len(queueHeader)) }
+
+func queueCells(q *lag.Queue, behindMs int64) []any {
+	if !q.IsKnown() {
+		return signs("?")
+	}
+	oldest := spell(behindMs)
+	if q.Waiting+q.InFlight+q.Archiving == 0 {
+		oldest = "-"
+	}
+	return []any{q.Waiting, q.InFlight, oldest, q.DeadLetters, q.GivenUp, q.Expired}
+}
+
+// queueText is the head of group describe.
+func queueText(g lag.Group) string {
+	var b strings.Builder
+	line := func(name, text string) { fmt.Fprintf(&b, "%-17s%s\n", name+":", text) }
+	figure := func(least int64) string {
+		switch {
+		case g.Queue.IsKnown():
+			return fmt.Sprint(least)
+		case least > 0:
+			return fmt.Sprintf("unknown, at least %d", least)
+		}
+		return "unknown"
+	}
+	line("Group", display.Clean(g.Group))
+	line("State", g.State)
+	line("Protocol", fmt.Sprintf("share (KIP-932), group epoch %d", g.Epoch))
+	line("Coordinator", fmt.Sprint(g.Coordinator))
+	line("Members", fmt.Sprint(len(g.Members)))
+	line("Lag", lagText(g))
+	line("Waiting", figure(g.LeastQueue.Waiting))
+	line("In flight", figure(g.LeastQueue.InFlight))
+	if g.LeastQueue.Archiving > 0 {
+		line("Archiving", figure(g.LeastQueue.Archiving)+", whose dead letters are not written yet")
+	}
+	line("Accepted", figure(g.LeastQueue.Accepted))
+	line("Dead letters", figure(g.LeastQueue.DeadLetters)+lettersText(g))
+	line("Given up", figure(g.LeastQueue.GivenUp))
+	line("Expired", figure(g.LeastQueue.Expired))
+	b.WriteString(heldText(g))
+	for _, j := range g.Jams() {
+		line("Stuck", placesText(j.Places)+": "+j.What)
+		line("  Why", display.Clean(j.Why))
+		line("  What to do", display.Clean(j.Cure))
+	}
+	return b.String()
+}
+
+func lettersText(g lag.Group) string {
+	switch {
+	case g.Settings == nil:
+		return ""
+	case g.Settings.DeadLetterTopic == "":
+		return " (no dead letter topic: records that fail are given up)"
+	}
+	return " (topic " + display.Clean(g.Settings.DeadLetterTopic) + ")"
+}
+
+func (a *app) printQueue(g lag.Group, wide bool) error {
+	text := queueText(g)
+	var grid [][]any
+	for _, p := range g.Offsets {
+		start, cells := command.Offset(p.Committed), queueCells(p.Queue, p.BehindMs)
+		if p.Queue == nil { // no worker has fetched here
+			start, cells = "-", signs("-")
+		}
+		row := append([]any{display.Clean(p.Topic), p.Partition, start, command.Offset(p.End)}, cells...)
+		if p.Error != "" {
+			row = append(row, p.Error)
+		}
+		grid = append(grid, row)
+	}
+	if len(grid) > 0 {
+		text += "\n" + command.GridText(append([]any{"TOPIC", "PARTITION", "START", "END"}, queueHeader...), grid)
+	}
+	if wide && len(g.Members) > 0 {
+		var members [][]any
+		for _, m := range g.Members {
+			members = append(members, []any{display.Clean(m.Member), display.Clean(display.Dash(m.Client)),
+				display.Clean(display.Dash(m.Host)), display.Clean(strings.Join(m.Topics, ","))})
+		}
+		text += "\n" + command.GridText([]any{"MEMBER", "CLIENT", "HOST", "TOPICS"}, members)
+	}
+	_, err := fmt.Fprint(a.Streams.Out, text)
+	return err
+}
+
+// queuePlan is what offset-delete is to take from a share group.
+type queuePlan struct {
+	group    string
+	topics   []string
+	progress plan.Progress
+}
+
+// deleteQueues deletes the state of whole topics: the protocol has no way to name a partition.
+func (a *app) deleteQueues(ctx context.Context, adm *kadm.Client, p queuePlan, yes, dryRun bool) error {
+	var list []groupResult
+	for _, o := range p.progress.Committed.Sorted() {
+		if slices.Contains(p.topics, o.Topic) {
+			list = append(list, groupResult{Group: p.group, Topic: o.Topic, Partition: &o.Partition, Result: "would-delete",
+				Detail: "start offset " + command.Offset(o.At)})
+		}
+	}
+	if len(list) == 0 {
+		return fmt.Errorf("share group %s has no state in %s", display.Clean(p.group), strings.Join(p.topics, ", "))
+	}
+	if dryRun {
+		return a.groupResults(list, nil)
+	}
+	question := fmt.Sprintf("Deleting the state of share group %s in %d partition(s) on %s cannot be undone.",
+		display.Clean(p.group), len(list), a.Target)
+	if err := a.Confirm(yes, question); err != nil {
+		return err
+	}
+	answers, err := adm.DeleteShareGroupOffsets(ctx, p.group, p.topics...)
+	if err != nil {
+		return fmt.Errorf("group %s: %w", display.Clean(p.group), err)
+	}
+	var firstErr error
+	for i := range list {
+		r := &list[i]
+		r.Result, r.Detail = "deleted", ""
+		if err, answered := answers.Lookup(r.Topic); err != nil || !answered {
+			err = cmp.Or[error](err, kerr.UnknownServerError)
+			r.Result, r.Error, firstErr = "failed", err.Error(), cmp.Or(firstErr, err)
+		}
+	}
+	return a.groupResults(list, firstErr)
+}

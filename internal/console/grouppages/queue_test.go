@@ -1,0 +1,53 @@
+package grouppages_test
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/config"
+	"holdfast/internal/console/consoletest"
+)
+
+func TestPages_ShowAQueue(t *testing.T) {
+	t.Parallel()
+	d := start(t, consoletest.Options{})
+	d.topic("jobs")
+	offsets := kadm.Offsets{}
+	offsets.AddOffset("jobs", 0, 0, -1)
+	d.Await("the group is created", func() bool {
+		_, err := d.Admin.AlterShareGroupOffsets(t.Context(), "workers", offsets)
+		return err == nil
+	})
+	const page = "/group?name=workers"
+	d.shows(page, "nobody takes 10 records", "Oldest job 10d", "none: records that fail are given up")
+
+	cl := d.client(kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"), kgo.ShareMaxRecords(3), kgo.ShareMaxRecordsStrict())
+	records := cl.PollFetches(t.Context()).Records()
+	records[0].Ack(kgo.AckReject)
+	d.must(cl.FlushAcks(t.Context()))
+	d.shows(page, "Waiting 7", "In flight 2", "Given up: 1 record", "The oldest of 9 unfinished records", "Workers")
+	d.shows("/groups?show=share", "workers", "2 in flight", "given up", "old jobs")
+
+	d.must(setLetters(d, "workers", "dlq.missing"))
+	records[1].Ack(kgo.AckReject)
+	d.shows(page, "The queue is stuck", "it does not exist", "Create or repair", "1 not written yet")
+	d.shows("/groups", "stuck")
+	_, err := d.Admin.CreateTopic(t.Context(), 1, 1, map[string]*string{config.DeadLettersKey: new("true")}, "dlq.missing")
+	d.must(err)
+	d.shows(page, "Dead letters 1")
+}
+
+func setLetters(d desk, group, topic string) error {
+	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	q.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group,
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: config.DeadLetterTopicKey, Value: &topic}}}}
+	answer, err := q.RequestWith(d.t.Context(), d.Client)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(answer.Resources[0].ErrorCode)
+}

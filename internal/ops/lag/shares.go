@@ -1,0 +1,223 @@
+package lag
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops/shares"
+	"holdfast/internal/protocol/wire"
+)
+
+var errUnmeasured = errors.New("its leader has not answered")
+
+// findShares replaces the groups that were not found as consumer groups, and are share groups.
+func (s Source) findShares(ctx context.Context, list []Group) {
+	found := s.describeShares(ctx, list)
+	if len(found) == 0 {
+		return
+	}
+	told := s.measure(ctx, found)
+	asOf := s.Conn.Clock.Now()
+	var topics []string
+	for _, g := range found {
+		for _, t := range told[g.Group].Topics {
+			topics = append(topics, t.Topic)
+		}
+		for _, m := range g.Members {
+			topics = append(topics, m.Topics...)
+		}
+	}
+	slices.Sort(topics)
+	m := s.marksOf(ctx, slices.Compact(topics))
+	for _, g := range found {
+		if g.Err == nil {
+			g.learnQueues(told[g.Group].Topics, m, asOf)
+		}
+	}
+}
+
+// describeShares returns the share groups among those that were not found. One of which that stays unknown gets an Err.
+func (s Source) describeShares(ctx context.Context, list []Group) (found []*Group) {
+	q, open := kmsg.NewPtrShareGroupDescribeRequest(), map[string][]*Group{}
+	for i := range list {
+		if g := &list[i]; g.IsNotFound() {
+			open[g.Group] = append(open[g.Group], g) // a name may be given twice
+		}
+	}
+	if q.GroupIDs = slices.Sorted(maps.Keys(open)); len(open) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	defer cancel()
+	var failed error
+	for _, shard := range s.Conn.Client.RequestSharded(ctx, q) {
+		answer, ok := shard.Resp.(*kmsg.ShareGroupDescribeResponse)
+		if !ok || shard.Err != nil {
+			failed = cmp.Or(failed, shard.Err)
+			continue
+		}
+		for _, d := range answer.Groups {
+			for _, g := range open[d.GroupID] {
+				switch err := kerr.ErrorForCode(d.ErrorCode); {
+				case err == nil:
+					*g = shareGroupOf(d, shard.Meta.NodeID)
+					found = append(found, g)
+				case !shares.IsAbsent(err):
+					*g = failedGroup(g.Group, err)
+				}
+			}
+			delete(open, d.GroupID)
+		}
+	}
+	if shares.IsUnsupported(failed) {
+		return found
+	}
+	for _, g := range slices.Concat(slices.Collect(maps.Values(open))...) {
+		*g = failedGroup(g.Group, inTime(cmp.Or(failed, errNoAnswer)))
+	}
+	return found
+}
+
+func shareGroupOf(d kmsg.ShareGroupDescribeResponseGroup, coordinator int32) Group {
+	g := Group{Group: d.GroupID, State: d.GroupState, Type: Share, Protocol: Share, Epoch: d.GroupEpoch, Assignor: d.Assignor,
+		Coordinator: coordinator, Members: []Member{}, Offsets: []Position{}}
+	for _, m := range d.Members {
+		row := Member{Member: m.MemberID, Client: m.ClientID, Host: m.ClientHost, Topics: m.SubscribedTopicNames}
+		for _, t := range m.Assignment.TopicPartitions {
+			row.Partitions += len(t.Partitions)
+		}
+		g.Members = append(g.Members, row)
+	}
+	slices.SortFunc(g.Members, func(x, y Member) int { return strings.Compare(x.Member, y.Member) })
+	return g
+}
+
+// measure asks the coordinators for the figures of all partitions. A group without an answer gets an Err.
+func (s Source) measure(ctx context.Context, groups []*Group) map[string]wire.DescribeShareGroupOffsetsResponseGroup {
+	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	defer cancel()
+	q, told := kmsg.NewPtrDescribeShareGroupOffsetsRequest(), map[string]wire.DescribeShareGroupOffsetsResponseGroup{}
+	for _, g := range groups {
+		q.Groups = append(q.Groups, kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: g.Group})
+	}
+	var failed error
+	for _, shard := range s.Conn.Client.RequestSharded(ctx, q) {
+		var answer wire.DescribeShareGroupOffsetsResponse
+		err := shard.Err
+		if err == nil {
+			err = answer.Decode(shard.Resp.AppendTo(nil), shard.Resp.GetVersion()) // the client does not know our tag
+		}
+		if err != nil {
+			failed = cmp.Or(failed, err)
+			continue
+		}
+		for _, g := range answer.Groups {
+			told[g.GroupID] = g
+		}
+	}
+	for _, g := range groups {
+		answer, answered := told[g.Group]
+		err := kerr.ErrorForCode(answer.ErrorCode)
+		if !answered {
+			err = inTime(cmp.Or(failed, errNoAnswer))
+		}
+		if err != nil {
+			*g = failedGroup(g.Group, err)
+			g.Type = Share
+		}
+	}
+	return told
+}
+
+// learnQueues gives the group a position for each partition in which it has begun, or that a member subscribes to.
+func (g *Group) learnQueues(topics []wire.DescribeShareGroupOffsetsResponseGroupTopic, m *marks, asOf time.Time) {
+	all := map[Place]Position{}
+	for _, member := range g.Members {
+		for _, topic := range member.Topics {
+			for number := range m.ends[topic] {
+				if _, has := all[Place{topic, number}]; !has {
+					all[Place{topic, number}] = m.unbegun(Place{topic, number})
+				}
+			}
+		}
+	}
+	for _, t := range topics {
+		for _, told := range t.Partitions {
+			p := m.unbegun(Place{t.Topic, told.Partition})
+			p.learnQueue(g.Group, told, asOf)
+			all[p.Place] = p
+		}
+	}
+	g.Offsets = slices.AppendSeq(g.Offsets, maps.Values(all))
+	slices.SortFunc(g.Offsets, func(x, y Position) int {
+		return cmp.Or(strings.Compare(x.Topic, y.Topic), cmp.Compare(x.Partition, y.Partition))
+	})
+	g.sumUp()
+}
+
+// unbegun is the position of a share group that has no state in the partition.
+func (m *marks) unbegun(at Place) Position {
+	p := Position{Place: at, Committed: -1, Lag: Unknown, StableLag: Unknown, BehindMs: Unknown, Start: Unknown, End: Unknown,
+		Stable: Unknown}
+	if o, ok := m.starts.Lookup(at.Topic, at.Partition); ok && o.Err == nil {
+		p.Start = o.Offset
+	}
+	if o, ok := m.ends.Lookup(at.Topic, at.Partition); ok && o.Err == nil {
+		p.End = o.Offset
+	}
+	if o, ok := m.stables.Lookup(at.Topic, at.Partition); ok && o.Err == nil && p.End >= 0 {
+		p.Stable = min(o.Offset, p.End) // it was asked later
+	}
+	return p
+}
+
+func (p *Position) learnQueue(group string, told wire.DescribeShareGroupOffsetsResponseGroupTopicPartition, asOf time.Time) {
+	err, f := kerr.ErrorForCode(told.ErrorCode), told.Queue
+	if wire.QueueTrouble(f.Trouble) != wire.NoTrouble {
+		p.Stuck = new(verdict.StuckBy(wire.QueueTrouble(f.Trouble), group, f.Why))
+	}
+	switch {
+	case err != nil:
+		p.Queue, p.Error, p.isHidden = unknownQueue(), err.Error(), IsDenied(err)
+	case told.StartOffset < 0:
+	case f.Known:
+		p.Committed, p.Lag = f.Start, f.Lag()
+		p.End = max(p.End, f.End)
+		p.Queue = &Queue{Waiting: f.Waiting, InFlight: f.InFlight, Archiving: f.Archiving, Accepted: f.Accepted,
+			DeadLetters: f.DeadLetters, GivenUp: f.GivenUp, Expired: f.Expired}
+		if f.Oldest >= 0 {
+			p.BehindMs = max(0, asOf.UnixMilli()-f.Oldest)
+		}
+	case told.Lag >= 0: // Apache Kafka tells no more
+		p.Committed, p.Lag, p.Queue = told.StartOffset, told.Lag, unknownQueue()
+	default:
+		p.Committed, p.Queue, p.Error = told.StartOffset, unknownQueue(), errUnmeasured.Error()
+	}
+}
+
+// findSettings adds those of the share groups.
+func (s Source) findSettings(ctx context.Context, list []Group) (gaps []Gap) {
+	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	defer cancel()
+	names := Names(slices.DeleteFunc(slices.Clone(list), func(g Group) bool { return !g.IsShare() }))
+	all := shares.SettingsOf(ctx, s.Conn.Client, names...)
+	for i := range list {
+		switch settings, asked := all[list[i].Group]; {
+		case !asked:
+		case settings.Err == nil:
+			list[i].Settings = &settings
+		case !IsDenied(settings.Err):
+			gaps = append(gaps, Gap{What: WhichSettings, Group: list[i].Group, Err: inTime(settings.Err)})
+		}
+	}
+	return gaps
+}
