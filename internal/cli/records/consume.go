@@ -32,6 +32,8 @@ type consumeOptions struct {
 	regex      bool
 	committed  bool
 	group      string
+	shareGroup string
+	hasOffset  bool // -o was given
 	decode     decodeOptions
 }
 
@@ -60,7 +62,12 @@ a transaction takes an offset and is never printed, so +2 and -3 may cover fewer
 
 --group reads as a member of a consumer group and continues where the group stopped.
 Offsets are committed only after the records were written to stdout: killing this
-program loses nothing, and at most repeats the last records.`
+program loses nothing, and at most repeats the last records.
+
+--share-group makes it a worker of a queue: each record goes to one worker of the group, and is
+accepted only after it was written to stdout. What lies in a pipe counts as written, so stop with
+-n, not with head. A topic that is new to the group begins at -o, which is start or end, unless
+-o is left out and the group has a share.auto.offset.reset.`
 
 const consumeExample = `  holdfast consume orders                          everything from the start, then new records
   holdfast consume orders -o :end -f '%p %o %k %v\n'
@@ -70,6 +77,7 @@ const consumeExample = `  holdfast consume orders                          every
   holdfast consume orders --decode --schema-registry http://localhost:8081 -f '%v\n'
   holdfast consume orders --proto order.proto --message shop.Order --key-type long
   holdfast consume orders --group billing --read-committed -f '%v\n' >> orders.txt
+  holdfast consume jobs --share-group workers -n 1 -f '%v\n'
   holdfast consume 'order.*' -r -o end --meta-only`
 
 func (a *app) consumeCommand() *cobra.Command {
@@ -79,6 +87,10 @@ func (a *app) consumeCommand() *cobra.Command {
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			ctx, cancel := a.Interruptible(cmd.Context())
 			defer cancel()
+			o.hasOffset = cmd.Flags().Changed("offset")
+			if cmd.Flags().Changed("share-group") && o.shareGroup == "" {
+				return failure.Usagef("--share-group: expected the name of a group")
+			}
 			return a.consume(ctx, args, o)
 		})}
 	f := cmd.Flags()
@@ -86,10 +98,13 @@ func (a *app) consumeCommand() *cobra.Command {
 	f.Int32SliceVarP(&o.partitions, "partitions", "p", nil, "only these partitions")
 	f.Int64VarP(&o.number, "num", "n", 0, "stop after this many records; 0 is no limit")
 	f.StringVarP(&o.group, "group", "g", "", "read as a member of this consumer group; commit only what was written out")
+	f.StringVar(&o.shareGroup, "share-group", "", "work as a member of this share group; accept only what was written out")
+	cmd.MarkFlagsMutuallyExclusive("group", "share-group")
 	f.BoolVarP(&o.regex, "regex", "r", false, "treat topics as regular expressions")
 	f.BoolVar(&o.committed, "read-committed", false, "do not print records of aborted or open transactions")
 	_ = cmd.RegisterFlagCompletionFunc("offset", cobra.FixedCompletions([]string{"start", "end", ":end", "@-1h"}, cobra.ShellCompDirectiveNoFileComp))
 	_ = cmd.RegisterFlagCompletionFunc("group", a.CompleteGroups)
+	_ = cmd.RegisterFlagCompletionFunc("share-group", a.CompleteGroups)
 	o.Flags(cmd)
 	a.decodeFlags(cmd, &o.decode)
 	a.ClientFlags(cmd)
@@ -104,16 +119,23 @@ func (o *consumeOptions) check(span position.OffsetRange) error {
 	if err := o.decode.check(o.metaOnly); err != nil {
 		return err
 	}
+	if o.shareGroup != "" {
+		return o.checkShare(span)
+	}
 	if o.group == "" {
 		return nil
 	}
 	if len(o.partitions) > 0 {
 		return failure.Usagef("-p cannot be combined with --group: the group decides who reads which partition")
 	}
-	if span.To.Kind != position.PointNone || span.From.Kind != position.PointStart && span.From.Kind != position.PointEnd {
+	if !isStartOrEnd(span) {
 		return failure.Usagef("-o %s cannot be combined with --group, where it can only be start or end, for a group that has committed nothing; `holdfast group seek` moves a group", o.offset)
 	}
 	return nil
+}
+
+func isStartOrEnd(span position.OffsetRange) bool {
+	return span.To.Kind == position.PointNone && (span.From.Kind == position.PointStart || span.From.Kind == position.PointEnd)
 }
 
 // consuming is one run of consume.
@@ -183,7 +205,14 @@ func (c *consuming) run(ctx context.Context, topics []string, span position.Offs
 		return nil // nothing lies between the bounds
 	}
 	seen := &presence{clock: a.Streams.Clock}
-	cl, err := kgo.NewClient(append(append(client.Options(), opts...), kgo.WithHooks(seen), kgo.WithLogger(seen))...)
+	opts = append(append(client.Options(), opts...), kgo.WithHooks(seen), kgo.WithLogger(seen))
+	if c.o.shareGroup != "" {
+		watched, stop := context.WithCancel(ctx)
+		defer stop()
+		go seen.watch(watched, a)
+		return endOfConsume(ctx, connect.Explain(client.Brokers, c.work(ctx, opts)))
+	}
+	cl, err := kgo.NewClient(opts...)
 	if err != nil {
 		return failure.Usagef("%v", err)
 	}
@@ -256,6 +285,9 @@ func (c *consuming) plan(ctx context.Context, with planning, topics []string, r 
 	c.chosen = topics
 	if r.From == (position.Point{Kind: position.PointExact}) {
 		r.From.Kind = position.PointStart // also of partitions that are added later
+	}
+	if c.o.shareGroup != "" {
+		return nil, c.planShare(ctx, adm, r.From)
 	}
 	if c.o.group != "" {
 		return append(opts, c.groupOptions(client, topics, r.From)...), nil

@@ -8,11 +8,12 @@
 //     leaves it only after it was acknowledged. A crash at any point leaves too
 //     much in the file, never too little.
 //  3. consume --group commits a record only after it was written to stdout.
+//     With --share-group it accepts one only then.
 //     It writes none that it could not decode because the registry was unavailable.
 //
 // # Locks
 //
-// producing.mu, waits.mu and ledger.mu are leaves; no wait happens under them.
+// producing.mu, waits.mu, refusals.mu and ledger.mu are leaves; no wait happens under them.
 //
 // # File map
 //
@@ -31,6 +32,8 @@
 //	ledger_pipe_*.go   from a pipe into the unacked file, in the kernel
 //	consume.go         consume
 //	consume_group.go   consume: --group
+//	consume_share.go   consume: --share-group, before it joins
+//	consume_worker.go  consume: --share-group, its records and their locks
 //	consume_committed.go  consume: --read-committed, its end and its waits
 //	consume_decode.go  consume: --decode, and where it stops
 //	consume_types.go   consume: the flags of decoding, .proto files and numbers

@@ -83,7 +83,8 @@ type printedRecord struct {
 	Partition   int32                   `json:"partition"`
 	Offset      int64                   `json:"offset"`
 	LeaderEpoch int32                   `json:"leader_epoch"`
-	Timestamp   int64                   `json:"timestamp"` // milliseconds since 1970
+	Timestamp   int64                   `json:"timestamp"`                // milliseconds since 1970
+	Delivery    int32                   `json:"delivery_count,omitempty"` // in a share group
 	Headers     []command.PrintedHeader `json:"headers,omitempty"`
 	Key         *string                 `json:"key,omitempty"`
 	KeyBase64   string                  `json:"key_base64,omitempty"`
@@ -116,7 +117,7 @@ func (p *Printer) printJSON(r *kgo.Record, decoded decode.Results) error {
 			Timestamp: r.Timestamp.UnixMilli(), KeySize: len(r.Key), ValueSize: len(r.Value)})
 	}
 	x := printedRecord{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, LeaderEpoch: r.LeaderEpoch,
-		Timestamp: r.Timestamp.UnixMilli()}
+		Timestamp: r.Timestamp.UnixMilli(), Delivery: r.DeliveryCount()}
 	x.Key, x.KeyBase64 = command.Printable(r.Key)
 	x.Value, x.ValueBase64 = command.Printable(r.Value)
 	x.printedDecoding = printedOf(decoded)

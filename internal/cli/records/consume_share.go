@@ -1,0 +1,109 @@
+package records
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/plan"
+	"holdfast/internal/ops/position"
+	"holdfast/internal/ops/shares"
+	"holdfast/internal/platform/shell"
+)
+
+// checkShare refuses what a worker cannot do.
+func (o *consumeOptions) checkShare(span position.OffsetRange) error {
+	if len(o.partitions) > 0 {
+		return failure.Usagef("-p cannot be combined with --share-group: every worker takes records from all partitions")
+	}
+	if !isStartOrEnd(span) {
+		return failure.Usagef("-o %s cannot be combined with --share-group, where it can only be start or end, for a topic that is "+
+			"new to the group; `holdfast group seek` moves a group, and -n stops after some records", o.offset)
+	}
+	return nil
+}
+
+// planShare checks that the group can be joined, and gives it a start in the topics that are new to it.
+func (c *consuming) planShare(ctx context.Context, adm *kadm.Client, from position.Point) error {
+	s, err := plan.StandingOf(ctx, adm, c.o.shareGroup)
+	if err == nil {
+		s, err = s.AsShare(ctx, adm)
+	}
+	if err != nil {
+		return err
+	}
+	settings := shares.SettingsOf(ctx, c.app.Client, s.Group)[s.Group]
+	if err := c.checkIsolation(settings); err != nil {
+		return err
+	}
+	fresh := slices.DeleteFunc(slices.Clone(c.chosen), func(topic string) bool { return len(s.Committed[topic]) > 0 })
+	if len(fresh) == 0 || settings.OwnStart != "" && !c.o.hasOffset {
+		return nil
+	}
+	if err = c.begin(ctx, adm, s, from, fresh); !errors.Is(err, kerr.NonEmptyGroup) {
+		return err
+	}
+	if now, err := plan.ProgressOf(ctx, adm, s.Group); err == nil { // another worker may have been a moment quicker
+		fresh = slices.DeleteFunc(fresh, func(topic string) bool { return len(now.Committed[topic]) > 0 })
+	}
+	for _, topic := range fresh {
+		c.app.Talk("share group %s has members, so it begins topic %s where its share.auto.offset.reset says: by default at the end. "+
+			"For the records before that, stop its workers and run `%s`", display.Clean(s.Group), topic,
+			shell.Holdfast("group seek", s.Group).With("--topic", topic, "--to", "start", "--execute"))
+	}
+	return nil
+}
+
+// checkIsolation refuses --read-committed where it would not hold: the group decides for all its workers.
+func (c *consuming) checkIsolation(s shares.Settings) error {
+	switch {
+	case !c.o.committed:
+		c.o.committed = s.ReadsCommitted
+	case s.Err != nil:
+		return fmt.Errorf("--read-committed: find share.isolation.level of group %s: %w", display.Clean(c.o.shareGroup), s.Err)
+	case !s.ReadsCommitted:
+		return failure.WithFix(fmt.Errorf("--read-committed: share group %s gets uncommitted records, too", display.Clean(c.o.shareGroup)),
+			"%s.", c.committedCure())
+	}
+	return nil
+}
+
+// committedCure says how to get only committed records.
+func (c *consuming) committedCure() string {
+	if c.o.shareGroup == "" {
+		return "add --read-committed"
+	}
+	return fmt.Sprintf("`%s` changes that for all workers",
+		shell.Holdfast("group config set", c.o.shareGroup, "share.isolation.level=read_committed"))
+}
+
+// begin sets the first offsets of topics, which the brokers would put at the end: records that were produced before the
+// first worker came would never be delivered.
+func (c *consuming) begin(ctx context.Context, adm *kadm.Client, s plan.Standing, from position.Point, topics []string) error {
+	if s.Busy != nil {
+		return kerr.NonEmptyGroup
+	}
+	wanted, err := s.At(ctx, adm, from, topics)
+	if err != nil {
+		return err
+	}
+	move, err := s.Move(ctx, adm, wanted, nil)
+	if err == nil {
+		err = move.Make(ctx, adm)
+	}
+	if err != nil {
+		return err
+	}
+	for _, step := range move.Steps {
+		if step.Err != nil {
+			return position.InPartition(step.Topic, step.Partition, step.Err)
+		}
+	}
+	return nil
+}
