@@ -300,7 +300,10 @@ func TestScripts_EachWorksOrNamesCommandsThatExist(t *testing.T) {
 			t.Errorf("%s does not name %q\n%s", name, instead, r.err)
 		}
 		for _, words := range found {
-			if c, _, err := root.Find(strings.Fields(words[1])); err != nil || c.CommandPath() != "holdfast "+words[1] {
+			path, flag, _ := strings.Cut(words[1], " --")
+			flag, _, _ = strings.Cut(flag, " ")
+			c, _, err := root.Find(strings.Fields(path))
+			if err != nil || c.CommandPath() != "holdfast "+path || flag != "" && c.Flags().Lookup(flag) == nil {
 				t.Errorf("%s names holdfast %s, which does not exist", name, words[1])
 			}
 		}
