@@ -208,6 +208,33 @@ groups:
         annotations:
           summary: "A consumer group on {{ $labels.job }} has missed records: see holdfast doctor"
 
+      # The counts of a share group move to another broker with its coordinator, so these compare the counts of all brokers.
+      - alert: HoldfastQueueGivesUp
+        expr: max by (job, consumergroup, topic) (holdfast_queue_given_up_total) > min by (job, consumergroup, topic) (min_over_time(holdfast_queue_given_up_total[30m]))
+        labels: {severity: warning}
+        annotations:
+          summary: "Share group {{ $labels.consumergroup }} has given up records of {{ $labels.topic }}: it needs a dead letter topic"
+
+      - alert: HoldfastQueueExpires
+        expr: max by (job, consumergroup, topic) (holdfast_queue_expired_total) > min by (job, consumergroup, topic) (min_over_time(holdfast_queue_expired_total[30m]))
+        labels: {severity: warning}
+        annotations:
+          summary: "Records of {{ $labels.topic }} were deleted before share group {{ $labels.consumergroup }} finished them"
+
+      - alert: HoldfastQueueOld
+        expr: max by (job, consumergroup, topic) (holdfast_queue_oldest_age_seconds) > 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Share group {{ $labels.consumergroup }} has not finished a record of {{ $labels.topic }} that is over an hour old"
+
+      - alert: HoldfastQueueStuck
+        expr: max by (job, consumergroup, topic) (holdfast_queue_stuck_partitions + holdfast_queue_unknown_partitions) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Share group {{ $labels.consumergroup }} is stuck in {{ $labels.topic }}: see holdfast group describe"
+
       - alert: HoldfastRetentionWaits
         expr: sum by (job, topic, consumergroup) (holdfast_unread_kept_bytes) > 0
         for: 1h

@@ -140,6 +140,56 @@ tests:
       - {eval_time: 25m, alertname: HoldfastGroupMissedRecords}
       - {eval_time: 32m, alertname: HoldfastGroupMissedRecords, exp_alerts: *missed}
 
+  - name: records that a queue gives up or lets expire warn for half an hour, and old counts at a new coordinator do not
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_queue_given_up_total{job="holdfast",instance="a",consumergroup="workers",topic="jobs"}', values: 3x9 stale}
+      - {series: 'holdfast_queue_given_up_total{job="holdfast",instance="b",consumergroup="workers",topic="jobs"}', values: _x10 3x9 4x40}
+      - {series: 'holdfast_queue_expired_total{job="holdfast",instance="a",consumergroup="workers",topic="jobs"}', values: 7x9 stale}
+      - {series: 'holdfast_queue_expired_total{job="holdfast",instance="b",consumergroup="workers",topic="jobs"}', values: _x10 9x50}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: HoldfastQueueGivesUp}
+      - eval_time: 25m
+        alertname: HoldfastQueueGivesUp
+        exp_alerts:
+          - exp_labels: {job: holdfast, consumergroup: workers, topic: jobs, severity: warning}
+            exp_annotations: {summary: "Share group workers has given up records of jobs: it needs a dead letter topic"}
+      - {eval_time: 55m, alertname: HoldfastQueueGivesUp}
+      - {eval_time: 5m, alertname: HoldfastQueueExpires}
+      - eval_time: 15m
+        alertname: HoldfastQueueExpires
+        exp_alerts:
+          - exp_labels: {job: holdfast, consumergroup: workers, topic: jobs, severity: warning}
+            exp_annotations: {summary: "Records of jobs were deleted before share group workers finished them"}
+      - {eval_time: 45m, alertname: HoldfastQueueExpires}
+
+  - name: an old job and a stuck queue warn when they last
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_queue_oldest_age_seconds{job="holdfast",instance="a",consumergroup="workers",topic="jobs"}', values: 3000+60x30 0x5}
+      - {series: 'holdfast_queue_stuck_partitions{job="holdfast",instance="a",consumergroup="workers",topic="jobs"}', values: 0 1 1 0x6 2x10 0x15}
+      - {series: 'holdfast_queue_unknown_partitions{job="holdfast",instance="a",consumergroup="workers",topic="jobs"}', values: 0x24 1x11}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: HoldfastQueueOld}
+      - eval_time: 25m
+        alertname: HoldfastQueueOld
+        exp_alerts:
+          - exp_labels: {job: holdfast, consumergroup: workers, topic: jobs, severity: warning}
+            exp_annotations: {summary: "Share group workers has not finished a record of jobs that is over an hour old"}
+      - {eval_time: 33m, alertname: HoldfastQueueOld}
+      - {eval_time: 2m, alertname: HoldfastQueueStuck}
+      - eval_time: 18m
+        alertname: HoldfastQueueStuck
+        exp_alerts:
+          - exp_labels: {job: holdfast, consumergroup: workers, topic: jobs, severity: warning}
+            exp_annotations: {summary: "Share group workers is stuck in jobs: see holdfast group describe"}
+      - {eval_time: 23m, alertname: HoldfastQueueStuck}
+      - eval_time: 33m
+        alertname: HoldfastQueueStuck
+        exp_alerts:
+          - exp_labels: {job: holdfast, consumergroup: workers, topic: jobs, severity: warning}
+            exp_annotations: {summary: "Share group workers is stuck in jobs: see holdfast group describe"}
+
   - name: a topic that waits for a group warns after an hour, and is critical when it refuses writes
     interval: 1m
     input_series:

@@ -18,6 +18,7 @@
 //	insync.go       readiness waits for the replicas here
 //	unread.go     what health says of topics that wait for groups
 //	missed.go       what health and metrics say of records that groups have not read
+//	queues_view.go  what health and metrics say of share groups
 //	usage.go        tells other brokers what clients get of their quotas
 //	trim.go         gives memory back when many partitions rest
 //	logins.go       what the logins of clients are made of

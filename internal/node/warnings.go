@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"holdfast/internal/cluster/verdict"
@@ -71,7 +72,7 @@ func (n *Node) warnings() (list []admin.Check) {
 	say("compaction", n.lateCompaction(), false)
 	say("clock", n.time.Warning(), false)
 	say("last run", n.runs.warning(), false)
-	for _, c := range append(n.unreadChecks(), n.missedChecks()...) {
+	for _, c := range slices.Concat(n.unreadChecks(), n.missedChecks(), queueChecks(n.dispatcher.Troubles())) {
 		take(c)
 	}
 	say("audit log", n.unaudited(), false)

@@ -25,7 +25,8 @@ import (
 )
 
 const metricsIntro = "Every metric at `/metrics` of a broker's `admin.listen`, by default `http://127.0.0.1:9644/metrics`. " +
-	"Counters begin at 0 when the broker starts. A metric with labels is there while the broker has such a thing. " +
+	"Counters begin at 0 when the broker starts, except those of share groups. " +
+	"A metric with labels is there while the broker has such a thing. " +
 	"The usual `go_*` and `process_*` metrics of Prometheus's library for Go are served, too.\n\n" +
 	"[Alerts](../guide/alerts.md) says which to watch, and [dashboards](../guide/dashboards.md) how to chart them."
 
@@ -66,6 +67,7 @@ func oneOfEverything() admin.View {
 		QuotaWaits:   []admin.QuotaWait{{Quota: "producer_byte_rate"}},
 		WeakClients:  []admin.WeakClient{{Topic: "orders", ClientID: "billing"}},
 		Groups:       []admin.Group{{Name: "billing", Positions: []admin.Position{{Topic: "orders"}}}},
+		Queues:       func() admin.Queues { return admin.Queues{List: []admin.Queue{{}}} },
 		Moves:        &admin.Moves{},
 		Unread:       admin.Unread{Kept: []admin.GroupAmount{{}}, Missed: []admin.GroupAmount{{}}},
 		Links: []admin.Link{{Status: link.Status{Pattern: "orders", Watch: &link.Watch{}}, Names: map[kafka.TopicID]string{{}: "orders"},

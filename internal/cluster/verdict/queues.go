@@ -28,7 +28,7 @@ func StuckBy(kind wire.QueueTrouble, group, why string) Stuck {
 			Cure: fmt.Sprintf("`%s` shows what that waits for", shell.Holdfast("topic describe", kafka.OffsetsTopic))}
 	case wire.LettersRefused:
 		return Stuck{Cause: "letters-refused", What: "failed records stay unfinished, because their dead letters are refused", Why: why,
-			Cure: fmt.Sprintf("Create or repair the dead letter topic that `%s` names; the letters are then written by themselves",
+			Cure: fmt.Sprintf("Create or repair the dead letter topic that `%s` names, and keep a worker running",
 				shell.Holdfast("group config get", group))}
 	}
 	return Stuck{Cause: "other", What: "the queue does not get on", Why: why, Cure: "A newer version of holdfast can say more"}

@@ -48,6 +48,7 @@
 //	metrics_delays.go  those of slow disks and links
 //	disk.go     what the system counts of the process's disk traffic
 //	metrics_unread.go  what is kept for groups, and what they have missed
+//	metrics_queues.go  those of share groups
 //	metrics_archive.go  those of backups
 //	metrics_mirrors.go the metrics of links
 package admin

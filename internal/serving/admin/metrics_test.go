@@ -45,3 +45,21 @@ func TestMetrics_NamesStayApart(t *testing.T) {
 		t.Errorf("status %d, %d of %d groups: %.300s", w.Code, n, len(v.Groups), w.Body)
 	}
 }
+
+// A sum that lacks a partition would look like a counter that was reset, and then like records that are given up.
+func TestMetrics_AQueueWithoutAnAnswerHasNoSums(t *testing.T) {
+	queues := Queues{List: []Queue{{Group: "whole", Topic: "t", GivenUp: 3}, {Group: "part", Topic: "t", GivenUp: 1, Unknown: 1}}}
+	look := func() View { return View{Queues: func() Queues { return queues }} }
+	w := httptest.NewRecorder()
+	New(Options{Look: look, Summary: look, Log: slog.New(slog.DiscardHandler)}).http.Handler.
+		ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	for line, want := range map[string]bool{
+		`holdfast_queue_given_up_total{consumergroup="whole",topic="t"} 3`:    true,
+		`holdfast_queue_unknown_partitions{consumergroup="part",topic="t"} 1`: true,
+		`holdfast_queue_given_up_total{consumergroup="part"`:                  false,
+	} {
+		if strings.Contains(w.Body.String(), line) != want {
+			t.Errorf("%s: want %v", line, want)
+		}
+	}
+}

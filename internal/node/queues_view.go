@@ -1,0 +1,101 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/coordinator/dispatch"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/serving/admin"
+)
+
+// queuesShown bounds a scrape: so many pairs of share group and topic are listed, with ten series each.
+const queuesShown = 2000
+
+// queues is admin.View.Queues. It asks the leaders, so only a scrape calls it.
+func (n *Node) queues() admin.Queues {
+	return unlessHung(n.probe.Hung(), func() admin.Queues {
+		all := sumQueues(n.dispatcher.Survey(context.Background()), n.o.Env.Clock.Now())
+		all.Sessions = n.dispatcher.Sessions()
+		return all
+	}, func() admin.Queues { return admin.Queues{} })
+}
+
+// queueName is a share group in a topic.
+type queueName struct{ group, topic string }
+
+func (x queueName) compare(y queueName) int {
+	return cmp.Or(cmp.Compare(x.group, y.group), cmp.Compare(x.topic, y.topic))
+}
+
+// sumQueues adds the partitions up. It cuts the list by name, so that each scrape has the same series.
+func sumQueues(measured []dispatch.Measured, now time.Time) (all admin.Queues) {
+	sums := map[queueName]*admin.Queue{}
+	for i := range measured {
+		m := &measured[i]
+		name := queueName{m.Group, m.Topic}
+		if sums[name] == nil {
+			sums[name] = &admin.Queue{Group: m.Group, Topic: m.Topic}
+		}
+		addFigures(sums[name], &m.QueueFigures, now)
+	}
+	names := slices.SortedFunc(maps.Keys(sums), queueName.compare)
+	for _, name := range names[:min(len(names), queuesShown)] {
+		all.List = append(all.List, *sums[name])
+	}
+	all.Hidden = len(names) - len(all.List)
+	return all
+}
+
+func addFigures(q *admin.Queue, f *wire.QueueFigures, now time.Time) {
+	if wire.QueueTrouble(f.Trouble) != wire.NoTrouble {
+		q.Stuck++
+	}
+	if !f.Known {
+		q.Unknown++
+		return
+	}
+	q.Waiting += f.Waiting
+	q.InFlight += f.InFlight
+	q.Archiving += f.Archiving
+	q.Accepted += f.Accepted
+	q.DeadLetters += f.DeadLetters
+	q.GivenUp += f.GivenUp
+	q.Expired += f.Expired
+	if f.Oldest >= 0 {
+		q.Oldest = max(q.Oldest, now.Sub(time.UnixMilli(f.Oldest)))
+	}
+}
+
+// stuckShown bounds the lines that one broker adds to health.
+const stuckShown = 10
+
+// queueChecks has a line for each group, topic and kind of trouble that has lasted, the oldest first.
+func queueChecks(troubles []dispatch.Trouble) (list []verdict.Check) {
+	type subject struct {
+		queueName
+		kind wire.QueueTrouble
+	}
+	troubles = slices.DeleteFunc(troubles, func(t dispatch.Trouble) bool { return t.For < verdict.StuckAfter })
+	slices.SortStableFunc(troubles, func(x, y dispatch.Trouble) int { return cmp.Compare(y.For, x.For) })
+	of := func(t dispatch.Trouble) subject { return subject{queueName{t.Group, t.Topic}, t.Kind} }
+	partitions := map[subject]int{}
+	var firsts []dispatch.Trouble
+	for _, t := range troubles {
+		if partitions[of(t)]++; partitions[of(t)] == 1 {
+			firsts = append(firsts, t)
+		}
+	}
+	for _, t := range firsts[:min(len(firsts), stuckShown)] {
+		list = append(list, verdict.StuckQueue(t.Group, t.Topic, partitions[of(t)], t.For, verdict.StuckBy(t.Kind, t.Group, t.Why)))
+	}
+	if more := len(firsts) - len(list); more > 0 {
+		list = append(list, verdict.Check{Name: "queues", OK: true, Reason: fmt.Sprintf("%d more of this kind are not shown", more)})
+	}
+	return list
+}

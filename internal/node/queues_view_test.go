@@ -1,0 +1,52 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/internal/coordinator/dispatch"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/serving/admin"
+)
+
+func TestSumQueues_AddsPartitionsAndIsBounded(t *testing.T) {
+	measured := []dispatch.Measured{
+		{Group: "a", Topic: "jobs", QueueFigures: wire.QueueFigures{Known: true, Waiting: 1, GivenUp: 2, Oldest: 4000}},
+		{Group: "a", Topic: "jobs", QueueFigures: wire.QueueFigures{Known: true, Waiting: 3, Oldest: -1, Trouble: int8(wire.LettersRefused)}},
+		{Group: "b", Topic: "jobs", QueueFigures: wire.QueueFigures{Waiting: 9}},
+	}
+	for i := range queuesShown {
+		measured = append(measured, dispatch.Measured{Group: fmt.Sprint("c", i)})
+	}
+	all := sumQueues(measured, time.UnixMilli(9000))
+	want := []admin.Queue{{Group: "a", Topic: "jobs", Stuck: 1, Waiting: 4, GivenUp: 2, Oldest: 5 * time.Second},
+		{Group: "b", Topic: "jobs", Unknown: 1}}
+	if !slices.Equal(all.List[:2], want) || len(all.List) != queuesShown || all.Hidden != 2 {
+		t.Errorf("%+v of %d, %d hidden", all.List[:2], len(all.List), all.Hidden)
+	}
+}
+
+func TestQueueChecks_WarnOfWhatLasts(t *testing.T) {
+	stuck := func(group string, since time.Duration) dispatch.Trouble {
+		return dispatch.Trouble{Group: group, Topic: "jobs", Kind: wire.LettersRefused, Why: "it does not exist", For: since}
+	}
+	list := queueChecks([]dispatch.Trouble{stuck("a", time.Minute), stuck("a", 30*time.Second), stuck("b", 29*time.Second)})
+	if len(list) != 1 || !list[0].OK || list[0].Damage || list[0].Found() != "" {
+		t.Fatalf("%+v", list)
+	}
+	for _, want := range []string{`"a"`, "2 partition(s)", "1m0s", "it does not exist", "holdfast group config get a"} {
+		if !strings.Contains(list[0].Reason, want) {
+			t.Errorf("%q is missing: %s", want, list[0].Reason)
+		}
+	}
+	var many []dispatch.Trouble
+	for i := range stuckShown + 3 {
+		many = append(many, stuck(fmt.Sprint(i), time.Hour))
+	}
+	if list := queueChecks(many); len(list) != stuckShown+1 || !strings.HasPrefix(list[stuckShown].Reason, "3 more") {
+		t.Errorf("%+v", list)
+	}
+}

@@ -1,0 +1,58 @@
+package admin
+
+import "time"
+
+// Queues is what a broker knows of share groups.
+type Queues struct {
+	// List has those that are coordinated here.
+	List []Queue
+	// Hidden is how many List leaves out.
+	Hidden int
+	// Sessions are those that workers have with this broker.
+	Sessions int
+}
+
+// Queue is what one share group has of one topic. The sums are of the partitions whose leaders have answered.
+type Queue struct {
+	Group, Topic string
+	// Of its partitions.
+	Unknown, Stuck int
+	// Of its records.
+	Waiting, InFlight, Archiving            int64
+	Accepted, DeadLetters, GivenUp, Expired int64
+	Oldest                                  time.Duration
+}
+
+func (e emitter) queues(v *View) {
+	if v.Queues == nil {
+		return
+	}
+	all := v.Queues()
+	e.gauge("holdfast_queue_sessions", "Share sessions that workers have with this broker.", float64(all.Sessions))
+	e.gauge("holdfast_queues_hidden", "Pairs of share group and topic that are not shown because there are too many.", float64(all.Hidden))
+	for i := range all.List {
+		e.queue(&all.List[i])
+	}
+}
+
+func (e emitter) queue(q *Queue) {
+	l := []string{"consumergroup", q.Group, "topic", q.Topic}
+	e.gauge("holdfast_queue_stuck_partitions", "Partitions in which a share group cannot store its state, or write its dead letters.",
+		float64(q.Stuck), l...)
+	e.gauge("holdfast_queue_unknown_partitions", "Partitions of a share group whose leaders have not answered. "+
+		"While there are any, the metrics of its records are left out.", float64(q.Unknown), l...)
+	if q.Unknown > 0 { // no sum that is too small: a counter would seem to have been reset
+		return
+	}
+	e.gauge("holdfast_queue_waiting_records", "Records that wait for a worker of a share group.", float64(q.Waiting), l...)
+	e.gauge("holdfast_queue_in_flight_records", "Records that workers of a share group hold.", float64(q.InFlight), l...)
+	e.gauge("holdfast_queue_archiving_records", "Records that have failed, and whose dead letters are not written yet.",
+		float64(q.Archiving), l...)
+	e.gauge("holdfast_queue_oldest_age_seconds", "Age of a share group's oldest unfinished record, by its timestamp; 0 without one.",
+		q.Oldest.Seconds(), l...)
+	const stored = " The count is stored with the share group, and survives restarts."
+	e.counter("holdfast_queue_accepted_total", "Records that workers have accepted."+stored, float64(q.Accepted), l...)
+	e.counter("holdfast_queue_dead_letters_total", "Records that went to the dead letter topic."+stored, float64(q.DeadLetters), l...)
+	e.counter("holdfast_queue_given_up_total", "Records that failed without a dead letter topic."+stored, float64(q.GivenUp), l...)
+	e.counter("holdfast_queue_expired_total", "Records that were deleted before they were finished."+stored, float64(q.Expired), l...)
+}
