@@ -213,8 +213,8 @@ func seekAndDelete(q queue) {
 func unfinishedIsUnread(q queue) {
 	leaveFirst(q)
 	q.run("topic", "alter", q.name, "--set", "retention.groups="+q.name).want(q.t, 0)
-	q.run("topic", "trim", q.name, "--to", "end", "--yes").want(q.t, 1, "3 record")
-	q.run("topic", "trim", q.name, "--to", "end", "--yes", "--force").want(q.t, 0)
+	q.run("topic", "trim", q.name, "-o", "end", "--yes").want(q.t, 1, "about 3 of these records")
+	q.run("topic", "trim", q.name, "-o", "end", "--yes", "--force").want(q.t, 0)
 	q.wantFigures(lag.Queue{Accepted: 2, Expired: 3})
 }
 
@@ -233,11 +233,11 @@ func givenUp(q queue) {
 	q.answer(kgo.AckReject, kgo.AckAccept).Close()
 	q.wantFigures(lag.Queue{Accepted: 1, GivenUp: 1})
 	const finding = `share group "lost" gives up`
-	if r := q.run("doctor", q.name); !strings.Contains(r.out, finding) || !strings.Contains(r.out, "topic.name=dlq.lost") {
+	if r := q.run("doctor", "-t", q.name); !strings.Contains(r.out, finding) || !strings.Contains(r.out, "topic.name=dlq.lost") {
 		q.t.Errorf("%+v", r)
 	}
 	q.run("group", "config", "set", q.name, "errors.deadletterqueue.topic.name=dlq.lost").want(q.t, 0)
-	if r := q.run("doctor", q.name); strings.Contains(r.out, finding) {
+	if r := q.run("doctor", "-t", q.name); strings.Contains(r.out, finding) {
 		q.t.Errorf("%+v", r)
 	}
 }

@@ -1,0 +1,83 @@
+// Package manualtest serves the tests of the programs that the guide shows.
+package manualtest
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/internal/cli"
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/serve"
+	"holdfast/internal/platform/clock"
+)
+
+// WantShown fails unless a page of the guide has the test's main.go as it is.
+func WantShown(t *testing.T, name string) {
+	t.Helper()
+	page, err := os.ReadFile("../../../docs/guide/" + name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	program, err := os.ReadFile("main.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(string(page), "```go\n"+string(program)+"```\n") {
+		t.Errorf("docs/guide/%s does not show main.go as it is: copy it there", name)
+	}
+}
+
+// Broker runs in the test's process.
+type Broker struct {
+	Address string
+	t       *testing.T
+}
+
+func run(ctx context.Context, input string, out, talk io.Writer, signals chan os.Signal, args ...string) int {
+	streams := command.Streams{In: strings.NewReader(input), Out: out, Err: talk, Clock: clock.Real{},
+		Interrupts: func() <-chan os.Signal { return signals }}
+	return cli.Run(ctx, cli.Program{Streams: streams, StartBroker: serve.StartNode}, args)
+}
+
+// Run runs a command of holdfast, and returns its output.
+func (b Broker) Run(input string, args ...string) string {
+	t := b.t
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute) // so that a failure ends with a message
+	defer cancel()
+	var out strings.Builder
+	if code := run(ctx, input, &out, t.Output(), nil, append(args, "-b", b.Address)...); code != 0 || ctx.Err() != nil {
+		t.Fatalf("holdfast %v: status %d, %v", args, code, ctx.Err())
+	}
+	return out.String()
+}
+
+// Start starts a broker that ends with the test.
+func Start(t *testing.T) Broker {
+	log, talk := io.Pipe()
+	signals, ended, dir := make(chan os.Signal, 1), make(chan int), t.TempDir()
+	go func() {
+		code := run(context.Background(), "", io.Discard, talk, signals, "server", "--data-dir", dir, "--admin-listen", "none",
+			"--listeners", "PLAINTEXT://127.0.0.1:0", "--set", "group.initial.rebalance.delay.ms=0",
+			"--set", "offsets.topic.num.partitions=1", "--set", "transaction.state.log.num.partitions=1")
+		talk.CloseWithError(io.EOF)
+		ended <- code
+	}()
+	t.Cleanup(func() {
+		signals <- os.Interrupt
+		<-ended
+	})
+	for lines := bufio.NewScanner(log); lines.Scan(); {
+		if _, rest, ok := strings.Cut(lines.Text(), "listeners="); ok && strings.Contains(lines.Text(), "msg=ready") {
+			go func() { _, _ = io.Copy(io.Discard, log) }() // the broker must not wait for its log
+			return Broker{Address: strings.Fields(rest)[0], t: t}
+		}
+	}
+	t.Fatal("the broker has not become ready")
+	return Broker{}
+}
