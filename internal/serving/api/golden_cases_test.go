@@ -644,6 +644,7 @@ var differences = append([]difference{
 	{"19_topics", "defaults", "Topics[v].Configs[durability]", "ours"},
 	{"19_topics", "defaults", "Topics[v].Configs[archive.enable", "ours"},
 	{"19_topics", "defaults", "Topics[v].Configs[retention.groups", "ours"},
+	{"19_topics", "defaults", "Topics[v].Configs[errors.deadletterqueue.", "Kafka has it from 4.4 on"},
 	{"19_topics", "defaults", "Topics[v].Configs[min.insync.replicas].Source", noELR},
 	{"19_topics", "defaults", "Topics[v].TopicID", "what was only validated has no id"},
 	{"19_topics", "more of nothing", "Topics[nothing].ErrorMessage", "we say why"},
