@@ -143,6 +143,9 @@ func (c *checker) shadowOf(r *replica) *shadow {
 // opened looks at a log that a new process has just opened: everything that was
 // durable before is there, and is what it was.
 func (c *checker) opened(r *replica) {
+	if r.id == c.unseen {
+		return
+	}
 	s := c.shadowOf(r)
 	before := *s
 	s.spans, s.verified, s.high, s.gone = nil, 0, 0, false
@@ -178,6 +181,9 @@ func (c *checker) look(r *replica) {
 	s, h, o := c.shadowOf(r), c.historyOf(r.id), r.p.Offsets()
 	c.retention.look(r, s, h)
 	c.w.archiving.looked(r, o.LogStart)
+	if c.w.load != nil {
+		c.w.load.jobs.looked(r, o.LogStart)
+	}
 	switch end := s.end(); {
 	case o.LogEnd < end:
 		s.cut(o.LogEnd)
@@ -251,6 +257,8 @@ func (c *checker) commit(r *replica, s *shadow, h *history) {
 		}
 		switch {
 		case r.p.Topic() == restoredName: // it is compared with its point when it is whole
+		case r.p.Topic() == lettersTopic:
+			c.w.load.jobs.book.lettered(c.written[next])
 		case next.isCopy() && !r.isInternal():
 			c.mirrors(r, h, next)
 		case next.transactional:
@@ -279,8 +287,7 @@ func (c *checker) tryReadFrom(r *replica, from, to kafka.Offset) (list []span, e
 		was := []span{spanOf(h, b)}
 		if h.BaseOffset < r.l.Told().Used {
 			was = c.original(r.id, from, h, b)
-		} else if c.w.plan.compacted && (r.isInternal() || was[0].transactional) || r.p.Topic() == kafka.OffsetsTopic ||
-			(was[0].isCopy() || was[0].transactional && c.w.archiving != nil) && !r.isInternal() {
+		} else if c.needsBytes(r, was[0]) {
 			c.written[was[0]] = slices.Clone(b)
 		}
 		if len(was) == 0 || was[0].base != from {
@@ -290,6 +297,15 @@ func (c *checker) tryReadFrom(r *replica, from, to kafka.Offset) (list []span, e
 		return nil
 	})
 	return list, err
+}
+
+// needsBytes reports whether a checker may look into a batch that no idempotent producer has sent.
+func (c *checker) needsBytes(r *replica, x span) bool {
+	p := &c.w.plan
+	if r.isInternal() {
+		return p.compacted || r.p.Topic() != kafka.TransactionsTopic
+	}
+	return x.isCopy() || x.transactional && (p.compacted || c.w.archiving != nil || p.has(shareGroup))
 }
 
 // eachBatch calls fn with the batches of a log from the one that holds from, up to to.

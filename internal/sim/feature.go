@@ -83,6 +83,7 @@ func features() []feature {
 		{name: soughtBack, oneIn: 2, arm: armSeeks},
 		{name: mirrored, oneIn: 5, arm: armMirror, sign: copiedBatches},
 		{name: archived, oneIn: 5, arm: armArchive, sign: completeParts},
+		{name: shareGroup, oneIn: 4, shape: shapeGroups, sign: acceptedJobs},
 		{name: progressing, oneIn: onRequest, shape: shapeProgress},
 	}
 }

@@ -28,6 +28,8 @@ var groupSettings = sync.OnceValue(func() *config.Broker {
 	s.OffsetsPartitions, s.OffsetsReplicationFactor, s.OffsetsSegmentBytes = 1, 3, 1<<20
 	s.MinSession, s.InitialRebalanceDelay = memberSession, 0
 	s.ConsumerGroups.Session, s.ConsumerGroups.Heartbeat = memberSession, memberBeat
+	s.ShareGroups.SessionMs.Default, s.ShareGroups.HeartbeatMs.Default = memberSession.Milliseconds(), memberBeat.Milliseconds()
+	s.ShareGroups.LockMs.Default, s.ShareGroups.InFlightLimit.Default = jobLock.Milliseconds(), jobsAtOnce
 	return &s
 })
 

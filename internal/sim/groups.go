@@ -46,6 +46,7 @@ func (x *groups) shard() kafka.TopicIDPartition { return kafka.TopicIDPartition{
 
 func (x *groups) begin(topic kafka.TopicID) {
 	x.topic = topic
+	x.w.load.jobs.begin()
 	for _, kind := range groupKinds {
 		if x.w.plan.hasGroup(kind) {
 			x.w.count(kind)

@@ -82,6 +82,7 @@ type process struct {
 	telling     bool         // the controller of damage
 	coordinator *coordinator // nil in a world without transactions
 	groups      *groupHost
+	dispatcher  *dispatcher
 	slow        bool                // the disk takes long to sync
 	pace        *partition.Throttle // of the planner's moves; nil in a world without growth
 
@@ -254,6 +255,9 @@ func (n *node) begin() {
 	}
 	if n.w.plan.grouped {
 		n.groups = newGroupHost(n)
+	}
+	if n.w.plan.has(shareGroup) {
+		n.dispatcher = newDispatcher(n)
 	}
 	n.every(tickEvery, n.tick)
 	for _, x := range []*loop{n.beats, n.tellings, n.questions, n.reports, n.asksISR} {
@@ -442,4 +446,7 @@ func (r *replica) String() string {
 // isOpen is false once the replica has been given up.
 func (r *replica) isOpen() bool { return r.n.replicas[r.id] == r }
 
-func (r *replica) isInternal() bool { return kafka.IsInternalTopic(r.p.Topic()) }
+func (r *replica) isInternal() bool { return isOfBrokers(r.p.Topic()) }
+
+// isOfBrokers reports whether no producer writes to a topic, and no retention or backup applies to it.
+func isOfBrokers(topic string) bool { return kafka.IsInternalTopic(topic) || topic == lettersTopic }

@@ -46,6 +46,7 @@ func (w *World) heal() {
 			w.result.Liveness = w.now - began
 			w.check.rest()
 			w.trap = false
+			w.load.jobs.rest()
 			w.archiving.rest()
 			w.awaitGone()
 			if w.plan.has(minorityAway) && w.result.Faults[minorityAway] == 0 {
@@ -61,6 +62,7 @@ func (w *World) heal() {
 				w.routine()
 			}
 			w.archiving.rewind()
+			w.load.jobs.rewind()
 			return
 		}
 	}
@@ -221,7 +223,7 @@ func (l *workload) unrest() string {
 			return "a consumer has not read everything"
 		}
 	}
-	return l.groups.unrest()
+	return cmp.Or(l.groups.unrest(), l.jobs.unrest())
 }
 
 // rest is the last look: every replica holds what is committed and nothing else, as

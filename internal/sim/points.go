@@ -146,7 +146,7 @@ func isExcluded(t *meta.Topic) bool { return t.Configs[config.ArchiveEnableKey] 
 func (d *draft) point(first, last *meta.Image) *catalog.Point {
 	p := &catalog.Point{}
 	for _, t := range first.Topics() {
-		if kafka.IsInternalTopic(t.Name) || last.TopicByID(t.ID) == nil {
+		if isOfBrokers(t.Name) || last.TopicByID(t.ID) == nil {
 			continue
 		}
 		topic := catalog.Topic{ID: catalog.TopicID(t.ID), Name: t.PlainName(), Deleted: t.Deleted != nil}
@@ -168,7 +168,7 @@ func (x *archiving) makePoint(e *errand) {
 	a, began := first.Archive(), w.now
 	d := &draft{x, e, map[kafka.TopicIDPartition]*catalog.Cover{}, map[kafka.TopicIDPartition]catalog.Partition{}}
 	for _, p := range partitionsOf(first) {
-		if !kafka.IsInternalTopic(first.TopicByID(p.TopicID).Name) {
+		if !isOfBrokers(first.TopicByID(p.TopicID).Name) {
 			d.open[idOf(p)] = &catalog.Cover{Before: first.Manifest(idOf(p))}
 		}
 	}

@@ -28,10 +28,11 @@ type workload struct {
 
 	transactions transactions
 	groups       groups
+	jobs         *jobs
 }
 
 func newWorkload(w *World) *workload {
-	l := &workload{w: w, groups: groups{w: w}}
+	l := &workload{w: w, groups: groups{w: w}, jobs: newJobs(w)}
 	l.transactions.l = l
 	w.after(300*time.Millisecond, l.makeTopic)
 	return l
@@ -150,7 +151,7 @@ func (l *workload) begin() {
 		l.w.mirroring.afterPromotion(func() { l.makeInternal(controller.CreateTransactionsTopic(settings), l.transactions.begin) })
 	}
 	if l.w.plan.grouped {
-		l.makeInternal(controller.CreateOffsetsTopic(groupSettings()), l.groups.begin)
+		l.jobs.setUp(func() { l.makeInternal(controller.CreateOffsetsTopic(groupSettings()), l.groups.begin) })
 	}
 }
 

@@ -51,7 +51,7 @@ func (x *archiving) rewind() {
 	w.check.unseen = kafka.TopicIDPartition{}
 	behind.boot()
 	w.net.heal()
-	x.force(behind, id, state)
+	w.force(rewound, behind, id, state)
 
 	for range 1 + w.r.IntN(6) {
 		w.load.writeNow()
@@ -91,8 +91,8 @@ func (r *replica) appendUnseen() {
 }
 
 // force is `topic recover`.
-func (x *archiving) force(behind *node, id kafka.TopicIDPartition, state func() meta.Partition) {
-	w, before := x.w, state().Forced.LostAt()
+func (w *World) force(kind string, behind *node, id kafka.TopicIDPartition, state func() meta.Partition) {
+	before := state().Forced.LostAt()
 	for _, other := range state().Replicas {
 		if b := w.check.newest.Broker(other); other != behind.id {
 			w.insist(controller.FenceBroker{Broker: other, Epoch: b.Epoch, Reason: "silent"},
@@ -104,7 +104,7 @@ func (x *archiving) force(behind *node, id kafka.TopicIDPartition, state func() 
 			return ""
 		}
 		if held, ok := behind.holds(id); ok {
-			w.order(rewound, controller.ForceRecovery{TopicID: id.TopicID, Partition: id.Partition, Broker: behind.id,
+			w.order(kind, controller.ForceRecovery{TopicID: id.TopicID, Partition: id.Partition, Broker: behind.id,
 				Reports: []controller.LogReport{held.LogReport}, Reason: "the others are lost"})
 		}
 		return state().String()

@@ -203,6 +203,7 @@ func (w *World) step() {
 		w.hash = (w.hash ^ uint64(n.id)) * 1099511628211
 		n.coordinator.work()
 		n.groups.work()
+		n.dispatcher.work()
 		n.bend()
 		n.look()
 	}

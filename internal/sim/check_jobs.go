@@ -1,0 +1,384 @@
+package sim
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+
+	"holdfast/internal/config"
+	dispatching "holdfast/internal/coordinator/dispatch"
+	"holdfast/internal/coordinator/host"
+	queued "holdfast/internal/coordinator/queue"
+	"holdfast/internal/coordinator/share"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/protocol/wire"
+)
+
+// jobBook holds the share group to its promise. It sees requests as they arrive and replies as they leave, and its times are the
+// world's steps.
+type jobBook struct {
+	w        *World
+	settings config.ShareGroup
+	queues   map[kafka.TopicIDPartition]*jobQueue
+	resets   []*resetting
+	lost     *lostJobs // nil until that act
+}
+
+// jobQueue is what is known of one share-partition.
+type jobQueue struct {
+	jobs     map[kafka.Offset]*job
+	first    kafka.Offset // where its first state began; NoOffset: nobody was told one
+	logStart kafka.Offset // the highest that a replica has had
+}
+
+// job is one record.
+type job struct {
+	claims     []*acks // the requests that accept it
+	accepted   *acks   // the last of them that was confirmed
+	isRejected bool
+	deliveries int
+	letteredAt int
+}
+
+// acks are the acknowledgements of one request for one partition.
+type acks struct {
+	dispatching.Named
+	at      int
+	epoch   kafka.LeaderEpoch
+	isEmpty bool // it was refused, and has had no effect
+}
+
+// claims are those of a request.
+type claims struct {
+	at   *node
+	list []*acks
+}
+
+func (c claims) refused() {
+	for _, x := range c.list {
+		x.isEmpty = true
+	}
+}
+
+func (c *acks) each(fn func(kafka.Offset, queued.Verdict)) {
+	for _, a := range c.Acks {
+		for o := a.First; o <= a.Last; o++ {
+			fn(o, a.Verdicts[min(int(o-a.First), len(a.Verdicts)-1)])
+		}
+	}
+}
+
+// resetting is a reset that has reached a coordinator. Unless it is refused it may have taken effect.
+type resetting struct {
+	to                     []share.Position
+	at                     int
+	isRefused, isConfirmed bool
+}
+
+func newJobBook(w *World, settings config.ShareGroup) jobBook {
+	return jobBook{w: w, settings: settings, queues: map[kafka.TopicIDPartition]*jobQueue{}}
+}
+
+// topic is the one that new workers read.
+func (b *jobBook) topic() kafka.TopicID {
+	if b.lost != nil {
+		return b.lost.id.TopicID
+	}
+	return b.w.load.topic
+}
+
+func (b *jobBook) of(id kafka.TopicIDPartition) *jobQueue {
+	if b.queues[id] == nil {
+		b.queues[id] = &jobQueue{jobs: map[kafka.Offset]*job{}, first: kafka.NoOffset}
+	}
+	return b.queues[id]
+}
+
+func (q *jobQueue) at(o kafka.Offset) *job {
+	if q.jobs[o] == nil {
+		q.jobs[o] = &job{}
+	}
+	return q.jobs[o]
+}
+
+// looked takes nil for a world without the feature.
+func (x *jobs) looked(r *replica, start kafka.Offset) {
+	if x != nil {
+		q := x.book.of(r.id)
+		q.logStart = max(q.logStart, start)
+	}
+}
+
+func (b *jobBook) resetting(to []share.Position) *resetting {
+	b.resets = append(b.resets, &resetting{to: to, at: b.w.steps})
+	return b.resets[len(b.resets)-1]
+}
+
+func (r *resetting) answered(o host.Outcome) {
+	r.isConfirmed, r.isRefused = o.Value == kafka.ErrNone, o.Value == kafka.ErrNonEmptyGroup
+}
+
+func (b *jobBook) mayBeResetSince(step int) bool {
+	return slices.ContainsFunc(b.resets, func(r *resetting) bool { return r.at >= step && !r.isRefused })
+}
+
+// responded notes where the group begins: at the earliest, that is no later than the log does.
+func (b *jobBook) responded(by *node, request wire.Request, response wire.Message) {
+	if b.w.o.Trace != nil {
+		b.w.note("%s answers %s with %+v", by, describe(request), response)
+	}
+	asked, ok := request.(*wire.StoreQueuesRequest)
+	if !ok {
+		return
+	}
+	for i, answer := range response.(*wire.StoreQueuesResponse).Queues {
+		id := idOfQueue(&asked.Queues[i])
+		q := b.of(id)
+		s, err := queued.Decode(answer.State)
+		if err != nil || q.first != kafka.NoOffset {
+			continue
+		}
+		if q.first = s.Start(); b.settings.Reset.Earliest && q.first > q.logStart && !b.mayBeResetSince(0) {
+			b.w.find("SKIPPED: the share group begins at %d of partition %d, which starts at %d", q.first, id.Partition, q.logStart)
+		}
+	}
+}
+
+func idOfQueue(q *wire.StoreQueuesRequestQueue) kafka.TopicIDPartition {
+	return kafka.TopicIDPartition{TopicID: q.TopicID, Partition: kafka.PartitionIndex(q.Partition)}
+}
+
+func describe(request wire.Request) (text string) {
+	switch q := request.(type) {
+	case *wire.WriteLettersRequest:
+		return fmt.Sprintf("%d bytes of dead letters", len(q.Records))
+	case *wire.StoreQueuesRequest:
+		for _, x := range q.Queues {
+			s, _ := queued.Decode(x.State) // a load may have none
+			text += fmt.Sprintf("[call %d for partition %d in epoch %d: %+v]", x.Number, x.Partition, x.LeaderEpoch, s)
+		}
+	}
+	return text
+}
+
+func (n *node) epochOf(id kafka.TopicIDPartition) kafka.LeaderEpoch {
+	if r := n.replicas[id]; r != nil {
+		return r.p.Offsets().Epoch
+	}
+	return kafka.NoLeaderEpoch
+}
+
+func (b *jobBook) claimed(at *node, list []dispatching.Named) claims {
+	all := claims{at: at}
+	for _, named := range list {
+		c, q := &acks{Named: named, at: b.w.steps, epoch: at.epochOf(named.TopicIDPartition)}, b.of(named.TopicIDPartition)
+		all.list = append(all.list, c)
+		c.each(func(o kafka.Offset, v queued.Verdict) {
+			j := q.at(o)
+			if j.isRejected = j.isRejected || v == queued.Reject; v == queued.Accept {
+				j.claims = append(j.claims, c)
+			}
+		})
+	}
+	return all
+}
+
+func (b *jobBook) replied(all claims, o *dispatching.Outcome) {
+	for _, c := range all.list {
+		if c.TopicIDPartition != o.TopicIDPartition || len(c.Acks) == 0 {
+			continue
+		}
+		b.w.note("%s answers %v for partition %d: %v", all.at, c.Acks, c.Partition, o.AckCode)
+		if c.isEmpty = o.AckCode == kafka.ErrInvalidRecordState; c.isEmpty {
+			b.w.count("acknowledgements without a lock")
+		}
+		if o.AckCode == kafka.ErrNone && b.lost == nil {
+			c.each(func(offset kafka.Offset, v queued.Verdict) { b.confirmed(c, offset, v) })
+		}
+	}
+	if len(o.Deliveries) == 0 {
+		return
+	}
+	b.w.note("%s delivers %v of partition %d", all.at, o.Deliveries, o.Partition)
+	if b.lost != nil {
+		b.lost.delivered(o)
+		return
+	}
+	sent := b.recordsIn(all.at, o)
+	for _, d := range o.Deliveries {
+		if int(d.Count) > b.settings.DeliveryLimit {
+			b.w.find("%s delivers %+v of partition %d, and the limit is %d", all.at, d, o.Partition, b.settings.DeliveryLimit)
+		}
+		for offset := d.First; offset < d.End; offset++ {
+			b.delivered(all.at, o.TopicIDPartition, offset, sent[offset])
+		}
+	}
+}
+
+// confirmed: a job is accepted once, and the dead letter of a reject is committed before its answer.
+func (b *jobBook) confirmed(c *acks, o kafka.Offset, v queued.Verdict) {
+	q := b.of(c.TopicIDPartition)
+	switch j := q.at(o); v {
+	case queued.Renew:
+		b.w.count("locks renewed")
+	case queued.Release:
+		b.w.count("jobs released")
+	case queued.Accept:
+		if j.accepted != nil && !b.mayBeResetSince(min(j.accepted.at, c.at)) {
+			b.w.find("AGAIN: job %d of partition %d is confirmed as accepted in epoch %d and in %d", o, c.Partition, j.accepted.epoch, c.epoch)
+		}
+		j.accepted = c
+		b.w.count(acceptedJobs)
+	case queued.Reject:
+		if b.settings.DeadLetterTopic != "" && j.letteredAt == 0 && o >= q.logStart && !b.mayBeCompacted(c.TopicIDPartition, o) {
+			b.w.find("NO LETTER: the reject of job %d of partition %d is confirmed, and no dead letter is committed", o, c.Partition)
+		}
+		b.w.count("jobs rejected")
+	}
+}
+
+// recordsIn: a reply has committed batches, and never a damaged byte. It returns the offsets of their records.
+func (b *jobBook) recordsIn(by *node, o *dispatching.Outcome) map[kafka.Offset]bool {
+	offsets := map[kafka.Offset]bool{}
+	for rest := o.Records; len(rest) > 0; {
+		h, err := record.ParseHeader(rest)
+		if err == nil {
+			err = record.Verify(rest[:h.Size()])
+		}
+		if err == nil && !h.Attributes.Control() {
+			b.w.check.read(o.TopicIDPartition, by, h.BaseOffset, rest[:h.Size()])
+			err = record.Iterate(rest[:h.Size()], 0, func(r record.Record) error {
+				offsets[r.Offset] = true
+				return nil
+			})
+		}
+		if err != nil {
+			b.w.find("a worker gets damaged bytes of partition %d from %s: %v", o.Partition, by, err)
+		}
+		rest = rest[h.Size():]
+	}
+	return offsets
+}
+
+// delivered: a job is a record that the group may read, and was not accepted before. Acquiring is not written, so a leader that does
+// not know yet of its successor may deliver what that has confirmed. It can confirm nothing.
+func (b *jobBook) delivered(by *node, id kafka.TopicIDPartition, o kafka.Offset, isSent bool) {
+	w, j := b.w, b.of(id).at(o)
+	x, _ := w.check.historyOf(id).at(o) // recordsIn has found it
+	switch j.deliveries++; {
+	case !isSent:
+		w.find("%s delivers offset %d of partition %d, and sends no such record", by, o, id.Partition)
+	case b.settings.ReadCommitted && !w.check.ledger.counts(id, x):
+		w.find("READ: %s delivers job %d of partition %d, whose transaction is not committed", by, o, id.Partition)
+	case j.accepted == nil || b.mayBeResetSince(j.accepted.at):
+	case by.epochOf(id) < j.accepted.epoch:
+		w.count("accepted jobs delivered by a deposed leader")
+	default:
+		w.find("AGAIN: %s delivers job %d of partition %d in epoch %d, and its acceptance was confirmed in %d",
+			by, o, id.Partition, by.epochOf(id), j.accepted.epoch)
+	}
+}
+
+// lettered takes a committed batch of the dead letter topic. Each letter is a copy of a job that has failed.
+func (b *jobBook) lettered(batch []byte) {
+	if b.lost != nil {
+		return
+	}
+	err := record.Iterate(batch, 0, func(letter record.Record) error {
+		id, o := b.w.load.partition(numberIn(letter, "partition")), kafka.Offset(numberIn(letter, "offset"))
+		j, isCopy := b.of(id).at(o), false
+		if x, ok := b.w.check.historyOf(id).at(o); ok {
+			b.w.check.eachSent(x, func(r record.Record) {
+				isCopy = isCopy || r.Offset == o && bytes.Equal(r.Key, letter.Key) && bytes.Equal(r.Value, letter.Value)
+			})
+		}
+		if !isCopy || !b.hasFailed(j) {
+			return fmt.Errorf("that of job %d of partition %d is no copy (%t), or the job has not failed: %+v", o, id.Partition, !isCopy, *j)
+		}
+		j.letteredAt = b.w.steps
+		b.w.count("dead letters")
+		return nil
+	})
+	if err != nil {
+		b.w.find("a dead letter is wrong: %v", err)
+	}
+}
+
+func numberIn(letter record.Record, name string) int {
+	for _, h := range letter.Headers {
+		if n, err := strconv.Atoi(string(h.Value)); err == nil && h.Key == "__dlq.errors."+name {
+			return n
+		}
+	}
+	return math.MaxInt32
+}
+
+func (b *jobBook) hasFailed(j *job) bool {
+	return j.isRejected || j.deliveries >= b.settings.DeliveryLimit
+}
+
+// mayBeCompacted reports whether a record is a tombstone, or not the newest of its key.
+func (b *jobBook) mayBeCompacted(id kafka.TopicIDPartition, o kafka.Offset) bool {
+	return b.w.plan.compacted && !b.newestValues(id)[o]
+}
+
+func (b *jobBook) newestValues(id kafka.TopicIDPartition) map[kafka.Offset]bool {
+	c, offsets := b.w.check, map[kafka.Offset]bool{}
+	for _, last := range new(keyTable).upTo(c, id, c.ledger.decidedBelow(id, c.historyOf(id).end())) {
+		offsets[last.At] = !last.Deleted
+	}
+	return offsets
+}
+
+// owed is from which offset on the group has to account for its jobs, and by what has happened since when.
+func (b *jobBook) owed(id kafka.TopicIDPartition) (from kafka.Offset, since int) {
+	from = b.of(id).first
+	for _, r := range b.resets {
+		if r.isConfirmed {
+			from, since = r.to[id.Partition].Start, r.at
+		} else if !r.isRefused {
+			from = max(from, r.to[id.Partition].Start)
+		}
+	}
+	return from, since
+}
+
+// judge: every job of a finished share-partition is accepted, has a dead letter, or is counted as given up or expired.
+func (b *jobBook) judge(id kafka.TopicIDPartition, s *queued.Stored) {
+	c, q := b.w.check, b.of(id)
+	from, since := b.owed(id)
+	var kept map[kafka.Offset]bool
+	if b.w.plan.compacted {
+		kept = b.newestValues(id)
+	}
+	var givenUp, gone int64
+	account := func(r record.Record) {
+		switch j := q.at(r.Offset); {
+		case r.Offset < from, j.letteredAt > since, kept != nil && !kept[r.Offset]:
+		case slices.ContainsFunc(j.claims, func(c *acks) bool { return c.at > since && !c.isEmpty }):
+		case r.Offset < q.logStart:
+			gone++
+		case b.settings.DeadLetterTopic == "" && b.hasFailed(j):
+			givenUp++
+		default:
+			b.w.find("UNACCOUNTED: job %d of partition %d is finished, and nothing has become of it: %+v", r.Offset, id.Partition, *j)
+		}
+	}
+	for _, x := range c.historyOf(id).spans {
+		if x.marker == undecided && x.count > 0 && (!b.settings.ReadCommitted || c.ledger.counts(id, x)) {
+			c.eachSent(x, account)
+		}
+	}
+	total := s.Accepted + s.DeadLetters + s.GivenUp + s.Expired
+	switch {
+	case s.GivenUp < givenUp, s.GivenUp+s.Expired < givenUp+gone, s.GivenUp > 0 && b.settings.DeadLetterTopic != "":
+		b.w.find("UNCOUNTED: of partition %d, %d jobs were given up and %d are gone, and the group shows %+v", id.Partition, givenUp, gone, s)
+	case total > int64(s.Next-q.first) && !b.mayBeResetSince(0):
+		b.w.find("MISCOUNTED: the group has begun at %d of partition %d, and shows %+v", q.first, id.Partition, s)
+	}
+	b.w.result.Faults["jobs given up"] += int(givenUp)
+	b.w.result.Faults["jobs expired"] += int(gone)
+}

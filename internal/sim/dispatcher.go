@@ -1,0 +1,164 @@
+package sim
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	dispatching "holdfast/internal/coordinator/dispatch"
+	queued "holdfast/internal/coordinator/queue"
+	"holdfast/internal/coordinator/share"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/replication/purgatory"
+)
+
+// dispatcher is a process's part in the share group: the product's, and what its Run and package api do around it. A world without
+// one has nil.
+type dispatcher struct {
+	*dispatching.Dispatcher
+	n *node
+}
+
+func newDispatcher(n *node) *dispatcher {
+	return &dispatcher{n: n, Dispatcher: dispatching.New(dispatching.Options{Self: n.id, Partitions: hosted{n}, Groups: n.groups.Coordinator,
+		Image: func() *meta.Image { return n.quorum.Image() }, Settings: groupSettings, Clock: n.w.clock, Rand: n.rand, Log: n.log(),
+		Wall: func() kafka.Timestamp { return n.time.Stamp(n.clock.Now()) }})}
+}
+
+// ServedByID implements dispatch.Partitions.
+func (c hosted) ServedByID(topic kafka.TopicID, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {
+	p, code := c.ByID(topic, index)
+	if t := c.n.quorum.Image().Served().TopicByID(topic); p != nil && (t == nil || t.Name != p.Topic()) {
+		return nil, kafka.ErrUnknownTopicID
+	}
+	return p, code
+}
+
+// work follows every event of the process, and those come more often than any lock or pause needs.
+func (d *dispatcher) work() {
+	if d == nil || d.n.disk.Crashed() {
+		return
+	}
+	errands, _ := d.Take()
+	for _, e := range errands {
+		d.n.after(d.n.w.upTo(time.Millisecond), func() { d.run(e) })
+	}
+}
+
+func (d *dispatcher) run(e *dispatching.Errand) {
+	w, prepared := d.n.w, e.Prepare()
+	if prepared == nil {
+		return
+	}
+	q, to := copyOf(prepared), w.node(e.To)
+	send := func(done func(wire.Message)) {
+		ask(w, rpc[wire.Message]{from: d.n, to: to, limit: brokerLimit,
+			handle: func(reply func(wire.Message)) { to.dispatcher.respond(copyOf(q), reply) },
+			done:   func(response wire.Message, _ bool) { done(response) }})
+	}
+	w.load.jobs.planted.carry(d.n, q, send, e.Answered)
+}
+
+// copyOf is a request as it comes off the wire: its sender may change it later, and an append does.
+func copyOf(request wire.Request) wire.Request {
+	if q, ok := request.(*wire.WriteLettersRequest); ok {
+		letters := *q
+		letters.Records = bytes.Clone(q.Records)
+		return &letters
+	}
+	return &wire.StoreQueuesRequest{Queues: slices.Clone(request.(*wire.StoreQueuesRequest).Queues)}
+}
+
+// respond answers StoreQueues and WriteLetters.
+func (d *dispatcher) respond(q wire.Request, reply func(wire.Message)) {
+	n, x := d.n, d.n.w.load.jobs
+	if n.hang.turnsAway() {
+		return
+	}
+	x.planted.arrive(n.groups, q)
+	var response *dispatching.Response
+	finish := func() {
+		if response != nil {
+			answer := response.Finish()
+			response = nil
+			x.book.responded(n, q, answer)
+			reply(answer)
+		}
+	}
+	response = d.Respond(q, func() { n.after(0, finish) })
+	n.after(dispatching.AnswerWithin, finish)
+}
+
+// shared is what a reply says about a partition.
+type shared struct {
+	id            kafka.TopicIDPartition
+	code, ackCode kafka.ErrorCode
+	deliveries    []queued.Delivery
+}
+
+// serve answers ShareFetch and ShareAcknowledge, with nil for a refusal.
+func (d *dispatcher) serve(r dispatching.Request, reply func([]shared)) {
+	n, book := d.n, &d.n.w.load.jobs.book
+	claims := book.claimed(n, r.Partitions)
+	var x *dispatching.Exchange
+	polls := n.loop(func(rest func(time.Duration)) {
+		if x == nil {
+			return
+		}
+		if !x.Poll(false) {
+			rest(x.Deadline().Sub(n.w.moment()))
+			return
+		}
+		answers := []shared{}
+		for _, o := range x.End(0) {
+			book.replied(claims, o)
+			answers = append(answers, shared{o.TopicIDPartition, o.Code, o.AckCode, o.Deliveries})
+		}
+		x.Release()
+		x = nil
+		reply(answers)
+	})
+	r.Wake = polls.wake
+	r.Refusal = func(id kafka.TopicIDPartition) kafka.ErrorCode {
+		if n.quorum.Image().Served().TopicByID(id.TopicID) == nil {
+			return kafka.ErrUnknownTopicID
+		}
+		return kafka.ErrNone
+	}
+	x, refusal := d.Begin(r)
+	if refusal != nil {
+		claims.refused()
+		reply(nil)
+		return
+	}
+	polls.wake()
+}
+
+// stateOf takes nil for a broker that is down.
+func (h *groupHost) stateOf(id kafka.TopicIDPartition) (share.State, bool) {
+	if h != nil {
+		for _, s := range h.AllShareStates() {
+			if s.TopicIDPartition == id {
+				return s, true
+			}
+		}
+	}
+	return share.State{}, false
+}
+
+// isEmpty reports whether the share group is known here to have no members.
+func (h *groupHost) isEmpty() bool {
+	if h == nil {
+		return false
+	}
+	ticket := h.DescribeShares(purgatory.New(1, func() {}), shareGroup)
+	outcome, ok := ticket.Outcome()
+	if !ok {
+		ticket.Abandon()
+	}
+	described, ok := outcome.Value.(wire.ShareGroupDescribeResponseGroup)
+	return ok && len(described.Members) == 0
+}

@@ -1,0 +1,297 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	joining "holdfast/internal/coordinator/consumer"
+	dispatching "holdfast/internal/coordinator/dispatch"
+	"holdfast/internal/coordinator/host"
+	queued "holdfast/internal/coordinator/queue"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/purgatory"
+)
+
+// worker is the process of a share consumer.
+type worker struct {
+	w     *World
+	of    *jobs
+	name  string
+	link  link
+	epoch int32
+
+	topic       kafka.TopicID // that it reads
+	leaders     []*node       // by partition, of those that it is assigned; nil: it has to look
+	lines       []*line
+	pausedUntil time.Duration
+}
+
+// line is a worker's connection to one broker, and the session on it. No request comes twice, or after a later one.
+type line struct {
+	to    *node
+	epoch int32
+	held  []holding
+	busy  bool
+
+	conn          dispatching.Connection
+	life          int // of the process that has the other end
+	sent, arrived int
+}
+
+// holding is records whose locks a worker believes to have.
+type holding struct {
+	id kafka.TopicIDPartition
+	queued.Range
+}
+
+const (
+	workEvery = 120 * time.Millisecond
+	shareWait = 200 * time.Millisecond
+	shareGive = 1200 * time.Millisecond // a client gives its connection up
+)
+
+// Some jobs fail every time.
+func isBadJob(o kafka.Offset) bool { return o%53 == 17 }
+func isPoison(o kafka.Offset) bool { return o%1201 == 299 }
+
+func (x *jobs) hire() {
+	x.hired++
+	k := &worker{w: x.w, of: x, name: fmt.Sprint("worker-", x.hired), link: link{w: x.w}, topic: x.book.topic()}
+	x.workers = append(x.workers, k)
+	k.later(workEvery/4, k.beat)
+	k.later(workEvery, k.work)
+}
+
+func (k *worker) runs() bool { return slices.Contains(k.of.workers, k) }
+
+func (k *worker) end() {
+	k.of.workers = slices.DeleteFunc(k.of.workers, func(other *worker) bool { return other == k })
+}
+
+// later goes on after about so long, unless the process ends.
+func (k *worker) later(d time.Duration, f func()) {
+	k.w.after(max(k.w.between(d/2, 3*d/2), k.pausedUntil-k.w.now), func() {
+		if k.runs() {
+			f()
+		}
+	})
+}
+
+func (k *worker) heartbeat(epoch int32, done func(*wire.ShareGroupHeartbeatResponse)) {
+	q := wire.NewShareGroupHeartbeatRequest()
+	q.GroupID, q.MemberID, q.MemberEpoch = shareGroup, k.name, epoch
+	if t := k.w.check.newest.TopicByID(k.topic); t != nil {
+		q.SubscribedTopicNames = []string{t.PlainName()}
+	} else if epoch == 0 {
+		return // the topic is purged
+	}
+	k.link.ask(requestLimit, func(h *groupHost, reply func(host.Outcome)) {
+		h.call(func(w *purgatory.Waiter) *host.Ticket {
+			return h.ShareHeartbeat(w, joining.Caller{ClientID: k.name}, &q)
+		}, reply)
+	}, func(a groupAnswer) {
+		r, _ := a.Value.(*wire.ShareGroupHeartbeatResponse) // nil: the call has failed
+		done(r)
+	})
+}
+
+func (k *worker) beat() {
+	k.heartbeat(k.epoch, func(r *wire.ShareGroupHeartbeatResponse) {
+		switch {
+		case r == nil:
+		case r.ErrorCode == 0:
+			k.epoch = r.MemberEpoch
+			k.assign(r.Assignment)
+		case !kafka.ErrorCode(r.ErrorCode).Retriable():
+			k.epoch, k.leaders = 0, nil
+			k.hangUp()
+		}
+		k.later(2*memberBeat, k.beat)
+	})
+}
+
+func (k *worker) assign(a *wire.ShareGroupHeartbeatResponseAssignment) {
+	if a == nil {
+		return
+	}
+	partitions := 0
+	for _, t := range a.TopicPartitions {
+		if t.TopicID == k.topic {
+			partitions = len(t.Partitions)
+		}
+	}
+	if partitions != len(k.leaders) {
+		k.leaders = make([]*node, partitions)
+	}
+}
+
+func (k *worker) leave() {
+	k.end()
+	k.heartbeat(-1, func(*wire.ShareGroupHeartbeatResponse) {})
+}
+
+func (k *worker) hangUp() {
+	for _, l := range k.lines {
+		l.close(0)
+	}
+	k.lines = nil
+}
+
+// die is the end of a process, or of its machine: then brokers notice only later.
+func (k *worker) die() {
+	k.w.happened("workers died", "%s", k.name)
+	k.end()
+	for _, l := range k.lines {
+		l.close(time.Duration(k.w.r.IntN(2)) * 2 * jobLock)
+	}
+	k.of.replace()
+}
+
+// close has the broker find the connection closed after a while.
+func (l *line) close(after time.Duration) {
+	w := l.to.w
+	w.push(&event{at: w.now + after + w.net.hop(w), node: l.to, life: anyLife, run: func() {
+		if l.life == 0 || l.life == l.to.life {
+			l.conn.Close()
+		}
+	}})
+}
+
+// work sends a request to each leader that has answered the last one. It stays with a leader until that refuses, as clients do.
+func (k *worker) work() {
+	for i, to := range k.leaders {
+		if to == nil {
+			to, _ = k.w.load.believed(kafka.TopicIDPartition{TopicID: k.topic, Partition: kafka.PartitionIndex(i)})
+			k.leaders[i] = to
+		}
+		if to != nil && !slices.ContainsFunc(k.lines, func(l *line) bool { return l.to == to }) {
+			k.lines = append(k.lines, &line{to: to})
+		}
+	}
+	for _, l := range k.lines {
+		k.serve(l)
+	}
+	k.later(workEvery, k.work)
+}
+
+func (k *worker) serve(l *line) {
+	switch {
+	case !k.runs(), l.busy, !slices.Contains(k.lines, l):
+	case !k.w.healing && l.holdsPoison():
+		k.w.count("poison met")
+		k.die()
+	case len(l.held) > 0 || slices.Contains(k.leaders, l.to):
+		k.send(l, k.request(l))
+	}
+}
+
+func (l *line) holdsPoison() bool {
+	for _, h := range l.held {
+		for o := h.First; o < h.End; o++ {
+			if isPoison(o) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// request says something about all that the worker holds, and as a rule asks for more.
+func (k *worker) request(l *line) dispatching.Request {
+	w := k.w
+	r := dispatching.Request{Group: shareGroup, Member: k.name, Connection: &l.conn, Epoch: l.epoch,
+		Renews: len(l.held) > 0 && !w.healing && w.chance(6)}
+	if !r.Renews && (len(l.held) == 0 || !w.chance(5)) {
+		r.Fetch = &dispatching.Fetch{Records: 20 + w.r.IntN(jobsAtOnce), Bytes: 64 << 10, Exact: w.chance(2), Wait: shareWait}
+	}
+	for i := range max(len(k.leaders), w.plan.partitions) {
+		named := dispatching.Named{TopicIDPartition: kafka.TopicIDPartition{TopicID: k.topic, Partition: kafka.PartitionIndex(i)}}
+		for _, h := range l.held {
+			if h.id == named.TopicIDPartition {
+				named.Acks = append(named.Acks, k.acknowledge(h.Range, r.Renews))
+			}
+		}
+		slices.SortFunc(named.Acks, func(a, b queued.Ack) int { return int(a.First - b.First) })
+		if len(named.Acks) > 0 || r.Fetch != nil && i < len(k.leaders) && k.leaders[i] == l.to {
+			r.Partitions = append(r.Partitions, named)
+		}
+		if r.Fetch != nil && (i >= len(k.leaders) || k.leaders[i] != l.to) {
+			r.Fetch.Forget = append(r.Fetch.Forget, named.TopicIDPartition)
+		}
+	}
+	if !r.Renews {
+		l.held = nil
+	}
+	return r
+}
+
+func (k *worker) acknowledge(r queued.Range, renews bool) queued.Ack {
+	a := queued.Ack{First: r.First, Last: r.End - 1}
+	if renews {
+		a.Verdicts = []queued.Verdict{queued.Renew}
+		return a
+	}
+	releases := !k.w.healing && k.w.chance(4)
+	for o := r.First; o < r.End; o++ {
+		switch {
+		case isBadJob(o), isPoison(o):
+			a.Verdicts = append(a.Verdicts, queued.Reject)
+		case releases && k.w.chance(25):
+			a.Verdicts = append(a.Verdicts, queued.Release)
+		default:
+			a.Verdicts = append(a.Verdicts, queued.Accept)
+		}
+	}
+	return a
+}
+
+func (k *worker) send(l *line, r dispatching.Request) {
+	l.sent++
+	l.busy, l.epoch = true, l.epoch+1
+	number := l.sent
+	ask(k.w, rpc[[]shared]{to: l.to, limit: shareGive, handle: func(reply func([]shared)) {
+		if number > l.arrived && !l.to.hang.turnsAway() && (l.life == 0 || l.life == l.to.life) {
+			l.arrived, l.life = number, l.to.life
+			l.to.dispatcher.serve(r, reply)
+		} else if number > l.arrived {
+			reply(nil)
+		}
+	}, done: func(answers []shared, _ bool) {
+		l.busy = false
+		if k.runs() && slices.Contains(k.lines, l) {
+			k.answered(l, answers)
+		}
+	}})
+}
+
+// answered takes nil where the connection or the session has ended.
+func (k *worker) answered(l *line, answers []shared) {
+	doubt := func(index int) {
+		if index < len(k.leaders) && k.leaders[index] == l.to {
+			k.leaders[index] = nil
+		}
+	}
+	if answers == nil {
+		l.close(0)
+		k.lines = slices.DeleteFunc(k.lines, func(other *line) bool { return other == l })
+		for i := range k.leaders {
+			doubt(i)
+		}
+	}
+	for _, a := range answers {
+		if a.code != kafka.ErrNone {
+			doubt(int(a.id.Partition))
+		}
+		if a.ackCode != kafka.ErrNone {
+			l.held = slices.DeleteFunc(l.held, func(h holding) bool { return h.id == a.id })
+		}
+		for _, d := range a.deliveries {
+			l.held = append(l.held, holding{a.id, d.Range})
+		}
+	}
+	if len(l.held) > 0 && (k.w.healing || l.held[0].Len() == 1) { // last attempts come one by one
+		k.later(workEvery/20, func() { k.serve(l) })
+	}
+}
