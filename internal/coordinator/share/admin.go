@@ -14,6 +14,8 @@ type Position struct {
 	kafka.TopicIDPartition
 	Start kafka.Offset
 	Epoch kafka.LeaderEpoch
+	// Copied: it is another cluster's. A standby sets those every few seconds, so they leave no trace where no worker has been.
+	Copied bool
 }
 
 // A change that needs more than one batch is done in steps. Clients come again after this code.
@@ -66,7 +68,7 @@ func (t *Table) reset(s *Step, key stateKey, to Position) {
 	if old.token == 0 && bytes.Equal(old.stored, next.Encode()) {
 		return
 	}
-	if old.token != 0 || to.Start < was.Start() { // a standby raises the offsets of idle groups every few seconds
+	if old.token != 0 || !to.Copied {
 		s.Removed = append(s.Removed, Removed{key.group, key.id, was.Start(), WasReset})
 	}
 	t.write(s, stateEntry{key, &state{fence: old.fence, stored: next.Encode()}})

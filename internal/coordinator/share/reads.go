@@ -71,7 +71,8 @@ func (t *Table) State(name string, id kafka.TopicIDPartition) (State, bool) {
 		return State{}, false
 	}
 	s := x.decoded()
-	return State{Group: name, Position: Position{id, s.Start(), s.Epoch}, Token: x.token, Stored: x.stored}, true
+	return State{Group: name, Position: Position{TopicIDPartition: id, Start: s.Start(), Epoch: s.Epoch},
+		Token: x.token, Stored: x.stored}, true
 }
 
 // States lists those of a group, also of deleted topics.

@@ -232,7 +232,7 @@ func (s *Service) resetShares(ctx context.Context, group string, topics map[stri
 	var to []share.Position
 	for _, c := range commits {
 		id := kafka.TopicIDPartition{TopicID: topics[c.Topic], Partition: c.Partition}
-		to = append(to, share.Position{TopicIDPartition: id, Start: c.Offset})
+		to = append(to, share.Position{TopicIDPartition: id, Start: c.Offset, Copied: true})
 	}
 	outcome := s.outcome(ctx, func(w *purgatory.Waiter) *coord.Ticket { return s.o.Groups.ResetShares(w, group, to) })
 	if outcome.Code != kafka.ErrNone {

@@ -85,6 +85,8 @@ var ownMembers = map[string]ownMember{
 	"WriteTxnMarkersResponse.Message":                        {MessageTag, 0},
 	"ConsumerGroupDescribeResponseGroupMember.HoldingMillis": {100, -1},
 
+	"DescribeShareGroupOffsetsResponseGroupTopicPartition.Queue": {QueueTag, 0},
+
 	"DescribeClusterRequest.Route":   {100, 0},
 	"DescribeClusterRequest.Member":  {101, -1},
 	"DescribeClusterRequest.Call":    {CallTag, 0},
@@ -131,6 +133,8 @@ func setPrivate(dst, src reflect.Value, own ownMember) {
 			setNumbers(dst, value, "Base", "End", "Epoch", "First", "Last")
 		case dst.Type() == reflect.TypeFor[FetchResponseTopicPartitionBlind]():
 			setNumbers(dst, value, "Below", "RanUntil")
+		case dst.Type() == reflect.TypeFor[QueueFigures]():
+			dst.Addr().Interface().(*QueueFigures).decode(new(bin.NewReader(value)), math.MaxInt16, true)
 		default:
 			if _, err := binary.Decode(value, binary.BigEndian, dst.Addr().Interface()); err != nil {
 				panic(err)

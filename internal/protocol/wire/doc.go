@@ -78,6 +78,7 @@
 //	gen_table.go        keys, table, constructors (generated)
 //	gen_enums.go        named numbers (generated)
 //	gen_NN_*.go         one API each (generated)
+//	queues.go           the figures and troubles of share-partitions
 //	missed.go           the causes of a group's gaps
 //
 // KIPs: 482 (flexible versions), 511 (ApiVersions header), 516 (topic ids).

@@ -1,0 +1,27 @@
+package brokers_test
+
+import (
+	"testing"
+
+	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/protocol/kafka"
+)
+
+// TestLevel18_Opens: a directory of feature level 18 opens with its share group, whose queue goes on where it was.
+// make.sh beside it tells how it was made.
+func TestLevel18_Opens(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newTxnFlock(t, 2, 1)
+		unpackKept(t, f.boxes[0].ground.Disk, "testdata/level18/level18.tar.gz")
+		f.begin()
+		y := yardOf(f)
+		y.wantFigures("start 5, waiting 5, accepted 3, expired 2")
+		if code := y.seek(0); code != kafka.ErrNonEmptyGroup {
+			t.Errorf("its member is gone: %v", code)
+		}
+		a := y.hire("a")
+		a.gets(10, "5-9x1")
+		a.says(queue.Reject, 5, 5, kafka.ErrNone)
+		wantValues(t, y.readAll("dlq.work", 0, 1), []string{"5"})
+	})
+}
