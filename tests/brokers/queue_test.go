@@ -3,6 +3,7 @@ package brokers_test
 import (
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -404,5 +405,45 @@ func TestQueue_RealWorkersGetEveryJobOnce(t *testing.T) {
 			y.t.Errorf("the workers got %v", got)
 		}
 		y.within(time.Minute, "all is accepted", func() bool { return y.figures(0).Accepted == 60 })
+	})
+}
+
+func TestQueue_DamagedRecordsWaitForTheirRepair(t *testing.T) {
+	inYard(t, 3, nil, func(y yard) {
+		y.setTopic("jobs", "segment.ms", "1000")
+		y.fill(50)
+		<-time.After(2 * time.Second)
+		y.fill(1)
+		<-time.After(checkpointed)
+		a := y.hire("a")
+		a.gets(1, "0-0x1") // from here on the log believes these bytes
+		if err := y.boxes[0].ground.Disk.FlipBit(path.Join(dataDir, "jobs-0", fmt.Sprintf("%020d.log", 0)), 100); err != nil {
+			y.t.Fatal(err)
+		}
+		a.gets(49, kafka.ErrKafkaStorageError.Error())
+		<-time.After(20 * time.Second)
+		a.connect()
+		a.gets(50, "0-0x2 1-49x1")
+	})
+}
+
+func TestQueue_WhatCompactionRemovesIsFinishedUnseen(t *testing.T) {
+	inYard(t, 1, nil, func(y yard) {
+		y.setTopic("jobs", "segment.ms", "1000")
+		y.fill(6)
+		a := y.hire("a")
+		a.gets(3, "0-2x1")
+		a.says(queue.Release, 0, 2, kafka.ErrNone)
+		for _, key := range []string{"k1", "k4", "end"} {
+			<-time.After(2 * time.Second)
+			newer := &kgo.Record{Topic: "jobs", Key: []byte(key), Value: []byte("new")}
+			if err := y.admin.ProduceSync(y.t.Context(), newer).FirstErr(); err != nil {
+				y.t.Fatal(err)
+			}
+		}
+		y.setTopic("jobs", "cleanup.policy", "compact")
+		<-time.After(2 * time.Minute)
+		a.gets(20, "0-0x2 2-2x2 3-3x1 5-8x1")
+		y.wantFigures("start 0, in flight 7")
 	})
 }
