@@ -23,7 +23,7 @@ func TestPages_ShowAQueue(t *testing.T) {
 		return err == nil
 	})
 	const page = "/group?name=workers"
-	d.shows(page, "nobody takes 10 records", "Oldest job 10d", "none: records that fail are given up")
+	d.shows(page, "nobody takes 10 records", "Oldest job 10 d", "none: records that fail are given up")
 
 	cl := d.client(kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"), kgo.ShareMaxRecords(3), kgo.ShareMaxRecordsStrict())
 	records := cl.PollFetches(t.Context()).Records()
