@@ -29,6 +29,7 @@ func TestRefusal_LeadsToTheRule(t *testing.T) {
 		{"produce seen", "WRITE on topic seen"}, // who may write nowhere gets no producer id
 		{"produce written", "WRITE on topic written"},
 		{"consume read -n 1 -g g-reads", "READ on topic read"},
+		{"consume read -n 1 --share-group g-works", "READ on group g-works"},
 		{"topic list listed", "on topic listed"},
 		{"topic describe described", "DESCRIBE and DESCRIBE_CONFIGS on topic described"},
 		{"topic alter altered --set max.message.bytes=5000", "ALTER_CONFIGS on topic altered"},

@@ -183,16 +183,22 @@ func TestTxn_EndsNothingOnOtherBrokers(t *testing.T) {
 func TestGroupConfig_IsSetAndShown(t *testing.T) {
 	t.Parallel()
 	b := startTxnBroker(t)
-	b.run("", "group config get g").want(t, 0, "45000  default")
+	shown := func(line string) result { // without the widths of its columns
+		r := b.run("", line)
+		r.out = strings.Join(strings.Fields(r.out), " ")
+		return r
+	}
+	const byDefault = "consumer.session.timeout.ms 45000 default"
+	shown("group config get g").want(t, 0, byDefault, "share.delivery.count.limit 5 default")
 	b.run("", "group config set g consumer.session.timeout.ms=1").want(t, 1, "expected 45000 to 60000")
 	b.run("", "group config set g consumer.session.timeout.ms=50000 --dry-run").want(t, 0, "nothing was changed")
 	b.run("", "group config set h consumer.session.timeout.ms=60000").want(t, 0)
-	if r := b.run("", "group config get").want(t, 0, "60000  group"); strings.Contains(r.out, "50000") {
+	if r := shown("group config get").want(t, 0, "60000 group"); strings.Contains(r.out, "50000") {
 		t.Errorf("a dry run has set something:\n%s", r.out)
 	}
-	b.run("", "group config set h --delete consumer.session.timeout").want(t, 2, "expected consumer.session.timeout.ms")
+	b.run("", "group config set h --delete consumer.session.timeout").want(t, 2, "such as consumer.session.timeout.ms")
 	b.run("", "group config set h --delete consumer.session.timeout.ms").want(t, 0)
-	b.run("", "group config get h").want(t, 0, "45000  default")
+	shown("group config get h").want(t, 0, byDefault)
 }
 
 func TestGroup_OfTheConsumerProtocol(t *testing.T) {

@@ -20,7 +20,7 @@ import (
 type need struct {
 	resource string // as the flag of `acl create`
 	rights   string // as its --allow
-	named    string // the flag that names the resources, or one of the constants below
+	named    string // the flags, one of which names the resources, or one of the constants below
 }
 
 const (
@@ -32,7 +32,7 @@ const (
 // client library drops the messages of others.
 var needsOf = map[string][]need{
 	"produce":              {{"topic", "write", byArguments}},
-	"consume":              {{"topic", "read", byArguments}, {"group", "read", "group"}},
+	"consume":              {{"topic", "read", byArguments}, {"group", "read", "group share-group"}},
 	"topic list":           {{"topic", "describe,describe-configs", byArguments}},
 	"topic describe":       {{"topic", "describe,describe-configs", byArguments}},
 	"topic alter":          {{"topic", "alter,alter-configs", byArguments}},
@@ -110,8 +110,10 @@ func (x need) names(cmd *cobra.Command) (list []string) {
 	case byArguments:
 		list = flags.Args()
 	default:
-		if one, err := flags.GetString(x.named); err == nil && one != "" {
-			return []string{one}
+		for flag := range strings.FieldsSeq(x.named) {
+			if one, err := flags.GetString(flag); err == nil && one != "" {
+				return []string{one}
+			}
 		}
 		list, _ = flags.GetStringSlice(x.named) // none, if it was not given
 	}

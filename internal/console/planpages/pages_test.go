@@ -126,7 +126,8 @@ func TestForms(t *testing.T) {
 	t.Parallel()
 	all := start(t, consoletest.Options{})
 	for name, test := range map[string]func(desk){"create": creation, "retention": retention, "compaction": compaction,
-		"delete topic": topicDeletion, "move": move, "delete group": groupDeletion, "members": members, "sizes": unevenSizes} {
+		"delete topic": topicDeletion, "move": move, "delete group": groupDeletion, "members": members, "sizes": unevenSizes,
+		"share group": shareGroup} {
 		t.Run(name, func(t *testing.T) { test(desk{all.Cluster, t, all.b}) })
 	}
 }
@@ -284,6 +285,20 @@ func groupDeletion(d desk) {
 	shown = d.want(d.confirm(shown, ""), http.StatusConflict, grown, "with 2 committed offsets")
 	d.done(shown, "", "/groups")
 	d.want(d.confirm(shown, ""), http.StatusNotFound, "no group done")
+}
+
+func shareGroup(d desk) {
+	d.topic("jobs", 0, 0, 0)
+	offsets := kadm.Offsets{}
+	offsets.AddOffset("jobs", 0, 2, -1)
+	d.Await("the group is created", func() bool {
+		_, err := d.Admin.AlterShareGroupOffsets(d.t.Context(), "workers", offsets)
+		return err == nil
+	})
+	d.get("/change/delete-topic?topic=jobs", "workers 1")
+	d.done(d.get("/change/move-group?name=workers&plan&to=start", "read 2 records again", "upper bounds"), "", "/group")
+	d.done(d.get("/change/delete-group?name=workers", "share group, with 3 unfinished records"), "", "/groups")
+	d.want(d.b.Get("/change/delete-group?name=workers"), http.StatusNotFound)
 }
 
 func members(d desk) {
