@@ -38,9 +38,8 @@ type Broker struct {
 	t       *testing.T
 }
 
-func run(ctx context.Context, input string, out, talk io.Writer, signals chan os.Signal, args ...string) int {
-	streams := command.Streams{In: strings.NewReader(input), Out: out, Err: talk, Clock: clock.Real{},
-		Interrupts: func() <-chan os.Signal { return signals }}
+func run(ctx context.Context, streams command.Streams, signals chan os.Signal, args ...string) int {
+	streams.Clock, streams.Interrupts = clock.Real{}, func() <-chan os.Signal { return signals }
 	return cli.Run(ctx, cli.Program{Streams: streams, StartBroker: serve.StartNode}, args)
 }
 
@@ -51,7 +50,8 @@ func (b Broker) Run(input string, args ...string) string {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute) // so that a failure ends with a message
 	defer cancel()
 	var out strings.Builder
-	if code := run(ctx, input, &out, t.Output(), nil, append(args, "-b", b.Address)...); code != 0 || ctx.Err() != nil {
+	streams := command.Streams{In: strings.NewReader(input), Out: &out, Err: t.Output()}
+	if code := run(ctx, streams, nil, append(args, "-b", b.Address)...); code != 0 || ctx.Err() != nil {
 		t.Fatalf("holdfast %v: status %d, %v", args, code, ctx.Err())
 	}
 	return out.String()
@@ -62,7 +62,8 @@ func Start(t *testing.T) Broker {
 	log, talk := io.Pipe()
 	signals, ended, dir := make(chan os.Signal, 1), make(chan int), t.TempDir()
 	go func() {
-		code := run(context.Background(), "", io.Discard, talk, signals, "server", "--data-dir", dir, "--admin-listen", "none",
+		streams := command.Streams{In: strings.NewReader(""), Out: io.Discard, Err: talk}
+		code := run(context.Background(), streams, signals, "server", "--data-dir", dir, "--admin-listen", "none",
 			"--listeners", "PLAINTEXT://127.0.0.1:0", "--set", "group.initial.rebalance.delay.ms=0",
 			"--set", "offsets.topic.num.partitions=1", "--set", "transaction.state.log.num.partitions=1")
 		talk.CloseWithError(io.EOF)
