@@ -43,6 +43,11 @@ type job struct {
 	letteredAt int
 }
 
+func (j *job) String() string {
+	return fmt.Sprintf("delivered %d times, accepted in %d requests, rejected: %t, last dead letter at step %d",
+		j.deliveries, len(j.claims), j.isRejected, j.letteredAt)
+}
+
 // acks are the acknowledgements of one request for one partition.
 type acks struct {
 	dispatching.Named
@@ -296,7 +301,7 @@ func (b *jobBook) lettered(batch []byte) {
 			})
 		}
 		if !isCopy || !b.hasFailed(j) {
-			return fmt.Errorf("that of job %d of partition %d is no copy (%t), or the job has not failed: %+v", o, id.Partition, !isCopy, *j)
+			return fmt.Errorf("that of job %d of partition %d is no copy (%t), or the job has not failed: %s", o, id.Partition, !isCopy, j)
 		}
 		j.letteredAt = b.w.steps
 		b.w.count("dead letters")
@@ -364,7 +369,7 @@ func (b *jobBook) judge(id kafka.TopicIDPartition, s *queued.Stored) {
 		case b.settings.DeadLetterTopic == "" && b.hasFailed(j):
 			givenUp++
 		default:
-			b.w.find("UNACCOUNTED: job %d of partition %d is finished, and nothing has become of it: %+v", r.Offset, id.Partition, *j)
+			b.w.find("UNACCOUNTED: job %d of partition %d is finished, and nothing has become of it: %s", r.Offset, id.Partition, j)
 		}
 	}
 	for _, x := range c.historyOf(id).spans {

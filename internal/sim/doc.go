@@ -10,8 +10,8 @@
 // Sessions, Witness and Farewell; roles and changes of ISRs are broker's Standing and Proposals.
 // Moves and purges are mover's Course. A disk hangs when stall's Watch says so, and slow's Judge demotes.
 // Transactions are decided by txn's Machine on host's shards, and their markers sent as delivery's Outbox says.
-// Groups are coord's Coordinator, stepped. Only what is done about damaged replicas and left directories is a copy of what
-// package broker does.
+// Groups are coord's Coordinator, stepped, and a share group is served by dispatch's Dispatcher. Only what is done about damaged
+// replicas and left directories is a copy of what package broker does.
 //
 // A seed draws each feature of feature.go by itself, so that any two can meet; Result.Happened says which have had an effect.
 // In some worlds a minority of the founders comes late; a second after the last one every
@@ -54,6 +54,9 @@
 // skipped, and in peace all reach the end. At rest no disk has what is expired, trimmed, compacted away, purged or moved.
 // Where the topic names groups, only a forced trim and retention.groups.max.ms take what these had not committed at some moment of
 // the pass; tombstones wait, too; and the topic takes no batch once a disk is known to be down to twice its reserve.
+// A share group gets only records that it may read. Each is accepted, has a dead letter, or is counted as given up or expired; the
+// letter of a reject is committed before its answer; and only a reset or a deposed leader delivers what is confirmed as accepted.
+// Records that take the offsets of lost ones are delivered, and in peace all are finished.
 // A mirror commits one history of its source at the same offsets, and no client gets an offset before its promotion.
 // A point of the archive has the committed records of its offsets and no others, or of a compacted topic each key's last value;
 // where it lacks nothing, these are all that were there when it began. No object of a kept point is deleted, a restored topic
@@ -90,6 +93,10 @@
 //	protocols.go    how it gets partitions: classic, KIP-848, assign()
 //	group_host.go   their coordinators
 //	seek.go         a group stops, and is sought back
+//	jobs.go         a share group, its dead letter topic, and its resets
+//	worker.go       one of its consumers
+//	dispatcher.go   the leaders that serve them
+//	lost_jobs.go    a forced recovery gives up accepted records
 //	named.go        an operator names groups in retention.groups
 //	release.go      leaders ask them before they delete
 //	feature.go      the table of all features and faults
@@ -128,6 +135,7 @@
 //	plant_vote.go   one of them: votes in the log of the metadata
 //	plant_unread.go others: what leaders make of named groups
 //	plant_upload.go others: what an upload reads
+//	plant_jobs.go   others: what becomes of a share group's state and letters
 //	hunt.go         the search for one
 //	check.go        metadata, and who may be elected
 //	check_log.go    logs
@@ -136,6 +144,7 @@
 //	check_gone.go   what no disk may have any more at rest
 //	check_txn.go    transactions
 //	check_groups.go owners of partitions, and committed offsets
+//	check_jobs.go   what becomes of each record of a share group
 //	check_unread.go what waits for named groups
 //	check_mirror.go what a mirror commits
 //	check_archive.go what a point has, and what may be deleted

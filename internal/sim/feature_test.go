@@ -19,6 +19,8 @@ func TestWorld_FeaturesDoWhatTheyAreAbout(t *testing.T) {
 			"stored decisions opposed,doubts resolved",
 		"named groups,group sought back,classic group,compaction": "passes that kept records for a group,group sought back," +
 			"altered: names,altered: limit of the wait,forced trims,segment expired,tombstone removed",
+		"share group,group sought back,transactions,operator,kill": "jobs accepted,jobs released,jobs rejected,locks renewed,poison met," +
+			"dead letters,jobs given up,jobs expired,acknowledgements without a lock,share group reset,accepted jobs given up",
 		"mirror,operator,kill":        "batches copied,mirror diverged,mirror trimmed,mirror skipped offsets,promoted,promoted by force",
 		"archive,compaction":          "complete partitions read,manifests renewed,uploads overtaken,objects swept,topics restored",
 		"growth,undelete,racks":       "moved: drain,moved: replace,moved: balance,decommission,new machine,reused name,undelete,racks",
