@@ -6,6 +6,8 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/share"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/sim/operator"
@@ -18,7 +20,8 @@ type unreadCheck struct {
 	w        *World
 	policies []waitPolicy // all that the topic has had
 	offsets  map[seat][]storedOffset
-	scanned  int // batches of the coordinator's log
+	scanned  int         // batches of the coordinator's log
+	shares   share.Table // as those leave it
 	// starts is how far passes and trims have raised each partition's start, and tombstones below where those have been released.
 	starts, tombstones map[kafka.TopicIDPartition]kafka.Offset
 }
@@ -35,9 +38,11 @@ type seat struct {
 }
 
 type storedOffset struct {
-	commit *offsetCommit
+	commit *offsetCommit // nil: it is the start of a share-partition
 	offset kafka.Offset
 }
+
+func (s storedOffset) counts() bool { return s.commit == nil || s.commit.counts() }
 
 // outset is the moment at which a pass began: the policy, and each of the offsets, that counted then.
 type outset struct {
@@ -75,6 +80,9 @@ func (x *unreadCheck) scan() {
 }
 
 func (x *unreadCheck) take(r record.Record) error {
+	if share.Takes(r.Key) {
+		return x.takeShare(r)
+	}
 	c := x.w.load.groups.labelledIn(r.Value)
 	if c == nil {
 		return nil
@@ -90,6 +98,17 @@ func (x *unreadCheck) take(r record.Record) error {
 	return nil
 }
 
+func (x *unreadCheck) takeShare(r record.Record) error {
+	err := x.shares.Replay(effect.Record{Key: r.Key, Value: r.Value})
+	for i := range x.w.plan.partitions {
+		if state, ok := x.shares.State(shareGroup, x.w.load.partition(i)); ok {
+			at := seat{shareGroup, state.Partition}
+			x.offsets[at] = append(x.offsets[at], storedOffset{offset: state.Start})
+		}
+	}
+	return err
+}
+
 func (x *unreadCheck) now() outset {
 	if x == nil {
 		return outset{}
@@ -98,7 +117,7 @@ func (x *unreadCheck) now() outset {
 	o := outset{policy: max(len(x.policies)-1, 0), offsets: map[seat]int{}}
 	for at, list := range x.offsets {
 		for i, stored := range slices.Backward(list) {
-			if stored.commit.counts() {
+			if stored.counts() {
 				o.offsets[at] = i
 				break
 			}
@@ -114,7 +133,7 @@ func (x *unreadCheck) committed(groups config.GroupList, id kafka.TopicIDPartiti
 	for _, name := range groups.Names() {
 		at, most := seat{name, id.Partition}, kafka.Offset(0)
 		for _, stored := range x.offsets[at][since.offsets[at]:] {
-			if stored.commit.counts() {
+			if stored.counts() {
 				most = max(most, stored.offset)
 			}
 		}

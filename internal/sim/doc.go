@@ -52,8 +52,8 @@
 // contradicted, and a survivor with every record puts nothing in doubt.
 // Where there are groups, no partition has two owners whose sessions run, no acknowledged commit is lost, no record is
 // skipped, and in peace all reach the end. At rest no disk has what is expired, trimmed, compacted away, purged or moved.
-// Where the topic names groups, only a forced trim and retention.groups.max.ms take what these had not committed at some moment of
-// the pass; tombstones wait, too; and the topic takes no batch once a disk is known to be down to twice its reserve.
+// Where the topic names groups, only a forced trim and retention.groups.max.ms take what these had not committed or finished at some
+// moment of the pass; tombstones wait, too; and the topic takes no batch once a disk is known to be down to twice its reserve.
 // A share group gets only records that it may read. Each is accepted, has a dead letter, or is counted as given up or expired; the
 // letter of a reject is committed before its answer; and only a reset or a deposed leader delivers what is confirmed as accepted.
 // Records that take the offsets of lost ones are delivered, and in peace all are finished.

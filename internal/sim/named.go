@@ -42,7 +42,8 @@ func (w *World) firstNames() []controller.Setting {
 }
 
 func (w *World) drawNames() string {
-	names := slices.DeleteFunc(slices.Clone(groupKinds), func(kind string) bool { return !w.plan.hasGroup(kind) || w.chance(5) })
+	names := append(slices.Clone(groupKinds), shareGroup)
+	names = slices.DeleteFunc(names, func(kind string) bool { return !w.plan.hasGroup(kind) || w.chance(5) })
 	if w.chance(6) {
 		names = append(names, misspelt)
 	}
