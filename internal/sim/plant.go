@@ -227,7 +227,7 @@ var plants = map[string]plant{
 	"no-room-for-commits": {text: "a topic that names groups takes writes until a disk is full", shows: "NO ROOM",
 		faults: []string{namedGroups, "full disk"}, noRoomForCommits: true},
 	"any-token": {text: "the state of a share-partition is taken from a leader that has been replaced", shows: "AGAIN",
-		rare: true, faults: []string{shareGroup, "pause", "leader cut off", demotion}, shape: hectic, jobs: jobFaults{anyToken: true}},
+		rare: true, faults: []string{shareGroup, "reassignment", demotion}, shape: slowToFollow, jobs: jobFaults{anyToken: true}},
 	"keep-token": {text: "the reset of a share group leaves its leaders the right to write", shows: "UNACCOUNTED",
 		faults: []string{shareGroup, soughtBack}, jobs: jobFaults{keepToken: true}},
 	"join-unchecked": {text: "a leader that has nothing to write does not ask whether its share group was reset", shows: "UNDELIVERED",

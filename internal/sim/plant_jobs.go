@@ -90,3 +90,6 @@ func (p *jobPlant) arrive(h *groupHost, request wire.Request) {
 		}
 	}
 }
+
+// slowToFollow has leaders go on for a while after they are replaced.
+func slowToFollow(p *plan) { p.reconcileMax, p.batchRecords = 400*time.Millisecond, 5 }

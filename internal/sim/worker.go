@@ -159,10 +159,10 @@ func (l *line) close(after time.Duration) {
 	}})
 }
 
-// work sends a request to each leader that has answered the last one. It stays with a leader until that refuses, as clients do.
+// work sends a request to each leader that has answered the last one. It hears of a new leader a little late.
 func (k *worker) work() {
 	for i, to := range k.leaders {
-		if to == nil {
+		if to == nil || k.w.chance(4) {
 			to, _ = k.w.load.believed(kafka.TopicIDPartition{TopicID: k.topic, Partition: kafka.PartitionIndex(i)})
 			k.leaders[i] = to
 		}
