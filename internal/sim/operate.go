@@ -22,6 +22,9 @@ var operatedTopic = []controller.Setting{{Key: "message.timestamp.after.max.ms",
 
 // drawLimit gives two topics in three a limit that a world reaches. The others go by the brokers' files.
 func (w *World) drawLimit() []controller.Setting {
+	if w.plan.hasTrials() { // one of them waits for a log to grow
+		return []controller.Setting{{Key: "retention.ms", Value: new("-1")}, {Key: "retention.bytes", Value: new("-1")}}
+	}
 	if w.plan.keeper != 0 {
 		return nil
 	}

@@ -41,6 +41,7 @@ const (
 	trialTime  = waitMax + 4*time.Second
 	// rescueBytes is the size of a partition whose move frees more than its broker has to catch up with.
 	rescueBytes = 2 * reserveBytes
+	growthMax   = 5 * time.Minute // for a log to get that large
 )
 
 func shapeProgress(w *World, p *plan) {
@@ -201,8 +202,11 @@ func (t *trials) fillAndRescue() {
 	w := t.w
 	last, spare := w.nodes[2], w.nodes[3:]
 	t.mark(meta.Draining, spare)
-	for slices.ContainsFunc(last.order, func(r *replica) bool { return !r.isInternal() && r.l.Size() < rescueBytes }) {
-		t.hold(time.Second)
+	isSmall := func(r *replica) bool { return !r.isInternal() && r.l.Size() < rescueBytes }
+	for until := w.now + growthMax; slices.ContainsFunc(last.order, isSmall); t.hold(time.Second) {
+		if w.now > until {
+			w.find("STALLED: after %s a log of %s has not grown to %d bytes", growthMax, last, rescueBytes)
+		}
 	}
 	t.leadAll(last)
 	for _, n := range w.nodes[:2] {
