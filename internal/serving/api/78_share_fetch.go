@@ -10,6 +10,10 @@ package api
 // Deviations from Apache Kafka:
 //   - A reply that has records does not wait for MinBytes, and has at most 4 MiB of them beside its first batch.
 //   - BatchSize is ignored: acquired records that follow each other are one range.
+//   - Markers and records below the log start are never acquired.
+//   - A session that is opened again releases the locks of the old one.
+//   - A topic that no member subscribes to is UNKNOWN_TOPIC_OR_PARTITION, where Kafka fails with UNKNOWN_SERVER_ERROR. A deleted
+//     one is UNKNOWN_TOPIC_ID, also within a session. An unknown acquire mode counts as batch_optimized.
 //   - Package dispatch lists the others.
 
 import (

@@ -9,6 +9,7 @@ package api
 //
 // Deviations from Apache Kafka:
 //   - An acknowledgement below the start offset is INVALID_RECORD_STATE, like any other for a record that the member does not hold.
+//     So is one beyond all that is acquired, and ranges that share an offset are INVALID_REQUEST: Kafka has these two codes swapped.
 //   - Offsets without a record are never acquired, so type 0 for one that was counts as a reject.
 
 import (

@@ -7,7 +7,7 @@ package api
 // Behaviours: the coordinator asks the leaders of the partitions. Tagged field 100 has all their figures, for our own tools.
 //
 // Deviations from Apache Kafka:
-//   - The start offset is never below the log start.
+//   - The start offset is that of this moment, and never below the log start. Kafka tells the one before its last write.
 //   - Where a leader does not answer within 2 s, the stored start offset comes with the lag -1.
 
 import (

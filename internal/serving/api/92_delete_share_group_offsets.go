@@ -3,6 +3,9 @@ package api
 // DeleteShareGroupOffsets, key 92, version 0 (KIP-932).
 //
 // Behaviours: the group must have no members.
+//
+// Deviations from Apache Kafka:
+//   - A topic of which the group has no state is no error: a large deletion is done in steps, and clients send it again.
 
 import (
 	"holdfast/internal/coordinator/coord"
