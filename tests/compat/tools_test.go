@@ -91,12 +91,12 @@ var toolRuns = []toolRun{
 		args:    "org.apache.kafka.tools.FeatureCommand --bootstrap-server $B describe",
 		differs: "Feature: group.version",
 		reason: "Holdfast has features of its own: its format level, and metadata.version 4.0 as far as clients need it; no " +
-			"share groups or streams groups"},
+			"streams groups"},
 	{name: "metadata-quorum status", args: "org.apache.kafka.tools.MetadataQuorumCommand --bootstrap-server $B describe --status", differs: `CurrentVoters: [{"id": 1, "directoryId": "ID", "endpoints": ["PLAINTEXT://BROKER"]}`, reason: "the voter has a directory id, and one listener serves as controller and broker"},
 	{name: "metadata-quorum replication", args: "org.apache.kafka.tools.MetadataQuorumCommand --bootstrap-server $B describe --replication"},
 	{name: "broker-api-versions", args: "org.apache.kafka.tools.BrokerApiVersionsCommand --bootstrap-server $B",
-		differs: " ListOffsets(2): 0 to 11", reason: "ListOffsets 0 is for clients of 2018; share groups are refused (76, 77); " +
-			"not offered: the other requests of share and streams groups (78, 79, 83-92), changing voters (80, 81)"},
+		differs: " ListOffsets(2): 0 to 11", reason: "ListOffsets 0 is for clients of 2018; " +
+			"not offered: what Kafka's brokers ask each other about share groups (83-87), streams groups (88, 89), changing voters (80, 81)"},
 	{name: "acls add", args: acls + "--add --allow-principal User:ann --operation Read --operation Write --topic t- " +
 		"--resource-pattern-type prefixed", unordered: true},
 	{name: "acls add consumer", args: acls + "--add --consumer --allow-principal User:CN=bob,O=b --topic t --group g", unordered: true},
