@@ -120,7 +120,7 @@ var brokerKafkaTable = keysOf(Low, []ignoredKey{
 	{"share.coordinator.append.linger.ms", Int, "-1", "coordinator append linger ms of share groups", withOffsets},
 	{"share.coordinator.cached.buffer.max.bytes", Int, "1048588", "coordinator cached buffer max bytes of share groups", withOffsets},
 	{"share.coordinator.load.buffer.size", Int, "5242880", "coordinator load buffer size of share groups", withOffsets},
-	{"share.coordinator.snapshot.update.records.per.snapshot", Int, "500", "coordinator snapshot update records per snapshot of share groups", withOffsets},
+	{"share.coordinator.snapshot.update.records.per.snapshot", Int, "500", "how often a state is written whole", withOffsets},
 	{"share.coordinator.state.topic.compression.codec", Int, "0", "coordinator state topic compression codec of share groups", withOffsets},
 	{"share.coordinator.state.topic.segment.bytes", Int, "104857600", "coordinator state topic segment bytes of share groups", withOffsets},
 	{"share.coordinator.threads", Int, "1", "coordinator threads of share groups", withOffsets},

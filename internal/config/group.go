@@ -140,7 +140,8 @@ func (b *Broker) parseOfGroup(name, text string) (string, error) {
 	}
 	if bounds := b.bounded(name); v.Int < bounds.Min || v.Int > bounds.Max {
 		least, most := boundKeys(name)
-		return "", k.refuse(text, fmt.Sprintf("expected %d to %d; the brokers' %s and %s set these bounds", bounds.Min, bounds.Max, least, most))
+		return "", k.refuse(text, fmt.Sprintf("expected %d to %d; the brokers' %s and %s set these bounds",
+			bounds.Min, bounds.Max, least, most))
 	}
 	return strconv.FormatInt(v.Int, 10), nil
 }
@@ -164,7 +165,8 @@ func (b *Broker) DescribeGroup(overrides map[string]string) []Described {
 	numbers := map[string]int64{
 		GroupSessionKey: g.SessionTimeout.Milliseconds(), GroupHeartbeatKey: g.HeartbeatInterval.Milliseconds(),
 		ShareSessionKey: s.SessionTimeout.Milliseconds(), ShareHeartbeatKey: s.HeartbeatInterval.Milliseconds(),
-		ShareLockKey: s.LockDuration.Milliseconds(), ShareDeliveryLimitKey: int64(s.DeliveryLimit), ShareInFlightKey: int64(s.InFlightLimit),
+		ShareLockKey: s.LockDuration.Milliseconds(), ShareDeliveryLimitKey: int64(s.DeliveryLimit),
+		ShareInFlightKey: int64(s.InFlightLimit),
 	}
 	var list []Described
 	for _, k := range groupIndex.keys {

@@ -85,7 +85,8 @@ var shareGroupTable = []Key{
 		Broker: one("group." + ShareDeliveryLimitKey),
 		Doc:    "How often a share group is given a record before it goes to the dead letter topic, or is given up."},
 	{Name: ShareInFlightKey, Type: Int, Default: "2000", Rule: atLeast(100), Importance: Medium, Dynamic: true,
-		Broker: one("group." + ShareInFlightKey), Doc: "How many records of a partition may be delivered to a share group and not finished."},
+		Broker: one("group." + ShareInFlightKey),
+		Doc:    "How many records of a partition may be delivered to a share group and not finished."},
 	{Name: ShareIsolationKey, Type: String, Default: "read_uncommitted", Rule: oneOf("read_committed", "read_uncommitted"),
 		Importance: Medium, Dynamic: true, Doc: "With read_committed, a share group gets no records of open or aborted transactions."},
 	{Name: ShareResetKey, Type: String, Default: "latest", Importance: Medium, Dynamic: true,
@@ -198,7 +199,7 @@ func parseShareReset(text string) (ShareReset, error) {
 	days, err := time.ParseDuration("0" + parts[1] + "h")
 	rest, restErr := time.ParseDuration(fmt.Sprintf("0%sh0%sm0%ss", parts[2], parts[3], strings.Replace(parts[4], ",", ".", 1)))
 	if err != nil || restErr != nil || days > (Unbounded-rest)/24 {
-		return ShareReset{Back: Unbounded}, nil //nolint:nilerr // the form is right, so it is only longer than a Duration holds
+		return ShareReset{Back: Unbounded}, nil // the form is right, so it is only longer than a Duration holds
 	}
 	return ShareReset{Back: 24*days + rest}, nil
 }

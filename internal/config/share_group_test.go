@@ -17,7 +17,8 @@ func brokerWith(t *testing.T, file ...Setting) *Broker {
 
 func TestShareGroupInForce(t *testing.T) {
 	b := brokerWith(t, Setting{Key: "group.share.min.record.lock.duration.ms", Value: "1000"},
-		Setting{Key: "group.share.min.session.timeout.ms", Value: "1000"}, Setting{Key: "group.share.min.heartbeat.interval.ms", Value: "100"})
+		Setting{Key: "group.share.min.session.timeout.ms", Value: "1000"},
+		Setting{Key: "group.share.min.heartbeat.interval.ms", Value: "100"})
 	want := ShareGroup{SessionTimeout: 45 * time.Second, HeartbeatInterval: 5 * time.Second, LockDuration: 30 * time.Second,
 		DeliveryLimit: 5, InFlightLimit: 2000, Renew: true, CopyRecord: true}
 	if got := b.ShareGroupInForce(nil); got != want {
@@ -74,8 +75,8 @@ func TestUnusableSettingsOfShareGroupsOnlyWarn(t *testing.T) {
 }
 
 var shareResets = map[string]time.Duration{
-	"P2D": 48 * time.Hour, "p1dt1h1m1.5s": 25*time.Hour + 61500*time.Millisecond, "PT0,25S": 250 * time.Millisecond, "PT90M": 90 * time.Minute,
-	"PT0S": 0, "P106752D": Unbounded, "PT99999999999999999999H": Unbounded,
+	"P2D": 48 * time.Hour, "p1dt1h1m1.5s": 25*time.Hour + 61500*time.Millisecond, "PT0,25S": 250 * time.Millisecond,
+	"PT90M": 90 * time.Minute, "PT0S": 0, "P106752D": Unbounded, "PT99999999999999999999H": Unbounded,
 	"": -1, "P": -1, "PT": -1, "P1DT": -1, "P1W": -1, "-PT1H": -1, "PT-1H": -1, "PT1S1M": -1, "1h": -1,
 }
 

@@ -233,7 +233,8 @@ func (b *jobBook) confirmed(c *acks, o kafka.Offset, v queued.Verdict) {
 		b.w.count("jobs released")
 	case queued.Accept:
 		if j.accepted != nil && !b.mayBeResetSince(min(j.accepted.at, c.at)) {
-			b.w.find("AGAIN: job %d of partition %d is confirmed as accepted in epoch %d and in %d", o, c.Partition, j.accepted.epoch, c.epoch)
+			b.w.find("AGAIN: job %d of partition %d is confirmed as accepted in epoch %d and in %d",
+				o, c.Partition, j.accepted.epoch, c.epoch)
 		}
 		j.accepted = c
 		b.w.count(acceptedJobs)
@@ -380,7 +381,8 @@ func (b *jobBook) judge(id kafka.TopicIDPartition, s *queued.Stored) {
 	total := s.Accepted + s.DeadLetters + s.GivenUp + s.Expired
 	switch {
 	case s.GivenUp < givenUp, s.GivenUp+s.Expired < givenUp+gone, s.GivenUp > 0 && b.settings.DeadLetterTopic != "":
-		b.w.find("UNCOUNTED: of partition %d, %d jobs were given up and %d are gone, and the group shows %+v", id.Partition, givenUp, gone, s)
+		b.w.find("UNCOUNTED: of partition %d, %d jobs were given up and %d are gone, and the group shows %+v",
+			id.Partition, givenUp, gone, s)
 	case total > int64(s.Next-q.first) && !b.mayBeResetSince(0):
 		b.w.find("MISCOUNTED: the group has begun at %d of partition %d, and shows %+v", q.first, id.Partition, s)
 	}

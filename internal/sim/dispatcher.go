@@ -23,9 +23,10 @@ type dispatcher struct {
 }
 
 func newDispatcher(n *node) *dispatcher {
-	return &dispatcher{n: n, Dispatcher: dispatching.New(dispatching.Options{Self: n.id, Partitions: hosted{n}, Groups: n.groups.Coordinator,
+	o := dispatching.Options{Self: n.id, Partitions: hosted{n}, Groups: n.groups.Coordinator,
 		Image: func() *meta.Image { return n.quorum.Image() }, Settings: groupSettings, Clock: n.w.clock, Rand: n.rand, Log: n.log(),
-		Wall: func() kafka.Timestamp { return n.time.Stamp(n.clock.Now()) }})}
+		Wall: func() kafka.Timestamp { return n.time.Stamp(n.clock.Now()) }}
+	return &dispatcher{dispatching.New(o), n}
 }
 
 // ServedByID implements dispatch.Partitions.

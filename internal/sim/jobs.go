@@ -76,7 +76,8 @@ func (x *jobs) setUp(next func()) {
 	case !maps.Equal(image.Config(meta.GroupResource(shareGroup)), x.settings):
 		change := controller.ResourceChange{Resource: meta.GroupResource(shareGroup)}
 		for _, key := range slices.Sorted(maps.Keys(x.settings)) {
-			change.Changes = append(change.Changes, controller.ConfigChange{Key: key, Op: controller.ConfigSet, Value: new(x.settings[key])})
+			change.Changes = append(change.Changes,
+				controller.ConfigChange{Key: key, Op: controller.ConfigSet, Value: new(x.settings[key])})
 		}
 		w.order("settings of the share group", controller.AlterConfigs{Resources: []controller.ResourceChange{change}})
 	case x.book.settings.DeadLetterTopic != "" && image.TopicByName(lettersTopic) == nil:

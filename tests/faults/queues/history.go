@@ -82,7 +82,7 @@ func (h *History) Judge() (v Verdict) {
 	}
 	if c := h.Counts; c.Unfinished+c.GivenUp+c.Expired != 0 || c.Accepted+c.DeadLetters != int64(len(h.Jobs)) ||
 		c.Accepted < v.Confirmed || c.DeadLetters > v.Lettered {
-		v.Other = append(v.Other, fmt.Sprintf("of %d jobs %d are confirmed as accepted and %d others have a dead letter; the group shows %+v",
+		v.Other = append(v.Other, fmt.Sprintf("of %d jobs %d are confirmed as accepted and %d others have a letter; the group shows %+v",
 			len(h.Jobs), v.Confirmed, v.Lettered, c))
 	}
 	return v
