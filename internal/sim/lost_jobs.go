@@ -76,7 +76,7 @@ func (x *jobs) workOff(state func() meta.Partition, from kafka.Offset) {
 	w.goOn(tickEvery)
 	lost.seen = map[kafka.Offset]bool{}
 	x.hire()
-	w.await("the jobs are not finished", func() string {
+	w.await("UNDELIVERED, or not finished", func() string {
 		s := x.stored(lost.id)
 		return unless(s != nil && s.Epoch == state().LeaderEpoch && s.Start() == r.l.End(), fmt.Sprintf("the share group has %+v", s))
 	})
