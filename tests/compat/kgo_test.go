@@ -50,14 +50,22 @@ func TestKgoSuite(t *testing.T) {
 		report(t, name, version, "suite", "not run", string(out))
 		t.Skipf("NOT SHOWN: the suite does not build: %v\n%s", err, out)
 	}
-	suite := kgoSuite{name: name, version: version, dir: dir, login: startLogin(t)}
-	suite.run(t, start(t), "franz-go's own kgo tests"+onBrokers(), 0)
+	suite := kgoSuite{name: name, version: version, dir: dir, login: startLogin(t), pattern: os.Getenv("HOLDFAST_COMPAT_KGO"), count: 1}
+	suite.run(t, start(t, manyAttempts), "franz-go's own kgo tests"+onBrokers(), 0)
 	if brokers() > 1 {
-		b := start(t, quickGroups...) // for the same reason as the session timeouts in kgoPatches
+		b := start(t, append(quickGroups, manyAttempts)...) // for the same reason as the session timeouts in kgoPatches
 		defer killInTurn(t, b.cluster).stop()
 		suite.run(t, b, fmt.Sprintf("the same while a broker is killed (kill -9) every %v%s", killEvery, onBrokers()), 5)
+		if suite.pattern == "" || strings.Contains(suite.pattern, "Share") { // once, they would often end between two kills
+			suite.pattern, suite.count = "^TestShareGroup", rig.Rounds(t, 6, 12)
+			suite.run(t, b, fmt.Sprintf("its tests of share groups, %d times under those kills%s", suite.count, onBrokers()), 0)
+		}
 	}
 }
+
+// manyAttempts is for TestShareGroupETL, which fails if a record reaches the delivery limit. Four of its workers release or abandon
+// what they get, and here each of them reads every partition.
+const manyAttempts = "group.share.delivery.count.limit=10"
 
 // kgoPatches change franz-go's tests, never the client: text goes behind the first after that follows within.
 var kgoPatches = []struct{ file, within, after, text string }{
@@ -136,6 +144,8 @@ func patchKgo(t *testing.T, pkg string) (overlay string) {
 type kgoSuite struct {
 	name, version, dir string
 	login              string // the address of a broker where clients log in
+	pattern            string // of the tests to run; empty: all
+	count              int    // of runs of each
 }
 
 // startLogin runs a broker for the tests of logins, which do without TLS.
@@ -152,7 +162,7 @@ func startLogin(t *testing.T) (addr string) {
 // them of a broker's death are tried again, at most retries times: none where none is killed.
 func (s kgoSuite) run(t *testing.T, b broker, what string, retries int) {
 	began := time.Now()
-	text, err := s.once(b, os.Getenv("HOLDFAST_COMPAT_KGO"))
+	text, err := s.once(b, s.pattern)
 	verdicts, again := kgoVerdict.FindAllStringSubmatch(text, -1), 0
 	for ; err != nil && toldOfDeath(text) && again < retries; again++ {
 		verdicts = slices.DeleteFunc(verdicts, func(m []string) bool { return m[1] == "FAIL" })
@@ -188,7 +198,8 @@ func (s kgoSuite) run(t *testing.T, b broker, what string, retries int) {
 func (s kgoSuite) once(b broker, pattern string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 11*time.Minute)
 	defer cancel()
-	run := exec.CommandContext(ctx, filepath.Join(s.dir, "kgo.test"), "-test.v", "-test.timeout", "10m", "-test.run", pattern)
+	run := exec.CommandContext(ctx, filepath.Join(s.dir, "kgo.test"), "-test.v", "-test.timeout", "10m", "-test.run", pattern,
+		fmt.Sprint("-test.count=", s.count))
 	run.Dir = filepath.Join(s.dir, "pkg", "kgo")
 	seeds := b.addr
 	if b.cluster != nil {
