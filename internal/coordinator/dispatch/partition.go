@@ -177,7 +177,9 @@ func (t *term) settle(now kafka.Timestamp) {
 			t.warn("records were deleted before a share group had finished them", "expired", n, "from", from, "below", t.logStart)
 		}
 		t.buryDoomed(now)
-		t.pledges = slices.DeleteFunc(t.pledges, t.answers)
+		if t.pledges = slices.DeleteFunc(t.pledges, t.answers); len(t.pledges) == 0 {
+			t.pledges = nil
+		}
 		if at, ok := q.NextExpiry(); ok {
 			t.ringBy(at)
 		}

@@ -205,7 +205,7 @@ func (q *Queue) edit(within Range, change func(*run) (stays bool)) {
 		}
 	}
 	q.runs = slices.Delete(q.runs, kept, min(end+1, len(q.runs)))
-	if len(q.runs) == 0 && cap(q.runs) > 4 { // an idle queue takes no room
+	if len(q.runs) == 0 { // an idle queue takes no room
 		q.runs = nil
 	}
 }
