@@ -61,7 +61,8 @@ func (a *API) beginShareFetch(r *Request, q *wire.ShareFetchRequest) (Pending, *
 	}
 	for _, t := range q.Topics {
 		for _, p := range t.Partitions {
-			named := dispatch.Named{TopicIDPartition: kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}}
+			id := kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}
+			named := dispatch.Named{TopicIDPartition: id}
 			for _, b := range p.AcknowledgementBatches {
 				named.Acks = append(named.Acks,
 					queue.Ack{First: kafka.Offset(b.FirstOffset), Last: kafka.Offset(b.LastOffset), Verdicts: b.AcknowledgeTypes})

@@ -103,7 +103,8 @@ func (s *stage) deleteOffsets(group string, topics ...string) string {
 }
 
 func (s *stage) deleteGroup() string {
-	return code(ask[*kmsg.DeleteGroupsResponse](s.conn, &kmsg.DeleteGroupsRequest{Version: 2, Groups: []string{s.name}}).Groups[0].ErrorCode)
+	r := ask[*kmsg.DeleteGroupsResponse](s.conn, &kmsg.DeleteGroupsRequest{Version: 2, Groups: []string{s.name}})
+	return code(r.Groups[0].ErrorCode)
 }
 
 // listed is the scene's group in a list of groups.

@@ -64,7 +64,8 @@ var (
 			"In *share*, two workers of a share group take jobs, also while brokers are killed. *app* runs a framework, " +
 			"*tool* compares what Kafka's own tools say of Holdfast and of Apache Kafka, " +
 			"and *suite* runs a client's own tests.",
-		columns: []string{"produce", "consume", "compacted", "mirrored", "group", "share", "admin", "login", "survive", "app", "tool", "suite"},
+		columns: []string{"produce", "consume", "compacted", "mirrored", "group", "share", "admin", "login", "survive",
+			"app", "tool", "suite"},
 	}
 	Programs = Part{
 		heading: "Transactions and KIP-848 groups",
