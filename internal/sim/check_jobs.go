@@ -78,7 +78,7 @@ func (c *acks) each(fn func(kafka.Offset, queued.Verdict)) {
 
 // resetting is a reset that has reached a coordinator. Unless it is refused it may have taken effect.
 type resetting struct {
-	to                     []share.Position
+	to                     []share.Target
 	at                     int
 	isRefused, isConfirmed bool
 }
@@ -117,7 +117,7 @@ func (x *jobs) looked(r *replica, start kafka.Offset) {
 	}
 }
 
-func (b *jobBook) resetting(to []share.Position) *resetting {
+func (b *jobBook) resetting(to []share.Target) *resetting {
 	b.resets = append(b.resets, &resetting{to: to, at: b.w.steps})
 	return b.resets[len(b.resets)-1]
 }

@@ -207,10 +207,11 @@ func (x *jobs) reset(until time.Duration, done func()) {
 	if w.now >= until {
 		return
 	}
-	var to []share.Position
+	var to []share.Target
 	for i := range w.plan.partitions {
 		id := w.load.partition(i)
-		to = append(to, share.Position{TopicIDPartition: id, Start: max(0, w.check.historyOf(id).end()-kafka.Offset(1+w.r.IntN(300)))})
+		start := max(0, w.check.historyOf(id).end()-kafka.Offset(1+w.r.IntN(300)))
+		to = append(to, share.Target{Position: share.Position{TopicIDPartition: id, Start: start}})
 	}
 	(&link{w: w}).ask(requestLimit, func(h *groupHost, reply func(host.Outcome)) {
 		asked := x.book.resetting(to)

@@ -63,6 +63,7 @@ func TestQueue_IsRestoredWithItsStartOffset(t *testing.T) {
 		v := startVault(t, 1)
 		v.topic("jobs", 1)
 		yardOf(v.txnFlock).workSome()
+		yardOf(v.txnFlock).addPartition(3)
 		v.point()
 		v.stopAll()
 
@@ -70,6 +71,10 @@ func TestQueue_IsRestoredWithItsStartOffset(t *testing.T) {
 		if r := w.awaitRestore(w.beginRestore(backup.Call{Restore: backup.Wish{All: true}})); r.Groups != 1 {
 			t.Fatalf("%+v", r)
 		}
-		yardOf(w.txnFlock).hire("b").gets(20, "2-9x1")
+		yardOf(w.txnFlock).setGroup("share.auto.offset.reset", "latest")
+		b := yardOf(w.txnFlock).hire("b")
+		b.gets(20, "2-9x1")
+		b.partition = 1
+		b.gets(20, "0-2x1")
 	})
 }

@@ -76,6 +76,18 @@ func (y yard) fill(n int) {
 	}
 }
 
+// addPartition gives jobs a second one, with so many records.
+func (y yard) addPartition(records int) {
+	y.t.Helper()
+	if _, err := y.adm.CreatePartitions(y.t.Context(), 1, "jobs"); err != nil {
+		y.t.Fatal(err)
+	}
+	c := y.client()
+	defer c.Close()
+	y.produce(c, "jobs", 1, 0, records)
+	<-time.After(time.Second)
+}
+
 // figures are those of a partition of jobs, once its leader tells them. They are zero without a state.
 func (y yard) figures(partition int32) (f wire.QueueFigures) {
 	y.t.Helper()

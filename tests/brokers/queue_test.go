@@ -188,18 +188,28 @@ func TestQueue_LatestIsDecidedOnceAndNewPartitionsAreReadWhole(t *testing.T) {
 		a.gets(10, "")
 		y.fill(2)
 		a.gets(10, "3-4x1")
-		if _, err := y.adm.CreatePartitions(y.t.Context(), 1, "jobs"); err != nil {
-			y.t.Fatal(err)
-		}
 		y.boxes[0].powerCut(1)
 		y.startAll()
-		c := y.client()
-		defer c.Close()
-		y.produce(c, "jobs", 1, 0, 2)
+		y.addPartition(2)
 		b := y.hire("b")
 		b.gets(10, "3-4x1")
 		b.partition = 1
 		b.gets(10, "0-1x1")
+	})
+}
+
+func TestQueue_BeginsWithoutAFetch(t *testing.T) {
+	inYard(t, 3, nil, func(y yard) {
+		y.setGroup("share.auto.offset.reset", "latest")
+		y.fill(3)
+		y.hire("a").beat(-1)
+		<-time.After(200 * time.Millisecond)
+		y.fill(2)
+		y.wantFigures("start 3, waiting 2")
+		y.addPartition(4)
+		if f := y.figures(1); f.Waiting != 4 {
+			y.t.Errorf("a new partition has %+v", f)
+		}
 	})
 }
 
@@ -261,6 +271,11 @@ func TestQueue_WhatIsDeletedUnfinishedCountsAsExpired(t *testing.T) {
 		y.wantFigures("start 6, waiting 4, accepted 2, expired 4")
 		if err := y.trim(9); err != nil { // while nobody has the queue in memory
 			y.t.Fatal(err)
+		}
+		y.wantFigures("start 9, waiting 1, accepted 2, expired 7")
+		a.beat(-1)
+		if code := y.seek(0); code != kafka.ErrNone {
+			y.t.Fatal(code)
 		}
 		y.wantFigures("start 9, waiting 1, accepted 2, expired 7")
 	})

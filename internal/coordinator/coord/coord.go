@@ -61,6 +61,7 @@ type Coordinator struct {
 	host     *host.Host[*groups, group.Removed]
 	settings func() *config.Broker
 	assigner *assigner
+	unbegun  chan struct{}
 	group    sync.WaitGroup
 	// members and offsets are what all machines hold, in bytes; warned is when the
 	// log last said that it is too much, in milliseconds.
@@ -76,7 +77,7 @@ func New(o Options) *Coordinator {
 
 // newOn is New with the parts of a broker that calls need.
 func newOn(o Options, partitions host.Partitions, settings func() *config.Broker, wall func() kafka.Timestamp) *Coordinator {
-	c := &Coordinator{o: o, settings: settings, assigner: newAssigner()}
+	c := &Coordinator{o: o, settings: settings, assigner: newAssigner(), unbegun: make(chan struct{}, 1)}
 	c.host = host.New(host.Options[*groups, group.Removed]{
 		Topic: OffsetsTopic, Noun: "consumer groups", Broker: partitions, Image: o.Image, Submit: o.Submit,
 		Wall: wall, Clock: o.Clock, Log: o.Log, Faults: o.Faults.Faults,
@@ -92,6 +93,9 @@ func (c *Coordinator) Reconciled() { c.host.Reconciled() }
 func (c *Coordinator) Changed(delta meta.Delta, image *meta.Image) {
 	c.host.Changed(delta, image)
 	c.assigner.changed(delta, image)
+	if len(delta.TopicIDs()) > 0 {
+		c.signalUnbegun()
+	}
 }
 
 // shardOf finds the shard of a group; nil when it is not coordinated here.

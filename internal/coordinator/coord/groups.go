@@ -74,6 +74,9 @@ func (m *groups) used(e group.Effects) {
 	if n := m.TakeMissedCount(); n > 0 {
 		m.c.missed.Add(n)
 	}
+	if m.Shares().TakeGrown() {
+		m.c.signalUnbegun()
+	}
 	m.c.assigner.add(m.shard, m.Consumers().TakeJobs())
 }
 

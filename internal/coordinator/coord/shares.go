@@ -40,9 +40,9 @@ func (c *Coordinator) StoreQueue(w *purgatory.Waiter, q *wire.StoreQueuesRequest
 	})
 }
 
-// ResetShares sets where share-partitions start: kafka.ErrorCode. The positions' epochs are filled in here. Where a partition
+// ResetShares sets where share-partitions start: kafka.ErrorCode. The targets' epochs are filled in here. Where a partition
 // does not exist any more the caller has to look again: COORDINATOR_LOAD_IN_PROGRESS.
-func (c *Coordinator) ResetShares(w *purgatory.Waiter, name string, to []share.Position) *Ticket {
+func (c *Coordinator) ResetShares(w *purgatory.Waiter, name string, to []share.Target) *Ticket {
 	withEpochs := func() kafka.ErrorCode {
 		image := c.o.Image()
 		for i := range to {
@@ -84,4 +84,22 @@ func (c *Coordinator) AllShareStates() (all []share.State) {
 		s.Look(func(m *groups) { all = append(all, m.Shares().AllStates().Value...) })
 	}
 	return all
+}
+
+// Unbegun lists the partitions that the share groups here read, and that have no state yet.
+func (c *Coordinator) Unbegun() (all []share.State) {
+	for _, s := range c.host.Shards() {
+		s.Look(func(m *groups) { all = append(all, m.Shares().Unbegun()...) })
+	}
+	return all
+}
+
+// MayBeUnbegun signals that Unbegun may have grown.
+func (c *Coordinator) MayBeUnbegun() <-chan struct{} { return c.unbegun }
+
+func (c *Coordinator) signalUnbegun() {
+	select {
+	case c.unbegun <- struct{}{}:
+	default:
+	}
 }

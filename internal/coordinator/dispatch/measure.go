@@ -75,7 +75,11 @@ func (d *Dispatcher) MeasureHere(ctx context.Context, q *wire.MeasureQueuesReque
 	for i := range q.Queues {
 		x := &q.Queues[i]
 		id := kafka.TopicIDPartition{TopicID: x.TopicID, Partition: kafka.PartitionIndex(x.Partition)}
-		if part := d.led(id); part != nil && ctx.Err() == nil {
+		switch part := d.led(id); {
+		case part == nil || ctx.Err() != nil:
+		case len(x.State) == 0:
+			d.begin(partitionKey{x.Group, id})
+		default:
 			out.Queues[i] = d.figures(partitionKey{x.Group, id}, part, x)
 			out.Queues[i].Oldest = int64(oldest(part, &out.Queues[i]))
 		}

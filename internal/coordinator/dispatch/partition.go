@@ -61,6 +61,20 @@ func (d *Dispatcher) partitionFor(key partitionKey) *sharePartition {
 	return p
 }
 
+// begin loads a share-partition that no session may have asked for, which creates its state.
+func (d *Dispatcher) begin(key partitionKey) {
+	d.mu.Lock()
+	defer d.unlock()
+	if len(d.partitions) >= partitionsMax {
+		return
+	}
+	p := d.partitionFor(key)
+	if p.lead() {
+		p.term.check()
+	}
+	p.settle()
+}
+
 // lead begins a term unless there is one. It is false where this broker does not lead the partition.
 func (p *sharePartition) lead() bool {
 	if p.term != nil {
@@ -79,6 +93,14 @@ func (p *sharePartition) lead() bool {
 	t.refresh()
 	p.stir()
 	return p.term != nil
+}
+
+// check has the coordinator asked again, which may have got a member, or lost the state, since its last answer.
+func (t *term) check() queue.Revision {
+	if t.store.code == kafka.ErrGroupIDNotFound {
+		t.store = chore{busy: t.store.busy}
+	}
+	return t.lease.Join()
 }
 
 // Changed implements partition.Subscriber.
@@ -207,8 +229,8 @@ const lettersLinger = 60_000
 
 // isDone reports whether nothing is left to write.
 func (t *term) isDone(now kafka.Timestamp) bool {
-	if t.lease.Queue() == nil {
-		return true
+	if t.lease.Queue() == nil { // a load that has failed is asked for again, by the coordinator or a session
+		return t.store.isFailing(now)
 	}
 	return !t.lease.IsDue() && len(t.pledges) == 0 && (t.letters.isIdle() || t.letters.failedFor(now) > lettersLinger)
 }

@@ -17,7 +17,10 @@ type reader struct {
 	perRecord int32 // bytes, in the last read
 }
 
-func (r *reader) sizeOf(records int) int { return records * int(r.perRecord) }
+func (r *reader) sizeOf(records int) int { return records*int(r.perRecord) + readSlack }
+
+// readSlack lets a read see the marker behind its last record, which would otherwise count as waiting when the worker has gone.
+const readSlack = 1024
 
 func (r *reader) saw(got *batches) {
 	if n := len(got.list); n > 0 {

@@ -22,6 +22,7 @@ const (
 func (d *Dispatcher) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
+	running.Go(func() { d.runBeginnings(ctx) })
 	timer := d.o.Clock.NewTimer(idleWake)
 	defer timer.Stop()
 	for ctx.Err() == nil {
@@ -39,6 +40,28 @@ func (d *Dispatcher) Run(ctx context.Context) {
 		case <-d.kick:
 		case <-timer.C():
 		}
+	}
+}
+
+// The pause between two looks for partitions that have not begun doubles from the first to the last, while there are any.
+const (
+	beginFirst = 50 * time.Millisecond
+	beginLast  = 2 * time.Second
+)
+
+// runBeginnings has the leaders create the states that the groups coordinated here lack.
+func (d *Dispatcher) runBeginnings(ctx context.Context) {
+	for pause := beginFirst; clock.Wait(ctx, d.o.Clock, pause, d.o.Groups.MayBeUnbegun()); {
+		unbegun := d.o.Groups.Unbegun()
+		switch d.Measure(ctx, unbegun); {
+		case len(unbegun) == 0:
+			pause = idleWake
+		case pause == idleWake:
+			pause = beginFirst
+		default:
+			pause = min(2*pause, beginLast)
+		}
+		clock.Wait(ctx, d.o.Clock, beginFirst/5, nil) // each change of an ISR is a signal too
 	}
 }
 

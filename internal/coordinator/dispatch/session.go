@@ -167,10 +167,7 @@ func (d *Dispatcher) add(s *session, id kafka.TopicIDPartition) bool {
 		s.byID[id], s.seats, x.p.seats = x, append(s.seats, x), append(x.p.seats, x)
 	}
 	if t := x.p.term; !x.fetches && t != nil {
-		x.ready = t.lease.Join()
-		if t.store.code == kafka.ErrGroupIDNotFound { // that was before this member subscribed
-			t.store.code, t.store.again = kafka.ErrNone, 0
-		}
+		x.ready = t.check()
 		x.p.settle()
 	}
 	x.fetches = true

@@ -144,7 +144,7 @@ func whyUnstored(code kafka.ErrorCode) string {
 // refusal is what workers are told about a state that cannot be loaded. Most causes pass, and they only get no records meanwhile.
 func (t *term) refusal() kafka.ErrorCode {
 	switch t.store.code {
-	case kafka.ErrGroupIDNotFound: // no member subscribes to the topic
+	case kafka.ErrGroupIDNotFound: // no member has subscribed to the topic
 		return kafka.ErrUnknownTopicOrPartition
 	case kafka.ErrFencedLeaderEpoch:
 		return kafka.ErrNotLeaderOrFollower

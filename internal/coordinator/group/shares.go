@@ -121,7 +121,7 @@ func (c *Shares) Store(now kafka.Timestamp, call CallID, q *wire.StoreQueuesRequ
 }
 
 // Reset handles AlterShareGroupOffsets: kafka.ErrorCode.
-func (c *Shares) Reset(now kafka.Timestamp, call CallID, name string, to []share.Position) Effects {
+func (c *Shares) Reset(now kafka.Timestamp, call CallID, name string, to []share.Target) Effects {
 	return c.change(now, call, name, func(s *share.Step) kafka.ErrorCode { return c.table.Reset(s, name, to) })
 }
 
@@ -174,3 +174,11 @@ func (c *Shares) States(name string) Read[[]share.State] {
 func (c *Shares) AllStates() Read[[]share.State] {
 	return Read[[]share.State]{After: c.m.seq, Value: c.table.AllStates()}
 }
+
+// Unbegun lists the partitions of the groups' topics that have no state yet.
+func (c *Shares) Unbegun() []share.State {
+	return c.table.Unbegun(c.m.settings.Surroundings.Metadata())
+}
+
+// TakeGrown reports whether a group has got a topic since the last call.
+func (c *Shares) TakeGrown() bool { return c.table.TakeGrown() }

@@ -112,8 +112,11 @@ func (x *acquiring) again(batch Range) bool {
 	return false
 }
 
+// lastLot bounds the attempt before the last: each record that fails in it costs a round trip of its own.
+const lastLot = 16
+
 // share is how many records of a run the fetch may get. A record that crashes its worker fails with all that came along, so with
-// a limit of 5 a run of 100 is delivered whole three times, then 50 at a time, and then one by one.
+// a limit of 5 a run of 100 is delivered whole three times, then 16 at a time, and then one by one.
 func (x *acquiring) share(r *run) int {
 	half := (x.limits.Deliveries + 1) / 2
 	switch left := x.appetite.Most - x.Records; {
@@ -126,7 +129,9 @@ func (x *acquiring) share(r *run) int {
 		x.Enough = true
 		return 1
 	case int(r.count) >= half:
-		x.Enough = true
+		if x.Enough = true; x.limits.isLast(r.count + 1) {
+			left = min(left, lastLot)
+		}
 		return min(left, max(1, min(r.Len(), x.appetite.Records)>>(int(r.count)-half+1)))
 	default:
 		return left

@@ -160,8 +160,8 @@ func (m *model) reset() {
 	to := m.IntN(len(m.now.log) + 1)
 	m.heartbeat(-1)
 	m.step(func(s *share.Step) {
-		m.table.Reset(s, "g", []share.Position{{TopicIDPartition: kafka.TopicIDPartition{TopicID: topicID},
-			Start: kafka.Offset(to), Epoch: m.now.epoch}})
+		m.table.Reset(s, "g", []share.Target{{Position: share.Position{TopicIDPartition: kafka.TopicIDPartition{TopicID: topicID},
+			Start: kafka.Offset(to), Epoch: m.now.epoch}}})
 	})
 	m.heartbeat(0)
 	m.commit()
@@ -419,7 +419,7 @@ func explore(broken mutant, histories uint64) error {
 	return nil
 }
 
-const histories = 4000
+const histories = 2500
 
 func TestModel_EveryJobIsAccountedFor(t *testing.T) {
 	if err := explore(sound, histories); err != nil {

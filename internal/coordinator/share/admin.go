@@ -14,6 +14,13 @@ type Position struct {
 	kafka.TopicIDPartition
 	Start kafka.Offset
 	Epoch kafka.LeaderEpoch
+}
+
+// Target is where a reset puts a share-partition.
+type Target struct {
+	Position
+	// LogStart is that of the partition, or 0 if it is not known. What the group has lost below it stays counted.
+	LogStart kafka.Offset
 	// Copied: it is another cluster's. A standby sets those every few seconds, so they leave no trace where no worker has been.
 	Copied bool
 }
@@ -35,7 +42,7 @@ func (t *Table) idle(name string) (*group, kafka.ErrorCode) {
 
 // Reset makes every record from a position on unfinished, and all before it finished. The counters stay. It creates the
 // group and the states that do not exist.
-func (t *Table) Reset(s *Step, name string, to []Position) kafka.ErrorCode {
+func (t *Table) Reset(s *Step, name string, to []Target) kafka.ErrorCode {
 	if _, code := t.idle(name); code == kafka.ErrNonEmptyGroup {
 		return code
 	}
@@ -53,18 +60,35 @@ func (t *Table) Reset(s *Step, name string, to []Position) kafka.ErrorCode {
 			return comeAgain
 		}
 		t.reset(s, stateKey{name, p.TopicIDPartition}, p)
+		t.noteTopic(s, name, p)
 	}
 	return kafka.ErrNone
 }
 
-func (t *Table) reset(s *Step, key stateKey, to Position) {
-	next, old := queue.Stored{Epoch: to.Epoch, Next: to.Start}, t.state(key)
+// noteTopic has the group read the topic of a reset. The other partitions of a copied one begin at their starts: the source may
+// have added them, and a copy only ever raises offsets.
+func (t *Table) noteTopic(s *Step, name string, p Target) {
+	topic := s.Metadata.Name(p.TopicID)
+	if topic == "" || t.groups[name].reads(topic) {
+		return
+	}
+	var first extent
+	if !p.Copied {
+		first.id, first.partitions = s.Metadata.Topic(topic)
+	}
+	t.write(s, topicEntry{name, topic, &first})
+}
+
+func (t *Table) reset(s *Step, key stateKey, to Target) {
+	next, old := queue.Stored{Epoch: to.Epoch, Next: max(to.Start, to.LogStart)}, t.state(key)
 	if old == nil {
 		t.write(s, stateEntry{key, &state{fence: kafka.NoLeaderEpoch, stored: next.Encode()}})
 		return
 	}
 	was := old.decoded()
-	next.Counters = was.Counters
+	trimmed := queue.Restore(was, was.Next)
+	trimmed.Trim(to.LogStart)
+	next.Counters = trimmed.Figures(0).Counters
 	if old.token == 0 && bytes.Equal(old.stored, next.Encode()) {
 		return
 	}

@@ -145,7 +145,7 @@ func (e topicEntry) apply(t *Table, _ effect.Seq) {
 	before := len(g.topics)
 	delete(g.topics, e.topic)
 	if e.first != nil {
-		g.topics[e.topic] = *e.first
+		g.topics[e.topic], t.grown = *e.first, true
 	}
 	t.weight.States += int64((len(g.topics) - before) * (topicWeight + len(e.topic)))
 	t.settle(g)

@@ -9,7 +9,7 @@
 //  2. A write is taken only with the token of the last load, and only with a higher number than the write before. A reset or a
 //     deletion ends the token, and needs a group without members.
 //  3. Each record holds all of its key, so every compaction replays alike.
-//  4. A state is created only by a reset, or while a member subscribes to its topic. It goes only with its topic or by request.
+//  4. A state is created only by a reset, or for a topic that the group has subscribed to. It goes only with its topic or by request.
 //  5. The memory limit refuses new members, topics and states, and never a write.
 //
 // Deviations from Apache Kafka:

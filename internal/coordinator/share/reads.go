@@ -93,3 +93,26 @@ func (t *Table) AllStates() (list []State) {
 	}
 	return list
 }
+
+// Unbegun lists the partitions of the groups' topics that have no state yet. Nothing would count their records, and "latest"
+// would move on, until a worker happened to fetch from them.
+func (t *Table) Unbegun(metadata consumer.Metadata) (list []State) {
+	for _, g := range t.sorted() {
+		for _, topic := range slices.Sorted(maps.Keys(g.topics)) {
+			id, partitions := metadata.Topic(topic)
+			for p := range kafka.PartitionIndex(partitions) {
+				if at := (kafka.TopicIDPartition{TopicID: id, Partition: p}); g.states[at] == nil {
+					list = append(list, State{Group: g.name, Position: Position{TopicIDPartition: at}})
+				}
+			}
+		}
+	}
+	return list
+}
+
+// TakeGrown reports whether a group has got a topic since the last call.
+func (t *Table) TakeGrown() bool {
+	grown := t.grown
+	t.grown = false
+	return grown
+}

@@ -86,7 +86,7 @@ func (t *Table) create(s *Step, key stateKey, q *wire.StoreQueuesRequestQueue, f
 	switch {
 	case topic == "":
 		return refusedStore(kafka.ErrUnknownTopicID, 0)
-	case g == nil || !g.subscribes(topic):
+	case g == nil || !g.reads(topic):
 		return refusedStore(kafka.ErrGroupIDNotFound, 0)
 	}
 	x := &state{fence: kafka.LeaderEpoch(q.LeaderEpoch), token: fresh, stored: bytes.Clone(q.State), nonce: q.Token}

@@ -16,6 +16,7 @@ type Table struct {
 	groups map[string]*group
 	weight Weight
 	due    kafka.Timestamp // no session ends before; 0: there is none
+	grown  bool            // a group has got a topic since TakeGrown
 	doomed []stateKey      // whose topics are gone
 }
 
@@ -34,7 +35,7 @@ type group struct {
 	name    string
 	epoch   int32 // the highest that a member has got
 	members map[string]*member
-	topics  map[string]extent // as they were when a member first subscribed to them
+	topics  map[string]extent // as they were when it began to read them
 	states  map[kafka.TopicIDPartition]*state
 }
 
@@ -80,8 +81,8 @@ func (s *Step) crowds(more Weight) bool {
 	return over
 }
 
-// isFull reports whether the batch may have no room for another tombstone, or a state without runs.
-func (s *Step) isFull() bool { return s.Room < 2*math.MaxInt16+256 }
+// isFull reports whether the batch may have no room for another tombstone, or a state without runs and its topic.
+func (s *Step) isFull() bool { return s.Room < 2*math.MaxInt16+1024 }
 
 // write makes a record, and applies it as a replay would.
 func (t *Table) write(s *Step, r entry) {
@@ -130,11 +131,8 @@ func (g *group) partitions() []kafka.TopicIDPartition {
 	})
 }
 
-func (g *group) subscribes(topic string) bool {
-	for _, m := range g.members {
-		if _, found := slices.BinarySearch(m.topics, topic); found {
-			return true
-		}
-	}
-	return false
+// reads reports whether the group has subscribed to a topic, or was set in it, and has not been told to forget it.
+func (g *group) reads(topic string) bool {
+	_, known := g.topics[topic]
+	return known
 }

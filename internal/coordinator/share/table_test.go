@@ -149,9 +149,9 @@ func TestStore_TheMemoryLimitRefusesOnlyNewStates(t *testing.T) {
 
 func TestAdmin_LargeChangesTakeStepsAndLeaveNothing(t *testing.T) {
 	b := newBench()
-	var to []Position
+	var to []Target
 	for p := range 5000 {
-		to = append(to, Position{TopicIDPartition: at('a', p), Start: 3})
+		to = append(to, Target{Position: Position{TopicIDPartition: at('a', p), Start: 3}})
 	}
 	b.beat("m", 0, "a")
 	b.beat("m", -1)

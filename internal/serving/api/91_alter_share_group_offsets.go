@@ -5,11 +5,12 @@ package api
 // Behaviours: the group must have no members, and is created if there is none.
 //
 // Deviations from Apache Kafka:
-//   - A negative offset is INVALID_REQUEST. One beyond the end of the log counts as its end.
+//   - A negative offset is INVALID_REQUEST. One outside of the log counts as its start or its end.
 
 import (
 	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/coordinator/share"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -23,14 +24,31 @@ func alterShareOffsets(a *API, r *Request) (*Reply, Pending) {
 		a.fail(r)
 		return respond(r, &wire.AlterShareGroupOffsetsResponse{ErrorCode: int16(no.Code), ErrorMessage: &no.Why}), nil
 	}
-	out, positions := a.resettable(r, &q)
+	out, targets := a.resettable(r, &q)
+	a.addLogStarts(targets)
 	g := a.newGrouped(r, 1, groupWait)
 	return g.await(func(parts []coord.Outcome) wire.Message {
 		if code, why := shareChanged(parts[0]); code != kafka.ErrNone {
 			return &wire.AlterShareGroupOffsetsResponse{ErrorCode: int16(code), ErrorMessage: why}
 		}
 		return out
-	}, g.inTime(r, func() *coord.Ticket { return a.o.Coord.ResetShares(g.waiter, q.GroupID, positions) }))
+	}, g.inTime(r, func() *coord.Ticket { return a.o.Coord.ResetShares(g.waiter, q.GroupID, targets) }))
+}
+
+// addLogStarts asks the leaders, in the reader of the connection. A silent one stops no reset.
+func (a *API) addLogStarts(targets []share.Target) {
+	ids := make([]kafka.TopicIDPartition, len(targets))
+	for i := range targets {
+		ids[i] = targets[i].TopicIDPartition
+	}
+	ctx, end := inReader()
+	defer end()
+	ctx, cancel := clock.Within(ctx, a.o.Clock, startsWait)
+	defer cancel()
+	starts := a.o.Readers.Starts(ctx, a.o.Quorum.Image(), ids)
+	for i, id := range ids {
+		targets[i].LogStart = starts[id]
+	}
 }
 
 // shareChanged is what has become of a change of a share group.
@@ -49,9 +67,9 @@ func shareChanged(o coord.Outcome) (kafka.ErrorCode, *string) {
 }
 
 // resettable is the answer if the coordinator agrees, and what it is asked for.
-func (a *API) resettable(r *Request, q *wire.AlterShareGroupOffsetsRequest) (*wire.AlterShareGroupOffsetsResponse, []share.Position) {
+func (a *API) resettable(r *Request, q *wire.AlterShareGroupOffsetsRequest) (*wire.AlterShareGroupOffsetsResponse, []share.Target) {
 	out, image := &wire.AlterShareGroupOffsetsResponse{}, a.o.Quorum.Image()
-	var positions []share.Position
+	var targets []share.Target
 	for _, in := range q.Topics {
 		t, refused := a.topicOf(r, image, in.Topic, [16]byte{}, false)
 		one := wire.AlterShareGroupOffsetsResponseTopic{Topic: in.Topic}
@@ -65,7 +83,7 @@ func (a *API) resettable(r *Request, q *wire.AlterShareGroupOffsetsRequest) (*wi
 				code = kafka.ErrInvalidRequest
 			default:
 				id := kafka.TopicIDPartition{TopicID: t.ID, Partition: kafka.PartitionIndex(p.Partition)}
-				positions = append(positions, share.Position{TopicIDPartition: id, Start: kafka.Offset(p.StartOffset)})
+				targets = append(targets, share.Target{Position: share.Position{TopicIDPartition: id, Start: kafka.Offset(p.StartOffset)}})
 			}
 			one.Partitions = append(one.Partitions,
 				wire.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition, ErrorCode: int16(code)})
@@ -75,5 +93,5 @@ func (a *API) resettable(r *Request, q *wire.AlterShareGroupOffsetsRequest) (*wi
 		}
 		out.Topics = append(out.Topics, one)
 	}
-	return out, firsts(positions, func(p *share.Position) kafka.TopicIDPartition { return p.TopicIDPartition })
+	return out, firsts(targets, func(p *share.Target) kafka.TopicIDPartition { return p.TopicIDPartition })
 }
