@@ -56,7 +56,7 @@ func onTransaction(op kmsg.ACLOperation, name string) right {
 var theTopics = []string{"t", "u", "nothing"}
 
 func rights() []entitled {
-	return slices.Concat(dataRights(), groupRights(), adminRights(), otherRights(), transactionRights(), liveGroupRights())
+	return slices.Concat(dataRights(), groupRights(), adminRights(), otherRights(), transactionRights(), liveGroupRights(), shareRights())
 }
 
 func dataRights() []entitled {

@@ -225,6 +225,10 @@ var unlike = []difference{
 	{"24_add_partitions_to_txn_topics", "version  5", "", brokersOnly},
 	{"50_describe_user_scram_credentials", "version", "Results[].ErrorCode", "nobody is told about a user without a name"},
 	{"68_consumer_group_heartbeat", "version", "ErrorCode = ", "a member of a group that is gone is told to join again"},
+	{"76_share_group_heartbeat", entitledOnes, "Assignment.", "the first answer has the assignment"},
+	{"77_share_group_describe", entitledOnes, "Groups[0].Members[0].Assignment.", "a member has its partitions when it joins"},
+	{"78_share_fetch", entitledOnes, "Topics[", "t, which has nothing to tell, is named too, before u"},
+	{"91_alter_share_group_offsets", entitledOnes, "Topics[u].TopicID", "the id of a topic is not told without a right on it"},
 }
 
 const (
@@ -242,8 +246,6 @@ func TestRights_EveryAPIIsAsked(t *testing.T) {
 		// Delegation tokens are refused for everybody.
 		int16(kmsg.CreateDelegationToken): true, int16(kmsg.RenewDelegationToken): true,
 		int16(kmsg.ExpireDelegationToken): true, int16(kmsg.DescribeDelegationToken): true,
-		// So are share groups.
-		int16(kmsg.ShareGroupHeartbeat): true, int16(kmsg.ShareGroupDescribe): true,
 	}
 	for _, x := range rights() {
 		asked[x.q(&groundwork{}).Key()] = true

@@ -66,6 +66,7 @@ func TestOperator_HasNoDataAndNoBrokersRights(t *testing.T) {
 		"Metadata Topics": true, "DescribeTopicPartitions Topics": true, "DescribeConfigs Topics": true,
 		"ListOffsets Topics": true, "OffsetForLeaderEpoch Topics": true, "OffsetFetch Topics": true,
 		"DescribeTransactions Topics": true, "ConsumerGroupHeartbeat Topics": true, "ConsumerGroupDescribe Topics": true,
+		"ShareGroupHeartbeat Topics": true, "ShareGroupDescribe Topics": true, "DescribeShareGroupOffsets Topics": true,
 		"CreateTopics Configs": true, "DeleteTopics Names": true, // of answers that are refused anyway
 	}
 	operator := &Conn{Principal: kafka.Operator}
