@@ -34,6 +34,14 @@ var differences = []struct {
 		"resets: after -1":   "start 10 lag 0",
 		"resets: to -5":      "INVALID_REQUEST",
 	}},
+	{"a queue begins when its group first has the topic, so a job that is sent before the first fetch is not skipped", at{
+		"latest: before the first fetch":         "lag 0",
+		"latest: the first fetch":                "3-4 #1",
+		"earliest: before the first fetch":       "lag 3",
+		"duration: before the first fetch":       "lag 3",
+		"resets: all offsets":                    "p1 start 0 lag 0, start 4 lag 6",
+		"resets: offsets of the other partition": "p1 start 0 lag 0",
+	}},
 
 	// Where work goes on sooner.
 	{"a session that is replaced releases its locks at once: clients have dropped its acknowledgements", at{

@@ -475,6 +475,7 @@ func resets(s *stage) {
 	s.note("offsets of an empty id", s.offsets("", s.name, 0))
 	s.note("an empty id", s.reset("", s.name, 0, 0))
 	s.note("no group", s.reset(s.name, s.name, 0, 4))
+	settle()
 	s.note("it has been created", s.describe(s.name))
 	s.note("all offsets", s.offsets(s.name, ""))
 	s.note("offsets of the other partition", s.offsets(s.name, s.name, 1))
