@@ -79,6 +79,7 @@
 //	audit.go         the audit log
 //	security_mode.go the setting that makes access rules count
 //	open_files.go    what the limit of open files allows
+//	share_group.go   the settings of share groups
 //	describe.go      what DescribeConfigs answers
 //	check.go         what is unsafe and what it costs
 //

@@ -151,6 +151,8 @@ func unknownOfGroup(name string) *ValueError {
 	switch {
 	case strings.HasPrefix(name, "streams."):
 		return &ValueError{Key: clip(name), Cause: notStreams}
+	case name == "auto.offset.reset":
+		return &ValueError{Key: name, Cause: "a consumer sets that itself; a share group has " + ShareResetKey}
 	case name == "share.assignment.interval.ms", name == "share.assignor.offload.enable":
 		return &ValueError{Key: name, Cause: "not supported: " + noAssignor}
 	case name == "consumer.assignment.interval.ms", name == "consumer.assignor.offload.enable":

@@ -15,7 +15,8 @@ import (
 func TestSumQueues_AddsPartitionsAndIsBounded(t *testing.T) {
 	measured := []dispatch.Measured{
 		{Group: "a", Topic: "jobs", QueueFigures: wire.QueueFigures{Known: true, Waiting: 1, GivenUp: 2, Oldest: 4000}},
-		{Group: "a", Topic: "jobs", QueueFigures: wire.QueueFigures{Known: true, Waiting: 3, Oldest: -1, Trouble: int8(wire.LettersRefused)}},
+		{Group: "a", Topic: "jobs", QueueFigures: wire.QueueFigures{Known: true, Waiting: 3, Oldest: -1,
+			Trouble: int8(wire.LettersRefused)}},
 		{Group: "b", Topic: "jobs", QueueFigures: wire.QueueFigures{Waiting: 9}},
 	}
 	for i := range queuesShown {

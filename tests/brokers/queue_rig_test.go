@@ -69,7 +69,7 @@ func (y yard) fill(n int) {
 	defer c.Close()
 	for i := range n {
 		c.Produce(y.t.Context(), &kgo.Record{Topic: "jobs", Key: fmt.Append(nil, "k", i), Value: fmt.Append(nil, i),
-			Headers: []kgo.RecordHeader{{Key: "trace", Value: []byte("t")}}}, nil)
+			Headers: []kgo.RecordHeader{{Key: "trace", Value: []byte("t")}, {Key: "__dlq.errors.offset", Value: []byte("99")}}}, nil)
 	}
 	if err := c.Flush(y.t.Context()); err != nil {
 		y.t.Fatal(err)
@@ -171,7 +171,8 @@ func (h *hand) fetchRequest(records int32) *kmsg.ShareFetchRequest {
 	h.epoch++
 	return &kmsg.ShareFetchRequest{Version: 2, GroupID: new("work"), MemberID: &h.id, ShareSessionEpoch: h.epoch - 1,
 		MaxWaitMillis: 2000, MinBytes: 1, MaxBytes: 50 << 20, MaxRecords: records, ShareAcquireMode: 1,
-		Topics: []kmsg.ShareFetchRequestTopic{{TopicID: h.topic, Partitions: []kmsg.ShareFetchRequestTopicPartition{{Partition: h.partition}}}}}
+		Topics: []kmsg.ShareFetchRequestTopic{{TopicID: h.topic,
+			Partitions: []kmsg.ShareFetchRequestTopicPartition{{Partition: h.partition}}}}}
 }
 
 // acquired is what a reply delivers, such as "0-4x1 7-7x2", or its error.

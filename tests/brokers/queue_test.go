@@ -462,3 +462,22 @@ func TestQueue_WhatCompactionRemovesIsFinishedUnseen(t *testing.T) {
 		y.wantFigures("start 0, in flight 7")
 	})
 }
+
+func TestQueue_AWorkerGetsWholeBatchesOnceItIsQuick(t *testing.T) {
+	inYard(t, 1, nil, func(y yard) {
+		y.fill(200)
+		a := y.hire("a")
+		for _, step := range []struct {
+			last int64
+			work time.Duration
+		}{{14, 25 * time.Second}, {22, 8 * time.Second}, {36, 0}, {199, 0}} {
+			first, q := y.figures(0).Start, a.fetchRequest(5)
+			q.ShareAcquireMode = 0
+			if got, want := acquired(ask[*kmsg.ShareFetchResponse](a.line, q)), fmt.Sprintf("%d-%dx1", first, step.last); got != want {
+				y.t.Fatalf("it gets %s, want %s", got, want)
+			}
+			<-time.After(step.work)
+			a.accepts(first, step.last)
+		}
+	})
+}

@@ -96,7 +96,8 @@ var toolRuns = []toolRun{
 	{name: "metadata-quorum replication", args: "org.apache.kafka.tools.MetadataQuorumCommand --bootstrap-server $B describe --replication"},
 	{name: "broker-api-versions", args: "org.apache.kafka.tools.BrokerApiVersionsCommand --bootstrap-server $B",
 		differs: " ListOffsets(2): 0 to 11", reason: "ListOffsets 0 is for clients of 2018; " +
-			"not offered: what Kafka's brokers ask each other about share groups (83-87), streams groups (88, 89), changing voters (80, 81)"},
+			"not offered: what Kafka's brokers ask each other about share groups (83-87), streams groups (88, 89), " +
+			"changing voters (80, 81)"},
 	{name: "acls add", args: acls + "--add --allow-principal User:ann --operation Read --operation Write --topic t- " +
 		"--resource-pattern-type prefixed", unordered: true},
 	{name: "acls add consumer", args: acls + "--add --consumer --allow-principal User:CN=bob,O=b --topic t --group g", unordered: true},

@@ -356,6 +356,24 @@ var promises = []promise{
 		figures: true,
 	},
 	{
+		text: "Under kills of workers and brokers, slow disks and power cuts, every job of a queue is accepted or a dead letter, " +
+			"and none comes again after its confirmation",
+		suites:  "queues",
+		figures: true,
+		core:    true,
+	},
+	{
+		text:   "The share consumers of Java, librdkafka and franz-go lose no job while brokers are killed, and Kafka's share tools work",
+		suites: "compat",
+		tests:  "TestWorkers TestShareTools",
+		plain:  true,
+	},
+	{
+		text:   "Share groups answer as those of Kafka 4.4 do, but for a list of differences with their reasons",
+		suites: "shares",
+		plain:  true,
+	},
+	{
 		text:   "Garage and SeaweedFS work as stores, and a wrong bucket or key is named with its cure",
 		suites: "stores",
 		tests:  "TestGarageConforms TestSeaweedFSConforms",

@@ -2,7 +2,9 @@ package groups
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -15,6 +17,8 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/shares"
+	"holdfast/internal/platform/shell"
 )
 
 func (a *app) groupConfigCommand() *cobra.Command {
@@ -209,6 +213,24 @@ func (a *app) setConfig(ctx context.Context, group string, changes []settingChan
 			what = c.Name + "=" + *c.Value + " " + was + " set"
 		}
 		a.Talk("%s for group %s on %s%s", display.Clean(what), display.Clean(group), a.Target, after)
+		a.warnOfSetting(ctx, group, c)
 	}
 	return nil
+}
+
+// warnOfSetting says when a setting of a share group cannot do its job as things are. It is silent about what it may not see.
+func (a *app) warnOfSetting(ctx context.Context, group string, c settingChange) {
+	switch adm, value := kadm.NewClient(a.Client), display.Deref(c.Value); {
+	case value == "":
+	case c.Name == config.DeadLetterTopicKey:
+		if topics, err := adm.ListTopics(ctx, value); err == nil && errors.Is(topics[value].Err, kerr.UnknownTopicOrPartition) {
+			a.Talk("warning: there is no topic %s, so jobs that fail stay unfinished until you run `%s`", display.Clean(value),
+				shell.Holdfast("topic create", value).With("--set", config.DeadLettersKey+"=true"))
+		}
+	case c.Name == config.ShareResetKey:
+		if begun := slices.Sorted(maps.Keys(shares.Committed(shares.Offsets(ctx, adm, group)[group].Offsets))); len(begun) > 0 {
+			a.Talk("warning: that counts only for topics that are new to the group, and it has begun in %s; `%s` shows how to go back",
+				display.Clean(display.SomeNames(begun)), shell.Holdfast("group seek", group).With("--to", "start"))
+		}
+	}
 }

@@ -145,6 +145,8 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 		return failure.WithFix(fmt.Errorf("there is no group %s", group), "`holdfast group list` shows what exists; use --topic to create the group with offsets for these topics.")
 	case !s.Exists && !o.execute && !o.yes:
 		a.Talk("there is no group %s yet: --execute creates it %s; `holdfast group list` shows what exists", group, createdAs(s))
+	case !s.Exists && !s.IsShare:
+		a.Talk("there is no group %s yet: it is created %s", group, createdAs(s))
 	}
 	if move.IsShare && move.Unknown != nil {
 		a.Talk("warning: AGAIN may be too low: %v", move.Unknown)

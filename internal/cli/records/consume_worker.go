@@ -38,7 +38,8 @@ func (c *consuming) work(ctx context.Context, opts []kgo.Opt) error {
 		w := &worker{consuming: c}
 		var err error
 		w.client, err = kgo.NewClient(append(slices.Clip(opts), kgo.ShareGroup(c.o.shareGroup), kgo.ConsumeTopics(c.chosen...),
-			kgo.ShareMaxRecords(int32(most)), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(takeWait), kgo.ShareAckCallback(w.acks.note))...)
+			kgo.ShareMaxRecords(int32(most)), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(takeWait),
+			kgo.ShareAckCallback(w.acks.note))...)
 		if err != nil {
 			return failure.Usagef("%v", err)
 		}

@@ -24,6 +24,7 @@
 //     record stays unfinished, and its reject gets REQUEST_TIMED_OUT.
 //   - The in-flight limit counts unfinished records, however far apart they are. While several sessions read a partition, one
 //     holds at most half of it.
+//   - A worker gets a batch far beyond its limit of records only once it has shown that it is quick enough.
 //   - A lock is extended by the time for which a quota mutes its connection.
 //
 // # File map

@@ -3,6 +3,7 @@ package dispatch
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -238,8 +239,11 @@ func (w *letterWriter) add(r record.Record) error {
 	if !w.copies {
 		r = record.Record{Offset: r.Offset}
 	}
+	const prefix = "__dlq.errors."
+	// A job that was sent again has those of its last letter.
+	r.Headers = slices.DeleteFunc(r.Headers, func(h record.KeyValue) bool { return strings.HasPrefix(h.Key, prefix) })
 	header := func(name string, value any) record.KeyValue {
-		return record.KeyValue{Key: "__dlq.errors." + name, Value: fmt.Append(nil, value)}
+		return record.KeyValue{Key: prefix + name, Value: fmt.Append(nil, value)}
 	}
 	w.builder.Append(w.of.d.o.Wall(), r.Key, r.Value, append(r.Headers, header("topic", w.source),
 		header("partition", int32(w.of.id.Partition)), header("offset", int64(r.Offset)), header("group", w.of.group.name),

@@ -144,11 +144,10 @@ func (l *looking) take(s *seat) kafka.ErrorCode {
 func (l *looking) appetite(s *seat) queue.Appetite {
 	f, session, t := l.r.Fetch, l.session, s.p.term
 	a := queue.Appetite{Records: f.Records - l.records, Most: t.limits().InFlight}
-	switch {
-	case f.Exact:
+	if f.Exact {
 		a.Most = min(a.Most, a.Records)
-	case session.brokers > 1 && !session.pace.keepsUpWith(f.Records*session.brokers, millis(l.lock)):
-		a.Most = min(a.Most, (f.Records+session.brokers-1)/session.brokers-l.records)
+	} else {
+		a.Most = min(a.Most, session.pace.allowance(f.Records, session.brokers, millis(l.lock))-l.records)
 	}
 	if len(s.p.seats) > 1 { // a worker that never answers, or renews for ever, leaves room for the others
 		held, _ := s.holding()

@@ -215,8 +215,8 @@ func (s *seat) holding() (records int, worst queue.Attempt) {
 	return records, worst
 }
 
-// pace is how fast a worker is. It fetches from all brokers at once, so with three it may hold three times what it has asked
-// for. Until it has shown that it would finish them in half a lock, each broker gives it a third.
+// pace is how fast a worker is. It fetches from all brokers at once, and takes whole batches, so it could get far more than it
+// can finish: 200 jobs of a second each where it has asked for 5.
 type pace struct {
 	handedAt  kafka.Timestamp
 	perRecord float64 // milliseconds; 0: not known
@@ -228,6 +228,14 @@ func (p *pace) acknowledged(now kafka.Timestamp, records int) {
 	}
 }
 
-func (p *pace) keepsUpWith(records int, lock kafka.Timestamp) bool {
-	return p.perRecord > 0 && 2*p.perRecord*float64(records) < float64(lock)
+// allowance is the most that one of several brokers gives a worker: its part of what that has asked for, or of what it has shown
+// to finish in half a lock.
+func (p *pace) allowance(asked, brokers int, lock kafka.Timestamp) int {
+	switch {
+	case p.perRecord > 0:
+		asked = max(asked, int(min(float64(lock)/2/p.perRecord, math.MaxInt32)))
+	case brokers == 1: // a small batch stays whole, as in Kafka
+		asked *= 3
+	}
+	return (asked + brokers - 1) / brokers
 }

@@ -37,8 +37,8 @@ func (c *Shares) run(o *operation, call func(s *share.Step)) {
 		o.record(r.Key, r.Value)
 	}
 	for _, x := range s.Removed {
-		topic := TopicRef{Name: o.standing(x.TopicID).Name, ID: x.TopicID}
-		removed := Removed{Of: RemovedOf{Group: x.Group, Topic: topic, Cause: shareCauses[x.Cause]}, Partition: x.Partition, Offset: x.Start}
+		of := RemovedOf{Group: x.Group, Topic: TopicRef{Name: o.standing(x.TopicID).Name, ID: x.TopicID}, Cause: shareCauses[x.Cause]}
+		removed := Removed{Of: of, Partition: x.Partition, Offset: x.Start}
 		o.effects.Actions = append(o.effects.Actions, effect.Action[Removed]{Value: removed})
 	}
 	if s.Crowded {

@@ -56,7 +56,8 @@ func (w *twin) fetch(h Holder) {
 		for o := d.First; o < d.End; o++ {
 			c := &w.log[o]
 			isLast := int(d.Count) == w.limits.Deliveries
-			if c.hole || c.finished || c.holder != 0 || o < w.start || d.Count != c.count+1 || isLast && (taken.Records > 1 || !a.LastAttempt) {
+			if c.hole || c.finished || c.holder != 0 || o < w.start || d.Count != c.count+1 ||
+				isLast && (taken.Records > 1 || !a.LastAttempt) {
 				w.Fatalf("offset %d is %+v, and is in %+v", o, c, taken)
 			}
 			c.holder, c.count = h, d.Count
@@ -180,7 +181,8 @@ func TestStored_TheLargestFitsIntoAnyBatch(t *testing.T) {
 
 func FuzzDecode(f *testing.F) {
 	f.Add((&Stored{Epoch: -1}).Encode())
-	f.Add((&Stored{Epoch: 3, Next: 90, Counters: Counters{1, 2, 3, 4}, Unfinished: []Delivery{{Range{5, 9}, 2}, {Range{9, 10}, 0}}}).Encode())
+	f.Add((&Stored{Epoch: 3, Next: 90, Counters: Counters{1, 2, 3, 4},
+		Unfinished: []Delivery{{Range{5, 9}, 2}, {Range{9, 10}, 0}}}).Encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s, err := Decode(b)
 		if err != nil {

@@ -185,7 +185,8 @@ func (t *Table) save(s *Step, key memberKey, old, m *member) *Refusal {
 	case size > s.Room:
 		return refuse(kafka.ErrInvalidRequest, "the subscription is too large to be stored: name fewer topics")
 	case s.crowds(more):
-		return refuse(kafka.ErrGroupMaxSizeReached, "the groups of this broker have reached their memory limit: delete those that are unused")
+		return refuse(kafka.ErrGroupMaxSizeReached,
+			"the groups of this broker have reached their memory limit: delete those that are unused")
 	}
 	for _, e := range entries {
 		t.write(s, e)

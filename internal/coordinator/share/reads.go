@@ -48,7 +48,8 @@ func (t *Table) Describe(metadata consumer.Metadata, name string) wire.ShareGrou
 		for _, x := range m.assigned {
 			if topic := metadata.Name(x.id); topic != "" {
 				one.Assignment.TopicPartitions = append(one.Assignment.TopicPartitions,
-					wire.ShareGroupDescribeResponseGroupMemberAssignmentTopicPartition{TopicID: x.id, Topic: topic, Partitions: x.numbers()})
+					wire.ShareGroupDescribeResponseGroupMemberAssignmentTopicPartition{TopicID: x.id, Topic: topic,
+						Partitions: x.numbers()})
 			}
 		}
 		out.Members = append(out.Members, one)

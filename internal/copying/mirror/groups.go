@@ -43,7 +43,8 @@ func (s *Service) commit(ctx context.Context, call link.Call) []link.Moved {
 			continue
 		}
 		if g.IsShare() && s.o.Quorum.Image().FeatureLevel() < meta.LevelShareGroups { // an older coordinator would make a consumer group
-			fail([]int{i}, source.Errorf(source.Refused, "it is a share group, and this cluster has none yet: run `holdfast cluster upgrade`"))
+			fail([]int{i}, source.Errorf(source.Refused,
+				"it is a share group, and this cluster has none yet: run `holdfast cluster upgrade`"))
 			continue
 		}
 		home := offsets.Partitions[coord.PartitionOf(g.Name, len(offsets.Partitions))]

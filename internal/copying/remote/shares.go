@@ -51,8 +51,8 @@ func startsOf(g *kmsg.DescribeShareGroupOffsetsResponseGroup) (commits []source.
 				return nil, refusal(what, p.ErrorCode)
 			}
 			if p.StartOffset >= 0 {
-				commits = append(commits,
-					source.Commit{Topic: t.Topic, Partition: kafka.PartitionIndex(p.Partition), Offset: kafka.Offset(p.StartOffset), Share: true})
+				commits = append(commits, source.Commit{Topic: t.Topic, Partition: kafka.PartitionIndex(p.Partition),
+					Offset: kafka.Offset(p.StartOffset), Share: true})
 			}
 		}
 	}

@@ -37,12 +37,14 @@ func StandingOf(ctx context.Context, adm *kadm.Client, group string) (Standing, 
 	if err != nil {
 		return Standing{}, err
 	}
-	s := Standing{Group: group, Exists: g.State != dead, IsShare: isShare}
-	if s.Exists && g.State != empty {
+	p, err := ProgressOf(ctx, adm, group)
+	if err == nil && g.State == dead && len(p.Committed) > 0 { // somebody has created it in between, perhaps as a share group
+		g, isShare, err = describe(ctx, adm, group)
+	}
+	s := Standing{Group: group, Exists: g.State != dead || len(p.Committed) > 0, IsShare: isShare, Committed: p.Committed}
+	if g.State != dead && g.State != empty {
 		s.Busy = &g
 	}
-	p, err := ProgressOf(ctx, adm, group)
-	s.Committed, s.Exists = p.Committed, s.Exists || len(p.Committed) > 0
 	return s, err
 }
 

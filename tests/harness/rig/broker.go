@@ -154,8 +154,8 @@ const PortsVariable = "HOLDFAST_RIG_PORTS"
 
 // The ports that a test process uses otherwise. They end below 32768, where the kernel's own begin.
 const (
-	PortsFirst = 13000
-	PortsCount = 19500
+	PortsFirst = 12000
+	PortsCount = 20500
 )
 
 var ports struct {
