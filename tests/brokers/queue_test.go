@@ -198,6 +198,17 @@ func TestQueue_LatestIsDecidedOnceAndNewPartitionsAreReadWhole(t *testing.T) {
 	})
 }
 
+func TestQueue_AResetBeyondTheEndSkipsNoLaterJob(t *testing.T) {
+	inYard(t, 3, nil, func(y yard) {
+		y.fill(5)
+		if code := y.seek(20); code != kafka.ErrNone {
+			y.t.Fatal(code)
+		}
+		y.fill(5)
+		y.hire("a").gets(10, "5-9x1")
+	})
+}
+
 func TestQueue_BeginsWithoutAFetch(t *testing.T) {
 	inYard(t, 3, nil, func(y yard) {
 		y.setGroup("share.auto.offset.reset", "latest")

@@ -97,19 +97,20 @@ func explainCode(err error, code *kerr.Error) error {
 	fixes := map[*kerr.Error]string{
 		kerr.UnknownTopicOrPartition: "`holdfast topic list` shows what exists, and with --deleted what can come back;\n" +
 			"`holdfast topic create NAME` creates a topic.",
-		kerr.InvalidTopicException:     "Topics have names of up to 249 letters, digits, '.', '_' and '-'. __cluster_metadata is reserved for the brokers.",
-		kerr.TopicAlreadyExists:        "--if-not-exists accepts a topic that exists.",
-		kerr.NotEnoughReplicas:         "Fewer replicas are in sync than min.insync.replicas requires, or the disk is full; `holdfast topic describe NAME` shows the in-sync set.",
-		kerr.MessageTooLarge:           "The topic's max.message.bytes limits the size of a batch; `holdfast topic alter NAME --set max.message.bytes=...` raises it.",
-		kerr.RequestTimedOut:           "Perhaps too few controllers are running; `holdfast cluster health` says what is missing.",
-		kerr.InvalidReplicationFactor:  "A topic cannot have more replicas than there are brokers; `holdfast cluster info` shows them.",
-		kerr.TransactionalIDNotFound:   "`holdfast txn list --all` shows what exists.",
-		kerr.GroupIDNotFound:           "`holdfast group list` shows what exists.",
+		kerr.InvalidTopicException:    "Topics have names of up to 249 letters, digits, '.', '_' and '-'. __cluster_metadata is reserved for the brokers.",
+		kerr.TopicAlreadyExists:       "--if-not-exists accepts a topic that exists.",
+		kerr.NotEnoughReplicas:        "Fewer replicas are in sync than min.insync.replicas requires, or the disk is full; `holdfast topic describe NAME` shows the in-sync set.",
+		kerr.MessageTooLarge:          "The topic's max.message.bytes limits the size of a batch; `holdfast topic alter NAME --set max.message.bytes=...` raises it.",
+		kerr.RequestTimedOut:          "Perhaps too few controllers are running; `holdfast cluster health` says what is missing.",
+		kerr.InvalidReplicationFactor: "A topic cannot have more replicas than there are brokers; `holdfast cluster info` shows them.",
+		kerr.TransactionalIDNotFound:  "`holdfast txn list --all` shows what exists.",
+		kerr.GroupIDNotFound:          "`holdfast group list` shows what exists.",
+		kerr.NonEmptyGroup:            "Stop its consumers first; `holdfast group describe GROUP` shows them.",
+		kerr.UnknownMemberID:          "The group has members; stop its consumers first.",
+		kerr.GroupSubscribedToTopic:   "Members of the group read that topic; stop its consumers first.",
+		kerr.OffsetOutOfRange:         "`holdfast topic describe NAME` shows the first and last offset of each partition.",
+
 		kerr.InconsistentGroupProtocol: "`holdfast group describe GROUP` shows its protocol; a share group is read with --share-group.",
-		kerr.NonEmptyGroup:             "Stop its consumers first; `holdfast group describe GROUP` shows them.",
-		kerr.UnknownMemberID:           "The group has members; stop its consumers first.",
-		kerr.GroupSubscribedToTopic:    "Members of the group read that topic; stop its consumers first.",
-		kerr.OffsetOutOfRange:          "`holdfast topic describe NAME` shows the first and last offset of each partition.",
 	}
 	if code == kerr.InvalidTopicException && !strings.Contains(err.Error(), code.Description) {
 		return err // the broker said what is wrong with the name

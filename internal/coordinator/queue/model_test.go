@@ -160,8 +160,10 @@ func (m *model) reset() {
 	to := m.IntN(len(m.now.log) + 1)
 	m.heartbeat(-1)
 	m.step(func(s *share.Step) {
-		m.table.Reset(s, "g", []share.Target{{Position: share.Position{TopicIDPartition: kafka.TopicIDPartition{TopicID: topicID},
-			Start: kafka.Offset(to), Epoch: m.now.epoch}}})
+		p := share.Position{TopicIDPartition: kafka.TopicIDPartition{TopicID: topicID}, Start: kafka.Offset(to), Epoch: m.now.epoch}
+		if code := m.table.Reset(s, "g", []share.Target{{Position: p}}); code != kafka.ErrNone {
+			m.failf("reset: %v", code)
+		}
 	})
 	m.heartbeat(0)
 	m.commit()

@@ -224,7 +224,7 @@ func FuzzReplay(f *testing.F) {
 		b.around.Now = 100_000
 		b.run(b.Tick)
 		for _, g := range b.Summaries() {
-			b.run(func(s *Step) { b.Delete(s, g.Group) })
+			b.run(func(s *Step) { wantCode(t, int16(b.Delete(s, g.Group)), kafka.ErrNone) })
 		}
 		if b.Weight() != (Weight{}) {
 			t.Errorf("%+v is left", b.Weight())

@@ -9,8 +9,8 @@ package api
 
 import (
 	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/queue"
 	"holdfast/internal/coordinator/share"
-	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -25,7 +25,7 @@ func alterShareOffsets(a *API, r *Request) (*Reply, Pending) {
 		return respond(r, &wire.AlterShareGroupOffsetsResponse{ErrorCode: int16(no.Code), ErrorMessage: &no.Why}), nil
 	}
 	out, targets := a.resettable(r, &q)
-	a.addLogStarts(targets)
+	a.fitToLogs(targets)
 	g := a.newGrouped(r, 1, groupWait)
 	return g.await(func(parts []coord.Outcome) wire.Message {
 		if code, why := shareChanged(parts[0]); code != kafka.ErrNone {
@@ -35,19 +35,19 @@ func alterShareOffsets(a *API, r *Request) (*Reply, Pending) {
 	}, g.inTime(r, func() *coord.Ticket { return a.o.Coord.ResetShares(g.waiter, q.GroupID, targets) }))
 }
 
-// addLogStarts asks the leaders, in the reader of the connection. A silent one stops no reset.
-func (a *API) addLogStarts(targets []share.Target) {
-	ids := make([]kafka.TopicIDPartition, len(targets))
+// fitToLogs asks the leaders, in the reader of the connection. A start beyond the end would skip whatever is written until a
+// worker comes. A silent leader stops no reset.
+func (a *API) fitToLogs(targets []share.Target) {
+	unread, probes := (&queue.Stored{}).Encode(), make([]share.State, len(targets))
 	for i := range targets {
-		ids[i] = targets[i].TopicIDPartition
+		probes[i] = share.State{Position: targets[i].Position, Stored: unread}
 	}
 	ctx, end := inReader()
 	defer end()
-	ctx, cancel := clock.Within(ctx, a.o.Clock, startsWait)
-	defer cancel()
-	starts := a.o.Readers.Starts(ctx, a.o.Quorum.Image(), ids)
-	for i, id := range ids {
-		targets[i].LogStart = starts[id]
+	for i, log := range a.o.Dispatcher.Measure(ctx, probes) {
+		if t := &targets[i]; log.Known {
+			t.LogStart, t.Start = kafka.Offset(log.Start), min(t.Start, kafka.Offset(log.End))
+		}
 	}
 }
 
