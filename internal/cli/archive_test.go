@@ -246,6 +246,8 @@ func TestArchive_AllComesBackInANewCluster(t *testing.T) {
 	a.operate("acl list").want(t, 0, "billing")
 	a.run("group describe billing").want(t, 0, "2000")
 
+	a.archive("claim --dry-run").want(t, 1, "lacks 1 of the topics", "prices", "--force") // its own has only the name
+	a.archive("restore --topic prices --as old-prices -y").want(t, 0)
 	a.archive("claim --dry-run").want(t, 0, point.Point, "uploaded anew", "former owner", "nothing was changed")
 	a.archive("claim").want(t, 2, "the owner of archive "+id, "--yes")
 	a.archive("claim -y").want(t, 0, "This cluster owns archive "+id)
@@ -259,7 +261,7 @@ func TestArchive_AllComesBackInANewCluster(t *testing.T) {
 	old.archive("list").want(t, 0, "Archive "+other, "also has these archives", id)
 	old.alone("list").want(t, 0, "The store has these archives", id, other)
 	old.alone("verify").want(t, 1, "the store has 2 archives", "--archive")
-	old.alone("verify --archive "+id).want(t, 0, "read 12000 records")
+	old.alone("verify --archive "+id).want(t, 0, "read 12006 records")
 }
 
 func TestArchive_AStoreThatFails(t *testing.T) {
