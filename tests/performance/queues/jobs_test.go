@@ -3,6 +3,7 @@
 package queues_test
 
 import (
+	"flag"
 	"fmt"
 	"sync"
 	"testing"
@@ -16,10 +17,13 @@ import (
 var (
 	backlog = sizetest.Pick[int64](1_000_000, 2_000_000)
 	turns   = sizetest.Pick(1, 3)
-	warming = sizetest.Pick(15*time.Second, 60*time.Second)
+	warming = flag.Duration("warming", sizetest.Pick(15*time.Second, 60*time.Second), "how long Kafka works before it is measured")
 )
 
-const turn = 2 * time.Second
+const (
+	turn        = 2 * time.Second
+	warmingTurn = 15 * time.Second // a warm Kafka may use up the backlog soon after
+)
 
 // appetites are how much a worker asks for.
 var appetites = []struct {
@@ -36,7 +40,7 @@ func BenchmarkJobs(b *testing.B) {
 	for _, s := range systems {
 		s.fill(b, partitions, backlog)
 	}
-	if !*withoutKafka {
+	for left := *warming; left > 0 && !*withoutKafka; left -= warmingTurn {
 		warm(b, systems[1])
 	}
 	for _, a := range appetites {
@@ -53,7 +57,7 @@ func warm(b *testing.B, s *system) {
 	for _, a := range appetites {
 		c := s.hire(b, s.newGroup(b), 8, a.opts...)
 		all.Go(func() {
-			c.work(warming, backlog)
+			c.work(warmingTurn, backlog)
 			c.dismiss()
 		})
 	}
