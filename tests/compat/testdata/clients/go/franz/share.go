@@ -16,6 +16,9 @@ func (franz) Share(r proto.Request, stop <-chan struct{}, emit proto.Emit) error
 	if err != nil {
 		return err
 	}
+	if r.Time > 0 { // what is fetched ahead cannot be renewed, and would expire during the long job
+		opts = append(opts, kgo.MaxConcurrentFetches(0))
+	}
 	cl, err := kgo.NewClient(append(opts, kgo.ShareGroup(r.Group), kgo.ConsumeTopics(r.Topic),
 		kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) {
 			for _, result := range results {
