@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/protocol/wire"
@@ -17,13 +17,13 @@ import (
 )
 
 // Archive asks how the backups and restores of the cluster are. The error is ErrNoSuchReport where brokers know none.
-func Archive(ctx context.Context, a *Conn) (status backup.Status, err error) {
+func Archive(ctx context.Context, a *Conn) (status archivecall.Status, err error) {
 	err = askAnyBroker(ctx, a, admin.ArchiveRoute, &status)
 	return status, withoutArchive(a, err)
 }
 
 // CallArchive has any broker answer. What that says has failed is the error, too: an *objects.Error.
-func CallArchive(ctx context.Context, a *Conn, call backup.Call) (answer backup.Answer, _ error) {
+func CallArchive(ctx context.Context, a *Conn, call archivecall.Call) (answer archivecall.Answer, _ error) {
 	text, err := json.Marshal(call)
 	if err != nil {
 		return answer, fmt.Errorf("encode a call about the archive: %w", err)

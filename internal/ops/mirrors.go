@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/mirrored"
 	"holdfast/internal/protocol/wire"
@@ -19,13 +19,13 @@ import (
 )
 
 // Mirrors asks how far one link has come, or with no name all of them. The error is ErrNoSuchReport where brokers know no links.
-func Mirrors(ctx context.Context, a *Conn, name string) (all link.Links, err error) {
+func Mirrors(ctx context.Context, a *Conn, name string) (all mirrorcall.Links, err error) {
 	err = askAnyBroker(ctx, a, admin.MirrorsRoute+"?link="+url.QueryEscape(name), &all)
 	return all, withoutLinks(a, err)
 }
 
 // CallLink has any broker answer. What that says has failed is the error, too: a *source.Error.
-func CallLink(ctx context.Context, a *Conn, call link.Call) (answer link.Answer, _ error) {
+func CallLink(ctx context.Context, a *Conn, call mirrorcall.Call) (answer mirrorcall.Answer, _ error) {
 	text, err := json.Marshal(call)
 	if err != nil {
 		return answer, fmt.Errorf("encode a call about link %s: %w", call.Link, err)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/backups"
@@ -46,7 +46,7 @@ func mounting(t *testing.T, store *vfs.Mem, brokers int, settings ...string) vau
 func startVault(t *testing.T, brokers int, settings ...string) vault {
 	v := newVault(t, brokers, settings...)
 	v.begin()
-	v.call(backup.Call{Kind: backup.Init})
+	v.call(archivecall.Call{Kind: archivecall.Init})
 	return v
 }
 
@@ -67,12 +67,12 @@ func (v vault) topic(name string, partitions int32, settings ...string) {
 	sites{t: v.t, there: v.txnFlock}.topic(name, partitions, settings...)
 }
 
-func (v vault) try(call backup.Call) (backup.Answer, error) {
+func (v vault) try(call archivecall.Call) (archivecall.Answer, error) {
 	defer settle()
 	return ops.CallArchive(v.t.Context(), &ops.Conn{Client: v.admin}, call)
 }
 
-func (v vault) call(call backup.Call) backup.Answer {
+func (v vault) call(call archivecall.Call) archivecall.Answer {
 	v.t.Helper()
 	answer, err := v.try(call)
 	if err != nil {
@@ -81,7 +81,7 @@ func (v vault) call(call backup.Call) backup.Answer {
 	return answer
 }
 
-func (v vault) wantFailure(call backup.Call, cause objects.Cause, text string) {
+func (v vault) wantFailure(call archivecall.Call, cause objects.Cause, text string) {
 	v.t.Helper()
 	if _, err := v.try(call); objects.CauseOf(err) != cause || !strings.Contains(err.Error(), text) {
 		v.t.Fatalf("%s should fail as %s with %q: %s, %v", call.Kind, cause, text, objects.CauseOf(err), err)
@@ -89,7 +89,7 @@ func (v vault) wantFailure(call backup.Call, cause objects.Cause, text string) {
 }
 
 // state is empty while no broker answers.
-func (v vault) state() backup.Status {
+func (v vault) state() archivecall.Status {
 	status, _ := ops.Archive(v.t.Context(), &ops.Conn{Client: v.admin})
 	return status
 }
@@ -108,7 +108,7 @@ func (v vault) eventually(what string, done func() bool) {
 // anyPoint returns one that begins after now.
 func (v vault) anyPoint() catalog.Head {
 	v.t.Helper()
-	call, answer := backup.Call{Kind: backup.Point}, backup.Answer{}
+	call, answer := archivecall.Call{Kind: archivecall.Point}, archivecall.Answer{}
 	v.eventually("a point is made", func() bool {
 		answer, _ = v.try(call)
 		call.After = max(call.After, answer.After)
@@ -127,9 +127,9 @@ func (v vault) point() catalog.Head {
 }
 
 // beginRestore returns its number.
-func (v vault) beginRestore(call backup.Call) int64 {
+func (v vault) beginRestore(call archivecall.Call) int64 {
 	v.t.Helper()
-	call.Kind = backup.Restore
+	call.Kind = archivecall.Restore
 	plan := v.call(call).Plan
 	if len(plan.Obstacles) > 0 {
 		v.t.Fatal(plan.Obstacles)
@@ -137,11 +137,11 @@ func (v vault) beginRestore(call backup.Call) int64 {
 	return plan.Number
 }
 
-func (v vault) awaitRestore(number int64) (r backup.Restoration) {
+func (v vault) awaitRestore(number int64) (r archivecall.Restoration) {
 	v.t.Helper()
 	v.eventually("the restore ends", func() bool {
 		all := v.state().Restores
-		if i := slices.IndexFunc(all, func(x backup.Restoration) bool { return x.Number == number }); i >= 0 {
+		if i := slices.IndexFunc(all, func(x archivecall.Restoration) bool { return x.Number == number }); i >= 0 {
 			r = all[i]
 		}
 		return r.Number == number && !r.Running
@@ -149,8 +149,8 @@ func (v vault) awaitRestore(number int64) (r backup.Restoration) {
 	return r
 }
 
-func restoreAs(topic, as, point string) backup.Call {
-	return backup.Call{Kind: backup.Restore, Topics: []string{topic}, Restore: backup.Wish{As: as}, Choice: backup.Choice{Point: point}}
+func restoreAs(topic, as, point string) archivecall.Call {
+	return archivecall.Call{Kind: archivecall.Restore, Topics: []string{topic}, Restore: archivecall.Wish{As: as}, Choice: archivecall.Choice{Point: point}}
 }
 
 // wantRestored restores a topic under a new name, and compares the records of its first partition.
@@ -211,9 +211,9 @@ func (v vault) must(err error) {
 }
 
 // damage is what a verification of a point finds.
-func (v vault) damage(point string) (notes []backup.Note) {
+func (v vault) damage(point string) (notes []archivecall.Note) {
 	v.t.Helper()
-	for call := (backup.Call{Kind: backup.Verify, Choice: backup.Choice{Point: point}}); ; {
+	for call := (archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: point}}); ; {
 		x := v.call(call).Verified
 		if notes, call.Place = append(notes, x.Damaged...), x.Next; x.Done {
 			return notes

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/config"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/backups"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/objects"
@@ -46,9 +46,9 @@ func TestArchive_ANewClusterGetsRecordsGroupsAndUsers(t *testing.T) {
 		v.stopAll()
 
 		w := v.another(3)
-		w.wantFailure(backup.Call{Kind: backup.Init}, backup.Refused, "archive restore --all")
-		w.wantFailure(backup.Call{Kind: backup.Claim}, backup.Refused, "lacks 2 of the topics")
-		number := w.beginRestore(backup.Call{Restore: backup.Wish{All: true}})
+		w.wantFailure(archivecall.Call{Kind: archivecall.Init}, archivecall.Refused, "archive restore --all")
+		w.wantFailure(archivecall.Call{Kind: archivecall.Claim}, archivecall.Refused, "lacks 2 of the topics")
+		number := w.beginRestore(archivecall.Call{Restore: archivecall.Wish{All: true}})
 		w.boxes[1].kill(1)
 		w.startAll()
 		if r := w.awaitRestore(number); r.Phase != "restored" || r.Topics != 2 || r.Groups != 2 {
@@ -69,7 +69,7 @@ func TestArchive_ANewClusterGetsRecordsGroupsAndUsers(t *testing.T) {
 			t.Error("the topic has lost the default that it had")
 		}
 		w.produce(w.admin, "orders", 0, 15, 16)
-		w.call(backup.Call{Kind: backup.Claim})
+		w.call(archivecall.Call{Kind: archivecall.Claim})
 		w.wantRestored("orders", w.point().Point, w.records("orders"))
 	})
 }
@@ -93,8 +93,8 @@ func TestArchive_AnEarlierPointAndItsTime(t *testing.T) {
 			t.Fatalf("by time: %+v", plan)
 		}
 		call.Choice.Time = 1
-		v.wantFailure(call, backup.Refused, "no point was finished by")
-		v.wantFailure(restoreAs("odrers", "", ""), backup.Refused, "odrers")
+		v.wantFailure(call, archivecall.Refused, "no point was finished by")
+		v.wantFailure(restoreAs("odrers", "", ""), archivecall.Refused, "odrers")
 		v.wantRestored("orders", first.Point, want)
 		v.wantRestored("orders", "", v.records("orders"))
 	})
@@ -150,7 +150,7 @@ func TestArchive_AnOpenTransactionMakesAPointIncomplete(t *testing.T) {
 		if h.Incomplete != 1 {
 			t.Fatalf("%+v", h)
 		}
-		v.awaitTrouble(backup.Incomplete, backups.Warning)
+		v.awaitTrouble(archivecall.Incomplete, backups.Warning)
 		v.awaitTrouble(backups.Stale, backups.Problem)
 		call := restoreAs("orders", "part", h.Point)
 		if plan := v.call(call).Plan; len(plan.Obstacles) != 1 || len(plan.Topics[0].Incomplete) != 1 {
@@ -181,7 +181,7 @@ func TestArchive_ATrimDuringAPointUploadsFirst(t *testing.T) {
 			}
 			return 0
 		})
-		call := backup.Call{Kind: backup.Point}
+		call := archivecall.Call{Kind: archivecall.Point}
 		call.After = v.call(call).After
 		v.eventually("the point waits", func() bool { return v.state().Watch.Waiting == 1 })
 		v.mustTrim("orders", 6)
@@ -219,7 +219,7 @@ func TestArchive_AStoreThatFails(t *testing.T) {
 				}
 				v.awaitTrouble(cause, backups.Warning)
 				v.awaitTrouble(backups.Stale, backups.Problem)
-				v.wantFailure(backup.Call{Kind: backup.Check}, cause, "broker 1")
+				v.wantFailure(archivecall.Call{Kind: archivecall.Check}, cause, "broker 1")
 				v.stopAll()
 				v.startAll()
 				heal()
@@ -239,12 +239,12 @@ func TestArchive_InitNeedsOneStoreForAll(t *testing.T) {
 		v.must(v.store.MkdirAll("/own"))
 		v.boxes[1].extra = []config.Setting{setting("archive.url", "/own")}
 		v.begin()
-		v.wantFailure(backup.Call{Kind: backup.Init}, objects.NoStore, "cannot use the store")
+		v.wantFailure(archivecall.Call{Kind: archivecall.Init}, objects.NoStore, "cannot use the store")
 		v.awaitTrouble(backups.NotBegun, backups.Warning)
 		v.must(v.boxes[1].stop())
 		v.boxes[1].extra = nil
 		v.startAll()
-		if first := v.call(backup.Call{Kind: backup.Init}).Archive; v.call(backup.Call{Kind: backup.Init}).Archive != first {
+		if first := v.call(archivecall.Call{Kind: archivecall.Init}).Archive; v.call(archivecall.Call{Kind: archivecall.Init}).Archive != first {
 			t.Error("a second init has begun another archive")
 		}
 	})
@@ -275,7 +275,7 @@ func TestArchive_ADamagedChunk(t *testing.T) {
 				if again := v.call(restoreAs("orders", "copy", "")).Plan; !again.Resumed || again.Number != number {
 					t.Errorf("the same command again: %+v", again)
 				}
-				lacking := v.call(backup.Call{Kind: backup.Finish, Number: number}).Lacking
+				lacking := v.call(archivecall.Call{Kind: archivecall.Finish, Number: number}).Lacking
 				if r := v.awaitRestore(number); r.Phase != "cut-short" || len(lacking) != 1 || !slices.Equal(v.records("copy"), first) {
 					t.Fatalf("%+v lacks %v, and has %q", r, lacking, v.records("copy"))
 				}
@@ -324,7 +324,7 @@ func TestArchive_WhatHasExpiredLeavesTheStore(t *testing.T) {
 			"excluded")
 		v.must(errors.Join(deleted, altered))
 		v.point()
-		if plan := v.call(backup.Call{Kind: backup.Restore, Topics: []string{"purged"}, DryRun: true}).Plan; plan.Topics[0].Offsets != 3 {
+		if plan := v.call(archivecall.Call{Kind: archivecall.Restore, Topics: []string{"purged"}, DryRun: true}).Plan; plan.Topics[0].Offsets != 3 {
 			t.Fatalf("the last point that had it: %+v", plan)
 		}
 
@@ -409,16 +409,16 @@ func TestArchive_ACopyOfTheClusterDeletesNothing(t *testing.T) {
 				if got := w.state().Ownership; got != ownership {
 					t.Errorf("the copy is %s", got)
 				}
-				w.wantFailure(backup.Call{Kind: backup.Point}, backup.Refused, "archive claim")
+				w.wantFailure(archivecall.Call{Kind: archivecall.Point}, archivecall.Refused, "archive claim")
 				if ownership == "conflict" {
 					v.awaitTrouble(backups.NotOwner, backups.Problem)
-					v.wantFailure(restoreAs("orders", "copy", ""), backup.Refused, "--point")
-					v.call(backup.Call{Kind: backup.Claim})
+					v.wantFailure(restoreAs("orders", "copy", ""), archivecall.Refused, "--point")
+					v.call(archivecall.Call{Kind: archivecall.Claim})
 				}
 				v.wantRestored("orders", point.Point, want)
 				v.wantRestored("orders", v.point().Point, want)
 
-				w.call(backup.Call{Kind: backup.Claim, Force: true})
+				w.call(archivecall.Call{Kind: archivecall.Claim, Force: true})
 				v.eventually("the former owner stops", func() bool { return v.state().Ownership == "displaced" })
 			})
 		})
@@ -430,7 +430,7 @@ func TestArchive_AControllerThatHoldsNoPartition(t *testing.T) {
 		v := newVault(t, 2, config.ArchiveIntervalKey, "5000")
 		v.boxes[0].role, v.boxes[1].role = "controller", "broker"
 		v.begin()
-		v.call(backup.Call{Kind: backup.Init})
+		v.call(archivecall.Call{Kind: archivecall.Init})
 		v.topic("orders", 1)
 		v.produce(v.admin, "orders", 0, 0, 3)
 		v.seek("billing", "orders", 2)
@@ -523,7 +523,7 @@ func TestArchive_ABrokerOnACopyOfTheStore(t *testing.T) {
 		if h := v.anyPoint(); h.Incomplete != 1 {
 			t.Errorf("%+v", h)
 		}
-		v.wantFailure(backup.Call{Kind: backup.Check}, objects.NoStore, "another store")
+		v.wantFailure(archivecall.Call{Kind: archivecall.Check}, objects.NoStore, "another store")
 	})
 }
 
@@ -538,7 +538,7 @@ func TestArchive_TheLastCompletePointStays(t *testing.T) {
 		v.setForAll(config.ArchiveHistoryKey, "1000")
 		<-time.After(3 * time.Minute)
 		v.awaitTrouble(backups.Kept, backups.Warning)
-		if points := v.call(backup.Call{Kind: backup.List}).Points; len(points) < 3 || !points[0].IsComplete() || points[1].IsComplete() {
+		if points := v.call(archivecall.Call{Kind: archivecall.List}).Points; len(points) < 3 || !points[0].IsComplete() || points[1].IsComplete() {
 			t.Errorf("%+v", points)
 		}
 		p.mustEnd(kgo.TryCommit)
@@ -570,11 +570,11 @@ func TestArchive_AClaimIsNotFooledByANameOrAnUnsetHistory(t *testing.T) {
 
 		w := v.another(1)
 		w.topic("orders", 1)
-		w.wantFailure(backup.Call{Kind: backup.Claim}, backup.Refused, "lacks 1 of the topics")
+		w.wantFailure(archivecall.Call{Kind: archivecall.Claim}, archivecall.Refused, "lacks 1 of the topics")
 		w.awaitRestore(w.beginRestore(restoreAs("orders", "copy", "")))
 		w.setForAll(config.ArchiveHistoryKey, "1000")
-		w.wantFailure(backup.Call{Kind: backup.Claim}, backup.Refused, config.ArchiveHistoryKey+"=259200000")
+		w.wantFailure(archivecall.Call{Kind: archivecall.Claim}, archivecall.Refused, config.ArchiveHistoryKey+"=259200000")
 		w.setForAll(config.ArchiveHistoryKey, "259200000")
-		w.call(backup.Call{Kind: backup.Claim})
+		w.call(archivecall.Call{Kind: archivecall.Claim})
 	})
 }

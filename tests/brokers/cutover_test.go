@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/cutover"
@@ -58,7 +58,7 @@ func (s sites) wantRefused(p *cutover.PromotionPlan, cause source.Cause) {
 	s.t.Helper()
 	s.carryOut(planned, p)
 	if !slices.ContainsFunc(p.Obstacles, func(o cutover.Obstacle) bool { return o.Cause == cause }) ||
-		slices.ContainsFunc(s.status().Topics, func(t link.Topic) bool { return !t.IsCopying() }) {
+		slices.ContainsFunc(s.status().Topics, func(t mirrorcall.Topic) bool { return !t.IsCopying() }) {
 		s.t.Fatalf("want a refusal for %q, and no promoted topic: %v", cause, p.Obstacles)
 	}
 }
@@ -338,7 +338,7 @@ func TestCutover_SucceedsOnlyWhenTheLeadersTakeWrites(t *testing.T) {
 		s := startSites(t, 3, 1)
 		s.topic("orders", 1)
 		s.write("orders", 0, 10)
-		s.call(link.Call{Kind: link.Create, Topics: []string{"orders"}, Replicas: 1})
+		s.call(mirrorcall.Call{Kind: mirrorcall.Create, Topics: []string{"orders"}, Replicas: 1})
 		s.awaitEnd("orders", 10)
 		s.here.leader(s.here.admin, "orders", 0).kill(1)
 		<-time.After(10 * time.Second)
@@ -362,7 +362,7 @@ func TestCutover_APlannedChangeOfSiteLosesNothing(t *testing.T) {
 		s.topic("orders", 1)
 		s.write("orders", 0, 10)
 		s.there.seek("billing", "orders", 8)
-		s.call(link.Call{Kind: link.Stand, Pattern: ".*"})
+		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
 		s.awaitRounds()
 		s.wantRefused(s.plan(planned), source.NameTaken)
 		if m := s.moveGroup("billing"); m.Error == nil || m.Error.Cause != source.Refused {
@@ -394,8 +394,8 @@ func TestCutover_AFailOverRaisesOffsetsAlsoWhenItIsRepeated(t *testing.T) {
 		s.there.seek("slow", "orders", 2)
 		s.there.seek("quick", "orders", 8)
 		s.there.mustTrim("orders", 6)
-		s.call(link.Call{Kind: link.Stand, Pattern: ".*"})
-		s.await("orders", "follows the start", func(p link.Progress) bool { return p.Start == 6 })
+		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+		s.await("orders", "follows the start", func(p mirrorcall.Progress) bool { return p.Start == 6 })
 		s.there.stopAll()
 		mute, err := s.there.boxes[0].ground.Net.Listen(s.there.boxes[0].address())
 		if err != nil {
@@ -411,7 +411,7 @@ func TestCutover_AFailOverRaisesOffsetsAlsoWhenItIsRepeated(t *testing.T) {
 		if p := s.plan(forced); p.Window < 10*time.Second {
 			t.Errorf("the window is %s", p.Window)
 		}
-		if err := s.promote(link.Promotion{All: true, Force: true}); err != nil {
+		if err := s.promote(mirrorcall.Promotion{All: true, Force: true}); err != nil {
 			t.Fatal(err)
 		}
 		s.wantPosition("slow", "orders", 2)

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/ops/scan"
@@ -138,7 +138,7 @@ func TestMirror_ConsumersGetNoRunOfFillers(t *testing.T) {
 			t.Errorf("behind the last record, a group has the lag %d", groups[0].Lag)
 		}
 
-		if err := s.promote(link.Promotion{}); err != nil {
+		if err := s.promote(mirrorcall.Promotion{}); err != nil {
 			t.Fatal(err)
 		}
 		s.here.stopAll()
@@ -210,7 +210,7 @@ func TestMirror_LongFillers(t *testing.T) {
 		old := put(s.there, "a", "b")
 		s.mirror("orders")
 		s.awaitEnd("orders", 2)
-		if err := s.promote(link.Promotion{Force: true, Skip: skip}); err != nil {
+		if err := s.promote(mirrorcall.Promotion{Force: true, Skip: skip}); err != nil {
 			t.Fatal(err)
 		}
 		own := put(s.here, "a")
@@ -261,7 +261,7 @@ func TestMirror_LongFillers(t *testing.T) {
 		s.here.within(2*time.Minute, "retention passes the fillers", func() bool {
 			return at(admin.ListStartOffsets(t.Context(), "orders")) == skip+4
 		})
-		back.await("orders", "follows the start", func(p link.Progress) bool { return p.Start == skip+4 })
+		back.await("orders", "follows the start", func(p mirrorcall.Progress) bool { return p.Start == skip+4 })
 	})
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/config"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/cutover"
 )
 
@@ -111,7 +111,7 @@ func TestCutover_KeepsWhatTheSourceHasKeptForAGroup(t *testing.T) {
 		s.there.admin.PurgeTopicsFromClient("read")
 		s.write("read", 0, 2)
 		s.here.within(time.Minute, "its writes are named", func() bool {
-			return slices.Equal(s.status().Watch.Late, []link.Late{{Topic: "read", To: 2}})
+			return slices.Equal(s.status().Watch.Late, []mirrorcall.Late{{Topic: "read", To: 2}})
 		})
 	})
 }

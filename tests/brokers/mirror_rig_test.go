@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops"
 	"holdfast/internal/protocol/kafka"
@@ -62,13 +62,13 @@ func (s sites) topic(name string, partitions int32, settings ...string) {
 
 func (s sites) conn() *ops.Conn { return &ops.Conn{Client: s.here.admin} }
 
-func (s sites) try(call link.Call) (link.Answer, error) {
+func (s sites) try(call mirrorcall.Call) (mirrorcall.Answer, error) {
 	call.Link = linkName
 	defer settle()
 	return ops.CallLink(s.t.Context(), s.conn(), call)
 }
 
-func (s sites) call(call link.Call) link.Answer {
+func (s sites) call(call mirrorcall.Call) mirrorcall.Answer {
 	s.t.Helper()
 	answer, err := s.try(call)
 	if err != nil {
@@ -80,7 +80,7 @@ func (s sites) call(call link.Call) link.Answer {
 // mirror creates the mirrors of topics.
 func (s sites) mirror(topics ...string) {
 	s.t.Helper()
-	for _, r := range s.call(link.Call{Kind: link.Create, Topics: topics}).Results {
+	for _, r := range s.call(mirrorcall.Call{Kind: mirrorcall.Create, Topics: topics}).Results {
 		if r.Error != nil {
 			s.t.Fatalf("mirror %s: %v", r.Topic, r.Error)
 		}
@@ -88,24 +88,24 @@ func (s sites) mirror(topics ...string) {
 }
 
 // status is empty while no broker here answers.
-func (s sites) status() link.Status {
+func (s sites) status() mirrorcall.Status {
 	if all, err := ops.Mirrors(s.t.Context(), s.conn(), linkName); err == nil && len(all.Links) == 1 {
 		return all.Links[0]
 	}
-	return link.Status{}
+	return mirrorcall.Status{}
 }
 
-func (s sites) mirrorOf(topic string) link.Topic {
+func (s sites) mirrorOf(topic string) mirrorcall.Topic {
 	for _, t := range s.status().Topics {
 		if t.Name == topic {
 			return t
 		}
 	}
-	return link.Topic{}
+	return mirrorcall.Topic{}
 }
 
 // await waits until the first partition of a mirror is as wanted.
-func (s sites) await(topic, what string, is func(link.Progress) bool) (p link.Progress) {
+func (s sites) await(topic, what string, is func(mirrorcall.Progress) bool) (p mirrorcall.Progress) {
 	s.t.Helper()
 	for range 720 {
 		if list := s.mirrorOf(topic).Partitions; len(list) > 0 {
@@ -119,20 +119,20 @@ func (s sites) await(topic, what string, is func(link.Progress) bool) (p link.Pr
 	return p
 }
 
-func (s sites) awaitEnd(topic string, end kafka.Offset) link.Progress {
+func (s sites) awaitEnd(topic string, end kafka.Offset) mirrorcall.Progress {
 	s.t.Helper()
-	return s.await(topic, fmt.Sprint("ends at ", end), func(p link.Progress) bool { return p.State == link.Copying && p.End == end })
+	return s.await(topic, fmt.Sprint("ends at ", end), func(p mirrorcall.Progress) bool { return p.State == mirrorcall.Copying && p.End == end })
 }
 
-func (s sites) awaitTrouble(topic string, cause source.Cause) link.Progress {
+func (s sites) awaitTrouble(topic string, cause source.Cause) mirrorcall.Progress {
 	s.t.Helper()
-	return s.await(topic, "has the trouble "+string(cause), func(p link.Progress) bool {
+	return s.await(topic, "has the trouble "+string(cause), func(p mirrorcall.Progress) bool {
 		return p.Trouble != nil && p.Trouble.Cause == cause
 	})
 }
 
 // awaitRounds waits until a round of the standby has ended that begins after now.
-func (s sites) awaitRounds() link.Status {
+func (s sites) awaitRounds() mirrorcall.Status {
 	s.t.Helper()
 	began := time.Now()
 	s.here.within(2*time.Minute, "a round ends", func() bool {
@@ -143,15 +143,15 @@ func (s sites) awaitRounds() link.Status {
 }
 
 // promote gives the order alone, with the ends here, and without the checks of the command.
-func (s sites) promote(p link.Promotion) error {
+func (s sites) promote(p mirrorcall.Promotion) error {
 	for _, t := range s.status().Topics {
-		ends := link.Ends{ID: t.ID}
+		ends := mirrorcall.Ends{ID: t.ID}
 		for _, x := range t.Partitions {
 			ends.Ends = append(ends.Ends, x.Reached)
 		}
 		p.Topics = append(p.Topics, ends)
 	}
-	_, err := s.try(link.Call{Kind: link.Promote, Promotion: &p})
+	_, err := s.try(mirrorcall.Call{Kind: mirrorcall.Promote, Promotion: &p})
 	return err
 }
 

@@ -15,7 +15,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/protocol/kafka"
 )
@@ -45,7 +45,7 @@ func TestMirror_KeepsOffsetsThroughKillsOnBothSides(t *testing.T) {
 		}
 		p.open("late", "orders")
 		s.write("orders", 15, 16)
-		s.await("orders", "waits for the transaction", func(p link.Progress) bool { return p.Blocked > 0 })
+		s.await("orders", "waits for the transaction", func(p mirrorcall.Progress) bool { return p.Blocked > 0 })
 		p.mustEnd(kgo.TryCommit)
 		s.wantEqual("orders", 6+2*6+2)
 	})
@@ -121,7 +121,7 @@ func TestMirror_ASourceThatLosesRecords(t *testing.T) {
 					t.Errorf("%v, want it %s", trouble, want)
 				}
 				s.wantItStaysDiverged(copied)
-				if err := s.promote(link.Promotion{Force: true}); err != nil {
+				if err := s.promote(mirrorcall.Promotion{Force: true}); err != nil {
 					t.Fatal(err)
 				}
 				s.here.within(time.Minute, "all that only the source has is named", func() bool {
@@ -152,7 +152,7 @@ func (s sites) wantItStaysDiverged(copied []string) {
 	s.here.startAll()
 	<-time.After(30 * time.Second)
 	s.awaitTrouble("orders", source.Diverged)
-	if s.promote(link.Promotion{}) == nil {
+	if s.promote(mirrorcall.Promotion{}) == nil {
 		s.t.Error("it was promoted without force")
 	}
 	if got := s.here.records("orders"); !slices.Equal(got, copied) {
@@ -184,7 +184,7 @@ func TestMirror_KeepsItsLogWhenTheSourceIsGoneOrAnother(t *testing.T) {
 		b.ground = s.here.world.Host(b.host, 77)
 		s.there.startAll()
 		s.awaitTrouble("orders", source.OtherCluster)
-		if _, err := s.try(link.Call{Kind: link.Stand, Pattern: ".*"}); err == nil || source.ErrorOf(err).Cause != source.OtherCluster {
+		if _, err := s.try(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"}); err == nil || source.ErrorOf(err).Cause != source.OtherCluster {
 			t.Errorf("a standby of another cluster: %v", err)
 		}
 		wantValues(t, s.here.readAll("orders", 0, 3), numbers(0, 3))
@@ -205,7 +205,7 @@ func TestMirror_FollowsStartSettingsAndPartitions(t *testing.T) {
 		}
 		s.awaitEnd("orders", 5)
 		s.there.mustTrim("orders", 3)
-		s.await("orders", "starts at 3", func(p link.Progress) bool { return p.Start == 3 })
+		s.await("orders", "starts at 3", func(p mirrorcall.Progress) bool { return p.Start == 3 })
 
 		s.here.stopAll()
 		s.write("orders", 5, 10)
@@ -217,7 +217,7 @@ func TestMirror_FollowsStartSettingsAndPartitions(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.here.startAll()
-		s.await("orders", "has skipped 5 to 7", func(p link.Progress) bool { return p.Start == 8 && p.Skipped == 3 })
+		s.await("orders", "has skipped 5 to 7", func(p mirrorcall.Progress) bool { return p.Start == 8 && p.Skipped == 3 })
 		s.wantEqual("orders", 2)
 		s.here.within(time.Minute, "the mirror follows", func() bool {
 			m := s.mirrorOf("orders")
@@ -236,7 +236,7 @@ func TestMirror_HasNoRetentionOfItsOwn(t *testing.T) {
 		s.awaitEnd("orders", 3)
 		s.there.stopAll()
 		<-time.After(4 * time.Minute)
-		if err := s.promote(link.Promotion{Force: true, Skip: 1000}); err != nil {
+		if err := s.promote(mirrorcall.Promotion{Force: true, Skip: 1000}); err != nil {
 			t.Fatal(err)
 		}
 		<-time.After(4 * time.Minute)
@@ -259,11 +259,11 @@ func TestMirror_PromotionMovesGroupsAndNamesAForgottenProducer(t *testing.T) {
 		s.mirror("orders")
 		s.awaitEnd("orders", 10)
 		s.here.seek("moved", "orders", 9)
-		moved := s.call(link.Call{Kind: link.MoveGroups, Commits: s.call(link.Call{Kind: link.AskGroups}).Groups}).Moved
+		moved := s.call(mirrorcall.Call{Kind: mirrorcall.MoveGroups, Commits: s.call(mirrorcall.Call{Kind: mirrorcall.AskGroups}).Groups}).Moved
 		if s.here.position("billing", "orders") != 6 || s.here.position("moved", "orders") != 9 || len(moved[1].Higher) != 1 {
 			t.Errorf("the groups were moved as %+v", moved)
 		}
-		if err := s.promote(link.Promotion{}); err != nil {
+		if err := s.promote(mirrorcall.Promotion{}); err != nil {
 			t.Fatal(err)
 		}
 		s.here.producer("shop").commit("own", "orders")
@@ -271,9 +271,9 @@ func TestMirror_PromotionMovesGroupsAndNamesAForgottenProducer(t *testing.T) {
 		s.there.mustTrim("orders", 14)
 		s.here.within(time.Minute, "the late writes are named", func() bool {
 			w := s.status().Watch
-			return w != nil && slices.Equal(w.Late, []link.Late{{Topic: "orders", From: 10, To: 14}})
+			return w != nil && slices.Equal(w.Late, []mirrorcall.Late{{Topic: "orders", From: 10, To: 14}})
 		})
-		s.call(link.Call{Kind: link.Remove})
+		s.call(mirrorcall.Call{Kind: mirrorcall.Remove})
 		s.here.wantCommitted(append(numbers(0, 10), "own"), "orders")
 	})
 }
@@ -291,7 +291,7 @@ func TestMirror_KeepsToItsThrottle(t *testing.T) {
 			}
 		}
 		began := time.Now()
-		s.call(link.Call{Kind: link.Create, Topics: []string{"orders"}, Throttle: new(int64(20_000))})
+		s.call(mirrorcall.Call{Kind: mirrorcall.Create, Topics: []string{"orders"}, Throttle: new(int64(20_000))})
 		s.awaitEnd("orders", 40)
 		if took := time.Since(began); took < 18*time.Second || took > 24*time.Second { // by the bubble's clock
 			t.Errorf("400 kB at 20 kB/s took %v", took)
@@ -372,7 +372,7 @@ func TestMirror_NeedsAnAdministratorAndItsLevel(t *testing.T) {
 			s.there.begin()
 			s.here.begin()
 			s.topic("orders", 1)
-			if _, err := s.try(link.Call{Kind: link.Create, Topics: []string{"orders"}}); !strings.Contains(fmt.Sprint(err), want) {
+			if _, err := s.try(mirrorcall.Call{Kind: mirrorcall.Create, Topics: []string{"orders"}}); !strings.Contains(fmt.Sprint(err), want) {
 				t.Errorf("%v, want %q", err, want)
 			}
 		})
@@ -395,7 +395,7 @@ func TestMirror_ASilentSource(t *testing.T) {
 		}
 		<-time.After(time.Minute)
 		s.awaitTrouble("orders", source.Unreachable)
-		if _, err := s.try(link.Call{Kind: link.AskTopics}); err == nil || source.ErrorOf(err).Cause != source.Unreachable {
+		if _, err := s.try(mirrorcall.Call{Kind: mirrorcall.AskTopics}); err == nil || source.ErrorOf(err).Cause != source.Unreachable {
 			t.Errorf("a question: %v", err)
 		}
 		if err := mute.Close(); err != nil {

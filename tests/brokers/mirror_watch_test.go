@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/mirrored"
 )
 
@@ -46,7 +46,7 @@ func TestMirror_TroublesAreToldAndStopNoBroker(t *testing.T) {
 		s.topic("orders", 1)
 		s.topic("prices", 1, "cleanup.policy", "compact", "delete.retention.ms", "100000")
 		s.write("orders", 0, 3)
-		s.call(link.Call{Kind: link.Stand, Pattern: ".*"})
+		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
 		s.awaitRounds()
 		s.awaitTroubles()
 		s.wantMetrics(`partitions{link="old",state="copying"} 2`, `lag_offsets{link="old",topic="orders"} 0`, `left_out{link="old"} 0`,
@@ -54,7 +54,7 @@ func TestMirror_TroublesAreToldAndStopNoBroker(t *testing.T) {
 
 		p := s.there.producer("shop")
 		p.open("open", "orders")
-		s.await("orders", "waits for the transaction", func(p link.Progress) bool { return p.Blocked > 0 })
+		s.await("orders", "waits for the transaction", func(p mirrorcall.Progress) bool { return p.Blocked > 0 })
 		s.wantMetrics(`lag_offsets{link="old",topic="orders"} 1`)
 		p.mustEnd(true)
 
@@ -69,7 +69,7 @@ func TestMirror_TroublesAreToldAndStopNoBroker(t *testing.T) {
 		s.awaitRounds()
 		s.awaitTroubles("warning tombstones")
 
-		if err := s.promote(link.Promotion{All: true, Force: true}); err != nil {
+		if err := s.promote(mirrorcall.Promotion{All: true, Force: true}); err != nil {
 			t.Fatal(err)
 		}
 		s.awaitTroubles()

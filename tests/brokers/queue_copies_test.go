@@ -3,8 +3,8 @@ package brokers_test
 import (
 	"testing"
 
-	"holdfast/internal/copying/backup"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 )
 
@@ -24,7 +24,7 @@ func TestQueue_AStandbyHasTheStartOffset(t *testing.T) {
 		s := startSites(t, 1, 1)
 		s.topic("jobs", 1)
 		a := yardOf(s.there).workSome()
-		s.call(link.Call{Kind: link.Stand, Pattern: "jobs"})
+		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: "jobs"})
 		s.awaitRounds()
 		here := yardOf(s.here)
 		here.wantFigures("start 2, waiting 8")
@@ -32,7 +32,7 @@ func TestQueue_AStandbyHasTheStartOffset(t *testing.T) {
 		a.gets(1, "2-2x2")
 		a.accepts(2, 2)
 		s.awaitRounds()
-		if err := s.promote(link.Promotion{All: true, Force: true}); err != nil {
+		if err := s.promote(mirrorcall.Promotion{All: true, Force: true}); err != nil {
 			t.Fatal(err)
 		}
 		here.hire("b").gets(20, "5-9x1")
@@ -68,7 +68,7 @@ func TestQueue_IsRestoredWithItsStartOffset(t *testing.T) {
 		v.stopAll()
 
 		w := v.another(1)
-		if r := w.awaitRestore(w.beginRestore(backup.Call{Restore: backup.Wish{All: true}})); r.Groups != 1 {
+		if r := w.awaitRestore(w.beginRestore(archivecall.Call{Restore: archivecall.Wish{All: true}})); r.Groups != 1 {
 			t.Fatalf("%+v", r)
 		}
 		yardOf(w.txnFlock).setGroup("share.auto.offset.reset", "latest")

@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 )
 
@@ -26,7 +26,7 @@ func TestStandby_FollowsTopicsAndGroups(t *testing.T) {
 			s.write(name, 0, 10)
 			s.there.seek("billing", name, 8)
 		}
-		s.call(link.Call{Kind: link.Stand, Pattern: `shop\..*`})
+		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: `shop\..*`})
 		status := s.awaitRounds()
 		if listed := status.Watch.Listed; len(status.Topics) != 1 || status.Listed != 1 || listed[0].Cause != source.NameTaken {
 			t.Errorf("the standby is %+v, and lists %+v", status, listed)
@@ -42,7 +42,7 @@ func TestStandby_FollowsTopicsAndGroups(t *testing.T) {
 		s.wantPosition("billing", "shop.orders", 3)
 		s.wantEqual("shop.later", 2)
 
-		if err := s.promote(link.Promotion{All: true, Force: true}); err != nil {
+		if err := s.promote(mirrorcall.Promotion{All: true, Force: true}); err != nil {
 			t.Fatal(err)
 		}
 		s.there.seek("billing", "shop.orders", 9)
@@ -63,7 +63,7 @@ func TestStandby_NoGroupIsAheadOfItsResults(t *testing.T) {
 		s.topic("results", 1)
 		s.write("input", 0, 10)
 		s.there.seek("job", "input", 2)
-		s.call(link.Call{Kind: link.Stand, Pattern: ".*"})
+		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
 		s.awaitRounds()
 
 		other := s.there.producer("other", kgo.TransactionTimeout(10*time.Minute))
@@ -82,7 +82,7 @@ func TestStandby_NoGroupIsAheadOfItsResults(t *testing.T) {
 		other.mustEnd(kgo.TryAbort)
 		s.awaitRounds()
 		s.wantPosition("job", "input", 10)
-		s.await("input", "follows the purge", func(p link.Progress) bool { return p.Start == 10 })
+		s.await("input", "follows the purge", func(p mirrorcall.Progress) bool { return p.Start == 10 })
 		s.wantEqual("results", 8)
 	})
 }
@@ -92,7 +92,7 @@ func TestStandby_ListsAGroupThatReadsHere(t *testing.T) {
 		s := startSites(t, 1, 1)
 		s.topic("orders", 1)
 		s.write("orders", 0, 10)
-		s.call(link.Call{Kind: link.Stand, Pattern: ".*"})
+		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
 		s.awaitRounds()
 		c := s.here.client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
 		c.PollFetches(t.Context())

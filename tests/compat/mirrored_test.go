@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops"
 	"holdfast/tests/harness/rig"
 )
@@ -35,7 +35,7 @@ func startMirrorSite(t *testing.T) mirrorSite {
 // mirror creates the mirror of a topic, and waits until it has caught up.
 func (m mirrorSite) mirror(t *testing.T, topic string) {
 	t.Helper()
-	a, err := ops.CallLink(t.Context(), &ops.Conn{Client: m.here}, link.Call{Kind: link.Create, Link: "old", Topics: []string{topic}})
+	a, err := ops.CallLink(t.Context(), &ops.Conn{Client: m.here}, mirrorcall.Call{Kind: mirrorcall.Create, Link: "old", Topics: []string{topic}})
 	if err != nil || a.Results[0].Error != nil {
 		t.Fatalf("mirror %s: %v, %+v", topic, err, a.Results)
 	}

@@ -17,8 +17,8 @@ import (
 
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/cluster/verdict"
-	"holdfast/internal/copying/backup"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
@@ -70,9 +70,9 @@ func oneOfEverything() admin.View {
 		Queues:       func() admin.Queues { return admin.Queues{List: []admin.Queue{{}}} },
 		Moves:        &admin.Moves{},
 		Unread:       admin.Unread{Kept: []admin.GroupAmount{{}}, Missed: []admin.GroupAmount{{}}},
-		Links: []admin.Link{{Status: link.Status{Pattern: "orders", Watch: &link.Watch{}}, Names: map[kafka.TopicID]string{{}: "orders"},
-			Work: link.Work{Partitions: []link.Progress{{Trouble: &source.Error{}}}}}},
-		Archive:      &backup.Outline{Archive: "0123456789abcdef"},
+		Links: []admin.Link{{Status: mirrorcall.Status{Pattern: "orders", Watch: &mirrorcall.Watch{}}, Names: map[kafka.TopicID]string{{}: "orders"},
+			Work: mirrorcall.Work{Partitions: []mirrorcall.Progress{{Trouble: &source.Error{}}}}}},
+		Archive:      &archivecall.Outline{Archive: "0123456789abcdef"},
 		Risks:        func() risk.Report { return risk.Report{} },
 		Transactions: &verdict.Transactions{},
 		Losses:       func() admin.LossLedger { return admin.LossLedger{Entries: []admin.Incident{{Cause: "records-lost"}}} },

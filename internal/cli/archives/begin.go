@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/restore"
@@ -48,7 +48,7 @@ func initCommand(a *connect.App) *cobra.Command {
 }
 
 func (r *run) begin(ctx context.Context, c restore.Cluster, beside bool) error {
-	a, err := c.Call(ctx, backup.Call{Kind: backup.Init, Beside: beside, DryRun: r.dryRun})
+	a, err := c.Call(ctx, archivecall.Call{Kind: archivecall.Init, Beside: beside, DryRun: r.dryRun})
 	if err != nil {
 		return r.refused(a, err)
 	}
@@ -73,7 +73,7 @@ func (r *run) begin(ctx context.Context, c restore.Cluster, beside bool) error {
 }
 
 // refused shows what the members have said, before the error.
-func (r *run) refused(a backup.Answer, err error) error {
+func (r *run) refused(a archivecall.Answer, err error) error {
 	if len(a.Checks) == 0 {
 		return err
 	}
@@ -81,7 +81,7 @@ func (r *run) refused(a backup.Answer, err error) error {
 }
 
 func claimCommand(a *connect.App) *cobra.Command {
-	o, call := &run{App: a}, backup.Call{Kind: backup.Claim}
+	o, call := &run{App: a}, archivecall.Call{Kind: archivecall.Claim}
 	cmd := &cobra.Command{Use: "claim", Short: "Go on with the backups of an archive, in place of its owner", Long: claimLong,
 		Args: command.Words(0, 0), Example: "  holdfast archive claim --dry-run\n  holdfast archive claim"}
 	cmd.Flags().StringVar(&call.Choice.Archive, "archive", "", "the id of the archive, if the store has several")
@@ -90,7 +90,7 @@ func claimCommand(a *connect.App) *cobra.Command {
 	return o.asks(cmd, func(ctx context.Context, c restore.Cluster) error { return o.claim(ctx, c, call) })
 }
 
-func (r *run) claim(ctx context.Context, c restore.Cluster, call backup.Call) error {
+func (r *run) claim(ctx context.Context, c restore.Cluster, call archivecall.Call) error {
 	call.DryRun = true
 	plan, err := c.Call(ctx, call)
 	if err != nil {
@@ -111,7 +111,7 @@ func (r *run) claim(ctx context.Context, c restore.Cluster, call backup.Call) er
 	})
 }
 
-func (r *run) writeClaim(p *page, plan backup.Answer, wide bool) {
+func (r *run) writeClaim(p *page, plan archivecall.Answer, wide bool) {
 	writeChecks(p, plan.Checks)
 	shown := plan.Points
 	if !wide {
@@ -136,18 +136,18 @@ func checkCommand(a *connect.App) *cobra.Command {
 }
 
 func (r *run) check(ctx context.Context, c restore.Cluster) error {
-	a, err := c.Try(ctx, backup.Call{Kind: backup.Check})
+	a, err := c.Try(ctx, archivecall.Call{Kind: archivecall.Check})
 	if len(a.Checks) == 0 && err != nil {
 		return err
 	}
-	if slices.ContainsFunc(a.Checks, func(c backup.Checked) bool { return c.Error != nil }) {
+	if slices.ContainsFunc(a.Checks, func(c archivecall.Checked) bool { return c.Error != nil }) {
 		err = command.Exit(command.ExitBad)
 	}
 	return display.CmpOr(r.Show(a, func(p *page, _ bool) { writeChecks(p, a.Checks) }), err)
 }
 
 // writeChecks has each cure once.
-func writeChecks(p *page, checks []backup.Checked) {
+func writeChecks(p *page, checks []archivecall.Checked) {
 	writeCheckTable(p, checks)
 	var causes []objects.Cause
 	for _, c := range checks {
@@ -158,7 +158,7 @@ func writeChecks(p *page, checks []backup.Checked) {
 	}
 }
 
-func writeCheckTable(p *page, checks []backup.Checked) {
+func writeCheckTable(p *page, checks []archivecall.Checked) {
 	var rows [][]any
 	warned := map[string][]int32{}
 	for _, c := range checks {

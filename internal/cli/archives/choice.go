@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archive"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/position"
@@ -31,7 +31,7 @@ from that file or from the brokers' variables, such as HOLDFAST_ARCHIVE_S3_SECRE
 
 // choosing is the flags that say which point is meant.
 type choosing struct {
-	choice backup.Choice
+	choice archivecall.Choice
 	time   string
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/restore"
@@ -114,7 +114,7 @@ func count[N int | int64](n N, noun string) string {
 }
 
 // writeNotes has the first few, or all.
-func writeNotes(p *page, label string, notes []backup.Note, all bool) {
+func writeNotes(p *page, label string, notes []archivecall.Note, all bool) {
 	for i, n := range notes {
 		if !all && i == display.SomeShown {
 			p.Line("%s: %d more; -O wide lists them", label, len(notes)-i)

@@ -9,7 +9,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/restore"
 )
@@ -36,16 +36,16 @@ func finishCommand(a *connect.App) *cobra.Command {
 
 // finished is what the command prints as data.
 type finished struct {
-	Number  int64         `json:"number"`
-	Lacking []backup.Note `json:"lacking"`
+	Number  int64              `json:"number"`
+	Lacking []archivecall.Note `json:"lacking"`
 }
 
 func (r *run) finish(ctx context.Context, c restore.Cluster, number int64) error {
-	plan, err := c.Call(ctx, backup.Call{Kind: backup.Finish, Number: number, DryRun: true})
+	plan, err := c.Call(ctx, archivecall.Call{Kind: archivecall.Finish, Number: number, DryRun: true})
 	if err != nil {
 		return err
 	}
-	agreed, err := r.agree(finished{number, append([]backup.Note{}, plan.Lacking...)}, func(p *page, _ bool) {
+	agreed, err := r.agree(finished{number, append([]archivecall.Note{}, plan.Lacking...)}, func(p *page, _ bool) {
 		writeNotes(p, "missing", plan.Lacking, true)
 		if len(plan.Lacking) == 0 {
 			p.Line("Every partition is copied.")
@@ -54,11 +54,11 @@ func (r *run) finish(ctx context.Context, c restore.Cluster, number int64) error
 	if !agreed {
 		return err
 	}
-	a, err := c.Call(ctx, backup.Call{Kind: backup.Finish, Number: number})
+	a, err := c.Call(ctx, archivecall.Call{Kind: archivecall.Finish, Number: number})
 	if err != nil {
 		return err
 	}
-	return r.Show(finished{number, append([]backup.Note{}, a.Lacking...)}, func(p *page, _ bool) {
+	return r.Show(finished{number, append([]archivecall.Note{}, a.Lacking...)}, func(p *page, _ bool) {
 		p.Line("Restore %d has ended, and its topics are open for writes. `holdfast loss list` names what they lack.", number)
 	})
 }

@@ -7,7 +7,7 @@ import (
 
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/display"
@@ -19,7 +19,7 @@ import (
 // outcome is what archive restore prints as data.
 type outcome struct {
 	restore.Plan
-	Restore *backup.Restoration `json:"restore,omitzero"` // nil: it was not waited for
+	Restore *archivecall.Restoration `json:"restore,omitzero"` // nil: it was not waited for
 }
 
 // following is the wait for one restore, and what was seen last.
@@ -27,8 +27,8 @@ type following struct {
 	plan    restore.Plan
 	watcher restore.Watcher
 
-	outline backup.Outline
-	seen    backup.Restoration
+	outline archivecall.Outline
+	seen    archivecall.Restoration
 	stage   restore.Stage
 }
 
@@ -64,7 +64,7 @@ func (f *following) look(ctx context.Context, c restore.Cluster) (connect.Progre
 		progress.Figures += ", " + ops.TimeText(left) + " left"
 	}
 	for _, t := range restore.Troubles(f.seen) {
-		if t.Cause != backup.Waits || f.seen.Stopped >= ops.Patience { // each new partition waits a moment for its leader
+		if t.Cause != archivecall.Waits || f.seen.Stopped >= ops.Patience { // each new partition waits a moment for its leader
 			progress.Waits = fmt.Sprintf("%s. %s", t.Text, backups.Cure(t.Cause))
 			break
 		}

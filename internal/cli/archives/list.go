@@ -9,7 +9,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/display"
@@ -36,16 +36,16 @@ func listCommand(a *connect.App) *cobra.Command {
 }
 
 func (r *reading) listPoints(ctx context.Context, from restore.Source) error {
-	a, err := from.Call(ctx, backup.Call{Kind: backup.List, Choice: r.choice})
+	a, err := from.Call(ctx, archivecall.Call{Kind: archivecall.List, Choice: r.choice})
 	if err != nil {
 		return err
 	}
 	return r.Show(struct {
-		Archive  string           `json:"archive,omitzero"`
-		Conflict bool             `json:"conflict,omitzero"`
-		Points   []backup.Listed  `json:"points"`
-		Archives []catalog.Marker `json:"archives"`
-	}{a.Archive, a.Conflict, append([]backup.Listed{}, a.Points...), append([]catalog.Marker{}, a.Archives...)}, func(p *page, wide bool) {
+		Archive  string               `json:"archive,omitzero"`
+		Conflict bool                 `json:"conflict,omitzero"`
+		Points   []archivecall.Listed `json:"points"`
+		Archives []catalog.Marker     `json:"archives"`
+	}{a.Archive, a.Conflict, append([]archivecall.Listed{}, a.Points...), append([]catalog.Marker{}, a.Archives...)}, func(p *page, wide bool) {
 		if a.Archive != "" {
 			p.Line("Archive %s has %s.", a.Archive, count(len(a.Points), "restore point"))
 		}
@@ -57,7 +57,7 @@ func (r *reading) listPoints(ctx context.Context, from restore.Source) error {
 	})
 }
 
-func (r *run) writePoints(p *page, points []backup.Listed, withCluster bool) {
+func (r *run) writePoints(p *page, points []archivecall.Listed, withCluster bool) {
 	header := []any{"POINT", "BEGAN", "FINISHED", "AGE", "TOPICS", "SIZE", "STATE", "CLUSTER"}
 	if !withCluster {
 		header = header[:len(header)-1]
@@ -73,7 +73,7 @@ func (r *run) writePoints(p *page, points []backup.Listed, withCluster bool) {
 		rows = append(rows, row[:len(header)])
 	}
 	p.Grid(header, rows)
-	if i := slices.IndexFunc(points, func(x backup.Listed) bool { return x.Error != nil }); i >= 0 {
+	if i := slices.IndexFunc(points, func(x archivecall.Listed) bool { return x.Error != nil }); i >= 0 {
 		p.Line("warning: %s. %s", points[i].Error, backups.Cure(points[i].Error.Cause))
 	}
 }
@@ -88,7 +88,7 @@ func stateText(h catalog.Head) string {
 	return "incomplete: " + count(h.Incomplete, "partition")
 }
 
-func writeArchives(p *page, a backup.Answer) {
+func writeArchives(p *page, a archivecall.Answer) {
 	var rows [][]any
 	for _, m := range a.Archives {
 		if m.ID != a.Archive {

@@ -9,7 +9,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/display"
@@ -55,11 +55,11 @@ func (o *point) make(ctx context.Context, c restore.Cluster) error {
 		return connect.IfUnfinished(err, "The cluster goes on with the point. `holdfast archive status` shows what it waits for.")
 	}
 	result := struct {
-		Point      catalog.Head  `json:"point"`
-		Incomplete []backup.Note `json:"incomplete,omitzero"`
+		Point      catalog.Head       `json:"point"`
+		Incomplete []archivecall.Note `json:"incomplete,omitzero"`
 	}{Point: *o.made}
 	if o.made.Incomplete > 0 {
-		contents, err := restore.Show(ctx, c, backup.Choice{Point: o.made.Point}, nil)
+		contents, err := restore.Show(ctx, c, archivecall.Choice{Point: o.made.Point}, nil)
 		if err != nil {
 			return fmt.Errorf("point %s has %s; ask which: %w", o.made.Point, count(o.made.Incomplete, "incomplete partition"), err)
 		}
@@ -73,7 +73,7 @@ func (o *point) make(ctx context.Context, c restore.Cluster) error {
 }
 
 func (o *point) look(ctx context.Context, c restore.Cluster) (connect.Progress, error) {
-	a, err := c.Try(ctx, backup.Call{Kind: backup.Point, After: o.after})
+	a, err := c.Try(ctx, archivecall.Call{Kind: archivecall.Point, After: o.after})
 	if err != nil {
 		return connect.Progress{}, err
 	}
@@ -88,7 +88,7 @@ func (o *point) look(ctx context.Context, c restore.Cluster) (connect.Progress, 
 }
 
 // makingOf is what the next point waits for.
-func makingOf(s backup.Status) connect.Progress {
+func makingOf(s archivecall.Status) connect.Progress {
 	progress, backlog := connect.Progress{Waits: "the point is being made"}, int64(0)
 	for _, w := range s.Brokers {
 		if backlog += w.Backlog; w.Trouble != nil {
@@ -109,7 +109,7 @@ func makingOf(s backup.Status) connect.Progress {
 	return progress
 }
 
-func writeMade(p *page, h catalog.Head, incomplete []backup.Note, wide bool) {
+func writeMade(p *page, h catalog.Head, incomplete []archivecall.Note, wide bool) {
 	what := fmt.Sprintf("%s, %s, %s", count(h.Topics, "topic"), count(h.Groups, "group"), display.BytesText(h.Bytes))
 	if h.IsComplete() {
 		p.Line("Point %s is complete: %s.", h.Point, what)
@@ -118,5 +118,5 @@ func writeMade(p *page, h catalog.Head, incomplete []backup.Note, wide bool) {
 	p.Line("Point %s is stored, but not complete: %s.", h.Point, what)
 	writeNotes(p, "incomplete", incomplete, wide)
 	writeSilent(p, h)
-	p.Line("%s", backups.Cure(backup.Incomplete))
+	p.Line("%s", backups.Cure(archivecall.Incomplete))
 }

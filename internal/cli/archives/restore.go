@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -179,7 +179,7 @@ func refusal(plan restore.Plan) error {
 func (o *restoring) writePlan(p *page, plan restore.Plan, wide bool) {
 	p.Line("From point %s in archive %s:", o.pointText(plan.Point), plan.Archive)
 	var rows [][]any
-	var incomplete []backup.Note
+	var incomplete []archivecall.Note
 	for _, t := range plan.Topics {
 		rows = append(rows, []any{t.Name, t.As, fmt.Sprint(t.Partitions), fmt.Sprint(t.Replicas), fmt.Sprint(t.Offsets),
 			display.BytesText(t.Bytes)})
@@ -214,7 +214,7 @@ func (o *restoring) writePlan(p *page, plan restore.Plan, wide bool) {
 	}
 }
 
-func writeSettings(p *page, topics []backup.Planned) {
+func writeSettings(p *page, topics []archivecall.Planned) {
 	var rows [][]any
 	for _, t := range topics {
 		for _, key := range slices.Sorted(maps.Keys(t.Settings)) {

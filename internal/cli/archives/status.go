@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/display"
@@ -45,7 +45,7 @@ func (r *run) status(ctx context.Context, _ *kadm.Client) error {
 	}
 	troubles := append([]backups.Trouble{}, backups.Troubles(s)...)
 	err = r.Show(struct {
-		backup.Status
+		archivecall.Status
 		Troubles []backups.Trouble `json:"troubles"`
 	}{s, troubles}, func(p *page, wide bool) {
 		r.writeBackup(p, s, wide)
@@ -70,7 +70,7 @@ func writeTrouble(p *page, t backups.Trouble) {
 	}
 }
 
-func (r *run) writeBackup(p *page, s backup.Status, wide bool) {
+func (r *run) writeBackup(p *page, s archivecall.Status, wide bool) {
 	switch {
 	case s.Archive == "" && s.URL == "":
 		p.Line("%s makes no backups. Set %s on every broker, then run `holdfast archive init`.", r.Target, config.ArchiveURLKey)
@@ -101,13 +101,13 @@ func (r *run) writeBackup(p *page, s backup.Status, wide bool) {
 }
 
 func ageText(age time.Duration) string {
-	if age == backup.Never {
+	if age == archivecall.Never {
 		return "none yet"
 	}
 	return spanText(age) + " ago"
 }
 
-func writeWork(p *page, brokers []backup.Work) {
+func writeWork(p *page, brokers []archivecall.Work) {
 	var rows [][]any
 	for _, w := range brokers {
 		row := []any{fmt.Sprint(w.Broker), "ok", display.BytesText(w.Backlog), display.BytesText(w.Uploaded)}
@@ -122,7 +122,7 @@ func writeWork(p *page, brokers []backup.Work) {
 	p.Grid([]any{"BROKER", "STORE", "TO UPLOAD", "UPLOADED"}, rows)
 }
 
-func (r *run) writeRestores(p *page, all []backup.Restoration, wide bool) {
+func (r *run) writeRestores(p *page, all []archivecall.Restoration, wide bool) {
 	var rows [][]any
 	for _, x := range all {
 		topics, progress := count(x.Topics, "topic"), fmt.Sprintf("ended %s ago", r.ago(x.Ended))
@@ -142,12 +142,12 @@ func (r *run) writeRestores(p *page, all []backup.Restoration, wide bool) {
 	}
 }
 
-func copiedText(x backup.Restoration) string {
+func copiedText(x archivecall.Restoration) string {
 	return fmt.Sprintf("%d of %s, %s at %s/s", x.Copied, count(x.Partitions, "partition"), display.BytesText(x.Bytes),
 		display.BytesText(x.Rate))
 }
 
-func writeRestoreNotes(p *page, x backup.Restoration) {
+func writeRestoreNotes(p *page, x archivecall.Restoration) {
 	for _, text := range x.Notes {
 		p.Line("note on restore %d: %s", x.Number, text)
 	}

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/config"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
@@ -54,12 +54,12 @@ func statusCommand(a *connect.App) *cobra.Command {
 	return cmd
 }
 
-func askStatus(ctx context.Context, a *connect.App, name string) (link.Links, error) {
+func askStatus(ctx context.Context, a *connect.App, name string) (mirrorcall.Links, error) {
 	if name == "" {
 		return ops.Mirrors(ctx, a.Conn, "")
 	}
 	one, err := cutover.Link{Conn: a.Conn, Name: name}.Status(ctx)
-	return link.Links{Links: []link.Status{one}}, err
+	return mirrorcall.Links{Links: []mirrorcall.Status{one}}, err
 }
 
 func showStatus(ctx context.Context, a *connect.App, name string) error {
@@ -104,7 +104,7 @@ func writeLink(p *page, l mirrored.Link, asked time.Time) {
 	if l.Pattern != "" {
 		p.Line("Standby of %s. Loss window: %s", cutover.Quoted(l.Pattern), windowText(l.Window))
 	}
-	if l.Pattern != "" && l.Window != link.Never {
+	if l.Pattern != "" && l.Window != mirrorcall.Never {
 		p.Line("It has everything up to %s, unless a line below says otherwise.", asked.Add(-l.Window).UTC().Format(time.RFC3339))
 	}
 	var rows, late [][]any
@@ -170,13 +170,13 @@ func lagText(t mirrored.Totals) string {
 }
 
 func windowText(window time.Duration) string {
-	if window == link.Never {
+	if window == mirrorcall.Never {
 		return "not known until the first copy is complete"
 	}
 	return (window + time.Second - 1).Truncate(time.Second).String() // never less than it is
 }
 
-func writePartitions(p *page, s link.Status) {
+func writePartitions(p *page, s mirrorcall.Status) {
 	var rows [][]any
 	for _, t := range s.Topics {
 		for _, x := range t.Partitions {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -16,7 +16,7 @@ import (
 )
 
 // archiveOutline is zero where the cluster does not tell: it is older, is not Holdfast, or this login may not describe it.
-func (a *App) archiveOutline(ctx context.Context) backup.Outline {
+func (a *App) archiveOutline(ctx context.Context) archivecall.Outline {
 	ctx, cancel := context.WithTimeout(ctx, ops.SilenceMax)
 	defer cancel()
 	s, _ := ops.Archive(ctx, a.Conn)
@@ -31,9 +31,9 @@ func (a *App) backupOf(ctx context.Context, t kadm.TopicDetail, partition int32)
 		return ""
 	}
 	restore := commandHere(a, "archive restore").With("--topic", t.Topic, "--as", t.Topic+"-restored")
-	answer, err := ops.CallArchive(ctx, a.Conn, backup.Call{Kind: backup.Show, Topics: []string{t.Topic}})
+	answer, err := ops.CallArchive(ctx, a.Conn, archivecall.Call{Kind: archivecall.Show, Topics: []string{t.Topic}})
 	switch {
-	case answer.Error != nil && answer.Error.Cause == backup.Refused:
+	case answer.Error != nil && answer.Error.Cause == archivecall.Refused:
 		return "The archive: " + display.Clean(answer.Error.Text) + "."
 	case err != nil || answer.Point == nil || len(answer.Topics) != 1:
 		return fmt.Sprintf("The archive may have these records: `%s` shows what it has.", restore.With("--dry-run"))

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"holdfast/internal/console"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/backups"
 	"holdfast/internal/serving/admin"
 )
@@ -14,15 +14,15 @@ import (
 const backupsEvery = 5 * time.Second
 
 type backupsPage struct {
-	report[backup.Status]
+	report[archivecall.Status]
 	Troubles []backups.Trouble
 	Backlog  int64
-	Restores []backup.Restoration // the newest first
-	Here     string               // the flag that leads a command to this cluster
+	Restores []archivecall.Restoration // the newest first
+	Here     string                    // the flag that leads a command to this cluster
 }
 
 func showBackups(r *console.Request) error {
-	got, err := reportOf[backup.Status](r, admin.ArchiveRoute, backupsEvery)
+	got, err := reportOf[archivecall.Status](r, admin.ArchiveRoute, backupsEvery)
 	if err != nil {
 		return err
 	}

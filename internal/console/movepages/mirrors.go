@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"holdfast/internal/console"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/mirrored"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/serving/admin"
@@ -17,7 +17,7 @@ import (
 const mirrorsEvery = 5 * time.Second
 
 type mirrorsPage struct {
-	report[link.Links]
+	report[mirrorcall.Links]
 	Links  []mirrored.Link
 	Topics []mirror
 	Pager  console.Pager
@@ -48,7 +48,7 @@ type mirror struct {
 }
 
 func showMirrors(r *console.Request) error {
-	got, err := reportOf[link.Links](r, admin.MirrorsRoute, mirrorsEvery)
+	got, err := reportOf[mirrorcall.Links](r, admin.MirrorsRoute, mirrorsEvery)
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"holdfast/internal/console"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/mirrored"
 	"holdfast/internal/serving/admin"
 )
@@ -24,7 +24,7 @@ type linkLine struct {
 // linksNow is empty while they are not known: the verdict says why.
 func linksNow(r *console.Request) []linkLine {
 	lines, err := console.CachedIfReady(r, "", linksEvery, func(ctx context.Context) (lines []linkLine, _ error) {
-		all, err := console.Planned[link.Links](ctx, r, admin.MirrorsRoute)
+		all, err := console.Planned[mirrorcall.Links](ctx, r, admin.MirrorsRoute)
 		for _, l := range mirrored.All(all) {
 			lines = append(lines, linkLine{l.Name, l.State, l.Pattern != "", l.Window})
 		}

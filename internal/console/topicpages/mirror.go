@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"holdfast/internal/console"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/serving/admin"
 )
 
@@ -16,7 +16,7 @@ const linksKeptFor = 10 * time.Second
 // It needs the right to describe the cluster.
 func linkOf(r *console.Request, t topic) string {
 	links, _ := console.CachedIfReady(r, "links", linksKeptFor, func(ctx context.Context) (map[string]string, error) {
-		all, err := console.Planned[link.Links](ctx, r, admin.MirrorsRoute)
+		all, err := console.Planned[mirrorcall.Links](ctx, r, admin.MirrorsRoute)
 		links := map[string]string{}
 		for _, l := range all.Links {
 			for _, t := range l.Topics {

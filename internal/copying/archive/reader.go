@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/storage/objects"
@@ -38,25 +38,27 @@ type Chosen struct {
 	*catalog.Point
 }
 
-func refuse(format string, args ...any) error { return objects.Errorf(backup.Refused, format, args...) }
+func refuse(format string, args ...any) error {
+	return objects.Errorf(archivecall.Refused, format, args...)
+}
 
 // Answer answers List, Show and Verify. own is the archive that is meant unless the call names one; empty: the only one.
-func (r *Reader) Answer(ctx context.Context, call backup.Call, own string) (a backup.Answer) {
+func (r *Reader) Answer(ctx context.Context, call archivecall.Call, own string) (a archivecall.Answer) {
 	var err error
-	if call.Kind == backup.List {
+	if call.Kind == archivecall.List {
 		a, err = r.list(ctx, call.Choice.Archive, own)
 		a.Error = objects.ErrorOf(err)
 		return a
 	}
-	if call.Kind == backup.Verify && call.Place == (backup.Place{}) { // the point itself is verified, too
+	if call.Kind == archivecall.Verify && call.Place == (archivecall.Place{}) { // the point itself is verified, too
 		r.last.Store(nil)
 	}
 	c, err := r.Choose(ctx, call.Choice, own, call.Topics)
 	if err != nil {
-		return backup.Answer{Error: objects.ErrorOf(err)}
+		return archivecall.Answer{Error: objects.ErrorOf(err)}
 	}
 	a.Archive, a.Point = c.Archive.ID, &c.Head
-	if call.Kind == backup.Verify {
+	if call.Kind == archivecall.Verify {
 		a.Verified, err = c.Verify(ctx, r.Clock, call.Topics, call.Place)
 	} else {
 		a.Topics, a.Groups = c.Named(call.Topics), c.Body.Groups
@@ -102,7 +104,7 @@ func Describe(all []catalog.Marker) string {
 
 func timeText(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
 
-func (r *Reader) list(ctx context.Context, named, own string) (answer backup.Answer, err error) {
+func (r *Reader) list(ctx context.Context, named, own string) (answer archivecall.Answer, err error) {
 	if answer.Archives, err = All(ctx, r.Store); err != nil || named+own == "" && len(answer.Archives) != 1 {
 		return answer, err
 	}
@@ -115,24 +117,24 @@ func (r *Reader) list(ctx context.Context, named, own string) (answer backup.Ans
 		return answer, err
 	}
 	ids := roll.Points[max(0, len(roll.Points)-ListedMax):]
-	listed := make([]backup.Listed, len(ids))
+	listed := make([]archivecall.Listed, len(ids))
 	err = each(len(ids), func(i int) error {
 		h, err := a.Head(ctx, ids[i])
 		if listed[i].Head = h; IsDamage(err) {
-			listed[i], err = backup.Listed{Head: catalog.Head{Point: ids[i].String()}, Error: objects.ErrorOf(err)}, nil
+			listed[i], err = archivecall.Listed{Head: catalog.Head{Point: ids[i].String()}, Error: objects.ErrorOf(err)}, nil
 		}
 		return err
 	})
 	if err != nil {
 		return answer, err
 	}
-	hasExpired := func(l backup.Listed) bool { return l.Error != nil && l.Error.Cause == objects.Missing }
+	hasExpired := func(l archivecall.Listed) bool { return l.Error != nil && l.Error.Cause == objects.Missing }
 	answer.Archive, answer.Conflict, answer.Points = a.ID, roll.HasConflict(), slices.DeleteFunc(listed, hasExpired)
 	return answer, nil
 }
 
 // Choose reads the point that is meant. Unless that is named, it is the newest that has the topics.
-func (r *Reader) Choose(ctx context.Context, choice backup.Choice, own string, topics []string) (*Chosen, error) {
+func (r *Reader) Choose(ctx context.Context, choice archivecall.Choice, own string, topics []string) (*Chosen, error) {
 	a, err := r.Archive(ctx, choice.Archive, own)
 	if err != nil {
 		return nil, err
@@ -182,7 +184,7 @@ func (r *Reader) Read(ctx context.Context, a Archive, id meta.PointID) (*Chosen,
 }
 
 // candidates are the points that a choice allows, the oldest first. There is at least one.
-func candidates(ctx context.Context, a Archive, choice backup.Choice) ([]meta.PointID, error) {
+func candidates(ctx context.Context, a Archive, choice archivecall.Choice) ([]meta.PointID, error) {
 	roll, err := a.Roll(ctx)
 	id, _ := catalog.ParsePointID(choice.Point)
 	switch {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -18,14 +18,14 @@ const (
 )
 
 // Verify reads the topics of these names, or all, from a place on and for a while. Damage is no error, and a failing store is.
-func (c *Chosen) Verify(ctx context.Context, now clock.Clock, names []string, at backup.Place) (v backup.Verified, _ error) {
+func (c *Chosen) Verify(ctx context.Context, now clock.Clock, names []string, at archivecall.Place) (v archivecall.Verified, _ error) {
 	topics, began := c.Named(names), now.Now()
 	at.Topic, at.Partition = max(at.Topic, 0), max(at.Partition, 0)
 	var cursor *Cursor
-	for at.Topic < len(topics) && now.Since(began) < verifyFor && len(v.Damaged) < backup.NotesMax {
+	for at.Topic < len(topics) && now.Since(began) < verifyFor && len(v.Damaged) < archivecall.NotesMax {
 		t := &topics[at.Topic]
 		if t.Excluded || int(at.Partition) >= len(t.Partitions) {
-			at = backup.Place{Topic: at.Topic + 1}
+			at = archivecall.Place{Topic: at.Topic + 1}
 			continue
 		}
 		if cursor == nil {
@@ -34,9 +34,9 @@ func (c *Chosen) Verify(ctx context.Context, now clock.Clock, names []string, at
 		end, err := verifyNext(ctx, cursor, at.Offset, &v)
 		switch {
 		case IsDamage(err):
-			v.Damaged = append(v.Damaged, backup.Note{Topic: t.Name, Partition: at.Partition, Error: *objects.ErrorOf(err)})
+			v.Damaged = append(v.Damaged, archivecall.Note{Topic: t.Name, Partition: at.Partition, Error: *objects.ErrorOf(err)})
 			p := t.Partitions[at.Partition]
-			v.Spoiled = append(v.Spoiled, backup.Spoiled{ID: kafka.TopicIDPartition{TopicID: kafka.TopicID(t.ID), Partition: at.Partition},
+			v.Spoiled = append(v.Spoiled, archivecall.Spoiled{ID: kafka.TopicIDPartition{TopicID: kafka.TopicID(t.ID), Partition: at.Partition},
 				Version: p.Version, Offset: max(at.Offset, p.From)})
 		case err != nil:
 			return v, err
@@ -44,14 +44,14 @@ func (c *Chosen) Verify(ctx context.Context, now clock.Clock, names []string, at
 			at.Offset = end
 			continue
 		}
-		at, cursor = backup.Place{Topic: at.Topic, Partition: at.Partition + 1}, nil
+		at, cursor = archivecall.Place{Topic: at.Topic, Partition: at.Partition + 1}, nil
 		v.Partitions++
 	}
 	v.Next, v.Done = at, at.Topic >= len(topics)
 	return v, nil
 }
 
-func verifyNext(ctx context.Context, cursor *Cursor, from kafka.Offset, v *backup.Verified) (end kafka.Offset, _ error) {
+func verifyNext(ctx context.Context, cursor *Cursor, from kafka.Offset, v *archivecall.Verified) (end kafka.Offset, _ error) {
 	if from = max(from, cursor.part.From); from >= cursor.part.To {
 		return from, nil
 	}
@@ -61,11 +61,11 @@ func verifyNext(ctx context.Context, cursor *Cursor, from kafka.Offset, v *backu
 }
 
 // Incomplete lists the first such partitions of a topic.
-func Incomplete(t *catalog.Topic) (notes []backup.Note) {
+func Incomplete(t *catalog.Topic) (notes []archivecall.Note) {
 	for i, p := range t.Partitions {
-		if p.Lacks != "" && !t.Excluded && len(notes) < backup.NotesMax {
-			notes = append(notes, backup.Note{Topic: t.Name, Partition: kafka.PartitionIndex(i),
-				Error: objects.Error{Cause: backup.Incomplete, Text: p.Lacks}})
+		if p.Lacks != "" && !t.Excluded && len(notes) < archivecall.NotesMax {
+			notes = append(notes, archivecall.Note{Topic: t.Name, Partition: kafka.PartitionIndex(i),
+				Error: objects.Error{Cause: archivecall.Incomplete, Text: p.Lacks}})
 		}
 	}
 	return notes

@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/peer"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/copying/mirror"
 	"holdfast/internal/protocol/kafka"
@@ -21,27 +21,27 @@ import (
 const answerLimit = 2*askLimit + askLimit/2
 
 // Answer answers a call whose sender has the right to it. submit gives commands in the sender's name.
-func (s *Service) Answer(ctx context.Context, call backup.Call, submit mirror.Submit) (a backup.Answer) {
+func (s *Service) Answer(ctx context.Context, call archivecall.Call, submit mirror.Submit) (a archivecall.Answer) {
 	ctx, cancel := s.within(ctx, answerLimit)
 	defer cancel()
 	var err error
 	switch call.Kind {
-	case backup.List, backup.Show, backup.Verify:
+	case archivecall.List, archivecall.Show, archivecall.Verify:
 		return s.read(ctx, call)
-	case backup.Init:
+	case archivecall.Init:
 		a, err = s.begin(ctx, call, submit)
-	case backup.Claim:
+	case archivecall.Claim:
 		a, err = s.claim(ctx, call, submit)
-	case backup.Check:
+	case archivecall.Check:
 		image := s.o.Quorum.Image()
 		a.Archive = ownID(image)
 		a.Checks, err = s.check(ctx, image, a.Archive)
-	case backup.Point:
-		call.Kind = backup.PointHere
+	case archivecall.Point:
+		call.Kind = archivecall.PointHere
 		return s.call(ctx, s.o.Quorum.Describe().Leader, call)
-	case backup.Restore:
+	case archivecall.Restore:
 		a.Plan, err = s.o.Restorer.Begin(ctx, call, submit)
-	case backup.Finish:
+	case archivecall.Finish:
 		a.Lacking, err = s.o.Restorer.Finish(ctx, call, submit)
 	default:
 		a, err = s.answerBroker(ctx, call)
@@ -50,22 +50,22 @@ func (s *Service) Answer(ctx context.Context, call backup.Call, submit mirror.Su
 	return a
 }
 
-func (s *Service) answerBroker(ctx context.Context, call backup.Call) (a backup.Answer, err error) {
+func (s *Service) answerBroker(ctx context.Context, call archivecall.Call) (a archivecall.Answer, err error) {
 	switch call.Kind {
-	case backup.TellWork:
+	case archivecall.TellWork:
 		a.Work = s.Work()
-	case backup.TellWatch:
+	case archivecall.TellWatch:
 		a.Watch, err = s.watch()
-	case backup.TellMarks:
+	case archivecall.TellMarks:
 		a.Marks, err = s.marks(ctx, call)
-	case backup.TellGroups:
+	case archivecall.TellGroups:
 		a.Groups, err = s.groupsHere(ctx, kafka.PartitionIndex(call.Number))
-	case backup.Reach:
+	case archivecall.Reach:
 		s.uploader.noteMaking(call.Number)
 		s.uploader.want(call.Wants)
-	case backup.CheckHere:
-		a.Checks = []backup.Checked{s.checkHere(ctx, call.Choice.Archive, call.Witness)}
-	case backup.PointHere:
+	case archivecall.CheckHere:
+		a.Checks = []archivecall.Checked{s.checkHere(ctx, call.Choice.Archive, call.Witness)}
+	case archivecall.PointHere:
 		a, err = s.askPoint(call.After)
 	default:
 		err = fmt.Errorf("broker %d does not know the call %.40q, because it runs an older version", s.o.Self, call.Kind)
@@ -75,10 +75,10 @@ func (s *Service) answerBroker(ctx context.Context, call backup.Call) (a backup.
 
 // read has the partitions uploaded anew in which a verification of the cluster's own archive finds damage. Later points have the
 // same chunks.
-func (s *Service) read(ctx context.Context, call backup.Call) backup.Answer {
+func (s *Service) read(ctx context.Context, call archivecall.Call) archivecall.Answer {
 	r, err := s.o.Stores.Reader(call.Choice.Store)
 	if err != nil {
-		return backup.Answer{Error: objects.ErrorOf(err)}
+		return archivecall.Answer{Error: objects.ErrorOf(err)}
 	}
 	image, own := s.o.Quorum.Image(), ""
 	if call.Choice.Store == "" {
@@ -97,7 +97,7 @@ func (s *Service) read(ctx context.Context, call backup.Call) backup.Answer {
 	return a
 }
 
-func (s *Service) askPoint(after kafka.Timestamp) (a backup.Answer, _ error) {
+func (s *Service) askPoint(after kafka.Timestamp) (a archivecall.Answer, _ error) {
 	switch of := s.o.Quorum.Image().Archive(); {
 	case of == nil && slices.Contains(s.o.Stores.Config.Archive.Stores(), ""):
 		return a, refuse("the cluster has no archive; `holdfast archive init` begins one, and `holdfast archive claim` goes on with " +
@@ -117,11 +117,11 @@ func (s *Service) askPoint(after kafka.Timestamp) (a backup.Answer, _ error) {
 }
 
 func (s *Service) notController() error {
-	return objects.Errorf(backup.Waits, "broker %d is no longer the active controller", s.o.Self)
+	return objects.Errorf(archivecall.Waits, "broker %d is no longer the active controller", s.o.Self)
 }
 
 // marks are made by metadata that is no older than the controller's.
-func (s *Service) marks(ctx context.Context, call backup.Call) (marks []backup.Mark, _ error) {
+func (s *Service) marks(ctx context.Context, call archivecall.Call) (marks []archivecall.Mark, _ error) {
 	s.uploader.noteMaking(call.Number) // first: a trim from now on uploads what it deletes
 	ctx, cancel := s.within(ctx, startsWait/2)
 	defer cancel()
@@ -136,26 +136,26 @@ func (s *Service) marks(ctx context.Context, call backup.Call) (marks []backup.M
 			mark.Version = x.manifest.Version
 		}
 		if leads {
-			marks = append(marks, backup.Mark{ID: idOf(state), Mark: mark})
+			marks = append(marks, archivecall.Mark{ID: idOf(state), Mark: mark})
 		}
 	})
 	return marks, nil
 }
 
 // call has a member answer, which may be this one.
-func (s *Service) call(ctx context.Context, to kafka.BrokerID, call backup.Call) (a backup.Answer) {
+func (s *Service) call(ctx context.Context, to kafka.BrokerID, call archivecall.Call) (a archivecall.Answer) {
 	limit, purpose := startsWait, peer.Archive
 	switch call.Kind { // a connection answers in order
-	case backup.TellWork, backup.TellWatch, backup.PointHere:
+	case archivecall.TellWork, archivecall.TellWatch, archivecall.PointHere:
 		purpose = peer.Report
-	case backup.CheckHere:
+	case archivecall.CheckHere:
 		limit, purpose = askLimit, peer.Mirror
 	}
 	ctx, cancel := s.within(ctx, limit)
 	defer cancel()
 	switch to {
 	case kafka.NoBroker:
-		return backup.Answer{Error: objects.Errorf(backup.Waits, "there is no leader to ask")}
+		return archivecall.Answer{Error: objects.Errorf(archivecall.Waits, "there is no leader to ask")}
 	case s.o.Self:
 		return s.Answer(ctx, call, nil)
 	}
@@ -171,12 +171,12 @@ func (s *Service) call(ctx context.Context, to kafka.BrokerID, call backup.Call)
 		err = json.Unmarshal(response.Report, &a)
 	}
 	if err != nil {
-		return backup.Answer{Error: objects.Errorf(backup.Waits, "ask broker %d: %v", to, err)}
+		return archivecall.Answer{Error: objects.Errorf(archivecall.Waits, "ask broker %d: %v", to, err)}
 	}
 	return a
 }
 
-func sortNotes(notes []backup.Note) []backup.Note {
-	slices.SortFunc(notes, backup.Note.Compare)
+func sortNotes(notes []archivecall.Note) []archivecall.Note {
+	slices.SortFunc(notes, archivecall.Note.Compare)
 	return notes
 }

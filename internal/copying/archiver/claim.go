@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archive"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/copying/mirror"
 	"holdfast/internal/platform/shell"
@@ -43,7 +43,7 @@ func (s *Service) forOrder(ctx context.Context) (*archive.Reader, *meta.Image, e
 }
 
 // begin is `archive init`. A cluster that owns an archive in this store keeps it.
-func (s *Service) begin(ctx context.Context, call backup.Call, submit mirror.Submit) (answer backup.Answer, _ error) {
+func (s *Service) begin(ctx context.Context, call archivecall.Call, submit mirror.Submit) (answer archivecall.Answer, _ error) {
 	r, image, err := s.forOrder(ctx)
 	if err != nil {
 		return answer, err
@@ -82,7 +82,7 @@ func (s *Service) begin(ctx context.Context, call backup.Call, submit mirror.Sub
 }
 
 // claim makes this cluster the owner of an archive that exists.
-func (s *Service) claim(ctx context.Context, call backup.Call, submit mirror.Submit) (answer backup.Answer, _ error) {
+func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirror.Submit) (answer archivecall.Answer, _ error) {
 	r, image, err := s.forOrder(ctx)
 	if err != nil {
 		return answer, err
@@ -105,7 +105,7 @@ func (s *Service) claim(ctx context.Context, call backup.Call, submit mirror.Sub
 			return answer, refuse("this cluster owns archive %s already", a.ID)
 		}
 	}
-	if answer = r.Answer(ctx, backup.Call{Kind: backup.List}, a.ID); answer.Error != nil {
+	if answer = r.Answer(ctx, archivecall.Call{Kind: archivecall.List}, a.ID); answer.Error != nil {
 		return answer, answer.Error
 	}
 	if !call.Force {
@@ -121,7 +121,7 @@ func (s *Service) claim(ctx context.Context, call backup.Call, submit mirror.Sub
 }
 
 // checkRestored refuses a cluster that lacks topics of the newest point. The claim would let their only copy expire.
-func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points []backup.Listed, image *meta.Image) error {
+func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points []archivecall.Listed, image *meta.Image) error {
 	const cure = "Restore them first with `holdfast archive restore`, or give them up with --force"
 	if len(points) == 0 {
 		return nil
@@ -171,8 +171,8 @@ func (s *Service) take(ctx context.Context, a archive.Archive, generation int64,
 }
 
 // check has every member try an archive, or without one the store. The error is that of the first that fails.
-func (s *Service) check(ctx context.Context, image *meta.Image, id string) (all []backup.Checked, _ error) {
-	call := backup.Call{Kind: backup.CheckHere, Choice: backup.Choice{Archive: id}}
+func (s *Service) check(ctx context.Context, image *meta.Image, id string) (all []archivecall.Checked, _ error) {
+	call := archivecall.Call{Kind: archivecall.CheckHere, Choice: archivecall.Choice{Archive: id}}
 	a, failed := s.o.Stores.Archive("", id)
 	if failed == nil && id != "" {
 		bounded, cancel := s.within(ctx, askLimit+askLimit/4)
@@ -193,17 +193,17 @@ func (s *Service) check(ctx context.Context, image *meta.Image, id string) (all 
 	return all, failed
 }
 
-func (s *Service) askToCheck(ctx context.Context, image *meta.Image, call backup.Call) (all []backup.Checked) {
+func (s *Service) askToCheck(ctx context.Context, image *meta.Image, call archivecall.Call) (all []archivecall.Checked) {
 	members := map[kafka.BrokerID]*meta.Broker{}
 	for _, b := range image.Brokers() {
 		members[b.ID] = b
 	}
 	var mu sync.Mutex
 	sideBySide(members, func(to kafka.BrokerID, b *meta.Broker) {
-		checked := backup.Checked{Broker: to, Warnings: []string{"it is down, and was not asked; check again when it is back"}}
+		checked := archivecall.Checked{Broker: to, Warnings: []string{"it is down, and was not asked; check again when it is back"}}
 		if !b.Fenced {
 			answer := s.call(ctx, to, call)
-			if checked = (backup.Checked{Broker: to, Error: answer.Error}); len(answer.Checks) == 1 {
+			if checked = (archivecall.Checked{Broker: to, Error: answer.Error}); len(answer.Checks) == 1 {
 				checked = answer.Checks[0]
 			}
 		}
@@ -211,16 +211,16 @@ func (s *Service) askToCheck(ctx context.Context, image *meta.Image, call backup
 		defer mu.Unlock()
 		all = append(all, checked)
 	})
-	slices.SortFunc(all, func(x, y backup.Checked) int { return cmp.Compare(x.Broker, y.Broker) })
+	slices.SortFunc(all, func(x, y archivecall.Checked) int { return cmp.Compare(x.Broker, y.Broker) })
 	return all
 }
 
 // checkHere only reads a store in which no archive is named.
-func (s *Service) checkHere(ctx context.Context, id, witness string) backup.Checked {
+func (s *Service) checkHere(ctx context.Context, id, witness string) archivecall.Checked {
 	ctx, cancel := s.within(ctx, checkLimit)
 	defer cancel()
 	settings, _ := s.o.Stores.Config.Archive.Store("")
-	checked := backup.Checked{Broker: s.o.Self, URL: settings.URL}
+	checked := archivecall.Checked{Broker: s.o.Self, URL: settings.URL}
 	a, err := s.o.Stores.Archive("", id)
 	switch {
 	case err != nil:

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/coordinator/group"
 	"holdfast/internal/copying/archive"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/purgatory"
@@ -66,7 +66,7 @@ func (s *Service) askCoordinators(ctx context.Context, untold map[kafka.Partitio
 	defer cancel()
 	sideBySide(byLeader, func(to kafka.BrokerID, shards []meta.Partition) {
 		for _, p := range shards {
-			answer := s.call(ctx, to, backup.Call{Kind: backup.TellGroups, Number: int64(p.Index)})
+			answer := s.call(ctx, to, archivecall.Call{Kind: archivecall.TellGroups, Number: int64(p.Index)})
 			mu.Lock()
 			if answer.Error == nil {
 				all = append(all, answer.Groups...)

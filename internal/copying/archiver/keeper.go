@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
@@ -29,7 +29,7 @@ type keeper struct {
 	found    readBack
 
 	mu     sync.Mutex
-	watch  backup.Watch
+	watch  archivecall.Watch
 	began  time.Time       // the point under way; zero: there is none
 	wanted kafka.Timestamp // somebody waits for a point that begins later
 	// troubles are those of the last point, and of the last expiry.
@@ -50,7 +50,7 @@ func (k *keeper) note(change func()) {
 	change()
 }
 
-func (k *keeper) watched() backup.Watch {
+func (k *keeper) watched() archivecall.Watch {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	w := k.watch
@@ -80,7 +80,7 @@ func (k *keeper) look(ctx context.Context) {
 	}
 	if claim != k.claim {
 		k.claim, k.failedAt, k.expiry, k.found = claim, time.Time{}, expiry{}, nil
-		k.note(func() { k.watch, k.pointTrouble, k.expiryTrouble = backup.Watch{}, nil, nil })
+		k.note(func() { k.watch, k.pointTrouble, k.expiryTrouble = archivecall.Watch{}, nil, nil })
 	}
 	if claim == (controller.Claim{}) {
 		return
@@ -150,7 +150,7 @@ func (k *keeper) show(ctx context.Context, point *catalog.Point, err error) {
 	k.watch.Newest, k.watch.Incomplete = new(point.Head), nil
 	for i := range point.Body.Topics {
 		notes := archive.Incomplete(&point.Body.Topics[i])
-		k.watch.Incomplete = append(k.watch.Incomplete, notes[:min(len(notes), backup.NotesMax-len(k.watch.Incomplete))]...)
+		k.watch.Incomplete = append(k.watch.Incomplete, notes[:min(len(notes), archivecall.NotesMax-len(k.watch.Incomplete))]...)
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
@@ -82,9 +82,9 @@ func (m *making) marks(ctx context.Context, ids func(yield func(kafka.TopicIDPar
 		}
 	}
 	var mu sync.Mutex
-	var told []backup.Mark
+	var told []archivecall.Mark
 	sideBySide(leaders, func(to kafka.BrokerID, _ bool) {
-		marks := m.s.call(ctx, to, backup.Call{Kind: backup.TellMarks, Number: m.number, Metadata: image.Offset()}).Marks
+		marks := m.s.call(ctx, to, archivecall.Call{Kind: archivecall.TellMarks, Number: m.number, Metadata: image.Offset()}).Marks
 		mu.Lock()
 		defer mu.Unlock()
 		told = append(told, marks...)
@@ -161,22 +161,22 @@ func (m *making) ask(ctx context.Context) {
 			}
 		}
 	}
-	image, wants := m.s.o.Quorum.Image(), map[kafka.BrokerID][]backup.Want{}
+	image, wants := m.s.o.Quorum.Image(), map[kafka.BrokerID][]archivecall.Want{}
 	for id, c := range m.open {
 		if p, exists := image.Partition(id); exists && c.Asks(image.Manifest(id)) {
-			wants[p.Leader] = append(wants[p.Leader], backup.Want{ID: id, Want: c.Want()})
+			wants[p.Leader] = append(wants[p.Leader], archivecall.Want{ID: id, Want: c.Want()})
 		}
 	}
-	sideBySide(wants, func(to kafka.BrokerID, all []backup.Want) {
+	sideBySide(wants, func(to kafka.BrokerID, all []archivecall.Want) {
 		for some := range slices.Chunk(all, wantsAtOnce) {
-			m.s.call(ctx, to, backup.Call{Kind: backup.Reach, Number: m.number, Wants: some}) // who has not heard is asked again
+			m.s.call(ctx, to, archivecall.Call{Kind: archivecall.Reach, Number: m.number, Wants: some}) // who has not heard is asked again
 		}
 	})
 }
 
 // settle takes the first manifest that is complete: retention may spoil a later one while the point waits for others.
 func (m *making) settle(image *meta.Image, isLate bool) {
-	var waitsFor []backup.Note
+	var waitsFor []archivecall.Note
 	for id, c := range m.open {
 		state, exists := image.Partition(id)
 		if !exists || isExcluded(image.TopicByID(id.TopicID)) {
@@ -187,8 +187,8 @@ func (m *making) settle(image *meta.Image, isLate bool) {
 		if p.Lacks == "" || isFinal || isLate {
 			m.settled[id] = p
 			delete(m.open, id)
-		} else if len(waitsFor) < backup.NotesMax {
-			waitsFor = append(waitsFor, noteOf(image, id, objects.Errorf(backup.Incomplete, "%s", p.Lacks)))
+		} else if len(waitsFor) < archivecall.NotesMax {
+			waitsFor = append(waitsFor, noteOf(image, id, objects.Errorf(archivecall.Incomplete, "%s", p.Lacks)))
 		}
 	}
 	m.k.note(func() { m.k.watch.Waiting, m.k.watch.WaitsFor = len(m.open), sortNotes(waitsFor) })

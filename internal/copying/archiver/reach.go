@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"holdfast/internal/copying/archive"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/storage/objects"
 )
 
@@ -123,7 +123,7 @@ func (r *reach) isFull() bool {
 	return r.trouble != nil && r.trouble.Cause == objects.Full
 }
 
-func (r *reach) tell(w *backup.Work) {
+func (r *reach) tell(w *archivecall.Work) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if w.Trouble, w.Failures, w.SharesDisk = r.trouble, r.failures, r.sharesDisk; r.trouble != nil {

@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/cluster/peer"
 	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/copying/archive"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/mirror"
 	"holdfast/internal/copying/restorer"
 	"holdfast/internal/platform/clock"
@@ -69,7 +69,9 @@ func signal(c chan struct{}) {
 	}
 }
 
-func refuse(format string, args ...any) error { return objects.Errorf(backup.Refused, format, args...) }
+func refuse(format string, args ...any) error {
+	return objects.Errorf(archivecall.Refused, format, args...)
+}
 
 func (s *Service) now() time.Time { return s.o.Env.Clock.Now() }
 
@@ -129,8 +131,8 @@ func idOf(p meta.Partition) kafka.TopicIDPartition {
 }
 
 // noteOf names a partition for people. One that is gone has no name.
-func noteOf(image *meta.Image, id kafka.TopicIDPartition, why *objects.Error) backup.Note {
-	note := backup.Note{Partition: id.Partition, Error: *why}
+func noteOf(image *meta.Image, id kafka.TopicIDPartition, why *objects.Error) archivecall.Note {
+	note := archivecall.Note{Partition: id.Partition, Error: *why}
 	if t := image.TopicByID(id.TopicID); t != nil {
 		note.Topic = t.PlainName()
 	}

@@ -9,7 +9,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -17,10 +17,10 @@ import (
 const tellWait = 1500 * time.Millisecond
 
 // Outline asks nobody. It is nil for a broker without archive.url, in a cluster without an archive or a restore that runs.
-func (s *Service) Outline(image *meta.Image) *backup.Outline {
+func (s *Service) Outline(image *meta.Image) *archivecall.Outline {
 	settings, of := s.o.Broker.Settings(), image.Archive()
 	store, _ := settings.Archive.Store("")
-	o := &backup.Outline{URL: store.URL, OldestAge: backup.Never, Age: backup.Never, CompleteAge: backup.Never}
+	o := &archivecall.Outline{URL: store.URL, OldestAge: archivecall.Never, Age: archivecall.Never, CompleteAge: archivecall.Never}
 	for _, r := range image.Restores() {
 		if r.IsRunning() {
 			o.Restoring++
@@ -56,8 +56,8 @@ func (s *Service) Outline(image *meta.Image) *backup.Outline {
 }
 
 // Work is what this broker does. It asks nobody.
-func (s *Service) Work() backup.Work {
-	w, image := backup.Work{Broker: s.o.Self, Deleted: s.deleted.Load()}, s.o.Quorum.Image()
+func (s *Service) Work() archivecall.Work {
+	w, image := archivecall.Work{Broker: s.o.Self, Deleted: s.deleted.Load()}, s.o.Quorum.Image()
 	s.reach.tell(&w)
 	s.uploader.tell(image, &w)
 	s.sweeper.tell(&w)
@@ -65,9 +65,9 @@ func (s *Service) Work() backup.Work {
 	return w
 }
 
-func (s *Service) watch() (backup.Watch, error) {
+func (s *Service) watch() (archivecall.Watch, error) {
 	if !s.isController() {
-		return backup.Watch{}, s.notController()
+		return archivecall.Watch{}, s.notController()
 	}
 	w := s.keeper.watched()
 	w.Stalled = s.o.Restorer.Stalled()
@@ -75,9 +75,9 @@ func (s *Service) watch() (backup.Watch, error) {
 }
 
 // Status asks the cluster.
-func (s *Service) Status(ctx context.Context) backup.Status {
+func (s *Service) Status(ctx context.Context) archivecall.Status {
 	image := s.o.Quorum.Image()
-	status := backup.Status{Outline: backup.Outline{OldestAge: backup.Never, Age: backup.Never, CompleteAge: backup.Never}}
+	status := archivecall.Status{Outline: archivecall.Outline{OldestAge: archivecall.Never, Age: archivecall.Never, CompleteAge: archivecall.Never}}
 	if o := s.Outline(image); o != nil {
 		status.Outline = *o
 	}
@@ -87,7 +87,7 @@ func (s *Service) Status(ctx context.Context) backup.Status {
 	asks := map[int]func(){
 		-1: func() { status.Restores = s.o.Restorer.Status(ctx, image) },
 		-2: func() {
-			if a := s.call(ctx, s.o.Quorum.Describe().Leader, backup.Call{Kind: backup.TellWatch}); a.Error == nil {
+			if a := s.call(ctx, s.o.Quorum.Describe().Leader, archivecall.Call{Kind: archivecall.TellWatch}); a.Error == nil {
 				status.Watch = &a.Watch
 			}
 		}}
@@ -96,7 +96,7 @@ func (s *Service) Status(ctx context.Context) backup.Status {
 			continue
 		}
 		asks[int(b.ID)] = func() {
-			a := s.call(ctx, b.ID, backup.Call{Kind: backup.TellWork})
+			a := s.call(ctx, b.ID, archivecall.Call{Kind: archivecall.TellWork})
 			a.Work.Broker, a.Work.Silent = b.ID, a.Error != nil
 			mu.Lock()
 			defer mu.Unlock()
@@ -104,7 +104,7 @@ func (s *Service) Status(ctx context.Context) backup.Status {
 		}
 	}
 	sideBySide(asks, func(_ int, ask func()) { ask() })
-	slices.SortFunc(status.Brokers, func(x, y backup.Work) int { return cmp.Compare(x.Broker, y.Broker) })
+	slices.SortFunc(status.Brokers, func(x, y archivecall.Work) int { return cmp.Compare(x.Broker, y.Broker) })
 	for i := 0; status.Watch != nil && i < len(status.Restores); i++ {
 		status.Restores[i].Stalled = status.Watch.Stalled[status.Restores[i].Number]
 	}

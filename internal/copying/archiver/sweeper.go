@@ -11,7 +11,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
@@ -34,7 +34,7 @@ type sweeper struct {
 	rest   time.Duration // from then on, unless the settings make it shorter
 
 	mu      sync.Mutex
-	failing []backup.Note
+	failing []archivecall.Note
 }
 
 // sweepEvery is daily by default.
@@ -76,10 +76,10 @@ func (w *sweeper) look(ctx context.Context) {
 	w.failing = pass.failing
 }
 
-func (w *sweeper) tell(work *backup.Work) {
+func (w *sweeper) tell(work *archivecall.Work) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	work.Failing = append(work.Failing, w.failing[:min(len(w.failing), backup.NotesMax-len(work.Failing))]...)
+	work.Failing = append(work.Failing, w.failing[:min(len(w.failing), archivecall.NotesMax-len(work.Failing))]...)
 }
 
 // errNotNow ends a sweep for a reason that passes, or that the status shows anyway.
@@ -122,11 +122,11 @@ type sweepPass struct {
 	claim   controller.Claim
 	horizon meta.PointID
 	oldest  map[kafka.TopicID]*catalog.Topic // of the point at the horizon
-	failing []backup.Note
+	failing []archivecall.Note
 }
 
 func (p *sweepPass) fail(id kafka.TopicIDPartition, err error) {
-	if len(p.failing) < backup.NotesMax {
+	if len(p.failing) < archivecall.NotesMax {
 		p.failing = append(p.failing, noteOf(p.s.o.Quorum.Image(), id, objects.ErrorOf(fmt.Errorf("delete old objects: %w", err))))
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
@@ -76,7 +76,7 @@ func (u *uploader) course(id kafka.TopicIDPartition) course {
 }
 
 // want has partitions uploaded so far.
-func (u *uploader) want(wants []backup.Want) {
+func (u *uploader) want(wants []archivecall.Want) {
 	for _, w := range wants {
 		u.change(w.ID, func(c *course) { c.want = catalog.Want{Start: max(c.want.Start, w.Start), End: max(c.want.End, w.End)} })
 	}
@@ -227,7 +227,7 @@ func (u *uploader) upload(ctx context.Context, id kafka.TopicIDPartition) {
 		return
 	case errors.Is(err, archive.ErrOvertaken):
 	case isOfLog:
-		failure = objects.Errorf(backup.Unreadable, "%v", err)
+		failure = objects.Errorf(archivecall.Unreadable, "%v", err)
 	case archive.IsDamage(err) && x.Previous != nil:
 		failure = objects.ErrorOf(err)
 		u.s.distrust(ctx, claim, x.Previous, err)
@@ -245,12 +245,12 @@ func (s *Service) distrust(ctx context.Context, claim controller.Claim, m *meta.
 		"topic_id", m.ID.TopicID, "partition", m.ID.Partition, "error", errors.Join(damage, err))
 }
 
-func (u *uploader) tell(image *meta.Image, w *backup.Work) {
+func (u *uploader) tell(image *meta.Image, w *archivecall.Work) {
 	w.Backlog, w.Uploaded = u.backlog.Load(), u.uploaded.Load()
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for id, c := range u.courses {
-		if c.failure != nil && len(w.Failing) < backup.NotesMax {
+		if c.failure != nil && len(w.Failing) < archivecall.NotesMax {
 			w.Failing = append(w.Failing, noteOf(image, id, c.failure))
 		}
 	}
@@ -263,14 +263,14 @@ func (s *Service) BeforeTrim(ctx context.Context, patience time.Duration, trims 
 	if !s.uploader.isMaking(of) {
 		return
 	}
-	var wants []backup.Want
+	var wants []archivecall.Want
 	for p, before := range trims {
 		o := p.Offsets()
 		if before < 0 || before > o.LastStable {
 			before = o.LastStable
 		}
 		if o.Leading && before > o.LogStart && !p.Config().Unarchived {
-			wants = append(wants, backup.Want{ID: p.ID(), Want: catalog.Want{End: before}})
+			wants = append(wants, archivecall.Want{ID: p.ID(), Want: catalog.Want{End: before}})
 		}
 	}
 	s.uploader.want(wants)

@@ -12,5 +12,5 @@
 //
 //	batches.go  the batches of an answer, and what they become
 //	digest.go   records as sums, and where two sides differ
-//	course.go   one partition: checking, copying, and what the source's silence means
+//	diverge.go  one partition: checking, copying, and what the source's silence means
 package convert

@@ -9,38 +9,38 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/peer"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
 
 // Answer answers a call whose sender has the right to it. submit gives commands in the sender's name.
-func (s *Service) Answer(ctx context.Context, call link.Call, submit Submit) (a link.Answer) {
+func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submit) (a mirrorcall.Answer) {
 	var err error
 	switch call.Kind {
-	case link.TellWork:
+	case mirrorcall.TellWork:
 		if c := s.copier(call.Link); c != nil {
 			a.Work = c.work()
 		}
-	case link.TellWatch:
+	case mirrorcall.TellWatch:
 		if k := s.keeper(call.Link); k != nil {
 			a.Watch = k.watched()
 		} else {
 			err = fmt.Errorf("broker %d is not the active controller, or has only just become it", s.o.Self)
 		}
-	case link.CopyGroups, link.RaiseHere:
+	case mirrorcall.CopyGroups, mirrorcall.RaiseHere:
 		a.Moved = s.commitHere(ctx, call)
-	case link.MoveGroups:
-		call.Kind, call.Renew = link.RaiseHere, false
+	case mirrorcall.MoveGroups:
+		call.Kind, call.Renew = mirrorcall.RaiseHere, false
 		a.Moved = s.commit(ctx, call)
-	case link.Compare:
+	case mirrorcall.Compare:
 		_, p, missing := compared(s.o.Quorum.Image(), call)
 		if err = missing; err == nil {
-			call.Kind = link.DigestHere
+			call.Kind = mirrorcall.DigestHere
 			return s.call(ctx, p.Leader, call)
 		}
-	case link.Throttle, link.Promote, link.Remove: // they need nothing from the source, which may be lost
+	case mirrorcall.Throttle, mirrorcall.Promote, mirrorcall.Remove: // they need nothing from the source, which may be lost
 		a.Results, err = s.order(ctx, call, submit)
 	default:
 		a, err = s.askSource(ctx, call, submit)
@@ -49,13 +49,13 @@ func (s *Service) Answer(ctx context.Context, call link.Call, submit Submit) (a 
 	return a
 }
 
-func (s *Service) order(ctx context.Context, call link.Call, submit Submit) (results []link.Result, _ error) {
+func (s *Service) order(ctx context.Context, call mirrorcall.Call, submit Submit) (results []mirrorcall.Result, _ error) {
 	var command controller.Command = controller.RemoveLink{Link: call.Link}
 	switch l := s.o.Quorum.Image().Link(call.Link); {
-	case call.Kind == link.Remove:
+	case call.Kind == mirrorcall.Remove:
 	case l == nil:
 		return nil, source.Errorf(source.Missing, "link %q copies nothing; `holdfast mirror status` lists the links", call.Link)
-	case call.Kind == link.Throttle:
+	case call.Kind == mirrorcall.Throttle:
 		command = controller.SetLink{Link: call.Link, Source: l.Source, Throttle: call.Throttle}
 	case call.Promotion == nil:
 		return nil, errors.New("the call names nothing to promote")
@@ -76,12 +76,12 @@ func (s *Service) order(ctx context.Context, call link.Call, submit Submit) (res
 }
 
 // askSource answers the calls that need the source. It is never another cluster than the link was made with.
-func (s *Service) askSource(ctx context.Context, call link.Call, submit Submit) (a link.Answer, err error) {
+func (s *Service) askSource(ctx context.Context, call mirrorcall.Call, submit Submit) (a mirrorcall.Answer, err error) {
 	from, err := s.source(call.Link)
 	if err != nil {
 		return a, err
 	}
-	if call.Kind == link.DigestHere {
+	if call.Kind == mirrorcall.DigestHere {
 		a.Here, a.There, err = s.digest(ctx, from, call)
 		return a, err
 	}
@@ -94,22 +94,22 @@ func (s *Service) askSource(ctx context.Context, call link.Call, submit Submit) 
 		counts[name] = len(t.Partitions)
 	}
 	switch call.Kind {
-	case link.AskTopics:
+	case mirrorcall.AskTopics:
 		a.Cluster = cluster
-	case link.AskSettings:
+	case mirrorcall.AskSettings:
 		a.Settings, err = from.Settings(ctx, call.Topics)
-	case link.AskOffsets:
+	case mirrorcall.AskOffsets:
 		a.Offsets, err = from.Offsets(ctx, call.Mark, counts)
-	case link.AskGroups:
+	case mirrorcall.AskGroups:
 		a.Groups, err = from.Groups(ctx, call.Groups, true)
-	case link.AskSizes:
+	case mirrorcall.AskSizes:
 		a.Sizes, err = from.Sizes(ctx, counts)
-	case link.AskAccess:
+	case mirrorcall.AskAccess:
 		a.Access, err = from.Access(ctx)
-	case link.Create:
+	case mirrorcall.Create:
 		a.Results, err = s.create(ctx, from, call, submit)
-	case link.Stand:
-		if _, err = link.ParsePattern(call.Pattern); err == nil {
+	case mirrorcall.Stand:
+		if _, err = mirrorcall.ParsePattern(call.Pattern); err == nil {
 			_, err = submit(ctx, controller.SetLink{Link: call.Link, Source: cluster.ID, Pattern: &call.Pattern, Throttle: call.Throttle,
 				At: s.o.Broker.Confirmer().Stamp()})
 		}
@@ -119,7 +119,7 @@ func (s *Service) askSource(ctx context.Context, call link.Call, submit Submit) 
 	return a, err
 }
 
-func (s *Service) describe(ctx context.Context, from Source, call link.Call) (source.Cluster, error) {
+func (s *Service) describe(ctx context.Context, from Source, call mirrorcall.Call) (source.Cluster, error) {
 	cluster, err := from.Describe(ctx, call.Topics)
 	if id := s.sourceID(call.Link); err == nil && id != "" && cluster.ID != id {
 		_, other := cluster.Find(id, "", kafka.TopicID{})
@@ -129,7 +129,7 @@ func (s *Service) describe(ctx context.Context, from Source, call link.Call) (so
 }
 
 // create makes mirrors of the topics that a call names. The throttle comes first, or they would begin without it.
-func (s *Service) create(ctx context.Context, from Source, call link.Call, submit Submit) (results []link.Result, _ error) {
+func (s *Service) create(ctx context.Context, from Source, call mirrorcall.Call, submit Submit) (results []mirrorcall.Result, _ error) {
 	names := slices.Compact(slices.Sorted(slices.Values(call.Topics)))
 	v, err := s.surveyOf(ctx, from, func(name string, _ source.Topic) bool {
 		_, named := slices.BinarySearch(names, name)
@@ -144,11 +144,11 @@ func (s *Service) create(ctx context.Context, from Source, call link.Call, submi
 	}
 	for _, name := range names {
 		t, gone := v.Find("", name, kafka.TopicID{})
-		if gone == nil && link.IsOfBrokers(name, t) {
+		if gone == nil && mirrorcall.IsOfBrokers(name, t) {
 			gone = source.Errorf(source.Refused, "topic %s belongs to the brokers", name)
 		}
 		if gone != nil {
-			results = append(results, link.Result{Topic: name, Error: gone})
+			results = append(results, mirrorcall.Result{Topic: name, Error: gone})
 			continue
 		}
 		command.Topics = append(command.Topics, v.topic(name))
@@ -163,17 +163,17 @@ func (s *Service) create(ctx context.Context, from Source, call link.Call, submi
 }
 
 // call has a member answer, which may be this one.
-func (s *Service) call(ctx context.Context, to kafka.BrokerID, call link.Call) (a link.Answer) {
+func (s *Service) call(ctx context.Context, to kafka.BrokerID, call mirrorcall.Call) (a mirrorcall.Answer) {
 	ctx, cancel := s.within(ctx)
 	defer cancel()
 	switch to {
 	case kafka.NoBroker:
-		return link.Answer{Error: source.Errorf(source.NoLeader, "there is no leader here")}
+		return mirrorcall.Answer{Error: source.Errorf(source.NoLeader, "there is no leader here")}
 	case s.o.Self:
 		return s.Answer(ctx, call, s.submit)
 	}
 	purpose := peer.Mirror
-	if call.Kind == link.TellWork || call.Kind == link.TellWatch { // a connection answers in order, and these do not wait
+	if call.Kind == mirrorcall.TellWork || call.Kind == mirrorcall.TellWatch { // a connection answers in order, and these do not wait
 		purpose = peer.Report
 	}
 	q, response := wire.NewDescribeClusterRequest(), wire.NewDescribeClusterResponse()
@@ -188,7 +188,7 @@ func (s *Service) call(ctx context.Context, to kafka.BrokerID, call link.Call) (
 		err = json.Unmarshal(response.Report, &a)
 	}
 	if err != nil {
-		return link.Answer{Error: source.Errorf(source.Failed, "ask broker %d: %v", to, err)}
+		return mirrorcall.Answer{Error: source.Errorf(source.Failed, "ask broker %d: %v", to, err)}
 	}
 	return a
 }

@@ -6,7 +6,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 )
 
 func isCompacted(t *meta.Topic) bool { return controller.Compacts(t.Configs) }
@@ -28,7 +28,7 @@ func (c *copier) confirmPolicies() {
 }
 
 // followOnly is the round of a link that is no standby. Only compaction needs to know when it began.
-func (k *keeper) followOnly(ctx context.Context, from Source, l meta.Link) ([]link.Note, error) {
+func (k *keeper) followOnly(ctx context.Context, from Source, l meta.Link) ([]mirrorcall.Note, error) {
 	began := k.s.o.Broker.Confirmer().Stamp()
 	_, listed, err := k.follow(ctx, from, l)
 	if err == nil && slices.ContainsFunc(mirrorsOf(k.s.o.Quorum.Image(), l.Name), isCompacted) {

@@ -10,7 +10,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/protocol/kafka"
 )
@@ -86,7 +86,7 @@ func (c *copier) follow(image *meta.Image) {
 	c.mu.Lock()
 	c.replicas = next
 	c.mu.Unlock()
-	c.giveBack(slices.DeleteFunc(made, func(r *replica) bool { return r.shown.Load().state == link.Diverged })...)
+	c.giveBack(slices.DeleteFunc(made, func(r *replica) bool { return r.shown.Load().state == mirrorcall.Diverged })...)
 }
 
 // giveBack hands replicas to the router.
@@ -113,7 +113,7 @@ func (c *copier) route(ctx context.Context) time.Duration {
 		if r.retryAt.Sub(now) > r.pause/4 {
 			later = append(later, r)
 		} else if why := r.refusal(); why != nil {
-			r.halt(now, link.Paused, why, nil)
+			r.halt(now, mirrorcall.Paused, why, nil)
 			later = append(later, r)
 		} else {
 			due = append(due, r)
@@ -152,7 +152,7 @@ func (c *copier) assign(ctx context.Context, list []*replica) (left []*replica) 
 			why = c.enter(from, laneKey{t.Partitions[r.id.Partition].Leader, !t.ID.IsZero()}, r)
 		}
 		if why != nil {
-			r.halt(now, link.Paused, why, nil)
+			r.halt(now, mirrorcall.Paused, why, nil)
 			left = append(left, r)
 		}
 	}
@@ -263,9 +263,9 @@ func (c *copier) report(ctx context.Context) {
 	}
 }
 
-func (c *copier) work() link.Work {
+func (c *copier) work() mirrorcall.Work {
 	now := c.s.o.Clock.Now()
-	w := link.Work{Rate: c.meter.rate.Load(), Copied: c.meter.bytes.Load()}
+	w := mirrorcall.Work{Rate: c.meter.rate.Load(), Copied: c.meter.bytes.Load()}
 	for _, r := range c.all() {
 		if r.mirror().Leads() {
 			w.Partitions = append(w.Partitions, r.progress(c.s.o.Self, c.began, now))

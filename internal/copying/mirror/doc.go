@@ -24,7 +24,7 @@
 //	keeper.go    the controller's look at a link, and a standby's rounds
 //	follow.go    topics, partitions and settings of the source; writes there after a promotion
 //	groups.go    committing offsets of groups here
-//	compare.go   digests of both sides, for mirror verify
+//	verify.go    digests of both sides, for mirror verify
 //	calls.go     what commands and other brokers ask
 //	status.go    how far the links have come
 package mirror

@@ -7,7 +7,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/rounds"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/protocol/kafka"
@@ -59,10 +59,10 @@ func (v survey) topic(name string) controller.SourceTopic {
 
 // follow gives the mirrors what their sources have, and a standby the topics that it lacks. It returns the topics that a
 // round waits for, and those that cannot be followed.
-func (k *keeper) follow(ctx context.Context, from Source, l meta.Link) (topics []rounds.Topic, listed []link.Note, err error) {
+func (k *keeper) follow(ctx context.Context, from Source, l meta.Link) (topics []rounds.Topic, listed []mirrorcall.Note, err error) {
 	matches := func(string, source.Topic) bool { return false }
 	if l.Pattern != "" {
-		pattern, err := link.ParsePattern(l.Pattern)
+		pattern, err := mirrorcall.ParsePattern(l.Pattern)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -99,12 +99,12 @@ func (k *keeper) follow(ctx context.Context, from Source, l meta.Link) (topics [
 	return topics, append(listed, unfollowed...), k.watchPromoted(ctx, from, l, v.Cluster)
 }
 
-func topicNote(name string, why *source.Error) link.Note {
-	return link.Note{Topic: name, Partition: -1, Error: *why}
+func topicNote(name string, why *source.Error) mirrorcall.Note {
+	return mirrorcall.Note{Topic: name, Partition: -1, Error: *why}
 }
 
 // create makes the mirrors of a standby, and returns the topics that cannot have one.
-func (k *keeper) create(ctx context.Context, l meta.Link, v survey, matches func(string, source.Topic) bool) (listed []link.Note, _ error) {
+func (k *keeper) create(ctx context.Context, l meta.Link, v survey, matches func(string, source.Topic) bool) (listed []mirrorcall.Note, _ error) {
 	image := k.s.o.Quorum.Image()
 	command := controller.CreateMirrors{Link: l.Name, Source: v.ID, Pattern: l.Pattern, Replicas: controller.Default}
 	for _, name := range slices.Sorted(maps.Keys(v.Topics)) {
@@ -132,7 +132,7 @@ func (k *keeper) create(ctx context.Context, l meta.Link, v survey, matches func
 type Submit func(context.Context, controller.Command) (controller.Reply, error)
 
 // createAll gives the command in pieces that the controller takes.
-func createAll(ctx context.Context, submit Submit, image *meta.Image, all controller.CreateMirrors) (results []link.Result, _ error) {
+func createAll(ctx context.Context, submit Submit, image *meta.Image, all controller.CreateMirrors) (results []mirrorcall.Result, _ error) {
 	for rest := all.Topics; len(rest) > 0; {
 		n, partitions := 1, rest[0].Partitions
 		for ; n < min(len(rest), topicsAtOnce) && partitions+rest[n].Partitions <= partitionsAtOnce; n++ {
@@ -156,8 +156,8 @@ const (
 	partitionsAtOnce = 2000
 )
 
-func resultOf(t controller.TopicResult, existed bool) link.Result {
-	r := link.Result{Topic: t.Name, Partitions: t.Partitions, Replicas: t.ReplicationFactor, Warning: t.Warning}
+func resultOf(t controller.TopicResult, existed bool) mirrorcall.Result {
+	r := mirrorcall.Result{Topic: t.Name, Partitions: t.Partitions, Replicas: t.ReplicationFactor, Warning: t.Warning}
 	switch t.Code {
 	case kafka.ErrNone:
 		r.Existed = existed
@@ -170,10 +170,10 @@ func resultOf(t controller.TopicResult, existed bool) link.Result {
 }
 
 // alter follows partitions and settings, and returns the mirrors whose topics are gone or cannot be followed.
-func (k *keeper) alter(ctx context.Context, l meta.Link, v survey) (listed []link.Note, _ error) {
+func (k *keeper) alter(ctx context.Context, l meta.Link, v survey) (listed []mirrorcall.Note, _ error) {
 	image := k.s.o.Quorum.Image()
 	var changed []controller.FollowedTopic
-	var progress map[kafka.TopicIDPartition]link.Progress
+	var progress map[kafka.TopicIDPartition]mirrorcall.Progress
 	for _, t := range mirrorsOf(image, l.Name) {
 		there, gone := v.Find(l.Source, t.Name, t.Mirror.SourceID)
 		if gone != nil {
@@ -211,7 +211,7 @@ func (k *keeper) alter(ctx context.Context, l meta.Link, v survey) (listed []lin
 }
 
 // hasPassed reports whether every partition of a mirror has passed its check, and has been answered just now.
-func hasPassed(t *meta.Topic, progress map[kafka.TopicIDPartition]link.Progress) bool {
+func hasPassed(t *meta.Topic, progress map[kafka.TopicIDPartition]mirrorcall.Progress) bool {
 	return !slices.ContainsFunc(t.Partitions, func(p meta.Partition) bool {
 		return !progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: p.Index}].HasReached(0, 2*fetchWait)
 	})
@@ -234,7 +234,7 @@ func (k *keeper) watchPromoted(ctx context.Context, from Source, l meta.Link, cl
 	if err != nil {
 		return err
 	}
-	var late []link.Late
+	var late []mirrorcall.Late
 	offsets := int64(0)
 	for _, t := range promoted {
 		for i, end := range ends[t.Name] {
@@ -247,12 +247,12 @@ func (k *keeper) watchPromoted(ctx context.Context, from Source, l meta.Link, cl
 				from = 0
 			}
 			if end > from {
-				late, offsets = append(late, link.Late{Topic: t.Name, Partition: index, From: from, To: end}), offsets+int64(end-from)
+				late, offsets = append(late, mirrorcall.Late{Topic: t.Name, Partition: index, From: from, To: end}), offsets+int64(end-from)
 			}
 		}
 	}
-	k.note(func(w *link.Watch) {
-		w.Late, w.LateOffsets = slices.Clone(late[:min(len(late), link.NotesMax)]), offsets
+	k.note(func(w *mirrorcall.Watch) {
+		w.Late, w.LateOffsets = slices.Clone(late[:min(len(late), mirrorcall.NotesMax)]), offsets
 	})
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/coordinator/share"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -28,11 +28,11 @@ const (
 )
 
 // commit has the coordinators take the offsets of a call, and returns what became of each group, in their order.
-func (s *Service) commit(ctx context.Context, call link.Call) []link.Moved {
-	moved := make([]link.Moved, len(call.Commits))
+func (s *Service) commit(ctx context.Context, call mirrorcall.Call) []mirrorcall.Moved {
+	moved := make([]mirrorcall.Moved, len(call.Commits))
 	fail := func(at []int, why *source.Error) {
 		for _, i := range at {
-			moved[i] = link.Moved{Group: call.Commits[i].Name, Error: why}
+			moved[i] = mirrorcall.Moved{Group: call.Commits[i].Name, Error: why}
 		}
 	}
 	offsets, err := s.offsetsTopic(ctx, len(call.Commits) > 0)
@@ -83,8 +83,8 @@ func (s *Service) offsetsTopic(ctx context.Context, needed bool) (*meta.Topic, e
 }
 
 // commitHere is commit at the coordinator.
-func (s *Service) commitHere(ctx context.Context, call link.Call) []link.Moved {
-	moved, groups := make([]link.Moved, len(call.Commits)), map[int]source.Group{}
+func (s *Service) commitHere(ctx context.Context, call mirrorcall.Call) []mirrorcall.Moved {
+	moved, groups := make([]mirrorcall.Moved, len(call.Commits)), map[int]source.Group{}
 	for i, g := range call.Commits {
 		groups[i] = g
 	}
@@ -99,7 +99,7 @@ func (s *Service) commitHere(ctx context.Context, call link.Call) []link.Moved {
 	return moved
 }
 
-func (s *Service) commitSome(ctx context.Context, call link.Call, commits []source.Commit, into *link.Moved) *source.Error {
+func (s *Service) commitSome(ctx context.Context, call mirrorcall.Call, commits []source.Commit, into *mirrorcall.Moved) *source.Error {
 	code := kafka.ErrNone
 	for range loadTries {
 		// Just before the commit: a round that has outlasted a promotion would move a group that reads here by now.
@@ -133,7 +133,7 @@ func (s *Service) commitSome(ctx context.Context, call link.Call, commits []sour
 }
 
 // committable finds the topics of the commits, if the link may commit for them. Only rounds do for a standby.
-func committable(image *meta.Image, call link.Call, commits []source.Commit, metadataMax int) (map[string]kafka.TopicID, *source.Error) {
+func committable(image *meta.Image, call mirrorcall.Call, commits []source.Commit, metadataMax int) (map[string]kafka.TopicID, *source.Error) {
 	ids := map[string]kafka.TopicID{}
 	for _, c := range commits {
 		switch t := image.Served().TopicByName(c.Topic); {
@@ -145,10 +145,10 @@ func committable(image *meta.Image, call link.Call, commits []source.Commit, met
 					"which is %d", c.Topic, c.Partition, len(c.Metadata), metadataMax)
 		case c.Offset < 0:
 			return nil, source.Errorf(source.Refused, "%d is no offset", c.Offset)
-		case t.Mirror.IsStandby() && call.Kind != link.CopyGroups:
+		case t.Mirror.IsStandby() && call.Kind != mirrorcall.CopyGroups:
 			return nil, source.Errorf(source.Refused, "topic %s belongs to a standby, which copies the offsets of groups by itself",
 				c.Topic)
-		case !t.Mirror.IsStandby() && call.Kind == link.CopyGroups:
+		case !t.Mirror.IsStandby() && call.Kind == mirrorcall.CopyGroups:
 			return nil, source.Errorf(source.Refused, "topic %s was promoted", c.Topic)
 		default:
 			ids[c.Topic] = t.ID
@@ -168,7 +168,7 @@ func (s *Service) await(ctx context.Context, begin func(*purgatory.Waiter)) {
 
 // differing returns the commits that would change what the group has here. Only a standby's lower it: a group that has moved
 // is empty while it restarts, and must not be rewound. It keeps the higher offsets.
-func (s *Service) differing(ctx context.Context, kind link.Kind, group string, topics map[string]kafka.TopicID, commits []source.Commit) (
+func (s *Service) differing(ctx context.Context, kind mirrorcall.Kind, group string, topics map[string]kafka.TopicID, commits []source.Commit) (
 	due, higher []source.Commit, code kafka.ErrorCode) {
 	offsets := s.o.Quorum.Image().TopicByName(kafka.OffsetsTopic)
 	if offsets == nil {
@@ -190,7 +190,7 @@ func (s *Service) differing(ctx context.Context, kind link.Kind, group string, t
 		case i >= len(here.Positions) || kafka.Offset(here.Positions[i].Offset) < c.Offset:
 			due = append(due, c)
 		case kafka.Offset(here.Positions[i].Offset) == c.Offset:
-		case kind == link.CopyGroups:
+		case kind == mirrorcall.CopyGroups:
 			due = append(due, c)
 		default:
 			higher = append(higher, source.Commit{Topic: c.Topic, Partition: c.Partition, Offset: kafka.Offset(here.Positions[i].Offset)})

@@ -8,7 +8,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/rounds"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/platform/clock"
@@ -37,7 +37,7 @@ type keeper struct {
 
 	mu       sync.Mutex
 	pattern  string
-	watch    link.Watch
+	watch    mirrorcall.Watch
 	lookedAt time.Time
 	widestAt time.Time
 }
@@ -56,20 +56,20 @@ func (k *keeper) see(l *meta.Link) {
 	}
 }
 
-func (k *keeper) note(change func(*link.Watch)) {
+func (k *keeper) note(change func(*mirrorcall.Watch)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	change(&k.watch)
 }
 
-func (k *keeper) watched() link.Watch {
+func (k *keeper) watched() mirrorcall.Watch {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	w := k.watch
-	if w.Looked = link.Never; !k.lookedAt.IsZero() {
+	if w.Looked = mirrorcall.Never; !k.lookedAt.IsZero() {
 		w.Looked = k.s.o.Clock.Since(k.lookedAt)
 	}
-	if k.s.o.Clock.Since(k.widestAt) > link.WidestKept {
+	if k.s.o.Clock.Since(k.widestAt) > mirrorcall.WidestKept {
 		w.Widest = 0
 	}
 	return w
@@ -78,19 +78,19 @@ func (k *keeper) watched() link.Watch {
 // noteClosed remembers a loss window that a round has closed: only now can the operator verify what it may have cost.
 func (k *keeper) noteClosed(window time.Duration) {
 	if window >= k.watched().Widest {
-		k.note(func(w *link.Watch) { w.Widest, k.widestAt = window, k.s.o.Clock.Now() })
+		k.note(func(w *mirrorcall.Watch) { w.Widest, k.widestAt = window, k.s.o.Clock.Now() })
 	}
 }
 
-func firstNotes(list []link.Note) []link.Note {
-	return slices.Clone(list[:min(len(list), link.NotesMax)])
+func firstNotes(list []mirrorcall.Note) []mirrorcall.Note {
+	return slices.Clone(list[:min(len(list), mirrorcall.NotesMax)])
 }
 
 // look follows the source once, and returns how long it may rest.
 func (k *keeper) look(ctx context.Context) time.Duration {
 	began, l := k.s.o.Clock.Now(), k.s.o.Quorum.Image().Link(k.name)
 	from, err := k.s.source(k.name)
-	var listed []link.Note
+	var listed []mirrorcall.Note
 	switch {
 	case l == nil:
 		return RoundEvery
@@ -100,7 +100,7 @@ func (k *keeper) look(ctx context.Context) time.Duration {
 	default:
 		listed, err = k.round(ctx, from, *l)
 	}
-	k.note(func(w *link.Watch) {
+	k.note(func(w *mirrorcall.Watch) {
 		if w.Trouble, w.WaitsFor = source.ErrorOf(err), nil; err == nil {
 			w.Listed = firstNotes(listed)
 		}
@@ -112,7 +112,7 @@ func (k *keeper) look(ctx context.Context) time.Duration {
 }
 
 // round makes one of a standby, and returns what it has left out.
-func (k *keeper) round(ctx context.Context, from Source, l meta.Link) (listed []link.Note, err error) {
+func (k *keeper) round(ctx context.Context, from Source, l meta.Link) (listed []mirrorcall.Note, err error) {
 	began := k.s.o.Broker.Confirmer().Stamp()
 	var r rounds.Round
 	for pause := awaitFirst; err == nil && r.Step() != rounds.Ended; {
@@ -123,7 +123,7 @@ func (k *keeper) round(ctx context.Context, from Source, l meta.Link) (listed []
 			var topics []rounds.Topic
 			topics, listed, err = k.follow(ctx, from, l)
 			r.Followed(topics)
-			k.note(func(w *link.Watch) { w.Listed = firstNotes(listed) }) // a taken name shows while a first copy takes hours
+			k.note(func(w *mirrorcall.Watch) { w.Listed = firstNotes(listed) }) // a taken name shows while a first copy takes hours
 		case rounds.ReadEnds:
 			err = k.readEnds(ctx, from, &r)
 		case rounds.AwaitEnds:
@@ -176,27 +176,27 @@ func (k *keeper) await(ctx context.Context, r *rounds.Round, l meta.Link, pause 
 	asked := k.s.o.Clock.Now()
 	progress, _ := k.s.Progress(ctx, image, k.name)
 	waitsFor := r.Look(progress, asked)
-	k.note(func(w *link.Watch) { w.WaitsFor, w.Trouble = firstNotes(waitsFor), nil })
+	k.note(func(w *mirrorcall.Watch) { w.WaitsFor, w.Trouble = firstNotes(waitsFor), nil })
 	return nil
 }
 
 // commit copies the offsets that differ here, also downwards, and returns the groups that it could not copy.
-func (k *keeper) commit(ctx context.Context, r *rounds.Round) (listed []link.Note) {
+func (k *keeper) commit(ctx context.Context, r *rounds.Round) (listed []mirrorcall.Note) {
 	now := k.s.o.Clock.Now()
-	call := link.Call{Kind: link.CopyGroups, Link: k.name, Renew: now.Sub(k.renewedAt) >= renewEvery}
+	call := mirrorcall.Call{Kind: mirrorcall.CopyGroups, Link: k.name, Renew: now.Sub(k.renewedAt) >= renewEvery}
 	if call.Renew {
 		k.renewedAt = now
 	}
 	for _, g := range r.Commits() {
 		if g.Error != nil {
-			listed = append(listed, link.Note{Group: g.Name, Partition: -1, Error: *g.Error})
+			listed = append(listed, mirrorcall.Note{Group: g.Name, Partition: -1, Error: *g.Error})
 			continue
 		}
 		call.Commits = append(call.Commits, g)
 	}
 	for _, moved := range k.s.commit(ctx, call) {
 		if moved.Error != nil {
-			listed = append(listed, link.Note{Group: moved.Group, Partition: -1, Error: *moved.Error})
+			listed = append(listed, mirrorcall.Note{Group: moved.Group, Partition: -1, Error: *moved.Error})
 		}
 	}
 	return listed

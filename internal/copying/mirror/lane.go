@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"holdfast/internal/copying/convert"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/replication/purgatory"
@@ -111,7 +111,7 @@ func (l *lane) admit(ctx context.Context, list []*replica) {
 
 // pause gives a replica back to the router.
 func (l *lane) pause(r *replica, why *source.Error) {
-	r.halt(l.now(), link.Paused, why, nil)
+	r.halt(l.now(), mirrorcall.Paused, why, nil)
 	l.c.giveBack(r)
 }
 
@@ -166,7 +166,7 @@ func (l *lane) ask(ctx context.Context, f Fetch) (Reply, bool) {
 	l.replicas = nil
 	if errors.Is(err, ErrNewConnection) {
 		for _, r := range list {
-			r.halt(l.now(), link.Checking, r.shown.Load().trouble, nil)
+			r.halt(l.now(), mirrorcall.Checking, r.shown.Load().trouble, nil)
 		}
 		l.admit(ctx, list)
 		return reply, false
@@ -222,7 +222,7 @@ func (l *lane) answer(ctx context.Context, i int, f source.Fetched, until time.T
 	switch d := outcome.Diverged; {
 	case d != nil:
 		l.replicas[i] = nil
-		r.halt(l.now(), link.Diverged, divergedAt(d.At, d.Reason), d)
+		r.halt(l.now(), mirrorcall.Diverged, divergedAt(d.At, d.Reason), d)
 		l.c.s.o.Log.Error("mirror has diverged from its source, and keeps its records", "link", l.c.name, "topic", r.topic,
 			"partition", r.id.Partition, "offset", d.At, "reason", d.Reason)
 	case outcome.Pause != nil:

@@ -6,7 +6,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/convert"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/rounds"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/protocol/kafka"
@@ -25,8 +25,8 @@ type replica struct {
 	p       *partition.Partition
 	ended   atomic.Bool
 	shown   atomic.Pointer[sight]
-	heard   atomic.Int64 // see link.Progress.Heard; nanoseconds after copier.began, 0 for never
-	crowded atomic.Bool  // see link.Progress.Crowded
+	heard   atomic.Int64 // see mirrorcall.Progress.Heard; nanoseconds after copier.began, 0 for never
+	crowded atomic.Bool  // see mirrorcall.Progress.Crowded
 
 	// These are of the goroutine that has it.
 	course    convert.Course
@@ -50,7 +50,7 @@ type identity struct {
 
 // sight is what others see of a replica.
 type sight struct {
-	state    link.State
+	state    mirrorcall.State
 	trouble  *source.Error
 	diverged *convert.Difference
 	stopped  time.Time // since when it does not copy
@@ -61,9 +61,9 @@ type sight struct {
 func newReplica(who identity, p *partition.Partition, now time.Time) *replica {
 	r := &replica{identity: who, p: p}
 	r.course.Begin(convert.Tail{Last: kafka.NoOffset}, false)
-	r.shown.Store(&sight{state: link.Checking, stopped: now, course: r.course})
+	r.shown.Store(&sight{state: mirrorcall.Checking, stopped: now, course: r.course})
 	if d := who.stopped; d.Reason != "" {
-		r.halt(now, link.Diverged, divergedAt(d.At, d.Reason), nil)
+		r.halt(now, mirrorcall.Diverged, divergedAt(d.At, d.Reason), nil)
 	}
 	return r
 }
@@ -162,7 +162,7 @@ func (r *replica) show(now time.Time) {
 	s := *r.shown.Load()
 	marks, wasAt := r.course.Marks(), s.course.From()
 	if s.course = r.course; !r.course.IsChecking() {
-		s.state, s.trouble = link.Copying, nil
+		s.state, s.trouble = mirrorcall.Copying, nil
 	}
 	switch {
 	case marks.Stable >= marks.End || r.course.From() < marks.Stable:
@@ -174,9 +174,9 @@ func (r *replica) show(now time.Time) {
 }
 
 // halt publishes why it does not copy, and sets when it is tried again.
-func (r *replica) halt(now time.Time, state link.State, why *source.Error, diverged *convert.Difference) {
+func (r *replica) halt(now time.Time, state mirrorcall.State, why *source.Error, diverged *convert.Difference) {
 	s := *r.shown.Load()
-	if s.state == link.Copying {
+	if s.state == mirrorcall.Copying {
 		s.stopped = now
 	}
 	s.state, s.trouble, s.diverged, s.blocked = state, why, diverged, time.Time{}
@@ -185,16 +185,16 @@ func (r *replica) halt(now time.Time, state link.State, why *source.Error, diver
 	r.retryAt = now.Add(r.pause)
 }
 
-func (r *replica) progress(self kafka.BrokerID, began, now time.Time) link.Progress {
+func (r *replica) progress(self kafka.BrokerID, began, now time.Time) mirrorcall.Progress {
 	// In this order: the answer that was heard is then no newer than the state.
 	heard, s, o := r.heard.Load(), r.shown.Load(), r.p.Offsets()
-	p := link.Progress{ID: r.id.TopicID, Partition: r.id.Partition, Leader: self, Epoch: r.epoch, State: s.state, Trouble: s.trouble,
-		Heard: link.Never, Start: o.LogStart, End: o.HighWatermark, Reached: s.course.Reached(o.HighWatermark),
+	p := mirrorcall.Progress{ID: r.id.TopicID, Partition: r.id.Partition, Leader: self, Epoch: r.epoch, State: s.state, Trouble: s.trouble,
+		Heard: mirrorcall.Never, Start: o.LogStart, End: o.HighWatermark, Reached: s.course.Reached(o.HighWatermark),
 		SourceEnd: s.course.Marks().End, Skipped: s.course.Skipped(), Bytes: r.p.Log().Size(), Crowded: r.crowded.Load()}
 	if heard > 0 {
 		p.Heard = now.Sub(began) - time.Duration(heard-1)
 	}
-	if s.state != link.Copying {
+	if s.state != mirrorcall.Copying {
 		p.Stopped = now.Sub(s.stopped)
 	}
 	if !s.blocked.IsZero() {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -18,15 +18,15 @@ const tellWait = 1500 * time.Millisecond
 
 // Progress asks the leaders of a link's partitions, and adds what the metadata says has diverged. A partition has no entry
 // if the leader of its present epoch has not answered. rate is that of all brokers.
-func (s *Service) Progress(ctx context.Context, image *meta.Image, name string) (_ map[kafka.TopicIDPartition]link.Progress, rate int64) {
-	all, leaders := map[kafka.TopicIDPartition]link.Progress{}, map[kafka.BrokerID]bool{}
+func (s *Service) Progress(ctx context.Context, image *meta.Image, name string) (_ map[kafka.TopicIDPartition]mirrorcall.Progress, rate int64) {
+	all, leaders := map[kafka.TopicIDPartition]mirrorcall.Progress{}, map[kafka.BrokerID]bool{}
 	for _, t := range mirrorsOf(image, name) {
 		for _, p := range t.Partitions {
 			leaders[p.Leader] = true
 		}
 		for _, d := range t.Mirror.Diverged {
 			p := unknown(t, t.Partitions[d.Partition])
-			p.State, p.Trouble = link.Diverged, divergedAt(d.At, d.Reason)
+			p.State, p.Trouble = mirrorcall.Diverged, divergedAt(d.At, d.Reason)
 			all[kafka.TopicIDPartition{TopicID: t.ID, Partition: d.Partition}] = p
 		}
 	}
@@ -34,7 +34,7 @@ func (s *Service) Progress(ctx context.Context, image *meta.Image, name string) 
 	defer cancel()
 	var mu sync.Mutex
 	sideBySide(leaders, func(to kafka.BrokerID, _ bool) {
-		work := s.call(ctx, to, link.Call{Kind: link.TellWork, Link: name}).Work // who has not answered has none
+		work := s.call(ctx, to, mirrorcall.Call{Kind: mirrorcall.TellWork, Link: name}).Work // who has not answered has none
 		mu.Lock()
 		defer mu.Unlock()
 		rate += work.Rate
@@ -52,31 +52,31 @@ func (s *Service) Progress(ctx context.Context, image *meta.Image, name string) 
 	return all, rate
 }
 
-func unknown(t *meta.Topic, p meta.Partition) link.Progress {
-	return link.Progress{ID: t.ID, Partition: p.Index, Leader: p.Leader, Epoch: p.LeaderEpoch, State: link.Unknown, Heard: link.Never,
+func unknown(t *meta.Topic, p meta.Partition) mirrorcall.Progress {
+	return mirrorcall.Progress{ID: t.ID, Partition: p.Index, Leader: p.Leader, Epoch: p.LeaderEpoch, State: mirrorcall.Unknown, Heard: mirrorcall.Never,
 		Trouble: source.Errorf(source.NoLeader, "it has no leader here, or that has not answered"),
 		Start:   kafka.NoOffset, End: kafka.NoOffset, Reached: kafka.NoOffset, SourceEnd: kafka.NoOffset}
 }
 
-// Window is the loss window of a standby at a time of the cluster, or link.Never.
+// Window is the loss window of a standby at a time of the cluster, or mirrorcall.Never.
 func Window(l *meta.Link, now kafka.Timestamp) time.Duration {
 	if l.Pattern == "" || l.RoundAt == 0 {
-		return link.Never
+		return mirrorcall.Never
 	}
 	return time.Duration(max(0, now-l.RoundAt)) * time.Millisecond
 }
 
 // Status asks the cluster how far one link has come, or with no name all of them.
-func (s *Service) Status(ctx context.Context, name string) link.Links {
+func (s *Service) Status(ctx context.Context, name string) mirrorcall.Links {
 	image := s.o.Quorum.Image()
-	all := link.Links{Links: []link.Status{}, Unused: slices.DeleteFunc(s.o.Config.Links(), func(n string) bool {
+	all := mirrorcall.Links{Links: []mirrorcall.Status{}, Unused: slices.DeleteFunc(s.o.Config.Links(), func(n string) bool {
 		return image.Link(n) != nil
 	})}
 	links := map[int]*meta.Link{}
 	for l := range image.ClusterLinks() {
 		if name == "" || l.Name == name {
 			links[len(all.Links)] = l
-			all.Links = append(all.Links, link.Status{})
+			all.Links = append(all.Links, mirrorcall.Status{})
 		}
 	}
 	sideBySide(links, func(i int, l *meta.Link) { all.Links[i] = s.statusOf(ctx, image, l) })
@@ -84,30 +84,30 @@ func (s *Service) Status(ctx context.Context, name string) link.Links {
 }
 
 // Outline is the status of a link without its topics, its rate and its watch. It asks nobody.
-func (s *Service) Outline(l *meta.Link) link.Status {
+func (s *Service) Outline(l *meta.Link) mirrorcall.Status {
 	now := s.o.Broker.Confirmer().Stamp()
-	status := link.Status{Name: l.Name, Source: l.Source, Throttle: l.Throttle, Pattern: l.Pattern, Rounds: l.Rounds, Listed: l.Listed,
-		Window: Window(l, now), WindowMax: s.o.Config.MirrorWindowMax, Crowded: !s.o.Broker.Fills.AreRoomy(), Topics: []link.Topic{}}
+	status := mirrorcall.Status{Name: l.Name, Source: l.Source, Throttle: l.Throttle, Pattern: l.Pattern, Rounds: l.Rounds, Listed: l.Listed,
+		Window: Window(l, now), WindowMax: s.o.Config.MirrorWindowMax, Crowded: !s.o.Broker.Fills.AreRoomy(), Topics: []mirrorcall.Topic{}}
 	if l.Pattern != "" {
 		status.Standing = time.Duration(max(0, now-l.Since)) * time.Millisecond
 	}
 	return status
 }
 
-func (s *Service) statusOf(ctx context.Context, image *meta.Image, l *meta.Link) link.Status {
+func (s *Service) statusOf(ctx context.Context, image *meta.Image, l *meta.Link) mirrorcall.Status {
 	status := s.Outline(l)
 	progress, rate := s.Progress(ctx, image, l.Name)
 	status.Rate = rate
 	ctx, cancel := clock.Within(ctx, s.o.Clock, tellWait/2)
 	defer cancel()
-	if a := s.call(ctx, s.o.Quorum.Describe().Leader, link.Call{Kind: link.TellWatch, Link: l.Name}); a.Error == nil {
+	if a := s.call(ctx, s.o.Quorum.Describe().Leader, mirrorcall.Call{Kind: mirrorcall.TellWatch, Link: l.Name}); a.Error == nil {
 		status.Watch = &a.Watch
 	}
 	for t := range image.TopicsOf(l.Name) {
 		if t.Deleted != nil {
 			continue
 		}
-		topic := link.Topic{Name: t.Name, ID: t.ID, SourceID: t.Mirror.SourceID, Phase: t.Mirror.Phase.String(), Settings: t.Configs,
+		topic := mirrorcall.Topic{Name: t.Name, ID: t.ID, SourceID: t.Mirror.SourceID, Phase: t.Mirror.Phase.String(), Settings: t.Configs,
 			WasCompacted: t.Mirror.WasCompacted, Ends: t.Mirror.Ends, HeldUntil: t.HeldUntil}
 		for _, state := range t.Partitions {
 			p, told := progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: state.Index}]
@@ -124,17 +124,17 @@ func (s *Service) statusOf(ctx context.Context, image *meta.Image, l *meta.Link)
 }
 
 // Work is what this broker does for a link. It asks nobody.
-func (s *Service) Work(name string) link.Work {
+func (s *Service) Work(name string) mirrorcall.Work {
 	if c := s.copier(name); c != nil {
 		return c.work()
 	}
-	return link.Work{}
+	return mirrorcall.Work{}
 }
 
 // Watch is what this broker knows of a link as the active controller, if it is that.
-func (s *Service) Watch(name string) (link.Watch, bool) {
+func (s *Service) Watch(name string) (mirrorcall.Watch, bool) {
 	if k := s.keeper(name); k != nil {
 		return k.watched(), true
 	}
-	return link.Watch{}, false
+	return mirrorcall.Watch{}, false
 }

@@ -3,7 +3,7 @@ package mirror
 import (
 	"context"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/broker"
 )
@@ -13,7 +13,7 @@ func (c *copier) trim(ctx context.Context) {
 	starts := map[*replica]kafka.Offset{}
 	for _, r := range c.all() {
 		s := r.shown.Load()
-		if start := s.course.Marks().Start; s.state == link.Copying && start > r.p.Log().Start() {
+		if start := s.course.Marks().Start; s.state == mirrorcall.Copying && start > r.p.Log().Start() {
 			starts[r] = start
 		} else {
 			r.crowded.Store(r.crowded.Load() && !c.s.o.Broker.Fills.AreRoomy())

@@ -11,10 +11,10 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archive"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
-	"holdfast/internal/copying/link"
 	"holdfast/internal/copying/mirror"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -63,7 +63,7 @@ func (s *Service) standingOf(ctx context.Context, r *meta.Restore, point map[kaf
 			case then == nil:
 				lacks.To = kafka.NoOffset
 				fallthrough
-			case !told || p.End < want.To || p.State == link.Diverged:
+			case !told || p.End < want.To || p.State == mirrorcall.Diverged:
 				x.lacking = append(x.lacking, lacks)
 			case p.Start < want.From:
 				x.untrimmed++
@@ -103,7 +103,7 @@ func (e *ending) look(ctx context.Context, r *meta.Restore) (err error) {
 }
 
 // Finish opens the topics of a restore as they are, and returns what they lack.
-func (s *Service) Finish(ctx context.Context, call backup.Call, submit mirror.Submit) (lacking []backup.Note, _ error) {
+func (s *Service) Finish(ctx context.Context, call archivecall.Call, submit mirror.Submit) (lacking []archivecall.Note, _ error) {
 	all := s.o.Quorum.Image().Restores()
 	i := slices.IndexFunc(all, func(r *meta.Restore) bool { return r.Number == call.Number && r.IsRunning() })
 	if i < 0 {
@@ -120,13 +120,13 @@ func (s *Service) Finish(ctx context.Context, call backup.Call, submit mirror.Su
 		topics = point.ByID()
 	}
 	x := s.standingOf(ctx, all[i], topics)
-	for _, r := range x.lacking[:min(len(x.lacking), backup.NotesMax)] {
+	for _, r := range x.lacking[:min(len(x.lacking), archivecall.NotesMax)] {
 		text := fmt.Sprintf("offsets %d to %d are not copied", r.From, r.To-1)
 		if r.To <= r.From {
 			text = fmt.Sprintf("what follows offset %d is not known to be copied", r.From-1)
 		}
-		lacking = append(lacking, backup.Note{Topic: r.Topic, Partition: r.Partition,
-			Error: objects.Error{Cause: backup.Incomplete, Text: text}})
+		lacking = append(lacking, archivecall.Note{Topic: r.Topic, Partition: r.Partition,
+			Error: objects.Error{Cause: archivecall.Incomplete, Text: text}})
 	}
 	if call.DryRun {
 		return lacking, nil
@@ -183,7 +183,7 @@ func groupsOf(point *archive.Chosen, x standing) (groups []source.Group) {
 
 // commit notes the groups that can never take their offsets, and fails for one that may later.
 func (s *Service) commit(ctx context.Context, r *meta.Restore, groups []source.Group, command *controller.EndRestore) error {
-	for i, m := range s.o.Mirrors.Answer(ctx, link.Call{Kind: link.MoveGroups, Link: r.Link(), Commits: groups}, nil).Moved {
+	for i, m := range s.o.Mirrors.Answer(ctx, mirrorcall.Call{Kind: mirrorcall.MoveGroups, Link: r.Link(), Commits: groups}, nil).Moved {
 		switch {
 		case m.Error == nil && len(m.Higher) > 0:
 			h := m.Higher[0]
@@ -196,7 +196,7 @@ func (s *Service) commit(ctx context.Context, r *meta.Restore, groups []source.G
 			command.Notes = append(command.Notes, fmt.Sprintf("group %.300q has not got its offsets: %s. It was at %s", m.Group,
 				m.Error.Text, offsetsText(groups[i].Commits)))
 		default:
-			return objects.Errorf(backup.Waits, "group %.300q cannot take its offsets yet: %s", m.Group, m.Error.Text)
+			return objects.Errorf(archivecall.Waits, "group %.300q cannot take its offsets yet: %s", m.Group, m.Error.Text)
 		}
 	}
 	return nil

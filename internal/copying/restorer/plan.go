@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archive"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/copying/mirror"
 	"holdfast/internal/platform/shell"
@@ -27,9 +27,9 @@ const (
 
 // planning is one call to restore.
 type planning struct {
-	backup.Plan
+	archivecall.Plan
 	s       *Service
-	call    backup.Call
+	call    archivecall.Call
 	submit  mirror.Submit
 	image   *meta.Image
 	point   *archive.Chosen
@@ -38,7 +38,7 @@ type planning struct {
 }
 
 // Begin plans a restore, and begins it unless the call is a dry run or something is in the way.
-func (s *Service) Begin(ctx context.Context, call backup.Call, submit mirror.Submit) (*backup.Plan, error) {
+func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirror.Submit) (*archivecall.Plan, error) {
 	switch wish := call.Restore; {
 	case wish.All == (len(call.Topics) > 0):
 		return nil, refuse("a restore needs either the names of topics, or all")
@@ -78,13 +78,13 @@ func (s *Service) Begin(ctx context.Context, call backup.Call, submit mirror.Sub
 }
 
 func (p *planning) obstruct(format string, args ...any) {
-	if len(p.Obstacles) < backup.NotesMax {
+	if len(p.Obstacles) < archivecall.NotesMax {
 		p.Obstacles = append(p.Obstacles, fmt.Sprintf(format, args...))
 	}
 }
 
 func (p *planning) warn(format string, args ...any) {
-	if len(p.Warnings) < backup.NotesMax {
+	if len(p.Warnings) < archivecall.NotesMax {
 		p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
 	}
 }
@@ -140,12 +140,12 @@ func (p *planning) listTopics() {
 		isTaken := here != nil && (p.resumed == nil || here.Mirror == nil || here.Mirror.Link != p.resumed.Link())
 		switch {
 		case t.Excluded:
-			p.Left = append(p.Left, backup.Left{Name: t.Name, Why: "it had archive.enable=false"})
+			p.Left = append(p.Left, archivecall.Left{Name: t.Name, Why: "it had archive.enable=false"})
 		case t.Deleted && wish.All && p.point.Topic(t.Name).ID != t.ID: // a later topic has its name
 		case t.Deleted && wish.All:
-			p.Left = append(p.Left, backup.Left{Name: t.Name, Why: "it was deleted; restore it by its name"})
+			p.Left = append(p.Left, archivecall.Left{Name: t.Name, Why: "it was deleted; restore it by its name"})
 		case isTaken && wish.SkipExisting:
-			p.Left = append(p.Left, backup.Left{Name: t.Name, Why: "it exists here"})
+			p.Left = append(p.Left, archivecall.Left{Name: t.Name, Why: "it exists here"})
 		case isTaken && wish.All:
 			p.obstruct("topic %s exists here; delete it, or leave such topics as they are with --skip-existing", name)
 		case isTaken:
@@ -161,8 +161,8 @@ func (p *planning) listTopics() {
 	}
 }
 
-func (p *planning) addTopic(t *catalog.Topic, name string, defaults map[string]string) backup.Planned {
-	x := backup.Planned{Name: t.Name, As: name, Partitions: len(t.Partitions), Replicas: cmp.Or(p.call.Restore.Replicas, t.Replicas),
+func (p *planning) addTopic(t *catalog.Topic, name string, defaults map[string]string) archivecall.Planned {
+	x := archivecall.Planned{Name: t.Name, As: name, Partitions: len(t.Partitions), Replicas: cmp.Or(p.call.Restore.Replicas, t.Replicas),
 		Incomplete: archive.Incomplete(t)}
 	for _, part := range t.Partitions {
 		x.Offsets, x.Bytes = x.Offsets+int64(part.To-part.From), x.Bytes+part.Bytes

@@ -10,9 +10,9 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
-	"holdfast/internal/copying/backup"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/mirror"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -43,7 +43,9 @@ type Service struct {
 // New makes one that ends no restore until it runs.
 func New(o Options) *Service { return &Service{o: o} }
 
-func refuse(format string, args ...any) error { return objects.Errorf(backup.Refused, format, args...) }
+func refuse(format string, args ...any) error {
+	return objects.Errorf(archivecall.Refused, format, args...)
+}
 
 // Stalled says why restores cannot end, on the active controller.
 func (s *Service) Stalled() map[int64]*objects.Error {
@@ -67,9 +69,9 @@ func topicsOf(image *meta.Image, r *meta.Restore) []*meta.Topic {
 }
 
 // Status asks the leaders how far the restores have come.
-func (s *Service) Status(ctx context.Context, image *meta.Image) (all []backup.Restoration) {
+func (s *Service) Status(ctx context.Context, image *meta.Image) (all []archivecall.Restoration) {
 	for _, r := range image.Restores() {
-		x := backup.Restoration{Number: r.Number, Store: r.Store, Archive: r.Archive, Point: r.Point.String(), Phase: r.Phase.String(),
+		x := archivecall.Restoration{Number: r.Number, Store: r.Store, Archive: r.Archive, Point: r.Point.String(), Phase: r.Phase.String(),
 			Running: r.IsRunning(), Began: r.Began, Ended: r.Ended, Topics: r.Topics, Groups: r.Groups,
 			Notes: r.Notes, NoteCount: r.NoteCount}
 		if r.IsRunning() {
@@ -80,11 +82,11 @@ func (s *Service) Status(ctx context.Context, image *meta.Image) (all []backup.R
 	return all
 }
 
-func (s *Service) addProgress(ctx context.Context, image *meta.Image, r *meta.Restore, x *backup.Restoration) {
-	var progress map[kafka.TopicIDPartition]link.Progress
+func (s *Service) addProgress(ctx context.Context, image *meta.Image, r *meta.Restore, x *archivecall.Restoration) {
+	var progress map[kafka.TopicIDPartition]mirrorcall.Progress
 	progress, x.Rate = s.o.Mirrors.Progress(ctx, image, r.Link())
 	for _, t := range topicsOf(image, r) {
-		if x.Topics++; len(x.Names) < backup.NotesMax {
+		if x.Topics++; len(x.Names) < archivecall.NotesMax {
 			x.Names = append(x.Names, t.Name)
 		}
 		for _, state := range t.Partitions {
@@ -93,18 +95,18 @@ func (s *Service) addProgress(ctx context.Context, image *meta.Image, r *meta.Re
 				p.Trouble = source.Errorf(source.NoLeader, "it has no leader here, or that has not answered")
 			}
 			x.Partitions, x.Bytes, x.Left, x.Stopped = x.Partitions+1, x.Bytes+p.Bytes, x.Left+p.Lag(), max(x.Stopped, stoppedFor(p))
-			if p.State == link.Copying && p.SourceEnd != kafka.NoOffset && p.End >= p.SourceEnd {
+			if p.State == mirrorcall.Copying && p.SourceEnd != kafka.NoOffset && p.End >= p.SourceEnd {
 				x.Copied++
 			}
-			if p.Trouble != nil && len(x.Troubles) < backup.NotesMax {
-				x.Troubles = append(x.Troubles, backup.Note{Topic: t.Name, Partition: state.Index, Error: troubleOf(p.Trouble)})
+			if p.Trouble != nil && len(x.Troubles) < archivecall.NotesMax {
+				x.Troubles = append(x.Troubles, archivecall.Note{Topic: t.Name, Partition: state.Index, Error: troubleOf(p.Trouble)})
 			}
 		}
 	}
 }
 
 // stoppedFor leaves out a partition that only waits for its turn.
-func stoppedFor(p link.Progress) time.Duration {
+func stoppedFor(p mirrorcall.Progress) time.Duration {
 	if p.Trouble == nil {
 		return 0
 	}
@@ -115,7 +117,7 @@ func stoppedFor(p link.Progress) time.Duration {
 func troubleOf(e *source.Error) objects.Error {
 	switch e.Cause {
 	case source.NoLeader, source.Refused:
-		return objects.Error{Cause: backup.Waits, Text: e.Text}
+		return objects.Error{Cause: archivecall.Waits, Text: e.Text}
 	case source.Diverged, source.Shorter:
 		return objects.Error{Cause: objects.Corrupt, Text: e.Text}
 	}

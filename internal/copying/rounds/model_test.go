@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/rounds"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/protocol/kafka"
@@ -44,10 +44,10 @@ func (m *model) groups() []source.Group {
 	return []source.Group{{Name: "job", Commits: []source.Commit{{Topic: "input", Offset: m.committed}}}}
 }
 
-func (m *model) progress() map[kafka.TopicIDPartition]link.Progress {
-	all := map[kafka.TopicIDPartition]link.Progress{}
+func (m *model) progress() map[kafka.TopicIDPartition]mirrorcall.Progress {
+	all := map[kafka.TopicIDPartition]mirrorcall.Progress{}
 	for i, end := range []kafka.Offset{m.input, m.results} {
-		all[kafka.TopicIDPartition{TopicID: topics[i].ID}] = link.Progress{State: link.Copying, End: m.copied[i],
+		all[kafka.TopicIDPartition{TopicID: topics[i].ID}] = mirrorcall.Progress{State: mirrorcall.Copying, End: m.copied[i],
 			Reached: m.copied[i], SourceEnd: end}
 	}
 	return all
@@ -125,28 +125,28 @@ func TestModel_AFailOverLosesNoResult(t *testing.T) {
 }
 
 func TestRound_WhatItWaitsFor(t *testing.T) {
-	reached := link.Progress{State: link.Copying, End: 10, Reached: 10, SourceEnd: 10}
+	reached := mirrorcall.Progress{State: mirrorcall.Copying, End: 10, Reached: 10, SourceEnd: 10}
 	for name, test := range map[string]struct {
-		change func(*link.Progress)
+		change func(*mirrorcall.Progress)
 		next   rounds.Step
 		listed int
 	}{
-		"it has reached the end":         {func(*link.Progress) {}, rounds.CommitOffsets, 0},
-		"its answer is older than that":  {func(p *link.Progress) { p.Heard = time.Minute }, rounds.AwaitEnds, 0},
-		"it has not passed its check":    {func(p *link.Progress) { p.State = link.Checking }, rounds.AwaitEnds, 0},
-		"it has skipped offsets":         {func(p *link.Progress) { p.Skipped = 3 }, rounds.ReadEnds, 0},
-		"it has a new leader":            {func(p *link.Progress) { p.Epoch = 1 }, rounds.ReadEnds, 0},
-		"it has trimmed for a full disk": {func(p *link.Progress) { p.Crowded = true }, rounds.CommitOffsets, 1},
-		"it has diverged": {func(p *link.Progress) { p.Trouble = &source.Error{Cause: source.Diverged} },
+		"it has reached the end":         {func(*mirrorcall.Progress) {}, rounds.CommitOffsets, 0},
+		"its answer is older than that":  {func(p *mirrorcall.Progress) { p.Heard = time.Minute }, rounds.AwaitEnds, 0},
+		"it has not passed its check":    {func(p *mirrorcall.Progress) { p.State = mirrorcall.Checking }, rounds.AwaitEnds, 0},
+		"it has skipped offsets":         {func(p *mirrorcall.Progress) { p.Skipped = 3 }, rounds.ReadEnds, 0},
+		"it has a new leader":            {func(p *mirrorcall.Progress) { p.Epoch = 1 }, rounds.ReadEnds, 0},
+		"it has trimmed for a full disk": {func(p *mirrorcall.Progress) { p.Crowded = true }, rounds.CommitOffsets, 1},
+		"it has diverged": {func(p *mirrorcall.Progress) { p.Trouble = &source.Error{Cause: source.Diverged} },
 			rounds.CommitOffsets, 1},
 	} {
 		var r rounds.Round
 		now, id, p := time.Unix(1000, 0), kafka.TopicIDPartition{TopicID: topics[0].ID}, reached
 		r.Followed(topics[:1])
 		r.TookEnds(source.Offsets{"input": {10}}, now)
-		r.Look(map[kafka.TopicIDPartition]link.Progress{id: {State: link.Copying, SourceEnd: 10}}, now)
+		r.Look(map[kafka.TopicIDPartition]mirrorcall.Progress{id: {State: mirrorcall.Copying, SourceEnd: 10}}, now)
 		test.change(&p)
-		if r.Look(map[kafka.TopicIDPartition]link.Progress{id: p}, now.Add(time.Second)); r.Step() != test.next ||
+		if r.Look(map[kafka.TopicIDPartition]mirrorcall.Progress{id: p}, now.Add(time.Second)); r.Step() != test.next ||
 			len(r.Listed()) != test.listed {
 			t.Errorf("%s: the next step is %d, and it lists %v", name, r.Step(), r.Listed())
 		}

@@ -10,7 +10,7 @@ package rounds
 import (
 	"time"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/protocol/kafka"
 )
@@ -43,7 +43,7 @@ type Round struct {
 	ends   source.Offsets
 	readAt time.Time // when the ends had been read
 	seen   map[kafka.TopicIDPartition]*standing
-	listed []link.Note
+	listed []mirrorcall.Note
 }
 
 // standing is a partition while the round waits for its end.
@@ -82,20 +82,20 @@ func (r *Round) TookEnds(ends source.Offsets, now time.Time) {
 
 // Look is AwaitEnds, with what the leaders have said when they were asked at some time. It returns the partitions that are
 // behind, and goes on to another step if there is none or the ends have to be read again.
-func (r *Round) Look(progress map[kafka.TopicIDPartition]link.Progress, askedAt time.Time) (waitsFor []link.Note) {
+func (r *Round) Look(progress map[kafka.TopicIDPartition]mirrorcall.Progress, askedAt time.Time) (waitsFor []mirrorcall.Note) {
 	next := CommitOffsets
 	for _, t := range r.topics {
 		for index := range kafka.PartitionIndex(t.Partitions) {
 			id := kafka.TopicIDPartition{TopicID: t.ID, Partition: index}
 			p, told := progress[id]
 			if !told {
-				p = link.Progress{State: link.Unknown}
+				p = mirrorcall.Progress{State: mirrorcall.Unknown}
 			}
 			why, again := r.judge(t.Name, id, p, askedAt)
 			if why == nil {
 				continue
 			}
-			waitsFor = append(waitsFor, link.Note{Topic: t.Name, Partition: index, Error: *why})
+			waitsFor = append(waitsFor, mirrorcall.Note{Topic: t.Name, Partition: index, Error: *why})
 			if next = min(next, AwaitEnds); again {
 				next = ReadEnds
 			}
@@ -106,9 +106,9 @@ func (r *Round) Look(progress map[kafka.TopicIDPartition]link.Progress, askedAt 
 }
 
 // judge says why the round waits for a partition, and whether the ends that it has may be of no use any more.
-func (r *Round) judge(topic string, id kafka.TopicIDPartition, p link.Progress, askedAt time.Time) (why *source.Error, again bool) {
+func (r *Round) judge(topic string, id kafka.TopicIDPartition, p mirrorcall.Progress, askedAt time.Time) (why *source.Error, again bool) {
 	s := r.seen[id]
-	if s == nil && p.State != link.Unknown {
+	if s == nil && p.State != mirrorcall.Unknown {
 		s = &standing{epoch: p.Epoch, skipped: p.Skipped}
 		r.seen[id] = s
 	}
@@ -116,11 +116,11 @@ func (r *Round) judge(topic string, id kafka.TopicIDPartition, p link.Progress, 
 	switch {
 	case s != nil && s.state != behind:
 		return nil, false
-	case p.State == link.Unknown:
+	case p.State == mirrorcall.Unknown:
 		return source.Errorf(source.NoLeader, "it has no leader here, or that does not answer"), false
 	case p.Trouble != nil && IsLasting(p.Trouble.Cause):
 		s.state = leftOut
-		r.listed = append(r.listed, link.Note{Topic: topic, Partition: id.Partition, Error: *p.Trouble})
+		r.listed = append(r.listed, mirrorcall.Note{Topic: topic, Partition: id.Partition, Error: *p.Trouble})
 		return nil, false
 	case end == kafka.NoOffset:
 		return source.Errorf(source.NoLeader, "the source does not tell its end"), true
@@ -129,7 +129,7 @@ func (r *Round) judge(topic string, id kafka.TopicIDPartition, p link.Progress, 
 	case p.HasReached(end, askedAt.Sub(r.readAt)):
 		s.state, s.end = reached, p.End
 		if p.Crowded {
-			r.listed = append(r.listed, link.Note{Topic: topic, Partition: id.Partition,
+			r.listed = append(r.listed, mirrorcall.Note{Topic: topic, Partition: id.Partition,
 				Error: *source.Errorf(source.Refused, "a disk is nearly full, so it follows the source's start before the groups do")})
 		}
 		return nil, false
@@ -171,4 +171,4 @@ func (r *Round) Commits() (groups []source.Group) {
 }
 
 // Listed are the partitions that the round does not vouch for.
-func (r *Round) Listed() []link.Note { return r.listed }
+func (r *Round) Listed() []mirrorcall.Note { return r.listed }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/storage/objects"
 )
 
@@ -19,7 +19,7 @@ type Severity string
 const (
 	Problem Severity = "problem" // health fails: the backup is not what the operator believes it to be
 	Warning Severity = "warning"
-	Passing Severity = "passing" // younger than backup.Patience, or usual: health leaves it out
+	Passing Severity = "passing" // younger than archivecall.Patience, or usual: health leaves it out
 )
 
 // The causes that no broker reports, and that follow from a status.
@@ -57,18 +57,18 @@ var cures = map[objects.Cause]string{
 	objects.Full:        "Make room in the store, or lower archive.history.ms with `holdfast cluster config set`.",
 	objects.Missing: "Put the object back, and stop whatever deletes in the store, such as a lifecycle rule. " +
 		"`holdfast archive verify` shows whether a point is whole.",
-	objects.Corrupt:   "Check the store's disks. `holdfast archive verify` shows whether a point is whole.",
-	objects.Failed:    "`holdfast archive check` tries the store from every broker.",
-	backup.Incomplete: "The next point tries again. `holdfast cluster health` names partitions without a leader, and stuck transactions.",
-	backup.Unreadable: "`holdfast cluster health` says how the replica is repaired.",
-	backup.Waits:      "It goes on by itself; `holdfast cluster health` shows what the cluster lacks.",
+	objects.Corrupt:        "Check the store's disks. `holdfast archive verify` shows whether a point is whole.",
+	objects.Failed:         "`holdfast archive check` tries the store from every broker.",
+	archivecall.Incomplete: "The next point tries again. `holdfast cluster health` names partitions without a leader, and stuck transactions.",
+	archivecall.Unreadable: "`holdfast cluster health` says how the replica is repaired.",
+	archivecall.Waits:      "It goes on by itself; `holdfast cluster health` shows what the cluster lacks.",
 }
 
-// Cure says what to do about a cause, in sentences. It is empty for backup.Refused, whose text has that.
+// Cure says what to do about a cause, in sentences. It is empty for archivecall.Refused, whose text has that.
 func Cure(cause objects.Cause) string { return cures[cause] }
 
 // Troubles lists them, the worst first.
-func Troubles(s backup.Status) []Trouble {
+func Troubles(s archivecall.Status) []Trouble {
 	all := ofBackups(s)
 	for _, r := range s.Restores {
 		if r.Running {
@@ -88,7 +88,7 @@ var whyNotOwner = map[string]string{
 	"displaced": "another cluster has claimed it",
 }
 
-func ofBackups(s backup.Status) []Trouble {
+func ofBackups(s archivecall.Status) []Trouble {
 	why, isReader := whyNotOwner[s.Ownership]
 	switch {
 	case s.Archive == "" && (s.URL == "" || s.Restoring > 0):
@@ -107,10 +107,10 @@ func ofBackups(s backup.Status) []Trouble {
 	return slices.Concat(ofPoints(s), ofBrokers(s))
 }
 
-func ofPoints(s backup.Status) (all []Trouble) {
+func ofPoints(s archivecall.Status) (all []Trouble) {
 	if age := s.Exposure(); age > s.AgeMax() {
 		text := fmt.Sprintf("the newest complete restore point began %s ago", ageText(age))
-		if s.CompleteAge == backup.Never {
+		if s.CompleteAge == archivecall.Never {
 			text = fmt.Sprintf("there is no complete restore point, after %s", ageText(age))
 		}
 		all = append(all, Trouble{Severity: Problem, Cause: Stale, Text: text,
@@ -129,7 +129,7 @@ func ofPoints(s backup.Status) (all []Trouble) {
 		if len(w.Incomplete) > 0 && w.Newest != nil {
 			text = "the newest restore point is incomplete in " + places(w.Incomplete, w.Newest.Incomplete)
 		}
-		all = append(all, Trouble{Severity: Warning, Cause: backup.Incomplete, Text: text, Cure: Cure(backup.Incomplete)})
+		all = append(all, Trouble{Severity: Warning, Cause: archivecall.Incomplete, Text: text, Cure: Cure(archivecall.Incomplete)})
 	}
 	if w.Trouble != nil {
 		t := Trouble{Severity: Warning, Cause: w.Trouble.Cause, Cure: Cure(w.Trouble.Cause),
@@ -137,7 +137,7 @@ func ofPoints(s backup.Status) (all []Trouble) {
 		all = append(all, t)
 	}
 	if w.Waiting > 0 && len(w.WaitsFor) > 0 {
-		t := Trouble{Severity: Passing, Cause: backup.Waits,
+		t := Trouble{Severity: Passing, Cause: archivecall.Waits,
 			Text: fmt.Sprintf("the next point has waited %s for %s", ageText(w.Making), places(w.WaitsFor, w.Waiting))}
 		all = append(all, t)
 	}
@@ -145,9 +145,9 @@ func ofPoints(s backup.Status) (all []Trouble) {
 }
 
 // ofBrokers has one trouble for each cause, with the text of the first broker.
-func ofBrokers(s backup.Status) (all []Trouble) {
+func ofBrokers(s archivecall.Status) (all []Trouble) {
 	byCause, first := map[objects.Cause][]string{}, map[objects.Cause]Trouble{}
-	add := func(w backup.Work, t Trouble) {
+	add := func(w archivecall.Work, t Trouble) {
 		if byCause[t.Cause] = append(byCause[t.Cause], fmt.Sprint(w.Broker)); first[t.Cause].Severity != Warning {
 			first[t.Cause] = t
 		}
@@ -179,18 +179,18 @@ func ofBrokers(s backup.Status) (all []Trouble) {
 }
 
 func afterPatience(lasted time.Duration) Severity {
-	if lasted < backup.Patience {
+	if lasted < archivecall.Patience {
 		return Passing
 	}
 	return Warning
 }
 
 // ofRestore is never less than a warning: its topics take no writes, and have only some of their records.
-func ofRestore(r backup.Restoration) Trouble {
+func ofRestore(r archivecall.Restoration) Trouble {
 	name := fmt.Sprintf("restore %d", r.Number)
 	giveUp := fmt.Sprintf("Or delete its topics and restore an earlier point, or open them as they are with `holdfast archive finish %d`.",
 		r.Number)
-	if i := slices.IndexFunc(r.Troubles, func(n backup.Note) bool { return n.Cause.IsDamage() }); i >= 0 {
+	if i := slices.IndexFunc(r.Troubles, func(n archivecall.Note) bool { return n.Cause.IsDamage() }); i >= 0 {
 		return Trouble{Severity: Problem, Cause: r.Troubles[i].Cause, Text: name + " has stopped in " + places(r.Troubles[i:i+1], 1),
 			Cure: "Put the object back, and it goes on. " + giveUp}
 	}
@@ -213,7 +213,7 @@ func ofRestore(r backup.Restoration) Trouble {
 }
 
 // places names the first of so many partitions, with what is wrong there.
-func places(notes []backup.Note, count int) string {
+func places(notes []archivecall.Note, count int) string {
 	n, more := notes[0], ""
 	if count > 1 {
 		more = fmt.Sprintf(" and %d more", count-1)

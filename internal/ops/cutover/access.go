@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
@@ -188,7 +188,7 @@ type Export struct {
 
 // ExportAccess fails if the source hides its ACLs, as a file without them would look like a source that has none.
 func (l Link) ExportAccess(ctx context.Context) (Export, error) {
-	a, err := l.call(ctx, link.Call{Kind: link.AskAccess})
+	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AskAccess})
 	if err != nil {
 		return Export{}, err
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -92,7 +92,7 @@ func (l Link) Check(ctx context.Context, topics Choice) (Report, error) {
 	}
 	r.Topics = plan.Topics
 	r.conclude("source", "cluster %s answers, with %d broker(s)", display.Dash(plan.Source), plan.cluster.Brokers)
-	told, err := l.call(ctx, link.Call{Kind: link.AskAccess})
+	told, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AskAccess})
 	if err != nil {
 		err = r.refused("source", err)
 		return r, err

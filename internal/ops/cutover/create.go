@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
@@ -60,7 +60,7 @@ type CopyPlan struct {
 	Doubts    []string `json:"pattern_warnings,omitzero"`
 
 	cluster source.Cluster
-	status  link.Status
+	status  mirrorcall.Status
 }
 
 // Named are the topics with a result.
@@ -88,7 +88,7 @@ func (l Link) PlanCopy(ctx context.Context, c Creation) (CopyPlan, error) {
 		return CopyPlan{}, err
 	}
 	names := c.Topics.atSource(cluster)
-	checked, err := l.call(ctx, link.Call{Kind: link.Create, Topics: names, Replicas: c.Replicas, DryRun: true})
+	checked, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.Create, Topics: names, Replicas: c.Replicas, DryRun: true})
 	if err != nil {
 		return CopyPlan{}, err
 	}
@@ -111,7 +111,7 @@ func (l Link) sizes(ctx context.Context, topics []string) (map[string]int64, err
 	if len(topics) == 0 {
 		return sizes, nil
 	}
-	a, err := l.call(ctx, link.Call{Kind: link.AskSizes, Topics: topics})
+	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AskSizes, Topics: topics})
 	if err != nil {
 		return nil, err
 	}
@@ -122,9 +122,9 @@ func (l Link) sizes(ctx context.Context, topics []string) (map[string]int64, err
 }
 
 // planOf also returns the bytes that all replicas still need.
-func planOf(cluster source.Cluster, status link.Status, results []link.Result, sizes map[string]int64) (p CopyPlan, needed int64) {
+func planOf(cluster source.Cluster, status mirrorcall.Status, results []mirrorcall.Result, sizes map[string]int64) (p CopyPlan, needed int64) {
 	p = CopyPlan{Source: cluster.ID, Topics: []Copy{}, Pattern: status.Pattern, cluster: cluster, status: status}
-	here := map[string]link.Topic{}
+	here := map[string]mirrorcall.Topic{}
 	for _, t := range status.Topics {
 		here[t.Name] = t
 	}
@@ -150,7 +150,7 @@ func planOf(cluster source.Cluster, status link.Status, results []link.Result, s
 	return p, needed
 }
 
-func (c *Copy) take(r link.Result, ifNew Step) {
+func (c *Copy) take(r mirrorcall.Result, ifNew Step) {
 	c.Result, c.Replicas, c.Warning, c.Error = ifNew, r.Replicas, r.Warning, r.Error
 	switch {
 	case r.Error != nil:
@@ -166,7 +166,7 @@ func (l Link) Create(ctx context.Context, c Creation, plan *CopyPlan) error {
 	if len(names) == 0 && (c.Throttle == nil || len(plan.Named(Exists)) == 0) {
 		return nil
 	}
-	a, err := l.call(ctx, link.Call{Kind: link.Create, Topics: names, Replicas: c.Replicas, Throttle: c.Throttle})
+	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.Create, Topics: names, Replicas: c.Replicas, Throttle: c.Throttle})
 	if err != nil {
 		return err
 	}
@@ -182,18 +182,18 @@ func (l Link) Create(ctx context.Context, c Creation, plan *CopyPlan) error {
 
 // Stand makes the link a standby. Its controller creates the mirrors.
 func (l Link) Stand(ctx context.Context, c Creation) error {
-	_, err := l.call(ctx, link.Call{Kind: link.Stand, Pattern: c.Topics.String(), Throttle: c.Throttle})
+	_, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: c.Topics.String(), Throttle: c.Throttle})
 	return err
 }
 
 // Throttle sets the bytes a second that each broker may copy; 0: no limit.
 func (l Link) Throttle(ctx context.Context, rate int64) error {
-	_, err := l.call(ctx, link.Call{Kind: link.Throttle, Throttle: &rate})
+	_, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.Throttle, Throttle: &rate})
 	return err
 }
 
 // PlanRemoval is the status of a link that may be removed. It is not found if that was done before.
-func (l Link) PlanRemoval(ctx context.Context) (_ link.Status, found bool, _ error) {
+func (l Link) PlanRemoval(ctx context.Context) (_ mirrorcall.Status, found bool, _ error) {
 	s, found, err := l.find(ctx)
 	if names := namesOf(copying(s.Topics)); len(names) > 0 {
 		err = failure.WithFix(fmt.Errorf("link %s still copies %d topic(s), such as %s", l.Name, len(names), names[0]),
@@ -204,6 +204,6 @@ func (l Link) PlanRemoval(ctx context.Context) (_ link.Status, found bool, _ err
 
 // Remove ends the link. Its promoted topics stay.
 func (l Link) Remove(ctx context.Context) error {
-	_, err := l.call(ctx, link.Call{Kind: link.Remove})
+	_, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.Remove})
 	return err
 }

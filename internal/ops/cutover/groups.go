@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -41,9 +41,9 @@ func byPlace(a, b source.Commit) int {
 }
 
 // copies are the topics of a link by name.
-type copies map[string]link.Topic
+type copies map[string]mirrorcall.Topic
 
-func copiesOf(topics []link.Topic) copies {
+func copiesOf(topics []mirrorcall.Topic) copies {
 	c := copies{}
 	for _, t := range topics {
 		c[t.Name] = t
@@ -89,7 +89,7 @@ func (c copies) moveOf(g source.Group) Move {
 }
 
 // behind says why the copies do not have what a group has read; nil: they do. stable are the source's last stable offsets.
-func (c copies) behind(g source.Group, stable source.Offsets, reached func(link.Progress, kafka.Offset) bool) *source.Error {
+func (c copies) behind(g source.Group, stable source.Offsets, reached func(mirrorcall.Progress, kafka.Offset) bool) *source.Error {
 	for _, x := range c.of(g) {
 		t, end := c[x.Topic], stable.Of(x.Topic, x.Partition)
 		switch {
@@ -126,7 +126,7 @@ func (c copies) unmovable(g source.Group, membersHere bool) *source.Error {
 
 var errMembersHere = source.Errorf(source.HasMembers, "it has members in this cluster; stop them first")
 
-// The phases of link.Topic that rules go by.
+// The phases of mirrorcall.Topic that rules go by.
 const (
 	standbyPhase = "standby"
 	forcedPhase  = "forced"
@@ -160,7 +160,7 @@ func (l Link) PlanMoves(ctx context.Context, names []string) ([]Move, error) {
 			if moves[i].Error = here.unmovable(g, active[g.Name]); moves[i].Error != nil {
 				continue
 			}
-			why := here.behind(g, stable, func(p link.Progress, offset kafka.Offset) bool { return p.HasReached(offset, ago) })
+			why := here.behind(g, stable, func(p mirrorcall.Progress, offset kafka.Offset) bool { return p.HasReached(offset, ago) })
 			if moves[i].Error = why; why != nil && !isLasting(why.Cause) {
 				waits = why.Text
 			}
@@ -214,7 +214,7 @@ func (l Link) raise(ctx context.Context, moves []Move, dryRun bool) error {
 	var into []*Move
 	size := 0
 	send := func() error {
-		a, err := l.call(ctx, link.Call{Kind: link.MoveGroups, Commits: batch, DryRun: dryRun})
+		a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.MoveGroups, Commits: batch, DryRun: dryRun})
 		if err == nil && len(a.Moved) != len(batch) {
 			err = fmt.Errorf("the broker has answered for %d of %d groups", len(a.Moved), len(batch))
 		}
@@ -290,7 +290,7 @@ func needsLogin(why string) error {
 
 // belowStarts are the moves that bring the groups here up to the starts of some topics. Their consumers would otherwise
 // follow auto.offset.reset, and mostly skip to the end.
-func (l Link) belowStarts(ctx context.Context, topics []link.Topic, all leaders) (moves []Move, _ error) {
+func (l Link) belowStarts(ctx context.Context, topics []mirrorcall.Topic, all leaders) (moves []Move, _ error) {
 	fetched, err := l.offsetsHere(ctx)
 	if err != nil {
 		return nil, err

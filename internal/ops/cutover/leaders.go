@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"slices"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
@@ -38,7 +38,7 @@ func replicas(ctx context.Context, doors []ops.Door, topics []string) (_ leaders
 }
 
 // closed says why a partition of the promoted topics takes no write yet; empty: all do.
-func (all leaders) closed(topics []link.Topic) string {
+func (all leaders) closed(topics []mirrorcall.Topic) string {
 	for _, t := range topics {
 		for i, end := range t.Ends {
 			where := at(t.Name, kafka.PartitionIndex(i))
@@ -61,13 +61,13 @@ func (all leaders) closed(topics []link.Topic) string {
 func (l Link) unaware(ctx context.Context, doors []ops.Door, topics []string) string {
 	behind := map[int32]string{}
 	ops.AskDoors(ctx, doors, admin.MirrorsRoute+"?link="+url.QueryEscape(l.Name), func(d ops.Door, body []byte, why string) {
-		var told link.Links
+		var told mirrorcall.Links
 		switch {
 		case why != "":
 			behind[d.Broker] = display.Clean(why)
 		case json.Unmarshal(body, &told) != nil:
 			behind[d.Broker] = "its answer cannot be read"
-		case len(told.Links) > 0 && slices.ContainsFunc(told.Links[0].Topics, func(t link.Topic) bool {
+		case len(told.Links) > 0 && slices.ContainsFunc(told.Links[0].Topics, func(t mirrorcall.Topic) bool {
 			_, promoted := slices.BinarySearch(topics, t.Name)
 			return promoted && t.IsCopying()
 		}):

@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -42,12 +42,12 @@ type Link struct {
 // Choice is some topics. The zero value is all.
 type Choice struct {
 	text    string
-	pattern link.Pattern
+	pattern mirrorcall.Pattern
 }
 
 // Choose reads a pattern.
 func Choose(text string) (Choice, error) {
-	pattern, err := link.ParsePattern(text)
+	pattern, err := mirrorcall.ParsePattern(text)
 	if err != nil {
 		return Choice{}, fmt.Errorf(`%s is not a regular expression for the names of topics, such as orders,payments or 'shop\..*'`,
 			Quoted(text))
@@ -66,7 +66,7 @@ func (c Choice) String() string { return c.text }
 
 func (c Choice) has(name string, t source.Topic) bool {
 	if c.IsAll() {
-		return !link.IsOfBrokers(name, t)
+		return !mirrorcall.IsOfBrokers(name, t)
 	}
 	return c.pattern.Chooses(name, t)
 }
@@ -83,31 +83,31 @@ func (c Choice) atSource(cluster source.Cluster) (names []string) {
 }
 
 // here are the topics of a link, sorted.
-func (c Choice) here(s link.Status) []link.Topic {
-	topics := slices.DeleteFunc(slices.Clone(s.Topics), func(t link.Topic) bool { return !c.has(t.Name, source.Topic{}) })
-	slices.SortFunc(topics, func(a, b link.Topic) int { return strings.Compare(a.Name, b.Name) })
+func (c Choice) here(s mirrorcall.Status) []mirrorcall.Topic {
+	topics := slices.DeleteFunc(slices.Clone(s.Topics), func(t mirrorcall.Topic) bool { return !c.has(t.Name, source.Topic{}) })
+	slices.SortFunc(topics, func(a, b mirrorcall.Topic) int { return strings.Compare(a.Name, b.Name) })
 	return topics
 }
 
-func namesOf(topics []link.Topic) (names []string) {
+func namesOf(topics []mirrorcall.Topic) (names []string) {
 	for _, t := range topics {
 		names = append(names, t.Name)
 	}
 	return names
 }
 
-func copying(topics []link.Topic) []link.Topic {
-	return slices.DeleteFunc(slices.Clone(topics), func(t link.Topic) bool { return !t.IsCopying() })
+func copying(topics []mirrorcall.Topic) []mirrorcall.Topic {
+	return slices.DeleteFunc(slices.Clone(topics), func(t mirrorcall.Topic) bool { return !t.IsCopying() })
 }
 
 func hasPolicy(settings map[string]string, policy string) bool {
 	return strings.Contains(settings["cleanup.policy"], policy)
 }
 
-func isCompacted(t link.Topic) bool { return hasPolicy(t.Settings, "compact") }
+func isCompacted(t mirrorcall.Topic) bool { return hasPolicy(t.Settings, "compact") }
 
 // call adds the cure to what is wrong with the source.
-func (l Link) call(ctx context.Context, call link.Call) (link.Answer, error) {
+func (l Link) call(ctx context.Context, call mirrorcall.Call) (mirrorcall.Answer, error) {
 	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.CallMax+ops.SilenceMax)
 	defer cancel()
 	call.Link = l.Name
@@ -147,18 +147,18 @@ func (l Link) Unknown(ctx context.Context) error {
 }
 
 // find is the status of the link, if the cluster has it.
-func (l Link) find(ctx context.Context) (_ link.Status, found bool, _ error) {
+func (l Link) find(ctx context.Context) (_ mirrorcall.Status, found bool, _ error) {
 	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
 	defer cancel()
 	all, err := ops.Mirrors(ctx, l.Conn, l.Name)
 	if err != nil || len(all.Links) == 0 {
-		return link.Status{}, false, err
+		return mirrorcall.Status{}, false, err
 	}
 	return all.Links[0], true, nil
 }
 
 // Status fails for a link that copies nothing.
-func (l Link) Status(ctx context.Context) (link.Status, error) {
+func (l Link) Status(ctx context.Context) (mirrorcall.Status, error) {
 	s, found, err := l.find(ctx)
 	if err == nil && !found {
 		err = cmp.Or(l.Unknown(ctx), failure.WithFix(fmt.Errorf("link %s copies nothing at %s", l.Name, l.Conn.Target),

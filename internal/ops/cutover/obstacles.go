@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"holdfast/internal/config"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops/mirrored"
 	"holdfast/internal/protocol/kafka"
@@ -76,11 +76,11 @@ func worthWaiting(list []Obstacle) string {
 }
 
 // lagOf says why a partition has not reached an offset.
-func lagOf(p link.Progress, offset kafka.Offset) *source.Error {
+func lagOf(p mirrorcall.Progress, offset kafka.Offset) *source.Error {
 	switch {
-	case p.State != link.Copying && p.Trouble != nil:
+	case p.State != mirrorcall.Copying && p.Trouble != nil:
 		return p.Trouble
-	case p.State != link.Copying:
+	case p.State != mirrorcall.Copying:
 		return source.Errorf(mirrored.Unchecked, "its leader compares the end of the copy with the source")
 	case p.Blocked > 0 && p.Reached < offset:
 		return source.Errorf(mirrored.OpenTransaction, "a transaction at the source is open at offset %d", p.Reached)
@@ -92,8 +92,8 @@ func lagOf(p link.Progress, offset kafka.Offset) *source.Error {
 
 // scope is what a promotion is about.
 type scope struct {
-	status link.Status
-	topics []link.Topic // that are copying
+	status mirrorcall.Status
+	topics []mirrorcall.Topic // that are copying
 	// pattern is that of a standby which ends; nil: none does.
 	pattern *Choice
 }
@@ -124,7 +124,7 @@ func (s scope) obstacles(there sight, ago time.Duration) (list []Obstacle) {
 	return list
 }
 
-func (s scope) ofTopic(t link.Topic, there sight, ago time.Duration) (list []Obstacle) {
+func (s scope) ofTopic(t mirrorcall.Topic, there sight, ago time.Duration) (list []Obstacle) {
 	original, gone := there.cluster.Find(s.status.Source, t.Name, t.SourceID)
 	settings, told := there.settings[t.Name]
 	switch {
@@ -145,7 +145,7 @@ func (s scope) ofTopic(t link.Topic, there sight, ago time.Duration) (list []Obs
 	for _, p := range t.Partitions {
 		place, start, end := at(t.Name, p.Partition).String(), there.starts.Of(t.Name, p.Partition), there.ends.Of(t.Name, p.Partition)
 		switch {
-		case p.State != link.Diverged && (start == kafka.NoOffset || end == kafka.NoOffset):
+		case p.State != mirrorcall.Diverged && (start == kafka.NoOffset || end == kafka.NoOffset):
 			list = append(list, obstacle(source.NoLeader, place, "the source does not tell where it starts and ends"))
 		case !p.HasReached(end, ago):
 			why := lagOf(p, end)
@@ -188,7 +188,7 @@ const clockSlack = time.Second
 
 // ofRound is what keeps a standby from vouching for a sight, at which it had finished so many rounds.
 func (s scope) ofRound(rounds int64, ago time.Duration) (list []Obstacle) {
-	isNew := s.status.Rounds > rounds+1 || s.status.Rounds > rounds && s.status.Window != link.Never && s.status.Window+clockSlack < ago
+	isNew := s.status.Rounds > rounds+1 || s.status.Rounds > rounds && s.status.Window != mirrorcall.Never && s.status.Window+clockSlack < ago
 	switch {
 	case s.pattern == nil:
 		return nil
@@ -225,10 +225,10 @@ const justNow = 5 * time.Second
 
 // hearsSource reports whether all partitions copy, and have just had an answer.
 func (s scope) hearsSource() bool {
-	isDeaf := func(p link.Progress) bool {
-		return p.State != link.Copying || p.Heard == link.Never || p.Heard > justNow
+	isDeaf := func(p mirrorcall.Progress) bool {
+		return p.State != mirrorcall.Copying || p.Heard == mirrorcall.Never || p.Heard > justNow
 	}
-	hasDeaf := func(t link.Topic) bool { return slices.ContainsFunc(t.Partitions, isDeaf) }
+	hasDeaf := func(t mirrorcall.Topic) bool { return slices.ContainsFunc(t.Partitions, isDeaf) }
 	return len(s.topics) > 0 && !slices.ContainsFunc(s.topics, hasDeaf)
 }
 
@@ -238,7 +238,7 @@ func (s scope) missing() (list []Obstacle) {
 		for _, p := range t.Partitions {
 			place := at(t.Name, p.Partition).String()
 			switch {
-			case p.State == link.Diverged, p.State == link.Unknown:
+			case p.State == mirrorcall.Diverged, p.State == mirrorcall.Unknown:
 				why := lagOf(p, p.SourceEnd)
 				list = append(list, obstacle(why.Cause, place, "%s", why.Text))
 			case p.SourceEnd > p.Reached:

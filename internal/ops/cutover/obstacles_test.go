@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"holdfast/internal/config"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops/mirrored"
 	"holdfast/internal/protocol/kafka"
@@ -17,9 +17,9 @@ import (
 // atRest is a source whose one partition ends at 100, with a group at 40, and a copy that has all of it.
 func atRest() (scope, sight) {
 	settings := map[string]string{"cleanup.policy": "compact", "retention.ms": "1000", "delete.retention.ms": "60000"}
-	topic := link.Topic{Name: "t", SourceID: kafka.TopicID{1}, Phase: "mirror", Settings: config.Followed(settings, false),
-		Partitions: []link.Progress{{State: link.Copying, End: 100, Reached: 100, SourceEnd: 100, Heard: time.Second}}}
-	return scope{status: link.Status{Source: "c"}, topics: []link.Topic{topic}}, sight{
+	topic := mirrorcall.Topic{Name: "t", SourceID: kafka.TopicID{1}, Phase: "mirror", Settings: config.Followed(settings, false),
+		Partitions: []mirrorcall.Progress{{State: mirrorcall.Copying, End: 100, Reached: 100, SourceEnd: 100, Heard: time.Second}}}
+	return scope{status: mirrorcall.Status{Source: "c"}, topics: []mirrorcall.Topic{topic}}, sight{
 		cluster: source.Cluster{ID: "c",
 			Topics: map[string]source.Topic{"t": {ID: topic.SourceID, Partitions: make([]source.Partition, 1)}}},
 		settings: map[string]map[string]string{"t": settings}, starts: source.Offsets{"t": {0}}, ends: source.Offsets{"t": {100}},
@@ -37,10 +37,10 @@ func TestObstacles(t *testing.T) {
 	type world struct {
 		*scope
 		*sight
-		p *link.Progress
+		p *mirrorcall.Progress
 	}
 	pause := func(cause source.Cause) func(world) {
-		return func(w world) { w.p.State, w.p.Trouble = link.Paused, &source.Error{Cause: cause} }
+		return func(w world) { w.p.State, w.p.Trouble = mirrorcall.Paused, &source.Error{Cause: cause} }
 	}
 	topic := func(id byte, partitions int) source.Topic {
 		return source.Topic{ID: kafka.TopicID{id}, Partitions: make([]source.Partition, partitions)}
@@ -63,7 +63,7 @@ func TestObstacles(t *testing.T) {
 		"lag":                            {func(w world) { w.p.End, w.p.Reached = 99, 99 }, Behind},
 		"an answer from before the ends": {func(w world) { w.p.Heard = time.Minute }, Behind},
 		"an open transaction":            {func(w world) { w.p.Reached, w.p.Blocked = 90, time.Second }, mirrored.OpenTransaction},
-		"no check yet":                   {func(w world) { w.p.State = link.Checking }, mirrored.Unchecked},
+		"no check yet":                   {func(w world) { w.p.State = mirrorcall.Checking }, mirrored.Unchecked},
 		"old messages":                   {pause(source.OldFormat), source.OldFormat},
 		"a full disk":                    {pause(source.Refused), source.Refused},
 		"the source is shorter":          {func(w world) { w.ends["t"][0] = 99 }, source.Shorter},
@@ -89,14 +89,14 @@ func TestObstacles(t *testing.T) {
 // The sight is 10 seconds old, and the standby had ended 7 rounds then.
 func TestObstacles_ARoundHasToBeginAfterTheSight(t *testing.T) {
 	for _, c := range []struct {
-		status link.Status
+		status mirrorcall.Status
 		want   []source.Cause
 	}{
-		{link.Status{Rounds: 7, Window: time.Second}, []source.Cause{mirrored.NoRound}},
-		{link.Status{Rounds: 8, Window: 12 * time.Second}, []source.Cause{mirrored.NoRound}},
-		{link.Status{Rounds: 8, Window: 3 * time.Second}, nil},
-		{link.Status{Rounds: 9, Window: 12 * time.Second}, nil},
-		{link.Status{Rounds: 9, Listed: 1}, []source.Cause{mirrored.LeftOut}},
+		{mirrorcall.Status{Rounds: 7, Window: time.Second}, []source.Cause{mirrored.NoRound}},
+		{mirrorcall.Status{Rounds: 8, Window: 12 * time.Second}, []source.Cause{mirrored.NoRound}},
+		{mirrorcall.Status{Rounds: 8, Window: 3 * time.Second}, nil},
+		{mirrorcall.Status{Rounds: 9, Window: 12 * time.Second}, nil},
+		{mirrorcall.Status{Rounds: 9, Listed: 1}, []source.Cause{mirrored.LeftOut}},
 	} {
 		if got := causesOf(scope{status: c.status, pattern: &Choice{}}.ofRound(7, 10*time.Second)); !slices.Equal(got, c.want) {
 			t.Errorf("%+v: %q, want %q", c.status, got, c.want)
@@ -116,7 +116,7 @@ func TestPromotion_BelievesAComparisonForAsLongAsTombstonesStay(t *testing.T) {
 }
 
 func TestMove_StaysWithinTheCopy(t *testing.T) {
-	here := copiesOf([]link.Topic{{Name: "copying", Partitions: []link.Progress{{End: 95, Reached: 100}}},
+	here := copiesOf([]mirrorcall.Topic{{Name: "copying", Partitions: []mirrorcall.Progress{{End: 95, Reached: 100}}},
 		{Name: "promoted", Ends: []kafka.Offset{10, kafka.NoOffset}}})
 	m := here.moveOf(source.Group{Commits: []source.Commit{{Topic: "copying", Offset: 100, Metadata: "m"}, {Topic: "other", Offset: 1},
 		{Topic: "promoted", Offset: 12}, {Topic: "promoted", Partition: 1, Offset: 3}}})
@@ -138,7 +138,7 @@ func TestGrowth(t *testing.T) {
 		{"delete", "-1", "-1", 0, 0},
 		{"compact", "3600000", "-1", 0, 0},
 	} {
-		topic := link.Topic{Partitions: []link.Progress{{Bytes: 1000}},
+		topic := mirrorcall.Topic{Partitions: []mirrorcall.Progress{{Bytes: 1000}},
 			Settings: map[string]string{"cleanup.policy": c.policy, "retention.ms": c.ms, "retention.bytes": c.bytes}}
 		if got := growthOf(topic, c.hold); got != c.want {
 			t.Errorf("%+v: %d", c, got)
@@ -177,7 +177,7 @@ func TestGrants_ADenialThatCannotBeStatedIsNotLeftOutInSilence(t *testing.T) {
 }
 
 func TestLeaders_AreOpenOnlyInTheirNewEpoch(t *testing.T) {
-	promoted := []link.Topic{{Name: "t", Ends: []kafka.Offset{100}}}
+	promoted := []mirrorcall.Topic{{Name: "t", Ends: []kafka.Offset{100}}}
 	for want, p := range map[string]admin.PartitionStatus{
 		"":                    {HighWatermark: 100},
 		"has not heard":       {HighWatermark: 100, Mirror: true},

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/clock"
@@ -41,7 +41,7 @@ func (s Sample) String() string {
 }
 
 // unmirrored are the topics of the source that the link neither copies nor has promoted, sorted.
-func unmirrored(cluster source.Cluster, status link.Status) []string {
+func unmirrored(cluster source.Cluster, status mirrorcall.Status) []string {
 	here := copiesOf(status.Topics)
 	return slices.DeleteFunc(Choice{}.atSource(cluster), func(name string) bool { return here[name].Name != "" })
 }
@@ -59,7 +59,7 @@ func CopyMore(link, standbyOf string) string {
 const glanceMax = 3 * time.Second
 
 // Unmirrored asks the source for its topics that have no mirror, and gives a silent one up soon.
-func (l Link) Unmirrored(ctx context.Context, status link.Status) (Sample, error) {
+func (l Link) Unmirrored(ctx context.Context, status mirrorcall.Status) (Sample, error) {
 	ctx, cancel := clock.Within(ctx, l.Conn.Clock, glanceMax)
 	defer cancel()
 	cluster, err := l.cluster(ctx)

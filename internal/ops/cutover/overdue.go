@@ -6,13 +6,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/protocol/kafka"
 )
 
 // overdue finds the topics in which a group has not read records that are older than retention.ms. The source has kept them,
 // perhaps because its deletion is paused, and here they would go at once. A partition that does not answer counts as one.
-func (l Link) overdue(ctx context.Context, topics []link.Topic, s sight) map[string]bool {
+func (l Link) overdue(ctx context.Context, topics []mirrorcall.Topic, s sight) map[string]bool {
 	byAge := map[int64][]string{}
 	for _, t := range topics {
 		if age, err := strconv.ParseInt(t.Settings["retention.ms"], 10, 64); err == nil && age >= 0 && hasPolicy(t.Settings, "delete") {

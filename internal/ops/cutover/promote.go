@@ -10,7 +10,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/config"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
@@ -54,7 +54,7 @@ type PromotionPlan struct {
 	Groups    []Move     `json:"groups,omitzero"`
 	// Room is what the topics can grow by before retention catches up.
 	Room ops.Room `json:"room"`
-	// Standby is the pattern that ends. Window is its loss window, or link.Never.
+	// Standby is the pattern that ends. Window is its loss window, or mirrorcall.Never.
 	Standby string        `json:"standby,omitzero"`
 	Window  time.Duration `json:"window_ns"`
 	// Missing is what a forced promotion is known to lose.
@@ -80,14 +80,14 @@ type PromotionPlan struct {
 // IsDue reports whether anything is left to promote.
 func (p PromotionPlan) IsDue() bool { return len(p.Topics) > 0 || p.Standby != "" }
 
-func (r Promotion) scopeOf(status link.Status) (scope, error) {
+func (r Promotion) scopeOf(status mirrorcall.Status) (scope, error) {
 	s := scope{status: status, topics: copying(r.Topics.here(status))}
 	switch {
 	case r.Topics.IsAll() && status.Pattern != "":
 		pattern, err := Choose(status.Pattern)
 		s.pattern = &pattern
 		return s, err
-	case !r.Topics.IsAll() && slices.ContainsFunc(s.topics, func(t link.Topic) bool { return t.Phase == standbyPhase }):
+	case !r.Topics.IsAll() && slices.ContainsFunc(s.topics, func(t mirrorcall.Topic) bool { return t.Phase == standbyPhase }):
 		return s, failure.WithFix(fmt.Errorf("link %s is a standby, whose topics are promoted together", status.Name),
 			"Leave out --topics.")
 	case !r.Topics.IsAll() && len(r.Topics.here(status)) == 0:
@@ -126,7 +126,7 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 		}
 	}
 	p.Unmirrored = sampleOf(unmirrored(p.sight.cluster, p.scope.status))
-	p.Link, p.Topics, p.Window = l.Name, p.openings(r), link.Never
+	p.Link, p.Topics, p.Window = l.Name, p.openings(r), mirrorcall.Never
 	if p.scope.pattern != nil {
 		p.Standby, p.Window = p.scope.pattern.String(), p.scope.status.Window
 	}
@@ -156,7 +156,7 @@ func (p PromotionPlan) openings(r Promotion) []Opening {
 	return list
 }
 
-func (l Link) roomAfter(ctx context.Context, r Promotion, topics []link.Topic) ops.Room {
+func (l Link) roomAfter(ctx context.Context, r Promotion, topics []mirrorcall.Topic) ops.Room {
 	doors, err := ops.ListDoors(ctx, l.Conn)
 	if err != nil {
 		return ops.Room{Needed: NotKnown, Free: NotKnown, Unknown: err.Error()}
@@ -248,7 +248,7 @@ func (s sight) covers(later sight) bool {
 }
 
 // needsComparison reports whether the source may have removed a tombstone that neither the copy nor a comparison has seen.
-func (r Promotion) needsComparison(t link.Topic, now time.Time) bool {
+func (r Promotion) needsComparison(t mirrorcall.Topic, now time.Time) bool {
 	kept, err := strconv.ParseInt(t.Settings["delete.retention.ms"], 10, 64)
 	isRecent := err == nil && !r.VerifiedAt.IsZero() && !r.VerifiedAt.After(now) && now.Sub(r.VerifiedAt).Milliseconds() < kept
 	return isCompacted(t) && !isRecent || t.WasCompacted
@@ -282,7 +282,7 @@ func (l Link) compareCompacted(ctx context.Context, r Promotion, p *PromotionPla
 
 // moves are those of the groups that no round copies.
 func (p PromotionPlan) moves() (moves []Move) {
-	here := copiesOf(slices.DeleteFunc(slices.Clone(p.scope.topics), func(t link.Topic) bool { return t.Phase == standbyPhase }))
+	here := copiesOf(slices.DeleteFunc(slices.Clone(p.scope.topics), func(t mirrorcall.Topic) bool { return t.Phase == standbyPhase }))
 	known := copiesOf(p.scope.status.Topics)
 	for _, g := range p.sight.groups {
 		if m := here.moveOf(g); len(m.Offsets) > 0 {
@@ -363,7 +363,7 @@ func (l Link) lookAgain(ctx context.Context, r Promotion, p *PromotionPlan) erro
 	return err
 }
 
-func isSame(a, b link.Topic) bool { return a.ID == b.ID && isCompacted(a) == isCompacted(b) }
+func isSame(a, b mirrorcall.Topic) bool { return a.ID == b.ID && isCompacted(a) == isCompacted(b) }
 
 func (l Link) enter(ctx context.Context, r Promotion, p *PromotionPlan) (err error) {
 	if r.Force { // a source that lives has been copied further, and offsets are skipped from the end
@@ -372,12 +372,12 @@ func (l Link) enter(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 		}
 		p.Topics = p.openings(r)
 	}
-	order := link.Promotion{All: r.Topics.IsAll(), Force: r.Force, Skip: r.Skip}
+	order := mirrorcall.Promotion{All: r.Topics.IsAll(), Force: r.Force, Skip: r.Skip}
 	for i, t := range p.scope.topics {
-		order.Topics = append(order.Topics, link.Ends{ID: t.ID, Ends: p.Topics[i].Ends, Hold: p.Topics[i].Overdue,
+		order.Topics = append(order.Topics, mirrorcall.Ends{ID: t.ID, Ends: p.Topics[i].Ends, Hold: p.Topics[i].Overdue,
 			Groups: p.Topics[i].Groups, GroupsMax: p.sight.settings[t.Name][config.GroupsMaxKey]})
 	}
-	if _, err = l.call(ctx, link.Call{Kind: link.Promote, Promotion: &order}); err != nil {
+	if _, err = l.call(ctx, mirrorcall.Call{Kind: mirrorcall.Promote, Promotion: &order}); err != nil {
 		return failure.WithFix(err, "`%s` shows whether the topics were promoted. The command can be run again.", StatusCommand(l.Name))
 	}
 	return nil
@@ -385,15 +385,15 @@ func (l Link) enter(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 
 // open waits for the leaders, because clients do not repeat a write that a mirror has refused.
 func (l Link) open(ctx context.Context, r Promotion, p *PromotionPlan) error {
-	var promoted []link.Topic
+	var promoted []mirrorcall.Topic
 	var all leaders
 	waits, err := l.await(ctx, func() (string, error) {
 		status, err := l.Status(ctx)
 		if err != nil {
 			return "", err
 		}
-		promoted = slices.DeleteFunc(r.Topics.here(status), func(t link.Topic) bool {
-			return t.IsCopying() && !slices.ContainsFunc(p.scope.topics, func(x link.Topic) bool { return x.ID == t.ID })
+		promoted = slices.DeleteFunc(r.Topics.here(status), func(t mirrorcall.Topic) bool {
+			return t.IsCopying() && !slices.ContainsFunc(p.scope.topics, func(x mirrorcall.Topic) bool { return x.ID == t.ID })
 		})
 		if len(copying(promoted)) > 0 {
 			return "a broker has not heard of the promotion", nil
@@ -414,7 +414,7 @@ func (l Link) open(ctx context.Context, r Promotion, p *PromotionPlan) error {
 			p.Held = append(p.Held, t.Name)
 		}
 	}
-	forced := slices.DeleteFunc(promoted, func(t link.Topic) bool { return t.Phase != forcedPhase })
+	forced := slices.DeleteFunc(promoted, func(t mirrorcall.Topic) bool { return t.Phase != forcedPhase })
 	if err == nil && len(forced) > 0 { // also while one partition is down: the consumers of the others may start
 		if p.Raised, err = l.belowStarts(ctx, forced, all); err == nil {
 			err = l.raise(ctx, p.Raised, false)

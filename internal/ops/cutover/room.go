@@ -5,14 +5,14 @@ import (
 	"strconv"
 	"time"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops"
 )
 
 // NotKnown stands for a size that nobody has told.
 const NotKnown = ops.NotKnown
 
-func bytesOf(t link.Topic) (n int64) {
+func bytesOf(t mirrorcall.Topic) (n int64) {
 	for _, p := range t.Partitions {
 		n += p.Bytes
 	}
@@ -21,7 +21,7 @@ func bytesOf(t link.Topic) (n int64) {
 
 // growthOf is how much one copy of a topic can grow after its promotion, if it is written to as before and nothing expires
 // during the hold. Old records age from the day of their copy, so they may all stay for another retention.ms.
-func growthOf(t link.Topic, hold time.Duration) int64 {
+func growthOf(t mirrorcall.Topic, hold time.Duration) int64 {
 	kept, err := strconv.ParseInt(t.Settings["retention.ms"], 10, 64)
 	if err != nil || kept <= 0 || !hasPolicy(t.Settings, "delete") {
 		return 0

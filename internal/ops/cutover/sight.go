@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 )
 
@@ -38,7 +38,7 @@ func (l Link) see(ctx context.Context, topics []string) (s sight, err error) {
 }
 
 func (l Link) cluster(ctx context.Context) (source.Cluster, error) {
-	a, err := l.call(ctx, link.Call{Kind: link.AskTopics})
+	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AskTopics})
 	return a.Cluster, err
 }
 
@@ -46,7 +46,7 @@ func (l Link) settings(ctx context.Context, topics []string) (map[string]map[str
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	a, err := l.call(ctx, link.Call{Kind: link.AskSettings, Topics: topics})
+	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AskSettings, Topics: topics})
 	return a.Settings, err
 }
 
@@ -54,7 +54,7 @@ func (l Link) offsets(ctx context.Context, topics []string, mark source.Mark) (s
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	a, err := l.call(ctx, link.Call{Kind: link.AskOffsets, Topics: topics, Mark: mark})
+	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AskOffsets, Topics: topics, Mark: mark})
 	return a.Offsets, err
 }
 
@@ -64,7 +64,7 @@ const groupTries = 10
 // groups are those of the source with these names; none: all.
 func (l Link) groups(ctx context.Context, names []string) (all []source.Group, _ error) {
 	for try := 1; ; try++ {
-		a, err := l.call(ctx, link.Call{Kind: link.AskGroups, Groups: names})
+		a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AskGroups, Groups: names})
 		if err != nil {
 			return nil, err
 		}

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"holdfast/internal/copying/convert"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -79,7 +79,7 @@ func (l *logs) end(context.Context) (end kafka.Offset, _ error) {
 }
 
 func jobOf(policy string, end kafka.Offset) job {
-	return job{end: end, topic: link.Topic{Settings: map[string]string{"cleanup.policy": policy}, Partitions: make([]link.Progress, 1)}}
+	return job{end: end, topic: mirrorcall.Topic{Settings: map[string]string{"cleanup.policy": policy}, Partitions: make([]mirrorcall.Progress, 1)}}
 }
 
 func TestCompare(t *testing.T) {

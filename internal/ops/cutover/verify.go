@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"holdfast/internal/copying/convert"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
@@ -38,7 +38,7 @@ type Verification struct {
 
 // job is one partition to compare below an offset.
 type job struct {
-	topic     link.Topic
+	topic     mirrorcall.Topic
 	partition kafka.PartitionIndex
 	end       kafka.Offset
 	byKey     bool // also if the topic is no longer compacted
@@ -88,14 +88,14 @@ func (l Link) Verify(ctx context.Context, topics Choice) (v Verification, _ erro
 }
 
 // jobsOf has one for each partition that either side has. stable was read so long before the topic's status.
-func jobsOf(t link.Topic, stable []kafka.Offset, ago time.Duration) (jobs []job) {
+func jobsOf(t mirrorcall.Topic, stable []kafka.Offset, ago time.Duration) (jobs []job) {
 	for i := range max(len(t.Partitions), len(t.Ends), len(stable)) {
 		j := job{topic: t, partition: kafka.PartitionIndex(i), end: kafka.NoOffset}
 		if i < len(stable) {
 			j.end = stable[i]
 		}
 		switch {
-		case i < len(t.Partitions) && t.Partitions[i].State == link.Diverged:
+		case i < len(t.Partitions) && t.Partitions[i].State == mirrorcall.Diverged:
 			j.end, j.unfinished = min(j.end, t.Partitions[i].End), t.Partitions[i].Trouble
 		case i >= len(stable):
 			j.unfinished = source.Errorf(source.Missing, "the source does not have this partition")
@@ -226,7 +226,7 @@ type partitionAsked struct {
 }
 
 func (p partitionAsked) digests(ctx context.Context, from, to kafka.Offset) (here, there convert.Side, _ error) {
-	call := link.Call{Kind: link.Compare, Topics: []string{p.job.topic.Name}, Partition: p.job.partition, From: from, To: to}
+	call := mirrorcall.Call{Kind: mirrorcall.Compare, Topics: []string{p.job.topic.Name}, Partition: p.job.partition, From: from, To: to}
 	for failed, silent, pause := 0, 0, pauseFirst; ; pause = min(2*pause, pauseLast) {
 		a, err := p.link.call(ctx, call)
 		_, isFinal := errors.AsType[*failure.Failure](err)

@@ -7,40 +7,40 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/protocol/kafka"
 )
 
-func copying(end, sourceEnd kafka.Offset, bytes int64) link.Progress {
-	return link.Progress{State: link.Copying, End: end, Reached: end, SourceEnd: sourceEnd, Bytes: bytes}
+func copying(end, sourceEnd kafka.Offset, bytes int64) mirrorcall.Progress {
+	return mirrorcall.Progress{State: mirrorcall.Copying, End: end, Reached: end, SourceEnd: sourceEnd, Bytes: bytes}
 }
 
-func statusOf(topics ...[]link.Progress) link.Status {
-	s := link.Status{Name: "old", Window: link.Never, WindowMax: 5 * time.Minute, Rate: 1000, Watch: &link.Watch{}}
+func statusOf(topics ...[]mirrorcall.Progress) mirrorcall.Status {
+	s := mirrorcall.Status{Name: "old", Window: mirrorcall.Never, WindowMax: 5 * time.Minute, Rate: 1000, Watch: &mirrorcall.Watch{}}
 	for i, partitions := range topics {
-		s.Topics = append(s.Topics, link.Topic{Name: fmt.Sprint("t", i), Phase: "mirror", Partitions: partitions})
+		s.Topics = append(s.Topics, mirrorcall.Topic{Name: fmt.Sprint("t", i), Phase: "mirror", Partitions: partitions})
 	}
 	return s
 }
 
 func TestWhatIsLeftIsEstimatedOrNotKnown(t *testing.T) {
 	paused := copying(10, 20, 1000)
-	paused.State = link.Paused
+	paused.State = mirrorcall.Paused
 	for name, c := range map[string]struct {
-		status     link.Status
+		status     mirrorcall.Status
 		state      State
 		lag, bytes int64
 		left       time.Duration
 	}{
 		"no topics":       {statusOf(), CaughtUp, 0, 0, 0},
-		"caught up":       {statusOf([]link.Progress{copying(10, 10, 1000)}), CaughtUp, 0, 0, 0},
-		"each its size":   {statusOf([]link.Progress{copying(10, 30, 1000)}, []link.Progress{copying(1, 2, 3000)}), Copying, 21, 5000, 5e9},
-		"like the others": {statusOf([]link.Progress{copying(10, 10, 1000)}, []link.Progress{copying(0, 30, 0)}), Copying, 30, 3000, 3e9},
-		"nothing copied":  {statusOf([]link.Progress{copying(0, 30, 0)}), Copying, 30, NotKnown, NotKnown},
-		"end not told":    {statusOf([]link.Progress{copying(9, 9, 90), copying(0, -1, 0)}), Copying, 0, NotKnown, NotKnown},
-		"paused":          {statusOf([]link.Progress{copying(10, 10, 1000), paused}), Paused, 10, 1000, NotKnown},
-		"huge":            {statusOf([]link.Progress{copying(1, 1<<61, 1<<30)}), Copying, 1<<61 - 1, 1 << 62, 1 << 62},
+		"caught up":       {statusOf([]mirrorcall.Progress{copying(10, 10, 1000)}), CaughtUp, 0, 0, 0},
+		"each its size":   {statusOf([]mirrorcall.Progress{copying(10, 30, 1000)}, []mirrorcall.Progress{copying(1, 2, 3000)}), Copying, 21, 5000, 5e9},
+		"like the others": {statusOf([]mirrorcall.Progress{copying(10, 10, 1000)}, []mirrorcall.Progress{copying(0, 30, 0)}), Copying, 30, 3000, 3e9},
+		"nothing copied":  {statusOf([]mirrorcall.Progress{copying(0, 30, 0)}), Copying, 30, NotKnown, NotKnown},
+		"end not told":    {statusOf([]mirrorcall.Progress{copying(9, 9, 90), copying(0, -1, 0)}), Copying, 0, NotKnown, NotKnown},
+		"paused":          {statusOf([]mirrorcall.Progress{copying(10, 10, 1000), paused}), Paused, 10, 1000, NotKnown},
+		"huge":            {statusOf([]mirrorcall.Progress{copying(1, 1<<61, 1<<30)}), Copying, 1<<61 - 1, 1 << 62, 1 << 62},
 	} {
 		if l := Summarize(c.status); l.State != c.state || l.Lag != c.lag || l.BytesLeft != c.bytes || l.TimeLeft != c.left {
 			t.Errorf("%s: %s, lag %d, %d bytes, %d; want %+v", name, l.State, l.Lag, l.BytesLeft, l.TimeLeft, c)
@@ -49,64 +49,64 @@ func TestWhatIsLeftIsEstimatedOrNotKnown(t *testing.T) {
 }
 
 func TestTroublesHaveTheirSeverity(t *testing.T) {
-	stopped := func(state link.State, cause source.Cause, d time.Duration) func(*link.Status) {
-		return func(s *link.Status) {
+	stopped := func(state mirrorcall.State, cause source.Cause, d time.Duration) func(*mirrorcall.Status) {
+		return func(s *mirrorcall.Status) {
 			p := &s.Topics[0].Partitions[0]
 			if p.State, p.Stopped = state, d; cause != "" {
 				p.Trouble = source.Errorf(cause, "because")
 			}
 		}
 	}
-	standby := func(window, standing time.Duration) func(*link.Status) {
-		return func(s *link.Status) { s.Pattern, s.Window, s.Standing = ".*", window, standing }
+	standby := func(window, standing time.Duration) func(*mirrorcall.Status) {
+		return func(s *mirrorcall.Status) { s.Pattern, s.Window, s.Standing = ".*", window, standing }
 	}
-	listed := func(cause source.Cause) func(*link.Status) {
-		return func(s *link.Status) {
-			s.Watch.Listed = []link.Note{{Topic: "t0", Partition: -1, Error: *source.Errorf(cause, "because")}}
+	listed := func(cause source.Cause) func(*mirrorcall.Status) {
+		return func(s *mirrorcall.Status) {
+			s.Watch.Listed = []mirrorcall.Note{{Topic: "t0", Partition: -1, Error: *source.Errorf(cause, "because")}}
 		}
 	}
-	compacted := func(s *link.Status) {
+	compacted := func(s *mirrorcall.Status) {
 		s.Topics[0].Settings = map[string]string{"cleanup.policy": "compact,delete", "delete.retention.ms": "120000"}
 	}
-	forced := func(s *link.Status) { s.Topics[0] = link.Topic{Name: "t0", Phase: "forced", HeldUntil: 1} }
-	blocked := func(d time.Duration) func(*link.Status) {
-		return func(s *link.Status) { s.Topics[0].Partitions[0].Blocked = d }
+	forced := func(s *mirrorcall.Status) { s.Topics[0] = mirrorcall.Topic{Name: "t0", Phase: "forced", HeldUntil: 1} }
+	blocked := func(d time.Duration) func(*mirrorcall.Status) {
+		return func(s *mirrorcall.Status) { s.Topics[0].Partitions[0].Blocked = d }
 	}
-	type changes []func(*link.Status)
+	type changes []func(*mirrorcall.Status)
 	for i, c := range []struct {
 		want    string
 		changes changes
 	}{
 		{"", nil},
-		{"passing unreachable", changes{stopped(link.Paused, source.Unreachable, time.Second)}},
-		{"warning unreachable", changes{stopped(link.Paused, source.Unreachable, time.Hour)}},
-		{"warning shorter", changes{stopped(link.Checking, source.Shorter, time.Minute)}},
-		{"warning unchecked", changes{stopped(link.Checking, "", time.Minute)}},
-		{"problem diverged", changes{stopped(link.Diverged, source.Diverged, 0), listed(source.Diverged)}},
-		{"problem unanswered", changes{stopped(link.Unknown, source.NoLeader, 0)}},
+		{"passing unreachable", changes{stopped(mirrorcall.Paused, source.Unreachable, time.Second)}},
+		{"warning unreachable", changes{stopped(mirrorcall.Paused, source.Unreachable, time.Hour)}},
+		{"warning shorter", changes{stopped(mirrorcall.Checking, source.Shorter, time.Minute)}},
+		{"warning unchecked", changes{stopped(mirrorcall.Checking, "", time.Minute)}},
+		{"problem diverged", changes{stopped(mirrorcall.Diverged, source.Diverged, 0), listed(source.Diverged)}},
+		{"problem unanswered", changes{stopped(mirrorcall.Unknown, source.NoLeader, 0)}},
 		{"problem unanswered", changes{stopped("of a newer broker", "", 0)}},
-		{"problem unanswered", changes{func(s *link.Status) { s.Watch = nil }}},
-		{"warning missing", changes{stopped(link.Paused, source.Missing, time.Hour), listed(source.Missing)}},
-		{"warning missing, passing missing", changes{stopped(link.Paused, source.Missing, 0), listed(source.Missing)}},
+		{"problem unanswered", changes{func(s *mirrorcall.Status) { s.Watch = nil }}},
+		{"warning missing", changes{stopped(mirrorcall.Paused, source.Missing, time.Hour), listed(source.Missing)}},
+		{"warning missing, passing missing", changes{stopped(mirrorcall.Paused, source.Missing, 0), listed(source.Missing)}},
 		{"problem name-taken", changes{listed(source.NameTaken)}},
 		{"", changes{blocked(time.Second)}},
 		{"warning open-transaction", changes{blocked(time.Minute)}},
 		{"", changes{standby(5*time.Minute, time.Hour)}},
 		{"problem wide-window", changes{standby(6*time.Minute, time.Hour)}},
-		{"warning no-round", changes{standby(link.Never, time.Second)}},
-		{"problem no-round", changes{standby(link.Never, time.Hour)}},
-		{"warning left-out", changes{standby(0, 0), func(s *link.Status) { s.Listed = 1 }}},
+		{"warning no-round", changes{standby(mirrorcall.Never, time.Second)}},
+		{"problem no-round", changes{standby(mirrorcall.Never, time.Hour)}},
+		{"warning left-out", changes{standby(0, 0), func(s *mirrorcall.Status) { s.Listed = 1 }}},
 		{"", changes{standby(time.Minute, time.Hour), compacted}},
 		{"warning tombstones", changes{standby(3*time.Minute, time.Hour), compacted}},
-		{"warning tombstones", changes{standby(0, time.Hour), compacted, func(s *link.Status) { s.Watch.Widest = time.Hour }}},
+		{"warning tombstones", changes{standby(0, time.Hour), compacted, func(s *mirrorcall.Status) { s.Watch.Widest = time.Hour }}},
 		{"", changes{forced}},
-		{"warning held", changes{forced, func(s *link.Status) { s.Crowded = true }}},
-		{"warning late-writes", changes{forced, func(s *link.Status) { s.Watch.Late = []link.Late{{Topic: "t0", To: 1}} }}},
-		{"warning login-refused", changes{forced, func(s *link.Status) {
-			s.Watch.Looked, s.Watch.Trouble = link.Never, source.Errorf(source.LoginRefused, "no")
+		{"warning held", changes{forced, func(s *mirrorcall.Status) { s.Crowded = true }}},
+		{"warning late-writes", changes{forced, func(s *mirrorcall.Status) { s.Watch.Late = []mirrorcall.Late{{Topic: "t0", To: 1}} }}},
+		{"warning login-refused", changes{forced, func(s *mirrorcall.Status) {
+			s.Watch.Looked, s.Watch.Trouble = mirrorcall.Never, source.Errorf(source.LoginRefused, "no")
 		}}},
 	} {
-		s := statusOf([]link.Progress{copying(1, 1, 1)})
+		s := statusOf([]mirrorcall.Progress{copying(1, 1, 1)})
 		for _, change := range c.changes {
 			change(&s)
 		}
@@ -124,8 +124,8 @@ func TestTroublesHaveTheirSeverity(t *testing.T) {
 }
 
 func TestThousandPartitionsOfOneCauseAreOneShortTrouble(t *testing.T) {
-	p := link.Progress{State: link.Paused, Stopped: time.Hour, Trouble: source.Errorf(source.Unreachable, "nobody answers")}
-	partitions := slices.Repeat([]link.Progress{p}, 500)
+	p := mirrorcall.Progress{State: mirrorcall.Paused, Stopped: time.Hour, Trouble: source.Errorf(source.Unreachable, "nobody answers")}
+	partitions := slices.Repeat([]mirrorcall.Progress{p}, 500)
 	for i := range partitions {
 		partitions[i].Partition = kafka.PartitionIndex(i)
 	}
@@ -139,7 +139,7 @@ func TestThousandPartitionsOfOneCauseAreOneShortTrouble(t *testing.T) {
 func TestADeadSourceIsExpectedOnlyAfterAForcedPromotion(t *testing.T) {
 	for phase, want := range map[string]string{"forced": "as expected after a forced promotion", "promoted": "Check the source"} {
 		s := statusOf()
-		s.Topics, s.Watch.Trouble = []link.Topic{{Name: "t0", Phase: phase}}, source.Errorf(source.Unreachable, "nobody answers")
+		s.Topics, s.Watch.Trouble = []mirrorcall.Topic{{Name: "t0", Phase: phase}}, source.Errorf(source.Unreachable, "nobody answers")
 		if troubles := Summarize(s).Troubles; len(troubles) != 1 || !strings.Contains(troubles[0].String(), want) {
 			t.Errorf("%s: %v", phase, troubles)
 		}

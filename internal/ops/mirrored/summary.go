@@ -11,7 +11,7 @@ import (
 	"math"
 	"time"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -60,12 +60,12 @@ func (t Totals) KnowsLag() bool { return t.Untold == 0 && !t.IsStopped() }
 // Topic is a mirror, or what was one.
 type Topic struct {
 	Name  string `json:"name"`
-	Phase string `json:"phase"` // see link.Topic
+	Phase string `json:"phase"` // see mirrorcall.Topic
 	Totals
 	HeldUntil kafka.Timestamp `json:"held_until,omitzero"`
 }
 
-// Link is the summary of a link.Status.
+// Link is the summary of a mirrorcall.Status.
 type Link struct {
 	Name     string `json:"name"`
 	Source   string `json:"source,omitzero"`
@@ -75,16 +75,16 @@ type Link struct {
 	Rate int64 `json:"rate"` // bytes a second, lately
 	// TimeLeft is BytesLeft at that rate, or NotKnown. What the source gets meanwhile comes on top.
 	TimeLeft time.Duration `json:"time_left_ns"`
-	// Window is the loss window of a standby; link.Never for other links, and before the first round.
-	Window    time.Duration `json:"window_ns"`
-	WindowMax time.Duration `json:"window_max_ns,omitzero"`
-	Topics    []Topic       `json:"topics"`
-	Late      []link.Late   `json:"late,omitzero"`
-	Troubles  []Trouble     `json:"troubles"` // the worst first
+	// Window is the loss window of a standby; mirrorcall.Never for other links, and before the first round.
+	Window    time.Duration     `json:"window_ns"`
+	WindowMax time.Duration     `json:"window_max_ns,omitzero"`
+	Topics    []Topic           `json:"topics"`
+	Late      []mirrorcall.Late `json:"late,omitzero"`
+	Troubles  []Trouble         `json:"troubles"` // the worst first
 }
 
 // All sums each link up.
-func All(all link.Links) (list []Link) {
+func All(all mirrorcall.Links) (list []Link) {
 	for _, s := range all.Links {
 		list = append(list, Summarize(s))
 	}
@@ -92,7 +92,7 @@ func All(all link.Links) (list []Link) {
 }
 
 // Summarize sums a status up.
-func Summarize(s link.Status) Link {
+func Summarize(s mirrorcall.Status) Link {
 	l := Link{Name: s.Name, Source: s.Source, Pattern: s.Pattern, Throttle: s.Throttle, Rate: s.Rate, Window: s.Window,
 		WindowMax: s.WindowMax, Topics: []Topic{}, Troubles: troublesOf(s)}
 	late := map[string]int64{}
@@ -136,7 +136,7 @@ func (l *Link) estimate() {
 	}
 }
 
-func totalsOf(t link.Topic) Totals {
+func totalsOf(t mirrorcall.Topic) Totals {
 	if !t.IsCopying() {
 		return Totals{State: Promoted, Partitions: len(t.Ends)}
 	}
@@ -156,7 +156,7 @@ func totalsOf(t link.Topic) Totals {
 	return sum
 }
 
-func stateOf(p link.Progress) State {
+func stateOf(p mirrorcall.Progress) State {
 	switch state := State(p.State); {
 	case state == Copying && p.SourceEnd != kafka.NoOffset && p.Lag() == 0:
 		return CaughtUp

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/protocol/kafka"
 )
@@ -20,7 +20,7 @@ type Severity string
 const (
 	Problem Severity = "problem" // health fails: records are not where the operator believes them to be
 	Warning Severity = "warning" // nothing is lost, and it may pass by itself
-	Passing Severity = "passing" // younger than link.Patience, or usual: health leaves it out
+	Passing Severity = "passing" // younger than mirrorcall.Patience, or usual: health leaves it out
 )
 
 var order = map[Severity]int{Problem: 0, Warning: 1, Passing: 2}
@@ -62,7 +62,7 @@ type finding struct {
 	cure      string // empty: that of the cause
 }
 
-func troublesOf(s link.Status) []Trouble {
+func troublesOf(s mirrorcall.Status) []Trouble {
 	found := slices.Concat(ofWindow(s), ofPartitions(s), ofTombstones(s), ofPromoted(s))
 	return gather(s.Name, append(found, ofWatch(s, found)...))
 }
@@ -101,7 +101,7 @@ func some(places []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(places[:placesShown], ", "), len(places)-placesShown)
 }
 
-func placeOf(n link.Note) string {
+func placeOf(n mirrorcall.Note) string {
 	switch {
 	case n.Group != "":
 		return "group " + n.Group
@@ -114,17 +114,17 @@ func placeOf(n link.Note) string {
 func rounded(d time.Duration) time.Duration { return d.Round(time.Second) }
 
 func after(d time.Duration) Severity {
-	if d < link.Patience {
+	if d < mirrorcall.Patience {
 		return Passing
 	}
 	return Warning
 }
 
-func ofPartitions(s link.Status) (found []finding) {
+func ofPartitions(s mirrorcall.Status) (found []finding) {
 	for _, t := range s.Topics {
 		for _, p := range t.Partitions {
 			if f := ofPartition(p); f.cause != "" {
-				f.topic, f.place = t.Name, placeOf(link.Note{Topic: t.Name, Partition: p.Partition})
+				f.topic, f.place = t.Name, placeOf(mirrorcall.Note{Topic: t.Name, Partition: p.Partition})
 				found = append(found, f)
 			}
 		}
@@ -132,7 +132,7 @@ func ofPartitions(s link.Status) (found []finding) {
 	return found
 }
 
-func ofPartition(p link.Progress) finding {
+func ofPartition(p mirrorcall.Progress) finding {
 	why := cmp.Or(p.Trouble, &source.Error{Cause: source.Failed})
 	switch state := stateOf(p); {
 	case state == Diverged:
@@ -145,24 +145,24 @@ func ofPartition(p link.Progress) finding {
 	case state == Paused, state == Checking:
 		return finding{severity: after(p.Stopped), cause: why.Cause, predicate: fmt.Sprintf("paused (%s)", why.Cause),
 			detail: fmt.Sprintf("%s; nothing was copied for %s", why.Text, rounded(p.Stopped))}
-	case p.Blocked >= link.Patience: // shorter ones are the rule
+	case p.Blocked >= mirrorcall.Patience: // shorter ones are the rule
 		return finding{severity: Warning, cause: OpenTransaction, predicate: "waiting for a transaction at the source",
 			detail: fmt.Sprintf("it has been open at offset %d for %s", p.Reached, rounded(p.Blocked))}
 	}
 	return finding{}
 }
 
-func ofWindow(s link.Status) []finding {
+func ofWindow(s mirrorcall.Status) []finding {
 	var f finding
 	switch isWide := s.Exposure() > s.WindowMax; {
-	case s.Pattern == "", s.Window != link.Never && !isWide:
+	case s.Pattern == "", s.Window != mirrorcall.Never && !isWide:
 		return nil
-	case s.Window != link.Never:
+	case s.Window != mirrorcall.Never:
 		f = finding{severity: Problem, cause: WideWindow,
 			predicate: fmt.Sprintf("the loss window is %s, and mirror.window.max.ms allows %s", rounded(s.Window), s.WindowMax)}
 	default:
 		f = finding{severity: Warning, cause: NoRound, predicate: "the standby has no complete copy yet"}
-		if s.Standing >= link.Patience {
+		if s.Standing >= mirrorcall.Patience {
 			f.predicate += fmt.Sprintf(", after %s", rounded(s.Standing))
 		}
 		if isWide {
@@ -180,7 +180,7 @@ func ofWindow(s link.Status) []finding {
 }
 
 // ofWatch is what the controller knows, without what the leaders have said already.
-func ofWatch(s link.Status, known []finding) (found []finding) {
+func ofWatch(s mirrorcall.Status, known []finding) (found []finding) {
 	w := s.Watch
 	if w == nil {
 		return []finding{{severity: Problem, cause: Unanswered, predicate: "the controller has not said what it sees at the source"}}
@@ -194,7 +194,7 @@ func ofWatch(s link.Status, known []finding) (found []finding) {
 	if w.Trouble != nil && !said[finding{cause: w.Trouble.Cause}] {
 		f := finding{severity: after(w.Looked), cause: w.Trouble.Cause, detail: w.Trouble.Text,
 			predicate: fmt.Sprintf("the controller cannot follow the source (%s)", w.Trouble.Cause)}
-		if w.Looked == link.Never {
+		if w.Looked == mirrorcall.Never {
 			f.severity = Warning
 		}
 		if f.cause == source.Unreachable && hasFailedOver(s) {
@@ -219,13 +219,13 @@ func ofWatch(s link.Status, known []finding) (found []finding) {
 	return found
 }
 
-func hasFailedOver(s link.Status) bool {
-	return s.Pattern == "" && !slices.ContainsFunc(s.Topics, link.Topic.IsCopying) &&
-		slices.ContainsFunc(s.Topics, func(t link.Topic) bool { return t.Phase == "forced" })
+func hasFailedOver(s mirrorcall.Status) bool {
+	return s.Pattern == "" && !slices.ContainsFunc(s.Topics, mirrorcall.Topic.IsCopying) &&
+		slices.ContainsFunc(s.Topics, func(t mirrorcall.Topic) bool { return t.Phase == "forced" })
 }
 
 // ofTombstones finds the compacted topics whose source may have removed a tombstone that was never copied.
-func ofTombstones(s link.Status) (found []finding) {
+func ofTombstones(s mirrorcall.Status) (found []finding) {
 	window := s.Exposure()
 	if s.Watch != nil {
 		window = max(window, s.Watch.Widest)
@@ -233,7 +233,7 @@ func ofTombstones(s link.Status) (found []finding) {
 	for _, t := range s.Topics {
 		kept, err := strconv.ParseInt(t.Settings["delete.retention.ms"], 10, 64)
 		isCompacted := strings.Contains(t.Settings["cleanup.policy"], "compact")
-		if s.Pattern != "" && t.IsCopying() && isCompacted && err == nil && window >= link.Patience && window.Milliseconds() > kept {
+		if s.Pattern != "" && t.IsCopying() && isCompacted && err == nil && window >= mirrorcall.Patience && window.Milliseconds() > kept {
 			found = append(found, finding{severity: Warning, cause: Tombstones, topic: t.Name, place: t.Name,
 				predicate: "deleted keys may still be here",
 				detail:    fmt.Sprintf("the loss window has reached %s, which is more than delete.retention.ms", rounded(window))})
@@ -242,7 +242,7 @@ func ofTombstones(s link.Status) (found []finding) {
 	return found
 }
 
-func ofPromoted(s link.Status) (found []finding) {
+func ofPromoted(s mirrorcall.Status) (found []finding) {
 	for _, t := range s.Topics {
 		if s.Crowded && t.HeldUntil != 0 && !t.IsCopying() {
 			until := time.UnixMilli(int64(t.HeldUntil)).UTC().Format(time.RFC3339)
@@ -255,7 +255,7 @@ func ofPromoted(s link.Status) (found []finding) {
 	}
 	for _, x := range s.Watch.Late {
 		found = append(found, finding{severity: Warning, cause: LateWrites, topic: x.Topic,
-			place:     fmt.Sprintf("%s from offset %d", placeOf(link.Note{Topic: x.Topic, Partition: x.Partition}), x.From),
+			place:     fmt.Sprintf("%s from offset %d", placeOf(mirrorcall.Note{Topic: x.Topic, Partition: x.Partition}), x.From),
 			predicate: fmt.Sprintf("the source has %d offsets beyond the promotion, which this cluster lacks", s.Watch.LateOffsets)})
 	}
 	return found

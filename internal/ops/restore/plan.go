@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/controller"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/serving/admin"
@@ -15,14 +15,14 @@ import (
 
 // Request is a restore as somebody asks for it.
 type Request struct {
-	Choice backup.Choice
+	Choice archivecall.Choice
 	Topics []string
-	Wish   backup.Wish
+	Wish   archivecall.Wish
 }
 
 // Plan is what the cluster would do, and whether that fits on its disks.
 type Plan struct {
-	backup.Plan
+	archivecall.Plan
 	Room ops.Room `json:"room"`
 }
 
@@ -43,7 +43,7 @@ func (p Plan) Offsets() (n int64) {
 }
 
 // Hold is how long retention by age and compaction wait after a restore that has ended.
-func (p Plan) Hold(r backup.Restoration) time.Duration {
+func (p Plan) Hold(r archivecall.Restoration) time.Duration {
 	return max(controller.ForcedHold, time.Duration(r.Ended-p.Point.Began)*time.Millisecond)
 }
 
@@ -75,7 +75,7 @@ func (c Cluster) isStarting(ctx context.Context) bool {
 	return slices.ContainsFunc(members, func(m admin.Member) bool { return m.Address == "" })
 }
 
-func neededBy(p backup.Plan) (bytes int64) {
+func neededBy(p archivecall.Plan) (bytes int64) {
 	for _, t := range p.Topics {
 		bytes += t.Bytes * int64(t.Replicas)
 	}
@@ -84,18 +84,18 @@ func neededBy(p backup.Plan) (bytes int64) {
 
 // Begin carries a plan out, with the point that it has shown. With obstacles in the result, nothing was done.
 func (c Cluster) Begin(ctx context.Context, r Request, shown Plan) (Plan, error) {
-	r.Choice = backup.Choice{Store: r.Choice.Store, Archive: shown.Archive, Point: shown.Point.Point}
+	r.Choice = archivecall.Choice{Store: r.Choice.Store, Archive: shown.Archive, Point: shown.Point.Point}
 	begun, err := c.restore(ctx, r, false)
 	return Plan{begun, shown.Room}, err
 }
 
-func (c Cluster) restore(ctx context.Context, r Request, dryRun bool) (backup.Plan, error) {
-	a, err := c.Call(ctx, backup.Call{Kind: backup.Restore, Choice: r.Choice, Topics: r.Topics, Restore: r.Wish, DryRun: dryRun})
+func (c Cluster) restore(ctx context.Context, r Request, dryRun bool) (archivecall.Plan, error) {
+	a, err := c.Call(ctx, archivecall.Call{Kind: archivecall.Restore, Choice: r.Choice, Topics: r.Topics, Restore: r.Wish, DryRun: dryRun})
 	switch {
 	case err != nil:
-		return backup.Plan{}, err
+		return archivecall.Plan{}, err
 	case a.Plan == nil:
-		return backup.Plan{}, errors.New("the broker has answered without a plan")
+		return archivecall.Plan{}, errors.New("the broker has answered without a plan")
 	}
 	return *a.Plan, nil
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/copying/archive"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/failure"
@@ -18,14 +18,14 @@ import (
 
 // Source answers calls. With an error, the answer may still have archives and checks.
 type Source interface {
-	Call(ctx context.Context, call backup.Call) (backup.Answer, error)
+	Call(ctx context.Context, call archivecall.Call) (archivecall.Answer, error)
 }
 
 // Store is a source without a cluster. It answers the calls that only read.
 type Store struct{ *archive.Reader }
 
 // Call implements Source.
-func (s Store) Call(ctx context.Context, call backup.Call) (backup.Answer, error) {
+func (s Store) Call(ctx context.Context, call archivecall.Call) (archivecall.Answer, error) {
 	a := s.Answer(ctx, call, "")
 	switch {
 	case ctx.Err() != nil: // the store would be said to hang
@@ -69,7 +69,7 @@ type Cluster struct {
 }
 
 // Call implements Source. Each call may be repeated: one that has had its effect finds that.
-func (c Cluster) Call(ctx context.Context, call backup.Call) (backup.Answer, error) {
+func (c Cluster) Call(ctx context.Context, call archivecall.Call) (archivecall.Answer, error) {
 	began, told := c.Conn.Clock.Now(), ""
 	for pause := pauseFirst; ; pause = min(2*pause, pauseLast) {
 		a, err := c.Try(ctx, call)
@@ -87,11 +87,11 @@ func (c Cluster) Call(ctx context.Context, call backup.Call) (backup.Answer, err
 }
 
 // Try calls once. Its error is a failure.Failure where asking again cannot help.
-func (c Cluster) Try(ctx context.Context, call backup.Call) (backup.Answer, error) {
+func (c Cluster) Try(ctx context.Context, call archivecall.Call) (archivecall.Answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, ops.CallMax+ops.SilenceMax)
 	defer cancel()
 	a, err := ops.CallArchive(ctx, c.Conn, call)
-	if a.Error != nil && a.Error.Cause != backup.Waits {
+	if a.Error != nil && a.Error.Cause != archivecall.Waits {
 		return a, withCure(err)
 	}
 	return a, err
@@ -103,7 +103,7 @@ func mayPass(err error) bool {
 }
 
 // Status asks how backups and restores are.
-func (c Cluster) Status(ctx context.Context) (backup.Status, error) {
+func (c Cluster) Status(ctx context.Context) (archivecall.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
 	defer cancel()
 	return ops.Archive(ctx, c.Conn)

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"holdfast/internal/copying/archive"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 )
 
@@ -18,8 +18,8 @@ type Contents struct {
 }
 
 // Show reads the point that is meant: the topics of these names, or with none all.
-func Show(ctx context.Context, from Source, choice backup.Choice, topics []string) (Contents, error) {
-	a, err := from.Call(ctx, backup.Call{Kind: backup.Show, Choice: choice, Topics: topics})
+func Show(ctx context.Context, from Source, choice archivecall.Choice, topics []string) (Contents, error) {
+	a, err := from.Call(ctx, archivecall.Call{Kind: archivecall.Show, Choice: choice, Topics: topics})
 	switch {
 	case err != nil:
 		return Contents{}, err
@@ -30,7 +30,7 @@ func Show(ctx context.Context, from Source, choice backup.Choice, topics []strin
 }
 
 // Incomplete are such partitions, the first of each topic.
-func (c Contents) Incomplete() (notes []backup.Note) {
+func (c Contents) Incomplete() (notes []archivecall.Note) {
 	for i := range c.Topics {
 		notes = append(notes, archive.Incomplete(&c.Topics[i])...)
 	}
@@ -42,16 +42,16 @@ type Verification struct {
 	Archive string       `json:"archive"`
 	Point   catalog.Head `json:"point"`
 	// Read counts the partitions that are finished, of so many.
-	Read       int           `json:"partitions_read"`
-	Partitions int           `json:"partitions"`
-	Records    int64         `json:"records"`
-	Bytes      int64         `json:"bytes"`
-	Damaged    []backup.Note `json:"damaged,omitzero"`
-	Incomplete []backup.Note `json:"incomplete,omitzero"`
+	Read       int                `json:"partitions_read"`
+	Partitions int                `json:"partitions"`
+	Records    int64              `json:"records"`
+	Bytes      int64              `json:"bytes"`
+	Damaged    []archivecall.Note `json:"damaged,omitzero"`
+	Incomplete []archivecall.Note `json:"incomplete,omitzero"`
 }
 
 // Verify reads every byte that a restore of these topics would, and tells its progress between two calls. Damage is no error.
-func Verify(ctx context.Context, from Source, choice backup.Choice, topics []string, tell func(Verification)) (Verification, error) {
+func Verify(ctx context.Context, from Source, choice archivecall.Choice, topics []string, tell func(Verification)) (Verification, error) {
 	c, err := Show(ctx, from, choice, topics)
 	if err != nil {
 		return Verification{}, err
@@ -62,8 +62,8 @@ func Verify(ctx context.Context, from Source, choice backup.Choice, topics []str
 			v.Partitions += len(t.Partitions)
 		}
 	}
-	choice = backup.Choice{Store: choice.Store, Archive: c.Archive, Point: c.Point.Point}
-	for call := (backup.Call{Kind: backup.Verify, Choice: choice, Topics: topics}); ; tell(v) {
+	choice = archivecall.Choice{Store: choice.Store, Archive: c.Archive, Point: c.Point.Point}
+	for call := (archivecall.Call{Kind: archivecall.Verify, Choice: choice, Topics: topics}); ; tell(v) {
 		a, err := from.Call(ctx, call)
 		if err != nil {
 			return v, err
@@ -75,7 +75,7 @@ func Verify(ctx context.Context, from Source, choice backup.Choice, topics []str
 	}
 }
 
-func (v *Verification) add(part backup.Verified) {
+func (v *Verification) add(part archivecall.Verified) {
 	v.Read += part.Partitions
 	v.Records += part.Records
 	v.Bytes += part.Bytes

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/storage/objects"
@@ -37,16 +37,16 @@ type Watcher struct {
 }
 
 // See fails for a restore that the cluster has forgotten.
-func (w *Watcher) See(s backup.Status) (backup.Restoration, Stage, error) {
-	i := slices.IndexFunc(s.Restores, func(r backup.Restoration) bool { return r.Number >= w.Number })
+func (w *Watcher) See(s archivecall.Status) (archivecall.Restoration, Stage, error) {
+	i := slices.IndexFunc(s.Restores, func(r archivecall.Restoration) bool { return r.Number >= w.Number })
 	if i < 0 {
-		return backup.Restoration{}, Unseen, nil
+		return archivecall.Restoration{}, Unseen, nil
 	}
 	r := s.Restores[i]
 	switch {
 	case r.Number != w.Number:
 		err := fmt.Errorf("restore %d has ended, and the cluster no longer knows how", w.Number)
-		return backup.Restoration{}, Unseen, failure.WithFix(err,
+		return archivecall.Restoration{}, Unseen, failure.WithFix(err,
 			"`holdfast topic list` shows whether its topics are there, and `holdfast loss list` whether it was cut short.")
 	case r.Running:
 		return r, w.running(r), nil
@@ -58,7 +58,7 @@ func (w *Watcher) See(s backup.Status) (backup.Restoration, Stage, error) {
 	return r, Cancelled, nil
 }
 
-func (w *Watcher) running(r backup.Restoration) Stage {
+func (w *Watcher) running(r archivecall.Restoration) Stage {
 	switch {
 	case len(Damage(r)) == 0:
 		w.damagedSince = time.Time{}
@@ -71,7 +71,7 @@ func (w *Watcher) running(r backup.Restoration) Stage {
 }
 
 // Troubles are why a restore does not go on, each with its partition if it has one.
-func Troubles(r backup.Restoration) (list []objects.Error) {
+func Troubles(r archivecall.Restoration) (list []objects.Error) {
 	for _, n := range r.Troubles {
 		list = append(list, objects.Error{Cause: n.Cause, Text: NoteText(n)})
 	}
@@ -82,15 +82,17 @@ func Troubles(r backup.Restoration) (list []objects.Error) {
 }
 
 // Damage are those troubles that are a missing or corrupt object.
-func Damage(r backup.Restoration) []objects.Error {
+func Damage(r archivecall.Restoration) []objects.Error {
 	return slices.DeleteFunc(Troubles(r), func(e objects.Error) bool { return !e.Cause.IsDamage() })
 }
 
 // NoteText is one line.
-func NoteText(n backup.Note) string { return fmt.Sprintf("%s-%d: %s", n.Topic, n.Partition, n.Text) }
+func NoteText(n archivecall.Note) string {
+	return fmt.Sprintf("%s-%d: %s", n.Topic, n.Partition, n.Text)
+}
 
 // SecondsLeft takes the offsets that are left to be as large as those of the plan. It is 0 where that is not known.
-func (p Plan) SecondsLeft(r backup.Restoration) int64 {
+func (p Plan) SecondsLeft(r archivecall.Restoration) int64 {
 	if r.Rate <= 0 || p.Offsets() <= 0 {
 		return 0
 	}

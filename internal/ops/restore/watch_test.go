@@ -5,24 +5,24 @@ import (
 	"testing/synctest"
 	"time"
 
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/storage/objects"
 )
 
-func troubled(cause objects.Cause) backup.Status {
-	note := backup.Note{Topic: "orders", Error: objects.Error{Cause: cause}}
-	return backup.Status{Restores: []backup.Restoration{{Number: 2, Running: true, Troubles: []backup.Note{note}}}}
+func troubled(cause objects.Cause) archivecall.Status {
+	note := archivecall.Note{Topic: "orders", Error: objects.Error{Cause: cause}}
+	return archivecall.Status{Restores: []archivecall.Restoration{{Number: 2, Running: true, Troubles: []archivecall.Note{note}}}}
 }
 
 func TestWatcher_OnlyDamageThatStaysEndsTheWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := Watcher{Clock: clock.Real{}, Number: 2}
 		for i, step := range []struct {
-			status backup.Status
+			status archivecall.Status
 			want   Stage
 		}{
-			{backup.Status{Restores: []backup.Restoration{{Number: 1, Phase: "restored"}}}, Unseen},
+			{archivecall.Status{Restores: []archivecall.Restoration{{Number: 1, Phase: "restored"}}}, Unseen},
 			{troubled(objects.Missing), Running},
 			{troubled(objects.Hangs), Running},
 			{troubled(objects.Hangs), Running},
@@ -39,7 +39,7 @@ func TestWatcher_OnlyDamageThatStaysEndsTheWait(t *testing.T) {
 
 func TestWatcher_ALaterRestoreIsNotTakenForIt(t *testing.T) {
 	w := Watcher{Clock: clock.Real{}, Number: 2}
-	if _, stage, err := w.See(backup.Status{Restores: []backup.Restoration{{Number: 3, Phase: "restored"}}}); err == nil {
+	if _, stage, err := w.See(archivecall.Status{Restores: []archivecall.Restoration{{Number: 3, Phase: "restored"}}}); err == nil {
 		t.Errorf("stage %d, and no error", stage)
 	}
 }

@@ -6,7 +6,7 @@ package wire
 const (
 	RouteTag  = 100 // of the request: a compact string such as /v1/status
 	MemberTag = 101 // of the request: the int32 id of who shall answer
-	CallTag   = 102 // of the request: a link.Call in JSON
-	BackupTag = 103 // of the request: a backup.Call in JSON
+	CallTag   = 102 // of the request: a mirrorcall.Call in JSON
+	BackupTag = 103 // of the request: an archivecall.Call in JSON
 	ReportTag = 100 // of the response: compact bytes, what the route answers
 )

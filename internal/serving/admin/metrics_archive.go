@@ -1,8 +1,8 @@
 package admin
 
-import "holdfast/internal/copying/backup"
+import "holdfast/internal/copying/archivecall"
 
-func (e emitter) archive(o *backup.Outline, w *backup.Work) {
+func (e emitter) archive(o *archivecall.Outline, w *archivecall.Work) {
 	if o == nil {
 		return
 	}

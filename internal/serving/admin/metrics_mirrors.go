@@ -3,15 +3,15 @@ package admin
 import (
 	"time"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/protocol/kafka"
 )
 
 // Link is what one broker knows of a link without asking another. The Status has no topics, and a Watch only on the controller.
 type Link struct {
-	link.Status
-	Work link.Work
+	mirrorcall.Status
+	Work mirrorcall.Work
 	// Names are those of the topics in Work.
 	Names map[kafka.TopicID]string
 }
@@ -37,7 +37,7 @@ func (e emitter) link(l *Link) {
 }
 
 func (e emitter) linkWork(l *Link) {
-	states := map[link.State]int{link.Checking: 0, link.Copying: 0, link.Paused: 0, link.Diverged: 0}
+	states := map[mirrorcall.State]int{mirrorcall.Checking: 0, mirrorcall.Copying: 0, mirrorcall.Paused: 0, mirrorcall.Diverged: 0}
 	causes, lags := map[source.Cause]int{}, map[string]int64{}
 	skipped, blocked := int64(0), time.Duration(0)
 	for _, p := range l.Work.Partitions {

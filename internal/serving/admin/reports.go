@@ -20,10 +20,10 @@ func NewReports(o Options) *Reports {
 	return &Reports{routes: reportRoutes(o), turns: make(chan struct{}, scrapesInFlight)}
 }
 
-// MirrorsRoute answers link.Links for the whole cluster. With ?link=NAME it has only that link.
+// MirrorsRoute answers mirrorcall.Links for the whole cluster. With ?link=NAME it has only that link.
 const MirrorsRoute = "/v1/mirrors"
 
-// ArchiveRoute answers backup.Status for the whole cluster.
+// ArchiveRoute answers archivecall.Status for the whole cluster.
 const ArchiveRoute = "/v1/archive"
 
 // reportRoutes are on the admin listener, too. They only read.

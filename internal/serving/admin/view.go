@@ -5,7 +5,7 @@ import (
 
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/cluster/verdict"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -55,8 +55,8 @@ type View struct {
 	LinkCount int
 	Links     []Link
 	// Archive is nil without archive.url, an archive and a restore that runs. ArchiveWork is what this broker does for it.
-	Archive     *backup.Outline
-	ArchiveWork backup.Work
+	Archive     *archivecall.Outline
+	ArchiveWork archivecall.Work
 	// Transactions is nil while the broker starts.
 	Transactions *verdict.Transactions
 	Endings      Endings

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/controller"
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/mirror"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -18,14 +18,14 @@ import (
 
 // Archiver makes backups; *archiver.Service is the real one.
 type Archiver interface {
-	Answer(ctx context.Context, call backup.Call, submit mirror.Submit) backup.Answer
+	Answer(ctx context.Context, call archivecall.Call, submit mirror.Submit) archivecall.Answer
 	BeforeTrim(ctx context.Context, patience time.Duration, trims map[*partition.Partition]kafka.Offset)
 }
 
 // callArchive needs an administrator in every security.mode: a restore reads any topic, and brings users and ACLs.
 func (a *API) callArchive(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pending) {
 	refuse := func(code kafka.ErrorCode, why string) (*Reply, Pending) { return respond(r, noReport(code, why)), nil }
-	var call backup.Call
+	var call archivecall.Call
 	switch {
 	case !a.may(r.Conn, wire.KeyDescribeCluster, "Archive", ""):
 		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, wire.KeyDescribeCluster, "Archive", ""))

@@ -8,8 +8,8 @@ import (
 	"fmt"
 
 	"holdfast/internal/cluster/controller"
-	"holdfast/internal/copying/link"
 	"holdfast/internal/copying/mirror"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/changes"
@@ -17,7 +17,7 @@ import (
 
 // Links answers calls; *mirror.Service is the real one.
 type Links interface {
-	Answer(ctx context.Context, call link.Call, submit mirror.Submit) link.Answer
+	Answer(ctx context.Context, call mirrorcall.Call, submit mirror.Submit) mirrorcall.Answer
 }
 
 // callBytesMax bounds a call. The largest have the offsets of many groups.
@@ -29,14 +29,14 @@ func (a *API) callLink(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pend
 	if !r.Conn.IsOperator() && !a.may(r.Conn, wire.KeyDescribeCluster, "Promote", "") {
 		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, wire.KeyDescribeCluster, "Promote", ""))
 	}
-	var call link.Call
+	var call mirrorcall.Call
 	if len(q.Call) > callBytesMax || json.Unmarshal(q.Call, &call) != nil {
 		return refuse(kafka.ErrInvalidRequest, fmt.Sprintf("a call is JSON of at most %d bytes", callBytesMax))
 	}
 	switch {
 	case call.Kind.IsOfBrokers() && !isBroker(r.Conn):
 		return refuse(kafka.ErrInvalidRequest, "only brokers may send this call")
-	case call.Kind == link.Promote, call.Kind == link.MoveGroups: // a forced promotion needs both, and neither asks the source
+	case call.Kind == mirrorcall.Promote, call.Kind == mirrorcall.MoveGroups: // a forced promotion needs both, and neither asks the source
 	case !a.may(r.Conn, wire.KeyDescribeCluster, "Link", ""): // anybody would read the source with the link's login
 		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, wire.KeyDescribeCluster, "Link", ""))
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"holdfast/internal/cluster/controller"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/audit"
 )
@@ -38,8 +38,8 @@ func changedLinks(command controller.Command, reply *controller.Reply, add func(
 }
 
 // ByCall is what a call about a link has changed without a command: the offsets of groups that an operator has moved.
-func ByCall(call link.Call, answer link.Answer) (list []audit.Change) {
-	if call.Kind != link.MoveGroups || call.DryRun {
+func ByCall(call mirrorcall.Call, answer mirrorcall.Answer) (list []audit.Change) {
+	if call.Kind != mirrorcall.MoveGroups || call.DryRun {
 		return nil
 	}
 	for _, m := range answer.Moved {

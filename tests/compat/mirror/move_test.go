@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/tests/harness/rig"
 	"holdfast/tests/harness/sites"
 )
@@ -215,7 +215,7 @@ func (m *move) awaitOtherLeaders(dead int32) {
 
 func (m *move) awaitCopying() {
 	m.t.Helper()
-	m.here.AwaitPartitions(old, "all partitions copy", func(_ string, p link.Progress) bool { return p.State == link.Copying && p.End > 0 })
+	m.here.AwaitPartitions(old, "all partitions copy", func(_ string, p mirrorcall.Progress) bool { return p.State == mirrorcall.Copying && p.End > 0 })
 }
 
 // awaitEnds also waits for the last markers, which Kafka writes after it has answered.
@@ -236,8 +236,8 @@ func (m *move) awaitEnds() {
 		})
 		return err
 	})
-	m.here.AwaitPartitions(old, "the copy is complete", func(topic string, p link.Progress) bool {
-		return p.State == link.Copying && int64(p.Reached) >= ends[topic][int32(p.Partition)].Offset
+	m.here.AwaitPartitions(old, "the copy is complete", func(topic string, p mirrorcall.Progress) bool {
+		return p.State == mirrorcall.Copying && int64(p.Reached) >= ends[topic][int32(p.Partition)].Offset
 	})
 }
 
@@ -306,7 +306,7 @@ func (m *move) writeOnBothSides() {
 	if moved.Offset != forgotten.Offset {
 		t.Errorf("the first record after the promotion has offset %d, want %d", moved.Offset, forgotten.Offset)
 	}
-	s := m.here.AwaitStatus(old, "the forgotten producer is noticed", func(s link.Status) error {
+	s := m.here.AwaitStatus(old, "the forgotten producer is noticed", func(s mirrorcall.Status) error {
 		if s.Watch == nil || len(s.Watch.Late) == 0 {
 			return fmt.Errorf("the controller says %+v", s.Watch)
 		}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/tests/harness/rig"
 	"holdfast/tests/harness/sites"
 )
@@ -102,8 +102,8 @@ func (s *site) runAndKill(t *testing.T) {
 	s.feed(t, programs, s.brokers.Addr())
 	s.copy(t, programs, s.brokers.Addr())
 	s.delay(t, programs, rand.New(rand.NewPCG(s.rng.Uint64(), 0)))
-	status := s.standby.AwaitStatus(s.name, "a round has ended", func(status link.Status) error {
-		if status.Window == link.Never || status.Window > time.Since(started) {
+	status := s.standby.AwaitStatus(s.name, "a round has ended", func(status mirrorcall.Status) error {
+		if status.Window == mirrorcall.Never || status.Window > time.Since(started) {
 			return fmt.Errorf("the window is %v: %+v", status.Window, status.Watch)
 		}
 		return nil

@@ -14,7 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/tests/harness/rig"
 	"holdfast/tests/harness/sites"
 )
@@ -54,8 +54,8 @@ func TestStreamsMoveWithExactlyOnce(t *testing.T) {
 	program.Kill()
 	program = start(kafka.Addr())
 	awaitCounts(t, there, program, steps.Load()+10)
-	here.AwaitPartitions(old, "the copy follows the purges", func(topic string, p link.Progress) bool {
-		return p.State == link.Copying && (p.Start > 0 || !strings.HasSuffix(topic, "-repartition"))
+	here.AwaitPartitions(old, "the copy follows the purges", func(topic string, p mirrorcall.Progress) bool {
+		return p.State == mirrorcall.Copying && (p.Start > 0 || !strings.HasSuffix(topic, "-repartition"))
 	})
 	program.Signal(syscall.SIGTERM)
 	_, err := program.WaitExit(2 * time.Minute)

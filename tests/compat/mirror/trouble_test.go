@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/tests/harness/rig"
 	"holdfast/tests/harness/sites"
@@ -43,13 +43,13 @@ func TestKafkaLosesRecordsInPowerCut(t *testing.T) {
 	}
 	here := sites.StartHoldfast(t, 3, sites.Link(old, kafka.Addr())...)
 	here.Do("mirror", "create", old, "--topics", shop, "--yes")
-	here.AwaitPartitions(old, "the first records are copied", func(_ string, p link.Progress) bool { return p.End == 100 })
+	here.AwaitPartitions(old, "the first records are copied", func(_ string, p mirrorcall.Progress) bool { return p.End == 100 })
 
 	must(t, disk.Sync())
 	write(t, there, rewritten, "lost", 50)
 	write(t, there, shorter, "lost", 50)
 	want := read(t, there, plain)
-	here.AwaitPartitions(old, "all is copied", func(_ string, p link.Progress) bool { return p.End == 150 || p.Partition == 2 })
+	here.AwaitPartitions(old, "all is copied", func(_ string, p mirrorcall.Progress) bool { return p.End == 150 || p.Partition == 2 })
 	must(t, disk.Cut())
 	kafka.Kill(0)
 	must(t, disk.Restore())
@@ -63,11 +63,11 @@ func TestKafkaLosesRecordsInPowerCut(t *testing.T) {
 	write(t, there, sound, "other", 10)
 	want[sound] = read(t, there, plain)[sound]
 
-	stopped := func(_ string, p link.Progress) bool {
+	stopped := func(_ string, p mirrorcall.Progress) bool {
 		if int32(p.Partition) == sound.partition {
-			return p.State == link.Copying && p.End == 110
+			return p.State == mirrorcall.Copying && p.End == 110
 		}
-		return p.State == link.Diverged && p.End == 150
+		return p.State == mirrorcall.Diverged && p.End == 150
 	}
 	here.AwaitPartitions(old, "two partitions have diverged", stopped)
 	here.AwaitSaid("diverged", "mirror", "status", old)
@@ -98,11 +98,11 @@ func TestOldMessageFormatPauses(t *testing.T) {
 	}
 	here := sites.StartHoldfast(t, 1, sites.Link(old, kafka.Addr())...)
 	here.Do("mirror", "create", old, "--topics", shop, "--yes")
-	here.AwaitPartitions(old, "one topic pauses, and the other is copied", func(topic string, p link.Progress) bool {
+	here.AwaitPartitions(old, "one topic pauses, and the other is copied", func(topic string, p mirrorcall.Progress) bool {
 		if topic == plain {
-			return p.State == link.Copying && p.End > 0 && p.Lag() == 0
+			return p.State == mirrorcall.Copying && p.End > 0 && p.Lag() == 0
 		}
-		return p.State == link.Paused && p.Trouble.Cause == source.OldFormat && p.End == 0
+		return p.State == mirrorcall.Paused && p.Trouble.Cause == source.OldFormat && p.End == 0
 	})
 	here.Refuses("before Kafka 0.11", "mirror", "promote", "--link", old, "--yes")
 	wantEqual(t, "the neighbour", read(t, newClient(t, here.Addr()), plain), read(t, there, plain))

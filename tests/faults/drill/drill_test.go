@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/storage/objects"
 	"holdfast/tests/faults/drill"
@@ -192,12 +192,12 @@ func (s *stage) accident(round int, l *load) {
 	l.goesOn()
 }
 
-func missesStore(status backup.Status) error {
+func missesStore(status archivecall.Status) error {
 	isGone := func(e *objects.Error) bool {
 		return e != nil && (e.Cause == objects.NoStore || e.Cause == objects.Unreachable)
 	}
 	if status.Watch != nil && isGone(status.Watch.Trouble) ||
-		slices.ContainsFunc(status.Brokers, func(w backup.Work) bool { return isGone(w.Trouble) }) {
+		slices.ContainsFunc(status.Brokers, func(w archivecall.Work) bool { return isGone(w.Trouble) }) {
 		return nil
 	}
 	return fmt.Errorf("the brokers say %+v, and the controller %+v", status.Brokers, status.Watch)
@@ -234,7 +234,7 @@ func (s *stage) wipe() {
 }
 
 func (s *stage) lastComplete() catalog.Head {
-	var listed struct{ Points []backup.Listed }
+	var listed struct{ Points []archivecall.Listed }
 	out, err := s.brokers.Try("archive", "list", "--output", "json")
 	if err := errors.Join(err, sites.DecodeFirst(out, &listed)); err != nil {
 		s.t.Fatalf("archive list: %v\n%s", err, out)
@@ -256,22 +256,22 @@ func (s *stage) restore(point catalog.Head) (interrupted int) {
 	s.brokers.Do("archive", "restore", "--all", "--point", point.Point, "--no-wait", "--yes")
 	for _, victim := range s.rng.Perm(3)[:sizetest.Pick(1, 3)] {
 		s.store.Kill()
-		if s.awaitRestore(func(backup.Restoration) bool { return true }).Running {
+		if s.awaitRestore(func(archivecall.Restoration) bool { return true }).Running {
 			interrupted++
 		}
 		s.brokers.Kill(victim)
 		s.store.Start()
 		s.brokers.Start()
 	}
-	r := s.awaitRestore(func(r backup.Restoration) bool { return !r.Running })
+	r := s.awaitRestore(func(r archivecall.Restoration) bool { return !r.Running })
 	if r.Phase != "restored" || r.NoteCount > 0 || r.Groups != 1 {
 		s.t.Fatalf("the restore has ended as %+v", r)
 	}
 	return interrupted
 }
 
-func (s *stage) awaitRestore(holds func(backup.Restoration) bool) backup.Restoration {
-	return s.brokers.AwaitBackups("the restore has come so far", func(status backup.Status) error {
+func (s *stage) awaitRestore(holds func(archivecall.Restoration) bool) archivecall.Restoration {
+	return s.brokers.AwaitBackups("the restore has come so far", func(status archivecall.Status) error {
 		if len(status.Restores) != 1 || !holds(status.Restores[0]) {
 			return fmt.Errorf("%+v", status.Restores)
 		}

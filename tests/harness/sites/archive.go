@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"strings"
 
-	"holdfast/internal/copying/backup"
+	"holdfast/internal/copying/archivecall"
 )
 
 // Backups is what `archive status` prints, whether that ends well or not.
-func (h Holdfast) Backups() (s backup.Status, _ error) {
+func (h Holdfast) Backups() (s archivecall.Status, _ error) {
 	out, failure := h.Try("archive", "status", "--output", "json")
 	if err := DecodeFirst(out, &s); err != nil {
 		return s, fmt.Errorf("archive status: %v, %w\n%s", failure, err, out)
@@ -18,7 +18,7 @@ func (h Holdfast) Backups() (s backup.Status, _ error) {
 }
 
 // AwaitBackups returns the first status that the condition has no error for.
-func (h Holdfast) AwaitBackups(what string, condition func(backup.Status) error) (s backup.Status) {
+func (h Holdfast) AwaitBackups(what string, condition func(archivecall.Status) error) (s archivecall.Status) {
 	h.tb.Helper()
 	Await(h.tb, what, func() (err error) {
 		if s, err = h.Backups(); err != nil {

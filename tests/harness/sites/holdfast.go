@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/serving/admin"
 	"holdfast/tests/harness/rig"
 )
@@ -102,21 +102,21 @@ func (h Holdfast) AwaitSaid(says string, args ...string) {
 }
 
 // Status is what the first broker says of a link.
-func (h Holdfast) Status(name string) (link.Status, error) {
+func (h Holdfast) Status(name string) (mirrorcall.Status, error) {
 	resp, err := (&http.Client{Timeout: patience}).Get("http://" + h.Places[0].Admin + admin.MirrorsRoute + "?link=" + name)
 	if err != nil {
-		return link.Status{}, err
+		return mirrorcall.Status{}, err
 	}
 	defer resp.Body.Close()
-	var all link.Links
+	var all mirrorcall.Links
 	if err := json.NewDecoder(resp.Body).Decode(&all); err != nil || len(all.Links) != 1 {
-		return link.Status{}, fmt.Errorf("ask for link %s: %s with %d links, %v", name, resp.Status, len(all.Links), err)
+		return mirrorcall.Status{}, fmt.Errorf("ask for link %s: %s with %d links, %v", name, resp.Status, len(all.Links), err)
 	}
 	return all.Links[0], nil
 }
 
 // AwaitStatus returns the first status that the condition has no error for.
-func (h Holdfast) AwaitStatus(name, what string, condition func(link.Status) error) (s link.Status) {
+func (h Holdfast) AwaitStatus(name, what string, condition func(mirrorcall.Status) error) (s mirrorcall.Status) {
 	h.tb.Helper()
 	Await(h.tb, what, func() (err error) {
 		if s, err = h.Status(name); err != nil {
@@ -128,9 +128,9 @@ func (h Holdfast) AwaitStatus(name, what string, condition func(link.Status) err
 }
 
 // AwaitPartitions returns when the condition holds for every partition that the link copies, and there is one.
-func (h Holdfast) AwaitPartitions(name, what string, holds func(topic string, p link.Progress) bool) {
+func (h Holdfast) AwaitPartitions(name, what string, holds func(topic string, p mirrorcall.Progress) bool) {
 	h.tb.Helper()
-	h.AwaitStatus(name, what, func(s link.Status) error {
+	h.AwaitStatus(name, what, func(s mirrorcall.Status) error {
 		none := fmt.Errorf("link %s copies nothing", name)
 		for _, t := range s.Topics {
 			for _, p := range t.Partitions {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/tests/harness/rig"
 	"holdfast/tests/harness/sites"
 )
@@ -28,7 +28,7 @@ func BenchmarkIdleLink(b *testing.B) {
 		if out, err := all[name].Try("mirror", command, linkName, "--topics", "idle.*", "--yes"); err != nil {
 			b.Fatalf("%v\n%s", err, out)
 		}
-		all[name].AwaitStatus(linkName, "all is copied", func(s link.Status) error {
+		all[name].AwaitStatus(linkName, "all is copied", func(s mirrorcall.Status) error {
 			time.Sleep(2 * time.Second)
 			return isCopied(s)
 		})
@@ -60,11 +60,11 @@ func BenchmarkIdleLink(b *testing.B) {
 	}
 }
 
-func isCopied(s link.Status) error {
+func isCopied(s mirrorcall.Status) error {
 	copied := 0
 	for _, t := range s.Topics {
 		for _, p := range t.Partitions {
-			if p.State == link.Copying && p.End == 1 {
+			if p.State == mirrorcall.Copying && p.End == 1 {
 				copied++
 			}
 		}

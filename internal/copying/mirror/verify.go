@@ -6,7 +6,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/convert"
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
@@ -19,7 +19,7 @@ const (
 )
 
 // compared finds the partition that a call names.
-func compared(image *meta.Image, call link.Call) (*meta.Topic, meta.Partition, error) {
+func compared(image *meta.Image, call mirrorcall.Call) (*meta.Topic, meta.Partition, error) {
 	if len(call.Topics) == 1 {
 		if t := image.Served().TopicByName(call.Topics[0]); t != nil && t.Mirror != nil && t.Mirror.Link == call.Link {
 			if p, ok := t.Partition(call.Partition); ok {
@@ -33,7 +33,7 @@ func compared(image *meta.Image, call link.Call) (*meta.Topic, meta.Partition, e
 
 // digest sums up the first records of both sides from an offset on, on the partition's leader: no record leaves a broker
 // for it. A side begins at its log start, if that is later. The source's has no offsets where it has sent nothing.
-func (s *Service) digest(ctx context.Context, from Source, call link.Call) (here, there convert.Side, err error) {
+func (s *Service) digest(ctx context.Context, from Source, call mirrorcall.Call) (here, there convert.Side, err error) {
 	select {
 	case s.digests <- struct{}{}:
 		defer func() { <-s.digests }()
@@ -85,7 +85,7 @@ func ownSide(p *partition.Partition, from, to kafka.Offset) (convert.Side, error
 }
 
 // fetchOnce reads the source from the call's offset on, or from its log start, and returns which.
-func (s *Service) fetchOnce(ctx context.Context, from Source, t *meta.Topic, call link.Call) (source.Fetched, kafka.Offset, error) {
+func (s *Service) fetchOnce(ctx context.Context, from Source, t *meta.Topic, call mirrorcall.Call) (source.Fetched, kafka.Offset, error) {
 	cluster, err := from.Describe(ctx, call.Topics)
 	if err != nil {
 		return source.Fetched{}, 0, err

@@ -1,4 +1,4 @@
-package link
+package mirrorcall
 
 import (
 	"holdfast/internal/copying/convert"

@@ -1,11 +1,11 @@
-package link_test
+package mirrorcall_test
 
 import (
 	"slices"
 	"strings"
 	"testing"
 
-	"holdfast/internal/copying/link"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 )
 
@@ -20,7 +20,7 @@ var patterns = map[string]string{
 }
 
 func chosen(text string) string {
-	p, err := link.ParsePattern(text)
+	p, err := mirrorcall.ParsePattern(text)
 	if err != nil {
 		return "refused"
 	}
