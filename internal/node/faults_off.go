@@ -4,6 +4,7 @@ package node
 
 import (
 	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/dispatch"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/replication/cleaner"
 	"holdfast/internal/replication/partition"
@@ -19,6 +20,8 @@ func plantedFaults(string) planted { return planted{} }
 func (planted) fs(real vfs.FS) vfs.FS { return real }
 
 func (planted) partition() partition.Faults { return partition.Faults{} }
+
+func (planted) dispatch() dispatch.Faults { return dispatch.Faults{} }
 
 func (planted) coord() coord.Faults { return coord.Faults{} }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/dispatch"
 	"holdfast/internal/coordinator/host"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/replication/cleaner"
@@ -22,6 +23,7 @@ import (
 //	commit-before-high-watermark  answer an offset commit that the leader alone has
 //	clean-moves-nothing drop old records of consumer groups without a copy
 //	clean-raises-early  drop them before the copies are committed
+//	queue-begins-unconfirmed  begin a queue, and give jobs up, by settings that may be stale
 //	forget-reaped       let a replica go on that has missed tombstones
 //	clean-drops-latest  compact as if different keys were one, without a receipt
 type planted struct{ names string }
@@ -48,6 +50,10 @@ func (p planted) partition() partition.Faults {
 	return partition.Faults{AckBeforeWrite: p.has("ack-before-write"), AckEarly: p.has("ack-before-high-watermark"),
 		ForgetProducers: p.has("no-producer-table"),
 		ForgetReaped:    p.has("forget-reaped")}
+}
+
+func (p planted) dispatch() dispatch.Faults {
+	return dispatch.Faults{Unconfirmed: p.has("queue-begins-unconfirmed")}
 }
 
 func (p planted) cleaner() cleaner.Faults {

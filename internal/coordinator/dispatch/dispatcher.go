@@ -22,7 +22,7 @@ type Partitions interface {
 	ServedByID(kafka.TopicID, kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode)
 }
 
-// Options are what a dispatcher is made of. All fields are set, but for Send where it does not Run.
+// Options are what a dispatcher is made of. All fields are set, but for Send and Confirm where it does not Run.
 type Options struct {
 	Self       kafka.BrokerID
 	Partitions Partitions
@@ -34,13 +34,17 @@ type Options struct {
 	Clock      clock.Clock
 	Rand       interface{ Uint64() uint64 }
 	Log        *slog.Logger
+	// Confirm waits, for a bounded time, until every setting is in effect here that was committed before the call.
+	Confirm func(context.Context) error
+	Faults  Faults
 }
 
 // Dispatcher serves the share groups that read the partitions of one broker. It is safe for concurrent use.
 type Dispatcher struct {
-	o     Options
-	began time.Time
-	kick  chan struct{}
+	o         Options
+	began     time.Time
+	kick      chan struct{}
+	undecided chan struct{} // decisions has grown
 
 	mu         sync.Mutex
 	sessions   map[sessionKey]*session
@@ -52,13 +56,16 @@ type Dispatcher struct {
 	stopping   bool
 	alarms     alarms
 	outbox     outbox
+	decisions  []decision // that wait for the next confirmation
+	arrivals   arrivals
 	wakes      []func() // are called when mu is released
 }
 
 // New makes a dispatcher without sessions.
 func New(o Options) *Dispatcher {
-	return &Dispatcher{o: o, began: o.Clock.Now(), kick: make(chan struct{}, 1), sessions: map[sessionKey]*session{},
-		groups: map[string]*group{}, partitions: map[partitionKey]*sharePartition{}, outbox: outbox{underWay: map[route]int{}}}
+	return &Dispatcher{o: o, began: o.Clock.Now(), kick: make(chan struct{}, 1), undecided: make(chan struct{}, 1),
+		sessions: map[sessionKey]*session{}, groups: map[string]*group{}, partitions: map[partitionKey]*sharePartition{},
+		outbox: outbox{underWay: map[route]int{}}}
 }
 
 // Stopping tells that this broker is about to close its connections. That is no failure of their workers.

@@ -13,6 +13,7 @@
 //  3. While a state cannot be stored, nothing more is acquired, and no lock that ends counts as a failed delivery.
 //  4. A session that holds the last attempt of a record gets nothing else.
 //  5. No segment is held between two calls, and all that waits is bounded.
+//  6. A queue begins, and a record is given up, only by settings that a controller has confirmed since that became due.
 //
 // # Locks
 //
@@ -38,8 +39,11 @@
 //	alarms.go      when each has something to do
 //	errand.go      requests to other brokers
 //	store.go       loads and writes of states
+//	begin.go       where a queue without a state begins
+//	confirm.go     decisions that wait for confirmed settings
 //	letters.go     dead letters, and records that are given up
 //	respond.go     the other end of both
 //	measure.go     figures and troubles, for operators
+//	faults_on.go   a planted fault, with the tag "faults"
 //	run.go         the goroutines
 package dispatch

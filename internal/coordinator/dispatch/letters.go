@@ -17,28 +17,36 @@ import (
 
 // buryDoomed has the records that are archiving written to the dead letter topic. Without one, it gives them up.
 func (t *term) buryDoomed(now kafka.Timestamp) {
-	q := t.lease.Queue()
-	doomed := q.Doomed()
-	if len(doomed) > 0 && t.settings().DeadLetterTopic != "" {
+	switch doomed := t.lease.Queue().Doomed(); {
+	case t.letters.busy: // its letters may still be committed
+	case len(doomed) == 0:
+		t.letters, t.posting = chore{}, nil
+	case t.settings().DeadLetterTopic != "":
 		t.begin(&t.letters, &t.of.d.outbox.letters, now)
-		return
-	}
-	if t.letters.busy { // its letters may still be committed
-		return
-	}
-	t.letters, t.posting = chore{}, nil
-	for _, x := range doomed {
-		q.Bury(x.Range, queue.GivenUp)
-		if t.givenUp == nil {
-			t.givenUp = &givenUp{due: now + 1000}
-		}
-		t.givenUp.ranges = append(t.givenUp.ranges, x.Range)
+	default:
+		t.letters, t.posting = chore{busy: true}, nil
+		t.whenConfirmed(&t.letters, func(now kafka.Timestamp) { t.giveUp(now, doomed) })
 	}
 	if g := t.givenUp; g != nil && now < g.due && len(g.ranges) < givenUpMax {
 		t.ringBy(g.due)
 		return
 	}
 	t.logGivenUp()
+}
+
+// giveUp finishes records without a letter, unless the group has a dead letter topic after all.
+func (t *term) giveUp(now kafka.Timestamp, doomed []queue.Doomed) {
+	t.letters = chore{}
+	if t.settings().DeadLetterTopic != "" {
+		return
+	}
+	if t.givenUp == nil {
+		t.givenUp = &givenUp{due: now + 1000}
+	}
+	for _, x := range doomed {
+		t.lease.Queue().Bury(x.Range, queue.GivenUp)
+		t.givenUp.ranges = append(t.givenUp.ranges, x.Range)
+	}
 }
 
 // givenUp is what the log has not been told yet. It gets a line a second, or one for so many ranges.

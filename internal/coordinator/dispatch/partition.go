@@ -36,6 +36,7 @@ type term struct {
 
 	logStart, high, stable kafka.Offset
 
+	arrival   *arrival // nil unless the queue had no state
 	pledges   []*Outcome
 	store     chore
 	letters   chore
@@ -61,6 +62,8 @@ func (d *Dispatcher) partitionFor(key partitionKey) *sharePartition {
 	return p
 }
 
+func (p *sharePartition) key() partitionKey { return partitionKey{p.group.name, p.id} }
+
 // begin loads a share-partition that no session may have asked for, which creates its state.
 func (d *Dispatcher) begin(key partitionKey) {
 	d.mu.Lock()
@@ -84,7 +87,7 @@ func (p *sharePartition) lead() bool {
 	if code != kafka.ErrNone || !part.Offsets().Leading {
 		return false
 	}
-	t := &term{of: p, part: part}
+	t := &term{of: p, part: part, arrival: p.d.arrivals.take(p.d.now(), p.key())}
 	part.Subscribe(t)
 	p.term, t.lease = t, queue.NewLease(part.Offsets().Epoch, int64(p.d.o.Rand.Uint64())|1)
 	for _, s := range p.seats {
@@ -137,6 +140,9 @@ func (t *term) end() {
 	p.term = nil
 	p.d.alarms.cancel(t)
 	t.part.Unsubscribe(t)
+	if t.arrival != nil && t.lease.Queue() == nil {
+		p.d.arrivals.keep(p.d.now(), p.key(), t.arrival)
+	}
 	t.logGivenUp()
 	for _, o := range t.pledges {
 		o.confirm(kafka.ErrNotLeaderOrFollower, "the leader has changed, and the records may be delivered again")
@@ -182,7 +188,7 @@ func (p *sharePartition) settle() {
 			t.end()
 		}
 	}
-	switch key := (partitionKey{p.group.name, p.id}); {
+	switch key := p.key(); {
 	case p.term != nil:
 		p.callOne(now)
 	case len(p.seats) == 0 && d.partitions[key] == p:
@@ -230,7 +236,7 @@ const lettersLinger = 60_000
 // isDone reports whether nothing is left to write.
 func (t *term) isDone(now kafka.Timestamp) bool {
 	if t.lease.Queue() == nil { // a load that has failed is asked for again, by the coordinator or a session
-		return t.store.isFailing(now)
+		return t.store.isFailing(now) && t.store.code != codeUnconfirmed // its trouble has to be seen
 	}
 	return !t.lease.IsDue() && len(t.pledges) == 0 && (t.letters.isIdle() || t.letters.failedFor(now) > lettersLinger)
 }

@@ -23,6 +23,7 @@ func (d *Dispatcher) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { d.runBeginnings(ctx) })
+	running.Go(func() { d.runConfirmations(ctx) })
 	timer := d.o.Clock.NewTimer(idleWake)
 	defer timer.Stop()
 	for ctx.Err() == nil {

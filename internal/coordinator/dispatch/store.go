@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/peer"
-	"holdfast/internal/config"
 	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/coordinator/queue"
 	"holdfast/internal/protocol/kafka"
@@ -122,8 +121,7 @@ func (t *term) stored(now kafka.Timestamp, answer wire.StoreQueuesResponseQueue)
 		t.lease.Written()
 		t.store = chore{}
 	case len(answer.State) == 0:
-		t.of.d.outbox.proposals = append(t.of.d.outbox.proposals, t)
-		t.of.d.poke()
+		t.beginQueue()
 	default:
 		t.loaded(now, answer)
 	}
@@ -176,43 +174,4 @@ func (t *term) loaded(now kafka.Timestamp, answer wire.StoreQueuesResponseQueue)
 func epochEnd(part *partition.Partition, epoch kafka.LeaderEpoch) kafka.Offset {
 	_, end := part.Log().EpochFloor(epoch)
 	return end
-}
-
-// proposal finds where a queue begins that has no state yet.
-func (t *term) proposal() *Errand {
-	settings, named := *t.settings(), t.part.Config().Groups.Has(t.of.group.name)
-	return &Errand{Prepare: func() wire.Request {
-		start, err := t.beginning(&settings, named)
-		t.afterReading(func(now kafka.Timestamp) {
-			if err != nil {
-				t.store.failed(now, kafka.ErrOffsetNotAvailable, "its first offset cannot be looked up: "+err.Error())
-				return
-			}
-			t.lease.Propose(start)
-			t.store.busy = false
-		})
-		return nil
-	}}
-}
-
-// beginning is the log start for a group that retention waits for: with "latest" it would release records that it has not read.
-func (t *term) beginning(s *config.ShareGroup, named bool) (kafka.Offset, error) {
-	times := []kafka.Timestamp{kafka.TimestampLatest}
-	switch {
-	case named || s.Reset.Earliest:
-		times[0] = kafka.TimestampEarliest
-	case s.Reset.Back > 0: // the end first: a record may come between the two
-		times = append(times, max(0, t.of.d.o.Wall()-millis(s.Reset.Back)))
-	}
-	start := kafka.NoOffset
-	for _, ts := range times {
-		at, found, err := t.part.LookUp(ts, t.lease.Epoch(), s.ReadCommitted)
-		if err != nil {
-			return 0, err
-		}
-		if found {
-			start = at.Offset
-		}
-	}
-	return start, nil
 }

@@ -1,0 +1,161 @@
+package brokers_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/config"
+	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/platform/vnet"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// staleYard has the jobs and the group on one broker, late, which is not the active controller and needs no other broker to commit.
+type staleYard struct {
+	yard
+	active, late *box
+}
+
+func inStaleYard(t *testing.T, faults string, test func(y staleYard)) {
+	bubble(t, func(t *testing.T) {
+		f := newTxnFlock(t, 2, 3, "offsets.topic.replication.factor", "1")
+		f.faults = faults
+		f.begin()
+		y := staleYard{yard: yardOf(f)}
+		quorum := &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{{Topic: kafka.MetadataTopic,
+			Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}}}
+		active := request[*kmsg.DescribeQuorumResponse](t, y.admin, quorum).Topics[0].Partitions[0].LeaderID
+		y.active, y.late = y.boxes[active-1], y.boxes[active%3]
+		y.createOn(y.admin, "jobs", 1, "1", int32(y.late.id))
+		y.coordinatorOfWork()
+		y.move(y.adm, kafka.OffsetsTopic, int32(y.late.id))
+		<-time.After(3 * time.Second)
+		test(y)
+	})
+}
+
+// setUnheard changes a setting of the group, and returns with the answer, while the change is still on its way to the late broker.
+func (y staleYard) setUnheard(key, value string) {
+	y.t.Helper()
+	y.world.Network.SetLink(y.active.host, y.late.host, vnet.Link{Latency: 400 * time.Millisecond})
+	defer y.world.Network.SetLink(y.active.host, y.late.host, vnet.Link{}) // or it would be fenced
+	l := y.stranger(y.active)
+	defer l.close()
+	q := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{ResourceName: "work",
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig,
+		Configs:      []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: key, Value: &value}}}}}
+	if r := ask[*kmsg.IncrementalAlterConfigsResponse](l, q).Resources[0]; r.ErrorCode != 0 {
+		y.t.Fatalf("set %s: %+v", key, r)
+	}
+}
+
+// hireAtOnce asks no other broker first.
+func (y staleYard) hireAtOnce() *hand {
+	y.t.Helper()
+	h := &hand{yard: y.yard, line: y.stranger(y.late), id: "a"}
+	y.t.Cleanup(h.close)
+	q := &kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: "work", MemberID: h.id, SubscribedTopicNames: []string{"jobs"}}
+	answer := ask[*kmsg.ShareGroupHeartbeatResponse](h.line, q)
+	if answer.ErrorCode != 0 {
+		y.t.Fatal(kafka.ErrorCode(answer.ErrorCode))
+	}
+	h.topic = answer.Assignment.TopicPartitions[0].TopicID
+	return h
+}
+
+// staleCases have what a leader does when it goes by confirmed settings, and by stale ones.
+var staleCases = map[string]struct {
+	run              func(y staleYard) string
+	confirmed, stale string
+}{
+	"the first fetch begins the queue": {confirmed: "0-4x1", stale: "", run: func(y staleYard) string {
+		y.fill(5)
+		y.setUnheard(config.ShareResetKey, "earliest")
+		return y.hireAtOnce().fetch(10)
+	}},
+	"the coordinator begins the queue": {confirmed: "0-4x1", stale: "", run: func(y staleYard) string {
+		y.fill(5)
+		y.setUnheard(config.ShareResetKey, "earliest")
+		a := y.hireAtOnce()
+		<-time.After(time.Second)
+		return a.fetch(10)
+	}},
+	"a new group reads committed": {confirmed: "0-0x1", stale: "0-0x1 2-2x1", run: func(y staleYard) string {
+		y.setGroup(config.ShareResetKey, "earliest")
+		p := y.producer("shop")
+		p.commit("a", "jobs")
+		p.open("b", "jobs")
+		y.setUnheard(config.ShareIsolationKey, "read_committed")
+		return y.hireAtOnce().fetch(10)
+	}},
+	"a job is rejected": {confirmed: "a letter", stale: "given up", run: func(y staleYard) string {
+		y.createLetters(int32(y.late.id))
+		y.setGroup(config.ShareResetKey, "earliest")
+		y.fill(1)
+		a := y.hireAtOnce()
+		a.gets(1, "0-0x1")
+		y.setUnheard(config.DeadLetterTopicKey, "dlq.work")
+		a.says(queue.Reject, 0, 0, kafka.ErrNone)
+		f := y.figures(0)
+		return strings.Repeat("a letter", int(f.DeadLetters)) + strings.Repeat("given up", int(f.GivenUp))
+	}},
+}
+
+func TestQueue_ALeaderPassesNoJobByStaleSettings(t *testing.T) {
+	for name, c := range staleCases {
+		t.Run(name, func(t *testing.T) {
+			inStaleYard(t, "", func(y staleYard) {
+				if got := c.run(y); got != c.confirmed {
+					y.t.Errorf("got %q, want %q", got, c.confirmed)
+				}
+			})
+		})
+	}
+}
+
+// withoutControllers cuts the late broker off from the two others, until the result is called.
+func (y staleYard) withoutControllers() (heal func()) {
+	y.world.Network.Partition([]string{y.late.host}, y.others(y.late), true)
+	y.world.Network.Partition([]string{y.active.host}, y.others(y.active), true)
+	return func() {
+		y.world.Network.Partition([]string{y.late.host}, y.others(y.late), false)
+		y.world.Network.Partition([]string{y.active.host}, y.others(y.active), false)
+	}
+}
+
+func TestQueue_LatestCountsFromBeforeTheWaitForAController(t *testing.T) {
+	inStaleYard(t, "", func(y staleYard) {
+		y.fill(3)
+		heal := y.withoutControllers()
+		a := y.hireAtOnce()
+		<-time.After(time.Second)
+		y.fill(2)
+		<-time.After(20 * time.Second)
+		heal()
+		<-time.After(15 * time.Second)
+		a.gets(10, "3-4x1")
+	})
+}
+
+func TestQueue_ARejectWaitsForAControllerAndSaysSo(t *testing.T) {
+	inStaleYard(t, "", func(y staleYard) {
+		y.setGroup(config.ShareResetKey, "earliest")
+		y.fill(3)
+		a := y.hireAtOnce()
+		a.gets(2, "0-1x1")
+		heal := y.withoutControllers()
+		a.says(queue.Reject, 0, 0, kafka.ErrRequestTimedOut)
+		a.accepts(1, 1)
+		<-time.After(10 * time.Second)
+		if f := y.figures(0); f.Archiving != 1 || wire.QueueTrouble(f.Trouble) == wire.NoTrouble || !strings.Contains(f.Why, "controller") {
+			y.t.Errorf("without a controller the queue has %+v", f)
+		}
+		heal()
+		<-time.After(12 * time.Second)
+		y.wantFigures("start 2, waiting 1, accepted 1, given up 1")
+	})
+}
