@@ -206,7 +206,7 @@ func (a *applier) applyBroker(r *Broker) error {
 	if old := a.next.Broker(b.ID); old != nil && b.Epoch < old.Epoch {
 		return fmt.Errorf("broker %d, epoch %d after %d: %w", b.ID, b.Epoch, old.Epoch, errOrder)
 	}
-	a.next.brokers = a.next.brokers.Set(b.ID, &b)
+	a.next.brokers = ordered.Set(a.next.brokers, b.ID, &b)
 	a.brokers = append(a.brokers, b.ID)
 	return nil
 }
@@ -217,7 +217,7 @@ func (a *applier) applyRemoveBroker(r *RemoveBroker) error {
 	if a.next.Broker(r.ID) == nil {
 		return fmt.Errorf("broker %d: %w", r.ID, errUnknown)
 	}
-	a.next.brokers = a.next.brokers.Delete(r.ID)
+	a.next.brokers = ordered.Delete(a.next.brokers, r.ID)
 	a.next.defaults = a.next.defaults.without(r.ID)
 	a.forgetDemotion(r.ID)
 	a.brokers = append(a.brokers, r.ID)
@@ -508,8 +508,8 @@ func (a *applier) finish() error {
 	if a.rules != nil {
 		a.next.rules, a.security = a.rules.Rules(), true
 	}
-	a.next.topicsByID = a.next.topicsByID.With(byID)
-	a.next.topics = a.next.topics.With(byName)
+	a.next.topicsByID = ordered.With(a.next.topicsByID, byID)
+	a.next.topics = ordered.With(a.next.topics, byName)
 	if len(a.manifests) > 0 {
 		a.finishManifests()
 	}

@@ -138,25 +138,25 @@ func (i *Image) Archive() *Archive { return i.backups.archive }
 
 // Manifest is nil for a partition of which nothing was uploaded.
 func (i *Image) Manifest(id kafka.TopicIDPartition) *Manifest {
-	m, _ := i.backups.manifests.Get(id)
+	m, _ := ordered.Get(i.backups.manifests, id)
 	return m
 }
 
 // Points lists the restore points, the oldest first.
-func (i *Image) Points() []*Point { return slices.Collect(i.backups.points.Values()) }
+func (i *Image) Points() []*Point { return slices.Collect(ordered.Values(i.backups.points)) }
 
 // Point is nil where there is none with the number.
 func (i *Image) Point(number int64) *Point {
-	p, _ := i.backups.points.Get(number)
+	p, _ := ordered.Get(i.backups.points, number)
 	return p
 }
 
 // Retired goes over the topics whose objects are still to be deleted.
-func (i *Image) Retired() iter.Seq[*Retired] { return i.backups.retired.Values() }
+func (i *Image) Retired() iter.Seq[*Retired] { return ordered.Values(i.backups.retired) }
 
 // IsRetired reports whether a topic is among them.
 func (i *Image) IsRetired(id kafka.TopicID) bool {
-	_, is := i.backups.retired.Get(id)
+	_, is := ordered.Get(i.backups.retired, id)
 	return is
 }
 
@@ -166,13 +166,13 @@ func (b backups) appendRecords(out []Record) []Record {
 		return out
 	}
 	out = append(out, b.archive)
-	for m := range b.manifests.Values() {
+	for m := range ordered.Values(b.manifests) {
 		out = append(out, m)
 	}
-	for p := range b.points.Values() {
+	for p := range ordered.Values(b.points) {
 		out = append(out, p)
 	}
-	for r := range b.retired.Values() {
+	for r := range ordered.Values(b.retired) {
 		out = append(out, r)
 	}
 	return out
@@ -198,12 +198,12 @@ func (a *applier) applyBackup(r Record) error {
 		}
 		a.setManifest(r.ID, r)
 	case *Point:
-		b.points = b.points.Set(r.ID.Number, r)
+		b.points = ordered.Set(b.points, r.ID.Number, r)
 	case *RemovePoint:
-		b.points = b.points.Delete(r.Number)
+		b.points = ordered.Delete(b.points, r.Number)
 	case *Retired:
-		if b.retired = b.retired.Set(r.ID, r); r.Since == 0 {
-			b.retired = b.retired.Delete(r.ID)
+		if b.retired = ordered.Set(b.retired, r.ID, r); r.Since == 0 {
+			b.retired = ordered.Delete(b.retired, r.ID)
 		}
 	}
 	return nil
@@ -222,5 +222,5 @@ func (a *applier) finishManifests() {
 	for id, m := range a.manifests {
 		changes = append(changes, ordered.Change[kafka.TopicIDPartition, *Manifest]{Key: id, Value: m, Gone: m == nil})
 	}
-	a.next.backups.manifests = a.next.backups.manifests.With(changes)
+	a.next.backups.manifests = ordered.With(a.next.backups.manifests, changes)
 }

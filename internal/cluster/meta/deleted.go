@@ -163,13 +163,13 @@ func (a *applier) indexFates() {
 			a.next.deleted.Topics++
 		}
 	}
-	a.next.odd = a.next.odd.With(changes)
+	a.next.odd = ordered.With(a.next.odd, changes)
 }
 
 // Held goes over the topics that are deleted, or held after an undelete.
 func (i *Image) Held() iter.Seq[*Topic] {
 	return func(yield func(*Topic) bool) {
-		for id := range i.odd.Values() {
+		for id := range ordered.Values(i.odd) {
 			if t := i.TopicByID(id); t.IsHeld() && !yield(t) {
 				return
 			}
@@ -187,7 +187,7 @@ func (i *Image) DeletedTopics() []*Topic {
 // DeletedAs goes over the deleted topics that had a name.
 func (i *Image) DeletedAs(name string) iter.Seq[*Topic] {
 	return func(yield func(*Topic) bool) {
-		for other, t := range i.topics.From(name + idMark) {
+		for other, t := range ordered.From(i.topics, name+idMark) {
 			if !strings.HasPrefix(other, name+idMark) || !yield(t) {
 				return
 			}
@@ -198,7 +198,7 @@ func (i *Image) DeletedAs(name string) iter.Seq[*Topic] {
 // IsDirectoryTaken reports whether a topic of another name has its directories under this one. Case does not count, as on macOS.
 func (i *Image) IsDirectoryTaken(name string) bool {
 	prefix := strings.ToLower(name) + "/"
-	first := i.odd.Seek(prefix)
+	first := ordered.Seek(i.odd, prefix)
 	key, _, found := first.Next()
 	return found && strings.HasPrefix(key, prefix)
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"holdfast/internal/platform/ordered"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -89,23 +90,23 @@ func Difference(from, to *Image) Delta {
 	d.security, d.quotas = !isSameSecurity(from, to), !isSameQuotas(from, to)
 	d.incidents, d.groups = !isSameIncidents(from, to), !isSameGroups(from, to)
 	d.configs = !maps.EqualFunc(from.configs, to.configs, maps.Equal[map[string]string, map[string]string])
-	for t := range from.topicsByID.Values() {
+	for t := range ordered.Values(from.topicsByID) {
 		d.addTopic(t, to.TopicByID(t.ID))
 	}
-	for t := range to.topicsByID.Values() {
+	for t := range ordered.Values(to.topicsByID) {
 		if from.TopicByID(t.ID) == nil {
 			d.addTopic(nil, t)
 		}
 	}
 	slices.SortFunc(d.topics, compareTopicIDs)
 	slices.SortFunc(d.partitions, comparePartitions)
-	for b := range to.brokers.Values() {
+	for b := range ordered.Values(to.brokers) {
 		if old := from.Broker(b.ID); old == nil || old.Epoch != b.Epoch || old.String() != b.String() || old.Features != b.Features ||
 			!isSameDemotion(from, to, b.ID) {
 			d.brokers = append(d.brokers, b.ID)
 		}
 	}
-	for b := range from.brokers.Values() {
+	for b := range ordered.Values(from.brokers) {
 		if to.Broker(b.ID) == nil {
 			d.brokers = append(d.brokers, b.ID)
 		}

@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"holdfast/internal/platform/ordered"
 	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
 )
@@ -94,7 +95,7 @@ func (d Demotion) IsProtected(now kafka.Timestamp) bool {
 
 // DemotionOf is the rank of a broker. Most are Regular.
 func (i *Image) DemotionOf(id kafka.BrokerID) Demotion {
-	if d, has := i.demotions.Get(id); has {
+	if d, has := ordered.Get(i.demotions, id); has {
 		return *d
 	}
 	return Demotion{Broker: id}
@@ -118,14 +119,14 @@ func (a *applier) applyDemotion(r *Demotion) error {
 		a.next.demoted = r
 	}
 	if r.Rank != Regular || r.Since != 0 {
-		a.next.demotions = a.next.demotions.Set(r.Broker, r)
+		a.next.demotions = ordered.Set(a.next.demotions, r.Broker, r)
 	}
 	a.brokers = append(a.brokers, r.Broker)
 	return nil
 }
 
 func (a *applier) forgetDemotion(id kafka.BrokerID) {
-	a.next.demotions = a.next.demotions.Delete(id)
+	a.next.demotions = ordered.Delete(a.next.demotions, id)
 	if a.next.IsDemoted(id) {
 		a.next.demoted = nil
 	}

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+
+	"holdfast/internal/platform/ordered"
 )
 
 // GroupConfigs goes over the groups for which something was set, in the order of their names.
-func (i *Image) GroupConfigs() iter.Seq2[string, map[string]string] { return i.groups.All() }
+func (i *Image) GroupConfigs() iter.Seq2[string, map[string]string] { return ordered.All(i.groups) }
 
 // GroupConfigCount is how many they are.
 func (i *Image) GroupConfigCount() int { return i.groups.Len() }
@@ -22,16 +24,16 @@ func (a *applier) applyGroupConfig(r *Config) error {
 	}
 	a.groups = true
 	if settings := withSetting(a.next.Config(r.Resource), r); settings != nil {
-		a.next.groups = a.next.groups.Set(r.Resource.Name, settings)
+		a.next.groups = ordered.Set(a.next.groups, r.Resource.Name, settings)
 	} else {
-		a.next.groups = a.next.groups.Delete(r.Resource.Name)
+		a.next.groups = ordered.Delete(a.next.groups, r.Resource.Name)
 	}
 	return nil
 }
 
 // isSameGroups compares the settings of groups in two images.
 func isSameGroups(from, to *Image) bool {
-	for name, settings := range from.groups.All() {
+	for name, settings := range ordered.All(from.groups) {
 		if !maps.Equal(settings, to.Config(GroupResource(name))) {
 			return false
 		}

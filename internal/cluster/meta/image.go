@@ -117,23 +117,23 @@ func (i *Image) FeatureLevel() FeatureLevel { return i.cluster.FeatureLevel }
 
 // TopicByName returns the topic, nil when there is none. Like the methods below it finds deleted ones, too: see Served.
 func (i *Image) TopicByName(name string) *Topic {
-	t, _ := i.topics.Get(name)
+	t, _ := ordered.Get(i.topics, name)
 	return t
 }
 
 // TopicByID returns the topic, nil when there is none.
 func (i *Image) TopicByID(id kafka.TopicID) *Topic {
-	t, _ := i.topicsByID.Get(id)
+	t, _ := ordered.Get(i.topicsByID, id)
 	return t
 }
 
 // Topics lists the topics in the order of their names.
 func (i *Image) Topics() []*Topic {
-	return slices.AppendSeq(make([]*Topic, 0, i.topics.Len()), i.topics.Values())
+	return slices.AppendSeq(make([]*Topic, 0, i.topics.Len()), ordered.Values(i.topics))
 }
 
 // EachTopic goes over the topics in the order of their names.
-func (i *Image) EachTopic() iter.Seq[*Topic] { return i.topics.Values() }
+func (i *Image) EachTopic() iter.Seq[*Topic] { return ordered.Values(i.topics) }
 
 // TopicCount is the number of topics.
 func (i *Image) TopicCount() int { return i.topics.Len() }
@@ -156,7 +156,7 @@ func (i *Image) Config(r Resource) map[string]string {
 	case ResourceTopic:
 		return i.TopicConfig(r.Name)
 	case ResourceGroup:
-		settings, _ := i.groups.Get(r.Name)
+		settings, _ := ordered.Get(i.groups, r.Name)
 		return settings
 	}
 	return i.configs[r.Name]
@@ -174,13 +174,13 @@ func (i *Image) BrokerResources() []Resource {
 
 // Broker returns the registration, nil when there is none.
 func (i *Image) Broker(id kafka.BrokerID) *Broker {
-	b, _ := i.brokers.Get(id)
+	b, _ := ordered.Get(i.brokers, id)
 	return b
 }
 
 // Brokers lists the registrations in the order of their ids.
 func (i *Image) Brokers() []*Broker {
-	return slices.AppendSeq(make([]*Broker, 0, i.brokers.Len()), i.brokers.Values())
+	return slices.AppendSeq(make([]*Broker, 0, i.brokers.Len()), ordered.Values(i.brokers))
 }
 
 // Hosts are the brokers that hold partitions: all but those that are only controllers.
@@ -201,7 +201,7 @@ func (i *Image) Rules() *access.Rules { return i.rules }
 // Credential returns what a user's password is checked against, nil when the user has none
 // for the mechanism.
 func (i *Image) Credential(user string, mechanism Mechanism) *Credential {
-	c, _ := i.credentials.Get(credentialKey{user, mechanism})
+	c, _ := ordered.Get(i.credentials, credentialKey{user, mechanism})
 	return c
 }
 
@@ -210,7 +210,7 @@ func (i *Image) CredentialCount() int { return i.credentials.Len() }
 
 // Credentials lists all of them in the order of user and mechanism.
 func (i *Image) Credentials() []*Credential {
-	return slices.AppendSeq(make([]*Credential, 0, i.credentials.Len()), i.credentials.Values())
+	return slices.AppendSeq(make([]*Credential, 0, i.credentials.Len()), ordered.Values(i.credentials))
 }
 
 // Quotas say how much clients may use.
@@ -224,13 +224,13 @@ func (i *Image) Records() []Record {
 		c := i.cluster
 		out = append(out, &c)
 	}
-	for b := range i.brokers.Values() {
+	for b := range ordered.Values(i.brokers) {
 		out = append(out, b)
 	}
 	for d := range i.Departures() {
 		out = append(out, d)
 	}
-	for d := range i.demotions.Values() {
+	for d := range ordered.Values(i.demotions) {
 		out = append(out, d)
 	}
 	if i.balancing {
@@ -240,13 +240,13 @@ func (i *Image) Records() []Record {
 	for _, r := range i.BrokerResources() {
 		out = appendConfigs(out, r, i.configs[r.Name])
 	}
-	for name, settings := range i.groups.All() {
+	for name, settings := range ordered.All(i.groups) {
 		out = appendConfigs(out, GroupResource(name), settings)
 	}
 	for l := range i.Links() {
 		out = append(out, l)
 	}
-	for t := range i.topics.Values() {
+	for t := range ordered.Values(i.topics) {
 		out = append(out, &TopicRecord{ID: t.ID, Name: t.Name, OldProducers: t.OldProducers, Directory: t.Directory})
 		if t.Fate != (Fate{}) {
 			out = append(out, &TopicFate{ID: t.ID, Name: t.Name, Fate: t.Fate})
@@ -273,7 +273,7 @@ func (i *Image) Records() []Record {
 	for rule := range i.rules.All() {
 		out = append(out, &AccessRule{Rule: rule})
 	}
-	for c := range i.credentials.Values() {
+	for c := range ordered.Values(i.credentials) {
 		out = append(out, c)
 	}
 	for of, values := range i.quotas.All() {

@@ -27,7 +27,7 @@ func (p *PartitionRecord) isSettled() bool {
 // It costs nothing for the others.
 func (i *Image) Unsettled() iter.Seq2[*Topic, Partition] {
 	return func(yield func(*Topic, Partition) bool) {
-		for at := range i.unsettled.All() {
+		for at := range ordered.All(i.unsettled) {
 			t := i.TopicByName(at.Topic)
 			if !yield(t, t.Partitions[at.Partition]) {
 				return
@@ -49,7 +49,7 @@ func (i *Image) TopicsBelow(factor int) (n int) {
 // order of their names. It costs nothing for the others.
 func (i *Image) WithoutSpareCopy() iter.Seq[*Topic] {
 	return func(yield func(*Topic) bool) {
-		for name := range i.tight.All() {
+		for name := range ordered.All(i.tight) {
 			if !yield(i.TopicByName(name)) {
 				return
 			}
@@ -80,7 +80,7 @@ func Folded(name string) string { return strings.ReplaceAll(name, ".", "_") }
 
 // TopicLike returns the topic whose name has the same Folded form, nil when there is none.
 func (i *Image) TopicLike(name string) *Topic {
-	if other, ok := i.dotted.Get(Folded(name)); ok {
+	if other, ok := ordered.Get(i.dotted, Folded(name)); ok {
 		return i.TopicByName(other)
 	}
 	return i.TopicByName(Folded(name))
@@ -126,7 +126,7 @@ func (a *applier) index() {
 		for at, is := range gone {
 			changes = append(changes, ordered.Change[kafka.TopicPartition, struct{}]{Key: at, Gone: is})
 		}
-		a.next.unsettled = a.next.unsettled.With(changes)
+		a.next.unsettled = ordered.With(a.next.unsettled, changes)
 	}
 	a.next.factors = slices.Clone(a.next.factors)
 	for id, t := range a.topics {
@@ -169,7 +169,7 @@ func (a *applier) indexNames() {
 	for folded, name := range names {
 		changes = append(changes, ordered.Change[string, string]{Key: folded, Value: name, Gone: name == ""})
 	}
-	a.next.dotted = a.next.dotted.With(changes)
+	a.next.dotted = ordered.With(a.next.dotted, changes)
 }
 
 // indexTight is for WithoutSpareCopy.
@@ -177,11 +177,11 @@ func (a *applier) indexTight() {
 	var changes []ordered.Change[string, struct{}]
 	for name, t := range a.names {
 		is := t != nil && t.Deleted == nil && config.NeedsEveryCopy(t.Partitions[0].MinISR, t.Partitions[0].TargetReplicas)
-		if _, was := a.old.tight.Get(name); is != was {
+		if _, was := ordered.Get(a.old.tight, name); is != was {
 			changes = append(changes, ordered.Change[string, struct{}]{Key: name, Gone: was})
 		}
 	}
-	a.next.tight = a.next.tight.With(changes)
+	a.next.tight = ordered.With(a.next.tight, changes)
 }
 
 // count counts a topic, or counts it no more.

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"holdfast/internal/platform/ordered"
 	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
 )
@@ -107,17 +108,17 @@ func (m *Mirror) equal(o *Mirror) bool {
 
 // Link returns the link, nil when there is none.
 func (i *Image) Link(name string) *Link {
-	l, _ := i.links.Get(name)
+	l, _ := ordered.Get(i.links, name)
 	return l
 }
 
 // Links goes over them in the order of their names.
-func (i *Image) Links() iter.Seq[*Link] { return i.links.Values() }
+func (i *Image) Links() iter.Seq[*Link] { return ordered.Values(i.links) }
 
 // TopicsOf goes over the topics that name a link, deleted and promoted ones too. It looks at every topic.
 func (i *Image) TopicsOf(link string) iter.Seq[*Topic] {
 	return func(yield func(*Topic) bool) {
-		for t := range i.topics.Values() {
+		for t := range ordered.Values(i.topics) {
 			if t.Mirror != nil && t.Mirror.Link == link && !yield(t) {
 				return
 			}
@@ -133,7 +134,7 @@ func (a *applier) applyLink(r *Link) error {
 	if r.Name == "" {
 		return fmt.Errorf("link without a name: %w", errValue)
 	}
-	a.next.links = a.next.links.Set(r.Name, r)
+	a.next.links = ordered.Set(a.next.links, r.Name, r)
 	return nil
 }
 
@@ -141,7 +142,7 @@ func (a *applier) applyRemoveLink(r *RemoveLink) error {
 	if a.next.Link(r.Name) == nil {
 		return fmt.Errorf("link %q: %w", r.Name, errUnknown)
 	}
-	a.next.links = a.next.links.Delete(r.Name)
+	a.next.links = ordered.Delete(a.next.links, r.Name)
 	return nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"holdfast/internal/platform/ordered"
 	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
 )
@@ -82,14 +83,14 @@ func (d *Departure) String() string {
 
 // DepartureOf is what is wanted of a broker. Most are Staying.
 func (i *Image) DepartureOf(id kafka.BrokerID) Departure {
-	if d, marked := i.departures.Get(id); marked {
+	if d, marked := ordered.Get(i.departures, id); marked {
 		return *d
 	}
 	return Departure{Broker: id}
 }
 
 // Departures goes over those that say something, in the order of their brokers.
-func (i *Image) Departures() iter.Seq[*Departure] { return i.departures.Values() }
+func (i *Image) Departures() iter.Seq[*Departure] { return ordered.Values(i.departures) }
 
 // IsBalancing reports whether a balance was asked for and has not ended.
 func (i *Image) IsBalancing() bool { return i.balancing }
@@ -99,9 +100,9 @@ func (a *applier) applyDeparture(r *Departure) error {
 	case r.Stage != Staying && a.next.Broker(r.Broker) == nil:
 		return fmt.Errorf("broker %d: %w", r.Broker, errUnknown)
 	case r.Stage == Staying && len(r.Retired) == 0:
-		a.next.departures = a.next.departures.Delete(r.Broker)
+		a.next.departures = ordered.Delete(a.next.departures, r.Broker)
 	default:
-		a.next.departures = a.next.departures.Set(r.Broker, r)
+		a.next.departures = ordered.Set(a.next.departures, r.Broker, r)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/platform/ordered"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/quota"
 )
@@ -25,7 +26,7 @@ func (i *Image) String() string {
 	for d := range i.Departures() {
 		b.WriteString(d.String() + "\n")
 	}
-	for d := range i.demotions.Values() {
+	for d := range ordered.Values(i.demotions) {
 		b.WriteString(d.String() + "\n")
 	}
 	if i.balancing {
@@ -35,7 +36,7 @@ func (i *Image) String() string {
 	for _, r := range i.BrokerResources() {
 		fmt.Fprintf(&b, "%s: %s\n", r, settings(i.configs[r.Name]))
 	}
-	for name, of := range i.groups.All() {
+	for name, of := range ordered.All(i.groups) {
 		fmt.Fprintf(&b, "%s: %s\n", GroupResource(name), settings(of))
 	}
 	for l := range i.Links() {

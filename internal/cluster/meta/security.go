@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/platform/ordered"
 	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
@@ -154,7 +155,7 @@ func (a *applier) applyCredential(c *Credential) error {
 	if c.User == "" {
 		return fmt.Errorf("credential without a user: %w", errValue)
 	}
-	a.next.credentials = a.next.credentials.Set(credentialKey{c.User, c.Mechanism}, c)
+	a.next.credentials = ordered.Set(a.next.credentials, credentialKey{c.User, c.Mechanism}, c)
 	a.security = true
 	return nil
 }
@@ -163,7 +164,7 @@ func (a *applier) applyRemoveCredential(c *RemoveCredential) error {
 	if a.next.Credential(c.User, c.Mechanism) == nil {
 		return fmt.Errorf("%s of user %q: %w", c.Mechanism, c.User, errUnknown)
 	}
-	a.next.credentials = a.next.credentials.Delete(credentialKey{c.User, c.Mechanism})
+	a.next.credentials = ordered.Delete(a.next.credentials, credentialKey{c.User, c.Mechanism})
 	a.security = true
 	return nil
 }

@@ -13,6 +13,9 @@ const chunkMax = 64
 // Map is a sorted map that never changes: Set and Delete return another one
 // and share what they did not touch. It is a list of sorted chunks, none empty.
 // The zero value is not usable.
+//
+// Its operations are functions. Go compiles the methods of a generic type anew in every package
+// that can reach the type, and most packages reach fifteen maps through the image of the metadata.
 type Map[K, V any] struct {
 	compare func(a, b K) int
 	chunks  [][]entry[K, V]
@@ -30,7 +33,7 @@ func New[K, V any](compare func(a, b K) int) Map[K, V] {
 }
 
 // find returns the chunk that holds key, or would hold it, and the place in it.
-func (o Map[K, V]) find(key K) (chunk, at int, found bool) {
+func find[K, V any](o Map[K, V], key K) (chunk, at int, found bool) {
 	// The last chunk whose first key is at or below key.
 	chunk = sort.Search(len(o.chunks), func(i int) bool { return o.compare(o.chunks[i][0].key, key) > 0 }) - 1
 	if chunk < 0 {
@@ -44,8 +47,8 @@ func (o Map[K, V]) find(key K) (chunk, at int, found bool) {
 func (o Map[K, V]) Len() int { return o.size }
 
 // Get returns the value of a key.
-func (o Map[K, V]) Get(key K) (v V, ok bool) {
-	chunk, at, found := o.find(key)
+func Get[K, V any](o Map[K, V], key K) (v V, ok bool) {
+	chunk, at, found := find(o, key)
 	if !found {
 		return v, false
 	}
@@ -53,8 +56,8 @@ func (o Map[K, V]) Get(key K) (v V, ok bool) {
 }
 
 // Set returns the map with another value for key.
-func (o Map[K, V]) Set(key K, value V) Map[K, V] {
-	chunk, at, found := o.find(key)
+func Set[K, V any](o Map[K, V], key K, value V) Map[K, V] {
+	chunk, at, found := find(o, key)
 	e := entry[K, V]{key, value}
 	if len(o.chunks) == 0 {
 		return Map[K, V]{o.compare, [][]entry[K, V]{{e}}, 1}
@@ -82,8 +85,8 @@ func (o Map[K, V]) Set(key K, value V) Map[K, V] {
 }
 
 // Delete returns the map without key.
-func (o Map[K, V]) Delete(key K) Map[K, V] {
-	chunk, at, found := o.find(key)
+func Delete[K, V any](o Map[K, V], key K) Map[K, V] {
+	chunk, at, found := find(o, key)
 	if !found {
 		return o
 	}
@@ -111,13 +114,13 @@ const chunkFill = chunkMax * 3 / 4
 // A few are made one by one; many, as when a snapshot is loaded or a broker with
 // thousands of partitions restarts, in one pass over everything: one by one they
 // would copy the list of chunks each time.
-func (o Map[K, V]) With(changes []Change[K, V]) Map[K, V] {
+func With[K, V any](o Map[K, V], changes []Change[K, V]) Map[K, V] {
 	if len(changes) <= 1+len(o.chunks)/8 {
 		for _, c := range changes {
 			if c.Gone {
-				o = o.Delete(c.Key)
+				o = Delete(o, c.Key)
 			} else {
-				o = o.Set(c.Key, c.Value)
+				o = Set(o, c.Key, c.Value)
 			}
 		}
 		return o
@@ -127,31 +130,31 @@ func (o Map[K, V]) With(changes []Change[K, V]) Map[K, V] {
 	for _, chunk := range o.chunks {
 		for _, e := range chunk {
 			for len(changes) > 0 && o.compare(changes[0].Key, e.key) < 0 {
-				out.pushChange(changes[0])
+				pushChange(&out, changes[0])
 				changes = changes[1:]
 			}
 			if len(changes) > 0 && o.compare(changes[0].Key, e.key) == 0 {
-				out.pushChange(changes[0])
+				pushChange(&out, changes[0])
 				changes = changes[1:]
 				continue
 			}
-			out.push(e)
+			push(&out, e)
 		}
 	}
 	for _, c := range changes {
-		out.pushChange(c)
+		pushChange(&out, c)
 	}
 	return out
 }
 
-func (o *Map[K, V]) pushChange(c Change[K, V]) {
+func pushChange[K, V any](o *Map[K, V], c Change[K, V]) {
 	if !c.Gone {
-		o.push(entry[K, V]{c.Key, c.Value})
+		push(o, entry[K, V]{c.Key, c.Value})
 	}
 }
 
 // push adds the largest key to a map that nobody else has yet.
-func (o *Map[K, V]) push(e entry[K, V]) {
+func push[K, V any](o *Map[K, V], e entry[K, V]) {
 	last := len(o.chunks) - 1
 	if last < 0 || len(o.chunks[last]) == chunkFill {
 		o.chunks = append(o.chunks, make([]entry[K, V], 0, chunkFill))
@@ -162,10 +165,10 @@ func (o *Map[K, V]) push(e entry[K, V]) {
 }
 
 // All goes over the map in the order of its keys.
-func (o Map[K, V]) All() iter.Seq2[K, V] { return Cursor[K, V]{chunks: o.chunks}.rest }
+func All[K, V any](o Map[K, V]) iter.Seq2[K, V] { return Cursor[K, V]{chunks: o.chunks}.rest }
 
 // From goes over the keys at and above first, in their order.
-func (o Map[K, V]) From(first K) iter.Seq2[K, V] { return o.Seek(first).rest }
+func From[K, V any](o Map[K, V], first K) iter.Seq2[K, V] { return Seek(o, first).rest }
 
 // Cursor is a place in a map. It is From for those who cannot afford its allocations.
 type Cursor[K, V any] struct {
@@ -174,8 +177,8 @@ type Cursor[K, V any] struct {
 }
 
 // Seek returns the place of the first key at or above the given one.
-func (o Map[K, V]) Seek(key K) Cursor[K, V] {
-	chunk, at, _ := o.find(key)
+func Seek[K, V any](o Map[K, V], key K) Cursor[K, V] {
+	chunk, at, _ := find(o, key)
 	return Cursor[K, V]{chunks: o.chunks[chunk:], at: at}
 }
 
@@ -198,8 +201,8 @@ func (c Cursor[K, V]) rest(yield func(K, V) bool) {
 }
 
 // Below returns the last key below the given one; ok is false when there is none.
-func (o Map[K, V]) Below(key K) (last K, ok bool) {
-	chunk, at, _ := o.find(key)
+func Below[K, V any](o Map[K, V], key K) (last K, ok bool) {
+	chunk, at, _ := find(o, key)
 	if at == 0 {
 		if chunk == 0 {
 			return last, false
@@ -211,7 +214,7 @@ func (o Map[K, V]) Below(key K) (last K, ok bool) {
 }
 
 // Values goes over the values in the order of their keys.
-func (o Map[K, V]) Values() iter.Seq[V] {
+func Values[K, V any](o Map[K, V]) iter.Seq[V] {
 	return func(yield func(V) bool) {
 		for _, c := range o.chunks {
 			for _, e := range c {

@@ -27,14 +27,14 @@ func TestMap_IsSorted(t *testing.T) {
 		var pasts []past
 		for n := range rapid.IntRange(0, 600).Draw(t, "steps") {
 			if n%40 == 39 {
-				o = o.With(manyChanges(t, want, n))
+				o = With(o, manyChanges(t, want, n))
 			}
 			key := rapid.IntRange(0, 300).Draw(t, "key")
 			if rapid.IntRange(0, 3).Draw(t, "delete") == 0 {
-				o = o.Delete(key)
+				o = Delete(o, key)
 				delete(want, key)
 			} else {
-				o = o.Set(key, n)
+				o = Set(o, key, n)
 				want[key] = n
 			}
 			if n%100 == 0 {
@@ -79,16 +79,16 @@ func (o Map[K, V]) check(want map[int]int) error {
 	for at := -60; at < 360; at += 7 {
 		from, found := slices.BinarySearch(keys, at)
 		rest := []int{}
-		for k := range o.From(any(at).(K)) {
+		for k := range From(o, any(at).(K)) {
 			rest = append(rest, any(k).(int))
 		}
-		last, ok := o.Below(any(at).(K))
+		last, ok := Below(o, any(at).(K))
 		if !slices.Equal(rest, keys[from:]) || ok != (from > 0) || ok && any(last).(int) != keys[from-1] {
 			return fmt.Errorf("from %d (there: %v): %v, and below it %v %v, of %v", at, found, rest, last, ok, keys)
 		}
 	}
 	for k, v := range want {
-		if got, ok := o.Get(any(k).(K)); !ok || any(got).(int) != v {
+		if got, ok := Get(o, any(k).(K)); !ok || any(got).(int) != v {
 			return fmt.Errorf("key %d: %v %v, want %d", k, got, ok, v)
 		}
 	}

@@ -163,7 +163,7 @@ type table struct {
 
 // topic finds a topic by its id, nil when there is none.
 func (t *table) topic(id kafka.TopicID) *topic {
-	found, _ := t.byID.Get(id)
+	found, _ := ordered.Get(t.byID, id)
 	return found
 }
 
@@ -238,7 +238,7 @@ func (b *Broker) Compacts() bool { return b.compacts.Load() }
 // ByName finds a partition by its topic's name. A deleted topic has none.
 func (b *Broker) ByName(name string, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {
 	ahead := b.renamed.Load() // see ServedByID
-	t, _ := b.table.Load().byName.Get(name)
+	t, _ := ordered.Get(b.table.Load().byName, name)
 	return pick(served(t, ahead), index, kafka.ErrUnknownTopicOrPartition)
 }
 
@@ -272,7 +272,7 @@ func (b *Broker) Partitions() []*partition.Partition {
 // from lists up to n open partitions from a place on, ordered by topic name and index, and
 // says where to go on: the zero place after the last one.
 func (b *Broker) from(at kafka.TopicPartition, n int) (list []*partition.Partition, next kafka.TopicPartition) {
-	for name, t := range b.table.Load().byName.From(at.Topic) {
+	for name, t := range ordered.From(b.table.Load().byName, at.Topic) {
 		first := 0
 		if name == at.Topic {
 			first = int(at.Partition)

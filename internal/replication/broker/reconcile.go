@@ -130,7 +130,7 @@ func (b *Broker) reconcile(ctx context.Context) {
 	next := old.clone()
 	if all {
 		b.resettle(image)
-		for id := range old.byID.All() {
+		for id := range ordered.All(old.byID) {
 			changed[id] = struct{}{}
 		}
 		for _, t := range image.Topics() {
@@ -186,9 +186,9 @@ func (b *Broker) removeTopics(next *table, image *meta.Image, ids []kafka.TopicI
 			continue
 		}
 		b.Doubted.note(id, nil)
-		next.byID = next.byID.Delete(id)
-		if named, _ := next.byName.Get(t.name); named == t {
-			next.byName = next.byName.Delete(t.name)
+		next.byID = ordered.Delete(next.byID, id)
+		if named, _ := ordered.Get(next.byName, t.name); named == t {
+			next.byName = ordered.Delete(next.byName, t.name)
 		}
 		removed = append(removed, t)
 		b.forgetFailures(t)
@@ -457,7 +457,7 @@ func (b *Broker) assume(p *partition.Partition, state meta.Partition, image *met
 // also those of topics that have changed: of these only the partitions that are not
 // what they were have been told.
 func (b *Broker) refreshCandidates(image *meta.Image) {
-	for id, t := range b.table.Load().byID.All() {
+	for id, t := range ordered.All(b.table.Load().byID) {
 		meant := image.TopicByID(id)
 		if meant == nil {
 			continue
@@ -489,9 +489,9 @@ func (t *topic) clone() *topic {
 func (t *table) set(of *topic, index kafka.PartitionIndex, p *partition.Partition) {
 	n := of.clone()
 	n.partitions[index], n.hosted[index], n.states[index] = p, p != nil, nil
-	t.byID = t.byID.Set(n.id, n)
-	if named, _ := t.byName.Get(n.name); named == of {
-		t.byName = t.byName.Set(n.name, n)
+	t.byID = ordered.Set(t.byID, n.id, n)
+	if named, _ := ordered.Get(t.byName, n.name); named == of {
+		t.byName = ordered.Set(t.byName, n.name, n)
 	}
 }
 
@@ -507,12 +507,12 @@ func (b *Broker) publish(made []*topic) {
 			t.gone.Store(true)
 		}
 	}
-	next.byID = next.byID.With(byID)
+	next.byID = ordered.With(next.byID, byID)
 	names := make([]ordered.Change[string, *topic], 0, len(byName))
 	for name, t := range byName {
 		names = append(names, ordered.Change[string, *topic]{Key: name, Value: t})
 	}
-	next.byName = next.byName.With(names)
+	next.byName = ordered.With(next.byName, names)
 	b.table.Store(next)
 }
 

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/platform/ordered"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 )
@@ -47,12 +48,12 @@ func (t *table) rename(image *meta.Image, ids []kafka.TopicID) {
 		if old == nil || meant == nil || old.name == meant.Name {
 			continue
 		}
-		if named, _ := t.byName.Get(old.name); named == old {
-			t.byName = t.byName.Delete(old.name)
+		if named, _ := ordered.Get(t.byName, old.name); named == old {
+			t.byName = ordered.Delete(t.byName, old.name)
 		}
 		n := old.clone()
 		n.name, n.deleted = meant.Name, meant.Deleted != nil
-		t.byID, t.byName = t.byID.Set(id, n), t.byName.Set(n.name, n)
+		t.byID, t.byName = ordered.Set(t.byID, id, n), ordered.Set(t.byName, n.name, n)
 		for _, p := range n.partitions {
 			if p != nil {
 				p.SetName(nameOf(meant))

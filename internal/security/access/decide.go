@@ -1,6 +1,7 @@
 package access
 
 import (
+	"holdfast/internal/platform/ordered"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -47,7 +48,7 @@ func (r *Rules) DecideAnywhere(q Question) Answer {
 	from := r.originOf(q)
 	for _, principal := range []kafka.Principal{q.Principal, Everybody} {
 		first := subject{place: place{resource: q.Resource}, principal: principal}
-		for about, s := range r.byPrincipal.From(first) {
+		for about, s := range ordered.From(r.byPrincipal, first) {
 			if about.principal != principal || about.resource != q.Resource {
 				break
 			}
@@ -93,7 +94,7 @@ const few = 8
 
 // add counts the rules of a place.
 func (c *collector) add(p place) {
-	at := c.rules.byResource.Seek(subject{place: p})
+	at := ordered.Seek(c.rules.byResource, subject{place: p})
 	for range few {
 		about, s, ok := at.Next()
 		if !ok || about.place != p {
@@ -111,7 +112,7 @@ func (c *collector) add(p place) {
 			if about.host == "" {
 				continue
 			}
-			s, _ := c.rules.byResource.Get(about)
+			s, _ := ordered.Get(c.rules.byResource, about)
 			c.said.allowed |= s.allowed
 			c.said.denied |= s.denied
 		}
@@ -123,7 +124,7 @@ func (c *collector) add(p place) {
 
 // addNetworks counts a principal's rules of a place for networks that the question comes from.
 func (c *collector) addNetworks(p place, principal kafka.Principal) {
-	at := c.rules.byResource.Seek(subject{place: p, principal: principal})
+	at := ordered.Seek(c.rules.byResource, subject{place: p, principal: principal})
 	for {
 		about, s, ok := at.Next()
 		if !ok || about.place != p || about.principal != principal {
@@ -141,7 +142,7 @@ func (c *collector) addNetworks(p place, principal kafka.Principal) {
 // prefix than that has a rule.
 func (c *collector) addPrefixes(resource Resource, name string) {
 	for name != "" {
-		found, ok := c.rules.byResource.Below(subject{place: place{resource, Prefixed, name}, after: true})
+		found, ok := ordered.Below(c.rules.byResource, subject{place: place{resource, Prefixed, name}, after: true})
 		if !ok || found.resource != resource || found.pattern != Prefixed {
 			return
 		}

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"strings"
 
+	"holdfast/internal/platform/ordered"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -77,7 +78,7 @@ func (f Filter) IsBroad() bool { return (f.Name == nil || f.Pattern == Match) &&
 func (r *Rules) candidates(f Filter) iter.Seq2[subject, said] {
 	switch {
 	case f.IsBroad():
-		return r.byResource.All()
+		return ordered.All(r.byResource)
 	case f.Name == nil || f.Pattern == Match:
 		return r.ofPrincipal(*f.Principal)
 	}
@@ -96,7 +97,7 @@ func (r *Rules) named(f Filter) iter.Seq2[subject, said] {
 				if f.Resource != AnyResource && f.Resource != first.resource || f.Pattern != AnyPattern && f.Pattern != first.pattern {
 					continue
 				}
-				for about, s := range r.byResource.From(first) {
+				for about, s := range ordered.From(r.byResource, first) {
 					if about.place != first.place || f.Principal != nil && about.principal != first.principal {
 						break
 					}
@@ -112,7 +113,7 @@ func (r *Rules) named(f Filter) iter.Seq2[subject, said] {
 // ofPrincipal are the subjects of one principal.
 func (r *Rules) ofPrincipal(name kafka.Principal) iter.Seq2[subject, said] {
 	return func(yield func(subject, said) bool) {
-		for about, s := range r.byPrincipal.From(subject{principal: name}) {
+		for about, s := range ordered.From(r.byPrincipal, subject{principal: name}) {
 			if about.principal != name || !yield(about, s) {
 				return
 			}

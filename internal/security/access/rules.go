@@ -73,7 +73,7 @@ func (r *Rules) Len() int { return r.count }
 // All goes over the rules in their order.
 func (r *Rules) All() iter.Seq[Rule] {
 	return func(yield func(Rule) bool) {
-		for about, s := range r.byResource.All() {
+		for about, s := range ordered.All(r.byResource) {
 			if !s.each(about, yield) {
 				return
 			}
@@ -83,7 +83,7 @@ func (r *Rules) All() iter.Seq[Rule] {
 
 // Has reports whether the rule is in the set.
 func (r *Rules) Has(rule Rule) bool {
-	s, _ := r.byResource.Get(rule.subject())
+	s, _ := ordered.Get(r.byResource, rule.subject())
 	return s.has(rule)
 }
 
@@ -129,7 +129,7 @@ func (e *Edit) Remove(rule Rule) bool {
 func (e *Edit) said(about subject) said {
 	s, changed := e.touched[about]
 	if !changed {
-		s, _ = e.from.byResource.Get(about)
+		s, _ = ordered.Get(e.from.byResource, about)
 	}
 	return s
 }
@@ -142,11 +142,11 @@ func (e *Edit) Rules() *Rules {
 	changes := make([]ordered.Change[subject, said], 0, len(e.touched))
 	next := *e.from
 	for about, s := range e.touched {
-		before, _ := e.from.byResource.Get(about)
+		before, _ := ordered.Get(e.from.byResource, about)
 		next.tally(about, s.size()-before.size())
 		changes = append(changes, ordered.Change[subject, said]{Key: about, Value: s, Gone: s == said{}})
 	}
-	next.byResource, next.byPrincipal = next.byResource.With(changes), next.byPrincipal.With(changes)
+	next.byResource, next.byPrincipal = ordered.With(next.byResource, changes), ordered.With(next.byPrincipal, changes)
 	return &next
 }
 

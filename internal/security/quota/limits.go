@@ -23,14 +23,14 @@ func (l *Limits) Len() int { return l.set }
 
 // Of returns the quotas of exactly this entity.
 func (l *Limits) Of(e Entity) Values {
-	if v, ok := l.all.Get(e); ok {
+	if v, ok := ordered.Get(l.all, e); ok {
 		return *v
 	}
 	return Values{}
 }
 
 // All lists the entities that have quotas, in order.
-func (l *Limits) All() iter.Seq2[Entity, *Values] { return l.all.All() }
+func (l *Limits) All() iter.Seq2[Entity, *Values] { return ordered.All(l.all) }
 
 // With returns the limits with one value set; 0 removes it.
 func (l *Limits) With(e Entity, k Kind, value float64) *Limits {
@@ -44,9 +44,9 @@ func (l *Limits) With(e Entity, k Kind, value float64) *Limits {
 	}
 	values[k] = value
 	if values == (Values{}) {
-		next.all = l.all.Delete(e)
+		next.all = ordered.Delete(l.all, e)
 	} else {
-		next.all = l.all.Set(e, &values)
+		next.all = ordered.Set(l.all, e, &values)
 	}
 	return next
 }
@@ -65,7 +65,7 @@ func (l *Limits) For(k Kind, user, clientID string) (limit Limit, ok bool) {
 	both := Entity{User: Only(user), ClientID: Only(clientID)}
 	for _, u := range []Name{both.User, Everybody(), {}} {
 		for _, c := range []Name{both.ClientID, Everybody(), {}} {
-			v, there := l.all.Get(Entity{User: u, ClientID: c})
+			v, there := ordered.Get(l.all, Entity{User: u, ClientID: c})
 			if !there || v[k] == 0 {
 				continue
 			}
@@ -86,7 +86,7 @@ func (l *Limits) For(k Kind, user, clientID string) (limit Limit, ok bool) {
 // is no limit. address is as Address writes it.
 func (l *Limits) ForAddress(address string) (limit Limit, ok bool) {
 	for _, n := range []Name{Only(address), Everybody()} {
-		if v, there := l.all.Get(Entity{IP: n}); there && v[Connections] > 0 {
+		if v, there := ordered.Get(l.all, Entity{IP: n}); there && v[Connections] > 0 {
 			return Limit{Rate: v[Connections], Shared: Entity{IP: Only(address)}}, true
 		}
 	}
