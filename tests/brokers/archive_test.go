@@ -244,7 +244,8 @@ func TestArchive_InitNeedsOneStoreForAll(t *testing.T) {
 		v.must(v.boxes[1].stop())
 		v.boxes[1].extra = nil
 		v.startAll()
-		if first := v.call(archivecall.Call{Kind: archivecall.Init}).Archive; v.call(archivecall.Call{Kind: archivecall.Init}).Archive != first {
+		first := v.call(archivecall.Call{Kind: archivecall.Init}).Archive
+		if v.call(archivecall.Call{Kind: archivecall.Init}).Archive != first {
 			t.Error("a second init has begun another archive")
 		}
 	})
@@ -324,7 +325,8 @@ func TestArchive_WhatHasExpiredLeavesTheStore(t *testing.T) {
 			"excluded")
 		v.must(errors.Join(deleted, altered))
 		v.point()
-		if plan := v.call(archivecall.Call{Kind: archivecall.Restore, Topics: []string{"purged"}, DryRun: true}).Plan; plan.Topics[0].Offsets != 3 {
+		plan := v.call(archivecall.Call{Kind: archivecall.Restore, Topics: []string{"purged"}, DryRun: true}).Plan
+		if plan.Topics[0].Offsets != 3 {
 			t.Fatalf("the last point that had it: %+v", plan)
 		}
 
@@ -538,7 +540,8 @@ func TestArchive_TheLastCompletePointStays(t *testing.T) {
 		v.setForAll(config.ArchiveHistoryKey, "1000")
 		<-time.After(3 * time.Minute)
 		v.awaitTrouble(backups.Kept, backups.Warning)
-		if points := v.call(archivecall.Call{Kind: archivecall.List}).Points; len(points) < 3 || !points[0].IsComplete() || points[1].IsComplete() {
+		points := v.call(archivecall.Call{Kind: archivecall.List}).Points
+		if len(points) < 3 || !points[0].IsComplete() || points[1].IsComplete() {
 			t.Errorf("%+v", points)
 		}
 		p.mustEnd(kgo.TryCommit)

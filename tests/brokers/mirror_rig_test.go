@@ -121,7 +121,9 @@ func (s sites) await(topic, what string, is func(mirrorcall.Progress) bool) (p m
 
 func (s sites) awaitEnd(topic string, end kafka.Offset) mirrorcall.Progress {
 	s.t.Helper()
-	return s.await(topic, fmt.Sprint("ends at ", end), func(p mirrorcall.Progress) bool { return p.State == mirrorcall.Copying && p.End == end })
+	return s.await(topic, fmt.Sprint("ends at ", end), func(p mirrorcall.Progress) bool {
+		return p.State == mirrorcall.Copying && p.End == end
+	})
 }
 
 func (s sites) awaitTrouble(topic string, cause source.Cause) mirrorcall.Progress {

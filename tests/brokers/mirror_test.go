@@ -184,7 +184,8 @@ func TestMirror_KeepsItsLogWhenTheSourceIsGoneOrAnother(t *testing.T) {
 		b.ground = s.here.world.Host(b.host, 77)
 		s.there.startAll()
 		s.awaitTrouble("orders", source.OtherCluster)
-		if _, err := s.try(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"}); err == nil || source.ErrorOf(err).Cause != source.OtherCluster {
+		_, err := s.try(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+		if err == nil || source.ErrorOf(err).Cause != source.OtherCluster {
 			t.Errorf("a standby of another cluster: %v", err)
 		}
 		wantValues(t, s.here.readAll("orders", 0, 3), numbers(0, 3))
@@ -259,7 +260,8 @@ func TestMirror_PromotionMovesGroupsAndNamesAForgottenProducer(t *testing.T) {
 		s.mirror("orders")
 		s.awaitEnd("orders", 10)
 		s.here.seek("moved", "orders", 9)
-		moved := s.call(mirrorcall.Call{Kind: mirrorcall.MoveGroups, Commits: s.call(mirrorcall.Call{Kind: mirrorcall.AskGroups}).Groups}).Moved
+		moved := s.call(mirrorcall.Call{Kind: mirrorcall.MoveGroups,
+			Commits: s.call(mirrorcall.Call{Kind: mirrorcall.AskGroups}).Groups}).Moved
 		if s.here.position("billing", "orders") != 6 || s.here.position("moved", "orders") != 9 || len(moved[1].Higher) != 1 {
 			t.Errorf("the groups were moved as %+v", moved)
 		}
@@ -372,7 +374,8 @@ func TestMirror_NeedsAnAdministratorAndItsLevel(t *testing.T) {
 			s.there.begin()
 			s.here.begin()
 			s.topic("orders", 1)
-			if _, err := s.try(mirrorcall.Call{Kind: mirrorcall.Create, Topics: []string{"orders"}}); !strings.Contains(fmt.Sprint(err), want) {
+			_, err := s.try(mirrorcall.Call{Kind: mirrorcall.Create, Topics: []string{"orders"}})
+			if !strings.Contains(fmt.Sprint(err), want) {
 				t.Errorf("%v, want %q", err, want)
 			}
 		})

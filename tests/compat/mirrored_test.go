@@ -35,7 +35,8 @@ func startMirrorSite(t *testing.T) mirrorSite {
 // mirror creates the mirror of a topic, and waits until it has caught up.
 func (m mirrorSite) mirror(t *testing.T, topic string) {
 	t.Helper()
-	a, err := ops.CallLink(t.Context(), &ops.Conn{Client: m.here}, mirrorcall.Call{Kind: mirrorcall.Create, Link: "old", Topics: []string{topic}})
+	a, err := ops.CallLink(t.Context(), &ops.Conn{Client: m.here},
+		mirrorcall.Call{Kind: mirrorcall.Create, Link: "old", Topics: []string{topic}})
 	if err != nil || a.Results[0].Error != nil {
 		t.Fatalf("mirror %s: %v, %+v", topic, err, a.Results)
 	}

@@ -45,7 +45,8 @@ func (r *reading) listPoints(ctx context.Context, from restore.Source) error {
 		Conflict bool                 `json:"conflict,omitzero"`
 		Points   []archivecall.Listed `json:"points"`
 		Archives []catalog.Marker     `json:"archives"`
-	}{a.Archive, a.Conflict, append([]archivecall.Listed{}, a.Points...), append([]catalog.Marker{}, a.Archives...)}, func(p *page, wide bool) {
+	}{a.Archive, a.Conflict, append([]archivecall.Listed{}, a.Points...),
+		append([]catalog.Marker{}, a.Archives...)}, func(p *page, wide bool) {
 		if a.Archive != "" {
 			p.Line("Archive %s has %s.", a.Archive, count(len(a.Points), "restore point"))
 		}

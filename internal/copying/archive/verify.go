@@ -36,8 +36,9 @@ func (c *Chosen) Verify(ctx context.Context, now clock.Clock, names []string, at
 		case IsDamage(err):
 			v.Damaged = append(v.Damaged, archivecall.Note{Topic: t.Name, Partition: at.Partition, Error: *objects.ErrorOf(err)})
 			p := t.Partitions[at.Partition]
-			v.Spoiled = append(v.Spoiled, archivecall.Spoiled{ID: kafka.TopicIDPartition{TopicID: kafka.TopicID(t.ID), Partition: at.Partition},
-				Version: p.Version, Offset: max(at.Offset, p.From)})
+			v.Spoiled = append(v.Spoiled,
+				archivecall.Spoiled{ID: kafka.TopicIDPartition{TopicID: kafka.TopicID(t.ID), Partition: at.Partition},
+					Version: p.Version, Offset: max(at.Offset, p.From)})
 		case err != nil:
 			return v, err
 		case end < t.Partitions[at.Partition].To:

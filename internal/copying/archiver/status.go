@@ -77,7 +77,8 @@ func (s *Service) watch() (archivecall.Watch, error) {
 // Status asks the cluster.
 func (s *Service) Status(ctx context.Context) archivecall.Status {
 	image := s.o.Quorum.Image()
-	status := archivecall.Status{Outline: archivecall.Outline{OldestAge: archivecall.Never, Age: archivecall.Never, CompleteAge: archivecall.Never}}
+	var status archivecall.Status
+	status.OldestAge, status.Age, status.CompleteAge = archivecall.Never, archivecall.Never, archivecall.Never
 	if o := s.Outline(image); o != nil {
 		status.Outline = *o
 	}

@@ -104,7 +104,8 @@ func topicNote(name string, why *source.Error) mirrorcall.Note {
 }
 
 // create makes the mirrors of a standby, and returns the topics that cannot have one.
-func (k *keeper) create(ctx context.Context, l meta.Link, v survey, matches func(string, source.Topic) bool) (listed []mirrorcall.Note, _ error) {
+func (k *keeper) create(ctx context.Context, l meta.Link, v survey,
+	matches func(string, source.Topic) bool) (listed []mirrorcall.Note, _ error) {
 	image := k.s.o.Quorum.Image()
 	command := controller.CreateMirrors{Link: l.Name, Source: v.ID, Pattern: l.Pattern, Replicas: controller.Default}
 	for _, name := range slices.Sorted(maps.Keys(v.Topics)) {

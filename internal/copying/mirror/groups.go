@@ -133,7 +133,8 @@ func (s *Service) commitSome(ctx context.Context, call mirrorcall.Call, commits 
 }
 
 // committable finds the topics of the commits, if the link may commit for them. Only rounds do for a standby.
-func committable(image *meta.Image, call mirrorcall.Call, commits []source.Commit, metadataMax int) (map[string]kafka.TopicID, *source.Error) {
+func committable(image *meta.Image, call mirrorcall.Call, commits []source.Commit,
+	metadataMax int) (map[string]kafka.TopicID, *source.Error) {
 	ids := map[string]kafka.TopicID{}
 	for _, c := range commits {
 		switch t := image.Served().TopicByName(c.Topic); {
@@ -168,8 +169,8 @@ func (s *Service) await(ctx context.Context, begin func(*purgatory.Waiter)) {
 
 // differing returns the commits that would change what the group has here. Only a standby's lower it: a group that has moved
 // is empty while it restarts, and must not be rewound. It keeps the higher offsets.
-func (s *Service) differing(ctx context.Context, kind mirrorcall.Kind, group string, topics map[string]kafka.TopicID, commits []source.Commit) (
-	due, higher []source.Commit, code kafka.ErrorCode) {
+func (s *Service) differing(ctx context.Context, kind mirrorcall.Kind, group string, topics map[string]kafka.TopicID,
+	commits []source.Commit) (due, higher []source.Commit, code kafka.ErrorCode) {
 	offsets := s.o.Quorum.Image().TopicByName(kafka.OffsetsTopic)
 	if offsets == nil {
 		return nil, nil, kafka.ErrCoordinatorNotAvailable

@@ -18,7 +18,8 @@ const tellWait = 1500 * time.Millisecond
 
 // Progress asks the leaders of a link's partitions, and adds what the metadata says has diverged. A partition has no entry
 // if the leader of its present epoch has not answered. rate is that of all brokers.
-func (s *Service) Progress(ctx context.Context, image *meta.Image, name string) (_ map[kafka.TopicIDPartition]mirrorcall.Progress, rate int64) {
+func (s *Service) Progress(ctx context.Context, image *meta.Image,
+	name string) (_ map[kafka.TopicIDPartition]mirrorcall.Progress, rate int64) {
 	all, leaders := map[kafka.TopicIDPartition]mirrorcall.Progress{}, map[kafka.BrokerID]bool{}
 	for _, t := range mirrorsOf(image, name) {
 		for _, p := range t.Partitions {
@@ -53,7 +54,8 @@ func (s *Service) Progress(ctx context.Context, image *meta.Image, name string) 
 }
 
 func unknown(t *meta.Topic, p meta.Partition) mirrorcall.Progress {
-	return mirrorcall.Progress{ID: t.ID, Partition: p.Index, Leader: p.Leader, Epoch: p.LeaderEpoch, State: mirrorcall.Unknown, Heard: mirrorcall.Never,
+	return mirrorcall.Progress{ID: t.ID, Partition: p.Index, Leader: p.Leader, Epoch: p.LeaderEpoch, State: mirrorcall.Unknown,
+		Heard:   mirrorcall.Never,
 		Trouble: source.Errorf(source.NoLeader, "it has no leader here, or that has not answered"),
 		Start:   kafka.NoOffset, End: kafka.NoOffset, Reached: kafka.NoOffset, SourceEnd: kafka.NoOffset}
 }
@@ -86,7 +88,8 @@ func (s *Service) Status(ctx context.Context, name string) mirrorcall.Links {
 // Outline is the status of a link without its topics, its rate and its watch. It asks nobody.
 func (s *Service) Outline(l *meta.Link) mirrorcall.Status {
 	now := s.o.Broker.Confirmer().Stamp()
-	status := mirrorcall.Status{Name: l.Name, Source: l.Source, Throttle: l.Throttle, Pattern: l.Pattern, Rounds: l.Rounds, Listed: l.Listed,
+	status := mirrorcall.Status{Name: l.Name, Source: l.Source, Throttle: l.Throttle, Pattern: l.Pattern, Rounds: l.Rounds,
+		Listed: l.Listed,
 		Window: Window(l, now), WindowMax: s.o.Config.MirrorWindowMax, Crowded: !s.o.Broker.Fills.AreRoomy(), Topics: []mirrorcall.Topic{}}
 	if l.Pattern != "" {
 		status.Standing = time.Duration(max(0, now-l.Since)) * time.Millisecond

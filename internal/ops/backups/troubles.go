@@ -57,9 +57,10 @@ var cures = map[objects.Cause]string{
 	objects.Full:        "Make room in the store, or lower archive.history.ms with `holdfast cluster config set`.",
 	objects.Missing: "Put the object back, and stop whatever deletes in the store, such as a lifecycle rule. " +
 		"`holdfast archive verify` shows whether a point is whole.",
-	objects.Corrupt:        "Check the store's disks. `holdfast archive verify` shows whether a point is whole.",
-	objects.Failed:         "`holdfast archive check` tries the store from every broker.",
-	archivecall.Incomplete: "The next point tries again. `holdfast cluster health` names partitions without a leader, and stuck transactions.",
+	objects.Corrupt: "Check the store's disks. `holdfast archive verify` shows whether a point is whole.",
+	objects.Failed:  "`holdfast archive check` tries the store from every broker.",
+	archivecall.Incomplete: "The next point tries again. `holdfast cluster health` names partitions without a leader, " +
+		"and stuck transactions.",
 	archivecall.Unreadable: "`holdfast cluster health` says how the replica is repaired.",
 	archivecall.Waits:      "It goes on by itself; `holdfast cluster health` shows what the cluster lacks.",
 }

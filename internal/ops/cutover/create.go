@@ -122,7 +122,8 @@ func (l Link) sizes(ctx context.Context, topics []string) (map[string]int64, err
 }
 
 // planOf also returns the bytes that all replicas still need.
-func planOf(cluster source.Cluster, status mirrorcall.Status, results []mirrorcall.Result, sizes map[string]int64) (p CopyPlan, needed int64) {
+func planOf(cluster source.Cluster, status mirrorcall.Status, results []mirrorcall.Result,
+	sizes map[string]int64) (p CopyPlan, needed int64) {
 	p = CopyPlan{Source: cluster.ID, Topics: []Copy{}, Pattern: status.Pattern, cluster: cluster, status: status}
 	here := map[string]mirrorcall.Topic{}
 	for _, t := range status.Topics {

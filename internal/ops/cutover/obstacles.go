@@ -188,7 +188,8 @@ const clockSlack = time.Second
 
 // ofRound is what keeps a standby from vouching for a sight, at which it had finished so many rounds.
 func (s scope) ofRound(rounds int64, ago time.Duration) (list []Obstacle) {
-	isNew := s.status.Rounds > rounds+1 || s.status.Rounds > rounds && s.status.Window != mirrorcall.Never && s.status.Window+clockSlack < ago
+	isNew := s.status.Rounds > rounds+1 ||
+		s.status.Rounds > rounds && s.status.Window != mirrorcall.Never && s.status.Window+clockSlack < ago
 	switch {
 	case s.pattern == nil:
 		return nil

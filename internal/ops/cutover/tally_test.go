@@ -79,7 +79,8 @@ func (l *logs) end(context.Context) (end kafka.Offset, _ error) {
 }
 
 func jobOf(policy string, end kafka.Offset) job {
-	return job{end: end, topic: mirrorcall.Topic{Settings: map[string]string{"cleanup.policy": policy}, Partitions: make([]mirrorcall.Progress, 1)}}
+	return job{end: end, topic: mirrorcall.Topic{Settings: map[string]string{"cleanup.policy": policy},
+		Partitions: make([]mirrorcall.Progress, 1)}}
 }
 
 func TestCompare(t *testing.T) {

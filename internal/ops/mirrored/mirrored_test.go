@@ -33,14 +33,16 @@ func TestWhatIsLeftIsEstimatedOrNotKnown(t *testing.T) {
 		lag, bytes int64
 		left       time.Duration
 	}{
-		"no topics":       {statusOf(), CaughtUp, 0, 0, 0},
-		"caught up":       {statusOf([]mirrorcall.Progress{copying(10, 10, 1000)}), CaughtUp, 0, 0, 0},
-		"each its size":   {statusOf([]mirrorcall.Progress{copying(10, 30, 1000)}, []mirrorcall.Progress{copying(1, 2, 3000)}), Copying, 21, 5000, 5e9},
-		"like the others": {statusOf([]mirrorcall.Progress{copying(10, 10, 1000)}, []mirrorcall.Progress{copying(0, 30, 0)}), Copying, 30, 3000, 3e9},
-		"nothing copied":  {statusOf([]mirrorcall.Progress{copying(0, 30, 0)}), Copying, 30, NotKnown, NotKnown},
-		"end not told":    {statusOf([]mirrorcall.Progress{copying(9, 9, 90), copying(0, -1, 0)}), Copying, 0, NotKnown, NotKnown},
-		"paused":          {statusOf([]mirrorcall.Progress{copying(10, 10, 1000), paused}), Paused, 10, 1000, NotKnown},
-		"huge":            {statusOf([]mirrorcall.Progress{copying(1, 1<<61, 1<<30)}), Copying, 1<<61 - 1, 1 << 62, 1 << 62},
+		"no topics": {statusOf(), CaughtUp, 0, 0, 0},
+		"caught up": {statusOf([]mirrorcall.Progress{copying(10, 10, 1000)}), CaughtUp, 0, 0, 0},
+		"each its size": {statusOf([]mirrorcall.Progress{copying(10, 30, 1000)}, []mirrorcall.Progress{copying(1, 2, 3000)}),
+			Copying, 21, 5000, 5e9},
+		"like the others": {statusOf([]mirrorcall.Progress{copying(10, 10, 1000)}, []mirrorcall.Progress{copying(0, 30, 0)}),
+			Copying, 30, 3000, 3e9},
+		"nothing copied": {statusOf([]mirrorcall.Progress{copying(0, 30, 0)}), Copying, 30, NotKnown, NotKnown},
+		"end not told":   {statusOf([]mirrorcall.Progress{copying(9, 9, 90), copying(0, -1, 0)}), Copying, 0, NotKnown, NotKnown},
+		"paused":         {statusOf([]mirrorcall.Progress{copying(10, 10, 1000), paused}), Paused, 10, 1000, NotKnown},
+		"huge":           {statusOf([]mirrorcall.Progress{copying(1, 1<<61, 1<<30)}), Copying, 1<<61 - 1, 1 << 62, 1 << 62},
 	} {
 		if l := Summarize(c.status); l.State != c.state || l.Lag != c.lag || l.BytesLeft != c.bytes || l.TimeLeft != c.left {
 			t.Errorf("%s: %s, lag %d, %d bytes, %d; want %+v", name, l.State, l.Lag, l.BytesLeft, l.TimeLeft, c)

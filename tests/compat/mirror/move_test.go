@@ -215,7 +215,9 @@ func (m *move) awaitOtherLeaders(dead int32) {
 
 func (m *move) awaitCopying() {
 	m.t.Helper()
-	m.here.AwaitPartitions(old, "all partitions copy", func(_ string, p mirrorcall.Progress) bool { return p.State == mirrorcall.Copying && p.End > 0 })
+	m.here.AwaitPartitions(old, "all partitions copy", func(_ string, p mirrorcall.Progress) bool {
+		return p.State == mirrorcall.Copying && p.End > 0
+	})
 }
 
 // awaitEnds also waits for the last markers, which Kafka writes after it has answered.
