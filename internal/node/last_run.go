@@ -11,6 +11,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/walltime"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/datadir"
@@ -64,10 +65,7 @@ func (r *runNotes) metadataChanged(delta meta.Delta) {
 	if len(delta.Brokers()) == 0 {
 		return
 	}
-	select {
-	case r.changed <- struct{}{}:
-	default:
-	}
+	clock.Signal(r.changed)
 }
 
 // keepTime returns when it is due again.

@@ -33,10 +33,7 @@ func (p *secretProof) changed() {
 	defer p.mu.Unlock()
 	p.mu.changes++
 	p.mu.handshakes = map[kafka.BrokerID]error{}
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
+	clock.Signal(p.wake)
 }
 
 // read hears how a look at the file has ended.

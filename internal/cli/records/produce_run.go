@@ -285,10 +285,7 @@ func (p *producing) answered(number int64, in input, r *kgo.Record, err error) {
 		p.txn.doom()
 	}
 	if empty {
-		select {
-		case p.idle <- struct{}{}:
-		default:
-		}
+		clock.Signal(p.idle)
 	}
 }
 

@@ -99,10 +99,7 @@ func (t *transaction) doom() {
 	if t == nil {
 		return
 	}
-	select {
-	case t.doomed <- struct{}{}:
-	default:
-	}
+	clock.Signal(t.doomed)
 }
 
 // whenDoomed is never ready without a transaction.

@@ -5,6 +5,8 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+
+	"holdfast/internal/platform/clock"
 )
 
 // hangups turns SIGHUP into wishes to read certificates again, until stop. Hooks send it after a
@@ -19,10 +21,7 @@ func hangups(logger *slog.Logger, endsWithTerminal bool) (reloads <-chan struct{
 	go func() {
 		for range signals {
 			logger.Info("SIGHUP: looking for new certificates; other settings need a restart")
-			select {
-			case wishes <- struct{}{}:
-			default: // the last one is still waiting
-			}
+			clock.Signal(wishes)
 		}
 	}()
 	return wishes, func() {

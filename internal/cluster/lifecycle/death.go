@@ -40,9 +40,9 @@ func (l *Lifecycle) Lost(loss peer.Loss) {
 		return
 	}
 	l.deaths.with(func(w *Witness) { w.Saw(loss.Broker, loss.Epoch) })
-	nudge(l.deaths.tell)
-	nudge(l.deaths.report)
-	nudge(l.deaths.ask)
+	clock.Signal(l.deaths.tell)
+	clock.Signal(l.deaths.report)
+	clock.Signal(l.deaths.ask)
 }
 
 // runTellings tells the member of the quorum here who is gone, and who is there again.
@@ -85,7 +85,7 @@ func (l *Lifecycle) question(ctx context.Context, q Question) {
 		return
 	}
 	l.deaths.with(func(w *Witness) { w.Answered(q, kafka.BrokerEpoch(response.BrokerEpoch)) })
-	nudge(l.deaths.tell)
+	clock.Signal(l.deaths.tell)
 }
 
 // runDeaths keeps a connection to every live broker, and reports those that died to

@@ -8,6 +8,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/lifecycle/slow"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -33,7 +34,7 @@ func (d *Delays) RoundTrip() time.Duration { return time.Duration(d.link.roundTr
 // Stopping tells the controller that this broker will not stay, so that a demoted one is let back into the ISRs.
 func (d *Delays) Stopping() {
 	d.stopping.Store(true)
-	nudge(d.l.kick)
+	clock.Signal(d.l.kick)
 }
 
 // Hangs reports whether another member has said a moment ago that its disk does. Unlike one that is frozen, it answers questions.

@@ -116,13 +116,6 @@ func New(o Options) *Lifecycle {
 	return l
 }
 
-func nudge(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // Epoch is the broker epoch of this incarnation, -1 before it is registered.
 func (l *Lifecycle) Epoch() kafka.BrokerEpoch { return kafka.BrokerEpoch(l.epoch.Load()) }
 
@@ -157,9 +150,9 @@ func (l *Lifecycle) Changed(delta meta.Delta, image *meta.Image) {
 	if len(delta.Brokers()) == 0 {
 		return
 	}
-	nudge(l.deaths.report)
+	clock.Signal(l.deaths.report)
 	if IsUrgent(image, l.self) {
-		nudge(l.kick)
+		clock.Signal(l.kick)
 	}
 }
 
@@ -167,16 +160,16 @@ func (l *Lifecycle) Changed(delta meta.Delta, image *meta.Image) {
 // waits.
 func (l *Lifecycle) Reconciled() {
 	if IsAwaited(l.o.Quorum.Image()) {
-		nudge(l.kick)
+		clock.Signal(l.kick)
 	}
 }
 
 // Led tells that this node begins to lead the quorum, or ends. It never waits.
 func (l *Lifecycle) Led(leading bool, _ kafka.LeaderEpoch) {
 	l.sessions.with(func(s *Sessions) { s.Led(leading, l.o.Env.Clock.Now(), l.o.Quorum.Heard) })
-	nudge(l.wake)
-	nudge(l.kick)
-	nudge(l.deaths.report)
+	clock.Signal(l.wake)
+	clock.Signal(l.kick)
+	clock.Signal(l.deaths.report)
 }
 
 // pause waits for a while, or until something is signalled; false: ctx has ended.

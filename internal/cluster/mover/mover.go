@@ -76,10 +76,7 @@ func (m *Mover) Changed(delta meta.Delta) {
 	if !m.moving.Load() && len(delta.TopicIDs()) > 0 { // who only creates topics does not wake it
 		return
 	}
-	select {
-	case m.changed <- struct{}{}:
-	default:
-	}
+	clock.Signal(m.changed)
 }
 
 // Run looks again and again until ctx ends.

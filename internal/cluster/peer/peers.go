@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"sync"
 
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/kafka"
@@ -241,10 +242,7 @@ func (p *Peers) Heard(broker kafka.BrokerID) {
 	for k, l := range p.mu.links {
 		if k.broker == broker {
 			l.reached.Store(&now)
-			select {
-			case l.heard <- struct{}{}:
-			default:
-			}
+			clock.Signal(l.heard)
 		}
 	}
 }

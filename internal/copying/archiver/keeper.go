@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -68,7 +69,7 @@ func (k *keeper) ask(after kafka.Timestamp) *catalog.Head {
 		return newest
 	}
 	k.wanted = max(k.wanted, after)
-	signal(k.kick)
+	clock.Signal(k.kick)
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/platform/clock"
 )
 
 const (
@@ -36,7 +37,7 @@ func (o *offers) add(claim controller.Claim, m meta.Manifest) {
 	}
 	o.waiting[claim] = append(o.waiting[claim], m)
 	o.mu.Unlock()
-	signal(o.kick)
+	clock.Signal(o.kick)
 }
 
 func (o *offers) send(ctx context.Context) {
@@ -52,7 +53,7 @@ func (o *offers) send(ctx context.Context) {
 				runtime.GC()
 			}
 		}
-		signal(o.u.kick)
+		clock.Signal(o.u.kick)
 		o.u.s.wait(ctx, offerPause, nil)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/storage/objects"
 )
 
@@ -80,7 +81,7 @@ func (r *reach) find(id string, sharesDisk bool) {
 	if !isDoubted {
 		r.work()
 	}
-	signal(r.s.uploader.kick)
+	clock.Signal(r.s.uploader.kick)
 }
 
 // work tells that the store does all that it is asked for.

@@ -62,13 +62,6 @@ func New(o Options) *Service {
 	return s
 }
 
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 func refuse(format string, args ...any) error {
 	return objects.Errorf(archivecall.Refused, format, args...)
 }

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/objects"
@@ -80,7 +81,7 @@ func (u *uploader) want(wants []archivecall.Want) {
 	for _, w := range wants {
 		u.change(w.ID, func(c *course) { c.want = catalog.Want{Start: max(c.want.Start, w.Start), End: max(c.want.End, w.End)} })
 	}
-	signal(u.kick)
+	clock.Signal(u.kick)
 }
 
 func (u *uploader) noteMaking(number int64) {

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -97,7 +98,7 @@ func (c *copier) giveBack(list ...*replica) {
 	c.mu.Lock()
 	c.waiting = append(c.waiting, list...)
 	c.mu.Unlock()
-	signal(c.returned)
+	clock.Signal(c.returned)
 }
 
 // route gives the replicas that are due to the lanes of their leaders at the source. It returns how long it may rest.
@@ -206,7 +207,7 @@ func (c *copier) enter(from Records, key laneKey, r *replica) *source.Error {
 		c.start(l)
 	}
 	l.entering = append(l.entering, r)
-	signal(l.entered)
+	clock.Signal(l.entered)
 	return nil
 }
 

@@ -52,7 +52,7 @@ func (k *keeper) see(l *meta.Link) {
 	defer k.mu.Unlock()
 	if k.pattern != l.Pattern {
 		k.pattern = l.Pattern
-		signal(k.changed)
+		clock.Signal(k.changed)
 	}
 }
 

@@ -73,14 +73,7 @@ func New(o Options) *Service {
 }
 
 // Reconciled tells that the partitions here have become what newer metadata says. It never waits.
-func (s *Service) Reconciled() { signal(s.changed) }
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
+func (s *Service) Reconciled() { clock.Signal(s.changed) }
 
 // source is that of a link. Files that it needs are read again after a failure.
 func (s *Service) source(name string) (Source, error) {

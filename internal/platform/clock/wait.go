@@ -29,3 +29,11 @@ func Wait(ctx context.Context, c Clock, d time.Duration, signal <-chan struct{})
 	}
 	return true
 }
+
+// Signal ends the Wait on a channel of capacity 1, or the next one. It never waits: signals that nobody has taken yet count as one.
+func Signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/log"
@@ -54,10 +55,7 @@ func (b *Broker) hurryMending(c *corruption) {
 	if soon := c.tried.Add(mendFirst); soon.Before(c.due) {
 		c.due = soon
 	}
-	select {
-	case b.mend.kick <- struct{}{}:
-	default:
-	}
+	clock.Signal(b.mend.kick)
 }
 
 // mendAll mends the segments whose time has come.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/replication/partition"
@@ -46,12 +47,7 @@ func (b *Broker) propose(p *partition.Partition, change isr.Proposal) {
 }
 
 // poke has the goroutine that speaks with the controller look.
-func (s *proposals) poke() {
-	select {
-	case s.kick <- struct{}{}:
-	default:
-	}
-}
+func (s *proposals) poke() { clock.Signal(s.kick) }
 
 // drop forgets what a partition wants: it does not lead any more.
 func (s *proposals) drop(id kafka.TopicIDPartition) {

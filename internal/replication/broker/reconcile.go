@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/ordered"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
@@ -50,12 +51,7 @@ func (b *Broker) Changed(delta meta.Delta, image *meta.Image) {
 }
 
 // poke has Run reconcile.
-func (b *Broker) poke() {
-	select {
-	case b.kick <- struct{}{}:
-	default:
-	}
-}
+func (b *Broker) poke() { clock.Signal(b.kick) }
 
 // onceMoreLocked has the next reconciliation take place though the metadata has not
 // moved. One that runs now may have begun with newer metadata than was reconciled last:

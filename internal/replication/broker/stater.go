@@ -25,10 +25,7 @@ type stater struct {
 // look has the stater go by another image. It never waits.
 func (s *stater) look(image *meta.Image) {
 	s.image.Store(image)
-	select {
-	case s.kick <- struct{}{}:
-	default:
-	}
+	clock.Signal(s.kick)
 }
 
 // state makes one attempt, if the image asks for one, and reports whether another is needed.

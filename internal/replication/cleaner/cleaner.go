@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"holdfast/internal/config"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
@@ -180,12 +181,7 @@ func (c *Cleaner) Reconciled() {
 	}
 }
 
-func (c *Cleaner) wake() {
-	select {
-	case c.kick <- struct{}{}:
-	default:
-	}
-}
+func (c *Cleaner) wake() { clock.Signal(c.kick) }
 
 // now is the time that age is measured by. While that is not known it is the last one that was, and at first 0,
 // by which nothing is old.

@@ -50,12 +50,7 @@ type goroutines struct {
 func (d *goroutines) Drive(a *Lane) (wake func()) {
 	woken := make(chan struct{}, 1)
 	d.group.Go(func() { d.run(a, woken) })
-	return func() {
-		select {
-		case woken <- struct{}{}:
-		default:
-		}
-	}
+	return func() { clock.Signal(woken) }
 }
 
 // Begin implements Driver.

@@ -91,10 +91,10 @@ type outgoing struct {
 }
 
 // Open implements Driver.
-func (l *outgoing) Open() { nudge(l.wanted) }
+func (l *outgoing) Open() { clock.Signal(l.wanted) }
 
 // Send implements Driver.
-func (l *outgoing) Send() { nudge(l.ready) }
+func (l *outgoing) Send() { clock.Signal(l.ready) }
 
 // SendSoon implements Driver.
 func (l *outgoing) SendSoon() { l.alarm.Reset(NewsWait) }
@@ -180,7 +180,7 @@ func (s *Streams) Serve(leader kafka.BrokerID, nc net.Conn) {
 	}
 	l := &incoming{s: s, nc: nc, turn: make(chan struct{}, 1)}
 	ready, over := make(chan struct{}, 1), make(chan struct{})
-	l.receiver = NewReceiver(s.o.Follower, leader, func() { nudge(ready) })
+	l.receiver = NewReceiver(s.o.Follower, leader, func() { clock.Signal(ready) })
 	var reporter sync.WaitGroup
 	reporter.Go(func() {
 		for {
@@ -237,13 +237,5 @@ func (l *incoming) report() {
 	}
 	if _, err := l.nc.Write(l.out); err != nil {
 		_ = l.nc.Close() // the next read says so
-	}
-}
-
-// nudge signals on a channel of capacity 1, and does not wait where that was done.
-func nudge(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }

@@ -22,12 +22,7 @@ func (s *Source) Run(ctx context.Context) {
 }
 
 // Reload has Run look at the files now. It never waits.
-func (s *Source) Reload() {
-	select {
-	case s.asked <- struct{}{}:
-	default: // somebody has asked already
-	}
-}
+func (s *Source) Reload() { clock.Signal(s.asked) }
 
 // rehearse makes a connection in memory with what clients are about to be given.
 func (s *Source) rehearse(c *tls.Config) error {

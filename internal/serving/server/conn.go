@@ -140,10 +140,7 @@ func newConn(s *Server, nc net.Conn, listener *Listener) *conn {
 // poke tells the goroutine that drains the queue to look again. It never waits.
 func (c *conn) poke() {
 	c.sequence.poke()
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
+	clock.Signal(c.wake)
 }
 
 // serve reads and begins requests until the connection ends.
@@ -518,12 +515,7 @@ func (c *conn) pop() {
 }
 
 // freed tells the reader that the queue has become shorter. It never waits.
-func (c *conn) freed() {
-	select {
-	case c.room <- struct{}{}:
-	default:
-	}
-}
+func (c *conn) freed() { clock.Signal(c.room) }
 
 func (c *conn) expired(p api.Pending) bool {
 	return c.stop.Load() && p.Idle() || !c.s.o.Clock.Now().Before(p.Deadline())

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/api"
@@ -38,10 +39,7 @@ type sequence struct {
 // poke tells a reader that waits to look again. It never waits.
 func (q *sequence) poke() {
 	if q.waits.Load() {
-		select {
-		case q.wake <- struct{}{}:
-		default:
-		}
+		clock.Signal(q.wake)
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"slices"
 	"time"
+
+	"holdfast/internal/platform/clock"
 )
 
 // A request may take as long as its bytes keep coming: it is judged by its progress. While
@@ -54,10 +56,7 @@ func (c *conn) isStuck(now int64) bool {
 // expire closes the connection when it is idle or slow for too long. It sends the
 // goroutine home that rests.
 func (c *conn) expire(now int64) {
-	select {
-	case c.retire <- struct{}{}:
-	default:
-	}
+	clock.Signal(c.retire)
 	l := c.s.o.Limits
 	over := func(since int64, limit time.Duration) bool { return since != 0 && now-since > int64(limit) }
 	switch {

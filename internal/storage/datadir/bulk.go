@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/journal"
 )
@@ -18,7 +19,7 @@ import (
 // all its producers wait for, stood behind its megabytes: 15 ms instead of 3.
 
 // wakeBulk wakes the goroutine of the bulk lane.
-func (d *Dir) wakeBulk() { nudge(d.bulkKick) }
+func (d *Dir) wakeBulk() { clock.Signal(d.bulkKick) }
 
 // runBulk is the goroutine of the bulk lane.
 func (d *Dir) runBulk() {

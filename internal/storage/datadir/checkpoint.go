@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/storage/journal"
 	"holdfast/internal/storage/log"
 )
@@ -72,9 +73,9 @@ func (d *Dir) pause() {
 	}
 }
 
-func (d *Dir) wakeCheckpoint() { nudge(d.wanted) }
+func (d *Dir) wakeCheckpoint() { clock.Signal(d.wanted) }
 
-func (d *Dir) signalFreed() { nudge(d.freed) }
+func (d *Dir) signalFreed() { clock.Signal(d.freed) }
 
 // changedLogs are logs that have told that a checkpoint has something to do. Its lock is below
 // that of a log, and nothing is called under it.

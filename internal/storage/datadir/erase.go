@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vfs"
 )
 
@@ -24,7 +25,7 @@ type eraser struct {
 // ask implements log.Options.Erased.
 func (e *eraser) ask() {
 	if !e.due.Swap(true) {
-		nudge(e.asked)
+		clock.Signal(e.asked)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/log"
 )
@@ -34,7 +35,7 @@ func newRolledLogs(fsys vfs.FS) *rolledLogs {
 func (r *rolledLogs) add(l *log.Log, urgent bool) {
 	r.logs.add(l)
 	if urgent {
-		nudge(r.many)
+		clock.Signal(r.many)
 	}
 }
 

@@ -129,11 +129,3 @@ func (d *Dir) runSpace() {
 		}
 	}
 }
-
-// nudge signals on a channel of capacity 1, and does not wait where that was done.
-func nudge(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}

@@ -3,6 +3,8 @@ package datadir
 import (
 	"fmt"
 	"time"
+
+	"holdfast/internal/platform/clock"
 )
 
 // The reserve: a hundredth of the file system within these bounds, and never
@@ -72,7 +74,7 @@ func (d *Dir) mayReserve(bytes int64) bool {
 func (d *Dir) Appended() int64 { return d.appended.Load() }
 
 // lookSoon asks for a look at the free space: something found the disk full.
-func (d *Dir) lookSoon() { nudge(d.doubt) }
+func (d *Dir) lookSoon() { clock.Signal(d.doubt) }
 
 // Full reports whether free space is below the reserve.
 func (d *Dir) Full() bool { return d.full.Load() }

@@ -3,6 +3,7 @@ package datadir
 import (
 	"context"
 
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/journal"
@@ -223,7 +224,7 @@ func (s *slot) joinLocked(span *log.Span, e *journal.Entry, data []byte) bool {
 	return true
 }
 
-func (d *Dir) wakeFlusher() { nudge(d.kick) }
+func (d *Dir) wakeFlusher() { clock.Signal(d.kick) }
 
 // Fence declares dead what the journal holds of key at or above from, and
 // returns when that is durable. It precedes TruncateSuffix of an open log, and

@@ -1,5 +1,7 @@
 package datadir
 
+import "holdfast/internal/platform/clock"
+
 // writebackEvery is how much of a log goes through the journal before the disk is
 // told to begin with it in the segment. Left to the next checkpoint, tens of
 // megabytes went at once, and every journal write on that disk stood behind them:
@@ -14,7 +16,7 @@ func (d *Dir) sendLocked(s *logState, bytes int64) {
 	}
 	s.queued = true
 	d.mu.unsent = append(d.mu.unsent, s)
-	nudge(d.send)
+	clock.Signal(d.send)
 }
 
 // runWriteback is the goroutine that tells the disk to begin. It may wait for the

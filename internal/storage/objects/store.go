@@ -2,9 +2,8 @@ package objects
 
 import (
 	"context"
-	"errors"
-	"fmt"
 
+	"holdfast/internal/platform/caused"
 	"holdfast/internal/storage/permit"
 )
 
@@ -53,30 +52,16 @@ const (
 // IsDamage reports whether the cause is one object, and not the store.
 func (c Cause) IsDamage() bool { return c == Missing || c == Corrupt }
 
-// Error is a failure with its cause. Its text has no secret in it.
-type Error struct {
-	Cause Cause  `json:"cause"`
-	Text  string `json:"text"`
-}
-
-// Error implements error.
-func (e *Error) Error() string { return e.Text }
+// Error is a failure with one of these causes.
+type Error = caused.Error[Cause]
 
 // Errorf makes one.
 func Errorf(cause Cause, format string, args ...any) *Error {
-	return &Error{Cause: cause, Text: fmt.Sprintf(format, args...)}
+	return caused.Errorf(cause, format, args...)
 }
 
 // ErrorOf gives any error a cause. It is nil for nil.
-func ErrorOf(err error) *Error {
-	if err == nil {
-		return nil
-	}
-	if known, ok := errors.AsType[*Error](err); ok {
-		return &Error{Cause: known.Cause, Text: err.Error()}
-	}
-	return &Error{Cause: Failed, Text: err.Error()}
-}
+func ErrorOf(err error) *Error { return caused.Of(err, Failed) }
 
 // CauseOf is empty for nil.
 func CauseOf(err error) Cause {

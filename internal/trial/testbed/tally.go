@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/trial/history"
 )
@@ -80,10 +81,7 @@ func (t *tally) want() error {
 		return fmt.Errorf("the writer has stopped after %d records", RecordsMax)
 	}
 	t.wanted++
-	select {
-	case t.more <- struct{}{}:
-	default:
-	}
+	clock.Signal(t.more)
 	return nil
 }
 

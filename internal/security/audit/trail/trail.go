@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/security/audit"
 )
@@ -115,8 +116,5 @@ func (t *Trail) take(change bool, appendLine func(dst []byte, now time.Time) []b
 	if change {
 		t.mu.changes += size
 	}
-	select {
-	case t.wake <- struct{}{}:
-	default: // Run has not heard of the last one yet
-	}
+	clock.Signal(t.wake)
 }

@@ -101,10 +101,7 @@ func (k *Keys) ask() <-chan struct{} {
 	if !k.mu.looked.IsZero() && k.o.Clock.Since(k.mu.looked) < max(least, pause(k.mu.failed)) {
 		return nil
 	}
-	select {
-	case k.wake <- struct{}{}:
-	default: // somebody has asked already
-	}
+	clock.Signal(k.wake)
 	return k.mu.changed
 }
 
