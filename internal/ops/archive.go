@@ -2,12 +2,8 @@ package ops
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-
-	"github.com/twmb/franz-go/pkg/kbin"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/backups"
@@ -23,14 +19,9 @@ func Archive(ctx context.Context, a *Conn) (status archivecall.Status, err error
 }
 
 // CallArchive has any broker answer. What that says has failed is the error, too: an *objects.Error.
-func CallArchive(ctx context.Context, a *Conn, call archivecall.Call) (answer archivecall.Answer, _ error) {
-	text, err := json.Marshal(call)
+func CallArchive(ctx context.Context, a *Conn, call archivecall.Call) (archivecall.Answer, error) {
+	answer, err := callBroker[archivecall.Answer](ctx, a, wire.BackupTag, call)
 	if err != nil {
-		return answer, fmt.Errorf("encode a call about the archive: %w", err)
-	}
-	q := kmsg.NewPtrDescribeClusterRequest()
-	q.UnknownTags.Set(wire.BackupTag, kbin.AppendCompactBytes(nil, text))
-	if err := askFor(ctx, patiently{a.Client}, q, &answer); err != nil {
 		return answer, withoutArchive(a, err)
 	}
 	if answer.Error != nil {

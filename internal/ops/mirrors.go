@@ -2,14 +2,9 @@ package ops
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/url"
-	"time"
-
-	"github.com/twmb/franz-go/pkg/kbin"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/failure"
@@ -25,14 +20,9 @@ func Mirrors(ctx context.Context, a *Conn, name string) (all mirrorcall.Links, e
 }
 
 // CallLink has any broker answer. What that says has failed is the error, too: a *source.Error.
-func CallLink(ctx context.Context, a *Conn, call mirrorcall.Call) (answer mirrorcall.Answer, _ error) {
-	text, err := json.Marshal(call)
+func CallLink(ctx context.Context, a *Conn, call mirrorcall.Call) (mirrorcall.Answer, error) {
+	answer, err := callBroker[mirrorcall.Answer](ctx, a, wire.CallTag, call)
 	if err != nil {
-		return answer, fmt.Errorf("encode a call about link %s: %w", call.Link, err)
-	}
-	q := kmsg.NewPtrDescribeClusterRequest()
-	q.UnknownTags.Set(wire.CallTag, kbin.AppendCompactBytes(nil, text))
-	if err := askFor(ctx, patiently{a.Client}, q, &answer); err != nil {
 		return answer, withoutLinks(a, err)
 	}
 	if answer.Error != nil {
@@ -40,21 +30,6 @@ func CallLink(ctx context.Context, a *Conn, call mirrorcall.Call) (answer mirror
 	}
 	return answer, nil
 }
-
-// CallMax is how long a broker may work on a call. A source that is silent takes most of that.
-const CallMax = time.Minute
-
-// patiently sends calls. The client would give the broker up after SilenceMax, and never hear what is wrong with the source.
-type patiently struct{ to kmsg.Requestor }
-
-func (p patiently) Request(ctx context.Context, q kmsg.Request) (kmsg.Response, error) {
-	return p.to.Request(ctx, slowRequest{q})
-}
-
-type slowRequest struct{ kmsg.Request }
-
-// Timeout implements kmsg.TimeoutRequest.
-func (slowRequest) Timeout() int32 { return int32(CallMax.Milliseconds()) }
 
 func withoutLinks(a *Conn, err error) error {
 	if !errors.Is(err, ErrNoSuchReport) {

@@ -30,6 +30,7 @@
 //	coord.go    Coordinator, the internal topic
 //	groups.go   the machine of one partition, as the host sees it
 //	calls.go    the requests
+//	await.go    waiting for the outcome of one
 //	transactions.go  offsets in transactions, and their markers
 //	positions.go  where groups stand, for retention that waits
 //	missed.go   what groups have missed

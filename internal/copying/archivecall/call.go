@@ -39,11 +39,6 @@ const (
 	PointHere  Kind = "point-here" // as Point
 )
 
-// IsOfBrokers reports whether clients may not send it.
-func (k Kind) IsOfBrokers() bool {
-	return k == TellWork || k == TellWatch || k == TellMarks || k == TellGroups || k == Reach || k == CheckHere || k == PointHere
-}
-
 // Choice says which point is meant. The zero value is the newest of the cluster's own archive, or of the only one in its store.
 type Choice struct {
 	Store   string          `json:"store,omitzero"` // NAME of archive.store.NAME.url; empty: archive.url

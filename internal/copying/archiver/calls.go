@@ -2,7 +2,6 @@ package archiver
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -22,6 +21,9 @@ const answerLimit = 2*askLimit + askLimit/2
 
 // Answer answers a call whose sender has the right to it. submit gives commands in the sender's name.
 func (s *Service) Answer(ctx context.Context, call archivecall.Call, submit mirror.Submit) (a archivecall.Answer) {
+	if call.Kind.Right() == 0 {
+		return archivecall.Answer{Error: objects.ErrorOf(s.unknownCall(call))}
+	}
 	ctx, cancel := s.within(ctx, answerLimit)
 	defer cancel()
 	var err error
@@ -50,6 +52,10 @@ func (s *Service) Answer(ctx context.Context, call archivecall.Call, submit mirr
 	return a
 }
 
+func (s *Service) unknownCall(call archivecall.Call) error {
+	return fmt.Errorf("broker %d does not know the call %.40q, because it runs an older version", s.o.Self, call.Kind)
+}
+
 func (s *Service) answerBroker(ctx context.Context, call archivecall.Call) (a archivecall.Answer, err error) {
 	switch call.Kind {
 	case archivecall.TellWork:
@@ -68,7 +74,7 @@ func (s *Service) answerBroker(ctx context.Context, call archivecall.Call) (a ar
 	case archivecall.PointHere:
 		a, err = s.askPoint(call.After)
 	default:
-		err = fmt.Errorf("broker %d does not know the call %.40q, because it runs an older version", s.o.Self, call.Kind)
+		err = s.unknownCall(call)
 	}
 	return a, err
 }
@@ -143,7 +149,7 @@ func (s *Service) marks(ctx context.Context, call archivecall.Call) (marks []arc
 }
 
 // call has a member answer, which may be this one.
-func (s *Service) call(ctx context.Context, to kafka.BrokerID, call archivecall.Call) (a archivecall.Answer) {
+func (s *Service) call(ctx context.Context, to kafka.BrokerID, call archivecall.Call) archivecall.Answer {
 	limit, purpose := startsWait, peer.Archive
 	switch call.Kind { // a connection answers in order
 	case archivecall.TellWork, archivecall.TellWatch, archivecall.PointHere:
@@ -159,17 +165,7 @@ func (s *Service) call(ctx context.Context, to kafka.BrokerID, call archivecall.
 	case s.o.Self:
 		return s.Answer(ctx, call, nil)
 	}
-	q, response := wire.NewDescribeClusterRequest(), wire.NewDescribeClusterResponse()
-	var err error
-	if q.Backup, err = json.Marshal(call); err == nil {
-		err = s.o.Send(ctx, to, purpose, &q, &response)
-	}
-	if err == nil && response.ErrorCode != 0 {
-		err = kafka.ErrorCode(response.ErrorCode)
-	}
-	if err == nil {
-		err = json.Unmarshal(response.Report, &a)
-	}
+	a, err := peer.Ask[archivecall.Answer](ctx, s.o.Send, peer.Question{To: to, Purpose: purpose, Tag: wire.BackupTag, Call: call})
 	if err != nil {
 		return archivecall.Answer{Error: objects.Errorf(archivecall.Waits, "ask broker %d: %v", to, err)}
 	}

@@ -80,16 +80,9 @@ func (s *Service) askCoordinators(ctx context.Context, untold map[kafka.Partitio
 
 // groupsHere are those of one partition of __consumer_offsets.
 func (s *Service) groupsHere(ctx context.Context, index kafka.PartitionIndex) (all []catalog.Group, _ error) {
-	answered := make(chan struct{})
-	w := purgatory.New(1, func() { close(answered) })
-	ticket := s.o.Groups.Committed(w, index)
-	s.wait(ctx, groupsWait/10, answered)
-	w.Finish()
-	outcome, done := ticket.Outcome()
-	if !done {
-		ticket.Abandon()
-		return nil, kafka.ErrRequestTimedOut
-	}
+	ctx, cancel := s.within(ctx, groupsWait/10)
+	defer cancel()
+	outcome := coord.Await(ctx, func(w *purgatory.Waiter) *coord.Ticket { return s.o.Groups.Committed(w, index) })
 	if outcome.Code != kafka.ErrNone {
 		return nil, outcome.Code
 	}

@@ -17,7 +17,6 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/broker"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/objects"
@@ -40,7 +39,7 @@ type Options struct {
 	Groups   *coord.Coordinator
 	Stores   *archive.Stores
 	Restorer *restorer.Service
-	Send     func(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, request, response wire.Message) error
+	Send     peer.Send
 	// Clean has the cleaner look at a replica again.
 	Clean func(*partition.Partition)
 }

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,6 +16,9 @@ import (
 
 // Answer answers a call whose sender has the right to it. submit gives commands in the sender's name.
 func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submit) (a mirrorcall.Answer) {
+	if call.Kind.Right() == 0 {
+		return mirrorcall.Answer{Error: source.ErrorOf(s.unknownCall(call))}
+	}
 	var err error
 	switch call.Kind {
 	case mirrorcall.TellWork:
@@ -47,6 +49,10 @@ func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submi
 	}
 	a.Error = source.ErrorOf(err)
 	return a
+}
+
+func (s *Service) unknownCall(call mirrorcall.Call) error {
+	return fmt.Errorf("broker %d does not know the call %.40q, because it runs an older version", s.o.Self, call.Kind)
 }
 
 func (s *Service) order(ctx context.Context, call mirrorcall.Call, submit Submit) (results []mirrorcall.Result, _ error) {
@@ -114,7 +120,7 @@ func (s *Service) askSource(ctx context.Context, call mirrorcall.Call, submit Su
 				At: s.o.Broker.Confirmer().Stamp()})
 		}
 	default:
-		err = fmt.Errorf("broker %d does not know the call %q, because it runs an older version", s.o.Self, call.Kind)
+		err = s.unknownCall(call)
 	}
 	return a, err
 }
@@ -163,7 +169,7 @@ func (s *Service) create(ctx context.Context, from Source, call mirrorcall.Call,
 }
 
 // call has a member answer, which may be this one.
-func (s *Service) call(ctx context.Context, to kafka.BrokerID, call mirrorcall.Call) (a mirrorcall.Answer) {
+func (s *Service) call(ctx context.Context, to kafka.BrokerID, call mirrorcall.Call) mirrorcall.Answer {
 	ctx, cancel := s.within(ctx)
 	defer cancel()
 	switch to {
@@ -176,17 +182,7 @@ func (s *Service) call(ctx context.Context, to kafka.BrokerID, call mirrorcall.C
 	if call.Kind == mirrorcall.TellWork || call.Kind == mirrorcall.TellWatch { // a connection answers in order, and these do not wait
 		purpose = peer.Report
 	}
-	q, response := wire.NewDescribeClusterRequest(), wire.NewDescribeClusterResponse()
-	var err error
-	if q.Call, err = json.Marshal(call); err == nil {
-		err = s.o.Send(ctx, to, purpose, &q, &response)
-	}
-	if err == nil && response.ErrorCode != 0 {
-		err = kafka.ErrorCode(response.ErrorCode)
-	}
-	if err == nil {
-		err = json.Unmarshal(response.Report, &a)
-	}
+	a, err := peer.Ask[mirrorcall.Answer](ctx, s.o.Send, peer.Question{To: to, Purpose: purpose, Tag: wire.CallTag, Call: call})
 	if err != nil {
 		return mirrorcall.Answer{Error: source.Errorf(source.Failed, "ask broker %d: %v", to, err)}
 	}

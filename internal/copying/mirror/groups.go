@@ -25,6 +25,8 @@ const (
 	groupsAtOnce = 200
 	// loadTries is how often a coordinator is asked that is still loading, as after the first commit of a cluster.
 	loadTries = 20
+	// coordinatorWait bounds one call of the coordinator here.
+	coordinatorWait = askLimit / 2
 )
 
 // commit has the coordinators take the offsets of a call, and returns what became of each group, in their order.
@@ -158,15 +160,6 @@ func committable(image *meta.Image, call mirrorcall.Call, commits []source.Commi
 	return ids, nil
 }
 
-// await waits for one ticket of the coordinator, which begin asks for.
-func (s *Service) await(ctx context.Context, begin func(*purgatory.Waiter)) {
-	answered := make(chan struct{})
-	w := purgatory.New(1, func() { close(answered) })
-	begin(w)
-	clock.Wait(ctx, s.o.Clock, askLimit/2, answered)
-	w.Finish()
-}
-
 // differing returns the commits that would change what the group has here. Only a standby's lower it: a group that has moved
 // is empty while it restarts, and must not be rewound. It keeps the higher offsets.
 func (s *Service) differing(ctx context.Context, kind mirrorcall.Kind, group string, topics map[string]kafka.TopicID,
@@ -182,7 +175,9 @@ func (s *Service) differing(ctx context.Context, kind mirrorcall.Kind, group str
 			Partition: int32(c.Partition)})
 	}
 	var response func() *wire.FindPositionsResponse
-	s.await(ctx, func(w *purgatory.Waiter) {
+	ctx, cancel := clock.Within(ctx, s.o.Clock, coordinatorWait)
+	defer cancel()
+	coord.Wait(ctx, func(w *purgatory.Waiter) {
 		response = s.o.Groups.Positions(w, &wire.FindPositionsRequest{Groups: []wire.FindPositionsRequestGroup{q}})
 	})
 	here := response().Groups[0]
@@ -245,12 +240,7 @@ func (s *Service) resetShares(ctx context.Context, group string, topics map[stri
 
 // outcome makes one call of the coordinator, and waits for it.
 func (s *Service) outcome(ctx context.Context, call func(*purgatory.Waiter) *coord.Ticket) coord.Outcome {
-	var ticket *coord.Ticket
-	s.await(ctx, func(w *purgatory.Waiter) { ticket = call(w) })
-	outcome, done := ticket.Outcome()
-	if !done {
-		ticket.Abandon()
-		return coord.Outcome{Code: kafka.ErrRequestTimedOut}
-	}
-	return outcome
+	ctx, cancel := clock.Within(ctx, s.o.Clock, coordinatorWait)
+	defer cancel()
+	return coord.Await(ctx, call)
 }

@@ -17,7 +17,6 @@ import (
 	"holdfast/internal/copying/source"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/broker"
 	"holdfast/internal/replication/partition"
 )
@@ -45,7 +44,7 @@ type Options struct {
 	Quorum Quorum
 	Broker *broker.Broker
 	Groups *coord.Coordinator
-	Send   func(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, request, response wire.Message) error
+	Send   peer.Send
 	// Clean has the cleaner look at a replica again.
 	Clean func(*partition.Partition)
 	// Open makes the source of a link from its properties. It does not connect.

@@ -39,11 +39,6 @@ const (
 	DigestHere Kind = "digest" // as Compare
 )
 
-// IsOfBrokers reports whether clients may not send it.
-func (k Kind) IsOfBrokers() bool {
-	return k == TellWork || k == TellWatch || k == CopyGroups || k == RaiseHere || k == DigestHere
-}
-
 // Call is a question or an order about one link. It is the tag Call of DescribeCluster.
 type Call struct {
 	Kind Kind   `json:"kind"`

@@ -14,6 +14,7 @@ import (
 	"context"
 	"slices"
 
+	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/coordinator/share"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -59,15 +60,10 @@ func (a *API) shareStates(ctx context.Context, r *Request, group string) ([]shar
 	if no := a.shareRefusal(r, "Groups", group); no != nil {
 		return nil, no
 	}
-	known := make(chan struct{})
-	ticket := a.o.Coord.ShareStates(purgatory.New(1, func() { close(known) }), group)
-	select {
-	case <-known:
-	case <-ctx.Done():
-		ticket.Abandon()
-		return nil, &share.Refusal{Code: kafka.ErrNotCoordinator}
+	o := coord.Await(ctx, func(w *purgatory.Waiter) *coord.Ticket { return a.o.Coord.ShareStates(w, group) })
+	if o.Code == kafka.ErrRequestTimedOut { // the client looks for the coordinator, and asks again
+		o.Code = kafka.ErrNotCoordinator
 	}
-	o, _ := ticket.Outcome()
 	if o.Code != kafka.ErrNone {
 		return nil, &share.Refusal{Code: o.Code}
 	}

@@ -31,7 +31,7 @@ func (a *API) callArchive(r *Request, q *wire.DescribeClusterRequest) (*Reply, P
 		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, wire.KeyDescribeCluster, "Archive", ""))
 	case len(q.Backup) > callBytesMax || json.Unmarshal(q.Backup, &call) != nil:
 		return refuse(kafka.ErrInvalidRequest, fmt.Sprintf("a call is JSON of at most %d bytes", callBytesMax))
-	case call.Kind.IsOfBrokers() && !isBroker(r.Conn):
+	case call.Kind.Right() == archivecall.Brokers && !isBroker(r.Conn):
 		return refuse(kafka.ErrInvalidRequest, "only brokers may send this call")
 	}
 	conn := r.Conn

@@ -34,10 +34,10 @@ func (a *API) callLink(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pend
 		return refuse(kafka.ErrInvalidRequest, fmt.Sprintf("a call is JSON of at most %d bytes", callBytesMax))
 	}
 	switch {
-	case call.Kind.IsOfBrokers() && !isBroker(r.Conn):
+	case call.Kind.Right() == mirrorcall.Brokers && !isBroker(r.Conn):
 		return refuse(kafka.ErrInvalidRequest, "only brokers may send this call")
-	case call.Kind == mirrorcall.Promote, call.Kind == mirrorcall.MoveGroups: // a forced promotion needs both, and neither asks the source
-	case !a.may(r.Conn, wire.KeyDescribeCluster, "Link", ""): // anybody would read the source with the link's login
+	case call.Kind.Right() == mirrorcall.Operators:
+	case !a.may(r.Conn, wire.KeyDescribeCluster, "Link", ""):
 		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, wire.KeyDescribeCluster, "Link", ""))
 	}
 	conn := r.Conn

@@ -1,0 +1,22 @@
+package mirrorcall
+
+// Right says who may send a call. The zero value is that of a call which this version does not know.
+type Right uint8
+
+// The rights.
+const (
+	Administrators Right = iota + 1 // anybody else would read the source with the link's login
+	Operators                       // a forced promotion needs these, and they ask the source nothing
+	Brokers
+)
+
+var rights = map[Kind]Right{
+	AskTopics: Administrators, AskSettings: Administrators, AskOffsets: Administrators, AskGroups: Administrators,
+	AskSizes: Administrators, AskAccess: Administrators, Compare: Administrators,
+	Create: Administrators, Stand: Administrators, Throttle: Administrators, Remove: Administrators,
+	MoveGroups: Operators, Promote: Operators,
+	TellWork: Brokers, TellWatch: Brokers, CopyGroups: Brokers, RaiseHere: Brokers, DigestHere: Brokers,
+}
+
+// Right is that of the call's row. A call without a row is not answered.
+func (k Kind) Right() Right { return rights[k] }
