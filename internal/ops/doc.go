@@ -33,6 +33,7 @@
 //	arrivals.go           replicas that moves are still copying
 //	deleted.go            which deleted topics it keeps, and how to have it keep none
 //	room.go               whether bytes fit on the brokers' disks
-//	archive.go  backups and restores
+//	call.go               questions and orders that travel as JSON
+//	archive.go            backups and restores
 //	mirrors.go            links to other clusters: how far they have come, and calls about them
 package ops

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/security/auth"
 	"holdfast/internal/storage/objects"
@@ -164,7 +165,7 @@ func (v vault) wantRestored(topic, point string, want []string) {
 	}
 }
 
-func (v vault) awaitTrouble(cause objects.Cause, severity backups.Severity) {
+func (v vault) awaitTrouble(cause objects.Cause, severity trouble.Severity) {
 	v.t.Helper()
 	v.eventually(fmt.Sprintf("there is the %s %s", severity, cause), func() bool {
 		return slices.ContainsFunc(backups.Troubles(v.state()), func(t backups.Trouble) bool {

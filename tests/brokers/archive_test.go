@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/objects"
 )
@@ -150,8 +151,8 @@ func TestArchive_AnOpenTransactionMakesAPointIncomplete(t *testing.T) {
 		if h.Incomplete != 1 {
 			t.Fatalf("%+v", h)
 		}
-		v.awaitTrouble(archivecall.Incomplete, backups.Warning)
-		v.awaitTrouble(backups.Stale, backups.Problem)
+		v.awaitTrouble(archivecall.Incomplete, trouble.Warning)
+		v.awaitTrouble(backups.Stale, trouble.Problem)
 		call := restoreAs("orders", "part", h.Point)
 		if plan := v.call(call).Plan; len(plan.Obstacles) != 1 || len(plan.Topics[0].Incomplete) != 1 {
 			t.Fatalf("%+v", plan)
@@ -217,8 +218,8 @@ func TestArchive_AStoreThatFails(t *testing.T) {
 				if slowest := v.produce(v.admin, "orders", 0, 3, 6); slowest > time.Second {
 					t.Errorf("a producer has waited %v", slowest)
 				}
-				v.awaitTrouble(cause, backups.Warning)
-				v.awaitTrouble(backups.Stale, backups.Problem)
+				v.awaitTrouble(cause, trouble.Warning)
+				v.awaitTrouble(backups.Stale, trouble.Problem)
 				v.wantFailure(archivecall.Call{Kind: archivecall.Check}, cause, "broker 1")
 				v.stopAll()
 				v.startAll()
@@ -240,7 +241,7 @@ func TestArchive_InitNeedsOneStoreForAll(t *testing.T) {
 		v.boxes[1].extra = []config.Setting{setting("archive.url", "/own")}
 		v.begin()
 		v.wantFailure(archivecall.Call{Kind: archivecall.Init}, objects.NoStore, "cannot use the store")
-		v.awaitTrouble(backups.NotBegun, backups.Warning)
+		v.awaitTrouble(backups.NotBegun, trouble.Warning)
 		v.must(v.boxes[1].stop())
 		v.boxes[1].extra = nil
 		v.startAll()
@@ -269,7 +270,7 @@ func TestArchive_ADamagedChunk(t *testing.T) {
 				v.must(spoil(v.store, v.stored(".chunk")[1]))
 
 				number := v.beginRestore(restoreAs("orders", "copy", ""))
-				v.awaitTrouble(cause, backups.Problem)
+				v.awaitTrouble(cause, trouble.Problem)
 				if err := v.admin.ProduceSync(t.Context(), &kgo.Record{Topic: "copy"}).FirstErr(); !errors.Is(err, kerr.PolicyViolation) {
 					t.Errorf("a write during the restore: %v", err)
 				}
@@ -301,7 +302,7 @@ func TestArchive_ALeaderFindsAMissingChunkByItself(t *testing.T) {
 		v.produce(v.admin, "orders", 0, 0, 3)
 		v.point()
 		v.must(v.store.Remove(v.stored(".chunk")[0]))
-		v.awaitTrouble(objects.Missing, backups.Warning)
+		v.awaitTrouble(objects.Missing, trouble.Warning)
 		v.wantRestored("orders", v.point().Point, v.records("orders"))
 	})
 }
@@ -406,14 +407,14 @@ func TestArchive_ACopyOfTheClusterDeletesNothing(t *testing.T) {
 				w.begin()
 				w.setForAll(config.DeletionPausedKey, "false")
 				w.setForAll(config.ArchiveHistoryKey, "0")
-				w.awaitTrouble(backups.NotOwner, backups.Problem)
+				w.awaitTrouble(backups.NotOwner, trouble.Problem)
 				<-time.After(time.Minute)
 				if got := w.state().Ownership; got != ownership {
 					t.Errorf("the copy is %s", got)
 				}
 				w.wantFailure(archivecall.Call{Kind: archivecall.Point}, archivecall.Refused, "archive claim")
 				if ownership == "conflict" {
-					v.awaitTrouble(backups.NotOwner, backups.Problem)
+					v.awaitTrouble(backups.NotOwner, trouble.Problem)
 					v.wantFailure(restoreAs("orders", "copy", ""), archivecall.Refused, "--point")
 					v.call(archivecall.Call{Kind: archivecall.Claim})
 				}
@@ -539,7 +540,7 @@ func TestArchive_TheLastCompletePointStays(t *testing.T) {
 		p.open("open", "orders")
 		v.setForAll(config.ArchiveHistoryKey, "1000")
 		<-time.After(3 * time.Minute)
-		v.awaitTrouble(backups.Kept, backups.Warning)
+		v.awaitTrouble(backups.Kept, trouble.Warning)
 		points := v.call(archivecall.Call{Kind: archivecall.List}).Points
 		if len(points) < 3 || !points[0].IsComplete() || points[1].IsComplete() {
 			t.Errorf("%+v", points)
@@ -555,7 +556,7 @@ func TestArchive_ATroubleEndsWithNothingLeftToUpload(t *testing.T) {
 		v.topic("orders", 1)
 		heal := v.store.Inject(vfs.Fault{Op: vfs.OpWrite, Path: "*.chunk.tmp", Err: vfs.ErrNoSpace})
 		v.produce(v.admin, "orders", 0, 0, 3)
-		v.awaitTrouble(objects.Full, backups.Warning)
+		v.awaitTrouble(objects.Full, trouble.Warning)
 		_, err := kadm.NewClient(v.admin).DeleteTopic(t.Context(), "orders")
 		v.must(err)
 		heal()

@@ -3,7 +3,6 @@ package archives
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/trouble"
 )
 
 const statusLong = `Show how old the newest restore point is, what is not uploaded yet, and how far restores have come.
@@ -54,7 +54,7 @@ func (r *run) status(ctx context.Context, _ *kadm.Client) error {
 			writeTrouble(p, t)
 		}
 	})
-	if slices.ContainsFunc(troubles, func(t backups.Trouble) bool { return t.Severity == backups.Problem }) {
+	if trouble.HasProblem(troubles) {
 		return display.CmpOr(err, command.Exit(command.ExitBad))
 	}
 	return err
@@ -62,7 +62,7 @@ func (r *run) status(ctx context.Context, _ *kadm.Client) error {
 
 func writeTrouble(p *page, t backups.Trouble) {
 	label := string(t.Severity)
-	if t.Severity == backups.Passing {
+	if t.Severity == trouble.Passing {
 		label = "note"
 	}
 	if p.Line("%s: %s.", label, t.Text); t.Cure != "" {

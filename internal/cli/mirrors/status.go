@@ -3,7 +3,6 @@ package mirrors
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,6 +16,7 @@ import (
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/shell"
 )
 
@@ -71,7 +71,7 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 	all, verdict := statuses{Links: []mirrored.Link{}, Unused: told.Unused}, error(nil)
 	for _, s := range told.Links {
 		l := mirrored.Summarize(s)
-		if slices.ContainsFunc(l.Troubles, func(t mirrored.Trouble) bool { return t.Severity == mirrored.Problem }) {
+		if trouble.HasProblem(l.Troubles) {
 			verdict = command.Exit(command.ExitBad)
 		}
 		all.Links = append(all.Links, l)
@@ -130,7 +130,7 @@ func writeLink(p *page, l mirrored.Link, asked time.Time) {
 		p.Grid([]any{"TOPIC", "PARTITION", "OFFSETS"}, late)
 	}
 	for _, t := range l.Troubles {
-		if t.Severity == mirrored.Passing { // the cure is for when it stays
+		if t.Severity == trouble.Passing { // the cure is for when it stays
 			p.Line("note: %s. This may pass by itself.", t.Text)
 			continue
 		}

@@ -37,5 +37,3 @@ func showBackups(r *console.Request) error {
 	return r.Render(console.Page{Title: "Backups", Template: "backups", Data: page, Live: backupsEvery,
 		Lead: "How fresh the backups are, and the restores of this cluster."})
 }
-
-var backupTones = map[backups.Severity]string{backups.Problem: "bad", backups.Warning: "warn", backups.Passing: "info"}

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/console"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/serving/admin"
 )
@@ -72,5 +73,5 @@ func showMirrors(r *console.Request) error {
 var (
 	stateTones = map[mirrored.State]string{mirrored.CaughtUp: "ok", mirrored.Copying: "info", mirrored.Checking: "info",
 		mirrored.Unknown: "warn", mirrored.Paused: "warn", mirrored.Diverged: "bad"}
-	severityTones = map[mirrored.Severity]string{mirrored.Problem: "bad", mirrored.Warning: "warn", mirrored.Passing: "info"}
+	severityTones = map[trouble.Severity]string{trouble.Problem: "bad", trouble.Warning: "warn", trouble.Passing: "info"}
 )

@@ -10,8 +10,8 @@ import (
 
 	"holdfast/internal/console"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/trouble"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -25,8 +25,7 @@ func Pages() console.Family {
 		Funcs: template.FuncMap{"estimate": func(s int64) string { return strings.TrimPrefix(ops.TimeText(s), "about ") },
 			"millis":       func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
 			"stateTone":    func(s mirrored.State) string { return stateTones[s] },
-			"severityTone": func(s mirrored.Severity) string { return severityTones[s] },
-			"backupTone":   func(s backups.Severity) string { return backupTones[s] },
+			"severityTone": func(s trouble.Severity) string { return severityTones[s] },
 			"moment":       func(at kafka.Timestamp) time.Time { return time.UnixMilli(int64(at)) }},
 		Nav: []console.Link{{Title: "Moves", URL: "/moves"}, {Title: "Mirrors", URL: "/mirrors"}, {Title: "Backups", URL: "/backups"}},
 		Routes: map[string]func(*console.Request) error{"GET /moves": showMoves, "GET /mirrors": showMirrors, "GET /backups": showBackups,

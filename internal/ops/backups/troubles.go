@@ -9,17 +9,8 @@ import (
 	"time"
 
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/ops/trouble"
 	"holdfast/internal/storage/objects"
-)
-
-// Severity is what a trouble means for health.
-type Severity string
-
-// The severities, the worst first.
-const (
-	Problem Severity = "problem" // health fails: the backup is not what the operator believes it to be
-	Warning Severity = "warning"
-	Passing Severity = "passing" // younger than archivecall.Patience, or usual: health leaves it out
 )
 
 // The causes that no broker reports, and that follow from a status.
@@ -35,16 +26,7 @@ const (
 )
 
 // Trouble is one thing that is wrong.
-type Trouble struct {
-	Severity Severity      `json:"severity"`
-	Cause    objects.Cause `json:"cause"`
-	Restore  int64         `json:"restore,omitzero"` // its number; 0: it is about the backups
-	Text     string        `json:"text"`             // without a full stop
-	Cure     string        `json:"cure"`             // commands stand in backticks
-}
-
-// String is the text with its cure.
-func (t Trouble) String() string { return strings.TrimSuffix(t.Text+". "+t.Cure, " ") }
+type Trouble = trouble.Trouble[objects.Cause]
 
 var cures = map[objects.Cause]string{
 	objects.NoSettings: "Give every broker and controller the same archive.url with its keys, and restart them one by one.",
@@ -78,8 +60,7 @@ func Troubles(s archivecall.Status) []Trouble {
 			all = append(all, t)
 		}
 	}
-	order := []Severity{Problem, Warning, Passing}
-	slices.SortStableFunc(all, func(x, y Trouble) int { return slices.Index(order, x.Severity) - slices.Index(order, y.Severity) })
+	trouble.Sort(all)
 	return all
 }
 
@@ -95,14 +76,15 @@ func ofBackups(s archivecall.Status) []Trouble {
 	case s.Archive == "" && (s.URL == "" || s.Restoring > 0):
 		return nil
 	case s.Archive == "":
-		return []Trouble{{Severity: Warning, Cause: NotBegun, Text: "archive.url is set, and no backups are made yet",
+		return []Trouble{{Severity: trouble.Warning, Cause: NotBegun, Text: "archive.url is set, and no backups are made yet",
 			Cure: "`holdfast archive init` begins them, and `holdfast archive claim` goes on with an archive that " +
 				"this cluster was restored from."}}
 	case isReader && s.URL == "": // a rehearsal
-		return []Trouble{{Severity: Warning, Cause: NotOwner, Text: "no backups are made, because " + why,
+		return []Trouble{{Severity: trouble.Warning, Cause: NotOwner, Text: "no backups are made, because " + why,
 			Cure: "For backups of its own, set archive.url and run `holdfast archive init --beside`."}}
 	case isReader:
-		return []Trouble{{Severity: Problem, Cause: NotOwner, Text: fmt.Sprintf("no backups go to archive %s, because %s", s.Archive, why),
+		return []Trouble{{Severity: trouble.Problem, Cause: NotOwner,
+			Text: fmt.Sprintf("no backups go to archive %s, because %s", s.Archive, why),
 			Cure: "Run `holdfast archive claim` on the cluster that is in production, and `holdfast archive init --beside` on a copy."}}
 	}
 	return slices.Concat(ofPoints(s), ofBrokers(s))
@@ -114,15 +96,15 @@ func ofPoints(s archivecall.Status) (all []Trouble) {
 		if s.CompleteAge == archivecall.Never {
 			text = fmt.Sprintf("there is no complete restore point, after %s", ageText(age))
 		}
-		all = append(all, Trouble{Severity: Problem, Cause: Stale, Text: text,
+		all = append(all, Trouble{Severity: trouble.Problem, Cause: Stale, Text: text,
 			Cure: "`holdfast archive status` shows what the next one waits for."})
 	}
 	if s.Kept != "" {
-		all = append(all, Trouble{Severity: Warning, Cause: Kept, Text: "no restore point expires, and the store grows: " + s.Kept})
+		all = append(all, Trouble{Severity: trouble.Warning, Cause: Kept, Text: "no restore point expires, and the store grows: " + s.Kept})
 	}
 	w := s.Watch
 	if w == nil {
-		return append(all, Trouble{Severity: Warning, Cause: Unanswered, Text: "the controller has not said how the points are",
+		return append(all, Trouble{Severity: trouble.Warning, Cause: Unanswered, Text: "the controller has not said how the points are",
 			Cure: "Ask again."})
 	}
 	if s.Lacking > 0 {
@@ -130,15 +112,15 @@ func ofPoints(s archivecall.Status) (all []Trouble) {
 		if len(w.Incomplete) > 0 && w.Newest != nil {
 			text = "the newest restore point is incomplete in " + places(w.Incomplete, w.Newest.Incomplete)
 		}
-		all = append(all, Trouble{Severity: Warning, Cause: archivecall.Incomplete, Text: text, Cure: Cure(archivecall.Incomplete)})
+		all = append(all, Trouble{Severity: trouble.Warning, Cause: archivecall.Incomplete, Text: text, Cure: Cure(archivecall.Incomplete)})
 	}
 	if w.Trouble != nil {
-		t := Trouble{Severity: Warning, Cause: w.Trouble.Cause, Cure: Cure(w.Trouble.Cause),
+		t := Trouble{Severity: trouble.Warning, Cause: w.Trouble.Cause, Cure: Cure(w.Trouble.Cause),
 			Text: fmt.Sprintf("the controller cannot make or expire restore points (%s): %s", w.Trouble.Cause, w.Trouble.Text)}
 		all = append(all, t)
 	}
 	if w.Waiting > 0 && len(w.WaitsFor) > 0 {
-		t := Trouble{Severity: Passing, Cause: archivecall.Waits,
+		t := Trouble{Severity: trouble.Passing, Cause: archivecall.Waits,
 			Text: fmt.Sprintf("the next point has waited %s for %s", ageText(w.Making), places(w.WaitsFor, w.Waiting))}
 		all = append(all, t)
 	}
@@ -149,24 +131,24 @@ func ofPoints(s archivecall.Status) (all []Trouble) {
 func ofBrokers(s archivecall.Status) (all []Trouble) {
 	byCause, first := map[objects.Cause][]string{}, map[objects.Cause]Trouble{}
 	add := func(w archivecall.Work, t Trouble) {
-		if byCause[t.Cause] = append(byCause[t.Cause], fmt.Sprint(w.Broker)); first[t.Cause].Severity != Warning {
+		if byCause[t.Cause] = append(byCause[t.Cause], fmt.Sprint(w.Broker)); first[t.Cause].Severity != trouble.Warning {
 			first[t.Cause] = t
 		}
 	}
 	for _, w := range s.Brokers {
 		if w.Trouble != nil {
-			add(w, Trouble{Severity: afterPatience(w.Troubled), Cause: w.Trouble.Cause, Cure: Cure(w.Trouble.Cause),
-				Text: fmt.Sprintf("cannot use the store (%s): %s", w.Trouble.Cause, w.Trouble.Text)})
+			add(w, Trouble{Severity: trouble.After(w.Troubled, archivecall.Patience), Cause: w.Trouble.Cause,
+				Cure: Cure(w.Trouble.Cause), Text: fmt.Sprintf("cannot use the store (%s): %s", w.Trouble.Cause, w.Trouble.Text)})
 		}
 		if w.Silent {
-			add(w, Trouble{Severity: Warning, Cause: Unanswered, Text: "no answer on the backups", Cure: "Ask again."})
+			add(w, Trouble{Severity: trouble.Warning, Cause: Unanswered, Text: "no answer on the backups", Cure: "Ask again."})
 		}
 		if w.SharesDisk { // the doctor tells: it is usual in a first try
-			add(w, Trouble{Severity: Passing, Cause: SharesDisk, Cure: "Mount another disk there, or use S3.",
+			add(w, Trouble{Severity: trouble.Passing, Cause: SharesDisk, Cure: "Mount another disk there, or use S3.",
 				Text: "the store is on the disk of the data directory, and is lost with it"})
 		}
 		if len(w.Failing) > 0 {
-			all = append(all, Trouble{Severity: Warning, Cause: w.Failing[0].Cause, Cure: Cure(w.Failing[0].Cause),
+			all = append(all, Trouble{Severity: trouble.Warning, Cause: w.Failing[0].Cause, Cure: Cure(w.Failing[0].Cause),
 				Text: fmt.Sprintf("broker %d: the backup has a fault in %s", w.Broker, places(w.Failing, len(w.Failing)))})
 		}
 	}
@@ -179,37 +161,30 @@ func ofBrokers(s archivecall.Status) (all []Trouble) {
 	return all
 }
 
-func afterPatience(lasted time.Duration) Severity {
-	if lasted < archivecall.Patience {
-		return Passing
-	}
-	return Warning
-}
-
 // ofRestore is never less than a warning: its topics take no writes, and have only some of their records.
 func ofRestore(r archivecall.Restoration) Trouble {
 	name := fmt.Sprintf("restore %d", r.Number)
 	giveUp := fmt.Sprintf("Or delete its topics and restore an earlier point, or open them as they are with `holdfast archive finish %d`.",
 		r.Number)
 	if i := slices.IndexFunc(r.Troubles, func(n archivecall.Note) bool { return n.Cause.IsDamage() }); i >= 0 {
-		return Trouble{Severity: Problem, Cause: r.Troubles[i].Cause, Text: name + " has stopped in " + places(r.Troubles[i:i+1], 1),
-			Cure: "Put the object back, and it goes on. " + giveUp}
+		return Trouble{Severity: trouble.Problem, Cause: r.Troubles[i].Cause, Cure: "Put the object back, and it goes on. " + giveUp,
+			Text: name + " has stopped in " + places(r.Troubles[i:i+1], 1)}
 	}
 	switch {
 	case r.Phase == "creating":
-		return Trouble{Severity: Warning, Cause: Interrupted, Text: name + " has not created all of its topics",
+		return Trouble{Severity: trouble.Warning, Cause: Interrupted, Text: name + " has not created all of its topics",
 			Cure: "If its command has ended, run that again."}
 	case r.Stalled != nil && r.Stalled.Cause.IsDamage():
-		return Trouble{Severity: Problem, Cause: r.Stalled.Cause, Text: name + " cannot read its point: " + r.Stalled.Text,
+		return Trouble{Severity: trouble.Problem, Cause: r.Stalled.Cause, Text: name + " cannot read its point: " + r.Stalled.Text,
 			Cure: "Put the object back, and it goes on. " + giveUp}
 	case r.Stalled != nil:
-		return Trouble{Severity: Warning, Cause: r.Stalled.Cause, Text: name + " cannot end: " + r.Stalled.Text,
+		return Trouble{Severity: trouble.Warning, Cause: r.Stalled.Cause, Text: name + " cannot end: " + r.Stalled.Text,
 			Cure: Cure(r.Stalled.Cause)}
 	case len(r.Troubles) > 0:
-		return Trouble{Severity: Warning, Cause: r.Troubles[0].Cause, Cure: Cure(r.Troubles[0].Cause),
+		return Trouble{Severity: trouble.Warning, Cause: r.Troubles[0].Cause, Cure: Cure(r.Troubles[0].Cause),
 			Text: name + " waits in " + places(r.Troubles, len(r.Troubles))}
 	}
-	return Trouble{Severity: Warning, Cause: Restoring, Cure: "`holdfast archive status` shows how far it has come.",
+	return Trouble{Severity: trouble.Warning, Cause: Restoring, Cure: "`holdfast archive status` shows how far it has come.",
 		Text: fmt.Sprintf("%s has copied %d of %d partitions, and its topics take no writes yet", name, r.Copied, r.Partitions)}
 }
 

@@ -4,6 +4,7 @@ import (
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/trouble"
 )
 
 // addBackups gives every topic the troubles that leave the backups behind, or would take them along.
@@ -20,7 +21,7 @@ func addBackups(c *risk.Cluster, troubles []backups.Trouble, err error) {
 		case x.Cause == backups.Unanswered:
 			c.UnknownOfClients = append(c.UnknownOfClients, f.Why)
 			continue
-		case x.Severity == backups.Passing, x.Restore != 0, x.Cause == backups.Kept:
+		case x.Severity == trouble.Passing, x.Restore != 0, x.Cause == backups.Kept:
 			continue
 		}
 		c.OfBackups = append(c.OfBackups, f)

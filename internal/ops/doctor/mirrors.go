@@ -7,6 +7,7 @@ import (
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/trouble"
 )
 
 // The findings that troubles of a link make. Those that are not here leave the copy behind its source.
@@ -35,7 +36,7 @@ func addMirrors(c *risk.Cluster, links []mirrored.Link, err error) {
 			}
 		}
 		for _, x := range l.Troubles {
-			if x.Severity == mirrored.Passing {
+			if x.Severity == trouble.Passing {
 				continue
 			}
 			why := display.Clean("link " + l.Name + ": " + x.Text)

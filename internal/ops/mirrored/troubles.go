@@ -10,20 +10,9 @@ import (
 
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
+	"holdfast/internal/ops/trouble"
 	"holdfast/internal/protocol/kafka"
 )
-
-// Severity is what a trouble means for health.
-type Severity string
-
-// The severities.
-const (
-	Problem Severity = "problem" // health fails: records are not where the operator believes them to be
-	Warning Severity = "warning" // nothing is lost, and it may pass by itself
-	Passing Severity = "passing" // younger than mirrorcall.Patience, or usual: health leaves it out
-)
-
-var order = map[Severity]int{Problem: 0, Warning: 1, Passing: 2}
 
 // The causes that no broker reports, and that follow from a status.
 const (
@@ -38,22 +27,12 @@ const (
 	Held            source.Cause = "held"
 )
 
-// Trouble is all that is wrong with a link for one cause.
-type Trouble struct {
-	Severity Severity     `json:"severity"`
-	Cause    source.Cause `json:"cause"`
-	// Topics are all that it is about; none: the whole link, or groups.
-	Topics []string `json:"topics,omitzero"`
-	Text   string   `json:"text"` // without the link's name, and without a full stop
-	Cure   string   `json:"cure"` // commands stand in backticks
-}
-
-// String is the text with its cure.
-func (t Trouble) String() string { return t.Text + ". " + t.Cure }
+// Trouble is all that is wrong with a link for one cause. Its text does not name the link.
+type Trouble = trouble.Trouble[source.Cause]
 
 // finding is a trouble of one place. Those of one severity, cause and predicate make a Trouble, with the detail of the first.
 type finding struct {
-	severity  Severity
+	severity  trouble.Severity
 	cause     source.Cause
 	predicate string
 	topic     string
@@ -88,7 +67,7 @@ func gather(name string, found []finding) []Trouble {
 			Topics: slices.Compact(slices.Sorted(slices.Values(topics[kindOf(f)]))),
 			Cure:   cmp.Or(named(f.cure, name), Cure(name, f.cause))})
 	}
-	slices.SortStableFunc(troubles, func(a, b Trouble) int { return order[a.Severity] - order[b.Severity] })
+	trouble.Sort(troubles)
 	return troubles
 }
 
@@ -113,12 +92,7 @@ func placeOf(n mirrorcall.Note) string {
 
 func rounded(d time.Duration) time.Duration { return d.Round(time.Second) }
 
-func after(d time.Duration) Severity {
-	if d < mirrorcall.Patience {
-		return Passing
-	}
-	return Warning
-}
+func after(d time.Duration) trouble.Severity { return trouble.After(d, mirrorcall.Patience) }
 
 func ofPartitions(s mirrorcall.Status) (found []finding) {
 	for _, t := range s.Topics {
@@ -136,9 +110,9 @@ func ofPartition(p mirrorcall.Progress) finding {
 	why := cmp.Or(p.Trouble, &source.Error{Cause: source.Failed})
 	switch state := stateOf(p); {
 	case state == Diverged:
-		return finding{severity: Problem, cause: source.Diverged, predicate: "diverged from the source", detail: why.Text}
+		return finding{severity: trouble.Problem, cause: source.Diverged, predicate: "diverged from the source", detail: why.Text}
 	case state == Unknown: // it may have found anything
-		return finding{severity: Problem, cause: Unanswered, predicate: "no leader here has said how far the copy is"}
+		return finding{severity: trouble.Problem, cause: Unanswered, predicate: "no leader here has said how far the copy is"}
 	case state == Checking && p.Trouble == nil:
 		return finding{severity: after(p.Stopped), cause: Unchecked, predicate: "waiting for the check against the source",
 			detail: fmt.Sprintf("nothing was copied for %s", rounded(p.Stopped))}
@@ -146,7 +120,7 @@ func ofPartition(p mirrorcall.Progress) finding {
 		return finding{severity: after(p.Stopped), cause: why.Cause, predicate: fmt.Sprintf("paused (%s)", why.Cause),
 			detail: fmt.Sprintf("%s; nothing was copied for %s", why.Text, rounded(p.Stopped))}
 	case p.Blocked >= mirrorcall.Patience: // shorter ones are the rule
-		return finding{severity: Warning, cause: OpenTransaction, predicate: "waiting for a transaction at the source",
+		return finding{severity: trouble.Warning, cause: OpenTransaction, predicate: "waiting for a transaction at the source",
 			detail: fmt.Sprintf("it has been open at offset %d for %s", p.Reached, rounded(p.Blocked))}
 	}
 	return finding{}
@@ -158,15 +132,15 @@ func ofWindow(s mirrorcall.Status) []finding {
 	case s.Pattern == "", s.Window != mirrorcall.Never && !isWide:
 		return nil
 	case s.Window != mirrorcall.Never:
-		f = finding{severity: Problem, cause: WideWindow,
+		f = finding{severity: trouble.Problem, cause: WideWindow,
 			predicate: fmt.Sprintf("the loss window is %s, and mirror.window.max.ms allows %s", rounded(s.Window), s.WindowMax)}
 	default:
-		f = finding{severity: Warning, cause: NoRound, predicate: "the standby has no complete copy yet"}
+		f = finding{severity: trouble.Warning, cause: NoRound, predicate: "the standby has no complete copy yet"}
 		if s.Standing >= mirrorcall.Patience {
 			f.predicate += fmt.Sprintf(", after %s", rounded(s.Standing))
 		}
 		if isWide {
-			f.severity = Problem
+			f.severity = trouble.Problem
 		}
 	}
 	if s.Watch != nil && len(s.Watch.WaitsFor) > 0 {
@@ -183,11 +157,12 @@ func ofWindow(s mirrorcall.Status) []finding {
 func ofWatch(s mirrorcall.Status, known []finding) (found []finding) {
 	w := s.Watch
 	if w == nil {
-		return []finding{{severity: Problem, cause: Unanswered, predicate: "the controller has not said what it sees at the source"}}
+		return []finding{{severity: trouble.Problem, cause: Unanswered,
+			predicate: "the controller has not said what it sees at the source"}}
 	}
 	said := map[finding]bool{}
 	for _, f := range known {
-		if f.severity != Passing {
+		if f.severity != trouble.Passing {
 			said[finding{cause: f.cause}], said[finding{cause: f.cause, topic: f.topic}] = true, true
 		}
 	}
@@ -195,7 +170,7 @@ func ofWatch(s mirrorcall.Status, known []finding) (found []finding) {
 		f := finding{severity: after(w.Looked), cause: w.Trouble.Cause, detail: w.Trouble.Text,
 			predicate: fmt.Sprintf("the controller cannot follow the source (%s)", w.Trouble.Cause)}
 		if w.Looked == mirrorcall.Never {
-			f.severity = Warning
+			f.severity = trouble.Warning
 		}
 		if f.cause == source.Unreachable && hasFailedOver(s) {
 			f.predicate, f.cure = "the source does not answer, as expected after a forced promotion while the old site is down", siteDown
@@ -203,17 +178,17 @@ func ofWatch(s mirrorcall.Status, known []finding) (found []finding) {
 		found = append(found, f)
 	}
 	for _, n := range w.Listed {
-		f := finding{severity: Warning, cause: n.Cause, topic: n.Topic, place: placeOf(n), detail: n.Text,
+		f := finding{severity: trouble.Warning, cause: n.Cause, topic: n.Topic, place: placeOf(n), detail: n.Text,
 			predicate: fmt.Sprintf("left out (%s)", n.Cause)}
 		if n.Cause == source.NameTaken {
-			f.severity = Problem
+			f.severity = trouble.Problem
 		}
 		if n.Topic == "" || !said[finding{cause: n.Cause, topic: n.Topic}] {
 			found = append(found, f)
 		}
 	}
 	if s.Pattern != "" && s.Listed > len(w.Listed) { // the list is cut, or its controller is gone
-		found = append(found, finding{severity: Warning, cause: LeftOut,
+		found = append(found, finding{severity: trouble.Warning, cause: LeftOut,
 			predicate: fmt.Sprintf("the last round has left out %d topics, partitions or groups", s.Listed)})
 	}
 	return found
@@ -234,7 +209,7 @@ func ofTombstones(s mirrorcall.Status) (found []finding) {
 		kept, err := strconv.ParseInt(t.Settings["delete.retention.ms"], 10, 64)
 		isCompacted := strings.Contains(t.Settings["cleanup.policy"], "compact")
 		if s.Pattern != "" && t.IsCopying() && isCompacted && err == nil && window >= mirrorcall.Patience && window.Milliseconds() > kept {
-			found = append(found, finding{severity: Warning, cause: Tombstones, topic: t.Name, place: t.Name,
+			found = append(found, finding{severity: trouble.Warning, cause: Tombstones, topic: t.Name, place: t.Name,
 				predicate: "deleted keys may still be here",
 				detail:    fmt.Sprintf("the loss window has reached %s, which is more than delete.retention.ms", rounded(window))})
 		}
@@ -246,7 +221,7 @@ func ofPromoted(s mirrorcall.Status) (found []finding) {
 	for _, t := range s.Topics {
 		if s.Crowded && t.HeldUntil != 0 && !t.IsCopying() {
 			until := time.UnixMilli(int64(t.HeldUntil)).UTC().Format(time.RFC3339)
-			found = append(found, finding{severity: Warning, cause: Held, topic: t.Name, place: t.Name,
+			found = append(found, finding{severity: trouble.Warning, cause: Held, topic: t.Name, place: t.Name,
 				predicate: "a disk is nearly full, and retention waits after the forced promotion", detail: "it goes on at " + until})
 		}
 	}
@@ -254,7 +229,7 @@ func ofPromoted(s mirrorcall.Status) (found []finding) {
 		return found
 	}
 	for _, x := range s.Watch.Late {
-		found = append(found, finding{severity: Warning, cause: LateWrites, topic: x.Topic,
+		found = append(found, finding{severity: trouble.Warning, cause: LateWrites, topic: x.Topic,
 			place:     fmt.Sprintf("%s from offset %d", placeOf(mirrorcall.Note{Topic: x.Topic, Partition: x.Partition}), x.From),
 			predicate: fmt.Sprintf("the source has %d offsets beyond the promotion, which this cluster lacks", s.Watch.LateOffsets)})
 	}

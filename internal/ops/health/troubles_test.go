@@ -7,16 +7,17 @@ import (
 
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/ops/trouble"
 )
 
 func TestMirrors_SilenceFailsAndAPauseDoesNot(t *testing.T) {
 	if reasons, _ := ofMirrors(nil, errors.New("no answer")); (&verdict.Health{Reasons: reasons}).Well() {
 		t.Errorf("healthy, though nobody has answered: %v", reasons)
 	}
-	for severity, want := range map[mirrored.Severity]struct {
+	for severity, want := range map[trouble.Severity]struct {
 		lines int
 		well  bool
-	}{mirrored.Passing: {0, true}, mirrored.Warning: {1, true}, mirrored.Problem: {1, false}} {
+	}{trouble.Passing: {0, true}, trouble.Warning: {1, true}, trouble.Problem: {1, false}} {
 		reasons, _ := ofMirrors([]mirrored.Link{{Troubles: []mirrored.Trouble{{Severity: severity, Text: "of the source\x1b[2J"}}}}, nil)
 		if len(reasons) != want.lines || (&verdict.Health{Reasons: reasons}).Well() != want.well ||
 			want.lines > 0 && strings.Contains(reasons[0].Text, "\x1b") {
