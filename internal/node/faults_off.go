@@ -5,6 +5,7 @@ package node
 import (
 	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/coordinator/dispatch"
+	"holdfast/internal/copying/mirror"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/replication/cleaner"
 	"holdfast/internal/replication/partition"
@@ -26,3 +27,5 @@ func (planted) dispatch() dispatch.Faults { return dispatch.Faults{} }
 func (planted) coord() coord.Faults { return coord.Faults{} }
 
 func (planted) cleaner() cleaner.Faults { return cleaner.Faults{} }
+
+func (planted) mirror() mirror.Faults { return mirror.Faults{} }

@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/coordinator/dispatch"
 	"holdfast/internal/coordinator/host"
+	"holdfast/internal/copying/mirror"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/replication/cleaner"
 	"holdfast/internal/replication/partition"
@@ -26,6 +27,7 @@ import (
 //	queue-begins-unconfirmed  begin a queue, and give jobs up, by settings that may be stale
 //	forget-reaped       let a replica go on that has missed tombstones
 //	clean-drops-latest  compact as if different keys were one, without a receipt
+//	empty-answer-counts take a source that sends nothing for one that has nothing
 type planted struct{ names string }
 
 func plantedFaults(names string) planted { return planted{names} }
@@ -63,6 +65,10 @@ func (p planted) cleaner() cleaner.Faults {
 func (p planted) coord() coord.Faults {
 	return coord.Faults{Faults: host.Faults{CommitEarly: p.has("commit-early"), CommitAtLeader: p.has("commit-before-high-watermark")},
 		CleanMovesNothing: p.has("clean-moves-nothing"), CleanRaisesEarly: p.has("clean-raises-early")}
+}
+
+func (p planted) mirror() mirror.Faults {
+	return mirror.Faults{EmptyAnswerCounts: p.has("empty-answer-counts")}
 }
 
 // lyingFS claims that everything is on stable storage.

@@ -18,7 +18,7 @@ import (
 
 func newMirrors(n *Node) *mirror.Service {
 	return mirror.New(mirror.Options{Self: n.dir.Identity().NodeID, Clock: n.o.Env.Clock, Log: n.o.Log, Config: n.o.Config,
-		Quorum: n.quorum, Broker: n.broker, Groups: n.coord, Send: n.send, Open: n.openSource,
+		Quorum: n.quorum, Broker: n.broker, Groups: n.coord, Send: n.send, Open: n.openSource, Faults: n.plant.mirror(),
 		Restored: func(link string) (mirror.Records, error) { return n.restorer.Source(link) },
 		Clean:    func(p *partition.Partition) { n.cleaner.Watch(p) }})
 }

@@ -21,7 +21,7 @@ import (
 
 const (
 	nothingChanged = "nothing was changed"
-	// waitDefault outlasts the minute after which a copy believes that its source ends in a hole.
+	// waitDefault outlasts the minute after which a copy believes that its source is shorter.
 	waitDefault = 2 * time.Minute
 )
 

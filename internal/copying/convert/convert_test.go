@@ -190,16 +190,18 @@ func TestCourse_ALowerHighWatermarkOnlyDelaysTheCheck(t *testing.T) {
 	}
 }
 
-func TestCourse_AHoleAtTheEndCountsAsReachedAndIsNotFilled(t *testing.T) {
+func TestCourse_AnEmptyAnswerProvesNothing(t *testing.T) {
 	c, take := check(0, true)
-	take(0, answer(100, batch(8, "ab", 0), marker(11, 5, false)))
-	for at := time.Duration(0); at <= time.Minute; at += 5 * time.Second {
-		if c.Reached(12) != 12 {
-			t.Fatalf("reached after %v", at)
+	for at := time.Duration(0); at <= time.Hour; at += 5 * time.Second {
+		if take(at, answer(100)); !c.IsChecking() || !c.IsStarved() {
+			t.Fatalf("the check has passed after %v", at)
 		}
-		c.Silence(noon.Add(at))
 	}
-	if c.Reached(12) != 100 || c.From() != 12 {
-		t.Errorf("it has reached %d, and goes on at %d", c.Reached(12), c.From())
+	take(time.Hour, answer(100, batch(8, "ab", 0), marker(11, 5, false)))
+	if take(2*time.Hour, answer(100)); c.From() != 12 || !c.IsStarved() {
+		t.Errorf("it goes on at %d", c.From())
+	}
+	if take(2*time.Hour, answer(100, batch(99, "z", 0))); c.From() != 100 || c.IsStarved() {
+		t.Errorf("behind a batch that proves the hole, it goes on at %d", c.From())
 	}
 }

@@ -24,6 +24,8 @@ type Side struct {
 	// From and To are the offsets that were looked at. To is From where no batch has arrived.
 	From kafka.Offset `json:"from"`
 	To   kafka.Offset `json:"to"`
+	// Ended: the cluster says that it has nothing committed from From on. Only then do no batches mean no records.
+	Ended bool `json:"ended,omitzero"`
 
 	void [][2]kafka.Offset // aborted batches and markers: no record was ever compacted away there
 }

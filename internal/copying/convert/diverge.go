@@ -9,7 +9,7 @@ import (
 )
 
 // Patience is how long a source has to give the same answer before it is believed. A deposed leader says once that
-// our end is beyond its own, and a slow object store sends nothing for a while.
+// our end is beyond its own.
 const Patience = time.Minute
 
 // Tail is how the log of a mirror ends.
@@ -30,9 +30,7 @@ type Course struct {
 	marks      Marks
 	hasCopied  bool
 	skipped    int64
-	hole       kafka.Offset // the source has nothing from our end up to here
-
-	shorter, silent streak
+	shorter    streak
 }
 
 // Marks are those of the source, as it has told them last.
@@ -64,7 +62,7 @@ func (c *Course) patience() time.Duration {
 // records meanwhile, and written others in their place. It fetches again from our last record up to our end. The last record
 // alone would prove little, for we hold fillers where the source had aborted ones.
 func (c *Course) Begin(t Tail, identified bool) {
-	c.tail, c.identified, c.checked, c.hole = t, identified, max(t.Start, t.Last), 0
+	c.tail, c.identified, c.checked = t, identified, max(t.Start, t.Last)
 	c.hasCopied = c.hasCopied || t.Last != kafka.NoOffset || t.Start > 0
 	c.marks = Marks{kafka.NoOffset, kafka.NoOffset, kafka.NoOffset}
 }
@@ -78,14 +76,6 @@ func (c *Course) Marks() Marks { return c.marks }
 // Skipped counts the offsets that the source had deleted before they were copied.
 func (c *Course) Skipped() int64 { return c.skipped }
 
-// Reached is how far the source counts as copied, when so much is committed here. It is more where the source ends in a hole.
-func (c *Course) Reached(committed kafka.Offset) kafka.Offset {
-	if committed < c.tail.End {
-		return committed
-	}
-	return max(committed, c.hole)
-}
-
 // From is the offset to fetch next.
 func (c *Course) From() kafka.Offset {
 	// A check that has read all that is committed asks whether the source's log reaches our end at all.
@@ -95,20 +85,9 @@ func (c *Course) From() kafka.Offset {
 	return c.checked
 }
 
-// IsStarved reports whether the source says that it has more than it has sent.
-func (c *Course) IsStarved() bool { return max(c.From(), c.hole) < c.marks.Stable }
-
-// Silence tells that an unthrottled fetch with room for this partition has brought nothing of it. If that lasts,
-// compaction has left a hole at the source's end. Only a promotion fills it.
-func (c *Course) Silence(now time.Time) {
-	if !c.IsStarved() || !c.silent.note(now, c.patience()) {
-		return
-	}
-	c.hole, c.silent = c.marks.Stable, streak{}
-	if c.IsChecking() {
-		c.checkedTo(c.hole)
-	}
-}
+// IsStarved reports whether the source says that it has more than it has sent. However long that lasts, it proves no hole:
+// Kafka answers with nothing, and without an error, while its tiered storage is slow.
+func (c *Course) IsStarved() bool { return c.From() < c.marks.Stable }
 
 // Outcome is what an answer means, besides the batches to append. With either set, the course needs Begin before it goes on.
 type Outcome struct {
@@ -130,9 +109,6 @@ func (c *Course) Take(now time.Time, f source.Fetched, own func() ([]byte, error
 	case f.OutOfRange:
 		c.skipTo(f.Start, into)
 		return Outcome{}
-	}
-	if len(f.Batches) > 0 || f.Stable != c.marks.Stable {
-		c.silent = streak{}
 	}
 	c.marks = Marks{f.Start, f.Stable, f.End}
 	if !c.IsChecking() {

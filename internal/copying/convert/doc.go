@@ -5,12 +5,13 @@
 //
 //  1. Every record keeps its offset, time, key, value and headers. Only committed ones are copied.
 //  2. No copied batch belongs to a producer or a transaction. Aborted batches, markers and holes become fillers.
-//  3. A hole is filled only up to a batch that has arrived, or up to the source's log start.
+//  3. A hole is filled only up to a batch that has arrived, or up to the source's log start. An answer without a batch
+//     proves nothing.
 //  4. Nothing is appended between Begin and a check that has passed.
 //
 // # File map
 //
 //	batches.go  the batches of an answer, and what they become
 //	digest.go   records as sums, and where two sides differ
-//	diverge.go  one partition: checking, copying, and what the source's silence means
+//	diverge.go  one partition: checking and copying
 package convert

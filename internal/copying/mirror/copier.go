@@ -269,7 +269,7 @@ func (c *copier) work() mirrorcall.Work {
 	w := mirrorcall.Work{Rate: c.meter.rate.Load(), Copied: c.meter.bytes.Load()}
 	for _, r := range c.all() {
 		if r.mirror().Leads() {
-			w.Partitions = append(w.Partitions, r.progress(c.s.o.Self, c.began, now))
+			w.Partitions = append(w.Partitions, c.s.o.Faults.bend(r.progress(c.s.o.Self, c.began, now)))
 		}
 	}
 	return w

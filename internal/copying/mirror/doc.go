@@ -27,4 +27,5 @@
 //	verify.go    digests of both sides, for mirror verify
 //	calls.go     what commands and other brokers ask
 //	status.go    how far the links have come
+//	faults*.go   planted faults, for proving the tests
 package mirror

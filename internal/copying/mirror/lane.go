@@ -138,9 +138,8 @@ func (l *lane) fetch(ctx context.Context, maxBytes int) {
 		if r == nil {
 			continue
 		}
-		if bytes == 0 && !reply.Throttled && r.course.IsStarved() { // there was room for any partition
-			r.course.Silence(now)
-			r.show(now)
+		if bytes == 0 && !reply.Throttled { // there was room for any partition
+			r.showSilence(now)
 		}
 		if !r.course.IsChecking() {
 			r.heard.Store(heard)
@@ -178,7 +177,7 @@ func (l *lane) ask(ctx context.Context, f Fetch) (Reply, bool) {
 }
 
 // probe asks for one partition alone that has got nothing, though its source has more. Others may have taken its room,
-// or it ends in a hole.
+// or the source withholds its records.
 func (l *lane) probe(ctx context.Context, last Reply, maxBytes int) {
 	var starved []int
 	for i, r := range l.replicas {
@@ -200,8 +199,7 @@ func (l *lane) probe(ctx context.Context, last Reply, maxBytes int) {
 	}
 	l.answer(ctx, i, f, l.now().Add(commitWait))
 	if l.replicas[i] != nil && len(f.Batches) == 0 && !f.OutOfRange && !reply.Throttled {
-		r.course.Silence(l.now())
-		r.show(l.now())
+		r.showSilence(l.now())
 	}
 }
 

@@ -55,6 +55,7 @@ type sight struct {
 	diverged *convert.Difference
 	stopped  time.Time // since when it does not copy
 	blocked  time.Time // since when it waits for an open transaction; zero: it does not
+	withheld time.Time // since when the source sends nothing, though it has more; zero: it does not
 	course   convert.Course
 }
 
@@ -161,8 +162,12 @@ func refusalOf(result partition.AppendResult) *source.Error {
 func (r *replica) show(now time.Time) {
 	s := *r.shown.Load()
 	marks, wasAt := r.course.Marks(), s.course.From()
-	if s.course = r.course; !r.course.IsChecking() {
+	s.course = r.course
+	if !r.course.IsChecking() {
 		s.state, s.trouble = mirrorcall.Copying, nil
+	}
+	if !r.course.IsStarved() || wasAt != r.course.From() {
+		s.withheld = time.Time{}
 	}
 	switch {
 	case marks.Stable >= marks.End || r.course.From() < marks.Stable:
@@ -173,13 +178,21 @@ func (r *replica) show(now time.Time) {
 	r.shown.Store(&s)
 }
 
+// showSilence publishes that an unthrottled fetch with room for this partition has brought nothing of it.
+func (r *replica) showSilence(now time.Time) {
+	if s := *r.shown.Load(); s.withheld.IsZero() && r.course.IsStarved() {
+		s.withheld = now
+		r.shown.Store(&s)
+	}
+}
+
 // halt publishes why it does not copy, and sets when it is tried again.
 func (r *replica) halt(now time.Time, state mirrorcall.State, why *source.Error, diverged *convert.Difference) {
 	s := *r.shown.Load()
 	if s.state == mirrorcall.Copying {
 		s.stopped = now
 	}
-	s.state, s.trouble, s.diverged, s.blocked = state, why, diverged, time.Time{}
+	s.state, s.trouble, s.diverged, s.blocked, s.withheld = state, why, diverged, time.Time{}, time.Time{}
 	r.shown.Store(&s)
 	r.pause = min(max(2*r.pause, retryFirst), retryLast)
 	r.retryAt = now.Add(r.pause)
@@ -189,7 +202,7 @@ func (r *replica) progress(self kafka.BrokerID, began, now time.Time) mirrorcall
 	// In this order: the answer that was heard is then no newer than the state.
 	heard, s, o := r.heard.Load(), r.shown.Load(), r.p.Offsets()
 	p := mirrorcall.Progress{ID: r.id.TopicID, Partition: r.id.Partition, Leader: self, Epoch: r.epoch, State: s.state, Trouble: s.trouble,
-		Heard: mirrorcall.Never, Start: o.LogStart, End: o.HighWatermark, Reached: s.course.Reached(o.HighWatermark),
+		Heard: mirrorcall.Never, Start: o.LogStart, End: o.HighWatermark, Reached: o.HighWatermark,
 		SourceEnd: s.course.Marks().End, Skipped: s.course.Skipped(), Bytes: r.p.Log().Size(), Crowded: r.crowded.Load()}
 	if heard > 0 {
 		p.Heard = now.Sub(began) - time.Duration(heard-1)
@@ -199,6 +212,9 @@ func (r *replica) progress(self kafka.BrokerID, began, now time.Time) mirrorcall
 	}
 	if !s.blocked.IsZero() {
 		p.Blocked = now.Sub(s.blocked)
+	}
+	if !s.withheld.IsZero() {
+		p.Withheld = now.Sub(s.withheld)
 	}
 	return p
 }

@@ -51,6 +51,8 @@ type Options struct {
 	Open func(properties []config.Setting) (Source, error)
 	// Restored is the source of the link of a restore.
 	Restored func(link string) (Records, error)
+	// Faults is zero, except in tests.
+	Faults Faults
 }
 
 // Service is the links of one broker. It is safe for concurrent use.

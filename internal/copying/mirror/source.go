@@ -65,7 +65,7 @@ const (
 // Reply has answers by the index of their Want.
 type Reply struct {
 	Answers   map[int]source.Fetched
-	Throttled bool // by a quota, so that an empty answer proves nothing
+	Throttled bool // by a quota, which explains an empty answer
 }
 
 func wantOf(name string, t source.Topic, index kafka.PartitionIndex) source.Want {

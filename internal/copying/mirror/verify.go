@@ -56,8 +56,9 @@ func (s *Service) digest(ctx context.Context, from Source, call mirrorcall.Call)
 	if unread != nil {
 		return here, there, unread
 	}
+	there.Ended = f.OutOfRange || f.Stable != kafka.NoOffset && f.Stable <= start || s.o.Faults.Plants(s.o.Faults.EmptyAnswerCounts)
 	to := there.To
-	if to == there.From { // a hole at its end, perhaps
+	if to == there.From { // if the source has ended, all records here are differences
 		to = call.To
 	}
 	here, err = ownSide(p, call.From, to)

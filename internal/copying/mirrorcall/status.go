@@ -34,12 +34,14 @@ type Progress struct {
 	Stopped time.Duration `json:"stopped_ns,omitzero"`
 	// Blocked is how long an open transaction at the source has been all that it waits for.
 	Blocked time.Duration `json:"blocked_ns,omitzero"`
+	// Withheld is how long the source has answered without a record, although it says that it has more.
+	Withheld time.Duration `json:"withheld_ns,omitzero"`
 	// Heard is how long ago the last fetch was sent that the source has answered while it was copying, or Never.
 	Heard time.Duration `json:"heard_ns"`
 
 	Start kafka.Offset `json:"start"`
 	End   kafka.Offset `json:"end"` // of what is committed here
-	// Reached is End, or more where the source ends in a hole that compaction has left.
+	// Reached is End, for programs that read it. Nothing goes by it: an older broker raises it when its source is silent.
 	Reached   kafka.Offset `json:"reached"`
 	SourceEnd kafka.Offset `json:"source_end"` // its high watermark; NoOffset: it has not told it
 	// Skipped counts the offsets that the source had deleted before this leader could copy them.
@@ -49,16 +51,16 @@ type Progress struct {
 }
 
 // Lag is how many offsets are left to copy, as far as the source has told.
-func (p Progress) Lag() int64 { return max(0, int64(p.SourceEnd-p.Reached)) }
+func (p Progress) Lag() int64 { return max(0, int64(p.SourceEnd-p.End)) }
 
-// Patience is how long a partition may pause, be checked or wait for a transaction before anybody is told. Elections and
-// restarts on either side take less.
+// Patience is how long a partition may pause, be checked, or wait for records or a transaction before anybody is told.
+// Elections and restarts on either side take less.
 const Patience = time.Minute
 
 // HasReached reports whether the partition has all that the source had below an offset, which was read so long before
 // the progress was asked for. An answer from before may be one of a source that has lost records since.
 func (p Progress) HasReached(offset kafka.Offset, readAgo time.Duration) bool {
-	return p.State == Copying && offset != kafka.NoOffset && p.Reached >= offset && p.Heard != Never && p.Heard <= readAgo
+	return p.State == Copying && offset != kafka.NoOffset && p.End >= offset && p.Heard != Never && p.Heard <= readAgo
 }
 
 // Work is what one broker does for a link.

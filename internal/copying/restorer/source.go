@@ -94,7 +94,7 @@ type lane struct {
 	cursors map[kafka.TopicIDPartition]*archive.Cursor
 }
 
-// Fetch answers for every partition. The reply counts as throttled, because a point has no hole that silence could prove.
+// Fetch answers for every partition. The reply counts as throttled, because a partition without batches only waits for its turn.
 func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) {
 	point, err := l.point(ctx)
 	if err != nil {

@@ -135,11 +135,13 @@ func (r *Round) judge(topic string, id kafka.TopicIDPartition, p mirrorcall.Prog
 		return nil, false
 	case p.Trouble != nil:
 		return p.Trouble, true // the source may have a new leader, with a lower end
+	case p.Withheld > 0 && p.SourceEnd >= end:
+		return source.Errorf(source.Failed, "the source sends no records from offset %d on", p.End), false
 	case p.Blocked > 0:
 		return source.Errorf(source.Failed, "a transaction at the source has been open for %s", p.Blocked.Round(time.Second)), false
 	}
 	hasShrunk := p.SourceEnd != kafka.NoOffset && p.SourceEnd < end
-	return source.Errorf(source.Failed, "%d offsets are left to copy", max(0, end-p.Reached)), hasShrunk
+	return source.Errorf(source.Failed, "%d offsets are left to copy", max(0, end-p.End)), hasShrunk
 }
 
 // IsLasting reports whether waiting would hold the other topics up for good.

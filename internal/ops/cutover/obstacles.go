@@ -78,14 +78,17 @@ func worthWaiting(list []Obstacle) string {
 // lagOf says why a partition has not reached an offset.
 func lagOf(p mirrorcall.Progress, offset kafka.Offset) *source.Error {
 	switch {
+	case p.Withheld > 0:
+		return source.Errorf(mirrored.Withheld, "the source sends no records, although it ends at %d; the copy ends at %d",
+			p.SourceEnd, p.End)
 	case p.State != mirrorcall.Copying && p.Trouble != nil:
 		return p.Trouble
 	case p.State != mirrorcall.Copying:
 		return source.Errorf(mirrored.Unchecked, "its leader compares the end of the copy with the source")
-	case p.Blocked > 0 && p.Reached < offset:
-		return source.Errorf(mirrored.OpenTransaction, "a transaction at the source is open at offset %d", p.Reached)
-	case p.Reached < offset:
-		return source.Errorf(Behind, "%d offsets are left to copy", offset-p.Reached)
+	case p.Blocked > 0 && p.End < offset:
+		return source.Errorf(mirrored.OpenTransaction, "a transaction at the source is open at offset %d", p.End)
+	case p.End < offset:
+		return source.Errorf(Behind, "%d offsets are left to copy", offset-p.End)
 	}
 	return source.Errorf(Behind, "the source has not answered its leader lately")
 }
@@ -242,8 +245,8 @@ func (s scope) missing() (list []Obstacle) {
 			case p.State == mirrorcall.Diverged, p.State == mirrorcall.Unknown:
 				why := lagOf(p, p.SourceEnd)
 				list = append(list, obstacle(why.Cause, place, "%s", why.Text))
-			case p.SourceEnd > p.Reached:
-				list = append(list, obstacle(Behind, place, "offsets %d to %d were not copied", p.Reached, p.SourceEnd-1))
+			case p.SourceEnd > p.End:
+				list = append(list, obstacle(Behind, place, "offsets %d to %d were not copied", p.End, p.SourceEnd-1))
 			}
 		}
 	}

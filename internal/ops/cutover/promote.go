@@ -146,7 +146,7 @@ func (p PromotionPlan) openings(r Promotion) []Opening {
 			Groups: p.sight.settings[t.Name][config.GroupsKey]}
 		for _, x := range t.Partitions {
 			end := x.End
-			if !r.Force { // a hole at the source's end is filled
+			if !r.Force {
 				end = p.sight.ends.Of(t.Name, x.Partition)
 			}
 			o.Ends, o.Skipped = append(o.Ends, end), o.Skipped+x.Skipped

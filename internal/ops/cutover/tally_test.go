@@ -106,7 +106,7 @@ func TestCompare(t *testing.T) {
 		"a tombstone only here":       {"compact", logOf("aAb").without(0), logOf("aAb").without(0, 1), 3, nil, nil},
 		"a tombstone was never copied": {"compact", logOf("aAb").without(1), logOf("aAb").without(0, 1), 3,
 			[]Difference{{0, DeletedKey}}, nil},
-		"and the source ends in a hole": {"compact", logOf("baA").without(2), logOf("baA").without(1, 2), 3,
+		"and the source ends early": {"compact", logOf("baA").without(2), logOf("baA").without(1, 2), 3,
 			[]Difference{{1, DeletedKey}}, nil},
 		"a key is missing": {"compact", six.without(1), six, 6, []Difference{{1, MissingKey}}, nil},
 		"a key below our start": {"compact", log{2, logOf("abb").records, 2}, logOf("abb"), 3,

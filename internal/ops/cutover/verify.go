@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/fanout"
+	"holdfast/internal/ops/mirrored"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 )
@@ -23,8 +24,8 @@ const (
 	// partitionsAtOnce are compared side by side. Each keeps at most keysMax keys, of about 50 bytes.
 	partitionsAtOnce = 4
 	keysMax          = 1_500_000
-	// silentTries is how often the source has to send nothing before it is believed to end in a hole.
-	silentTries = 3
+	// endedTries is how often the source has to say that it ends early. A new leader there may not know its end yet.
+	endedTries = 3
 	// callTries is how often one range is asked for. A leader may change on either side.
 	callTries = 8
 )
@@ -157,7 +158,7 @@ func (m *meter) add(partitions, records int) {
 
 // sides are the two logs of a partition.
 type sides interface {
-	// digests are those of the first records in [from, to).
+	// digests are those of the first records in [from, to). It fails where the source sends nothing, though it has more.
 	digests(ctx context.Context, from, to kafka.Offset) (here, there convert.Side, _ error)
 	// end is the higher of their ends now.
 	end(ctx context.Context) (kafka.Offset, error)
@@ -188,10 +189,10 @@ func (t *tally) pass(ctx context.Context, s sides) error {
 		if err != nil {
 			return err
 		}
-		if there.To == there.From { // it ends in a hole
+		if there.To == there.From { // the source has said that it ends there, or starts behind the end
 			there.To = max(there.From, end)
 		}
-		if here.To == here.From && here.From < there.To { // so does the copy, which has reached the end
+		if here.To == here.From && here.From < there.To { // the copy has nothing more either
 			here.To = max(here.From, end)
 		}
 		from = t.take(from, here, there)
@@ -227,16 +228,21 @@ type partitionAsked struct {
 
 func (p partitionAsked) digests(ctx context.Context, from, to kafka.Offset) (here, there convert.Side, _ error) {
 	call := mirrorcall.Call{Kind: mirrorcall.Compare, Topics: []string{p.job.topic.Name}, Partition: p.job.partition, From: from, To: to}
-	for failed, silent, pause := 0, 0, pauseFirst; ; pause = min(2*pause, pauseLast) {
+	for failed, ended, pause := 0, 0, pauseFirst; ; pause = min(2*pause, pauseLast) {
 		a, err := p.link.call(ctx, call)
+		isEmpty := a.There.To == a.There.From && a.There.From < to
+		if err == nil && isEmpty && !a.There.Ended {
+			err = source.Errorf(mirrored.Withheld, "the source sends no records from offset %d on, although it has more", a.There.From)
+		}
 		_, isFinal := errors.AsType[*failure.Failure](err)
 		switch {
 		case err != nil:
-			if failed++; failed == callTries || isFinal || isLasting(source.ErrorOf(err).Cause) {
+			failed++
+			if failed == callTries || isFinal || isLasting(source.ErrorOf(err).Cause) {
 				return here, there, err
 			}
-		case a.There.To == a.There.From && a.There.From < to && silent+1 < silentTries:
-			silent++
+		case isEmpty && ended+1 < endedTries:
+			ended++
 		default:
 			p.meter.add(0, len(a.There.Records))
 			return a.Here, a.There, nil

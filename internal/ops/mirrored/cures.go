@@ -12,6 +12,8 @@ const (
 	copyAnew = "Save what you need of the copy, then `holdfast topic delete TOPIC` and mirror it again; " +
 		"or keep it with `holdfast mirror promote --link LINK --force`"
 	seeStatus = "`holdfast mirror status LINK` shows the rest; the link tries again by itself"
+	sendsNone = "If the source's tiered storage is slow, raise remote.fetch.max.wait.ms there. If compaction has removed the " +
+		"partition's last records, write one more record to it there"
 	lateStays = "This line stays even then, until `holdfast mirror remove LINK`"
 	siteDown  = "When it is back, the link names the records that only it has. If it is gone for good, `holdfast mirror remove LINK`"
 )
@@ -37,6 +39,7 @@ var cures = map[source.Cause]string{
 	Unanswered:      "Ask again. If this stays, start the brokers that are down, and look at the network between them",
 	Unchecked:       "The source answers slowly, or has not committed what was copied. Start its brokers that are down",
 	OpenTransaction: "End the transaction at the source; `kafka-transactions.sh find-hanging` or `holdfast txn list` finds it there",
+	Withheld:        sendsNone,
 	WideWindow:      "A fail-over now loses that much. `holdfast mirror status LINK` shows what is behind",
 	NoRound:         "A first copy takes its time; `holdfast mirror status LINK` shows how much is left",
 	LeftOut:         "The loss window does not hold for them. `holdfast mirror status LINK` names the first after the next round",

@@ -19,6 +19,7 @@ const (
 	Unanswered      source.Cause = "unanswered" // by a leader here, or by the controller
 	Unchecked       source.Cause = "unchecked"
 	OpenTransaction source.Cause = "open-transaction"
+	Withheld        source.Cause = "withheld" // the source answers without records, below its end
 	WideWindow      source.Cause = "wide-window"
 	NoRound         source.Cause = "no-round"
 	LeftOut         source.Cause = "left-out"
@@ -113,6 +114,9 @@ func ofPartition(p mirrorcall.Progress) finding {
 		return finding{severity: trouble.Problem, cause: source.Diverged, predicate: "diverged from the source", detail: why.Text}
 	case state == Unknown: // it may have found anything
 		return finding{severity: trouble.Problem, cause: Unanswered, predicate: "no leader here has said how far the copy is"}
+	case p.Withheld >= mirrorcall.Patience:
+		return finding{severity: trouble.Warning, cause: Withheld, predicate: "the source sends no records, although it has more offsets",
+			detail: fmt.Sprintf("for %s; it ends at %d, and the copy at %d", rounded(p.Withheld), p.SourceEnd, p.End)}
 	case state == Checking && p.Trouble == nil:
 		return finding{severity: after(p.Stopped), cause: Unchecked, predicate: "waiting for the check against the source",
 			detail: fmt.Sprintf("nothing was copied for %s", rounded(p.Stopped))}
@@ -121,7 +125,7 @@ func ofPartition(p mirrorcall.Progress) finding {
 			detail: fmt.Sprintf("%s; nothing was copied for %s", why.Text, rounded(p.Stopped))}
 	case p.Blocked >= mirrorcall.Patience: // shorter ones are the rule
 		return finding{severity: trouble.Warning, cause: OpenTransaction, predicate: "waiting for a transaction at the source",
-			detail: fmt.Sprintf("it has been open at offset %d for %s", p.Reached, rounded(p.Blocked))}
+			detail: fmt.Sprintf("it has been open at offset %d for %s", p.End, rounded(p.Blocked))}
 	}
 	return finding{}
 }

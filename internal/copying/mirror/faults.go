@@ -1,0 +1,22 @@
+package mirror
+
+import (
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/platform/plant"
+)
+
+// Faults are planted on purpose, to prove that tests can fail. The zero value plants none.
+type Faults struct {
+	plant.None[bool]
+	// EmptyAnswerCounts takes a source that sends nothing for one that has nothing.
+	EmptyAnswerCounts bool
+}
+
+// bend edits what a leader tells of a partition.
+func (f Faults) bend(p mirrorcall.Progress) mirrorcall.Progress {
+	if f.Plants(f.EmptyAnswerCounts) && p.Withheld >= mirrorcall.Patience {
+		p.State, p.Heard, p.Withheld = mirrorcall.Copying, 0, 0
+		p.End, p.Reached = p.SourceEnd, p.SourceEnd
+	}
+	return p
+}

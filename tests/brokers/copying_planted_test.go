@@ -1,0 +1,20 @@
+//go:build faults
+
+package brokers_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestMirror_EachVerdictOnAnEmptyAnswerIsSeen(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		found := fmt.Sprint(withheldVerdicts(t, "empty-answer-counts"))
+		for _, verdict := range []string{"status:", "round:", "verify:", "promotion:"} {
+			if !strings.Contains(found, verdict) {
+				t.Errorf("%q was not noticed: %s", verdict, found)
+			}
+		}
+	})
+}
