@@ -5,6 +5,7 @@ package node
 import (
 	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/coordinator/dispatch"
+	"holdfast/internal/copying/archiver"
 	"holdfast/internal/copying/mirror"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/replication/cleaner"
@@ -29,3 +30,5 @@ func (planted) coord() coord.Faults { return coord.Faults{} }
 func (planted) cleaner() cleaner.Faults { return cleaner.Faults{} }
 
 func (planted) mirror() mirror.Faults { return mirror.Faults{} }
+
+func (planted) archiver() archiver.Faults { return archiver.Faults{} }

@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/coordinator/dispatch"
 	"holdfast/internal/coordinator/host"
+	"holdfast/internal/copying/archiver"
 	"holdfast/internal/copying/mirror"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/replication/cleaner"
@@ -28,6 +29,7 @@ import (
 //	forget-reaped       let a replica go on that has missed tombstones
 //	clean-drops-latest  compact as if different keys were one, without a receipt
 //	empty-answer-counts take a source that sends nothing for one that has nothing
+//	half-copy-counts    take a copy that a restore has not completed for its original
 type planted struct{ names string }
 
 func plantedFaults(names string) planted { return planted{names} }
@@ -69,6 +71,10 @@ func (p planted) coord() coord.Faults {
 
 func (p planted) mirror() mirror.Faults {
 	return mirror.Faults{EmptyAnswerCounts: p.has("empty-answer-counts")}
+}
+
+func (p planted) archiver() archiver.Faults {
+	return archiver.Faults{HalfCopyCounts: p.has("half-copy-counts")}
 }
 
 // lyingFS claims that everything is on stable storage.

@@ -18,3 +18,19 @@ func TestMirror_EachVerdictOnAnEmptyAnswerIsSeen(t *testing.T) {
 		}
 	})
 }
+
+func TestCopying_GuardsSeePlantedFaults(t *testing.T) {
+	for _, g := range guards {
+		for _, fault := range g.plants {
+			t.Run(g.name+"/"+fault, func(t *testing.T) {
+				bubble(t, func(t *testing.T) {
+					harm := g.run(t, fault)
+					if harm == nil {
+						t.Error("it was not noticed")
+					}
+					t.Log(harm)
+				})
+			})
+		}
+	}
+}

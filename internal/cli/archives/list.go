@@ -128,6 +128,9 @@ func (r *reading) listTopics(ctx context.Context, from restore.Source) error {
 }
 
 func topicRow(t catalog.Topic) []any {
+	if t.IsCancelled() {
+		return []any{t.Name, fmt.Sprint(len(t.Partitions)), "-", "-", "not backed up: a copy that was deleted before it was complete"}
+	}
 	if t.Excluded {
 		return []any{t.Name, fmt.Sprint(len(t.Partitions)), "-", "-", "not backed up: archive.enable=false"}
 	}
@@ -136,6 +139,9 @@ func topicRow(t catalog.Topic) []any {
 		if offsets, bytes = offsets+int64(x.To-x.From), bytes+x.Bytes; x.Lacks != "" {
 			state = "incomplete"
 		}
+	}
+	if t.PartOf != (catalog.TopicID{}) && !t.IsBeingRestored() {
+		state += ", began as a partial copy"
 	}
 	if t.Deleted {
 		state += ", deleted"

@@ -184,6 +184,25 @@ func (c EndRestore) incident(r *meta.Restore, now kafka.Timestamp) *meta.Inciden
 	return x.Fitted()
 }
 
+// shortPartitions are those of a topic that lack records of the point. They stay in the metadata, so that no backup takes the
+// topic for its original.
+func (c EndRestore) shortPartitions(t *meta.Topic) (list []meta.Divergence) {
+	for _, p := range t.Partitions {
+		i := slices.IndexFunc(c.Lacking, func(r meta.Range) bool { return r.Topic == t.Name && r.Partition == p.Index })
+		diverged, hasDiverged := t.Mirror.DivergenceOf(p.Index)
+		switch {
+		case hasDiverged:
+			list = append(list, diverged)
+		case i >= 0:
+			list = append(list, meta.Divergence{Partition: p.Index, At: c.Lacking[i].From, Reason: "cut short"})
+		}
+	}
+	if len(list) == 0 && len(c.Lacking) >= ArchiveStep { // the command has no room for more
+		return []meta.Divergence{{Reason: "cut short, perhaps"}}
+	}
+	return list
+}
+
 // open begins new leader epochs, as a promotion does, and lets the topic outlive the link.
 func (c EndRestore) open(d *decision, t *meta.Topic, asked PromotedTopic) *Error {
 	if len(asked.Ends) != len(t.Partitions) || slices.Min(asked.Ends) < 0 || len(t.Mirror.Diverged) > 0 && !c.Force {
@@ -194,6 +213,7 @@ func (c EndRestore) open(d *decision, t *meta.Topic, asked PromotedTopic) *Error
 	}
 	m, fate := *t.Mirror, t.Fate
 	m.Link, m.Phase, m.Ends = "", meta.Promoted, asked.Ends
+	m.Diverged = c.shortPartitions(t)
 	fate.HeldUntil = max(fate.HeldUntil, c.At+kafka.Timestamp(max(c.Hold, ForcedHold).Milliseconds()))
 	d.emit(&meta.TopicFate{ID: t.ID, Name: t.Name, Fate: fate}, &m)
 	d.beginEpochs(t, 0)

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -133,7 +134,8 @@ func (r *Reader) list(ctx context.Context, named, own string) (answer archivecal
 	return answer, nil
 }
 
-// Choose reads the point that is meant. Unless that is named, it is the newest that has the topics.
+// Choose reads the point that is meant. Unless that is named, it is the newest that has the topics. One in which
+// a restore is filling them counts only if there is no other.
 func (r *Reader) Choose(ctx context.Context, choice archivecall.Choice, own string, topics []string) (*Chosen, error) {
 	a, err := r.Archive(ctx, choice.Archive, own)
 	if err != nil {
@@ -144,6 +146,7 @@ func (r *Reader) Choose(ctx context.Context, choice archivecall.Choice, own stri
 		return nil, err
 	}
 	began, lacks := r.Clock.Now(), ""
+	var filling *Chosen
 	for _, id := range slices.Backward(ids) {
 		if r.Clock.Since(began) > searchLimit {
 			return nil, refuse("no point after %s has topic %.300q; if an earlier one has, choose it with --time", id, lacks)
@@ -154,9 +157,16 @@ func (r *Reader) Choose(ctx context.Context, choice archivecall.Choice, own stri
 		}
 		i := slices.IndexFunc(topics, func(name string) bool { return c.Topic(name) == nil })
 		if i < 0 {
+			i = slices.IndexFunc(topics, func(name string) bool { return c.Topic(name).IsBeingRestored() })
+			filling = cmp.Or(filling, c)
+		}
+		if i < 0 {
 			return c, nil
 		}
 		lacks = topics[i]
+	}
+	if filling != nil {
+		return filling, nil
 	}
 	if choice.Point != "" {
 		return nil, refuse("point %s has no topic %.300q", choice.Point, lacks)

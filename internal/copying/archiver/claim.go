@@ -122,7 +122,7 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 
 // checkRestored refuses a cluster that lacks topics of the newest point. The claim would let their only copy expire.
 func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points []archivecall.Listed, image *meta.Image) error {
-	const cure = "Restore them first with `holdfast archive restore`, or give them up with --force"
+	const cure = "Restore them to their end first with `holdfast archive restore`, or give them up with --force"
 	if len(points) == 0 {
 		return nil
 	}
@@ -133,7 +133,8 @@ func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points [
 	}
 	has := map[kafka.TopicID]bool{} // a name proves nothing: a client may have created an empty topic
 	for t := range image.EachTopic() {
-		if has[t.ID] = true; t.Mirror != nil {
+		has[t.ID] = true
+		if t.Mirror != nil && !s.isHalfCopy(t) {
 			has[t.Mirror.SourceID] = true
 		}
 	}

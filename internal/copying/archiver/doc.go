@@ -28,4 +28,5 @@
 //	claim.go     archive init, claim and check
 //	calls.go     what commands and other brokers ask
 //	status.go    how the backups are
+//	faults*.go   planted faults, for proving the tests
 package archiver

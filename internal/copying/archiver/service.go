@@ -42,6 +42,8 @@ type Options struct {
 	Send     peer.Send
 	// Clean has the cleaner look at a replica again.
 	Clean func(*partition.Partition)
+	// Faults is zero, except in tests.
+	Faults Faults
 }
 
 // Service is the backups of one broker. It is safe for concurrent use.

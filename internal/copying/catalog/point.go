@@ -52,11 +52,22 @@ type Topic struct {
 	ID         TopicID           `json:"id"`
 	Name       string            `json:"name"`
 	Deleted    bool              `json:"deleted,omitzero"`  // and not purged yet
-	Excluded   bool              `json:"excluded,omitzero"` // by archive.enable=false: it cannot be restored
+	Excluded   bool              `json:"excluded,omitzero"` // by archive.enable=false, or see IsCancelled: it cannot be restored
 	Replicas   int               `json:"replicas"`
 	Settings   map[string]string `json:"settings,omitzero"` // its own
 	Partitions []Partition       `json:"partitions"`
+	// PartOf is the topic that this one began as a copy of, if the copy was never completed.
+	PartOf TopicID `json:"part_of,omitzero"`
 }
+
+// BeingRestored is what the partitions of a topic lack while a restore fills it.
+const BeingRestored = "it is being restored"
+
+// IsBeingRestored reports whether a restore was filling it.
+func (t *Topic) IsBeingRestored() bool { return t.Partition(0).Lacks == BeingRestored }
+
+// IsCancelled reports whether it is a copy that was deleted before it was complete.
+func (t *Topic) IsCancelled() bool { return t.Deleted && t.Excluded && t.PartOf != TopicID{} }
 
 // Partition is the offsets [From, To) of a manifest.
 type Partition struct {

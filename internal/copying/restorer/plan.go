@@ -58,6 +58,9 @@ func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirro
 		return nil, err
 	}
 	p.listTopics()
+	if err := p.checkHalfCopies(ctx); err != nil {
+		return nil, err
+	}
 	p.countGroups()
 	var access []controller.Command
 	if call.Restore.All {
@@ -139,6 +142,9 @@ func (p *planning) listTopics() {
 		here := p.image.Served().TopicByName(name)
 		isTaken := here != nil && (p.resumed == nil || here.Mirror == nil || here.Mirror.Link != p.resumed.Link())
 		switch {
+		case t.IsCancelled():
+			p.Left = append(p.Left, archivecall.Left{Name: t.Name,
+				Why: "it was a copy that was deleted before it was complete; restore the original by its name"})
 		case t.Excluded:
 			p.Left = append(p.Left, archivecall.Left{Name: t.Name, Why: "it had archive.enable=false"})
 		case t.Deleted && wish.All && p.point.Topic(t.Name).ID != t.ID: // a later topic has its name
@@ -159,6 +165,34 @@ func (p *planning) listTopics() {
 		p.obstruct("point %s lacks records of these topics; choose a complete point of `holdfast archive list` with --point, or take "+
 			"what this one has with --allow-incomplete", p.Point.Point)
 	}
+}
+
+// checkHalfCopies looks for topics that were opened before their restore was complete. Such a topic may be all that is left, and
+// in use for years, so it is an obstacle only while the store has its original and the point has not.
+func (p *planning) checkHalfCopies(ctx context.Context) error {
+	all := p.point.ByID()
+	var stored []kafka.TopicID
+	for _, restored := range p.topics {
+		t := all[restored.SourceID]
+		if t.PartOf == (catalog.TopicID{}) || t.IsBeingRestored() {
+			continue
+		}
+		if stored == nil {
+			var err error
+			if stored, err = p.point.Archive.Topics(ctx); err != nil {
+				return fmt.Errorf("look for the original of topic %s: %w", t.Name, err)
+			}
+		}
+		original := all[kafka.TopicID(t.PartOf)]
+		isHidden := slices.Contains(stored, kafka.TopicID(t.PartOf)) && (original == nil || original.Deleted)
+		if isHidden && !p.call.Restore.AllowIncomplete {
+			p.obstruct("topic %s in point %s began as a copy that was never completed, and an earlier point may have all of its "+
+				"original; choose that one with --point or --time, or take the copy with --allow-incomplete", t.Name, p.Point.Point)
+		} else {
+			p.warn("topic %s began as a copy that was never completed, so it may lack records of its original", t.Name)
+		}
+	}
+	return nil
 }
 
 func (p *planning) addTopic(t *catalog.Topic, name string, defaults map[string]string) archivecall.Planned {

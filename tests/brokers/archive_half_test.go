@@ -1,0 +1,149 @@
+package brokers_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/config"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/platform/vfs"
+)
+
+// plantedVault is startVault for one broker with planted faults.
+func plantedVault(t *testing.T, faults string, settings ...string) vault {
+	v := newVault(t, 1, settings...)
+	v.faults = faults
+	v.begin()
+	v.call(archivecall.Call{Kind: archivecall.Init})
+	return v
+}
+
+func (v vault) deleteTopic(name string) {
+	v.t.Helper()
+	_, err := kadm.NewClient(v.admin).DeleteTopic(v.t.Context(), name)
+	v.must(err)
+	v.admin.PurgeTopicsFromClient(name)
+}
+
+var restoreOrders = archivecall.Call{Kind: archivecall.Restore, Topics: []string{"orders"}}
+
+// halfRestore is a restore of "orders" that has three of six records, and cannot read the others.
+type halfRestore struct {
+	number int64
+	point  string   // that has them all
+	want   []string // all of them
+	heal   func()
+}
+
+// backUpOrders stores six records in two chunks, of which the second cannot be read.
+func (v vault) backUpOrders() (h halfRestore) {
+	v.topic("orders", 1)
+	v.produce(v.admin, "orders", 0, 0, 3)
+	v.point()
+	v.produce(v.admin, "orders", 0, 3, 6)
+	h.point, h.want = v.point().Point, v.records("orders")
+	chunk := v.stored(".chunk")[1]
+	content, err := vfs.ReadFile(v.store, chunk, 1<<20)
+	v.must(err)
+	v.must(v.store.Remove(chunk))
+	h.heal = func() { v.must(vfs.WriteFile(v.store, chunk, content)) }
+	return h
+}
+
+func (v vault) restoreHalf(call archivecall.Call) int64 {
+	number := v.beginRestore(call)
+	v.eventually("half of the records are back", func() bool { return len(v.records("orders")) == 3 })
+	return number
+}
+
+// purgeAndRestoreHalf leaves a cluster that keeps deleted topics again.
+func (v vault) purgeAndRestoreHalf() halfRestore {
+	h := v.backUpOrders()
+	v.setForAll(config.DeletedKeptForKey, "0")
+	v.deleteTopic("orders")
+	v.setForAll(config.DeletedKeptForKey, "86400000")
+	h.number = v.restoreHalf(restoreOrders)
+	return h
+}
+
+// restoreAfterACancel returns what is wrong with a restore that is repeated. Points were made during the first, and after it.
+func restoreAfterACancel(t *testing.T, faults string) error {
+	v := plantedVault(t, faults)
+	h := v.purgeAndRestoreHalf()
+	v.anyPoint()
+	v.deleteTopic("orders")
+	v.awaitRestore(h.number)
+	h.heal()
+	v.point()
+	plan := v.call(archivecall.Call{Kind: archivecall.Restore, Restore: archivecall.Wish{All: true}, DryRun: true}).Plan
+	if len(plan.Topics) > 0 {
+		t.Errorf("a restore of all brings %+v", plan.Topics)
+	}
+	v.awaitRestore(v.beginRestore(restoreOrders))
+	if got := v.records("orders"); !slices.Equal(got, h.want) {
+		return fmt.Errorf("the second restore has brought %d of %d records", len(got), len(h.want))
+	}
+	return nil
+}
+
+// restoreAfterAFinish: the copy was opened as it was, and is lost again.
+func restoreAfterAFinish(t *testing.T, faults string) error {
+	v := plantedVault(t, faults)
+	h := v.purgeAndRestoreHalf()
+	v.call(archivecall.Call{Kind: archivecall.Finish, Number: h.number})
+	h.heal()
+	v.produce(v.admin, "orders", 0, 6, 7)
+	opened := v.records("orders")
+	v.point()
+	v.deleteTopic("orders")
+	for _, call := range []archivecall.Call{restoreOrders, {Kind: archivecall.Restore, Restore: archivecall.Wish{All: true}}} {
+		call.DryRun = true
+		if plan := v.call(call).Plan; !strings.Contains(fmt.Sprint(plan.Obstacles), "never completed") {
+			return fmt.Errorf("a restore takes the copy for the topic: %+v", plan)
+		}
+	}
+	v.wantRestored("orders", h.point, h.want)
+	accepting := restoreOrders
+	accepting.Restore.AllowIncomplete = true
+	v.awaitRestore(v.beginRestore(accepting))
+	if got := v.records("orders"); !slices.Equal(got, opened) {
+		t.Errorf("the copy with its own record has come back as %q", got)
+	}
+	return nil
+}
+
+// claimWithHalfCopies: a new cluster restores all, and tries to claim while that runs, after a cancel, and after a finish.
+func claimWithHalfCopies(t *testing.T, faults string) error {
+	v := plantedVault(t, "")
+	h := v.backUpOrders()
+	v.stopAll()
+	w := v.another(1)
+	w.faults = faults
+	w.stopAll()
+	w.startAll()
+	var wrong []string
+	tryClaim := func(when string) {
+		if _, err := w.try(archivecall.Call{Kind: archivecall.Claim, DryRun: true}); !strings.Contains(fmt.Sprint(err), "lacks 1 of") {
+			wrong = append(wrong, fmt.Sprint(when, ": ", err))
+		}
+	}
+	all := archivecall.Call{Restore: archivecall.Wish{All: true}}
+	number := w.restoreHalf(all)
+	tryClaim("running")
+	w.deleteTopic("orders")
+	w.awaitRestore(number)
+	tryClaim("cancelled")
+	w.call(archivecall.Call{Kind: archivecall.Finish, Number: w.restoreHalf(all)})
+	tryClaim("cut short")
+	h.heal()
+	w.wantRestored("orders", "", h.want)
+	w.call(archivecall.Call{Kind: archivecall.Claim})
+	if len(wrong) > 0 {
+		return fmt.Errorf("a claim counts the copy: %q", wrong)
+	}
+	return nil
+}
