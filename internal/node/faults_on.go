@@ -30,6 +30,16 @@ import (
 //	clean-drops-latest  compact as if different keys were one, without a receipt
 //	empty-answer-counts take a source that sends nothing for one that has nothing
 //	half-copy-counts    take a copy that a restore has not completed for its original
+//	purge-before-expiry    delete the backup of a purged topic while points have it
+//	listing-without-claim  believe a list of points that lacks the own claim
+//	delete-for-any-owner   delete in an archive that another cluster has claimed
+//	objects-before-points  delete the objects of expired points that are still listed
+//	sweep-by-newest        keep only what the newest manifest names
+//	deposed-mark-counts    make a point by the mark of a deposed leader; a second guard makes that harmless
+//	point-without-check    announce a point although the archive was claimed while it was stored
+//	connection-unchecked   copy from a new connection to a source without a check
+//	trim-unchecked         follow the start of a source before the check has passed
+//	trim-ahead-of-rounds   let a standby follow the start of its source before its groups do
 type planted struct{ names string }
 
 func plantedFaults(names string) planted { return planted{names} }
@@ -70,11 +80,15 @@ func (p planted) coord() coord.Faults {
 }
 
 func (p planted) mirror() mirror.Faults {
-	return mirror.Faults{EmptyAnswerCounts: p.has("empty-answer-counts")}
+	return mirror.Faults{EmptyAnswerCounts: p.has("empty-answer-counts"), TrustsNewConnection: p.has("connection-unchecked"),
+		TrimsUnchecked: p.has("trim-unchecked"), TrimsAhead: p.has("trim-ahead-of-rounds")}
 }
 
 func (p planted) archiver() archiver.Faults {
-	return archiver.Faults{HalfCopyCounts: p.has("half-copy-counts")}
+	return archiver.Faults{HalfCopyCounts: p.has("half-copy-counts"), EmptiesEarly: p.has("purge-before-expiry"),
+		AnyListing: p.has("listing-without-claim"), AnyOwner: p.has("delete-for-any-owner"),
+		ObjectsFirst: p.has("objects-before-points"), SweepsByNewest: p.has("sweep-by-newest"),
+		DeposedMarkCounts: p.has("deposed-mark-counts"), NoLastCheck: p.has("point-without-check")}
 }
 
 // lyingFS claims that everything is on stable storage.

@@ -12,6 +12,14 @@ var guards = []struct {
 	{"a restore after a cancel", restoreAfterACancel, []string{"half-copy-counts"}},
 	{"a restore after a finish", restoreAfterAFinish, []string{"half-copy-counts"}},
 	{"a claim with half copies", claimWithHalfCopies, []string{"half-copy-counts"}},
+	{"a kept point", keptPointStaysWhole, []string{"purge-before-expiry", "sweep-by-newest"}},
+	{"an expired point that cannot be deleted", listedPointStaysWhole, []string{"objects-before-points"}},
+	{"a listing without the claim", nothingGoesByAnEmptyListing, []string{"listing-without-claim"}},
+	{"a former owner", formerOwnerDeletesNothing, []string{"delete-for-any-owner"}},
+	{"a claim while a point is stored", displacedPointIsNotAnnounced, []string{"point-without-check"}},
+	{"another source on a new connection", newConnectionIsChecked, []string{"connection-unchecked"}},
+	{"a check that does not pass", uncheckedMirrorKeepsItsStart, []string{"trim-unchecked"}},
+	{"a round that does not end", standbyKeepsUnreadInput, []string{"trim-ahead-of-rounds"}},
 }
 
 func TestCopying_Guards(t *testing.T) {

@@ -55,7 +55,8 @@ func (k *keeper) watched() archivecall.Watch {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	w := k.watch
-	if w.Trouble = cmp.Or(k.pointTrouble, k.expiryTrouble); !k.began.IsZero() {
+	w.Trouble = cmp.Or(k.pointTrouble, k.expiryTrouble)
+	if !k.began.IsZero() {
 		w.Making = max(k.s.now().Sub(k.began), 1)
 	}
 	return w
@@ -169,7 +170,7 @@ func (k *keeper) roll(ctx context.Context) (catalog.Roll, *meta.Image, error) {
 	if err != nil {
 		return catalog.Roll{}, nil, err
 	}
-	roll, err := rollOf(ctx, a, k.claim)
+	roll, err := k.s.rollOf(ctx, a, k.claim)
 	if err != nil {
 		return roll, nil, err
 	}
@@ -222,7 +223,8 @@ func (k *keeper) expire(ctx context.Context) error {
 	if err := sweep.Points(ctx, roll); err != nil {
 		return err
 	}
-	if k.expiry.horizon = sweep.Of.Horizon; k.s.now().Sub(k.expiry.topicsAt) < k.s.sweepEvery() {
+	k.expiry.horizon = sweep.Of.Horizon
+	if k.s.now().Sub(k.expiry.topicsAt) < k.s.sweepEvery() {
 		return nil
 	}
 	if err := k.retire(ctx); err != nil {
@@ -245,7 +247,8 @@ func (k *keeper) retire(ctx context.Context) error {
 		err = cmp.Or(err, k.s.submit(ctx, controller.RetireTopics{Claim: k.claim, Found: some}))
 	}
 	for r := range image.Retired() {
-		if err == nil && r.Since <= image.Archive().Horizon {
+		hasExpired := r.Since <= image.Archive().Horizon || k.s.o.Faults.Plants(k.s.o.Faults.EmptiesEarly)
+		if err == nil && hasExpired {
 			err = k.empty(ctx, r.ID)
 		}
 	}
@@ -258,7 +261,8 @@ func (k *keeper) empty(ctx context.Context, id kafka.TopicID) error {
 		return err
 	}
 	err = sweep.Topic(ctx, id)
-	if k.s.deleted.Add(sweep.Deleted); err != nil {
+	k.s.deleted.Add(sweep.Deleted)
+	if err != nil {
 		return err
 	}
 	k.s.o.Log.Info("removed the backup of a purged topic", "topic_id", id, "objects", sweep.Deleted)

@@ -74,6 +74,10 @@ func (k *keeper) makePoint(ctx context.Context, a archive.Archive) (*catalog.Poi
 }
 
 // marks asks the leaders of partitions. One counts if its leader still leads afterwards.
+//
+// That check is the second of two guards. A leader answers only when it has applied metadata that is newer than what the point has
+// read so far (Service.marks). So even a deposed one has led after that, and its high watermark covers all that the point needs.
+// Records that are lost behind it show in catalog.Cover.Of, by the mark's epoch.
 func (m *making) marks(ctx context.Context, ids func(yield func(kafka.TopicIDPartition) bool)) map[kafka.TopicIDPartition]catalog.Mark {
 	image, leaders := m.s.o.Quorum.Image(), map[kafka.BrokerID]bool{}
 	for id := range ids {
@@ -95,7 +99,8 @@ func (m *making) marks(ctx context.Context, ids func(yield func(kafka.TopicIDPar
 		if err != nil { // they are asked again
 			break
 		}
-		if p, exists := image.Partition(x.ID); exists && p.LeaderEpoch == x.Epoch {
+		p, exists := image.Partition(x.ID)
+		if exists && (p.LeaderEpoch == x.Epoch || m.s.o.Faults.Plants(m.s.o.Faults.DeposedMarkCounts)) {
 			marks[x.ID] = x.Mark
 		}
 	}
@@ -214,8 +219,10 @@ func (m *making) store(ctx context.Context, a archive.Archive, point *catalog.Po
 	if err := a.PutPoint(ctx, id, point); err != nil {
 		return err
 	}
-	if err := m.k.judge(ctx); err != nil {
-		return err
+	if !m.s.o.Faults.Plants(m.s.o.Faults.NoLastCheck) {
+		if err := m.k.judge(ctx); err != nil {
+			return err
+		}
 	}
 	note.Forget, note.Point.Stored, note.Point.Lacking = nil, max(m.s.stamp(), 1), point.Incomplete+point.Silent
 	if !point.IsComplete() {

@@ -64,7 +64,8 @@ func (w *sweeper) look(ctx context.Context) {
 			break
 		}
 	}
-	if w.lastAt, w.rest = w.s.now(), 24*time.Hour; err != nil {
+	w.lastAt, w.rest = w.s.now(), 24*time.Hour
+	if err != nil {
 		w.rest = sweepAgain
 	}
 	if err != nil && !errors.Is(err, errNotNow) && ctx.Err() == nil {
@@ -86,9 +87,9 @@ func (w *sweeper) tell(work *archivecall.Work) {
 var errNotNow = errors.New("nothing may be deleted now")
 
 // rollOf lists the points. A list without this cluster's own claim would prove nothing about others.
-func rollOf(ctx context.Context, a archive.Archive, claim controller.Claim) (catalog.Roll, error) {
+func (s *Service) rollOf(ctx context.Context, a archive.Archive, claim controller.Claim) (catalog.Roll, error) {
 	roll, err := a.Roll(ctx)
-	if err == nil && roll.Generation() < claim.Generation {
+	if err == nil && roll.Generation() < claim.Generation && !s.o.Faults.Plants(s.o.Faults.AnyListing) {
 		err = objects.Errorf(objects.NoStore, "the store does not list this cluster's claim of archive %s", a.ID)
 	}
 	return roll, err
@@ -101,13 +102,16 @@ func (s *Service) permitted(ctx context.Context, claim controller.Claim) (*archi
 		return nil, catalog.Roll{}, nil, err
 	}
 	now, noTime := s.o.Broker.Confirmer().Now()
-	roll, err := rollOf(ctx, a, claim)
+	roll, err := s.rollOf(ctx, a, claim)
 	if err != nil {
 		return nil, roll, nil, err
 	}
 	confirmed, unconfirmed := s.o.Broker.Confirmer().Confirm(ctx, now)
 	image, behind := s.current(ctx)
-	if errors.Join(noTime, unconfirmed, behind) != nil || !isOf(image, claim) || roll.Ownership(image) != meta.Owner {
+	if errors.Join(noTime, unconfirmed, behind) != nil || !isOf(image, claim) {
+		return nil, roll, image, errNotNow
+	}
+	if roll.Ownership(image) != meta.Owner && !s.o.Faults.Plants(s.o.Faults.AnyOwner) {
 		return nil, roll, image, errNotNow
 	}
 	if controller.WhyNothingExpires(image, s.o.Broker.Settings()) != "" {
@@ -142,7 +146,7 @@ func (p *sweepPass) sweep(ctx context.Context, ids []kafka.TopicIDPartition) err
 	switch {
 	case err != nil || sweep == nil || sweep.Of.Horizon == 0:
 		return err
-	case len(roll.Expired(sweep.Of)) > 0: // the controller is about to delete them
+	case len(roll.Expired(sweep.Of)) > 0 && !p.s.o.Faults.Plants(p.s.o.Faults.ObjectsFirst): // the controller is about to delete them
 		return errNotNow
 	}
 	defer func() { p.s.deleted.Add(sweep.Deleted) }()
@@ -157,7 +161,11 @@ func (p *sweepPass) sweep(ctx context.Context, ids []kafka.TopicIDPartition) err
 		if now := p.s.o.Quorum.Image(); !isOf(now, p.claim) || controller.WhyNothingExpires(now, p.s.o.Broker.Settings()) != "" {
 			return errNotNow
 		}
-		err := p.unlessPassed(sweep, sweep.Partition(ctx, id, p.oldest[id.TopicID].Partition(id.Partition)))
+		kept := p.oldest[id.TopicID].Partition(id.Partition)
+		if p.s.o.Faults.Plants(p.s.o.Faults.SweepsByNewest) && image.Manifest(id) != nil {
+			kept = catalog.Partition{Version: image.Manifest(id).Version, Manifest: catalog.ObjectOf(image.Manifest(id))}
+		}
+		err := p.unlessPassed(sweep, sweep.Partition(ctx, id, kept))
 		if archive.IsDamage(err) {
 			p.fail(id, err)
 		} else if err != nil {

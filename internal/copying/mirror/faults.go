@@ -10,6 +10,10 @@ type Faults struct {
 	plant.None[bool]
 	// EmptyAnswerCounts takes a source that sends nothing for one that has nothing.
 	EmptyAnswerCounts bool
+	// TrustsNewConnection goes on copying without a check.
+	TrustsNewConnection bool
+	// TrimsUnchecked follows the source's start before the check has passed, and TrimsAhead before a standby's rounds have.
+	TrimsUnchecked, TrimsAhead bool
 }
 
 // bend edits what a leader tells of a partition.

@@ -162,6 +162,10 @@ func (l *lane) ask(ctx context.Context, f Fetch) (Reply, bool) {
 		return reply, true
 	}
 	list := slices.DeleteFunc(l.replicas, func(r *replica) bool { return r == nil })
+	if faults := l.c.s.o.Faults; faults.Plants(faults.TrustsNewConnection) && errors.Is(err, ErrNewConnection) {
+		l.replicas, l.scope = list, Whole
+		return reply, false
+	}
 	l.replicas = nil
 	if errors.Is(err, ErrNewConnection) {
 		for _, r := range list {

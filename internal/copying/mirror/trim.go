@@ -13,7 +13,8 @@ func (c *copier) trim(ctx context.Context) {
 	starts := map[*replica]kafka.Offset{}
 	for _, r := range c.all() {
 		s := r.shown.Load()
-		if start := s.course.Marks().Start; s.state == mirrorcall.Copying && start > r.p.Log().Start() {
+		isChecked := s.state == mirrorcall.Copying || c.s.o.Faults.Plants(c.s.o.Faults.TrimsUnchecked)
+		if start := s.course.Marks().Start; isChecked && start > r.p.Log().Start() {
 			starts[r] = start
 		} else {
 			r.crowded.Store(r.crowded.Load() && !c.s.o.Broker.Fills.AreRoomy())
@@ -37,7 +38,11 @@ func (c *copier) allowed(starts map[*replica]kafka.Offset) (trims []broker.Mirro
 		if l == nil || t == nil {
 			continue
 		}
-		if allowed := r.trim.Allowed(start, l.Rounds); t.Mirror.IsStandby() && !crowded {
+		allowed := r.trim.Allowed(start, l.Rounds)
+		if c.s.o.Faults.Plants(c.s.o.Faults.TrimsAhead) {
+			allowed = start
+		}
+		if t.Mirror.IsStandby() && !crowded {
 			start = allowed
 		} else if t.Mirror.IsStandby() && allowed < start { // a full disk would keep every round from ending
 			r.crowded.Store(true)
