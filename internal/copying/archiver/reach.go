@@ -46,8 +46,8 @@ func (r *reach) archive(id string) (archive.Archive, bool) {
 	return a, err == nil && found == id
 }
 
-// look tries the store when that is due.
-func (r *reach) look(ctx context.Context) {
+// probe tries the store when that is due.
+func (r *reach) probe(ctx context.Context) {
 	of := r.s.o.Quorum.Image().Archive()
 	r.mu.Lock()
 	isTroubled := r.trouble != nil
@@ -79,13 +79,13 @@ func (r *reach) find(id string, sharesDisk bool) {
 	isDoubted := r.isDoubted
 	r.mu.Unlock()
 	if !isDoubted {
-		r.work()
+		r.markHealthy()
 	}
 	clock.Signal(r.s.uploader.kick)
 }
 
-// work tells that the store does all that it is asked for.
-func (r *reach) work() {
+// markHealthy notes that the store does all that it is asked for.
+func (r *reach) markHealthy() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.found == "" { // another upload has just failed
@@ -124,10 +124,11 @@ func (r *reach) isFull() bool {
 	return r.trouble != nil && r.trouble.Cause == objects.Full
 }
 
-func (r *reach) tell(w *archivecall.Work) {
+func (r *reach) fillStatus(w *archivecall.Work) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if w.Trouble, w.Failures, w.SharesDisk = r.trouble, r.failures, r.sharesDisk; r.trouble != nil {
+	w.Trouble, w.Failures, w.SharesDisk = r.trouble, r.failures, r.sharesDisk
+	if r.trouble != nil {
 		w.Troubled = r.s.now().Sub(r.since)
 	}
 }

@@ -26,7 +26,7 @@ func (s *Service) Run(ctx context.Context) {
 			}
 		})
 	}
-	every(s.reach.look, nil)
+	every(s.reach.probe, nil)
 	every(func(ctx context.Context) { s.uploader.look(ctx, &group) }, s.uploader.kick)
 	every(s.uploader.offers.send, s.uploader.offers.kick)
 	every(s.sweeper.look, nil)

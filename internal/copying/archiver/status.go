@@ -58,9 +58,9 @@ func (s *Service) Outline(image *meta.Image) *archivecall.Outline {
 // Work is what this broker does. It asks nobody.
 func (s *Service) Work() archivecall.Work {
 	w, image := archivecall.Work{Broker: s.o.Self, Deleted: s.deleted.Load()}, s.o.Quorum.Image()
-	s.reach.tell(&w)
-	s.uploader.tell(image, &w)
-	s.sweeper.tell(&w)
+	s.reach.fillStatus(&w)
+	s.uploader.fillStatus(image, &w)
+	s.sweeper.fillStatus(&w)
 	sortNotes(w.Failing)
 	return w
 }

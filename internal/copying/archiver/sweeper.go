@@ -77,7 +77,7 @@ func (w *sweeper) look(ctx context.Context) {
 	w.failing = pass.failing
 }
 
-func (w *sweeper) tell(work *archivecall.Work) {
+func (w *sweeper) fillStatus(work *archivecall.Work) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	work.Failing = append(work.Failing, w.failing[:min(len(w.failing), archivecall.NotesMax-len(work.Failing))]...)

@@ -63,7 +63,8 @@ func (u *uploader) change(id kafka.TopicIDPartition, do func(*course)) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	c := u.courses[id]
-	if do(&c); c == (course{}) {
+	do(&c)
+	if c == (course{}) {
 		delete(u.courses, id)
 	} else {
 		u.courses[id] = c
@@ -117,7 +118,7 @@ func (u *uploader) look(ctx context.Context, group *sync.WaitGroup) {
 	wanted, others := u.due(image)
 	defer u.s.wait(ctx, 20*u.s.now().Sub(began), nil) // each accepted manifest asks for a look, and that goes over all partitions
 	if len(wanted)+len(others) == 0 && u.isIdle() {   // the partition whose upload has failed may have another leader by now
-		u.s.reach.work()
+		u.s.reach.markHealthy()
 	}
 	for _, id := range append(wanted, others...) {
 		if _, works := u.s.reach.archive(image.Archive().ID); !works {
@@ -222,7 +223,7 @@ func (u *uploader) upload(ctx context.Context, id kafka.TopicIDPartition) {
 	switch _, isOfLog := errors.AsType[archive.LogError](err); {
 	case err == nil:
 		if x.Stored > 0 {
-			u.s.reach.work()
+			u.s.reach.markHealthy()
 		}
 		u.offers.add(claim, m)
 		return
@@ -246,7 +247,7 @@ func (s *Service) distrust(ctx context.Context, claim controller.Claim, m *meta.
 		"topic_id", m.ID.TopicID, "partition", m.ID.Partition, "error", errors.Join(damage, err))
 }
 
-func (u *uploader) tell(image *meta.Image, w *archivecall.Work) {
+func (u *uploader) fillStatus(image *meta.Image, w *archivecall.Work) {
 	w.Backlog, w.Uploaded = u.backlog.Load(), u.uploaded.Load()
 	u.mu.Lock()
 	defer u.mu.Unlock()
