@@ -289,6 +289,16 @@ func TestFileMaps_AreCompared(t *testing.T) {
 	}
 }
 
+func TestFileMaps_AreDemandedOfLargePackages(t *testing.T) {
+	sources := map[string]string{"internal/log/a_test.go": "package p\n"}
+	for n := 1; n <= mappedFrom; n++ {
+		sources[fmt.Sprintf("internal/log/f%d.go", n)] = "package p\n"
+		if found := checkFileMaps(plant(sources)); (len(found) > 0) != (n == mappedFrom) {
+			t.Errorf("with %d files: %v", n, found)
+		}
+	}
+}
+
 func TestPlanted_OnlyTheSeededWorldAndTheTagHaveFaults(t *testing.T) {
 	found := checkPlanted(plant(map[string]string{
 		"internal/log/a.go":  "package log\n" + switches + "func f() { if o.Early || o.Late {} }",

@@ -17,18 +17,4 @@
 //     As many more may begin for partitions below min ISR.
 //  8. Equal inputs give equal plans.
 //  9. A move under way, an operator's too, makes progress or is listed as stuck.
-//
-// # File map
-//
-//	plan.go     Input, Plan, Make
-//	layout.go   brokers and partitions as they will be once the moves so far are done
-//	vacate.go   dead and draining brokers; moves that are cancelled
-//	racks.go    partitions that could be in more racks
-//	balance.go  even bytes
-//	relieve.go  full disks
-//	stalls.go   moves without progress, and why
-//	leaders.go  even leaders
-//	next.go     which moves begin now
-//	purge.go    deleted topics whose time is up, or whose room is needed
-//	status.go   a plan for people
 package planner

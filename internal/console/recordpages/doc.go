@@ -8,16 +8,4 @@
 //     record with a schema id that might match was decoded.
 //  3. The bytes of a record reach a browser as escaped text, or as a download that it does not interpret.
 //  4. The size of a page does not depend on how large its records are, or how deeply their JSON is nested.
-//
-// # File map
-//
-//	pages.go    the routes
-//	search.go   what an address asks for
-//	list.go     a page of records, and the stream that fills it
-//	tail.go     the stream of new records
-//	one.go      one record, and its bytes as a file
-//	write.go    the form that writes one
-//	row.go      an entry as the templates take it
-//	decoded.go  keys and values with a schema id, and keys that are numbers
-//	content.go  bytes as JSON, text or hex
 package recordpages

@@ -20,7 +20,7 @@ var (
 	uPlotLicence string
 )
 
-// Licences are those of the scripts in assets/vendor, for the notices of a release.
+// Licences are those of the scripts in assets/vendor, for the notices of a release. Those scripts are other people's, unchanged.
 func Licences() string {
 	return "==== idiomorph 0.8.0\n\n" + idiomorphLicence + "\n==== uPlot 1.6.32\n\n" + uPlotLicence
 }

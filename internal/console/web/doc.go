@@ -11,10 +11,4 @@
 //	data-plot        the id of a live element whose data-points it draws
 //	data-copy        a button that copies this text; data-copy-link copies the URL of this path
 //	data-must-equal  an input that has to hold this text before its form can be sent
-//
-// File map
-//
-//	guard.go   host names, origins and the content security policy
-//	assets.go  the files in assets/; those in assets/vendor are other people's, unchanged
-//	funcs.go   the functions of templates
 package web

@@ -47,22 +47,6 @@
 //   - While a transaction ends, DescribeTransactions shows the epoch of its batches, not that of its markers.
 //   - The duration filter of ListTransactions selects only transactions that are open or ending.
 //
-// # File map
-//
-//	effects.go   what goes in and comes out
-//	errors.go    error codes by the version of the request
-//	machine.go   Settings, Machine, how one call gathers its effects
-//	state.go     a transactional id
-//	calls.go     answers a call, or parks it
-//	init.go      InitProducerId
-//	add.go       partitions join; verification
-//	end.go       EndTxn, the decision, markers
-//	operator.go  Abort, Resolve, and a partition's inquiry
-//	tick.go      timeouts and expiry
-//	reads.go     DescribeTransactions, ListTransactions, metrics
-//	replay.go    from the log
-//	codec.go     the format of __transaction_state
-//
 // KIPs: 98 (transactions), 360 (a producer raises its own epoch), 588 (PRODUCER_FENCED), 664 (describe, list, abort),
 // 890 (verification, version 2), 915 (tagged fields in records), 994 and 1152 (filters of ListTransactions).
 package txn

@@ -8,16 +8,4 @@
 //  1. Nothing is returned whose checksum was not compared. An object that is missing or differs is an error with its name.
 //  2. No range of a log is held while the store is called.
 //  3. A sweep that cannot read all of its manifest deletes nothing.
-//
-// # File map
-//
-//	archive.go  its marker, points and lists of chunks
-//	stores.go   those of a broker
-//	check.go    trying a store, and whether it has what was put
-//	upload.go   a log becomes chunks and a manifest
-//	cursor.go   reading a partition of a point
-//	sweep.go    deleting
-//	reader.go   which archive and point are meant
-//	verify.go   reading a whole point
-//	run.go      several reads at once
 package archive

@@ -8,14 +8,4 @@
 //     earlier one; so Garbage needs only the oldest that is kept.
 //  3. A checksum leads from each object to those that it names: point, manifest, page, footer, block.
 //  4. The chunks of a manifest have every offset from its start to its end.
-//
-// # File map
-//
-//	names.go     where objects lie
-//	chunk.go     batches with their index
-//	manifest.go  lists of chunks
-//	point.go     a restore point
-//	task.go      what a leader uploads next
-//	cover.go     whether a point has all of a partition
-//	garbage.go   who owns an archive, and what may be deleted
 package catalog

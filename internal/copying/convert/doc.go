@@ -8,10 +8,4 @@
 //  3. A hole is filled only up to a batch that has arrived, or up to the source's log start. An answer without a batch
 //     proves nothing.
 //  4. Nothing is appended between Begin and a check that has passed.
-//
-// # File map
-//
-//	batches.go  the batches of an answer, and what they become
-//	digest.go   records as sums, and where two sides differ
-//	diverge.go  one partition: checking and copying
 package convert

@@ -8,13 +8,4 @@
 //     them earlier leaves an entry in the loss ledger.
 //  3. It replaces nothing: no topic, user, quota or setting of a group that is here, and no higher offset.
 //  4. All that it needs to go on is in the metadata.
-//
-// # File map
-//
-//	service.go  what all parts share, and how far restores have come
-//	run.go      the controller's goroutine
-//	plan.go     which topics come back, and with which settings
-//	access.go   users, ACLs, quotas and the settings of groups
-//	source.go   a point as the source of a mirror
-//	finish.go   groups, and the end
 package restorer

@@ -1,10 +1,6 @@
 // Package mirrored sums the status of a link up, for `mirror status`, health, the doctor and the console. It is pure.
 //
 // Names and texts may come from the source, so whoever prints one makes it fit for its place first.
-//
-//	summary.go  how far a link and its topics are
-//	troubles.go what is wrong, and how bad that is
-//	cures.go    what to do about each cause
 package mirrored
 
 import (

@@ -16,16 +16,4 @@
 //  4. Whatever the records are, a round holds one answer of a leader, one unpacked batch of at most UnpackedMax,
 //     one decoded value within DecodeLimits, and clipped copies of its matches.
 //  5. Whatever the records and the registry do, decoding holds a step up for spellMax and one more value at most.
-//
-// # File map
-//
-//	cursor.go   what is left to read, and its form in a link
-//	topic.go    asking the leaders for offsets and batches
-//	begin.go    where a scan and a tail begin
-//	batches.go  the batches of an answer, and what became of their transactions
-//	entry.go    the records of a batch, clipped
-//	filter.go   which records match
-//	decoding.go keys and values with a schema id, and the time that they may take
-//	reader.go   one partition, forwards or backwards
-//	round.go    the partitions, merged by time
 package scan

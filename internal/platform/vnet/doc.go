@@ -19,17 +19,4 @@
 //	Mem.mu
 //	  stream.mu
 //	deadline.mu is a leaf of its own
-//
-// # File map
-//
-//	vnet.go      the interface; TCP
-//	errors_*.go  how a system says that a connection was refused or cut
-//	ended*.go    whether the other side has closed, behind unread bytes
-//	pipe.go      a connection within one process
-//	mem.go       Mem: hosts, links, relays, listening and dialling
-//	mem_conn.go  Mem: connections
-//	stream.go    Mem: one direction of a connection
-//
-//	sendfile_linux.go  a file's bytes to a TCP connection without a copy
-//	sendfile_other.go  systems where they are copied
 package vnet

@@ -29,17 +29,4 @@
 //     delete.retention.ms counts for all tombstones at once.
 //   - Records without a key stay.
 //   - No partition is ever given up as uncleanable.
-//
-// # File map
-//
-//	cleaner.go   which replicas are due
-//	run.go       the goroutines
-//	turns.go     pauses of a round beside writes
-//	round.go     the beginning and the end of a round
-//	passes.go    reading the dirty records, more than once where their keys do not fit
-//	piece.go     a few segments: written, proven, exchanged
-//	batches.go   reading verified batches
-//	status.go    what people and metrics see
-//	estimate.go  what a round would remove
-//	faults*.go   planted faults, for proving the tests
 package cleaner

@@ -11,15 +11,4 @@
 //  2. No error and no description has the value of a secret property in it.
 //  3. Nothing that would weaken a connection is assumed: without a word about it, the
 //     certificate of the broker and its name are verified, and no password is sent in clear.
-//
-// # File map
-//
-//	properties.go  the properties by name
-//	settings.go    what they add up to
-//	jaas.go        users and tokens in a sasl.jaas.config
-//	tls.go         the TLS configuration
-//	name.go        which certificates are for a host
-//	sasl.go        the SASL mechanism
-//	basic.go       the same login for HTTP
-//	oauth.go       tokens
 package client

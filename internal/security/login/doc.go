@@ -14,18 +14,4 @@
 //  4. Passwords, keys and proofs are compared in constant time.
 //  5. Failed tries are limited by address and user together, in bounded memory. A limit for the
 //     user alone would let anybody lock others out.
-//
-// # File map
-//
-//	exchange.go  what every login has
-//	scram.go     SCRAM-SHA-256 and SCRAM-SHA-512
-//	doubled.go   the last message of SCRAM as old librdkafka writes it
-//	plain.go     PLAIN
-//	bearer.go    OAUTHBEARER
-//	token.go     which tokens count
-//	padding.go   keys as providers write them
-//	memory.go    passwords that were right
-//	decoy.go     what users seem to have that do not exist
-//	written.go   credentials of users that a broker's variables name
-//	tries.go     how often a password may be guessed
 package login

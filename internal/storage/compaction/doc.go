@@ -23,20 +23,5 @@
 //  5. Nothing at or above the limit is touched.
 //  6. A round counts only with a receipt, which is made from the files that it has written.
 //
-// # File map
-//
-//	plan.go          when a round is due, and which tombstones it may remove
-//	limit.go         up to where a log may be cleaned, and what holds it up
-//	round.go         what becomes of a record and of a batch
-//	transactions.go  which records were aborted
-//	keys.go          keys and their offsets, in bounded memory
-//	marks.go         which records are superseded, beyond the keys that fit
-//	receipt.go       whether what was written may take the place of what was read
-//	estimate.go      about what a round would remove, from a sample
-//	report.go        what a replica says of its compaction
-//	ledger.go        what a log remembers of its rounds
-//	ripe.go          when a tombstone has had its time on every replica
-//	reap.go          what a leader tells its followers, and who has to begin anew
-//
 // KIPs: KIP-98 (producers), KIP-280 (compaction by offset), KIP-354 (longest lag).
 package compaction

@@ -78,18 +78,4 @@
 //   - A silent producer is forgotten by the broker's clock, not by the timestamps
 //     of its batches.
 //   - A partition remembers 10,000 producers and forgets the most silent one first.
-//
-// File map:
-//
-//	table.go     Table: Check, Apply, markers, expiry, eviction
-//	transactions.go  open transactions, and the first offset that is not stable
-//	term.go      Term: which batch joins which transaction
-//	marker.go    which marker is written, repeated, skipped or refused
-//	doubt.go     transactions whose outcome is not known
-//	owner.go     who writes as a producer
-//	entry.go     what is remembered of one producer
-//	refusals.go  Refusals: batches that have to come again before others may
-//	snapshot.go  Encode, Decode: Kafka's .snapshot file, version 1
-//	window.go    EncodeWindow, DecodeWindow: the whole table
-//	errors.go    CorruptionError
 package producer

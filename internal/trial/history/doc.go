@@ -16,14 +16,4 @@
 //  3. A verdict never rests on a silence: a send without an outcome may be in
 //     the log or not, and both are right, until a reader saw it. A record that a
 //     read could not reach is undecided.
-//
-// File map:
-//
-//	checker.go  the events and the state that they build
-//	final.go    the complete read, which finds what is lost
-//	sends.go    what is known of each record
-//	series.go   arrays of numbers that fold into runs
-//	spans.go    the offsets of findings
-//	anomaly.go  the kinds of anomaly, and the report
-//	value.go    how a record's value carries its name and its checksum
 package history

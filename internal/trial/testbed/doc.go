@@ -11,19 +11,4 @@
 //  3. Records are counted by what clients see. One is lost when it was acknowledged, and the reader, which
 //     began at the start of the log, finds a later one in its place.
 //  4. A process that has ended reaches neither the disk nor the network of its successor.
-//
-// # File map
-//
-//	testbed.go  Testbed: start, time, end
-//	action.go   what can be done to it
-//	picture.go  what there is to see
-//	machine.go  one broker's clock, disk and process
-//	disk.go     its disk: sound, slow or hanging
-//	gate.go     what stands between a process and the network
-//	output.go   the last lines of the brokers' logs
-//	client.go   requests in the testbed's time
-//	writer.go   the writer
-//	reader.go   the reader
-//	member.go   the reader of a group
-//	tally.go    acknowledged, present and lost
 package testbed

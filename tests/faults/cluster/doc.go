@@ -15,13 +15,4 @@
 //  3. A process is ended by the id that its start returned.
 //  4. An accident is healed before the history is judged: all brokers run, all
 //     replicas are in sync.
-//
-// File map:
-//
-//	cluster.go   the brokers: start, kill, pause, resume, stop in order
-//	links.go     links between brokers that can be cut, one way or both
-//	state.go     what the cluster says of itself: leaders, in-sync replicas, ends
-//	campaign.go  rounds of load, accident, healing and audit
-//	accidents.go the accidents of a campaign
-//	moves.go     whether a move has ever cost an in-sync replica
 package cluster

@@ -11,11 +11,4 @@
 // Besides the variables of package rig:
 //
 //	HOLDFAST_RIG_DURATION  how long TestBytesOnDiskStayBounded writes, such as 5m
-//
-// File map:
-//
-//	ledger.go  what was written to a partition
-//	judge.go   what a log may lack, and what it must have
-//	files.go   the batches and records in a partition's directory
-//	load.go    writers that update and delete keys, and a reader that begins again and again
 package compact

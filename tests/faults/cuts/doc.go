@@ -6,10 +6,4 @@
 //
 // The proxy knows which broker has connected by the client id of its first request.
 // Clients pass it too; they are never held up, but refused with the others.
-//
-// File map:
-//
-//	proxy.go      the proxy
-//	delay.go      slow links, for package disks
-//	cuts_test.go  the cuts, and what has to hold after them
 package cuts

@@ -8,11 +8,4 @@
 //	HOLDFAST_RIG_FULL=1 go test -count 1 -tags rig -timeout 30m -v -run TestSlowBrokerIsDemoted/link ./tests/faults/disks
 //
 // The rates under full load are rows of tests/performance/bench.
-//
-// File map:
-//
-//	stage_test.go  the cluster, its load and its audit
-//	hang_test.go   disks that hang
-//	slow_test.go   a slow disk or link
-//	sound_test.go  when nobody may be demoted or fenced
 package disks

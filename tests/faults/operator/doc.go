@@ -8,13 +8,4 @@
 //     and no leader has one that was trimmed.
 //  2. A write, a read and a commit succeed, and still do after a broker is killed, wherever copies
 //     exceed min ISR.
-//
-// File map:
-//
-//	campaign.go  rounds of an action and the checks
-//	load.go      a writer for each partition, and what it was told
-//	settings.go  actions that change settings and files
-//	chores.go    the other actions
-//	audit.go     the first check
-//	probe.go     the second
 package operator

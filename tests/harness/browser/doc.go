@@ -10,10 +10,4 @@
 //  4. Every step waits for a condition, and ends the test if that does not come.
 //
 // Chromium is HOLDFAST_CHROMIUM, or else the first of its usual names on PATH.
-//
-// # File map
-//
-//	chromium.go  the process
-//	page.go      what a test does with a page
-//	faults.go    what no page may do
 package browser

@@ -5,12 +5,4 @@
 //
 // It is no proof that a real engine behaves the same: there are no cgroups, capabilities or seccomp, and names come from
 // /etc/hosts, not from DNS.
-//
-// # File map
-//
-//	image.go      builds an image from a Dockerfile, on a Debian of debootstrap
-//	engine.go     the host, its bridge and its published ports
-//	container.go  creates, starts and stops a container, and runs commands in it
-//	api.go        Docker's API
-//	compose.go    brings the services of a Compose file up
 package engine

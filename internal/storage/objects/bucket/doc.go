@@ -8,13 +8,4 @@
 //  2. No address but the bucket's is asked, unless the keys are to come from the environment.
 //  3. No error has a key or a token in it, also where the server repeats one.
 //  4. A call is tried at most attemptsMax times. A store that cannot be reached is named within about ten seconds.
-//
-// # File map
-//
-//	bucket.go    the four operations
-//	retry.go     how often a request is made
-//	cause.go     what an answer means, and what to do about it
-//	keys.go      where keys and region come from
-//	wire.go      HTTP on Env.Net
-//	warnings.go  lifecycle rules and versioning
 package bucket
