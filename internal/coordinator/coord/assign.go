@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/consumer"
 	"holdfast/internal/coordinator/group"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -40,12 +41,7 @@ func newAssigner() *assigner {
 	return a
 }
 
-func (a *assigner) poke() {
-	select {
-	case a.kick <- struct{}{}:
-	default:
-	}
-}
+func (a *assigner) poke() { clock.Signal(a.kick) }
 
 // add never waits.
 func (a *assigner) add(s *shard, jobs []*consumer.Job) {

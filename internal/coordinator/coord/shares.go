@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/coordinator/group"
 	"holdfast/internal/coordinator/host"
 	"holdfast/internal/coordinator/share"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/purgatory"
@@ -97,9 +98,4 @@ func (c *Coordinator) Unbegun() (all []share.State) {
 // MayBeUnbegun signals that Unbegun may have grown.
 func (c *Coordinator) MayBeUnbegun() <-chan struct{} { return c.unbegun }
 
-func (c *Coordinator) signalUnbegun() {
-	select {
-	case c.unbegun <- struct{}{}:
-	default:
-	}
-}
+func (c *Coordinator) signalUnbegun() { clock.Signal(c.unbegun) }

@@ -39,10 +39,7 @@ func (t *term) whenConfirmed(c *chore, decide func(now kafka.Timestamp)) {
 		return
 	}
 	d.decisions = append(d.decisions, decision{t, c, decide})
-	select {
-	case d.undecided <- struct{}{}:
-	default:
-	}
+	clock.Signal(d.undecided)
 }
 
 // runConfirmations asks one question at a time, for all the decisions that were waiting when it was asked.

@@ -91,12 +91,7 @@ func (d *Dispatcher) unlock() {
 	}
 }
 
-func (d *Dispatcher) poke() {
-	select {
-	case d.kick <- struct{}{}:
-	default:
-	}
-}
+func (d *Dispatcher) poke() { clock.Signal(d.kick) }
 
 // now is in milliseconds, passes evenly, and is never 0.
 func (d *Dispatcher) now() kafka.Timestamp { return 1 + millis(d.o.Clock.Since(d.began)) }

@@ -132,12 +132,7 @@ func (h *Host[M, A]) Changed(delta meta.Delta, image *meta.Image) {
 	}
 }
 
-func (h *Host[M, A]) poke() {
-	select {
-	case h.kick <- struct{}{}:
-	default:
-	}
-}
+func (h *Host[M, A]) poke() { clock.Signal(h.kick) }
 
 // alarm makes the runner wake up at the latest at due.
 func (h *Host[M, A]) alarm(due int64) {

@@ -69,7 +69,7 @@ func (c *Courier) Removed(r partition.Removal) {
 	}
 	c.outbox.add(wire.TellRemovalsRequestRemoval{TopicID: r.ID.TopicID, Partition: int32(r.ID.Partition),
 		From: int64(r.From), To: int64(r.To), Cause: int8(cause)})
-	kick(c.removed)
+	clock.Signal(c.removed)
 }
 
 // OffsetsGone is coord.Options.OffsetsGone.
@@ -78,15 +78,8 @@ func (c *Courier) OffsetsGone(list []group.Removed) {
 		if x.Of.Cause == group.Expired && x.Offset >= 0 && c.Listens() {
 			id := kafka.TopicIDPartition{TopicID: x.Of.Topic.ID, Partition: x.Partition}
 			c.expiries.add(expired{group: x.Of.Group, id: id, offset: x.Offset})
-			kick(c.expired)
+			clock.Signal(c.expired)
 		}
-	}
-}
-
-func kick(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }
 

@@ -19,13 +19,4 @@
 //  5. Nothing is delivered to a session before the coordinator has committed a call that was made after it joined.
 //
 // model_test.go tries them with two leaders, a coordinator, resets and a log that loses its tail.
-//
-// # File map
-//
-//	queue.go        the runs, and what retention and dead letters do to them
-//	acquire.go      what a fetch gets
-//	acknowledge.go  what workers say about it
-//	locks.go        locks that begin, last and end
-//	stored.go       the stored form
-//	lease.go        loads and writes of it, and when an acknowledgement is durable
 package queue

@@ -15,13 +15,4 @@
 // Deviations from Apache Kafka:
 //   - There is no assignor, no __share_group_state and no share coordinator.
 //   - A topic or a partition that appears after the group's first subscription is read from its beginning.
-//
-// # File map
-//
-//	table.go      the groups, and what surrounds a call
-//	heartbeat.go  members come, stay and go
-//	states.go     loads and writes
-//	admin.go      resets and deletions
-//	reads.go      what clients and operators are told
-//	codec.go      the records, and their replay
 package share

@@ -79,10 +79,7 @@ func New(o Options) *Coordinator {
 func (c *Coordinator) Reconciled() {
 	c.host.Reconciled()
 	c.inspector.noticeRecovery()
-	select {
-	case c.reconciled <- struct{}{}:
-	default:
-	}
+	clock.Signal(c.reconciled)
 }
 
 // Inspector is the one of this broker.

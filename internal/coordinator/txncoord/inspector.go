@@ -107,10 +107,7 @@ func (in *Inspector) noticeRecovery() {
 	if countRecoveries(in.c.o.Image()) == in.recoveries.Load() {
 		return
 	}
-	select {
-	case in.kick <- struct{}{}:
-	default:
-	}
+	clock.Signal(in.kick)
 }
 
 // inspect asks the coordinators about the transactions that are in doubt, or have been seen open for so long.

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/cluster/peer"
 	"holdfast/internal/coordinator/delivery"
 	"holdfast/internal/coordinator/txn"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -39,12 +40,7 @@ func (s *sender) add(shard kafka.PartitionIndex, markers []txn.Marker) {
 	s.poke()
 }
 
-func (s *sender) poke() {
-	select {
-	case s.kick <- struct{}{}:
-	default:
-	}
-}
+func (s *sender) poke() { clock.Signal(s.kick) }
 
 // idleWake is how often the sender looks although nothing rests.
 const idleWake = time.Hour
