@@ -101,8 +101,6 @@ func withheldVerdicts(t *testing.T, faults string) error {
 	}
 
 	withholds.Store(false)
-	s.here.stopAll() // the source's session believes that the batches have arrived
-	s.here.startAll()
 	s.wantEqual("orders", 10)
 	s.wantPromoted(planned)
 	return errors.Join(wrong...)

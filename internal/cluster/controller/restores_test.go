@@ -94,3 +94,16 @@ func TestEndRestore_WithoutTopicsIsCancelled(t *testing.T) {
 		t.Errorf("got\n%s", w.image)
 	}
 }
+
+func TestEndRestore_CutShortMarksOnlyWhatLacksRecords(t *testing.T) {
+	w := archiving(t)
+	w.mustDo(restoring("a", "b"))
+	end := w.endingAt("a", 5, 7)
+	end.Topics = append(end.Topics, w.endingAt("b", 5, 7).Topics...)
+	end.Force, end.Lacking = true, []meta.Range{{Topic: "a", Partition: 1, From: 3, To: 7}}
+	w.mustDo(end)
+	short, whole := w.image.TopicByName("a").Mirror.Diverged, w.image.TopicByName("b").Mirror.Diverged
+	if len(short) != 1 || short[0].Partition != 1 || short[0].At != 3 || len(whole) > 0 {
+		t.Errorf("a has the marks %v, and b %v", short, whole)
+	}
+}
