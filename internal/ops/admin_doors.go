@@ -132,7 +132,7 @@ func doorsWithin(ctx context.Context, a *Conn, adm *kadm.Client, brokers kadm.Br
 // at its address would pass the question on, and hide that clients cannot reach it. Only the login with
 // the secret needs just that: it goes to a broker of this machine in place of those elsewhere.
 func (a *Conn) askedAs(ctx context.Context, b kadm.BrokerDetail) int32 {
-	if a.Secret.IsZero() || isHere(ctx, b.Host) && Listens(Address(b.Host, b.Port)) {
+	if a.Secret.IsZero() || isHere(ctx, b.Host) && a.listens(Address(b.Host, b.Port)) {
 		return AnyBroker
 	}
 	return b.NodeID

@@ -22,8 +22,8 @@ func (a *Conn) unnamed(ctx context.Context, brokers kadm.BrokerDetails) string {
 		return ""
 	}
 	for _, given := range c.Brokers {
-		is := func(b kadm.BrokerDetail) bool { return sameAddress(ctx, given, b.Host, b.Port) }
-		if !slices.ContainsFunc(brokers, is) && Listens(given) {
+		is := func(b kadm.BrokerDetail) bool { return c.Secured.sameAddress(ctx, given, b.Host, b.Port) }
+		if !slices.ContainsFunc(brokers, is) && c.Secured.listens(given) {
 			return given
 		}
 	}
@@ -31,7 +31,7 @@ func (a *Conn) unnamed(ctx context.Context, brokers kadm.BrokerDetails) string {
 }
 
 // sameAddress reports whether an address that was given can be that of a broker.
-func sameAddress(ctx context.Context, given, host string, port int32) bool {
+func (s Secured) sameAddress(ctx context.Context, given, host string, port int32) bool {
 	name, number, err := net.SplitHostPort(given)
 	if err != nil {
 		name, number = given, "9092" // the client's default
@@ -41,6 +41,9 @@ func sameAddress(ctx context.Context, given, host string, port int32) bool {
 	}
 	if name == host || IsLoopback(name) && IsLoopback(host) {
 		return true
+	}
+	if s.Network != nil {
+		return false
 	}
 	here, there := Lookup(ctx, name), Lookup(ctx, host)
 	return slices.ContainsFunc(here, func(ip string) bool {

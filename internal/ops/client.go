@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/platform/clock"
 )
 
 const (
@@ -23,6 +25,16 @@ func (c ClientConfig) Options() []kgo.Opt {
 	return append(c.Secured.options(),
 		kgo.SeedBrokers(c.Brokers...), kgo.ClientID(c.ClientID), kgo.DialTimeout(DialMax), kgo.DisableClientMetrics(),
 		kgo.ProduceRequestTimeout(c.RequestMax), kgo.MetadataMinAge(250*time.Millisecond), kgo.RequestTimeoutOverhead(SilenceMax))
+}
+
+// NewClient makes the client of a command that asks and answers. The caller closes it.
+func (c ClientConfig) NewClient(now clock.Clock) (*kgo.Client, *Links, error) {
+	links := NewLinks(now, c.Secured)
+	for _, b := range c.Silent { // the client would ask them again, and wait
+		links.Cut(b, AnswerMax)
+	}
+	cl, err := kgo.NewClient(append(c.Options(), kgo.RequestRetries(5), kgo.RetryTimeout(AnswerMax), kgo.Dialer(links.Dial))...)
+	return cl, links, err
 }
 
 // ConnectMax is how long is waited for brokers that are silent, what is asked to explain it

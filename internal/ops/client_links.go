@@ -77,7 +77,7 @@ func (ls *Links) Dial(ctx context.Context, network, address string) (net.Conn, e
 		// The client tries another broker after an error like this one.
 		return nil, &net.OpError{Op: "dial", Net: network, Err: fmt.Errorf("%s %w", address, errAside)}
 	}
-	conn, err := (Secured{through: ls.to.through}).Dial(ctx, network, address)
+	conn, err := ls.to.plain().Dial(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}

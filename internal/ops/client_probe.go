@@ -115,8 +115,10 @@ func MetadataOf(ctx context.Context, s Secured, address string, topics []kmsg.Me
 	return got.(*kmsg.MetadataResponse), nil
 }
 
-func Listens(address string) bool {
-	conn, err := net.DialTimeout("tcp", address, DialMax)
+func Listens(address string) bool { return Secured{}.listens(address) }
+
+func (s Secured) listens(address string) bool {
+	conn, err := s.dialNetwork(context.Background(), "tcp", address)
 	if err != nil {
 		return false
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"holdfast/internal/platform/vnet"
 	"holdfast/internal/security/client"
 )
 
@@ -17,17 +18,23 @@ import (
 type Secured struct {
 	TLS  *tls.Config // without the broker's name
 	Sasl []sasl.Mechanism
+	// Network stands in for this machine's network and its name servers; nil: nothing does.
+	Network vnet.Net
 	// through makes the connections in place of the network; nil: it does not.
 	through Dialer
 }
 
 // Opposite is for asking who is there: without TLS where s has it, and else with TLS that trusts anybody.
 func (s Secured) Opposite() Secured {
-	if s.TLS != nil {
-		return Secured{through: s.through}
+	opposite := s.plain()
+	if s.TLS == nil {
+		opposite.TLS = &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}
 	}
-	return Secured{through: s.through, TLS: &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS12}}
+	return opposite
 }
+
+// plain takes the same way, without TLS and without a login.
+func (s Secured) plain() Secured { return Secured{Network: s.Network, through: s.through} }
 
 // options are those of a client that connects in this way.
 func (s Secured) options() []kgo.Opt {
@@ -43,11 +50,18 @@ func (s Secured) Dial(ctx context.Context, network, address string) (net.Conn, e
 	if s.through != nil {
 		return s.through(ctx, address)
 	}
-	conn, err := (&net.Dialer{Timeout: DialMax}).DialContext(ctx, network, address)
+	conn, err := s.dialNetwork(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}
 	return s.encrypt(ctx, conn, address)
+}
+
+func (s Secured) dialNetwork(ctx context.Context, network, address string) (net.Conn, error) {
+	if s.Network != nil {
+		return s.Network.Dial(address, DialMax)
+	}
+	return (&net.Dialer{Timeout: DialMax}).DialContext(ctx, network, address)
 }
 
 // encrypt begins TLS on a new connection, where connections are encrypted. It closes the

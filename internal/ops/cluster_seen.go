@@ -99,7 +99,7 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 		}
 		if b.Host != "" {
 			x.Address = Address(b.Host, b.Port)
-			x.Listens = Listens(x.Address)
+			x.Listens = a.listens(x.Address)
 		}
 		s.Brokers = append(s.Brokers, x)
 	}
@@ -110,7 +110,7 @@ func (a *Conn) Members(ctx context.Context, adm *kadm.Client, m kadm.Metadata, s
 		x := s.said(b.NodeID, why[b.NodeID])
 		x.Address, x.Impostor = Address(b.Host, b.Port), s.impostor(b.NodeID, m.Cluster)
 		if x.Silent != "" {
-			x.Listens = Listens(x.Address)
+			x.Listens = a.listens(x.Address)
 		}
 		if x.Silent != "" && !x.Listens {
 			x.Instead = a.unnamed(ctx, m.Brokers)

@@ -29,3 +29,11 @@ func (a *Conn) CurrentConfig() (ClientConfig, error) {
 	}
 	return a.FindConfig()
 }
+
+// listens reports whether anybody takes connections at an address.
+func (a *Conn) listens(address string) bool {
+	if a.Config == nil {
+		return Listens(address)
+	}
+	return a.Config.Secured.listens(address)
+}

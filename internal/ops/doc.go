@@ -19,6 +19,7 @@
 //	client_probe.go       who speaks at an address
 //	cluster_seen.go       what cluster health and upgrade-check ask for their verdicts
 //	cluster_newest.go     waits until the brokers know the same, before a verdict
+//	cluster_replicas.go   what can-stop and upgrade-check also ask: how each replica is
 //	cluster_strangers.go  addresses that lead to different clusters
 //	advertised.go         brokers that tell clients a wrong address
 //	admin_doors.go        what the brokers' admin listeners tell

@@ -18,7 +18,6 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/serving/admin"
 )
 
 const canStopLong = `Say whether these brokers and controllers can be stopped together now. They can if, without
@@ -93,7 +92,7 @@ type stopObstacle struct {
 func (q stopQuestion) ask(ctx context.Context, adm *kadm.Client, wait time.Duration) error {
 	began := q.Streams.Clock.Now()
 	for {
-		seen, err := q.look(ctx, adm)
+		seen, err := q.SurveyStop(ctx, adm, q.ids)
 		over := q.Streams.Clock.Since(began) >= wait
 		if err != nil && (over || isDenied(err)) {
 			return err
@@ -112,18 +111,6 @@ func (q stopQuestion) ask(ctx context.Context, adm *kadm.Client, wait time.Durat
 			return ctx.Err()
 		}
 	}
-}
-
-// look asks everybody how it is, and then how its replicas are.
-func (q stopQuestion) look(ctx context.Context, adm *kadm.Client) (*verdict.Cluster, error) {
-	s, _, err := q.Survey(ctx, adm)
-	if err != nil {
-		return nil, err
-	}
-	addReplicas(ctx, &s.Cluster, s.Doors(), q.ids)
-	deleted, _ := ops.ReplicaStatuses(ctx, s.Doors(), []string{admin.DeletedTopics}) // they are never an obstacle
-	s.Partitions = append(s.Partitions, deletedPartitions(deleted)...)
-	return &s.Cluster, ctx.Err()
 }
 
 func (q stopQuestion) answer(v verdict.Stop) error {

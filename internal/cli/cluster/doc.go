@@ -25,7 +25,6 @@
 //	moves_text.go           plans and progress in words
 //	cluster_health.go       cluster health
 //	can_stop.go             cluster can-stop
-//	can_stop_replicas.go    what it adds to the metadata from each broker's own replicas
 //	waiting.go              --wait, also for brokers that are starting
 //	cluster_upgrade.go      cluster upgrade
 //	console_link.go        console

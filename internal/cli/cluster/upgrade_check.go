@@ -104,7 +104,7 @@ func (a *app) upgradeState(ctx context.Context, adm *kadm.Client) (upgradeState,
 	if err != nil {
 		return s, err
 	}
-	addReplicas(ctx, &cluster.Cluster, cluster.Doors(), nil)
+	cluster.AddReplicas(ctx, nil)
 	levels, err := a.featureLevels(ctx, adm)
 	if err != nil {
 		return s, err

@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -85,11 +84,7 @@ func (a *App) Admin(ctx context.Context) (*kadm.Client, ops.ClientConfig, error)
 }
 
 func (a *App) connect(ctx context.Context, c ops.ClientConfig) (*kadm.Client, error) {
-	links := ops.NewLinks(a.Streams.Clock, c.Secured)
-	for _, b := range c.Silent { // the client would ask them again, and wait
-		links.Cut(b, ops.AnswerMax)
-	}
-	cl, err := kgo.NewClient(append(c.Options(), kgo.RequestRetries(5), kgo.RetryTimeout(ops.AnswerMax), kgo.Dialer(links.Dial))...)
+	cl, links, err := c.NewClient(a.Streams.Clock)
 	if err != nil {
 		return nil, failure.Usagef("%v", err)
 	}

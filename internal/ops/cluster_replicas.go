@@ -1,4 +1,4 @@
-package cluster
+package ops
 
 import (
 	"cmp"
@@ -7,22 +7,35 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"holdfast/internal/cluster/verdict"
-	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
 
-// addReplicas asks the brokers how their replicas are. Those that are to stop need not answer.
-func addReplicas(ctx context.Context, c *verdict.Cluster, doors []ops.Door, stopping []kafka.BrokerID) {
-	replicas, silent := ops.ReplicaStatuses(ctx, doors, nil)
-	for _, b := range c.Brokers {
+// SurveyStop asks for all that the verdict on the stop of some members goes by.
+func (a *Conn) SurveyStop(ctx context.Context, adm *kadm.Client, stopping []kafka.BrokerID) (*verdict.Cluster, error) {
+	s, _, err := a.Survey(ctx, adm)
+	if err != nil {
+		return nil, err
+	}
+	s.AddReplicas(ctx, stopping)
+	deleted, _ := ReplicaStatuses(ctx, s.doors, []string{admin.DeletedTopics}) // they are never an obstacle
+	s.Partitions = append(s.Partitions, deletedPartitions(deleted)...)
+	return &s.Cluster, ctx.Err()
+}
+
+// AddReplicas asks the brokers how their replicas are. Those that are to stop need not answer.
+func (s *survey) AddReplicas(ctx context.Context, stopping []kafka.BrokerID) {
+	replicas, silent := ReplicaStatuses(ctx, s.doors, nil)
+	for _, b := range s.Brokers {
 		if why := silent[int32(b.ID)]; why != "" && b.Silent == "" && !b.Fenced && !slices.Contains(stopping, b.ID) {
-			c.Unanswered = append(c.Unanswered, fmt.Sprintf("broker %d has not said how its replicas are: %s", b.ID, why))
+			s.Unanswered = append(s.Unanswered, fmt.Sprintf("broker %d has not said how its replicas are: %s", b.ID, why))
 		}
 	}
-	c.Partitions = withReplicas(c.Partitions, replicas)
+	s.Partitions = withReplicas(s.Partitions, replicas)
 }
 
 // withReplicas adds to the partitions what each broker that has answered says of its replicas. That brings in
