@@ -3,6 +3,8 @@
 // loses, delays and repeats, with clients that write and read. One goroutine drives
 // everything, and everything is drawn from one seed.
 //
+// It is frozen: new features go into tests/worlds, which runs whole brokers (decision 0041).
+//
 // What it is not: the shells of a broker do not run here; node, reconcile, serve, lives and
 // control do the same in a few lines, one event at a time. What they decide is the product's own:
 // what followers ask, and what they do with the answers, is fetcher's, and pushes are push's; how long a leader keeps

@@ -20,6 +20,7 @@ import (
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/auth"
+	harness "holdfast/tests/harness/flock"
 	"holdfast/tests/harness/sizetest"
 )
 
@@ -128,9 +129,7 @@ func (b *box) stop() error {
 	if b.node == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
-	defer cancel()
-	err := b.node.Stop(ctx)
+	err := harness.Stop(b.node)
 	b.node = nil
 	return err
 }
@@ -155,9 +154,7 @@ func (b *box) powerCut(seed uint64) { b.end(b.ground.Crash(seed)) }
 
 func (b *box) end(next *env.Test) {
 	b.f.world.Network.Kill(b.host)
-	ended, cancel := context.WithCancel(context.Background())
-	cancel()
-	_ = b.node.Stop(ended) // its disk is gone: only its goroutines are left to end
+	harness.Abandon(b.node)
 	b.node, b.ground = nil, next
 }
 

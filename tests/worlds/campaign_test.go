@@ -1,0 +1,227 @@
+package worlds_test
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"holdfast/tests/harness/rig"
+	"holdfast/tests/harness/sizetest"
+)
+
+// The variables that choose the worlds.
+const (
+	countVariable   = "HOLDFAST_WORLDS"
+	seedVariable    = "HOLDFAST_WORLDS_SEED"   // of the first
+	repeatVariable  = "HOLDFAST_WORLDS_REPEAT" // how often each seed runs
+	withVariable    = "HOLDFAST_WORLDS_WITH"   // features and faults that each world has
+	forVariable     = "HOLDFAST_WORLDS_FOR"    // no world begins after so long
+	keepVariable    = "HOLDFAST_WORLDS_KEEP"   // 1: worlds without a finding leave their traces, too
+	plantedVariable = "HOLDFAST_FAULT"
+	dirVariable     = "HOLDFAST_WORLD_DIR" // of the trace; only the process of a world has it
+)
+
+const (
+	worldsSmall, worldsFull = 6, 1000
+	// worldMax is real time. Only a world that spins reaches it, and then prints its goroutines.
+	worldMax = 3 * time.Minute
+	// findingsMax ends a campaign, because each finding leaves a trace.
+	findingsMax = 20
+)
+
+// campaign is many worlds, as many side by side as there are processors.
+type campaign struct {
+	first          uint64
+	count, repeats int
+	with           []string
+	planted        string
+	limit          time.Duration // 0: none
+	findingsMax    int
+
+	mu       sync.Mutex
+	begun    int
+	ended    []outcome
+	findings []finding
+	cpu      time.Duration
+}
+
+type finding struct {
+	seed      uint64
+	text, dir string
+}
+
+func campaignOfEnvironment(t *testing.T) *campaign {
+	number := func(text string) uint64 {
+		n, err := strconv.ParseUint(text, 10, 64)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return n
+	}
+	first := sizetest.Pick("1", fmt.Sprint(time.Now().Unix()*worldsFull))
+	limit, err := time.ParseDuration(cmp.Or(os.Getenv(forVariable), "0"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := &campaign{first: number(cmp.Or(os.Getenv(seedVariable), os.Getenv("HOLDFAST_RIG_SEED"), first)),
+		count:   int(number(cmp.Or(os.Getenv(countVariable), fmt.Sprint(sizetest.Pick(worldsSmall, worldsFull))))),
+		repeats: int(number(cmp.Or(os.Getenv(repeatVariable), "1"))), with: listOf(os.Getenv(withVariable)),
+		planted: os.Getenv(plantedVariable), limit: limit, findingsMax: findingsMax}
+	for _, name := range c.with {
+		if !slices.Contains(allNames(), name) {
+			t.Fatalf("%s names %q; there are %s", withVariable, name, strings.Join(allNames(), ", "))
+		}
+	}
+	return c
+}
+
+// TestWorlds: no world has a finding. In a campaign of full size, every pair of features and faults meets.
+func TestWorlds(t *testing.T) {
+	c, began := campaignOfEnvironment(t), time.Now()
+	c.run(t)
+	for _, f := range c.findings {
+		t.Errorf("seed %d: %s\n  its trace: %s\n  again: %s=%d %s=1 %s=20 %s=%s go test -count 1 -run '^TestWorlds$' ./tests/worlds",
+			f.seed, f.text, f.dir, seedVariable, f.seed, countVariable, repeatVariable, withVariable, strings.Join(c.with, ","))
+	}
+	pairs := c.pairs()
+	if rarest := pairs[0]; len(c.ended) >= worldsFull && rarest.worlds == 0 {
+		t.Errorf("%s and %s have never met", rarest.one, rarest.other)
+	}
+	for _, name := range slices.Sorted(maps.Keys(waiting)) {
+		t.Logf("NOT TRIED during %s: %s", name, waiting[name])
+	}
+	result := rig.Result{What: "real brokers in one process, with drawn features, faults and commands", Seed: c.first,
+		Rounds: len(c.ended), Other: int64(len(c.findings)), Figures: c.figures(pairs), Seconds: time.Since(began).Seconds()}
+	for _, o := range c.ended {
+		result.Acknowledged += o.Acknowledged
+	}
+	rig.Record(t, result)
+}
+
+func (c *campaign) run(t *testing.T) {
+	began := time.Now()
+	var lanes sync.WaitGroup
+	for range runtime.GOMAXPROCS(0) {
+		lanes.Go(func() {
+			for seed, ok := c.nextSeed(began); ok; seed, ok = c.nextSeed(began) {
+				if err := c.runWorld(t, seed); err != nil {
+					t.Errorf("seed %d: %v", seed, err)
+					return
+				}
+			}
+		})
+	}
+	lanes.Wait()
+}
+
+func (c *campaign) nextSeed(began time.Time) (seed uint64, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.begun == c.count*c.repeats || len(c.findings) >= c.findingsMax || c.limit > 0 && time.Since(began) > c.limit {
+		return 0, false
+	}
+	c.begun++
+	return c.first + uint64((c.begun-1)/c.repeats), true
+}
+
+// runWorld gives the world one processor: on a fake clock a second one only spins.
+func (c *campaign) runWorld(t *testing.T, seed uint64) error {
+	dir, err := os.MkdirTemp("", fmt.Sprintf("holdfast-world-%d-", seed))
+	if err != nil {
+		return err
+	}
+	// The process gets no timer of its own, so Go sees at once when a mutex stops the bubble's clock.
+	ctx, cancel := context.WithTimeout(t.Context(), worldMax)
+	defer cancel()
+	process := exec.CommandContext(ctx, os.Args[0], "-test.run=^TestWorld$")
+	process.Cancel = func() error { return process.Process.Signal(syscall.SIGQUIT) }
+	process.Env = append(os.Environ(), "GOMAXPROCS=1", "GOTRACEBACK=all", "GOGC=400", dirVariable+"="+dir,
+		fmt.Sprint(seedVariable, "=", seed), withVariable+"="+strings.Join(c.with, ","), plantedVariable+"="+c.planted)
+	said, failure := process.CombinedOutput()
+	if process.ProcessState == nil {
+		return failure
+	}
+	o, err := readOutcome(dir)
+	if o.Finding == "" && (failure != nil || err != nil) {
+		firstLine, _, _ := strings.Cut(string(said), "\n")
+		o.Finding = fmt.Sprintf("the process has ended (%v): %s", cmp.Or(failure, err), firstLine)
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.cpu += process.ProcessState.UserTime() + process.ProcessState.SystemTime()
+	if o.Finding != "" {
+		t.Logf("seed %d has a finding: %s", seed, dir)
+		c.findings = append(c.findings, finding{seed, o.Finding, dir})
+		return os.WriteFile(filepath.Join(dir, "process.log"), said, 0o644)
+	}
+	c.ended = append(c.ended, o)
+	if os.Getenv(keepVariable) == "1" {
+		t.Logf("seed %d: %s", seed, dir)
+		return nil
+	}
+	return os.RemoveAll(dir)
+}
+
+func readOutcome(dir string) (o outcome, _ error) {
+	text, err := os.ReadFile(filepath.Join(dir, outcomeName))
+	if err != nil {
+		return o, err
+	}
+	return o, json.Unmarshal(text, &o)
+}
+
+// pair has met in a world where both have had an effect.
+type pair struct {
+	one, other string
+	worlds     int
+}
+
+// pairs has all of them, the rarest first.
+func (c *campaign) pairs() (all []pair) {
+	names := allNames()
+	for i, one := range names {
+		for _, other := range names[i+1:] {
+			p := pair{one: one, other: other}
+			for _, o := range c.ended {
+				if o.Met[one] && o.Met[other] {
+					p.worlds++
+				}
+			}
+			all = append(all, p)
+		}
+	}
+	slices.SortStableFunc(all, func(a, b pair) int { return a.worlds - b.worlds })
+	return all
+}
+
+func (c *campaign) figures(pairs []pair) string {
+	tried, lasted := map[string]int{}, time.Duration(0)
+	for _, o := range c.ended {
+		lasted += o.Lasted
+		for verdict, count := range o.Tried {
+			tried[verdict] += count
+		}
+	}
+	var verdicts []string
+	for _, verdict := range slices.Sorted(maps.Keys(tried)) {
+		verdicts = append(verdicts, fmt.Sprintf("%q %d", verdict, tried[verdict]))
+	}
+	met := slices.DeleteFunc(slices.Clone(pairs), func(p pair) bool { return p.worlds == 0 })
+	return fmt.Sprintf("%d worlds without a finding, %.0f minutes of their time in %.0f CPU seconds; %d of %d pairs met, "+
+		"the rarest (%s, %s) in %d; verdicts tried: %s", len(c.ended), lasted.Minutes(), c.cpu.Seconds(), len(met), len(pairs),
+		pairs[0].one, pairs[0].other, pairs[0].worlds, strings.Join(verdicts, ", "))
+}

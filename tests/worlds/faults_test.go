@@ -1,0 +1,134 @@
+package worlds_test
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/platform/vnet"
+)
+
+// blow is where and for how long a fault strikes.
+type blow struct {
+	broker *broker
+	dice   *rand.Rand
+	until  time.Time // it may last longer, while the operator asks
+}
+
+func nothing() {}
+
+func kill(_ *world, b blow) func() {
+	b.broker.Kill(b.dice.Uint64())
+	return nothing
+}
+
+func stop(w *world, b blow) func() {
+	w.note("%s has stopped: %v", b.broker.Host, b.broker.Stop())
+	return nothing
+}
+
+func powerCut(_ *world, b blow) func() {
+	b.broker.PowerCut(b.dice.Uint64())
+	return nothing
+}
+
+func blackout(w *world, b blow) func() {
+	var all sync.WaitGroup
+	for _, each := range w.main.brokers {
+		seed := b.dice.Uint64()
+		all.Go(func() { each.PowerCut(seed) })
+	}
+	all.Wait()
+	return nothing
+}
+
+// failDisk ends with a reboot, which loses the pages whose sync has failed.
+func failDisk(_ *world, b blow) func() {
+	b.broker.Ground.Disk.Inject(vfs.Fault{Op: vfs.OpSync | vfs.OpWrite, Path: "holdfast.journal"})
+	return func() { b.broker.PowerCut(b.dice.Uint64()) }
+}
+
+func slowDisk(_ *world, b blow) func() {
+	each := between(b.dice, 20*time.Millisecond, 700*time.Millisecond)
+	return delaySyncs(b.broker, func() time.Duration { return each })
+}
+
+func hangDisk(_ *world, b blow) func() {
+	return delaySyncs(b.broker, func() time.Duration { return time.Until(b.until) })
+}
+
+// delaySyncs leaves the operations alone that the page cache answers.
+func delaySyncs(b *broker, delay func() time.Duration) (heal func()) {
+	b.Ground.Disk.SetLatency(clock.Real{}, func(op vfs.Op, name string, _ int) time.Duration {
+		direct := strings.HasSuffix(name, ".journal") || strings.HasSuffix(name, ".probe")
+		if op == vfs.OpSync || op == vfs.OpSyncDir || op == vfs.OpWrite && direct {
+			return delay()
+		}
+		return 0
+	})
+	return func() { b.Ground.Disk.SetLatency(clock.Real{}, nil) }
+}
+
+func hostsOf(brokers ...*broker) (hosts []string) {
+	for _, b := range brokers {
+		hosts = append(hosts, b.Host)
+	}
+	return hosts
+}
+
+func (w *world) cut(one, other []string) (heal func()) {
+	w.ground.Network.Partition(one, other, true)
+	return func() { w.ground.Network.Partition(one, other, false) }
+}
+
+// isolate leaves the broker to its clients.
+func isolate(w *world, b blow) func() {
+	return w.cut(hostsOf(b.broker), hostsOf(w.main.others(b.broker)...))
+}
+
+func cutLink(w *world, b blow) func() {
+	from, to := b.broker.Host, oneOf(b.dice, w.main.others(b.broker)...).Host
+	if b.dice.IntN(2) == 0 {
+		w.note("%s and %s do not hear each other", from, to)
+		return w.cut([]string{from}, []string{to})
+	}
+	w.note("%s does not hear %s", to, from)
+	w.ground.Network.Cut(from, to, true)
+	return func() { w.ground.Network.Cut(from, to, false) }
+}
+
+// delayMetadata has a broker hear the active controller late, but soon enough to keep its leaderships.
+func delayMetadata(w *world, b blow) func() {
+	controller := w.main.others(b.broker)[0]
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	if m, err := w.main.admin.BrokerMetadata(ctx); err == nil && m.Controller > 0 {
+		controller = w.main.broker(int(m.Controller - 1))
+	}
+	late := b.broker
+	if late == controller {
+		late = oneOf(b.dice, w.main.others(controller)...)
+	}
+	link := vnet.Link{Latency: between(b.dice, 100*time.Millisecond, 600*time.Millisecond)}
+	w.note("%s hears %s after %v", late.Host, controller.Host, link.Latency)
+	w.ground.Network.SetLink(controller.Host, late.Host, link)
+	return func() { w.ground.Network.SetLink(controller.Host, late.Host, usualLink) }
+}
+
+// resetConnections breaks those of one broker again and again, with whatever is under way on them.
+func resetConnections(w *world, b blow) func() {
+	others, dice := slices.Concat(hostsOf(w.main.others(b.broker)...), []string{clientHost}), diceOf(b.dice.Uint64(), "resets")
+	var resets sync.WaitGroup
+	resets.Go(func() {
+		for first := true; first || time.Now().Before(b.until); first = false {
+			w.ground.Network.Reset(b.broker.Host, oneOf(dice, others...))
+			<-time.After(between(dice, time.Millisecond, 500*time.Millisecond))
+		}
+	})
+	return resets.Wait
+}

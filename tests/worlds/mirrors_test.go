@@ -1,0 +1,195 @@
+package worlds_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/cutover"
+	"holdfast/internal/ops/mirrored"
+)
+
+const (
+	mirrorLink  = "old"
+	standbyLink = "site"
+)
+
+// copying is a topic of the source with one group, and the link that copies both.
+type copying struct {
+	*stream
+	link   string
+	choice cutover.Choice
+	mark   *bookmark
+}
+
+func (w *world) newCopying(link, topic string) *copying {
+	choice, err := cutover.Choose(topic)
+	w.must(err)
+	s := w.source.newStream(topic, 2, "segment.bytes", smallSegments)
+	s.writeLot(3, w.dice("first lot of "+topic))
+	return &copying{stream: s, link: link, choice: choice, mark: s.newBookmark("readers of " + topic)}
+}
+
+func (m *copying) through(c *ops.Conn) cutover.Link {
+	return cutover.Link{Conn: c, Name: m.link, Wait: 5 * time.Second}
+}
+
+// writeWhileWatching has the clients of the source work until ctx ends, and the operator look at the copy meanwhile.
+func (m *copying) writeWhileWatching(ctx context.Context, dice *rand.Rand) {
+	m.w.during(func(writing context.Context) { m.writeUntil(writing, m.w.dice("load of "+m.topic)) }, func() {
+		for ctx.Err() == nil {
+			m.mark.advance()
+			m.look(dice)
+			<-time.After(between(dice, time.Second, 4*time.Second))
+		}
+	})
+	m.mark.advance()
+}
+
+// look asks one question. A failure is no finding: the copy only has to be what an answer says.
+func (m *copying) look(dice *rand.Rand) {
+	ctx, cancel := context.WithTimeout(context.Background(), ops.AnswerMax)
+	defer cancel()
+	if err := m.w.main.runOnce(ctx, dice, oneOf(dice, m.tryStatus, m.tryStatus, m.tryVerify)); err != nil {
+		m.w.note("operator: no answer about link %s: %v", m.link, err)
+	}
+}
+
+// checkCopy judges what the copy has when it reaches the ends that the product has named.
+func (m *copying) checkCopy(c claim, ends func(partition int32) int64) {
+	for partition := range m.partitions {
+		m.check(c, partition, m.w.main.read(m.topic, partition, ends(partition)).records)
+	}
+}
+
+func (m *copying) tryStatus(ctx context.Context, c *ops.Conn) error {
+	asked := time.Now()
+	status, err := m.through(c).Status(ctx)
+	if err != nil || len(status.Topics) == 0 || !status.Topics[0].IsCopying() {
+		return err
+	}
+	summary, progress := mirrored.Summarize(status), status.Topics[0].Partitions
+	m.w.note("operator: link %s is %s, with the window %v: %+v", m.link, summary.State, status.Window, progress)
+	ends := func(partition int32) int64 { return int64(progress[partition].End) }
+	if summary.State == mirrored.CaughtUp {
+		oldest := slices.MaxFunc(progress, func(a, b mirrorcall.Progress) int { return int(a.Heard - b.Heard) })
+		m.checkCopy(claim{what: "a copy that has caught up", since: asked.Add(-oldest.Heard)}, ends)
+		m.w.tried("caught up")
+	}
+	if status.Window != mirrorcall.Never && status.Listed == 0 && !summary.IsStopped() {
+		m.checkCopy(claim{what: fmt.Sprint("a standby with the loss window ", status.Window), since: asked.Add(-status.Window)}, ends)
+		m.w.tried("within the loss window")
+	}
+	return nil
+}
+
+func (m *copying) tryVerify(ctx context.Context, c *ops.Conn) error {
+	v, err := m.through(c).Verify(ctx, cutover.Choice{})
+	if err != nil {
+		return err
+	}
+	m.w.note("operator: mirror verify %s: %+v", m.link, v.Partitions)
+	for _, p := range v.Partitions {
+		switch {
+		case p.Differences > 0:
+			m.w.fail("verify finds differences in a copy whose source has lost nothing: %+v", p)
+		case p.Unfinished != nil:
+			return p.Unfinished
+		}
+	}
+	// The copy may end below To, where the product believes the source to end in a hole.
+	m.checkCopy(claim{what: "a copy that is equal", since: v.Began}, func(partition int32) int64 { return v.Partitions[partition].Records })
+	m.w.tried("equal")
+	return nil
+}
+
+// promote returns when the topic takes writes here.
+func (m *copying) promote(how cutover.Promotion, dice *rand.Rand) {
+	m.w.main.operate(fmt.Sprintf("mirror promote %s, force %t", m.link, how.Force), dice, func(ctx context.Context, c *ops.Conn) error {
+		if !how.Force {
+			m.look(dice)
+		}
+		link := m.through(c)
+		plan, err := link.PlanPromotion(ctx, how)
+		if err == nil {
+			err = link.Promote(ctx, how, &plan)
+		}
+		if err == nil && len(plan.Obstacles) > 0 {
+			return fmt.Errorf("%v", plan.Obstacles)
+		}
+		return err
+	})
+}
+
+// judgePromoted demands records and offsets as promised.
+func (m *copying) judgePromoted(promise claim) {
+	m.checkCopy(promise, func(int32) int64 { return 0 })
+	m.mark.check(m.w.main, promise)
+	m.w.tried("promoted")
+	m.judge()
+}
+
+// beginMirror moves a topic in at some time during the faults, without force.
+func beginMirror(w *world) func() {
+	m, dice := w.newCopying(mirrorLink, "moving"), w.dice("mirror")
+	w.tasks.Go(func() {
+		creation := cutover.Creation{Topics: m.choice}
+		w.main.operate("mirror create", dice, func(ctx context.Context, c *ops.Conn) error {
+			plan, err := m.through(c).PlanCopy(ctx, creation)
+			if err == nil {
+				err = m.through(c).Create(ctx, creation, &plan)
+			}
+			if err == nil && len(plan.Named(cutover.Refused)) > 0 {
+				return plan.Topics[0].Error
+			}
+			return err
+		})
+		writing, cancel := context.WithTimeout(w.loading, between(dice, 2*time.Second, 20*time.Second))
+		defer cancel()
+		m.writeWhileWatching(writing, dice)
+		m.promote(cutover.Promotion{Idle: time.Second}, dice)
+	})
+	return func() {
+		m.judgePromoted(claim{what: "a topic that was promoted without force", since: time.Now()})
+		w.meet("mirror")
+	}
+}
+
+// beginStandby changes sites in the end: on purpose, or by force, which keeps what is older than the loss window.
+func beginStandby(w *world) func() {
+	m, dice := w.newCopying(standbyLink, "guarded"), w.dice("standby")
+	w.tasks.Go(func() {
+		w.main.operate("mirror standby", dice, func(ctx context.Context, c *ops.Conn) error {
+			return m.through(c).Stand(ctx, cutover.Creation{Topics: m.choice})
+		})
+		m.writeWhileWatching(w.loading, dice)
+	})
+	return func() {
+		how, promise := cutover.Promotion{Force: dice.IntN(2) == 0}, claim{what: "a standby that was promoted", since: time.Now()}
+		if how.Force {
+			promise.since = m.safeSince(dice)
+		}
+		m.promote(how, dice)
+		m.judgePromoted(promise)
+		w.meet("standby")
+	}
+}
+
+// safeSince is where the loss window begins.
+func (m *copying) safeSince(dice *rand.Rand) (since time.Time) {
+	m.w.main.run("the standby has a loss window", dice, func(ctx context.Context, c *ops.Conn) error {
+		asked := time.Now()
+		status, err := m.through(c).Status(ctx)
+		if err == nil && (status.Window == mirrorcall.Never || status.Listed > 0) {
+			return errors.New("no round has copied everything")
+		}
+		since = asked.Add(-status.Window)
+		return err
+	})
+	return since
+}

@@ -1,0 +1,204 @@
+package worlds_test
+
+import (
+	"fmt"
+	"hash/fnv"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+)
+
+// feature is something that users do with a cluster.
+type feature struct {
+	name  string
+	needs string // another feature, which is drawn with it
+	// prepare runs before the brokers start, and returns their settings as KEY, VALUE.
+	prepare func(*world) []string
+	// begin starts the load. Its judge runs when faults and loads have ended, and calls meet if the feature has had an effect.
+	begin func(*world) (judge func())
+}
+
+// features is in the order in which they begin. The first is in every world.
+func features() []feature {
+	return []feature{
+		{name: "writes", begin: beginWrites},
+		{name: "trims", begin: beginTrims},
+		{name: "retention", begin: beginRetention},
+		{name: "compaction", begin: beginCompaction},
+		{name: "elections", begin: beginElections},
+		{name: "undeletion", begin: beginUndeletion},
+		{name: "groups", prepare: groupSettings, begin: beginGroups},
+		{name: "transactions", begin: beginTransactions},
+		{name: "queues", prepare: queueSettings, begin: beginQueues},
+		{name: "mirror", prepare: linkTo(mirrorLink), begin: beginMirror},
+		{name: "standby", prepare: linkTo(standbyLink), begin: beginStandby},
+		{name: "backups", prepare: mountStore, begin: beginBackups},
+		{name: "restores", needs: "backups", begin: beginRestores},
+	}
+}
+
+// fault is something that happens to a cluster.
+type fault struct {
+	name  string
+	needs string // a feature, which is drawn with it
+	reach reach
+	// noticed is how long health may take to fail while the fault lasts; 0: it need not.
+	noticed time.Duration
+	// longest is how long it may last, if that is longer than usual.
+	longest time.Duration
+	// strike returns what ends the fault. Brokers that are down are started after that.
+	strike func(*world, blow) (heal func())
+}
+
+// reach says what else may happen at the time of a fault.
+type reach int
+
+const (
+	withAnother reach = iota // on another broker
+	alone
+	whileWhole // alone, and only while every broker has everything: no cluster can survive it otherwise
+)
+
+const (
+	atOnce = time.Nanosecond
+	soon   = 8 * time.Second
+)
+
+func faults() []fault {
+	return []fault{
+		{name: "kill", noticed: atOnce, strike: kill},
+		{name: "stop", noticed: atOnce, strike: stop},
+		{name: "power-cut", noticed: atOnce, strike: powerCut},
+		{name: "blackout", reach: alone, noticed: atOnce, strike: blackout},
+		{name: "failing-disk", noticed: soon, strike: failDisk},
+		{name: "slow-disk", strike: slowDisk},
+		{name: "hanging-disk", strike: hangDisk},
+		{name: "isolation", noticed: soon, strike: isolate},
+		{name: "cut-link", noticed: soon, strike: cutLink},
+		{name: "late-metadata", strike: delayMetadata},
+		{name: "resets", strike: resetConnections},
+		{name: "new-disk", reach: whileWhole, strike: replaceDisk},
+		{name: "recovery", reach: whileWhole, strike: recoverFromOne},
+		{name: "failing-store", needs: "backups", strike: failStore},
+		{name: "full-store", needs: "backups", strike: fillStore},
+		{name: "slow-store", needs: "backups", strike: slowStore},
+		{name: "clone", needs: "backups", reach: alone, strike: cloneCluster},
+		{name: "source-cut", needs: "standby", strike: cutSource},
+		{name: "source-power-cut", needs: "standby", strike: powerCutSource},
+		{name: "empty-answers", needs: "mirror", longest: 100 * time.Second, strike: emptyAnswers},
+	}
+}
+
+// questions are the verdicts that the operator asks for in every world. They count as features where the answer was yes.
+var questions = []string{"health", "can-stop"}
+
+// allNames are those of everything that can meet.
+func allNames() (names []string) {
+	for _, f := range features() {
+		names = append(names, f.name)
+	}
+	names = append(names, questions...)
+	for _, f := range faults() {
+		names = append(names, f.name)
+	}
+	return names
+}
+
+// plan is what a seed has drawn.
+type plan struct {
+	features []feature
+	rounds   []round
+}
+
+// round is one or two faults, from their beginning to their end.
+type round struct {
+	pause, lasts time.Duration
+	faults       []fault
+	brokers      []int // a different one for each fault
+	asks         moment
+}
+
+// moment is when the operator asks the questions.
+type moment string
+
+const (
+	never  moment = "never"
+	during moment = "during the faults"
+	after  moment = "while the brokers come back"
+)
+
+const (
+	roundsEach   = 3
+	featureOneIn = 4
+)
+
+// diceOf gives each purpose numbers of its own, so that one more draw somewhere changes nothing else.
+func diceOf(seed uint64, purpose string) *rand.Rand {
+	h := fnv.New64()
+	h.Write([]byte(purpose))
+	return rand.New(rand.NewPCG(seed, h.Sum64()))
+}
+
+func between(dice *rand.Rand, least, most time.Duration) time.Duration {
+	return (least + time.Duration(dice.Int64N(int64(most-least)+1))).Round(time.Millisecond)
+}
+
+func oneOf[T any](dice *rand.Rand, list ...T) T { return list[dice.IntN(len(list))] }
+
+// drawPlan adds the features that with names, and has a fault that it names in every round.
+func drawPlan(seed uint64, with []string) (p plan) {
+	wanted := append([]string{features()[0].name}, with...)
+	dice := diceOf(seed, "rounds")
+	for range roundsEach {
+		r := drawRound(dice, with)
+		p.rounds = append(p.rounds, r)
+		for _, f := range r.faults {
+			wanted = append(wanted, f.needs)
+		}
+	}
+	for _, f := range slices.Backward(features()) {
+		if slices.Contains(wanted, f.name) || diceOf(seed, f.name).IntN(featureOneIn) == 0 {
+			wanted = append(wanted, f.needs)
+			p.features = slices.Insert(p.features, 0, f)
+		}
+	}
+	return p
+}
+
+func drawRound(dice *rand.Rand, with []string) round {
+	first, second := oneOf(dice, faults()...), oneOf(dice, faults()...)
+	if forced := slices.DeleteFunc(faults(), func(f fault) bool { return !slices.Contains(with, f.name) }); len(forced) > 0 {
+		first = oneOf(dice, forced...)
+	}
+	r := round{pause: between(dice, 0, 3*time.Second), lasts: between(dice, 0, 6*time.Second), faults: []fault{first},
+		brokers: dice.Perm(brokersEach), asks: oneOf(dice, never, during, after)}
+	if first.reach == withAnother && second.reach == withAnother && first.name != second.name {
+		r.faults = append(r.faults, second)
+	}
+	for _, f := range r.faults {
+		if f.longest > 0 && dice.IntN(3) == 0 {
+			r.lasts = f.longest
+		}
+		if r.asks == during {
+			r.lasts = max(r.lasts, f.noticed.Round(time.Second))
+		}
+	}
+	return r
+}
+
+func (p plan) String() string {
+	var b strings.Builder
+	b.WriteString("features:")
+	for _, f := range p.features {
+		b.WriteString(" " + f.name)
+	}
+	for i, r := range p.rounds {
+		fmt.Fprintf(&b, "\nround %d: after %v, for %v:", i+1, r.pause, r.lasts)
+		for j, f := range r.faults {
+			fmt.Fprintf(&b, " %s (broker %d)", f.name, r.brokers[j]+1)
+		}
+		fmt.Fprintf(&b, "; the operator asks: %s", r.asks)
+	}
+	return b.String()
+}

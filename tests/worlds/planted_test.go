@@ -1,0 +1,38 @@
+//go:build faults
+
+package worlds_test
+
+import (
+	"os"
+	"regexp"
+	"testing"
+)
+
+// TestWorlds_FindPlantedFaults: each fault in the brokers is found in the kind of world that it needs, by the judge that is there for it.
+func TestWorlds_FindPlantedFaults(t *testing.T) {
+	for _, plant := range []struct{ name, with, finding string }{
+		{"queue-begins-unconfirmed", "queues,late-metadata", "finishes its jobs"},
+		{"empty-answer-counts", "empty-answers", "lacks record|verify finds differences"},
+		{"half-copy-counts", "restores", "lacks record"},
+		{"ack-before-high-watermark", "isolation", "record|lost"},
+		{"no-fsync", "blackout", "journal|record"},
+	} {
+		t.Run(plant.name, func(t *testing.T) {
+			c := &campaign{first: 1, count: 60, repeats: 1, with: listOf(plant.with), planted: plant.name, findingsMax: 1}
+			c.run(t)
+			if len(c.findings) == 0 {
+				t.Fatalf("not found in %d worlds", len(c.ended))
+			}
+			for _, f := range c.findings {
+				if !regexp.MustCompile(plant.finding).MatchString(f.text) {
+					t.Errorf("seed %d has another finding: %s\n  its trace: %s", f.seed, f.text, f.dir)
+					continue
+				}
+				t.Logf("found with seed %d: %s", f.seed, f.text)
+				if err := os.RemoveAll(f.dir); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,103 @@
+package worlds_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// content is the committed records of a partition.
+type content struct {
+	records []*kgo.Record
+	// stable is below end while a transaction is open.
+	start, stable, end int64
+}
+
+// describe asks any broker, which may be behind.
+func (s *site) describe(ctx context.Context, topic string) (kmsg.MetadataResponseTopic, error) {
+	q := kmsg.NewPtrMetadataRequest()
+	q.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+	answer, err := q.RequestWith(ctx, s.raw)
+	if err != nil {
+		return kmsg.MetadataResponseTopic{}, err
+	}
+	return answer.Topics[0], kerr.ErrorForCode(answer.Topics[0].ErrorCode)
+}
+
+// read takes the first answer that reaches an offset which the product has named. A deposed leader may still answer, with less.
+func (s *site) read(topic string, partition int32, reaches int64) (c content) {
+	s.w.insist(fmt.Sprintf("read %s-%d", topic, partition), func(ctx context.Context) (err error) {
+		c, err = s.readOnce(ctx, topic, partition)
+		if err == nil && c.stable < reaches {
+			return fmt.Errorf("it ends at %d, below %d", c.stable, reaches)
+		}
+		return err
+	})
+	return c
+}
+
+// readOnce fetches by itself: a consumer does not tell when it has passed offsets without a record.
+func (s *site) readOnce(ctx context.Context, topic string, partition int32) (c content, _ error) {
+	t, err := s.describe(ctx, topic)
+	if err != nil {
+		return c, err
+	}
+	if int(partition) >= len(t.Partitions) || t.Partitions[partition].Leader < 0 {
+		return c, errors.New("it has no leader")
+	}
+	leader := s.raw.Broker(int(t.Partitions[partition].Leader))
+	if c.start, err = startOf(ctx, leader, topic, partition); err != nil {
+		return c, err
+	}
+	for next := c.start; ; {
+		got, after, err := fetch(ctx, leader, t, partition, next)
+		if err != nil {
+			return c, err
+		}
+		c.records, c.stable, c.end = append(c.records, got.Records...), got.LastStableOffset, got.HighWatermark
+		if after >= c.stable {
+			return c, nil
+		}
+		if after == next {
+			return c, fmt.Errorf("nothing comes at offset %d, below the end %d", next, c.stable)
+		}
+		next = after
+	}
+}
+
+func startOf(ctx context.Context, leader *kgo.Broker, topic string, partition int32) (int64, error) {
+	const earliest = -2
+	q := kmsg.NewPtrListOffsetsRequest()
+	p := kmsg.NewListOffsetsRequestTopicPartition()
+	p.Partition, p.Timestamp = partition, earliest
+	q.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
+	answer, err := q.RequestWith(ctx, leader)
+	if err != nil {
+		return 0, err
+	}
+	got := answer.Topics[0].Partitions[0]
+	return got.Offset, kerr.ErrorForCode(got.ErrorCode)
+}
+
+func fetch(ctx context.Context, leader *kgo.Broker, t kmsg.MetadataResponseTopic, partition int32, at int64) (
+	got kgo.FetchPartition, next int64, _ error) {
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.Partition, p.FetchOffset, p.PartitionMaxBytes = partition, at, 1<<20
+	q := kmsg.NewPtrFetchRequest()
+	q.IsolationLevel = 1
+	q.Topics = []kmsg.FetchRequestTopic{{Topic: *t.Topic, TopicID: t.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	answer, err := q.RequestWith(ctx, leader)
+	if err != nil {
+		return got, 0, err
+	}
+	if len(answer.Topics) == 0 {
+		return got, 0, fmt.Errorf("the answer has no partition: %v", kerr.ErrorForCode(answer.ErrorCode))
+	}
+	how := kgo.ProcessFetchPartitionOpts{Topic: *t.Topic, Partition: partition, Offset: at, IsolationLevel: kgo.ReadCommitted()}
+	got, next = kgo.ProcessFetchPartition(how, &answer.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
+	return got, next, got.Err
+}

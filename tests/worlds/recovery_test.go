@@ -1,0 +1,47 @@
+package worlds_test
+
+import (
+	"time"
+
+	"holdfast/internal/cluster/rescue"
+)
+
+// replaceDisk is over only when the broker has everything again: until then the cluster could not afford the next fault.
+func replaceDisk(w *world, b blow) func() {
+	b.broker.Kill(b.dice.Uint64())
+	w.giveNewDisk(b.broker)
+	return w.refill
+}
+
+func (w *world) refill() {
+	w.setCalm(time.Now())
+	w.main.awaitWhole()
+}
+
+// recoverFromOne loses two disks of three. The survivor was in sync, so `cluster recover` has to keep every record.
+func recoverFromOne(w *world, b blow) func() {
+	blackout(w, b)
+	survivor := b.broker
+	for _, lost := range w.main.others(survivor) {
+		w.giveNewDisk(lost)
+	}
+	if err := foundAnew(w, survivor); err != nil {
+		w.fail("the cluster cannot be recovered from %s: %v", survivor.Host, err)
+	}
+	survivor.Start()
+	return w.refill
+}
+
+func foundAnew(w *world, survivor *broker) error {
+	d, err := rescue.Open(rescue.Options{Env: survivor.Ground.Env, Dir: dataDir, Log: w.logOf(survivor.Host)})
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	plan, err := d.Plan(nil, false)
+	if err != nil {
+		return err
+	}
+	w.note("the plan of the recovery: %+v", *plan)
+	return d.Found(plan)
+}

@@ -1,0 +1,116 @@
+package worlds_test
+
+import (
+	"bytes"
+	"encoding/binary"
+	"io"
+	"net"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/platform/vnet"
+)
+
+const sourceName = "source"
+
+// source is the cluster that links lead to. It has one broker, and nothing happens to it that would lose a record.
+type source struct {
+	*site
+	// answersEmpty: its fetches succeed without records, as those of a Kafka whose tiered storage is slow.
+	answersEmpty atomic.Bool
+}
+
+// linkTo starts the source, unless another link has.
+func linkTo(name string) func(*world) []string {
+	return func(w *world) []string {
+		if w.source == nil {
+			w.source = &source{site: w.newSite(sourceName, 1)}
+			w.source.start()
+		}
+		return []string{"mirror.link." + name + ".bootstrap.servers", w.source.addresses[0]}
+	}
+}
+
+func cutSource(w *world, b blow) func() {
+	return w.cut(hostsOf(w.source.brokers...), oneOf(b.dice, hostsOf(b.broker), hostsOf(w.main.brokers...)))
+}
+
+func powerCutSource(w *world, b blow) func() {
+	w.source.broker(0).PowerCut(b.dice.Uint64())
+	return w.source.startMissing
+}
+
+func emptyAnswers(w *world, _ blow) func() {
+	w.source.answersEmpty.Store(true)
+	return func() { w.source.answersEmpty.Store(false) }
+}
+
+// wayToSource is a broker's network, on which answers of the source can be emptied.
+type wayToSource struct {
+	vnet.Net
+	source *source
+}
+
+func (n wayToSource) Dial(address string, timeout time.Duration) (net.Conn, error) {
+	conn, err := n.Net.Dial(address, timeout)
+	if err != nil || !strings.HasPrefix(address, sourceName) {
+		return conn, err
+	}
+	return &emptyingConn{Conn: conn, source: n.source}, nil
+}
+
+// emptyingConn relies on a client that writes one whole request at a time.
+type emptyingConn struct {
+	net.Conn
+	source  *source
+	fetches sync.Map // the version of each fetch that has no answer yet, by its correlation id
+	unread  bytes.Buffer
+}
+
+func (c *emptyingConn) Write(frame []byte) (int, error) {
+	if kmsg.Key(binary.BigEndian.Uint16(frame[4:])) == kmsg.Fetch {
+		c.fetches.Store(binary.BigEndian.Uint32(frame[8:]), int16(binary.BigEndian.Uint16(frame[6:])))
+	}
+	return c.Conn.Write(frame)
+}
+
+func (c *emptyingConn) Read(p []byte) (int, error) {
+	if c.unread.Len() == 0 {
+		answer, err := c.nextAnswer()
+		if err != nil {
+			return 0, err
+		}
+		c.unread.Write(binary.BigEndian.AppendUint32(nil, uint32(len(answer))))
+		c.unread.Write(answer)
+	}
+	return c.unread.Read(p)
+}
+
+func (c *emptyingConn) nextAnswer() ([]byte, error) {
+	var size uint32
+	if err := binary.Read(c.Conn, binary.BigEndian, &size); err != nil {
+		return nil, err
+	}
+	answer := make([]byte, size)
+	if _, err := io.ReadFull(c.Conn, answer); err != nil {
+		return nil, err
+	}
+	version, isFetch := c.fetches.LoadAndDelete(binary.BigEndian.Uint32(answer))
+	if !isFetch || !c.source.answersEmpty.Load() {
+		return answer, nil
+	}
+	const header = 5 // the correlation id, and no tags
+	fetched := kmsg.FetchResponse{Version: version.(int16)}
+	c.source.w.must(fetched.ReadFrom(answer[header:]))
+	for _, t := range fetched.Topics {
+		for i := range t.Partitions {
+			t.Partitions[i].RecordBatches = []byte{}
+		}
+	}
+	<-time.After(500 * time.Millisecond) // Kafka waits so long for its store
+	return fetched.AppendTo(answer[:header:header]), nil
+}

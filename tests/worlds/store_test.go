@@ -1,0 +1,111 @@
+package worlds_test
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/vfs"
+	"holdfast/tests/harness/flock"
+)
+
+const (
+	storeDir = "/backups"
+	// chunkRead is how long the store needs for a read of records, so that a restore can be caught halfway.
+	chunkRead = 40 * time.Millisecond
+)
+
+// store is the directory that all brokers have mounted for their backups.
+type store struct {
+	*vfs.Mem
+	history time.Duration
+	delay   atomic.Int64 // of each file that is opened or made
+
+	mu     sync.Mutex
+	clones []cloneLife
+}
+
+// cloneLife is from the snapshot to the end of a clone, which is zero while it runs.
+type cloneLife struct{ from, to time.Time }
+
+func (s *store) isCloned() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.clones) > 0 && s.clones[len(s.clones)-1].to.IsZero()
+}
+
+// vouchedUntil is up to when a point has the cluster's records. One that may be a clone's has only those of the snapshot.
+func (s *store) vouchedUntil(began time.Time) time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range s.clones {
+		if began.After(c.from) && (c.to.IsZero() || !began.After(c.to)) {
+			return c.from
+		}
+	}
+	return began
+}
+
+func mountStore(w *world) []string {
+	dice := w.dice("store")
+	s := &store{Mem: vfs.NewMem(dice.Uint64()), history: between(dice, 4*time.Second, 20*time.Second)}
+	w.must(s.MkdirAll(storeDir))
+	s.SetLatency(clock.Real{}, func(op vfs.Op, name string, _ int) time.Duration {
+		switch {
+		case op == vfs.OpOpen || op == vfs.OpCreate:
+			return time.Duration(s.delay.Load())
+		case op == vfs.OpRead && strings.HasSuffix(name, ".chunk"):
+			return chunkRead
+		}
+		return 0
+	})
+	w.store = s
+	return []string{"archive.url", storeDir, "archive.interval.ms", fmt.Sprint(3000 + dice.IntN(5000))}
+}
+
+func failStore(w *world, b blow) func() {
+	return w.store.Inject(vfs.Fault{Op: oneOf(b.dice, 0, vfs.OpWrite, vfs.OpSync|vfs.OpSyncDir, vfs.OpRename, vfs.OpRemove, vfs.OpList),
+		After: b.dice.IntN(20)})
+}
+
+func fillStore(w *world, _ blow) func() {
+	w.store.SetCapacity(1)
+	return func() { w.store.SetCapacity(0) }
+}
+
+func slowStore(w *world, b blow) func() {
+	w.store.delay.Store(int64(between(b.dice, 50*time.Millisecond, 2*time.Second)))
+	return func() { w.store.delay.Store(0) }
+}
+
+// cloneCluster starts snapshots of all machines on a network of their own. They take the archive for theirs.
+func cloneCluster(w *world, b blow) func() {
+	w.store.mu.Lock()
+	defer w.store.mu.Unlock()
+	w.store.clones = append(w.store.clones, cloneLife{from: time.Now()})
+	elsewhere := env.NewTest(b.dice.Uint64())
+	var clones []*flock.Machine
+	for _, original := range w.main.brokers {
+		m := &flock.Machine{Host: original.Host, Ground: elsewhere.Host(original.Host, b.dice.Uint64()), Options: original.Options}
+		m.Ground.Disk = original.Ground.Disk.CrashClone(vfs.CrashOptions{Seed: b.dice.Uint64()})
+		m.Ground.FS = m.Ground.Disk
+		m.Options.Log = w.logOf("clone of " + m.Host)
+		clones = append(clones, m)
+	}
+	for _, m := range clones {
+		m.Start()
+	}
+	return func() {
+		<-time.After(soon) // it needs a while to come up and store a point
+		for _, m := range clones {
+			m.Kill(b.dice.Uint64())
+		}
+		w.store.mu.Lock()
+		defer w.store.mu.Unlock()
+		w.store.clones[len(w.store.clones)-1].to = time.Now()
+	}
+}

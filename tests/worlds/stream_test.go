@@ -1,0 +1,302 @@
+package worlds_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/trial/history"
+)
+
+// stream is a topic with all that its clients know of it. It judges the topic, and every copy of it.
+type stream struct {
+	w          *world
+	site       *site
+	topic      string
+	partitions int32
+	// keys is how many a compacted topic has; 0: it is not compacted.
+	keys int
+	// mayLack reports whether the topic's settings allow that a record was gone at a time; nil: they never do.
+	mayLack func(e *entry, at time.Time) bool
+
+	mu      sync.Mutex
+	checker *history.Checker
+	entries []*entry // in the order of their sending
+	byValue map[history.Value]*entry
+	readers history.Reader
+}
+
+// entry is one record that was sent.
+type entry struct {
+	value     history.Value
+	partition int32
+	key       string
+	tombstone bool
+	sent      time.Time
+
+	fate    fate
+	offset  int64     // once it is acknowledged
+	settled time.Time // when it was acknowledged or aborted
+	seenIn  string    // who has shown it as committed first; empty: nobody
+}
+
+type fate int
+
+const (
+	unknown fate = iota
+	acknowledged
+	aborted
+)
+
+func (e *entry) String() string {
+	return fmt.Sprintf("record %v of partition %d at offset %d", e.value, e.partition, e.offset)
+}
+
+func (e *entry) wasAcknowledgedBefore(t time.Time) bool {
+	return e.fate == acknowledged && e.settled.Before(t)
+}
+
+// newStream creates its topic. The settings are KEY, VALUE.
+func (s *site) newStream(topic string, partitions int32, settings ...string) *stream {
+	s.createTopic(topic, partitions, settings...)
+	return &stream{w: s.w, site: s, topic: topic, partitions: partitions, checker: history.New(), byValue: map[history.Value]*entry{}}
+}
+
+// lasting is a stream of the main site that other features may work on: its topic stays.
+func (w *world) lasting(topic string, partitions int32, settings ...string) *stream {
+	s := w.main.newStream(topic, partitions, settings...)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.streams = append(w.streams, s)
+	return s
+}
+
+func (s *stream) at(partition int32) kafka.TopicPartition {
+	return kafka.TopicPartition{Topic: s.topic, Partition: kafka.PartitionIndex(partition)}
+}
+
+func (s *stream) newWriter() history.Writer {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.checker.AddWriter(true)
+}
+
+// next is the writer's next record. A tombstone has its name in a header.
+func (s *stream) next(writer history.Writer, partition int32, dice *rand.Rand) (*entry, *kgo.Record) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e := &entry{value: s.checker.Invoke(writer, s.at(partition)), partition: partition, sent: time.Now(), offset: -1}
+	r := &kgo.Record{Topic: s.topic, Partition: partition, Value: make([]byte, history.ValueSizeMin+dice.IntN(200))}
+	e.value.Encode(r.Value)
+	if s.keys > 0 {
+		e.key, e.tombstone = fmt.Sprint(partition, "-", dice.IntN(s.keys)), dice.IntN(5) == 0
+		r.Key = []byte(e.key)
+	}
+	if e.tombstone {
+		r.Headers, r.Value = []kgo.RecordHeader{{Key: "name", Value: r.Value}}, nil
+	}
+	s.entries = append(s.entries, e)
+	s.byValue[e.value] = e
+	s.w.record("%s-%d: %v is sent, key %q, tombstone %t", s.topic, partition, e.value, e.key, e.tombstone)
+	return e, r
+}
+
+func (s *stream) acknowledge(e *entry, offset int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e.fate, e.offset, e.settled = acknowledged, offset, time.Now()
+	s.checker.Ack(e.value, kafka.Offset(offset))
+	s.w.record("%s: %v is acknowledged", s.topic, e)
+}
+
+// send does not wait for the answer.
+func (s *stream) send(c *kgo.Client, writer history.Writer, partition int32, dice *rand.Rand) {
+	e, r := s.next(writer, partition, dice)
+	c.Produce(context.Background(), r, func(r *kgo.Record, err error) {
+		if err != nil {
+			s.w.fail("%s: %v has failed with an error that the producer does not retry: %v", s.topic, e, err)
+		}
+		s.acknowledge(e, r.Offset)
+	})
+}
+
+// writeUntil sends a few records at a time, and returns when all are acknowledged.
+func (s *stream) writeUntil(ctx context.Context, dice *rand.Rand) {
+	c, writer := s.site.producer(), s.newWriter()
+	defer c.Close()
+	for ctx.Err() == nil {
+		partition := dice.Int32N(s.partitions)
+		for range 1 + dice.IntN(6) {
+			s.send(c, writer, partition, dice)
+		}
+		<-time.After(s.w.pace(dice))
+	}
+	s.w.insist("the writes to "+s.topic+" are acknowledged", c.Flush)
+}
+
+// load writes until the loads end.
+func (s *stream) load() {
+	s.w.tasks.Go(func() { s.writeUntil(s.w.loading, s.w.dice("load of "+s.topic)) })
+}
+
+// writeLot returns when so many records for each partition are acknowledged.
+func (s *stream) writeLot(count int32, dice *rand.Rand) {
+	c, writer := s.site.producer(), s.newWriter()
+	defer c.Close()
+	for i := range count * s.partitions {
+		s.send(c, writer, i%s.partitions, dice)
+	}
+	s.w.insist("a lot for "+s.topic+" is acknowledged", c.Flush)
+}
+
+// follow has a consumer read the committed records until the loads end.
+func (s *stream) follow() {
+	// Without the markers, the client takes the leader epoch of the last record for theirs, and reports a loss after an election.
+	c := s.site.client(kgo.ConsumeTopics(s.topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords())
+	reader := s.newReader()
+	s.w.tasks.Go(func() {
+		defer c.Close()
+		for s.w.loading.Err() == nil {
+			for _, r := range s.poll(s.w.loading, c) {
+				e := s.identify("a consumer", r)
+				s.mu.Lock()
+				s.checker.Poll(reader, s.at(r.Partition), kafka.Offset(r.Offset), e.value)
+				s.mu.Unlock()
+			}
+		}
+	})
+}
+
+// poll fails the world if the client notices that records which it has read are gone.
+func (s *stream) poll(ctx context.Context, c *kgo.Client) []*kgo.Record {
+	fetches := c.PollFetches(ctx)
+	for _, failed := range fetches.Errors() {
+		if _, lost := errors.AsType[*kgo.ErrDataLoss](failed.Err); lost {
+			s.w.fail("%s: %v", s.topic, failed.Err)
+		}
+		if ctx.Err() == nil {
+			s.w.record("%s: a consumer is told: %v", s.topic, failed.Err)
+		}
+	}
+	return slices.DeleteFunc(fetches.Records(), func(r *kgo.Record) bool { return r.Attrs.IsControl() })
+}
+
+func (s *stream) newReader() history.Reader {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.readers++
+	return s.readers
+}
+
+func nameOf(r *kgo.Record) (history.Value, error) {
+	if r.Value == nil && len(r.Headers) > 0 {
+		return history.Decode(r.Headers[0].Value)
+	}
+	return history.Decode(r.Value)
+}
+
+// identify fails the world unless a record that somebody shows as committed is one that was sent, in its place.
+func (s *stream) identify(who string, r *kgo.Record) *entry {
+	value, err := nameOf(r)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e := s.byValue[value]
+	switch {
+	case err != nil || e == nil || e.partition != r.Partition || e.key != string(r.Key):
+		s.w.fail("%s has a record at offset %d that was not sent to %s-%d: %v, %v", who, r.Offset, s.topic, r.Partition, value, err)
+	case e.fate == aborted:
+		s.w.fail("%s has %v of %s, whose transaction was aborted", who, e, s.topic)
+	case e.fate == acknowledged && e.offset != r.Offset:
+		s.w.fail("%s has %v of %s at offset %d", who, e, s.topic, r.Offset)
+	case e.seenIn == "":
+		e.seenIn = who
+		s.w.record("%s: %s has %v at offset %d", s.topic, who, e.value, r.Offset)
+	}
+	return e
+}
+
+// acknowledgedBefore are those records of all partitions.
+func (s *stream) acknowledgedBefore(t time.Time) []*entry {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(s.entries), func(e *entry) bool { return !e.wasAcknowledgedBefore(t) })
+}
+
+// claim is what the product says of a copy: it has what was acknowledged before since, unless that may have been gone at until.
+type claim struct {
+	what         string
+	since, until time.Time
+}
+
+// check fails the world unless a copy of a partition is as claimed. It returns what the copy has.
+func (s *stream) check(c claim, partition int32, records []*kgo.Record) map[*entry]bool {
+	has, newest := map[*entry]bool{}, map[string]*entry{}
+	for _, r := range records {
+		e := s.identify(c.what, r)
+		if has[e] {
+			s.w.fail("%s has %v of %s twice", c.what, e, s.topic)
+		}
+		has[e], newest[e.key] = true, e
+	}
+	due := s.acknowledgedBefore(c.since)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range due {
+		switch kept := newest[e.key]; {
+		case e.partition != partition || has[e]:
+		case s.mayLack == nil || !s.mayLack(e, c.until):
+			s.w.fail("%s lacks %v of %s, acknowledged at %s; it has %d records", c.what, e, s.topic, s.w.stamp(e.settled), len(records))
+		case s.keys > 0 && kept != nil && !kept.tombstone && kept.fate == acknowledged && kept.offset < e.offset:
+			s.w.fail("%s has set key %s of %s back from %v to %v", c.what, e.key, s.topic, e, kept)
+		}
+	}
+	return has
+}
+
+// judge reads the topic itself, when nobody writes any more. It returns the records that are there.
+func (s *stream) judge() (all map[*entry]bool) {
+	all = map[*entry]bool{}
+	for partition := range s.partitions {
+		var c content
+		s.w.insist(fmt.Sprintf("read %s-%d", s.topic, partition), func(ctx context.Context) (err error) {
+			if c, err = s.site.readOnce(ctx, s.topic, partition); err == nil && c.stable < c.end {
+				return errors.New("a transaction is open")
+			}
+			return err
+		})
+		s.w.note("%s-%d has %d records in [%d, %d)", s.topic, partition, len(c.records), c.start, c.end)
+		now := time.Now()
+		for e := range s.check(claim{"the topic", now, now}, partition, c.records) {
+			all[e] = true
+		}
+		if s.keys == 0 { // history knows nothing of compaction
+			s.showHistory(partition, c)
+		}
+	}
+	report := s.checker.Report()
+	if !report.OK() {
+		s.w.fail("%s: %v", s.topic, report)
+	}
+	s.w.outcome.Acknowledged += report.Acknowledged
+	return all
+}
+
+func (s *stream) showHistory(partition int32, c content) {
+	final := s.checker.BeginFinalRead(s.newReader(), s.at(partition))
+	for _, r := range c.records {
+		final.Poll(kafka.Offset(r.Offset), s.identify("the topic", r).value)
+	}
+	final.EndWithin(history.Reach{Start: kafka.Offset(c.start), End: kafka.Offset(c.end), Whole: true})
+}
+
+// pace is the pause between two writes. A long world slows down, so that its cost stays near that of a short one.
+func (w *world) pace(dice *rand.Rand) time.Duration {
+	return between(dice, 0, 400*time.Millisecond) * (1 + 3*(time.Since(w.began)/(45*time.Second)))
+}

@@ -1,0 +1,181 @@
+package worlds_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/ops"
+)
+
+// smallSegments has a segment end every few seconds.
+const smallSegments = "4000"
+
+func beginWrites(w *world) func() {
+	w.main.createTopic(probes, brokersEach)
+	s := w.lasting("orders", 2, "segment.bytes", oneOf(w.dice("segments"), smallSegments, "1000000"))
+	s.load()
+	s.follow()
+	return func() {
+		if len(s.judge()) > 0 {
+			w.meet("writes")
+		}
+	}
+}
+
+// judgeRemovals is the judge of a feature whose effect is that records go.
+func (s *stream) judgeRemovals(name string) func() {
+	return func() {
+		if len(s.judge()) < len(s.acknowledgedBefore(time.Now())) {
+			s.w.meet(name)
+		}
+	}
+}
+
+func beginTrims(w *world) func() {
+	type trim struct {
+		below int64
+		asked time.Time
+	}
+	var trims []trim // guarded by s.mu
+	s := w.lasting("trimmed", 1, "segment.bytes", smallSegments)
+	s.mayLack = func(e *entry, at time.Time) bool {
+		return slices.ContainsFunc(trims, func(t trim) bool { return e.offset < t.below && !t.asked.After(at) })
+	}
+	s.load()
+	var confirmed int64
+	w.repeat("trims", 6*time.Second, func(dice *rand.Rand) {
+		written := s.acknowledgedBefore(time.Now())
+		if len(written) == 0 {
+			return
+		}
+		below := oneOf(dice, written...).offset + 1
+		s.mu.Lock()
+		trims = append(trims, trim{below, time.Now()})
+		s.mu.Unlock()
+		w.main.operate(fmt.Sprint("trim below ", below), dice, func(ctx context.Context, c *ops.Conn) error {
+			answers, err := kadm.NewClient(c.Client).DeleteRecords(ctx, kadm.Offsets{s.topic: {0: {Topic: s.topic, At: below}}})
+			return errors.Join(err, answers.Error())
+		})
+		confirmed = max(confirmed, below)
+	})
+	return func() {
+		s.judgeRemovals("trims")()
+		if start := w.main.read(s.topic, 0, 0).start; start < confirmed {
+			w.fail("%s starts at %d, after a trim below %d was confirmed", s.topic, start, confirmed)
+		}
+	}
+}
+
+func beginRetention(w *world) func() {
+	keeps := between(w.dice("retention"), 3*time.Second, 10*time.Second)
+	s := w.lasting("expiring", 1, "segment.bytes", smallSegments, "retention.ms", fmt.Sprint(keeps.Milliseconds()))
+	s.mayLack = func(e *entry, at time.Time) bool { return at.Sub(e.sent) >= keeps }
+	s.load()
+	return s.judgeRemovals("retention")
+}
+
+func beginCompaction(w *world) func() {
+	s := w.lasting("table", 1, "segment.bytes", smallSegments, "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0.01",
+		"delete.retention.ms", "3000")
+	s.keys = 25
+	s.mayLack = func(e *entry, at time.Time) bool {
+		later := s.entries[slices.Index(s.entries, e)+1:]
+		return e.tombstone || slices.ContainsFunc(later, func(l *entry) bool { return l.key == e.key && !l.sent.After(at) })
+	}
+	s.load()
+	return s.judgeRemovals("compaction")
+}
+
+func beginElections(w *world) func() {
+	w.repeat("elections", 5*time.Second, func(dice *rand.Rand) {
+		s, leader := oneOf(dice, w.lastingStreams()...), oneOf(dice, w.main.brokers...)
+		w.main.operate(fmt.Sprintf("have %s lead %s", leader.Host, s.topic), dice, func(ctx context.Context, c *ops.Conn) error {
+			return s.elect(ctx, kadm.NewClient(c.Client), leader)
+		})
+		w.meet("elections")
+	})
+	return nothing
+}
+
+// lastingStreams may be asked while features still begin.
+func (w *world) lastingStreams() []*stream {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Clone(w.streams)
+}
+
+// elect puts a broker first among the replicas of all partitions, and has it lead them.
+func (s *stream) elect(ctx context.Context, admin *kadm.Client, leader *broker) error {
+	order := []int32{int32(leader.id)}
+	for _, b := range s.site.others(leader) {
+		order = append(order, int32(b.id))
+	}
+	var assignments kadm.AlterPartitionAssignmentsReq
+	var all kadm.TopicsSet
+	for partition := range s.partitions {
+		assignments.Assign(s.topic, partition, order)
+		all.Add(s.topic, partition)
+	}
+	assigned, err := admin.AlterPartitionAssignments(ctx, assignments)
+	if err := errors.Join(err, assigned.Error()); err != nil {
+		return err
+	}
+	elected, err := admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, all)
+	for _, result := range elected[s.topic] {
+		if !errors.Is(result.Err, kerr.ElectionNotNeeded) {
+			err = errors.Join(err, result.Err)
+		}
+	}
+	return err
+}
+
+// handLeadershipsTo has the judges read the replicas of one broker, which were mostly followers.
+func (w *world) handLeadershipsTo(b *broker) {
+	for _, s := range w.streams {
+		w.insist(fmt.Sprintf("%s leads %s", b.Host, s.topic), func(ctx context.Context) error { return s.elect(ctx, w.main.admin, b) })
+	}
+	w.main.awaitWhole()
+}
+
+func beginUndeletion(w *world) func() {
+	s := w.main.newStream("undeleted", 2)
+	w.repeat("undeletion", 5*time.Second, func(dice *rand.Rand) {
+		s.writeLot(5, dice)
+		w.main.deleteTopic(s.topic, keeping, dice)
+		w.rest(between(dice, 0, 4*time.Second))
+		s.undelete(dice)
+		w.meet("undeletion")
+	})
+	return func() { s.judge() }
+}
+
+func (s *stream) undelete(dice *rand.Rand) {
+	var id string
+	s.site.run("list the deleted topics", dice, func(ctx context.Context, c *ops.Conn) error {
+		deleted, err := ops.Deletions(ctx, c)
+		for _, t := range deleted.Topics {
+			if t.Topic == s.topic {
+				id = t.ID
+				return nil
+			}
+		}
+		return errors.Join(fmt.Errorf("%s is not among them", s.topic), err)
+	})
+	s.site.operate("undelete "+s.topic, dice, func(ctx context.Context, c *ops.Conn) error {
+		answer, err := ops.Undeletion{ID: id, Name: s.topic}.Send(ctx, c)
+		if err != nil || answer.ErrorCode == 0 {
+			return err
+		}
+		if _, err := s.site.describe(ctx, s.topic); err == nil { // an earlier run has done it
+			return nil
+		}
+		return kerr.ErrorForCode(answer.ErrorCode)
+	})
+}

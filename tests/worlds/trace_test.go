@@ -1,0 +1,77 @@
+package worlds_test
+
+import (
+	"bufio"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+)
+
+// trace is the files of one world. Each line begins with the seconds since its start.
+type trace struct {
+	began time.Time
+	// events has the plan, faults, commands and the brokers' logs. It has no buffer, because a panic would take that along.
+	events *os.File
+
+	mu      sync.Mutex
+	history *bufio.Writer // what the clients have sent, were told and have read
+}
+
+const (
+	eventsName  = "events.log"
+	historyName = "history.log"
+)
+
+// newTrace leaves its files open until the process ends.
+func newTrace(dir string) (*trace, error) {
+	events, err := os.Create(filepath.Join(dir, eventsName))
+	if err != nil {
+		return nil, err
+	}
+	history, err := os.Create(filepath.Join(dir, historyName))
+	return &trace{began: time.Now(), events: events, history: bufio.NewWriterSize(history, 64<<10)}, err
+}
+
+func (t *trace) stamp(at time.Time) string { return fmt.Sprintf("%8.3f", at.Sub(t.began).Seconds()) }
+
+// note writes down what the world does.
+func (t *trace) note(format string, args ...any) {
+	fmt.Fprintf(t.events, "%s world: %s\n", t.stamp(time.Now()), fmt.Sprintf(format, args...))
+}
+
+// record writes down what a client does.
+func (t *trace) record(format string, args ...any) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	fmt.Fprintf(t.history, "%s %s\n", t.stamp(time.Now()), fmt.Sprintf(format, args...))
+}
+
+func (t *trace) flush() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.history.Flush()
+}
+
+// logOf is the log of a broker.
+func (t *trace) logOf(host string) *slog.Logger {
+	withoutTime := func(groups []string, a slog.Attr) slog.Attr {
+		if len(groups) == 0 && a.Key == slog.TimeKey {
+			return slog.Attr{}
+		}
+		return a
+	}
+	return slog.New(slog.NewTextHandler(hostLines{t, host}, &slog.HandlerOptions{ReplaceAttr: withoutTime}))
+}
+
+type hostLines struct {
+	*trace
+	host string
+}
+
+func (h hostLines) Write(line []byte) (int, error) {
+	_, err := fmt.Fprintf(h.events, "%s %s: %s", h.stamp(time.Now()), h.host, line)
+	return len(line), err
+}

@@ -1,0 +1,94 @@
+package worlds_test
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/trial/history"
+)
+
+// beginTransactions has one producer commit, abort and crash. Its successor has the same transactional id.
+func beginTransactions(w *world) func() {
+	s := w.lasting("payments", 2)
+	s.follow()
+	var all [][]*entry
+	w.repeat("transactions", 500*time.Millisecond, func(dice *rand.Rand) {
+		c, writer := w.main.producer(kgo.TransactionalID("payer"), kgo.TransactionTimeout(10*time.Second)), s.newWriter()
+		defer c.Close()
+		for w.rest(w.pace(dice)) {
+			entries, err := s.transact(c, writer, dice)
+			all = append(all, entries)
+			if err != nil {
+				w.record("%s: the producer ends: %v", s.topic, err)
+				return
+			}
+		}
+	})
+	return func() {
+		has := s.judge()
+		for _, entries := range all {
+			if slices.ContainsFunc(entries, func(e *entry) bool { return has[e] != has[entries[0]] }) {
+				w.fail("%s has only a part of the transaction with %v", s.topic, entries)
+			}
+		}
+		if len(has) > 0 {
+			w.meet("transactions")
+		}
+	}
+}
+
+var errCrash = errors.New("it crashes on purpose")
+
+// transact writes one transaction to all partitions. After an error the producer is of no use.
+func (s *stream) transact(c *kgo.Client, writer history.Writer, dice *rand.Rand) (entries []*entry, _ error) {
+	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
+	defer cancel()
+	if err := c.BeginTransaction(); err != nil {
+		return nil, err
+	}
+	var records []*kgo.Record
+	var written kgo.FirstErrPromise
+	for i := range s.partitions + dice.Int32N(4) {
+		e, r := s.next(writer, i%s.partitions, dice)
+		entries, records = append(entries, e), append(records, r)
+		c.Produce(ctx, r, written.Promise())
+	}
+	err := c.Flush(ctx)
+	if err == nil {
+		err = written.Err()
+	}
+	<-time.After(between(dice, 0, 200*time.Millisecond))
+	switch end := dice.IntN(12); {
+	case err != nil || end == 0:
+		s.abort(entries) // nobody will ask for its commit
+		return entries, errors.Join(err, errCrash)
+	case end < 4:
+		s.abort(entries)
+		return entries, c.EndTransaction(ctx, kgo.TryAbort)
+	}
+	if err := c.EndTransaction(ctx, kgo.TryCommit); err != nil {
+		return entries, err
+	}
+	for i, e := range entries {
+		s.acknowledge(e, records[i].Offset)
+	}
+	return entries, nil
+}
+
+func (s *stream) abort(entries []*entry) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range entries {
+		if e.seenIn != "" {
+			s.w.fail("%s has had %v of %s while its transaction was open", e.seenIn, e, s.topic)
+		}
+		e.fate, e.settled = aborted, time.Now()
+		s.checker.Fail(e.value)
+		s.w.record("%s: %v is aborted", s.topic, e.value)
+	}
+}

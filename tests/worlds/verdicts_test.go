@@ -1,0 +1,155 @@
+package worlds_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/health"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/flock"
+)
+
+const (
+	// probes is a topic whose partitions begin with a leader on each broker.
+	probes = "probes"
+	// resumesWithin is how soon a cluster that was called well has to take a write and a change of metadata.
+	resumesWithin = 20 * time.Second
+)
+
+// askQuestions tries each yes while the faults go on. They have lasted long enough to be noticed.
+func (w *world) askQuestions(lasting []fault, dice *rand.Rand) {
+	if slices.ContainsFunc(lasting, func(f fault) bool { return waiting[f.name] != "" }) {
+		return
+	}
+	w.askHealth(lasting, dice)
+	w.askCanStop(oneOf(dice, w.main.brokers...), dice)
+}
+
+// judgeHealth fails with the reasons of a cluster that is not healthy.
+func (w *world) judgeHealth(ctx context.Context, dice *rand.Rand) (h health.Health, _ error) {
+	err := w.main.runOnce(ctx, dice, func(ctx context.Context, c *ops.Conn) (err error) {
+		h, err = health.Judge(ctx, c, kadm.NewClient(c.Client))
+		if err == nil && !h.Healthy {
+			return errors.New(strings.Join(h.Reasons, "; "))
+		}
+		return err
+	})
+	return h, err
+}
+
+func (w *world) askHealth(lasting []fault, dice *rand.Rand) {
+	ctx, cancel := context.WithTimeout(context.Background(), ops.AnswerMax)
+	defer cancel()
+	h, err := w.judgeHealth(ctx, dice)
+	if err != nil {
+		w.note("operator: not healthy: %v", err)
+		return
+	}
+	w.note("operator: healthy")
+	for _, f := range lasting {
+		if f.noticed > 0 {
+			w.fail("health says healthy during the fault %s", f.name)
+		}
+	}
+	running := slices.DeleteFunc(slices.Clone(w.main.brokers), func(b *broker) bool {
+		_, err := b.Node()
+		return err != nil && !errors.Is(err, flock.ErrStarting) // it serves a moment before its start returns
+	})
+	if len(running) < h.Brokers {
+		w.fail("health says healthy with %d brokers, and only %v run", h.Brokers, hostsOf(running...))
+	}
+	w.demandService("health says healthy")
+	w.tried("healthy")
+	w.meet("health")
+}
+
+func (w *world) askCanStop(b *broker, dice *rand.Rand) {
+	ctx, cancel := context.WithTimeout(context.Background(), ops.AnswerMax)
+	defer cancel()
+	err := w.main.runOnce(ctx, dice, func(ctx context.Context, c *ops.Conn) error {
+		ids := []kafka.BrokerID{b.id}
+		seen, err := c.SurveyStop(ctx, kadm.NewClient(c.Client), ids)
+		if err != nil {
+			return err
+		}
+		if v := seen.CanStop(ids); v.Worst() != verdict.Warning {
+			return fmt.Errorf("%v", v.Obstacles)
+		}
+		return nil
+	})
+	if err != nil {
+		w.note("operator: %s may not stop: %v", b.Host, err)
+		return
+	}
+	w.note("operator: %s may stop, and is killed", b.Host)
+	b.Kill(dice.Uint64())
+	w.demandService(fmt.Sprintf("can-stop lets %s stop", b.Host))
+	w.tried("may stop")
+	w.meet("can-stop")
+	if w.calmFor() > 0 {
+		w.main.startMissing()
+	}
+}
+
+// demandService has a new client write to each probe, and change the metadata.
+func (w *world) demandService(said string) {
+	c := w.main.client(kgo.DisableIdempotentWrite())
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), resumesWithin)
+	defer cancel()
+	written := make(chan error, brokersEach)
+	for partition := range int32(brokersEach) {
+		c.Produce(ctx, &kgo.Record{Topic: probes, Partition: partition}, func(_ *kgo.Record, err error) { written <- err })
+	}
+	for range brokersEach {
+		var err error
+		select {
+		case err = <-written:
+		case <-ctx.Done(): // the client does not give up a record that is under way
+			err = ctx.Err()
+		}
+		if err != nil {
+			w.fail("%s, and then no write succeeds within %v: %v", said, resumesWithin, err)
+		}
+	}
+	for err := changeMetadata(ctx, c); err != nil; err = changeMetadata(ctx, c) {
+		if ctx.Err() != nil {
+			w.fail("%s, and then no change of metadata succeeds within %v: %v", said, resumesWithin, err)
+		}
+		<-time.After(250 * time.Millisecond)
+	}
+}
+
+func changeMetadata(ctx context.Context, c *kgo.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, resumesWithin/4)
+	defer cancel()
+	change := kadm.AlterConfig{Name: "max.message.bytes", Value: new(fmt.Sprint(1<<20 + time.Now().UnixMilli()%(1<<20)))}
+	answers, err := kadm.NewClient(c).AlterTopicConfigs(ctx, []kadm.AlterConfig{change}, probes)
+	if err != nil {
+		return err
+	}
+	if len(answers) == 0 {
+		return kerr.UnknownServerError
+	}
+	return answers[0].Err
+}
+
+// awaitHealth demands that no alarm outlasts its cause.
+func (w *world) awaitHealth() {
+	dice := w.dice("last health")
+	w.insist("the cluster is healthy", func(ctx context.Context) error {
+		_, err := w.judgeHealth(ctx, dice)
+		return err
+	})
+}
