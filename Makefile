@@ -28,10 +28,10 @@ SWEEPS := Mutant|^Test(Rot_OneWrongBit|Read_RotLeads|Read_FindsRot)
 FAULTY_TESTS = $(shell grep -rl --include='*_test.go' '^//go:build faults' ./internal ./tests)
 
 .DEFAULT_GOAL := help
-.PHONY: help dev build test changed race race-libraries race-full planted modules vet fmt rules lint fuzz check accident rigs prove prove-core bench gen screenshots dist install clean
+.PHONY: help dev build test changed race race-libraries race-full planted modules vet fmt rules lint fuzz check accident rigs prove prove-core prove-oldest bench gen screenshots dist install clean
 
 help: ## this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-11s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 build: ## bin/holdfast, static
 	$(ROOMY) go build -o bin/holdfast ./cmd/holdfast
@@ -104,6 +104,9 @@ prove: ## every test and rig at full size, for hours; writes proof.md and client
 
 prove-core: ## what the README promises, in half an hour on a quiet machine; writes these rows of proof.md (needs root, kcat, Chromium)
 	go run ./tests/prove -core $(PROVEFLAGS)
+
+prove-oldest: ## half an hour of new worlds, fuzzing and the oldest rows of proof.md, which it renews; PROVEFLAGS='-within 10m' (needs what prove needs)
+	go run ./tests/prove -oldest $(PROVEFLAGS)
 
 bench: ## against Apache Kafka and the limit brokers; writes docs/reference/performance*.md (three hours on a quiet machine)
 	go run ./tests/performance/bench $(BENCHFLAGS)

@@ -45,11 +45,9 @@ func runAll(ctx context.Context, all []*outcome, lanes int, w io.Writer) {
 	}
 }
 
-// runSideBySide prints what each suite says when it has ended, so that it can be
-// read, and a line when it starts.
 func runSideBySide(ctx context.Context, all []*outcome, lanes int, w io.Writer) {
-	var mu sync.Mutex
 	var group sync.WaitGroup
+	run := aloud(w)
 	waiting := make(chan *outcome, len(all))
 	for _, o := range all {
 		waiting <- o
@@ -61,18 +59,29 @@ func runSideBySide(ctx context.Context, all []*outcome, lanes int, w io.Writer) 
 				if ctx.Err() != nil {
 					return
 				}
-				mu.Lock()
-				fmt.Fprintf(w, "== %s: started; its output follows when it has ended\n", o.suite.name)
-				mu.Unlock()
-				var said bytes.Buffer
-				o.run(ctx, &said)
-				mu.Lock()
-				fmt.Fprintf(w, "%s%s\n", said.Bytes(), o.summary())
-				mu.Unlock()
+				run(ctx, o)
 			}
 		})
 	}
 	group.Wait()
+}
+
+// aloud runs suites side by side. It prints a line when one starts, and what it has said when it has ended, so that it can be read.
+func aloud(w io.Writer) func(context.Context, *outcome) {
+	var mu sync.Mutex
+	return func(ctx context.Context, o *outcome) {
+		mu.Lock()
+		fmt.Fprintf(w, "== %s: started; its output follows when it has ended\n", o.suite.name)
+		mu.Unlock()
+		var said bytes.Buffer
+		o.run(ctx, &said)
+		mu.Lock()
+		defer mu.Unlock()
+		fmt.Fprintf(w, "%s%s\n", said.Bytes(), o.summary())
+		if ctx.Err() != nil {
+			fmt.Fprintf(w, "== %s: cut off\n", o.suite.name)
+		}
+	}
 }
 
 func (o *outcome) summary() string {

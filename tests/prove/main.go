@@ -6,6 +6,7 @@
 //	go run ./tests/prove -core                 what README.md promises, with fewer rounds; -only runs a part of it
 //	go run ./tests/prove -missing              only the tests of promises that have no result, or have failed
 //	go run ./tests/prove -rest                 also those whose row is of another commit
+//	go run ./tests/prove -oldest               new worlds, fuzzing and the oldest rows, for as long as -within says
 //	go run ./tests/prove -ci                   the tests that CI runs, with small counts; the page stays as it is
 package main
 
@@ -42,6 +43,8 @@ type options struct {
 	lanes   int      // suites side by side
 	rest    bool     // try only promises that were not seen to hold on this commit
 	missing bool     // try only those that were not seen to hold on any
+	oldest  bool     // the promises take turns
+	budget  budget   // of such a run
 }
 
 // runs reports whether the options choose the suite.
@@ -64,7 +67,7 @@ func (o options) tried(rows page, commit string) []promise {
 func (o options) plan(tried []promise, env ...string) (runs []*outcome) {
 	for i, s := range suites {
 		needed := slices.ContainsFunc(tried, func(p promise) bool { return p.needs(s.name) })
-		if !o.runs(s) || !needed && (o.missing || o.rest || o.core) {
+		if !o.runs(s) || !needed && (o.missing || o.rest || o.core || o.oldest) {
 			continue
 		}
 		s.env = slices.Concat(s.env, env, []string{portsOf(i)})
@@ -93,6 +96,8 @@ func main() {
 	only := flag.String("only", "", "comma-separated suites: "+names())
 	flag.BoolVar(&o.rest, "rest", false, "only promises that were not seen to hold on this commit")
 	flag.BoolVar(&o.missing, "missing", false, "only promises that have no result on the page, or have failed")
+	flag.BoolVar(&o.oldest, "oldest", false, "new seeds of the worlds, some fuzzing, and the promises with the oldest rows")
+	flag.DurationVar((*time.Duration)(&o.budget), "within", 29*time.Minute, "how long a run with -oldest takes at most")
 	flag.IntVar(&o.lanes, "lanes", 3, "suites side by side, but those that measure time")
 	flag.StringVar(&o.out, "out", pageName, "the page of promises, below the repository's root")
 	flag.Parse()
@@ -122,7 +127,10 @@ func prove(ctx context.Context, o options, w io.Writer) error {
 			return fmt.Errorf("no suite is called %q", name)
 		}
 	}
-	p := proof{began: time.Now(), commit: commit(), machine: machine(), absent: o.skip, core: o.core,
+	if o.oldest && (o.ci || o.core || o.rest || o.missing) {
+		return errors.New("-oldest chooses the promises itself: leave out -ci, -core, -rest and -missing")
+	}
+	p := proof{began: time.Now(), commit: commit(), machine: machine(), absent: o.skip, core: o.core, inTurn: o.oldest,
 		cpus: fmt.Sprintf("%d CPUs", runtime.NumCPU())}
 	brokers, err := buildBrokers(o.ci)
 	if err != nil {
@@ -133,18 +141,12 @@ func prove(ctx context.Context, o options, w io.Writer) error {
 		return err
 	}
 	rows := readPage(string(before))
-	tried := o.tried(rows, p.commit)
-	all := o.plan(tried, brokers...)
-	runAll(ctx, all, o.lanes, w)
-	if ctx.Err() != nil {
-		return errors.New("interrupted")
+	try := o.proveChosen
+	if o.oldest {
+		try = o.proveOldest
 	}
-	var failed []string
-	for _, r := range all {
-		p.runs = append(p.runs, *r)
-		if r.err != nil {
-			failed = append(failed, r.suite.name)
-		}
+	if err := try(ctx, &p, rows, brokers, w); err != nil {
+		return err
 	}
 	p.took = time.Since(p.began)
 	if err := writeBelowRoot(reportName, p.report()); err != nil {
@@ -152,16 +154,29 @@ func prove(ctx context.Context, o options, w io.Writer) error {
 	}
 	fmt.Fprintf(w, "\n%swrote %s\n", p.report(), reportName)
 	if !o.ci {
-		rows.update(tried, p)
 		rows.markOld(beforeLastRelease)
 		if err := writeBelowRoot(o.out, rows.text()); err != nil {
 			return err
 		}
 		fmt.Fprintf(w, "wrote %s\n", o.out)
 	}
-	if len(failed) > 0 {
-		return fmt.Errorf("failed: %s", strings.Join(failed, ", "))
+	return p.failures()
+}
+
+var errInterrupted = errors.New("interrupted")
+
+// proveChosen runs the suites that the options choose, to their ends.
+func (o options) proveChosen(ctx context.Context, p *proof, rows page, env []string, w io.Writer) error {
+	tried := o.tried(rows, p.commit)
+	all := o.plan(tried, env...)
+	runAll(ctx, all, o.lanes, w)
+	if ctx.Err() != nil {
+		return errInterrupted
 	}
+	for _, r := range all {
+		p.runs = append(p.runs, *r)
+	}
+	rows.update(tried, *p)
 	return nil
 }
 
@@ -200,13 +215,18 @@ type outcome struct {
 	skipped int
 	took    time.Duration
 	err     error
+	cutOff  bool // by the time limit of a run with -oldest
 }
 
 // How a test ends. One that has neither passed nor been skipped has failed, or was cut off.
 const (
 	passed  = "pass"
 	skipped = "skip"
+	failed  = "fail"
 )
+
+// stopGrace is how long a suite may take to end when it is told to.
+const stopGrace = 15 * time.Second
 
 // event is a line of go test -json.
 type event struct {
@@ -233,7 +253,7 @@ func (o *outcome) run(ctx context.Context, w io.Writer) {
 	// The whole group, so that the test binary ends too; its brokers die with it.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
-	cmd.WaitDelay = time.Minute
+	cmd.WaitDelay = stopGrace
 	cmd.Dir = rig.Root()
 	cells := results.Name() + ".compat"
 	defer os.Remove(cells)
@@ -255,14 +275,27 @@ func (o *outcome) run(ctx context.Context, w io.Writer) {
 	if o.err = cmd.Start(); o.err != nil {
 		return
 	}
-	o.count(pipe, w, s.target == "")
+	o.count(untilDone(ctx, pipe), w, s.target == "")
 	o.err = cmd.Wait()
 	o.results = readResults(results.Name())
-	if part, ok := clientTables[s.name]; ok && !o.small && o.tests == "" {
+	if part, ok := clientTables[s.name]; ok && !o.small && o.tests == "" && ctx.Err() == nil {
 		if err := writeCompatibility(part, s.name, cells, began); err != nil && o.err == nil {
 			o.err = err
 		}
 	}
+}
+
+// untilDone ends with ctx, also if a process holds the pipe open. Tests that fail from then on were made to fail.
+func untilDone(ctx context.Context, pipe io.Reader) io.Reader {
+	r, w := io.Pipe()
+	stop := context.AfterFunc(ctx, func() { _ = w.Close() })
+	go func() {
+		defer stop()
+		_, err := io.Copy(w, pipe)
+		w.CloseWithError(err)
+		_, _ = io.Copy(io.Discard, pipe) // go test removes its files only if it can say its last words
+	}()
+	return r
 }
 
 // count reads the events. Without verbose only packages are shown, and all that a test said
@@ -291,7 +324,7 @@ func (o *outcome) count(r io.Reader, w io.Writer, verbose bool) {
 		case e.Test == "":
 		case e.Action == passed:
 			o.passed++
-		case e.Action == "fail":
+		case e.Action == failed:
 			o.failed++
 			fmt.Fprint(w, said[test])
 		case e.Action == skipped:

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
 // promise is a row of docs/reference/proof.md: what holds, and the tests that try to break it.
@@ -12,6 +14,14 @@ type promise struct {
 	figures       bool   // the result has what the tests measured
 	plain         bool   // the result is only whether they pass
 	core          bool   // README.md makes it, and its tests fit into the core
+	// lasting is set for worlds. Every run with -oldest begins with them, for a share of its time.
+	// It returns the variable that makes their tests take about so long.
+	lasting func(time.Duration) string
+}
+
+// simWorlds asks for as many worlds of sim as a machine of two cores runs in that time, and for enough to judge their averages.
+func simWorlds(d time.Duration) string {
+	return fmt.Sprint("HOLDFAST_RIG_ROUNDS=", max(20, int(2*d.Seconds())))
 }
 
 // promises has every test of the rigs once, but for suites that repeat others; a test sees to that.
@@ -73,10 +83,11 @@ var promises = []promise{
 		tests:  "TestOperatorDeletesNothingByAccident TestOperatorGoesBackBeforeFinalising TestOperatorUpgradesBrokersWhoseFilesDiffer",
 	},
 	{
-		text:   "Writes survive random faults in simulated clusters",
-		suites: "world",
-		tests:  "TestNothingIsLostInManyWorlds",
-		core:   true,
+		text:    "Writes survive random faults in simulated clusters",
+		suites:  "world",
+		tests:   "TestNothingIsLostInManyWorlds",
+		lasting: simWorlds,
+		core:    true,
 	},
 	{
 		text: "Compaction keeps the last value of every key on every replica, and no deleted key comes back, " +
@@ -472,7 +483,7 @@ func testsOf(suite string, tried []promise) string {
 	for _, p := range promises {
 		switch {
 		case !p.needs(suite):
-		case slices.Contains(tried, p):
+		case slices.ContainsFunc(tried, func(x promise) bool { return x.text == p.text }):
 			tests = append(tests, strings.Fields(p.tests)...)
 		default:
 			whole = false

@@ -24,6 +24,30 @@ type proof struct {
 	runs    []outcome
 	absent  []string // suites that were left out
 	core    bool     // with the rounds of the core
+	inTurn  bool     // with those of a turn
+}
+
+// stamp begins the last cell of the rows that the run writes.
+func (p proof) stamp() string {
+	stamp := fmt.Sprintf("%s, %s, %s", p.commit, p.began.UTC().Format("2006-01-02"), p.cpus)
+	if p.inTurn {
+		stamp += inTurn
+	}
+	return stamp
+}
+
+// failures names the suites that have failed, if any.
+func (p proof) failures() error {
+	var names []string
+	for _, r := range p.runs {
+		if r.err != nil {
+			names = append(names, r.suite.name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return fmt.Errorf("failed: %s", strings.Join(names, ", "))
 }
 
 func (p proof) day() string { return p.began.UTC().Format("2006-01-02 15:04") }
@@ -39,6 +63,9 @@ func (p proof) report() string {
 	flags := "-only <suite>"
 	if p.core {
 		flags = "-core " + flags
+	}
+	if p.inTurn {
+		flags = "-oldest " + flags
 	}
 	fmt.Fprintf(&b, "- repeat one plan: `HOLDFAST_RIG_SEED=<seed> go run ./tests/prove %s`\n\n", flags)
 	b.WriteString("| suite | passed | failed | skipped | seconds |\n|---|---|---|---|---|\n")
@@ -67,8 +94,11 @@ func (p proof) report() string {
 	return b.String()
 }
 
-// name is the suite's name, and whether its counts were the small ones.
+// name is the suite's name, and whether it was cut off or its counts were the small ones.
 func (o *outcome) name() string {
+	if o.cutOff {
+		return o.suite.name + " (cut off)"
+	}
 	if o.small {
 		return o.suite.name + " (small counts)"
 	}
@@ -114,7 +144,7 @@ func commit() string {
 		return "**unknown commit**"
 	}
 	changed, err := git("status", "--porcelain", "--untracked-files=no", "--", ".", ":(exclude)docs/reference/proof.md",
-		":(exclude)docs/reference/performance*.md", ":(exclude)docs/reference/clients.md")
+		":(exclude)docs/reference/performance*.md", ":(exclude)docs/reference/clients.md", ":(exclude)"+fuzzedName)
 	if err == nil && changed == "" {
 		return hash
 	}

@@ -16,8 +16,10 @@ type suite struct {
 	full   time.Duration // limit of a full run
 	// ci names the tests that CI runs, or is everyTest. They must not judge time.
 	ci string
-	// divisor: the core makes one in so many of the rounds of a full run; 0: all.
+	// divisor: the core and a turn make one in so many of the rounds of a full run; 0: the core all, a turn by turnDivisor.
 	divisor int
+	// long: fewer rounds would not make it fit into a turn, so there it has small counts.
+	long bool
 	// first: the core runs it before all else, while the machine is still quiet.
 	first bool
 	// alone: the suite measures time, or takes the whole machine. The others run side
@@ -57,11 +59,11 @@ var overTLS = []string{"HOLDFAST_RIG_SECURED=1"}
 
 // suites in the order in which they start. The unit suite is counted, not listed.
 var suites = []suite{
-	{name: "unit", target: "test", full: time.Hour, alone: true},
+	{name: "unit", target: "test", full: time.Hour, alone: true, long: true},
 	{name: "planted", target: "planted", full: 30 * time.Minute, alone: true},
 	{name: "race", target: "race-full", full: time.Hour, alone: true, once: true},
 	{name: "modules", target: "modules", full: 20 * time.Minute, alone: true},
-	{name: "compact-hour", pkg: "./tests/faults/compact", tags: "rig", full: 80 * time.Minute,
+	{name: "compact-hour", pkg: "./tests/faults/compact", tags: "rig", full: 80 * time.Minute, long: true,
 		args: []string{"-run", anHour}},
 	{name: "operator", pkg: "./tests/faults/operator", tags: "rig", full: time.Hour, parallel: 2, ci: everyTest},
 	{name: "cluster", pkg: "./tests/faults/cluster", tags: "rig", full: 40 * time.Minute, divisor: 5, parallel: 3,
@@ -113,7 +115,8 @@ var suites = []suite{
 		ci: "TestQuickStart"},
 	{name: "members", pkg: "./tests/faults/groups", tags: "rig", full: 5 * time.Minute, alone: true,
 		args: []string{"-run", manyMembers}},
-	{name: "failover", pkg: "./tests/performance/failover", tags: "rig", full: 30 * time.Minute, alone: true, first: true, parallel: 2},
+	{name: "failover", pkg: "./tests/performance/failover", tags: "rig", full: 30 * time.Minute, alone: true, first: true, parallel: 2,
+		divisor: 1},
 	{name: "hostile", pkg: "./tests/input/hostile", tags: "rig", full: 20 * time.Minute, alone: true},
 	{name: "cuts", pkg: "./tests/faults/cuts", tags: "rig", full: 40 * time.Minute, divisor: 10, alone: true},
 	{name: "disks", pkg: "./tests/faults/disks", tags: "rig", full: 30 * time.Minute, alone: true, parallel: 2},

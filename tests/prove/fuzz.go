@@ -1,0 +1,82 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/tests/harness/rig"
+)
+
+// fuzzedName is the file, below the repository's root, that names the target which was fuzzed last.
+const fuzzedName = "tests/prove/fuzzed.txt"
+
+// fuzzTargets lists all, as "DIRECTORY FuzzName". Those of a package stand together, because each package is compiled anew for it.
+func fuzzTargets() (targets []string, err error) {
+	found, err := git("grep", "--only-matching", "--extended-regexp", `^func Fuzz\w+`, "--", "*_test.go")
+	if err != nil {
+		return nil, fmt.Errorf("list the fuzz targets: %w", err)
+	}
+	for line := range strings.Lines(found) {
+		file, name, _ := strings.Cut(strings.TrimSpace(line), ":func ")
+		targets = append(targets, "./"+path.Dir(file)+" "+name)
+	}
+	slices.Sort(targets)
+	return targets, nil
+}
+
+// planFuzzing has a run for each target, from the one behind last, which may be gone.
+func planFuzzing(targets []string, last string) (runs []*outcome) {
+	inPackage := map[string]int{}
+	for _, target := range targets {
+		inPackage[strings.Fields(target)[0]]++
+	}
+	next, found := slices.BinarySearch(targets, last)
+	if found {
+		next++
+	}
+	for _, target := range slices.Concat(targets[next:], targets[:next]) {
+		pkg, name, _ := strings.Cut(target, " ")
+		// Package wire has a generated target for every message, which would otherwise take most of all turns.
+		lasts := min(max(2*time.Minute/time.Duration(inPackage[pkg]), time.Second), 10*time.Second).Round(time.Second)
+		args := []string{"-fuzz", "^" + name + "$", "-fuzztime", lasts.String(), "-fuzzminimizetime", "10s"}
+		runs = append(runs, &outcome{suite: suite{name: target, pkg: pkg, args: args, alone: true}, tests: "^$", small: true})
+	}
+	return runs
+}
+
+// fuzzInTurn begins targets for a share of the budget. It returns their turns, and the last target that has had all of its own.
+func fuzzInTurn(ctx context.Context, runs []*outcome, b budget, run func(context.Context, *outcome)) (turns []*turn, last string) {
+	for began := time.Now(); len(turns) < len(runs) && time.Since(began) < b.share() && ctx.Err() == nil; {
+		o := runs[len(turns)]
+		t := &turn{runs: []*outcome{o}}
+		t.take(ctx, b.turn(), run)
+		turns = append(turns, t)
+		if t.ending != outOfBudget {
+			last = o.suite.name
+		}
+	}
+	return turns, last
+}
+
+// fuzz goes on where the last run has ended.
+func fuzz(ctx context.Context, b budget, run func(context.Context, *outcome)) ([]*turn, error) {
+	targets, err := fuzzTargets()
+	if err != nil {
+		return nil, err
+	}
+	before, err := os.ReadFile(filepath.Join(rig.Root(), fuzzedName))
+	if err != nil {
+		return nil, err
+	}
+	turns, last := fuzzInTurn(ctx, planFuzzing(targets, strings.TrimSpace(string(before))), b, run)
+	if last == "" {
+		return turns, nil
+	}
+	return turns, writeBelowRoot(fuzzedName, last+"\n")
+}
