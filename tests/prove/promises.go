@@ -306,7 +306,7 @@ var promises = []promise{
 	{
 		text:   "The packages and the image install, run and upgrade, and two builds have the same bytes",
 		suites: "install",
-		tests:  "TestDebianPackage TestImage TestOtherSystems TestSameBytes",
+		tests:  "TestPackageServes TestDebianPackage TestImage TestOtherSystems TestSameBytes",
 		plain:  true,
 	},
 	{

@@ -17,11 +17,10 @@ type program struct {
 	modules []*debug.Module
 }
 
-// build builds the product. The environment's own settings for Go builds do not count:
+// goCommand is go build or go run in the repository. The environment's own settings for Go builds do not count:
 // they would change the bytes.
-func (r *release) build(p platform) (program, error) {
-	built := program{platform: p, path: filepath.Join(r.work, p.os+"_"+p.arch, executable(p))}
-	cmd := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-ldflags", "-s -w -buildid= -X holdfast/internal/cli.commit="+r.commit, "-o", built.path, "./cmd/holdfast")
+func (r *release) goCommand(p platform, verb string, args ...string) *exec.Cmd {
+	cmd := exec.Command("go", append([]string{verb, "-trimpath", "-buildvcs=false"}, args...)...)
 	cmd.Dir = r.root
 	for _, line := range os.Environ() {
 		name, _, _ := strings.Cut(line, "=")
@@ -32,6 +31,14 @@ func (r *release) build(p platform) (program, error) {
 		}
 	}
 	cmd.Env = append(cmd.Env, "CGO_ENABLED=0", "GOWORK=off", "GOOS="+p.os, "GOARCH="+p.arch)
+	return cmd
+}
+
+// build builds the product.
+func (r *release) build(p platform) (program, error) {
+	built := program{platform: p, path: filepath.Join(r.work, p.os+"_"+p.arch, executable(p))}
+	cmd := r.goCommand(p, "build", "-ldflags", "-s -w -buildid= -X holdfast/internal/cli.commit="+r.commit,
+		"-o", built.path, "./cmd/holdfast")
 	if said, err := cmd.CombinedOutput(); err != nil {
 		return built, fmt.Errorf("build for %s: %w\n%s", p, err, said)
 	}

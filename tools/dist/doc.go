@@ -4,8 +4,8 @@
 //	go run . -out ../../dist -platforms linux/amd64   one of them
 //
 // It is a module of its own, so that the product does not depend on what packs it. It
-// imports the product for its version and its commands. When the product's dependencies
-// change, `go mod tidy` here brings its go.mod up to date.
+// imports only the product's settings and the names of its scripts; tools/manual tells it the
+// rest. When the product's dependencies change, `go mod tidy` here brings its go.mod up to date.
 //
 // # Invariants
 //
@@ -18,7 +18,7 @@
 //	main.go         flags, and the order in which things are made
 //	release.go      what is built: version, commit, time; the files that all formats share
 //	build.go        the product's program for one platform
-//	manual.go       man pages and completions, made from the commands
+//	manual.go       the version, man pages and completions, from tools/manual
 //	docs.go         the manual, with its pictures and deploy/
 //	notices.go      licences of the modules in the program
 //	archive.go      .tar.gz and .zip

@@ -10,8 +10,6 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
-
-	"holdfast/internal/console/web"
 )
 
 var noticeFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|patents)`)
@@ -72,6 +70,6 @@ func (r *release) noticesOf(p program) file {
 	for _, name := range names {
 		text += "==== " + name + "\n\n" + r.notices[name]
 	}
-	text += web.Licences()
+	text += r.consoleLicences
 	return file{path: "THIRD_PARTY_LICENSES", mode: 0o644, content: []byte(text)}
 }

@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"holdfast/internal/cli"
 )
 
 const summary = "Kafka-compatible log broker that never loses an acknowledged write"
@@ -24,6 +22,8 @@ type release struct {
 	manual  []file // man pages and completions
 	docs    []file
 	notices map[string]string // licences by module and version
+
+	consoleLicences string // of the libraries in its pages
 }
 
 // file is one file of an archive, or a directory, whose path ends in a slash.
@@ -40,7 +40,7 @@ func newRelease(work string) (*release, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &release{root: root, work: work, version: cli.Version, notices: map[string]string{}}
+	r := &release{root: root, work: work, notices: map[string]string{}}
 	said, err := command(root, "git", "log", "-1", "--format=%H %ct")
 	if err != nil {
 		return nil, err
@@ -62,8 +62,7 @@ func newRelease(work string) (*release, error) {
 	if r.docs, err = r.readDocs(); err != nil {
 		return nil, err
 	}
-	r.manual, err = manual(r)
-	return r, err
+	return r, r.readManual()
 }
 
 // name is how files of the release begin.
@@ -79,12 +78,16 @@ func (r *release) read(from, to string) (file, error) {
 func command(dir, name string, args ...string) (string, error) {
 	cmd := exec.Command(name, args...)
 	cmd.Dir = dir
+	return output(cmd)
+}
+
+func output(cmd *exec.Cmd) (string, error) {
 	said, err := cmd.Output()
 	if failed, ok := err.(*exec.ExitError); ok {
 		err = fmt.Errorf("%w: %s", err, strings.TrimSpace(string(failed.Stderr)))
 	}
 	if err != nil {
-		return "", fmt.Errorf("%s %s: %w", name, strings.Join(args, " "), err)
+		return "", fmt.Errorf("%s: %w", strings.Join(cmd.Args, " "), err)
 	}
 	return strings.TrimRight(string(said), "\n"), nil
 }

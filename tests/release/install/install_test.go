@@ -82,22 +82,13 @@ func TestDebianPackage(t *testing.T) {
 func (s *system) configure(t *testing.T) string {
 	port, admin := rig.FreePort(t), rig.FreePort(t)
 	s.env = []string{fmt.Sprintf("HOLDFAST_BROKERS=127.0.0.1:%d", port)}
-	text := s.read(t, settings)
-	for from, to := range map[string]string{
+	replaceIn(t, s.path(settings), map[string]string{
 		"\nlisteners=PLAINTEXT://127.0.0.1:9092": fmt.Sprintf("\nlisteners=PLAINTEXT://127.0.0.1:%d", port),
 		"\nadmin.listen=127.0.0.1:9644":          fmt.Sprintf("\nadmin.listen=127.0.0.1:%d", admin),
 		"#log.retention.hours=168":               "log.retention.hours=-1",
-	} {
-		if !strings.Contains(text, from) {
-			t.Fatalf("%s lacks %s:\n%s", settings, from, text)
-		}
-		text = strings.Replace(text, from, to, 1)
-	}
-	if err := os.WriteFile(s.path(settings), []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	})
 	s.run(t, "holdfast config check "+settings)
-	return text
+	return s.read(t, settings)
 }
 
 // start runs the command line of the unit as the unit's user, and waits until the broker
