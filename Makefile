@@ -8,14 +8,17 @@ PLATFORMS ?=
 PREFIX ?= /usr/local
 BASE ?= HEAD
 
-# Every target compiles as the release does, so that one build cache serves them all.
+# Every target compiles as the release does, so that one build cache serves them all. Without the
+# symbols for debuggers the compiler makes the same code in a sixth less time. tools/dist/build.go has the same flags.
+AS_RELEASED := -trimpath -gcflags=all=-dwarf=false
 export CGO_ENABLED := 0
-export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS)) -trimpath
+export GOFLAGS := $(filter-out $(AS_RELEASED),$(shell go env GOFLAGS)) $(AS_RELEASED)
 
 # The compiler and the models allocate much: fewer collections save a sixth of the time.
 ROOMY := GOGC=400 GOMEMLIMIT=2GiB
+ROOMIER := GOGC=1600 GOMEMLIMIT=2GiB
 # For some packages; .ci/test has the reasons for these flags.
-TEST := GOGC=1600 GOMEMLIMIT=2GiB go test -p 4 -timeout 1h -vet=off -ldflags='-s -w'
+TEST := $(ROOMIER) go test -p 4 -timeout 1h -vet=off -ldflags='-s -w'
 
 # Packages of one goroutine: tools/lint sees to it that the pure ones start none, and a world of sim has one.
 PURE = $(shell sed -n 's|^pure \([^:]*\):.*|holdfast/internal/\1|p' tools/lint/layers.txt)
@@ -28,19 +31,25 @@ SWEEPS := Mutant|^Test(Rot_OneWrongBit|Read_RotLeads|Read_FindsRot)
 FAULTY_TESTS = $(shell grep -rl --include='*_test.go' '^//go:build faults' ./internal ./tests)
 
 .DEFAULT_GOAL := help
-.PHONY: help dev build test changed race race-libraries race-full planted modules vet fmt rules lint fuzz check accident rigs prove prove-core prove-oldest bench gen screenshots dist install clean
+.PHONY: help dev build test test-slow test-all changed race race-libraries race-full planted modules modules-quick vet fmt rules lint fuzz check accident rigs prove prove-core prove-oldest bench gen screenshots dist install clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-build: ## bin/holdfast, static
-	$(ROOMY) go build -o bin/holdfast ./cmd/holdfast
+build: ## bin/holdfast, static; for a debugger use go build
+	@GOGC=off GOMEMLIMIT=1500MiB tools/build -ldflags=-w -o bin/holdfast ./cmd/holdfast
 
 dev: build ## build and start three durable brokers, with nothing to configure; ARGS="--brokers 1" adds flags
 	@exec bin/holdfast dev $(ARGS)
 
-test: ## unit, model, scenario and crash tests, and fuzz seeds; HOLDFAST_RIG_FULL=1 gives the sweeps their full size
-	@GOGC=1600 GOMEMLIMIT=2GiB .ci/test $(PURE)
+test: ## unit, model, scenario and crash tests, and fuzz seeds, without the slow ones
+	@$(ROOMIER) .ci/test quick $(PURE)
+
+test-slow: ## the slow ones, which .ci/slow lists
+	@$(ROOMIER) .ci/test slow $(PURE)
+
+test-all: ## both; HOLDFAST_RIG_FULL=1 gives the sweeps their full size
+	@$(ROOMIER) .ci/test all $(PURE)
 
 changed: ## the tests that the uncommitted changes touch; BASE=main: all changes since the branch left main
 	@packages=$$(go run ./tools/changed "$(BASE)") && { [ -z "$$packages" ] || $(TEST) $(GOTESTFLAGS) $$packages; }
@@ -50,7 +59,7 @@ race: ## under the race detector: busy whole brokers, and the packages on the pa
 
 # What .ci/race would compile first, one large package after the other.
 race-libraries:
-	$(ROOMY) CGO_ENABLED=1 go build -race -gcflags=all=-dwarf=false github.com/twmb/franz-go/pkg/kadm
+	$(ROOMY) CGO_ENABLED=1 go build -race github.com/twmb/franz-go/pkg/kadm
 
 race-full: ## under the race detector: every package with more than one goroutine, and every test of whole brokers
 	@$(ROOMY) GOTESTFLAGS='-short $(GOTESTFLAGS)' .ci/race $(CONCURRENT) ./tests/harness/...
@@ -60,10 +69,15 @@ planted: ## the tests that plant a fault to see that other tests notice it
 	$(TEST) $(GOTESTFLAGS) -tags faults -run "^($$(sed -n 's/^func \(Test[^(]*\).*/\1/p' $(FAULTY_TESTS) | paste -sd '|'))\$$" \
 	  $(sort $(dir $(FAULTY_TESTS)))
 
-modules: ## the modules of their own: the load generator, the maker of releases, the chart and the Compose file
-	cd tests/performance/bench/kbench && go test $(GOTESTFLAGS) .
-	cd tools/dist && go vet . && go test $(GOTESTFLAGS) .
+modules: modules-quick ## the modules of their own: the load generator, the maker of releases, the chart and the Compose file
+	cd tools/dist && go vet .
 	cd tests/release/deploy && go vet -tags rig . && go test -tags rig $(GOTESTFLAGS) .
+
+# What CI runs of them. Helm takes minutes to compile, so there it only looks whether the module has all that it imports.
+modules-quick:
+	cd tests/performance/bench/kbench && $(TEST) $(GOTESTFLAGS) .
+	cd tools/dist && $(TEST) $(GOTESTFLAGS) .
+	cd tests/release/deploy && go list -tags rig -test -deps . >/dev/null
 
 vet: ## go vet, with the rigs; make lint also vets the files of other build tags
 	$(ROOMY) go vet -tags rig ./...
@@ -96,7 +110,7 @@ check: ## what CI runs: .ci/run
 accident: ## the classic accident with three real brokers: it happens where it is allowed, and does not by default (under 60 s)
 	@go test -count 1 -vet=off -tags rig -v -run '^TestAccident$$' ./tests/faults/accident
 
-rigs: build ## what CI runs of the rigs: brokers killed and without power, the accident, worlds, an operator, a restore, kcat, Chromium, the quick start
+rigs: build ## what CI runs of the rigs: brokers killed and without power, the accident, worlds, an operator, a restore, kcat, Chromium, the .deb, the quick start
 	HOLDFAST_RIG_BINARY="$(CURDIR)/bin/holdfast" go run ./tests/prove -ci $(PROVEFLAGS)
 
 prove: ## every test and rig at full size, for hours; writes proof.md and clients.md (needs root, kcat, debootstrap, ip, Java, Maven, micromamba)
@@ -112,7 +126,7 @@ bench: ## against Apache Kafka and the limit brokers; writes docs/reference/perf
 	go run ./tests/performance/bench $(BENCHFLAGS)
 
 dist: ## a release in dist/, the same bytes each time: archives, .deb, .rpm, container image, components, checksums; PLATFORMS=linux/amd64 makes less
-	cd tools/dist && GOFLAGS=-buildvcs=false go run -trimpath . -out ../../dist -platforms "$(PLATFORMS)"
+	cd tools/dist && $(ROOMY) GOFLAGS="-buildvcs=false $(AS_RELEASED)" go run . -out ../../dist -platforms "$(PLATFORMS)"
 
 install: build ## bin/holdfast to PREFIX/bin (/usr/local/bin)
 	mkdir -p "$(DESTDIR)$(PREFIX)/bin"

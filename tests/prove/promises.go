@@ -463,7 +463,7 @@ var promises = []promise{
 	},
 }
 
-// unitSuite has the tests of `make test`, with full counts.
+// unitSuite has the tests of `make test-all`, with full counts.
 const unitSuite = "unit"
 
 func (p promise) needs(suite string) bool {

@@ -59,7 +59,7 @@ var overTLS = []string{"HOLDFAST_RIG_SECURED=1"}
 
 // suites in the order in which they start. The unit suite is counted, not listed.
 var suites = []suite{
-	{name: "unit", target: "test", full: time.Hour, alone: true, long: true},
+	{name: "unit", target: "test-all", full: time.Hour, alone: true, long: true},
 	{name: "planted", target: "planted", full: 30 * time.Minute, alone: true},
 	{name: "race", target: "race-full", full: time.Hour, alone: true, once: true},
 	{name: "modules", target: "modules", full: 20 * time.Minute, alone: true},
