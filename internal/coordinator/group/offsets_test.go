@@ -290,6 +290,17 @@ func TestDeleteTopics(t *testing.T) {
 	r.want("groups", r.m.names(), "[h]")
 }
 
+// Only the search for what has expired removes an empty group. Its members may be about to come back.
+func TestDeleteTopics_LeavesEmptyGroups(t *testing.T) {
+	r := stableOf(t, testSettings(), "a")
+	r.advance(time.Minute)
+	r.want("after the session timeout", r.state(), "Empty")
+	r.take(r.m.DeleteTopics(r.now, []TopicRef{{"other", kafka.TopicID{9}}}))
+	r.want("after the deletion of a topic", r.state(), "Empty")
+	r.advance(testSettings().RetentionCheck)
+	r.want("groups after the next check", r.m.names(), "[]")
+}
+
 func TestDeleteTopics_MoreThanABatch(t *testing.T) {
 	r := newRig(t, testSettings())
 	for g := range 300 {

@@ -53,6 +53,13 @@ func TestObstacles(t *testing.T) {
 			w.groups = []source.Group{{Members: 1,
 				Shares: []string{w.topics[0].Name}}}
 		}, Consumed},
+		"diverged, and no leader there": {func(w world) {
+			w.p.State, w.p.Trouble, w.ends["t"][0] = mirrorcall.Diverged, &source.Error{Cause: source.Diverged}, kafka.NoOffset
+		}, source.Diverged},
+		"retention will remove the keys below the source's start": {func(w world) {
+			w.starts["t"][0], w.settings["t"]["cleanup.policy"] = 5, "compact,delete"
+			w.topics[0].Settings = config.Followed(w.settings["t"], false)
+		}, ""},
 		"nothing":                        {func(world) {}, ""},
 		"an older broker trusts silence": {func(w world) { w.p.End = 95 }, Behind},
 		"the source sends nothing":       {func(w world) { w.p.End, w.p.Withheld = 95, time.Second }, mirrored.Withheld},

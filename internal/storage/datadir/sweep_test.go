@@ -5,10 +5,13 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -77,4 +80,29 @@ func TestSweep_ADeletedTopicGoesAtOnce(t *testing.T) {
 	if s.must(s.d.Remove(t.Context(), []Removal{s.removal})); s.trash() != 0 {
 		t.Error("the directory is left")
 	}
+}
+
+// On a full disk, writes wait for the room.
+func TestSweep_AFullDiskGetsItsRoomAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		disk := f.ground.Disk
+		f.must(vfs.WriteFile(disk, f.logs[2].Dir()+"/large", make([]byte, sweepMin)))
+		disk.SetCapacity(1)
+		f.o.Env.Clock.Sleep(2 * time.Second)
+		disk.SetLatency(f.o.Env.Clock, func(op vfs.Op, name string, _ int) time.Duration {
+			if op == vfs.OpRemove && strings.Contains(name, trashSuffix) {
+				return time.Second
+			}
+			return 0
+		})
+		f.must(f.d.RemoveLog(t.Context(), f.logs[2]))
+		for _, e := range must(disk.ReadDir(f.o.Dir)) {
+			if strings.HasSuffix(e.Name, trashSuffix) {
+				t.Errorf("%s is left to the sweeper", e.Name)
+			}
+		}
+		disk.SetCapacity(0)
+		f.must(f.d.Close())
+	})
 }

@@ -84,3 +84,28 @@ func TestOffsets_AllAreSaidInBoundedLines(t *testing.T) {
 		t.Error(text)
 	}
 }
+
+func TestScope_EndWaitsForTheLastOfSeveralCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := hanging{letGo: make(chan struct{})}
+		scope := permit.NewScope(disk, nil)
+		for range 2 {
+			go func() { _ = scope.Remove("a") }() // it cannot fail
+		}
+		synctest.Wait()
+		var ended atomic.Bool
+		go func() {
+			scope.End()
+			ended.Store(true)
+		}()
+		for left := 2; left >= 0; left-- {
+			synctest.Wait()
+			if ended.Load() != (left == 0) {
+				t.Fatalf("%d removals are under way, and the scope has ended: %t", left, ended.Load())
+			}
+			if left > 0 {
+				disk.letGo <- struct{}{}
+			}
+		}
+	})
+}

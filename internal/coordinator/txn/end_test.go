@@ -1,0 +1,32 @@
+package txn
+
+import (
+	"testing"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// A client may learn between its first batch and its commit that the cluster has version 2 of transactions.
+// It goes on with the epoch of the answer, and counts on a new one.
+func TestEndTxn_Version5RaisesTheEpochOfATransactionOfVersion1(t *testing.T) {
+	d := newDesk(t)
+	p := d.start("a")
+	d.must(d.add("a", p, part(0)))
+	next, code := d.end(5, "a", p, true)
+	if code != ok || next != (Producer{ID: p.ID, Epoch: p.Epoch + 1}) {
+		t.Fatalf("%v goes on as %v: %v", p, next, code)
+	}
+	d.deliver()
+	d.want("a delayed request of the old epoch", d.add("a", p, part(0)), kafka.ErrProducerFenced)
+}
+
+func TestRecovery_AReplacedProducerStaysFenced(t *testing.T) {
+	d := newDesk(t)
+	old := d.start("a")
+	d.must(d.verify("a", old, true, part(0)))
+	d.must(second(d.end(5, "a", old, true)))
+	d.deliver()
+	d.start("a")
+	d.recoverWhole()
+	d.want("the old instance repeats its commit", second(d.end(5, "a", old, true)), kafka.ErrProducerFenced)
+}
