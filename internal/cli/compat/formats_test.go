@@ -62,6 +62,9 @@ func FuzzParseAssignment(f *testing.F) {
 	for _, seed := range []string{"", "1", "1:2, 2:3", "1:1", "1,2:3", "a", "1,", "99999999999"} {
 		f.Add(seed)
 	}
+	if got, err := parseAssignment("1:2, 2:3"); err != nil || len(got) != 2 || got[1][1] != 3 {
+		f.Fatalf("a good seed is read as %+v: %v", got, err)
+	}
 	f.Fuzz(func(t *testing.T, text string) {
 		all, _ := parseAssignment(text)
 		for _, replicas := range all {
@@ -76,6 +79,9 @@ func FuzzParseAssignment(f *testing.F) {
 func FuzzParseAddresses(f *testing.F) {
 	for _, seed := range []string{"PLAINTEXT://kafka:9092, :9093", "[::1]:9092", "kafka", "kafka:port", ","} {
 		f.Add(seed)
+	}
+	if got, err := parseAddresses("PLAINTEXT://kafka:9092"); err != nil || !slices.Equal(got, []string{"kafka:9092"}) {
+		f.Fatalf("a good seed is read as %+v: %v", got, err)
 	}
 	f.Fuzz(func(t *testing.T, list string) {
 		all, err := parseAddresses(list)

@@ -10,6 +10,9 @@ func FuzzParseRate(f *testing.F) {
 	for _, seed := range []string{"50MiB", "1.5 GiB/s", "none", "0", "0.5", "-1", "NaN", "Inf", "1e30", ""} {
 		f.Add(seed)
 	}
+	if got, err := parseRate("50MiB"); err != nil || got != 50<<20 {
+		f.Fatalf("a good seed is read as %+v: %v", got, err)
+	}
 	f.Fuzz(func(t *testing.T, text string) {
 		rate, err := parseRate(text)
 		plain, notPlain := strconv.ParseFloat(text, 64)

@@ -131,8 +131,12 @@ func TestVote_EveryTear(t *testing.T) {
 }
 
 func FuzzDecodeVote(f *testing.F) {
-	f.Add(sampleVote().encode())
+	good := sampleVote().encode()
+	f.Add(good)
 	f.Add([]byte{})
+	if got, repair, err := decodeVote(good); err != nil || repair || got != sampleVote() {
+		f.Fatalf("a good seed is read as %+v: %v", got, err)
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if v, repair, err := decodeVote(b); err == nil && !repair {
 			if again, _, err := decodeVote(v.encode()); err != nil || again != v {
@@ -149,7 +153,11 @@ func FuzzDecodeVote(f *testing.F) {
 }
 
 func FuzzDecodeSnapshot(f *testing.F) {
-	f.Add(sampleSnapshot().encode())
+	good := sampleSnapshot().encode()
+	f.Add(good)
+	if got, err := decodeSnapshot(reseal(bytes.Clone(good))); err != nil || !bytes.Equal(got.encode(), good) {
+		f.Fatalf("a good seed is read as %+v: %v", got, err)
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if len(b) < 8 {
 			return
@@ -168,7 +176,11 @@ func FuzzDecodeSnapshot(f *testing.F) {
 }
 
 func FuzzDecodeEntries(f *testing.F) {
-	f.Add(sampleBatches(f), int64(5))
+	good := sampleBatches(f)
+	f.Add(good, int64(5))
+	if got, err := decodeEntries(nil, good, 5); err != nil || len(got) != len(sampleEntries()) {
+		f.Fatalf("a good seed is read as %+v: %v", got, err)
+	}
 	f.Fuzz(func(t *testing.T, b []byte, next int64) {
 		entries, err := decodeEntries(nil, b, kafka.Offset(next))
 		if err != nil {
@@ -185,5 +197,18 @@ func FuzzDecodeEntries(f *testing.F) {
 func FuzzDecodeMessage(f *testing.F) {
 	b, _ := proto.Marshal(&pb.Message{Type: pb.MsgApp.Enum(), To: proto.Uint64(1), Entries: sampleEntries()})
 	f.Add(b)
-	f.Fuzz(func(t *testing.T, b []byte) { _, _ = decodeMessage(b) })
+	if got, err := decodeMessage(b); err != nil || len(got.GetEntries()) != len(sampleEntries()) {
+		f.Fatalf("a good seed is read as %+v: %v", got, err)
+	}
+	local, _ := proto.Marshal(&pb.Message{Type: pb.MsgHup.Enum()})
+	f.Add(local)
+	f.Fuzz(func(t *testing.T, b []byte) {
+		m, err := decodeMessage(b)
+		if err != nil {
+			return
+		}
+		if _, known := pb.MessageType_name[int32(m.GetType())]; !known || m.GetType() == pb.MsgHup {
+			t.Errorf("another member may send a message of type %v", m.GetType())
+		}
+	})
 }

@@ -91,7 +91,12 @@ func TestName_NoTwoAlike(t *testing.T) {
 }
 
 func FuzzRules(f *testing.F) {
-	f.Add("RULE:^CN=(.*?),OU=Users.*$/$1/L,DEFAULT", "CN=a,OU=Users,O=b")
+	const good = "RULE:^CN=(.*?),OU=Users.*$/$1/L,DEFAULT"
+	rules, err := subject.ParseRules(good)
+	if user, ok := rules.User("CN=A,OU=Users,O=b"); err != nil || !ok || user != "a" {
+		f.Fatalf("a good seed gives the user %q, %t: %v", user, ok, err)
+	}
+	f.Add(good, "CN=a,OU=Users,O=b")
 	f.Add(`RULE:^CN=([^,]*)$/\$$1x$10/U`, "CN=x")
 	f.Fuzz(func(t *testing.T, text, name string) {
 		rules, err := subject.ParseRules(text)
@@ -106,7 +111,11 @@ func FuzzRules(f *testing.F) {
 }
 
 func FuzzName(f *testing.F) {
-	f.Add([]byte(unhex(f, "300e310c300a06035504031303612c62")))
+	good := []byte(unhex(f, "300e310c300a06035504031303612c62"))
+	f.Add(good)
+	if got, err := subject.Name(good); err != nil || got != `CN=a\,b` {
+		f.Fatalf("a good seed is read as %+v: %v", got, err)
+	}
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		if name, err := subject.Name(raw); err == nil && strings.ContainsRune(name, 0) {
 			t.Fatalf("%q has a zero byte", name)

@@ -180,9 +180,13 @@ func TestStored_TheLargestFitsIntoAnyBatch(t *testing.T) {
 }
 
 func FuzzDecode(f *testing.F) {
-	f.Add((&Stored{Epoch: -1}).Encode())
+	good := (&Stored{Epoch: -1}).Encode()
+	f.Add(good)
 	f.Add((&Stored{Epoch: 3, Next: 90, Counters: Counters{1, 2, 3, 4},
 		Unfinished: []Delivery{{Range{5, 9}, 2}, {Range{9, 10}, 0}}}).Encode())
+	if got, err := Decode(good); err != nil || got.Epoch != -1 {
+		f.Fatalf("a good seed is read as %+v: %v", got, err)
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s, err := Decode(b)
 		if err != nil {

@@ -261,9 +261,13 @@ func TestFollow_MissesNothingWhileALeaderIsAway(t *testing.T) {
 }
 
 func FuzzParseCursor(f *testing.F) {
-	f.Add(Cursor{{0, unknown, unknown}, {3, 5, 1 << 40}}.String())
+	good := Cursor{{0, unknown, unknown}, {3, 5, 1 << 40}}.String()
+	f.Add(good)
 	f.Add(Cursor{{1, 0, 1}, {1, 0, 1}}.String())
 	f.Add("_____________w")
+	if got, err := ParseCursor(good); err != nil || got.String() != good {
+		f.Fatalf("a good seed is read as %+v: %v", got, err)
+	}
 	f.Fuzz(func(t *testing.T, text string) {
 		c, err := ParseCursor(text)
 		if err != nil {

@@ -27,6 +27,9 @@ func FuzzParseFounding(f *testing.F) {
 	for _, seed := range []string{"0", "1-0123456789ab", "127-ffffffffffff", "128-000000000000", "1-0123456789AB", "-"} {
 		f.Add(seed)
 	}
+	if _, err := kafka.ParseFounding("1-0123456789ab"); err != nil {
+		f.Fatalf("a good seed is refused: %v", err)
+	}
 	f.Fuzz(func(t *testing.T, text string) {
 		if got, err := kafka.ParseFounding(text); err == nil && got.String() != text {
 			t.Errorf("%q is read as %v", text, got)

@@ -43,9 +43,13 @@ func TestSecret_ChangesBrokerByBroker(t *testing.T) {
 // FuzzParseSecret: a text is no secret, or it is written as it was read.
 func FuzzParseSecret(f *testing.F) {
 	var c counter
-	f.Add(auth.NewSecret(&c).Text())
+	good := auth.NewSecret(&c).Text()
+	f.Add(good)
 	f.Add(auth.NewSecret(&c).Text() + strings.ToUpper(auth.NewSecret(&c).Text()))
 	f.Add("0x00\n")
+	if got, err := auth.ParseSecret(good); err != nil || got.Text() != good {
+		f.Fatalf("a good seed is refused, or read as another secret: %v", err)
+	}
 	f.Fuzz(func(t *testing.T, text string) {
 		s, err := auth.ParseSecret(text)
 		if err != nil {

@@ -355,6 +355,9 @@ func FuzzPEM(f *testing.F) {
 	i := certstest.New(f).Issue(f, pkix.Name{CommonName: "broker"}, time.Hour)
 	f.Add(i.KeyPEM(f), i.PEM())
 	f.Add("-----BEGIN PRIVATE KEY-----", "-----BEGIN -----END -----")
+	if _, err := certs.ReadKeystore(vfs.NewMem(1), config.Keystore{Key: i.KeyPEM(f), Chain: i.PEM()}, serving); err != nil {
+		f.Fatalf("a good seed is refused: %v", err)
+	}
 	f.Fuzz(func(t *testing.T, key, chain string) {
 		pair, err := certs.ReadKeystore(vfs.NewMem(1), config.Keystore{Key: key, Chain: chain, KeyPassword: "changeit"}, serving)
 		if err == nil && pair.Leaf == nil {

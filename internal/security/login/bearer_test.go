@@ -199,6 +199,9 @@ func FuzzParseKeys(f *testing.F) {
 	f.Add([]byte(`{"keys":[{"kty":"OKP","crv":"Ed25519","x":"AA"}]}`))
 	rules := login.TokenRules{Audiences: []string{"kafka"}, UserClaim: "sub"}
 	token := good.sign(f, map[string]any{"sub": "x", "aud": "kafka", "exp": 1})
+	if set, err := login.ParseKeys(text); err != nil || set.Len() != 1 {
+		f.Fatalf("a public and a secret key are read as %d keys, want the public one: %v", set.Len(), err)
+	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		set, err := login.ParseKeys(text)
 		if (err == nil) != (set.Len() > 0) || set.Len() > 100 {

@@ -93,6 +93,9 @@ func FuzzSelection(f *testing.F) {
 		"topics=a,,b,a"} {
 		f.Add(seed, uint16(4))
 	}
+	if got, err := parseSelection(url.Values{"topic": {"t"}, "from": {"3"}}); err != nil || got != (Selection{Topic: "t", From: 3}) {
+		f.Fatalf("a good seed is read as %+v: %v", got, err)
+	}
 	f.Fuzz(func(t *testing.T, text string, partitions uint16) {
 		query, _ := url.ParseQuery(text) // as net/http does, it keeps the pairs that it could read
 		if list, _ := parseSelections(query); len(list) > topicsMax || slices.Contains(list, Selection{}) {

@@ -11,6 +11,9 @@ func FuzzParseGuest(f *testing.F) {
 		"console User:a", "127.0.0.1:5"} {
 		f.Add(seed)
 	}
+	if got, ok := parseGuest([]byte("[::1]:5 User:a")); !ok || got.Principal != "User:a" {
+		f.Fatalf("a good seed is read as %v, %t", got, ok)
+	}
 	f.Fuzz(func(t *testing.T, message string) {
 		guest, ok := parseGuest([]byte(message))
 		if !ok {

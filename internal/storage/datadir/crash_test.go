@@ -351,8 +351,12 @@ func TestIdentity_NewerFormatIsRefusedInPlainWords(t *testing.T) {
 }
 
 func FuzzDecodeIdentity(f *testing.F) {
-	f.Add(Identity{NodeID: 3, Starts: 9}.encode())
+	good := Identity{NodeID: 3, Starts: 9}.encode()
+	f.Add(good)
 	f.Add([]byte("version=1\n"))
+	if got, err := decodeIdentity(good); err != nil || got.NodeID != 3 || got.Starts != 9 {
+		f.Fatalf("a good seed is read as %+v: %v", got, err)
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if id, err := decodeIdentity(b); err == nil {
 			if again, err := decodeIdentity(id.encode()); err != nil || again != id {

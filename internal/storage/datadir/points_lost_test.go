@@ -119,7 +119,11 @@ func TestPointsThatNeverWereAreNotLost(t *testing.T) {
 
 func FuzzNames(f *testing.F) {
 	f.Add(encodeNames(nil))
-	f.Add(encodeNames(map[string]bool{"a-0": true, "b-1": true}))
+	good := encodeNames(map[string]bool{"a-0": true, "b-1": true})
+	f.Add(good)
+	if got, ok := decodeNames(good); !ok || !got["a-0"] || !got["b-1"] {
+		f.Fatalf("a good seed is read as %v, %t", got, ok)
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if names, ok := decodeNames(b); ok {
 			if again, ok := decodeNames(encodeNames(names)); !ok || !maps.Equal(names, again) {

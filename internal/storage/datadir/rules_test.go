@@ -460,8 +460,12 @@ func TestPoints_Format(t *testing.T) {
 }
 
 func FuzzDecodePoints(f *testing.F) {
-	f.Add(encodePoints(map[journal.Key]points{{Partition: 1}: {recovery: 4}}))
+	good := encodePoints(map[journal.Key]points{{Partition: 1}: {recovery: 4}})
+	f.Add(good)
 	f.Add([]byte("version=1\nlogs=0\n"))
+	if got, err := decodePoints(good); err != nil || got[journal.Key{Partition: 1}].recovery != 4 {
+		f.Fatalf("a good seed is read as %+v: %v", got, err)
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if all, err := decodePoints(b); err == nil {
 			if again, err := decodePoints(encodePoints(all)); err != nil || len(again) != len(all) {

@@ -430,6 +430,9 @@ func FuzzDecodeSuper(f *testing.F) {
 	b := make([]byte, superSize)
 	super{generation: 3, tail: 9, size: 1 << 20, lap: 2, clean: true}.encode(b)
 	f.Add(b)
+	if got, _, ok := decodeSuper(b); !ok || got.tail != 9 {
+		f.Fatalf("a good seed is read as %+v, %t", got, ok)
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s, newer, ok := decodeSuper(b)
 		if !ok {

@@ -13,7 +13,11 @@ import (
 
 func FuzzIndex(f *testing.F) {
 	f.Add([]byte{})
-	f.Add(AppendIndex(nil, []IndexEntry{{3, 0}, {9, 4096}}))
+	good := AppendIndex(nil, []IndexEntry{{3, 0}, {9, 4096}})
+	f.Add(good)
+	if _, err := DecodeIndex(good, 1<<31); err != nil {
+		f.Fatalf("a good seed is refused: %v", err)
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if e, err := DecodeIndex(b, 1<<31); err == nil && !bytes.Equal(AppendIndex(nil, e), b) {
 			t.Fatal("accepted other bytes than it writes")
@@ -22,7 +26,11 @@ func FuzzIndex(f *testing.F) {
 }
 
 func FuzzTimeIndex(f *testing.F) {
-	f.Add(AppendTimeIndex(nil, []TimeEntry{{100, 3}, {200, 9}}))
+	good := AppendTimeIndex(nil, []TimeEntry{{100, 3}, {200, 9}})
+	f.Add(good)
+	if _, err := DecodeTimeIndex(good); err != nil {
+		f.Fatalf("a good seed is refused: %v", err)
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if e, err := DecodeTimeIndex(b); err == nil && !bytes.Equal(AppendTimeIndex(nil, e), b) {
 			t.Fatal("accepted other bytes than it writes")
@@ -31,8 +39,12 @@ func FuzzTimeIndex(f *testing.F) {
 }
 
 func FuzzEpochs(f *testing.F) {
-	f.Add(Epochs{{0, 0}, {3, 17}}.Encode())
+	good := Epochs{{0, 0}, {3, 17}}.Encode()
+	f.Add(good)
 	f.Add([]byte("0\n1\n1 2\n"))
+	if got, err := DecodeEpochs(good); err != nil || !bytes.Equal(got.Encode(), good) {
+		f.Fatalf("a good seed is read as %+v: %v", got, err)
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		e, err := DecodeEpochs(b)
 		if err != nil {
@@ -84,7 +96,11 @@ func FuzzSealed(f *testing.F) {
 
 func FuzzTransactions(f *testing.F) {
 	list := TransactionList{Ended: []Transaction{{1, -1, 10, true}, {2, 11, 14, false}}, Open: []Transaction{{1, 12, -1, false}}}
-	f.Add(list.Encode(Covered{Base: 10, End: 20, Size: 500}))
+	good := list.Encode(Covered{Base: 10, End: 20, Size: 500})
+	f.Add(good)
+	if _, _, err := decodeTransactions(resealed(good)); err != nil {
+		f.Fatalf("a good seed is refused: %v", err)
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		b = resealed(b)
 		list, of, err := decodeTransactions(b)
@@ -105,6 +121,9 @@ func FuzzTransactions(f *testing.F) {
 func FuzzSidecar(f *testing.F) {
 	s := Sidecar{Base: 10, End: 20, Size: 3 * BlockSize, Blocks: []uint32{1, 2, 3}, Epochs: Epochs{{1, 10}}}
 	f.Add(s.Encode())
+	if _, err := decodeSidecar(s.Encode()); err != nil {
+		f.Fatalf("a good seed is refused: %v", err)
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if s, err := decodeSidecar(b); err == nil && !bytes.Equal(s.Encode(), b) {
 			t.Fatal("accepted other bytes than it writes")

@@ -25,6 +25,9 @@ func fuzzDecoder(f *testing.F, decode func([]byte) (*producer.Table, error), enc
 	f.Add(encode(producer.New()))
 	f.Add(encode(withTransactions()))
 	f.Add([]byte{0, 1})
+	if got, err := decode(mended(encode(sample()))); err != nil || string(encode(got)) != string(encode(sample())) {
+		f.Fatalf("a good seed is read as %+v: %v", got, err)
+	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		b = mended(b)
 		table, err := decode(b)

@@ -177,7 +177,12 @@ func TestProposal_Text(t *testing.T) {
 
 // FuzzParseProposal: whatever is read is written back the same.
 func FuzzParseProposal(f *testing.F) {
-	f.Add(founding.Proposal{ClusterID: kafka.ClusterID{1}, Proposer: 1, Voters: []founding.Voter{{Broker: 1, Directory: directory(1)}}}.String())
+	voters := []founding.Voter{{Broker: 1, Directory: directory(1)}}
+	good := founding.Proposal{ClusterID: kafka.ClusterID{1}, Proposer: 1, Voters: voters}.String()
+	f.Add(good)
+	if got, err := founding.ParseProposal(good); err != nil || got.String() != good {
+		f.Fatalf("a good seed is read as %+v: %v", got, err)
+	}
 	f.Fuzz(func(t *testing.T, text string) {
 		p, err := founding.ParseProposal(text)
 		if err != nil {

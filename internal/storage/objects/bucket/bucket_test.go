@@ -330,6 +330,10 @@ func FuzzReadPart(f *testing.F) {
 	f.Add("bytes 4-7/10", "4567", uint16(4), uint16(4))
 	f.Add("bytes 0-9/10", "0123456789", uint16(12), uint16(1))
 	f.Add("bytes -1--1/-1", "", uint16(0), uint16(9))
+	good := &s3.GetObjectOutput{ContentRange: new("bytes 4-7/10"), Body: io.NopCloser(strings.NewReader("4567"))}
+	if got, err := readPart(good, 4, 4); err != nil || string(got) != "4567" {
+		f.Fatalf("a good seed is read as %q: %v", got, err)
+	}
 	f.Fuzz(func(t *testing.T, contentRange, body string, from, most uint16) {
 		out := &s3.GetObjectOutput{ContentRange: &contentRange, Body: io.NopCloser(strings.NewReader(body))}
 		got, err := readPart(out, int64(from), int64(most))
