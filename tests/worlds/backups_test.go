@@ -25,14 +25,7 @@ func (w *world) archiveAt(c *ops.Conn) restore.Cluster {
 
 // beginBackups restores a topic from some kept point now and then. In the end every kept point is read whole.
 func beginBackups(w *world) func() {
-	history := kadm.AlterConfig{Name: "archive.history.ms", Value: new(fmt.Sprint(w.store.history.Milliseconds()))}
-	w.insist("set the history", func(ctx context.Context) error {
-		answers, err := w.main.admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{history})
-		if err != nil {
-			return err
-		}
-		return answers[0].Err
-	})
+	w.setHistory(w.store.history)
 	w.main.operate("archive init", w.dice("init"), func(ctx context.Context, c *ops.Conn) error {
 		_, err := w.archiveAt(c).Try(ctx, archivecall.Call{Kind: archivecall.Init})
 		return err
@@ -53,12 +46,27 @@ func beginBackups(w *world) func() {
 	})
 	return func() {
 		dice := w.dice("last point")
-		tryPoint(w.makeCompletePoint(dice), dice)
+		if last := w.makeCompletePoint(dice); dice.IntN(3) == 0 {
+			w.restoreElsewhere(last, dice)
+		} else {
+			tryPoint(last, dice)
+		}
 		for _, point := range w.listPoints(dice) {
 			w.verifyPoint(point, dice)
 		}
 		w.meet("backups")
 	}
+}
+
+func (w *world) setHistory(history time.Duration) {
+	change := kadm.AlterConfig{Name: "archive.history.ms", Value: new(fmt.Sprint(history.Milliseconds()))}
+	w.insist("set the history", func(ctx context.Context) error {
+		answers, err := w.main.admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{change})
+		if err != nil {
+			return err
+		}
+		return answers[0].Err
+	})
 }
 
 // makePoint returns one that began after the command. The operator claims the archive where the status asks for that.
@@ -155,117 +163,4 @@ func (w *world) verifyPoint(point catalog.Head, dice *rand.Rand) {
 		}
 		return nil
 	})
-}
-
-// tryPoint restores a topic under another name, and judges the copy.
-func (w *world) tryPoint(point catalog.Head, s *stream, as string, dice *rand.Rand) {
-	if len(s.acknowledgedBefore(w.store.vouchedUntil(timeOf(point.Began)))) == 0 { // the topic may be younger than the point
-		return
-	}
-	request := restore.Request{Choice: archivecall.Choice{Point: point.Point}, Topics: []string{s.topic}, Wish: archivecall.Wish{As: as}}
-	begun, expired := restore.Plan{}, false
-	what := fmt.Sprintf("restore %s of point %s as %s", s.topic, point.Point, as)
-	w.main.operate(what, dice, func(ctx context.Context, c *ops.Conn) error {
-		err := w.beginRestore(ctx, c, request, &begun)
-		if expired = err != nil && w.hasExpired(ctx, c, point); expired {
-			return nil
-		}
-		return err
-	})
-	if begun.Number > 0 {
-		w.judgeRestore(begun, s, as, dice)
-		w.tried("complete, by a restore")
-		w.main.deleteTopic(as, purging, dice)
-	}
-}
-
-var errRefused = errors.New("the restore is refused")
-
-// beginRestore leaves the plan of the restore in begun. That may be one that an earlier run has begun, or even finished.
-func (w *world) beginRestore(ctx context.Context, c *ops.Conn, r restore.Request, begun *restore.Plan) error {
-	archive := w.archiveAt(c)
-	plan, err := archive.Plan(ctx, r)
-	if err == nil && len(plan.Obstacles) == 0 {
-		plan, err = archive.Begin(ctx, r, plan)
-	}
-	if err == nil && len(plan.Obstacles) > 0 {
-		err = fmt.Errorf("%w: %v", errRefused, plan.Obstacles)
-	}
-	switch {
-	case err == nil:
-		*begun = plan
-	case begun.Number > 0:
-		return nil
-	}
-	return err
-}
-
-// awaitRestore fails the world if the restore ends otherwise than wanted.
-func (w *world) awaitRestore(number int64, want restore.Stage, dice *rand.Rand) {
-	w.main.run(fmt.Sprint("follow restore ", number), dice, func(ctx context.Context, c *ops.Conn) error {
-		for watcher := (restore.Watcher{Clock: c.Clock, Number: number}); ; <-time.After(500 * time.Millisecond) {
-			status, err := w.archiveAt(c).Status(ctx)
-			if err != nil {
-				return err
-			}
-			switch r, stage, err := watcher.See(status); {
-			case err != nil || stage == want:
-				return err
-			case stage != restore.Unseen && stage != restore.Running:
-				w.fail("restore %d has the stage %d, and should come to %d: %+v", number, stage, want, r)
-			}
-		}
-	})
-}
-
-func (w *world) judgeRestore(begun restore.Plan, s *stream, as string, dice *rand.Rand) {
-	w.awaitRestore(begun.Number, restore.Restored, dice)
-	promise := claim{what: fmt.Sprintf("%s, restored from point %s,", as, begun.Point.Point),
-		since: w.store.vouchedUntil(timeOf(begun.Point.Began)), until: timeOf(begun.Point.Finished + 1)}
-	w.awaitCalm() // a deposed leader would show less than was restored
-	for partition := range s.partitions {
-		for e := range s.check(promise, partition, w.main.read(as, partition, 0).records) {
-			if e.sent.After(promise.until) {
-				w.fail("%s has %v, which was sent after the point had finished", promise.what, e)
-			}
-		}
-	}
-}
-
-// beginRestores purges a topic, restores it, cancels that by deleting the copy, and restores it again after the next point.
-func beginRestores(w *world) func() {
-	count := 0
-	w.repeat("restores", 3*time.Second, func(dice *rand.Rand) {
-		count++
-		s := w.main.newStream(fmt.Sprint("purged", count), 1)
-		for range 3 {
-			s.writeLot(10, dice)
-			w.makeCompletePoint(dice)
-		}
-		w.main.deleteTopic(s.topic, purging, dice)
-		if first, ok := w.restoreByName(s, dice); ok {
-			<-time.After(between(dice, 0, 12*chunkRead))
-			w.note("restore %d is cancelled, unless it has ended", first.Number)
-			w.main.deleteTopic(s.topic, keeping, dice)
-			w.makePoint(dice)
-			w.meet("restores")
-		}
-		if second, ok := w.restoreByName(s, dice); ok {
-			w.judgeRestore(second, s, s.topic, dice)
-			w.tried("restored, after a cancelled restore")
-			w.main.deleteTopic(s.topic, purging, dice)
-		}
-	})
-	return nothing
-}
-
-// restoreByName leaves the choice of the point to the product, which may refuse: the points with the topic expire.
-func (w *world) restoreByName(s *stream, dice *rand.Rand) (begun restore.Plan, ok bool) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	err := w.main.runOnce(ctx, dice, func(ctx context.Context, c *ops.Conn) error {
-		return w.beginRestore(ctx, c, restore.Request{Topics: []string{s.topic}}, &begun)
-	})
-	w.note("operator: restore %s: number %d, of point %s: %v", s.topic, begun.Number, begun.Point.Point, err)
-	return begun, err == nil
 }

@@ -32,7 +32,8 @@
 //	groups_test.go        feature: consumer groups
 //	transactions_test.go  feature: transactions
 //	queues_test.go        feature: share groups
-//	backups_test.go       features: points and restores
+//	backups_test.go       feature: backups, with points that are made, listed and verified
+//	restores_test.go      restores, which try those points; feature: a restore that is cancelled
 //	store_test.go         the store of the backups, its faults, and a clone that uses it too
 //	mirrors_test.go       features: a mirror and a standby
 //	source_test.go        their source, and its faults

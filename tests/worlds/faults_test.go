@@ -62,16 +62,23 @@ func hangDisk(_ *world, b blow) func() {
 	return delaySyncs(b.broker, func() time.Duration { return time.Until(b.until) })
 }
 
-// delaySyncs leaves the operations alone that the page cache answers.
 func delaySyncs(b *broker, delay func() time.Duration) (heal func()) {
-	b.Ground.Disk.SetLatency(clock.Real{}, func(op vfs.Op, name string, _ int) time.Duration {
+	b.Ground.Disk.SetLatency(clock.Real{}, delayOfSyncs(delay))
+	return func() { b.Ground.Disk.SetLatency(clock.Real{}, delayOfSyncs(usualSync)) }
+}
+
+// usualSync is long enough for a crash to find one under way.
+func usualSync() time.Duration { return time.Millisecond }
+
+// delayOfSyncs leaves the operations alone that the page cache answers.
+func delayOfSyncs(delay func() time.Duration) func(vfs.Op, string, int) time.Duration {
+	return func(op vfs.Op, name string, _ int) time.Duration {
 		direct := strings.HasSuffix(name, ".journal") || strings.HasSuffix(name, ".probe")
 		if op == vfs.OpSync || op == vfs.OpSyncDir || op == vfs.OpWrite && direct {
 			return delay()
 		}
 		return 0
-	})
-	return func() { b.Ground.Disk.SetLatency(clock.Real{}, nil) }
+	}
 }
 
 func hostsOf(brokers ...*broker) (hosts []string) {

@@ -79,14 +79,14 @@ func beginGroups(w *world) func() {
 			member(ctx)
 		})
 	}
-	mark := s.newBookmark("counter")
-	w.repeat("bookmark", time.Second, func(*rand.Rand) { mark.advance() })
+	w.mark = s.newBookmark("counter")
+	w.repeat("bookmark", time.Second, func(*rand.Rand) { w.mark.advance() })
 	return func() {
 		s.judge()
 		w.during(member, func() {
 			w.insist("the group reads every record", func(context.Context) error { return done.covers(s.acknowledgedBefore(time.Now())) })
 		})
-		mark.check(w.main, claim{what: "the cluster", since: time.Now()})
+		w.mark.check(w.main, claim{what: "the cluster", since: time.Now()})
 		w.meet("groups")
 	}
 }

@@ -30,7 +30,13 @@ type copying struct {
 func (w *world) newCopying(link, topic string) *copying {
 	choice, err := cutover.Choose(topic)
 	w.must(err)
-	s := w.source.newStream(topic, 2, "segment.bytes", smallSegments)
+	var s *stream
+	if w.dice("policy of "+topic).IntN(3) == 0 {
+		s = w.source.newStream(topic, 2, compacted...)
+		s.expectCompaction()
+	} else {
+		s = w.source.newStream(topic, 2, "segment.bytes", smallSegments)
+	}
 	s.writeLot(3, w.dice("first lot of "+topic))
 	return &copying{stream: s, link: link, choice: choice, mark: s.newBookmark("readers of " + topic)}
 }
@@ -102,8 +108,8 @@ func (m *copying) tryVerify(ctx context.Context, c *ops.Conn) error {
 			return p.Unfinished
 		}
 	}
-	// The copy may end below To, where the product believes the source to end in a hole.
-	m.checkCopy(claim{what: "a copy that is equal", since: v.Began}, func(partition int32) int64 { return v.Partitions[partition].Records })
+	ends := func(partition int32) int64 { return int64(v.Partitions[partition].To) }
+	m.checkCopy(claim{what: "a copy that is equal", since: v.Began}, ends)
 	m.w.tried("equal")
 	return nil
 }

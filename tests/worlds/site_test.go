@@ -16,6 +16,7 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/node"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/auth"
 	"holdfast/tests/harness/flock"
@@ -76,6 +77,7 @@ func (w *world) newSite(name string, size int, settings ...string) *site {
 
 func (w *world) giveNewDisk(b *broker) {
 	b.Ground = w.ground.Host(b.Host, w.ground.Rand.Uint64())
+	b.Ground.Disk.SetLatency(clock.Real{}, delayOfSyncs(usualSync))
 	if w.source != nil {
 		b.Ground.Net = wayToSource{b.Ground.Net, w.source}
 	}
@@ -119,7 +121,7 @@ func (s *site) stop() {
 // client never gives a record up. The caller closes it.
 func (s *site) client(opts ...kgo.Opt) *kgo.Client {
 	c, err := kgo.NewClient(slices.Concat(flock.Seeds(s.w.ground.Network.Host(clientHost), s.addresses), []kgo.Opt{
-		kgo.DisableClientMetrics(), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1),
+		kgo.DisableClientMetrics(), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1), kgo.ProducerLinger(0),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(2000), kgo.ProduceRequestTimeout(3 * time.Second),
 		kgo.RequestTimeoutOverhead(2 * time.Second), kgo.FetchMaxWait(2 * time.Second), kgo.MetadataMinAge(250 * time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 250 * time.Millisecond }), kgo.RetryTimeout(10 * time.Second),

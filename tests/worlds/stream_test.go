@@ -1,6 +1,7 @@
 package worlds_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -104,6 +105,10 @@ func (s *stream) next(writer history.Writer, partition int32, dice *rand.Rand) (
 	}
 	s.entries = append(s.entries, e)
 	s.byValue[e.value] = e
+	select {
+	case s.w.sending <- struct{}{}:
+	default:
+	}
 	s.w.record("%s-%d: %v is sent, key %q, tombstone %t", s.topic, partition, e.value, e.key, e.tombstone)
 	return e, r
 }
@@ -230,6 +235,7 @@ func (s *stream) acknowledgedBefore(t time.Time) []*entry {
 }
 
 // claim is what the product says of a copy: it has what was acknowledged before since, unless that may have been gone at until.
+// A copy that goes on following its original has no until.
 type claim struct {
 	what         string
 	since, until time.Time
@@ -245,13 +251,13 @@ func (s *stream) check(c claim, partition int32, records []*kgo.Record) map[*ent
 		}
 		has[e], newest[e.key] = true, e
 	}
-	due := s.acknowledgedBefore(c.since)
+	due, until := s.acknowledgedBefore(c.since), cmp.Or(c.until, time.Now())
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, e := range due {
 		switch kept := newest[e.key]; {
 		case e.partition != partition || has[e]:
-		case s.mayLack == nil || !s.mayLack(e, c.until):
+		case s.mayLack == nil || !s.mayLack(e, until):
 			s.w.fail("%s lacks %v of %s, acknowledged at %s; it has %d records", c.what, e, s.topic, s.w.stamp(e.settled), len(records))
 		case s.keys > 0 && kept != nil && !kept.tombstone && kept.fate == acknowledged && kept.offset < e.offset:
 			s.w.fail("%s has set key %s of %s back from %v to %v", c.what, e.key, s.topic, e, kept)
@@ -272,8 +278,7 @@ func (s *stream) judge() (all map[*entry]bool) {
 			return err
 		})
 		s.w.note("%s-%d has %d records in [%d, %d)", s.topic, partition, len(c.records), c.start, c.end)
-		now := time.Now()
-		for e := range s.check(claim{"the topic", now, now}, partition, c.records) {
+		for e := range s.check(claim{what: "the topic", since: time.Now()}, partition, c.records) {
 			all[e] = true
 		}
 		if s.keys == 0 { // history knows nothing of compaction

@@ -82,15 +82,21 @@ func beginRetention(w *world) func() {
 }
 
 func beginCompaction(w *world) func() {
-	s := w.lasting("table", 1, "segment.bytes", smallSegments, "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0.01",
-		"delete.retention.ms", "3000")
+	s := w.lasting("table", 1, append(compacted, "delete.retention.ms", "3000")...)
+	s.expectCompaction()
+	s.load()
+	return s.judgeRemovals("compaction")
+}
+
+var compacted = []string{"segment.bytes", smallSegments, "cleanup.policy", "compact", "min.cleanable.dirty.ratio", "0.01"}
+
+// expectCompaction gives the records keys, and lets each go once its key is written again.
+func (s *stream) expectCompaction() {
 	s.keys = 25
 	s.mayLack = func(e *entry, at time.Time) bool {
 		later := s.entries[slices.Index(s.entries, e)+1:]
 		return e.tombstone || slices.ContainsFunc(later, func(l *entry) bool { return l.key == e.key && !l.sent.After(at) })
 	}
-	s.load()
-	return s.judgeRemovals("compaction")
 }
 
 func beginElections(w *world) func() {

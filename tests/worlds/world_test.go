@@ -32,12 +32,14 @@ type world struct {
 	*trace
 	ground *env.Test
 	main   *site
-	source *source // nil without a link
-	store  *store  // nil without backups
+	source *source   // nil without a link
+	store  *store    // nil without backups
+	mark   *bookmark // nil without groups
 
 	// loading ends after the last fault. A task then finishes what it has begun.
 	loading context.Context
 	tasks   sync.WaitGroup
+	sending chan struct{} // tells whoever waits at that moment that a record is sent
 
 	mu        sync.Mutex
 	calmSince time.Time // zero while a fault lasts
@@ -70,7 +72,7 @@ func TestWorld(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{seed: seed, dir: dir, planted: os.Getenv(plantedVariable), ground: env.NewTest(seed), calmSince: time.Now(),
-			outcome: outcome{Met: map[string]bool{}, Tried: map[string]int{}}}
+			sending: make(chan struct{}), outcome: outcome{Met: map[string]bool{}, Tried: map[string]int{}}}
 		if w.trace, err = newTrace(dir); err != nil {
 			t.Fatal(err)
 		}
@@ -128,6 +130,7 @@ func (w *world) play(r round, dice *rand.Rand) {
 	if r.faults[0].reach == whileWhole {
 		w.main.awaitWhole()
 	}
+	w.awaitWrite(dice)
 	w.setCalm(time.Time{})
 	var heals []func()
 	for i, f := range r.faults {
@@ -149,6 +152,15 @@ func (w *world) play(r round, dice *rand.Rand) {
 	if r.asks == after {
 		<-time.After(between(dice, 0, time.Second))
 		w.askQuestions(nil, dice)
+	}
+}
+
+// awaitWrite returns while a record is on its way, if one is sent soon. At most other moments a fault would meet an idle cluster.
+func (w *world) awaitWrite(dice *rand.Rand) {
+	select {
+	case <-w.sending:
+		<-time.After(time.Duration(dice.IntN(8000)) * time.Microsecond)
+	case <-time.After(time.Second):
 	}
 }
 
