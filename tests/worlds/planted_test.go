@@ -14,6 +14,8 @@ func TestWorlds_FindPlantedFaults(t *testing.T) {
 		{"queue-begins-unconfirmed", "queues,late-metadata", "finishes its jobs"},
 		{"empty-answer-counts", "empty-answers", "lacks record|verify finds differences"},
 		{"half-copy-counts", "restores", "lacks record"},
+		{"sweep-by-newest", "backups", "is missing in the store"},
+		{"purge-before-expiry", "restores", "is missing in the store"},
 		{"ack-before-high-watermark", "isolation", "record|lost"},
 		{"no-fsync", "blackout", "journal|record"},
 	} {
