@@ -192,6 +192,8 @@ func (o *restoring) writePlan(p *page, plan restore.Plan, wide bool) {
 	if o.request.Wish.All {
 		p.Line("Also: the offsets of %s, %s, %s, %s, and the settings of %s.", count(plan.Groups, "group"), count(plan.Users, "user"),
 			count(plan.ACLs, "ACL"), count(plan.Quotas, "quota"), count(plan.GroupSettings, "group"))
+	} else if plan.GroupSettings > 0 {
+		p.Line("Also: the offsets of %s, and the settings of %s.", count(plan.Groups, "group"), count(plan.GroupSettings, "group"))
 	} else if plan.Groups > 0 {
 		p.Line("Also: the offsets of %s.", count(plan.Groups, "group"))
 	}

@@ -22,7 +22,6 @@ type lacked struct {
 	rules       []access.Rule
 	credentials []controller.NewCredential
 	quotas      []controller.QuotaChange
-	groups      []controller.ResourceChange
 	users       map[string]bool
 }
 
@@ -48,29 +47,32 @@ func (l *lacked) add(here *meta.Image, record meta.Record) {
 		}
 		last := &l.quotas[len(l.quotas)-1]
 		last.Values = append(last.Values, controller.QuotaValue{Key: r.Limits.String(), Value: r.Value})
-	case *meta.Config:
-		if r.Resource.Type != meta.ResourceGroup || here.Config(r.Resource) != nil {
-			return
-		}
-		if len(l.groups) == 0 || l.groups[len(l.groups)-1].Resource != r.Resource {
-			l.groups = append(l.groups, controller.ResourceChange{Resource: r.Resource})
-		}
-		last := &l.groups[len(l.groups)-1]
-		last.Changes = append(last.Changes, controller.ConfigChange{Key: r.Key, Op: controller.ConfigSet, Value: r.Value})
 	}
 }
 
-// listAccess returns the commands that add what the cluster lacks. The rules come first: a user never exists without his.
-func (p *planning) listAccess() (commands []controller.Command, _ error) {
+// listAccess returns the commands that add what the cluster lacks.
+func (p *planning) listAccess() ([]controller.Command, error) {
+	if !p.call.Restore.All && p.Point.Cluster == p.image.ClusterID().String() { // its groups have newer settings than the point
+		return nil, nil
+	}
 	records, err := meta.DecodeRecords(p.point.Body.Access)
 	if err != nil {
-		return nil, fmt.Errorf("read the users and ACLs of point %s: %w", p.Point.Point, err)
+		return nil, fmt.Errorf("read the users, ACLs and settings of groups in point %s: %w", p.Point.Point, err)
 	}
+	if !p.call.Restore.All {
+		return p.listGroupSettings(records), nil
+	}
+	p.warnOfSettings()
+	return append(p.listUsers(records), p.listGroupSettings(records)...), nil
+}
+
+// listUsers has their ACLs and quotas, too. The rules come first: a user never exists without his.
+func (p *planning) listUsers(records []meta.Record) (commands []controller.Command) {
 	l := lacked{users: map[string]bool{}}
 	for _, r := range records {
 		l.add(p.image, r)
 	}
-	p.Users, p.ACLs, p.Quotas, p.GroupSettings = len(l.users), len(l.rules), len(l.quotas), len(l.groups)
+	p.Users, p.ACLs, p.Quotas = len(l.users), len(l.rules), len(l.quotas)
 	for some := range slices.Chunk(l.rules, accessAtOnce) {
 		commands = append(commands, controller.AlterACLs{Add: some})
 	}
@@ -84,11 +86,7 @@ func (p *planning) listAccess() (commands []controller.Command, _ error) {
 	for some := range slices.Chunk(l.quotas, accessAtOnce) {
 		commands = append(commands, controller.AlterQuotas{Entities: some})
 	}
-	for some := range slices.Chunk(l.groups, accessAtOnce) {
-		commands = append(commands, controller.AlterConfigs{Resources: some})
-	}
-	p.warnOfSettings()
-	return commands, nil
+	return commands
 }
 
 // warnOfSettings names those of the whole cluster that are not restored. They may name brokers, or lock the operator out.

@@ -62,11 +62,9 @@ func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirro
 		return nil, err
 	}
 	p.countGroups()
-	var access []controller.Command
-	if call.Restore.All {
-		if access, err = p.listAccess(); err != nil {
-			return nil, err
-		}
+	access, err := p.listAccess()
+	if err != nil {
+		return nil, err
 	}
 	if len(p.topics)+len(access) == 0 && len(p.Obstacles) == 0 {
 		p.obstruct("point %s has nothing that this cluster lacks; `holdfast archive list` shows the others", p.Point.Point)
@@ -240,12 +238,9 @@ func (p *planning) settingsOf(t *catalog.Topic, replicas int, defaults map[strin
 }
 
 func (p *planning) countGroups() {
-	restored := map[catalog.TopicID]bool{}
-	for _, t := range p.topics {
-		restored[catalog.TopicID(t.SourceID)] = true
-	}
+	reads := p.readsRestored()
 	for _, g := range p.point.Body.Groups {
-		if slices.ContainsFunc(g.Commits, func(c catalog.Commit) bool { return restored[c.Topic] }) {
+		if reads(g) {
 			p.Groups++
 		}
 	}

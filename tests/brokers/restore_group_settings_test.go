@@ -1,0 +1,71 @@
+package brokers_test
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/copying/archivecall"
+)
+
+const resetKey = "share.auto.offset.reset"
+
+// groupSetting is the value in force.
+func (v vault) groupSetting(group, key string) string {
+	v.t.Helper()
+	q := &kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{
+		{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group, ConfigNames: []string{key}}}}
+	return *request[*kmsg.DescribeConfigsResponse](v.t, v.admin, q).Resources[0].Configs[0].Value
+}
+
+// A queue that comes back without its settings skips its backlog, or gives jobs up.
+func TestRestore_QueuesComeWithTheirSettings(t *testing.T) {
+	for name, call := range map[string]archivecall.Call{"all": {Restore: archivecall.Wish{All: true}}, "topic": {Topics: []string{"jobs"}}} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				v := startVault(t, 1)
+				v.topic("jobs", 1)
+				v.topic("other", 1)
+				old := yardOf(v.txnFlock)
+				old.workSome()
+				old.setGroup("share.delivery.count.limit", "7")
+				old.alter(kmsg.ConfigResourceTypeGroupConfig, "unbegun", resetKey, "earliest")
+				old.alter(kmsg.ConfigResourceTypeGroupConfig, "elsewhere", "consumer.session.timeout.ms", "50000")
+				v.seek("elsewhere", "other", 0)
+				v.point()
+				v.stopAll()
+
+				w := v.another(1)
+				yardOf(w.txnFlock).setGroup("share.delivery.count.limit", "3")
+				w.awaitRestore(w.beginRestore(call))
+				for _, x := range []struct{ group, key, want string }{
+					{"work", resetKey, "earliest"},
+					{"work", "share.delivery.count.limit", "3"},
+					{"unbegun", resetKey, "earliest"},
+					{"elsewhere", "consumer.session.timeout.ms", map[string]string{"all": "50000", "topic": "45000"}[name]},
+				} {
+					if got := w.groupSetting(x.group, x.key); got != x.want {
+						t.Errorf("group %s has %s=%s, want %s", x.group, x.key, got, x.want)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestRestore_ATopicOfTheOwnClusterBringsNoRemovedSettingBack(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.topic("jobs", 1)
+		yardOf(v.txnFlock).workSome()
+		point := v.point()
+		removal := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "work",
+			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: resetKey, Op: kmsg.IncrementalAlterConfigOpDelete}}}
+		request[*kmsg.IncrementalAlterConfigsResponse](t, v.admin,
+			&kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{removal}})
+		v.awaitRestore(v.beginRestore(restoreAs("jobs", "before", point.Point)))
+		if got := v.groupSetting("work", resetKey); got != "latest" {
+			t.Errorf("the group has %s=%s again", resetKey, got)
+		}
+	})
+}
