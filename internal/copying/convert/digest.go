@@ -26,6 +26,8 @@ type Side struct {
 	To   kafka.Offset `json:"to"`
 	// Ended: the cluster says that it has nothing committed from From on. Only then do no batches mean no records.
 	Ended bool `json:"ended,omitzero"`
+	// Short: the leader of the copy does not know all offsets that were asked for as committed, as just after an election.
+	Short bool `json:"short,omitzero"`
 
 	void [][2]kafka.Offset // aborted batches and markers: no record was ever compacted away there
 }

@@ -69,8 +69,8 @@ func (s *Service) digest(ctx context.Context, from Source, call mirrorcall.Call)
 func ownSide(p *partition.Partition, from, to kafka.Offset) (convert.Side, error) {
 	o := p.Offsets()
 	from = max(from, o.LogStart)
+	side := convert.Side{From: from, To: from, Short: o.HighWatermark < to}
 	to = max(from, min(to, o.HighWatermark))
-	side := convert.Side{From: from, To: from}
 	for bytes := 0; side.To < to && bytes < 2*compareBytes && len(side.Records) < 2*compareRecords; {
 		batches, err := readLog(p, side.To, o.HighWatermark, compareBytes/2)
 		if err != nil || len(batches) == 0 {

@@ -164,3 +164,35 @@ func TestCompare_InPasses(t *testing.T) {
 		}
 	}
 }
+
+// newLeader knows of fewer committed offsets than the copy has.
+type newLeader struct {
+	logs
+	knows kafka.Offset
+}
+
+func (l *newLeader) digests(ctx context.Context, from, to kafka.Offset) (here, there convert.Side, err error) {
+	_, there, err = l.logs.digests(ctx, from, to)
+	if there.To > there.From {
+		to = there.To
+	}
+	here = l.here.side(from, max(from, min(to, l.knows)))
+	here.Short = l.knows < to
+	return here, there, err
+}
+
+func TestCompare_ALeaderThatKnowsLessProvesNothing(t *testing.T) {
+	for name, c := range map[string]struct {
+		policy      string
+		here, there log
+	}{
+		"equal logs":                         {"delete", logOf("abcdef"), logOf("abcdef")},
+		"equal tables":                       {"compact", logOf("abcabc"), logOf("abcabc")},
+		"a key that only the copy has still": {"compact", logOf("abcdef"), logOf("abcdef").without(3, 4, 5)},
+	} {
+		got := compare(t.Context(), jobOf(c.policy, 6), &newLeader{logs{here: c.here, there: c.there}, 3}, 100)
+		if got.Differences > 0 || got.Unfinished == nil {
+			t.Errorf("%s: %+v, want no verdict", name, got)
+		}
+	}
+}

@@ -189,6 +189,9 @@ func (t *tally) pass(ctx context.Context, s sides) error {
 		if err != nil {
 			return err
 		}
+		if here.Short && here.To == here.From {
+			return source.Errorf(Behind, "its leader here has changed, and does not know yet what is committed from offset %d on", from)
+		}
 		if there.To == there.From { // the source has said that it ends there, or starts behind the end
 			there.To = max(there.From, end)
 		}
