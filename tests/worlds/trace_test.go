@@ -63,7 +63,7 @@ func (t *trace) logOf(host string) *slog.Logger {
 		}
 		return a
 	}
-	return slog.New(slog.NewTextHandler(hostLines{t, host}, &slog.HandlerOptions{ReplaceAttr: withoutTime}))
+	return slog.New(slog.NewTextHandler(hostLines{t, host}, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: withoutTime}))
 }
 
 type hostLines struct {
