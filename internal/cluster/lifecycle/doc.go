@@ -47,6 +47,7 @@
 //	lifecycle.go  Lifecycle: options, what the metadata tells
 //	member.go     this broker: registering, heartbeats, leaving
 //	pulse.go      whom heartbeats go to, and what their answers say: values
+//	answer.go     how long the controller's answer is waited for
 //	hang.go       this broker while its disk hangs
 //	delays.go     how fast brokers are, on heartbeats; demoting a slow one
 //	link.go       the round trip to other brokers

@@ -76,7 +76,7 @@ func (l *Lifecycle) runHeartbeats(ctx context.Context) {
 		}
 		if l.Epoch() >= 0 && !l.leaving.Load() && !l.hangs() { // whoever leaves or hangs says so itself
 			sent, leader := l.o.Env.Clock.Now(), l.o.Quorum.Leader()
-			if to, ask := pulse.Whom(leader); to != kafka.NoBroker && (!ask || l.hears(ctx, to, l.patience())) {
+			if to, ask := pulse.Whom(leader); to != kafka.NoBroker && (!ask || l.hearsLeader(ctx, to)) {
 				_, err := l.beat(ctx, to, false)
 				if pulse.Told(leader, err); err == nil {
 					l.contact(alone, leader, sent)
@@ -119,6 +119,12 @@ func (l *Lifecycle) hears(ctx context.Context, node kafka.BrokerID, within time.
 	probe, answer := wire.NewFoundingProbeRequest(), wire.NewFoundingProbeResponse()
 	probe.State.BrokerID = int32(l.self)
 	return l.o.Peers.Do(ctx, node, wire.KeyFoundingProbe, &probe, &answer) == nil
+}
+
+func (l *Lifecycle) hearsLeader(ctx context.Context, leader kafka.BrokerID) bool {
+	ctx, cancel := l.whileLeading(ctx, leader)
+	defer cancel()
+	return l.hears(ctx, leader, l.o.Settings().SessionTimeout)
 }
 
 // patience is Patience by the settings of the moment.
@@ -166,7 +172,7 @@ func (l *Lifecycle) beat(ctx context.Context, leader kafka.BrokerID, leave bool)
 
 // beatTo sends it to one node.
 func (l *Lifecycle) beatTo(ctx context.Context, leader kafka.BrokerID, h controller.Heartbeat) Heard {
-	ctx, cancel := clock.Within(ctx, l.o.Env.Clock, l.patience())
+	ctx, cancel := l.whileLeading(ctx, leader)
 	defer cancel()
 	request := wire.NewReportHeartbeatRequest()
 	request.BrokerID, request.BrokerEpoch, request.MetadataOffset = int32(h.Broker), int64(h.Epoch), int64(h.Applied)

@@ -57,8 +57,7 @@ func (r *Round) Follow(hint kafka.BrokerID) bool {
 	return true
 }
 
-// Patience is how long a leader may take to answer: one that says nothing is not
-// waited for, the next heartbeat may have another one to go to.
+// Patience is how long a leader that says nothing is waited for at a time: the next heartbeat may have another one to go to.
 func Patience(session, interval time.Duration) time.Duration { return max(session/8, interval) }
 
 // MajorityHeard is since when fewer than a majority of the voters were heard by who leads: a
