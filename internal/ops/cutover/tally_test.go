@@ -196,3 +196,21 @@ func TestCompare_ALeaderThatKnowsLessProvesNothing(t *testing.T) {
 		}
 	}
 }
+
+// busySource writes a key again, and compacts, just after it has told its end.
+type busySource struct {
+	logs
+	then log
+}
+
+func (l *busySource) end(ctx context.Context) (kafka.Offset, error) {
+	defer func() { l.there = l.then }()
+	return l.logs.end(ctx)
+}
+
+func TestCompare_FollowsAKeyThatCompactionMovesOn(t *testing.T) {
+	source := &busySource{logs{here: logOf("ab"), there: logOf("abac").without(0)}, logOf("abaca").without(0, 2)}
+	if got := compare(t.Context(), jobOf("compact", 2), source, 100); got.Differences > 0 || got.Unfinished != nil {
+		t.Errorf("%+v, want no difference", got)
+	}
+}

@@ -26,6 +26,8 @@ const (
 	keysMax          = 1_500_000
 	// endedTries is how often the source has to say that it ends early. A new leader there may not know its end yet.
 	endedTries = 3
+	// excuseRounds bounds how often a comparison follows a source that is being written. Each round is shorter than the last.
+	excuseRounds = 4
 	// callTries is how often one range is asked for. A leader may change on either side.
 	callTries = 8
 )
@@ -203,23 +205,38 @@ func (t *tally) pass(ctx context.Context, s sides) error {
 	if t.keys == nil || !t.settle() {
 		return nil
 	}
-	end, err := s.end(ctx)
-	for from := t.into.To; err == nil && from < end && len(t.keys.newest) > 0; {
-		var here, there convert.Side
-		here, there, err = s.digests(ctx, from, end)
-		t.keys.excuse(here)
-		t.keys.excuse(there)
-		from = end
-		for _, side := range []convert.Side{here, there} {
-			if side.To > side.From {
-				from = min(from, side.To)
+	if err := t.excuseRewritten(ctx, s); err != nil {
+		return err
+	}
+	t.convict()
+	return nil
+}
+
+// excuseRewritten reads behind the compared offsets. It asks for the end again afterwards: a key may have been written once
+// more meanwhile, and compaction may have removed the record that would have excused it.
+func (t *tally) excuseRewritten(ctx context.Context, s sides) error {
+	from := t.into.To
+	for range excuseRounds {
+		end, err := s.end(ctx)
+		if err != nil || end <= from {
+			return err
+		}
+		for from < end {
+			here, there, err := s.digests(ctx, from, end)
+			t.keys.excuse(here)
+			t.keys.excuse(there)
+			if err != nil || len(t.keys.newest) == 0 {
+				return err
+			}
+			from = end
+			for _, side := range []convert.Side{here, there} {
+				if side.To > side.From {
+					from = min(from, side.To)
+				}
 			}
 		}
 	}
-	if err == nil {
-		t.convict()
-	}
-	return err
+	return nil
 }
 
 // partitionAsked has the leader here read both sides.
