@@ -30,19 +30,22 @@ func TestShareTools(t *testing.T) {
 	b := bench{client: client{name: "Apache Kafka's tools for share groups"}, version: string(sites.Kafka44), broker: start(t)}
 	topic, group := b.topic(t, 1), topicName("workers")
 	names, runs := strings.NewReplacer("$G", group, "$T", topic), 0
-	run := func(name, args, says string) {
+	runTo := func(status int, name, args, says string) {
 		runs++
 		b.feature(t, "tool "+name, func(t *testing.T) error {
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 			defer cancel()
-			out, err := exec.CommandContext(ctx, "java", slices.Concat(sites.Small, []string{"-cp", jars},
-				strings.Fields(names.Replace(args)), []string{"--bootstrap-server", b.broker.addr})...).CombinedOutput()
-			if text := strings.Join(strings.Fields(string(out)), " "); !regexp.MustCompile(names.Replace(says)).MatchString(text) {
-				t.Errorf("%s says, with the error %v:\n%s\nwant %s", args, err, out, says)
+			tool := exec.CommandContext(ctx, "java", slices.Concat(sites.Small, []string{"-cp", jars},
+				strings.Fields(names.Replace(args)), []string{"--bootstrap-server", b.broker.addr})...)
+			out, err := tool.CombinedOutput()
+			text := strings.Join(strings.Fields(string(out)), " ")
+			if tool.ProcessState.ExitCode() != status || !regexp.MustCompile(names.Replace(says)).MatchString(text) {
+				t.Errorf("%s says, with the error %v:\n%s\nwant the status %d and %s", args, err, out, status, says)
 			}
 			return nil
 		})
 	}
+	run := func(name, args, says string) { runTo(0, name, args, says) }
 	const command = "org.apache.kafka.tools.consumer.group.ShareGroupCommand "
 	const configs = "org.apache.kafka.tools.ConfigCommand --entity-type groups --entity-name $G "
 	run("configs alter", configs+"--alter --add-config share.auto.offset.reset=earliest,share.record.lock.duration.ms=60000", "Completed")
@@ -69,7 +72,8 @@ func TestShareTools(t *testing.T) {
 	run("describe", command+"--describe --group $G", "START-OFFSET LAG $G $T 0 4 6")
 	run("members", command+"--describe --group $G --members --verbose", `$G \S+ /127.0.0.1 worker 1 \d+ $T:0`)
 	run("state", command+"--describe --group $G --state", `$G \S+ \(\d\) Stable 1`)
-	run("reset with a member", command+"--reset-offsets --group $G --topic $T --to-earliest --execute", "not empty")
+	runTo(1, "reset with a member", command+"--reset-offsets --group $G --topic $T --to-earliest --execute", "not empty")
+	// The tool only prints that a deletion or a description was refused, and ends with 0.
 	run("delete with a member", command+"--delete --group $G", "not EMPTY|GroupNotEmpty")
 	member.Close()
 	run("console consumer", "org.apache.kafka.tools.consumer.ConsoleShareConsumer --group $G --topic $T --max-messages 6",
