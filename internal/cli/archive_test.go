@@ -367,6 +367,21 @@ func TestArchive_ARestoreOfAlteredBytesOffersChoices(t *testing.T) {
 	a.alone("verify --point "+first.Point).want(t, 10, "is corrupt")
 }
 
+func TestArchive_UndeleteTellsACancelledRestoreFromItsOriginal(t *testing.T) {
+	t.Parallel()
+	a, _, chunk := startTorn(t)
+	hide(t, chunk)
+	a.run("topic delete orders -y").want(t, 0)
+	a.archive("restore --topic orders -y --no-wait").want(t, 0)
+	a.run("topic delete orders -y").want(t, 0)
+	kept := deletedIn(t, a.run)
+	a.run("topic list --deleted").want(t, 0, kept[1].ID+" is a partial copy")
+	a.run("topic undelete orders").want(t, 1, "the last one is a partial copy", "--id="+kept[0].ID+" --force")
+	a.run("topic undelete orders --dry-run --id="+kept[1].ID).want(t, 0, "is a partial copy")
+	a.run("topic undelete orders --force --id="+kept[0].ID).want(t, 0)
+	a.has("orders", numbered(0, 20))
+}
+
 func TestArchive_WhileABrokerIsDown(t *testing.T) {
 	t.Parallel()
 	a := startOn(t, t.TempDir(), consoletest.Options{Brokers: 3, Set: []string{"super.users=User:ANONYMOUS"}})

@@ -23,7 +23,7 @@ func (n *Node) buildArchive() {
 	n.restorer = restorer.New(restorer.Options{Self: self, Clock: n.o.Env.Clock, Log: n.o.Log, Quorum: n.quorum, Broker: n.broker,
 		Mirrors: n.mirrors, Stores: stores})
 	n.archiver = archiver.New(archiver.Options{Self: self, Env: n.o.Env, Log: n.o.Log, Quorum: n.quorum, Broker: n.broker, Groups: n.coord,
-		Stores: stores, Restorer: n.restorer, Send: n.send, Faults: n.plant.archiver(),
+		Stores: stores, Restorer: n.restorer, Mirrors: n.mirrors, Send: n.send, Faults: n.plant.archiver(),
 		Clean: func(p *partition.Partition) { n.cleaner.Watch(p) }})
 }
 

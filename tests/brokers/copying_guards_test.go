@@ -12,6 +12,8 @@ var guards = []struct {
 	{"a restore after a cancel", restoreAfterACancel, []string{"half-copy-counts"}},
 	{"a restore after a finish", restoreAfterAFinish, []string{"half-copy-counts"}},
 	{"a claim with half copies", claimWithHalfCopies, []string{"half-copy-counts"}},
+	{"a copy of a running restore", copyOfAHalfCopy(false), []string{"half-copy-counts"}},
+	{"a copy of a finished restore", copyOfAHalfCopy(true), []string{"half-copy-counts"}},
 	{"a kept point", keptPointStaysWhole, []string{"purge-before-expiry", "sweep-by-newest"}},
 	{"an expired point that cannot be deleted", listedPointStaysWhole, []string{"objects-before-points"}},
 	{"a listing without the claim", nothingGoesByAnEmptyListing, []string{"listing-without-claim"}},

@@ -85,8 +85,11 @@ func (o *cat) printTopic(ctx context.Context, c *archive.Chosen, t *catalog.Topi
 		return failure.Usagef("-p %d: topic %s has %s in point %s", o.partitions[i], t.Name, count(len(t.Partitions), "partition"), c.ID)
 	}
 	o.Say("reading point %s", o.pointText(c.Head))
-	if t.PartOf != (catalog.TopicID{}) {
+	if t.IsPartial() {
 		o.Say("warning: %s began as a copy that was not completed; an earlier point may have all of its original", t.Name)
+	}
+	if t.IsMirror() {
+		o.Say("warning: %s was a mirror, so the point has only what had been copied from its source", t.Name)
 	}
 	for i, part := range t.Partitions {
 		if len(o.partitions) > 0 && !slices.Contains(o.partitions, int32(i)) {

@@ -140,8 +140,11 @@ func topicRow(t catalog.Topic) []any {
 			state = "incomplete"
 		}
 	}
-	if t.PartOf != (catalog.TopicID{}) && !t.IsBeingRestored() {
+	if t.IsPartial() && !t.IsBeingRestored() {
 		state += ", began as a partial copy"
+	}
+	if t.IsMirror() {
+		state += " as far as it was mirrored"
 	}
 	if t.Deleted {
 		state += ", deleted"

@@ -128,6 +128,10 @@ func completeDeleted(a *App, word func(t planner.DeletedTopic, named []string) s
 	}
 }
 
+func partialText(t planner.DeletedTopic) string {
+	return fmt.Sprintf("%s with the id %s is a partial copy: it may lack records of its original", display.Clean(t.Topic), t.ID)
+}
+
 // listDeleted is topic list --deleted.
 func listDeleted(ctx context.Context, a *App, names []string) error {
 	deleted, err := askDeleted(ctx, a)
@@ -144,6 +148,9 @@ func listDeleted(ctx context.Context, a *App, names []string) error {
 	rows := make([]any, len(list))
 	for i := range list {
 		rows[i] = list[i]
+		if list[i].Partial {
+			a.Say("warning: %s", partialText(list[i]))
+		}
 	}
 	return a.Print(command.Listing{Value: list, Rows: rows, Text: func(wide bool) error {
 		header := []any{"NAME", "PARTITIONS", "SIZE", "DELETED", "KEPT-UNTIL", "ID"}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -20,7 +21,8 @@ import (
 
 const topicUndeleteLong = `Bring a deleted topic back, with its records, its settings and the offsets of its groups.
 ` + "`holdfast topic list --deleted`" + ` shows which are kept. Of several with one name, the
-last one that was deleted comes back, unless --id names another.
+last one that was deleted comes back, unless --id names another. If the last one is a partial
+copy, as after a cancelled restore, --id is needed.
 
 If another topic has had the name since, its clients would go on at their offsets in this
 one. Then choose a new name with --as, or stop those clients and add --force.
@@ -77,6 +79,12 @@ func (o *topicUndelete) run(ctx context.Context, name string) error {
 		return o.orFromArchive(ctx, err, name)
 	}
 	t := all[len(all)-1]
+	if len(all) > 1 && t.Partial {
+		return o.lastIsPartial(all)
+	}
+	if t.Partial {
+		o.Say("warning: %s", partialText(t))
+	}
 	if len(all) > 1 {
 		o.Talk("%d deleted topics are called %s. This is the last one; `%s` shows the ids of the others, for --id.",
 			len(all), display.Clean(name), commandHere(o.App, "topic list", name).With("--deleted"))
@@ -106,6 +114,25 @@ func (o *topicUndelete) run(ctx context.Context, name string) error {
 		r.Result = "would-undelete"
 	}
 	return o.resultsHere([]topicResult{r}, nil)
+}
+
+// lastIsPartial lets the user choose: the copy may have taken writes that the original lacks.
+func (o *topicUndelete) lastIsPartial(all []planner.DeletedTopic) error {
+	var choices strings.Builder
+	for _, t := range all {
+		undelete, what := commandHere(o.App, "topic undelete", t.Topic).With("--id="+t.ID), "The topic"
+		if t.Partial {
+			what = "The partial copy"
+		}
+		if o.as != "" {
+			undelete = undelete.With("--as", o.as)
+		} else if t.Reused {
+			undelete = undelete.With("--force")
+		}
+		fmt.Fprintf(&choices, "\n%s that was deleted at %s (%s):\n  %s", what, momentText(t.DeletedAt), display.BytesText(t.Bytes), undelete)
+	}
+	return failure.WithFix(fmt.Errorf("%d deleted topics are called %s, and the last one is a partial copy, which may lack records",
+		len(all), display.Clean(all[0].Topic)), "Choose one by its id. Before --force, stop the clients of the copy.%s", &choices)
 }
 
 // nameInUse gives the next commands. They have the id: once the other topic is deleted, the name alone means that one.

@@ -45,6 +45,9 @@ type EndRestore struct {
 	// Force is for topics that have not reached these ends, and lack these offsets.
 	Force   bool
 	Lacking []meta.Range
+	// These topics are not whole even at their ends: the point lacks records of them, or has them as partial copies.
+	FromIncomplete []kafka.TopicID `json:",omitzero"`
+	FromPartial    []kafka.TopicID `json:",omitzero"`
 	// Hold is how long retention by age and compaction wait, if that is longer than after a forced promotion.
 	Hold   time.Duration
 	Groups int
@@ -184,8 +187,8 @@ func (c EndRestore) incident(r *meta.Restore, now kafka.Timestamp) *meta.Inciden
 	return x.Fitted()
 }
 
-// shortPartitions are those of a topic that lack records of the point. They stay in the metadata, so that no backup takes the
-// topic for its original.
+// shortPartitions are those of a topic that may lack records of its original. They stay in the metadata, so that no backup takes
+// the topic for its original.
 func (c EndRestore) shortPartitions(t *meta.Topic) (list []meta.Divergence) {
 	for _, p := range t.Partitions {
 		i := slices.IndexFunc(c.Lacking, func(r meta.Range) bool { return r.Topic == t.Name && r.Partition == p.Index })
@@ -197,10 +200,17 @@ func (c EndRestore) shortPartitions(t *meta.Topic) (list []meta.Divergence) {
 			list = append(list, meta.Divergence{Partition: p.Index, At: c.Lacking[i].From, Reason: "cut short"})
 		}
 	}
-	if len(list) == 0 && len(c.Lacking) >= ArchiveStep { // the command has no room for more
+	switch {
+	case len(list) > 0:
+		return list
+	case len(c.Lacking) >= ArchiveStep: // the command has no room for more
 		return []meta.Divergence{{Reason: "cut short, perhaps"}}
+	case slices.Contains(c.FromIncomplete, t.ID):
+		return []meta.Divergence{{Reason: "its point was incomplete"}}
+	case slices.Contains(c.FromPartial, t.ID):
+		return []meta.Divergence{{Reason: meta.SourceWasPartial}}
 	}
-	return list
+	return nil
 }
 
 // open begins new leader epochs, as a promotion does, and lets the topic outlive the link.

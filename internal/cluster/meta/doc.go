@@ -40,6 +40,7 @@
 //	deleted.go          deleted topics, and those that clients may know of
 //	archive.go, restore.go, codec_archive.go  backups and restores
 //	mirror.go           links, and the topics that they copy
+//	partial.go          which copies are not known to be whole
 //	incident.go         the loss ledger: incidents in two rings
 //	codec_incident.go   their bodies
 //	image.go            Image and look-ups; an image as records

@@ -64,7 +64,7 @@ type Mirror struct {
 	// Skip offsets later.
 	Ends     []kafka.Offset
 	Skip     int64
-	Diverged []Divergence // ascending; after a restore that was cut short, the partitions that lack records
+	Diverged []Divergence // ascending; after a restore, the mark of a partial copy: see IsPartial
 	// WasCompacted: the source has compacted it, and no longer does. The copy may still have missed a tombstone.
 	WasCompacted bool
 }

@@ -263,6 +263,8 @@ type DeletedTopic struct {
 	By         kafka.Principal `json:"deleted_by,omitempty"`
 	// Reused: another topic has had its name since.
 	Reused bool `json:"name_reused"`
+	// Partial: it began as a copy, and is not known to be whole.
+	Partial bool `json:"partial_copy,omitzero"`
 }
 
 // DescribeDeletions lists the deleted topics if all is set, the oldest first.
@@ -286,7 +288,7 @@ func DescribeDeletions(in Input, all bool) Deletions {
 	for _, t := range in.Image.DeletedTopics() {
 		d := t.Deleted
 		out.Topics = append(out.Topics, DeletedTopic{Topic: t.PlainName(), ID: t.ID.String(), Partitions: len(t.Partitions),
-			Bytes: sizes[t.ID], DeletedAt: d.At, KeptUntil: d.Until, By: d.By, Reused: d.Reused})
+			Bytes: sizes[t.ID], DeletedAt: d.At, KeptUntil: d.Until, By: d.By, Reused: d.Reused, Partial: t.Mirror.IsPartial()})
 	}
 	return out
 }

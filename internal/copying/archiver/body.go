@@ -52,34 +52,23 @@ func (s *Service) fillBody(body *catalog.Body, listed, last *meta.Image, settled
 			if m := last.Manifest(idOf(state)); !is && m != nil { // a sweep goes by it
 				p = catalog.Partition{Version: m.Version, Manifest: catalog.ObjectOf(m)}
 			}
-			if isBeingRestored(t) {
+			if t.Mirror.IsRestoring() {
 				p.Lacks = catalog.BeingRestored
 			}
 			x.Excluded, x.Partitions = x.Excluded || !is, append(x.Partitions, p)
 		}
-		if s.isHalfCopy(t) { // else the newest point would hide the one that has it all
+		switch { // without these marks, the newest point would hide the one that has it all
+		case s.o.Faults.Plants(s.o.Faults.HalfCopyCounts):
+		case t.Mirror.IsPartial():
 			x.PartOf = catalog.TopicID(t.Mirror.SourceID)
 			x.Excluded = x.Excluded || t.Deleted != nil && !hasTakenWrites(t)
+		case t.Mirror.IsCopying():
+			x.MirrorOf = catalog.TopicID(t.Mirror.SourceID)
 		}
 		body.Topics = append(body.Topics, x)
 	}
 	body.Defaults, body.Settings = s.o.Broker.Settings().KeptDefaults(), listed.Config(meta.ClusterResource())
 	body.Access = meta.AppendRecords(nil, slices.DeleteFunc(listed.Records(), func(r meta.Record) bool { return !isAccess(r) }))
-}
-
-func isBeingRestored(t *meta.Topic) bool {
-	return t.Mirror.IsCopying() && meta.IsRestoreLink(t.Mirror.Link)
-}
-
-// isHalfCopy reports whether a topic began as a copy of another, and is not known to have got all of its records.
-func (s *Service) isHalfCopy(t *meta.Topic) bool {
-	m := t.Mirror
-	if m == nil || s.o.Faults.Plants(s.o.Faults.HalfCopyCounts) {
-		return false
-	}
-	wasCancelled := m.Phase == meta.Forced && len(m.Ends) == 0 // deleted, and its link has ended
-	wasCutShort := m.Phase == meta.Promoted && len(m.Diverged) > 0
-	return isBeingRestored(t) || wasCancelled || wasCutShort
 }
 
 // hasTakenWrites reports whether a copy was ever open to producers: it was promoted, finished or undeleted.

@@ -123,6 +123,7 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 // checkRestored refuses a cluster that lacks topics of the newest point. The claim would let their only copy expire.
 func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points []archivecall.Listed, image *meta.Image) error {
 	const cure = "Restore them to their end first with `holdfast archive restore`, or give them up with --force"
+	const counted = "A copy that is partial or deleted does not count, nor a mirror that is behind the point"
 	if len(points) == 0 {
 		return nil
 	}
@@ -131,22 +132,13 @@ func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points [
 	if err != nil {
 		return refuse("which topics the archive has is not known: %v. %s", err, cure)
 	}
-	has := map[kafka.TopicID]bool{} // a name proves nothing: a client may have created an empty topic
-	for t := range image.EachTopic() {
-		has[t.ID] = true
-		if t.Mirror != nil && !s.isHalfCopy(t) {
-			has[t.Mirror.SourceID] = true
-		}
-	}
-	var lacked []string
-	for _, t := range newest.Body.Topics {
-		if !t.Deleted && !t.Excluded && !has[kafka.TopicID(t.ID)] {
-			lacked = append(lacked, t.Name)
-		}
+	lacked, err := s.lackedTopics(ctx, &archive.Chosen{Archive: a, ID: id, Point: newest}, image)
+	if err != nil {
+		return refuse("which topics the archive has is not known: %v. %s", err, cure)
 	}
 	if len(lacked) > 0 {
-		return refuse("this cluster lacks %d of the topics in point %s, such as %.300s, and a claim would let their backup expire. %s",
-			len(lacked), id, lacked[0], cure)
+		return refuse("this cluster lacks %d of the topics in point %s, such as %.300s, and a claim would let their backup expire. %s. %s",
+			len(lacked), id, lacked[0], counted, cure)
 	}
 	key, _ := config.BrokerKey(config.ArchiveHistoryKey)
 	history, err := strconv.ParseInt(cmp.Or(newest.Body.Settings[key.Name], key.Default), 10, 64)

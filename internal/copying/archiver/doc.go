@@ -26,6 +26,7 @@
 //	groups.go    its offsets
 //	body.go      its topics, settings and users
 //	claim.go     archive init, claim and check
+//	held.go      which topics of a point a claiming cluster has
 //	calls.go     what commands and other brokers ask
 //	status.go    how the backups are
 //	faults*.go   planted faults, for proving the tests

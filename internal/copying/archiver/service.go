@@ -39,6 +39,7 @@ type Options struct {
 	Groups   *coord.Coordinator
 	Stores   *archive.Stores
 	Restorer *restorer.Service
+	Mirrors  *mirror.Service
 	Send     peer.Send
 	// Clean has the cleaner look at a replica again.
 	Clean func(*partition.Partition)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"holdfast/internal/protocol/kafka"
 )
@@ -58,6 +59,8 @@ type Topic struct {
 	Partitions []Partition       `json:"partitions"`
 	// PartOf is the topic that this one began as a copy of, if the copy was never completed.
 	PartOf TopicID `json:"part_of,omitzero"`
+	// MirrorOf is the topic of another cluster that a link was still copying into this one.
+	MirrorOf TopicID `json:"mirror_of,omitzero"`
 }
 
 // BeingRestored is what the partitions of a topic lack while a restore fills it.
@@ -67,7 +70,18 @@ const BeingRestored = "it is being restored"
 func (t *Topic) IsBeingRestored() bool { return t.Partition(0).Lacks == BeingRestored }
 
 // IsCancelled reports whether it is a copy that was deleted before it was complete.
-func (t *Topic) IsCancelled() bool { return t.Deleted && t.Excluded && t.PartOf != TopicID{} }
+func (t *Topic) IsCancelled() bool { return t.Deleted && t.Excluded && t.IsPartial() }
+
+// IsPartial reports whether it began as a copy that was not known to be whole.
+func (t *Topic) IsPartial() bool { return t.PartOf != TopicID{} }
+
+// IsMirror reports whether it has only what a link had copied so far.
+func (t *Topic) IsMirror() bool { return t.MirrorOf != TopicID{} }
+
+// IsIncomplete reports whether the point lacks records that the topic had, or was about to get from a restore.
+func (t *Topic) IsIncomplete() bool {
+	return slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.Lacks != "" })
+}
 
 // Partition is the offsets [From, To) of a manifest.
 type Partition struct {

@@ -19,6 +19,10 @@ const (
 	Unknown  State = "unknown"  // has no leader here, or that has not answered
 )
 
+// CopyingKey is a read-only entry among the settings of a topic that a restore or a link still fills. Its value is "restore"
+// or "mirror". It tells the mirrors of that topic that its end is not the end of the records.
+const CopyingKey = "holdfast.copying"
+
 // Never is the age of what has not happened.
 const Never time.Duration = -1
 

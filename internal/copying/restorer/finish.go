@@ -141,6 +141,9 @@ func (s *Service) end(ctx context.Context, point *archive.Chosen, x standing, co
 	command.Number, command.Topics, command.At = r.Number, x.topics, s.o.Broker.Confirmer().Stamp()
 	if point != nil {
 		command.Hold = time.Duration(command.At-point.Began) * time.Millisecond
+		if err := s.markInherited(ctx, point, x, &command); err != nil {
+			return err
+		}
 		if err := s.commit(ctx, r, groupsOf(point, x), &command); err != nil {
 			return err
 		}

@@ -15,7 +15,6 @@ import (
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/copying/mirror"
-	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -35,6 +34,7 @@ type planning struct {
 	point   *archive.Chosen
 	resumed *meta.Restore // may be nil
 	topics  []controller.RestoredTopic
+	partial []string // topics here that are left as they are, and may lack records of the point
 }
 
 // Begin plans a restore, and begins it unless the call is a dry run or something is in the way.
@@ -58,7 +58,7 @@ func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirro
 		return nil, err
 	}
 	p.listTopics()
-	if err := p.checkHalfCopies(ctx); err != nil {
+	if err := p.checkCopies(ctx); err != nil {
 		return nil, err
 	}
 	p.countGroups()
@@ -67,7 +67,7 @@ func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirro
 		return nil, err
 	}
 	if len(p.topics)+len(access) == 0 && len(p.Obstacles) == 0 {
-		p.obstruct("point %s has nothing that this cluster lacks; `holdfast archive list` shows the others", p.Point.Point)
+		p.obstructEmpty()
 	}
 	if err := p.create(ctx, true); err != nil || call.DryRun || len(p.Obstacles) > 0 {
 		return &p.Plan, err
@@ -82,6 +82,16 @@ func (p *planning) obstruct(format string, args ...any) {
 	if len(p.Obstacles) < archivecall.NotesMax {
 		p.Obstacles = append(p.Obstacles, fmt.Sprintf(format, args...))
 	}
+}
+
+// obstructEmpty says why there is nothing to restore.
+func (p *planning) obstructEmpty() {
+	if len(p.partial) > 0 {
+		p.obstruct("topic %s exists here as a copy that is not known to be whole; delete it, or restore it under another name with "+
+			"--topic and --as", p.partial[0])
+		return
+	}
+	p.obstruct("point %s has nothing that this cluster lacks; `holdfast archive list` shows the others", p.Point.Point)
 }
 
 func (p *planning) warn(format string, args ...any) {
@@ -148,6 +158,9 @@ func (p *planning) listTopics() {
 		case t.Deleted && wish.All && p.point.Topic(t.Name).ID != t.ID: // a later topic has its name
 		case t.Deleted && wish.All:
 			p.Left = append(p.Left, archivecall.Left{Name: t.Name, Why: "it was deleted; restore it by its name"})
+		case isTaken && wish.SkipExisting && isPartialCopyOf(here, &t):
+			p.Left = append(p.Left, archivecall.Left{Name: t.Name, Why: "it exists here, as a copy that is not known to be whole"})
+			p.partial = append(p.partial, name)
 		case isTaken && wish.SkipExisting:
 			p.Left = append(p.Left, archivecall.Left{Name: t.Name, Why: "it exists here"})
 		case isTaken && wish.All:
@@ -165,34 +178,6 @@ func (p *planning) listTopics() {
 	}
 }
 
-// checkHalfCopies looks for topics that were opened before their restore was complete. Such a topic may be all that is left, and
-// in use for years, so it is an obstacle only while the store has its original and the point has not.
-func (p *planning) checkHalfCopies(ctx context.Context) error {
-	all := p.point.ByID()
-	var stored []kafka.TopicID
-	for _, restored := range p.topics {
-		t := all[restored.SourceID]
-		if t.PartOf == (catalog.TopicID{}) || t.IsBeingRestored() {
-			continue
-		}
-		if stored == nil {
-			var err error
-			if stored, err = p.point.Archive.Topics(ctx); err != nil {
-				return fmt.Errorf("look for the original of topic %s: %w", t.Name, err)
-			}
-		}
-		original := all[kafka.TopicID(t.PartOf)]
-		isHidden := slices.Contains(stored, kafka.TopicID(t.PartOf)) && (original == nil || original.Deleted)
-		if isHidden && !p.call.Restore.AllowIncomplete {
-			p.obstruct("topic %s in point %s began as a copy that was never completed, and an earlier point may have all of its "+
-				"original; choose that one with --point or --time, or take the copy with --allow-incomplete", t.Name, p.Point.Point)
-		} else {
-			p.warn("topic %s began as a copy that was never completed, so it may lack records of its original", t.Name)
-		}
-	}
-	return nil
-}
-
 func (p *planning) addTopic(t *catalog.Topic, name string, defaults map[string]string) archivecall.Planned {
 	x := archivecall.Planned{Name: t.Name, As: name, Partitions: len(t.Partitions), Replicas: cmp.Or(p.call.Restore.Replicas, t.Replicas),
 		Incomplete: archive.Incomplete(t)}
@@ -204,12 +189,7 @@ func (p *planning) addTopic(t *catalog.Topic, name string, defaults map[string]s
 		p.warn("all records of topic %s were deleted before this point; --time or --point chooses an earlier one", t.Name)
 	}
 	x.Settings = p.settingsOf(t, x.Replicas, defaults)
-	for deleted := range p.image.DeletedAs(t.Name) {
-		if deleted.ID == kafka.TopicID(t.ID) {
-			p.warn("topic %s is deleted and still kept: `%s` brings it back at once, as it was when it was deleted", t.Name,
-				shell.Holdfast("topic undelete", t.Name))
-		}
-	}
+	p.adviseUndelete(t)
 	created := maps.Clone(x.Settings) // its groups come at the end: until then they would hold up the trim to its start
 	delete(created, config.GroupsKey)
 	delete(created, config.GroupsMaxKey)

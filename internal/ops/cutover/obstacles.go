@@ -23,6 +23,8 @@ const (
 	Untrimmed source.Cause = "untrimmed" // a compacted copy has keys below the source's start
 	Differs   source.Cause = "differs"   // by the comparison
 	Unmoved   source.Cause = "unmoved"   // the offsets of a group cannot be committed here
+	// Unfinished: the topic at the source is itself being restored, or a mirror.
+	Unfinished source.Cause = "unfinished"
 )
 
 // NoLink is the cause of an error: the cluster has neither a link of that name nor its settings.
@@ -36,6 +38,8 @@ var cures = map[source.Cause]string{
 	Untrimmed: "The copy follows the source's start by itself, unless deletion.paused is set or a named group holds it",
 	Differs:   "Copy the topic anew: `holdfast topic delete TOPIC`, and `holdfast mirror create LINK --topics TOPIC`",
 	Unmoved:   "If consumers use such a group here, stop them",
+
+	Unfinished: "Let the restore at the source end, or promote the mirror there first",
 
 	NoLink: "Mirror commands go to the cluster that receives the copy; -b HOST:PORT chooses it. " +
 		"A new link needs mirror.link.LINK.bootstrap.servers in the settings of its brokers",
@@ -64,7 +68,7 @@ func obstacle(cause source.Cause, place, format string, args ...any) Obstacle {
 // isLasting reports whether waiting cannot help.
 func isLasting(c source.Cause) bool {
 	return slices.Contains([]source.Cause{source.Diverged, source.Missing, source.Recreated, source.OtherCluster, source.Forbidden,
-		source.OldFormat, source.NameTaken, source.HasMembers, mirrored.LeftOut, Written, Consumed}, c)
+		source.OldFormat, source.NameTaken, source.HasMembers, mirrored.LeftOut, Written, Consumed, Unfinished}, c)
 }
 
 // worthWaiting is the first of the obstacles if all may pass by themselves, and else empty.
@@ -135,6 +139,8 @@ func (s scope) ofTopic(t mirrorcall.Topic, there sight, ago time.Duration) (list
 		return []Obstacle{obstacle(gone.Cause, t.Name, "%s", gone.Text)}
 	case !told: // it may be compacted
 		return []Obstacle{obstacle(source.Forbidden, t.Name, "the source does not tell its settings")}
+	case settings[mirrorcall.CopyingKey] != "":
+		return []Obstacle{obstacle(Unfinished, t.Name, "a %.20s is still copying into it at the source", settings[mirrorcall.CopyingKey])}
 	case len(original.Partitions) != len(t.Partitions):
 		return []Obstacle{obstacle(Unequal, t.Name, "it has %d partitions at the source, and %d here", len(original.Partitions),
 			len(t.Partitions))}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"holdfast/internal/config"
+	"holdfast/internal/copying/mirrorcall"
 )
 
 // uncopied says what becomes of the settings of a topic that do not come along, a sentence for each. The source tells all
@@ -23,6 +24,8 @@ func uncopied(ofSource map[string]string) (texts []string) {
 			text = fmt.Sprintf("is not valid here, and becomes %q", here)
 		case slices.Contains(keys, name):
 			text = "is not valid here, and gets the default of this cluster"
+		case name == mirrorcall.CopyingKey:
+			text = "says that the source is itself still copying; until that has ended, a promotion needs --force"
 		case !known && !slices.Contains([]string{"", "false", "none", "-1"}, value) && !isHarmless(name, value):
 			text = "is no setting of Holdfast"
 		case !known, value == key.Default, isHarmless(name, value):

@@ -11,6 +11,7 @@ package api
 //
 // Deviations from Apache Kafka:
 //   - An operator asks any broker for the settings of the others.
+//   - A topic that a restore or a link still fills has the read-only entry holdfast.copying.
 //   - Broker loggers are listed without settings; client metrics have none.
 //   - A group has no settings of assignors or of streams groups. Those of share groups are listed from their feature level on.
 
@@ -23,6 +24,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -99,6 +101,9 @@ func (a *API) describeResource(c *Conn, q *wire.DescribeConfigsRequest, in *wire
 			return refuse(kafka.ErrUnknownTopicOrPartition, "no such topic")
 		}
 		list = a.settings().DescribeTopic(image.TopicConfig(t.Name), leastFactor(t), in.ConfigNames...)
+		if t.Mirror.IsCopying() {
+			list = append(list, describedCopying(t.Mirror))
+		}
 	case wire.ConfigResourceTypeBroker:
 		if in.ResourceName != "" {
 			if code, why := a.thisBroker(in.ResourceName); code != kafka.ErrNone {
@@ -133,6 +138,16 @@ func (a *API) describeResource(c *Conn, q *wire.DescribeConfigsRequest, in *wire
 		}
 	}
 	return out
+}
+
+// describedCopying has the source of a default, so that tools which copy a topic's own settings leave it out.
+func describedCopying(m *meta.Mirror) config.Described {
+	value := "mirror"
+	if m.IsRestoring() {
+		value = "restore"
+	}
+	key := config.Key{Name: mirrorcall.CopyingKey, Type: config.String, Doc: "What still copies records into the topic."}
+	return config.Described{Key: key, Value: &value, Source: config.SourceDefault, ReadOnly: true}
 }
 
 // leastFactor is the smallest replication factor that a min ISR is derived from in

@@ -1,0 +1,82 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
+)
+
+// Hiding returns the ids of those topics of the point that hide their original. Such a topic is a partial copy or a mirror. Its
+// original is not in use in this point, and this point or an earlier one may have more of the original than the copy has.
+// A copy counts as hiding if the search runs out of time.
+func (c *Chosen) Hiding(ctx context.Context, now clock.Clock, topics []*catalog.Topic) (map[catalog.TopicID]bool, error) {
+	hiding, all := map[catalog.TopicID]bool{}, c.ByID()
+	// judge keeps the copies whose original the point does not have.
+	judge := func(copies []*catalog.Topic, point map[kafka.TopicID]*catalog.Topic) []*catalog.Topic {
+		return slices.DeleteFunc(copies, func(t *catalog.Topic) bool {
+			original := point[originalOf(t)]
+			if original == nil || original.Excluded {
+				return false
+			}
+			hiding[t.ID] = t.IsPartial() || endsBefore(t, original)
+			return true
+		})
+	}
+	open := judge(slices.DeleteFunc(slices.Clone(topics), func(t *catalog.Topic) bool {
+		original := all[originalOf(t)]
+		return originalOf(t).IsZero() || original != nil && !original.Deleted
+	}), all)
+	if len(open) == 0 {
+		return hiding, nil
+	}
+	stored, err := c.Archive.Topics(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("look for the original of topic %s: %w", open[0].Name, err)
+	}
+	// This spares a standby the search. A partial copy of one that has no records may still hide the original of both.
+	open = slices.DeleteFunc(open, func(t *catalog.Topic) bool { return !t.IsPartial() && !slices.Contains(stored, originalOf(t)) })
+	roll, err := c.Archive.Roll(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("look for the originals of copies: %w", err)
+	}
+	began := now.Now()
+	for _, id := range slices.Backward(roll.Points) {
+		if len(open) == 0 || id.Compare(c.ID) >= 0 {
+			continue
+		}
+		earlier, err := c.Archive.Point(ctx, id)
+		switch {
+		case objects.CauseOf(err) == objects.Missing: // it has just expired
+		case IsDamage(err): // nothing can be restored from it
+		case err != nil:
+			return nil, fmt.Errorf("look for the original of topic %s in point %s: %w", open[0].Name, id, err)
+		default:
+			open = judge(open, earlier.ByID())
+		}
+		if now.Since(began) > searchLimit {
+			for _, t := range open {
+				hiding[t.ID] = slices.Contains(stored, originalOf(t))
+			}
+			break
+		}
+	}
+	return hiding, nil
+}
+
+// originalOf is zero for a topic that is neither a partial copy nor a mirror.
+func originalOf(t *catalog.Topic) kafka.TopicID { return kafka.TopicID(cmp.Or(t.PartOf, t.MirrorOf)) }
+
+func endsBefore(mirror, original *catalog.Topic) bool {
+	for i, p := range original.Partitions {
+		if p.From < p.To && mirror.Partition(kafka.PartitionIndex(i)).To < p.To {
+			return true
+		}
+	}
+	return false
+}

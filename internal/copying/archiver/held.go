@@ -1,0 +1,91 @@
+package archiver
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/protocol/kafka"
+)
+
+// holdings are the topics that a cluster has in use. A name proves nothing: a client may have created an empty topic.
+type holdings struct {
+	s        *Service
+	image    *meta.Image
+	copies   map[kafka.TopicID][]*meta.Topic // by the id of their source
+	progress map[kafka.TopicIDPartition]mirrorcall.Progress
+}
+
+func (s *Service) holdingsOf(ctx context.Context, image *meta.Image) holdings {
+	h := holdings{s: s, image: image, copies: map[kafka.TopicID][]*meta.Topic{}, progress: map[kafka.TopicIDPartition]mirrorcall.Progress{}}
+	for t := range image.EachTopic() {
+		if t.Mirror != nil && t.Deleted == nil {
+			h.copies[t.Mirror.SourceID] = append(h.copies[t.Mirror.SourceID], t)
+		}
+	}
+	for l := range image.ClusterLinks() {
+		progress, _ := s.o.Mirrors.Progress(ctx, image, l.Name)
+		maps.Copy(h.progress, progress)
+	}
+	return h
+}
+
+// lackedTopics are the names of those in the point whose records a claim would let expire.
+func (s *Service) lackedTopics(ctx context.Context, point *archive.Chosen, image *meta.Image) (names []string, _ error) {
+	h := s.holdingsOf(ctx, image)
+	var copied []*catalog.Topic
+	for i := range point.Body.Topics {
+		switch t := &point.Body.Topics[i]; {
+		case t.Deleted, t.Excluded, h.hasItself(t.ID):
+		case t.IsBeingRestored() && h.hasAllOf(t.PartOf, t):
+		case !h.hasAllOf(t.ID, t):
+			names = append(names, t.Name)
+		case !h.hasAllOf(cmp.Or(t.PartOf, t.MirrorOf), t):
+			copied = append(copied, t)
+		}
+	}
+	hiding, err := point.Hiding(ctx, s.o.Env.Clock, copied)
+	for _, t := range copied {
+		if hiding[t.ID] && !s.o.Faults.Plants(s.o.Faults.HalfCopyCounts) {
+			names = append(names, t.Name)
+		}
+	}
+	return names, err
+}
+
+func (h holdings) hasItself(id catalog.TopicID) bool {
+	return h.image.Served().TopicByID(kafka.TopicID(id)) != nil
+}
+
+// hasAllOf reports whether the topic with an id is here, or a copy that stands for it. A mirror must reach the ends of listed.
+func (h holdings) hasAllOf(id catalog.TopicID, listed *catalog.Topic) bool {
+	if id == (catalog.TopicID{}) {
+		return false
+	}
+	return h.hasItself(id) || slices.ContainsFunc(h.copies[kafka.TopicID(id)], func(t *meta.Topic) bool {
+		if h.s.o.Faults.Plants(h.s.o.Faults.HalfCopyCounts) {
+			return true
+		}
+		return !t.Mirror.LacksOfSource() && (t.Mirror.Phase == meta.Promoted || h.reaches(t, listed))
+	})
+}
+
+// reaches judges a mirror that still copies, or that was promoted by force.
+func (h holdings) reaches(t *meta.Topic, listed *catalog.Topic) bool {
+	for i, p := range listed.Partitions {
+		index := kafka.PartitionIndex(i)
+		end := t.Mirror.End(index)
+		if progress, told := h.progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: index}]; told {
+			end = progress.End
+		}
+		if p.From < p.To && end < p.To {
+			return false
+		}
+	}
+	return len(t.Mirror.Diverged) == 0
+}

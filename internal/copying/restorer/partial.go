@@ -1,0 +1,102 @@
+package restorer
+
+import (
+	"context"
+	"slices"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+)
+
+// checkCopies looks for topics that were partial copies or mirrors. Such a topic may be all that is left, and in use for years,
+// so it is an obstacle only while it hides its original.
+func (p *planning) checkCopies(ctx context.Context) error {
+	all := p.point.ByID()
+	var topics []*catalog.Topic
+	for _, restored := range p.topics {
+		if t := all[restored.SourceID]; !t.IsBeingRestored() { // else it is incomplete, and refused as that
+			topics = append(topics, t)
+		}
+	}
+	hiding, err := p.point.Hiding(ctx, p.s.o.Clock, topics)
+	if err != nil {
+		return err
+	}
+	const cure = "choose that one with --point or --time, or take the copy with --allow-incomplete"
+	for _, t := range topics {
+		switch isRefused := hiding[t.ID] && !p.call.Restore.AllowIncomplete; {
+		case isRefused && t.IsPartial():
+			p.obstruct("topic %s in point %s began as a copy that was never completed, and an earlier point may have all of its "+
+				"original; %s", t.Name, p.Point.Point, cure)
+		case isRefused:
+			p.obstruct("topic %s in point %s was a mirror, and an earlier point has more of its source; %s", t.Name, p.Point.Point, cure)
+		case t.IsPartial():
+			p.warn("topic %s began as a copy that was never completed, so it may lack records of its original", t.Name)
+		case t.IsMirror():
+			p.warn("topic %s was a mirror, so the point has only what had been copied from its source", t.Name)
+		}
+	}
+	return nil
+}
+
+// isPartialCopyOf reports whether a topic here may lack records that the point has of t.
+func isPartialCopyOf(here *meta.Topic, t *catalog.Topic) bool {
+	m := here.Mirror
+	if !m.IsPartial() && !m.IsCopying() || here.ID == kafka.TopicID(t.ID) {
+		return false
+	}
+	hasAllOfIt := m.IsPartial() && !m.LacksOfSource() && m.SourceID == kafka.TopicID(t.ID)
+	return !hasAllOfIt
+}
+
+// adviseUndelete names the topic by its id where its name alone may mean another, such as the copy of a cancelled restore.
+func (p *planning) adviseUndelete(t *catalog.Topic) {
+	kept := slices.Collect(p.image.DeletedAs(t.Name))
+	i := slices.IndexFunc(kept, func(deleted *meta.Topic) bool { return deleted.ID == kafka.TopicID(t.ID) })
+	if i < 0 {
+		return
+	}
+	command, first := shell.Holdfast("topic undelete", t.Name), ""
+	if len(kept) > 1 || kept[i].Deleted.Reused {
+		command = command.With("--id=" + kept[i].ID.String()) // an id may begin with a dash
+	}
+	if kept[i].Deleted.Reused {
+		command, first = command.With("--force"), ". Another topic has had its name since: stop that topic's clients first"
+	}
+	p.warn("topic %s is deleted and still kept: `%s` brings it back at once, as it was when it was deleted%s", t.Name, command, first)
+}
+
+// markInherited tells the controller which topics are not whole even with all that the point has of them.
+func (s *Service) markInherited(ctx context.Context, point *archive.Chosen, x standing, command *controller.EndRestore) error {
+	image, all := s.o.Quorum.Image(), point.ByID()
+	var mirrors []*catalog.Topic
+	copies := map[catalog.TopicID]kafka.TopicID{}
+	for _, opened := range x.topics {
+		here := image.TopicByID(opened.ID)
+		if here == nil || all[here.Mirror.SourceID] == nil {
+			continue
+		}
+		switch t := all[here.Mirror.SourceID]; {
+		case t.IsIncomplete():
+			command.FromIncomplete = append(command.FromIncomplete, here.ID)
+		case t.IsPartial():
+			command.FromPartial = append(command.FromPartial, here.ID)
+		case t.IsMirror():
+			mirrors, copies[t.ID] = append(mirrors, t), here.ID
+		}
+	}
+	hiding, err := point.Hiding(ctx, s.o.Clock, mirrors)
+	if err != nil && !command.Force {
+		return err
+	}
+	for _, t := range mirrors {
+		if hiding[t.ID] || err != nil { // `archive finish` does not wait for the store
+			command.FromPartial = append(command.FromPartial, copies[t.ID])
+		}
+	}
+	return nil
+}

@@ -1,0 +1,229 @@
+package brokers_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/cutover"
+)
+
+var restoreAllAsItIs = archivecall.Call{Kind: archivecall.Restore, Restore: archivecall.Wish{All: true, AllowIncomplete: true}}
+
+func (v vault) mayClaim() bool {
+	v.t.Helper()
+	_, err := v.try(archivecall.Call{Kind: archivecall.Claim, DryRun: true})
+	if err != nil && !strings.Contains(err.Error(), "lacks 1 of") {
+		v.t.Fatal(err)
+	}
+	return err == nil
+}
+
+// planOfOrders is for a restore under another name.
+func (v vault) planOfOrders() *archivecall.Plan {
+	call := restoreAs("orders", "other", "")
+	call.Kind, call.DryRun = archivecall.Restore, true
+	return v.call(call).Plan
+}
+
+// successor stops the cluster, and starts a new one with these faults.
+func (v vault) successor(faults string) vault {
+	v.stopAll()
+	w := v.another(1)
+	w.faults = faults
+	w.stopAll()
+	w.startAll()
+	return w
+}
+
+// copyOfAHalfCopy: a new cluster takes the newest point as it is. That was made while a restore ran, or after it was cut short.
+func copyOfAHalfCopy(finishes bool) func(*testing.T, string) error {
+	return func(t *testing.T, faults string) error {
+		v := plantedVault(t, "")
+		h := v.purgeAndRestoreHalf()
+		if finishes {
+			v.call(archivecall.Call{Kind: archivecall.Finish, Number: h.number})
+		}
+		v.anyPoint()
+		w := v.successor(faults)
+		h.heal()
+		w.awaitRestore(w.beginRestore(restoreAllAsItIs))
+		if w.mayClaim() {
+			return fmt.Errorf("a claim counts a copy with %d of %d records", len(w.records("orders")), len(h.want))
+		}
+		w.call(archivecall.Call{Kind: archivecall.Claim, Force: true})
+		w.point()
+		if plan := w.planOfOrders(); len(plan.Obstacles) == 0 {
+			return fmt.Errorf("a restore takes the copy of the copy for the topic: %+v", plan)
+		}
+		return nil
+	}
+}
+
+func TestPartialCopy_OnlyWarnsOnceItsOriginalHasExpired(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := plantedVault(t, "")
+		h := v.purgeAndRestoreHalf()
+		v.call(archivecall.Call{Kind: archivecall.Finish, Number: h.number})
+		v.point()
+		for _, name := range v.stored(".point") { // the original's chunks outlive its points
+			if strings.Contains(name, h.point) {
+				v.must(v.store.Remove(name))
+				break
+			}
+			v.must(v.store.Remove(name))
+		}
+		w := v.successor("")
+		if plan := w.planOfOrders(); len(plan.Obstacles) > 0 || !strings.Contains(fmt.Sprint(plan.Warnings), "never completed") {
+			t.Fatalf("the plan is %+v", plan)
+		}
+		w.awaitRestore(w.beginRestore(restoreOrders))
+		if !w.mayClaim() {
+			t.Error("a claim is refused, although the cluster has all that the archive has")
+		}
+	})
+}
+
+func TestClaim_CountsTheOriginalOfARunningRestoreUntilItIsDeleted(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := plantedVault(t, "")
+		h := v.purgeAndRestoreHalf()
+		v.anyPoint()
+		w := v.successor("")
+		h.heal()
+		w.awaitRestore(w.beginRestore(restoreOrders))
+		if !w.mayClaim() {
+			t.Error("the whole original does not count")
+		}
+		w.deleteTopic("orders")
+		if w.mayClaim() {
+			t.Error("a deleted copy counts")
+		}
+	})
+}
+
+func TestClaim_CountsNoDeletedCopy(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := plantedVault(t, "")
+		v.backUpOrders().heal()
+		w := v.successor("")
+		w.awaitRestore(w.beginRestore(restoreOrders))
+		w.deleteTopic("orders")
+		if w.mayClaim() {
+			t.Error("a deleted copy counts")
+		}
+	})
+}
+
+// mirroringVault starts a second cluster with the same store, and a link to the first.
+func (v vault) mirroringVault() (vault, sites) {
+	w := v.another(1, "mirror.link."+linkName+".bootstrap.servers", v.addresses())
+	return w, sites{t: v.t, here: w.txnFlock, there: v.txnFlock}
+}
+
+func TestClaim_CountsAMirrorOnlyWithAllThatThePointHas(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := plantedVault(t, "")
+		v.backUpOrders().heal()
+		w, s := v.mirroringVault()
+		s.mirror("orders")
+		s.awaitEnd("orders", 6)
+		if !w.mayClaim() {
+			t.Error("a mirror that has it all does not count")
+		}
+		w.stopAll()
+		s.write("orders", 6, 9)
+		v.point()
+		v.stopAll()
+		w.startAll()
+		if w.mayClaim() {
+			t.Error("a mirror counts with 6 of 9 records")
+		}
+		w.call(archivecall.Call{Kind: archivecall.Claim, Force: true})
+		w.point()
+		if plan := w.planOfOrders(); len(plan.Obstacles) == 0 {
+			t.Errorf("a restore takes the mirror for the topic: %+v", plan)
+		}
+		v.startAll()
+		s.awaitEnd("orders", 9)
+		w.point()
+		if plan := w.planOfOrders(); len(plan.Obstacles) > 0 || !strings.Contains(fmt.Sprint(plan.Warnings), "was a mirror") {
+			t.Errorf("the plan for a mirror that has caught up is %+v", plan)
+		}
+	})
+}
+
+func TestClaim_CountsNoMirrorThatWasForcedTooEarly(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := plantedVault(t, "")
+		v.backUpOrders().heal()
+		w, s := v.mirroringVault()
+		s.mirror("orders")
+		s.awaitEnd("orders", 6)
+		v.must(s.promote(mirrorcall.Promotion{Force: true}))
+		if !w.mayClaim() {
+			t.Error("a mirror that had it all does not count")
+		}
+		s.write("orders", 6, 9)
+		v.point()
+		if w.mayClaim() {
+			t.Error("a mirror counts with 6 of 9 records")
+		}
+	})
+}
+
+func TestPromotion_WaitsForARestoreAtTheSource(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := plantedVault(t, "")
+		h := v.purgeAndRestoreHalf()
+		_, s := v.mirroringVault()
+		s.mirror("orders")
+		s.awaitEnd("orders", 3)
+		obstacles := func() []cutover.Obstacle {
+			plan, err := s.link().PlanPromotion(t.Context(), cutover.Promotion{})
+			v.must(err)
+			return plan.Obstacles
+		}
+		if got := obstacles(); len(got) != 1 || got[0].Cause != "unfinished" {
+			t.Errorf("with half of the records, the obstacles are %v", got)
+		}
+		h.heal()
+		v.awaitRestore(h.number)
+		s.awaitEnd("orders", 6)
+		if got := obstacles(); len(got) > 0 {
+			t.Errorf("with all records, the obstacles are %v", got)
+		}
+	})
+}
+
+func TestPartialCopy_IsNamedWhereItCanBeUndeleted(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := plantedVault(t, "")
+		h := v.backUpOrders()
+		v.deleteTopic("orders")
+		number := v.restoreHalf(restoreOrders)
+		v.deleteTopic("orders")
+		v.awaitRestore(number)
+		conn := &ops.Conn{Client: v.admin}
+		kept, err := ops.Deletions(t.Context(), conn)
+		v.must(err)
+		original, half := kept.Topics[0], kept.Topics[1]
+		if original.Partial || !half.Partial {
+			t.Errorf("the deleted topics are %+v", kept.Topics)
+		}
+		if advice := fmt.Sprint(v.planOfOrders().Warnings); !strings.Contains(advice, original.ID+" --force") {
+			t.Errorf("the advice is %s", advice)
+		}
+		_, err = ops.Undeletion{ID: half.ID, Name: "orders"}.Send(t.Context(), conn)
+		v.must(err)
+		plan := v.call(archivecall.Call{Kind: archivecall.Restore, Choice: archivecall.Choice{Point: h.point}, DryRun: true,
+			Restore: archivecall.Wish{All: true, SkipExisting: true}}).Plan
+		if !slices.ContainsFunc(plan.Obstacles, func(text string) bool { return strings.Contains(text, "not known to be whole") }) {
+			t.Errorf("beside the undeleted copy, the plan is %+v", plan)
+		}
+	})
+}
