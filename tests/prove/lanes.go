@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 
@@ -20,10 +21,15 @@ func names() string {
 	return strings.Join(all, ", ")
 }
 
-// portsOf gives each suite ports of its own.
-func portsOf(index int) string {
-	each := rig.PortsCount / len(suites)
-	return fmt.Sprintf("%s=%d+%d", rig.PortsVariable, rig.PortsFirst+index*each, each)
+// portsOf gives each suite that runs beside others ports of its own. One that runs alone has them all.
+func portsOf(s suite) string {
+	first, count := rig.PortsFirst, rig.PortsCount
+	sharing := slices.DeleteFunc(slices.Clone(suites), func(x suite) bool { return x.alone })
+	if i := slices.IndexFunc(sharing, func(x suite) bool { return x.name == s.name }); i >= 0 {
+		count /= len(sharing)
+		first += i * count
+	}
+	return fmt.Sprintf("%s=%d+%d", rig.PortsVariable, first, count)
 }
 
 // runAll runs suites in their order: so many side by side, and those that want to be

@@ -65,12 +65,12 @@ func (o options) tried(rows page, commit string) []promise {
 
 // plan is a run for each chosen suite that one of the promises needs.
 func (o options) plan(tried []promise, env ...string) (runs []*outcome) {
-	for i, s := range suites {
+	for _, s := range suites {
 		needed := slices.ContainsFunc(tried, func(p promise) bool { return p.needs(s.name) })
 		if !o.runs(s) || !needed && (o.missing || o.rest || o.core || o.oldest) {
 			continue
 		}
-		s.env = slices.Concat(s.env, env, []string{portsOf(i)})
+		s.env = slices.Concat(s.env, env, []string{portsOf(s)})
 		tests := testsOf(s.name, tried)
 		if o.ci {
 			tests = s.testsOfCI()

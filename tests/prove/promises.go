@@ -24,6 +24,8 @@ func simWorlds(d time.Duration) string {
 	return fmt.Sprint("HOLDFAST_RIG_ROUNDS=", max(20, int(2*d.Seconds())))
 }
 
+func realWorlds(d time.Duration) string { return fmt.Sprint("HOLDFAST_WORLDS_FOR=", d) }
+
 // promises has every test of the rigs once, but for suites that repeat others; a test sees to that.
 var promises = []promise{
 	{
@@ -88,6 +90,11 @@ var promises = []promise{
 		tests:   "TestNothingIsLostInManyWorlds",
 		lasting: simWorlds,
 		core:    true,
+	},
+	{
+		text:    "Real brokers lose nothing under random features, faults and commands, and what they call complete, equal or healthy is so",
+		suites:  "worlds",
+		lasting: realWorlds,
 	},
 	{
 		text: "Compaction keeps the last value of every key on every replica, and no deleted key comes back, " +

@@ -108,14 +108,17 @@ not json
 // its own.
 func TestSuitesDoNotShare(t *testing.T) {
 	seen, end := map[string]bool{}, rig.PortsFirst
-	for i, s := range suites {
+	for _, s := range suites {
 		if seen[s.name] {
 			t.Errorf("two suites are called %s", s.name)
 		}
 		seen[s.name] = true
+		if s.alone {
+			continue
+		}
 		var first, count int
-		if _, err := fmt.Sscanf(portsOf(i), rig.PortsVariable+"=%d+%d", &first, &count); err != nil || first < end || count < 500 {
-			t.Errorf("%s has the ports %s (%v), those before %d are taken", s.name, portsOf(i), err, end)
+		if _, err := fmt.Sscanf(portsOf(s), rig.PortsVariable+"=%d+%d", &first, &count); err != nil || first < end || count < 500 {
+			t.Errorf("%s has the ports %s (%v), those before %d are taken", s.name, portsOf(s), err, end)
 		}
 		end = first + count
 	}

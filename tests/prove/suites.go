@@ -59,9 +59,11 @@ var overTLS = []string{"HOLDFAST_RIG_SECURED=1"}
 
 // suites in the order in which they start. The unit suite is counted, not listed.
 var suites = []suite{
-	{name: "unit", target: "test-all", full: time.Hour, alone: true, long: true},
+	{name: "unit", target: "test-all", full: time.Hour, alone: true, long: true,
+		env: []string{"HOLDFAST_WORLDS=6"}}, // the suite worlds has the full count
 	{name: "planted", target: "planted", full: 30 * time.Minute, alone: true},
 	{name: "race", target: "race-full", full: time.Hour, alone: true, once: true},
+	{name: "worlds", pkg: "./tests/worlds", full: 2 * time.Hour, alone: true},
 	{name: "modules", target: "modules", full: 20 * time.Minute, alone: true},
 	{name: "compact-hour", pkg: "./tests/faults/compact", tags: "rig", full: 80 * time.Minute, long: true,
 		args: []string{"-run", anHour}},

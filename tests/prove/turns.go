@@ -101,7 +101,7 @@ func (o options) planTurns(rows page, order []promise, env ...string) (worlds, o
 			continue
 		}
 		for _, run := range t.runs {
-			run.suite.alone = true
+			run.suite.alone, run.small = true, false
 			run.suite.env = append(run.suite.env, p.lasting(o.budget.share()))
 		}
 		worlds = append(worlds, t)

@@ -141,10 +141,12 @@ func TestTurns_TheOrder(t *testing.T) {
 }
 
 func TestTurns_WorldsAreInEveryRunAndOnlyChosenSuitesRun(t *testing.T) {
-	o := options{oldest: true, budget: halfAnHour, only: []string{"world", "cluster"}}
+	o := options{oldest: true, budget: halfAnHour, only: []string{"world", "worlds", "cluster"}}
 	worlds, others := o.planTurns(allHold("1"), promises)
-	if len(worlds) != 1 || !worlds[0].isAlone() || !slices.Contains(worlds[0].runs[0].suite.env, "HOLDFAST_RIG_ROUNDS=360") {
-		t.Errorf("the worlds are %+v", worlds)
+	for i, want := range []string{"HOLDFAST_RIG_ROUNDS=360", "HOLDFAST_WORLDS_FOR=3m0s"} {
+		if len(worlds) != 2 || !worlds[i].isAlone() || !slices.Contains(worlds[i].runs[0].suite.env, want) {
+			t.Errorf("no world of %d runs alone with %s", len(worlds), want)
+		}
 	}
 	for _, x := range others {
 		if want := "^(" + strings.ReplaceAll(x.promise.tests, " ", "|") + ")$"; x.promise.suites != "cluster" || x.runs[0].tests != want {
