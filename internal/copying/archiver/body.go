@@ -46,7 +46,7 @@ func (s *Service) fillBody(body *catalog.Body, listed, last *meta.Image, settled
 	slices.SortStableFunc(topics, func(x, y *meta.Topic) int { return cmp.Compare(deletedAt(x), deletedAt(y)) })
 	for _, t := range topics {
 		x := catalog.Topic{ID: catalog.TopicID(t.ID), Name: t.PlainName(), Deleted: t.Deleted != nil,
-			Replicas: t.Partitions[0].TargetReplicas, Settings: t.Configs}
+			Replicas: replicationFactor(t), Settings: t.Configs}
 		for _, state := range t.Partitions {
 			p, is := settled[idOf(state)]
 			if m := last.Manifest(idOf(state)); !is && m != nil { // a sweep goes by it
@@ -74,6 +74,14 @@ func (s *Service) fillBody(body *catalog.Body, listed, last *meta.Image, settled
 // hasTakenWrites reports whether a copy was ever open to producers: it was promoted, finished or undeleted.
 func hasTakenWrites(t *meta.Topic) bool {
 	return len(t.Mirror.Ends) > 0 || t.Restored && !t.Mirror.IsCopying()
+}
+
+// replicationFactor is the one that the topic is meant to have. After a recovery it has fewer copies for a while.
+func replicationFactor(t *meta.Topic) (most int) {
+	for _, p := range t.Partitions {
+		most = max(most, p.TargetReplicas, p.Regrow)
+	}
+	return most
 }
 
 func deletedAt(t *meta.Topic) kafka.Timestamp {
