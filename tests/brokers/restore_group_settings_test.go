@@ -30,7 +30,7 @@ func TestRestore_QueuesComeWithTheirSettings(t *testing.T) {
 				old.workSome()
 				old.setGroup("share.delivery.count.limit", "7")
 				old.alter(kmsg.ConfigResourceTypeGroupConfig, "unbegun", resetKey, "earliest")
-				old.alter(kmsg.ConfigResourceTypeGroupConfig, "elsewhere", "consumer.session.timeout.ms", "50000")
+				old.alter(kmsg.ConfigResourceTypeGroupConfig, "elsewhere", resetKey, "earliest")
 				v.seek("elsewhere", "other", 0)
 				v.point()
 				v.stopAll()
@@ -42,7 +42,7 @@ func TestRestore_QueuesComeWithTheirSettings(t *testing.T) {
 					{"work", resetKey, "earliest"},
 					{"work", "share.delivery.count.limit", "3"},
 					{"unbegun", resetKey, "earliest"},
-					{"elsewhere", "consumer.session.timeout.ms", map[string]string{"all": "50000", "topic": "45000"}[name]},
+					{"elsewhere", resetKey, "earliest"}, // it may subscribe to jobs next
 				} {
 					if got := w.groupSetting(x.group, x.key); got != x.want {
 						t.Errorf("group %s has %s=%s, want %s", x.group, x.key, got, x.want)

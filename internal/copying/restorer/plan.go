@@ -218,9 +218,12 @@ func (p *planning) settingsOf(t *catalog.Topic, replicas int, defaults map[strin
 }
 
 func (p *planning) countGroups() {
-	reads := p.readsRestored()
+	restored := map[catalog.TopicID]bool{}
+	for _, t := range p.topics {
+		restored[catalog.TopicID(t.SourceID)] = true
+	}
 	for _, g := range p.point.Body.Groups {
-		if reads(g) {
+		if slices.ContainsFunc(g.Commits, func(c catalog.Commit) bool { return restored[c.Topic] }) {
 			p.Groups++
 		}
 	}
