@@ -5,11 +5,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/cutover"
+	"holdfast/internal/platform/vnet"
 )
 
 var restoreAllAsItIs = archivecall.Call{Kind: archivecall.Restore, Restore: archivecall.Wish{All: true, AllowIncomplete: true}}
@@ -155,6 +158,41 @@ func TestClaim_CountsAMirrorOnlyWithAllThatThePointHas(t *testing.T) {
 			t.Errorf("the plan for a mirror that has caught up is %+v", plan)
 		}
 	})
+}
+
+func TestRestore_TakesNoNewMirrorForOneThatHadMore(t *testing.T) {
+	for name, keptFor := range map[string]string{"kept": "86400000", "purged": "0"} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				v := newVault(t, 1)
+				v.begin()
+				v.topic("orders", 1)
+				w, s := v.mirroringVault()
+				w.world.Network.SetLink(w.boxes[0].host, v.boxes[0].host, vnet.Link{Latency: 200 * time.Millisecond})
+				withholds := s.withholding()
+				w.call(archivecall.Call{Kind: archivecall.Init})
+				s.write("orders", 0, 6)
+				s.mirror("orders")
+				s.awaitEnd("orders", 6)
+				w.point()
+				w.setForAll(config.DeletedKeptForKey, keptFor)
+				w.deleteTopic("orders")
+
+				withholds.Store(true)
+				s.mirror("orders")
+				w.point()
+				if plan := w.planOfOrders(); len(plan.Obstacles) == 0 {
+					t.Errorf("a restore takes the empty mirror for the topic: %+v", plan)
+				}
+				withholds.Store(false)
+				s.awaitEnd("orders", 6)
+				w.point()
+				if plan := w.planOfOrders(); len(plan.Obstacles) > 0 {
+					t.Errorf("the plan for a mirror that has caught up is %+v", plan)
+				}
+			})
+		})
+	}
 }
 
 func TestClaim_CountsNoMirrorThatWasForcedTooEarly(t *testing.T) {

@@ -13,16 +13,20 @@ import (
 )
 
 // Hiding returns the ids of those topics of the point that hide their original. Such a topic is a partial copy or a mirror. Its
-// original is not in use in this point, and this point or an earlier one may have more of the original than the copy has.
-// A copy counts as hiding if the search runs out of time.
+// original is not in use in this point, and this point or an earlier one may have more of the original than the copy has,
+// in the original itself or in another mirror of it. A copy counts as hiding if the search runs out of time.
 func (c *Chosen) Hiding(ctx context.Context, now clock.Clock, topics []*catalog.Topic) (map[catalog.TopicID]bool, error) {
 	hiding, all := map[catalog.TopicID]bool{}, c.ByID()
-	// judge keeps the copies whose original the point does not have.
+	// judge keeps the copies about which the point does not decide.
 	judge := func(copies []*catalog.Topic, point map[kafka.TopicID]*catalog.Topic) []*catalog.Topic {
+		mirrors := mirrorsBySource(point)
 		return slices.DeleteFunc(copies, func(t *catalog.Topic) bool {
 			original := point[originalOf(t)]
 			if original == nil || original.Excluded {
-				return false
+				hiding[t.ID] = slices.ContainsFunc(mirrors[originalOf(t)], func(m *catalog.Topic) bool {
+					return m.ID != t.ID && endsBefore(t, m)
+				})
+				return hiding[t.ID]
 			}
 			hiding[t.ID] = t.IsPartial() || endsBefore(t, original)
 			return true
@@ -39,8 +43,10 @@ func (c *Chosen) Hiding(ctx context.Context, now clock.Clock, topics []*catalog.
 	if err != nil {
 		return nil, fmt.Errorf("look for the original of topic %s: %w", open[0].Name, err)
 	}
-	// This spares a standby the search. A partial copy of one that has no records may still hide the original of both.
-	open = slices.DeleteFunc(open, func(t *catalog.Topic) bool { return !t.IsPartial() && !slices.Contains(stored, originalOf(t)) })
+	// This spares most standbys the search. A partial copy of one that has no records may still hide the original of both.
+	if !slices.ContainsFunc(stored, func(id kafka.TopicID) bool { return all[id] == nil }) {
+		open = slices.DeleteFunc(open, func(t *catalog.Topic) bool { return !t.IsPartial() })
+	}
 	roll, err := c.Archive.Roll(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("look for the originals of copies: %w", err)
@@ -67,6 +73,17 @@ func (c *Chosen) Hiding(ctx context.Context, now clock.Clock, topics []*catalog.
 		}
 	}
 	return hiding, nil
+}
+
+// mirrorsBySource has those that can be restored from the point.
+func mirrorsBySource(point map[kafka.TopicID]*catalog.Topic) map[kafka.TopicID][]*catalog.Topic {
+	mirrors := map[kafka.TopicID][]*catalog.Topic{}
+	for _, t := range point {
+		if t.IsMirror() && !t.Excluded {
+			mirrors[originalOf(t)] = append(mirrors[originalOf(t)], t)
+		}
+	}
+	return mirrors
 }
 
 // originalOf is zero for a topic that is neither a partial copy nor a mirror.
