@@ -93,8 +93,7 @@ func TestWorlds(t *testing.T) {
 	c, began := campaignOfEnvironment(t), time.Now()
 	c.run(t)
 	for _, f := range c.findings {
-		t.Errorf("seed %d: %s\n  its trace: %s\n  again: %s=%d %s=1 %s=20 %s=%s go test -count 1 -run '^TestWorlds$' ./tests/worlds",
-			f.seed, f.text, f.dir, seedVariable, f.seed, countVariable, repeatVariable, withVariable, strings.Join(c.with, ","))
+		t.Errorf("seed %d: %s\n  its trace: %s\n  again: %s", f.seed, f.text, f.dir, c.again(f.seed))
 	}
 	pairs := c.pairs()
 	if rarest := pairs[0]; len(c.ended) >= worldsFull && rarest.worlds == 0 {
@@ -109,6 +108,18 @@ func TestWorlds(t *testing.T) {
 		result.Acknowledged += o.Acknowledged
 	}
 	rig.Record(t, result)
+}
+
+// again is the command that runs one of the worlds many times.
+func (c *campaign) again(seed uint64) string {
+	variables, tags := fmt.Sprintf("%s=%d %s=1 %s=20", seedVariable, seed, countVariable, repeatVariable), ""
+	if len(c.with) > 0 {
+		variables += " " + withVariable + "=" + strings.Join(c.with, ",")
+	}
+	if c.planted != "" {
+		variables, tags = variables+" "+plantedVariable+"="+c.planted, " -tags faults"
+	}
+	return variables + " go test" + tags + " -count 1 -run '^TestWorlds$' ./tests/worlds"
 }
 
 func (c *campaign) run(t *testing.T) {

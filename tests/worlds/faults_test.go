@@ -38,6 +38,7 @@ func powerCut(_ *world, b blow) func() {
 }
 
 func blackout(w *world, b blow) func() {
+	w.note("all brokers lose power")
 	var all sync.WaitGroup
 	for _, each := range w.main.brokers {
 		seed := b.dice.Uint64()

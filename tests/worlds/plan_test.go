@@ -194,7 +194,7 @@ func (p plan) String() string {
 		b.WriteString(" " + f.name)
 	}
 	for i, r := range p.rounds {
-		fmt.Fprintf(&b, "\nround %d: after %v, for %v:", i+1, r.pause, r.lasts)
+		fmt.Fprintf(&b, "\nround %d: after %v, for at least %v:", i+1, r.pause, r.lasts)
 		for j, f := range r.faults {
 			fmt.Fprintf(&b, " %s (broker %d)", f.name, r.brokers[j]+1)
 		}

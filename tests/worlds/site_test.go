@@ -95,13 +95,20 @@ func (s *site) start() {
 	s.awaitWhole()
 }
 
-// startMissing starts the brokers that a fault has ended. One that has ended by itself is a finding.
+// startMissing starts the brokers that a fault has ended.
 func (s *site) startMissing() {
+	s.checkProcesses()
+	for _, b := range s.brokers {
+		b.Start()
+	}
+}
+
+// checkProcesses fails the world if a broker has ended by itself, or could not start.
+func (s *site) checkProcesses() {
 	for _, b := range s.brokers {
 		if _, err := b.Node(); err != nil && !errors.Is(err, flock.ErrDown) && !errors.Is(err, flock.ErrStarting) {
 			s.w.fail("%s does not run: %v", b.Host, err)
 		}
-		b.Start()
 	}
 }
 

@@ -1,6 +1,7 @@
 package worlds_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -86,7 +87,10 @@ func TestWorld(t *testing.T) {
 func listOf(text string) []string { return strings.Fields(strings.ReplaceAll(text, ",", " ")) }
 
 func (w *world) run(p plan) {
-	w.note("seed %d\n%s", w.seed, p)
+	w.note("seed %d, planted faults: %s", w.seed, cmp.Or(w.planted, "none"))
+	for line := range strings.SplitSeq(p.String(), "\n") {
+		w.note("%s", line)
+	}
 	w.ground.Network.SetUsualLink(usualLink)
 	var settings []string
 	for _, f := range p.features {
@@ -122,6 +126,7 @@ func (w *world) run(p plan) {
 		w.source.stop()
 	}
 	w.outcome.Lasted = time.Since(w.began)
+	w.note("no finding")
 	<-time.After(time.Minute) // a goroutine that is left after this fails the bubble
 }
 
@@ -131,6 +136,7 @@ func (w *world) play(r round, dice *rand.Rand) {
 		w.main.awaitWhole()
 	}
 	w.awaitWrite(dice)
+	w.main.checkProcesses() // the next fault would hide that
 	w.setCalm(time.Time{})
 	var heals []func()
 	for i, f := range r.faults {
@@ -239,7 +245,7 @@ func (w *world) tried(verdict string) {
 // fail ends the process: the trace then ends where the fault has shown.
 func (w *world) fail(format string, args ...any) {
 	w.mu.Lock()
-	w.outcome.Finding = fmt.Sprintf(format, args...)
+	w.outcome.Finding, w.outcome.Lasted = fmt.Sprintf(format, args...), time.Since(w.began)
 	w.note("FINDING %s", w.outcome.Finding)
 	if err := w.storeOutcome(); err != nil {
 		fmt.Println(err)

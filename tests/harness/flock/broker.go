@@ -64,7 +64,11 @@ func (m *Machine) Start() {
 	m.process = p
 	go func() {
 		defer close(p.started)
+		options.Log.Info("the broker's process starts")
 		p.node, p.err = node.Start(ctx, options)
+		if p.err != nil {
+			options.Log.Error("the start has failed", "error", p.err)
+		}
 	}()
 }
 
