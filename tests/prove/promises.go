@@ -92,7 +92,7 @@ var promises = []promise{
 		core:    true,
 	},
 	{
-		text:    "Real brokers lose nothing under random features, faults and commands, and what they call complete, equal or healthy is so",
+		text:    "Real brokers lose nothing under drawn features, faults and commands, and what they call complete, equal or healthy is so",
 		suites:  "worlds",
 		lasting: realWorlds,
 	},
