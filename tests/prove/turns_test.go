@@ -106,7 +106,8 @@ func TestTurns_EveryRowIsRenewedBesideSuitesThatAreTooLong(t *testing.T) {
 				t.Errorf("%q has %+v", p.text, r)
 			}
 		}
-		if r := rows[endless.text]; r.result != "holds" || !strings.HasPrefix(r.run, "1, day"+cutOffAt) || strings.Count(r.run, "cut") != 1 {
+		r := rows[endless.text]
+		if r.result != "holds" || !strings.HasPrefix(r.run, "1, day"+cutOffAt) || strings.Count(r.run, "cut") != 1 {
 			t.Errorf("what never ends has %+v", r)
 		}
 		if r := rows[long.text]; !strings.HasSuffix(r.run, inTurn+smallCounts) {

@@ -55,7 +55,7 @@ func manual(date time.Time) ([]file, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer os.RemoveAll(dir)
+	defer func() { _ = os.RemoveAll(dir) }() // it is among the temporary files
 	root := cli.Commands(cli.Program{})
 	forEach(root, func(c *cobra.Command) { c.DisableAutoGenTag = true })
 	header := &doc.GenManHeader{Section: "1", Manual: "Holdfast", Source: "holdfast " + cli.Version, Date: &date}

@@ -129,7 +129,8 @@ func (o *topicUndelete) lastIsPartial(all []planner.DeletedTopic) error {
 		} else if t.Reused {
 			undelete = undelete.With("--force")
 		}
-		fmt.Fprintf(&choices, "\n%s that was deleted at %s (%s):\n  %s", what, momentText(t.DeletedAt), display.BytesText(t.Bytes), undelete)
+		fmt.Fprintf(&choices, "\n%s that was deleted at %s (%s):\n  %s",
+			what, momentText(t.DeletedAt), display.BytesText(t.Bytes), undelete)
 	}
 	return failure.WithFix(fmt.Errorf("%d deleted topics are called %s, and the last one is a partial copy, which may lack records",
 		len(all), display.Clean(all[0].Topic)), "Choose one by its id. Before --force, stop the clients of the copy.%s", &choices)
