@@ -265,3 +265,23 @@ func TestPartialCopy_IsNamedWhereItCanBeUndeleted(t *testing.T) {
 		}
 	})
 }
+
+// A point of an earlier release does not mark partial copies, so any topic that follows another of its name may be one.
+func TestRestore_SaysThatANameHasMeantSeveralTopics(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.topic("orders", 1)
+		v.produce(v.admin, "orders", 0, 0, 6)
+		v.point()
+		if plan := v.planOfOrders(); len(plan.Warnings) > 0 {
+			t.Errorf("with one topic: %q", plan.Warnings)
+		}
+		v.deleteTopic("orders")
+		v.topic("orders", 1)
+		v.produce(v.admin, "orders", 0, 0, 2)
+		v.point()
+		if plan := v.planOfOrders(); !strings.Contains(fmt.Sprint(plan.Warnings), "deleted topic of that name with 6 offsets") {
+			t.Errorf("with two: %q", plan.Warnings)
+		}
+	})
+}

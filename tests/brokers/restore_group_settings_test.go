@@ -1,6 +1,8 @@
 package brokers_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -64,7 +66,11 @@ func TestRestore_ATopicOfTheOwnClusterBringsNoRemovedSettingBack(t *testing.T) {
 			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: resetKey, Op: kmsg.IncrementalAlterConfigOpDelete}}}
 		request[*kmsg.IncrementalAlterConfigsResponse](t, v.admin,
 			&kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{removal}})
-		v.awaitRestore(v.beginRestore(restoreAs("jobs", "before", point.Point)))
+		plan := v.call(restoreAs("jobs", "before", point.Point)).Plan
+		if !strings.Contains(fmt.Sprint(plan.Warnings), "group config set work "+resetKey+"=earliest") {
+			t.Errorf("the plan does not name the setting: %q", plan.Warnings)
+		}
+		v.awaitRestore(plan.Number)
 		if got := v.groupSetting("work", resetKey); got != "latest" {
 			t.Errorf("the group has %s=%s again", resetKey, got)
 		}

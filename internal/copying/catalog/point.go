@@ -123,6 +123,14 @@ func (t *Topic) Partition(index kafka.PartitionIndex) Partition {
 	return t.Partitions[index]
 }
 
+// Offsets counts those of all its partitions.
+func (t *Topic) Offsets() (n int64) {
+	for _, p := range t.Partitions {
+		n += int64(p.To - p.From)
+	}
+	return n
+}
+
 // ByID has its topics.
 func (p *Point) ByID() map[kafka.TopicID]*Topic {
 	all := make(map[kafka.TopicID]*Topic, len(p.Body.Topics))

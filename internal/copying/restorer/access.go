@@ -52,18 +52,21 @@ func (l *lacked) add(here *meta.Image, record meta.Record) {
 
 // listAccess returns the commands that add what the cluster lacks.
 func (p *planning) listAccess() ([]controller.Command, error) {
-	if !p.call.Restore.All && p.Point.Cluster == p.image.ClusterID().String() { // its groups have newer settings than the point
+	records, err := meta.DecodeRecords(p.point.Body.Access)
+	switch {
+	case err != nil && p.call.Restore.All:
+		return nil, fmt.Errorf("read the users, ACLs and settings of groups in point %s: %w", p.Point.Point, err)
+	case err != nil: // the records of topics must not depend on it
+		p.warn("the settings of groups cannot be read from the point, so set them before workers start: %v", err)
+		return nil, nil
+	case p.call.Restore.All:
+		p.warnOfSettings()
+		return append(p.listUsers(records), p.listGroupSettings(records)...), nil
+	case p.Point.Cluster == p.image.ClusterID().String():
+		p.warnOfGroupSettings(records)
 		return nil, nil
 	}
-	records, err := meta.DecodeRecords(p.point.Body.Access)
-	if err != nil {
-		return nil, fmt.Errorf("read the users, ACLs and settings of groups in point %s: %w", p.Point.Point, err)
-	}
-	if !p.call.Restore.All {
-		return p.listGroupSettings(records), nil
-	}
-	p.warnOfSettings()
-	return append(p.listUsers(records), p.listGroupSettings(records)...), nil
+	return p.listGroupSettings(records), nil
 }
 
 // listUsers has their ACLs and quotas, too. The rules come first: a user never exists without his.

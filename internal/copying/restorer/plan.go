@@ -180,9 +180,9 @@ func (p *planning) listTopics() {
 
 func (p *planning) addTopic(t *catalog.Topic, name string, defaults map[string]string) archivecall.Planned {
 	x := archivecall.Planned{Name: t.Name, As: name, Partitions: len(t.Partitions), Replicas: cmp.Or(p.call.Restore.Replicas, t.Replicas),
-		Incomplete: archive.Incomplete(t)}
+		Offsets: t.Offsets(), Incomplete: archive.Incomplete(t)}
 	for _, part := range t.Partitions {
-		x.Offsets, x.Bytes = x.Offsets+int64(part.To-part.From), x.Bytes+part.Bytes
+		x.Bytes += part.Bytes
 	}
 	wasWritten := slices.ContainsFunc(t.Partitions, func(part catalog.Partition) bool { return part.To > 0 })
 	if x.Offsets == 0 && wasWritten && !p.call.Restore.All {
