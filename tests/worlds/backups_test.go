@@ -105,6 +105,10 @@ func (w *world) makeCompletePoint(dice *rand.Rand) (point catalog.Head) {
 
 // claimIfDue uses force, because the newest point may have copies that the operator has deleted since.
 func (w *world) claimIfDue(ctx context.Context, c *ops.Conn) error {
+	if !w.store.claiming.TryLock() { // two claims at one moment look like those of a cluster and its clone
+		return nil
+	}
+	defer w.store.claiming.Unlock()
 	status, err := ops.Archive(ctx, c)
 	if err != nil || status.Ownership == "owner" || w.store.isCloned() {
 		return err

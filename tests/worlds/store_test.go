@@ -22,8 +22,9 @@ const (
 // store is the directory that all brokers have mounted for their backups.
 type store struct {
 	*vfs.Mem
-	history time.Duration
-	delay   atomic.Int64 // of each file that is opened or made
+	history  time.Duration
+	delay    atomic.Int64 // of each file that is opened or made
+	claiming sync.Mutex
 
 	mu     sync.Mutex
 	clones []cloneLife

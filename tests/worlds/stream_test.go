@@ -254,16 +254,28 @@ func (s *stream) check(c claim, partition int32, records []*kgo.Record) map[*ent
 	due, until := s.acknowledgedBefore(c.since), cmp.Or(c.until, time.Now())
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	rewritten := s.keysWritten(c.since, until) // the copy may end before the record that compaction has kept
 	for _, e := range due {
 		switch kept := newest[e.key]; {
 		case e.partition != partition || has[e]:
 		case s.mayLack == nil || !s.mayLack(e, until):
 			s.w.fail("%s lacks %v of %s, acknowledged at %s; it has %d records", c.what, e, s.topic, s.w.stamp(e.settled), len(records))
-		case s.keys > 0 && kept != nil && !kept.tombstone && kept.fate == acknowledged && kept.offset < e.offset:
+		case s.keys > 0 && kept != nil && !kept.tombstone && kept.fate == acknowledged && kept.offset < e.offset && !rewritten[e.key]:
 			s.w.fail("%s has set key %s of %s back from %v to %v", c.what, e.key, s.topic, e, kept)
 		}
 	}
 	return has
+}
+
+// keysWritten are those with a record that was sent by until, and not acknowledged before since. The caller holds mu.
+func (s *stream) keysWritten(since, until time.Time) map[string]bool {
+	keys := map[string]bool{}
+	for _, e := range s.entries {
+		if !e.wasAcknowledgedBefore(since) && !e.sent.After(until) {
+			keys[e.key] = true
+		}
+	}
+	return keys
 }
 
 // judge reads the topic itself, when nobody writes any more. It returns the records that are there.
