@@ -52,6 +52,7 @@ func (o *operation) sync(call CallID, r *wire.SyncGroupRequest) kafka.ErrorCode 
 	}
 	if g.phase == stable {
 		o.reply(call, g.synced(m, kafka.ErrNone))
+		o.renew(m) // it takes its partitions now, and counts its session from here
 		return kafka.ErrNone
 	}
 	o.answerSync(g, m, kafka.ErrRebalanceInProgress) // an older call of the same member

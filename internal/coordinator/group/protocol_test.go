@@ -231,6 +231,16 @@ func TestSync_TheSilentAreRemoved(t *testing.T) {
 	r.want("state", r.state(), "PreparingRebalance")
 }
 
+// A member that is told its partitions counts on a whole session, in which nobody else gets them.
+func TestSync_OfAStableGroupRenewsTheSession(t *testing.T) {
+	r := stableOf(t, testSettings(), "a", "b")
+	r.advance(8 * time.Second)
+	r.heartbeat("a", 1)
+	r.sync("b", 1)
+	r.advance(8 * time.Second)
+	r.want("b", r.heartbeat("b", 1), kafka.ErrNone)
+}
+
 func TestSync_Checks(t *testing.T) {
 	r := stableOf(t, testSettings(), "a")
 	name, kind := "sticky", "connect"
