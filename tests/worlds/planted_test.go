@@ -17,7 +17,7 @@ func TestWorlds_FindPlantedFaults(t *testing.T) {
 		{"sweep-by-newest", "backups", "is missing in the store"},
 		{"purge-before-expiry", "restores", "is missing in the store"},
 		{"ack-before-high-watermark", "isolation", "record|lost"},
-		{"no-fsync", "blackout", "journal|record"},
+		{"no-fsync", "blackout", "data directory|record"},
 	} {
 		t.Run(plant.name, func(t *testing.T) {
 			c := &campaign{first: 1, count: 60, repeats: 1, with: listOf(plant.with), planted: plant.name, findingsMax: 1}

@@ -235,7 +235,7 @@ func TestSync_TheSilentAreRemoved(t *testing.T) {
 func TestSync_OfAStableGroupRenewsTheSession(t *testing.T) {
 	r := stableOf(t, testSettings(), "a", "b")
 	r.advance(8 * time.Second)
-	r.heartbeat("a", 1)
+	r.want("a", r.heartbeat("a", 1), kafka.ErrNone)
 	r.sync("b", 1)
 	r.advance(8 * time.Second)
 	r.want("b", r.heartbeat("b", 1), kafka.ErrNone)
