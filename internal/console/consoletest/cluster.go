@@ -127,9 +127,21 @@ func (c *Cluster) freeAddresses() (list []string) {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		c.must(err)
 		defer func() { c.must(l.Close()) }()
+		c.reserve(l)
 		list = append(list, l.Addr().String())
 	}
 	return list
+}
+
+// reserve leaves a connection of the port in TIME_WAIT. For a minute, the system then gives the port only to who names it,
+// and not to another test that asks for any.
+func (c *Cluster) reserve(l net.Listener) {
+	client, err := net.Dial("tcp", l.Addr().String())
+	c.must(err)
+	server, err := l.Accept()
+	c.must(err)
+	c.must(server.Close()) // first: the side that closes first is the one that waits
+	c.must(client.Close())
 }
 
 func (c *Cluster) start(i int, o Options, families []console.Family) (*node.Node, error) {
