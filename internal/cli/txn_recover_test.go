@@ -10,7 +10,7 @@ import (
 )
 
 func TestRecover_NamesTransactionsAndAsksThroughBootstrap(t *testing.T) {
-	t.Parallel()
+	// Not parallel: a process that another test is starting would inherit the directory's lock for a moment.
 	data, backup, secret := filepath.Join(t.TempDir(), "data"), filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte(strings.Repeat("0123456789abcdef", 4)), 0o600); err != nil {
 		t.Fatal(err)
