@@ -140,7 +140,7 @@ func (OS) Lock(name string) (io.Closer, error) {
 	}
 	err = control(f, "lock", lockFile)
 	if err == nil {
-		return f, nil
+		return osLock{f}, nil
 	}
 	closeErr := f.Close()
 	if errors.Is(err, syscall.EWOULDBLOCK) {
@@ -148,6 +148,11 @@ func (OS) Lock(name string) (io.Closer, error) {
 	}
 	return nil, errors.Join(err, closeErr)
 }
+
+type osLock struct{ f *os.File }
+
+// Close unlocks first: a child process shares the open file from its fork until its exec, and would keep the lock so long.
+func (l osLock) Close() error { return errors.Join(control(l.f, "unlock", unlockFile), l.f.Close()) }
 
 type osFile struct {
 	f      *os.File

@@ -41,6 +41,8 @@ func (OS) OpenFiles() int {
 
 func lockFile(fd int) error { return unix.Flock(fd, unix.LOCK_EX|unix.LOCK_NB) }
 
+func unlockFile(fd int) error { return unix.Flock(fd, unix.LOCK_UN) }
+
 func readAt(fd int, p []byte, off int64) (int, error) { return unix.Pread(fd, p, off) }
 
 func sameDevice(a, b os.FileInfo) bool {

@@ -23,6 +23,8 @@ func (OS) OpenFiles() int { return 0 }
 
 func lockFile(int) error { return errors.ErrUnsupported }
 
+func unlockFile(int) error { return errors.ErrUnsupported }
+
 func readAt(int, []byte, int64) (int, error) { return 0, errors.ErrUnsupported }
 
 func sameDevice(os.FileInfo, os.FileInfo) bool { return false }
