@@ -33,11 +33,17 @@ type Link struct {
 	Bandwidth int64         // bytes per second of each connection; 0 is unlimited
 	Cut       bool          // nothing arrives until the cut is healed; dials time out
 	Refuse    bool          // somebody on the way refuses dials; open connections stay
+	// MTU, when set, loses longer writes, as a path does whose MTU is smaller than its ends believe. What follows such a write
+	// on its connection waits with it, until the MTU is raised.
+	MTU int
 	// Relay, when set, is somebody on the way: what it returns arrives instead of what
 	// was sent. It gets the pieces of all connections, one at a time for each, and must
 	// not wait.
 	Relay func(sent []byte) []byte
 }
+
+// holds reports whether the link keeps a segment from arriving.
+func (l Link) holds(g *segment) bool { return l.Cut || l.MTU > 0 && len(g.data) > l.MTU }
 
 // Mem is a network in memory. Ports belong to hosts, hosts are names and come
 // into being when they are first used.
@@ -361,6 +367,16 @@ func (m *Mem) Refuse(from, to string, refuse bool) {
 		from, to := canonical(from, DefaultHost), canonical(to, DefaultHost)
 		l := m.link(from, to)
 		l.Refuse = refuse
+		m.links[[2]string{from, to}] = l
+	})
+}
+
+// LimitPackets sets the MTU of one direction, or lifts it with 0, and leaves the rest of the link as it is.
+func (m *Mem) LimitPackets(from, to string, mtu int) {
+	m.update(func() {
+		from, to := canonical(from, DefaultHost), canonical(to, DefaultHost)
+		l := m.link(from, to)
+		l.MTU = mtu
 		m.links[[2]string{from, to}] = l
 	})
 }

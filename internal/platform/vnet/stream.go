@@ -84,7 +84,7 @@ func (s *stream) nextChange() <-chan struct{} {
 
 // schedule gives a segment its arrival time.
 func (s *stream) schedule(g *segment) {
-	if g.held = s.link.Cut; g.held {
+	if g.held = s.link.holds(g); g.held {
 		return
 	}
 	now := s.clock.Now()
@@ -116,9 +116,9 @@ func (s *stream) setLink(link Link) {
 	for i := range s.queue {
 		g := &s.queue[i]
 		switch {
-		case link.Cut && g.at.After(now):
+		case link.holds(g) && g.at.After(now):
 			g.held = true
-		case !link.Cut && g.held:
+		case !link.holds(g) && g.held:
 			s.latest = later(s.latest, now)
 			s.schedule(g)
 		}
