@@ -101,7 +101,7 @@ const FeatureName = "holdfast.version"
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelShareGroups
+	FeatureLevelMax FeatureLevel = LevelReach
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -161,6 +161,9 @@ const LevelArchive FeatureLevel = 17
 
 // LevelShareGroups allows share groups and their settings. An older coordinator would skip their records, and lose their state.
 const LevelShareGroups FeatureLevel = 18
+
+// LevelReach allows what brokers know of their links to move leaders and to demote.
+const LevelReach FeatureLevel = 19
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:

@@ -61,6 +61,10 @@ func Brings(level int) []string {
 		return []string{"continuous backups, and restores to a point in time: `holdfast archive`"}
 	case 18:
 		return []string{"share groups (KIP-932), which make a topic a queue of jobs, and their dead letter topics"}
+	case 19:
+		return []string{
+			"a broker that most others cannot reach is demoted",
+		}
 	}
 	return nil
 }
