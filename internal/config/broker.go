@@ -89,6 +89,7 @@ type TopicDefaults struct {
 type Upkeep struct {
 	RetentionCheckInterval  time.Duration
 	ProducerIDExpiration    time.Duration
+	ProducerBytesMax        int64
 	ScrubBytesPerSecond     int64         // 0: never
 	ScrubInterval           time.Duration // from the beginning of one pass to the next
 	ProducerIDCheckInterval time.Duration
@@ -315,6 +316,7 @@ func (b *Broker) fill(v map[string]Value) {
 	b.Upkeep = Upkeep{
 		RetentionCheckInterval:  millis(v["log.retention.check.interval.ms"].Int),
 		ProducerIDExpiration:    millis(v["producer.id.expiration.ms"].Int),
+		ProducerBytesMax:        v["producer.state.max.bytes"].Int,
 		ScrubBytesPerSecond:     v["scrub.bytes.per.second"].Int,
 		ScrubInterval:           millis(v["scrub.interval.ms"].Int),
 		ProducerIDCheckInterval: millis(v["producer.id.expiration.check.interval.ms"].Int),

@@ -116,6 +116,9 @@ var brokerTable = []Key{
 		Doc: "How long the state of a silent idempotent producer is kept, counted from its last append."},
 	{Name: "producer.id.expiration.check.interval.ms", Type: Int, Default: "600000", Rule: atLeast(1), Importance: Low,
 		Doc: "How often expired producers are removed."},
+	{Name: "producer.state.max.bytes", Type: Long, Default: "134217728", Rule: atLeast(1024), Importance: Low,
+		Doc: "The memory in which all partitions of a broker remember producers. Near it, producers that have been silent for 15 minutes " +
+			"are forgotten. Above it, new producers wait for their ids."},
 	{Name: "scrub.bytes.per.second", Type: Long, Default: "8388608", Rule: atLeast(0), Importance: Low, Dynamic: true,
 		Doc: "How fast closed segments are read in the background and compared with their checksums while the broker is mostly idle; under load, a sixteenth of this. 0 disables it."},
 	{Name: "scrub.interval.ms", Type: Long, Default: "86400000", Rule: atLeast(1000), Importance: Low, Dynamic: true,
