@@ -94,7 +94,10 @@ func (l *leader) noteSession(list []answer) {
 	now := l.clock().Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.mu.err = nil
+	l.mu.err, l.mu.touch.answered = nil, now
+	if l.mu.touch.silent {
+		l.judgeTouchLocked(now)
+	}
 	for i := range list {
 		a := &list[i]
 		switch {
@@ -106,6 +109,7 @@ func (l *leader) noteSession(list []answer) {
 			l.cutLocked(a)
 		default:
 			a.n.failures = 0
+			l.mu.touch.heard(a.n)
 			l.mu.touched = append(l.mu.touched, a.n)
 		}
 	}
@@ -127,6 +131,7 @@ func (l *leader) noteAside(list []answer) {
 			l.cutLocked(a)
 		default:
 			a.n.failures = 0
+			l.mu.touch.heard(a.n)
 			due := now
 			if a.n.quick++; a.read == 0 || a.n.quick%asideQuick == 0 {
 				a.n.quick, due = 0, now.Add(asideEvery)
@@ -197,6 +202,7 @@ func (l *leader) runCuts() {
 				l.punishLocked(c.n, now)
 			} else {
 				c.n.failures = 0
+				l.mu.touch.heard(c.n)
 				l.waitLocked(c.n, now, true)
 			}
 		}

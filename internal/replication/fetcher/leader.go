@@ -40,6 +40,8 @@ type follower struct {
 	dirty     bool // in leader.dirty
 	cached    bool // in page-cache mode, and in leader.cached
 	confirmed confirmed
+	// outOfTouch is what the partition was told last.
+	outOfTouch bool
 	// again is when what the leader was not ready to hear is told again, zero: it is not.
 	again time.Time
 	// sent is the position that the session asked for last. registered says that the
@@ -88,6 +90,7 @@ type leader struct {
 		hushed    bool        // the next fetch of the session, which comes at once, reports it
 		cuts      []cut
 		cutters   int
+		touch     touch
 		err       error // of the last fetch
 	}
 }
@@ -97,6 +100,7 @@ func newLeader(f *Fetcher, id kafka.BrokerID) *leader {
 	l := &leader{f: f, id: id}
 	l.ctx, l.cancel = context.WithCancel(f.ctx)
 	l.mu.followers = make(map[kafka.TopicIDPartition]*follower)
+	l.mu.touch = touch{answered: l.clock().Now(), outside: make(map[*follower]time.Time)}
 	lane := func(s steps) Lane { return Lane{l: l, steps: s, wake: func() {}} }
 	l.session, l.progress = lane(&session{l: l}), lane(&progress{l: l})
 	l.aside = lane(&aside{l: l, asked: make(map[*follower]partition.FetchPosition)})
@@ -128,6 +132,8 @@ func (l *leader) remove(n *follower) int {
 	l.countLocked(n, false)
 	l.leaveLocked(n)
 	n.place = gone
+	delete(l.mu.touch.outside, n)
+	n.setOutOfTouch(false)
 	return len(l.mu.followers)
 }
 
@@ -165,6 +171,7 @@ func (l *leader) waitLocked(n *follower, due time.Time, calm bool) {
 		return
 	}
 	l.leaveLocked(n)
+	l.mu.touch.left(n, l.clock().Now())
 	n.place, n.due, n.calm = waiting, due, calm
 	if !n.listed {
 		n.listed = true

@@ -26,7 +26,17 @@ func New(o Options) *Fetcher {
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	f.mu.leaders = make(map[kafka.BrokerID]*leader)
 	f.mu.followers = make(map[kafka.TopicIDPartition]*follower)
+	if o.Driver == nil {
+		f.group.Go(f.runTouch)
+	}
 	return f
+}
+
+// runTouch is a goroutine of its own, because the lanes may wait for an answer for longer than consumers should.
+func (f *Fetcher) runTouch() {
+	for clock.Wait(f.ctx, f.o.Clock, touchEvery, nil) {
+		f.judgeTouch()
+	}
 }
 
 // Close ends the fetching and waits for the goroutines, which may wait for the

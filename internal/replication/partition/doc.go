@@ -53,6 +53,7 @@
 //	repeated.go   whether a batch with known numbers is a retry
 //	read.go       the fetch walk of consumers and followers, look-ups, waiting for data
 //	replica.go    a follower: what to fetch, what to take over, what to report
+//	touch.go      a follower that is out of touch sends consumers back
 //	tail.go       records that a blind leader lacks
 //	pushes.go     small batches without a fetch: when a leader pushes, and what a follower takes
 //	trim.go       deleting the oldest records, so that no election brings them back

@@ -148,6 +148,8 @@ type Partition struct {
 		// suspended: it leads and takes no writes, see Suspend.
 		suspended bool
 		ticks     bool // Tick will be called
+		// outOfTouch: as a follower it does not hear from its leader.
+		outOfTouch bool
 		// uncovered: the topic has left page-cache mode, and coverLocked had to wait.
 		uncovered bool
 		// syncsCopies: as a follower it syncs also in page-cache mode, see SyncCopies.

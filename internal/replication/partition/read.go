@@ -296,6 +296,8 @@ type Await struct {
 	DataOnly bool
 	// FromFollower and Committed: as in ReadRequest.
 	FromFollower, Committed bool
+	// SendsBack: the fetch is answered when SendsBackTo names a leader, so it must not wait then.
+	SendsBack bool
 }
 
 // Await registers w to be told when there is something to answer, or the role ends.
@@ -310,6 +312,8 @@ func (p *Partition) Await(wait Await, w *purgatory.Waiter) bool {
 	}
 	switch {
 	case role != leads && !(role == follows && wait.FromFollower && wait.Replica == kafka.NoBroker):
+		return false
+	case wait.SendsBack && p.isStrandedLocked():
 		return false
 	case wait.Replica == kafka.NoBroker && high <= wait.From:
 		p.mu.readers.Add(w)

@@ -15,9 +15,9 @@ import (
 // following is the state of a follower in the present epoch.
 type following struct {
 	leader kafka.BrokerID
-	// unthrottled and electable are as the metadata says.
-	unthrottled, electable bool
-	copies                 int // Following.Copies
+	// inSync, unthrottled and electable are as the metadata says.
+	inSync, unthrottled, electable bool
+	copies                         int // Following.Copies
 	// cutting: the log is being cut, outside of the lock.
 	cutting bool
 	rules   isr.Follower

@@ -210,7 +210,8 @@ func (p *Partition) Follow(f Following) {
 		}
 	}
 	p.mu.following.leader, p.mu.following.unthrottled, p.mu.following.electable = f.Leader, f.InSync || f.Demoted, f.Electable
-	p.mu.following.copies = f.Copies
+	p.mu.following.copies, p.mu.following.inSync = f.Copies, f.InSync
+	p.wakeStrandedLocked(&a)
 	p.mu.following.pacing.want(f.Paced)
 	p.noticeLocked(&a)
 	p.mu.Unlock()

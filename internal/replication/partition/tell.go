@@ -42,7 +42,7 @@ type face struct {
 	everywhere, wanted kafka.Offset
 	epoch              kafka.LeaderEpoch
 	role               role
-	failed             bool
+	failed, stranded   bool
 }
 
 // Subscribe has s told of every change from here on. Who reads after it misses none.
@@ -65,7 +65,8 @@ func (p *Partition) Unsubscribe(s Subscriber) {
 
 func (p *Partition) faceLocked() face {
 	return face{start: p.log.Start(), high: p.highLocked(), stable: p.lastStableLocked(), end: p.log.End(),
-		everywhere: p.everywhereLocked(), wanted: p.wantedLocked(), role: p.mu.role, epoch: p.mu.epoch, failed: p.mu.failed != nil}
+		everywhere: p.everywhereLocked(), wanted: p.wantedLocked(), role: p.mu.role, epoch: p.mu.epoch, failed: p.mu.failed != nil,
+		stranded: p.isStrandedLocked()}
 }
 
 // release ends a change of the partition: it unlocks mu and tells everybody who waits for what

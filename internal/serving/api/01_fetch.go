@@ -25,7 +25,7 @@ package api
 //   - A replica id of 0 or above closes a client's connection, and so does another
 //     broker's id on a broker's.
 //   - A consumer that names its rack is sent to an in-sync follower there without
-//     replica.selector.class.
+//     replica.selector.class. A follower that is out of touch or out of sync sends it back (fetch_nearest.go).
 //   - A reply that has records and leaves committed ones behind does not wait for
 //     fetch.min.bytes, whichever limit has cut it short.
 //   - A consumer gets no two batches without records in a row. Where no record follows, it gets
@@ -244,6 +244,9 @@ func (f *fetching) start() kafka.ErrorCode {
 		s.endLocked()
 		return kafka.ErrFetchSessionIDNotFound
 	}
+	if f.reader.isReplica() {
+		f.a.listening.continued(f.reader.replica, f.wait.Deadline())
+	}
 	f.session, f.full = s, false
 	s.usedBy(f.request.Conn)
 	return kafka.ErrNone
@@ -298,7 +301,8 @@ func (f *fetching) awaitEach(w *purgatory.Waiter) bool {
 // these marks.
 func (f *fetching) await(want session.Want, seen partition.Offsets) partition.Await {
 	wait := partition.Await{From: want.From, Replica: f.reader.replica, HighWatermark: seen.HighWatermark,
-		DataOnly: f.wait.RecordsOnly(), FromFollower: f.fromFollower(), Committed: f.committed()}
+		DataOnly: f.wait.RecordsOnly(), FromFollower: f.fromFollower(), Committed: f.committed(),
+		SendsBack: !f.mends() && want.From >= f.visible(seen)}
 	if f.q.MinBytes > 1 || !f.reader.isReplica() {
 		// More than the first byte is asked for, or a batch without records was not enough: wake when there is more
 		// than what the last look saw, and look again.
@@ -309,33 +313,6 @@ func (f *fetching) await(want session.Want, seen partition.Offsets) partition.Aw
 		wait.From = max(wait.From, saw)
 	}
 	return wait
-}
-
-// fromFollower reports whether a follower may answer: a consumer that names its
-// rack was sent there (KIP-392).
-func (f *fetching) fromFollower() bool { return f.request.Header.Version >= 11 && f.reader.rack != "" }
-
-// prefer is the in-sync follower in the consumer's rack that it had better read
-// from, NoBroker when that is this leader or nobody (KIP-392).
-func (f *fetching) prefer(part *partition.Partition, w session.Want) kafka.BrokerID {
-	if !f.fromFollower() || f.reader.isReplica() {
-		return kafka.NoBroker
-	}
-	image := f.a.o.Quorum.Image()
-	if self := image.Broker(f.a.o.Self); self == nil || self.Rack == f.reader.rack {
-		return kafka.NoBroker
-	}
-	best, end := kafka.NoBroker, w.From
-	for _, r := range part.Replicas() {
-		b := image.Broker(r.ID)
-		if !r.InSync || r.ID == f.a.o.Self || b == nil || b.Fenced || b.Rack != f.reader.rack || r.FetchEnd < end {
-			continue
-		}
-		if _, ok := b.Endpoint(f.request.Conn.Listener); ok {
-			best, end = r.ID, r.FetchEnd+1
-		}
-	}
-	return best
 }
 
 // errorReply answers the whole request with one code.

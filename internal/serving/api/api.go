@@ -287,6 +287,7 @@ type API struct {
 	complaints complaints.Book
 	watch      watch // of what access rules would refuse
 	producers  producerIDs
+	listening  listening
 	logins     *logins.Logins
 	loggedIn   logins.Roster[*Conn]
 	meter      throttle.Meter // of quotas

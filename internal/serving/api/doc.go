@@ -75,6 +75,7 @@
 //	delegation_tokens.go  keys 38 to 41, refused
 //	session.go        fetch sessions (KIP-227)
 //	mailbox.go        how they hear of what has changed
+//	fetch_nearest.go  which replica a consumer with a rack reads from
 //	fetch_reply.go    replies of Fetch, encoded by hand
 //	hints.go          who leads what somebody asked us for (KIP-951)
 //	NN_*.go           one API each

@@ -315,7 +315,12 @@ func TestFetch_NearestFollower(t *testing.T) {
 		if got := preferred("b"); got != -1 {
 			t.Errorf("before the follower has fetched: %d", got)
 		}
-		c.follower(2).fetch(id, 0)
+		two := c.follower(2)
+		two.fetch(id, 0)
+		if got := preferred("b"); got != -1 {
+			t.Errorf("before the follower has shown that it gets answers: %d", got)
+		}
+		two.fetchTelling(id, 0, 0)
 		for rack, want := range map[string]int32{"": -1, "a": -1, "b": 2, "c": -1, "nowhere": -1} {
 			if got := preferred(rack); got != want {
 				t.Errorf("rack %q: %d, want %d", rack, got, want)

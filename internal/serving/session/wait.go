@@ -29,6 +29,9 @@ func NewWait(received time.Time, most time.Duration, follower bool) Wait {
 // RecordsOnly reports whether the fetch leaves a moved high watermark for later.
 func (w *Wait) RecordsOnly() bool { return !w.newsAt.IsZero() }
 
+// Deadline is when the fetch is answered at the latest.
+func (w *Wait) Deadline() time.Time { return w.deadline }
+
 // Until is when the fetch is looked at again, if nothing happens before.
 func (w *Wait) Until() time.Time {
 	if w.RecordsOnly() && w.newsAt.Before(w.deadline) {
