@@ -65,6 +65,36 @@ func TestCluster_AlteredInTheOpenSegment(t *testing.T) {
 	})
 }
 
+// librdkafka verifies no checksum unless it is told to, and so never asks again.
+func TestCluster_AlteredOnTheDiskReachesNoConsumer(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
+		f, c, leader := altered(t, 61, func(leader *box, _ []int32) []int32 { return []int32{int32(leader.id)} })
+		defer f.stopAll()
+		defer c.Close()
+		<-time.After(time.Second)
+		if err := leader.ground.Disk.Evict(path.Join(dataDir, "orders-0", fmt.Sprintf("%020d.log", 0))); err != nil {
+			t.Fatal(err)
+		}
+		reader := f.client(kgo.ConsumeTopics("orders"), kgo.DisableFetchCRCValidation(), kgo.FetchMaxPartitionBytes(1))
+		defer reader.Close()
+		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+		defer cancel()
+		for got := 0; got < 20; {
+			if ctx.Err() != nil {
+				t.Fatalf("%d records of 20", got)
+			}
+			reader.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
+				if got++; strings.Trim(string(r.Key), "\x00") != "" {
+					t.Errorf("record %d is delivered as the disk has altered it", r.Offset)
+				}
+			})
+		}
+		if text := leader.said.String(); !strings.Contains(text, "corrupt records were replaced") {
+			t.Errorf("broker %d has mended nothing:\n%s", leader.id, text)
+		}
+	})
+}
+
 // readInVain asks for 20 s for a record that nobody can serve.
 func (f *flock) readInVain(topic string, at int64) {
 	f.t.Helper()

@@ -218,7 +218,7 @@ func (u *Upload) read() (f source.Fetched, _ partition.ReadResult, err error) {
 	case rng.Source != nil:
 		defer rng.Source.Release()
 		u.scratch = slices.Grow(u.scratch[:0], int(rng.Length))[:rng.Length]
-		_, err = rng.Source.ReadAt(u.scratch, rng.Position)
+		err = rng.Source.ReadConfirmed(u.scratch, rng.Position)
 		f.Batches = u.scratch
 	}
 	if err != nil {

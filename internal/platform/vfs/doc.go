@@ -47,5 +47,7 @@
 //	mem.go         Mem: names, directories, locks, space
 //	mem_file.go    Mem: the pages of a file, which of them are dirty, syncing
 //	mem_crash.go   Mem: what a crash leaves
+//	resident_linux.go, resident_other.go  whether the page cache has a range
+//	mem_evict.go   Mem: which pages the page cache lacks
 //	mem_fault.go   Mem: programmed faults, latency, the trace of operations
 package vfs

@@ -488,7 +488,8 @@ func (c *memContent) replace(off, n int64) error {
 }
 
 // Evict drops the clean pages of a file from the cache. It shows what the
-// medium has where a failed sync has lost pages.
+// medium has where a failed sync has lost pages. Reads bring pages back, with more behind them, and so do writes.
+// Rot that only the medium has is Evict and FlipBit.
 func (m *Mem) Evict(name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -511,6 +512,7 @@ func (m *Mem) Evict(name string) error {
 		node.setPage(i, d.base)
 		delete(node.dirty, i)
 	}
+	node.evictClean()
 	return nil
 }
 

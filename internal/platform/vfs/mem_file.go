@@ -38,6 +38,7 @@ type memContent struct {
 	dirty       map[int64]*dirtyPage
 	allocated   int64          // pages with a block
 	bad         map[int64]bool // pages that the medium does not give back, see Spoil
+	evicted     map[int64]bool // pages that the page cache lacks, see Evict
 }
 
 // dirtyPage is a page whose bytes on the medium differ from pages.
@@ -132,6 +133,7 @@ func (m *Mem) addZeroes(c *memContent, i int64) {
 
 // write returns how many bytes found room.
 func (m *Mem) write(c *memContent, p []byte, off int64) int {
+	c.load(off, int64(len(p)), 0)
 	done := 0
 	for done < len(p) {
 		i, at := (off+int64(done))/BlockSize, (off+int64(done))%BlockSize
@@ -334,6 +336,7 @@ func (f *memFile) ReadAt(p []byte, off int64) (int, error) {
 	if err != nil {
 		return 0, pathError("read", f.name, err)
 	}
+	f.node.load(off, int64(len(p)), memReadAhead)
 	n := f.node.read(p, off)
 	if n < len(p) {
 		return n, io.EOF

@@ -238,6 +238,18 @@ func (o *osFile) Cached(off int64) bool {
 	return !errors.Is(control(o.f, "probe", func(fd int) error { return readAtOnce(fd, off) }), syscall.EAGAIN)
 }
 
+// PageSize is the least that the page cache reads or drops.
+func PageSize() int64 { return int64(os.Getpagesize()) }
+
+func (o *osFile) Resident(off, n int64) bool {
+	resident := n <= 0
+	err := control(o.f, "probe", func(fd int) error {
+		resident = resident || isResident(fd, off, n)
+		return nil
+	})
+	return err == nil && resident
+}
+
 func (o *osFile) ReadAhead(off, n int64) {
 	_ = control(o.f, "read ahead", func(fd int) error { return readAhead(fd, off, n) })
 }

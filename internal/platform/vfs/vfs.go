@@ -138,6 +138,9 @@ type File interface {
 	Writeback(off, n int64) error
 	// Cached reports whether the byte at off can be read without the disk, or that nobody can tell.
 	Cached(off int64) bool
+	// Resident reports whether all of [off, off+n) is in the page cache. Unlike Cached it brings nothing in, and is false where
+	// nobody can tell.
+	Resident(off, n int64) bool
 	// ReadAhead tells the disk to begin reading [off, off+n) into the page cache, and DropCache takes
 	// what the disk has of such a range out of it. Both are advice, and report nothing.
 	ReadAhead(off, n int64)

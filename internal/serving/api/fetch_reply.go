@@ -330,7 +330,7 @@ func (b *building) records(res partition.ReadResult) {
 	b.copied += n
 	at := len(b.reply.buf)
 	b.reply.buf = append(b.reply.buf, make([]byte, n)...)
-	_, err := res.Range.Source.ReadAt(b.reply.buf[at:], res.Range.Position)
+	err := res.Range.Source.ReadConfirmed(b.reply.buf[at:], res.Range.Position)
 	res.Range.Source.Release()
 	if err != nil {
 		// The header says n bytes follow: nothing true can be sent any more.

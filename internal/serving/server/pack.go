@@ -53,11 +53,8 @@ func (p *packer) write(b []byte) error {
 func (p *packer) writeFile(part api.FilePart) error {
 	end := part.Position + part.Length
 	for off := part.Position; off < end; {
-		if !part.Source.IsSound(off, end-off) {
-			return errAltered
-		}
 		into := p.room[p.used:min(int64(len(p.room)), int64(p.used)+end-off)]
-		if _, err := part.Source.ReadAt(into, off); err != nil {
+		if err := part.Source.ReadConfirmed(into, off); err != nil {
 			return err
 		}
 		off += int64(len(into))

@@ -2,7 +2,6 @@ package server
 
 import (
 	"crypto/tls"
-	"errors"
 	"log/slog"
 	"net"
 	"sync"
@@ -136,10 +135,8 @@ func (c *conn) writeParts(r *api.Reply) error {
 
 func (c *conn) progress(int64) { c.writeSince.Store(c.s.ticks.Now()) }
 
-// errAltered ends a connection whose reply has announced records that must not be sent any
-// more. The client asks again.
-var errAltered = errors.New("stored records turned out to be damaged while they were being sent")
-
+// writeFile fails, and so ends the connection, if the reply has announced records that have turned out to be damaged since.
+// The client asks again.
 func (c *conn) writeFile(p api.FilePart) error {
 	f := p.Source.OS()
 	if f == nil { // in memory
@@ -147,10 +144,11 @@ func (c *conn) writeFile(p api.FilePart) error {
 	}
 	end := p.Position + p.Length
 	for off := p.Position; off < end; off += sendStep {
-		if !p.Source.IsSound(off, end-off) {
-			return errAltered
+		step := min(end-off, sendStep)
+		if err := p.Source.Confirm(off, step); err != nil {
+			return err
 		}
-		if err := vnet.SendFile(c.stream, f, off, min(end-off, sendStep), c.progress); err != nil {
+		if err := vnet.SendFile(c.stream, f, off, step, c.progress); err != nil {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
@@ -32,7 +33,7 @@ func IsDataDir(fsys vfs.FS, dir string) bool {
 // Rehearse reads the journal of a directory and what belongs to it. An error is one that
 // the next start would end with.
 func Rehearse(fsys vfs.FS, dir string) (*Rehearsal, error) {
-	d := &Dir{o: Options{Env: env.Env{FS: fsys}, Dir: dir, Log: slog.New(slog.DiscardHandler)}}
+	d := &Dir{o: Options{Env: env.Env{FS: fsys, Clock: clock.Real{}}, Dir: dir, Log: slog.New(slog.DiscardHandler)}}
 	d.mu.forgotten, d.mu.missing = make(map[journal.Key]forgottenPoints), make(map[journal.Key]bool)
 	if _, err := d.readCleanMark(); err != nil {
 		return nil, err
@@ -124,7 +125,8 @@ func (r *Rehearsal) Log(dir string) (log.Report, error) {
 		return log.Report{}, err
 	}
 	_, clean := d.mu.cleanLogs[id.Key]
-	return log.Rehearse(log.Options{FS: d.o.Env.FS, Dir: dir, Topic: id.Topic, Key: id.Key, Config: log.DefaultConfig()},
+	return log.Rehearse(log.Options{FS: d.o.Env.FS, Clock: d.o.Env.Clock, Dir: dir, Topic: id.Topic, Key: id.Key,
+		Config: log.DefaultConfig()},
 		log.Replay{Entries: d.mu.unread[id.Key], RecoveryPoint: d.mu.points[id.Key].recovery, Clean: clean,
 			PointLost: d.isPointLostLocked(dir)})
 }

@@ -73,6 +73,7 @@ func (l *Log) append(data []byte, headers []record.Header, now kafka.Timestamp, 
 		return Span{}, err
 	}
 	s.position.size += int64(len(data))
+	s.trust.noteWritten(at, s.position.size, l.uptime())
 	if !s.position.sums.addSummed(data, headers[0].CRC, sums) {
 		s.position.sums.add(data)
 	}

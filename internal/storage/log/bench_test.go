@@ -1,11 +1,14 @@
 package log_test
 
 import (
+	"errors"
 	"fmt"
+	"net"
 	"path/filepath"
 	"testing"
 
 	"holdfast/internal/platform/vfs"
+	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/log"
@@ -84,6 +87,49 @@ func BenchmarkRead_CatchUp(b *testing.B) {
 			from = 0
 		}
 	}
+}
+
+// BenchmarkRead_AndSend is a consumer that gets what is in memory over a socket, as the server sends it.
+func BenchmarkRead_AndSend(b *testing.B) {
+	for _, size := range []int{16 << 10, 1 << 20} {
+		b.Run(fmt.Sprint(size), func(b *testing.B) {
+			l := benchLog(b, nil)
+			for range 2048 {
+				appendBatch(b, l, 1, 16<<10-100, 1)
+			}
+			must(b, l.Sync())
+			socket := drainedSocket(b)
+			from := kafka.Offset(0)
+			b.SetBytes(int64(size))
+			for b.Loop() {
+				r, err := l.Read(from, l.End(), size, true)
+				must(b, err)
+				must(b, r.Source.Confirm(r.Position, r.Length))
+				must(b, vnet.SendFile(socket, r.Source.OS(), r.Position, r.Length, func(int64) {}))
+				r.Source.Release()
+				from = r.End % l.End()
+			}
+		})
+	}
+}
+
+// drainedSocket is a connection over the loopback whose other end reads all that comes.
+func drainedSocket(b *testing.B) net.Conn {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	must(b, err)
+	defer func() { must(b, listener.Close()) }()
+	here, err := net.Dial("tcp", listener.Addr().String())
+	must(b, err)
+	there, err := listener.Accept()
+	must(b, err)
+	go func() {
+		buffer := make([]byte, 1<<20)
+		for err := error(nil); err == nil; {
+			_, err = there.Read(buffer)
+		}
+	}()
+	b.Cleanup(func() { must(b, errors.Join(here.Close(), there.Close())) })
+	return here
 }
 
 func BenchmarkLookup(b *testing.B) {

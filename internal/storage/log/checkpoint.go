@@ -361,7 +361,7 @@ func (l *Log) missingSums(s *Segment) (sums []uint32, rot *CorruptionError, err 
 		return nil, nil, nil
 	}
 	sums = make([]uint32, n)
-	_, err = l.proveBatches(s, 0, int64(n)*logfile.BlockSize)
+	err = l.proveBatches(s, 0, int64(n)*logfile.BlockSize)
 	if rot, ok := errors.AsType[*CorruptionError](err); ok {
 		return sums, rot, nil
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/bin"
@@ -115,112 +116,105 @@ func (l *Log) reindex(s *Segment, size int64) (fresh segmentState, whole bool, e
 	}
 }
 
-// checkRead compares [from, to), where that is read for the first time since the
-// log was opened, with the sidecar's checksums, or, in a segment that has none
-// yet, verifies its batches. What this process wrote is not looked at. Where something is
-// known to be wrong, nothing is read.
+// checkRead verifies what of [from, to) may have come from the disk; see resident.go. Where something is known to be wrong,
+// nothing is read.
 func (l *Log) checkRead(s *Segment, from, to int64) error {
 	if w := s.woundIn(from, to); w != nil {
 		return w.rot(s)
 	}
-	l.mu.Lock()
-	cold, size, inherited := s.checked != nil, s.size, from < s.inherited
-	l.mu.Unlock()
-	if inherited {
-		return l.proveRead(s, from, to)
-	}
-	if !cold {
+	if s.beforeRead(from, to) {
 		return nil
 	}
-	first, last := int(from/logfile.BlockSize), int((min(to, size)-1)/logfile.BlockSize)
-	for i := first; i <= last; i++ {
-		if err := l.checkBlock(s, i, size, to); err != nil {
+	return l.verifyDoubted(s, from, to)
+}
+
+// verifyDoubted compares what is not trusted of [from, to) with the sidecar's checksums, or, in a segment that has none,
+// verifies its batches.
+func (l *Log) verifyDoubted(s *Segment, from, to int64) error {
+	l.mu.Lock()
+	summed, size := s.sealed && !s.sidecarLost, s.size
+	l.mu.Unlock()
+	from, to, _ = s.trust.doubt(from, min(to, size), l.uptime())
+	if from < to && !summed {
+		return l.proveStretch(s, from, to)
+	}
+	for from < to {
+		block := from - from%logfile.BlockSize
+		next := min(block+logfile.BlockSize, to)
+		check := l.checkBlock
+		if s.woundIn(block, block+logfile.BlockSize) != nil { // its checksum is wrong, whatever the batches around the wound are
+			check = l.proveStretch
+		}
+		if err := check(s, from, next); err != nil {
 			return err
 		}
+		from = next
 	}
 	return nil
 }
 
-// checkBlock checks block i of a segment that has a sidecar, unless it was
-// checked before. What is read ends at stop.
-func (l *Log) checkBlock(s *Segment, i int, size, stop int64) error {
+// checkBlock verifies [from, to), which lies in one block of a sealed segment: by the block's checksum, if it has one.
+func (l *Log) checkBlock(s *Segment, from, to int64) error {
+	revocations := s.trust.revocations()
+	side, err := l.needSidecar(s)
+	if err != nil {
+		return err
+	}
+	i := int(from / logfile.BlockSize)
+	at := int64(i) * logfile.BlockSize
 	l.mu.Lock()
-	done := s.checked != nil && s.checked[i/64]&(1<<(i%64)) != 0
-	side, excused := s.side, int64(i)*logfile.BlockSize < s.excused
+	size, changes := s.size, s.changes
+	summed := side != nil && s.sealed && side.Size == size && at < size && at >= s.excused && side.Blocks[i] != logfile.NoSum
 	l.mu.Unlock()
-	if done {
+	if !summed {
+		return l.proveStretch(s, from, to)
+	}
+	kept := proofBuffers.Get().(*[]byte)
+	defer proofBuffers.Put(kept)
+	*kept = slices.Grow((*kept)[:0], logfile.BlockSize)
+	block := (*kept)[:min(logfile.BlockSize, size-at)]
+	if err = s.readFull(block, at); err == nil {
+		if rot := side.VerifyBlock(i, block); rot != nil {
+			err = &CorruptionError{File: s.name, Position: at, Offset: kafka.NoOffset, Cause: rot}
+		}
+	}
+	if err == nil {
+		s.trust.noteVerified(at, at+int64(len(block)), l.uptime(), revocations)
 		return nil
 	}
-	if excused {
-		return l.proveBlock(s, i, stop)
-	}
-	if side == nil {
-		var err error
-		side, err = logfile.ReadSidecar(l.fsys, s.file(logfile.SuffixSidecar))
-		if _, bad := errors.AsType[*CorruptionError](err); bad || errors.Is(err, fs.ErrNotExist) {
-			l.forgetSidecar(s) // rot of the sidecar is not rot of the segment
-			return nil
-		}
-		if err != nil {
-			return fmt.Errorf("check segment %s: %w", s.name, err)
-		}
-	}
-	if side.Size != size {
-		return nil // cut meanwhile, and sealed anew
-	}
-	if side.Blocks[i] == logfile.NoSum {
-		return l.proveBlock(s, i, stop)
-	}
-	block := make([]byte, min(logfile.BlockSize, size-int64(i)*logfile.BlockSize))
-	err := s.readFull(block, int64(i)*logfile.BlockSize)
-	if err == nil {
-		if rot := side.VerifyBlock(i, block); rot != nil {
-			err = &CorruptionError{File: s.name, Position: int64(i) * logfile.BlockSize, Offset: kafka.NoOffset, Cause: rot}
-		}
-	}
+	s.trust.revoke(at, at+logfile.BlockSize)
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !s.sealed || s.size != size {
-		return nil // cut meanwhile: the sidecar speaks of what is no more
-	}
-	s.side = side
-	if err == nil && s.checked != nil {
-		s.checked[i/64] |= 1 << (i % 64)
+	changed := !s.sealed || s.changes != changes
+	l.mu.Unlock()
+	if changed { // the sidecar may speak of what is no more
+		return l.proveStretch(s, from, to)
 	}
 	return err
 }
 
-// proveBlock verifies the batches of a block that no checksum can vouch for.
-func (l *Log) proveBlock(s *Segment, i int, stop int64) error {
-	var index []logfile.IndexEntry
-	if err := l.needIndex(s, &index); err != nil {
-		return err
-	}
+// needSidecar returns the sidecar of a sealed segment, or nil if it cannot be read. Rot of the sidecar is not rot of the
+// segment: Check reports it.
+func (l *Log) needSidecar(s *Segment) (*logfile.Sidecar, error) {
 	l.mu.Lock()
-	skip, size := s.skip, s.size
+	side, lost, changes := s.side, s.sidecarLost, s.changes
 	l.mu.Unlock()
-	from := max(logfile.FloorPosition(index, max(int64(i)*logfile.BlockSize-1, 0)), skip) // one before, for the chain
-	sound, err := l.proveBatches(s, from, min(int64(i+1)*logfile.BlockSize, size))
-	if _, rot := errors.AsType[*CorruptionError](err); rot && sound >= stop {
-		return nil
+	if side != nil || lost {
+		return side, nil
+	}
+	side, err := logfile.ReadSidecar(l.fsys, s.file(logfile.SuffixSidecar))
+	if _, bad := errors.AsType[*CorruptionError](err); bad || errors.Is(err, fs.ErrNotExist) {
+		side, err = nil, nil
 	}
 	if err != nil {
-		return err
+		return nil, fmt.Errorf("check segment %s: %w", s.name, err)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if s.checked != nil {
-		s.checked[i/64] |= 1 << (i % 64)
+	if !s.sealed || s.changes != changes {
+		return nil, nil
 	}
-	return nil
-}
-
-// forgetSidecar lets s be read as a segment without one is: consumers verify the
-// batches' own checksums, and Check reports the sidecar.
-func (l *Log) forgetSidecar(s *Segment) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	s.checked, s.side = nil, nil
+	s.side, s.sidecarLost = side, side == nil
+	return side, nil
 }
 
 // outdated turns an error about a segment that was deleted or cut away meanwhile

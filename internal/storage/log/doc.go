@@ -62,12 +62,13 @@
 //  9. A log that is closed touches no path any more: the next one may have the same.
 //  10. A read_committed reader gets the complete list of aborted transactions of its Range, or an error.
 //  11. Retention never passes an open transaction, and a gap never takes a marker away.
+//  12. What this process brings back from the disk is verified before a Range holds it, each time.
 //
 // # Locks
 //
 //	turn        held across the disk; one change of the files at a time, but for Append
 //	  Log.mu    never held across I/O
-//	    Segment.handle  a leaf
+//	    Segment.handle, Segment.trust  leaves
 //
 // The writer's own methods need no turn for appending. Readers take Log.mu for a
 // moment, retain the segment in that moment, and read without a lock.
@@ -97,7 +98,9 @@
 //	read.go        Read: positions, whole batches, bounds
 //	history.go     readers of what is not in memory, and what they leave there
 //	empty.go       what consumers get of batches without records
-//	prove.go       checking the bytes of an earlier process before they are read first
+//	trust.go       which bytes this process has written or verified, and when
+//	resident.go    whether those have stayed in memory since
+//	prove.go       verifying batches where no sidecar vouches for them
 //	extents.go     the closed segments
 //	places.go      where the newest batches begin and the latest reads ended
 //	lookup.go      by timestamp
@@ -122,7 +125,7 @@
 //	transactions.go  the last stable offset, and the aborted transactions of what was read
 //	txnindex.go    the transaction index of a segment: loading, rebuilding, cutting
 //	hole.go        a producer table that has skipped damage among transactions
-//	cold.go        what closed segments load when they are read
+//	cold.go        what is loaded and verified when a segment is read
 //	scrub.go       comparing closed segments with their sidecars, a little at a time
 //	vanished.go    files that somebody has deleted under a running broker
 //	wounds.go      wrong bytes that are known, and read by nobody

@@ -86,8 +86,8 @@ func (l *Log) learnShape(s *Segment) error {
 	defer l.mu.Unlock()
 	l.mu.recent.clear()
 	l.mu.cursors.clear()
-	s.inherit(size)
-	s.sealed, s.checked, s.side = false, nil, nil
+	s.revokeAll()
+	s.sealed, s.side = false, nil
 	s.index, s.times, s.indexLoaded = fresh.index, fresh.times, true
 	if whole && len(s.known()) == 0 { // otherwise a repair may bring back a newer record, which retention has to count
 		s.maxTimestamp, s.maxLast = fresh.maxTimestamp, fresh.maxLast

@@ -145,6 +145,7 @@ func (r *reading) enter(position, maxBytes int64) {
 
 // ReadAhead has the disk begin with [off, off+n). The caller holds the segment.
 func (s *Segment) ReadAhead(off, n int64) {
+	s.beforeRead(off, off+n)
 	if f, err := s.open(); err == nil { // else the read says what is wrong
 		f.ReadAhead(off, n)
 		s.done()
@@ -152,6 +153,7 @@ func (s *Segment) ReadAhead(off, n int64) {
 }
 
 func (s *Segment) drop(off, n int64) {
+	defer s.revokePages(off, off+n)
 	if f, err := s.open(); err == nil {
 		f.DropCache(off, n)
 		s.done()
@@ -159,6 +161,7 @@ func (s *Segment) drop(off, n int64) {
 }
 
 func (s *Segment) cached(off int64) bool {
+	s.beforeRead(off, off+1) // asking starts a read
 	f, err := s.open()
 	if err != nil {
 		return true

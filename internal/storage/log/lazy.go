@@ -22,6 +22,7 @@ const lazyBytes = 4 << 10
 // Only where blocks are reserved: a full disk must be met by who appends.
 type lazyFile struct {
 	vfs.File
+	of   *Segment
 	mu   sync.Mutex // held across writes to the page cache, as the writer's own lock was
 	at   int64      // where the tail belongs
 	tail []byte     // appended, and not in the file
@@ -71,6 +72,7 @@ func (f *lazyFile) flushLocked() error {
 	if len(f.tail) == 0 {
 		return nil
 	}
+	f.of.beforeWrite(f.File, f.at)
 	if _, err := f.File.WriteAt(f.tail, f.at); err != nil {
 		return err
 	}
@@ -100,11 +102,22 @@ func (f *lazyFile) ReadAt(p []byte, off int64) (int, error) {
 	return f.File.ReadAt(p, off)
 }
 
+// Resident implements vfs.File. The tail is in memory.
+func (f *lazyFile) Resident(off, n int64) bool {
+	f.mu.Lock()
+	if len(f.tail) > 0 {
+		n = min(n, f.at-off)
+	}
+	f.mu.Unlock()
+	return n <= 0 || f.File.Resident(off, n)
+}
+
 // WriteAt implements vfs.File.
 func (f *lazyFile) WriteAt(p []byte, off int64) (int, error) {
 	if err := f.flush(); err != nil {
 		return 0, err
 	}
+	f.of.beforeWrite(f.File, off)
 	defer f.dirty.add(off, int64(len(p)))
 	return f.File.WriteAt(p, off)
 }
@@ -120,6 +133,7 @@ func (f *lazyFile) Truncate(size int64) error {
 	if err != nil {
 		return err
 	}
+	f.of.beforeWrite(f.File, size) // the rest of its page is filled with zeroes
 	return f.File.Truncate(size)
 }
 

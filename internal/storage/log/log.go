@@ -137,6 +137,7 @@ type Log struct {
 	erased     func()     // see Options
 	believed   func(journal.Key) kafka.Offset
 	clock      clock.Clock
+	opened     time.Time
 	stamp      func(time.Time) kafka.Timestamp
 	dir        string
 	key        journal.Key
@@ -196,7 +197,7 @@ type Log struct {
 func newLog(o Options) *Log {
 	l := &Log{fsys: permit.NewScope(o.FS, o.Log), failed: o.Failed, mayReplace: o.MayReplace, told: o.Changed, clock: o.Clock,
 		dir: o.Dir, key: o.Key, erased: o.Erased, believed: o.Believed, mayReserve: o.MayReserve, files: o.Files, topic: o.Topic,
-		pieces: o.Pieces}
+		pieces: o.Pieces, opened: o.Clock.Now()}
 	l.stamp = o.Stamp
 	l.transactions.l, l.transactions.mutant = l, o.mutant
 	l.SetConfig(o.Config)

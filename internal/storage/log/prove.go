@@ -12,83 +12,70 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// A segment that was open when the log was closed, or when its machine died, has
-// no sidecar yet, and recovery reads only what lies behind the recovery point. The
-// bytes before it, [0, inherited), nobody has looked at since another process
-// wrote them. Their batches vouch for themselves when they are read for the first
-// time: the checksum of each for its records, the chain of offsets and the leader
-// epochs for the part of the header that the checksum leaves out. proven notes of
-// which blocks the batches that begin there were looked at.
+// Where no sidecar has a checksum of the bytes, batches vouch for themselves: the checksum of each for its records, the chain of
+// offsets and the leader epochs for the part of the header that the checksum leaves out.
 
-// inherit begins with the first size bytes of s as unproven.
-func (s *segmentState) inherit(size int64) {
-	s.inherited = size
-	s.proven = make([]uint64, (size+logfile.BlockSize-1)/logfile.BlockSize/64+1)
+// proof is a walk that verifies the batches which reach into [from, to) of a segment.
+type proof struct {
+	begin    int64        // where a batch begins, at or before from; of those before from only the headers count
+	next     kafka.Offset // the offset at begin, or NoOffset
+	from, to int64
+	size     int64        // where the batches end
+	end      kafka.Offset // and with which offset
 }
 
-// disinherit says that every byte of s is known to be right.
-func (s *segmentState) disinherit() { s.inherited, s.proven = 0, nil }
-
-// unprovenLocked finds the blocks of [from, to) that were not proven: the first,
-// and the one after the last.
-func (s *segmentState) unprovenLocked(from, to int64) (first, after int64) {
-	to = min(to, s.inherited)
-	if from >= to {
-		return 0, 0
+// proveStretch verifies the batches that reach into [from, to), and trusts them. Rot in them is a *CorruptionError, each time;
+// what lies behind them is left to whoever reads that.
+func (l *Log) proveStretch(s *Segment, from, to int64) error {
+	revocations := s.trust.revocations()
+	var index []logfile.IndexEntry
+	if err := l.needIndex(s, &index); err != nil {
+		return err
 	}
-	first, after = from/logfile.BlockSize, (to+logfile.BlockSize-1)/logfile.BlockSize
-	for first < after && s.proven[first/64]&(1<<(first%64)) != 0 {
-		first++
-	}
-	for after > first && s.proven[(after-1)/64]&(1<<((after-1)%64)) != 0 {
-		after--
-	}
-	return first, after
-}
-
-// proveRead verifies the batches around [begin, stop), which is about to be read, where nobody
-// has since the log was opened. Rot in them is a *CorruptionError, each time; what
-// lies behind them is left to whoever reads that.
-func (l *Log) proveRead(s *Segment, begin, stop int64) error {
 	l.mu.Lock()
-	first, after := s.unprovenLocked(begin, stop)
-	from, to := int64(0), min(after*logfile.BlockSize, s.size)
-	if first < after {
-		from = max(logfile.FloorPosition(s.index, max(first*logfile.BlockSize-1, 0)), s.skip) // one before, for the chain
-	}
-	cuts := l.mu.cuts
+	p := proof{begin: s.skip, next: kafka.NoOffset, from: from, to: min(to, s.size), size: s.size, end: s.end}
 	l.mu.Unlock()
-	if first == after {
+	p.begin = max(p.begin, logfile.FloorPosition(index, max(from-record.HeaderSize, 0))) // one before, for the chain
+	for _, w := range s.known() {
+		if w.end() <= from && w.end() >= p.begin {
+			p.begin, p.next = w.end(), w.To
+		}
+		if w.Position >= to && w.Position < p.size {
+			p.size, p.end = w.Position, w.From
+		}
+	}
+	if p.begin >= p.to { // deleted, or cut off
 		return nil
 	}
-	sound, err := l.proveBatches(s, from, to)
-	if _, rot := errors.AsType[*CorruptionError](err); rot && sound >= stop {
-		return nil
+	sound, err := l.prove(s, p)
+	if _, rot := errors.AsType[*CorruptionError](err); err != nil && (!rot || sound < p.to) {
+		return err
 	}
+	s.trust.noteVerified(max(from, p.begin), sound, l.uptime(), revocations)
+	return nil
+}
+
+// proveBatches verifies every batch that begins in [from, to) of s; at from one does.
+func (l *Log) proveBatches(s *Segment, from, to int64) error {
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.mu.cuts != cuts {
-		return err // what was looked at may be other bytes now: it is proven next time
-	}
-	for i := first; err == nil && i < after && s.proven != nil; i++ {
-		s.proven[i/64] |= 1 << (i % 64)
-	}
+	p := proof{begin: from, next: kafka.NoOffset, from: from, to: to, size: s.size, end: s.end}
+	l.mu.Unlock()
+	_, err := l.prove(s, p)
 	return err
 }
 
-// proveBatches verifies every batch that begins in [from, to) of s; at from one
-// does. Where something is wrong, what lies before the position that it returns is
-// right: of a batch that needs the next one, which begins where it ends.
-func (l *Log) proveBatches(s *Segment, from, to int64) (int64, error) {
+// prove returns the position before which all is right. A batch needs the next one for that, which begins where it ends.
+func (l *Log) prove(s *Segment, p proof) (sound int64, err error) {
 	l.mu.Lock()
-	size, end, epochs := s.size, s.end, l.mu.epochs
+	epochs := l.mu.epochs
 	l.mu.Unlock()
-	w := logfile.NewWalk(s, s.name, from, size)
+	file := &announcing{s: s}
+	w := logfile.NewWalk(file, s.name, p.begin, p.size)
 	defer w.Close()
-	next, sound := kafka.NoOffset, from
+	next, sound := p.next, p.begin
 	kept := proofBuffers.Get().(*[]byte)
 	defer proofBuffers.Put(kept)
-	for w.Position < to {
+	for w.Position < p.to {
 		at := w.Position
 		h, err := w.Next()
 		if errors.Is(err, io.EOF) {
@@ -100,14 +87,17 @@ func (l *Log) proveBatches(s *Segment, from, to int64) (int64, error) {
 		if h.BaseOffset == next {
 			sound = at
 		}
-		*kept = slices.Grow((*kept)[:0], h.Size())
-		batch := (*kept)[:h.Size()]
-		if err := s.readFull(batch, at); err != nil {
-			return sound, err
-		}
-		cause := record.Verify(batch)
-		if epoch, known := epochs.At(h.End() - 1); cause == nil && known && epoch != h.LeaderEpoch {
-			cause = fmt.Errorf("leader epoch %d where the log has %d: %w", h.LeaderEpoch, epoch, logfile.ErrContent)
+		var cause error
+		if w.Position > p.from {
+			batch := w.Held(at, h.Size())
+			if batch == nil {
+				*kept = slices.Grow((*kept)[:0], h.Size())
+				batch = (*kept)[:h.Size()]
+				if err := readFull(file, s.name, batch, at); err != nil {
+					return sound, err
+				}
+			}
+			cause = verifyBatch(batch, &h, epochs)
 		}
 		if cause == nil && (h.BaseOffset < next || h.BaseOffset < s.base) {
 			cause = fmt.Errorf("offset %d after %d: %w", h.BaseOffset, next, logfile.ErrOrder)
@@ -117,7 +107,21 @@ func (l *Log) proveBatches(s *Segment, from, to int64) (int64, error) {
 		}
 		next, sound = h.End(), at
 	}
-	return sound, l.proveChain(w, next, end)
+	behind := w.Position
+	if err := l.proveChain(w, next, p.end); err != nil {
+		return sound, err
+	}
+	return behind, nil
+}
+
+func verifyBatch(batch []byte, h *record.Header, epochs logfile.Epochs) error {
+	if err := record.Verify(batch); err != nil {
+		return err
+	}
+	if epoch, known := epochs.At(h.End() - 1); known && epoch != h.LeaderEpoch {
+		return fmt.Errorf("leader epoch %d where the log has %d: %w", h.LeaderEpoch, epoch, logfile.ErrContent)
+	}
+	return nil
 }
 
 // proveChain checks that what follows a walk follows it: the next batch, or the

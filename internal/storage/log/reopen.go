@@ -48,8 +48,7 @@ func (l *Log) proveEnd(s *Segment, position int64) error {
 	if from >= size {
 		return nil
 	}
-	_, err := l.proveBatches(s, from, size)
-	return err
+	return l.proveBatches(s, from, size)
 }
 
 // recountTimestamp finds the largest timestamp of a segment that was cut: that
@@ -111,7 +110,7 @@ func (s *Segment) reopenForWriting() error {
 		s.handle.superseded = append(s.handle.superseded, old)
 		old = nil
 	}
-	s.handle.file, s.handle.writable = &lazyFile{File: f}, true
+	s.handle.file, s.handle.writable = &lazyFile{File: f, of: s}, true
 	s.countLocked(uncounted)
 	s.handle.Unlock()
 	if old != nil {

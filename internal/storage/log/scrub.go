@@ -75,9 +75,9 @@ func (l *Log) beginScrub(from *ScrubPlace) *Segment {
 		if !s.sealed || s.base < from.Segment {
 			continue
 		}
-		if s.base != from.Segment || from.Block == 0 || s.checked == nil {
+		if s.base != from.Segment || from.Block == 0 || s.sidecarLost {
 			*from = ScrubPlace{Segment: s.base}
-			s.checked = make([]uint64, s.size/logfile.BlockSize/64+1) // nothing counts as checked
+			s.sidecarLost = false // it may be readable again
 		}
 		s.Retain()
 		return s
@@ -95,7 +95,7 @@ func (l *Log) scrubSegment(s *Segment, block int, maxBytes int64) (read int64, d
 			return read, false, nil
 		}
 		read += min(logfile.BlockSize, size-at)
-		err := l.checkBlock(s, int(at/logfile.BlockSize), size, size)
+		err := l.checkBlock(s, at, min(at+logfile.BlockSize, size))
 		if s.gone.Load() {
 			return read, true, nil
 		}
@@ -114,7 +114,7 @@ func (l *Log) scrubSegment(s *Segment, block int, maxBytes int64) (read int64, d
 func (l *Log) comparable(s *Segment) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return s.checked != nil
+	return s.sealed && !s.sidecarLost
 }
 
 // endScrub gives back what the scrub has opened: most segments are read by

@@ -68,10 +68,10 @@ func (x *sealing) write(all logfile.Epochs, durable bool) ([]byte, error) {
 func (x *sealing) end() {
 	s := x.s
 	x.l.mu.Lock()
-	s.sealed = true
-	s.disinherit()
+	s.sealed, s.side, s.sidecarLost = true, nil, false
 	if x.rot != nil { // the scrub says so now, and whoever reads there looks again
-		s.unsaid, s.checked = x.rot, make([]uint64, s.size/logfile.BlockSize/64+1)
+		s.unsaid = x.rot
+		s.revokeAll()
 	}
 	x.l.mu.Unlock()
 	s.entered.Store(true)

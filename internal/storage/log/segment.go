@@ -3,6 +3,7 @@ package log
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -19,6 +20,7 @@ import (
 //
 // The zero value is not usable. Segments are made by a Log.
 type Segment struct {
+	log  *Log
 	base kafka.Offset
 	id   uint32 // of its files' names; 0: it did not take the place of others
 	dir  string
@@ -37,6 +39,7 @@ type Segment struct {
 	used     atomic.Bool  // read since the last checkpoint; keeps the file open
 	position writePosition
 	wounds   atomic.Pointer[[]Wound] // known ones, ascending; replaced as a whole under Log.mu, nil without any
+	trust    trust
 
 	handle struct {
 		sync.Mutex // a leaf; no I/O happens under it, but closing a file that nobody syncs
@@ -98,13 +101,9 @@ type segmentState struct {
 	// half is a wound of which nobody knows how much is written: what is read there now may
 	// never reach the disk.
 	half *Wound
-	// checked are the blocks that were read and compared since the segment was
-	// opened; nil for a segment that this process wrote.
-	checked []uint64
-	side    *logfile.Sidecar // with blocks, when checked is in use
-
-	inherited int64    // bytes that another process wrote and no sidecar vouches for
-	proven    []uint64 // blocks of them that were read and verified
+	side *logfile.Sidecar // with blocks; loaded when one is compared, and dropped when idle
+	// sidecarLost: the sidecar of this sealed segment cannot be read, so its batches verify themselves.
+	sidecarLost bool
 }
 
 func newSegment(l *Log, base kafka.Offset) *Segment {
@@ -114,7 +113,7 @@ func newSegment(l *Log, base kafka.Offset) *Segment {
 func newNamed(l *Log, of logfile.SegmentName) *Segment {
 	base := of.Base
 	s := &Segment{base: base, id: of.ID, dir: l.dir, name: of.Path(l.dir, logfile.SuffixLog), fsys: l.fsys, files: l.files, failed: l.fail}
-	s.pieces = l.pieces
+	s.log, s.pieces = l, l.pieces
 	s.segmentState = segmentState{origin: base, end: base, firstAppend: kafka.NoTimestamp, lastAppend: kafka.NoTimestamp,
 		maxTimestamp: kafka.NoTimestamp, maxLast: kafka.NoOffset}
 	return s
@@ -228,14 +227,10 @@ func (s *Segment) OS() *os.File {
 	return f.OS()
 }
 
-// ReadAt reads stored bytes. The caller holds the segment.
+// ReadAt reads stored bytes, and does not verify them. The caller holds the segment.
 func (s *Segment) ReadAt(p []byte, off int64) (int, error) {
-	f, err := s.open()
-	if err != nil {
-		return 0, err
-	}
-	defer s.done()
-	return f.ReadAt(p, off)
+	s.beforeRead(off, off+int64(len(p)))
+	return announced{s}.ReadAt(p, off)
 }
 
 // open returns the file, opening it for reading when it is not open. The caller
@@ -333,7 +328,7 @@ func (s *Segment) idle() error {
 func (s *Segment) install(f vfs.File) {
 	s.handle.Lock()
 	old := s.handle.file
-	s.handle.file, s.handle.writable = &lazyFile{File: f}, true
+	s.handle.file, s.handle.writable = &lazyFile{File: f, of: s}, true
 	s.countLocked(uncounted)
 	s.handle.Unlock()
 	invariant.Check(old == nil, "segment %s is open already", s.name)
@@ -365,18 +360,15 @@ func (s *Segment) writer() *lazyFile {
 
 // readFull reads p at off; less is corruption, because the log says that the
 // bytes are there, and so is a sector that the disk cannot read.
-func (s *Segment) readFull(p []byte, off int64) error {
-	f, err := s.open()
-	if err != nil {
-		return err
-	}
-	defer s.done()
-	err = vfs.ReadFull(f, p, off)
+func (s *Segment) readFull(p []byte, off int64) error { return readFull(s, s.name, p, off) }
+
+func readFull(from io.ReaderAt, name string, p []byte, off int64) error {
+	err := vfs.ReadFull(from, p, off)
 	switch {
 	case err == nil:
 		return nil
 	case vfs.BadSector(err):
-		return &CorruptionError{File: s.name, Position: off, Offset: kafka.NoOffset, Cause: err}
+		return &CorruptionError{File: name, Position: off, Offset: kafka.NoOffset, Cause: err}
 	}
-	return fmt.Errorf("read segment %s at %d: %w", s.name, off, err)
+	return fmt.Errorf("read segment %s at %d: %w", name, off, err)
 }

@@ -304,7 +304,6 @@ func (v *survey) adopt(p *piece) (whole bool, err error) {
 	if side.Transactional {
 		k.transactions = &segmentTransactions{}
 	}
-	k.checked = make([]uint64, side.Size/logfile.BlockSize/64+1)
 	p.seg.position.size, p.seg.position.allocated = side.Size, side.Size
 	p.seg.position.sums.skip(side.Size)
 	p.seg.entered.Store(true)
@@ -383,7 +382,6 @@ func (v *survey) begin(p *piece) {
 	k.size, k.end = v.note.Position, v.note.Point
 	k.firstAppend, k.lastAppend = v.note.FirstAppend, v.note.LastAppend
 	k.maxTimestamp, k.maxLast = v.note.MaxTimestamp, v.note.MaxLast
-	k.inherit(v.note.Position)
 	k.sparse = v.note.Position > 0
 	if v.note.Transactional {
 		k.transactions = &segmentTransactions{}

@@ -208,6 +208,7 @@ func (l *Log) publishCut(allowed permit.Permit, s *Segment, position int64) (gon
 	l.mu.windows = nil
 	s.cutLocked(position, end)
 	s.cutWoundsLocked(position)
+	s.revokePages(position, logfile.SegmentBytesMax)
 	return gone, s.holders.Load() > 0 || s.id != 0
 }
 
@@ -226,11 +227,8 @@ func (l *Log) forgetPlacesLocked() {
 func (s *segmentState) cutLocked(position int64, end kafka.Offset) {
 	s.size, s.end, s.closed, s.sealed = position, end, false, false
 	s.changes++
-	if s.checked != nil { // the sidecar that could vouch for it goes
-		s.inherit(position)
-	}
-	s.inherited, s.skip, s.excused = min(s.inherited, position), min(s.skip, position), min(s.excused, position)
-	s.checked, s.side, s.unsaid, s.half = nil, nil, nil, nil
+	s.skip, s.excused = min(s.skip, position), min(s.excused, position)
+	s.side, s.unsaid, s.half = nil, nil, nil
 	s.index = logfile.CutIndex(s.index, position)
 	s.times = logfile.CutTimeIndex(s.times, int64(end-s.origin))
 	s.indexWritten, s.timesWritten, s.indexCRC, s.timesCRC = 0, 0, 0, 0

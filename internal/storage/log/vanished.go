@@ -108,11 +108,7 @@ func (l *Log) putBack(s *Segment) (whole bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	l.mu.Lock()
-	if s.sealed { // whatever was compared before was of the old file
-		s.checked = make([]uint64, s.size/logfile.BlockSize/64+1)
-	}
-	l.mu.Unlock()
+	defer s.revokeAll() // it was in the old file
 	return whole, s.moveOver()
 }
 

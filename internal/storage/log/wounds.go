@@ -6,12 +6,11 @@ import (
 	"slices"
 
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/storage/logfile"
 )
 
 // A wound that was found stays known until another replica's copy is in its place. Nobody
 // gets its bytes: readers end before it and begin behind it, and a range that was handed out
-// before is not sent any more (Segment.IsSound). A segment without one costs its readers one
+// before is not sent any more (Segment.Confirm). A segment without one costs its readers one
 // look at a pointer.
 
 const (
@@ -67,12 +66,6 @@ func (s *Segment) woundIn(from, to int64) *Wound {
 	return nil
 }
 
-// IsSound reports whether nothing in a stretch of the file is known to be wrong. Who sends
-// a Range later than it was read asks again.
-func (s *Segment) IsSound(position, length int64) bool {
-	return s.woundIn(position, position+length) == nil
-}
-
 // aroundWounds extends a stretch of the file over the known wounds that reach into it.
 func (s *Segment) aroundWounds(from, to int64) (int64, int64) {
 	for _, w := range s.known() {
@@ -101,7 +94,7 @@ func (l *Log) ReadVerified(from, upTo kafka.Offset, maxBytes int, minOne bool) (
 	if err != nil || rng.Source == nil {
 		return rng, err
 	}
-	_, err = l.proveBatches(rng.Source, rng.Position, rng.Position+rng.Length)
+	err = l.proveBatches(rng.Source, rng.Position, rng.Position+rng.Length)
 	if err == nil {
 		err = l.proveOffsets(rng)
 	}
@@ -127,7 +120,7 @@ func (l *Log) proveNext(from, upTo kafka.Offset) error {
 	}
 	at, _, err := r.first()
 	if err == nil {
-		_, err = l.proveBatches(r.s, at, at+1)
+		err = l.proveBatches(r.s, at, at+1)
 	}
 	if r.outlived() {
 		return nil
@@ -135,11 +128,14 @@ func (l *Log) proveNext(from, upTo kafka.Offset) error {
 	return err
 }
 
-// ForgetWounds has what is known to be wrong read again. It is a planted fault.
+// ForgetWounds has what is known to be wrong read again, unverified. It is a planted fault.
 func (l *Log) ForgetWounds() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, s := range l.mu.segments {
+		for _, w := range s.known() {
+			s.trust.noteVerified(w.Position, w.end(), l.uptime(), s.trust.revocations())
+		}
 		s.setWoundsLocked(nil)
 	}
 }
@@ -154,8 +150,7 @@ func (l *Log) takeDown(err error) bool {
 	return w != nil || err == nil
 }
 
-// noteWounds keeps what an examination of [from, to) has found, and nothing else there. The
-// batches around it were verified one by one: their blocks need no checksum any more.
+// noteWounds keeps what an examination of [from, to) has found, and nothing else there.
 func (l *Log) noteWounds(x *examination, from, to int64, found []Wound) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -173,22 +168,6 @@ func (l *Log) noteWounds(x *examination, from, to int64, found []Wound) {
 	if x.skip > s.skip { // deleted batches that are wrong, too
 		s.skip = x.skip
 	}
-	s.markLocked(from, to, true)
-}
-
-// markLocked notes that the blocks of [from, to) were verified, or have to be again.
-func (s *segmentState) markLocked(from, to int64, verified bool) {
-	for i := from / logfile.BlockSize; i*logfile.BlockSize < to; i++ {
-		for _, bits := range [...][]uint64{s.checked, s.proven} {
-			switch {
-			case i/64 >= int64(len(bits)):
-			case verified:
-				bits[i/64] |= 1 << (i % 64)
-			default:
-				bits[i/64] &^= 1 << (i % 64)
-			}
-		}
-	}
 }
 
 // healedLocked takes what was mended out of the known wounds: all of w up to a place in the
@@ -204,7 +183,7 @@ func (s *Segment) healedLocked(w *Wound, to int64, next kafka.Offset) {
 		}
 	}
 	s.setWoundsLocked(list)
-	s.markLocked(w.Position, to, false)
+	s.revokePages(w.Position, to)
 }
 
 // cutWoundsLocked forgets those that a cut took away.

@@ -28,7 +28,7 @@ func served(t *testing.T, l *log.Log, all []byte) (bases []kafka.Offset, refused
 		}
 		got := make([]byte, r.Length)
 		must(t, vfs.ReadFull(r.Source, got, r.Position))
-		if !r.Source.IsSound(r.Position, r.Length) {
+		if r.Source.Confirm(r.Position, r.Length) != nil {
 			t.Errorf("[%d, %d) is read, and not sound", r.Base, r.End)
 		}
 		r.Source.Release()
@@ -99,7 +99,7 @@ func TestRead_NothingThatIsKnownToBeWrong(t *testing.T) {
 			if !ok {
 				t.Fatalf("the look-up finds no rot: %v", err)
 			}
-			if held.Source.IsSound(held.Position, held.Length) || !before.Source.IsSound(before.Position, before.Length) {
+			if held.Source.Confirm(held.Position, held.Length) == nil || before.Source.Confirm(before.Position, before.Length) != nil {
 				t.Error("a range that was handed out before holds it, and may be sent; or one that does not may not")
 			}
 			held.Source.Release()

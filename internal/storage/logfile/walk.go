@@ -70,6 +70,14 @@ func (w *Walk) Next() (record.Header, error) {
 	return h, nil
 }
 
+// Held returns [position, position+n) if the walk has read all of it already, or nil. It is valid until the next call of Next.
+func (w *Walk) Held(position int64, n int) []byte {
+	if position < w.at || position+int64(n) > w.at+int64(w.filled) {
+		return nil
+	}
+	return w.buffer[position-w.at:][:n]
+}
+
 // header returns the bytes of the header at position.
 func (w *Walk) header() ([]byte, error) {
 	if w.Position < w.at || w.Position+record.HeaderSize > w.at+int64(w.filled) {

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package vfs
+
+func isResident(int, int64, int64) bool { return false }

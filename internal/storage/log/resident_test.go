@@ -1,0 +1,190 @@
+package log_test
+
+import (
+	"bytes"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/log"
+	"holdfast/internal/storage/logfile"
+)
+
+// written is a log of 100 batches of 10 KB, all on the disk and in memory, which has been read once.
+type written struct {
+	t     *testing.T
+	m     *vfs.Mem
+	l     *log.Log
+	spans []log.Span
+	data  [][]byte
+}
+
+// eachWritten runs a test on each kind of segment that a reader meets.
+func eachWritten(t *testing.T, test func(*written)) {
+	reopen := func(w *written) {
+		must(w.t, w.l.Close())
+		var err error
+		w.l, _, err = log.Open(testOptions(w.m), log.Replay{Clean: true})
+		must(w.t, err)
+	}
+	seal := func(w *written) {
+		must(w.t, w.l.Roll())
+		_, err := w.l.Checkpoint()
+		must(w.t, err)
+	}
+	for name, shape := range map[string]func(*written){
+		"open":                 func(*written) {},
+		"closed":               func(w *written) { must(w.t, w.l.Roll()) },
+		"sealed":               seal,
+		"open, of a last run":  reopen,
+		"sealed by a last run": func(w *written) { seal(w); reopen(w) },
+		"without its sidecar":  func(w *written) { seal(w); must(w.t, w.m.Remove(segmentFile(0, logfile.SuffixSidecar))) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := &written{t: t, m: newMem(1)}
+				var err error
+				w.l, err = log.Create(testOptions(w.m))
+				must(t, err)
+				defer func() { w.l.Discard() }()
+				for range 100 {
+					span, data := appendBatch(t, w.l, 1, 10_000, 1000)
+					w.spans, w.data = append(w.spans, span), append(w.data, data)
+				}
+				must(t, w.l.Sync())
+				shape(w)
+				readAll(t, w.l, 0)
+				test(w)
+			})
+		})
+	}
+}
+
+// evict takes the segment out of memory, a moment after it was used.
+func (w *written) evict() {
+	<-time.After(50 * time.Millisecond)
+	must(w.t, w.m.Evict(segmentFile(0, ".log")))
+}
+
+// alter flips a bit near the end of a batch.
+func (w *written) alter(batch int) {
+	must(w.t, w.m.FlipBit(segmentFile(0, ".log"), w.spans[batch].Position+w.spans[batch].Length-5))
+}
+
+// wantAllBut reads batch after batch. Only the altered one is refused, and all others are what was written.
+func (w *written) wantAllBut(altered int) {
+	w.t.Helper()
+	for i, want := range w.data {
+		r, err := w.l.Read(kafka.Offset(i), kafka.Offset(i+1), 1<<20, true)
+		if _, rot := errors.AsType[*log.CorruptionError](err); rot && i == altered {
+			continue
+		}
+		must(w.t, err)
+		got := make([]byte, r.Length)
+		must(w.t, vfs.ReadFull(r.Source, got, r.Position))
+		r.Source.Release()
+		if !bytes.Equal(got, want) {
+			w.t.Fatalf("batch %d is served with other bytes than were written", i)
+		}
+	}
+}
+
+// The reader of batch 49 has the system read batch 50 ahead, which is in memory then.
+func TestRead_WhatComesFromTheDiskIsVerifiedEachTime(t *testing.T) {
+	eachWritten(t, func(w *written) {
+		w.evict()
+		w.wantAllBut(-1)
+		w.evict()
+		w.alter(50)
+		w.wantAllBut(50)
+		w.evict()
+		w.wantAllBut(50)
+		wounds := w.l.Wounds()
+		if len(wounds) != 1 || wounds[0].From != 50 || wounds[0].To != 51 {
+			w.t.Fatalf("wounds: %+v", wounds)
+		}
+		must(w.t, w.l.Heal(&wounds[0], w.data[50]))
+		w.wantAllBut(-1)
+	})
+}
+
+func TestRead_WhatAnotherReaderBroughtBackIsVerified(t *testing.T) {
+	eachWritten(t, func(w *written) {
+		held, err := w.l.Read(0, 1, 0, true)
+		must(w.t, err)
+		defer held.Source.Release()
+		w.evict()
+		w.alter(50)
+		must(w.t, vfs.ReadFull(held.Source, make([]byte, 1), w.spans[45].Position))
+		if _, err := w.l.Read(50, 51, 1<<20, true); err == nil {
+			w.t.Error("the altered batch is served")
+		}
+	})
+}
+
+func TestRead_WhatAnotherProgramBroughtBackIsVerifiedAfterFiveMinutes(t *testing.T) {
+	eachWritten(t, func(w *written) {
+		w.evict()
+		w.alter(50)
+		_, err := vfs.ReadFile(w.m, segmentFile(0, ".log"), 1<<20)
+		must(w.t, err)
+		<-time.After(5 * time.Minute)
+		w.wantAllBut(50)
+	})
+}
+
+func TestRead_WhatAnAppendBroughtBackIsVerified(t *testing.T) {
+	for _, journaled := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			w := &written{t: t, m: newMem(1)}
+			o := testOptions(w.m)
+			o.Config.Journaled = journaled
+			var err error
+			w.l, err = log.Create(o)
+			must(t, err)
+			defer w.l.Discard()
+			add := func() {
+				span, data := appendBatch(t, w.l, 1, 100, 1000)
+				w.spans, w.data = append(w.spans, span), append(w.data, data)
+				must(t, w.l.Sync())
+			}
+			add()
+			w.evict()
+			w.alter(0)
+			add()
+			w.wantAllBut(0)
+		})
+	}
+}
+
+func TestConfirm_WhatLeftMemoryAfterTheReadIsVerified(t *testing.T) {
+	eachWritten(t, func(w *written) {
+		held, err := w.l.Read(0, 100, 1<<20, true)
+		must(w.t, err)
+		defer held.Source.Release()
+		w.evict()
+		must(w.t, held.Source.Confirm(held.Position, held.Length))
+		w.evict()
+		w.alter(50)
+		if err := held.Source.ReadConfirmed(make([]byte, 3000), w.spans[51].Position-3000); err == nil || len(w.l.Wounds()) != 1 {
+			w.t.Errorf("the altered bytes are sent: %v, wounds %+v", err, w.l.Wounds())
+		}
+	})
+}
+
+func TestRead_WhatStayedInMemoryIsNotRead(t *testing.T) {
+	eachWritten(t, func(w *written) {
+		<-time.After(time.Minute)
+		defer w.m.Inject(vfs.Fault{Op: vfs.OpRead, Path: ".log"})()
+		r, err := w.l.Read(0, 100, 1<<20, true)
+		must(w.t, err)
+		defer r.Source.Release()
+		must(w.t, r.Source.Confirm(r.Position, r.Length))
+		if r.End != 100 {
+			w.t.Errorf("the read ends at %d", r.End)
+		}
+	})
+}
