@@ -191,6 +191,9 @@ func (a *app) printGroup(g lag.Group, wide bool) error {
 	if g.Unread > 0 {
 		fmt.Fprintf(out, "Expired unread:  %d offset(s) were deleted before the group read them\n", g.Unread)
 	}
+	if g.Unlisted > 0 {
+		fmt.Fprintf(out, "Not listed:      %d more assigned partition(s) that do not exist, or that you may not see\n", g.Unlisted)
+	}
 	held := heldText(g)
 	fmt.Fprint(out, held, pendingText(g), heldUpText(g))
 	if len(g.Offsets) > 0 {

@@ -1,15 +1,17 @@
 package lag
 
 import (
+	"cmp"
 	"errors"
-	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/shares"
 )
 
@@ -40,6 +42,8 @@ type Group struct {
 	Offsets     []Position `json:"offsets"`
 	Pending     []Pending  `json:"pending_offsets,omitempty"`
 	Missed      []Missed   `json:"missed,omitempty"` // see FindMissed
+	// Unlisted counts the assigned partitions that Offsets leaves out. None of them is known to exist.
+	Unlisted int `json:"unlisted_partitions,omitempty"`
 
 	// Of a share group.
 	Queue    *Queue           `json:"queue,omitempty"`
@@ -53,6 +57,9 @@ type Group struct {
 	HasUnstarted bool `json:"-"`
 	// Err is why the coordinator has not described the group or told its offsets.
 	Err error `json:"-"`
+
+	hasUnseen bool // some unlisted partitions may exist
+	sent      int  // bytes of subscriptions and assignments
 }
 
 // IsLagWhole reports whether Lag is known, and counts every partition that has records.
@@ -127,58 +134,91 @@ func (p Position) IsIdle() bool { return p.Lag == Unknown && p.Error == "" && p.
 // isUnstarted reports whether the partition may hold records, and the group has committed nothing there.
 func (p Position) isUnstarted() bool { return p.Lag == Unknown && p.Error == "" && !p.IsIdle() }
 
-// groupOf puts together what the coordinator and the leaders have said.
-func groupOf(d kadm.DescribedGroup, committed kadm.OffsetResponses, m *marks, asOf time.Time) Group {
-	g := Group{Group: d.Group, State: d.State, Protocol: d.ProtocolType, Assignor: d.Protocol, Coordinator: d.Coordinator.NodeID,
-		Type: Classic, Members: []Member{}, Offsets: []Position{}}
-	for _, member := range d.Members {
-		row := Member{Member: member.MemberID, Client: member.ClientID, Host: member.ClientHost}
-		if member.InstanceID != nil {
-			row.Instance = *member.InstanceID
+// groupOf puts together what the coordinator and the leaders have said. It has a position for each commit, for each partition of
+// the topics that the group names, and for so many doubtful ones: those that are assigned, and not known to exist.
+func groupOf(d described, committed kadm.OffsetResponses, m *marks, asOf time.Time, doubtful int) Group {
+	g := Group{Group: d.Group, State: d.State, Protocol: d.ProtocolType, Assignor: d.Protocol, Coordinator: d.coordinator,
+		Type: Classic, Members: make([]Member, len(d.Members))}
+	owners := m.placesOf(d, committed)
+	for i, member := range d.Members {
+		row := &g.Members[i]
+		*row = Member{Member: member.MemberID, Instance: display.Deref(member.InstanceID), Client: member.ClientID, Host: member.ClientHost}
+		g.sent += len(member.ProtocolMetadata) + len(member.MemberAssignment)
+		if !d.isOfConsumers() {
+			continue
 		}
-		if c, ok := member.Assigned.AsConsumer(); ok {
-			for _, t := range c.Topics {
-				row.Partitions += len(t.Partitions)
+		for at := range assigned(member.MemberAssignment) {
+			row.Partitions++
+			if _, listed := owners[at]; !listed && doubtful == 0 {
+				g.Unlisted++
+				g.hasUnseen = g.hasUnseen || !errors.Is(m.whyNot(at), errGone)
+				continue
+			} else if !listed {
+				doubtful--
 			}
-		}
-		g.Members = append(g.Members, row)
-	}
-	lags := kadm.CalculateGroupLagWithStartOffsets(d, committed, m.starts, m.ends)
-	for _, topic := range slices.Sorted(maps.Keys(lags)) {
-		g.Offsets = slices.Grow(g.Offsets, len(lags[topic]))
-		for _, partition := range slices.Sorted(maps.Keys(lags[topic])) {
-			g.Offsets = append(g.Offsets, positionOf(lags[topic][partition], m, asOf))
+			owners[at] = row
 		}
 	}
+	g.Offsets = make([]Position, 0, len(owners))
+	names := map[string]string{} // a position must not keep the whole answer in memory
+	for at, owner := range owners {
+		if _, has := names[at.Topic]; !has {
+			names[at.Topic] = strings.Clone(at.Topic)
+		}
+		g.Offsets = append(g.Offsets, positionOf(Place{names[at.Topic], at.Partition}, owner, committed, m, asOf))
+	}
+	slices.SortFunc(g.Offsets, byPlace)
 	g.sumUp()
 	return g
 }
 
-func positionOf(l kadm.GroupMemberLag, m *marks, asOf time.Time) Position {
-	p := Position{Place: Place{l.Topic, l.Partition}, Committed: l.Commit.At, Metadata: l.Commit.Metadata, Lag: l.Lag,
-		Start: Unknown, End: Unknown, Stable: Unknown, StableLag: Unknown, BehindMs: Unknown}
-	p.route, p.asOf = m.routes[p.Place], asOf
-	if l.Start.Err == nil {
-		p.Start = l.Start.Offset
+func byPlace(x, y Position) int {
+	return cmp.Or(strings.Compare(x.Topic, y.Topic), cmp.Compare(x.Partition, y.Partition))
+}
+
+// placesOf has the partitions with a commit, and those that exist of the group's topics. None has an owner yet.
+func (m *marks) placesOf(d described, committed kadm.OffsetResponses) map[Place]*Member {
+	places, seen := map[Place]*Member{}, map[string]bool{}
+	addExisting := func(topic string) {
+		if len(m.ends[topic]) == 0 || seen[topic] {
+			return
+		}
+		seen[topic] = true
+		for number := range m.ends[topic] {
+			places[Place{topic, number}] = nil
+		}
 	}
-	if l.End.Err == nil {
-		p.End = l.End.Offset
+	for topic, partitions := range committed {
+		addExisting(topic)
+		for number := range partitions {
+			places[Place{topic, number}] = nil
+		}
 	}
-	if o, ok := m.stables.Lookup(p.Topic, p.Partition); ok && o.Err == nil && p.End >= 0 {
-		p.Stable = min(o.Offset, p.End) // it was asked later
+	for topic := range d.topics {
+		addExisting(topic)
 	}
-	switch err := m.whyNot(p.Place); {
+	return places
+}
+
+func positionOf(at Place, owner *Member, committed kadm.OffsetResponses, m *marks, asOf time.Time) Position {
+	p := m.unbegun(at)
+	p.route, p.asOf = m.routes[at], asOf
+	commit, has := committed.Lookup(at.Topic, at.Partition)
+	if has {
+		p.Committed, p.Metadata = commit.At, commit.Metadata
+	}
+	switch err := m.whyNot(at); {
 	case errors.Is(err, errGone):
 		p.Error, p.Lag = err.Error(), 0
 	case err != nil:
-		p.Error, p.Lag, p.isHidden = err.Error(), Unknown, IsDenied(err)
-	case l.Err != nil:
-		p.Error, p.Lag = l.Err.Error(), Unknown
-	case p.Committed < 0: // where the group will begin is up to its members
-		p.Lag = Unknown
+		p.Error, p.isHidden = err.Error(), IsDenied(err)
+	case commit.Err != nil:
+		p.Error = commit.Err.Error()
+	case p.Committed >= 0: // otherwise it is up to the members where the group will begin
+		p.Lag = max(0, p.End-p.Committed)
 	}
-	if member := l.Member; member != nil {
-		p.Member, p.Client, p.Host = member.MemberID, member.ClientID, member.ClientHost
+	if owner != nil {
+		p.Member, p.Client, p.Host = owner.Member, owner.Client, owner.Host
 	}
 	return p
 }
@@ -227,7 +267,7 @@ func (g *Group) sumUp() {
 		g.sumQueues()
 	}
 	g.HasUnstarted = g.has(Position.isUnstarted)
-	if g.has(Position.hasFailed) || g.Lag == 0 && g.HasUnstarted {
+	if g.hasUnseen || g.has(Position.hasFailed) || g.Lag == 0 && g.HasUnstarted {
 		g.Lag, g.StableLag, g.BehindMs = Unknown, Unknown, Unknown
 	}
 }

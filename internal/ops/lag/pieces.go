@@ -32,9 +32,9 @@ func (s Source) Pieces(ctx context.Context, names []string) iter.Seq[[]Group] {
 	}
 }
 
-// Size is the number of offsets and members. A KiB of the text that is committed with offsets counts as one more.
+// Size is the number of offsets and members. A KiB of subscriptions, assignments or the text of commits counts as one more.
 func (g *Group) Size() int {
-	text := 0
+	text := g.sent
 	for i := range g.Offsets {
 		text += len(g.Offsets[i].Metadata)
 	}

@@ -27,20 +27,28 @@ func (s Source) findShares(ctx context.Context, list []Group) {
 	}
 	told := s.measure(ctx, found)
 	asOf := s.Conn.Clock.Now()
-	var topics []string
+	topics := s.newTopicChoice(len(found))
 	for _, g := range found {
 		for _, t := range told[g.Group].Topics {
-			topics = append(topics, t.Topic)
+			topics.chosen[t.Topic] = true
 		}
-		for _, m := range g.Members {
-			topics = append(topics, m.Topics...)
-		}
+		topics.addNamed(ctx, g.sharedTopics)
 	}
-	slices.Sort(topics)
-	m := s.marksOf(ctx, slices.Compact(topics))
+	m := s.marksOf(ctx, topics.sorted())
 	for _, g := range found {
 		if g.Err == nil {
 			g.learnQueues(told[g.Group].Topics, m, asOf)
+		}
+	}
+}
+
+// sharedTopics yields what the members of a share group subscribe to.
+func (g *Group) sharedTopics(yield func(string) bool) {
+	for _, m := range g.Members {
+		for _, topic := range m.Topics {
+			if !yield(topic) {
+				return
+			}
 		}
 	}
 }
@@ -87,11 +95,17 @@ func (s Source) describeShares(ctx context.Context, list []Group) (found []*Grou
 	return found
 }
 
+// stringBytes is what a string takes beside its text.
+const stringBytes = 16
+
 func shareGroupOf(d kmsg.ShareGroupDescribeResponseGroup, coordinator int32) Group {
 	g := Group{Group: d.GroupID, State: d.GroupState, Type: Share, Protocol: Share, Epoch: d.GroupEpoch, Assignor: d.Assignor,
 		Coordinator: coordinator, Members: []Member{}, Offsets: []Position{}}
 	for _, m := range d.Members {
 		row := Member{Member: m.MemberID, Client: m.ClientID, Host: m.ClientHost, Topics: m.SubscribedTopicNames}
+		for _, topic := range row.Topics {
+			g.sent += len(topic) + stringBytes
+		}
 		for _, t := range m.Assignment.TopicPartitions {
 			row.Partitions += len(t.Partitions)
 		}
@@ -158,13 +172,11 @@ func (g *Group) learnQueues(topics []wire.DescribeShareGroupOffsetsResponseGroup
 		}
 	}
 	g.Offsets = slices.AppendSeq(g.Offsets, maps.Values(all))
-	slices.SortFunc(g.Offsets, func(x, y Position) int {
-		return cmp.Or(strings.Compare(x.Topic, y.Topic), cmp.Compare(x.Partition, y.Partition))
-	})
+	slices.SortFunc(g.Offsets, byPlace)
 	g.sumUp()
 }
 
-// unbegun is the position of a share group that has no state in the partition.
+// unbegun is the position of a group that has no offset or state in the partition.
 func (m *marks) unbegun(at Place) Position {
 	p := Position{Place: at, Committed: -1, Lag: Unknown, StableLag: Unknown, BehindMs: Unknown, Start: Unknown, End: Unknown,
 		Stable: Unknown}

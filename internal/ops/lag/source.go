@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -113,37 +111,33 @@ func (s Source) Lags(ctx context.Context, names []string) []Group {
 	committed := s.admin().FetchManyOffsets(short, names...)
 	cancel()
 	asOf := s.Conn.Clock.Now()
-	var answered, topics []string
+	var answered []string
+	topics := s.newTopicChoice(len(names))
 	for name, r := range committed {
-		if r.Err == nil {
-			answered, topics = append(answered, name), slices.AppendSeq(topics, maps.Keys(r.Fetched))
+		if r.Err != nil {
+			continue
+		}
+		answered = append(answered, name)
+		for topic := range r.Fetched {
+			topics.chosen[topic] = true
 		}
 	}
-	described, failed := s.describe(ctx, answered)
-	topics = slices.Concat(topics, described.AssignedPartitions().Topics(), described.JoinTopics())
-	slices.Sort(topics)
-	m := s.marksOf(ctx, slices.Compact(topics))
+	found, failed := s.describe(ctx, answered)
+	for _, name := range names {
+		topics.addNamed(ctx, found[name].topics)
+	}
+	m := s.marksOf(ctx, topics.sorted())
 	list := make([]Group, len(names))
 	for i, name := range names {
-		d, isDescribed := described[name]
-		if err := cmp.Or(committed[name].Err, d.Err); err != nil || !isDescribed {
+		d, isDescribed := found[name]
+		if err := cmp.Or(committed[name].Err, d.err); err != nil || !isDescribed {
 			list[i] = failedGroup(name, cmp.Or(err, failed, errNoAnswer))
 			continue
 		}
-		list[i] = groupOf(d, committed[name].Fetched, m, asOf)
+		list[i] = groupOf(d, committed[name].Fetched, m, asOf, topics.each)
 	}
 	s.findShares(ctx, list)
 	return list
-}
-
-// describe returns the groups that have been described, and why others have not.
-func (s Source) describe(ctx context.Context, names []string) (kadm.DescribedGroups, error) {
-	if len(names) == 0 {
-		return nil, nil // to the client, none are all
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.Patience)
-	defer cancel()
-	return s.admin().DescribeGroups(ctx, names...)
 }
 
 // Gap is a question of Explain that has had no answer.

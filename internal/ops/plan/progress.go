@@ -84,6 +84,9 @@ func describe(ctx context.Context, adm *kadm.Client, name string) (g kadm.Descri
 	case g.Err != nil:
 		return g, false, fmt.Errorf("group %s: %w", display.Clean(name), g.Err)
 	case g.State != dead && g.State != "": // some brokers call a group dead that never was
+		for i := range g.Members { // no plan needs what the client has decoded of these, and one may have many groups
+			g.Members[i].Join, g.Members[i].Assigned = kadm.GroupMemberMetadata{}, kadm.GroupMemberAssignment{}
+		}
 		return g, false, nil
 	}
 	d, err := shares.Describe(ctx, adm, name)
