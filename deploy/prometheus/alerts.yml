@@ -295,6 +295,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses connections because of a limit"
 
+      - alert: HoldfastManyProducers
+        expr: holdfast_producer_state_bytes > holdfast_producer_state_max_bytes / 2
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Producers take more than half of their memory on {{ $labels.instance }}: see holdfast cluster health"
+
       - alert: HoldfastAuditEventsLost
         expr: increase(holdfast_audit_lost_events_total[10m]) > 0
         labels: {severity: warning}

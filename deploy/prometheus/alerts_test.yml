@@ -209,6 +209,19 @@ tests:
           - exp_labels: {job: holdfast, severity: critical}
             exp_annotations: {summary: "A topic on holdfast refuses writes until a group reads: see holdfast cluster health"}
 
+  - name: many producers warn before new ones wait
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_producer_state_bytes{job="holdfast",instance="a"}', values: 40x15 60x15}
+      - {series: 'holdfast_producer_state_max_bytes{job="holdfast",instance="a"}', values: 100x31}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: HoldfastManyProducers}
+      - eval_time: 28m
+        alertname: HoldfastManyProducers
+        exp_alerts:
+          - exp_labels: {job: holdfast, instance: a, severity: warning}
+            exp_annotations: {summary: "Producers take more than half of their memory on a: see holdfast cluster health"}
+
   - name: a link is quiet through a restart of its source, and has one alert for each thing that lasts
     interval: 1m
     input_series:

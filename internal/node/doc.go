@@ -50,6 +50,7 @@
 //	risks.go        the failures that the cluster survives, for metrics
 //	compaction.go what the admin listener says of the cleaner
 //	rules.go      access rules that do not count
+//	producers.go  the warning about the memory of producers
 //	warnings.go     what an operator should do, though the broker serves
 //	founders.go     brokers of the first start that have not come yet
 //	throttled.go    replicas that a throttle keeps out of sync

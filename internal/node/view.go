@@ -85,6 +85,7 @@ func (n *Node) view() admin.View {
 	n.fillRequests(&v)
 	n.fillGroups(&v)
 	n.fillUnread(&v)
+	v.Producers = admin.Producers(n.broker.ProducerMemory())
 	v.Queues = n.queues
 	n.fillLinks(image, &v)
 	v.ArchiveWork = n.archiver.Work()

@@ -69,6 +69,8 @@ func (n *Node) warnings() (list []admin.Check) {
 		say("access rules", reason, false)
 	}
 	say("listeners", missingListeners(image, n.dir.Identity().NodeID), false)
+	producers := n.broker.ProducerMemory()
+	say("producer memory", n.manyProducers(producers), producers.IsFull())
 	say("compaction", n.lateCompaction(), false)
 	say("clock", n.time.Warning(), false)
 	say("last run", n.runs.warning(), false)

@@ -77,6 +77,8 @@ type Client struct {
 	Connection uint64
 	// Fresh is a producer id that nobody has had. It is nil until the machine asks for one: ErrNeedsProducerID.
 	Fresh *kafka.ProducerID
+	// NoNewProducers: the broker has no memory for more producers. An id that exists may still fence and end its transaction.
+	NoNewProducers bool
 	// Truncated reports whether a forced recovery has cut the partition since its LeaderEpoch. A transaction with such a
 	// partition may have lost batches, and can only abort. nil: none was. It is asked during EndTxn.
 	Truncated func(Partition) bool

@@ -74,6 +74,8 @@ func (q initRequest) create(o *operation) kafka.ErrorCode {
 	switch {
 	case o.weight+weigh(q.id, nil) > o.settings.MaxBytes:
 		return kafka.ErrPolicyViolation
+	case q.NoNewProducers:
+		return kafka.ErrCoordinatorLoadInProgress
 	case !o.mayGrow():
 		return kafka.ErrCoordinatorNotAvailable
 	case q.Fresh == nil:

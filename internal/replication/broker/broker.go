@@ -140,6 +140,7 @@ type Broker struct {
 	proposals proposals
 	ticking   ticking
 	scrubbed  atomic.Int64 // bytes
+	shed      atomic.Int64 // see ProducerMemory.Forgotten
 	compacts  atomic.Bool  // see Compacts
 	missed    atomic.Bool  // a reader did not find a file
 	strays    atomic.Int64 // directories of no known topic

@@ -57,6 +57,7 @@
 //	renamed.go    topics that are deleted and kept, or undeleted
 //	applied.go    how far the partitions are
 //	unread.go     retention asks the groups that topics name
+//	producers.go  the bound on what all partitions remember of producers
 //	upkeep.go     retention, expiry and lagging replicas, on timers
 //	confirm.go    when settings may be deleted by: the time, and the word of the controller
 //	vanished.go   files that somebody has deleted

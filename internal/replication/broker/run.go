@@ -23,6 +23,7 @@ func (b *Broker) Run(ctx context.Context) {
 	group.Go(func() { b.runScrub(ctx) })
 	group.Go(func() { b.runUpkeep(ctx) })
 	group.Go(func() { b.runTicks(ctx) })
+	group.Go(func() { b.runShedding(ctx) })
 	if b.o.Controller != nil {
 		group.Go(func() { b.runProposals(ctx) })
 		group.Go(func() { b.stater.run(ctx) })
@@ -82,6 +83,13 @@ func (b *Broker) runUpkeep(ctx context.Context) {
 func (b *Broker) runTicks(ctx context.Context) {
 	for b.pause(ctx, b.tickEvery()) {
 		b.tick()
+	}
+}
+
+// runShedding is the goroutine that keeps the memory of producers within its bound. Upkeep is too rare for that, and waits for the disk.
+func (b *Broker) runShedding(ctx context.Context) {
+	for b.pause(ctx, shedEvery) {
+		b.shedProducers(ctx)
 	}
 }
 

@@ -105,5 +105,20 @@ func (p *Partition) CloseSegment(file string) error {
 func (p *Partition) ExpireProducers(now kafka.Timestamp, after time.Duration) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.log.ExpireProducers(now, after)
+	return p.forgottenLocked(p.log.ExpireProducers(now, after))
+}
+
+// ShedProducers forgets producers without an open transaction that appended nothing after a time, to make room.
+func (p *Partition) ShedProducers(silentSince kafka.Timestamp) int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.forgottenLocked(p.log.ShedProducers(silentSince))
+}
+
+// forgottenLocked has a leader drop what else it knows of n producers that the log has forgotten, and returns n.
+func (p *Partition) forgottenLocked(n int) int {
+	if n > 0 && p.mu.role == leads && p.mu.txns != nil {
+		p.mu.txns.Sweep(p.log.Producers())
+	}
+	return n
 }

@@ -47,6 +47,7 @@
 //	metrics_cleaner.go  those of compaction
 //	metrics_delays.go  those of slow disks and links
 //	disk.go     what the system counts of the process's disk traffic
+//	metrics_producers.go  the memory of producers
 //	metrics_unread.go  what is kept for groups, and what they have missed
 //	metrics_queues.go  those of share groups
 //	metrics_archive.go  those of backups

@@ -45,6 +45,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	e.topics(&v)
 	e.groups(&v)
 	e.unread(&v.Unread)
+	e.producers(&v.Producers)
 	e.queues(&v)
 	for i := range v.Links {
 		e.link(&v.Links[i])

@@ -10,6 +10,8 @@ package api
 // gets a new one with epoch 0, as in Kafka.
 //
 // Deviations from Apache Kafka:
+//   - Above producer.state.max.bytes a new producer gets COORDINATOR_LOAD_IN_PROGRESS, which every client retries. A transactional
+//     id that exists is served.
 //   - A request that fences a producer waits until its transaction is aborted, and gets
 //     CONCURRENT_TRANSACTIONS only after a second.
 //   - Below the feature level of transactions a transactional id is refused: with
@@ -64,6 +66,8 @@ func (a *API) initProducerID(r *Request) (*Reply, Pending) {
 		return newTxnCall(a, r).initProducer(&q, done)
 	case !a.may(r.Conn, wire.KeyInitProducerID, "", ""):
 		return respond(r, refuse(kafka.ErrClusterAuthorizationFailed)), nil
+	case a.o.Broker.ProducerMemory().IsFull():
+		return respond(r, refuse(kafka.ErrCoordinatorLoadInProgress)), nil
 	}
 	granted := func(id kafka.ProducerID) *wire.InitProducerIDResponse {
 		out := wire.NewInitProducerIDResponse()
@@ -102,7 +106,9 @@ func (c txnCall) initProducer(q *wire.InitProducerIDRequest, done chan<- struct{
 	if isClosed(c.request.Conn.Gone) { // while it waited; its client may have asked again, and would be fenced
 		return c.now(answer(nil, kafka.ErrCoordinatorNotAvailable))
 	}
-	return c.await(c.coordinator.InitProducerID(c.client(), q), answer)
+	from := c.client()
+	from.NoNewProducers = c.a.o.Broker.ProducerMemory().IsFull()
+	return c.await(c.coordinator.InitProducerID(from, q), answer)
 }
 
 // drawProducerID returns an id that nobody has had. It may wait for the controller.

@@ -237,6 +237,7 @@ type Stats struct {
 	Pieces                          atomic.Int64 // of large syncs, and of the growth of the ring
 	NoDescriptor                    atomic.Int64 // flush rounds that waited for a file descriptor
 	JournalFull, CheckpointFailures atomic.Int64
+	ProducerBytes                   atomic.Int64 // the memory of the open logs' producer tables at present
 }
 
 // Open locks the directory, reads or founds its identity and replays its
@@ -258,7 +259,7 @@ func Open(o Options) (*Dir, error) {
 	d.sweeper = sweeper{d: d, queue: make(chan doomed, sweepsMax)}
 	d.forLogs = log.Options{FS: o.Env.FS, Clock: o.Env.Clock, Failed: d.stop, Changed: d.changed.add, MayReplace: d.mayReplace.Load,
 		Erased: d.eraser.ask, Believed: d.believed, MayReserve: d.mayReserve, Stamp: o.Stamp, Log: o.Log, Files: d.rolled.files}
-	d.forLogs.Pieces = &d.stats.Pieces
+	d.forLogs.Pieces, d.forLogs.ProducerBytes = &d.stats.Pieces, &d.stats.ProducerBytes
 	d.permits = permit.NewScope(o.Env.FS, o.Log)
 	d.mu.deleted = make(map[kafka.TopicID]bool)
 	d.mu.missing = make(map[journal.Key]bool)

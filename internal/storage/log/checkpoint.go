@@ -133,7 +133,10 @@ func (l *Log) capture() snapshot {
 	if newest == kafka.NoOffset {
 		least = windowFirstBytes
 	}
-	if newest < p.end && l.mu.sinceWindow >= least {
+	switch {
+	case l.mu.dropped >= droppedMax:
+		l.encodeWindowLocked(p.active.base == p.end)
+	case newest < p.end && l.mu.sinceWindow >= least:
 		l.encodeWindowLocked(false)
 	}
 	p.windows = slices.Clone(l.mu.windows)
@@ -425,6 +428,7 @@ func (l *Log) close(anew bool) error {
 	}
 	l.mu.Lock()
 	l.mu.closed = true
+	l.countProducersLocked()
 	segments := l.mu.segments
 	l.mu.Unlock()
 	l.fsys.End()

@@ -120,6 +120,7 @@
 //	checkpoint.go  Checkpoint, Close
 //	seal.go        the sidecars of closed segments, one by one or under two syncs
 //	together.go    the checkpoint of many logs under one sync
+//	shed.go       the memory of the producer table, and forgetting producers for it
 //	window.go      producer tables on disk
 //	producers.go   making the producer table anew from headers
 //	transactions.go  the last stable offset, and the aborted transactions of what was read

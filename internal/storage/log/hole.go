@@ -23,6 +23,7 @@ type hole struct {
 // installLocked gives the log a producer table that was read or rebuilt.
 func (t *Transactions) installLocked(table *producer.Table, missed *hole) {
 	t.l.mu.table, t.hole = table, missed
+	t.l.countProducersLocked()
 	if table.HadTransactions() || missed != nil {
 		t.seen.Store(true)
 	}

@@ -91,6 +91,8 @@ type Options struct {
 	Files *Files
 	// Pieces, when set, counts the parts of large syncs that the disk has finished.
 	Pieces *atomic.Int64
+	// ProducerBytes, when set, is the memory of the producer tables of all open logs that share it.
+	ProducerBytes *atomic.Int64
 	// Undecided is for Salvage: what becomes of transactions whose markers may be lost, where no index knows.
 	Undecided Outcome
 
@@ -123,7 +125,7 @@ type Replay struct {
 //
 // Methods of the writer are called by one caller at a time, in practice under
 // the partition's mutex: the kinds of Append, AssignEpoch, Roll, RollExpired,
-// ExpireProducers, TruncateSuffix, TruncatePrefix, Close. Of these, the last
+// ExpireProducers, ShedProducers, TruncateSuffix, TruncatePrefix, Close. Of these, the last
 // three wait for the disk, and nothing may be appended meanwhile. Everything
 // else may be called at any time by anybody.
 type Log struct {
@@ -142,6 +144,8 @@ type Log struct {
 	dir        string
 	key        journal.Key
 	topic      string
+
+	producerBytes *atomic.Int64 // see Options
 
 	config   atomic.Value             // unique.Handle[Config]: the logs of a topic share one
 	cleaning atomic.Pointer[cleaning] // nil in a log that knows nothing of compaction
@@ -179,7 +183,10 @@ type Log struct {
 		given      logfile.Waivers
 		copied     []Dates // as they are stored; see Ages.Store
 		table      *producer.Table
-		windows    []encodedWindow // encoded and not written yet
+		// counted is this log's part of producerBytes, and dropped how many producers were forgotten since the table was last encoded.
+		counted int64
+		dropped int
+		windows []encodedWindow // encoded and not written yet
 		// sinceWindow counts the bytes appended since the table was last encoded.
 		sinceWindow int64
 		recent      recentBatches
@@ -197,7 +204,7 @@ type Log struct {
 func newLog(o Options) *Log {
 	l := &Log{fsys: permit.NewScope(o.FS, o.Log), failed: o.Failed, mayReplace: o.MayReplace, told: o.Changed, clock: o.Clock,
 		dir: o.Dir, key: o.Key, erased: o.Erased, believed: o.Believed, mayReserve: o.MayReserve, files: o.Files, topic: o.Topic,
-		pieces: o.Pieces, opened: o.Clock.Now()}
+		pieces: o.Pieces, opened: o.Clock.Now(), producerBytes: o.ProducerBytes}
 	l.stamp = o.Stamp
 	l.transactions.l, l.transactions.mutant = l, o.mutant
 	l.SetConfig(o.Config)
@@ -274,7 +281,7 @@ func (l *Log) ProducerStats() producer.Stats {
 func (l *Log) ExpireProducers(now kafka.Timestamp, after time.Duration) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.mu.table.Expire(now, after)
+	return l.droppedLocked(l.mu.table.Expire(now, after))
 }
 
 // LastEpoch is the leader epoch of the newest batch or AssignEpoch,

@@ -63,6 +63,7 @@ func (l *Log) Discard() {
 	l.mu.Lock()
 	closed, segments := l.mu.closed, l.mu.segments
 	l.mu.closed = true
+	l.countProducersLocked()
 	l.mu.Unlock()
 	l.fsys.End()
 	if closed {
@@ -116,6 +117,8 @@ func Open(o Options, replay Replay) (*Log, Report, error) {
 		report, err = l.recover(v)
 	}
 	if err != nil {
+		l.mu.closed = true
+		l.countProducersLocked()
 		for _, p := range v.pieces {
 			p.seg.retire()
 		}

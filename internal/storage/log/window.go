@@ -41,7 +41,7 @@ func (l *Log) encodeWindowLocked(atBase bool) {
 	if len(l.mu.windows) > pendingWindowsMax {
 		l.mu.windows = slices.Clone(l.mu.windows[1:])
 	}
-	l.mu.sinceWindow = 0
+	l.mu.sinceWindow, l.mu.dropped = 0, 0
 }
 
 // writeWindows puts windows on disk, unsynced: each has a checksum, and one that

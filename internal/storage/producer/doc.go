@@ -70,6 +70,8 @@
 //     a snapshot.
 //  5. The number of producers is bounded. The one that was silent for longest is
 //     forgotten first; one with an open transaction is never forgotten.
+//  6. Bytes is not less than the memory that the producers take, but for room in a map that has been larger.
+//     The broker bounds the sum over its partitions (docs/internals/decisions/0052-producers-have-a-bound.md).
 //
 // Deviations from Apache Kafka:
 //   - An unknown producer may begin with a sequence other than 0 only if the table

@@ -19,38 +19,41 @@ type batch struct {
 
 func (b batch) baseOffset() kafka.Offset { return b.lastOffset.Add(-int64(b.offsetDelta)) }
 
-// matches reports whether b and the batch with header h hold the same sequences.
-func (b batch) matches(h record.Header) bool {
-	return b.lastSequence == h.LastSequence() && b.offsetDelta == h.LastOffsetDelta
-}
-
 // entry is what is remembered of one producer. Entries are linked in the order
-// of their last batch or marker.
+// of their last batch or marker. The fields add up to 96 bytes, which is a size class of the allocator.
 type entry struct {
 	id               kafka.ProducerID
 	epoch            kafka.ProducerEpoch
+	count            uint8           // batches in use
+	weight           uint8           // what the table has counted for it, in units of weightUnit
 	coordinatorEpoch int32           // of the last marker; -1 before the first
 	timestamp        kafka.Timestamp // of the last batch or marker
 	txnFirst         kafka.Offset    // base offset of the open transaction; NoOffset: none is open
 	appendedAt       kafka.Timestamp // our clock at the last Apply, or at loading
 	owner            Owner           // who wrote here in this epoch; zero: nobody knows
-	count            int             // batches in use
-	batches          [Remembered]batch
-	prev, next       *entry
+	newest           batch
+	// older are the batches before it, oldest first. It is nil until there is a second batch, which most short-lived producers never send.
+	older      *[Remembered - 1]batch
+	prev, next *entry
 }
 
 // noCoordinatorEpoch is the epoch before any marker.
 const noCoordinatorEpoch int32 = -1
 
-// window are the remembered batches, oldest first. Empty in a new epoch until
-// its first batch.
-func (e *entry) window() []batch { return e.batches[:e.count] }
+// batch is one of the count remembered batches, of which 0 is the oldest.
+func (e *entry) batch(i uint8) batch {
+	if i == e.count-1 {
+		return e.newest
+	}
+	return e.older[i]
+}
 
 // find returns the remembered batch with the sequences of h.
 func (e *entry) find(h record.Header) (batch, bool) {
-	for i := e.count - 1; i >= 0; i-- {
-		if e.batches[i].matches(h) {
-			return e.batches[i], true
+	last := h.LastSequence()
+	for i := e.count; i > 0; i-- {
+		if b := e.batch(i - 1); b.lastSequence == last && b.offsetDelta == h.LastOffsetDelta {
+			return b, true
 		}
 	}
 	return batch{}, false
@@ -61,15 +64,21 @@ func (e *entry) nextSequence() kafka.Sequence {
 	if e.count == 0 {
 		return 0
 	}
-	return e.batches[e.count-1].lastSequence.Add(1)
+	return e.newest.lastSequence.Add(1)
 }
 
 func (e *entry) push(b batch) {
 	if e.count == Remembered {
-		copy(e.batches[:], e.batches[1:])
+		copy(e.older[:], e.older[1:])
 		e.count--
 	}
-	e.batches[e.count] = b
+	if e.count > 0 {
+		if e.older == nil {
+			e.older = new([Remembered - 1]batch)
+		}
+		e.older[e.count-1] = e.newest
+	}
+	e.newest = b
 	e.count++
 }
 
@@ -82,8 +91,7 @@ func (e *entry) enter(epoch kafka.ProducerEpoch) {
 }
 
 func (e *entry) forgetBatches() {
-	e.count = 0
-	e.batches = [Remembered]batch{}
+	e.count, e.newest = 0, batch{}
 }
 
 // isTransactional reports whether the producer has had a transaction or a marker here.

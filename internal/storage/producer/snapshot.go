@@ -48,7 +48,7 @@ func (t *Table) Encode(mapEnd kafka.Offset) []byte {
 	for _, p := range t.Producers() {
 		delta := int32(0)
 		if e := t.get(p.ID); e.count > 0 {
-			delta = e.batches[e.count-1].offsetDelta
+			delta = e.newest.offsetDelta
 		}
 		out = binary.BigEndian.AppendUint64(out, uint64(p.ID))
 		out = binary.BigEndian.AppendUint16(out, uint16(p.Epoch))
@@ -87,7 +87,7 @@ func Decode(b []byte, mapEnd kafka.Offset, loadTime kafka.Timestamp) (*Table, er
 	t := New()
 	t.end, t.forgotten = mapEnd, forgottenAll
 	for i := range found {
-		if !t.insert(&found[i]) {
+		if !t.insert(new(found[i])) {
 			return nil, corrupt(snapshotHeaderSize, ErrContent, "producer %d occurs twice", found[i].id)
 		}
 	}
@@ -120,7 +120,7 @@ func (e *entry) last() kafka.Offset {
 	if e.count == 0 {
 		return kafka.NoOffset
 	}
-	return e.batches[e.count-1].lastOffset
+	return e.newest.lastOffset
 }
 
 // sane reports whether e can be part of a table that ends at end.
@@ -129,7 +129,8 @@ func (e *entry) sane(end kafka.Offset) bool {
 		return false
 	}
 	next := kafka.Offset(0)
-	for _, b := range e.window() {
+	for i := range e.count {
+		b := e.batch(i)
 		if b.offsetDelta < 0 || b.baseOffset() < next || b.lastOffset >= end || b.lastSequence < kafka.NoSequence {
 			return false
 		}
@@ -152,6 +153,7 @@ func (t *Table) insert(e *entry) bool {
 	}
 	t.put(e)
 	t.link(e)
+	t.weigh(e)
 	return true
 }
 

@@ -11,8 +11,8 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// ProducersMax is the default bound on producers per partition: some 2 MiB of
-// memory. A partition with more producers alive than this loses the protection
+// ProducersMax is the default bound on producers per partition: 1.4 to 2.3 MB of
+// memory without transactions. A partition with more producers alive than this loses the protection
 // against duplicates for the most silent ones; Stats counts them.
 const ProducersMax = 10_000
 
@@ -25,6 +25,8 @@ const forgottenAll kafka.ProducerID = math.MaxInt64
 type Table struct {
 	entries map[kafka.ProducerID]*entry // nil until there are more than fewProducers
 	count   int
+	peak    int   // the most that entries has held
+	bytes   int64 // see Bytes
 	// first is the most silent producer, last the one that appended last; nil: there is none.
 	first, last *entry
 	end         kafka.Offset // every batch below it was applied
@@ -141,7 +143,7 @@ func (t *Table) MayHaveMissed(h record.Header, compacted kafka.Offset) bool {
 		return false
 	}
 	follows := h.ProducerEpoch > e.epoch || h.ProducerEpoch == e.epoch && isLater(h.BaseSequence, e.nextSequence())
-	return follows && e.batches[e.count-1].lastOffset+1 < compacted
+	return follows && e.newest.lastOffset+1 < compacted
 }
 
 // HasOnlyMarkers reports whether all that the table has of a batch's epoch are markers, while it may have forgotten or missed the
@@ -170,6 +172,7 @@ func (t *Table) Apply(h record.Header, now kafka.Timestamp) {
 		e.txnFirst = h.BaseOffset
 		t.txns.begin(opened{producer: e.id, first: e.txnFirst, since: now})
 	}
+	t.weigh(e)
 }
 
 // ApplyDecided is Apply for a batch of a transaction that is known to have ended, though no marker may follow. It opens
@@ -178,6 +181,7 @@ func (t *Table) ApplyDecided(h record.Header, now kafka.Timestamp) {
 	if t.advance(h) {
 		e := t.remember(h, now)
 		e.coordinatorEpoch = max(e.coordinatorEpoch, 0) // as after a marker
+		t.weigh(e)
 	}
 }
 
@@ -209,6 +213,7 @@ func (t *Table) ApplyEndTxn(h record.Header, marker record.EndTxn, now kafka.Tim
 	}
 	e.txnFirst = kafka.NoOffset
 	e.coordinatorEpoch = max(e.coordinatorEpoch, marker.CoordinatorEpoch, 0)
+	t.weigh(e)
 }
 
 // advance moves End over the batch and reports whether there is more to do.
@@ -277,6 +282,7 @@ func (t *Table) Expire(now kafka.Timestamp, after time.Duration) int {
 		e = next
 	}
 	t.stats.Expired += int64(n)
+	t.shrink()
 	return n
 }
 
@@ -288,6 +294,7 @@ func (t *Table) forget(e *entry) {
 	t.unlink(e)
 	delete(t.entries, e.id)
 	t.count--
+	t.bytes -= int64(e.weight) * weightUnit
 	t.forgotten = max(t.forgotten, e.id)
 }
 
@@ -316,6 +323,7 @@ func (t *Table) put(e *entry) {
 	}
 	if t.entries != nil {
 		t.entries[e.id] = e
+		t.peak = max(t.peak, t.count)
 	}
 }
 
@@ -347,9 +355,13 @@ func (t *Table) unlink(e *entry) {
 func (t *Table) Clone() *Table {
 	c := NewBounded(t.max)
 	c.end, c.forgotten, c.stats, c.txns = t.end, t.forgotten, t.stats, t.txns.clone()
+	c.bytes = t.bytes
 	for e := t.first; e != nil; e = e.next {
 		twin := *e
 		twin.prev, twin.next = nil, nil
+		if e.older != nil {
+			twin.older = new(*e.older)
+		}
 		c.put(&twin)
 		c.link(&twin)
 	}
@@ -374,7 +386,7 @@ func (t *Table) Producers() []Producer {
 		p := Producer{ID: e.id, Epoch: e.epoch, LastSequence: kafka.NoSequence, LastOffset: kafka.NoOffset,
 			LastTimestamp: e.timestamp, CoordinatorEpoch: e.coordinatorEpoch, TxnFirst: e.txnFirst}
 		if e.count > 0 {
-			last := e.batches[e.count-1]
+			last := e.newest
 			p.LastSequence, p.LastOffset = last.lastSequence, last.lastOffset
 		}
 		out = append(out, p)
@@ -389,7 +401,7 @@ func (t *Table) Repeatable() map[kafka.ProducerID]kafka.Offset {
 	all := make(map[kafka.ProducerID]kafka.Offset, t.count)
 	for e := t.first; e != nil; e = e.next {
 		if all[e.id] = 0; e.count > 0 {
-			all[e.id] = e.batches[0].lastOffset
+			all[e.id] = e.batch(0).lastOffset
 		}
 	}
 	return all

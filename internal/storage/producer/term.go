@@ -136,8 +136,7 @@ func (m *Term) standingOf(t *Table, id kafka.ProducerID) standing {
 func (m *Term) keep(t *Table, id kafka.ProducerID, k known) {
 	const slack = 64
 	if len(m.known) > 2*t.Len()+slack {
-		maps.DeleteFunc(m.known, func(id kafka.ProducerID, _ known) bool { return !t.Knows(id) })
-		m.sweeps++
+		m.Sweep(t)
 	}
 	m.known[id] = k
 }

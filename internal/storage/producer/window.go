@@ -46,7 +46,7 @@ const (
 // EncodeWindow returns the whole table but the clock's part of it. DecodeWindow
 // gives a table that answers every Check as this one does.
 func (t *Table) EncodeWindow() []byte {
-	out := make([]byte, windowHeaderSize, windowHeaderSize+t.count*(windowEntrySize+Remembered*windowBatchSize))
+	out := make([]byte, windowHeaderSize, t.windowSize())
 	binary.BigEndian.PutUint16(out, windowVersion)
 	binary.BigEndian.PutUint64(out[6:], uint64(t.end))
 	binary.BigEndian.PutUint64(out[14:], uint64(t.forgotten))
@@ -57,8 +57,9 @@ func (t *Table) EncodeWindow() []byte {
 		out = binary.BigEndian.AppendUint64(out, uint64(e.timestamp))
 		out = binary.BigEndian.AppendUint32(out, uint32(e.coordinatorEpoch))
 		out = binary.BigEndian.AppendUint64(out, uint64(e.txnFirst))
-		out = append(out, uint8(e.count))
-		for _, b := range e.window() {
+		out = append(out, e.count)
+		for i := range e.count {
+			b := e.batch(i)
 			out = binary.BigEndian.AppendUint32(out, uint32(b.lastSequence))
 			out = binary.BigEndian.AppendUint64(out, uint64(b.lastOffset))
 			out = binary.BigEndian.AppendUint32(out, uint32(b.offsetDelta))
@@ -76,6 +77,18 @@ func (t *Table) EncodeWindow() []byte {
 	}
 	sealCRC(out, windowCRCEnd)
 	return out
+}
+
+// windowSize is exact, because a checkpoint holds the windows of many partitions at once.
+func (t *Table) windowSize() int {
+	size := windowHeaderSize
+	for e := t.first; e != nil; e = e.next {
+		size += windowEntrySize + int(e.count)*windowBatchSize
+	}
+	if t.txns != nil {
+		size += 12 + len(t.txns.ended)*windowEndedSize
+	}
+	return size
 }
 
 // DecodeWindow reads what EncodeWindow wrote. Every producer counts as heard of

@@ -1,0 +1,198 @@
+package brokers_test
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/serving/admin"
+)
+
+// crowd is a cluster whose brokers have room for 50 short-lived producers in the topic t.
+type crowd struct{ *txnFlock }
+
+const oneProducerBytes = 136
+
+func withCrowd(t *testing.T, brokers int, test func(c crowd)) {
+	bubble(t, func(t *testing.T) {
+		c := crowd{newTxnFlock(t, 2, brokers, "producer.state.max.bytes", "6800")}
+		c.doors = true
+		c.begin()
+		c.createTopic(c.admin, "t", 1, int16(brokers))
+		test(c)
+	})
+}
+
+func (c crowd) initProducer(transactionalID *string) (int64, kafka.ErrorCode) {
+	q := kmsg.NewPtrInitProducerIDRequest()
+	q.TransactionalID, q.TransactionTimeoutMillis = transactionalID, 60_000
+	answer, err := c.admin.Broker(int(c.boxes[0].id)).Request(c.t.Context(), q)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	granted := answer.(*kmsg.InitProducerIDResponse)
+	return granted.ProducerID, kafka.ErrorCode(granted.ErrorCode)
+}
+
+// write sends the first batch of a producer, and returns its offset.
+func (c crowd) write(id int64) int64 {
+	c.t.Helper()
+	m, err := metadata(c.admin, "t")
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	b := record.NewBuilder(record.Options{Producer: &record.Producer{ID: kafka.ProducerID(id)}})
+	b.Append(0, nil, nil)
+	batch, _ := b.Build(nil) // without a codec nothing can fail
+	q := &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 5000, Topics: []kmsg.ProduceRequestTopic{
+		{Topic: "t", TopicID: m.Topics["t"].ID, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}}
+	answer, err := c.admin.Broker(int(m.Topics["t"].Partitions[0].Leader)).Request(c.t.Context(), q)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	p := answer.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+	if p.ErrorCode != 0 {
+		c.t.Fatalf("producer %d: %s", id, kafka.ErrorCode(p.ErrorCode))
+	}
+	return p.BaseOffset
+}
+
+// fill lets new producers write once each until one is refused, and returns them.
+func (c crowd) fill() (ids []int64) {
+	c.t.Helper()
+	for len(ids) < 100 {
+		id, code := c.initProducer(nil)
+		if code == kafka.ErrCoordinatorLoadInProgress {
+			return ids
+		}
+		c.write(id)
+		ids = append(ids, id)
+	}
+	c.t.Fatal("no producer is refused")
+	return nil
+}
+
+func (c crowd) metric(b *box, name string) int {
+	return int(valueOf((&rig{t: c.t, world: c.world}).familiesAt(b.door())["holdfast_producer_state_"+name].GetMetric()[0]))
+}
+
+func (c crowd) wantRemembered(when string, producers int) {
+	c.t.Helper()
+	for _, b := range c.boxes {
+		if got := c.metric(b, "bytes"); got != producers*oneProducerBytes {
+			c.t.Fatalf("%s, broker %d has %d bytes of producers, want %d producers", when, b.id, got, producers)
+		}
+	}
+}
+
+func (c crowd) warning() (found admin.CheckStatus) {
+	_, body := (&rig{t: c.t, world: c.world}).getFromAt("operator", c.boxes[0].door(), "/v1/status")
+	var s admin.BrokerStatus
+	if err := json.Unmarshal([]byte(body), &s); err != nil {
+		c.t.Fatal(err)
+	}
+	for _, check := range s.Checks {
+		if check.Name == "producer memory" {
+			found = check
+		}
+	}
+	return found
+}
+
+func TestProducerMemory_NewOnesWaitAndRecentOnesStay(t *testing.T) {
+	withCrowd(t, 3, func(c crowd) {
+		if w := c.warning(); w.Reason != "" {
+			c.t.Errorf("without producers, health says %s", w.Reason)
+		}
+		ids := c.fill()
+		if w := c.warning(); !w.Damage || !strings.Contains(w.Reason, "102 % of producer.state.max.bytes, most of all in topic t") {
+			c.t.Errorf("health says %+v", w)
+		}
+		<-time.After(14 * time.Minute)
+		c.wantRemembered("after 14 minutes", 51)
+		if at := c.write(ids[0]); at != 0 {
+			c.t.Errorf("a retry is stored again, at %d", at)
+		}
+		late := c.client()
+		defer late.Close()
+		ctx, cancel := context.WithTimeout(c.t.Context(), 2*time.Minute)
+		defer cancel()
+		if err := late.ProduceSync(ctx, &kgo.Record{Topic: "t"}).FirstErr(); err != nil {
+			c.t.Fatalf("a client does not wait for its id: %v", err)
+		}
+		<-time.After(10 * time.Second)
+		c.wantRemembered("after 15 minutes", 1)
+		if w, n := c.warning(), c.metric(c.boxes[0], "forgotten_total"); w.Reason != "" || n != 51 {
+			c.t.Errorf("%d producers are forgotten, and health says %q", n, w.Reason)
+		}
+	})
+}
+
+func TestProducerMemory_TheMostSilentGoFirst(t *testing.T) {
+	withCrowd(t, 1, func(c crowd) {
+		for id := range int64(30) {
+			if c.write(id); id == 19 {
+				<-time.After(time.Hour)
+			}
+		}
+		<-time.After(20 * time.Minute)
+		c.wantRemembered("while there is room", 30)
+		if w := c.warning(); w.Reason == "" || w.Damage {
+			c.t.Errorf("above half of the bound, health says %+v", w)
+		}
+		for id := range int64(10) {
+			c.write(30 + id)
+		}
+		<-time.After(10 * time.Second)
+		c.wantRemembered("near the bound", 20)
+
+		<-time.After(checkpointed)
+		c.boxes[0].kill(1)
+		c.startAll()
+		c.wantRemembered("after a start", 20)
+	})
+}
+
+// A start takes every producer for new. The dates of the segments tell better.
+func TestProducerMemory_AStartCountsWhatItLoads(t *testing.T) {
+	withCrowd(t, 1, func(c crowd) {
+		c.fill()
+		<-time.After(10 * time.Minute)
+		c.stopAll()
+		c.startAll()
+		<-time.After(4 * time.Minute)
+		if _, code := c.initProducer(nil); code != kafka.ErrCoordinatorLoadInProgress {
+			c.t.Errorf("after a start above the bound, a new producer gets %s", code)
+		}
+		c.wantRemembered("14 minutes after the writes", 51)
+		<-time.After(70 * time.Second)
+		c.wantRemembered("15 minutes after the writes", 0)
+	})
+}
+
+func TestProducerMemory_TransactionsEnd(t *testing.T) {
+	withCrowd(t, 1, func(c crowd) {
+		ending, fenced := c.producer("ending", kgo.TransactionTimeout(time.Minute)), c.producer("fenced", kgo.TransactionTimeout(time.Minute))
+		ending.open("kept", "t")
+		fenced.open("aborted", "t")
+		c.fill()
+		if _, code := c.initProducer(new("another")); code != kafka.ErrCoordinatorLoadInProgress {
+			c.t.Errorf("a new transactional id gets %s", code)
+		}
+		if _, code := c.initProducer(new("fenced")); code != kafka.ErrNone {
+			c.t.Errorf("an id that exists gets %s", code)
+		}
+		ending.mustEnd(kgo.TryCommit)
+		c.within(10*time.Second, "both transactions end", func() bool {
+			stable, high := c.ends("t")
+			return stable == high
+		})
+	})
+}
