@@ -88,7 +88,9 @@ func (r *racked) wantSent(when string, from *box, offset int64, want int32) {
 
 func TestNearest_AFollowerOutOfTouchSendsConsumersBack(t *testing.T) {
 	for name, breakLink := range map[string]func(r *racked, on bool){
-		"cut":           func(r *racked, on bool) { r.world.Network.Partition([]string{r.leader.host}, []string{r.near.host}, on) },
+		"cut": func(r *racked, on bool) {
+			r.world.Network.Partition([]string{r.leader.host}, []string{r.near.host}, on)
+		},
 		"to follower":   func(r *racked, on bool) { r.world.Network.Cut(r.leader.host, r.near.host, on) },
 		"from follower": func(r *racked, on bool) { r.world.Network.Cut(r.near.host, r.leader.host, on) },
 		"large packets": func(r *racked, on bool) {
