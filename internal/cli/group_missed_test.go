@@ -44,3 +44,26 @@ func TestGroupAccept_EndsWhatDescribeAndDoctorShow(t *testing.T) {
 		t.Errorf("after the accept: %s", r.out)
 	}
 }
+
+func TestGroupAccept_TakesSeveralNamesAndPatterns(t *testing.T) {
+	t.Parallel()
+	addr, _ := realBroker(t, config.Setting{Key: "listeners", Value: "PLAINTEXT://127.0.0.1:0"},
+		config.Setting{Key: "offsets.topic.num.partitions", Value: "1"})
+	at := func(line string) result { return hf(t, "a\nb\nc\n", append(strings.Fields(line), "-b", addr)...) }
+	at("topic create shop -p 1").want(t, 0)
+	at("produce shop").want(t, 0)
+	for _, group := range []string{"console-consumer-1", "console-consumer-2", "load-test", "audit", "billing"} {
+		at("group seek "+group+" --topic shop --to 1 --execute").want(t, 0)
+	}
+	at("topic trim shop --offset 3 --yes").want(t, 0)
+	await(t, "the gaps are stored", func() bool { return strings.Count(at("group accept * --dry-run").out, "would-accept") == 5 })
+	at("group accept console-consumer-* load-test").want(t, 2, "what 3 groups have missed")
+	at("group accept console-consumer-* load-test --yes").want(t, 0,
+		"console-consumer-1 shop: accepted", "console-consumer-2 shop: accepted", "load-test shop: accepted")
+	at("group accept console-consumer-* --yes").want(t, 0, "no gaps")
+	at("group accept [ --yes").want(t, 2, "not a valid pattern")
+	at("group accept absent audit --yes").want(t, 1, "audit shop: accepted", "absent")
+	if r := at("group accept * --dry-run").want(t, 0, "billing shop"); strings.Count(r.out, "would-accept") != 1 {
+		t.Errorf("left are: %s", r.out)
+	}
+}

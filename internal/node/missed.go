@@ -23,6 +23,7 @@ func (n *Node) fillUnread(v *admin.View) {
 	for _, x := range missed[:min(len(missed), amountsShown)] {
 		v.Unread.Missed = append(v.Unread.Missed, admin.GroupAmount{Group: x.Group, Topic: x.Topic, Amount: x.Offsets})
 	}
+	v.Unread.MissedUnlisted = len(missed) - len(v.Unread.Missed)
 	v.Unread.MissedCount = n.coord.MissedCount()
 }
 

@@ -157,7 +157,7 @@ func (h *groupHost) fetch(g *readers, name string, reply func(host.Outcome)) {
 			return
 		}
 		at := g.book.nextTurn(h)
-		h.call(func(w *purgatory.Waiter) *host.Ticket { return h.Fetch(w, asked(), true, isCurrent) }, func(o host.Outcome) {
+		h.call(func(w *purgatory.Waiter) *host.Ticket { return h.Fetch(w, "", asked(), true, isCurrent) }, func(o host.Outcome) {
 			for _, p := range offsetsIn(o) {
 				g.book.fetched(p, at)
 			}

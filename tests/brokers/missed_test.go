@@ -246,3 +246,34 @@ func TestMissed_SurvivesCompactionAndARestart(t *testing.T) {
 		s.wantMissed("billing", "trim 5 to 7, skipped 8 to 19")
 	})
 }
+
+func TestMissed_ATopicThatTheGroupHasLeftLeavesOneGap(t *testing.T) {
+	for name, opts := range map[string][]kgo.Opt{
+		"classic":                   {kgo.ConsumeTopics("invoices")},
+		"of the consumer protocol":  {kgo.ConsumeTopics("invoices"), kgo.ServerSideBalancer()},
+		"subscribed with a pattern": {kgo.ConsumeTopics("inv.*"), kgo.ConsumeRegex(), kgo.ServerSideBalancer()},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inGapShop(t, 1, 0, func(s gapShop) {
+				s.createTopic(s.c, "invoices", 1, 1)
+				s.produce(s.c, "orders", 0, 0, 20)
+				commits := ordersOffset(5)
+				commits.AddOffset("invoices", 0, 0, -1)
+				s.must(s.admin.CommitAllOffsets(s.t.Context(), "billing", commits))
+				member := s.client(append(opts, kgo.ConsumerGroup("billing"))...)
+				defer member.Close()
+				<-time.After(55 * time.Second)
+				s.wantMissed("billing", "")
+				<-time.After(20 * time.Second)
+				s.must(s.source().Accept(s.t.Context(), s.wantMissed("billing", "offsets-expired 5 to 19")))
+				s.trim(20)
+				<-time.After(5 * time.Second)
+				s.wantMetric("holdfast_group_missed_unaccepted", 0)
+				left, err := s.admin.FetchOffsets(s.t.Context(), "billing")
+				if _, kept := left.Lookup("invoices", 0); err != nil || !kept || len(left) != 1 {
+					s.t.Errorf("the group has the offsets %v (%v)", left, err)
+				}
+			}, "offsets.retention.minutes", "1", "offsets.retention.check.interval.ms", "2000")
+		})
+	}
+}

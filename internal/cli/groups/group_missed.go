@@ -3,16 +3,17 @@ package groups
 import (
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/ops/plan"
 )
@@ -53,7 +54,8 @@ func (a *app) printMissed(g lag.Group) error {
 
 const groupAcceptLong = `Accept that a group has missed records. Its gaps are then no longer shown by
 group describe, the console, doctor and the metrics. No offset moves, and the
-group may be running.
+group may be running. Several groups can be named, and a pattern such as
+'console-consumer-*' chooses among the groups that have gaps.
 
 Run it after any group seek that group describe suggests: those commands go, too.
 It needs the rights of a commit: Read on the group and on the topics.`
@@ -65,11 +67,12 @@ type groupAccept struct {
 
 func (a *app) groupAcceptCommand() *cobra.Command {
 	var o groupAccept
-	cmd := &cobra.Command{Use: "accept GROUP", Short: "Accept that a group has missed records", Long: groupAcceptLong,
-		Args: command.Words(1, 1), ValidArgsFunction: a.CompleteGroups,
-		Example: "  holdfast group accept billing --dry-run\n  holdfast group accept billing --topic orders --yes",
+	cmd := &cobra.Command{Use: "accept GROUP...", Short: "Accept that a group has missed records", Long: groupAcceptLong,
+		Args: command.Words(1, command.NoMost), ValidArgsFunction: a.CompleteGroups,
+		Example: "  holdfast group accept billing --dry-run\n  holdfast group accept billing --topic orders --yes\n" +
+			"  holdfast group accept 'console-consumer-*' load-test --yes",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
-			return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error { return a.acceptMissed(ctx, args[0], o) })
+			return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error { return a.acceptMissed(ctx, args, o) })
 		})}
 	cmd.Flags().StringSliceVarP(&o.topics, "topic", "t", nil, "only these topics; may be repeated")
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
@@ -80,77 +83,138 @@ func (a *app) groupAcceptCommand() *cobra.Command {
 	return cmd
 }
 
-// withMissed is a group with its gaps.
-func (a *app) withMissed(ctx context.Context, name string) (*lag.Group, error) {
-	list, err := a.lags(ctx, []string{name})
+// withMissed has groups with their gaps. Err is set where those are not known.
+func (a *app) withMissed(ctx context.Context, names []string) ([]lag.Group, error) {
+	list, err := a.lags(ctx, names)
 	if err != nil {
 		return nil, err
 	}
-	unknown := a.source(describeMax).FindMissed(ctx, list)
-	g := &list[0]
-	switch {
-	case len(unknown) > 0:
-		return nil, fmt.Errorf("find what group %s has missed: %w", display.Clean(name), unknown[0].Err)
-	case g.Err != nil && !g.IsNotFound():
-		return nil, fmt.Errorf("group %s: %w", display.Clean(name), g.Err)
+	for i := range list {
+		if unknown := a.source(describeMax).FindMissed(ctx, list[i:i+1]); len(unknown) > 0 {
+			list[i].Err = fmt.Errorf("find what it has missed: %w", unknown[0].Err)
+		}
 	}
-	return g, nil
+	return list, nil
 }
 
-func (a *app) acceptMissed(ctx context.Context, name string, o groupAccept) error {
-	g, err := a.withMissed(ctx, name)
+// groupsToAccept replaces patterns by the groups with gaps that match them. That none does is no error: a script repeats the command.
+func (a *app) groupsToAccept(ctx context.Context, names []string) (chosen []string, err error) {
+	var withGaps []string
+	if slices.ContainsFunc(names, command.IsPattern) {
+		if withGaps, err = a.source(describeMax).WithMissed(ctx); err != nil {
+			return nil, fmt.Errorf("list the groups that have gaps: %w", err)
+		}
+	}
+	for _, name := range names {
+		found := []string{name}
+		if command.IsPattern(name) && !slices.Contains(withGaps, name) {
+			if _, err := path.Match(name, ""); err != nil {
+				return nil, failure.Usagef("%q is not a valid pattern; use * for any characters, ? for one, [ab] for a or b", name)
+			}
+			found = slices.DeleteFunc(slices.Clone(withGaps), func(group string) bool {
+				matches, err := path.Match(name, group)
+				return err != nil || !matches
+			})
+		}
+		chosen = append(chosen, found...)
+	}
+	slices.Sort(chosen)
+	return slices.Compact(chosen), nil
+}
+
+// acceptance is one run of group accept.
+type acceptance struct {
+	groups   []lag.Group // that have gaps to accept
+	results  []groupResult
+	firstErr error
+}
+
+func (x *acceptance) fail(group, topic string, err error) {
+	x.results = append(x.results, groupResult{Group: group, Topic: topic, Result: "failed", Error: err.Error()})
+	x.firstErr = display.CmpOr(x.firstErr, fmt.Errorf("group %s: %w", display.Clean(group), err))
+}
+
+// planned lists the gaps of the groups.
+func (x *acceptance) planned() (results []groupResult) {
+	for _, g := range x.groups {
+		for _, m := range g.Missed {
+			r := groupResult{Group: g.Group, Topic: m.Topic, Result: "would-accept", Detail: fmt.Sprintf("%d missed offset(s)", m.Offsets)}
+			if n := len(m.Seeks()); n > 0 {
+				r.Detail += fmt.Sprintf("; group describe shows how to go back in %d partition(s)", n)
+			}
+			results = append(results, r)
+		}
+	}
+	return results
+}
+
+func (a *app) planAcceptance(ctx context.Context, names, topics []string) (*acceptance, error) {
+	x := &acceptance{results: []groupResult{}}
+	names, err := a.groupsToAccept(ctx, names)
+	if err != nil || len(names) == 0 {
+		return x, err
+	}
+	list, err := a.withMissed(ctx, names)
+	for _, g := range list {
+		g.Missed = slices.DeleteFunc(g.Missed, func(m lag.Missed) bool { return len(topics) > 0 && !slices.Contains(topics, m.Topic) })
+		switch {
+		case g.Err != nil:
+			x.fail(g.Group, "", g.Err)
+		case len(g.Missed) > 0:
+			x.groups = append(x.groups, g)
+		}
+	}
+	return x, err
+}
+
+func (a *app) acceptMissed(ctx context.Context, names []string, o groupAccept) error {
+	x, err := a.planAcceptance(ctx, names, o.topics)
 	if err != nil {
 		return err
 	}
-	if g.IsNotFound() {
-		return fmt.Errorf("group %s: %w", display.Clean(name), kerr.GroupIDNotFound)
+	if len(x.groups) == 0 && x.firstErr == nil {
+		a.Talk("group %s has no gaps to accept on %s", display.Clean(strings.Join(names, ", ")), a.Target)
 	}
-	if len(o.topics) > 0 {
-		g.Missed = slices.DeleteFunc(g.Missed, func(m lag.Missed) bool { return !slices.Contains(o.topics, m.Topic) })
+	if o.dryRun || len(x.groups) == 0 {
+		return a.groupResults(append(x.results, x.planned()...), x.firstErr)
 	}
-	results := []groupResult{}
-	for _, m := range g.Missed {
-		r := groupResult{Group: name, Topic: m.Topic, Result: "would-accept", Detail: fmt.Sprintf("%d missed offset(s)", m.Offsets)}
-		if n := len(m.Seeks()); n > 0 {
-			r.Detail += fmt.Sprintf("; group describe shows how to go back in %d partition(s)", n)
-		}
-		results = append(results, r)
-	}
-	if len(results) == 0 {
-		a.Talk("group %s has no gaps to accept on %s", display.Clean(name), a.Target)
-	}
-	if o.dryRun || len(results) == 0 {
-		return a.groupResults(results, nil)
-	}
-	for _, r := range results {
+	for _, r := range x.planned() {
 		a.Talk("%s: %s", display.Clean(r.where()), r.Detail)
 	}
-	question := fmt.Sprintf("Accepting removes the only trace of what group %s has missed on %s.", display.Clean(name), a.Target)
-	if err := a.Confirm(o.yes, question); err != nil {
+	who := fmt.Sprintf("%d groups have", len(x.groups))
+	if len(x.groups) == 1 {
+		who = fmt.Sprintf("group %s has", display.Clean(x.groups[0].Group))
+	}
+	if err := a.Confirm(o.yes, fmt.Sprintf("Accepting removes the only trace of what %s missed on %s.", who, a.Target)); err != nil {
 		return err
 	}
-	if err := a.source(describeMax).Accept(ctx, g); err != nil {
-		return fmt.Errorf("accept what group %s has missed: %w", display.Clean(name), err)
+	for i := range x.groups {
+		a.acceptGroup(ctx, x, &x.groups[i])
 	}
-	return a.tellAccepted(ctx, name, results)
+	return a.groupResults(x.results, x.firstErr)
 }
 
-// tellAccepted looks again, since a topic keeps its gaps if they have grown after the plan.
-func (a *app) tellAccepted(ctx context.Context, name string, results []groupResult) error {
-	g, err := a.withMissed(ctx, name)
-	if err != nil {
-		return err
+// acceptGroup looks again afterwards, since a topic keeps its gaps if they have grown after the plan.
+func (a *app) acceptGroup(ctx context.Context, x *acceptance, g *lag.Group) {
+	source, after := a.source(describeMax), []lag.Group{{Group: g.Group}}
+	if err := source.Accept(ctx, g); err != nil {
+		x.fail(g.Group, "", err)
+		return
 	}
-	var firstErr error
-	for i := range results {
-		r := &results[i]
-		r.Result, r.Detail = "accepted", ""
-		if at := slices.IndexFunc(g.Missed, func(m lag.Missed) bool { return m.Topic == r.Topic }); at >= 0 {
-			grown := fmt.Errorf("it has missed more meanwhile, and %d offset(s) are shown now: run the command again", g.Missed[at].Offsets)
-			r.Result, r.Error, firstErr = "failed", grown.Error(), display.CmpOr(firstErr, grown)
+	if unknown := source.FindMissed(ctx, after); len(unknown) > 0 {
+		x.fail(g.Group, "", fmt.Errorf("find what is left of its gaps: %w", unknown[0].Err))
+		return
+	}
+	left := after[0].Missed
+	for _, m := range g.Missed {
+		at := slices.IndexFunc(left, func(l lag.Missed) bool { return l.Topic == m.Topic })
+		if at < 0 {
+			x.results = append(x.results, groupResult{Group: g.Group, Topic: m.Topic, Result: "accepted"})
+			continue
 		}
+		x.fail(g.Group, m.Topic,
+			fmt.Errorf("it has missed more meanwhile, and %d offset(s) are shown now: run the command again", left[at].Offsets))
 	}
-	return a.groupResults(results, firstErr)
 }
 
 // warnOfDue tells where a seek goes back to records that are past their retention. Even for a named group, a pass of retention

@@ -46,8 +46,9 @@ func (t DescribedTopic) waitingLine() string {
 }
 
 // seeksText says why the commands of a recovery are needed.
-const seeksText = "New records get the offsets of the lost ones, so a group that had read further would skip them, and retention " +
-	"would\ndelete them. After the recovery, stop the consumers of each group in retention.groups, and run:"
+const seeksText = "New records get the offsets of the lost ones. From feature level 19 on, groups that had read further go back by\n" +
+	"themselves. Below it they would skip those records, and retention would delete them: after the recovery, stop the\n" +
+	"consumers of each group in retention.groups, and run:"
 
 // seeksAfter are the commands that put the named groups where they miss nothing, once a partition is cut.
 func (a *App) seeksAfter(ctx context.Context, adm *kadm.Client, topic string, partition int32, cut int64) (lines []string) {

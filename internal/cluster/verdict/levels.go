@@ -64,6 +64,8 @@ func Brings(level int) []string {
 	case 19:
 		return []string{
 			"a broker that most others cannot reach is demoted",
+			"after a recovery, groups go back to where the log was cut",
+			"a running group's offsets in a topic that it has left expire",
 		}
 	}
 	return nil

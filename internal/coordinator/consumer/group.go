@@ -228,6 +228,14 @@ func (g *Group) Tick(s *Step) *Job {
 	return g.startJob(s)
 }
 
+// EndSessions has the next Tick remove all members.
+func (g *Group) EndSessions(s *Step) {
+	for _, m := range g.deadlines {
+		m.sessionEnds = s.Now
+	}
+	heap.Init(&g.deadlines)
+}
+
 func (d *deadlines) postpone(m *member, until kafka.Timestamp) {
 	m.sessionEnds = max(m.sessionEnds, until)
 	if m.revokeBy != 0 {

@@ -75,6 +75,11 @@ func (g *Group) CheckFetch(memberID *string, epoch int32) kafka.ErrorCode {
 
 // Subscribes reports whether members may be reading the topic. Where patterns have not been matched yet, they may.
 func (g *Group) Subscribes(topic string) bool {
+	return g.IsKnownToSubscribe(topic) || len(g.patterns) > 0 && (g.isPending() || g.plan.outdated || g.plan.running)
+}
+
+// IsKnownToSubscribe reports whether a member names the topic, or a pattern was found to match it.
+func (g *Group) IsKnownToSubscribe(topic string) bool {
 	_, matched := g.plan.matched[topic]
-	return g.topics[topic] > 0 || matched || len(g.patterns) > 0 && (g.isPending() || g.plan.outdated || g.plan.running)
+	return g.topics[topic] > 0 || matched
 }

@@ -57,8 +57,13 @@ func (c *Coordinator) Leave(w *purgatory.Waiter, version int16, q *wire.LeaveGro
 // *wire.OffsetCommitResponse. Where one of them does not exist any more the
 // caller has to look again: COORDINATOR_LOAD_IN_PROGRESS.
 func (c *Coordinator) Commit(w *purgatory.Waiter, version int16, q *wire.OffsetCommitRequest) *Ticket {
+	return c.CommitFrom(w, "", version, q)
+}
+
+// CommitFrom is Commit for a client on a host, as in group.Caller.
+func (c *Coordinator) CommitFrom(w *purgatory.Waiter, from string, version int16, q *wire.OffsetCommitRequest) *Ticket {
 	return c.shardOf(q.Group).CallWrite(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
-		return m.Commit(now, id, group.CommitRequest{OffsetCommitRequest: q, Version: version})
+		return m.Commit(now, id, group.CommitRequest{OffsetCommitRequest: q, Version: version, Host: from})
 	}, func() kafka.ErrorCode { return c.topicsGone(q) })
 }
 
@@ -91,13 +96,13 @@ func (c *Coordinator) DeleteGroup(w *purgatory.Waiter, name string) *Ticket {
 // Fetch handles one group of OffsetFetch: wire.OffsetFetchResponseGroup. current says that AwaitCurrent has succeeded since
 // the request came, and before its topics were looked up. Without that, an answer that is in doubt is
 // COORDINATOR_LOAD_IN_PROGRESS.
-func (c *Coordinator) Fetch(w *purgatory.Waiter, q wire.OffsetFetchRequestGroup, requireStable, current bool) *Ticket {
+func (c *Coordinator) Fetch(w *purgatory.Waiter, from string, q wire.OffsetFetchRequestGroup, requireStable, current bool) *Ticket {
 	return host.Read(c.shardOf(q.Group), w, func(m *groups) group.Read[wire.OffsetFetchResponseGroup] {
 		if !current && m.IsInDoubt(q) {
 			refusal := wire.OffsetFetchResponseGroup{Group: q.Group, ErrorCode: int16(kafka.ErrCoordinatorLoadInProgress)}
 			return group.Read[wire.OffsetFetchResponseGroup]{Value: refusal}
 		}
-		return m.Fetch(q, requireStable)
+		return m.FetchFrom(from, q, requireStable)
 	})
 }
 

@@ -26,6 +26,8 @@ type groups struct {
 	looked  kafka.Offset
 	weight  group.Weight // of the machine, as it is counted in the coordinator
 	crowded int          // calls turned away, as told to the log
+	// checked is the fingerprint of the cuts under which no offset was in doubt, see AllDoubts.
+	checked uint64
 }
 
 func (c *Coordinator) newGroups(s *shard) *groups {
@@ -40,7 +42,7 @@ func (c *Coordinator) newGroups(s *shard) *groups {
 	}
 	m := &groups{c: c, shard: s}
 	settings.Surroundings, settings.Catalog = surroundings{m}, c.catalog
-	settings.Share = c.shareSettings
+	settings.Share, settings.Logs = c.shareSettings, c.logs
 	settings.Consumer = consumer.Settings{
 		MaxSize: b.ConsumerGroups.MaxSize, Assignors: b.ConsumerGroups.Assignors,
 		Upgrade: b.ConsumerGroups.Upgrade, Downgrade: b.ConsumerGroups.Downgrade,

@@ -2,6 +2,7 @@ package group
 
 import (
 	"fmt"
+	"math"
 
 	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
@@ -21,9 +22,13 @@ const (
 	// tagExpires is ours: the expiry of a commit that names one. Kafka writes version 1 for
 	// it, which has no place for the id of the topic: such an offset could be taken for one
 	// of a topic of the same name, made before or later. Who does not know the tag skips it.
-	tagExpires   = 10_000
-	leastMember  = 18 // bytes of a member, version 0
-	leastCompact = 15 // the same, flexible
+	tagExpires = 10_000
+	// These are ours as well, from meta.LevelReach on: the fields of committed with the same names.
+	tagLogEpoch   = 10_001
+	tagReusedFrom = 10_002
+	tagLeftAt     = 10_003
+	leastMember   = 18 // bytes of a member, version 0
+	leastCompact  = 15 // the same, flexible
 )
 
 // CorruptionError is a record of __consumer_offsets that cannot be what any
@@ -88,10 +93,31 @@ type committed struct {
 	at          kafka.Timestamp
 	expires     kafka.Timestamp // NoTimestamp: by the broker's retention
 	topicID     kafka.TopicID
+	// logEpoch is the newest leader epoch whose records the offset can mean. Unlike leaderEpoch it is the coordinator's word.
+	logEpoch optional
+	// reusedFrom is where the log was cut, until the next commit. See cut.go.
+	reusedFrom optional
+	// leftAt is since when no member subscribes to the topic. See left.go.
+	leftAt optional
+}
+
+// optional is a number that is not negative, or none, which is the zero value.
+type optional uint64
+
+func some[T ~int32 | ~int64](n T) optional { return optional(max(n, 0)) + 1 }
+
+func (x optional) isSet() bool { return x != 0 }
+
+// value is -1 for none.
+func (x optional) value() int64 { return int64(x - 1) }
+
+// ownTags are the tagged fields of ours, from tagExpires on. -1 is left out.
+func (c *committed) ownTags() [4]int64 {
+	return [...]int64{int64(c.expires), c.logEpoch.value(), c.reusedFrom.value(), c.leftAt.value()}
 }
 
 func encodeOffset(c committed) []byte {
-	dst := make([]byte, 0, 64+len(c.metadata))
+	dst := make([]byte, 0, 80+len(c.metadata))
 	dst = bin.AppendInt16(dst, offsetValue)
 	dst = bin.AppendInt64(dst, int64(c.offset))
 	dst = bin.AppendInt32(dst, int32(c.leaderEpoch))
@@ -101,8 +127,10 @@ func encodeOffset(c committed) []byte {
 	if !c.topicID.IsZero() {
 		tags++
 	}
-	if c.expires != kafka.NoTimestamp {
-		tags++
+	for _, value := range c.ownTags() {
+		if value != -1 {
+			tags++
+		}
 	}
 	dst = bin.AppendUvarint(dst, tags)
 	if !c.topicID.IsZero() {
@@ -110,10 +138,12 @@ func encodeOffset(c committed) []byte {
 		dst = bin.AppendUvarint(dst, uint32(len(c.topicID)))
 		dst = bin.AppendUUID(dst, c.topicID)
 	}
-	if c.expires != kafka.NoTimestamp {
-		dst = bin.AppendUvarint(dst, tagExpires)
-		dst = bin.AppendUvarint(dst, 8)
-		dst = bin.AppendInt64(dst, int64(c.expires))
+	for i, value := range c.ownTags() {
+		if value != -1 {
+			dst = bin.AppendUvarint(dst, uint32(tagExpires+i))
+			dst = bin.AppendUvarint(dst, 8)
+			dst = bin.AppendInt64(dst, value)
+		}
 	}
 	return dst
 }
@@ -155,6 +185,15 @@ func readOffsetTags(r *bin.Reader, c *committed) {
 			r.CloseTag(rest)
 		case tagExpires:
 			c.expires = kafka.Timestamp(r.Int64())
+			r.CloseTag(rest)
+		case tagLogEpoch:
+			c.logEpoch = some(min(r.Int64(), math.MaxInt32))
+			r.CloseTag(rest)
+		case tagReusedFrom:
+			c.reusedFrom = some(r.Int64())
+			r.CloseTag(rest)
+		case tagLeftAt:
+			c.leftAt = some(r.Int64())
 			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)

@@ -72,6 +72,9 @@ func (d delegation) end() {
 	g.protocolType, g.since, g.phase = consumerProtocol, g.consumer.EmptySince(), delegated
 	if at, ok := g.consumer.Next(); ok {
 		o.timers.set(&g.deadline, at)
+		if len(d.step.Records) > 0 {
+			o.noteSubscription(g)
+		}
 		return
 	}
 	g.phase = empty
@@ -158,6 +161,7 @@ func (c *Consumers) Adopt(now kafka.Timestamp, result *consumer.Result) Effects 
 		d := o.delegate(g)
 		g.consumer.Adopt(d.step, result)
 		d.end()
+		o.noteSubscription(g)
 		d.downgrade()
 	}
 	return o.finish()
@@ -228,16 +232,7 @@ const commitHasMemberEpoch = 9
 
 // checkCommit decides whether the sender of an OffsetCommit or TxnOffsetCommit is a member that may commit.
 func (c *Consumers) checkCommit(g *group, r *CommitRequest, topics ...wire.OffsetCommitRequestTopic) kafka.ErrorCode {
-	partitions := func(yield func(kafka.TopicIDPartition) bool) {
-		for _, t := range topics {
-			for _, p := range t.Partitions {
-				if !yield(kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}) {
-					return
-				}
-			}
-		}
-	}
-	commit := consumer.Commit{MemberID: r.MemberID, Instance: r.InstanceID, Epoch: r.Generation, Partitions: partitions}
+	commit := consumer.Commit{MemberID: r.MemberID, Instance: r.InstanceID, Epoch: r.Generation, Partitions: PartitionsOf(topics)}
 	code := g.consumer.CheckCommit(commit)
 	if code == kafka.ErrStaleMemberEpoch && r.Version < commitHasMemberEpoch {
 		return kafka.ErrIllegalGeneration

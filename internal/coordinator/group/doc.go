@@ -57,8 +57,8 @@
 //     but its marker, so every compaction of the log replays to the same state.
 //  6. No input fails a replay except damage (*CorruptionError), and what is newer
 //     than this version is skipped and counted.
-//  7. No offset expires while its group has members. Otherwise KIP-211, counted
-//     from the later of the last commit and the departure of the last member.
+//  7. No offset expires while a member may subscribe to its topic, nor before the whole retention has passed since one did.
+//     Otherwise KIP-211, counted from the later of the last commit and the departure of the last member.
 //  8. An offset that was committed for one topic id is never given for another.
 //  9. What clients make a machine hold is counted in bytes, and no call takes it
 //     above its limit; what does not make it more goes on at the limit. The members
@@ -72,6 +72,8 @@
 //     commit, or the deletion of its topic, group or offset, takes it away.
 //  13. The offsets of a topic that is deleted and can come back are not listed and do not expire. No commit for
 //     another topic takes them away, pending ones included, and they are found under whatever name it comes back.
+//  14. No consumer is given an offset that may lie beyond a cut of its log. One that commits beyond a cut without having
+//     asked leaves a gap.
 //
 // Invariants 1 to 4 and 7 are tried on all sequences of a few actions by
 // model_test.go, and mutants_test.go shows that the model notices when one of
@@ -80,8 +82,9 @@
 // 11 by wall_test.go; 13 by random histories in place_test.go.
 //
 // Deviations from Apache Kafka:
-//   - No offset expires while its group has members, also of topics that nobody
-//     subscribes to.
+//   - The offset of a topic that the members have left is kept for the retention time
+//     since they left it. Kafka counts from the last commit.
+//   - After a recovery has cut a log, offsets beyond the cut go back to it, and members join again.
 //   - In an empty group offsets are kept for the retention time since the last
 //     commit or since the last member left, whichever is later.
 //   - A group without members and offsets is gone at once.
@@ -115,6 +118,10 @@
 //	positions.go  how far a group has released partitions
 //	missed.go        gaps: what groups have missed; missed_calls.go has the requests, missed_codec.go the record
 //	place.go         under which key an offset lies; deleted topics
+//	cut.go           offsets whose log has lost records
+//	restart.go       consumers that carry a position over into another log
+//	left.go          offsets of topics that the members have left
+//	amend.go         offsets that the machine changes by itself
 //	fetch.go         OffsetFetch
 //	reads.go         DescribeGroups, ListGroups
 //	consumers.go     groups of the consumer protocol

@@ -31,6 +31,7 @@ func (m *Machine) Fetch(r wire.OffsetFetchRequestGroup, requireStable bool) Read
 		answer.Topics = g.fetchAll(m.catalog(), requireStable)
 	} else {
 		answer.Topics = g.fetch(m.catalog(), r.Topics, requireStable)
+		m.withholdDoubted(g, answer.Topics)
 	}
 	return Read[wire.OffsetFetchResponseGroup]{After: m.seq, Value: answer}
 }

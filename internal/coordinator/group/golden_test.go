@@ -105,7 +105,7 @@ func (p *machinePeer) dispatch(c CallID, request wire.Request, version int16) wi
 	case *wire.LeaveGroupRequest:
 		p.take(p.m.Leave(p.now, c, version, q))
 	case *wire.OffsetCommitRequest:
-		p.take(p.m.Commit(p.now, c, CommitRequest{q, version}))
+		p.take(p.m.Commit(p.now, c, CommitRequest{OffsetCommitRequest: q, Version: version}))
 	case *wire.OffsetDeleteRequest:
 		p.take(p.m.DeleteOffsets(p.now, c, q))
 	case *wire.DeleteGroupsRequest:

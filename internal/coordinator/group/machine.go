@@ -25,6 +25,9 @@ type Settings struct {
 	FirstConnection  uint64        // the TxnCommitRequest.Connection that the broker gives next; 0: not known
 	// Catalog gives the metadata as it is now, or nil while deletions are final. It may be nil itself.
 	Catalog func() Catalog
+	// Logs gives the same for the logs of partitions, or nil while an older broker may have to read what is written. Without
+	// it no offset is checked against its log, and none expires while its group has members. It may be nil itself.
+	Logs func() Logs
 
 	// These two are for groups of the consumer protocol.
 	Consumer     consumer.Settings
@@ -64,6 +67,8 @@ type Machine struct {
 	transactions transactions
 	senders      map[kafka.ProducerID]sender
 	missed       missed
+	amended      amended
+	restarts     restarts
 }
 
 // New returns an empty machine.
@@ -73,7 +78,7 @@ func New(settings Settings) *Machine {
 		settings.NewMemberTimeout = 5 * time.Minute
 	}
 	m := &Machine{settings: settings, groups: map[string]*group{}, places: places{}, limit: NoLimit,
-		transactions: transactions{}, senders: map[kafka.ProducerID]sender{}, missed: newMissed()}
+		transactions: transactions{}, senders: map[kafka.ProducerID]sender{}, missed: newMissed(), amended: newAmended()}
 	m.consumers.m, m.shares.m = m, m
 	return m
 }

@@ -36,7 +36,7 @@ type gap struct {
 
 // back is where records may be left that the group has not read.
 func (x *gap) back() kafka.Offset {
-	if x.cause == wire.MissedByExpiry {
+	if x.cause.LeavesRecords() {
 		return x.from
 	}
 	return x.to
@@ -50,7 +50,7 @@ func (x *gap) resume(offset kafka.Offset) bool {
 	switch {
 	case !x.isOpen(): // a group that goes back reads those records after all
 		x.skippedTo = min(x.skippedTo, max(offset, x.back()))
-	case offset >= x.to, x.cause == wire.MissedByExpiry: // below that it works off what it had fetched, and may still jump
+	case offset >= x.to, x.cause.LeavesRecords(): // below that it works off what it had fetched, and may still jump
 		x.skippedTo = max(offset, x.back())
 	}
 	return x.skippedTo != before
@@ -69,12 +69,22 @@ func (h *gapHistory) counted(p kafka.PartitionIndex) (end kafka.Offset) {
 	if h == nil {
 		return 0
 	}
+	if told, known := h.told[p]; known {
+		return told
+	}
 	for _, x := range h.gaps {
-		if x.partition == p && x.cause != wire.MissedByExpiry {
+		if x.partition == p && !x.cause.LeavesRecords() {
 			end = max(end, x.to)
 		}
 	}
-	return max(end, h.told[p])
+	return end
+}
+
+func (h *gapHistory) setCounted(p kafka.PartitionIndex, end kafka.Offset) {
+	if h.told == nil {
+		h.told = map[kafka.PartitionIndex]kafka.Offset{}
+	}
+	h.told[p] = end
 }
 
 // add makes x the newest gap, and returns by how many offsets the total has grown. It is merged with the open gap of its partition
@@ -84,7 +94,7 @@ func (h *gapHistory) add(x gap, committed kafka.Offset) int64 {
 	if i := slices.IndexFunc(h.gaps, func(old gap) bool { return old.partition == x.partition && old.isOpen() }); i >= 0 {
 		old := &h.gaps[i]
 		old.skippedTo = old.back() // the next commit belongs to the newer gap
-		if old.cause == x.cause && x.cause != wire.MissedByExpiry && committed <= old.to {
+		if old.cause == x.cause && !x.cause.LeavesRecords() && committed <= old.to {
 			more, x.from = int64(x.to-old.to), old.from
 			h.gaps = slices.Delete(h.gaps, i, i+1)
 		}
@@ -161,14 +171,20 @@ func (s *missed) add(k missedKey, x gap, committed kafka.Offset, room int64) {
 	}
 	s.weight -= k.weight(h)
 	s.found += h.add(x, committed)
-	if x.cause != wire.MissedByExpiry {
-		if h.told == nil {
-			h.told = map[kafka.PartitionIndex]kafka.Offset{}
-		}
-		h.told[x.partition] = x.to
+	if !x.cause.LeavesRecords() {
+		h.setCounted(x.partition, x.to)
 	}
 	s.weight += k.weight(h)
 	s.unsaved[k] = struct{}{}
+}
+
+// countAgain takes the news that other records have the offsets from cut on, so that their removal is no repetition.
+func (s *missed) countAgain(k missedKey, p kafka.PartitionIndex, cut kafka.Offset) {
+	if h := s.get(k); h.counted(p) > cut {
+		s.weight -= k.weight(h)
+		h.setCounted(p, cut)
+		s.weight += k.weight(h)
+	}
 }
 
 // resume takes a commit.

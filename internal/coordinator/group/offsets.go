@@ -22,6 +22,9 @@ func (m *Machine) Commit(now kafka.Timestamp, call CallID, r CommitRequest) Effe
 	if code == kafka.ErrNone && o.crowds(o.commitWeight(g, &r)) {
 		code = kafka.ErrInvalidCommitOffsetSize
 	}
+	if code == kafka.ErrNone && o.restartInRemade(g, &r) {
+		code = kafka.ErrUnknownMemberID
+	}
 	if code != kafka.ErrNone {
 		o.reply(call, refuseCommit(&r, code))
 		return o.finish()
@@ -30,6 +33,7 @@ func (m *Machine) Commit(now kafka.Timestamp, call CallID, r CommitRequest) Effe
 	for _, e := range entries {
 		g.keep(e.tp, e.value)
 		m.transactions.overtake(g, e.tp)
+		m.amended.forget(offsetKey{g.name, e.tp})
 		m.missed.resume(g.name, e.tp.Partition, e.value)
 	}
 	for _, e := range entries {
@@ -91,6 +95,10 @@ type offsetEntry struct {
 	value committed
 }
 
+func (e *offsetEntry) id() kafka.TopicIDPartition {
+	return kafka.TopicIDPartition{TopicID: e.value.topicID, Partition: e.tp.Partition}
+}
+
 // writeOffsets makes the records of a commit, and its answer. The caller gives the entries to g.
 func (o *operation) writeOffsets(g *group, r *CommitRequest) ([]offsetEntry, *wire.OffsetCommitResponse) {
 	var entries []offsetEntry
@@ -111,6 +119,7 @@ func (o *operation) writeOffsets(g *group, r *CommitRequest) ([]offsetEntry, *wi
 				continue
 			}
 			e := offsetEntry{o.keyFor(g, topic.Topic, topic.TopicID, p.Partition), topic.Topic, o.commitOf(r, topic.TopicID, p)}
+			e.value.logEpoch = o.logEpochOf(g, e.id())
 			entries = append(entries, e)
 			k, v := encodeOffsetKey(g.name, e.tp), encodeOffset(e.value)
 			size += len(k) + len(v) + recordOverhead
@@ -123,6 +132,9 @@ func (o *operation) writeOffsets(g *group, r *CommitRequest) ([]offsetEntry, *wi
 	}
 	if len(entries) > 0 {
 		o.groups[g.name] = g
+	}
+	for _, e := range entries {
+		o.noteIfCarriedOver(g, r.Host, e)
 	}
 	return entries, response
 }
@@ -234,6 +246,10 @@ func (o *operation) tombstone(g *group, tp kafka.TopicPartition, cause Cause) {
 	}
 	o.record(encodeOffsetKey(g.name, tp), nil)
 	g.forget(tp)
+	o.amended.forget(offsetKey{g.name, tp})
+	if cause == TopicDeleted {
+		o.restarts.notePurged(offsetKey{g.name, tp}, offsets[0])
+	}
 	o.transactions.overtake(g, tp)
 }
 

@@ -113,6 +113,7 @@ func (m *Machine) applyMarker(id kafka.ProducerID, commit bool) {
 		} else {
 			m.transactions.remove(g, k.TopicPartition, i, i+1)
 		}
+		m.amended.retry(k)
 		m.settle(g)
 	}
 }

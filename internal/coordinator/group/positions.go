@@ -17,7 +17,9 @@ func (m *Machine) Positions(q *wire.FindPositionsRequestGroup) Read[wire.FindPos
 		id := kafka.TopicIDPartition{TopicID: p.TopicID, Partition: kafka.PartitionIndex(p.Partition)}
 		c := committed{offset: kafka.NoOffset, leaderEpoch: kafka.NoLeaderEpoch}
 		if g != nil {
-			c = g.position(id.TopicID, id.Partition)
+			if !m.isDoubted(g, id) {
+				c = g.position(id.TopicID, id.Partition)
+			}
 		} else if x, found := m.shares.table.State(q.Group, id); found {
 			c = committed{offset: x.Start, leaderEpoch: x.Epoch}
 		}

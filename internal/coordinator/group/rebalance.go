@@ -112,6 +112,7 @@ func (o *operation) complete(g *group) {
 	g.protocol = &protocol
 	g.subscribed = g.subscription()
 	g.enter(completing, o.wall)
+	o.noteSubscription(g)
 	for m := g.first; m != nil; m = m.next {
 		if m.join.set {
 			o.reply(m.join.call, o.joined(g, m, true))

@@ -253,6 +253,7 @@ func (g *group) keep(tp kafka.TopicPartition, c committed) {
 		g.places.count(old.topicID, tp.Topic, -1)
 	}
 	t.partitions[tp.Partition] = c
+	t.isLeft = t.isLeft || c.leftAt.isSet()
 	g.weigh(0, offsetBytes(c))
 }
 

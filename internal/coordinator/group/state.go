@@ -84,6 +84,7 @@ type group struct {
 type topicOffsets struct {
 	partitions map[kafka.PartitionIndex]committed
 	pending    map[kafka.PartitionIndex][]pendingOffset // of open transactions, in the order of the log
+	isLeft     bool                                     // the members were last seen not to subscribe to it
 }
 
 // member is one member of a group.

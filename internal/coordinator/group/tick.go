@@ -20,7 +20,7 @@ type sweep struct {
 // early, never too late.
 func (m *Machine) Next() (deadline kafka.Timestamp, ok bool) {
 	sweepAt := max(m.nextCheck, m.noSweep)
-	if m.sweep != nil || len(m.doomed)+len(m.missed.unsaved) > 0 {
+	if m.sweep != nil || len(m.doomed)+len(m.missed.unsaved)+len(m.amended.due) > 0 {
 		sweepAt = m.noSweep
 	}
 	at, ok := m.timers.next()
@@ -46,6 +46,7 @@ func (m *Machine) Tick(now kafka.Timestamp) Effects {
 		o.fire(t)
 	}
 	o.runSweep()
+	o.saveAmended()
 	o.saveMissed()
 	m.shares.tick(o)
 	return o.finish()
@@ -124,6 +125,9 @@ func (o *operation) runSweep() {
 
 // sweepGroup reports false when the batch is full before the group is done.
 func (o *operation) sweepGroup(g *group) bool {
+	if o.sweep.expire {
+		o.noteSubscription(g)
+	}
 	for _, tp := range g.keys() {
 		if o.full() {
 			return false
@@ -148,10 +152,15 @@ func (o *operation) sweepGroup(g *group) bool {
 
 // sweepKept is the regular sweep of an offset whose topic is not known to be gone.
 func (o *operation) sweepKept(g *group, tp kafka.TopicPartition, c committed) {
-	switch s := o.standing(c.topicID); {
-	case !s.Held && o.expired(g, c) && (s.Waits == nil || !s.Waits(g.name)):
+	s := o.standing(c.topicID)
+	isKept := s.Held || s.Waits != nil && s.Waits(g.name)
+	isLeft := !isKept && s.Name == tp.Topic && g.offsets[tp.Topic].isLeft
+	if !isKept && o.expired(g, c) || isLeft && o.expiredAsLeft(g, tp.Topic, c) {
 		o.tombstone(g, tp, Expired)
-	case s.Name != "" && !s.Deleted:
+		return
+	}
+	o.markLeft(g, tp, isLeft)
+	if s.Name != "" && !s.Deleted {
 		o.moveToName(g, tp, s.Name)
 	}
 }
@@ -183,7 +192,7 @@ func isDoomed(refs []TopicRef, c committed) bool {
 	return slices.ContainsFunc(refs, func(t TopicRef) bool { return t.ID == c.topicID || c.topicID.IsZero() })
 }
 
-// expired is the retention of KIP-211. While a group has members nothing expires.
+// expired is the retention of KIP-211. While a group has members nothing expires by it.
 // Without, what counts is the later of the last commit and the time at which the
 // last member left; a group that never had members has only the former.
 func (o *operation) expired(g *group, c committed) bool {

@@ -1,5 +1,5 @@
 // Package readers carries the questions between the leaders of partitions and the coordinators of the groups that their topics name
-// in retention.groups: where a group stands, and where a log starts.
+// in retention.groups: where a group stands, and where a log starts. For all groups, coordinators also ask where a log was cut.
 //
 // What it is not: it judges no answer (package unread does), and remembers none.
 package readers
@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/peer"
 	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/coordinator/group"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -37,6 +38,7 @@ type Asker struct {
 	Self       kafka.BrokerID
 	Groups     *coord.Coordinator
 	Partitions Partitions
+	Image      func() *meta.Image
 	Send       func(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, request, response wire.Message) error
 	Clock      clock.Clock
 	Log        *slog.Logger
@@ -105,10 +107,13 @@ func (a *Asker) ask(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose
 	return response
 }
 
-// Answer answers FindPositions or FindStarts.
+// Answer answers FindPositions, FindStarts or FindCuts.
 func (a *Asker) Answer(ctx context.Context, request wire.Request) wire.Message {
-	if q, ok := request.(*wire.FindPositionsRequest); ok {
+	switch q := request.(type) {
+	case *wire.FindPositionsRequest:
 		return a.positions(ctx, q)
+	case *wire.FindCutsRequest:
+		return a.cuts(q)
 	}
 	return a.starts(request.(*wire.FindStartsRequest))
 }
@@ -135,4 +140,29 @@ func (a *Asker) starts(q *wire.FindStartsRequest) *wire.FindStartsResponse {
 		}
 	}
 	return response
+}
+
+// checkEvery is how often Run looks for offsets in doubt.
+const checkEvery = time.Second
+
+// Run checks the offsets that are in doubt, until ctx ends. Retention, backups and metrics go by them while no consumer asks.
+func (a *Asker) Run(ctx context.Context) {
+	for clock.Wait(ctx, a.Clock, checkEvery, nil) {
+		bounded, cancel := clock.Within(ctx, a.Clock, positionsLimit)
+		a.Check(bounded, a.Groups.AllDoubts())
+		cancel()
+	}
+}
+
+// Check asks the leaders about offsets in doubt, and tells their groups. Those without an answer when ctx ends stay in doubt.
+func (a *Asker) Check(ctx context.Context, doubts []group.Doubt) {
+	var all sync.WaitGroup
+	for to, list := range byLeader(a.Image(), doubts) {
+		all.Go(func() {
+			if response, ok := a.ask(ctx, to, peer.Control, cutsRequest(list)).(*wire.FindCutsResponse); ok {
+				a.Groups.Settle(cutsOf(list, response))
+			}
+		})
+	}
+	all.Wait()
 }

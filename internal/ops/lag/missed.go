@@ -193,7 +193,7 @@ func (g *Group) learnMissed(coordinator int32, topics []wire.DescribeGroupsRespo
 // seekBack is empty where nothing is left to go back to.
 func (g *Group) seekBack(topic string, x wire.DescribeGroupsResponseGroupMissedGap) string {
 	to, end := x.SkippedFrom, x.SkippedTo
-	if end < 0 && wire.MissedCause(x.Cause) == wire.MissedByExpiry { // its consumers have yet to jump
+	if end < 0 && wire.MissedCause(x.Cause).LeavesRecords() { // its consumers have yet to jump
 		end = x.To
 	}
 	if i := slices.IndexFunc(g.Offsets, func(p Position) bool { return p.Place == Place{topic, x.Partition} }); i >= 0 {

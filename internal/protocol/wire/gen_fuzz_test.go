@@ -266,3 +266,5 @@ func FuzzWriteLettersRequest(f *testing.F)       { fuzzMessage(f, NewRequest(Key
 func FuzzWriteLettersResponse(f *testing.F)      { fuzzMessage(f, NewResponse(KeyWriteLetters)) }
 func FuzzMeasureQueuesRequest(f *testing.F)      { fuzzMessage(f, NewRequest(KeyMeasureQueues)) }
 func FuzzMeasureQueuesResponse(f *testing.F)     { fuzzMessage(f, NewResponse(KeyMeasureQueues)) }
+func FuzzFindCutsRequest(f *testing.F)           { fuzzMessage(f, NewRequest(KeyFindCuts)) }
+func FuzzFindCutsResponse(f *testing.F)          { fuzzMessage(f, NewResponse(KeyFindCuts)) }

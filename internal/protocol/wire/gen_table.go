@@ -301,6 +301,7 @@ const (
 	KeyStoreQueues       kafka.APIKey = 30019
 	KeyWriteLetters      kafka.APIKey = 30020
 	KeyMeasureQueues     kafka.APIKey = 30021
+	KeyFindCuts          kafka.APIKey = 30022
 )
 
 // private is indexed by key minus PrivateFirst.
@@ -327,6 +328,7 @@ var private = [...]API{
 	19: {Key: KeyStoreQueues, Name: "StoreQueues", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 3},
 	20: {Key: KeyWriteLetters, Name: "WriteLetters", MaxVersion: 0, FlexibleSince: 0, FrameCap: 104857600, DecodeFactor: 1},
 	21: {Key: KeyMeasureQueues, Name: "MeasureQueues", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 4},
+	22: {Key: KeyFindCuts, Name: "FindCuts", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 2},
 }
 
 // privateMakers is indexed as private.
@@ -353,4 +355,5 @@ var privateMakers = [...]maker{
 	19: {freshRequest[StoreQueuesRequest], freshResponse[StoreQueuesResponse]},
 	20: {freshRequest[WriteLettersRequest], freshResponse[WriteLettersResponse]},
 	21: {freshRequest[MeasureQueuesRequest], freshResponse[MeasureQueuesResponse]},
+	22: {freshRequest[FindCutsRequest], freshResponse[FindCutsResponse]},
 }

@@ -8,6 +8,7 @@ const (
 	MissedByRetention MissedCause = 1
 	MissedByTrim      MissedCause = 2
 	MissedByExpiry    MissedCause = 3 // of the group's offset
+	MissedByReuse     MissedCause = 4 // other records have got the offsets that a consumer had read, and it has gone on
 )
 
 // String is the cause as commands show it.
@@ -19,9 +20,14 @@ func (c MissedCause) String() string {
 		return "trim"
 	case MissedByExpiry:
 		return "offsets-expired"
+	case MissedByReuse:
+		return "offsets-reused"
 	}
 	return "unknown"
 }
+
+// LeavesRecords reports whether the records of such a gap may still be in the log.
+func (c MissedCause) LeavesRecords() bool { return c == MissedByExpiry || c == MissedByReuse }
 
 // MissedTag is the number of the tagged field with which DescribeGroups and ListGroups ask about gaps.
 const MissedTag = 100

@@ -8,6 +8,8 @@ type Unread struct {
 	Refusing int
 	// Missed is the offsets that the groups coordinated here have missed, until they are accepted.
 	Missed []GroupAmount
+	// MissedUnlisted is how many more pairs of group and topic have gaps.
+	MissedUnlisted int
 	// MissedCount is those that were found since the start.
 	MissedCount int64
 }
@@ -29,6 +31,8 @@ func (e emitter) unread(u *Unread) {
 	e.counter("holdfast_group_missed_offsets_total",
 		"Offsets that groups coordinated here had not committed when the records were deleted, or when their own offsets expired.",
 		float64(u.MissedCount))
+	e.gauge("holdfast_group_missed_unlisted",
+		"Pairs of group and topic with gaps that holdfast_group_missed_unaccepted has no room for.", float64(u.MissedUnlisted))
 	for _, x := range u.Missed {
 		e.gauge("holdfast_group_missed_unaccepted", "Offsets that a group has missed, until an operator accepts them.",
 			float64(x.Amount), "consumergroup", x.Group, "topic", x.Topic)

@@ -36,13 +36,14 @@ func (a *API) offsetCommit(r *Request) (*Reply, Pending) {
 	}
 	accepted := q
 	accepted.Topics = c.known
+	a.checkBeforeCommit(&accepted)
 	g := a.newGrouped(r, 1, a.settings().OffsetsCommitTimeout)
 	return g.await(func(parts []coord.Outcome) wire.Message {
 		if parts[0].Code != kafka.ErrNone {
 			return c.response(parts[0].Code, nil)
 		}
 		return c.response(kafka.ErrNone, parts[0].Value.(*wire.OffsetCommitResponse))
-	}, a.o.Coord.Commit(g.waiter, r.Header.Version, &accepted))
+	}, a.o.Coord.CommitFrom(g.waiter, caller(r).Host, r.Header.Version, &accepted))
 }
 
 // committing is an OffsetCommit with what is wrong about its partitions.

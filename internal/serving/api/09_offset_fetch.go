@@ -61,7 +61,8 @@ func (a *API) offsetFetch(r *Request) (*Reply, Pending) {
 			asked, unknown[i] = a.namedTopics(r, q.Groups[i])
 		}
 		starts[i] = a.floorsOf(asked, startsDue)
-		return a.o.Coord.Fetch(g.waiter, asked, q.RequireStable, current)
+		a.checkBeforeFetch(asked, startsDue)
+		return a.o.Coord.Fetch(g.waiter, caller(r).Host, asked, q.RequireStable, current)
 	})
 	return g.await(func(parts []coord.Outcome) wire.Message {
 		groups := make([]wire.OffsetFetchResponseGroup, len(parts))

@@ -1,7 +1,7 @@
 package api
 
 // FindPositions and FindStarts, keys 30015 and 30016: what the leaders of partitions and the coordinators of the groups in
-// retention.groups ask each other. Package readers answers them.
+// retention.groups ask each other. With FindCuts, a coordinator asks where a log has lost records. Package readers answers them.
 
 import (
 	"context"

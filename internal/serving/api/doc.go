@@ -70,6 +70,7 @@
 //	txn_call.go       requests that package txncoord answers
 //	acks.go           acks.policy
 //	named_groups.go  what retention.groups changes for clients
+//	cut_logs.go       offsets whose log may have lost records
 //	missed.go         what groups have missed
 //	configs.go        what changes of settings have in common
 //	delegation_tokens.go  keys 38 to 41, refused

@@ -1,6 +1,6 @@
 package api
 
-// The requests of other brokers, keys 30002 to 30021. They come on broker
+// The requests of other brokers, keys 30002 to 30022. They come on broker
 // connections only and are never advertised.
 
 import (
@@ -93,7 +93,7 @@ func (d *Door) private(r *Request) (*Reply, Pending) {
 	switch q.(type) {
 	case *wire.WriteMarkersRequest, *wire.VerifyTransactionRequest, *wire.FindTransactionsRequest:
 		return nil, a.aboutTransactions(r, q)
-	case *wire.FindPositionsRequest, *wire.FindStartsRequest:
+	case *wire.FindPositionsRequest, *wire.FindStartsRequest, *wire.FindCutsRequest:
 		return nil, a.aboutReaders(r, q)
 	case *wire.TellRemovalsRequest, *wire.FindRestsRequest:
 		return nil, a.aboutMissed(r, q)
@@ -132,6 +132,8 @@ func notYet(key kafka.APIKey) wire.Message {
 	case *wire.FindPositionsResponse:
 		out.ErrorCode = notThere
 	case *wire.FindStartsResponse:
+		out.ErrorCode = notThere
+	case *wire.FindCutsResponse:
 		out.ErrorCode = notThere
 	case *wire.TellRemovalsResponse:
 		out.ErrorCode = notThere

@@ -1,0 +1,177 @@
+package coord
+
+import (
+	"iter"
+	"slices"
+	"sync/atomic"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/coordinator/group"
+	"holdfast/internal/protocol/kafka"
+)
+
+// doubtsAtOnce bounds the doubts that one shard adds to a round of questions.
+const doubtsAtOnce = 2000
+
+// logs is one image, as package group wants it for the offsets that it checks.
+type logs struct {
+	image    *meta.Image
+	settings *config.Broker
+	// cachedByDefault: topics without a durability of their own are in page-cache mode.
+	cachedByDefault bool
+	// openLosses are those that no operator has accepted. A replicated partition has no other trace of them.
+	openLosses []*meta.Incident
+}
+
+// cuts remembers what was worked out of the newest image.
+type cuts struct {
+	logs atomic.Pointer[logs]
+	// fingerprint is of these logs. Only the caller of AllDoubts uses the two.
+	fingerprint   uint64
+	fingerprinted *logs
+}
+
+// logs is nil below the level at which offsets are checked: an older leader could not be asked.
+func (c *Coordinator) logs() group.Logs {
+	if l := c.currentLogs(); l != nil {
+		return l
+	}
+	return nil
+}
+
+func (c *Coordinator) currentLogs() *logs {
+	image, settings := c.o.Image(), c.settings()
+	if image.FeatureLevel() < meta.LevelReach {
+		return nil
+	}
+	if l := c.cuts.logs.Load(); l != nil && l.image == image && l.settings == settings {
+		return l
+	}
+	defaults, _ := settings.TopicInForce(nil) // the broker reports the doubts
+	l := &logs{image: image, settings: settings, cachedByDefault: defaults.Durability == config.DurabilityPageCache}
+	l.openLosses = slices.DeleteFunc(slices.Clone(image.Losses()), func(x *meta.Incident) bool { return !x.IsOpen() })
+	c.cuts.logs.Store(l)
+	return l
+}
+
+// Log implements group.Logs.
+func (l *logs) Log(id kafka.TopicIDPartition) (group.Log, bool) {
+	t := l.image.TopicByID(id.TopicID)
+	if t == nil {
+		return group.Log{}, false
+	}
+	p, ok := t.Partition(id.Partition)
+	if !ok {
+		return group.Log{}, false
+	}
+	return l.logOf(t, p), true
+}
+
+func (l *logs) logOf(t *meta.Topic, p meta.Partition) group.Log {
+	x := group.Log{Epoch: p.LeaderEpoch, IsLed: p.Leader != kafka.NoBroker, IsCopy: t.Mirror != nil}
+	if t.Mirror.IsCopying() { // it copies the same records to the same offsets again
+		return x
+	}
+	if p.Forced != nil {
+		x.RecoveredIn, x.RecoveredAt, x.LostBefore = p.Forced.LeaderEpoch, p.Forced.At, p.Forced.LostAt()
+	}
+	x.IsVolatile = l.isCached(t) || l.hasOpenLoss(t.PlainName(), p.Index)
+	return x
+}
+
+func (l *logs) isCached(t *meta.Topic) bool {
+	if own, set := t.Configs[config.DurabilityKey]; set {
+		return own != config.DurabilityFsync.String()
+	}
+	return l.cachedByDefault
+}
+
+// hasOpenLoss is also true where an incident has no room to name all its partitions.
+func (l *logs) hasOpenLoss(topic string, index kafka.PartitionIndex) bool {
+	names := func(r meta.Range) bool { return r.Topic == topic && r.Partition == index }
+	return slices.ContainsFunc(l.openLosses, func(x *meta.Incident) bool {
+		return x.Partitions > len(x.Ranges) || slices.ContainsFunc(x.Ranges, names)
+	})
+}
+
+// fingerprint changes whenever an offset may have come into doubt, or its leader can be asked. It is 0 if none can be in doubt.
+func (l *logs) fingerprint() (sum uint64) {
+	const prime = 1099511628211
+	for t := range l.image.EachTopic() {
+		for _, p := range t.Partitions {
+			if x := l.logOf(t, p); x.MayBeCut() && !kafka.IsInternalTopic(t.Name) {
+				sum = (sum*prime+uint64(t.ID[0]))*prime + uint64(x.Epoch)
+			}
+		}
+	}
+	return sum
+}
+
+// Doubts are those of a group in some partitions.
+func (c *Coordinator) Doubts(name string, partitions iter.Seq[kafka.TopicIDPartition]) (doubts []group.Doubt) {
+	l := c.currentLogs()
+	if l == nil {
+		return nil
+	}
+	var suspects []kafka.TopicIDPartition // nearly always none, which saves a commit the shard's lock
+	for id := range partitions {
+		if x, _ := l.Log(id); x.MayBeCut() {
+			suspects = append(suspects, id)
+		}
+	}
+	if len(suspects) > 0 {
+		c.shardOf(name).Look(func(m *groups) { doubts = m.Doubts(name, suspects) })
+	}
+	return doubts
+}
+
+// DoubtsOfGroup is Doubts for all partitions.
+func (c *Coordinator) DoubtsOfGroup(name string) (doubts []group.Doubt) {
+	c.shardOf(name).Look(func(m *groups) { doubts = m.DoubtsOfGroup(name) })
+	return doubts
+}
+
+// AllDoubts are some of those of all groups here, if they have any. It is for one goroutine.
+func (c *Coordinator) AllDoubts() (doubts []group.Doubt) {
+	l := c.currentLogs()
+	if l == nil {
+		return nil
+	}
+	shards := c.host.Shards()
+	if len(shards) > 0 && l != c.cuts.fingerprinted {
+		c.cuts.fingerprint, c.cuts.fingerprinted = l.fingerprint(), l
+	}
+	for _, s := range shards {
+		s.Look(func(m *groups) {
+			if m.checked == c.cuts.fingerprint {
+				return
+			}
+			found := m.AllDoubts(doubtsAtOnce)
+			if len(found) == 0 {
+				m.checked = c.cuts.fingerprint
+			}
+			doubts = append(doubts, found...)
+		})
+	}
+	return doubts
+}
+
+// Settle tells the groups what the leaders have answered.
+func (c *Coordinator) Settle(answers []group.Cut) {
+	byGroup := map[string][]group.Cut{}
+	for _, x := range answers {
+		byGroup[x.Group] = append(byGroup[x.Group], x)
+	}
+	for name, list := range byGroup {
+		var moved []group.Rewind
+		c.shardOf(name).Tell(func(m *groups, now kafka.Timestamp) (e group.Effects) {
+			e, moved = m.Settle(now, name, list)
+			return e
+		})
+		for _, x := range moved {
+			c.o.Log.Warn("the offset of a group goes back to where its log has lost records", "group", name, "topic", x.Topic,
+				"partition", x.Partition, "from", x.From, "to", x.To)
+		}
+	}
+}

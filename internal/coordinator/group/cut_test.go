@@ -1,0 +1,153 @@
+package group
+
+import (
+	"testing"
+
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// oneLog is what the metadata says of every partition.
+type oneLog struct{ log Log }
+
+func (l *oneLog) Log(kafka.TopicIDPartition) (Log, bool) { return l.log, true }
+
+var cutPartition = kafka.TopicIDPartition{TopicID: kafka.TopicID{7}}
+
+type cutRig struct {
+	*rig
+	*oneLog
+}
+
+func newCutRig(t *testing.T) cutRig {
+	l, s := &oneLog{Log{Epoch: 3, IsLed: true}}, testSettings()
+	s.Logs = func() Logs { return l }
+	return cutRig{newRig(t, s), l}
+}
+
+func cutCommit(offset int64) CommitRequest {
+	return CommitRequest{Version: 8, Host: "/here", OffsetCommitRequest: &wire.OffsetCommitRequest{Group: "g", Generation: -1,
+		RetentionTimeMillis: -1, Topics: []wire.OffsetCommitRequestTopic{{Topic: "t", TopicID: cutPartition.TopicID,
+			Partitions: []wire.OffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: -1}}}}}}
+}
+
+func (r cutRig) store(offset int64) { r.take(r.m.Commit(r.now, r.call(), cutCommit(offset))) }
+
+func (r cutRig) recover() {
+	r.oneLog.log = Log{Epoch: 5, IsLed: true, RecoveredIn: 5, RecoveredAt: r.now, LostBefore: 5}
+}
+
+// answerAll is a leader whose older epochs all end at one offset.
+func (r cutRig) answerAll(end kafka.Offset) {
+	var cuts []Cut
+	for _, d := range r.m.AllDoubts(10) {
+		cuts = append(cuts, Cut{d, end})
+	}
+	e, _ := r.m.Settle(r.now, "g", cuts)
+	r.take(e)
+}
+
+func (r cutRig) wantTold(host string, offset int64, code kafka.ErrorCode) {
+	r.t.Helper()
+	q := wire.OffsetFetchRequestGroup{Group: "g",
+		Topics: []wire.OffsetFetchRequestGroupTopic{{Topic: "t", TopicID: cutPartition.TopicID, Partitions: []int32{0}}}}
+	if p := r.m.FetchFrom(host, q, false).Value.Topics[0].Partitions[0]; p.Offset != offset || p.ErrorCode != int16(code) {
+		r.t.Fatalf("told %d (%v), want %d (%v)", p.Offset, kafka.ErrorCode(p.ErrorCode), offset, code)
+	}
+}
+
+func TestCut_WhichOffsetsAreInDoubt(t *testing.T) {
+	recovered := Log{Epoch: 6, IsLed: true, RecoveredIn: 5, RecoveredAt: 1000}
+	volatile := Log{Epoch: 6, IsLed: true, IsVolatile: true}
+	in := func(epoch, clients kafka.LeaderEpoch) committed {
+		return committed{logEpoch: some(epoch), leaderEpoch: clients}
+	}
+	for name, c := range map[string]struct {
+		log    Log
+		offset committed
+		meant  kafka.LeaderEpoch // -1: no doubt
+	}{
+		"after ordinary elections":                {Log{Epoch: 6, IsLed: true}, in(2, -1), -1},
+		"before a recovery":                       {recovered, in(2, -1), 2},
+		"whatever epoch the client names":         {recovered, in(2, 6), 2},
+		"after it, with the client's first epoch": {recovered, in(5, 0), -1},
+		"of an older version, before it":          {recovered, committed{at: 1000}, 4},
+		"of an older version, after it":           {recovered, committed{at: 1001}, -1},
+		"before a leader that may lack records":   {volatile, in(5, -1), 5},
+		"whose client knew that leader first":     {volatile, in(5, 6), -1},
+		"with the epoch of another cluster":       {volatile, in(5, 90), 5},
+		"while no new leader has come":            {Log{Epoch: 6, IsVolatile: true}, in(5, -1), -1},
+	} {
+		if meant, doubted := c.log.doubts(c.offset); doubted != (c.meant >= 0) || doubted && meant != c.meant {
+			t.Errorf("an offset %s: in doubt %t, of epoch %d; want %d", name, doubted, meant, c.meant)
+		}
+	}
+}
+
+func TestCut_AnOffsetInDoubtIsNeitherToldNorCleared(t *testing.T) {
+	r := newCutRig(t)
+	r.store(100)
+	r.recover()
+	r.store(120)
+	r.reload()
+	r.wantTold("/here", -1, kafka.ErrUnstableOffsetCommit)
+	asked := &wire.FindPositionsRequestGroup{Group: "g", Partitions: []wire.FindPositionsRequestGroupPartition{{TopicID: cutPartition.TopicID}}}
+	if released := r.m.Positions(asked).Value.Positions[0].Offset; released >= 0 {
+		t.Errorf("retention may delete up to %d", released)
+	}
+	r.answerAll(90)
+	r.reload()
+	r.wantTold("/here", 90, kafka.ErrNone)
+}
+
+func TestCut_OnlyAHostThatHasNotAskedLeavesAGap(t *testing.T) {
+	for host, want := range map[string]int64{"/here": 0, "/monitor": 60} {
+		r := newCutRig(t)
+		r.store(100)
+		r.recover()
+		r.answerAll(90)
+		r.reload()
+		r.wantTold(host, 90, kafka.ErrNone)
+		r.store(150)
+		r.store(160)
+		if got := r.m.TakeMissedCount(); got != want {
+			t.Errorf("%s has asked, and %d offsets count as missed; want %d", host, got, want)
+		}
+	}
+}
+
+func TestCut_APendingOffsetGoesBackAndStillCommits(t *testing.T) {
+	r := newCutRig(t)
+	r.store(95)
+	by := effect.Producer{ID: 1}
+	r.m.CommitInTransaction(r.now, r.call(), TxnCommitRequest{CommitRequest: cutCommit(100), Producer: by})
+	r.recover()
+	written := len(r.rig.log)
+	r.answerAll(90)
+	if len(r.rig.log) > written {
+		t.Fatal("a record has ended the pending offset")
+	}
+	r.m.EndTransaction(r.now, r.call(), Marker{Producer: by.ID, Commit: true, Written: true})
+	r.advance(0)
+	r.reload()
+	r.wantTold("/here", 90, kafka.ErrNone)
+}
+
+func TestCut_RemovalsOfReusedOffsetsCountAgain(t *testing.T) {
+	r := newCutRig(t)
+	remove := func(to int64) {
+		list := []wire.TellRemovalsRequestRemoval{{TopicID: cutPartition.TopicID, To: to, Cause: int8(wire.MissedByRetention)}}
+		r.m.NoteRemovals(r.now, r.call(), NewRemovals(list), 0)
+	}
+	r.store(10)
+	remove(80)
+	r.store(100)
+	r.recover()
+	r.answerAll(0)
+	r.m.TakeMissedCount()
+	remove(30)
+	if got := r.m.TakeMissedCount(); got != 30 {
+		t.Errorf("%d offsets count as missed, want 30", got)
+	}
+}

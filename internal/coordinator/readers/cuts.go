@@ -1,0 +1,56 @@
+package readers
+
+import (
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/coordinator/group"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// byLeader sorts doubts by who can answer them.
+func byLeader(image *meta.Image, doubts []group.Doubt) map[kafka.BrokerID][]group.Doubt {
+	led := map[kafka.BrokerID][]group.Doubt{}
+	for _, d := range doubts {
+		if p, ok := image.Partition(d.ID); ok && p.Leader != kafka.NoBroker {
+			led[p.Leader] = append(led[p.Leader], d)
+		}
+	}
+	return led
+}
+
+func cutsRequest(doubts []group.Doubt) *wire.FindCutsRequest {
+	q := &wire.FindCutsRequest{}
+	for _, d := range doubts {
+		q.Partitions = append(q.Partitions, wire.FindCutsRequestPartition{TopicID: d.ID.TopicID, Partition: int32(d.ID.Partition),
+			LeaderEpoch: int32(d.Meant), CurrentLeaderEpoch: int32(d.Current)})
+	}
+	return q
+}
+
+// cutsOf leaves out the doubts that the leader has not answered.
+func cutsOf(doubts []group.Doubt, response *wire.FindCutsResponse) (cuts []group.Cut) {
+	if len(response.Ends) != len(doubts) {
+		return nil
+	}
+	for i, end := range response.Ends {
+		if end >= 0 {
+			cuts = append(cuts, group.Cut{Doubt: doubts[i], End: kafka.Offset(end)})
+		}
+	}
+	return cuts
+}
+
+func (a *Asker) cuts(q *wire.FindCutsRequest) *wire.FindCutsResponse {
+	response := &wire.FindCutsResponse{Ends: make([]int64, len(q.Partitions))}
+	for i, x := range q.Partitions {
+		response.Ends[i] = int64(kafka.NoOffset)
+		p, _ := a.Partitions.ByID(x.TopicID, kafka.PartitionIndex(x.Partition))
+		if p == nil {
+			continue
+		}
+		if end, code := p.EndOfEpoch(kafka.LeaderEpoch(x.LeaderEpoch), kafka.LeaderEpoch(x.CurrentLeaderEpoch)); code == kafka.ErrNone {
+			response.Ends[i] = int64(end.End)
+		}
+	}
+	return response
+}

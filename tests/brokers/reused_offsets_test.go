@@ -1,0 +1,260 @@
+package brokers_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// cutYard has the topic "jobs" on brokers 2 and 3 of five, and its coordinators on broker 1. Broker 2 has 20 of the 40 records.
+type cutYard struct {
+	yard
+	gaps gapShop
+}
+
+func inCutYard(t *testing.T, test func(y cutYard)) {
+	bubble(t, func(t *testing.T) {
+		f := newTxnFlock(t, 2, 5, "group.initial.rebalance.delay.ms", "0", "group.consumer.session.timeout.ms", "60000")
+		f.begin()
+		y := cutYard{yard: yardOf(f)}
+		y.gaps = gapShop{f.flock, f.admin, y.adm}
+		y.createOn(y.admin, "jobs", 1, "1", 3, 2)
+		y.createOn(y.admin, "a", 1, "1", 3, 2)
+		y.flock.coordinator(y.admin, "g")
+		y.offsetWriter()
+		for _, topic := range []string{kafka.OffsetsTopic, kafka.TransactionsTopic} {
+			var moves kadm.AlterPartitionAssignmentsReq
+			moves.Assign(topic, 0, []int32{1, 4, 5})
+			_, err := y.adm.AlterPartitionAssignments(t.Context(), moves)
+			y.gaps.must(err)
+		}
+		y.setGroup("share.auto.offset.reset", "earliest")
+		<-time.After(10 * time.Second)
+		y.produceBoth(0, 20)
+		y.boxes[1].kill(1)
+		y.awaitISR(y.admin, "jobs", 0, 1)
+		y.produceBoth(20, 40)
+		test(y)
+	})
+}
+
+func (y cutYard) produceBoth(from, to int) {
+	y.produce(y.admin, "jobs", 0, from, to)
+	y.produce(y.admin, "a", 0, from, to)
+}
+
+// cut loses broker 3, goes on with the copies of broker 2, and writes 30 records at the offsets 20 to 49.
+func (y cutYard) cut() {
+	y.t.Helper()
+	y.gaps.must(y.boxes[2].stop())
+	y.gaps.must(y.boxes[1].start(y.t.Context()))
+	y.force("jobs", 2)
+	y.force("a", 2)
+	c := y.client()
+	defer c.Close()
+	y.produce(c, "jobs", 0, 100, 130)
+	y.produce(c, "a", 0, 100, 130)
+}
+
+func (f *txnFlock) force(topic string, broker int32) {
+	f.t.Helper()
+	f.within(time.Minute, "the recovery is accepted", func() bool {
+		q := kmsg.NewPtrElectLeadersRequest()
+		q.ElectionType, q.TimeoutMillis = wire.ElectionForced, 10_000
+		q.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: topic, Partitions: []int32{0}}}
+		q.UnknownTags.Set(wire.ForcedElectionTag, wire.ForcedElection{Broker: broker, Reason: "the disk is gone"}.Append(nil))
+		p, err := q.RequestWith(f.t.Context(), f.admin)
+		return err == nil && len(p.Topics) == 1 && p.Topics[0].Partitions[0].ErrorCode == 0
+	})
+}
+
+func (f *txnFlock) lineToGroups() *line {
+	l := f.stranger(f.flock.coordinator(f.admin, "g"))
+	f.t.Cleanup(l.close)
+	f.within(time.Minute, "the groups are loaded", func() bool {
+		_, code := l.offset("g", "", true)
+		return code == kafka.ErrNone
+	})
+	return l
+}
+
+// foundReading makes a classic group of one member, who subscribes to a topic.
+func (l *line) foundReading(group, topic string) *kmsg.JoinGroupResponse {
+	l.t.Helper()
+	q := joinAs(group, "")
+	q.SessionTimeoutMillis, q.Protocols[0].Metadata = 600_000, (&kmsg.ConsumerMemberMetadata{Topics: []string{topic}}).AppendTo(nil)
+	j := ask[*kmsg.JoinGroupResponse](l, q)
+	wantRefusal(l.t, "the sync", kafka.ErrorCode(ask[*kmsg.SyncGroupResponse](l, syncAs(group, j)).ErrorCode), kafka.ErrNone)
+	return j
+}
+
+func commitAsMember(group, topic string, at int64, j *kmsg.JoinGroupResponse) *kmsg.OffsetCommitRequest {
+	q := commitAt(8, group, topic, at)
+	q.MemberID, q.Generation = j.MemberID, j.Generation
+	return q
+}
+
+func TestReusedOffsets_GroupsThatWereAwayReadTheNewRecords(t *testing.T) {
+	inCutYard(t, func(y cutYard) {
+		l, withEpoch := y.lineToGroups(), commitAt(8, "epoch", "jobs", 40)
+		withEpoch.Topics[0].Partitions[0].LeaderEpoch = 0
+		for _, q := range []*kmsg.OffsetCommitRequest{commitAt(2, "plain", "jobs", 40), withEpoch, commitAt(8, "behind", "jobs", 7)} {
+			wantRefusal(y.t, "a commit", l.commit(q), kafka.ErrNone)
+		}
+		pending := y.offsetWriter()
+		pending.write(40)
+		y.cut()
+		<-time.After(2 * time.Second)
+		pending.end(true)
+		y.wantOffset(true, 20, kafka.ErrNone)
+		for group, want := range map[string]int64{"plain": 20, "epoch": 20, "behind": 7} {
+			l.wantOffset(group, "jobs", want)
+			wantRefusal(y.t, "a commit", l.commit(commitAt(8, group, "jobs", 50)), kafka.ErrNone)
+			l.wantOffset(group, "jobs", 50)
+			y.gaps.wantMissed(group, "")
+		}
+	})
+}
+
+func TestReusedOffsets_RunningConsumersJoinAgainOrLeaveAGap(t *testing.T) {
+	inCutYard(t, func(y cutYard) {
+		l := y.lineToGroups()
+		classic, modern := l.foundReading("classic", "jobs"), &beater{line: l, id: "modern-member-0123456789"}
+		wantRefusal(y.t, "the first heartbeat", modern.beat(subscribing("jobs")), kafka.ErrNone)
+		modern.wantPartitions(1)
+		own := commitAt(9, "g", "jobs", 40)
+		own.MemberID, own.Generation = modern.id, modern.epoch
+		for _, q := range []*kmsg.OffsetCommitRequest{commitAsMember("classic", "jobs", 40, classic), own, commitAt(8, "alone", "jobs", 18)} {
+			wantRefusal(y.t, "a commit", l.commit(q), kafka.ErrNone)
+		}
+		y.cut()
+		<-time.After(2 * time.Second)
+		beat := ask[*kmsg.HeartbeatResponse](l, beatAs("classic", classic))
+		wantRefusal(y.t, "a heartbeat before any commit", kafka.ErrorCode(beat.ErrorCode), kafka.ErrUnknownMemberID)
+		wantRefusal(y.t, "a commit beyond the cut", l.commit(commitAsMember("classic", "jobs", 50, classic)), kafka.ErrUnknownMemberID)
+		wantRefusal(y.t, "a commit beyond the cut", l.commit(own), kafka.ErrUnknownMemberID)
+		l.wantOffset("classic", "jobs", 20)
+		l.wantOffset("g", "jobs", 20)
+		wantRefusal(y.t, "a commit without a member", l.commit(commitAt(8, "alone", "jobs", 50)), kafka.ErrNone)
+		g := y.gaps.wantMissed("alone", "offsets-reused 20 to 49, skipped 20 to 49")
+		if seeks := g.Missed[0].Seeks(); len(seeks) != 1 {
+			y.t.Errorf("the ways back: %q", seeks)
+		}
+	})
+}
+
+func TestReusedOffsets_AQueueDeliversTheNewJobs(t *testing.T) {
+	inCutYard(t, func(y cutYard) {
+		h := y.hire("worker")
+		h.gets(100, "0-39x1")
+		h.says(queue.Accept, 0, 39, kafka.ErrNone)
+		h.close()
+		y.cut()
+		y.hire("next").gets(100, "20-49x1")
+	})
+}
+
+// TestReusedOffsets_AfterAPowerCutInPageCacheMode: the only copy goes on by itself, and the group's offset was synced.
+func TestReusedOffsets_AfterAPowerCutInPageCacheMode(t *testing.T) {
+	inYard(t, 1, nil, func(y yard) {
+		y.setTopic("jobs", "durability", "page-cache")
+		y.produce(y.admin, "jobs", 0, 0, 40)
+		wantRefusal(y.t, "a commit", y.lineToGroups().commit(commitAt(8, "g", "jobs", 40)), kafka.ErrNone)
+		y.boxes[0].powerCut(2)
+		if err := y.boxes[0].start(y.t.Context()); err != nil {
+			y.t.Fatal(err)
+		}
+		<-time.After(5 * time.Second)
+		_, left := y.ends("jobs")
+		if left == 40 {
+			y.t.Fatal("the power cut has taken no record")
+		}
+		c := y.client()
+		defer c.Close()
+		y.produce(c, "jobs", 0, 100, 150)
+		y.lineToGroups().wantOffset("g", "jobs", left)
+	})
+}
+
+func TestReusedOffsets_AnElectionWithoutALossMovesNobody(t *testing.T) {
+	inYard(t, 3, nil, func(y yard) {
+		y.setTopic("jobs", "durability", "page-cache")
+		l := y.lineToGroups()
+		other := y.flock.coordinator(y.admin, "g").id%3 + 1
+		member := l.foundReading("g", "jobs")
+		y.fill(40)
+		wantRefusal(y.t, "a commit", l.commit(commitAsMember("g", "jobs", 40, member)), kafka.ErrNone)
+		for _, leader := range []kafka.BrokerID{other, other%3 + 1} {
+			var moves kadm.AlterPartitionAssignmentsReq
+			moves.Assign("jobs", 0, []int32{int32(leader), int32(leader%3 + 1)})
+			if _, err := y.adm.AlterPartitionAssignments(y.t.Context(), moves); err != nil {
+				y.t.Fatal(err)
+			}
+			<-time.After(5 * time.Second)
+			y.fill(10)
+		}
+		l.wantOffset("g", "jobs", 40)
+		wantRefusal(y.t, "a commit", l.commit(commitAsMember("g", "jobs", 60, member)), kafka.ErrNone)
+		l.wantOffset("g", "jobs", 60)
+		gapShop{y.flock, y.admin, y.adm}.wantMissed("g", "")
+	})
+}
+
+// TestReusedOffsets_AfterTheClusterIsRecovered: the survivor has the group's offset, and lacks records below it.
+func TestReusedOffsets_AfterTheClusterIsRecovered(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newTxnFlock(t, 2, 3)
+		f.begin()
+		f.createOn(f.admin, "jobs", 1, "1", 2)
+		f.produce(f.admin, "jobs", 0, 0, 40)
+		wantRefusal(t, "a commit", f.lineToGroups().commit(commitAt(8, "g", "jobs", 40)), kafka.ErrNone)
+		<-time.After(2 * time.Second)
+		for i, b := range f.boxes {
+			b.powerCut(uint64(i))
+		}
+		left, must := f.boxes[0], gapShop{flock: f.flock}.must
+		d, err := left.open()
+		must(err)
+		plan, err := d.Plan(nil, true)
+		must(err)
+		must(d.Found(plan))
+		d.Close()
+		must(left.start(t.Context()))
+		c := f.client()
+		defer c.Close()
+		f.produce(c, "jobs", 0, 100, 150)
+		f.lineToGroups().wantOffset("g", "jobs", 0)
+	})
+}
+
+func TestReusedOffsets_InATopicThatWasMadeAnew(t *testing.T) {
+	for _, kept := range []string{"0", "86400000"} {
+		inYard(t, 1, []string{"topic.delete.retention.ms", kept}, func(y yard) {
+			l, gaps := y.lineToGroups(), gapShop{y.flock, y.admin, y.adm}
+			member := l.foundReading("member", "jobs")
+			commits := []*kmsg.OffsetCommitRequest{commitAsMember("member", "jobs", 40, member),
+				commitAt(8, "alone", "jobs", 40), commitAt(8, "restarted", "jobs", 40)}
+			for _, q := range commits {
+				wantRefusal(y.t, "a commit", l.commit(q), kafka.ErrNone)
+			}
+			_, err := y.adm.DeleteTopic(y.t.Context(), "jobs")
+			gaps.must(err)
+			<-time.After(2 * time.Second)
+			y.createOn(y.admin, "jobs", 1, "1", 1)
+			y.fill(50)
+			l.wantOffset("restarted", "jobs", -1)
+			for i, want := range []kafka.ErrorCode{kafka.ErrUnknownMemberID, kafka.ErrNone, kafka.ErrNone} {
+				wantRefusal(y.t, "a commit of "+commits[i].Group, l.commit(commits[i]), want)
+			}
+			l.wantOffset("member", "jobs", 0)
+			gaps.wantMissed("alone", "offsets-reused 0 to 39, skipped 0 to 39")
+			gaps.wantMissed("restarted", "")
+		})
+	}
+}
