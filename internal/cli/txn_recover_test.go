@@ -30,9 +30,26 @@ func TestRecover_NamesTransactionsAndAsksThroughBootstrap(t *testing.T) {
 	}
 	plan().want(t, 0, "1 transactions are open", "payer (Ongoing) in t-0", "add --stale")
 	plan("--stale").want(t, 0, "1 transactions may be in doubt", "payer (Ongoing) in t-0")
+	onTerminal := func(answers string, more ...string) result {
+		c := newCall(answers)
+		c.inTTY = true
+		code := c.run(t, append([]string{"cluster", "recover", backup, "--remake-lost", "--broker-secret-file", secret}, more...)...)
+		return result{code, c.out.String(), c.err.String()}
+	}
+	const question, doubted, open = "Did the cluster go on without broker", "may be in doubt", "1 transactions are open"
+	for answer, want := range map[string]string{"yes": doubted, "I do not know": doubted, "": doubted, "no idea": doubted, "No": open} {
+		onTerminal(answer+"\nstop\n").want(t, 1, question, want, "not confirmed")
+	}
+	for flag, want := range map[string]string{"--stale": doubted, "--stale=false": open, "--dry-run": open} {
+		if r := onTerminal("", flag); strings.Contains(r.err, question) || !strings.Contains(r.out, want) {
+			t.Errorf("with %s on a terminal: %+v", flag, r)
+		}
+	}
 	plan("--bootstrap", "no-port").want(t, 2, "HOST:PORT")
 
 	cmd, elsewhere := brokerProcess(t, data, "127.0.0.1:0", settings...)
-	defer end(t, cmd)
 	plan("--bootstrap", elsewhere).want(t, 1, "the cluster works")
+	end(t, cmd)
+
+	onTerminal("I do not know\nyes\n").want(t, 0, doubted, "done. Start broker")
 }

@@ -44,7 +44,8 @@ afterwards, so that their records are used.
 
 Where this broker was in sync, transactions end as they would have. Elsewhere, those whose end is
 unknown are in doubt afterwards: the plan names them, and "holdfast txn resolve" ends them. If the
-others went on after this broker had stopped or was cut off, it cannot know: say so with --stale.
+others went on after this broker had stopped or was cut off, it cannot know. On a terminal the
+command asks, and "I do not know" counts as yes. In a script, or with --yes, say so with --stale.
 
 To read a backup or rehearse a restore, use --as-copy. The directory then becomes a cluster of
 its own, with a new id and without the addresses of the original, and deletes nothing by itself.
@@ -57,6 +58,7 @@ type recoverOptions struct {
 	join      string
 	asCopy    bool
 	stale     bool
+	staleSaid bool // the flag was given, perhaps as --stale=false
 	bootstrap string
 	secret    string // file
 	yes       bool
@@ -78,6 +80,7 @@ func (a *app) clusterRecoverCommand() *cobra.Command {
 			if o.join != "" && (o.remake || o.survivors != "") {
 				return failure.Usagef("--join adds this directory to a cluster that was already recovered: use --survivors and --remake-lost only with the first directory")
 			}
+			o.staleSaid = cmd.Flags().Changed("stale")
 			return a.recoverCluster(cmd.Context(), args[0], o)
 		})}
 	f := cmd.Flags()
@@ -202,6 +205,12 @@ func (a *app) foundAnew(ctx context.Context, d *rescue.Directory, dir string, o 
 		if err != nil {
 			return err
 		}
+		if a.mustAskIfStale(d, o) && a.askIfStale(d) {
+			d.AsStale()
+			if plan, err = d.Plan(others, o.remake); err != nil {
+				return fmt.Errorf("recover: %w", err)
+			}
+		}
 		if err := a.printRecoveryPlan(d, plan, others, found, o); err != nil {
 			return err
 		}
@@ -241,6 +250,26 @@ func (a *app) foundAnew(ctx context.Context, d *rescue.Directory, dir string, o 
 	}
 	a.Talk("the old metadata is kept in %s", filepath.Join(dir, rescue.Kept(d.Founding())))
 	return nil
+}
+
+// mustAskIfStale is false for a copy, whose original always counts as having gone on.
+func (a *app) mustAskIfStale(d *rescue.Directory, o recoverOptions) bool {
+	return a.Streams.InTTY && !o.yes && !o.dryRun && !o.staleSaid && !d.IsCopy()
+}
+
+// askIfStale takes every answer but no for yes. A wrong yes costs an operator some decisions, and a wrong no an acknowledged commit.
+func (a *app) askIfStale(d *rescue.Directory) bool {
+	var heard string
+	if at := d.Remains().Heard; !at.IsZero() {
+		heard = fmt.Sprintf("It was in contact with the others until at least %s UTC.\n", at.UTC().Format(time.DateTime))
+	}
+	answer := a.Prompt(fmt.Sprintf("Did the cluster go on without broker %d, after it had stopped, was cut off, or was backed up?\n"+
+		"%sAnswer yes, no, or I do not know:", d.Identity().NodeID, heard))
+	if answer == "no" || answer == "n" {
+		return false
+	}
+	a.Talk("going on as with --stale: transactions that are unfinished here are in doubt")
+	return true
 }
 
 func (a *app) joinRecovered(d *rescue.Directory, dir string, o recoverOptions) error {
