@@ -41,12 +41,17 @@ func inStaleYard(t *testing.T, faults string, test func(y staleYard)) {
 // setUnheard changes a setting of the group, and returns with the answer, while the change is still on its way to the late broker.
 func (y staleYard) setUnheard(key, value string) {
 	y.t.Helper()
+	y.alterUnheard(kmsg.ConfigResourceTypeGroupConfig, "work", key, value)
+}
+
+func (y staleYard) alterUnheard(kind kmsg.ConfigResourceType, name, key, value string) {
+	y.t.Helper()
 	y.world.Network.SetLink(y.active.host, y.late.host, vnet.Link{Latency: 400 * time.Millisecond})
 	defer y.world.Network.SetLink(y.active.host, y.late.host, vnet.Link{}) // or it would be fenced
 	l := y.stranger(y.active)
 	defer l.close()
-	q := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{ResourceName: "work",
-		ResourceType: kmsg.ConfigResourceTypeGroupConfig,
+	q := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{ResourceName: name,
+		ResourceType: kind,
 		Configs:      []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: key, Value: &value}}}}}
 	if r := ask[*kmsg.IncrementalAlterConfigsResponse](l, q).Resources[0]; r.ErrorCode != 0 {
 		y.t.Fatalf("set %s: %+v", key, r)

@@ -401,8 +401,8 @@ func whyNotTrimmed(err error, named []string) string {
 	case errors.Is(err, kerr.PolicyViolation): // the user may not see the settings
 		return "the records wait for a group of retention.groups, or the topic is only compacted: " + trimNeedsDelete
 	case errors.Is(err, kerr.CoordinatorNotAvailable):
-		return "the leader cannot ask how far the groups of retention.groups have read, because their coordinator or the controller " +
-			"does not answer. Trim again later, or add --force to delete the records read or not"
+		return "the leader cannot ask how far the groups of retention.groups have read, or whether there are any, because their " +
+			"coordinator or the controller does not answer. Trim again later, or add --force to delete the records read or not"
 	case errors.Is(err, kerr.NotEnoughReplicasAfterAppend):
 		return "the leader has deleted the records, but a replica that may lead next still has them; " +
 			"trim again when the replicas are in sync"

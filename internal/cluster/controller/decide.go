@@ -45,6 +45,9 @@ func Decide(image *meta.Image, in Inputs, command Command) ([]meta.Record, Reply
 	if err != nil {
 		return nil, Reply{}, err
 	}
+	if err := d.keepPoliciesOfDeleted(); err != nil {
+		return nil, Reply{}, err
+	}
 	if err := d.noteIncidents(principalOf(command)); err != nil {
 		return nil, Reply{}, err
 	}

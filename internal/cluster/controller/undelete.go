@@ -2,6 +2,7 @@ package controller
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"holdfast/internal/cluster/meta"
@@ -195,4 +196,20 @@ func (c EndHolds) decide(d *decision) (Reply, error) {
 
 func (d *decision) endHold(t *meta.Topic) {
 	d.emit(&meta.TopicFate{ID: t.ID, Name: t.Name, Fate: meta.Fate{Restored: true}})
+}
+
+// keepPoliciesOfDeleted gives deleted topics, as their own settings, the defaults that the records lower. Whoever lowers one is shown
+// only the topics that clients see, and has agreed to nothing for a topic that comes back later.
+func (d *decision) keepPoliciesOfDeleted() error {
+	if !slices.ContainsFunc(d.records, func(r meta.Record) bool { return mayShorten(d.image, r) }) || d.image.DeletedVolume().Topics == 0 {
+		return nil
+	}
+	after, _, err := d.image.Apply(d.image.Offset()+1, d.records)
+	if err != nil {
+		return fmt.Errorf("compare the policies of deleted topics: %w", err)
+	}
+	for _, kept := range policy.KeptForDeleted(d.in.Config, d.in.Config.NodeID, d.image, after) {
+		d.emit(kept)
+	}
+	return nil
 }

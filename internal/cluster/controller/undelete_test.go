@@ -1,6 +1,7 @@
 package controller_test
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -183,5 +184,20 @@ func TestDeleted_GivesWayToNewTopics(t *testing.T) {
 	w.mustDo(change(meta.ClusterResource(), controller.ConfigSet, config.DeletionPausedKey, "true"))
 	if code := round("f", 9); code != kafka.ErrPolicyViolation || w.image.TopicCount() != 3 {
 		t.Errorf("in a pause: %s", code)
+	}
+}
+
+func TestUndelete_KeepsTheDefaultsThatWereLoweredMeanwhile(t *testing.T) {
+	w := newWorld(t, 1)
+	gone, stays := w.placed("a", 1), w.placed("b", 1)
+	w.mustDo(removeAt("a", hour))
+	for _, c := range [][2]string{{"log.retention.bytes", "1000"}, {"log.retention.bytes", "10"}, {"log.cleanup.policy", "compact"},
+		{"log.retention.ms", "5"}, {"log.cleaner.delete.retention.ms", "7"}} {
+		w.mustDo(change(meta.ClusterResource(), controller.ConfigSet, c[0], c[1]))
+	}
+	w.mustDo(controller.UndeleteTopic{ID: gone, Name: "a", At: 2 * hour})
+	want := map[string]string{"retention.bytes": "-1", "retention.ms": "604800000", "cleanup.policy": "delete"}
+	if got := w.image.TopicByID(gone).Configs; !maps.Equal(got, want) || len(w.image.TopicByID(stays).Configs) > 0 {
+		t.Errorf("the topic that was deleted has %v, want %v; the other one has %v", got, want, w.image.TopicByID(stays).Configs)
 	}
 }

@@ -120,6 +120,29 @@ func Shortened(file *config.Broker, self kafka.BrokerID, before, after *meta.Ima
 	return list
 }
 
+// KeptForDeleted are the settings that deleted topics need as their own, so that the later image's defaults delete no more of them.
+func KeptForDeleted(file *config.Broker, self kafka.BrokerID, before, after *meta.Image) (kept []*meta.Config) {
+	was, is := unpaused(file, self, before), unpaused(file, self, after)
+	if before.Stored() == nil && after.Stored() != nil || maps.Equal(defaultsOf(was), defaultsOf(is)) {
+		return nil
+	}
+	for _, t := range after.DeletedTopics() {
+		old, _ := was.TopicInForce(t.Configs) // a doubt shows in the limits
+		own := map[string]string{}
+		maps.Copy(own, t.Configs)
+		for range 2 { // a cleanup.policy that is kept may give other lowered limits an effect
+			next, _ := is.TopicInForce(own)
+			for _, c := range DeletesMore(old, next) {
+				if _, isOwn := own[c.Key]; !isOwn {
+					own[c.Key] = c.From
+					kept = append(kept, &meta.Config{Resource: meta.TopicResource(t.Name), Key: c.Key, Value: &c.From})
+				}
+			}
+		}
+	}
+	return kept
+}
+
 // byName goes over those of the topics that exist, in the order of their names.
 func byName(image *meta.Image, ids []kafka.TopicID) iter.Seq[*meta.Topic] {
 	var list []*meta.Topic

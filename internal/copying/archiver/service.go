@@ -96,7 +96,7 @@ func (s *Service) submit(ctx context.Context, command controller.Command) error 
 
 // current is metadata with all that was committed before the call.
 func (s *Service) current(ctx context.Context) (*meta.Image, error) {
-	if err := s.submit(ctx, controller.Confirm()); err != nil {
+	if err := s.o.Broker.Confirmer().AwaitCommitted(ctx); err != nil {
 		return nil, err
 	}
 	return s.o.Quorum.Image(), nil

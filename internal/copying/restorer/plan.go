@@ -46,11 +46,7 @@ func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirro
 		return nil, refuse("only one topic can get another name")
 	}
 	call.Topics = slices.Compact(slices.Sorted(slices.Values(call.Topics)))
-	reply, err := s.o.Quorum.Submit(ctx, controller.Confirm())
-	if err == nil {
-		err = s.o.Broker.AwaitApplied(ctx, reply.Offset)
-	}
-	if err != nil {
+	if err := s.o.Broker.Confirmer().AwaitCommitted(ctx); err != nil {
 		return nil, err
 	}
 	p := &planning{s: s, call: call, submit: submit, image: s.o.Quorum.Image()}

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -37,36 +38,54 @@ func (c Confirmer) Confirm(ctx context.Context, at kafka.Timestamp) (permit.Conf
 
 // confirm also returns how far the metadata was committed.
 func (c Confirmer) confirm(ctx context.Context, at kafka.Timestamp) (permit.Confirmed, kafka.Offset, error) {
+	word, err := c.await(ctx, c.neededToDelete)
+	if err != nil {
+		return permit.Confirmed{}, 0, fmt.Errorf("%w: %w", permit.ErrUnconfirmed, err)
+	}
+	confirmed, err := permit.Confirm(at, word.Settings, c.b.Applied())
+	return confirmed, word.Committed, err
+}
+
+// AwaitSettings is Confirm for a deletion that goes by no time.
+func (c Confirmer) AwaitSettings(ctx context.Context) error {
+	_, err := c.await(ctx, c.neededToDelete)
+	return err
+}
+
+// AwaitCommitted waits until all metadata that was committed before the call is in effect here. With a full disk that may never be.
+func (c Confirmer) AwaitCommitted(ctx context.Context) error {
+	_, err := c.await(ctx, func(word controller.Confirmation) kafka.Offset { return word.Committed })
+	return err
+}
+
+// await asks the controller what is committed, and waits until the part of it that is needed is in effect here.
+func (c Confirmer) await(ctx context.Context, needed func(controller.Confirmation) kafka.Offset) (controller.Confirmation, error) {
 	if c.b.o.Controller == nil {
-		return permit.Confirmed{}, 0, permit.ErrUnconfirmed
+		return controller.Confirmation{}, errors.New("there is no controller")
 	}
 	ctx, cancel := clock.Within(ctx, c.b.o.Env.Clock, confirmLimit)
 	defer cancel()
 	reply, err := c.b.o.Controller.Submit(ctx, controller.Confirm())
 	if err != nil {
-		return permit.Confirmed{}, 0, fmt.Errorf("%w: %w", permit.ErrUnconfirmed, err)
+		return controller.Confirmation{}, fmt.Errorf("no controller answers, and `holdfast cluster controllers` says why: %w", err)
 	}
-	settings := reply.Confirmation().Settings
-	if err := c.b.AwaitApplied(ctx, settings); err != nil {
-		return permit.Confirmed{}, 0, fmt.Errorf("%w: they changed at metadata offset %d, and this broker is at %d: %w",
-			permit.ErrUnconfirmed, settings, c.b.Applied(), err)
+	word := reply.Confirmation()
+	offset := max(word.Settings, needed(word))
+	if err := c.b.AwaitApplied(ctx, offset); err != nil {
+		return word, fmt.Errorf("broker %d lacks the newest metadata, so look at its disk and its links (it is at offset %d of %d): %w",
+			c.b.o.Self, c.b.Applied(), offset, err)
 	}
-	if err := c.awaitHolds(ctx, reply.Confirmation().Committed); err != nil {
-		return permit.Confirmed{}, 0, fmt.Errorf("%w: this broker is at metadata offset %d, and a topic may have been deleted since: %w",
-			permit.ErrUnconfirmed, c.b.Applied(), err)
-	}
-	confirmed, err := permit.Confirm(at, settings, c.b.Applied())
-	return confirmed, reply.Confirmation().Committed, err
+	return word, nil
 }
 
-// awaitHolds waits for every deletion of a topic that is committed: it pauses retention, though it changes no setting. A
-// broker with a full disk does not wait. It may store no more entries, and deleted topics give way to it anyway.
-func (c Confirmer) awaitHolds(ctx context.Context, committed kafka.Offset) error {
+// neededToDelete includes every deletion of a topic that is committed: it pauses retention, though it changes no setting. A
+// broker with a full disk needs only the settings. It may store no more entries, and deleted topics give way to it anyway.
+func (c Confirmer) neededToDelete(word controller.Confirmation) kafka.Offset {
 	c.b.mu.Lock()
 	image := c.b.mu.last
 	c.b.mu.Unlock()
 	if image != nil && image.FeatureLevel() < meta.LevelUndelete || c.b.o.Dir.Full() {
-		return nil
+		return word.Settings
 	}
-	return c.b.AwaitApplied(ctx, committed)
+	return word.Committed
 }

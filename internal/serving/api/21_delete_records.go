@@ -14,11 +14,13 @@ package api
 //     until the request times out. Kafka deletes up to the high watermark.
 //   - Nor does it pass a group of retention.groups: that is POLICY_VIOLATION, and COORDINATOR_NOT_AVAILABLE while the group
 //     cannot be asked. The tag Force overrules the groups.
+//   - Without Force, a trim waits until the controller has confirmed the settings: COORDINATOR_NOT_AVAILABLE while none answers.
 
 import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"holdfast/internal/platform/clock"
@@ -39,8 +41,11 @@ func (a *API) deleteRecords(r *Request) (*Reply, Pending) {
 	compacting := a.newCompacting(r, &q)
 	return nil, a.later(r, time.Duration(q.TimeoutMillis)*time.Millisecond, func(ctx context.Context) wire.Message {
 		out := wire.NewDeleteRecordsResponse()
-		a.archiveBeforeTrims(ctx, r, &q)
-		releases := a.releasesFor(ctx, r, &q)
+		releases := releases{refusal: a.confirmForTrims(ctx, r, &q)}
+		if releases.refusal == kafka.ErrNone {
+			a.archiveBeforeTrims(ctx, r, &q)
+			releases = a.releasesFor(ctx, r, &q)
+		}
 		var trims []trimming
 		for i := range q.Topics {
 			t := wire.DeleteRecordsResponseTopic{Topic: q.Topics[i].Topic}
@@ -108,7 +113,24 @@ func (a *API) complainOfTrim(r *Request, topic string, t trimming) {
 type releases struct {
 	of      map[*partition.Partition]broker.Release
 	forced  bool
-	refusal kafka.ErrorCode // of a client that may not force
+	refusal kafka.ErrorCode // of a client that may not force, or for lack of a controller
+}
+
+// confirmForTrims waits for the newest settings: they may name a group, compact the topic, or back it up. A forced trim goes by
+// what this broker knows, so that it can free a disk while no controller works.
+func (a *API) confirmForTrims(ctx context.Context, r *Request, q *wire.DeleteRecordsRequest) kafka.ErrorCode {
+	isTrim := func(p wire.DeleteRecordsRequestTopicPartition) bool { return p.Offset >= int64(kafka.NoOffset) }
+	mayTrim := func(t wire.DeleteRecordsRequestTopic) bool {
+		return slices.ContainsFunc(t.Partitions, isTrim) && a.sees(r.Conn, wire.KeyDeleteRecords, "Topics", t.Topic)
+	}
+	if q.Force || !slices.ContainsFunc(q.Topics, mayTrim) {
+		return kafka.ErrNone
+	}
+	if err := a.o.Broker.Confirmer().AwaitSettings(ctx); err != nil {
+		a.complain(r, kafka.ErrCoordinatorNotAvailable, "", "the settings of a trim are not confirmed: "+err.Error())
+		return kafka.ErrCoordinatorNotAvailable
+	}
+	return kafka.ErrNone
 }
 
 // releasesFor asks the groups of all partitions at once. Without an answer, those that name groups release nothing.
