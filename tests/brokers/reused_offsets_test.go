@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -166,7 +167,10 @@ func TestReusedOffsets_AfterAPowerCutInPageCacheMode(t *testing.T) {
 		y.setTopic("jobs", "durability", "page-cache")
 		y.produce(y.admin, "jobs", 0, 0, 40)
 		wantRefusal(y.t, "a commit", y.lineToGroups().commit(commitAt(8, "g", "jobs", 40)), kafka.ErrNone)
-		y.boxes[0].powerCut(2)
+		next := *y.boxes[0].ground
+		next.Disk = next.Disk.CrashWith(vfs.CrashOptions{Kind: vfs.CrashDrop})
+		next.FS = next.Disk
+		y.boxes[0].end(&next)
 		if err := y.boxes[0].start(y.t.Context()); err != nil {
 			y.t.Fatal(err)
 		}

@@ -30,7 +30,7 @@ func TestDeleted_OffsetsStayUntilThePurge(t *testing.T) {
 			t.Helper()
 			q := wire.OffsetFetchRequestGroup{Group: "g", MemberEpoch: -1,
 				Topics: []wire.OffsetFetchRequestGroupTopic{{Topic: name, TopicID: id, Partitions: []int32{0}}}}
-			got := d.outcome(d.Fetch(nobody(), q, false, current)).Value.(wire.OffsetFetchResponseGroup)
+			got := d.outcome(d.Fetch(nobody(), "", q, false, current)).Value.(wire.OffsetFetchResponseGroup)
 			if got.ErrorCode != int16(code) || code == kafka.ErrNone && got.Topics[0].Partitions[0].Offset != offset {
 				t.Errorf("%s: %+v, want %v and %d", what, got, code, offset)
 			}

@@ -76,7 +76,7 @@ func (d *desk) outcome(t *Ticket) Outcome {
 }
 
 func (d *desk) stable() string {
-	o := d.outcome(d.Fetch(nobody(), wire.OffsetFetchRequestGroup{Group: "g", MemberEpoch: -1,
+	o := d.outcome(d.Fetch(nobody(), "", wire.OffsetFetchRequestGroup{Group: "g", MemberEpoch: -1,
 		Topics: []wire.OffsetFetchRequestGroupTopic{{Topic: "t", Partitions: []int32{0}}}}, true, true))
 	if o.Code != kafka.ErrNone {
 		return o.Code.Error()

@@ -54,7 +54,7 @@ func TestCoordinator_DoesNotForgetWhatItHasNotHeardOf(t *testing.T) {
 			for i, name := range []string{"stays", "goes"} {
 				q.Topics = append(q.Topics, wire.OffsetFetchRequestGroupTopic{Topic: name, TopicID: ids[i], Partitions: []int32{0}})
 			}
-			got := call(func(w *purgatory.Waiter) *coord.Ticket { return k.Fetch(w, q, false, true) }).(wire.OffsetFetchResponseGroup)
+			got := call(func(w *purgatory.Waiter) *coord.Ticket { return k.Fetch(w, "", q, false, true) }).(wire.OffsetFetchResponseGroup)
 			for i := range offsets {
 				offsets[i] = got.Topics[i].Partitions[0].Offset
 			}
