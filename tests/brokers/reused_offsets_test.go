@@ -129,9 +129,11 @@ func TestReusedOffsets_RunningConsumersJoinAgainOrLeaveAGap(t *testing.T) {
 		classic, modern := l.foundReading("classic", "jobs"), &beater{line: l, id: "modern-member-0123456789"}
 		wantRefusal(y.t, "the first heartbeat", modern.beat(subscribing("jobs")), kafka.ErrNone)
 		modern.wantPartitions(1)
+		late := l.foundReading("late", "jobs")
 		own := commitAt(9, "g", "jobs", 40)
 		own.MemberID, own.Generation = modern.id, modern.epoch
-		for _, q := range []*kmsg.OffsetCommitRequest{commitAsMember("classic", "jobs", 40, classic), own, commitAt(8, "alone", "jobs", 18)} {
+		alone := commitAt(8, "alone", "jobs", 18)
+		for _, q := range []*kmsg.OffsetCommitRequest{commitAsMember("classic", "jobs", 40, classic), own, alone} {
 			wantRefusal(y.t, "a commit", l.commit(q), kafka.ErrNone)
 		}
 		y.cut()
@@ -142,6 +144,8 @@ func TestReusedOffsets_RunningConsumersJoinAgainOrLeaveAGap(t *testing.T) {
 		wantRefusal(y.t, "a commit beyond the cut", l.commit(own), kafka.ErrUnknownMemberID)
 		l.wantOffset("classic", "jobs", 20)
 		l.wantOffset("g", "jobs", 20)
+		wantRefusal(y.t, "a first commit", l.commit(commitAsMember("late", "jobs", 50, late)), kafka.ErrNone)
+		l.wantOffset("late", "jobs", 20)
 		wantRefusal(y.t, "a commit without a member", l.commit(commitAt(8, "alone", "jobs", 50)), kafka.ErrNone)
 		g := y.gaps.wantMissed("alone", "offsets-reused 20 to 49, skipped 20 to 49")
 		if seeks := g.Missed[0].Seeks(); len(seeks) != 1 {

@@ -18,6 +18,7 @@ import (
 	"holdfast/internal/cli/locks"
 	"holdfast/internal/cluster/rescue"
 	"holdfast/internal/cluster/rescue/survivor"
+	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/config"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -377,11 +378,18 @@ func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others
 				fmt.Fprintf(&b, "\n%d partitions %s\n%s", n, f.text, partitionLines(plan, f.fate, wide || f.always))
 			}
 		}
+		if slices.ContainsFunc(plan.Partitions, losesOffsets) {
+			fmt.Fprintf(&b, "\n%s\n", verdict.OffsetsLose)
+		}
 		b.WriteString(v.Transactions.text())
 		fmt.Fprintln(&b)
 		_, err := a.Streams.Out.Write([]byte(b.String()))
 		return err
 	}})
+}
+
+func losesOffsets(p survivor.Partition) bool {
+	return p.Topic == kafka.OffsetsTopic && (p.Fate == survivor.Behind || p.Fate == survivor.Remade || p.Fate == survivor.Gone)
 }
 
 // fates are what a person reads of them, the good news first.

@@ -96,6 +96,8 @@ type recovery struct {
 	Cluster   string             `json:"cluster"`
 	// Transactions says what the loss means for them; empty: the cluster has never had one.
 	Transactions string `json:"transactions,omitempty"`
+	// Groups says what it means for them, if the partition has their offsets.
+	Groups string `json:"groups,omitempty"`
 	// Backup says what the newest restore point has; empty: the cluster has no archive.
 	Backup string `json:"backup,omitempty"`
 	// Seeks are the commands that the groups of retention.groups need afterwards.
@@ -173,6 +175,9 @@ func lossOfTransactions(ctx context.Context, adm *kadm.Client, topic string) str
 // recoveryOf says of each replica what is lost if it leads.
 func recoveryOf(topic string, p *describedPartition) recovery {
 	r := recovery{Topic: topic, Partition: p.Partition, Complete: append(slices.Clone(p.ISR), p.ELR...)}
+	if topic == kafka.OffsetsTopic {
+		r.Groups = verdict.OffsetsLose
+	}
 	known := int64(0) // committed for sure
 	for _, s := range p.States {
 		known = max(known, s.HighWatermark)
@@ -243,6 +248,9 @@ func (a *App) printRecovery(r recovery, o topicRecover) error {
 		}
 		if r.Transactions != "" {
 			fmt.Fprintf(out, "\n%s\n", r.Transactions)
+		}
+		if r.Groups != "" {
+			fmt.Fprintf(out, "\n%s\n", r.Groups)
 		}
 		if r.Backup != "" {
 			fmt.Fprintf(out, "\n%s\n", r.Backup)

@@ -52,3 +52,16 @@ func TestRecovery_OlderLeader(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 }
+
+func TestRecovery_OfTheOffsetsTopicWarnsOfGroups(t *testing.T) {
+	for topic, want := range map[string]bool{"orders": false, "__consumer_offsets": true} {
+		var out bytes.Buffer
+		a := &App{App: connect.New(command.Program{Streams: command.Streams{Out: &out}})}
+		if err := a.printRecovery(recoveryOf(topic, &describedPartition{}), topicRecover{}); err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(out.String(), "auto.offset.reset") != want {
+			t.Errorf("of %s it says:\n%s", topic, out.String())
+		}
+	}
+}

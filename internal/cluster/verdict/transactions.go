@@ -22,6 +22,10 @@ const (
 		"doubt, and holds readers back: `holdfast txn list` shows it, and `holdfast txn resolve` ends it. Producers must restart."
 )
 
+// OffsetsLose is what a loss in __consumer_offsets means. No coordinator can tell a group that it has forgotten from a new one.
+const OffsetsLose = "Groups: committed offsets may be lost with __consumer_offsets. A group without one begins where auto.offset.reset\n" +
+	"says, and with latest skips records. Before consumers start, check `holdfast group describe`, and use `holdfast group seek`."
+
 // Transactions is what one broker knows of transactions: as their coordinator, and as the leader of their partitions.
 type Transactions struct {
 	// Unloaded are the partitions of the internal topic that it is to lead, and whose ids get no answer.

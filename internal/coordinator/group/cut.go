@@ -119,7 +119,8 @@ func (m *Machine) isDoubted(g *group, id kafka.TopicIDPartition) bool {
 
 // logEpochOf is the logEpoch of a new commit. One that replaces an offset in doubt is in doubt itself: its consumer may have
 // run all the while.
-func (m *Machine) logEpochOf(g *group, id kafka.TopicIDPartition) (epoch optional) {
+func (m *Machine) logEpochOf(g *group, e *offsetEntry) (epoch optional) {
+	id := e.id()
 	log, known := m.logOf(id)
 	if !known {
 		return epoch
@@ -127,7 +128,20 @@ func (m *Machine) logEpochOf(g *group, id kafka.TopicIDPartition) (epoch optiona
 	if meant, doubted := g.doubtedIn(log, id); doubted {
 		return some(meant)
 	}
+	if g.isFirstCommitAcross(log, e) {
+		return some(log.RecoveredIn - 1)
+	}
 	return some(log.readable())
+}
+
+// isFirstCommitAcross reports whether a classic generation has run through a loss, and commits only now for the first time, with
+// no sign that it has noticed.
+func (g *group) isFirstCommitAcross(log Log, e *offsetEntry) bool {
+	if log.LostBefore == 0 || log.LostBefore < log.RecoveredIn || e.value.leaderEpoch >= log.RecoveredIn {
+		return false
+	}
+	_, before := g.find(e.value.topicID, e.tp.Partition)
+	return !before && g.phase == stable && g.since <= log.RecoveredAt
 }
 
 // withholdDoubted has a consumer ask again for the offsets that are in doubt.
@@ -136,7 +150,8 @@ func (m *Machine) withholdDoubted(g *group, topics []wire.OffsetFetchResponseGro
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
 			if p.Offset >= 0 && m.isDoubted(g, kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}) {
-				p.Offset, p.LeaderEpoch, p.ErrorCode = int64(kafka.NoOffset), int32(kafka.NoLeaderEpoch), int16(kafka.ErrUnstableOffsetCommit)
+				p.Offset, p.LeaderEpoch = int64(kafka.NoOffset), int32(kafka.NoLeaderEpoch)
+				p.ErrorCode = int16(kafka.ErrUnstableOffsetCommit)
 			}
 		}
 	}

@@ -92,7 +92,8 @@ func TestCut_AnOffsetInDoubtIsNeitherToldNorCleared(t *testing.T) {
 	r.store(120)
 	r.reload()
 	r.wantTold("/here", -1, kafka.ErrUnstableOffsetCommit)
-	asked := &wire.FindPositionsRequestGroup{Group: "g", Partitions: []wire.FindPositionsRequestGroupPartition{{TopicID: cutPartition.TopicID}}}
+	asked := &wire.FindPositionsRequestGroup{Group: "g",
+		Partitions: []wire.FindPositionsRequestGroupPartition{{TopicID: cutPartition.TopicID}}}
 	if released := r.m.Positions(asked).Value.Positions[0].Offset; released >= 0 {
 		t.Errorf("retention may delete up to %d", released)
 	}

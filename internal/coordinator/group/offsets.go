@@ -34,6 +34,7 @@ func (m *Machine) Commit(now kafka.Timestamp, call CallID, r CommitRequest) Effe
 		g.keep(e.tp, e.value)
 		m.transactions.overtake(g, e.tp)
 		m.amended.forget(offsetKey{g.name, e.tp})
+		m.restarts.forget(g.name, e.id())
 		m.missed.resume(g.name, e.tp.Partition, e.value)
 	}
 	for _, e := range entries {
@@ -119,7 +120,7 @@ func (o *operation) writeOffsets(g *group, r *CommitRequest) ([]offsetEntry, *wi
 				continue
 			}
 			e := offsetEntry{o.keyFor(g, topic.Topic, topic.TopicID, p.Partition), topic.Topic, o.commitOf(r, topic.TopicID, p)}
-			e.value.logEpoch = o.logEpochOf(g, e.id())
+			e.value.logEpoch = o.logEpochOf(g, &e)
 			entries = append(entries, e)
 			k, v := encodeOffsetKey(g.name, e.tp), encodeOffset(e.value)
 			size += len(k) + len(v) + recordOverhead
@@ -248,7 +249,7 @@ func (o *operation) tombstone(g *group, tp kafka.TopicPartition, cause Cause) {
 	g.forget(tp)
 	o.amended.forget(offsetKey{g.name, tp})
 	if cause == TopicDeleted {
-		o.restarts.notePurged(offsetKey{g.name, tp}, offsets[0])
+		o.restarts.notePurged(g.name, tp, offsets[0])
 	}
 	o.transactions.overtake(g, tp)
 }

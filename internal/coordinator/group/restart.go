@@ -1,9 +1,11 @@
 package group
 
 import (
+	"hash/fnv"
 	"iter"
 	"slices"
 
+	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -13,7 +15,7 @@ import (
 
 const (
 	// restartsMax bounds each map of restarts, which is emptied when it is full.
-	restartsMax = 10_000
+	restartsMax = 20_000
 	// hostsMax is how many hosts are remembered for one offset.
 	hostsMax = 4
 )
@@ -21,14 +23,21 @@ const (
 // restarts is not stored. A coordinator that lacks a host reports a gap too many.
 type restarts struct {
 	// hosts have asked for an offset since other records got the offsets of its log. The latest is last.
-	hosts map[groupPartition][]string
-	// purged are the offsets of topics that are gone for good. Their names may come again.
-	purged map[offsetKey]kafka.LeaderEpoch
+	hosts map[restartKey][]string
+	// purged are the clients' epochs in offsets of topics that are gone for good. Their names may come again.
+	purged map[restartKey]kafka.LeaderEpoch
 }
 
-type groupPartition struct {
-	group string
-	id    kafka.TopicIDPartition
+// restartKey has a hash for the group and the topic, because nothing else bounds the memory of names that are gone.
+type restartKey struct {
+	names     uint64
+	partition kafka.PartitionIndex
+}
+
+func restartKeyOf(group string, topic []byte, p kafka.PartitionIndex) restartKey {
+	h := fnv.New64a()
+	_, _ = h.Write(append(bin.AppendString(nil, group, true), topic...)) // a hash takes everything
+	return restartKey{h.Sum64(), p}
 }
 
 func (r *restarts) noteHost(group string, id kafka.TopicIDPartition, host string) {
@@ -36,26 +45,29 @@ func (r *restarts) noteHost(group string, id kafka.TopicIDPartition, host string
 		return
 	}
 	if r.hosts == nil || len(r.hosts) >= restartsMax {
-		r.hosts = map[groupPartition][]string{}
+		r.hosts = map[restartKey][]string{}
 	}
-	k := groupPartition{group, id}
+	k := restartKeyOf(group, id.TopicID[:], id.Partition)
 	hosts := r.hosts[k]
 	r.hosts[k] = append(hosts[max(0, len(hosts)-hostsMax+1):], host)
 }
 
 func (r *restarts) hasAsked(group string, id kafka.TopicIDPartition, host string) bool {
-	return slices.Contains(r.hosts[groupPartition{group, id}], host)
+	return slices.Contains(r.hosts[restartKeyOf(group, id.TopicID[:], id.Partition)], host)
 }
 
+// forget drops the hosts of an offset.
 func (r *restarts) forget(group string, id kafka.TopicIDPartition) {
-	delete(r.hosts, groupPartition{group, id})
+	if len(r.hosts) > 0 {
+		delete(r.hosts, restartKeyOf(group, id.TopicID[:], id.Partition))
+	}
 }
 
-func (r *restarts) notePurged(k offsetKey, c committed) {
+func (r *restarts) notePurged(group string, tp kafka.TopicPartition, c committed) {
 	if r.purged == nil || len(r.purged) >= restartsMax {
-		r.purged = map[offsetKey]kafka.LeaderEpoch{}
+		r.purged = map[restartKey]kafka.LeaderEpoch{}
 	}
-	r.purged[k] = c.leaderEpoch
+	r.purged[restartKeyOf(group, []byte(tp.Topic), tp.Partition)] = c.leaderEpoch
 }
 
 // PartitionsOf goes over the partitions of a commit.
@@ -99,7 +111,7 @@ func (m *Machine) predecessor(g *group, topic string, id kafka.TopicIDPartition)
 	if _, own := g.find(id.TopicID, id.Partition); own {
 		return 0, false
 	}
-	epoch, found = m.restarts.purged[offsetKey{g.name, kafka.TopicPartition{Topic: topic, Partition: id.Partition}}]
+	epoch, found = m.restarts.purged[restartKeyOf(g.name, []byte(topic), id.Partition)]
 	g.offsets[topic].each(id.Partition, func(c committed) {
 		if otherTopic(c.topicID, id.TopicID) {
 			epoch, found = c.leaderEpoch, true
@@ -132,7 +144,9 @@ func (o *operation) noteIfCarriedOver(g *group, host string, e offsetEntry) {
 		x := gap{partition: e.tp.Partition, from: from, to: e.value.offset, cause: wire.MissedByReuse}
 		o.addGap(missedKey{g.name, e.value.topicID}, x, from)
 	}
-	delete(o.restarts.purged, offsetKey{g.name, kafka.TopicPartition{Topic: e.topic, Partition: e.tp.Partition}})
+	if len(o.restarts.purged) > 0 {
+		delete(o.restarts.purged, restartKeyOf(g.name, []byte(e.topic), e.tp.Partition))
+	}
 }
 
 // restartInRemade reports whether a member commits positions of an earlier topic. Its group then gets the offset 0 for them, and
@@ -151,7 +165,7 @@ func (o *operation) restartInRemade(g *group, r *CommitRequest) (restarted bool)
 			}
 			key = o.keyFor(g, t.Topic, t.TopicID, p.Partition)
 			o.amend(g, key, committed{leaderEpoch: kafka.NoLeaderEpoch, at: o.wall, expires: kafka.NoTimestamp, topicID: t.TopicID,
-				logEpoch: o.logEpochOf(g, e.id()), reusedFrom: some(kafka.Offset(0))})
+				logEpoch: o.logEpochOf(g, &e), reusedFrom: some(kafka.Offset(0))})
 			restarted = true
 		}
 	}
