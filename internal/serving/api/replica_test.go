@@ -342,6 +342,24 @@ func TestFetch_NearestFollower(t *testing.T) {
 	})
 }
 
+// A follower whose session goes on while one partition stands still gets no consumers for that partition.
+func TestFetch_AFollowerThatStandsStillIsNotPreferred(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		c := threeBrokers(t)
+		id, two := c.topic("t", 1, 2, 3), c.follower(2)
+		two.fetchTelling(id, 0, 0)
+		c.client().send(produceTo(9, -1, "t", one("a")))
+		two.fetch(id, 0)
+		for _, want := range []int32{2, -1} {
+			q := fetchFrom(0, func(q *kmsg.FetchRequest) { q.Rack, q.MaxWaitMillis = "b", 0 })
+			if got := ask[*kmsg.FetchResponse](c.client(), q).Topics[0].Partitions[0].PreferredReadReplica; got != want {
+				t.Errorf("the preferred replica is %d, want %d", got, want)
+			}
+			<-time.After(3 * time.Second)
+		}
+	})
+}
+
 // TestMetadata_OfSeveralBrokers: clients see who is there, on their listener.
 func TestMetadata_OfSeveralBrokers(t *testing.T) {
 	bubble(t, func(t *testing.T) {
