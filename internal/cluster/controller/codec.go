@@ -65,6 +65,8 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"Heartbeat":           decodeBody[Heartbeat],
 	"LeaveISR":            decodeBody[LeaveISR],
 	"MarkBrokers":         decodeBody[MarkBrokers],
+	"MoveLeaders":         decodeBody[MoveLeaders],
+	"NoteBrokenLinks":     decodeBody[NoteBrokenLinks],
 	"NoteGoing":           decodeBody[NoteGoing],
 	"NotePoint":           decodeBody[NotePoint],
 	"OfferManifests":      decodeBody[OfferManifests],

@@ -16,13 +16,15 @@ const (
 	probationKept = 24 * time.Hour
 )
 
-// DemoteBroker marks a broker as one that writes should not wait for. It changes no partition: RelieveLeaders moves
-// the leaders, and those take it out of their ISRs.
+// DemoteBroker marks a broker as one that writes should not wait for. RelieveLeaders or MoveLeaders moves the leaders, and
+// those take it out of their ISRs. By hand, it also ends the broker's stranded leaderships, whether it yields them or not.
 type DemoteBroker struct {
 	Broker kafka.BrokerID
 	ByHand bool
 	Delays meta.Delays
 	Going  []kafka.BrokerID
+	// CutOff: most others cannot reach it. Else it is slow.
+	CutOff bool `json:",omitzero"`
 }
 
 // PromoteBroker ends the mark. The controller ends only its own, and a promotion whose hour is over.
@@ -62,9 +64,15 @@ func (c DemoteBroker) decide(d *decision) (Reply, error) {
 	if err := d.checkRanked(c.Broker); err != nil {
 		return Reply{}, err
 	}
+	if err := d.needLevel(meta.LevelReach, "demoting a broker for its links"); err != nil && c.CutOff {
+		return Reply{}, err
+	}
+	if c.ByHand {
+		d.moveStrandedOf(c.Broker)
+	}
 	old, other := d.image.DemotionOf(c.Broker), d.image.Demoted()
 	switch {
-	case old.Rank == meta.DemotedAsSlow && c.ByHand:
+	case old.Rank.IsAutomatic() && c.ByHand:
 		old.Rank = meta.DemotedByHand
 		d.emit(&old)
 		return Reply{}, nil
@@ -85,6 +93,9 @@ func (c DemoteBroker) decide(d *decision) (Reply, error) {
 	if !c.ByHand {
 		next.Rank, next.Probation = meta.DemotedAsSlow, min(max(2*next.Probation, probationMin), probationMax)
 	}
+	if c.CutOff {
+		next.Rank = meta.DemotedAsCutOff
+	}
 	d.emit(next)
 	return Reply{}, nil
 }
@@ -96,7 +107,7 @@ func (c PromoteBroker) decide(d *decision) (Reply, error) {
 	switch old := d.image.DemotionOf(c.Broker); {
 	case c.ByHand:
 		d.endDemotion(old, meta.PromotedByHand)
-	case old.Rank == meta.DemotedAsSlow, old.Rank == meta.PromotedByHand && !old.IsProtected(d.in.Now):
+	case old.Rank.IsAutomatic(), old.Rank == meta.PromotedByHand && !old.IsProtected(d.in.Now):
 		d.endDemotion(old, meta.Regular)
 	}
 	return Reply{}, nil

@@ -29,7 +29,7 @@
 //     of the format.
 //  10. A broker whose start counter does not grow with its directory is a copy of
 //     another one and is refused.
-//  11. Only members of the ISR lead; where none of them is live, one of the ELR
+//  11. Only members of the ISR lead; where none of them is live, or reaches enough replicas, one of the ELR
 //     (KIP-966). Beyond that only a recovery election, in which as many replicas
 //     report as must include one with every acknowledged record, or an operator.
 //  12. Nobody is admitted to an ISR who is fenced or shutting down, or whose
@@ -96,6 +96,7 @@
 //	reassign.go          Alter- and CancelReassignments, EnsureReplication
 //	departures.go        MarkBrokers, SetBalancing; what is off after an upgrade
 //	demotion.go          DemoteBroker, PromoteBroker, NoteGoing
+//	broken_links.go      NoteBrokenLinks, MoveLeaders: leaders that reach too few replicas
 //	start_moves.go       StartMoves: what the planner has chosen
 //	few_copies.go        warnings of too few copies; what a reassignment may not drop
 //	recovery.go          RecoverPartitions, ForceRecovery

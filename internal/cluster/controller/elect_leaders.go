@@ -49,6 +49,10 @@ func (d *decision) electLeader(t *meta.Topic, p meta.Partition, kind ElectionKin
 		return refuse(kafka.ErrPreferredLeaderNotAvailable, "the preferred leader, broker %d, is not in sync", preferred)
 	}
 	x := d.transition(t, p)
+	if x.isCutOff(preferred) {
+		return refuse(kafka.ErrPreferredLeaderNotAvailable,
+			"the preferred leader, broker %d, reaches too few replicas: `holdfast cluster health` names the broken links", preferred)
+	}
 	x.lead(preferred)
 	x.settle()
 	return nil
@@ -93,11 +97,13 @@ func (c BalanceLeaders) decide(d *decision) (Reply, error) {
 func (c RelieveLeaders) decide(d *decision) (Reply, error) {
 	var reply Reply
 	d.everyPartition(func(t *meta.Topic, p meta.Partition) {
-		if !slices.Contains(c.Full, p.Leader) && !d.image.IsDemoted(p.Leader) {
+		// One that is demoted for its links is asked first, see MoveLeaders.
+		demoted := d.image.IsDemoted(p.Leader) && d.image.Demoted().Rank != meta.DemotedAsCutOff
+		if !slices.Contains(c.Full, p.Leader) && !demoted {
 			return
 		}
 		x := d.transition(t, p)
-		next := x.firstLive(func(id kafka.BrokerID) bool { return p.InSync(id) && !slices.Contains(c.Full, id) })
+		next := x.firstLive(func(id kafka.BrokerID) bool { return p.InSync(id) && !slices.Contains(c.Full, id) && !x.isCutOff(id) })
 		if next != kafka.NoBroker && next != p.Leader {
 			x.lead(next)
 			x.settle()

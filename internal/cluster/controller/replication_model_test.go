@@ -335,6 +335,10 @@ func (w *replicaWorld) key(s *replicas) string {
 		b = append(b, 0xff)
 	}
 	log(s.acked)
+	for _, pair := range s.image.BrokenLinks() {
+		b = append(b, byte(pair.Low), byte(pair.High))
+	}
+	b = append(b, 0xff)
 	for n, id := range p.Replicas {
 		b = append(b, flagOf(p.Directories[n][2] == byte(s.disk[id])), flagOf(p.Directories[n][2] == byte(s.spare[id].disk)))
 	}
@@ -798,7 +802,7 @@ func TestReplicationModel_Walks(t *testing.T) {
 		seed := *walkSeed + n
 		random := rand.New(rand.NewPCG(seed, 0))
 		w := &replicaWorld{t: t, decide: controller.Decide, brokers: 4, writes: 200, pageCache: n%4 == 3,
-			moves: slices.Concat(lifeOf(4), moveMoves, diskMoves, volumeMoves, flightMoves, cleanMoves, killMoves,
+			moves: slices.Concat(lifeOf(4), moveMoves, diskMoves, volumeMoves, flightMoves, cleanMoves, killMoves, linkMoves,
 				minISR("1"), minISR("2"), minISR("3"))}
 		for range len(w.moves) / 12 {
 			w.moves = append(w.moves, move{"all is calm", calm}, move{"an operator forces a recovery", force})

@@ -20,7 +20,7 @@ import (
 //     another min ISR, ends it where somebody leads. Where nobody does, nothing
 //     is committed: whoever changes min ISR then, to get the partition back,
 //     gives up none of those who can bring it.
-//   - A leader comes from the ISR; where nobody of it is live, from the ELR,
+//   - A leader comes from the ISR; where nobody of it is live or reaches enough, from the ELR,
 //     which is then the ISR. Nobody else leads without a recovery.
 //   - The lowest min ISR starts anew while the ISR holds every replica.
 //   - A reassignment is done when its whole target is in the ISR, or earlier where that
@@ -180,8 +180,13 @@ func (x *transition) elect() {
 	x.lead(kafka.NoBroker)
 }
 
+// firstLive is the best leader among some replicas. One that is cut off leads only if all of them are.
 func (x *transition) firstLive(in func(kafka.BrokerID) bool) kafka.BrokerID {
-	return leaderAmong(x.d.image, inOrder(x.next.Replicas, func(id kafka.BrokerID) bool { return in(id) && x.d.isLive(id) }))
+	live := inOrder(x.next.Replicas, func(id kafka.BrokerID) bool { return in(id) && x.d.isLive(id) })
+	if slices.ContainsFunc(live, x.isCutOff) && slices.ContainsFunc(live, x.reachesEnough) {
+		live = inOrder(live, x.reachesEnough)
+	}
+	return leaderAmong(x.d.image, live)
 }
 
 // leaderAmong is the first of some brokers, and a demoted one only if there is no other.

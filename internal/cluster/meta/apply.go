@@ -118,8 +118,17 @@ func (a *applier) apply(r Record) error {
 		return nil
 	case *Demotion:
 		return a.applyDemotion(r)
+	case *BrokenLinks:
+		return a.applyBrokenLinks(r)
 	case *TopicFate:
 		return a.applyTopicFate(r)
+	}
+	return a.applyCopying(r)
+}
+
+// applyCopying takes the records of mirrors and backups.
+func (a *applier) applyCopying(r Record) error {
+	switch r := r.(type) {
 	case *Link:
 		return a.applyLink(r)
 	case *RemoveLink:
@@ -139,7 +148,12 @@ func levelOf(r Record) FeatureLevel {
 	if x, is := r.(*Incident); is && x.Cause == TailSetAside {
 		return LevelKeepsKnown
 	}
+	if x, is := r.(*Demotion); is && x.Rank == DemotedAsCutOff {
+		return LevelReach
+	}
 	switch kind, version := r.Kind(), r.version(); {
+	case kind >= KindBrokenLinks:
+		return LevelReach
 	case (kind == KindPartition || kind == KindPartitionChange) && version > 4:
 		return LevelKeepsKnown
 	case kind >= KindArchive:

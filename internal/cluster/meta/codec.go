@@ -39,6 +39,7 @@ var versions = map[Kind]uint8{
 	KindIncident: 1, KindAcceptance: 1, KindDeparture: 1, KindBalancing: 1, KindTopicFate: 1, KindDemotion: 1,
 	KindLink: 1, KindRemoveLink: 1, KindMirror: 1,
 	KindArchive: 1, KindManifest: 1, KindPoint: 1, KindRemovePoint: 1, KindRetired: 1, KindRestore: 1,
+	KindBrokenLinks: 1,
 }
 
 // Bounds of what a record may hold. Decide stays below them; a decoder that sees
@@ -169,6 +170,8 @@ func decodeBody(kind Kind, version uint8, r *bin.Reader) Record {
 		return decodeDeparture(r)
 	case KindBalancing:
 		return &Balancing{On: flag(r)}
+	case KindBrokenLinks:
+		return decodeBrokenLinks(r)
 	case KindDemotion:
 		return decodeDemotion(r)
 	case KindTopicFate:

@@ -160,7 +160,7 @@ func TestCodec_Damage(t *testing.T) {
 	for name, r := range samplesV4() {
 		all[name] = r
 	}
-	all["demotion"] = demotionSample()
+	all["demotion"], all["broken-links"] = demotionSample(), brokenLinksSample()
 	maps.Copy(all, mirrorSamples())
 	maps.Copy(all, archiveSamples())
 	for name, r := range growthSamples() {
@@ -208,7 +208,7 @@ func FuzzDecodeRecords(f *testing.F) {
 	for _, r := range incidentSamples() {
 		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
 	}
-	f.Add(meta.AppendRecords(nil, []meta.Record{demotionSample()}))
+	f.Add(meta.AppendRecords(nil, []meta.Record{demotionSample(), brokenLinksSample()}))
 	for _, r := range growthSamples() {
 		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
 	}

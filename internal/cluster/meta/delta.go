@@ -56,7 +56,7 @@ func (d Delta) TopicIDs() []kafka.TopicID { return d.topics }
 // order of topic id and index.
 func (d Delta) Partitions() []kafka.TopicIDPartition { return d.partitions }
 
-// Brokers lists the brokers whose registrations or ranks changed or ended, in the order of
+// Brokers lists the brokers whose registrations, ranks or broken links changed or ended, in the order of
 // their ids.
 func (d Delta) Brokers() []kafka.BrokerID { return d.brokers }
 
@@ -102,7 +102,7 @@ func Difference(from, to *Image) Delta {
 	slices.SortFunc(d.partitions, comparePartitions)
 	for b := range ordered.Values(to.brokers) {
 		if old := from.Broker(b.ID); old == nil || old.Epoch != b.Epoch || old.String() != b.String() || old.Features != b.Features ||
-			!isSameDemotion(from, to, b.ID) {
+			!isSameDemotion(from, to, b.ID) || !isSameReach(from.brokenLinks, to.brokenLinks, b.ID) {
 			d.brokers = append(d.brokers, b.ID)
 		}
 	}

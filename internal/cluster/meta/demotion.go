@@ -20,17 +20,22 @@ const (
 	DemotedAsSlow  Rank = 1
 	DemotedByHand  Rank = 2
 	PromotedByHand Rank = 3 // like Regular, and the controller leaves it alone for PromotionLasts
+	// DemotedAsCutOff is for a broker that most others cannot reach, from LevelReach on.
+	DemotedAsCutOff Rank = 4
 )
 
 // PromotionLasts is how long the controller does not demote a broker that an operator has promoted.
 const PromotionLasts = time.Hour
 
 // IsDemoted reports whether the broker leads, and is in an ISR, only where it is needed.
-func (r Rank) IsDemoted() bool { return r == DemotedAsSlow || r == DemotedByHand }
+func (r Rank) IsDemoted() bool { return r.IsAutomatic() || r == DemotedByHand }
+
+// IsAutomatic reports whether it is a demotion that the controller has begun, and ends.
+func (r Rank) IsAutomatic() bool { return r == DemotedAsSlow || r == DemotedAsCutOff }
 
 // String is for people.
 func (r Rank) String() string {
-	return [...]string{"regular", "demoted as slow", "demoted by hand", "promoted by hand"}[min(r, PromotedByHand)]
+	return [...]string{"regular", "demoted as slow", "demoted by hand", "promoted by hand", "demoted as cut off"}[min(r, DemotedAsCutOff)]
 }
 
 // Delays are why a broker counts as slow.
@@ -68,7 +73,7 @@ func (d *Demotion) body(dst []byte) []byte {
 }
 
 func decodeDemotion(r *bin.Reader) *Demotion {
-	d := &Demotion{Broker: kafka.BrokerID(bounded(r, math.MaxInt32)), Rank: Rank(bounded(r, uint32(PromotedByHand))),
+	d := &Demotion{Broker: kafka.BrokerID(bounded(r, math.MaxInt32)), Rank: Rank(bounded(r, uint32(DemotedAsCutOff))),
 		Since: kafka.Timestamp(r.Int64())}
 	for _, t := range []*time.Duration{&d.Probation, &d.Delays.Disk, &d.Delays.Link, &d.Delays.Others} {
 		*t = time.Duration(r.Int64())

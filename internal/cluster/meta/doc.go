@@ -37,6 +37,7 @@
 //	exchange.go         when a move has enough copies to end
 //	moves.go            drains, balances, and why a partition moves
 //	demotion.go  the broker that writes do not wait for
+//	broken_links.go     links between brokers that do not work
 //	deleted.go          deleted topics, and those that clients may know of
 //	archive.go, restore.go, codec_archive.go  backups and restores
 //	mirror.go           links, and the topics that they copy

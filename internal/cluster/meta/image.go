@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"holdfast/internal/cluster/reach"
 	"holdfast/internal/platform/ordered"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/security/access"
@@ -46,6 +47,8 @@ type Image struct {
 
 	demotions ordered.Map[kafka.BrokerID, *Demotion]
 	demoted   *Demotion // one of them, see Demoted
+
+	brokenLinks reach.Broken
 
 	links    ordered.Map[string, *Link]
 	backups  backups
@@ -216,14 +219,8 @@ func (i *Image) Credentials() []*Credential {
 // Quotas say how much clients may use.
 func (i *Image) Quotas() *quota.Limits { return i.quotas }
 
-// Records is the image as records: applying them to Empty as one entry at Offset
-// gives an equal image. Equal images give equal records.
-func (i *Image) Records() []Record {
-	var out []Record
-	if !i.cluster.ID.IsZero() {
-		c := i.cluster
-		out = append(out, &c)
-	}
+// appendMembers appends the registrations, and what stands beside them.
+func (i *Image) appendMembers(out []Record) []Record {
 	for b := range ordered.Values(i.brokers) {
 		out = append(out, b)
 	}
@@ -233,6 +230,21 @@ func (i *Image) Records() []Record {
 	for d := range ordered.Values(i.demotions) {
 		out = append(out, d)
 	}
+	if len(i.brokenLinks) > 0 {
+		out = append(out, &BrokenLinks{Pairs: i.brokenLinks})
+	}
+	return out
+}
+
+// Records is the image as records: applying them to Empty as one entry at Offset
+// gives an equal image. Equal images give equal records.
+func (i *Image) Records() []Record {
+	var out []Record
+	if !i.cluster.ID.IsZero() {
+		c := i.cluster
+		out = append(out, &c)
+	}
+	out = i.appendMembers(out)
 	if i.balancing {
 		out = append(out, &Balancing{On: true})
 	}

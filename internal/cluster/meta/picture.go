@@ -29,6 +29,9 @@ func (i *Image) String() string {
 	for d := range ordered.Values(i.demotions) {
 		b.WriteString(d.String() + "\n")
 	}
+	if len(i.brokenLinks) > 0 {
+		b.WriteString((&BrokenLinks{Pairs: i.brokenLinks}).String() + "\n")
+	}
 	if i.balancing {
 		b.WriteString("balancing\n")
 	}

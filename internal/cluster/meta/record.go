@@ -53,6 +53,8 @@ const (
 	KindRemovePoint Kind = 31
 	KindRetired     Kind = 32
 	KindRestore     Kind = 33
+
+	KindBrokenLinks Kind = 34 // for LevelReach
 )
 
 var kindNames = map[Kind]string{
@@ -68,7 +70,7 @@ var kindNames = map[Kind]string{
 	KindDeparture: "departure", KindBalancing: "balancing", KindTopicFate: "topic-fate", KindDemotion: "demotion",
 	KindLink: "link", KindRemoveLink: "remove-link", KindMirror: "mirror",
 	KindArchive: "archive", KindManifest: "manifest", KindPoint: "point", KindRemovePoint: "remove-point", KindRetired: "retired",
-	KindRestore: "restore",
+	KindRestore: "restore", KindBrokenLinks: "broken-links",
 }
 
 // String is the kind's name as pictures and errors print it.

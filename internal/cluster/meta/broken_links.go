@@ -1,0 +1,70 @@
+package meta
+
+import (
+	"fmt"
+	"math"
+	"slices"
+
+	"holdfast/internal/cluster/reach"
+	"holdfast/internal/protocol/bin"
+	"holdfast/internal/protocol/kafka"
+)
+
+// BrokenLinksMax is how many a record holds: all links of 200 brokers.
+const BrokenLinksMax = 20_000
+
+// BrokenLinks are all links between live members that do not work. Each such record replaces the one before.
+type BrokenLinks struct {
+	Pairs reach.Broken
+}
+
+// Kind implements Record.
+func (*BrokenLinks) Kind() Kind { return KindBrokenLinks }
+
+func (*BrokenLinks) version() uint8 { return 1 }
+
+func (b *BrokenLinks) body(dst []byte) []byte {
+	dst = bin.AppendUvarint(dst, uint32(len(b.Pairs)))
+	for _, p := range b.Pairs {
+		dst = bin.AppendUvarint(bin.AppendUvarint(dst, uint32(p.Low)), uint32(p.High))
+	}
+	return dst
+}
+
+func decodeBrokenLinks(r *bin.Reader) *BrokenLinks {
+	b, n := &BrokenLinks{}, count(r, BrokenLinksMax, 2)
+	if !r.Charge(n, 8) {
+		return b
+	}
+	for i := range n {
+		p := reach.Pair{Low: kafka.BrokerID(bounded(r, math.MaxInt32)), High: kafka.BrokerID(bounded(r, math.MaxInt32))}
+		if r.OK() && (p.Low >= p.High || i > 0 && b.Pairs[i-1].Compare(p) >= 0) {
+			r.Fail(fmt.Errorf("the link between %s is out of order: %w", p, errValue))
+		}
+		b.Pairs = append(b.Pairs, p)
+	}
+	return b
+}
+
+// String is one line.
+func (b *BrokenLinks) String() string { return fmt.Sprintf("broken links %v", b.Pairs) }
+
+// BrokenLinks are those that the controller has noted. One may name a broker that has been fenced or removed since.
+func (i *Image) BrokenLinks() reach.Broken { return i.brokenLinks }
+
+func (a *applier) applyBrokenLinks(r *BrokenLinks) error {
+	before := a.next.brokenLinks
+	a.next.brokenLinks = r.Pairs
+	for _, b := range a.next.Brokers() {
+		if !isSameReach(before, r.Pairs, b.ID) {
+			a.brokers = append(a.brokers, b.ID)
+		}
+	}
+	return nil
+}
+
+// isSameReach reports whether a broker has the same broken links in both.
+func isSameReach(from, to reach.Broken, id kafka.BrokerID) bool {
+	isOthers := func(p reach.Pair) bool { return p.Low != id && p.High != id }
+	return slices.Equal(slices.DeleteFunc(slices.Clone(from), isOthers), slices.DeleteFunc(slices.Clone(to), isOthers))
+}
