@@ -56,6 +56,7 @@
 //	throttled.go    replicas that a throttle keeps out of sync
 //	damage.go       partitions that do not open, records that are corrupt
 //	hidden.go       deleted topics: left out, and warned of
+//	links.go        broken links to other brokers
 //	dispatch.go  the leader's side of share groups
 //	diverged.go     replicas with records that their leader lacks
 //	twin.go         another process that is this broker; one that takes the place of another

@@ -3,6 +3,7 @@
 package node
 
 import (
+	"holdfast/internal/cluster/lifecycle"
 	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/coordinator/dispatch"
 	"holdfast/internal/copying/archiver"
@@ -32,3 +33,5 @@ func (planted) cleaner() cleaner.Faults { return cleaner.Faults{} }
 func (planted) mirror() mirror.Faults { return mirror.Faults{} }
 
 func (planted) archiver() archiver.Faults { return archiver.Faults{} }
+
+func (planted) lifecycle() lifecycle.Faults { return lifecycle.Faults{} }

@@ -5,6 +5,7 @@ package node
 import (
 	"strings"
 
+	"holdfast/internal/cluster/lifecycle"
 	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/coordinator/dispatch"
 	"holdfast/internal/coordinator/host"
@@ -40,6 +41,8 @@ import (
 //	connection-unchecked   copy from a new connection to a source without a check
 //	trim-unchecked         follow the start of a source before the check has passed
 //	trim-ahead-of-rounds   let a standby follow the start of its source before its groups do
+//	leaders-stay           move no leader that reaches too few replicas
+//	links-hidden           tell health and can-stop of no broken link
 type planted struct{ names string }
 
 func plantedFaults(names string) planted { return planted{names} }
@@ -64,6 +67,10 @@ func (p planted) partition() partition.Faults {
 	return partition.Faults{AckBeforeWrite: p.has("ack-before-write"), AckEarly: p.has("ack-before-high-watermark"),
 		ForgetProducers: p.has("no-producer-table"),
 		ForgetReaped:    p.has("forget-reaped")}
+}
+
+func (p planted) lifecycle() lifecycle.Faults {
+	return lifecycle.Faults{LeadersStay: p.has("leaders-stay"), HidesLinks: p.has("links-hidden")}
 }
 
 func (p planted) dispatch() dispatch.Faults {

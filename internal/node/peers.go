@@ -53,7 +53,7 @@ func (n *Node) connect() (err error) {
 		return err
 	}
 	n.peers = peer.New(peer.Options{Env: n.o.Env, Log: n.o.Log, Secret: n.secretNow, Self: n.identity, Trusted: c.NetworkTrusted,
-		Epoch: n.epochOf, Lost: n.lost, Met: n.met, LeftBehind: n.leftBehind,
+		Epoch: n.epochOf, Lost: n.lost, Met: n.met, LeftBehind: n.leftBehind, Troubled: n.suspectLink,
 		Greeted: func(nonce auth.Nonce) bool { return n.door.Greeted(nonce) }, Greets: func(nonce auth.Nonce) { n.door.Greets(nonce) }})
 	n.peers.Name(slices.DeleteFunc(founding.Canonical(c.Bootstrap), func(a string) bool { return slices.Contains(n.own, a) }))
 	n.door = api.NewDoor(api.DoorOptions{Self: n.identity, Secret: n.secretNow, Trusted: c.NetworkTrusted,
@@ -149,6 +149,9 @@ func (n *Node) addressOf(b *meta.Broker) string {
 func (n *Node) services() api.Services {
 	return api.Services{
 		Probe: func(from auth.Identity, q *wire.FoundingProbeRequest) *wire.FoundingProbeResponse {
+			if peer.IsProbe(q) {
+				return peer.AnswerProbe(q, n.ownLink(from.Broker))
+			}
 			if own := n.identity(); !own.Cluster.IsZero() && from.Cluster == own.Cluster && len(q.State.Addresses) > 0 {
 				n.peers.Told(from.Broker, q.State.Addresses[:min(len(q.State.Addresses), founding.AddressesMax)])
 			}
@@ -206,28 +209,25 @@ func (n *Node) services() api.Services {
 
 // others are the other brokers as lifecycle sees them.
 type others struct {
-	peers *peer.Peers
-	self  kafka.BrokerID
+	*peer.Peers
 }
 
 func (n *Node) others() lifecycle.Peers {
-	return others{n.peers, n.dir.Identity().NodeID}
+	return others{n.peers}
 }
 
 // Do implements lifecycle.Peers.
 func (o others) Do(ctx context.Context, broker kafka.BrokerID, key kafka.APIKey, request, response wire.Message) error {
-	return o.peers.For(broker, peer.Control).Do(ctx, key, 0, request, response)
+	return o.For(broker, peer.Control).Do(ctx, key, 0, request, response)
 }
 
-// Watch implements lifecycle.Peers.
-func (o others) Watch(broker kafka.BrokerID) {
-	probe := wire.NewFoundingProbeRequest()
-	probe.State.BrokerID = int32(o.self)
-	o.peers.For(broker, peer.Control).Post(wire.KeyFoundingProbe, 0, &probe, nil)
+// Beat implements lifecycle.Peers.
+func (o others) Beat(ctx context.Context, broker kafka.BrokerID, key kafka.APIKey, request, response wire.Message) error {
+	return o.For(broker, peer.Heartbeat).Do(ctx, key, 0, request, response)
 }
 
-// Refused implements lifecycle.Peers.
-func (o others) Refused(broker kafka.BrokerID) (bool, error) { return o.peers.Refused(broker) }
+// Reached implements lifecycle.Peers.
+func (o others) Reached(broker kafka.BrokerID) { o.Heard(broker) }
 
 // forward asks another broker what a client has asked this one.
 func (n *Node) forward(ctx context.Context, to kafka.BrokerID, version int16, request, response wire.Message) error {

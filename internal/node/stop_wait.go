@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"holdfast/internal/cluster/reach"
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -57,21 +58,21 @@ func (s *stopWait) run(ctx context.Context, n *Node) {
 	defer end()
 	defer s.now.Store(nil)
 	n.announceStop(ctx)
-	self, began, said := n.dir.Identity().NodeID, n.o.Env.Clock.Now(), false
+	began, said := n.o.Env.Clock.Now(), false
 	for {
-		w := verdict.WaitBeforeStop(n.quorum.Image(), self, nil)
-		if w.Partitions == 0 && !said {
+		w := n.waitBeforeStop(nil)
+		if !w.Helps() && !said {
 			return
 		}
-		if w.Partitions > 0 {
+		if w.Helps() {
 			s.now.Store(&waiting{w.String(), end})
 		}
 		unfit := n.unfitOf(ctx, w.CountedOn)
-		if w.Partitions > 0 && ctx.Err() != nil {
+		if w.Helps() && ctx.Err() != nil {
 			n.o.Log.Warn("stopping without waiting any longer: "+w.String(), "waited", n.o.Env.Clock.Since(began))
 			return
 		}
-		if w = verdict.WaitBeforeStop(n.quorum.Image(), self, unfit); w.Partitions == 0 || n.life.IsIsolated() {
+		if w = n.waitBeforeStop(unfit); !w.Helps() || n.life.IsIsolated() {
 			n.o.Log.Info("going on with the stop: no replica that is catching up is needed for writes",
 				"waited", n.o.Env.Clock.Since(began))
 			return
@@ -84,6 +85,17 @@ func (s *stopWait) run(ctx context.Context, n *Node) {
 			return
 		}
 	}
+}
+
+// waitBeforeStop goes by the broken links that the metadata has, and by those that this broker knows itself.
+func (n *Node) waitBeforeStop(unfit []kafka.BrokerID) verdict.StopWait {
+	image := n.quorum.Image()
+	s := verdict.Stopper{Self: n.dir.Identity().NodeID, Unfit: unfit}
+	s.Broken = image.BrokenLinks().With(reach.BrokenOf(n.life.Links.Broken())...)
+	for _, v := range n.quorum.Describe().Voters {
+		s.Voters = append(s.Voters, v.Node)
+	}
+	return s.Wait(image)
 }
 
 // unfitOf asks brokers how they are, and returns those that cannot be counted on.

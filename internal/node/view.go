@@ -32,6 +32,7 @@ func (n *Node) summary() admin.View {
 	v.Risks = n.risks(image, v.Quorum)
 	n.showMoves(&v)
 	n.showDemotion(image, &v)
+	n.showLinks(image, &v)
 	if v.Quorum.IsLeader {
 		for _, c := range []verdict.Check{verdict.FewerCopies(image), verdict.DeletedCopies(image)} {
 			if c.Reason != "" {
@@ -177,7 +178,8 @@ func (n *Node) checks() []admin.Check {
 	}
 	add("serving", n.ready.Load(), "the broker is starting or stopping")
 	me := n.quorum.Image().Broker(n.dir.Identity().NodeID)
-	add("admitted", me != nil && !me.Fenced && !n.life.IsIsolated(), "no contact with the controller: other brokers may have taken over this broker's partitions")
+	add("admitted", me != nil && !me.Fenced && !n.life.IsIsolated(),
+		"no contact with the controller: other brokers may have taken over this broker's partitions"+unreached(n.life.Links.Broken()))
 	out = append(out, n.stopWait.checks()...)
 	if c := n.insync.Load(); c != nil {
 		out = append(out, *c)

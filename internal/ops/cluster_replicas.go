@@ -27,8 +27,9 @@ func (a *Conn) SurveyStop(ctx context.Context, adm *kadm.Client, stopping []kafk
 	return &s.Cluster, ctx.Err()
 }
 
-// AddReplicas asks the brokers how their replicas are. Those that are to stop need not answer.
+// AddReplicas asks the brokers how their replicas and their links are. Those that are to stop need not answer.
 func (s *survey) AddReplicas(ctx context.Context, stopping []kafka.BrokerID) {
+	s.recheckLinks(ctx, stopping)
 	replicas, silent := ReplicaStatuses(ctx, s.doors, nil)
 	for _, b := range s.Brokers {
 		if why := silent[int32(b.ID)]; why != "" && b.Silent == "" && !b.Fenced && !slices.Contains(stopping, b.ID) {
@@ -36,6 +37,27 @@ func (s *survey) AddReplicas(ctx context.Context, stopping []kafka.BrokerID) {
 		}
 	}
 	s.Partitions = withReplicas(s.Partitions, replicas)
+}
+
+// recheckLinks has the members that stay probe their links now. A link that nothing uses may not have had its turn for long.
+func (s *survey) recheckLinks(ctx context.Context, stopping []kafka.BrokerID) {
+	staying := slices.DeleteFunc(slices.Clone(s.doors), func(d Door) bool {
+		_, answered := s.Statuses[d.Broker]
+		return !answered || slices.Contains(stopping, kafka.BrokerID(d.Broker))
+	})
+	AskDoors(ctx, staying, admin.RecheckRoute, func(d Door, body []byte, why string) {
+		var status admin.BrokerStatus
+		if why == "" {
+			status, why = statusOf(d.Broker, body)
+		}
+		switch b := s.member(kafka.BrokerID(d.Broker)); {
+		case b == nil || b.Fenced:
+		case why == "":
+			b.Links = status.BrokerLinks
+		default:
+			s.Unanswered = append(s.Unanswered, fmt.Sprintf("broker %d has not said how its links are: %s", b.ID, why))
+		}
+	})
 }
 
 // withReplicas adds to the partitions what each broker that has answered says of its replicas. That brings in
@@ -61,6 +83,9 @@ func withReplicas(listed []verdict.Partition, said map[int32][]admin.PartitionSt
 			if x.Leading { // it is asked later, and goes by its own min ISR
 				p.ISR = slices.DeleteFunc(slices.Clone(p.ISR), func(b kafka.BrokerID) bool { return !slices.Contains(x.ISR, b) })
 				p.MinISR, p.Suspended = x.MinISR, x.Suspended
+			}
+			if slices.Equal(x.ISR, p.ISR) {
+				p.Electable = x.Electable
 			}
 			all[key] = p
 		}

@@ -266,7 +266,7 @@ func (s *survey) idleMembers() (idle int) {
 // OfItself is what a broker says of itself.
 func OfItself(s admin.BrokerStatus) verdict.Broker {
 	b := verdict.Broker{ID: s.Broker, NoController: s.Quorum.Leader == kafka.NoBroker, Voters: len(s.Quorum.Voters), Access: s.Access}
-	b.LeftOut = s.LeftOut
+	b.LeftOut, b.Links = s.LeftOut, s.BrokerLinks
 	for _, c := range s.Checks {
 		c.Reason = display.Clean(c.Reason)
 		b.Checks = append(b.Checks, verdict.Check(c))

@@ -19,9 +19,12 @@ const demoteLong = `Stop writes from waiting for a slow broker. Other brokers le
 ISR that keeps min.insync.replicas, and at least two copies, without it. It goes on copying, and
 joins again wherever it is needed. No replica moves.
 
-The controller does this by itself for a slow disk or link (slow.broker.ms). A demotion by hand
-lasts through restarts until "cluster promote". Only one broker can be demoted, and meanwhile
-"cluster health" says NOT healthy.`
+The controller does this by itself for a slow disk or link (slow.broker.ms), and for a broker that
+most others cannot reach. A demotion by hand lasts through restarts until "cluster promote". Only
+one broker can be demoted, and meanwhile "cluster health" says NOT healthy.
+
+Where broken links leave the broker too few replicas, this also replaces it as the leader. With
+acks.policy=allow, that loses the records which it alone has acknowledged.`
 
 const promoteLong = `End the demotion of a broker: it joins every ISR once it has caught up, and writes wait for it
 again. For the next hour the controller does not demote it, however slow it is.`

@@ -19,7 +19,7 @@ const judgementsPerSecond = 4
 // Delays carries the delays of disks and links to the controller, on heartbeats, and there demotes a broker that is slow.
 type Delays struct {
 	l        *Lifecycle
-	link     link
+	nearest  nearest
 	stopping atomic.Bool
 	hanging  sync.Map // kafka.BrokerID to when it last said that its disk hangs
 	mu       struct {
@@ -29,7 +29,7 @@ type Delays struct {
 }
 
 // RoundTrip is that to the nearest other broker; 0: none has answered.
-func (d *Delays) RoundTrip() time.Duration { return time.Duration(d.link.roundTrip.Load()) }
+func (d *Delays) RoundTrip() time.Duration { return time.Duration(d.nearest.roundTrip.Load()) }
 
 // Stopping tells the controller that this broker will not stay, so that a demoted one is let back into the ISRs.
 func (d *Delays) Stopping() {
@@ -84,6 +84,8 @@ func (d *Delays) hear(q *wire.ReportHeartbeatRequest) {
 func (d *Delays) run(ctx context.Context) {
 	for look := 0; d.l.pause(ctx, time.Second/judgementsPerSecond, nil); look++ {
 		leads := d.l.sessions.leads()
+		d.l.Detours.act(ctx, leads)
+		cutOff := d.l.Detours.cutOff()
 		var next controller.Command
 		d.with(func(j *slow.Judge, m slow.Moment) {
 			if !leads {
@@ -91,6 +93,7 @@ func (d *Delays) run(ctx context.Context) {
 				return
 			}
 			if look%judgementsPerSecond == 0 {
+				m.CutOff = cutOff
 				j.Second(m)
 			}
 			next = j.Next(m)
@@ -107,6 +110,10 @@ func (d *Delays) order(ctx context.Context, command controller.Command) {
 	}
 	switch c := command.(type) {
 	case controller.DemoteBroker:
+		if c.CutOff {
+			d.l.o.Log.Warn("broker demoted: most others cannot reach it", "broker", c.Broker)
+			return
+		}
 		d.l.o.Log.Warn("broker demoted: it is slow, and writes wait for it only where it is needed", "broker", c.Broker,
 			"disk", c.Delays.Disk, "round_trip", c.Delays.Link, "others", c.Delays.Others)
 	case controller.PromoteBroker:

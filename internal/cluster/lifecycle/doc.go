@@ -50,7 +50,10 @@
 //	answer.go     how long the controller's answer is waited for
 //	hang.go       this broker while its disk hangs
 //	delays.go     how fast brokers are, on heartbeats; demoting a slow one
-//	link.go       the round trip to other brokers
+//	round_trip.go the round trip to the nearest other broker
+//	links.go      probes of this broker's links
+//	detours.go    broken links, on heartbeats; what the controller does about them
+//	faults.go, faults_on.go  planted faults
 //	sessions.go   the controller's side: heartbeats, fencing
 //	clocks.go     readings of the clocks, and their median, on heartbeats
 //	contacts.go   who was heard when, and whose session is over: a value

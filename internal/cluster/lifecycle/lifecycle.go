@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/quorum"
+	"holdfast/internal/cluster/reach"
 	"holdfast/internal/cluster/walltime"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/clock"
@@ -34,19 +35,25 @@ type Quorum interface {
 	// Heard is when the member of a node was heard last, zero when it never was.
 	Heard(node kafka.BrokerID) time.Time
 	ChangeVoters(ctx context.Context, voters []quorum.Voter) error
-	// Resign hands the leadership to another voter, if there is one.
-	Resign(ctx context.Context) error
+	// Resign hands the leadership to another voter, if there is one: to one of these, if any are named.
+	Resign(ctx context.Context, to ...kafka.BrokerID) error
 }
 
 // Peers are the other brokers.
 type Peers interface {
 	// Do asks a broker something that is answered at once.
 	Do(ctx context.Context, broker kafka.BrokerID, key kafka.APIKey, request, response wire.Message) error
+	// Beat is Do for what a session depends on. It has a connection of its own.
+	Beat(ctx context.Context, broker kafka.BrokerID, key kafka.APIKey, request, response wire.Message) error
 	// Watch sees to it that there is a connection to the broker, so that its end is
 	// noticed. It never waits.
 	Watch(broker kafka.BrokerID)
 	// Refused connects anew and reports whether nobody listens there.
 	Refused(broker kafka.BrokerID) (bool, error)
+	// Probe tries the link to a broker. It waits for some seconds at most.
+	Probe(ctx context.Context, broker kafka.BrokerID) (reach.Result, error)
+	// Reached tells that a broker is in reach again: connections that are stuck are made anew.
+	Reached(broker kafka.BrokerID)
 }
 
 // Options are what a Lifecycle is made of. All fields are set.
@@ -80,11 +87,16 @@ type Options struct {
 	Settings func() *config.Broker
 	// Time is read for every heartbeat, and hears the median of all clocks. Nil: this broker tells nothing.
 	Time *walltime.Clock
+	// Yield agrees to the end of a leadership here, or says that this would lose records. It never waits.
+	Yield  func(controller.Leadership) bool
+	Faults Faults
 }
 
 // Lifecycle is one broker's part in its cluster.
 type Lifecycle struct {
-	Delays Delays
+	Delays  Delays
+	Links   Links
+	Detours Detours
 
 	o        Options
 	self     kafka.BrokerID
@@ -109,7 +121,8 @@ func New(o Options) *Lifecycle {
 	l := &Lifecycle{o: o, self: o.Registration.ID, kick: signal(), wake: signal(), failed: make(chan struct{})}
 	l.epoch.Store(-1)
 	l.clocks.o = &l.o
-	l.Delays.l = l
+	l.Delays.l, l.Detours.l = l, l
+	l.Links.o, l.Links.kick, l.Links.mu.tracker = &l.o, signal(), reach.NewTracker(l.self)
 	l.sessions.init()
 	l.deaths.init(signal)
 	l.marks.wanted = make(map[kafka.TopicIDPartition]time.Time)
@@ -151,6 +164,7 @@ func (l *Lifecycle) Changed(delta meta.Delta, image *meta.Image) {
 		return
 	}
 	clock.Signal(l.deaths.report)
+	clock.Signal(l.Links.kick)
 	if IsUrgent(image, l.self) {
 		clock.Signal(l.kick)
 	}

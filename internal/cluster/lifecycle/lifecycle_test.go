@@ -17,6 +17,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/peer"
 	"holdfast/internal/cluster/quorum"
+	"holdfast/internal/cluster/reach"
 	"holdfast/internal/config"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/protocol/kafka"
@@ -270,6 +271,10 @@ func (v view) Do(ctx context.Context, to kafka.BrokerID, key kafka.APIKey, q, r 
 		return ctx.Err()
 	}
 	return nil
+}
+
+func (v view) Beat(ctx context.Context, to kafka.BrokerID, key kafka.APIKey, q, r wire.Message) error {
+	return v.Do(ctx, to, key, q, r)
 }
 
 func (v view) Watch(kafka.BrokerID) {}
@@ -554,4 +559,8 @@ func TestLeave_WaitsForEveryone(t *testing.T) {
 	})
 }
 
-func (view) Resign(context.Context) error { return nil }
+func (view) Resign(context.Context, ...kafka.BrokerID) error { return nil }
+
+func (view) Probe(context.Context, kafka.BrokerID) (reach.Result, error) { return reach.Result{}, nil }
+
+func (view) Reached(kafka.BrokerID) {}

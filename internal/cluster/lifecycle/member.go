@@ -116,15 +116,21 @@ func (l *Lifecycle) majorityHeard(now time.Time) time.Time {
 func (l *Lifecycle) hears(ctx context.Context, node kafka.BrokerID, within time.Duration) bool {
 	ctx, cancel := clock.Within(ctx, l.o.Env.Clock, within)
 	defer cancel()
+	probe, answer := l.smallProbe()
+	return l.o.Peers.Do(ctx, node, wire.KeyFoundingProbe, probe, answer) == nil
+}
+
+func (l *Lifecycle) smallProbe() (request, response wire.Message) {
 	probe, answer := wire.NewFoundingProbeRequest(), wire.NewFoundingProbeResponse()
 	probe.State.BrokerID = int32(l.self)
-	return l.o.Peers.Do(ctx, node, wire.KeyFoundingProbe, &probe, &answer) == nil
+	return &probe, &answer
 }
 
 func (l *Lifecycle) hearsLeader(ctx context.Context, leader kafka.BrokerID) bool {
 	ctx, cancel := l.whileLeading(ctx, leader)
 	defer cancel()
-	return l.hears(ctx, leader, l.o.Settings().SessionTimeout)
+	probe, answer := l.smallProbe()
+	return l.o.Peers.Beat(ctx, leader, wire.KeyFoundingProbe, probe, answer) == nil
 }
 
 // patience is Patience by the settings of the moment.
@@ -178,16 +184,19 @@ func (l *Lifecycle) beatTo(ctx context.Context, leader kafka.BrokerID, h control
 	request.BrokerID, request.BrokerEpoch, request.MetadataOffset = int32(h.Broker), int64(h.Epoch), int64(h.Applied)
 	request.WantFence, request.WantShutdown, request.DiskFull = h.WantFence, h.WantShutdown, l.o.DiskFull()
 	l.Delays.tell(&request)
+	l.Detours.tell(&request)
 	if leader == l.self {
 		l.clocks.here(request)
 		l.Delays.hear(&request)
+		l.Detours.answer(l.Detours.hear(&request))
 		return l.hear(ctx, h, request.DiskFull)
 	}
 	response, sent := wire.NewReportHeartbeatResponse(), l.clocks.tell(&request)
-	if err := l.o.Peers.Do(ctx, leader, wire.KeyReportHeartbeat, &request, &response); err != nil {
+	if err := l.o.Peers.Beat(ctx, leader, wire.KeyReportHeartbeat, &request, &response); err != nil {
 		return notHeard(kafka.NoBroker, err)
 	}
 	l.clocks.take(&response, sent)
+	l.Detours.answer(response.Asked)
 	return Heard{controller.HeartbeatResult{Fenced: response.IsFenced, CaughtUp: response.IsCaughtUp, MayShutDown: response.MayShutDown},
 		kafka.BrokerID(response.LeaderID), failure(response.ErrorCode, response.ErrorMessage)}
 }

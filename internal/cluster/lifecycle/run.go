@@ -17,7 +17,8 @@ func (l *Lifecycle) Run(ctx context.Context) {
 		l.runUpkeep, l.runGroups, l.runVoters, l.runMarks, hang{l}.run, l.runResignation, l.Delays.run} {
 		group.Go(func() { run(ctx) })
 	}
-	l.Delays.link.run(ctx, l)
+	group.Go(func() { l.Links.run(ctx, group.Go) })
+	l.Delays.nearest.run(ctx, l)
 	group.Wait()
 }
 

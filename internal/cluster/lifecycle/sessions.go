@@ -60,6 +60,7 @@ func (l *Lifecycle) Heartbeat(ctx context.Context, from auth.Identity, q *wire.R
 	if q.OnlyClock {
 		return &out
 	}
+	out.Asked = l.Detours.hear(q)
 	before := l.o.Quorum.Image().Broker(h.Broker)
 	a := l.hear(ctx, h, q.DiskFull)
 	if h.WantFence && a.Err == nil && a.Result.Fenced && before != nil && !before.Fenced {

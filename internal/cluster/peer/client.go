@@ -51,6 +51,7 @@ func (c *Client) Call(ctx context.Context, q *Call) error {
 	case <-ctx.Done():
 		e.dead.Store(true)
 		c.l.takeBack(e)
+		c.l.p.troubled(c.l.key.broker)
 		return fmt.Errorf("%s to broker %d: %w", wire.Name(q.Key), c.l.key.broker, context.Cause(ctx))
 	case <-c.l.p.ctx.Done():
 		e.dead.Store(true)

@@ -77,7 +77,8 @@ func (c *connection) prove(want kafka.BrokerID) error {
 	secret := p.o.Secret()
 	machine := auth.Start(secret, hello, want)
 	var challenge wire.BrokerHelloResponse
-	err := c.ask(wire.KeyBrokerHello, &wire.BrokerHelloRequest{BrokerID: int32(hello.Broker), ClusterID: hello.Cluster, Nonce: hello.Nonce[:], Sealed: hello.Sealed, Founding: int64(hello.Founding)}, &challenge)
+	err := c.ask(wire.KeyBrokerHello, &wire.BrokerHelloRequest{BrokerID: int32(hello.Broker), ClusterID: hello.Cluster,
+		Nonce: hello.Nonce[:], Sealed: hello.Sealed, Founding: int64(hello.Founding), Probe: c.l.key.purpose == probing}, &challenge)
 	if err != nil {
 		return err
 	}
@@ -247,7 +248,7 @@ func (l *link) takeBack(e *exchange) {
 	if l.key.purpose != Command || c == nil || !c.awaits(e) {
 		return
 	}
-	beats := l.p.For(l.key.broker, Control).l.ready.Load()
+	beats := l.p.For(l.key.broker, Heartbeat).l.ready.Load()
 	if beats == nil {
 		beats = c
 	}

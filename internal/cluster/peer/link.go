@@ -48,7 +48,7 @@ var keepAlive = net.KeepAliveConfig{Enable: true, Idle: time.Second, Interval: t
 // another one, 0 where answers may be parked for long.
 func promptMax(p Purpose) time.Duration {
 	switch p {
-	case Raft, Control:
+	case Raft, Control, Heartbeat:
 		return time.Second
 	case Data, Marker, Verification, Overdue, Queue, QueueOverdue:
 		return 2 * time.Second
@@ -109,6 +109,7 @@ func (l *link) run(ctx context.Context) {
 			}
 			var err error
 			if c, err = l.connect(l.failures < searchEvery || l.failures%searchEvery == 0); err != nil {
+				l.p.troubled(l.key.broker)
 				first.answer(nil, err)
 				l.failQueue(err)
 				l.pauseAfterFailure(ctx)
@@ -120,6 +121,13 @@ func (l *link) run(ctx context.Context) {
 		c = l.afterLoss(ctx, c)
 	}
 	if c != nil {
+		c.fail(ErrClosed)
+	}
+}
+
+// end ends the connection that is open, or being proven.
+func (l *link) end() {
+	if c := l.current.Load(); c != nil {
 		c.fail(ErrClosed)
 	}
 }
@@ -328,6 +336,7 @@ func (l *link) afterLoss(ctx context.Context, old *connection) (next *connection
 	if ctx.Err() != nil || errors.Is(err, errIdentity) {
 		return nil
 	}
+	l.p.troubled(old.other.Broker)
 	refused := false
 	for n := range looks {
 		c, err := l.connect(false)

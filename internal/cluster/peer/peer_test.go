@@ -242,7 +242,7 @@ func TestPeers_WaitingIsNotInTheWay(t *testing.T) {
 		b := start(t, network, 2, x, secretOf(1))
 		a.peers.SetAddress(2, "b2:9092")
 		probe := wire.NewFoundingProbeRequest()
-		beat := func() { a.peers.For(2, peer.Control).Post(wire.KeyFoundingProbe, 0, &probe, nil) }
+		beat := func() { a.peers.For(2, peer.Heartbeat).Post(wire.KeyFoundingProbe, 0, &probe, nil) }
 		beat()
 		time.AfterFunc(900*time.Millisecond, beat)
 		// No heartbeat came meanwhile, which speaks against nobody.

@@ -24,7 +24,7 @@ type Purpose uint8
 const (
 	Data    Purpose = iota // fetches of replicas; they may be parked
 	Raft                   // messages of the metadata quorum
-	Control                // heartbeats, progress, probes, reports: answered at once
+	Control                // progress, questions, reports: answered at once
 	Command                // commands for the controller: answered when committed
 	Pull                   // metadata for observers; may be parked
 	Report                 // how a member is, for operators; answers may be large
@@ -41,10 +41,12 @@ const (
 	Queue        // loads and writes of share-partitions
 	QueueOverdue // those that were answered "not yet"
 	Letter       // dead letters
+	Heartbeat    // heartbeats: small, and never behind a large message that is being lost
+	probing      // one probe of a link, see Probe
 )
 
 var purposeNames = [...]string{"data", "raft", "control", "command", "pull", "report", "marker", "verification", "overdue", "position",
-	"notice", "mirror", "archive", "queue", "queue overdue", "letter"}
+	"notice", "mirror", "archive", "queue", "queue overdue", "letter", "heartbeat", "probe"}
 
 // String is the purpose's name in the log.
 func (p Purpose) String() string { return purposeNames[p] }
@@ -77,6 +79,9 @@ type Options struct {
 	// Met hears of each connection that was made and proven. It must not wait. nil: nobody
 	// cares.
 	Met func(kafka.BrokerID)
+	// Troubled hears of each connection that was lost or could not be made, and of each request that was given up. It must
+	// not wait. nil: nobody cares.
+	Troubled func(kafka.BrokerID)
 }
 
 // Loss is a connection that ended by itself.
@@ -262,6 +267,12 @@ func (p *Peers) guesses(broker kafka.BrokerID, turn int) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.mu.places.guesses(broker, turn)
+}
+
+func (p *Peers) troubled(broker kafka.BrokerID) {
+	if p.o.Troubled != nil && broker != kafka.NoBroker {
+		p.o.Troubled(broker)
+	}
 }
 
 func (p *Peers) epoch(broker kafka.BrokerID) kafka.BrokerEpoch {

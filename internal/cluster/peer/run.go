@@ -43,9 +43,7 @@ func (p *Peers) Close() {
 	p.mu.Unlock()
 	p.cancel()
 	for _, l := range links {
-		if c := l.current.Load(); c != nil {
-			c.fail(ErrClosed)
-		}
+		l.end()
 	}
 	p.group.Wait()
 }

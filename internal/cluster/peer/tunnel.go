@@ -38,11 +38,7 @@ func (p *Peers) giveAway(ctx context.Context, broker kafka.BrokerID, agree func(
 		return nil, ErrUnknown
 	}
 	l := newLink(p, linkKey{broker: broker, purpose: Report})
-	defer context.AfterFunc(ctx, func() {
-		if c := l.current.Load(); c != nil {
-			c.fail(ErrClosed)
-		}
-	})()
+	defer context.AfterFunc(ctx, l.end)()
 	c, err := l.open(at, false)
 	if err != nil {
 		return nil, err

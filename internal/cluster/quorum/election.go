@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"cmp"
+	"slices"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -228,6 +229,14 @@ func (c *core) resign(among []member) bool {
 	}
 	c.node.TransferLeader(to)
 	return true
+}
+
+// on are the members on some nodes; nil only if no node is named.
+func (m membership) on(nodes []kafka.BrokerID) []member {
+	if len(nodes) == 0 {
+		return nil
+	}
+	return slices.DeleteFunc(append([]member{}, m.members...), func(x member) bool { return !slices.Contains(nodes, x.node) })
 }
 
 // heir is the voter that was heard of late and has most of the log, see resign; raft.None:

@@ -243,10 +243,11 @@ const handOverTry = 2 * time.Second
 
 // Resign hands the leadership to another voter and returns when this member does
 // not lead, at once where it did not or nobody else can. It is for a stop in order,
-// while messages still go out.
-func (q *Quorum) Resign(ctx context.Context) error {
+// while messages still go out. Where nodes are named, only one of those takes over.
+func (q *Quorum) Resign(ctx context.Context, to ...kafka.BrokerID) error {
 	handed := false
-	if err := q.call(ctx, func(c *core) { handed = c.resign(nil) }); err != nil || !handed {
+	resign := func(c *core) { handed = c.resign(c.store.membership.on(to)) }
+	if err := q.call(ctx, resign); err != nil || !handed {
 		return err
 	}
 	again := q.o.Env.Clock.NewTimer(handOverTry)
@@ -255,7 +256,7 @@ func (q *Quorum) Resign(ctx context.Context) error {
 		select {
 		case <-r.over:
 		case <-again.C(): // whoever was asked did not take it
-			if err := q.call(ctx, func(c *core) { handed = c.resign(nil) }); err != nil || !handed {
+			if err := q.call(ctx, resign); err != nil || !handed {
 				return err
 			}
 			again.Reset(handOverTry)

@@ -24,6 +24,10 @@ const (
 	// Slow: the broker in Subject is, and is not demoted. With SlowBeforeUpgrade only the feature level is in the way.
 	Slow              Cause = "slow"
 	SlowBeforeUpgrade Cause = "slow-before-upgrade"
+	// CutOff: most other members cannot reach the broker.
+	CutOff Cause = "cut-off"
+	// HoldsWeakAcks: the leader in Subject reaches too few replicas, and has acknowledged records that they lack.
+	HoldsWeakAcks Cause = "holds-weak-acks"
 	// DeletionHeld: no broker deletes anything.
 	DeletionHeld Cause = "deletion-held"
 	// UnknownGroup: a topic waits for a group that does not exist. Subject names both.
@@ -57,6 +61,7 @@ var effects = map[Cause]effect{
 	NotServing:    {fitness: Joining, doubt: true},
 	NotAdmitted:   {fitness: Joining, doubt: true},
 	WaitsToStop:   {fitness: Leaving},
+	CutOff:        {}, // verdicts go by its links
 	StorageFailed: {fitness: Unwritable, doubt: true},
 	DiskFull:      {fitness: Unwritable, doubt: true},
 	DiskHangs:     {fitness: Unwritable, doubt: true},

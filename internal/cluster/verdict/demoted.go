@@ -69,6 +69,11 @@ func DemotedBroker(d *meta.Demotion, dir string, now meta.Delays) Check {
 	what, took := slowPart(d.Delays)
 	why := fmt.Sprintf(": %s took %s, the others %s", what, took, brief(d.Delays.Others))
 	until := fmt.Sprintf("it comes back after %v at normal speed", d.Probation)
+	since := time.UnixMilli(int64(d.Since)).UTC().Format("2006-01-02 15:04 MST")
+	if d.Rank == meta.DemotedAsCutOff {
+		return Check{Name: "demoted", OK: true, Damage: true, Cause: Demoted, Reason: fmt.Sprintf("broker %d is demoted since %s: most "+
+			"other brokers could not reach it. It comes back when they have reached it for %v", d.Broker, since, d.Probation)}
+	}
 	if d.Rank == meta.DemotedByHand {
 		why, until = ", by hand", fmt.Sprintf("`holdfast cluster promote %d` ends the demotion", d.Broker)
 	}
@@ -76,7 +81,6 @@ func DemotedBroker(d *meta.Demotion, dir string, now meta.Delays) Check {
 	if d.Delays.Link > d.Delays.Disk {
 		present = fmt.Sprintf("It takes %s now", brief(now.Link))
 	}
-	since := time.UnixMilli(int64(d.Since)).UTC().Format("2006-01-02 15:04 MST")
 	return Check{Name: "demoted", OK: true, Damage: true, Cause: Demoted,
 		Reason: fmt.Sprintf("broker %d is demoted since %s%s. %s, and %s", d.Broker, since, why, present, until)}
 }
@@ -103,6 +107,9 @@ func SlowBroker(f slow.Finding) Check {
 	what, takes := slowPart(f.Delays)
 	c := Check{Name: "slow broker", OK: true, Cause: Slow, Subject: fmt.Sprint(f.Broker),
 		Reason: fmt.Sprintf("broker %d is slow: %s takes %s. %s", f.Broker, what, takes, notDemoted[f.Reason])}
+	if f.CutOff {
+		c.Reason = fmt.Sprintf("most other brokers cannot reach broker %d. %s", f.Broker, notDemoted[f.Reason])
+	}
 	if f.Reason == slow.NotUpgraded {
 		c.Cause = SlowBeforeUpgrade
 	}

@@ -36,6 +36,8 @@
 //	replace.go   the view of stop.go for an upgrade
 //	deleted.go   deleted topics that lack copies
 //	stop.go      whether some brokers may be stopped together, and what may fail then
+//	links.go     broken links between brokers
+//	stop_links.go what they mean for a stop
 //	stop_wait.go what a broker that was told to stop gains by waiting
 //	losses.go    losses that nobody has accepted
 //	transactions.go  transactions that are stuck or in doubt, and their coordinators

@@ -65,9 +65,9 @@ func (c *Cluster) Judge() Health {
 
 // nextStop names each reason against stopping a member once, with the first member that it is against.
 func (h *Health) nextStop(c *Cluster) {
-	said := map[string]bool{}
+	said, sure := map[string]bool{}, c.withoutDoubts()
 	for _, b := range c.Brokers {
-		for _, reason := range c.Replace(b.ID).Reasons {
+		for _, reason := range sure.Replace(b.ID).Reasons {
 			if !said[reason] {
 				h.add(Problem, "%s may not be stopped yet: %s", b.name(), reason)
 			}
@@ -83,6 +83,7 @@ func (c *Cluster) Health() (h Health) {
 	for _, b := range c.Brokers {
 		h.broker(b)
 	}
+	h.links(c)
 	h.accessSettings(c.Brokers)
 	h.controllers(c)
 	for rest := c.Partitions; len(rest) > 0; {
@@ -137,7 +138,7 @@ func (h *Health) broker(b Broker) {
 		case severity == Warning && c.Reason == "", h.repeats(c):
 		case c.Cause == Demoted:
 			h.add(severity, "%s; %s", c.Reason, h.leftOut)
-		case c.Cause == Slow, c.Cause == SlowBeforeUpgrade: // the controller says it of another one
+		case c.Cause == Slow, c.Cause == SlowBeforeUpgrade, c.Cause == HoldsWeakAcks: // the controller says it of another one
 			h.add(severity, "%s", c.Reason)
 		case c.isOfCluster():
 			h.addOnce(severity, c)

@@ -63,9 +63,9 @@ func Brings(level int) []string {
 		return []string{"share groups (KIP-932), which make a topic a queue of jobs, and their dead letter topics"}
 	case 19:
 		return []string{
-			"a broker that most others cannot reach is demoted",
 			"after a recovery, groups go back to where the log was cut",
 			"a running group's offsets in a topic that it has left expire",
+			"a leader that reaches too few replicas is replaced, and a broker that most others cannot reach is demoted",
 		}
 	}
 	return nil

@@ -64,7 +64,8 @@ type stopJudge struct {
 	ids     []kafka.BrokerID
 	members map[kafka.BrokerID]Broker
 	// fit are the members that run, and have found nothing that speaks against counting on them.
-	fit []kafka.BrokerID
+	fit   []kafka.BrokerID
+	links stopLinks
 	// found is what is found of partitions, in the order of first appearance.
 	found []*finds
 }
@@ -93,6 +94,7 @@ func (c *Cluster) CanStop(ids []kafka.BrokerID) Stop {
 			j.fit = append(j.fit, b.ID)
 		}
 	}
+	j.links = newStopLinks(c)
 	j.answers(c)
 	j.voters(c)
 	for _, p := range c.Partitions {
@@ -178,7 +180,7 @@ func (j *stopJudge) voters(c *Cluster) {
 	k := kind{severity: Problem, advice: "stop fewer of them at once", permanent: len(missing) == 0}
 	switch outlook := outlookOf(up, union(up, missing), need); {
 	case outlook == goesOn:
-		j.tighten(up, need, func() string { return "the controllers lose their majority" })
+		j.connectedVoters(up, need)
 		return
 	case outlook == haltsForNow:
 		k.advice = j.bringBack(missing)
@@ -224,9 +226,10 @@ func (j *stopJudge) partition(p Partition) {
 		}
 	case p.MinISR == 0:
 		j.find(p, unanswered, "min.insync.replicas could not be asked")
+	case j.stops(p.Leader) && j.isStranded(p):
+		j.strandedLeader(p)
 	case isLed && outlookOf(left, others, p.MinISR) == goesOn:
-		j.tighten(left, p.MinISR, func() string { return fmt.Sprintf("topic %s, partition %d refuses writes", p.Topic, p.Partition) })
-		j.lastCopies(p, left)
+		j.connectedReplicas(p, left, concerned)
 	case !concerned:
 		j.find(p, kind{severity: Warning, advice: "`holdfast cluster health` says why"},
 			"it takes no writes now, and has no replica on these brokers")
@@ -270,6 +273,8 @@ func (j *stopJudge) adviceFor(p Partition, left, others []kafka.BrokerID) string
 	switch outlook := outlookOf(left, others, p.MinISR); {
 	case p.Leader == kafka.NoBroker || outlook == goesOn:
 		return "`holdfast cluster health` says what to do"
+	case outlook == haltsForNow && len(j.links.broken.Reached(p.Leader, others)) < p.MinISR:
+		return j.links.repair(j.links.broken, p.Replicas)
 	case outlook == haltsForNow:
 		return j.bringBack(those(others, func(id kafka.BrokerID) bool { return !slices.Contains(left, id) }))
 	case len(p.Replicas) > p.MinISR:

@@ -189,7 +189,7 @@ func TestWaitBeforeStop(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", x.name, err)
 		}
-		w := verdict.WaitBeforeStop(image, 1, digits(x.unfit))
+		w := verdict.Stopper{Self: 1, Unfit: digits(x.unfit)}.Wait(image)
 		if !slices.Equal(w.Awaited, digits(x.awaited)) || (w.Partitions > 0) != (x.awaited != "") {
 			t.Errorf("%s: %+v, want a wait for %q", x.name, w, x.awaited)
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"holdfast/internal/cluster/reach"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -78,6 +79,8 @@ type Broker struct {
 	Instead string
 	Checks  []Check
 	LeftOut LeftOut // in the partitions that it leads
+	// Links are its own that are not sound, and those to fenced members.
+	Links []reach.Link
 	// NoController: it knows nobody who leads the metadata quorum, which has so many voters.
 	NoController bool
 	Voters       int

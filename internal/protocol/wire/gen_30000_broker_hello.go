@@ -14,6 +14,7 @@ type BrokerHelloRequest struct {
 	BrokerID  int32 // default -1
 	ClusterID [16]byte
 	Sealed    bool
+	Probe     bool // tag 1
 }
 
 // NewBrokerHelloRequest returns the defaults.
@@ -65,6 +66,9 @@ func (v *BrokerHelloRequest) decode(r *bin.Reader, version int16, flex bool) {
 		case 0:
 			v.Founding = r.Int64()
 			r.CloseTag(rest)
+		case 1:
+			v.Probe = r.Bool()
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -84,11 +88,21 @@ func (v *BrokerHelloRequest) append(dst []byte, version int16, flex bool) []byte
 	if hasFounding {
 		n++
 	}
+	hasProbe := v.Probe
+	if hasProbe {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasFounding {
 		dst = append(dst, 0)
 		mark := len(dst)
 		dst = bin.AppendInt64(dst, v.Founding)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasProbe {
+		dst = append(dst, 1)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.Probe)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst

@@ -9,7 +9,9 @@ import (
 
 // FoundingProbeRequest is the request of key 30002 (FoundingProbe), versions 0 to 0.
 type FoundingProbeRequest struct {
-	State FoundingState
+	State        FoundingState
+	Padding      []byte // tag 0
+	WantsPadding bool   // tag 1
 }
 
 // NewFoundingProbeRequest returns the defaults.
@@ -47,15 +49,52 @@ func (v *FoundingProbeRequest) Append(dst []byte, version int16) []byte {
 
 func (v *FoundingProbeRequest) decode(r *bin.Reader, version int16, flex bool) {
 	v.State.decode(r, version, flex)
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 0:
+			v.Padding = r.Bytes(flex)
+			r.CloseTag(rest)
+		case 1:
+			v.WantsPadding = r.Bool()
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
 func (v *FoundingProbeRequest) append(dst []byte, version int16, flex bool) []byte {
 	dst = v.State.append(dst, version, flex)
-	if flex {
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasPadding := len(v.Padding) > 0
+	if hasPadding {
+		n++
+	}
+	hasWantsPadding := v.WantsPadding
+	if hasWantsPadding {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasPadding {
 		dst = append(dst, 0)
+		mark := len(dst)
+		dst = bin.AppendBytes(dst, v.Padding, flex)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasWantsPadding {
+		dst = append(dst, 1)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.WantsPadding)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }
@@ -64,6 +103,8 @@ func (v *FoundingProbeRequest) append(dst []byte, version int16, flex bool) []by
 type FoundingProbeResponse struct {
 	ErrorMessage *string // nil is null
 	State        FoundingState
+	Padding      []byte       // tag 0
+	Links        []BrokerLink // tag 1
 	ErrorCode    int16
 }
 
@@ -104,8 +145,29 @@ func (v *FoundingProbeResponse) decode(r *bin.Reader, version int16, flex bool) 
 	v.ErrorCode = r.Int16()
 	v.ErrorMessage = r.NullableString(flex)
 	v.State.decode(r, version, flex)
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 0:
+			v.Padding = r.Bytes(flex)
+			r.CloseTag(rest)
+		case 1:
+			v.Links = list[BrokerLink](r, r.Count(flex, 10))
+			for i := range v.Links {
+				v.Links[i].decode(r, version, flex)
+				if !r.OK() {
+					return
+				}
+			}
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -113,6 +175,68 @@ func (v *FoundingProbeResponse) append(dst []byte, version int16, flex bool) []b
 	dst = bin.AppendInt16(dst, v.ErrorCode)
 	dst = bin.AppendNullableString(dst, v.ErrorMessage, flex)
 	dst = v.State.append(dst, version, flex)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasPadding := len(v.Padding) > 0
+	if hasPadding {
+		n++
+	}
+	hasLinks := len(v.Links) > 0
+	if hasLinks {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasPadding {
+		dst = append(dst, 0)
+		mark := len(dst)
+		dst = bin.AppendBytes(dst, v.Padding, flex)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasLinks {
+		dst = append(dst, 1)
+		mark := len(dst)
+		dst = bin.AppendCount(dst, len(v.Links), flex)
+		for i := range v.Links {
+			dst = v.Links[i].append(dst, version, flex)
+		}
+		dst = bin.CloseTag(dst, mark)
+	}
+	return dst
+}
+
+// BrokerLink is part of several messages.
+type BrokerLink struct {
+	From  int32
+	To    int32
+	State int8
+}
+
+// NewBrokerLink returns the defaults.
+func NewBrokerLink() (v BrokerLink) {
+	v.Default()
+	return v
+}
+
+// Default sets every field to its default.
+func (v *BrokerLink) Default() {
+	*v = BrokerLink{}
+}
+
+func (v *BrokerLink) decode(r *bin.Reader, version int16, flex bool) {
+	v.From = r.Int32()
+	v.To = r.Int32()
+	v.State = r.Int8()
+	if flex {
+		r.SkipTags()
+	}
+}
+
+func (v *BrokerLink) append(dst []byte, version int16, flex bool) []byte {
+	dst = bin.AppendInt32(dst, v.From)
+	dst = bin.AppendInt32(dst, v.To)
+	dst = bin.AppendInt8(dst, v.State)
 	if flex {
 		dst = append(dst, 0)
 	}

@@ -9,19 +9,22 @@ import (
 
 // ReportHeartbeatRequest is the request of key 30007 (ReportHeartbeat), versions 0 to 0.
 type ReportHeartbeatRequest struct {
-	BrokerEpoch    int64 // default -1
-	MetadataOffset int64 // default -1
-	ClockShown     int64 // tag 1, default -1
-	ClockBelieved  int64 // tag 2, default -1
-	DiskMicros     int64 // tag 4, default -1
-	LinkMicros     int64 // tag 5
-	DiskRate       int64 // tag 6
-	BrokerID       int32 // default -1
+	BrokerEpoch    int64        // default -1
+	MetadataOffset int64        // default -1
+	ClockShown     int64        // tag 1, default -1
+	ClockBelieved  int64        // tag 2, default -1
+	DiskMicros     int64        // tag 4, default -1
+	LinkMicros     int64        // tag 5
+	DiskRate       int64        // tag 6
+	Links          []BrokerLink // tag 9
+	Answers        []Leadership // tag 10
+	BrokerID       int32        // default -1
 	WantFence      bool
 	WantShutdown   bool
 	DiskFull       bool // tag 0
 	OnlyClock      bool // tag 3
 	Stopping       bool // tag 7
+	KnowsLinks     bool // tag 8
 }
 
 // NewReportHeartbeatRequest returns the defaults.
@@ -95,6 +98,27 @@ func (v *ReportHeartbeatRequest) decode(r *bin.Reader, version int16, flex bool)
 		case 7:
 			v.Stopping = r.Bool()
 			r.CloseTag(rest)
+		case 8:
+			v.KnowsLinks = r.Bool()
+			r.CloseTag(rest)
+		case 9:
+			v.Links = list[BrokerLink](r, r.Count(flex, 10))
+			for i := range v.Links {
+				v.Links[i].decode(r, version, flex)
+				if !r.OK() {
+					return
+				}
+			}
+			r.CloseTag(rest)
+		case 10:
+			v.Answers = list[Leadership](r, r.Count(flex, 26))
+			for i := range v.Answers {
+				v.Answers[i].decode(r, version, flex)
+				if !r.OK() {
+					return
+				}
+			}
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -141,6 +165,18 @@ func (v *ReportHeartbeatRequest) append(dst []byte, version int16, flex bool) []
 	}
 	hasStopping := v.Stopping
 	if hasStopping {
+		n++
+	}
+	hasKnowsLinks := v.KnowsLinks
+	if hasKnowsLinks {
+		n++
+	}
+	hasLinks := len(v.Links) > 0
+	if hasLinks {
+		n++
+	}
+	hasAnswers := len(v.Answers) > 0
+	if hasAnswers {
 		n++
 	}
 	dst = bin.AppendUvarint(dst, n)
@@ -192,16 +228,41 @@ func (v *ReportHeartbeatRequest) append(dst []byte, version int16, flex bool) []
 		dst = bin.AppendBool(dst, v.Stopping)
 		dst = bin.CloseTag(dst, mark)
 	}
+	if hasKnowsLinks {
+		dst = append(dst, 8)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.KnowsLinks)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasLinks {
+		dst = append(dst, 9)
+		mark := len(dst)
+		dst = bin.AppendCount(dst, len(v.Links), flex)
+		for i := range v.Links {
+			dst = v.Links[i].append(dst, version, flex)
+		}
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasAnswers {
+		dst = append(dst, 10)
+		mark := len(dst)
+		dst = bin.AppendCount(dst, len(v.Answers), flex)
+		for i := range v.Answers {
+			dst = v.Answers[i].append(dst, version, flex)
+		}
+		dst = bin.CloseTag(dst, mark)
+	}
 	return dst
 }
 
 // ReportHeartbeatResponse is the response of key 30007 (ReportHeartbeat), versions 0 to 0.
 type ReportHeartbeatResponse struct {
-	ErrorMessage *string // nil is null
-	TimeToJudge  int64   // tag 0, default -1
-	TimeToStamp  int64   // tag 1, default -1
-	LeaderID     int32   // default -1
-	TimeOfBroker int32   // tag 2, default -1
+	ErrorMessage *string      // nil is null
+	TimeToJudge  int64        // tag 0, default -1
+	TimeToStamp  int64        // tag 1, default -1
+	Asked        []Leadership // tag 3
+	LeaderID     int32        // default -1
+	TimeOfBroker int32        // tag 2, default -1
 	ErrorCode    int16
 	IsFenced     bool // default true
 	IsCaughtUp   bool
@@ -265,6 +326,15 @@ func (v *ReportHeartbeatResponse) decode(r *bin.Reader, version int16, flex bool
 		case 2:
 			v.TimeOfBroker = r.Int32()
 			r.CloseTag(rest)
+		case 3:
+			v.Asked = list[Leadership](r, r.Count(flex, 26))
+			for i := range v.Asked {
+				v.Asked[i].decode(r, version, flex)
+				if !r.OK() {
+					return
+				}
+			}
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -294,6 +364,10 @@ func (v *ReportHeartbeatResponse) append(dst []byte, version int16, flex bool) [
 	if hasTimeOfBroker {
 		n++
 	}
+	hasAsked := len(v.Asked) > 0
+	if hasAsked {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasTimeToJudge {
 		dst = append(dst, 0)
@@ -312,6 +386,55 @@ func (v *ReportHeartbeatResponse) append(dst []byte, version int16, flex bool) [
 		mark := len(dst)
 		dst = bin.AppendInt32(dst, v.TimeOfBroker)
 		dst = bin.CloseTag(dst, mark)
+	}
+	if hasAsked {
+		dst = append(dst, 3)
+		mark := len(dst)
+		dst = bin.AppendCount(dst, len(v.Asked), flex)
+		for i := range v.Asked {
+			dst = v.Asked[i].append(dst, version, flex)
+		}
+		dst = bin.CloseTag(dst, mark)
+	}
+	return dst
+}
+
+// Leadership is part of several messages.
+type Leadership struct {
+	Partition   int32
+	LeaderEpoch int32
+	TopicID     [16]byte
+	Holds       bool
+}
+
+// NewLeadership returns the defaults.
+func NewLeadership() (v Leadership) {
+	v.Default()
+	return v
+}
+
+// Default sets every field to its default.
+func (v *Leadership) Default() {
+	*v = Leadership{}
+}
+
+func (v *Leadership) decode(r *bin.Reader, version int16, flex bool) {
+	v.TopicID = r.UUID()
+	v.Partition = r.Int32()
+	v.LeaderEpoch = r.Int32()
+	v.Holds = r.Bool()
+	if flex {
+		r.SkipTags()
+	}
+}
+
+func (v *Leadership) append(dst []byte, version int16, flex bool) []byte {
+	dst = bin.AppendUUID(dst, v.TopicID)
+	dst = bin.AppendInt32(dst, v.Partition)
+	dst = bin.AppendInt32(dst, v.LeaderEpoch)
+	dst = bin.AppendBool(dst, v.Holds)
+	if flex {
+		dst = append(dst, 0)
 	}
 	return dst
 }

@@ -313,7 +313,7 @@ var private = [...]API{
 	4:  {Key: KeySubmitCommand, Name: "SubmitCommand", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 2},
 	5:  {Key: KeyPullMetadata, Name: "PullMetadata", MaxVersion: 0, FlexibleSince: 0, FrameCap: 262144, DecodeFactor: 2},
 	6:  {Key: KeyReplicaProgress, Name: "ReplicaProgress", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 3},
-	7:  {Key: KeyReportHeartbeat, Name: "ReportHeartbeat", MaxVersion: 0, FlexibleSince: 0, FrameCap: 262144, DecodeFactor: 2},
+	7:  {Key: KeyReportHeartbeat, Name: "ReportHeartbeat", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 2},
 	8:  {Key: KeyReportDead, Name: "ReportDead", MaxVersion: 0, FlexibleSince: 0, FrameCap: 262144, DecodeFactor: 2},
 	9:  {Key: KeyReplicaLogs, Name: "ReplicaLogs", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 3},
 	10: {Key: KeyReportUsage, Name: "ReportUsage", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 2},

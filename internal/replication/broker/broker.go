@@ -56,6 +56,8 @@ type Options struct {
 	// Configured, when set, hears of a partition that was opened or may have other settings. It must
 	// not wait.
 	Configured func(*partition.Partition)
+	// Stalled, when set, hears of a follower for which writes have been waiting. It must not wait.
+	Stalled func(kafka.BrokerID)
 }
 
 // Controller takes commands; *quorum.Quorum is the real one.
@@ -139,6 +141,8 @@ type Broker struct {
 	}
 	proposals proposals
 	ticking   ticking
+	yields    partition.Yields
+	yielding  sync.Mutex   // held by who adds to yields, and taken before the lock of a partition
 	scrubbed  atomic.Int64 // bytes
 	shed      atomic.Int64 // see ProducerMemory.Forgotten
 	compacts  atomic.Bool  // see Compacts
@@ -210,7 +214,7 @@ func New(o Options) *Broker {
 		FullFollowers: &b.FullFollowers, Fills: b.Fills, Listener: o.Listener, ISR: b.propose, Blind: BlindAfter(o.LastRun),
 		Ticks: b.ticking.add, Progressed: o.Followers.Progressed, Starved: b.noteStarved, Unreadable: b.noteUnreadable,
 		Missed: b.noteMissed, SendThrottle: b.sending, CopyThrottle: b.copying, Stamp: o.Time.Stamp, RecordTime: o.Time.RecordTime,
-		Pace: partition.NewPace(o.Env.Clock, func() int64 { return b.Settings().Growth.MoveRate })}.Shared()
+		Yields: &b.yields, Pace: partition.NewPace(o.Env.Clock, func() int64 { return b.Settings().Growth.MoveRate })}.Shared()
 	b.table.Store(&table{
 		byName: ordered.New[string, *topic](cmp.Compare[string]),
 		byID:   ordered.New[kafka.TopicID, *topic](compareTopicIDs),

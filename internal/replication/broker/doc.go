@@ -59,6 +59,7 @@
 //	unread.go     retention asks the groups that topics name
 //	producers.go  the bound on what all partitions remember of producers
 //	upkeep.go     retention, expiry and lagging replicas, on timers
+//	yield.go      a leadership that the controller asks this broker to give up
 //	confirm.go    when settings may be deleted by: the time, and the word of the controller
 //	vanished.go   files that somebody has deleted
 //	scrub.go      closed segments compared with their checksums

@@ -441,6 +441,7 @@ func (b *Broker) adopt(p *partition.Partition, state meta.Partition, o *opening)
 // nil while a loss keeps it from leading: the controller's answer may allow that with the same metadata.
 func (b *Broker) assume(p *partition.Partition, state meta.Partition, image *meta.Image) *meta.PartitionRecord {
 	b.proposals.settle(p.ID(), state)
+	defer b.yields.Settle(p.ID(), state.LeaderEpoch) // when the old leadership has ended
 	standing := Standing{Self: b.o.Self, Isolated: b.isolated.Load(), Lost: b.mayNotLead(p.ID(), state, image)}
 	standing.Assume(p, state, image, b.o.Followers)
 	if standing.Lost && state.Leader == b.o.Self {

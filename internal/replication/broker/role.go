@@ -52,6 +52,9 @@ func Leadership(state meta.Partition, image *meta.Image) partition.Leadership {
 	t := partition.Leadership{Epoch: state.LeaderEpoch, PartitionEpoch: state.PartitionEpoch, Replicas: state.Replicas,
 		ISR: state.ISR, ELR: state.ELR, Candidates: candidates(image, state), MinISR: state.MinISR, Demotion: demotion(image, state)}
 	t.Forced = state.Forced.LostAt()
+	if !state.IsReassigning() { // a move ends only when its target is in sync
+		t.Unreached = image.BrokenLinks().Unreached(state.Leader, state.Replicas)
+	}
 	if topic := image.TopicByID(state.TopicID); topic != nil {
 		t.IsMirror, t.FirstOwn = topic.Mirror.IsCopying(), topic.Mirror.FirstOwn(state.Index)
 	}

@@ -146,6 +146,19 @@ func (b *Broker) tick() {
 	for p := range b.ticking.take() {
 		if p.Tick(now) {
 			b.ticking.add(p)
+			b.tellStalled(p, now)
 		}
+	}
+}
+
+// stalledAfter is how long writes wait for a follower before its link is doubted.
+const stalledAfter = time.Second
+
+func (b *Broker) tellStalled(p *partition.Partition, now time.Time) {
+	if b.o.Stalled == nil {
+		return
+	}
+	for _, id := range p.Stalled(now, stalledAfter) {
+		b.o.Stalled(id)
 	}
 }

@@ -24,20 +24,26 @@ func (l *Leader) IsDemoted(id kafka.BrokerID) bool {
 	return l.demotion != nil && l.demotion.Broker == id
 }
 
-// spares reports whether r is demoted, and enough others are in sync and stay.
+// spares reports whether r is demoted or behind a broken link, and enough others are in sync and stay.
 func (l *Leader) spares(r *replica, now time.Time) bool {
-	if !l.IsDemoted(r.id) || l.demotion.Kept || r.id == l.self {
+	unwanted := l.IsDemoted(r.id) && !l.demotion.Kept || slices.Contains(l.unreached, r.id)
+	if !unwanted || r.id == l.self {
 		return false
 	}
 	others := 0
 	for i := range l.replicas {
 		o := &l.replicas[i]
 		lags := o.id != l.self && l.trailOf(o).behind(l.end, now, l.lagMax)
-		if o != r && o.committed && o.candidate && !lags && !slices.Contains(l.demotion.Going, o.id) {
+		if o != r && o.committed && o.candidate && !lags && l.stays(o.id) {
 			others++
 		}
 	}
 	return others >= max(l.minISR, copiesMin)
+}
+
+// stays reports whether a replica can be counted on when another one is left out.
+func (l *Leader) stays(id kafka.BrokerID) bool {
+	return !slices.Contains(l.unreached, id) && (l.demotion == nil || !slices.Contains(l.demotion.Going, id))
 }
 
 // joinMaxOf is joinMax, and longer for a demoted replica: with a disk that takes 500 ms it is always two seconds behind, and

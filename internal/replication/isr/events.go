@@ -125,6 +125,7 @@ type Change struct {
 	ISR            []kafka.BrokerID
 	Candidates     []Candidate
 	Demotion       *Demotion
+	Unreached      []kafka.BrokerID
 	MinISR         int
 	PageCache      bool
 }
@@ -142,7 +143,7 @@ func (l *Leader) Changed(c Change, now time.Time) Effects {
 		l.judgeByDisk(now)
 	}
 	l.partitionEpoch, l.minISR, l.pageCache = c.PartitionEpoch, c.MinISR, c.PageCache
-	l.demotion = c.Demotion
+	l.demotion, l.unreached = c.Demotion, c.Unreached
 	l.assign(c.Replicas, c.ISR, c.Candidates, now)
 	return l.settle(now, false)
 }

@@ -31,6 +31,7 @@ type Leader struct {
 	minISR         int
 	lagMax         time.Duration
 	demotion       *Demotion // nil: no replica is demoted
+	unreached      []kafka.BrokerID
 
 	end           kafka.Offset // of the leader's own log
 	highWatermark kafka.Offset
@@ -119,6 +120,7 @@ type Term struct {
 	ISR            []kafka.BrokerID // committed; contains Self
 	Candidates     []Candidate      // any order; replicas only count
 	Demotion       *Demotion        // nil: no replica is demoted
+	Unreached      []kafka.BrokerID // replicas to which the link is broken
 	MinISR         int              // min.insync.replicas, at least 1
 	Start          kafka.Offset     // of the own log
 	End            kafka.Offset     // the own log's end, where this epoch starts
@@ -140,7 +142,7 @@ func NewLeader(t Term) Leader {
 	invariant.Check(t.Durable <= t.End, "durable end %d above the log end %d", t.Durable, t.End)
 	invariant.Check(t.LagMax > 0, "replica lag time max %s", t.LagMax)
 	l := Leader{self: t.Self, epoch: t.Epoch, epochStart: t.End, partitionEpoch: t.PartitionEpoch,
-		minISR: t.MinISR, pageCache: t.PageCache, lagMax: t.LagMax, end: t.End, demotion: t.Demotion}
+		minISR: t.MinISR, pageCache: t.PageCache, lagMax: t.LagMax, end: t.End, demotion: t.Demotion, unreached: t.Unreached}
 	l.assign(t.Replicas, t.ISR, t.Candidates, t.Now)
 	for i := range l.replicas {
 		r := &l.replicas[i]
@@ -309,6 +311,16 @@ func (l *Leader) Describe() []ReplicaState {
 		list = append(list, s)
 	}
 	return list
+}
+
+// Stalled lists the members of the ISR that lack records, and have not been at the end within d.
+func (l *Leader) Stalled(now time.Time, d time.Duration) (ids []kafka.BrokerID) {
+	for i := range l.replicas {
+		if r := &l.replicas[i]; r.id != l.self && r.committed && l.trailOf(r).behind(l.end, now, d) {
+			ids = append(ids, r.id)
+		}
+	}
+	return ids
 }
 
 // trailOf is the trail that decides whether r lags.

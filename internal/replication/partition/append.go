@@ -155,6 +155,7 @@ func (p *Partition) appendLocked(r AppendRequest, c *config.Topic, h record.Head
 	if p.Name().IsDeleted() { // since the request has found it
 		return AppendResult{Code: kafka.ErrNotLeaderOrFollower, Message: "the topic is deleted"}
 	}
+	r.Wait = p.waitLocked(r.Wait)
 	if refusal, ok := p.admitLocked(r.Wait == WaitISR, r.Reserve); !ok {
 		return refusal
 	}
@@ -280,6 +281,9 @@ func (p *Partition) appendFailedLocked(err error) AppendResult {
 // parkLocked registers the request's waiter unless everything below end is safe
 // already.
 func (p *Partition) parkLocked(end kafka.Offset, r AppendRequest) bool {
+	if r.Wait == WaitLocal {
+		p.mu.weakEnd = max(p.mu.weakEnd, end)
+	}
 	switch {
 	case r.Waiter == nil || r.Wait == WaitNone || p.planted.AckEarly:
 		return false
@@ -301,7 +305,7 @@ func (p *Partition) Outcome(r Receipt, wait Wait) kafka.ErrorCode {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
-	case wait == WaitLocal && p.mu.role == leads && p.mu.lead.Epoch() == r.Epoch && p.mu.durable >= r.End:
+	case p.waitLocked(wait) == WaitLocal && p.mu.role == leads && p.mu.lead.Epoch() == r.Epoch && p.mu.durable >= r.End:
 		return kafka.ErrNone
 	case p.mu.role == leads && p.mu.lead.Epoch() == r.Epoch && p.mu.lead.HighWatermark() >= r.End:
 		return kafka.ErrNone

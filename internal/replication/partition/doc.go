@@ -70,6 +70,7 @@
 //	fills.go      how full the disks are, for topics that name groups
 //	mirror.go     what a link appends and trims; what others may not
 //	upkeep.go     retention, expiry
+//	yield.go      leaderships that are given up; acknowledgements above the high watermark
 //	faults*.go    planted faults, for proving the rigs
 //
 // KIPs: KIP-101 and KIP-279 (epochs), KIP-207 (no latest offset that goes back),

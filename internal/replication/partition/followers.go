@@ -1,6 +1,11 @@
 package partition
 
-import "holdfast/internal/replication/isr"
+import (
+	"time"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/isr"
+)
 
 // Replicas is what the leader knows of each replica, in the order of the
 // assignment; nil where this replica does not lead.
@@ -34,4 +39,14 @@ func (p *Partition) waitingLocked() (writes, fetches int) {
 		}
 	}
 	return writes, fetches
+}
+
+// Stalled lists the followers for which writes here have waited for longer than d.
+func (p *Partition) Stalled(now time.Time, d time.Duration) []kafka.BrokerID {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.mu.role != leads {
+		return nil
+	}
+	return p.mu.lead.Stalled(now, d)
 }

@@ -108,6 +108,8 @@ type Options struct {
 	FullFollowers *FullFollowers
 	// Fills, when set, say when topics that name groups refuse producers.
 	Fills *Fills
+	// Yields are the leaderships that the broker has agreed to give up; nil: none.
+	Yields *Yields
 	// Listener, when set, hears what retention and trims take while this replica leads.
 	Listener Listener
 	// Totals, when set, are those of all partitions on this broker.
@@ -158,7 +160,9 @@ type Partition struct {
 		epoch kafka.LeaderEpoch
 		term  *Leadership // of the leadership, as the metadata tells it; never nil, and not changed in place
 		lead  isr.Leader
-		txns  *producer.Term // of the epoch; nil until it leads and has to do with a transaction
+		// weakEnd is the end of what may have been acknowledged before it was committed.
+		weakEnd kafka.Offset
+		txns    *producer.Term // of the epoch; nil until it leads and has to do with a transaction
 		// following is the state of a follower.
 		following following
 		pushes    *pushes // of a leader; nil before the first small append of its epoch
@@ -200,6 +204,7 @@ type outward struct {
 	missed     func(*Partition, kafka.Offset)
 	full       *FullFollowers
 	fills      *Fills
+	yields     *Yields
 	listener   Listener
 	totals     *Totals
 	stamp      func(time.Time) kafka.Timestamp
@@ -280,7 +285,7 @@ func (o Options) Shared() Options {
 	if o.shared == nil {
 		o.shared = &outward{isr: o.ISR, progressed: o.Progressed, ticks: o.Ticks, starved: o.Starved, unreadable: o.Unreadable,
 			missed: o.Missed, full: o.FullFollowers, fills: o.Fills, listener: o.Listener, stamp: o.Stamp, recordTime: o.RecordTime,
-			totals: o.Totals}
+			totals: o.Totals, yields: o.Yields}
 	}
 	return o
 }

@@ -34,6 +34,8 @@ type Leadership struct {
 	Candidates []isr.Candidate
 	Demotion   *isr.Demotion // nil: no replica is demoted
 	MinISR     int           // at least 1
+	// Unreached are the replicas to which the link is broken.
+	Unreached []kafka.BrokerID
 	// Forced is the leader epoch that the last forced recovery began; 0: there was none.
 	Forced kafka.LeaderEpoch
 	// IsMirror: only its link appends. After a promotion, no producer gets an offset below FirstOwn.
@@ -157,7 +159,8 @@ func (p *Partition) changeLocked(t Leadership, a *after) {
 	p.mu.term = &t
 	p.assignLocked(t)
 	p.applyLocked(p.mu.lead.Changed(isr.Change{PartitionEpoch: t.PartitionEpoch, Replicas: t.Replicas, ISR: t.ISR,
-		Candidates: t.Candidates, Demotion: t.Demotion, MinISR: t.MinISR, PageCache: p.pageCache(p.config.Load())}, p.clock.Now()), a)
+		Candidates: t.Candidates, Demotion: t.Demotion, Unreached: t.Unreached, MinISR: t.MinISR,
+		PageCache: p.pageCache(p.config.Load())}, p.clock.Now()), a)
 }
 
 // beginLocked begins a leadership at the end of the log.
@@ -173,10 +176,12 @@ func (p *Partition) beginLocked(t Leadership, a *after) {
 	c, end := p.config.Load(), p.log.End()
 	p.mu.term, p.mu.role = &t, leads
 	p.mu.blind = p.mu.blind.Leading(t.Epoch)
+	p.presumeWeakLocked(c)
 	high := max(p.mu.high, p.log.Start())
 	p.mu.lead = isr.NewLeader(isr.Term{Self: p.self, Epoch: t.Epoch, PartitionEpoch: t.PartitionEpoch, Replicas: t.Replicas, ISR: t.ISR,
 		Candidates: t.Candidates, MinISR: t.MinISR, End: end, Durable: min(p.mu.durable, end), HighWatermark: high,
-		Start: p.log.Start(), LagMax: p.lagMax, Now: p.clock.Now(), PageCache: p.pageCache(c), Demotion: t.Demotion})
+		Start: p.log.Start(), LagMax: p.lagMax, Now: p.clock.Now(), PageCache: p.pageCache(c), Demotion: t.Demotion,
+		Unreached: t.Unreached})
 	p.watchTimeLocked(a)
 	p.admitOthersLocked(a) // consumers see the end of the source before the first write; if this fails, each append tries again
 }

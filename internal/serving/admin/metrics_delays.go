@@ -1,5 +1,10 @@
 package admin
 
+import (
+	"fmt"
+	"slices"
+)
+
 func (e emitter) delays(v *View) {
 	s := &v.Storage
 	e.gauge("holdfast_disk_probe_seconds", "Time that a write of 4 KiB takes to reach stable storage, or has taken so far.",
@@ -7,9 +12,24 @@ func (e emitter) delays(v *View) {
 	e.gauge("holdfast_disk_hanging", "1 while the disk hangs. Metrics of partitions and groups are missing then.",
 		number(s.Hangs), "dir", s.Path)
 	e.gauge("holdfast_round_trip_seconds", "Round trip to the nearest other broker.", v.Network.RoundTrip.Seconds())
+	e.brokenLinks(v)
 	e.gauge("holdfast_broker_demoted", "1 while this broker is demoted.", number(v.Demoted))
 	e.gauge("holdfast_demoted_lag_seconds", "How far a demoted broker is behind in the partitions that this broker leads.",
 		float64(v.LeftOut.LagMs)/1000)
 	e.gauge("holdfast_demoted_catching_up_partitions", "Partitions that this broker leads, and in which that lag is not known yet.",
 		float64(v.LeftOut.CatchingUp))
+}
+
+// brokenLinks leaves out the links to fenced members, which may be down.
+func (e emitter) brokenLinks(v *View) {
+	count := 0
+	for _, l := range v.BrokerLinks {
+		isLiveEnd := func(m Member) bool { return m.ID == l.Other(v.Broker) && !m.Fenced }
+		if l.State.IsBroken() && slices.ContainsFunc(v.Members, isLiveEnd) {
+			count++
+			e.gauge("holdfast_broker_link_broken", "1 for each broken link of this broker, in the direction that fails.", 1,
+				"from", fmt.Sprint(l.From), "to", fmt.Sprint(l.To), "cause", l.State.String())
+		}
+	}
+	e.gauge("holdfast_broker_links_broken", "Live members to which the link of this broker is broken.", float64(count))
 }

@@ -35,7 +35,7 @@ func reportRoutes(o Options) *http.ServeMux {
 		o.Transactions = o.Look
 	}
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /v1/status", orIntroduction(o.Brief, status(o.Summary)))
+	mux.HandleFunc("GET /v1/status", orIntroduction(o.Brief, afterRecheck(o.Recheck, status(o.Summary))))
 	mux.HandleFunc("GET "+PartitionsRoute, selected(o, partitionStatuses))
 	mux.HandleFunc("GET "+WeakAcksRoute, selected(o, weakAckStatus))
 	mux.HandleFunc("GET "+TrafficRoute, traffic(o))

@@ -1,9 +1,11 @@
 package admin
 
 import (
+	"context"
 	"encoding/json"
 	"net/http"
 
+	"holdfast/internal/cluster/reach"
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/protocol/kafka"
 )
@@ -30,7 +32,13 @@ type BrokerStatus struct {
 	Network *NetworkStatus  `json:"network,omitempty"`
 	// LeftOut is how far a demoted broker is behind in the partitions that this one leads.
 	LeftOut verdict.LeftOut `json:"left_out,omitzero"`
+	// BrokerLinks are those to other members that are not sound, and those to fenced members.
+	BrokerLinks []reach.Link `json:"broker_links,omitempty"`
 }
+
+// RecheckRoute answers with a BrokerStatus after the broker has probed all its links, which takes up to a second. An older broker
+// answers at once.
+const RecheckRoute = "/v1/status?links"
 
 // IntroductionRoute answers with an Introduction. An older broker answers with its whole status, which has the same fields.
 const IntroductionRoute = "/v1/status?brief"
@@ -197,6 +205,16 @@ func orIntroduction(brief func() View, whole http.HandlerFunc) http.HandlerFunc 
 	}
 }
 
+// afterRecheck has the links probed first where RecheckRoute is asked for.
+func afterRecheck(recheck func(context.Context), next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if recheck != nil && r.URL.Query().Has("links") {
+			recheck(r.Context())
+		}
+		next(w, r)
+	}
+}
+
 // status answers GET /v1/status.
 func status(look func() View) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
@@ -207,6 +225,7 @@ func status(look func() View) http.HandlerFunc {
 			s.Checks = append(s.Checks, CheckStatus(c))
 		}
 		s.Topics, s.Members, s.Access = v.Topics, v.Members, v.AccessSettings
+		s.BrokerLinks = v.BrokerLinks
 		s.LeftOut, s.Links, s.Archive = v.LeftOut, v.LinkCount, v.Archive != nil
 		q := v.Quorum
 		s.Quorum = QuorumStatus{Leader: q.Leader, Term: q.Term, Committed: q.HighWatermark, Applied: q.Applied, End: q.LogEnd,

@@ -3,6 +3,7 @@ package admin
 import (
 	"time"
 
+	"holdfast/internal/cluster/reach"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/copying/archivecall"
@@ -11,18 +12,20 @@ import (
 
 // View is a picture of one broker at one moment.
 type View struct {
-	Broker     kafka.BrokerID
-	ClusterID  string
-	Version    string
-	Started    time.Time
-	Checks     []Check
-	Fenced     bool // it may not lead, nor be in sync, until it is told otherwise
-	Topics     int
-	Brokers    int
-	Members    []Member
-	Demoted    bool
-	LeftOut    verdict.LeftOut // in the partitions that are led here
-	Partitions []Partition
+	Broker    kafka.BrokerID
+	ClusterID string
+	Version   string
+	Started   time.Time
+	Checks    []Check
+	Fenced    bool // it may not lead, nor be in sync, until it is told otherwise
+	Topics    int
+	Brokers   int
+	Members   []Member
+	Demoted   bool
+	// BrokerLinks are those to other members that are not sound, and those to fenced members.
+	BrokerLinks []reach.Link
+	LeftOut     verdict.LeftOut // in the partitions that are led here
+	Partitions  []Partition
 	// Leaderless are the cluster's partitions without a leader, hosted here or not:
 	// the active controller lists them. Of their logs nothing is said.
 	Leaderless []Partition

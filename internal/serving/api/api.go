@@ -87,6 +87,7 @@ type Conn struct {
 	// seals the connection after it.
 	asked     bool
 	handshake *auth.Responder
+	probes    bool // a broker only tries its link with this connection
 	channel   *auth.Channel
 	guest     *Guest // for whom a broker has just asked for the connection
 	heir      func(net.Conn)

@@ -24,7 +24,7 @@ type DoorOptions struct {
 	Rand     interface{ Read([]byte) }
 	Log      *slog.Logger
 	Services Services
-	// Proven hears of each broker that has proved itself here. It never waits. Nil:
+	// Proven hears of each broker that has proved itself here, except for a probe. It never waits. Nil:
 	// nobody cares.
 	Proven func(kafka.BrokerID)
 }
@@ -148,7 +148,7 @@ func (d *Door) hello(r *Request) *Reply {
 		return respond(r, &out)
 	}
 	out.BrokerID, out.ClusterID, out.Listener, out.Nonce, out.Sealed, out.Founding = int32(own.Broker), own.Cluster, own.Listener, own.Nonce[:], own.Sealed, int64(own.Founding)
-	r.Conn.handshake = machine
+	r.Conn.handshake, r.Conn.probes = machine, q.Probe
 	return respond(r, &out)
 }
 
@@ -173,7 +173,7 @@ func (d *Door) proof(r *Request, machine *auth.Responder) *Reply {
 	r.Conn.Principal = brokerPrincipal(who.Broker)
 	r.Conn.channel = machine.Channel()
 	r.Conn.peer.Store(&who)
-	if d.o.Proven != nil {
+	if d.o.Proven != nil && !r.Conn.probes {
 		d.o.Proven(who.Broker)
 	}
 	return respond(r, &out)

@@ -1,4 +1,4 @@
-// Package slow decides, on the active controller, which broker is demoted for being slow, and when that ends.
+// Package slow decides, on the active controller, which broker is demoted for being slow or cut off, and when that ends.
 //
 // What it is not: it takes nobody out of an ISR. Leaders do, where enough others stay (package isr), so a wrong judgement
 // costs speed or a spare copy, and never a record.

@@ -35,6 +35,7 @@ type grade struct {
 	delays meta.Delays
 	over   Reason // empty: its delay was within the limit
 	calm   bool   // it was below half of what makes a broker slow
+	cutOff bool
 }
 
 func gradeOf(own Report, others []Report, limit time.Duration) grade {

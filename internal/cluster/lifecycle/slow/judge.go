@@ -50,6 +50,8 @@ type Moment struct {
 	Now   time.Time
 	Limit time.Duration // slow.broker.ms; 0: nobody is slow
 	Fresh time.Duration // for how long a report counts
+	// CutOff are the brokers that most others cannot reach. They count like slow ones.
+	CutOff []kafka.BrokerID
 }
 
 func (m Moment) stamp() kafka.Timestamp { return kafka.Timestamp(m.Now.UnixMilli()) }
@@ -59,6 +61,7 @@ type Finding struct {
 	Broker kafka.BrokerID
 	Delays meta.Delays
 	Reason Reason
+	CutOff bool // and not slow
 }
 
 // Judge has the evidence. The zero value has none. It has no lock.
@@ -120,6 +123,9 @@ func (j *Judge) Second(m Moment) {
 		if own, has := j.fresh(m, b); has && m.Limit > 0 {
 			g = gradeOf(own, j.others(m, hosts, b.ID), m.Limit)
 		}
+		if slices.Contains(m.CutOff, b.ID) {
+			g = grade{over: Due, cutOff: true}
+		}
 		if m.Image.IsDemoted(b.ID) { // the next demotion needs new evidence
 			j.probation.note(m.Image.Demoted(), g.calm)
 			continue
@@ -146,7 +152,7 @@ func (j *Judge) Findings(m Moment) (list []Finding) {
 		if len(over) == 0 || cmp.Or(lately, often) == "" || m.Limit == 0 || !b.IsLive() || m.Image.IsDemoted(b.ID) {
 			continue
 		}
-		f := Finding{Broker: b.ID, Delays: over[len(over)-1].delays, Reason: cmp.Or(lately, often)}
+		f := Finding{Broker: b.ID, Delays: over[len(over)-1].delays, Reason: cmp.Or(lately, often), CutOff: over[len(over)-1].cutOff}
 		if f.Reason == Due {
 			f.Reason = obstacle(m, b)
 		}
@@ -174,7 +180,7 @@ func obstacle(m Moment, b *meta.Broker) Reason {
 // Next is what the controller should do now; nil: nothing.
 func (j *Judge) Next(m Moment) controller.Command {
 	if d := m.Image.Demoted(); d != nil {
-		if d.Rank == meta.DemotedAsSlow && (m.Limit == 0 || j.probation.isOver(d)) {
+		if d.Rank.IsAutomatic() && (m.Limit == 0 || j.probation.isOver(d)) {
 			return controller.PromoteBroker{Broker: d.Broker}
 		}
 		if going := j.going(m, d); !slices.Equal(going, d.Going) {
@@ -183,7 +189,8 @@ func (j *Judge) Next(m Moment) controller.Command {
 	}
 	for _, f := range j.Findings(m) {
 		if f.Reason == Due {
-			return controller.DemoteBroker{Broker: f.Broker, Delays: f.Delays, Going: j.going(m, &meta.Demotion{Broker: f.Broker})}
+			return controller.DemoteBroker{Broker: f.Broker, Delays: f.Delays, CutOff: f.CutOff,
+				Going: j.going(m, &meta.Demotion{Broker: f.Broker})}
 		}
 	}
 	for _, b := range m.Image.Hosts() {

@@ -12,14 +12,14 @@ import (
 // linkEvery is how often round trips are measured, and how long one may take.
 const linkEvery = time.Second
 
-// link measures the round trip to the nearest other broker. Against the controller alone, its slow link would accuse everybody
+// nearest measures the round trip to the nearest other broker. Against the controller alone, its slow link would accuse everybody
 // else. Each time it asks the nearest one so far, and one of the others in turn: so it finds a broker of its own site.
-type link struct {
+type nearest struct {
 	roundTrip atomic.Int64
 }
 
-func (k *link) run(ctx context.Context, l *Lifecycle) {
-	nearest := kafka.NoBroker
+func (k *nearest) run(ctx context.Context, l *Lifecycle) {
+	closest := kafka.NoBroker
 	for turn := 0; l.pause(ctx, linkEvery, nil); turn++ {
 		var others []kafka.BrokerID
 		for _, b := range l.o.Quorum.Image().Brokers() {
@@ -32,7 +32,7 @@ func (k *link) run(ctx context.Context, l *Lifecycle) {
 			continue
 		}
 		var shortest time.Duration
-		nearest, shortest = first(pair(others, nearest, turn), l.o.Env.Clock, func(id kafka.BrokerID) bool {
+		closest, shortest = first(pair(others, closest, turn), l.o.Env.Clock, func(id kafka.BrokerID) bool {
 			return l.hears(ctx, id, linkEvery)
 		})
 		k.roundTrip.Store(int64(shortest))
@@ -40,10 +40,10 @@ func (k *link) run(ctx context.Context, l *Lifecycle) {
 }
 
 // pair chooses the two that are asked.
-func pair(others []kafka.BrokerID, nearest kafka.BrokerID, turn int) []kafka.BrokerID {
+func pair(others []kafka.BrokerID, closest kafka.BrokerID, turn int) []kafka.BrokerID {
 	if len(others) <= 2 {
 		return others
 	}
-	at := max(0, slices.Index(others, nearest))
+	at := max(0, slices.Index(others, closest))
 	return []kafka.BrokerID{others[at], others[(at+1+turn%(len(others)-1))%len(others)]}
 }

@@ -1,0 +1,67 @@
+package detour
+
+import (
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/reach"
+	"holdfast/internal/protocol/kafka"
+)
+
+const (
+	// heirAfter is for how long another voter must have been the better controller.
+	heirAfter = time.Second
+	// heirAgain is the time between two tries: nothing is decided while an heir is being waited for.
+	heirAgain = 10 * time.Second
+)
+
+// heir is the state of the search for one.
+type heir struct {
+	since time.Time // there has been one; zero: there is none
+	tried time.Time
+}
+
+// Heirs are the voters to which this controller should hand over now; none: it stays. A broker that cannot reach the controller is
+// fenced, however many others it reaches.
+func (j *Judge) Heirs(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) []kafka.BrokerID {
+	better := j.better(m, self, voters)
+	switch {
+	case len(better) == 0:
+		j.heir.since = time.Time{}
+	case j.heir.since.IsZero():
+		j.heir.since = m.Now
+	case m.Now.Sub(j.heir.since) >= heirAfter && m.Now.Sub(j.heir.tried) >= heirAgain:
+		j.heir.tried = m.Now
+		return better
+	}
+	return nil
+}
+
+// better are the voters that reach most of the running members, if that is more than this one does. A doubt counts against them.
+func (j *Judge) better(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) []kafka.BrokerID {
+	told := j.told(m)
+	broken := reach.BrokenOf(told)
+	if len(broken) == 0 {
+		return nil
+	}
+	running := unfenced(m.Image)
+	var unproven []reach.Pair
+	for _, l := range told {
+		if l.State == reach.Sound {
+			running = append(running, l.From, l.To)
+		} else {
+			unproven = append(unproven, l.Pair())
+		}
+	}
+	running = slices.Compact(slices.Sorted(slices.Values(running)))
+	fit := slices.DeleteFunc(slices.Clone(voters), func(id kafka.BrokerID) bool {
+		_, reports := j.fresh(m, id)
+		return id == self || !reports || !m.Image.Broker(id).IsLive() || m.Image.IsDemoted(id)
+	})
+	doubted := broken.With(unproven...)
+	best := doubted.Best(fit, running)
+	if len(best) == 0 || len(doubted.Unreached(best[0], running)) >= len(broken.Unreached(self, running)) {
+		return nil
+	}
+	return best
+}

@@ -1,0 +1,138 @@
+package peer
+
+import (
+	"context"
+	"errors"
+	"os"
+
+	"holdfast/internal/cluster/reach"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// padding makes a message longer than a jumbo frame.
+var padding = make([]byte, 10_000)
+
+// Probe tries the link to a broker: a new connection, a large request, and a large answer. An old connection would prove
+// little, because firewalls let those be. Each step waits for a few seconds at most. The error is what has failed.
+//
+// A broker of an older version sends no large answer, and no word of its own.
+func (p *Peers) Probe(ctx context.Context, broker kafka.BrokerID) (reach.Result, error) {
+	self := p.o.Self().Broker
+	found := func(from, to kafka.BrokerID, s reach.State) reach.Result {
+		return reach.Result{Link: reach.Link{From: from, To: to, State: s}}
+	}
+	l := newLink(p, linkKey{broker: broker, purpose: probing})
+	defer context.AfterFunc(ctx, l.end)()
+	c, err := l.openProbe(ctx)
+	if err != nil {
+		return found(self, broker, reach.NoConnection), err
+	}
+	defer c.fail(ErrClosed)
+	if _, err := c.probe(padding, false); err != nil {
+		return found(self, broker, stateAfter(err)), err
+	}
+	theirs, err := c.probe(nil, true)
+	switch {
+	case err == nil:
+		return reach.Result{Link: reach.Link{From: self, To: broker}, Theirs: theirs}, nil
+	case stateAfter(err) == reach.LosesLargePackets:
+		return found(broker, self, reach.LosesLargePackets), err
+	}
+	return found(self, broker, reach.NoConnection), err
+}
+
+// probeDials is how often a probe dials before it fails: the first packet may be lost.
+const probeDials = 3
+
+// openProbe makes a connection that tells nobody of itself: other connections are not replaced because of it.
+func (l *link) openProbe(ctx context.Context) (*connection, error) {
+	at := l.p.Address(l.key.broker)
+	if at == "" {
+		return nil, ErrUnknown
+	}
+	nc, err := l.p.o.Env.Net.Dial(at, dialMax)
+	for dials := 1; isTimeout(err) && dials < probeDials && ctx.Err() == nil; dials++ {
+		nc, err = l.p.o.Env.Net.Dial(at, dialMax)
+	}
+	if err != nil {
+		return nil, err
+	}
+	c := newConnection(l, nc)
+	l.current.Store(c)
+	if err = ctx.Err(); err == nil {
+		err = c.prove(l.key.broker)
+	}
+	if err != nil {
+		c.fail(err)
+		return nil, err
+	}
+	return c, nil
+}
+
+// stateAfter is what the failure of a large message says, where the small ones of the proof have just passed.
+func stateAfter(err error) reach.State {
+	if isTimeout(err) {
+		return reach.LosesLargePackets
+	}
+	return reach.NoConnection
+}
+
+func isTimeout(err error) bool {
+	return errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)
+}
+
+// probe sends one request, and returns what the other end says of the link.
+func (c *connection) probe(sent []byte, wantsPadding bool) (reach.Link, error) {
+	if err := c.nc.SetDeadline(c.now().Add(proofMax)); err != nil {
+		return reach.Link{}, err
+	}
+	q, answer := wire.NewFoundingProbeRequest(), wire.NewFoundingProbeResponse()
+	q.State.BrokerID, q.Padding, q.WantsPadding = int32(c.self.Broker), sent, wantsPadding
+	if err := c.ask(wire.KeyFoundingProbe, &q, &answer); err != nil {
+		return reach.Link{}, err
+	}
+	if theirs := LinksOf(answer.Links); len(theirs) > 0 && theirs[0].Pair() == reach.PairOf(c.self.Broker, c.other.Broker) {
+		return theirs[0], nil
+	}
+	return reach.Link{}, nil
+}
+
+// IsProbe reports whether a request is one of Probe.
+func IsProbe(q *wire.FoundingProbeRequest) bool { return len(q.Padding) > 0 || q.WantsPadding }
+
+// AnswerProbe answers one. own is what this broker's probes say of the link.
+func AnswerProbe(q *wire.FoundingProbeRequest, own reach.Link) *wire.FoundingProbeResponse {
+	out := wire.NewFoundingProbeResponse()
+	if q.WantsPadding {
+		out.Padding, out.Links = padding, WireLinks([]reach.Link{own})
+	}
+	return &out
+}
+
+// WireLinks are links as they travel.
+func WireLinks(links []reach.Link) (list []wire.BrokerLink) {
+	for _, l := range links {
+		list = append(list, wire.BrokerLink{From: int32(l.From), To: int32(l.To), State: int8(l.State)})
+	}
+	return list
+}
+
+// LinksOf reads them.
+func LinksOf(list []wire.BrokerLink) (links []reach.Link) {
+	for _, l := range list {
+		links = append(links, reach.Link{From: kafka.BrokerID(l.From), To: kafka.BrokerID(l.To), State: reach.State(l.State)})
+	}
+	return links
+}
+
+// Watch sees to it that the broker's present incarnation has answered on a connection that is still open. It never waits.
+func (p *Peers) Watch(broker kafka.BrokerID) {
+	client := p.For(broker, Control)
+	if c := client.l.ready.Load(); c != nil && kafka.BrokerEpoch(c.epoch.Load()) == p.epoch(broker) {
+		return
+	}
+	q := wire.NewFoundingProbeRequest()
+	q.State.BrokerID = int32(p.o.Self().Broker)
+	client.Post(wire.KeyFoundingProbe, 0, &q, nil)
+}

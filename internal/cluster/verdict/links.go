@@ -1,0 +1,88 @@
+package verdict
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"holdfast/internal/cluster/lifecycle/detour"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/reach"
+	"holdfast/internal/protocol/kafka"
+)
+
+// linksShown is how many broken links get a line of their own.
+const linksShown = 8
+
+// BrokenLinks are the broken links between members that run, each once. A member that is down takes no connections either, and
+// has a line of its own.
+func (c *Cluster) BrokenLinks() (list []reach.Link) {
+	down := map[kafka.BrokerID]bool{}
+	var told []reach.Link
+	for _, b := range c.Brokers {
+		down[b.ID], told = b.isAway(), append(told, b.Links...)
+	}
+	for _, l := range told {
+		if l.State == reach.Sound || l.State == reach.LosesLargePackets { // both ends have answered a probe
+			down[l.From], down[l.To] = false, false
+		}
+	}
+	list = slices.DeleteFunc(told, func(l reach.Link) bool { return !l.State.IsBroken() || down[l.From] || down[l.To] })
+	slices.SortFunc(list, func(a, b reach.Link) int {
+		return cmp.Or(a.Pair().Compare(b.Pair()), cmp.Compare(a.From, b.From), cmp.Compare(a.State, b.State))
+	})
+	return slices.CompactFunc(list, func(a, b reach.Link) bool { return a.Pair() == b.Pair() })
+}
+
+// withoutDoubts is the cluster without the links whose probes are only late. A network that loses some packets always has one.
+func (c *Cluster) withoutDoubts() *Cluster {
+	sure := *c
+	sure.Brokers = slices.Clone(c.Brokers)
+	for i, b := range sure.Brokers {
+		sure.Brokers[i].Links = slices.DeleteFunc(slices.Clone(b.Links), func(l reach.Link) bool { return l.State == reach.Doubtful })
+	}
+	return &sure
+}
+
+func (h *Health) links(c *Cluster) {
+	list := c.BrokenLinks()
+	for _, l := range list[:min(len(list), linksShown)] {
+		h.add(Problem, "the link between %s is broken: %s; %s", l.Pair(), l, l.Advice())
+	}
+	if more := len(list) - linksShown; more > 0 {
+		h.add(Problem, "%d more links between brokers are broken: the metric holdfast_broker_link_broken has them all", more)
+	}
+}
+
+// Unreached lists some broken links of one broker, for a sentence.
+func Unreached(links []reach.Link) string {
+	texts := make([]string, len(links))
+	for i, l := range links {
+		texts[i] = l.String()
+	}
+	return Some(texts)
+}
+
+// CutOffBroker is what a broker says of itself that most others cannot reach.
+func CutOffBroker(links []reach.Link) Check {
+	return Check{Name: "links", Cause: CutOff, Reason: "its links to most other brokers are broken: " + Unreached(links)}
+}
+
+// HoldingLeader is the controller's word of a leader that is not moved.
+func HoldingLeader(image *meta.Image, h detour.Hold) Check {
+	var names []string
+	for _, id := range h.Partitions[:min(len(h.Partitions), namedMost)] {
+		if t := image.TopicByID(id.TopicID); t != nil {
+			names = append(names, fmt.Sprintf("%s-%d", t.Name, id.Partition))
+		}
+	}
+	which := strings.Join(names, ", ")
+	if more := len(h.Partitions) - len(names); more > 0 {
+		which += fmt.Sprintf(" and %d more", more)
+	}
+	return Check{Name: "leaders", OK: true, Damage: true, Cause: HoldsWeakAcks, Subject: fmt.Sprint(h.Broker), Reason: fmt.Sprintf(
+		"broker %[1]d reaches too few replicas, and goes on leading %[2]s: it has acknowledged records with acks=1 that no other "+
+			"replica may have. Repair its links, or run `holdfast cluster demote %[1]d`, which moves the leaders and loses those records",
+		h.Broker, which)}
+}

@@ -1,0 +1,129 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast/internal/cluster/reach"
+	"holdfast/internal/protocol/kafka"
+)
+
+// stopLinks is what the verdict on a stop knows of links.
+type stopLinks struct {
+	broken reach.Broken
+	// unproven are those, and the links whose probes are late.
+	unproven reach.Broken
+	// controllers are the voters of which one will be the active controller. A broker that does not reach it is fenced.
+	controllers []kafka.BrokerID
+	// holders are leaders that have acknowledged records which no other replica may have.
+	holders []string
+}
+
+func newStopLinks(c *Cluster) (s stopLinks) {
+	s.broken = reach.BrokenOf(c.BrokenLinks())
+	var unproven []reach.Pair
+	for _, b := range c.Brokers {
+		for _, l := range b.Links {
+			if l.State != reach.Sound {
+				unproven = append(unproven, l.Pair())
+			}
+		}
+		for _, check := range b.Checks {
+			if check.Cause == HoldsWeakAcks {
+				s.holders = append(s.holders, check.Subject)
+			}
+		}
+	}
+	s.unproven = reach.Broken{}.With(unproven...)
+	return s
+}
+
+// repair is the advice where some members need a link that is among these.
+func (s *stopLinks) repair(links reach.Broken, members []kafka.BrokerID) string {
+	needed := links.Among(members)
+	if len(needed) == 0 {
+		needed = links.Among(union(members, s.controllers))
+	}
+	if len(needed) == 0 {
+		return "`holdfast cluster health` names the broken links"
+	}
+	return fmt.Sprintf("repair the link between %s: `holdfast cluster health` says what is wrong with it", needed[0])
+}
+
+// connectedVoters judges voters that are enough if they reach each other.
+func (j *stopJudge) connectedVoters(up []kafka.BrokerID, need int) {
+	connected := j.links.unproven.Connected(up)
+	switch sure := j.links.broken.Connected(up); {
+	case len(connected) >= need:
+		j.links.controllers = j.links.unproven.Best(up, those(j.fit, j.stays))
+		j.tighten(connected, need, func() string { return "the controllers lose their majority" })
+	case len(sure) >= need:
+		j.add(unanswered, "it is not known whether the controllers that would run reach each other: a probe of the link between %s "+
+			"has not passed", j.links.unproven.Among(up)[0])
+	default:
+		j.add(kind{severity: Problem, advice: j.links.repair(j.links.broken, up)},
+			"writes and commits would stop: %s do not reach each other, and a majority of the controllers is %d",
+			j.links.broken.Among(up)[0], need)
+	}
+}
+
+// together are the replicas that would stay in sync over these links: they reach the controller, the leader and each other. If
+// the leader stops, any of them may be elected.
+func (j *stopJudge) together(links reach.Broken, leader kafka.BrokerID, left []kafka.BrokerID) []kafka.BrokerID {
+	if len(links) == 0 {
+		return left
+	}
+	left = those(left, func(id kafka.BrokerID) bool { return len(links.Unreached(id, j.links.controllers)) == 0 })
+	if slices.Contains(left, leader) {
+		return links.Connected(links.Reached(leader, left))
+	}
+	fewest := left
+	for _, id := range left {
+		if with := links.Connected(links.Reached(id, left)); len(with) < len(fewest) {
+			fewest = with
+		}
+	}
+	return fewest
+}
+
+// connectedReplicas judges a partition that has enough replicas left if they reach each other.
+func (j *stopJudge) connectedReplicas(p Partition, left []kafka.BrokerID, concerned bool) {
+	connected := j.together(j.links.unproven, p.Leader, left)
+	switch {
+	case len(connected) >= p.MinISR:
+		j.tighten(connected, p.MinISR, func() string { return fmt.Sprintf("topic %s, partition %d refuses writes", p.Topic, p.Partition) })
+		j.lastCopies(p, connected)
+	case len(j.together(j.links.broken, p.Leader, left)) >= p.MinISR:
+		j.find(p, unanswered, "it is not known whether its replicas reach each other: a probe of a link has not passed")
+	case !concerned && len(j.links.broken.Connected(left)) < p.MinISR:
+		j.find(p, kind{severity: Warning, advice: "`holdfast cluster health` says why"},
+			"it takes no writes now, and has no replica on these brokers")
+	default:
+		j.find(p, kind{severity: Problem, advice: j.links.repair(j.links.broken, left)},
+			fmt.Sprintf("writes would be refused: a link is broken that its other replicas need, min.insync.replicas is %d", p.MinISR))
+	}
+}
+
+// isStranded reports whether the leader reaches too few replicas, while enough of those that stay reach each other, and one of
+// them can be elected. Then the stop of the leader is the cure.
+func (j *stopJudge) isStranded(p Partition) bool {
+	if len(j.links.broken.Reached(p.Leader, p.Replicas)) >= p.MinISR {
+		return false
+	}
+	sound := those(p.Replicas, func(id kafka.BrokerID) bool {
+		return j.stays(id) && !slices.ContainsFunc(p.States, func(r Replica) bool { return r.Broker == id && r.isAbsent() })
+	})
+	others := j.together(j.links.unproven, p.Leader, sound)
+	isElectable := func(id kafka.BrokerID) bool { return slices.Contains(p.ISR, id) || slices.Contains(p.Electable, id) }
+	return len(others) >= p.MinISR && slices.ContainsFunc(others, isElectable)
+}
+
+// strandedLeader judges the stop of such a leader.
+func (j *stopJudge) strandedLeader(p Partition) {
+	if slices.Contains(j.links.holders, fmt.Sprint(p.Leader)) {
+		advice := fmt.Sprintf("repair its links, or give those records up with `holdfast cluster demote %d`", p.Leader)
+		j.find(p, kind{severity: Problem, advice: advice}, "its leader has acknowledged records with acks=1 that no other replica may have")
+		return
+	}
+	j.find(p, kind{severity: Warning}, "its leader reaches too few replicas: the others take writes again without it")
+}

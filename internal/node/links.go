@@ -1,0 +1,79 @@
+package node
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/reach"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+)
+
+// What a broker shows of its links to the others, and who hears of trouble on one.
+
+func (n *Node) suspectLink(id kafka.BrokerID) {
+	if p := n.present.Load(); p != nil {
+		p.life.Links.Suspect(id)
+	}
+}
+
+func (n *Node) ownLink(id kafka.BrokerID) reach.Link {
+	if p := n.present.Load(); p != nil {
+		return p.life.Links.Own(id)
+	}
+	return reach.Link{From: n.identity().Broker, To: id, State: reach.Doubtful}
+}
+
+func (n *Node) recheckLinks(ctx context.Context) {
+	if n.built.Load() {
+		n.life.Links.Recheck(ctx)
+	}
+}
+
+func (n *Node) showLinks(image *meta.Image, v *admin.View) {
+	if faults := n.plant.lifecycle(); faults.Plants(faults.HidesLinks) {
+		return
+	}
+	v.BrokerLinks = n.life.Links.All()
+	for _, h := range n.life.Detours.Holds() {
+		v.Checks = append(v.Checks, verdict.HoldingLeader(image, h))
+	}
+	broken := n.life.Links.Broken()
+	if reach.BrokenOf(broken).IsCutOff(v.Broker, append(liveOthers(image, v.Broker), v.Broker)) {
+		v.Checks = append(v.Checks, verdict.CutOffBroker(broken))
+	}
+}
+
+// unreached ends the reason why this broker is not admitted; empty: no link is broken.
+func unreached(broken []reach.Link) string {
+	if len(broken) == 0 {
+		return ""
+	}
+	return "; " + verdict.Unreached(broken) + "; " + broken[0].Advice()
+}
+
+// unreachedAtStart is the same for a broker that is not registered yet, and has not begun to probe its links. It tries the
+// controller, the live members, and whom it has met.
+func (n *Node) unreachedAtStart(ctx context.Context) string {
+	self := n.dir.Identity().NodeID
+	ids := slices.Concat(liveOthers(n.quorum.Image(), self), slices.Collect(maps.Keys(n.peers.Learned())))
+	ids = slices.DeleteFunc(append(ids, n.quorum.Leader()), func(id kafka.BrokerID) bool { return id == self || id == kafka.NoBroker })
+	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
+	links := make([]reach.Link, len(ids))
+	var all sync.WaitGroup
+	for i, id := range ids {
+		all.Go(func() {
+			result, _ := n.peers.Probe(ctx, id) // the link's state says what has failed
+			links[i] = result.Link
+		})
+	}
+	all.Wait()
+	if ctx.Err() != nil {
+		return ""
+	}
+	return unreached(slices.DeleteFunc(links, func(l reach.Link) bool { return !l.State.IsBroken() }))
+}

@@ -1,0 +1,328 @@
+package brokers_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/reach"
+	"holdfast/internal/platform/vnet"
+	"holdfast/internal/protocol/wire"
+)
+
+// TestLinks_WritesGoOn: whichever link breaks in whichever way, also one of the controller. Each fault returns a sound broker.
+func TestLinks_WritesGoOn(t *testing.T) {
+	faults := map[string]func(m *mesh, active *box, rest []*box) *box{ //lint:table
+		"two others are cut":            func(m *mesh, active *box, rest []*box) *box { m.cut(rest[0], rest[1]); return active },
+		"the controller is cut":         func(m *mesh, active *box, rest []*box) *box { m.cut(active, rest[0]); return rest[1] },
+		"the controller cannot dial":    func(m *mesh, active *box, rest []*box) *box { m.refuse(active, rest[0]); return rest[1] },
+		"it cannot be dialled":          func(m *mesh, active *box, rest []*box) *box { m.refuse(rest[0], active); return rest[1] },
+		"one sends no large":            func(m *mesh, active *box, rest []*box) *box { m.loseLarge(rest[0]); return active },
+		"one has no large":              func(m *mesh, active *box, rest []*box) *box { m.loseAllLarge(rest[0]); return active },
+		"the controller sends no large": func(m *mesh, active *box, rest []*box) *box { m.loseLarge(active); return rest[0] },
+		"the controller has no large":   func(m *mesh, active *box, rest []*box) *box { m.loseAllLarge(active); return rest[0] },
+		"nobody can dial one": func(m *mesh, active *box, rest []*box) *box {
+			for _, other := range m.others(rest[0]) {
+				m.refuse(other, rest[0])
+			}
+			return active
+		},
+	}
+	for _, brokers := range []int{3, 5} {
+		for name, strike := range faults {
+			t.Run(fmt.Sprint(brokers, " brokers, ", name), func(t *testing.T) {
+				meshOf(t, brokers, nil, func(m *mesh) {
+					active, rest := m.controller()
+					sound, began := strike(m, active, rest), time.Now()
+					m.mustWrite(sound)
+					m.t.Logf("writes go on after %v", time.Since(began))
+					<-time.After(notedAfter)
+					m.mustWrite(sound)
+					m.wantHealth(sound, "is broken: ")
+					m.heal()
+					<-time.After(notedAfter)
+					m.mustWrite(sound)
+					if reasons := m.health(sound); strings.Contains(reasons, "is broken") {
+						m.t.Errorf("after the repair: %s", reasons)
+					}
+				})
+			})
+		}
+	}
+}
+
+// TestLinks_BothEndsAreNamed, with the direction that fails: by health, the metrics and the log.
+func TestLinks_BothEndsAreNamed(t *testing.T) {
+	meshOf(t, 3, nil, func(m *mesh) {
+		active, rest := m.controller()
+		from, to := rest[1], rest[0]
+		m.world.Network.LimitPackets(from.host, to.host, 9000)
+		<-time.After(8 * time.Second)
+		text := fmt.Sprintf("large packets from broker %d do not arrive at broker %d", from.id, to.id)
+		m.wantHealth(active, text)
+		for _, end := range rest {
+			m.wantPage(end, "/metrics", 200, fmt.Sprintf(`holdfast_broker_link_broken{cause="loses-large-packets",from="%d",to="%d"} 1`,
+				from.id, to.id))
+			m.wantPage(end, "/readyz", 200, "")
+			if !strings.Contains(end.said.String(), text) {
+				m.t.Errorf("broker %d does not log it:\n%s", end.id, end.said)
+			}
+		}
+		m.wantPage(active, "/metrics", 200, "holdfast_broker_links_broken 0")
+		m.heal()
+		<-time.After(notedAfter)
+		m.wantHealth(active)
+		m.wantUnsaid("demoted")
+	})
+}
+
+// TestLinks_ABrokerThatIsAwayIsNoBrokenLink, and it is not demoted when it comes back.
+func TestLinks_ABrokerThatIsAwayIsNoBrokenLink(t *testing.T) {
+	meshOf(t, 3, nil, func(m *mesh) {
+		active, rest := m.controller()
+		rest[0].powerCut(1)
+		<-time.After(notedAfter)
+		if reasons := m.health(active); strings.Contains(reasons, "link") || reasons == "" {
+			m.t.Errorf("health says: %s", reasons)
+		}
+		m.wantPage(active, "/metrics", 200, "holdfast_broker_links_broken 0")
+		m.startAll()
+		m.cut(rest[0], active)
+		m.cut(rest[0], rest[1])
+		<-time.After(notedAfter)
+		m.wantPage(rest[0], "/readyz", 503, fmt.Sprintf("broker %d cannot connect to broker %d", rest[0].id, active.id))
+		m.heal()
+		<-time.After(4 * time.Second)
+		m.wantHealth(active)
+		<-time.After(notedAfter)
+		m.wantUnsaid("demoted")
+		m.wantUnsaid("reaches too few")
+	})
+}
+
+// TestLinks_AStopCountsThem: the third broker is the only way between the two others. Open connections are no proof.
+func TestLinks_AStopCountsThem(t *testing.T) {
+	meshOf(t, 3, nil, func(m *mesh) {
+		active, rest := m.controller()
+		m.world.Network.Refuse(rest[0].host, rest[1].host, true)
+		<-time.After(reach.ProbeEvery)
+		m.wantStop(active, active, "it is not known whether the controllers")
+		<-time.After(notedAfter)
+		pair := reach.PairOf(rest[0].id, rest[1].id).String()
+		m.wantStop(active, active, pair+" do not reach each other")
+		stopped := make(chan error)
+		go func() { stopped <- active.stop() }()
+		select {
+		case <-stopped:
+			m.t.Fatal("the broker has stopped at once")
+		case <-time.After(5 * time.Second):
+		}
+		if !strings.Contains(active.said.String(), "until the link between "+pair) {
+			m.t.Errorf("it does not say why it waits:\n%s", active.said)
+		}
+		m.heal()
+		if err := <-stopped; err != nil || strings.Contains(active.said.String(), "without waiting any longer") {
+			m.t.Errorf("the repair has not ended the wait: %v\n%s", err, active.said)
+		}
+		m.mustWrite(rest[0])
+	})
+}
+
+// TestLinks_TheStopOfAStrandedLeaderIsTheCure where nothing moves yet, as before an upgrade is finalised.
+func TestLinks_TheStopOfAStrandedLeaderIsTheCure(t *testing.T) {
+	meshOf(t, 3, func(f *flock) { f.boxes[0].level = meta.LevelShareGroups }, func(m *mesh) {
+		active, rest := m.controller()
+		sick := rest[0]
+		m.loseLarge(sick)
+		if m.write(active, "orders", []int32{int32(sick.id - 1)}, 30*time.Second) == nil {
+			m.t.Fatal("a leader has moved below feature level 19")
+		}
+		m.wantPage(sick, "/readyz", 503, "its links to most other brokers are broken")
+		m.wantStop(active, rest[1], "do not reach each other")
+		m.wantStop(active, sick, "")
+		sick.kill(1)
+		m.mustWrite(active)
+	})
+}
+
+// TestLinks_ALeaderMovesToAnEligibleReplica after it has dropped its followers, and without any demotion.
+func TestLinks_ALeaderMovesToAnEligibleReplica(t *testing.T) {
+	prepare := func(f *flock) {
+		f.extra = append(f.extra, setting("replica.lag.time.max.ms", "1000"), setting("slow.broker.ms", "0"))
+	}
+	meshOf(t, 3, prepare, func(m *mesh) {
+		active, rest := m.controller()
+		m.createAt("many", repeatLayout(70, int32(rest[0].id), int32(rest[1].id), int32(active.id)))
+		m.loseLarge(rest[0])
+		m.mustWrite(active)
+		if !strings.Contains(active.said.String(), "its leader reaches too few brokers") {
+			m.t.Errorf("no move:\n%s", active.said)
+		}
+		if err := m.write(active, "many", []int32{0, 35, 69}, 2*time.Second); err != nil {
+			m.t.Error(err)
+		}
+		<-time.After(notedAfter)
+		m.wantUnsaid("demoted")
+		m.heal()
+		m.wantAllWritten()
+	})
+}
+
+func repeatLayout(n int, replicas ...int32) (layout [][]int32) {
+	for range n {
+		layout = append(layout, replicas)
+	}
+	return layout
+}
+
+func (m *mesh) set(topic, key, value string) {
+	m.t.Helper()
+	answers, err := kadm.NewClient(m.admin).AlterTopicConfigs(context.Background(), []kadm.AlterConfig{{Name: key, Value: &value}}, topic)
+	if err != nil || answers[0].Err != nil {
+		m.t.Fatal(err, answers)
+	}
+	<-time.After(time.Second)
+}
+
+var leaderAlone = []kgo.Opt{kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite()}
+
+// TestLinks_WeakAcksHoldALeader until the repair, or an operator's word. Its other partitions move.
+func TestLinks_WeakAcksHoldALeader(t *testing.T) {
+	for _, ending := range []string{"repair", "demote"} {
+		meshOf(t, 3, nil, func(m *mesh) {
+			active, rest := m.controller()
+			sick := rest[0]
+			m.createAt("weak", repeatLayout(2, int32(sick.id), int32(rest[1].id), int32(active.id)))
+			m.set("weak", "acks.policy", "allow")
+			m.loseLarge(sick)
+			if err := m.write(active, "weak", []int32{0}, time.Second, leaderAlone...); err != nil {
+				m.t.Fatal(err)
+			}
+			<-time.After(30 * time.Second)
+			if m.leaderAt(active, "weak", 0) != sick || m.leaderAt(active, "weak", 1) == sick {
+				m.t.Fatalf("not just the partition with the record has stayed:\n%s", m.logs())
+			}
+			m.mustWrite(active)
+			m.wantHealth(active, "goes on leading weak-0: ", fmt.Sprintf("`holdfast cluster demote %d`", sick.id))
+			m.wantStop(active, sick, "acknowledged records with acks=1")
+			if ending == "demote" {
+				grower{m.flock, m.admin}.mustIntend(wire.IntentDemote, sick.id)
+				if err := m.write(active, "weak", []int32{0}, 5*time.Second); err != nil {
+					m.t.Error(err)
+				}
+				return
+			}
+			m.heal()
+			<-time.After(notedAfter)
+			m.readAll("weak", 0, 1)
+			if reasons := m.health(active); strings.Contains(reasons, "goes on leading") {
+				m.t.Errorf("after the repair: %s", reasons)
+			}
+		})
+	}
+}
+
+// TestLinks_ALeaderAloneStaysWithMinISR1: it has records that nobody else has.
+func TestLinks_ALeaderAloneStaysWithMinISR1(t *testing.T) {
+	meshOf(t, 3, func(f *flock) { f.extra = append(f.extra, setting("replica.lag.time.max.ms", "1000")) }, func(m *mesh) {
+		active, rest := m.controller()
+		m.set("orders", "min.insync.replicas", "1")
+		m.loseLarge(rest[0])
+		m.mustWrite(active)
+		<-time.After(30 * time.Second)
+		m.mustWrite(active)
+		if m.leaderAt(active, "orders", int32(rest[0].id-1)) != rest[0] {
+			m.t.Error("the leader was replaced")
+		}
+		m.heal()
+		<-time.After(90 * time.Second)
+		m.wantAllWritten()
+	})
+}
+
+// TestLinks_ACutOffBrokerIsDemoted, leads nothing new, and comes back when its links have worked for a minute in a row.
+func TestLinks_ACutOffBrokerIsDemoted(t *testing.T) {
+	meshOf(t, 3, nil, func(m *mesh) {
+		sick, rest := m.controller()
+		m.loseLarge(sick)
+		<-time.After(25 * time.Second)
+		m.wantHealth(rest[0], fmt.Sprintf("broker %d is demoted", sick.id), "could not reach it")
+		m.createTopic(m.admin, "fresh", 6, 3)
+		for p := range int32(6) {
+			if m.leaderAt(rest[0], "fresh", p) == sick {
+				m.t.Errorf("it leads the new partition %d", p)
+			}
+		}
+		for range 3 {
+			m.heal()
+			<-time.After(20 * time.Second)
+			m.loseLarge(sick)
+			<-time.After(20 * time.Second)
+			m.mustWrite(rest[0])
+		}
+		m.wantUnsaid("counts like the others again")
+		m.heal()
+		<-time.After(70 * time.Second)
+		m.wantHealth(rest[0])
+		m.wantAllWritten()
+	})
+}
+
+// TestLinks_TheControllerGoesWhereAllReachIt: a broker that it cannot reach would stay fenced, and is needed for min ISR.
+func TestLinks_TheControllerGoesWhereAllReachIt(t *testing.T) {
+	meshOf(t, 5, nil, func(m *mesh) {
+		active, rest := m.controller()
+		far := rest[len(rest)-1]
+		m.createAt("pair", [][]int32{{int32(far.id), int32(rest[0].id)}})
+		m.cut(active, far)
+		<-time.After(3 * time.Second)
+		if err := m.write(rest[0], "pair", []int32{0}, resumesWithin-3*time.Second); err != nil {
+			m.t.Fatalf("%v\n%s", err, m.logs())
+		}
+		<-time.After(time.Minute)
+		if n := strings.Count(m.logs(), "handing the role of controller over"); n != 1 {
+			m.t.Errorf("it was handed over %d times", n)
+		}
+	})
+}
+
+// TestLinks_ADistantSiteIsSound, though a probe takes longer than the time between two.
+func TestLinks_ADistantSiteIsSound(t *testing.T) {
+	meshOf(t, 5, nil, func(m *mesh) {
+		for _, far := range m.boxes[3:] {
+			for _, near := range m.boxes[:3] {
+				m.world.Network.SetLink(far.host, near.host, vnet.Link{Latency: 150 * time.Millisecond, Jitter: 50 * time.Millisecond})
+				m.world.Network.SetLink(near.host, far.host, vnet.Link{Latency: 150 * time.Millisecond, Jitter: 50 * time.Millisecond})
+			}
+		}
+		<-time.After(30 * time.Second)
+		m.wantHealth(m.boxes[0])
+		m.wantStop(m.boxes[0], m.boxes[1], "")
+		m.wantUnsaid("broken")
+		m.wantUnsaid("demoted")
+	})
+}
+
+// TestLinks_ANewBrokerSaysWhomItCannotReach while it waits to be admitted.
+func TestLinks_ANewBrokerSaysWhomItCannotReach(t *testing.T) {
+	meshOf(t, 3, nil, func(m *mesh) {
+		active, _ := m.controller()
+		fresh := &box{f: m.flock, id: 4, host: "broker4", ground: m.world.Host("broker4", 4), said: &journal{}}
+		m.boxes = append(m.boxes, fresh)
+		m.cut(fresh, active)
+		started := make(chan error)
+		go func() { started <- fresh.start(context.Background()) }()
+		<-time.After(15 * time.Second)
+		m.wantPage(fresh, "/readyz", 503, fmt.Sprintf("broker 4 cannot connect to broker %d", active.id))
+		m.heal()
+		if err := <-started; err != nil {
+			m.t.Fatal(err)
+		}
+	})
+}
