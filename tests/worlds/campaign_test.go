@@ -99,9 +99,6 @@ func TestWorlds(t *testing.T) {
 	if rarest := pairs[0]; len(c.ended) >= worldsFull && rarest.worlds == 0 {
 		t.Errorf("%s and %s have never met", rarest.one, rarest.other)
 	}
-	for _, name := range slices.Sorted(maps.Keys(waiting)) {
-		t.Logf("NOT TRIED during %s: %s", name, waiting[name])
-	}
 	result := rig.Result{What: "real brokers in one process, with drawn features, faults and commands", Seed: c.first,
 		Rounds: len(c.ended), Other: int64(len(c.findings)), Figures: c.figures(pairs), Seconds: time.Since(began).Seconds()}
 	for _, o := range c.ended {

@@ -18,7 +18,6 @@
 //	campaign_test.go      many worlds, each in a process; the report of pairs
 //	planted_test.go       the worlds find faults that are planted in the brokers
 //	plan_test.go          the tables of features and faults, and what a seed draws from them
-//	waiting_test.go       accidents that the product does not survive yet
 //	world_test.go         one world from its start to its judges; waiting, and failing
 //	trace_test.go         what a world writes down
 //	site_test.go          a cluster, and its clients

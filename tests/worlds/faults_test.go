@@ -110,6 +110,46 @@ func cutLink(w *world, b blow) func() {
 	return func() { w.ground.Network.Cut(from, to, false) }
 }
 
+// refuseDials is a wrong rule at one broker, for one other or for all. Open connections may stay.
+func refuseDials(w *world, b blow) func() {
+	others, resets := w.main.others(b.broker), b.dice.IntN(2) == 0
+	if b.dice.IntN(2) == 0 {
+		others = []*broker{oneOf(b.dice, others...)}
+	}
+	w.note("%s refuses %v; open connections end: %v", b.broker.Host, hostsOf(others...), resets)
+	for _, from := range others {
+		w.ground.Network.Refuse(from.Host, b.broker.Host, true)
+		if resets {
+			w.ground.Network.Reset(from.Host, b.broker.Host)
+		}
+	}
+	return func() {
+		for _, from := range others {
+			w.ground.Network.Refuse(from.Host, b.broker.Host, false)
+		}
+	}
+}
+
+const smallMTU = 1400
+
+// loseLargePackets loses those that a broker sends to the others, those that it is sent, or both.
+func loseLargePackets(w *world, b blow) func() {
+	which := oneOf(b.dice, "from", "from", "to", "from and to")
+	w.note("large packets %s %s are lost", which, b.broker.Host)
+	limit := func(mtu int) {
+		for _, other := range w.main.others(b.broker) {
+			if strings.HasPrefix(which, "from") {
+				w.ground.Network.LimitPackets(b.broker.Host, other.Host, mtu)
+			}
+			if strings.HasSuffix(which, "to") {
+				w.ground.Network.LimitPackets(other.Host, b.broker.Host, mtu)
+			}
+		}
+	}
+	limit(smallMTU)
+	return func() { limit(0) }
+}
+
 // delayMetadata has a broker hear the active controller late, but soon enough to keep its leaderships.
 func delayMetadata(w *world, b blow) func() {
 	controller := w.main.others(b.broker)[0]

@@ -45,6 +45,8 @@ type fault struct {
 	reach reach
 	// noticed is how long health may take to fail while the fault lasts; 0: it need not.
 	noticed time.Duration
+	// survived: as long as nothing else happens, writes go on beside it.
+	survived bool
 	// longest is how long it may last, if that is longer than usual.
 	longest time.Duration
 	// strike returns what ends the fault. Brokers that are down are started after that.
@@ -63,6 +65,8 @@ const (
 const (
 	atOnce = time.Nanosecond
 	soon   = 8 * time.Second
+	// untilDemoted is enough for all that the controller does about broken links.
+	untilDemoted = 20 * time.Second
 )
 
 func faults() []fault {
@@ -75,7 +79,9 @@ func faults() []fault {
 		{name: "slow-disk", strike: slowDisk},
 		{name: "hanging-disk", strike: hangDisk},
 		{name: "isolation", noticed: soon, strike: isolate},
-		{name: "cut-link", noticed: soon, strike: cutLink},
+		{name: "cut-link", noticed: soon, survived: true, longest: untilDemoted, strike: cutLink},
+		{name: "firewall", noticed: soon, survived: true, longest: untilDemoted, strike: refuseDials},
+		{name: "large-packets", noticed: soon, survived: true, longest: untilDemoted, strike: loseLargePackets},
 		{name: "late-metadata", strike: delayMetadata},
 		{name: "resets", strike: resetConnections},
 		{name: "new-disk", reach: whileWhole, strike: replaceDisk},

@@ -17,6 +17,8 @@ func TestWorlds_FindPlantedFaults(t *testing.T) {
 		{"sweep-by-newest", "backups", "is missing in the store"},
 		{"purge-before-expiry", "restores", "is missing in the store"},
 		{"ack-before-high-watermark", "isolation", "record|lost"},
+		{"leaders-stay", "large-packets", "a connected majority remains"},
+		{"links-hidden", "cut-link", "health says healthy|can-stop lets"},
 		{"no-fsync", "blackout", "data directory|record"},
 	} {
 		t.Run(plant.name, func(t *testing.T) {

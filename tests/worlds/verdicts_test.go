@@ -29,10 +29,11 @@ const (
 
 // askQuestions tries each yes while the faults go on. They have lasted long enough to be noticed.
 func (w *world) askQuestions(lasting []fault, dice *rand.Rand) {
-	if slices.ContainsFunc(lasting, func(f fault) bool { return waiting[f.name] != "" }) {
-		return
-	}
 	w.askHealth(lasting, dice)
+	if len(lasting) == 1 && lasting[0].survived {
+		w.demandService("a connected majority remains during " + lasting[0].name)
+		w.tried("writes beside a broken link")
+	}
 	w.askCanStop(oneOf(dice, w.main.brokers...), dice)
 }
 
@@ -102,15 +103,17 @@ func (w *world) askCanStop(b *broker, dice *rand.Rand) {
 	}
 }
 
-// demandService has a new client write to each probe, and change the metadata.
+// demandService has a new client write a large record to each probe, and change the metadata.
 func (w *world) demandService(said string) {
-	c := w.main.client(kgo.DisableIdempotentWrite())
+	c := w.main.client(kgo.DisableIdempotentWrite(), kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.ProducerBatchMaxBytes(4*smallMTU))
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), resumesWithin)
 	defer cancel()
 	written := make(chan error, brokersEach)
 	for partition := range int32(brokersEach) {
-		c.Produce(ctx, &kgo.Record{Topic: probes, Partition: partition}, func(_ *kgo.Record, err error) { written <- err })
+		large := &kgo.Record{Topic: probes, Partition: partition, Value: make([]byte, 2*smallMTU)}
+		c.Produce(ctx, large, func(_ *kgo.Record, err error) { written <- err })
 	}
 	for range brokersEach {
 		var err error
