@@ -144,6 +144,14 @@ groups:
         annotations:
           summary: "{{ $value }} partitions of {{ $labels.job }} have a replica that is not in sync"
 
+      - alert: HoldfastLinkBroken
+        # Both ends tell of a link.
+        expr: max by (job, from, to, cause) (holdfast_broker_link_broken) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The link from broker {{ $labels.from }} to broker {{ $labels.to }} of {{ $labels.job }} is broken: {{ $labels.cause }}"
+
       - alert: HoldfastBrokerDemoted
         expr: holdfast_disk_probe_seconds and ignoring (dir) holdfast_broker_demoted == 1
         for: 2m

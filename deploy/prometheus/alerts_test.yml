@@ -70,6 +70,19 @@ tests:
           - exp_labels: {instance: slow, dir: /data, severity: warning}
             exp_annotations: {summary: "A write to /data on slow takes 100ms, and producers wait for it"}
 
+  - name: both ends tell of a broken link, and another link is broken for a moment
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_broker_link_broken{job="holdfast",instance="a",from="1",to="2",cause="no-connection"}', values: 1x5}
+      - {series: 'holdfast_broker_link_broken{job="holdfast",instance="b",from="1",to="2",cause="no-connection"}', values: 1x5}
+      - {series: 'holdfast_broker_link_broken{job="holdfast",instance="a",from="1",to="3",cause="no-connection"}', values: _ _ _ 1 stale}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: HoldfastLinkBroken
+        exp_alerts:
+          - exp_labels: {job: holdfast, from: "1", to: "2", cause: no-connection, severity: warning}
+            exp_annotations: {summary: "The link from broker 1 to broker 2 of holdfast is broken: no-connection"}
+
   - name: a cluster vanishes from discovery beside one that stays
     interval: 1m
     input_series:

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"holdfast/internal/cluster/reach"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -57,6 +58,7 @@ func levelOf(findings []Finding, unknown []string) (level Level) {
 // assessment is what all topics of a cluster share.
 type assessment struct {
 	members members
+	broken  reach.Broken
 	places  []place // but those that hold the whole cluster
 	load    map[kafka.BrokerID]int
 	// majority is the failure that leaves no controller; nil: not known.
@@ -72,6 +74,7 @@ type assessment struct {
 
 func newAssessment(c Cluster) *assessment {
 	a := &assessment{members: members{}, load: map[kafka.BrokerID]int{}, shapes: map[string]*shape{}, unknown: slices.Clone(c.Unknown)}
+	a.broken = c.Broken
 	for _, m := range c.Members {
 		a.members[m.ID] = m
 	}
@@ -154,6 +157,12 @@ func (a *assessment) judge(p Partition, how acking) *shape {
 		return s
 	}
 	s.loses, s.stops, s.flaws = losses(p, how), []Failure{a.members.tooFewInSync(p)}, a.flaws(p)
+	if linked := a.overLinks(s.stops[0], p.MinISR); !linked.equals(s.stops[0]) {
+		s.stops[0] = linked
+		if linked.Count <= 1 {
+			s.flaws = append(s.flaws, flaw{cause: BrokenLink, exposures: exposures(linked, CanStop, a.places)})
+		}
+	}
 	if needsController(p) && a.majority != nil {
 		s.stops = append(s.stops, *a.majority)
 	}

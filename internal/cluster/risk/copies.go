@@ -123,6 +123,9 @@ func (a *assessment) finding(t *Topic, x flawed) Finding {
 	case HighMinISR:
 		f.Why = fmt.Sprintf("min.insync.replicas is %d, and there are only %d replicas", first.MinISR, copies)
 		f.Commands = []string{setMinISR(t.Name, copies)}
+	case BrokenLink:
+		f.Why, f.Advice = a.missingLink(first.Replicas)
+		f.Commands = []string{awaitHealth}
 	case OutOfSync:
 		f.Why, f.Advice = a.missing(x.partitions)
 		f.Commands = []string{awaitHealth}
@@ -180,6 +183,9 @@ func (a *assessment) missing(partitions []Partition) (why, advice string) {
 		return why + ", and " + are(behind, "not in sync"), advice
 	case len(down) > 0:
 		return a.members.whyDown(down)
+	case len(behind) > 0 && len(a.broken.Among(a.members.running(partitions[0].Replicas))) > 0:
+		why, advice = a.missingLink(partitions[0].Replicas)
+		return are(behind, "not in sync") + ", and " + why, advice
 	case len(behind) > 0:
 		return a.members.whyBehind(behind)
 	}

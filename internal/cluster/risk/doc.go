@@ -7,7 +7,8 @@
 // # Invariants
 //
 //  1. The Failures of a topic are exact: each can happen as it says, and nothing less does.
-//     TestRisk_BrokersLoseWhatTheDoctorNames in tests/brokers holds them against brokers.
+//     TestRisk_BrokersLoseWhatTheDoctorNames in tests/brokers holds them against brokers. Beside a broken link, a Failure
+//     of several brokers is only a lower bound.
 //  2. A Finding needs one event only: a broker, a host or a rack fails, or the power does.
 //     Three brokers on three hosts with default settings have none.
 //  3. What is not known is never safe. It is named, and leaves no Margin above one failure.
@@ -25,6 +26,7 @@
 //	copies.go    findings about the number, the places and the state of replicas
 //	absence.go   why a broker is down or behind, and what brings it back
 //	target.go    better brokers for a partition
+//	links.go     what broken links between brokers change
 //	voters.go    findings about the controllers
 //	clients.go   findings about settings, writers and groups
 //	words.go     lists in sentences

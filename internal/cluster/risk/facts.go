@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"holdfast/internal/cluster/reach"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -12,6 +13,8 @@ import (
 type Cluster struct {
 	Members []Member
 	Topics  []Topic
+	// Broken are the links between members that do not work.
+	Broken reach.Broken
 	// NoController: nobody leads the metadata quorum.
 	NoController bool
 	// Unknown says what could not be found out about brokers and partitions, each as a sentence.

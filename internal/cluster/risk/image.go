@@ -14,6 +14,7 @@ var settingKeys = [...]string{"durability", "acks.policy", meta.MinISRKey}
 // FromImage is the cluster as a broker's metadata has it: without writers and groups, and without what other brokers
 // find in themselves. addressOf is where the broker reaches another.
 func FromImage(image *meta.Image, settings *config.Broker, voters []kafka.BrokerID, addressOf func(*meta.Broker) string) (c Cluster) {
+	c.Broken = image.BrokenLinks()
 	for _, b := range image.Brokers() {
 		c.Members = append(c.Members, Member{ID: b.ID, Host: HostOf(addressOf(b)), Rack: b.Rack, OnlyController: !b.Role.HoldsPartitions(),
 			Votes: slices.Contains(voters, b.ID), NeverVotes: !b.Role.MayVote(), Down: b.Fenced})

@@ -55,6 +55,7 @@ const (
 	FewVoters       Cause = "few-voters"
 	VotersTogether  Cause = "voters-together"
 	VotersDown      Cause = "voters-down"
+	BrokenLink      Cause = "broken-link"
 	MirrorBehind    Cause = "mirror-behind"
 	MirrorDiffers   Cause = "mirror-differs"
 	LateWrites      Cause = "late-writes"

@@ -36,6 +36,13 @@ func (a *assessment) judgeVoters(noController bool) {
 			a.unknown = append(a.unknown, fmt.Sprintf("controller %d cannot be counted on: %s", id, m.Doubt))
 		}
 	}
+	if linked := a.overLinks(*a.majority, need); !linked.equals(*a.majority) {
+		a.majority = &linked
+		if linked.Count <= 1 {
+			a.ofVoters = []Finding{a.votersApart(linked, up)}
+			return
+		}
+	}
 	exposed := exposures(*a.majority, CanStop, a.places)
 	if len(exposed) == 0 || len(a.members) == 1 { // a single broker has one copy, which says it all
 		return

@@ -168,6 +168,9 @@ func (m member) Checks() (list []remark) {
 		}
 		list = append(list, x)
 	}
+	for _, l := range m.Status.BrokenLinks() {
+		list = append(list, remark{bad, "link", l.String() + "; " + l.Advice()})
+	}
 	order := []tone{bad, warning, good}
 	slices.SortStableFunc(list, func(a, b remark) int { return slices.Index(order, a.Tone) - slices.Index(order, b.Tone) })
 	return list

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/reach"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/ops"
@@ -22,6 +23,7 @@ import (
 func Gather(ctx context.Context, cl *kgo.Client, seen *verdict.Cluster, m kadm.Metadata) risk.Cluster {
 	c := risk.Cluster{Members: members(seen, m), Topics: topicsOf(seen.Partitions), Unknown: slices.Clone(seen.Unanswered),
 		NoController: seen.NoController || len(seen.Controllers) == 0 && verdict.NoController(seen.Brokers) != ""}
+	c.Broken = reach.BrokenOf(seen.BrokenLinks())
 	addSettings(ctx, cl, c.Topics)
 	if seen.Foreign {
 		c.Unknown = append(c.Unknown, "these brokers are not Holdfast's, and may acknowledge and elect by other rules")

@@ -1,9 +1,6 @@
 package admin
 
-import (
-	"fmt"
-	"slices"
-)
+import "fmt"
 
 func (e emitter) delays(v *View) {
 	s := &v.Storage
@@ -20,16 +17,11 @@ func (e emitter) delays(v *View) {
 		float64(v.LeftOut.CatchingUp))
 }
 
-// brokenLinks leaves out the links to fenced members, which may be down.
 func (e emitter) brokenLinks(v *View) {
-	count := 0
-	for _, l := range v.BrokerLinks {
-		isLiveEnd := func(m Member) bool { return m.ID == l.Other(v.Broker) && !m.Fenced }
-		if l.State.IsBroken() && slices.ContainsFunc(v.Members, isLiveEnd) {
-			count++
-			e.gauge("holdfast_broker_link_broken", "1 for each broken link of this broker, in the direction that fails.", 1,
-				"from", fmt.Sprint(l.From), "to", fmt.Sprint(l.To), "cause", l.State.String())
-		}
+	broken := brokenToLive(v.Broker, v.BrokerLinks, v.Members)
+	for _, l := range broken {
+		e.gauge("holdfast_broker_link_broken", "1 for each broken link of this broker, in the direction that fails.", 1,
+			"from", fmt.Sprint(l.From), "to", fmt.Sprint(l.To), "cause", l.State.String())
 	}
-	e.gauge("holdfast_broker_links_broken", "Live members to which the link of this broker is broken.", float64(count))
+	e.gauge("holdfast_broker_links_broken", "Live members to which the link of this broker is broken.", float64(len(broken)))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"slices"
 
 	"holdfast/internal/cluster/reach"
 	"holdfast/internal/cluster/verdict"
@@ -34,6 +35,18 @@ type BrokerStatus struct {
 	LeftOut verdict.LeftOut `json:"left_out,omitzero"`
 	// BrokerLinks are those to other members that are not sound, and those to fenced members.
 	BrokerLinks []reach.Link `json:"broker_links,omitempty"`
+}
+
+// BrokenLinks are those of the broker to members that are not fenced.
+func (s *BrokerStatus) BrokenLinks() []reach.Link {
+	return brokenToLive(s.Broker, s.BrokerLinks, s.Members)
+}
+
+// brokenToLive leaves out the links to fenced members, which may be down.
+func brokenToLive(self kafka.BrokerID, links []reach.Link, members []Member) []reach.Link {
+	return slices.DeleteFunc(slices.Clone(links), func(l reach.Link) bool {
+		return !l.State.IsBroken() || !slices.ContainsFunc(members, func(m Member) bool { return m.ID == l.Other(self) && !m.Fenced })
+	})
 }
 
 // RecheckRoute answers with a BrokerStatus after the broker has probed all its links, which takes up to a second. An older broker
