@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
+	"holdfast/internal/cluster/reach"
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/copying/archivecall"
@@ -64,6 +65,8 @@ func oneOfEverything() admin.View {
 		Partitions:   []admin.Partition{{Topic: "orders", Leader: 1, Leading: true}},
 		Requests:     []admin.Requests{{API: "Produce"}},
 		Certificates: []admin.Certificate{{Listener: "SSL"}},
+		Members:      []admin.Member{{ID: 2}},
+		BrokerLinks:  []reach.Link{{To: 2, State: reach.NoConnection}},
 		QuotaWaits:   []admin.QuotaWait{{Quota: "producer_byte_rate"}},
 		WeakClients:  []admin.WeakClient{{Topic: "orders", ClientID: "billing"}},
 		Groups:       []admin.Group{{Name: "billing", Positions: []admin.Position{{Topic: "orders"}}}},
