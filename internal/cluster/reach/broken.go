@@ -31,9 +31,14 @@ func (b Broken) With(more ...Pair) Broken {
 }
 
 // BrokenOf are the broken ones of some links.
-func BrokenOf(links []Link) (b Broken) {
+func BrokenOf(links []Link) Broken { return pairsOf(links, State.IsBroken) }
+
+// UnprovenOf has the doubtful ones, too.
+func UnprovenOf(links []Link) Broken { return pairsOf(links, func(s State) bool { return s != Sound }) }
+
+func pairsOf(links []Link, counts func(State) bool) (b Broken) {
 	for _, l := range links {
-		if l.State.IsBroken() {
+		if counts(l.State) {
 			b = append(b, l.Pair())
 		}
 	}

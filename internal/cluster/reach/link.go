@@ -59,6 +59,9 @@ type Link struct {
 // Pair is its ends.
 func (l Link) Pair() Pair { return PairOf(l.From, l.To) }
 
+// ShowsLife reports whether both ends have answered its last probe, at least with small messages.
+func (l Link) ShowsLife() bool { return l.State == Sound || l.State == LosesLargePackets }
+
 // Other is the end that is not this one.
 func (l Link) Other(end kafka.BrokerID) kafka.BrokerID {
 	if l.From == end {

@@ -24,7 +24,7 @@ func (c *Cluster) BrokenLinks() (list []reach.Link) {
 		down[b.ID], told = b.isAway(), append(told, b.Links...)
 	}
 	for _, l := range told {
-		if l.State == reach.Sound || l.State == reach.LosesLargePackets { // both ends have answered a probe
+		if l.ShowsLife() {
 			down[l.From], down[l.To] = false, false
 		}
 	}

@@ -21,20 +21,16 @@ type stopLinks struct {
 
 func newStopLinks(c *Cluster) (s stopLinks) {
 	s.broken = reach.BrokenOf(c.BrokenLinks())
-	var unproven []reach.Pair
+	var told []reach.Link
 	for _, b := range c.Brokers {
-		for _, l := range b.Links {
-			if l.State != reach.Sound {
-				unproven = append(unproven, l.Pair())
-			}
-		}
+		told = append(told, b.Links...)
 		for _, check := range b.Checks {
 			if check.Cause == HoldsWeakAcks {
 				s.holders = append(s.holders, check.Subject)
 			}
 		}
 	}
-	s.unproven = reach.Broken{}.With(unproven...)
+	s.unproven = reach.UnprovenOf(told)
 	return s
 }
 

@@ -20,6 +20,8 @@ type court struct {
 	detour.Moment
 	links map[kafka.BrokerID][]reach.Link
 	heirs []kafka.BrokerID
+	// frozen sends no heartbeat; 0: all do.
+	frozen kafka.BrokerID
 }
 
 func newCourt(t *testing.T) *court {
@@ -55,7 +57,9 @@ func (c *court) fence(id kafka.BrokerID) {
 func (c *court) pass(d time.Duration) {
 	for end := c.Now.Add(d); c.Now.Before(end); c.Now = c.Now.Add(time.Second / 4) {
 		for _, b := range c.Image.Brokers() {
-			c.Hear(b.ID, detour.Report{Epoch: b.Epoch, At: c.Now, Links: slices.Clone(c.links[b.ID])})
+			if b.ID != c.frozen {
+				c.Hear(b.ID, detour.Report{Epoch: b.Epoch, At: c.Now, Links: slices.Clone(c.links[b.ID])})
+			}
 		}
 		if note := c.Note(c.Moment); note != nil {
 			c.do(note)
@@ -113,6 +117,17 @@ func TestJudge_NotesNoDoubtNoHearsayAndNobodyWhoIsFenced(t *testing.T) {
 	c.links = reports{1: links(2, reach.NoConnection, 3), 2: links(2, reach.Doubtful, 3), 3: links(3, reach.NoConnection, 4)}
 	c.pass(time.Minute)
 	c.wantNoted(0)
+}
+
+// With a long session, a frozen broker is not fenced for a while. Each new controller would give it a fresh one.
+func TestJudge_AFrozenBrokerBreaksNoLink(t *testing.T) {
+	c := newCourt(t)
+	c.frozen, c.links = 4, reports{1: links(1, reach.NoConnection, 4), 2: links(2, reach.NoConnection, 4)}
+	c.pass(15 * time.Second)
+	c.wantNoted(0)
+	if len(c.heirs) > 0 {
+		t.Errorf("the role goes to %v", c.heirs)
+	}
 }
 
 func TestJudge_Heirs(t *testing.T) {

@@ -44,21 +44,12 @@ func (j *Judge) better(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) [
 	if len(broken) == 0 {
 		return nil
 	}
-	running := unfenced(m.Image)
-	var unproven []reach.Pair
-	for _, l := range told {
-		if l.State == reach.Sound {
-			running = append(running, l.From, l.To)
-		} else {
-			unproven = append(unproven, l.Pair())
-		}
-	}
-	running = slices.Compact(slices.Sorted(slices.Values(running)))
+	running := j.running(m, told)
 	fit := slices.DeleteFunc(slices.Clone(voters), func(id kafka.BrokerID) bool {
 		_, reports := j.fresh(m, id)
 		return id == self || !reports || !m.Image.Broker(id).IsLive() || m.Image.IsDemoted(id)
 	})
-	doubted := broken.With(unproven...)
+	doubted := reach.UnprovenOf(told)
 	best := doubted.Best(fit, running)
 	if len(best) == 0 || len(doubted.Unreached(best[0], running)) >= len(broken.Unreached(self, running)) {
 		return nil

@@ -78,10 +78,34 @@ func unfenced(image *meta.Image) (ids []kafka.BrokerID) {
 	return ids
 }
 
-// reported are the links between members that are not fenced, and that one of them calls broken now.
+// running are the members that are known to: they report, or have answered a probe. One that is frozen is not fenced before its
+// session ends, and takes no connections either.
+func (j *Judge) running(m Moment, told []reach.Link) (ids []kafka.BrokerID) {
+	for id := range j.reports {
+		if _, counts := j.fresh(m, id); counts {
+			ids = append(ids, id)
+		}
+	}
+	for _, l := range told {
+		if l.ShowsLife() {
+			ids = append(ids, l.From, l.To)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(ids)))
+}
+
+// reported are the links between members that run and are not fenced, and that one of them calls broken now.
 func (j *Judge) reported(m Moment) reach.Broken {
-	isAway := func(id kafka.BrokerID) bool { return m.Image.Broker(id) == nil || m.Image.Broker(id).Fenced }
-	return slices.DeleteFunc(reach.BrokenOf(j.told(m)), func(p reach.Pair) bool { return isAway(p.Low) || isAway(p.High) })
+	told := j.told(m)
+	broken := reach.BrokenOf(told)
+	if len(broken) == 0 {
+		return nil
+	}
+	running := j.running(m, told)
+	isAway := func(id kafka.BrokerID) bool {
+		return m.Image.Broker(id) == nil || m.Image.Broker(id).Fenced || !slices.Contains(running, id)
+	}
+	return slices.DeleteFunc(broken, func(p reach.Pair) bool { return isAway(p.Low) || isAway(p.High) })
 }
 
 // Note is the command that brings the metadata in line with the reports; nil: none is due.
