@@ -20,6 +20,12 @@ import (
 // restoredFlock has ten records everywhere, and an eleventh, acknowledged, only on its last broker: the others were restored from
 // snapshots that were so old when the power failed.
 func restoredFlock(t *testing.T, brokers int, age time.Duration, level meta.FeatureLevel) (f *flock, good *box) {
+	return restoredFlockWith(t, brokers, age, level, func(f *flock, c *kgo.Client) { f.produce(c, "orders", 0, 10, 11) }, func(*flock) {})
+}
+
+// restoredFlockWith has last write the eleventh record, and calls meanwhile when all brokers are down.
+func restoredFlockWith(t *testing.T, brokers int, age time.Duration, level meta.FeatureLevel, last func(*flock, *kgo.Client),
+	meanwhile func(*flock)) (f *flock, good *box) {
 	f = newFlock(t, 5003, brokers)
 	f.doors = true
 	for _, b := range f.boxes {
@@ -37,13 +43,14 @@ func restoredFlock(t *testing.T, brokers int, age time.Duration, level meta.Feat
 		snapshots = append(snapshots, b.copyDisk())
 	}
 	<-time.After(age)
-	f.produce(c, "orders", 0, 10, 11)
+	last(f, c)
 	for _, b := range slices.Backward(f.boxes) {
 		b.powerCut(1)
 	}
 	for i, b := range restored {
 		b.restore(snapshots[i])
 	}
+	meanwhile(f)
 	startFor(time.Minute, restored...)
 	<-time.After(20 * time.Second)
 	f.startAll()
@@ -97,6 +104,28 @@ func TestRestored_TheGoodCopySetsItsTailAside(t *testing.T) {
 			c := f.client()
 			defer c.Close()
 			f.awaitISR(c, "orders", 0, x.brokers)
+		})
+	}
+}
+
+// With snapshots of the same moment, the brokers look as after a power cut in which only one of them had synced the record.
+func TestRestored_TheTimeOfTheAppendCounts(t *testing.T) {
+	for _, x := range []struct {
+		name                string
+		age, producer, down time.Duration
+		cause               string
+	}{
+		{"a producer's clock is ahead", 0, 50 * time.Minute, 0, "tail-set-aside"},
+		{"the power stays off for long", 0, 0, 30 * time.Minute, "tail-set-aside"},
+		{"a back-fill", 125 * time.Second, -time.Hour, 0, "records-lost"},
+	} {
+		bubble(t, func(t *testing.T) {
+			last := func(f *flock, c *kgo.Client) { f.produceAt(c, "orders", time.Now().Add(x.producer)) }
+			f, _ := restoredFlockWith(t, 3, x.age, 0, last, func(*flock) { <-time.After(x.down) })
+			defer f.stopAll()
+			if _, ledger := f.get(f.boxes[0], "/v1/losses"); strings.Count(ledger, x.cause) != 1 {
+				t.Errorf("%s: the ledger is %s", x.name, ledger)
+			}
 		})
 	}
 }

@@ -23,9 +23,11 @@ func BlindAfter(last datadir.Run) isr.BlindSpot {
 	case last.Stamp == 0:
 		return isr.BlindStart(math.MaxInt64)
 	}
-	// One interval until the next note was due, and one for the clocks of producers.
-	return isr.BlindStart(last.Stamp + 2*kafka.Timestamp(walltime.KeepEvery.Milliseconds()))
+	return isr.BlindStart(last.Stamp + kafka.Timestamp((walltime.KeepEvery + noteDelay).Milliseconds()))
 }
+
+// noteDelay is how late a slow disk may make the next note of a run.
+const noteDelay = 15 * time.Second
 
 // TailsReport is the command that puts tails into the loss ledger.
 func TailsReport(self kafka.BrokerID, epoch kafka.BrokerEpoch, tails []datadir.Tail) controller.ReportTails {

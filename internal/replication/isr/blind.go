@@ -42,8 +42,8 @@ func (b BlindSpot) Following(leader BlindSpot, caughtUp bool) BlindSpot {
 // Hides reports whether a record of this epoch, which the leader lacks, may have been acknowledged.
 func (b BlindSpot) Hides(epoch kafka.LeaderEpoch) bool { return b.Exists() && epoch < b.Below }
 
-// IsRestore reports whether a crash does not explain that the leader lacks a record with this timestamp: a replica that is
-// away while others take writes is not elected.
-func (b BlindSpot) IsRestore(written kafka.Timestamp) bool {
-	return b.RanUntil == 0 || written > b.RanUntil
+// IsRestore reports whether a crash does not explain that the leader lacks a record that a broker appended at this time: a replica
+// that is away while others take writes is not elected.
+func (b BlindSpot) IsRestore(appended kafka.Timestamp) bool {
+	return b.RanUntil == 0 || appended > b.RanUntil
 }

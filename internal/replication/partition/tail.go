@@ -35,8 +35,7 @@ func (t Tail) mayBeAcknowledged(from kafka.Offset, leader isr.BlindSpot) bool {
 func (t Tail) setAside(from kafka.Offset, leader isr.BlindSpot) error {
 	p := t.p
 	return p.giveUp(func() (cut func() error, err error) {
-		newest, _, err := p.log.MaxTimestamp(p.log.End())
-		restored := err != nil || leader.IsRestore(newest.Timestamp)
+		restored := leader.IsRestore(p.log.Ages().LastAppend())
 		return func() error { return p.storage.Cut(p.log, from) }, p.storage.SetAside(p.log, from, restored)
 	})
 }

@@ -96,6 +96,7 @@ var ErrClosed = errors.New("the data directory is closed")
 
 // Dir is an open data directory.
 type Dir struct {
+	lastRun log.LastRun // see Runs.Last
 	Tails
 
 	o        Options

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/log"
 )
 
 // LastRunName is the file that tells a start about the process before it.
@@ -69,7 +70,7 @@ func (r Runs) read(name string, most int64) (b []byte, exists bool, err error) {
 	return b, true, nil
 }
 
-// Last is for before the first Note. A missing file gives the zero Run.
+// Last is for before the first Note, and before logs are opened: their recovery goes by it. A missing file gives the zero Run.
 func (r Runs) Last() (Run, error) {
 	b, exists, err := r.read(LastRunName, runMax)
 	if err != nil {
@@ -83,6 +84,7 @@ func (r Runs) Last() (Run, error) {
 	if err != nil {
 		return Run{}, err
 	}
+	r.d.lastRun = log.LastRun{RanAt: last.Stamp, CheckpointEvery: checkpointEvery}
 	last.Copied = last.inode != this.inode
 	last.Complete = last.Complete && last.starts+1 == this.starts && r.d.clean && !last.Copied
 	return last.Run, nil

@@ -100,7 +100,7 @@ func (d *Dir) openLog(o log.Options, id *log.Identity) (*log.Log, log.Report, er
 	d.mu.Lock()
 	known := d.mu.points[o.Key]
 	replay := log.Replay{Entries: d.mu.unread[o.Key], RecoveryPoint: known.recovery, Clean: clean, Entered: entered && !apart,
-		Kept: !d.mu.settling && !d.mu.asideKeys[o.Key], Identity: id, PointLost: d.isPointLostLocked(o.Dir)}
+		Kept: !d.mu.settling && !d.mu.asideKeys[o.Key], Identity: id, PointLost: d.isPointLostLocked(o.Dir), LastRun: d.lastRun}
 	d.mu.Unlock()
 	l, report, err := log.Open(o, replay)
 	if err != nil {

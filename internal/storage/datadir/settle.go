@@ -92,7 +92,7 @@ func (d *Dir) settle(dir string, id log.Identity) {
 	o := log.Options{FS: d.o.Env.FS, Clock: d.o.Env.Clock, Dir: dir, Topic: id.Topic, Key: id.Key, Config: log.DefaultConfig(),
 		Believed: d.believed}
 	o.Stamp = d.o.Stamp
-	l, _, err := log.Open(o, log.Replay{Entries: entries, RecoveryPoint: known.recovery, PointLost: lost})
+	l, _, err := log.Open(o, log.Replay{Entries: entries, RecoveryPoint: known.recovery, PointLost: lost, LastRun: d.lastRun})
 	if err == nil {
 		err = l.Close()
 	}

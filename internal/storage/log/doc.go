@@ -110,6 +110,7 @@
 //	records_end.go  where the last record of a range ends
 //	retain.go      retention, DeleteRecords
 //	age.go         how old a segment is, here and on the replicas that copy it
+//	appended.go    when the last record was appended, also after a crash
 //	truncate.go    TruncateSuffix
 //	restart.go     TruncatePrefix, RestartBelow
 //	reopen.go      the segment that a cut ends in

@@ -116,7 +116,8 @@ type Replay struct {
 	Entered bool
 	// Kept says that the journal keeps Entries until the log's next checkpoint. Recovery then need
 	// not wait for the disk, and says so (Report.Unsynced).
-	Kept bool
+	Kept    bool
+	LastRun LastRun
 	// Identity is the log's, where the caller has just read it.
 	Identity *Identity
 }

@@ -316,14 +316,19 @@ func (p *piece) outlives(suffix string) bool {
 // assemble makes the log's state in memory.
 func (l *Log) assemble(v *survey, r *Report) error {
 	now := l.now()
+	datedNow := false // the last record is
 	for i, p := range v.pieces[:v.used] {
 		k := &p.seg.segmentState
+		isNewer := p.rewrite < p.valid || p.from > 0 && p.from < p.valid // than the note
+		if k.size > 0 {
+			datedNow = p.side == nil && (isNewer || k.firstAppend == kafka.NoTimestamp)
+		}
 		if p.side == nil {
 			k.closed = i+1 < v.used || p.ID != 0
 			if k.size > 0 && k.firstAppend == kafka.NoTimestamp {
 				k.firstAppend = now // not known: keep it rather too long
 			}
-			if p.rewrite < p.valid || p.from > 0 && p.from < p.valid { // it is newer than the note
+			if isNewer {
 				k.lastAppend = max(k.lastAppend, now)
 			}
 			k.lastAppend = max(k.lastAppend, k.firstAppend)
@@ -352,6 +357,11 @@ func (l *Log) assemble(v *survey, r *Report) error {
 		return err
 	}
 	Ages{l}.recover(v)
+	if datedNow {
+		if err := (Ages{l}).noteRecovered(&v.replay); err != nil {
+			return err
+		}
+	}
 	if n := len(l.mu.segments); n == 0 || l.activeLocked().closed {
 		next, err := l.openNew(v.end)
 		if err != nil {

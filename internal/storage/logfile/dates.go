@@ -34,7 +34,22 @@ func StoreDates(fsys vfs.FS, dir string, key journal.Key, all []Dates) error {
 
 // ReadDates reads the file in dir. One that is wrong counts as none: records then stay longer.
 func ReadDates(fsys vfs.FS, dir string, key journal.Key) []Dates {
-	raw, err := vfs.ReadFile(fsys, path.Join(dir, NameDates), SmallFileMax)
+	return readDates(fsys, path.Join(dir, NameDates), key)
+}
+
+// EncodeRecovered is the content of NameRecovered.
+func EncodeRecovered(key journal.Key, d Dates) []byte { return encodeDates(key, []Dates{d}) }
+
+// ReadRecovered reads that file in dir. One that is wrong counts as none, which is the zero value.
+func ReadRecovered(fsys vfs.FS, dir string, key journal.Key) Dates {
+	if all := readDates(fsys, path.Join(dir, NameRecovered), key); len(all) == 1 {
+		return all[0]
+	}
+	return Dates{}
+}
+
+func readDates(fsys vfs.FS, name string, key journal.Key) []Dates {
+	raw, err := vfs.ReadFile(fsys, name, SmallFileMax)
 	if err != nil {
 		return nil
 	}

@@ -28,6 +28,7 @@ const (
 	NameState          = "holdfast.state"
 	NameGiven          = "holdfast.given-up"
 	NameDates          = "holdfast.dates"
+	NameRecovered      = "holdfast.recovered"
 	NameManifest       = "holdfast.manifest"
 	NameLedger         = "holdfast.ledger"
 	SuffixTmp          = ".tmp"
