@@ -123,6 +123,33 @@ func TestAge_TheOnlyClockStartsAMonthAhead(t *testing.T) {
 	})
 }
 
+// A hardware clock with local time. In a rolling reboot, the last broker never stops, and has to hear that the median is in doubt.
+func TestAge_MostClocksStartHoursAhead(t *testing.T) {
+	for _, brokers := range []int{1, 3} {
+		bubble(t, func(t *testing.T) {
+			f := newFlock(t, 77, brokers, "log.retention.check.interval.ms", "2000", "log.retention.hours", "6")
+			f.doors = true
+			f.startAll()
+			defer f.stopAll()
+			c := f.client()
+			defer c.Close()
+			f.createOn(c, "orders", 1, "1", []int32{3, 2, 1}[3-brokers:]...)
+			f.produce(c, "orders", 0, 0, 3)
+			ahead := f.boxes[:brokers/2+1]
+			for _, b := range ahead {
+				b.bootWith(8*time.Hour, func() {})
+			}
+			<-time.After(20 * time.Second)
+			for _, b := range ahead {
+				if said := b.check("clock").Reason; said != "" {
+					t.Errorf("broker %d of %d warns: %s", b.id, brokers, said)
+				}
+			}
+			wantValues(t, f.readAll("orders", 0, 3), numbers(0, 3))
+		})
+	}
+}
+
 func TestAge_ABackFillDoesNotGoWithTheRecordsBeforeIt(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		f, c := newClocked(t)

@@ -26,6 +26,7 @@ func (c *clocks) tell(q *wire.ReportHeartbeatRequest) (sent time.Time) {
 	if c.o.Time != nil {
 		reading := c.o.Time.Read()
 		q.ClockShown, q.ClockBelieved = int64(reading.Shown), int64(reading.Believed)
+		q.ClockHeld = int64(reading.Held)
 	}
 	return c.o.Env.Clock.Now()
 }
@@ -45,9 +46,11 @@ func (c *clocks) answer(from kafka.BrokerID, q *wire.ReportHeartbeatRequest, out
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := c.o.Env.Clock.Now()
-	c.mu.readings.Note(from, walltime.Reading{Shown: kafka.Timestamp(q.ClockShown), Believed: kafka.Timestamp(q.ClockBelieved)}, now)
+	c.mu.readings.Note(from, walltime.Reading{Shown: kafka.Timestamp(q.ClockShown), Believed: kafka.Timestamp(q.ClockBelieved),
+		Held: kafka.Timestamp(q.ClockHeld)}, now)
 	if m, ok := c.mu.readings.Median(live, voters, session, now); ok {
 		out.TimeToJudge, out.TimeToStamp, out.TimeOfBroker = int64(m.Judge), int64(m.Stamp), int32(m.Of)
+		out.TimeHeld = int64(m.Held)
 		return
 	}
 	if !q.OnlyClock || c.o.Time == nil {
@@ -68,7 +71,7 @@ func (c *clocks) take(r *wire.ReportHeartbeatResponse, sent time.Time) {
 	case judge < 0:
 		c.o.Time.HeardOne(stamp, sent)
 	default:
-		c.o.Time.Heard(walltime.Median{Judge: judge, Stamp: stamp, Of: kafka.BrokerID(r.TimeOfBroker)}, sent)
+		c.o.Time.Heard(walltime.Median{Judge: judge, Held: kafka.Timestamp(r.TimeHeld), Stamp: stamp, Of: kafka.BrokerID(r.TimeOfBroker)}, sent)
 	}
 }
 

@@ -37,6 +37,8 @@ type Clock struct {
 	other    atomic.Pointer[answer] // see HeardOne
 	floor    atomic.Pointer[floor]  // nil: none is known
 	forgot   atomic.Bool            // see Forget
+	// beforeStop is the time before a stop of over shortStop; nil: there was none.
+	beforeStop atomic.Pointer[floor]
 }
 
 // answer is a median that was true at some moment between sent and received.
@@ -60,7 +62,8 @@ func (c *Clock) Read() Reading {
 		c.log.Warn("the system clock was set forward: retention ignores the new time for a day; "+
 			"correct the clock, or restart this broker if it is correct now", "ahead", leapt.Round(time.Second), "for", clock.LeapTrust)
 	}
-	return Reading{Shown: c.shown(shown), Believed: kafka.Timestamp(believed.UnixMilli())}
+	at := kafka.Timestamp(believed.UnixMilli())
+	return Reading{Shown: c.shown(shown), Believed: at, Held: c.held(at, shown)}
 }
 
 // shown is what this broker's clock says, unless it was set back.
@@ -78,16 +81,22 @@ func (c *Clock) HeardOne(stamp kafka.Timestamp, sent time.Time) {
 
 // Now is the time that age is measured by. With an error it is this broker's own, and nothing may be deleted by it.
 func (c *Clock) Now() (kafka.Timestamp, error) {
-	own, a := c.Read().Believed, c.last.Load()
+	now, held, err := c.judge()
+	return now - held, err
+}
+
+// judge is Now, with the part that a stop holds back set apart.
+func (c *Clock) judge() (now, held kafka.Timestamp, err error) {
+	own, a := c.Read(), c.last.Load()
 	switch {
 	case c.forgot.Load() && c.clock.Since(c.began) < stopTrust:
-		return own, ErrForgotten
+		return own.Believed, own.Held, ErrForgotten
 	case a != nil:
-		return nearest(own, a.Judge+millis(c.clock.Since(a.received))), nil // a slow answer makes it earlier
+		return nearest(own.Believed, a.Judge+millis(c.clock.Since(a.received))), a.Held, nil // a slow answer makes it earlier
 	case c.required():
-		return own, ErrNoMedian
+		return own.Believed, own.Held, ErrNoMedian
 	}
-	return own, nil
+	return own.Believed, own.Held, nil
 }
 
 // Stamp is the time that is stored with what is written now. now is what the clock has just said.
@@ -123,7 +132,7 @@ func nearest(own, median kafka.Timestamp) kafka.Timestamp {
 
 // Warning says what an operator has to know of this broker's clock; it is empty where that is nothing.
 func (c *Clock) Warning() string {
-	now, err := c.Now()
+	now, _, err := c.judge()
 	a := c.last.Load()
 	switch {
 	case errors.Is(err, ErrForgotten), err != nil && c.clock.Since(c.began) > apart:

@@ -13,5 +13,5 @@
 //  3. What judges is what clock.Calendar believes, so a leap of all clocks has its day of grace.
 //     What stamps is what the clocks show, so what is written on that day is not old after it.
 //  4. A clock that was set back, also while its broker was down, stamps by the time that the cluster had reached, for a day.
-//     One that starts over a day later than that judges by it, for an hour.
+//     One that starts over an hour later than that judges by it, for an hour.
 package walltime

@@ -31,20 +31,35 @@ func (f *floor) lift(t kafka.Timestamp, now time.Time) kafka.Timestamp {
 	return t
 }
 
-// A stop of over longStop looks like a clock that is ahead. stopTrust leaves NTP, or an operator, the time to correct one.
+// A stop looks like a clock that is ahead. One of over shortStop counts after stopTrust, which leaves NTP, or an operator, the time to
+// correct the clock. Only one of over longStop brings a warning, or every laptop would warn each morning.
 const (
+	shortStop = time.Hour
 	longStop  = 24 * time.Hour
 	stopTrust = time.Hour
 )
+
+// held is how much of a time lies in a stop that does not count yet. It shrinks as the clock is corrected.
+func (c *Clock) held(believed kafka.Timestamp, now time.Time) kafka.Timestamp {
+	before := c.beforeStop.Load()
+	if before == nil || now.Sub(before.at) >= stopTrust {
+		return 0
+	}
+	return max(believed-before.reached-millis(now.Sub(before.at)), 0)
+}
 
 // Recall takes what Keep returned last before this start.
 func (c *Clock) Recall(kept kafka.Timestamp) {
 	now := c.clock.Now()
 	c.floor.Store(&floor{reached: kept + millis(KeepEvery), at: now})
-	if stopped := now.Sub(time.UnixMilli(int64(kept))); stopped > longStop {
+	switch stopped := now.Sub(time.UnixMilli(int64(kept))); {
+	case stopped > longStop:
 		c.calendar.Doubt(stopped, stopTrust, now)
 		c.log.Warn("this broker was stopped for long, or its clock is ahead: retention does not count that time yet; check the clock",
 			"stopped", stopped.Round(time.Minute), "waits", stopTrust)
+	case stopped > shortStop:
+		c.beforeStop.Store(&floor{reached: kept, at: now})
+		c.log.Info("retention does not count the time of this broker's stop yet", "stopped", stopped.Round(time.Minute), "waits", stopTrust)
 	}
 }
 

@@ -144,6 +144,41 @@ func TestClock_ALongStopJudgesAfterAnHour(t *testing.T) {
 	})
 }
 
+func TestClock_AStopOfHoursJudgesAfterAnHourWithoutAWarning(t *testing.T) {
+	const hour = kafka.Timestamp(3600_000)
+	for name, x := range map[string]struct {
+		stop      kafka.Timestamp
+		corrected time.Duration // after the first half hour
+		lags      [3]kafka.Timestamp
+	}{
+		"under an hour": {hour - 1, 0, [3]kafka.Timestamp{}},
+		"a night":       {8 * hour, 0, [3]kafka.Timestamp{8 * hour, 8 * hour, 0}},
+		"a wrong clock": {8 * hour, -8 * time.Hour, [3]kafka.Timestamp{8 * hour, 0, 0}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			wall := &clock.Wall{}
+			c := walltime.New(wall, slog.New(slog.DiscardHandler), func() bool { return true })
+			c.Recall(kafka.Timestamp(wall.Now().UnixMilli()) - x.stop)
+			for _, lag := range x.lags {
+				var readings walltime.Readings
+				readings.Note(1, c.Read(), wall.Now())
+				m, _ := readings.Median(nil, 1, session, wall.Now())
+				c.Heard(m, wall.Now())
+				shown := kafka.Timestamp(wall.Now().UnixMilli())
+				now, err := c.Now()
+				if err != nil || now != shown-lag || c.Warning() != "" {
+					t.Errorf("%s: it judges %d ms behind its clock, want %d: %v, %q", name, shown-now, lag, err, c.Warning())
+				}
+				if kept, err := c.Keep(); err != nil || kept != now {
+					t.Errorf("%s: the next start would count from %d, and not from %d: %v", name, kept, now, err)
+				}
+				<-time.After(30 * time.Minute)
+				wall.Set(x.corrected)
+			}
+		})
+	}
+}
+
 func TestMedian_AStoppedBrokerStillHoldsAFastClockBack(t *testing.T) {
 	var readings walltime.Readings
 	now := time.Unix(0, 0)

@@ -94,7 +94,9 @@ type Moment struct {
 	Now kafka.Timestamp
 	// Wall is the time that records are dated by.
 	Wall kafka.Timestamp
-	Room Room
+	// Doubted is how much of Wall does not count for the age of anything yet.
+	Doubted kafka.Timestamp
+	Room    Room
 	// Current: the metadata here is not older than anything that was loaded. Before that, a topic
 	// that it does not know may be one that it has not heard of.
 	Current bool

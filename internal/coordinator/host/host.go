@@ -49,6 +49,8 @@ type Options[M Machine[A], A any] struct {
 	// (Quorum.Submit). Nil: the metadata here is never behind.
 	Submit func(context.Context, controller.Command) (controller.Reply, error)
 	Wall   func() kafka.Timestamp // dates records
+	// Judge, when set, is the time that age is measured by. With an error nothing is old.
+	Judge  func() (kafka.Timestamp, error)
 	Clock  clock.Clock
 	Log    *slog.Logger
 	Faults Faults
@@ -145,6 +147,18 @@ func (h *Host[M, A]) alarm(due int64) {
 // clock that is set ends no session and no transaction, and nobody waits for it.
 func (h *Host[M, A]) Now() kafka.Timestamp {
 	return kafka.Timestamp(h.began.Add(h.o.Clock.Since(h.began)).UnixMilli())
+}
+
+// doubted is how much of the wall clock's time does not count for ages.
+func (h *Host[M, A]) doubted(wall kafka.Timestamp) kafka.Timestamp {
+	if h.o.Judge == nil {
+		return 0
+	}
+	judged, err := h.o.Judge()
+	if err != nil {
+		return wall
+	}
+	return max(wall-judged, 0)
 }
 
 // PartitionOf is the partition of an internal topic, of so many, that a group or a

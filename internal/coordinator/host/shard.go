@@ -138,7 +138,8 @@ func (s *Shard[M, A]) room(admits kafka.ErrorCode) effect.Room {
 // beginLocked tells the machine the moment, and returns its time.
 func (s *Shard[M, A]) beginLocked(room effect.Room) kafka.Timestamp {
 	s.mu.now = max(s.mu.now, s.h.Now())
-	s.mu.machine.At(effect.Moment{Now: s.mu.now, Wall: s.h.o.Wall(), Room: room, Current: s.mu.current})
+	wall := s.h.o.Wall()
+	s.mu.machine.At(effect.Moment{Now: s.mu.now, Wall: wall, Doubted: s.h.doubted(wall), Room: room, Current: s.mu.current})
 	return s.mu.now
 }
 

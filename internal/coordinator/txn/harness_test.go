@@ -22,6 +22,7 @@ func part(index int) Partition {
 
 // desk drives a machine whose records commit at once.
 type desk struct {
+	doubted  kafka.Timestamp
 	t        testing.TB
 	settings Settings
 	m        *Machine
@@ -54,7 +55,7 @@ func (d *desk) load() {
 }
 
 func (d *desk) at() *Machine {
-	d.m.At(effect.Moment{Now: d.now, Wall: d.now + wallAhead + d.skew, Room: d.room})
+	d.m.At(effect.Moment{Now: d.now, Wall: d.now + wallAhead + d.skew, Doubted: d.doubted, Room: d.room})
 	return d.m
 }
 

@@ -175,6 +175,23 @@ func TestAbandonedTransaction_TimesOutAndItsIDExpires(t *testing.T) {
 	d.want("expired", d.verify("a", next, true, part(0)), kafka.ErrInvalidProducerIDMapping)
 }
 
+func TestExpiry_WaitsWhileTheClockIsDoubted(t *testing.T) {
+	d := newDesk(t)
+	d.start("a")
+	d.skew += millis(testSettings.IDExpiration)
+	d.doubted = d.skew
+	d.load()
+	d.pass(2 * millis(leastKeep))
+	if s := d.m.Summary(); s.IDs != 1 {
+		t.Fatalf("the id has expired by a time that is not believed: %+v", s)
+	}
+	d.doubted = 0
+	d.pass(millis(leastKeep))
+	if s := d.m.Summary(); s.IDs != 0 {
+		t.Fatalf("left: %+v", s)
+	}
+}
+
 func TestFullDisk_TransactionsEndAndNoneBegins(t *testing.T) {
 	d := newDesk(t)
 	a, b, c := d.start("a"), d.start("b"), d.start("c")

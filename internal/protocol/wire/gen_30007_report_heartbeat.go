@@ -18,6 +18,7 @@ type ReportHeartbeatRequest struct {
 	DiskRate       int64        // tag 6
 	Links          []BrokerLink // tag 9
 	Answers        []Leadership // tag 10
+	ClockHeld      int64        // tag 11
 	BrokerID       int32        // default -1
 	WantFence      bool
 	WantShutdown   bool
@@ -119,6 +120,9 @@ func (v *ReportHeartbeatRequest) decode(r *bin.Reader, version int16, flex bool)
 				}
 			}
 			r.CloseTag(rest)
+		case 11:
+			v.ClockHeld = r.Int64()
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -177,6 +181,10 @@ func (v *ReportHeartbeatRequest) append(dst []byte, version int16, flex bool) []
 	}
 	hasAnswers := len(v.Answers) > 0
 	if hasAnswers {
+		n++
+	}
+	hasClockHeld := v.ClockHeld != 0
+	if hasClockHeld {
 		n++
 	}
 	dst = bin.AppendUvarint(dst, n)
@@ -252,6 +260,12 @@ func (v *ReportHeartbeatRequest) append(dst []byte, version int16, flex bool) []
 		}
 		dst = bin.CloseTag(dst, mark)
 	}
+	if hasClockHeld {
+		dst = append(dst, 11)
+		mark := len(dst)
+		dst = bin.AppendInt64(dst, v.ClockHeld)
+		dst = bin.CloseTag(dst, mark)
+	}
 	return dst
 }
 
@@ -261,6 +275,7 @@ type ReportHeartbeatResponse struct {
 	TimeToJudge  int64        // tag 0, default -1
 	TimeToStamp  int64        // tag 1, default -1
 	Asked        []Leadership // tag 3
+	TimeHeld     int64        // tag 4
 	LeaderID     int32        // default -1
 	TimeOfBroker int32        // tag 2, default -1
 	ErrorCode    int16
@@ -335,6 +350,9 @@ func (v *ReportHeartbeatResponse) decode(r *bin.Reader, version int16, flex bool
 				}
 			}
 			r.CloseTag(rest)
+		case 4:
+			v.TimeHeld = r.Int64()
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -368,6 +386,10 @@ func (v *ReportHeartbeatResponse) append(dst []byte, version int16, flex bool) [
 	if hasAsked {
 		n++
 	}
+	hasTimeHeld := v.TimeHeld != 0
+	if hasTimeHeld {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasTimeToJudge {
 		dst = append(dst, 0)
@@ -394,6 +416,12 @@ func (v *ReportHeartbeatResponse) append(dst []byte, version int16, flex bool) [
 		for i := range v.Asked {
 			dst = v.Asked[i].append(dst, version, flex)
 		}
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasTimeHeld {
+		dst = append(dst, 4)
+		mark := len(dst)
+		dst = bin.AppendInt64(dst, v.TimeHeld)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
