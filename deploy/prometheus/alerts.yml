@@ -288,7 +288,7 @@ groups:
         expr: holdfast_certificate_expiry_time_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of listener {{ $labels.listener }} on {{ $labels.instance }} has less than 14 days left"
+          summary: "A certificate or authority of listener {{ $labels.listener }} on {{ $labels.instance }} has less than 14 days left"
 
       - alert: HoldfastOpenFiles
         expr: process_open_fds{job=~"holdfast.*"} / process_max_fds > 0.8

@@ -17,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"software.sslmate.com/src/go-pkcs12"
+
+	"holdfast/internal/security/certs/certstest"
 )
 
 const password = `hunter2, with "quotes"; and =x`
@@ -265,6 +267,24 @@ func TestSecurity_EnvironmentAndProfiles(t *testing.T) {
 	other := fakeSecured(t, &cert, nil)
 	run(nil, 1, "topic", "list", "-b", other).want(t, 1, "expects TLS", "The login of profile prod was not used", "--profile prod uses it")
 	run(nil, 0, "topic", "list", "-b", other, "--profile", "prod").want(t, 0, "here")
+}
+
+func TestDoctor_ConnectNamesTheIssuerThatEndsFirst(t *testing.T) {
+	root := certstest.New(t)
+	for valid, x := range map[time.Duration]struct {
+		code int
+		text string
+	}{
+		time.Hour:  {0, `when its authority "CN=issuer" ends`},
+		-time.Hour: {10, `the authority "CN=issuer" in the chain of`},
+	} {
+		cert := root.Below(t, "issuer", valid).IssueWith(t, pkix.Name{CommonName: "broker"}, 100*time.Hour, func(c *x509.Certificate) {
+			c.IPAddresses = forThisMachine().IPAddresses
+		}).TLS()
+		file := properties(t, "security.protocol=SASL_SSL", "sasl.mechanism=PLAIN", "sasl.username=alice", "sasl.password="+password,
+			"ssl.ca.location="+properties(t, root.PEM()))
+		hf(t, "", "doctor", "connect", fakeSecured(t, &cert, nil), "-F", file).want(t, x.code, x.text)
+	}
 }
 
 // Every step is reported, up to the one that fails, and every address that clients are told.

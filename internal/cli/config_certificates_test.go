@@ -18,7 +18,8 @@ func TestConfigCheck_OpensCertificates(t *testing.T) {
 		i := authority.Issue(t, pkix.Name{CommonName: "broker"}, valid)
 		return i.KeyPEM(t) + i.PEM()
 	}
-	for name, text := range map[string]string{"good.pem": pair(time.Hour), "old.pem": pair(-time.Minute), "ca.pem": authority.PEM()} {
+	for name, text := range map[string]string{"good.pem": pair(time.Hour), "old.pem": pair(-time.Minute), "ca.pem": authority.PEM(),
+		"old-ca.pem": authority.Below(t, "old", -time.Minute).PEM()} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -32,6 +33,8 @@ func TestConfigCheck_OpensCertificates(t *testing.T) {
 		{"ssl.keystore.location=DIR/away.pem", 10, "refused   ssl.keystore.location=DIR/away.pem  (-:2)\n          listener SSL: "},
 		{"ssl.keystore.location=DIR/ca.pem", 10, "refused   ssl.keystore.location=DIR/ca.pem"},
 		{"ssl.keystore.location=DIR/old.pem", 0, "clients refuse its certificate, which expired on"},
+		{"ssl.keystore.location=DIR/good.pem\nssl.client.auth=required\nssl.truststore.location=DIR/old-ca.pem", 0,
+			`outlasts the authority "CN=old", which expired on`},
 		{"ssl.keystore.location=DIR/good.pem\nssl.client.auth=required\nssl.truststore.location=DIR/away.pem", 10,
 			"refused   ssl.truststore.location=DIR/away.pem  (-:4)"},
 		{"ssl.keystore.location=DIR/good.pem\nlistener.name.ssl.ssl.keystore.location=DIR/away.pem", 10,

@@ -44,20 +44,23 @@ func passReloads(ctx context.Context, wishes <-chan struct{}, sources []*certs.S
 	}
 }
 
-const replaceFile = "replace the file that ssl.keystore.location names"
+// agedMax is after how many warnings of one listener further authorities of its clients get none. A bundle may have hundreds.
+const agedMax = 3
 
-// oldCertificates tells of certificates that clients refuse, and of those that they soon will.
+// oldCertificates tells of certificates that keep clients out, and of those that may or soon will.
 func (n *Node) oldCertificates() (expired, aged []string) {
 	now := n.o.Env.Clock.Now()
 	for _, c := range n.certificates {
-		ends := c.Expires()
-		when := ends.UTC().Format("2006-01-02 15:04 MST")
-		switch {
-		case !now.Before(ends):
-			expired = append(expired, fmt.Sprintf("listener %s: clients refuse its certificate, which expired on %s; %s",
-				c.Name(), when, replaceFile))
-		case c.Aged(now):
-			aged = append(aged, fmt.Sprintf("listener %s: the certificate expires on %s; %s", c.Name(), when, replaceFile))
+		room := len(aged) + agedMax
+		for _, e := range c.Expiries(now) {
+			text, refuses := e.Describe(now)
+			line := fmt.Sprintf("listener %s: %s", c.Name(), text)
+			switch {
+			case refuses:
+				expired = append(expired, line)
+			case now.After(e.AgedAt) && (len(aged) < room || e.Role != certs.OneAuthority):
+				aged = append(aged, line)
+			}
 		}
 	}
 	return expired, aged

@@ -15,6 +15,28 @@ import (
 	"holdfast/internal/security/certs/certstest"
 )
 
+func TestTLS_AnIssuerEndsTheChain(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		issuer := certstest.New(t).Below(t, "issuer", time.Minute)
+		own := issuer.Issue(t, pkix.Name{CommonName: "broker"}, 100*24*time.Hour)
+		r := newRig(t, 1, "admin.listen", adminAddress, "listeners", "PLAIN://broker:9092,SSL://broker:9093",
+			"listener.security.protocol.map", "PLAIN:PLAINTEXT,SSL:SSL",
+			"ssl.keystore.key", own.KeyPEM(t), "ssl.keystore.certificate.chain", own.PEM()+issuer.PEM())
+		r.mustStart()
+		defer func() { _ = r.stop() }()
+		for _, ended := range []bool{false, true} {
+			if _, body := r.get("/v1/status"); !strings.Contains(body, "CN=issuer") || strings.Contains(body, `"damage":true`) != ended {
+				t.Errorf("it has ended: %v; the status is %s", ended, body)
+			}
+			<-time.After(time.Minute)
+		}
+		got := r.families()["holdfast_certificate_expiry_time_seconds"]
+		if got == nil || got.GetMetric()[0].GetGauge().GetValue() != float64(issuer.Cert.NotAfter.Unix()) {
+			t.Errorf("the metric of its end is %v", got)
+		}
+	})
+}
+
 // TestTLS_ClientsAndTheAgeOfTheCertificate: clients speak TLS, and the broker says in time
 // that its certificate ends.
 func TestTLS_ClientsAndTheAgeOfTheCertificate(t *testing.T) {

@@ -23,6 +23,7 @@ import (
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/certs"
 	"holdfast/internal/security/client"
 )
 
@@ -165,8 +166,17 @@ func (d *diagnosis) encryption(ctx context.Context) bool {
 		return d.bad(checkTLS, trouble{"the TLS handshake failed: " + lastOf(err), SideBroker, "The broker's log says more."})
 	}
 	_ = conn.Close()
-	leaf := seen.state.PeerCertificates[0]
-	return d.good(checkTLS, "%s; the certificate is valid until %s, for %s", tls.VersionName(seen.state.Version), day(leaf.NotAfter),
+	leaf, chain := seen.state.PeerCertificates[0], seen.state.PeerCertificates
+	if secured, ok := conn.(*tls.Conn); ok && len(secured.ConnectionState().VerifiedChains) > 0 { // with this client's own roots
+		state := secured.ConnectionState()
+		leaf, chain = state.PeerCertificates[0], slices.Concat(state.VerifiedChains...)
+	}
+	first := certs.FirstToEnd(leaf, chain)
+	until := day(first.NotAfter)
+	if !first.Equal(leaf) {
+		until += fmt.Sprintf(", when its authority %q ends", first.Subject.String())
+	}
+	return d.good(checkTLS, "%s; the certificate is valid until %s, for %s", tls.VersionName(seen.state.Version), until,
 		display.SomeNames(namesIn(leaf)))
 }
 
@@ -320,6 +330,10 @@ func tlsTrouble(address string, err error) (trouble, bool) {
 		when := ""
 		if invalid.Cert != nil {
 			when = " on " + day(invalid.Cert.NotAfter)
+		}
+		if invalid.Cert != nil && invalid.Cert.IsCA {
+			return trouble{fmt.Sprintf("the authority %q in the chain of %s expired%s", invalid.Cert.Subject.String(), address, when),
+				SideBroker, "Renew it where it is: in the broker's ssl.keystore.location, or in this client's truststore."}, true
 		}
 		return trouble{fmt.Sprintf("the certificate of %s expired%s", address, when), SideBroker,
 			"Renew the broker's certificate (ssl.keystore.location)."}, true

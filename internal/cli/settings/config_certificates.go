@@ -33,17 +33,21 @@ func (a *app) checkCertificates(b *config.Broker, settings []config.Setting) (fo
 		}
 		source, err := certs.Open(certs.Options{Name: l.Name, TLS: *l.TLS, FS: vfs.OS{}, Clock: a.Streams.Clock,
 			Log: slog.New(slog.DiscardHandler)})
-		f := settingOf(settings, l.Name, err)
-		switch {
-		case err != nil:
+		if err != nil {
+			f := settingOf(settings, l.Name, namedIn(err))
 			f.Verdict, f.Text = config.VerdictRefused, fmt.Sprintf("listener %s: %v", l.Name, err)
-		case !now.Before(source.Expires()):
-			f.Verdict, f.Text = config.VerdictAccepted, fmt.Sprintf("listener %s: clients refuse its certificate, which expired on %s",
-				l.Name, source.Expires().UTC().Format("2006-01-02"))
-		default:
+			found = append(found, f)
 			continue
 		}
-		found = append(found, f)
+		for _, e := range source.Expiries(now) {
+			if now.Before(e.At) {
+				break
+			}
+			text, _ := e.Describe(now)
+			f := settingOf(settings, l.Name, storeOf(e))
+			f.Verdict, f.Text = config.VerdictAccepted, fmt.Sprintf("listener %s: %s", l.Name, text)
+			found = append(found, f)
+		}
 	}
 	return found
 }
@@ -51,14 +55,22 @@ func (a *app) checkCertificates(b *config.Broker, settings []config.Setting) (fo
 // loader is config.Load or config.LoadFile.
 type loader func(config.Sources) (*config.Broker, []config.Warning, error)
 
-// settingOf is the setting that is to blame: an error names it first, and a listener may have its
-// own.
-func settingOf(settings []config.Setting, listener string, err error) (f config.Finding) {
-	name := "ssl.keystore.location"
-	if err != nil {
-		name, _, _ = strings.Cut(err.Error(), ":")
-		name, _, _ = strings.Cut(name, "=")
+// namedIn is the setting that an error names first.
+func namedIn(err error) string {
+	name, _, _ := strings.Cut(err.Error(), ":")
+	name, _, _ = strings.Cut(name, "=")
+	return name
+}
+
+func storeOf(e certs.Expiry) string {
+	if e.Role == certs.Own || e.Role == certs.Issuer {
+		return "ssl.keystore.location"
 	}
+	return "ssl.truststore.location"
+}
+
+// settingOf is the setting of that name which is to blame: a listener may have its own.
+func settingOf(settings []config.Setting, listener, name string) (f config.Finding) {
 	f.Key = name
 	for _, key := range []string{name, "listener.name." + strings.ToLower(listener) + "." + name} {
 		for _, s := range settings {

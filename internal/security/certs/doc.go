@@ -14,4 +14,19 @@
 //  3. Only TLS 1.3, and TLS 1.2 with AEAD suites.
 //
 //  4. The chain of a key makes nobody trusted.
+//
+// # File map
+//
+//	source.go    Source: what a listener encrypts with
+//	run.go       looking at its files, and trying what they hold
+//	renewal.go   which new certificate is refused
+//	expiry.go    what ends first, of a chain and of the clients' authorities
+//	store.go     keystores and truststores
+//	pair.go      a key, its certificate and their issuers
+//	pem.go       PEM files
+//	binary.go    what JKS and PKCS #12 share
+//	jks.go       Java's keystores
+//	pkcs12.go    PKCS #12
+//	ber.go       the looser encoding that some of those files have
+//	decrypt.go, password.go, rc2.go  encrypted keys and stores
 package certs

@@ -18,9 +18,9 @@ type Use struct {
 	Now time.Time
 }
 
-// compare is positive where a is better than b: made for the use, no authority, valid, and valid for longer.
-func (u Use) compare(a, b tls.Certificate) int {
-	return cmp.Or(cmp.Compare(u.merit(a.Leaf), u.merit(b.Leaf)), a.Leaf.NotAfter.Compare(b.Leaf.NotAfter))
+// compare is positive where a is better than b: made for the use, no authority, valid, and with a chain, of all, that lasts longer.
+func (u Use) compare(a, b *x509.Certificate, all []*x509.Certificate) int {
+	return cmp.Or(cmp.Compare(u.merit(a), u.merit(b)), byEnd(FirstToEnd(a, all), FirstToEnd(b, all)), byEnd(a, b))
 }
 
 func (u Use) merit(c *x509.Certificate) (points int) {
@@ -65,7 +65,7 @@ func pairOf(found entries, use Use) (tls.Certificate, error) {
 	if len(pairs) == 0 {
 		return tls.Certificate{}, why
 	}
-	pair := slices.MaxFunc(pairs, use.compare)
+	pair := slices.MaxFunc(pairs, func(a, b tls.Certificate) int { return use.compare(a.Leaf, b.Leaf, found.certs) })
 	for _, c := range withIssuers(nil, pair.Leaf, found.certs) {
 		pair.Certificate = append(pair.Certificate, c.Raw)
 	}

@@ -1,11 +1,13 @@
 package certs
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -42,6 +44,9 @@ type state struct {
 	leaf    *x509.Certificate
 	files   [2]string // what it was read from
 	remarks []string  // about these
+
+	firstToEnd  *x509.Certificate   // of the chain
+	authorities []*x509.Certificate // of clients, the earliest end first
 }
 
 // Open reads the files of a listener. An expired certificate is an error of nobody here: a
@@ -55,7 +60,7 @@ func Open(o Options) (*Source, error) {
 	if err := s.rehearse(next.config); err != nil {
 		return nil, err
 	}
-	if err := validAt(next.leaf, o.Clock.Now()); err != nil {
+	if err := cmp.Or(validAt(next.leaf, o.Clock.Now()), validAt(next.firstToEnd, o.Clock.Now())); err != nil {
 		o.Log.Warn("clients will refuse this listener", "listener", o.Name, "error", err)
 	}
 	if !madeFor(next.leaf, x509.ExtKeyUsageServerAuth) {
@@ -91,19 +96,6 @@ func (s *Source) User(shown *x509.Certificate) (kafka.Principal, error) {
 // Name is the listener's.
 func (s *Source) Name() string { return s.o.Name }
 
-// Expires is when clients begin to refuse the certificate.
-func (s *Source) Expires() time.Time { return s.current.Load().leaf.NotAfter }
-
-// agedBefore is how long before its end a certificate of a year or more is old.
-const agedBefore = 14 * 24 * time.Hour
-
-// Aged reports whether the certificate should have been replaced by now: whoever renews them
-// by a program does it when a third of their time is left.
-func (s *Source) Aged(now time.Time) bool {
-	leaf := s.current.Load().leaf
-	return leaf.NotAfter.Sub(now) < min(agedBefore, leaf.NotAfter.Sub(leaf.NotBefore)/4)
-}
-
 // Look takes over what the files hold if that is other than what is in use, and works.
 func (s *Source) Look() {
 	old := s.current.Load()
@@ -119,6 +111,9 @@ func (s *Source) Look() {
 	if err == nil {
 		err = checkRenewal(old.leaf, next.leaf, s.o.Host, s.o.Clock.Now())
 	}
+	if err == nil && validAt(old.firstToEnd, s.o.Clock.Now()) == nil {
+		err = validAt(next.firstToEnd, s.o.Clock.Now())
+	}
 	if err == nil {
 		err = s.rehearse(next.config)
 	}
@@ -128,7 +123,7 @@ func (s *Source) Look() {
 	}
 	s.use(next)
 	s.refused, s.said = "", false
-	s.o.Log.Info("using a new certificate", "listener", s.o.Name, "expires", next.leaf.NotAfter.UTC().Format(time.RFC3339))
+	s.o.Log.Info("using a new certificate", "listener", s.o.Name, "expires", next.firstToEnd.NotAfter.UTC().Format(time.RFC3339))
 }
 
 // refuse says once why new files are not used. The first look may have come while they were
@@ -180,7 +175,11 @@ func (s *Source) read() (*state, error) {
 		// Small first records help pages to appear, not batches to arrive.
 		DynamicRecordSizingDisabled: true,
 	}
-	next := &state{config: c, leaf: pair.Leaf, files: files, remarks: remarks}
+	chain, err := x509.ParseCertificates(slices.Concat(pair.Certificate...))
+	if err != nil {
+		return nil, err
+	}
+	next := &state{config: c, leaf: pair.Leaf, files: files, remarks: remarks, firstToEnd: FirstToEnd(pair.Leaf, chain)}
 	if t.ClientAuth == config.ClientAuthNone {
 		return next, nil
 	}
@@ -189,6 +188,7 @@ func (s *Source) read() (*state, error) {
 		return nil, err
 	}
 	next.remarks = append(next.remarks, remarks...)
+	next.authorities = withoutRenewed(authorities)
 	c.ClientCAs = Pool(authorities)
 	c.ClientAuth = tls.VerifyClientCertIfGiven
 	if t.ClientAuth == config.ClientAuthRequired {

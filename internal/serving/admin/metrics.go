@@ -170,7 +170,8 @@ func (e emitter) network(v *View) {
 	e.counter("holdfast_tls_handshakes_total", "TLS handshakes of clients.", float64(n.Handshakes), "result", "done")
 	e.counter("holdfast_tls_handshakes_total", "TLS handshakes of clients.", float64(n.HandshakesFailed), "result", "failed")
 	for _, c := range v.Certificates {
-		e.gauge("holdfast_certificate_expiry_time_seconds", "When the certificate of a listener expires, in seconds since 1970.",
+		e.gauge("holdfast_certificate_expiry_time_seconds",
+			"When a listener's chain of certificates or an authority of its clients ends, in seconds since 1970.",
 			float64(c.Expires.Unix()), "listener", c.Listener)
 	}
 	e.gauge("kafka_server_socket_server_metrics_connection_count", "Open client connections.", float64(n.Open), "listener", "PLAINTEXT")

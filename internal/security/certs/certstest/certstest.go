@@ -43,6 +43,22 @@ func New(t TB) *Authority {
 	return &Authority{Cert: sign(t, template, template, key, key), key: key}
 }
 
+// Below makes an authority that a has signed. It ends so long from now, and began an hour before the earlier of the two.
+func (a *Authority) Below(t TB, name string, valid time.Duration) *Authority {
+	t.Helper()
+	return (&Authority{Cert: &x509.Certificate{Subject: pkix.Name{CommonName: name}}, key: newKey(t)}).Renewed(t, a, valid)
+}
+
+// Renewed is Below with the name and the key that a has.
+func (a *Authority) Renewed(t TB, by *Authority, valid time.Duration) *Authority {
+	t.Helper()
+	now := clock.Real{}.Now()
+	template := &x509.Certificate{SerialNumber: big.NewInt(now.UnixNano()), Subject: a.Cert.Subject, IsCA: true,
+		BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
+		NotBefore: now.Add(min(valid, 0) - time.Hour), NotAfter: now.Add(valid)}
+	return &Authority{Cert: sign(t, template, by.Cert, a.key, by.key), key: a.key}
+}
+
 // Issue makes a certificate for localhost and broker, valid for that long from now.
 func (a *Authority) Issue(t TB, name pkix.Name, valid time.Duration) *Issued {
 	t.Helper()
