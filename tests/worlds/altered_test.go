@@ -1,0 +1,80 @@
+package worlds_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/record"
+)
+
+// alterRecord has the disk of a leader alter the first record that it holds of a partition, while the broker runs. A consumer that
+// verifies no checksum, as librdkafka, then reads it.
+func alterRecord(w *world, b blow) func() {
+	w.mu.Lock()
+	s := w.streams[slices.IndexFunc(w.streams, func(s *stream) bool { return s.topic == "orders" })]
+	w.mu.Unlock()
+	s.writeLot(60, b.dice) // the first few records wait in the broker's memory
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	t, err := w.main.describe(ctx, s.topic)
+	if err != nil || t.Partitions[0].Leader < 0 {
+		return nothing
+	}
+	leader, name := w.main.broker(int(t.Partitions[0].Leader)-1), path.Join(dataDir, s.topic+"-0", fmt.Sprintf("%020d.log", 0))
+	at, original, err := alterOnDisk(leader.Ground.Disk, name)
+	if err != nil {
+		w.note("nothing is altered in %s of %s: %v", name, leader.Host, err)
+		return nothing
+	}
+	w.note("byte %d is altered in %s of %s", at, name, leader.Host)
+	c := w.main.client(kgo.DisableFetchCRCValidation(),
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{s.topic: {0: kgo.NewOffset().AtStart()}}))
+	defer c.Close()
+	var got []*kgo.Record
+	for len(got) == 0 {
+		if got = s.poll(ctx, c); ctx.Err() != nil {
+			w.fail("%s: the altered record is not repaired within %v", s.topic, patience)
+		}
+	}
+	for _, r := range got {
+		s.identify("a consumer that verifies no checksum", r)
+	}
+	return func() { // where another broker led by then, nobody has met the damage, and the next fault could take the good copies
+		if err := leader.Ground.Disk.Corrupt(name, at, []byte{original}); err != nil {
+			w.note("the altered byte is gone: %v", err)
+		}
+	}
+}
+
+// alterOnDisk flips a bit in the last value of a file's first batch, once that is on the disk and not in memory.
+func alterOnDisk(disk *vfs.Mem, name string) (at int64, original byte, err error) {
+	f, err := disk.OpenFile(name, vfs.Write)
+	if err != nil {
+		return 0, 0, err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	content, err := vfs.ReadFile(disk, name, 1<<30)
+	if err != nil {
+		return 0, 0, err
+	}
+	h, err := record.ParseHeader(content[:min(len(content), record.HeaderSize)])
+	if err != nil {
+		return 0, 0, err
+	}
+	if err := errors.Join(f.SyncData(), disk.Evict(name)); err != nil {
+		return 0, 0, err
+	}
+	at = int64(h.Size()) - 2
+	<-time.After(100 * time.Millisecond) // a broker does not ask again about what was in memory a moment ago
+	if f.Resident(at, 1) {
+		return 0, 0, errors.New("it is in memory again")
+	}
+	return at, content[at], disk.FlipBit(name, at)
+}
