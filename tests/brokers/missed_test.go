@@ -277,3 +277,19 @@ func TestMissed_ATopicThatTheGroupHasLeftLeavesOneGap(t *testing.T) {
 		})
 	}
 }
+
+// TestMissed_GapsThatTheMetricsHaveNoRoomForAreCounted: an alert that leaves throw-away groups out by name must not miss the rest.
+func TestMissed_GapsThatTheMetricsHaveNoRoomForAreCounted(t *testing.T) {
+	inGapShop(t, 1, 0, func(s gapShop) {
+		s.produce(s.c, "orders", 0, 0, 10)
+		for i := range 1000 {
+			s.commitAt(fmt.Sprint("console-consumer-", i), 0)
+		}
+		s.commitAt("billing", 9)
+		s.wantMetric("holdfast_group_missed_unlisted", 0)
+		s.trim(10)
+		<-time.After(5 * time.Second)
+		s.wantMetric("holdfast_group_missed_unaccepted", 10_000)
+		s.wantMetric("holdfast_group_missed_unlisted", 1)
+	})
+}

@@ -2,9 +2,11 @@ package group
 
 import (
 	"iter"
+	"slices"
 	"testing"
 	"time"
 
+	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -112,4 +114,21 @@ func TestLeft_ExpiresInAGroupThatRunsOnlyBetweenSweeps(t *testing.T) {
 		r.advance(day)
 	}
 	r.wantAfter(0, -1)
+}
+
+func TestLeft_ANewSubscriptionEndsNoPendingOffset(t *testing.T) {
+	r := newLeftRig(t)
+	r.subscribe(reading("other"))
+	r.advance(day)
+	r.m.CommitInTransaction(r.now, r.call(), TxnCommitRequest{CommitRequest: cutCommit(20), Producer: effect.Producer{ID: 1}})
+	before, key := len(r.rig.log), encodeOffsetKey("g", kafka.TopicPartition{Topic: "t"})
+	r.subscribe(reading("t"))
+	if slices.ContainsFunc(r.rig.log[before:], func(l logged) bool { return slices.Equal(l.Key, key) }) {
+		t.Fatal("the old offset was written behind the pending one")
+	}
+	r.m.EndTransaction(r.now, r.call(), Marker{Producer: 1, Written: true})
+	r.advance(0)
+	r.subscribe(reading("other"))
+	r.reload()
+	r.wantAfter(7*day-time.Hour, 10)
 }
