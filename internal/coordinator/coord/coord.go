@@ -37,7 +37,7 @@ func Refused(w *purgatory.Waiter, code kafka.ErrorCode) *Ticket { return host.Re
 // PartitionOf is the partition of the internal topic, of so many, that a group lives in.
 func PartitionOf(group string, count int) kafka.PartitionIndex { return host.PartitionOf(group, count) }
 
-// Options are what a coordinator is made of. All fields but Submit, Accepted and OffsetsGone are set.
+// Options are what a coordinator is made of. All fields but Submit, Accepted, AsksLeaders and OffsetsGone are set.
 type Options struct {
 	Broker *broker.Broker
 	Image  func() *meta.Image
@@ -50,6 +50,8 @@ type Options struct {
 	Rand     interface{ Read(p []byte) }
 	Log      *slog.Logger
 	Faults   Faults
+	// AsksLeaders: somebody takes Doubts to the leaders, and calls Settle. Otherwise no offset is ever in doubt.
+	AsksLeaders bool
 	// OffsetsGone hears of the offsets whose tombstones were appended. It never waits.
 	OffsetsGone func([]group.Removed)
 }

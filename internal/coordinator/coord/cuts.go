@@ -42,7 +42,7 @@ func (c *Coordinator) logs() group.Logs {
 
 func (c *Coordinator) currentLogs() *logs {
 	image, settings := c.o.Image(), c.settings()
-	if image.FeatureLevel() < meta.LevelReach {
+	if image.FeatureLevel() < meta.LevelReach || !c.o.AsksLeaders {
 		return nil
 	}
 	if l := c.cuts.logs.Load(); l != nil && l.image == image && l.settings == settings {
