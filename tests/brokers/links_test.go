@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/reach"
@@ -148,6 +149,31 @@ func TestLinks_TheStopOfAStrandedLeaderIsTheCure(t *testing.T) {
 		m.wantStop(active, sick, "")
 		sick.kill(1)
 		m.mustWrite(active)
+	})
+}
+
+// TestLinks_ASmallCommandPassesALostOne: every new idempotent producer may ask this broker for its id.
+func TestLinks_ASmallCommandPassesALostOne(t *testing.T) {
+	meshOf(t, 3, nil, func(m *mesh) {
+		active, rest := m.controller()
+		sick := rest[0]
+		_ = sick.stop() // it forgets the ids that it has in stock
+		m.startAll()
+		m.world.Network.LimitPackets(sick.host, active.host, smallMTU)
+		large := kmsg.NewPtrCreateTopicsRequest()
+		large.TimeoutMillis = 100
+		for i := range 50 {
+			large.Topics = append(large.Topics, kmsg.CreateTopicsRequestTopic{Topic: fmt.Sprint("t", i), NumPartitions: 1, ReplicationFactor: 3})
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		go func() { _, _ = large.RequestWith(ctx, m.admin.Broker(int(sick.id))) }()
+		<-time.After(100 * time.Millisecond)
+		c := m.client()
+		defer c.Close()
+		if answer, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(ctx, c.Broker(int(sick.id))); err != nil || answer.ErrorCode != 0 {
+			m.t.Errorf("%+v, %v", answer, err)
+		}
 	})
 }
 

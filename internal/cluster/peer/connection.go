@@ -245,7 +245,7 @@ const (
 // answered, or the broker is heard or not.
 func (l *link) takeBack(e *exchange) {
 	c := l.ready.Load()
-	if l.key.purpose != Command || c == nil || !c.awaits(e) {
+	if !l.key.purpose.carriesCommands() || c == nil || !c.awaits(e) {
 		return
 	}
 	beats := l.p.For(l.key.broker, Heartbeat).l.ready.Load()

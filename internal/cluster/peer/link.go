@@ -60,7 +60,7 @@ func promptMax(p Purpose) time.Duration {
 // say nothing at all: longer than the other side ever takes to answer.
 func silenceMax(p Purpose) time.Duration {
 	switch p {
-	case Command:
+	case Command, LargeCommand:
 		return 35 * time.Second
 	case Pull:
 		return 15 * time.Second

@@ -89,7 +89,11 @@ func (m *Members) Submit(ctx context.Context, leader kafka.BrokerID, command []b
 	}
 	q := wire.SubmitCommandRequest{TimeoutMillis: int32(max(1, limit.Milliseconds())), Command: command}
 	out := wire.NewSubmitCommandResponse()
-	err := m.p.For(leader, Command).Do(ctx, wire.KeySubmitCommand, 0, &q, &out)
+	purpose := Command
+	if len(command) > smallCommandMax {
+		purpose = LargeCommand
+	}
+	err := m.p.For(leader, purpose).Do(ctx, wire.KeySubmitCommand, 0, &q, &out)
 	switch {
 	case err != nil && !Sent(err):
 		return nil, fmt.Errorf("%w: %w", quorum.ErrNotSent, err)
@@ -106,6 +110,9 @@ func (m *Members) Submit(ctx context.Context, leader kafka.BrokerID, command []b
 	}
 	return nil, err
 }
+
+// smallCommandMax fits into one packet on any path.
+const smallCommandMax = 1000
 
 // submitMax is the longest that a command waits at the controller.
 const submitMax = 30 * time.Second

@@ -42,14 +42,17 @@ const (
 	QueueOverdue // those that were answered "not yet"
 	Letter       // dead letters
 	Heartbeat    // heartbeats: small, and never behind a large message that is being lost
+	LargeCommand // commands that fill several packets: where those are lost, the small ones still pass
 	probing      // one probe of a link, see Probe
 )
 
 var purposeNames = [...]string{"data", "raft", "control", "command", "pull", "report", "marker", "verification", "overdue", "position",
-	"notice", "mirror", "archive", "queue", "queue overdue", "letter", "heartbeat", "probe"}
+	"notice", "mirror", "archive", "queue", "queue overdue", "letter", "heartbeat", "large command", "probe"}
 
 // String is the purpose's name in the log.
 func (p Purpose) String() string { return purposeNames[p] }
+
+func (p Purpose) carriesCommands() bool { return p == Command || p == LargeCommand }
 
 // Options are what the connections are made of. Env, Log, Secret and Self are set.
 type Options struct {
