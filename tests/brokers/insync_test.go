@@ -125,6 +125,7 @@ func TestReady_SaysThatNobodyReachesIt(t *testing.T) {
 		if err := <-started; err != nil {
 			t.Fatal(err)
 		}
+		<-time.After(2 * time.Second) // a probe of each end
 		if code, body := f.get(back, "/readyz"); code != 200 {
 			t.Errorf("it is reached: %d %s", code, body)
 		}
