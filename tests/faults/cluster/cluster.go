@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -26,6 +27,7 @@ type Options struct {
 	// Roots are where the data directories are made, one for each broker; none:
 	// below Dir.
 	Roots []string
+	Hosts []string // the address of each broker; none: loopback
 	Fault string   // planted in every broker
 	Links bool     // links between brokers can be cut
 	Set   []string // KEY=VALUE settings of every broker
@@ -65,7 +67,10 @@ func New(tb testing.TB, o Options) *Cluster {
 		o.Target = rig.Holdfast{}
 	}
 	c := &Cluster{o: o, tb: tb}
-	places, err := rig.Cluster(o.Dir, o.Brokers)
+	if o.Hosts == nil {
+		o.Hosts = slices.Repeat([]string{"127.0.0.1"}, o.Brokers)
+	}
+	places, err := rig.ClusterOn(o.Dir, o.Hosts)
 	if err != nil {
 		tb.Fatal(err)
 	}

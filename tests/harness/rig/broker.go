@@ -66,12 +66,17 @@ const (
 // NewPlace chooses ports and file names below dir.
 func NewPlace(tb testing.TB, dir string) Place {
 	tb.Helper()
-	return placeAt(dir, FreePort(tb), FreePort(tb))
+	return placeAt(dir, loopback, FreePort(tb), FreePort(tb))
 }
 
 // Cluster are places of n brokers that know each other, below dir.
 func Cluster(dir string, n int) ([]Place, error) {
-	places := make([]Place, n)
+	return ClusterOn(dir, slices.Repeat([]string{loopback}, n))
+}
+
+// ClusterOn is Cluster with a broker on each of the hosts.
+func ClusterOn(dir string, hosts []string) ([]Place, error) {
+	places := make([]Place, len(hosts))
 	var members []Member
 	for i := range places {
 		own := filepath.Join(dir, fmt.Sprintf("broker-%d", i+1))
@@ -86,7 +91,7 @@ func Cluster(dir string, n int) ([]Place, error) {
 		if err != nil {
 			return nil, err
 		}
-		p := placeAt(own, port, admin)
+		p := placeAt(own, hosts[i], port, admin)
 		p.ID, p.Shared = i+1, filepath.Join(dir, "shared")
 		members = append(members, Member{ID: p.ID, Addr: p.Addr, Admin: p.Admin})
 		places[i] = p
@@ -97,12 +102,14 @@ func Cluster(dir string, n int) ([]Place, error) {
 	return places, nil
 }
 
+const loopback = "127.0.0.1"
+
 // placeAt names what one broker has below dir.
-func placeAt(dir string, port, admin int) Place {
+func placeAt(dir, host string, port, admin int) Place {
 	return Place{
 		DataDir: filepath.Join(dir, "data"),
-		Addr:    fmt.Sprintf("127.0.0.1:%d", port),
-		Admin:   fmt.Sprintf("127.0.0.1:%d", admin),
+		Addr:    fmt.Sprintf("%s:%d", host, port),
+		Admin:   fmt.Sprintf("%s:%d", host, admin),
 		Log:     filepath.Join(dir, "broker.log"),
 	}
 }

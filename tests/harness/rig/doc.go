@@ -9,7 +9,7 @@
 //
 // Invariants:
 //
-//  1. Only loopback is spoken to, and every wait has a deadline.
+//  1. Only loopback is spoken to, or a network namespace of the test, and every wait has a deadline.
 //  2. A process is ended by the id that Start got for it; it dies with the test
 //     process too. A mounted image is unmounted and its loop device detached
 //     when the test ends, and one that a killed test left behind is swept by
@@ -32,7 +32,7 @@
 //	HOLDFAST_RIG_RESULTS    file that results are appended to, one JSON object a line
 //	HOLDFAST_RIG_FULL       1: the sizes that docs/reference/proof.md is made of
 //	HOLDFAST_ALLOW_MISSING  comma-separated: powercut, volume, kcat, chromium, kafka, root, debootstrap, postgres,
-//	                        kubernetes, garage, seaweedfs
+//	                        kubernetes, garage, seaweedfs, namespaces
 //	HOLDFAST_PEER_KAFKA     script that installs Apache Kafka instead of Maven, see KafkaClasspath
 //
 // File map:

@@ -43,6 +43,7 @@ type Load struct {
 	running sync.WaitGroup
 	paused  atomic.Bool
 	oldEnds atomic.Bool
+	noEnds  atomic.Bool
 	written atomic.Int64 // the longest that a record has waited for its acknowledgement
 	read    atomic.Int64 // the longest from sending a record to reading it
 
@@ -179,7 +180,7 @@ func (l *Load) tail(ctx context.Context, cl *kgo.Client) {
 // watchEnds asks for end offsets all the time: an answer must cover whatever
 // was acknowledged before the question.
 func (l *Load) watchEnds(ctx context.Context, adm *kadm.Client) {
-	for ctx.Err() == nil {
+	for ctx.Err() == nil && !l.noEnds.Load() {
 		floors := map[kafka.TopicPartition]kafka.Offset{}
 		l.ledger.Do(func(c *history.Checker) {
 			for _, tp := range partitionsOf(l.topics) {
@@ -240,6 +241,12 @@ func (l *Load) Median() (time.Duration, bool) {
 // talks to clients and does not know yet: it names its own end, as in Apache Kafka.
 // Reads and acknowledgements are judged as before.
 func (l *Load) AllowOldEnds() { l.oldEnds.Store(true) }
+
+// StopAskingForEnds is AllowOldEnds for many clusters side by side: the questions cost more than a light load.
+func (l *Load) StopAskingForEnds() {
+	l.AllowOldEnds()
+	l.noEnds.Store(true)
+}
 
 // Pause stops new sends and waits at most d until every record has its answer.
 func (l *Load) Pause(d time.Duration) error {

@@ -1,0 +1,134 @@
+//go:build rig
+
+package links_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"holdfast/tests/harness/rig"
+)
+
+// outcomeVariable is set in the process of one case, and names the file for its outcome.
+const outcomeVariable = "HOLDFAST_RIG_LINKS_OUTCOME"
+
+func TestMain(m *testing.M) {
+	if os.Getenv(outcomeVariable) != "" {
+		os.Exit(m.Run())
+	}
+	os.Exit(rig.Main(m))
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// outcome is what one case has found.
+type outcome struct {
+	Result rig.Result
+	// Resumed is the time from the fault until a new client has written, and Health the longest that the command has taken.
+	Resumed, Health time.Duration
+	Stopped         bool // can-stop has allowed a stop
+}
+
+// series is the cases of one test. It records their sum.
+type series struct {
+	t        *testing.T
+	mu       sync.Mutex
+	outcomes []outcome
+}
+
+func newSeries(t *testing.T, what string) *series {
+	t.Parallel()
+	s, began := &series{t: t}, time.Now()
+	if os.Getenv(outcomeVariable) != "" {
+		return s
+	}
+	requireNamespaces(t)
+	t.Cleanup(func() {
+		sum := s.sum()
+		sum.What, sum.Seconds = what, time.Since(began).Seconds()
+		rig.Record(t, sum)
+	})
+	return s
+}
+
+func requireNamespaces(t *testing.T) {
+	t.Helper()
+	try := exec.Command("nsenter", "sh", "-ec", "ip link add name one type veth peer name two; ip tuntap add dev three mode tun; "+
+		"nft add table ip faults")
+	try.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET}
+	if out, err := try.CombinedOutput(); err != nil {
+		rig.Missing(t, "namespaces", fmt.Sprintf("a network namespace with veth, tun and nftables needs root, ip, nft and nsenter: %v %s",
+			err, bytes.TrimSpace(out)))
+	}
+	if _, err := exec.LookPath("kcat"); err != nil {
+		rig.Missing(t, "kcat", err.Error())
+	}
+}
+
+// run runs a case beside the others: the test's program starts again in a new namespace, for this case alone.
+func (s *series) run(name string, play func(*testing.T) outcome) {
+	s.t.Run(name, func(t *testing.T) {
+		if path := os.Getenv(outcomeVariable); path != "" {
+			text, err := json.Marshal(play(t))
+			must(t, err)
+			must(t, os.WriteFile(path, text, 0o600))
+			return
+		}
+		t.Parallel()
+		self, err := os.Executable()
+		must(t, err)
+		path := filepath.Join(t.TempDir(), "outcome")
+		cmd := exec.Command(self, "-test.timeout=15m", "-test.run=^"+strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^")+"$")
+		cmd.Env = append(os.Environ(), outcomeVariable+"="+path, "HOLDFAST_RIG_BINARY="+rig.Binary(t))
+		cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Errorf("%v\n%s", err, out)
+		}
+		text, err := os.ReadFile(path)
+		must(t, err)
+		var o outcome
+		must(t, json.Unmarshal(text, &o))
+		if o.Resumed > 0 {
+			t.Logf("writes go on after %.1f s, health takes %.1f s, a stop is allowed: %v", o.Resumed.Seconds(), o.Health.Seconds(), o.Stopped)
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.outcomes = append(s.outcomes, o)
+	})
+}
+
+func (s *series) sum() (sum rig.Result) {
+	var resumed []time.Duration
+	for _, o := range s.outcomes {
+		sum.Rounds++
+		sum.Sent += o.Result.Sent
+		sum.Acknowledged += o.Result.Acknowledged
+		sum.Lost += o.Result.Lost
+		sum.Duplicated += o.Result.Duplicated
+		sum.Other += o.Result.Other
+		if o.Resumed > 0 {
+			resumed = append(resumed, o.Resumed)
+		}
+	}
+	if slices.Sort(resumed); len(resumed) > 0 {
+		sum.Figures = fmt.Sprintf("%d faults, %d writes lost: a new client writes after %.1f s in the median, %.1f s at most",
+			len(resumed), sum.Lost, resumed[len(resumed)/2].Seconds(), resumed[len(resumed)-1].Seconds())
+	}
+	return sum
+}
