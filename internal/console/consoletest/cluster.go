@@ -58,6 +58,7 @@ type Cluster struct {
 	dir      string
 	nodes    []*node.Node
 	disks    []disk
+	networks []network
 	consoles []*console.Console
 }
 
@@ -66,6 +67,7 @@ func Start(t testing.TB, o Options, families ...console.Family) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, dir: t.TempDir(), nodes: make([]*node.Node, max(1, o.Brokers))}
 	c.disks = make([]disk, len(c.nodes))
+	c.networks = make([]network, len(c.nodes))
 	c.consoles = make([]*console.Console, len(c.nodes))
 	c.must(os.WriteFile(filepath.Join(c.dir, "secret"), []byte(strings.Repeat("5a", 32)), 0o600))
 	c.Addresses = c.freeAddresses()
@@ -176,7 +178,8 @@ func (c *Cluster) start(i int, o Options, families []console.Family) (*node.Node
 	defer cancel()
 	log := slog.New(slog.DiscardHandler)
 	ground := env.NewReal()
-	ground.FS = &c.disks[i]
+	c.networks[i].Net = ground.Net
+	ground.FS, ground.Net = &c.disks[i], &c.networks[i]
 	return node.Start(ctx, node.Options{Env: ground, Config: settings, DataDir: c.Dir(i), Version: "test", Log: log, Level: o.Level,
 		Console: func(host admin.Host) admin.Console {
 			if o.Host != nil {

@@ -1,0 +1,26 @@
+package consoletest
+
+import (
+	"errors"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"holdfast/internal/platform/vnet"
+)
+
+// Refuse has the new connections of one broker to another fail, as a firewall does.
+func (c *Cluster) Refuse(from, to int) { c.networks[from].refused.Store(&c.Addresses[to]) }
+
+type network struct {
+	vnet.Net
+	refused atomic.Pointer[string]
+}
+
+// Dial implements vnet.Net.
+func (n *network) Dial(address string, timeout time.Duration) (net.Conn, error) {
+	if refused := n.refused.Load(); refused != nil && *refused == address {
+		return nil, errors.New("the test refuses the connection")
+	}
+	return n.Net.Dial(address, timeout)
+}

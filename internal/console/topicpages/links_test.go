@@ -1,0 +1,20 @@
+package topicpages_test
+
+import (
+	"testing"
+
+	"holdfast/internal/console/consoletest"
+	"holdfast/internal/console/overview"
+	"holdfast/internal/console/topicpages"
+)
+
+// The console is that of broker 1, which is neither end.
+func TestBothEndsOfABrokenLinkAreNamed(t *testing.T) {
+	t.Parallel()
+	c := consoletest.Start(t, consoletest.Options{Brokers: 3}, topicpages.Pages(), overview.Pages())
+	c.Refuse(1, 2)
+	b := c.Browser()
+	const clause = "2 cannot connect to broker 3; check the firewall"
+	b.Await("/brokers/2", clause)
+	b.Await("/", "link between brokers 2 and 3 is broken: broker "+clause)
+}
