@@ -2,6 +2,7 @@ package node
 
 import (
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/reach"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/log"
@@ -13,6 +14,8 @@ type Peeked struct {
 	State          meta.Partition
 	MetadataOffset kafka.Offset
 	Demoted        kafka.BrokerID // NoBroker: none is
+	CutOff         bool           // it is demoted for its links
+	BrokenLinks    reach.Broken
 	Replica        partition.Description
 	LastEpoch      kafka.LeaderEpoch // of the replica's last batch
 	log            *log.Log
@@ -26,12 +29,12 @@ func (n *Node) Peek(topic string) (Peeked, bool) {
 	if t == nil || p == nil {
 		return Peeked{}, false
 	}
-	demoted := kafka.NoBroker
+	demoted, cutOff := kafka.NoBroker, false
 	if d := image.Demoted(); d != nil {
-		demoted = d.Broker
+		demoted, cutOff = d.Broker, d.Rank == meta.DemotedAsCutOff
 	}
 	return Peeked{State: t.Partitions[0], MetadataOffset: image.Offset(), Replica: p.Describe(),
-		LastEpoch: p.Log().LastEpoch(), log: p.Log(), Demoted: demoted}, true
+		LastEpoch: p.Log().LastEpoch(), log: p.Log(), Demoted: demoted, CutOff: cutOff, BrokenLinks: image.BrokenLinks()}, true
 }
 
 // Batches returns at most maxBytes of the replica's batches from an offset on, also those that are not committed.

@@ -25,9 +25,9 @@ const (
 )
 
 const labLong = `Run three brokers, a writer and a reader, and serve a page that draws them. Its buttons kill or
-freeze a broker, cut a link, fill, slow down or hang a disk, and take the power. A counter shows
-how many records were acknowledged, are present and are lost. Scenarios tell the classic accidents
-step by step.
+freeze a broker, cut a link in one direction or both, lose large packets, fill, slow down or hang a
+disk, and take the power. A counter shows how many records were acknowledged, are present and are
+lost. Scenarios tell the classic accidents step by step.
 
 The brokers are those of "holdfast server". They run inside this process, on disks, a network and
 a clock that are simulated. So the lab needs no privileges, writes no file, and cannot reach any

@@ -72,6 +72,7 @@ func (d *diary) did(a testbed.Action, p *testbed.Picture) {
 		who += ", the leader,"
 	}
 	link := fmt.Sprintf("The link between brokers %d and %d", a.Broker, a.Other)
+	way := fmt.Sprintf("The way from broker %d to broker %d", a.Broker, a.Other)
 	d.add(p, byHand, "%s", map[testbed.Verb]string{
 		testbed.Kill:     who + " is killed.",
 		testbed.Freeze:   who + " is frozen: it keeps its connections, and answers nobody.",
@@ -92,11 +93,16 @@ func (d *diary) did(a testbed.Action, p *testbed.Picture) {
 		testbed.HangDisk:   who + " runs on, but its disk finishes no write.",
 		testbed.RepairDisk: who + " has a fast disk again.",
 
+		testbed.LoseLarge:     who + " loses the large packets that it sends to other brokers. The writer's records are large now.",
+		testbed.PassLarge:     who + " gets large packets through again.",
+		testbed.CutOneWay:     way + " is cut.",
+		testbed.ConnectOneWay: way + " is back.",
+
 		testbed.StopReader:  "The reader is stopped.",
 		testbed.StartReader: "The reader is started again.",
 	}[a.Verb])
 	harms := slices.Contains([]testbed.Verb{testbed.Kill, testbed.Freeze, testbed.PowerOff, testbed.Fill, testbed.Isolate,
-		testbed.SlowDisk, testbed.HangDisk}, a.Verb)
+		testbed.SlowDisk, testbed.HangDisk, testbed.LoseLarge}, a.Verb)
 	d.touched, d.harmed = p.At, harms && a.Broker == p.Partition.Leader || a.Verb == testbed.Blackout
 	if d.harmed {
 		d.lesson, d.takeover = nil, nil // they would be taken for those of this fault
@@ -111,6 +117,8 @@ func (d *diary) compare(was, now *testbed.Picture) {
 	for i, b := range now.Brokers {
 		d.compareBroker(now, was.Brokers[i], b)
 	}
+	d.compareLinks(was, now)
+	d.compareDemotion(was, now)
 	d.comparePartition(was, now)
 	d.compareClients(was, now)
 }
@@ -124,22 +132,40 @@ func (d *diary) compareBroker(now *testbed.Picture, was, b testbed.Broker) {
 	case b.Disk == testbed.Hanging:
 		d.add(now, uneasy, "Broker %d has noticed that its disk hangs. It takes no more writes.", b.ID)
 	default:
-		d.add(now, uneasy, "Broker %d has heard nothing from a majority of the brokers. It takes no more writes.", b.ID)
+		d.add(now, uneasy, "Broker %d has lost touch with the controller, which says who leads. It takes no more writes.", b.ID)
 	}
 	if gone := goneFrom(was, b); len(gone) > 0 {
 		d.add(now, uneasy, "Broker %d no longer has its copy of %s.", b.ID, recordsText(gone))
 	}
 }
 
-func (d *diary) comparePartition(was, now *testbed.Picture) {
-	p := now.Partition
-	switch before := was.Partition.Demoted; p.Demoted {
-	case before:
-	case kafka.NoBroker:
-		d.add(now, good, "Broker %d has been fast for long enough, and is no longer demoted.", before)
+func (d *diary) compareLinks(was, now *testbed.Picture) {
+	for _, l := range testbed.Links {
+		switch before, after := slices.Contains(was.Partition.Broken, l), slices.Contains(now.Partition.Broken, l); {
+		case after && !before:
+			d.add(now, uneasy, "The brokers have found the link between brokers %d and %d broken.", l[0], l[1])
+		case before && !after:
+			d.add(now, plain, "The link between brokers %d and %d no longer counts as broken.", l[0], l[1])
+		}
+	}
+}
+
+func (d *diary) compareDemotion(was, now *testbed.Picture) {
+	switch before, p := was.Partition, now.Partition; {
+	case p.Demoted == before.Demoted:
+	case p.Demoted == kafka.NoBroker && before.CutOff:
+		d.add(now, good, "The others have reached broker %d for long enough, and it is no longer demoted.", before.Demoted)
+	case p.Demoted == kafka.NoBroker:
+		d.add(now, good, "Broker %d has been fast for long enough, and is no longer demoted.", before.Demoted)
+	case p.CutOff:
+		d.add(now, uneasy, "Broker %d has broken links to most others, and is demoted until they have worked for a while.", p.Demoted)
 	default:
 		d.add(now, uneasy, "Broker %d is much slower than the others, and is demoted until it has been fast for a while.", p.Demoted)
 	}
+}
+
+func (d *diary) comparePartition(was, now *testbed.Picture) {
+	p := now.Partition
 	for _, b := range now.Brokers {
 		switch before, after := slices.Contains(was.Partition.InSync, b.ID), slices.Contains(p.InSync, b.ID); {
 		case before && !after:

@@ -39,6 +39,7 @@ function setOrder(button, label, order) {
 
 const isDown = (b) => ["killed", "off", "exited"].includes(b.state);
 const isCut = (a, b) => view.cut.some((link) => link.includes(a) && link.includes(b));
+const isCutOneWay = (from, to) => view.cut_one_way.some((way) => way.from === from && way.to === to);
 const brokerOf = (id) => view.brokers[id - 1];
 const isRunning = (id) => brokerOf(id)?.state === "running";
 const leaderId = () => (isRunning(view.partition.leader) ? view.partition.leader : 0);
@@ -108,7 +109,9 @@ function notesOn(b) {
   else notes.push(b.state === "running" ? "in sync" : "still counts as in sync");
   if (b.full) notes.push("disk full");
   if (b.disk) notes.push(`disk ${b.disk}`);
-  if (view.partition.demoted === b.id) notes.push("demoted");
+  if (b.loses_large) notes.push("loses large packets");
+  for (const way of view.cut_one_way.filter((way) => way.from === b.id)) notes.push(`cut → ${way.to}`);
+  if (view.partition.demoted === b.id) notes.push(view.partition.cut_off ? "demoted as cut off" : "demoted");
   return notes.join(", ");
 }
 
@@ -138,15 +141,19 @@ function drawBroker(b, from, room) {
     kill: [["Kill", "kill", !isDown(b)], isDown(b) && b.state !== "off" && ["Start", "start"]],
     freeze: [["Freeze", "freeze", !isDown(b)], b.state === "frozen" && ["Thaw", "thaw"]],
     isolate: [["Cut off", "isolate", true], isolated && ["Connect", "join"]],
+    large: [["Lose large packets", "lose-large-packets", true], b.loses_large && ["Pass large packets", "pass-large-packets"]],
     fill: [["Fill the disk", "fill", true], b.full && ["Free the disk", "free"]],
     slow: [["Slow disk", "slow-disk", true], b.disk === "slow" && ["Repair the disk", "repair-disk"]],
     hang: [["Hang the disk", "hang-disk", true], b.disk === "hanging" && ["Repair the disk", "repair-disk"]],
     power: [["Take the power", "power-off", true], b.state === "off" && ["Switch on", "start"]],
   };
+  const way = (to) =>
+    [[`Cut → ${to}`, "cut-one-way", true], (isCut(b.id, to) || isCutOneWay(b.id, to)) && [`Connect → ${to}`, "connect-one-way"]];
   for (const button of lane.querySelectorAll("[data-fault]")) {
-    const [harm, undo] = faults[button.dataset.fault];
+    const to = Number(button.dataset.to);
+    const [harm, undo] = to ? way(to) : faults[button.dataset.fault];
     const [label, verb, possible = true] = undo || harm;
-    setOrder(button, label, `verb=${verb}&broker=${b.id}`);
+    setOrder(button, label, `verb=${verb}&broker=${b.id}${to ? `&other=${to}` : ""}`);
     button.classList.toggle("undo", Boolean(undo));
     button.disabled = !possible || !view.begun;
   }
@@ -173,7 +180,8 @@ function drawWires() {
     const x = left * (b - a === 1 ? 0.68 : 0.28), inset = b - a === 1 ? 12 : -12;
     const top = middle(`broker-${a}`) + inset, bottom = middle(`broker-${b}`) - inset;
     const flows = (leader === a || leader === b) && isRunning(a) && isRunning(b);
-    drawWire(`wire-${a}-${b}`, isCut(a, b) ? "cut" : flows ? "flows" : "idle",
+    const fails = isCutOneWay(a, b) || isCutOneWay(b, a) || brokerOf(a).loses_large || brokerOf(b).loses_large;
+    drawWire(`wire-${a}-${b}`, isCut(a, b) ? "cut" : fails ? "fails" : flows ? "flows" : "idle",
       leader === b ? bracket(left, x, bottom, top) : bracket(left, x, top, bottom));
     const button = byId(`link-${a}-${b}`);
     Object.assign(button.style, { left: `${x}px`, top: `${(top + bottom) / 2}px` });
@@ -213,7 +221,8 @@ function drawCounter() {
 }
 
 function drawFreePlay() {
-  const faulty = view.cut.length > 0 || view.brokers.some((b) => b.full || b.disk || isDown(b) || b.state === "frozen");
+  const faulty = view.cut.length > 0 || view.cut_one_way.length > 0 ||
+    view.brokers.some((b) => b.full || b.disk || b.loses_large || isDown(b) || b.state === "frozen");
   const down = view.brokers.find(isDown);
   const main = byId("main");
   if (!view.begun) setOrder(main, "The brokers are starting", "");

@@ -2,6 +2,7 @@ package stage
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -100,6 +101,26 @@ func TestFreePlay_OneClickKillsTheLeader_AndThePageSaysWhyNothingWasLost(t *test
 	})
 }
 
+func TestFreePlay_TheDiaryTellsOfLinks_NotOfASlowBroker(t *testing.T) {
+	visiting(t, func(v *visit) {
+		v.watchers.Add(1)
+		told := func(texts ...string) {
+			for _, text := range texts {
+				v.await(text, func(now *view) bool { return strings.Contains(fmt.Sprint(now.Entries), text) })
+			}
+		}
+		v.order("verb=lose-large-packets&broker=1", http.StatusNoContent)
+		told("Broker 1, the leader, loses the large packets", "is not acknowledged", "found the link between brokers 1 and 3 broken",
+			"after the fault", "Broker 1 has broken links to most others, and is demoted")
+		v.order("verb=pass-large-packets&broker=1", http.StatusNoContent)
+		told("between brokers 1 and 3 no longer counts as broken")
+		<-time.After(30 * time.Second)
+		told("The others have reached broker 1 for long enough")
+		v.order("verb=cut-one-way&broker=3&other=2", http.StatusNoContent)
+		told("The way from broker 3 to broker 2 is cut.")
+	})
+}
+
 func TestOrders_ThatAreRefused_DoNothing(t *testing.T) {
 	visiting(t, func(v *visit) {
 		const kill = "verb=kill&broker=1"
@@ -119,7 +140,7 @@ func TestOrders_ThatAreRefused_DoNothing(t *testing.T) {
 			v.order(order, http.StatusBadRequest)
 		}
 		for _, order := range []string{"step=next", "verb=kill&broker=4", "verb=kill", "verb=melt&broker=1",
-			"verb=cut&broker=1&other=1", "verb=start&broker=1", "verb=recover"} {
+			"verb=cut&broker=1&other=1", "verb=cut-one-way&broker=1", "verb=start&broker=1", "verb=recover"} {
 			v.order(order, http.StatusConflict)
 		}
 		if now := v.latest.Load(); len(now.Entries) != 1 || now.Story != nil {

@@ -27,6 +27,9 @@ const (
 	Free     Verb = "free"
 	Isolate  Verb = "isolate" // cuts both of its links; clients still reach it
 	Join     Verb = "join"
+	// To what it sends to the other brokers.
+	LoseLarge Verb = "lose-large-packets"
+	PassLarge Verb = "pass-large-packets"
 	// To its disk.
 	SlowDisk   Verb = "slow-disk"
 	HangDisk   Verb = "hang-disk"
@@ -34,6 +37,9 @@ const (
 	// To the link between two.
 	Cut     Verb = "cut"
 	Connect Verb = "connect"
+	// To the way from Broker to Other.
+	CutOneWay     Verb = "cut-one-way"
+	ConnectOneWay Verb = "connect-one-way"
 	// To the reader of a group.
 	StopReader  Verb = "stop-reader"
 	StartReader Verb = "start-reader"
@@ -69,13 +75,8 @@ func (t *Testbed) Do(a Action) error {
 		}
 		t.tally.with(func() { t.tally.sentAway = a.Verb == StopReader })
 		return nil
-	case Cut, Connect:
-		l := Link{min(a.Broker, a.Other), max(a.Broker, a.Other)}
-		if !slices.Contains(Links, l) {
-			return fmt.Errorf("there is no link between brokers %d and %d", a.Broker, a.Other)
-		}
-		t.setCut(l, a.Verb == Cut)
-		return nil
+	case Cut, Connect, CutOneWay, ConnectOneWay:
+		return t.doToLink(a)
 	}
 	if a.Broker < 1 || a.Broker > Brokers {
 		return fmt.Errorf("there is no broker %d", a.Broker)
@@ -105,6 +106,8 @@ func (m *machine) do(v Verb) error {
 		m.start()
 	case v == Fill, v == Free:
 		m.fill(v == Fill)
+	case v == LoseLarge, v == PassLarge:
+		m.loseLargePackets(v == LoseLarge)
 	case v == SlowDisk:
 		m.setDisk(Slow)
 	case v == HangDisk:
@@ -117,16 +120,12 @@ func (m *machine) do(v Verb) error {
 	return nil
 }
 
-func (t *Testbed) setCut(l Link, cut bool) {
-	t.cut[l] = cut
-	t.network.Partition([]string{hostOf(l[0])}, []string{hostOf(l[1])}, cut)
-}
-
 func (t *Testbed) repair() {
 	for _, l := range Links {
 		t.setCut(l, false)
 	}
 	for _, m := range t.machines {
+		m.loseLargePackets(false)
 		m.fill(false)
 		m.setDisk(Sound)
 		switch {

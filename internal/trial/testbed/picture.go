@@ -45,6 +45,8 @@ type Broker struct {
 	Disk  Disk              `json:"disk"`
 	Role  Role              `json:"role"`
 	Epoch kafka.LeaderEpoch `json:"epoch"` // of its role
+	// LosesLarge: its large packets do not arrive at the other brokers.
+	LosesLarge bool `json:"loses_large"`
 	// The ends are exclusive.
 	End           kafka.Offset `json:"end"`
 	Durable       kafka.Offset `json:"durable"`
@@ -63,13 +65,10 @@ type Partition struct {
 	// Distrusted may have lost records that they had reported, and are not elected.
 	Distrusted []kafka.BrokerID `json:"distrusted"`
 	Demoted    kafka.BrokerID   `json:"demoted"` // NoBroker: none is
+	CutOff     bool             `json:"cut_off"` // it is demoted for its links, not as slow
+	// Broken are the links that the controller has found broken.
+	Broken []Link `json:"broken"`
 }
-
-// Link joins two brokers. The first has the lower id.
-type Link [2]kafka.BrokerID
-
-// Links are all of them.
-var Links = []Link{{1, 2}, {1, 3}, {2, 3}}
 
 // Picture is a testbed at one moment. Its slices are never changed.
 type Picture struct {
@@ -78,7 +77,8 @@ type Picture struct {
 	Ready     bool      `json:"ready"`
 	Partition Partition `json:"partition"`
 	Brokers   []Broker  `json:"brokers"`
-	Cut       []Link    `json:"cut"`
+	Cut       []Link    `json:"cut"` // in both directions
+	CutOneWay []Way     `json:"cut_one_way"`
 	Writer    Writer    `json:"writer"`
 	Reader    Reader    `json:"reader"`
 	Count     Count     `json:"count"`
@@ -115,12 +115,15 @@ func (t *Testbed) Look() Picture {
 			s := peeked.State
 			t.metadataOffset = peeked.MetadataOffset
 			t.partition = Partition{Leader: s.Leader, Epoch: s.LeaderEpoch, InSync: s.ISR, MinInSync: s.MinISR, Distrusted: s.Lost,
-				Demoted: peeked.Demoted}
+				Demoted: peeked.Demoted, CutOff: peeked.CutOff}
+			for _, l := range peeked.BrokenLinks {
+				t.partition.Broken = append(t.partition.Broken, Link{l.Low, l.High})
+			}
 		}
 		p.Brokers = append(p.Brokers, m.seen)
 	}
 	p.Partition = t.partition
-	p.Cut = slices.DeleteFunc(slices.Clone(Links), func(l Link) bool { return !t.cut[l] })
+	p.Cut, p.CutOneWay = t.cuts()
 	return p
 }
 

@@ -21,21 +21,28 @@ type Cell struct {
 	Number int          `json:"number"` // that the writer gave it, from 1
 }
 
-// batchOf is a batch of one record, whose value is its number.
-func batchOf(number int, from *record.Producer, at time.Time) ([]byte, error) {
+// batchOf is a batch of one record, whose value is its number. A large one has a key that fills a packet.
+func batchOf(number int, large bool, from *record.Producer, at time.Time) ([]byte, error) {
+	var key []byte
+	if large {
+		key = make([]byte, PacketBytesMax)
+	}
 	builder := record.NewBuilder(record.Options{Producer: from})
-	builder.Append(kafka.Timestamp(at.UnixMilli()), nil, []byte(strconv.Itoa(number)))
+	builder.Append(kafka.Timestamp(at.UnixMilli()), key, []byte(strconv.Itoa(number)))
 	return builder.Build(nil)
 }
 
-// cellsOf reads whole batches. The testbed's records are so small that no fetch ends in the middle of one.
+// cellsOf reads whole batches. A fetch that is full may end in the middle of one.
 func cellsOf(batches []byte) (cells []Cell, err error) {
-	for len(batches) > 0 {
+	for len(batches) >= record.HeaderSize {
 		h, err := record.ParseHeader(batches)
 		if err != nil {
 			return nil, err
 		}
-		batch := batches[:min(h.Size(), len(batches))]
+		if h.Size() > len(batches) {
+			break
+		}
+		batch := batches[:h.Size()]
 		if err := record.Verify(batch); err != nil {
 			return nil, err
 		}

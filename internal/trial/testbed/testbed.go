@@ -52,13 +52,15 @@ type Testbed struct {
 	began    time.Time
 	network  *vnet.Mem
 	machines []*machine
-	cut      map[Link]bool
+	cut      map[Way]bool
 	output   *output
 	tally    *tally
 	// partition is the newest that any broker has known.
 	partition      Partition
 	metadataOffset kafka.Offset
 	recovering     atomic.Bool
+	// largeRecords is set while a broker loses large packets: the usual records would pass.
+	largeRecords atomic.Bool
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -68,7 +70,7 @@ type Testbed struct {
 // New starts the brokers and their clients. They get on as Tick is called. The caller calls Close.
 func New(ctx context.Context, o Options) *Testbed {
 	began := o.Clock.Now()
-	t := &Testbed{o: o, time: steppedClock{clock.NewSim(began)}, cut: map[Link]bool{}, tally: newTally()}
+	t := &Testbed{o: o, time: steppedClock{clock.NewSim(began)}, cut: map[Way]bool{}, tally: newTally()}
 	t.began = t.time.Now()
 	t.partition = Partition{Leader: kafka.NoBroker, Demoted: kafka.NoBroker}
 	t.ctx, t.cancel = context.WithCancel(ctx)
@@ -81,7 +83,7 @@ func New(ctx context.Context, o Options) *Testbed {
 		t.machines = append(t.machines, m)
 		m.start()
 	}
-	w := &writer{client: t.client(writerHost), tally: t.tally, acks: o.Acks, settings: o.Settings}
+	w := &writer{client: t.client(writerHost), tally: t.tally, acks: o.Acks, settings: o.Settings, large: &t.largeRecords}
 	r := reader{client: t.client(readerHost), tally: t.tally}
 	read := r.run
 	if o.Group != "" {

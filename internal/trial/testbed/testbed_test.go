@@ -75,7 +75,7 @@ func (d *driven) repairAndJudge() {
 // A button that did nothing would lose nothing either.
 func TestEachFaultOfTheLeader_MovesIt_AndLosesNothing(t *testing.T) {
 	drive(t, func(d *driven) {
-		for _, verb := range []Verb{Kill, Freeze, PowerOff, Fill, Isolate, HangDisk, SlowDisk} {
+		for _, verb := range []Verb{Kill, Freeze, PowerOff, Fill, Isolate, HangDisk, SlowDisk, LoseLarge} {
 			d.writing = true
 			old := d.now.Partition.Leader
 			if err := d.Do(Action{Verb: verb, Broker: old}); err != nil {
@@ -89,9 +89,30 @@ func TestEachFaultOfTheLeader_MovesIt_AndLosesNothing(t *testing.T) {
 	})
 }
 
+func TestACutInOneDirection_IsShownAsSuch_AndBreaksTheLink(t *testing.T) {
+	drive(t, func(d *driven) {
+		wantAfter := func(a Action, links []Link, ways []Way) {
+			d.t.Helper()
+			if err := d.Do(a); err != nil {
+				d.t.Fatal(err)
+			}
+			if p := d.Look(); !slices.Equal(p.Cut, links) || !slices.Equal(p.CutOneWay, ways) {
+				d.t.Errorf("after %v, the links %v and the ways %v are cut", a, p.Cut, p.CutOneWay)
+			}
+		}
+		wantAfter(Action{CutOneWay, 1, 3}, nil, []Way{{1, 3}})
+		wantAfter(Action{CutOneWay, 3, 1}, []Link{{1, 3}}, nil)
+		wantAfter(Action{ConnectOneWay, 1, 3}, nil, []Way{{3, 1}})
+		d.await("writes that go around the link", func() bool {
+			return slices.Equal(d.now.Partition.Broken, []Link{{1, 3}}) && len(d.now.Partition.InSync) == 2 && d.now.Writer.Idle
+		})
+		d.repairAndJudge()
+	})
+}
+
 func TestRandomButtons_LoseNothing(t *testing.T) {
 	verbs := []Verb{Kill, Freeze, Thaw, PowerOff, Start, Start, Start, Fill, Free, Isolate, Join, Cut, Connect,
-		Blackout, Repair, Repair, Recover, SlowDisk, HangDisk, RepairDisk}
+		Blackout, Repair, Repair, Recover, SlowDisk, HangDisk, RepairDisk, LoseLarge, PassLarge, CutOneWay, ConnectOneWay}
 	for seed := range sizetest.Pick[uint64](1, 100) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			drive(t, func(d *driven) {
@@ -136,9 +157,12 @@ func TestTally_ARecordIsLostOnlyWhenALaterOneIsInItsPlace(t *testing.T) {
 }
 
 func FuzzCellsOf(f *testing.F) {
-	batch, err := batchOf(7, nil, time.Unix(1, 0))
+	batch, err := batchOf(7, false, nil, time.Unix(1, 0))
 	if cells, _ := cellsOf(batch); err != nil || !slices.Equal(cells, []Cell{{0, 7}}) {
 		f.Fatal(cells, err)
+	}
+	if cells, err := cellsOf(slices.Concat(batch, batch[:len(batch)-1])); err != nil || len(cells) != 1 {
+		f.Fatal("a fetch that ends in the middle of a batch:", cells, err)
 	}
 	f.Add(batch)
 	f.Add(slices.Concat(batch, batch[:len(batch)-1]))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -23,6 +24,7 @@ type writer struct {
 	tally    *tally
 	acks     int16
 	settings map[string]string
+	large    *atomic.Bool // a record takes more than one packet
 	// producer makes it idempotent; nil: it has no id.
 	producer *record.Producer
 }
@@ -108,7 +110,7 @@ func (w *writer) send(number int) (kafka.Offset, error) {
 	if err := w.identify(); err != nil {
 		return 0, err
 	}
-	batch, err := batchOf(number, w.producer, w.time.Now())
+	batch, err := batchOf(number, w.large.Load(), w.producer, w.time.Now())
 	if err != nil {
 		return 0, err
 	}

@@ -64,6 +64,10 @@ func TestLab_ANewcomerKillsTheLeader_AndThenSeesTheAccident(t *testing.T) {
 	}
 	p.Click("#link-2-3")
 	p.Await("#entries", "The link between brokers 2 and 3 is cut.")
+	p.ClickText("#broker-3 button", "Connect → 2")
+	p.Await("#broker-2 small", "cut → 3")
+	p.ClickText("#broker-2 button", "Lose large packets")
+	p.Await("#broker-2 small", "loses large packets")
 	p.ClickText("#broker-3 button", "Freeze")
 	p.Await("#broker-3", "frozen")
 

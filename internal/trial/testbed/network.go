@@ -1,0 +1,80 @@
+package testbed
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// PacketBytesMax is the largest message that a broker gets to the others while it loses large packets.
+const PacketBytesMax = 1400
+
+// Link joins two brokers. The first has the lower id.
+type Link [2]kafka.BrokerID
+
+// Links are all of them.
+var Links = []Link{{1, 2}, {1, 3}, {2, 3}}
+
+// Way is one direction of a link.
+type Way struct {
+	From kafka.BrokerID `json:"from"`
+	To   kafka.BrokerID `json:"to"`
+}
+
+func (l Link) ways() (there, back Way) { return Way{l[0], l[1]}, Way{l[1], l[0]} }
+
+// doToLink cuts or connects the link between the two brokers of an action, or its way from Broker to Other.
+func (t *Testbed) doToLink(a Action) error {
+	l := Link{min(a.Broker, a.Other), max(a.Broker, a.Other)}
+	switch {
+	case !slices.Contains(Links, l):
+		return fmt.Errorf("there is no link between brokers %d and %d", a.Broker, a.Other)
+	case a.Verb == Cut, a.Verb == Connect:
+		t.setCut(l, a.Verb == Cut)
+	default:
+		t.setWayCut(Way{a.Broker, a.Other}, a.Verb == CutOneWay)
+	}
+	return nil
+}
+
+func (t *Testbed) setCut(l Link, cut bool) {
+	there, back := l.ways()
+	t.setWayCut(there, cut)
+	t.setWayCut(back, cut)
+}
+
+func (t *Testbed) setWayCut(w Way, cut bool) {
+	t.cut[w] = cut
+	t.network.Cut(hostOf(w.From), hostOf(w.To), cut)
+}
+
+// cuts are the links that are cut in both directions, and the cut ways of the others.
+func (t *Testbed) cuts() (links []Link, ways []Way) {
+	links, ways = []Link{}, []Way{}
+	for _, l := range Links {
+		switch there, back := l.ways(); {
+		case t.cut[there] && t.cut[back]:
+			links = append(links, l)
+		case t.cut[there]:
+			ways = append(ways, there)
+		case t.cut[back]:
+			ways = append(ways, back)
+		}
+	}
+	return links, ways
+}
+
+// loseLargePackets is about what a machine sends to the other brokers. Its clients are spared.
+func (m *machine) loseLargePackets(lose bool) {
+	limit := 0
+	if m.seen.LosesLarge = lose; lose {
+		limit = PacketBytesMax
+	}
+	for _, other := range m.bed.machines {
+		if other != m {
+			m.bed.network.LimitPackets(hostOf(m.id), hostOf(other.id), limit)
+		}
+	}
+	m.bed.largeRecords.Store(slices.ContainsFunc(m.bed.machines, func(m *machine) bool { return m.seen.LosesLarge }))
+}
