@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/cutover"
+	"holdfast/internal/platform/vnet"
 )
 
 var eagerTimers = []string{"log.cleaner.backoff.ms", "200", "log.retention.check.interval.ms", "1000"}
@@ -58,6 +59,27 @@ func TestMirror_CompactsOnlyUnderAPolicyThatTheSourceHasConfirmed(t *testing.T) 
 			s.putAtSource("b", []byte("every one counts"))
 		}
 		s.wantEqual("kv", 31)
+	})
+}
+
+// TestMirror_CreatedWhileTheSourceIsAskedKeepsItsPolicy: the source is so far away that creations fall into the link's rounds.
+func TestMirror_CreatedWhileTheSourceIsAskedKeepsItsPolicy(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startCompactedMirror(t)
+		names := numbers(0, 15)
+		for _, name := range names {
+			s.topic(name, 1, "cleanup.policy", "compact")
+		}
+		s.here.world.Network.SetLink(s.here.boxes[0].host, s.there.boxes[0].host, vnet.Link{Latency: 700 * time.Millisecond})
+		for _, name := range names {
+			s.mirror(name)
+		}
+		<-time.After(30 * time.Second)
+		for _, name := range names {
+			if m := s.mirrorOf(name); m.WasCompacted || m.Settings["cleanup.policy"] != "compact" {
+				t.Errorf("mirror %s has lost its policy for a while, and has %v", name, m.Settings)
+			}
+		}
 	})
 }
 

@@ -70,8 +70,7 @@ func (k *keeper) follow(ctx context.Context, from Source, l meta.Link) (topics [
 	}
 	image := k.s.o.Quorum.Image()
 	v, err := k.s.surveyOf(ctx, from, func(name string, t source.Topic) bool {
-		here := image.Served().TopicByName(name)
-		return matches(name, t) || here != nil && here.Mirror.IsCopying() && here.Mirror.Link == l.Name
+		return matches(name, t) || isCopiedBy(image.Served().TopicByName(name), l)
 	})
 	if err == nil && l.Source != "" && v.ID != l.Source {
 		_, other := v.Find(l.Source, "", kafka.TopicID{})
@@ -86,7 +85,7 @@ func (k *keeper) follow(ctx context.Context, from Source, l meta.Link) (topics [
 	if listed, err = k.create(ctx, l, v, matches); err != nil {
 		return nil, nil, err
 	}
-	unfollowed, err := k.alter(ctx, l, v)
+	unfollowed, err := k.alter(ctx, l, v, image)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -97,6 +96,10 @@ func (k *keeper) follow(ctx context.Context, from Source, l meta.Link) (topics [
 		}
 	}
 	return topics, append(listed, unfollowed...), k.watchPromoted(ctx, from, l, v.Cluster)
+}
+
+func isCopiedBy(t *meta.Topic, l meta.Link) bool {
+	return t != nil && t.Mirror.IsCopying() && t.Mirror.Link == l.Name
 }
 
 func topicNote(name string, why *source.Error) mirrorcall.Note {
@@ -170,12 +173,16 @@ func resultOf(t controller.TopicResult, existed bool) mirrorcall.Result {
 	return r
 }
 
-// alter follows partitions and settings, and returns the mirrors whose topics are gone or cannot be followed.
-func (k *keeper) alter(ctx context.Context, l meta.Link, v survey) (listed []mirrorcall.Note, _ error) {
+// alter follows partitions and settings, and returns the mirrors whose topics are gone or cannot be followed. surveyed is the
+// image by which the survey chose its topics.
+func (k *keeper) alter(ctx context.Context, l meta.Link, v survey, surveyed *meta.Image) (listed []mirrorcall.Note, _ error) {
 	image := k.s.o.Quorum.Image()
 	var changed []controller.FollowedTopic
 	var progress map[kafka.TopicIDPartition]mirrorcall.Progress
 	for _, t := range mirrorsOf(image, l.Name) {
+		if !isCopiedBy(surveyed.Served().TopicByID(t.ID), l) { // the source was not asked about it, so its silence means nothing
+			continue
+		}
 		there, gone := v.Find(l.Source, t.Name, t.Mirror.SourceID)
 		if gone != nil {
 			listed = append(listed, topicNote(t.Name, gone))
