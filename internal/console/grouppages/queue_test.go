@@ -14,7 +14,8 @@ import (
 
 func TestPages_ShowAQueue(t *testing.T) {
 	t.Parallel()
-	d := start(t, consoletest.Options{})
+	d := start(t, consoletest.Options{Set: []string{"group.share.max.record.lock.duration.ms=600000",
+		"group.share.record.lock.duration.ms=600000"}})
 	d.topic("jobs")
 	offsets := kadm.Offsets{}
 	offsets.AddOffset("jobs", 0, 0, -1)
@@ -26,7 +27,8 @@ func TestPages_ShowAQueue(t *testing.T) {
 	d.shows(page, "nobody takes 10 records", "Oldest job 10 d", "none: records that fail are given up")
 
 	cl := d.client(kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"), kgo.ShareMaxRecords(3), kgo.ShareMaxRecordsStrict())
-	records := cl.PollFetches(t.Context()).Records()
+	// The third record stays in the client. A poll that empties its buffer may start another fetch before it returns.
+	records := cl.PollRecords(t.Context(), 2).Records()
 	records[0].Ack(kgo.AckReject)
 	d.must(cl.FlushAcks(t.Context()))
 	d.shows(page, "Waiting 7", "In flight 2", "Given up: 1 record", "The oldest of 9 unfinished records", "Workers")
