@@ -10,6 +10,8 @@ import (
 const (
 	alertRules = "deploy/prometheus/alerts.yml"
 	alertGuide = "docs/guide/alerts.md"
+	// alertRecipes has the expressions that the guide offers in the place of a rule's own, for promtool to test.
+	alertRecipes = "deploy/prometheus/recipes.yml"
 )
 
 // An alert on a metric that does not exist never fires, and Prometheus does not complain.
@@ -22,6 +24,7 @@ func TestAlerts_NameMetricsThatExist(t *testing.T) {
 		t.Fatalf("%d expressions for %d alerts", len(expressions), len(alerts))
 	}
 	expressions = append(expressions, found("(?m)\\| `([^`]* > [^`]*)` \\|$", read(t, alertGuide))...)
+	expressions = append(expressions, foldedExpressions(read(t, alertRecipes))...)
 	for _, expression := range expressions {
 		// A word before a bracket is a function. "up" is Prometheus's own.
 		names := slices.DeleteFunc(found(`\b(up\b|[a-z]+_\w+\(?)`, expression), func(w string) bool { return strings.HasSuffix(w, "(") })
@@ -41,6 +44,21 @@ func TestAlerts_GuideExplainsEach(t *testing.T) {
 	if !slices.Equal(rules, rows) {
 		t.Errorf("%s has\n%v\nand %s has\n%v", alertRules, rules, alertGuide, rows)
 	}
+}
+
+func TestAlerts_TheGuidesRecipesAreTheTestedOnes(t *testing.T) {
+	tested, shown := foldedExpressions(read(t, alertRecipes)), foldedExpressions(read(t, "docs/guide/groups.md"))
+	if len(shown) == 0 || !slices.Equal(tested, shown) {
+		t.Errorf("%s has\n%q\nand the guide has\n%q", alertRecipes, tested, shown)
+	}
+}
+
+// foldedExpressions are those of several lines, each as one line.
+func foldedExpressions(text string) (list []string) {
+	for _, lines := range found(`expr: >\n((?: +.* > .*\n)+)`, text) {
+		list = append(list, strings.Join(strings.Fields(lines), " "))
+	}
+	return list
 }
 
 // found is the first group of every match.
