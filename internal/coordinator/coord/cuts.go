@@ -76,7 +76,8 @@ func (l *logs) logOf(t *meta.Topic, p meta.Partition) group.Log {
 	if p.Forced != nil {
 		x.RecoveredIn, x.RecoveredAt, x.LostBefore = p.Forced.LeaderEpoch, p.Forced.At, p.Forced.LostAt()
 	}
-	x.IsVolatile = l.isCached(t) || l.hasOpenLoss(t.PlainName(), p.Index)
+	lostAt, isOpen := l.openLoss(t.PlainName(), p.Index)
+	x.OpenLossAt, x.IsVolatile = lostAt, isOpen || l.isCached(t)
 	return x
 }
 
@@ -87,12 +88,15 @@ func (l *logs) isCached(t *meta.Topic) bool {
 	return l.cachedByDefault
 }
 
-// hasOpenLoss is also true where an incident has no room to name all its partitions.
-func (l *logs) hasOpenLoss(topic string, index kafka.PartitionIndex) bool {
+// openLoss is the time of the newest one. An incident that has no room to name all its partitions counts for each.
+func (l *logs) openLoss(topic string, index kafka.PartitionIndex) (at kafka.Timestamp, found bool) {
 	names := func(r meta.Range) bool { return r.Topic == topic && r.Partition == index }
-	return slices.ContainsFunc(l.openLosses, func(x *meta.Incident) bool {
-		return x.Partitions > len(x.Ranges) || slices.ContainsFunc(x.Ranges, names)
-	})
+	for _, x := range l.openLosses {
+		if x.Partitions > len(x.Ranges) || slices.ContainsFunc(x.Ranges, names) {
+			at, found = max(at, x.At), true
+		}
+	}
+	return at, found
 }
 
 // fingerprint changes whenever an offset may have come into doubt, or its leader can be asked. It is 0 if none can be in doubt.
@@ -159,6 +163,7 @@ func (c *Coordinator) AllDoubts() (doubts []group.Doubt) {
 
 // Settle tells the groups what the leaders have answered.
 func (c *Coordinator) Settle(answers []group.Cut) {
+	c.logUncheckedPositions(answers)
 	byGroup := map[string][]group.Cut{}
 	for _, x := range answers {
 		byGroup[x.Group] = append(byGroup[x.Group], x)
@@ -173,5 +178,18 @@ func (c *Coordinator) Settle(answers []group.Cut) {
 			c.o.Log.Warn("the offset of a group goes back to where its log has lost records", "group", name, "topic", x.Topic,
 				"partition", x.Partition, "from", x.From, "to", x.To)
 		}
+	}
+}
+
+// logUncheckedPositions says what no coordinator can check. It is no warning: in page-cache mode most elections lose nothing.
+func (c *Coordinator) logUncheckedPositions(answers []group.Cut) {
+	if len(answers) == 0 {
+		return
+	}
+	first := answers[0]
+	if t := c.o.Image().TopicByID(first.ID.TopicID); t != nil {
+		c.o.Log.Info("offsets were checked against logs that may have lost records; running consumers that validate no leader epochs "+
+			"may skip what follows a cut",
+			"offsets", len(answers), "topic", t.PlainName(), "partition", first.ID.Partition, "cut", first.End)
 	}
 }

@@ -25,6 +25,8 @@ type Log struct {
 	RecoveredAt kafka.Timestamp
 	// LostBefore is the same for the last one whose replica was not known to have every record.
 	LostBefore kafka.LeaderEpoch
+	// OpenLossAt is the time of the newest loss in the ledger that nobody has accepted; 0: there is none.
+	OpenLossAt kafka.Timestamp
 	// IsVolatile: every new leader may lack records, as in page-cache mode.
 	IsVolatile bool
 	// IsCopy: it has the records of another topic at their offsets, so positions in that topic count here.
@@ -119,7 +121,7 @@ func (m *Machine) isDoubted(g *group, id kafka.TopicIDPartition) bool {
 
 // logEpochOf is the logEpoch of a new commit. One that replaces an offset in doubt is in doubt itself: its consumer may have
 // run all the while.
-func (m *Machine) logEpochOf(g *group, e *offsetEntry) (epoch optional) {
+func (m *Machine) logEpochOf(g *group, host string, e *offsetEntry) (epoch optional) {
 	id := e.id()
 	log, known := m.logOf(id)
 	if !known {
@@ -128,20 +130,29 @@ func (m *Machine) logEpochOf(g *group, e *offsetEntry) (epoch optional) {
 	if meant, doubted := g.doubtedIn(log, id); doubted {
 		return some(meant)
 	}
-	if g.isFirstCommitAcross(log, e) {
+	if m.isFirstCommitAcross(g, host, log, e) {
 		return some(log.RecoveredIn - 1)
 	}
 	return some(log.readable())
 }
 
-// isFirstCommitAcross reports whether a classic generation has run through a loss, and commits only now for the first time, with
-// no sign that it has noticed.
-func (g *group) isFirstCommitAcross(log Log, e *offsetEntry) bool {
-	if log.LostBefore == 0 || log.LostBefore < log.RecoveredIn || e.value.leaderEpoch >= log.RecoveredIn {
+// isFirstCommitAcross reports whether a classic member has run through a loss, and its group commits only now for the first time,
+// with no sign that it has noticed. A rebalance is no such sign: members commit in it, and cooperative ones keep their positions.
+func (m *Machine) isFirstCommitAcross(g *group, host string, log Log, e *offsetEntry) bool {
+	if !g.ranThroughLoss(log, e.id()) || e.value.leaderEpoch >= log.RecoveredIn {
 		return false
 	}
-	_, before := g.find(e.value.topicID, e.tp.Partition)
-	return !before && g.phase == stable && g.since <= log.RecoveredAt
+	isSameGeneration := g.phase == stable && g.since <= log.RecoveredAt
+	return isSameGeneration || !m.restarts.hasAsked(g.name, e.id(), hostAfter(log, host))
+}
+
+// ranThroughLoss reports whether a group has no offset in a partition, and a classic member from before its last loss.
+func (g *group) ranThroughLoss(log Log, id kafka.TopicIDPartition) bool {
+	if log.LostBefore == 0 || log.LostBefore < log.RecoveredIn || g.first == nil || g.first.since > log.RecoveredAt {
+		return false
+	}
+	_, hasOffset := g.find(id.TopicID, id.Partition)
+	return !hasOffset
 }
 
 // withholdDoubted has a consumer ask again for the offsets that are in doubt.
@@ -257,7 +268,8 @@ func (s *settling) settleOffset(key kafka.TopicPartition, c *committed, cut Cut)
 	}
 	c.logEpoch = some(cut.Current)
 	// After a loss, a consumer may have read beyond the cut although its last commit lies below.
-	if c.offset <= cut.End && cut.Meant >= log.LostBefore {
+	hasLost := cut.Meant < log.LostBefore || log.OpenLossAt > 0 && c.at <= log.OpenLossAt
+	if c.offset <= cut.End && !hasLost {
 		return true
 	}
 	topic := listedAs(s.o.catalog(), key.Topic, c.topicID)

@@ -2,6 +2,7 @@ package group
 
 import (
 	"testing"
+	"time"
 
 	"holdfast/internal/coordinator/effect"
 	"holdfast/internal/protocol/kafka"
@@ -150,5 +151,37 @@ func TestCut_RemovalsOfReusedOffsetsCountAgain(t *testing.T) {
 	remove(30)
 	if got := r.m.TakeMissedCount(); got != 30 {
 		t.Errorf("%d offsets count as missed, want 30", got)
+	}
+}
+
+func TestCut_AFirstCommitInARebalanceAfterALossGoesBack(t *testing.T) {
+	for host, want := range map[string]int64{"/monitor": 90, "/here": 150} {
+		r := newCutRig(t)
+		r.enter("a")
+		r.advance(r.m.settings.InitialDelay)
+		r.sync("a", 1, "a", "all")
+		r.recover()
+		r.advance(time.Millisecond)
+		r.enter("b")
+		r.wantTold(host, -1, kafka.ErrNone)
+		q := cutCommit(150)
+		q.MemberID, q.Generation = "a", 1
+		r.take(r.m.Commit(r.now, r.call(), q))
+		r.answerAll(90)
+		r.wantTold("/here", want, kafka.ErrNone)
+	}
+}
+
+func TestCut_AnOpenLossCountsForWhoHadNotCommittedSoFar(t *testing.T) {
+	for since, want := range map[kafka.Timestamp]int64{1: 60, -1: 0} {
+		r := newCutRig(t)
+		r.advance(time.Second)
+		r.store(80)
+		r.oneLog.log = Log{Epoch: 4, IsLed: true, IsVolatile: true, OpenLossAt: r.now + since}
+		r.answerAll(90)
+		r.store(150)
+		if got := r.m.TakeMissedCount(); got != want {
+			t.Errorf("with a loss %d ms after the commit, %d offsets count as missed; want %d", since, got, want)
+		}
 	}
 }

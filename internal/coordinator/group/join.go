@@ -166,6 +166,7 @@ func (o *operation) admit(g *group, id string, call CallID, r *JoinRequest) {
 	}
 	m := &member{id: id, instance: clonePointer(r.InstanceID), caller: r.Caller, fresh: true, protocols: cloneProtocols(r.Protocols)}
 	m.sessionTimeout, m.rebalanceTimeout = r.SessionTimeoutMillis, rebalanceTimeoutOf(r)
+	m.since = o.wall
 	g.add(m)
 	g.parkJoin(m, call)
 	// It has no id yet with which it could send heartbeats; if its connection is

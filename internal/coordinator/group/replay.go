@@ -159,7 +159,7 @@ func (g *group) restoreMember(s *saved, from *savedMember) {
 	}
 	m := &member{
 		id: from.id, instance: from.instance, caller: Caller{ClientID: from.clientID, Host: from.host},
-		rebalanceTimeout: from.rebalanceTimeout, sessionTimeout: from.sessionTimeout, assignment: from.assignment,
+		rebalanceTimeout: from.rebalanceTimeout, sessionTimeout: from.sessionTimeout, assignment: from.assignment, since: s.since,
 	}
 	if m.rebalanceTimeout < 0 {
 		m.rebalanceTimeout = m.sessionTimeout

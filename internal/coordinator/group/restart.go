@@ -4,6 +4,7 @@ import (
 	"hash/fnv"
 	"iter"
 	"slices"
+	"strconv"
 
 	"holdfast/internal/protocol/bin"
 	"holdfast/internal/protocol/kafka"
@@ -56,6 +57,9 @@ func (r *restarts) hasAsked(group string, id kafka.TopicIDPartition, host string
 	return slices.Contains(r.hosts[restartKeyOf(group, id.TopicID[:], id.Partition)], host)
 }
 
+// hostAfter names a host that asks where there is no offset. Without one nothing forgets the host at the next recovery.
+func hostAfter(log Log, host string) string { return host + " " + strconv.Itoa(int(log.RecoveredIn)) }
+
 // forget drops the hosts of an offset.
 func (r *restarts) forget(group string, id kafka.TopicIDPartition) {
 	if len(r.hosts) > 0 {
@@ -99,6 +103,9 @@ func (m *Machine) FetchFrom(host string, r wire.OffsetFetchRequestGroup, require
 			c, _ := g.stored(id)
 			if _, remade := m.predecessor(g, t.Topic, id); p.ErrorCode == 0 && (c.reusedFrom.isSet() || remade) {
 				m.restarts.noteHost(g.name, id, host)
+			}
+			if log, _ := m.logOf(id); p.ErrorCode == 0 && g.ranThroughLoss(log, id) {
+				m.restarts.noteHost(g.name, id, hostAfter(log, host))
 			}
 		}
 	}
@@ -165,7 +172,7 @@ func (o *operation) restartInRemade(g *group, r *CommitRequest) (restarted bool)
 			}
 			key = o.keyFor(g, t.Topic, t.TopicID, p.Partition)
 			o.amend(g, key, committed{leaderEpoch: kafka.NoLeaderEpoch, at: o.wall, expires: kafka.NoTimestamp, topicID: t.TopicID,
-				logEpoch: o.logEpochOf(g, &e), reusedFrom: some(kafka.Offset(0))})
+				logEpoch: o.logEpochOf(g, r.Host, &e), reusedFrom: some(kafka.Offset(0))})
 			restarted = true
 		}
 	}

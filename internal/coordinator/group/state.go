@@ -96,6 +96,8 @@ type member struct {
 	sessionTimeout   int32 // ms
 	protocols        []wire.JoinGroupRequestProtocol
 	assignment       []byte
+	// since is when it joined, by the wall clock. One that was loaded has the time of its group's record.
+	since kafka.Timestamp
 
 	fresh    bool // has not been part of a generation yet
 	owesSync bool
