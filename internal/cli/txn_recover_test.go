@@ -53,3 +53,30 @@ func TestRecover_NamesTransactionsAndAsksThroughBootstrap(t *testing.T) {
 
 	onTerminal("I do not know\nyes\n").want(t, 0, doubted, "done. Start broker")
 }
+
+func TestRecover_WarnsOfGroupsAndRunningConsumers(t *testing.T) {
+	// Not parallel, as above.
+	data := filepath.Join(t.TempDir(), "data")
+	planAfter := func(lines ...string) result {
+		cmd, address := brokerProcess(t, data, "127.0.0.1:0", "--set", "offsets.topic.num.partitions=1")
+		for _, line := range lines {
+			txnBroker{t, address}.run("", line).want(t, 0)
+		}
+		end(t, cmd)
+		return hf(t, "", "cluster", "recover", data, "--as-copy", "--dry-run").want(t, 0, "Restart such consumers")
+	}
+	const offsets = "committed offsets may be lost with __consumer_offsets"
+	if r := planAfter("topic create t -p 1"); strings.Contains(r.out, offsets) {
+		t.Errorf("of a cluster without groups: %s", r.out)
+	}
+	planAfter("group seek g --topic t --to end --execute").want(t, 0, offsets)
+}
+
+func TestTopicDelete_WarnsOfRunningConsumers(t *testing.T) {
+	cmd, address := brokerProcess(t, filepath.Join(t.TempDir(), "data"), "127.0.0.1:0")
+	defer end(t, cmd)
+	b := txnBroker{t, address}
+	b.run("", "topic create t -p 1").want(t, 0)
+	b.run("", "topic delete t --yes").want(t, 0, "before its name is used again")
+	b.run("", "loss list").want(t, 0, "before its name is used again")
+}

@@ -378,9 +378,10 @@ func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others
 				fmt.Fprintf(&b, "\n%d partitions %s\n%s", n, f.text, partitionLines(plan, f.fate, wide || f.always))
 			}
 		}
-		if slices.ContainsFunc(plan.Partitions, losesOffsets) {
+		if slices.ContainsFunc(plan.Partitions, holdsOffsets) {
 			fmt.Fprintf(&b, "\n%s\n", verdict.OffsetsLose)
 		}
+		fmt.Fprintf(&b, "\n%s\n", verdict.PositionsAfterLoss)
 		b.WriteString(v.Transactions.text())
 		fmt.Fprintln(&b)
 		_, err := a.Streams.Out.Write([]byte(b.String()))
@@ -388,9 +389,8 @@ func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others
 	}})
 }
 
-func losesOffsets(p survivor.Partition) bool {
-	return p.Topic == kafka.OffsetsTopic && (p.Fate == survivor.Behind || p.Fate == survivor.Remade || p.Fate == survivor.Gone)
-}
+// holdsOffsets goes by no fate: also a copy that counts as in sync lacks what the others acknowledged without it.
+func holdsOffsets(p survivor.Partition) bool { return p.Topic == kafka.OffsetsTopic }
 
 // fates are what a person reads of them, the good news first.
 var fates = []struct {

@@ -17,7 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/rescue/survivor"
+	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -64,13 +66,25 @@ func (a *app) lossListCommand() *cobra.Command {
 				case len(entries) == 0:
 					a.Talk("the loss ledger of %s has no entries", a.Target)
 				}
-				return printIncidents(a, entries)
+				err = printIncidents(a, entries)
+				warnOfPositions(a, entries)
+				return err
 			})
 		})}
 	cmd.Flags().BoolVar(&onlyOpen, "open", false, "only the losses that nobody has accepted")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd
+}
+
+// warnOfPositions is for the losses and deletions that no command of ours has announced.
+func warnOfPositions(a *app, entries []admin.Incident) {
+	if slices.ContainsFunc(entries, func(x admin.Incident) bool { return x.Loss }) {
+		a.Talk("%s", verdict.PositionsAfterLoss)
+	}
+	if slices.ContainsFunc(entries, func(x admin.Incident) bool { return x.Cause == meta.TopicDeleted.String() }) {
+		a.Talk("%s", verdict.PositionsAfterDeletion)
+	}
 }
 
 // lossAccept is what `loss accept` was asked to do.

@@ -16,6 +16,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cluster/planner"
+	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/config"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -64,9 +65,9 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 	keeping, unknown := ops.Keeping(limited, o.Conn)
 	cancel()
 	planned, total := recordsIn(deletions)
-	verdict, note := outlookOf(keeping, unknown, o.now, deletions)
+	outlook, note := outlookOf(keeping, unknown, o.now, deletions)
 	if o.dryRun {
-		o.Talk("%s", cmp.Or(note, "The deletion "+verdict+"."))
+		o.Talk("%s", cmp.Or(note, "The deletion "+outlook+"."))
 		return o.resultsHere(planned, nil)
 	}
 	for _, r := range planned {
@@ -75,7 +76,7 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 	if note != "" {
 		o.Talk("%s", note)
 	}
-	question := fmt.Sprintf("Deleting %d topic(s) with about %d record(s) on %s %s.", len(names), total, o.Target, verdict)
+	question := fmt.Sprintf("Deleting %d topic(s) with about %d record(s) on %s %s.", len(names), total, o.Target, outlook)
 	if err := o.Confirm(o.yes, question); err != nil {
 		return err
 	}
@@ -104,7 +105,7 @@ func lasting(after planner.Deletions, topics []plan.TopicDeletion) []planner.Del
 }
 
 // outlookOf says whether a deletion can be undone: as the end of the question, and in a line of its own where there is more to say.
-func outlookOf(keeping planner.Deletions, unknown error, now bool, topics []plan.TopicDeletion) (verdict, note string) {
+func outlookOf(keeping planner.Deletions, unknown error, now bool, topics []plan.TopicDeletion) (outlook, note string) {
 	const final, doubtful = "cannot be undone", "may be final"
 	switch {
 	case now, errors.Is(unknown, ops.ErrNoSuchReport):
@@ -207,6 +208,9 @@ func (o *topicDelete) tell(names []string, answers map[string]kmsg.DeleteTopicsR
 		list = append(list, r)
 	}
 	err := o.resultsHere(list, firstErr)
+	if slices.ContainsFunc(list, func(r topicResult) bool { return r.Result == "deleted" }) {
+		o.Talk("%s", verdict.PositionsAfterDeletion)
+	}
 	for _, line := range back[:min(len(back), display.SomeShown)] {
 		o.Talk("to bring it back: %s", line)
 	}

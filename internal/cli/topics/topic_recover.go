@@ -252,6 +252,9 @@ func (a *App) printRecovery(r recovery, o topicRecover) error {
 		if r.Groups != "" {
 			fmt.Fprintf(out, "\n%s\n", r.Groups)
 		}
+		if r.From != nil && !kafka.IsInternalTopic(r.Topic) {
+			fmt.Fprintf(out, "\n%s\n", verdict.PositionsAfterLoss)
+		}
 		if r.Backup != "" {
 			fmt.Fprintf(out, "\n%s\n", r.Backup)
 		}

@@ -65,3 +65,16 @@ func TestRecovery_OfTheOffsetsTopicWarnsOfGroups(t *testing.T) {
 		}
 	}
 }
+
+func TestRecovery_WarnsOfRunningConsumers(t *testing.T) {
+	for topic, want := range map[string]bool{"orders": true, "__consumer_offsets": false} {
+		var out bytes.Buffer
+		a := &App{App: connect.New(command.Program{Streams: command.Streams{Out: &out}})}
+		if err := a.printRecovery(recovery{Topic: topic, From: new(int32(2)), Executed: true}, topicRecover{from: 2}); err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(out.String(), "Restart such consumers") != want {
+			t.Errorf("of %s it says:\n%s", topic, out.String())
+		}
+	}
+}

@@ -26,6 +26,14 @@ const (
 const OffsetsLose = "Groups: committed offsets may be lost with __consumer_offsets. A group without one begins where auto.offset.reset\n" +
 	"says, and with latest skips records. Before consumers start, check `holdfast group describe`, and use `holdfast group seek`."
 
+// What no broker can prevent: a Fetch names no group, and a position that was kept looks like a seek.
+const (
+	PositionsAfterLoss = "Consumers: new records may get the offsets of lost ones. A consumer that runs through the loss and validates\n" +
+		"no leader epochs may skip them unnoticed, above all if it has committed nothing. Restart such consumers."
+	PositionsAfterDeletion = "Stop the consumers of a deleted topic before its name is used again: one that keeps its position may skip\n" +
+		"the new topic's first records unnoticed."
+)
+
 // Transactions is what one broker knows of transactions: as their coordinator, and as the leader of their partitions.
 type Transactions struct {
 	// Unloaded are the partitions of the internal topic that it is to lead, and whose ids get no answer.
