@@ -223,6 +223,17 @@ var promises = []promise{
 		tests:  "TestSoundBrokersAreLeftAlone TestBusyBrokersAreLeftAlone",
 	},
 	{
+		text:    "Writes go on within 20 s, and health names the link, when one link is cut or a broker loses large packets",
+		suites:  "links",
+		tests:   "TestEachBrokenLink",
+		figures: true,
+	},
+	{
+		text:   "Nobody is demoted or replaced for its links when 10 % of all packets are lost, or a site is 80 ms away",
+		suites: "links",
+		tests:  "TestPoorLinksAreLeftAlone",
+	},
+	{
 		text:   "A broker that gets little processor time goes on leading its partitions",
 		suites: "cluster,failover",
 		tests:  "TestStarvedBrokerKeepsItsPlace TestStarvedBrokerCausesNoElection",
