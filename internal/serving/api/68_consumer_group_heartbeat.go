@@ -9,6 +9,7 @@ package api
 //
 // Deviations from Apache Kafka:
 //   - A member of a group that is gone gets UNKNOWN_MEMBER_ID, after which clients join again.
+//   - After `cluster recover`, a reply of version 1 has no member id: see echoedID.
 //   - Package consumer lists the others.
 
 import (
@@ -37,7 +38,7 @@ func (a *API) consumerGroupHeartbeat(r *Request) (*Reply, Pending) {
 		a.complainOfHeartbeat(r, q.Group, no.Code, no.Why)
 		return respond(r, group.RefusedHeartbeat(no)), nil
 	}
-	g := a.newGrouped(r, 1, groupWait)
+	g, version := a.newGrouped(r, 1, groupWait), r.Header.Version
 	return g.await(func(parts []coord.Outcome) wire.Message {
 		if parts[0].Code != kafka.ErrNone {
 			return &wire.ConsumerGroupHeartbeatResponse{ErrorCode: int16(parts[0].Code)}
@@ -46,8 +47,23 @@ func (a *API) consumerGroupHeartbeat(r *Request) (*Reply, Pending) {
 		if out.ErrorMessage != nil {
 			a.complainOfHeartbeat(&g.request, q.Group, kafka.ErrorCode(out.ErrorCode), *out.ErrorMessage)
 		}
+		if version >= heartbeatBringsID {
+			out.MemberID = echoedID(out.MemberID, out.MemberEpoch)
+		}
 		return out
 	}, a.o.Coord.ConsumerHeartbeat(g.waiter, asked))
+}
+
+// heartbeatBringsID is the first version of ConsumerGroupHeartbeat whose members choose their ids.
+const heartbeatBringsID = 1
+
+// echoedID is the member id in a reply to a member that has chosen it. librdkafka reads that id up to the next zero byte, which
+// it expects at the start of the epoch. After `cluster recover` epochs begin with another byte, so the id is left out.
+func echoedID(id *string, epoch int32) *string {
+	if epoch>>24 > 0 {
+		return nil
+	}
+	return id
 }
 
 // complainOfHeartbeat names a refusal in the log, because some clients try again for ever and say nothing. It leaves out

@@ -8,6 +8,7 @@ package api
 // Deviations from Apache Kafka:
 //   - The answer to the first heartbeat has the assignment, which is every partition of the member's topics.
 //   - A member of a group that is gone gets UNKNOWN_MEMBER_ID, after which clients join again.
+//   - After `cluster recover`, a reply has no member id: see echoedID.
 
 import (
 	"holdfast/internal/cluster/meta"
@@ -56,6 +57,7 @@ func shareGroupHeartbeat(a *API, r *Request) (*Reply, Pending) {
 		if out.ErrorMessage != nil {
 			a.complainOfHeartbeat(&g.request, q.GroupID, kafka.ErrorCode(out.ErrorCode), *out.ErrorMessage)
 		}
+		out.MemberID = echoedID(out.MemberID, out.MemberEpoch)
 		return out
 	}, a.o.Coord.ShareHeartbeat(g.waiter, who, &q))
 }
