@@ -237,8 +237,31 @@ func TestReusedOffsets_AfterTheClusterIsRecovered(t *testing.T) {
 		c := f.client()
 		defer c.Close()
 		f.produce(c, "jobs", 0, 100, 150)
-		f.lineToGroups().wantOffset("g", "jobs", 0)
+		l := f.lineToGroups()
+		l.wantOffset("g", "jobs", 0)
+		l.wantNoIDBeforeAHighEpoch()
 	})
+}
+
+// wantNoIDBeforeAHighEpoch joins groups of both kinds. librdkafka would take the first byte of the epoch for a part of its id.
+func (l *line) wantNoIDBeforeAHighEpoch() {
+	l.t.Helper()
+	for version, wantsID := range map[int16]bool{0: true, 1: false} {
+		q := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+		q.Version, q.Group, q.RebalanceTimeoutMillis, q.SubscribedTopicNames = version, "g", 60_000, []string{"jobs"}
+		q.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+		if !wantsID {
+			q.MemberID = "its-own"
+		}
+		p := ask[*kmsg.ConsumerGroupHeartbeatResponse](l, q)
+		if p.ErrorCode != 0 || p.MemberEpoch < 1<<24 || wantsID != (p.MemberID != nil) {
+			l.t.Errorf("a consumer of version %d is told %+v", version, p)
+		}
+	}
+	q := &kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: "work", MemberID: "its-own", SubscribedTopicNames: []string{"jobs"}}
+	if p := ask[*kmsg.ShareGroupHeartbeatResponse](l, q); p.ErrorCode != 0 || p.MemberEpoch < 1<<24 || p.MemberID != nil {
+		l.t.Errorf("a worker is told %+v", p)
+	}
 }
 
 func TestReusedOffsets_InATopicThatWasMadeAnew(t *testing.T) {
@@ -257,6 +280,11 @@ func TestReusedOffsets_InATopicThatWasMadeAnew(t *testing.T) {
 			y.createOn(y.admin, "jobs", 1, "1", 1)
 			y.fill(50)
 			l.wantOffset("restarted", "jobs", -1)
+			lagCheck := y.lineToGroups() // on the consumers' host
+			lagCheck.wantOffset("alone", "jobs", -1)
+			if at, code := lagCheck.offset("member", "jobs", false); at != 0 {
+				y.t.Errorf("a running group is told %d (%v), and may begin at the end of the new topic", at, code)
+			}
 			for i, want := range []kafka.ErrorCode{kafka.ErrUnknownMemberID, kafka.ErrNone, kafka.ErrNone} {
 				wantRefusal(y.t, "a commit of "+commits[i].Group, l.commit(commits[i]), want)
 			}
@@ -265,4 +293,18 @@ func TestReusedOffsets_InATopicThatWasMadeAnew(t *testing.T) {
 			gaps.wantMissed("restarted", "")
 		})
 	}
+}
+
+func TestReusedOffsets_ALagCheckOnTheSameHostHidesNoGap(t *testing.T) {
+	inCutYard(t, func(y cutYard) {
+		l := y.lineToGroups()
+		wantRefusal(y.t, "a commit", l.commit(commitAt(8, "alone", "jobs", 40)), kafka.ErrNone)
+		y.cut()
+		<-time.After(20 * time.Second)
+		y.admin.ForceMetadataRefresh() // it must not pick the broker that is gone
+		<-time.After(10 * time.Second)
+		y.lineToGroups().wantOffset("alone", "jobs", 20)
+		wantRefusal(y.t, "a commit", l.commit(commitAt(8, "alone", "jobs", 50)), kafka.ErrNone)
+		y.gaps.wantMissed("alone", "offsets-reused 20 to 49, skipped 20 to 49")
+	})
 }

@@ -60,10 +60,10 @@ func (c *Coordinator) Commit(w *purgatory.Waiter, version int16, q *wire.OffsetC
 	return c.CommitFrom(w, "", version, q)
 }
 
-// CommitFrom is Commit for a client on a host, as in group.Caller.
+// CommitFrom is Commit for a client on a connection, as in group.CommitRequest.
 func (c *Coordinator) CommitFrom(w *purgatory.Waiter, from string, version int16, q *wire.OffsetCommitRequest) *Ticket {
 	return c.shardOf(q.Group).CallWrite(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
-		return m.Commit(now, id, group.CommitRequest{OffsetCommitRequest: q, Version: version, Host: from})
+		return m.Commit(now, id, group.CommitRequest{OffsetCommitRequest: q, Version: version, Connection: from})
 	}, func() kafka.ErrorCode { return c.topicsGone(q) })
 }
 

@@ -121,7 +121,7 @@ func (m *Machine) isDoubted(g *group, id kafka.TopicIDPartition) bool {
 
 // logEpochOf is the logEpoch of a new commit. One that replaces an offset in doubt is in doubt itself: its consumer may have
 // run all the while.
-func (m *Machine) logEpochOf(g *group, host string, e *offsetEntry) (epoch optional) {
+func (m *Machine) logEpochOf(g *group, conn string, e *offsetEntry) (epoch optional) {
 	id := e.id()
 	log, known := m.logOf(id)
 	if !known {
@@ -130,7 +130,7 @@ func (m *Machine) logEpochOf(g *group, host string, e *offsetEntry) (epoch optio
 	if meant, doubted := g.doubtedIn(log, id); doubted {
 		return some(meant)
 	}
-	if m.isFirstCommitAcross(g, host, log, e) {
+	if m.isFirstCommitAcross(g, conn, log, e) {
 		return some(log.RecoveredIn - 1)
 	}
 	return some(log.readable())
@@ -138,12 +138,12 @@ func (m *Machine) logEpochOf(g *group, host string, e *offsetEntry) (epoch optio
 
 // isFirstCommitAcross reports whether a classic member has run through a loss, and its group commits only now for the first time,
 // with no sign that it has noticed. A rebalance is no such sign: members commit in it, and cooperative ones keep their positions.
-func (m *Machine) isFirstCommitAcross(g *group, host string, log Log, e *offsetEntry) bool {
+func (m *Machine) isFirstCommitAcross(g *group, conn string, log Log, e *offsetEntry) bool {
 	if !g.ranThroughLoss(log, e.id()) || e.value.leaderEpoch >= log.RecoveredIn {
 		return false
 	}
 	isSameGeneration := g.phase == stable && g.since <= log.RecoveredAt
-	return isSameGeneration || !m.restarts.hasAsked(g.name, e.id(), hostAfter(log, host))
+	return isSameGeneration || !m.restarts.hasAsked(g.name, e.id(), askerAfter(log, conn))
 }
 
 // ranThroughLoss reports whether a group has no offset in a partition, and a classic member from before its last loss.
@@ -232,6 +232,7 @@ func (m *Machine) Settle(now kafka.Timestamp, name string, cuts []Cut) (Effects,
 		o.expelMembers(g)
 	}
 	o.saveAmended()
+	o.saveMissed()
 	return o.finish(), s.rewinds
 }
 
@@ -283,6 +284,7 @@ func (s *settling) settleOffset(key kafka.TopicPartition, c *committed, cut Cut)
 	s.isOvertaken = s.isOvertaken || s.g.subscribes(topic)
 	s.o.restarts.forget(s.g.name, cut.ID)
 	s.o.missed.countAgain(missedKey{s.g.name, c.topicID}, key.Partition, cut.End)
+	s.o.missed.endSkippedAt(missedKey{s.g.name, c.topicID}, key.Partition, cut.End)
 	return true
 }
 

@@ -28,7 +28,7 @@ func newCutRig(t *testing.T) cutRig {
 }
 
 func cutCommit(offset int64) CommitRequest {
-	return CommitRequest{Version: 8, Host: "/here", OffsetCommitRequest: &wire.OffsetCommitRequest{Group: "g", Generation: -1,
+	return CommitRequest{Version: 8, Connection: "/here", OffsetCommitRequest: &wire.OffsetCommitRequest{Group: "g", Generation: -1,
 		RetentionTimeMillis: -1, Topics: []wire.OffsetCommitRequestTopic{{Topic: "t", TopicID: cutPartition.TopicID,
 			Partitions: []wire.OffsetCommitRequestTopicPartition{{Offset: offset, LeaderEpoch: -1}}}}}}
 }
@@ -49,11 +49,11 @@ func (r cutRig) answerAll(end kafka.Offset) {
 	r.take(e)
 }
 
-func (r cutRig) wantTold(host string, offset int64, code kafka.ErrorCode) {
+func (r cutRig) wantTold(conn string, offset int64, code kafka.ErrorCode) {
 	r.t.Helper()
 	q := wire.OffsetFetchRequestGroup{Group: "g",
 		Topics: []wire.OffsetFetchRequestGroupTopic{{Topic: "t", TopicID: cutPartition.TopicID, Partitions: []int32{0}}}}
-	if p := r.m.FetchFrom(host, q, false).Value.Topics[0].Partitions[0]; p.Offset != offset || p.ErrorCode != int16(code) {
+	if p := r.m.FetchFrom(conn, q, false).Value.Topics[0].Partitions[0]; p.Offset != offset || p.ErrorCode != int16(code) {
 		r.t.Fatalf("told %d (%v), want %d (%v)", p.Offset, kafka.ErrorCode(p.ErrorCode), offset, code)
 	}
 }
@@ -103,18 +103,18 @@ func TestCut_AnOffsetInDoubtIsNeitherToldNorCleared(t *testing.T) {
 	r.wantTold("/here", 90, kafka.ErrNone)
 }
 
-func TestCut_OnlyAHostThatHasNotAskedLeavesAGap(t *testing.T) {
-	for host, want := range map[string]int64{"/here": 0, "/monitor": 60} {
+func TestCut_OnlyAConnectionThatHasNotAskedLeavesAGap(t *testing.T) {
+	for conn, want := range map[string]int64{"/here": 0, "/monitor": 60} {
 		r := newCutRig(t)
 		r.store(100)
 		r.recover()
 		r.answerAll(90)
 		r.reload()
-		r.wantTold(host, 90, kafka.ErrNone)
+		r.wantTold(conn, 90, kafka.ErrNone)
 		r.store(150)
 		r.store(160)
 		if got := r.m.TakeMissedCount(); got != want {
-			t.Errorf("%s has asked, and %d offsets count as missed; want %d", host, got, want)
+			t.Errorf("%s has asked, and %d offsets count as missed; want %d", conn, got, want)
 		}
 	}
 }
@@ -155,7 +155,7 @@ func TestCut_RemovalsOfReusedOffsetsCountAgain(t *testing.T) {
 }
 
 func TestCut_AFirstCommitInARebalanceAfterALossGoesBack(t *testing.T) {
-	for host, want := range map[string]int64{"/monitor": 90, "/here": 150} {
+	for conn, want := range map[string]int64{"/monitor": 90, "/here": 150} {
 		r := newCutRig(t)
 		r.enter("a")
 		r.advance(r.m.settings.InitialDelay)
@@ -163,7 +163,7 @@ func TestCut_AFirstCommitInARebalanceAfterALossGoesBack(t *testing.T) {
 		r.recover()
 		r.advance(time.Millisecond)
 		r.enter("b")
-		r.wantTold(host, -1, kafka.ErrNone)
+		r.wantTold(conn, -1, kafka.ErrNone)
 		q := cutCommit(150)
 		q.MemberID, q.Generation = "a", 1
 		r.take(r.m.Commit(r.now, r.call(), q))
@@ -182,6 +182,22 @@ func TestCut_AnOpenLossCountsForWhoHadNotCommittedSoFar(t *testing.T) {
 		r.store(150)
 		if got := r.m.TakeMissedCount(); got != want {
 			t.Errorf("with a loss %d ms after the commit, %d offsets count as missed; want %d", since, got, want)
+		}
+	}
+}
+
+func TestCut_NoGapLeadsBackToRecordsThatALaterCutHasTaken(t *testing.T) {
+	for cut, want := range map[kafka.Offset]int64{0: 90, 120: 120, 150: 150} {
+		r := newCutRig(t)
+		r.store(100)
+		r.recover()
+		r.answerAll(90)
+		r.store(150)
+		r.oneLog.log = Log{Epoch: 7, IsLed: true, RecoveredIn: 7, RecoveredAt: r.now, LostBefore: 7}
+		r.answerAll(cut)
+		r.reload()
+		if x := r.m.missed.get(missedKey{"g", cutPartition.TopicID}).gaps[0]; x.back() != 90 || int64(x.skippedTo) != want {
+			t.Errorf("after a cut at %d, [%d, %d) is left to read; want [90, %d)", cut, x.back(), x.skippedTo, want)
 		}
 	}
 }

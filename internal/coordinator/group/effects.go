@@ -72,8 +72,8 @@ type JoinRequest struct {
 type CommitRequest struct {
 	*wire.OffsetCommitRequest
 	Version int16
-	// Host is where the client is, as in Caller. Empty: this broker commits for itself.
-	Host string
+	// Connection names the one on which it came. Empty: this broker commits for itself.
+	Connection string
 }
 
 // TopicRef is a topic that has committed offsets. ID is zero if the commit did

@@ -187,6 +187,21 @@ func (s *missed) countAgain(k missedKey, p kafka.PartitionIndex, cut kafka.Offse
 	}
 }
 
+// endSkippedAt takes the same news, so that no gap leads back to records that are gone.
+func (s *missed) endSkippedAt(k missedKey, p kafka.PartitionIndex, cut kafka.Offset) {
+	h := s.get(k)
+	if h == nil {
+		return
+	}
+	for i := range h.gaps {
+		x := &h.gaps[i]
+		if end := max(cut, x.back()); x.partition == p && (x.skippedTo > end || x.isOpen() && x.to > cut) {
+			x.skippedTo = end
+			s.unsaved[k] = struct{}{}
+		}
+	}
+}
+
 // resume takes a commit.
 func (s *missed) resume(group string, p kafka.PartitionIndex, c committed) {
 	k := missedKey{group, c.topicID}

@@ -120,7 +120,7 @@ func (o *operation) writeOffsets(g *group, r *CommitRequest) ([]offsetEntry, *wi
 				continue
 			}
 			e := offsetEntry{o.keyFor(g, topic.Topic, topic.TopicID, p.Partition), topic.Topic, o.commitOf(r, topic.TopicID, p)}
-			e.value.logEpoch = o.logEpochOf(g, r.Host, &e)
+			e.value.logEpoch = o.logEpochOf(g, r.Connection, &e)
 			entries = append(entries, e)
 			k, v := encodeOffsetKey(g.name, e.tp), encodeOffset(e.value)
 			size += len(k) + len(v) + recordOverhead
@@ -135,7 +135,7 @@ func (o *operation) writeOffsets(g *group, r *CommitRequest) ([]offsetEntry, *wi
 		o.groups[g.name] = g
 	}
 	for _, e := range entries {
-		o.noteIfCarriedOver(g, r.Host, e)
+		o.noteIfCarriedOver(g, r.Connection, e)
 	}
 	return entries, response
 }

@@ -12,19 +12,20 @@ import (
 )
 
 // A consumer that runs while its log is cut, or its topic is made anew, may carry its position over to the new records. A Fetch
-// names no group, so the only sign is a commit from a host that has not asked for the offset since.
+// names no group, so the only sign is a commit from a connection that has not asked for the offset since. A host would not do: a
+// lag check may run beside the consumer.
 
 const (
 	// restartsMax bounds each map of restarts, which is emptied when it is full.
 	restartsMax = 20_000
-	// hostsMax is how many hosts are remembered for one offset.
-	hostsMax = 4
+	// askersMax is how many askers are remembered for one offset.
+	askersMax = 8
 )
 
-// restarts is not stored. A coordinator that lacks a host reports a gap too many.
+// restarts is not stored. A coordinator that lacks a connection reports a gap too many.
 type restarts struct {
-	// hosts have asked for an offset since other records got the offsets of its log. The latest is last.
-	hosts map[restartKey][]string
+	// askers are the connections that have asked for an offset since other records got the offsets of its log. The latest is last.
+	askers map[restartKey][]string
 	// purged are the clients' epochs in offsets of topics that are gone for good. Their names may come again.
 	purged map[restartKey]kafka.LeaderEpoch
 }
@@ -41,29 +42,29 @@ func restartKeyOf(group string, topic []byte, p kafka.PartitionIndex) restartKey
 	return restartKey{h.Sum64(), p}
 }
 
-func (r *restarts) noteHost(group string, id kafka.TopicIDPartition, host string) {
-	if r.hasAsked(group, id, host) {
+func (r *restarts) noteAsker(group string, id kafka.TopicIDPartition, conn string) {
+	if r.hasAsked(group, id, conn) {
 		return
 	}
-	if r.hosts == nil || len(r.hosts) >= restartsMax {
-		r.hosts = map[restartKey][]string{}
+	if r.askers == nil || len(r.askers) >= restartsMax {
+		r.askers = map[restartKey][]string{}
 	}
 	k := restartKeyOf(group, id.TopicID[:], id.Partition)
-	hosts := r.hosts[k]
-	r.hosts[k] = append(hosts[max(0, len(hosts)-hostsMax+1):], host)
+	askers := r.askers[k]
+	r.askers[k] = append(askers[max(0, len(askers)-askersMax+1):], conn)
 }
 
-func (r *restarts) hasAsked(group string, id kafka.TopicIDPartition, host string) bool {
-	return slices.Contains(r.hosts[restartKeyOf(group, id.TopicID[:], id.Partition)], host)
+func (r *restarts) hasAsked(group string, id kafka.TopicIDPartition, conn string) bool {
+	return slices.Contains(r.askers[restartKeyOf(group, id.TopicID[:], id.Partition)], conn)
 }
 
-// hostAfter names a host that asks where there is no offset. Without one nothing forgets the host at the next recovery.
-func hostAfter(log Log, host string) string { return host + " " + strconv.Itoa(int(log.RecoveredIn)) }
+// askerAfter names a connection that asks where there is no offset. Without one nothing forgets the connection at the next recovery.
+func askerAfter(log Log, conn string) string { return conn + " " + strconv.Itoa(int(log.RecoveredIn)) }
 
-// forget drops the hosts of an offset.
+// forget drops the askers of an offset.
 func (r *restarts) forget(group string, id kafka.TopicIDPartition) {
-	if len(r.hosts) > 0 {
-		delete(r.hosts, restartKeyOf(group, id.TopicID[:], id.Partition))
+	if len(r.askers) > 0 {
+		delete(r.askers, restartKeyOf(group, id.TopicID[:], id.Partition))
 	}
 }
 
@@ -87,8 +88,8 @@ func PartitionsOf(topics []wire.OffsetCommitRequestTopic) iter.Seq[kafka.TopicID
 	}
 }
 
-// FetchFrom is Fetch for a client on a host. Consumers name their partitions; tools that ask for all start no consumer.
-func (m *Machine) FetchFrom(host string, r wire.OffsetFetchRequestGroup, requireStable bool) Read[wire.OffsetFetchResponseGroup] {
+// FetchFrom is Fetch for a client on a connection. Consumers name their partitions; tools that ask for all start no consumer.
+func (m *Machine) FetchFrom(conn string, r wire.OffsetFetchRequestGroup, requireStable bool) Read[wire.OffsetFetchResponseGroup] {
 	answer := m.Fetch(r, requireStable)
 	if r.Topics == nil || m.logs() == nil {
 		return answer
@@ -98,18 +99,36 @@ func (m *Machine) FetchFrom(host string, r wire.OffsetFetchRequestGroup, require
 		g = newGroup(r.Group)
 	}
 	for _, t := range answer.Value.Topics {
-		for _, p := range t.Partitions {
-			id := kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}
-			c, _ := g.stored(id)
-			if _, remade := m.predecessor(g, t.Topic, id); p.ErrorCode == 0 && (c.reusedFrom.isSet() || remade) {
-				m.restarts.noteHost(g.name, id, host)
-			}
-			if log, _ := m.logOf(id); p.ErrorCode == 0 && g.ranThroughLoss(log, id) {
-				m.restarts.noteHost(g.name, id, hostAfter(log, host))
+		for i := range t.Partitions {
+			if p := &t.Partitions[i]; p.ErrorCode == 0 {
+				id := kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}
+				m.noteAsking(g, conn, t.Topic, id)
+				if p.Offset < 0 && m.beginsAnew(g, t.Topic, id) {
+					p.Offset = 0
+				}
 			}
 		}
 	}
 	return answer
+}
+
+func (m *Machine) noteAsking(g *group, conn, topic string, id kafka.TopicIDPartition) {
+	c, _ := g.stored(id)
+	if _, remade := m.predecessor(g, topic, id); c.reusedFrom.isSet() || remade {
+		m.restarts.noteAsker(g.name, id, conn)
+	}
+	if log, _ := m.logOf(id); g.ranThroughLoss(log, id) {
+		m.restarts.noteAsker(g.name, id, askerAfter(log, conn))
+	}
+}
+
+// beginsAnew reports whether members go on in a topic that was made anew. Told "no offset", they might begin at its end.
+func (m *Machine) beginsAnew(g *group, topic string, id kafka.TopicIDPartition) bool {
+	if _, remade := m.predecessor(g, topic, id); !remade || g.phase == empty || !g.subscribes(topic) {
+		return false
+	}
+	log, known := m.logOf(id)
+	return known && !log.IsCopy
 }
 
 // predecessor reports whether a group has no offset in a partition, and had one in an earlier topic of that name. epoch is the
@@ -128,9 +147,9 @@ func (m *Machine) predecessor(g *group, topic string, id kafka.TopicIDPartition)
 }
 
 // comesFromPredecessor reports whether the first commit in a partition may be a position in an earlier topic of that name.
-func (m *Machine) comesFromPredecessor(g *group, host string, e *offsetEntry) bool {
+func (m *Machine) comesFromPredecessor(g *group, conn string, e *offsetEntry) bool {
 	before, found := m.predecessor(g, e.topic, e.id())
-	if !found || host == "" || e.value.offset <= 0 || m.restarts.hasAsked(g.name, e.id(), host) {
+	if !found || conn == "" || e.value.offset <= 0 || m.restarts.hasAsked(g.name, e.id(), conn) {
 		return false
 	}
 	log, known := m.logOf(e.id())
@@ -139,12 +158,12 @@ func (m *Machine) comesFromPredecessor(g *group, host string, e *offsetEntry) bo
 }
 
 // noteIfCarriedOver stores a gap if a commit, which g does not have yet, may have jumped over records that got old offsets.
-func (o *operation) noteIfCarriedOver(g *group, host string, e offsetEntry) {
+func (o *operation) noteIfCarriedOver(g *group, conn string, e offsetEntry) {
 	from := e.value.offset
-	if old, _ := g.stored(e.id()); old.reusedFrom.isSet() && host != "" && !o.restarts.hasAsked(g.name, e.id(), host) {
+	if old, _ := g.stored(e.id()); old.reusedFrom.isSet() && conn != "" && !o.restarts.hasAsked(g.name, e.id(), conn) {
 		from = kafka.Offset(old.reusedFrom.value())
 	}
-	if o.comesFromPredecessor(g, host, &e) {
+	if o.comesFromPredecessor(g, conn, &e) {
 		from = 0
 	}
 	if from < e.value.offset {
@@ -167,12 +186,12 @@ func (o *operation) restartInRemade(g *group, r *CommitRequest) (restarted bool)
 			p := &t.Partitions[i]
 			key := kafka.TopicPartition{Topic: t.Topic, Partition: kafka.PartitionIndex(p.Partition)}
 			e := offsetEntry{key, t.Topic, o.commitOf(r, t.TopicID, p)}
-			if !o.comesFromPredecessor(g, r.Host, &e) {
+			if !o.comesFromPredecessor(g, r.Connection, &e) {
 				continue
 			}
 			key = o.keyFor(g, t.Topic, t.TopicID, p.Partition)
 			o.amend(g, key, committed{leaderEpoch: kafka.NoLeaderEpoch, at: o.wall, expires: kafka.NoTimestamp, topicID: t.TopicID,
-				logEpoch: o.logEpochOf(g, r.Host, &e), reusedFrom: some(kafka.Offset(0))})
+				logEpoch: o.logEpochOf(g, r.Connection, &e), reusedFrom: some(kafka.Offset(0))})
 			restarted = true
 		}
 	}

@@ -43,7 +43,7 @@ func (a *API) offsetCommit(r *Request) (*Reply, Pending) {
 			return c.response(parts[0].Code, nil)
 		}
 		return c.response(kafka.ErrNone, parts[0].Value.(*wire.OffsetCommitResponse))
-	}, a.o.Coord.CommitFrom(g.waiter, caller(r).Host, r.Header.Version, &accepted))
+	}, a.o.Coord.CommitFrom(g.waiter, connectionOf(r), r.Header.Version, &accepted))
 }
 
 // committing is an OffsetCommit with what is wrong about its partitions.

@@ -62,7 +62,7 @@ func (a *API) offsetFetch(r *Request) (*Reply, Pending) {
 		}
 		starts[i] = a.floorsOf(asked, startsDue)
 		a.checkBeforeFetch(asked, startsDue)
-		return a.o.Coord.Fetch(g.waiter, caller(r).Host, asked, q.RequireStable, current)
+		return a.o.Coord.Fetch(g.waiter, connectionOf(r), asked, q.RequireStable, current)
 	})
 	return g.await(func(parts []coord.Outcome) wire.Message {
 		groups := make([]wire.OffsetFetchResponseGroup, len(parts))

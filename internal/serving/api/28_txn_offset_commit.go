@@ -56,7 +56,7 @@ func (c txnCall) commitOffsets(q *wire.TxnOffsetCommitRequest) (*Reply, Pending)
 	c.a.checkBeforeCommit(&accepted)
 	g := c.a.newGrouped(r, 1, c.a.settings().OffsetsCommitTimeout)
 	ticket := joining.Commit(g.waiter, group.TxnCommitRequest{Producer: by, Connection: r.Conn.Number,
-		CommitRequest: group.CommitRequest{OffsetCommitRequest: &accepted, Version: r.Header.Version, Host: caller(r).Host}})
+		CommitRequest: group.CommitRequest{OffsetCommitRequest: &accepted, Version: r.Header.Version, Connection: connectionOf(r)}})
 	return g.await(func(outcomes []coord.Outcome) wire.Message { return c.offsetsAnswer(q, parts, outcomes[0]) }, ticket)
 }
 

@@ -2,6 +2,7 @@ package api
 
 import (
 	"net"
+	"strconv"
 	"time"
 
 	"holdfast/internal/coordinator/coord"
@@ -95,6 +96,11 @@ func caller(r *Request) group.Caller {
 		host = r.Conn.Client
 	}
 	return group.Caller{ClientID: r.clientID(), Host: "/" + host}
+}
+
+// connectionOf names the connection of a request. It has the number, because a port comes again.
+func connectionOf(r *Request) string {
+	return r.Conn.Client + "#" + strconv.FormatUint(r.Conn.Number, 10)
 }
 
 // once makes the tickets of a request that names several groups. The second time
