@@ -30,6 +30,7 @@ type core struct {
 	leading bool
 	leader  uint64         // raft.None: not known
 	hint    kafka.BrokerID // who leads by the word of another node, where leader is not known
+	hintAt  uint64         // the tick of that word
 	pace    pace
 	standIn standIn
 	memory  memory

@@ -41,6 +41,9 @@ func (c *core) describe() *Description {
 		HighWatermark: kafka.Offset(basic.GetCommit()) + 1, LogStart: c.store.disk.l.Start(), LogEnd: c.store.durable,
 		Snapshot: kafka.Offset(c.store.snapIndex), Fork: cmp.Or(c.lineage.fork, c.canvass.fork()),
 	}
+	if d.Leader == kafka.NoBroker && c.hint != c.o.Self && c.votes() && c.observing() && c.ticks-c.hintAt < electionTicks {
+		d.Leader = c.hint // a voter that the leader cannot connect to pulls, and campaigns in vain between two entries
+	}
 	d.compared = c.memory.proven && !c.canvass.waits && (c.lineage.checked || c.guardedVoter() == kafka.NoBroker)
 	ends := map[uint64]kafka.Offset{c.id: c.store.durable}
 	if basic.RaftState == raft.StateLeader {

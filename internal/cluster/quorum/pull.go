@@ -168,7 +168,7 @@ func (c *core) takePulled(from kafka.Offset, p Pulled) error {
 		return err
 	}
 	term := binary.BigEndian.Uint64(p.Entries[1:])
-	c.hint = p.Leader()
+	c.hint, c.hintAt = p.Leader(), c.ticks
 	if len(entries) == 0 {
 		// Entries from a voter that knew no leader were taken in the name of any voter, see stepPulled.
 		_, isMember := c.store.membership.find(c.id)
