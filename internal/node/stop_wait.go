@@ -95,7 +95,9 @@ func (n *Node) waitBeforeStop(unfit []kafka.BrokerID) verdict.StopWait {
 	for _, v := range n.quorum.Describe().Voters {
 		s.Voters = append(s.Voters, v.Node)
 	}
-	return s.Wait(image)
+	w := s.Wait(image)
+	w.Holding = n.broker.EndWeakAcks(image, s.Broken)
+	return w
 }
 
 // unfitOf asks brokers how they are, and returns those that cannot be counted on.

@@ -3,6 +3,7 @@ package brokers_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -220,7 +221,7 @@ var leaderAlone = []kgo.Opt{kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempo
 
 // TestLinks_WeakAcksHoldALeader until the repair, or an operator's word. Its other partitions move.
 func TestLinks_WeakAcksHoldALeader(t *testing.T) {
-	for _, ending := range []string{"repair", "demote"} {
+	for _, ending := range []string{"repair", "demote", "stop"} {
 		meshOf(t, 3, nil, func(m *mesh) {
 			active, rest := m.controller()
 			sick := rest[0]
@@ -244,6 +245,10 @@ func TestLinks_WeakAcksHoldALeader(t *testing.T) {
 				}
 				return
 			}
+			if ending == "stop" {
+				stopBesideWeakAcks(m, sick, active)
+				return
+			}
 			m.heal()
 			<-time.After(notedAfter)
 			m.readAll("weak", 0, 1)
@@ -252,6 +257,88 @@ func TestLinks_WeakAcksHoldALeader(t *testing.T) {
 			}
 		})
 	}
+}
+
+// stopBesideWeakAcks: the leader adds no such record, and a repair within its wait saves the one that it has.
+func stopBesideWeakAcks(m *mesh, sick, sound *box) {
+	stopped := make(chan error)
+	go func() { stopped <- sick.stop() }()
+	<-time.After(3 * time.Second)
+	if m.write(sound, "weak", []int32{0}, 2*time.Second, leaderAlone...) == nil {
+		m.t.Error("it acknowledges alone while it stops")
+	}
+	m.heal()
+	if err := <-stopped; err != nil || !strings.Contains(sick.said.String(), "records are lost that it has acknowledged") {
+		m.t.Errorf("%v\n%s", err, sick.said)
+	}
+	m.readAll("weak", 0, 1)
+}
+
+// TestLinks_ReplicasAvoidThem: in a new topic and in a drain. A move by hand across one keeps its old replica until the repair.
+func TestLinks_ReplicasAvoidThem(t *testing.T) {
+	meshOf(t, 5, nil, func(m *mesh) {
+		active, rest := m.controller()
+		a, b, drained := rest[0], rest[1], rest[2]
+		m.createAt("pairs", repeatLayout(6, int32(drained.id), int32(a.id)))
+		m.createAt("moved", repeatLayout(1, int32(active.id), int32(a.id)))
+		m.cut(a, b)
+		<-time.After(notedAfter + 3*time.Second)
+		m.createTopic(m.admin, "fresh", 20, 2)
+		grower{m.flock, m.admin}.mustIntend(wire.IntentDrain, drained.id)
+		var move kadm.AlterPartitionAssignmentsReq
+		move.Assign("moved", 0, []int32{int32(b.id), int32(a.id)})
+		if _, err := kadm.NewClient(m.admin).AlterPartitionAssignments(context.Background(), move); err != nil {
+			m.t.Fatal(err)
+		}
+		<-time.After(time.Minute)
+		topics, err := metadata(m.admin, "fresh", "pairs")
+		if err != nil {
+			m.t.Fatal(err)
+		}
+		topics.Topics.EachPartition(func(p kadm.PartitionDetail) {
+			has := func(x *box) bool { return slices.Contains(p.Replicas, int32(x.id)) }
+			if has(a) && has(b) || has(drained) {
+				m.t.Errorf("%s-%d is on %v", p.Topic, p.Partition, p.Replicas)
+			}
+		})
+		if err := m.write(active, "moved", []int32{0}, time.Second); err != nil {
+			m.t.Error(err)
+		}
+		m.heal()
+		<-time.After(notedAfter)
+		if got, err := metadata(m.admin, "moved"); err != nil || len(got.Topics["moved"].Partitions[0].Replicas) != 2 {
+			m.t.Errorf("the move has not ended: %+v, %v", got.Topics, err)
+		}
+	})
+}
+
+// TestLinks_ADemotedVoterIsTheControllerIfNoOtherReachesAll, and does not hand the role back.
+func TestLinks_ADemotedVoterIsTheControllerIfNoOtherReachesAll(t *testing.T) {
+	meshOf(t, 3, nil, func(m *mesh) {
+		active, rest := m.controller()
+		grower{m.flock, m.admin}.mustIntend(wire.IntentDemote, rest[1].id)
+		m.cut(active, rest[0])
+		<-time.After(40 * time.Second)
+		if s := m.status(rest[0]); s.Quorum.Leader != rest[1].id || !s.Ready || strings.Count(m.logs(), "broker fenced") != 1 {
+			m.t.Errorf("the controller is %d\n%s", s.Quorum.Leader, m.logs())
+		}
+	})
+}
+
+// TestLinks_AVoterThatNobodyCanDialStaysLive, and is demoted.
+func TestLinks_AVoterThatNobodyCanDialStaysLive(t *testing.T) {
+	meshOf(t, 3, nil, func(m *mesh) {
+		sick, rest := m.controller()
+		for _, other := range rest {
+			m.refuse(other, sick)
+		}
+		<-time.After(25 * time.Second)
+		m.wantHealth(rest[0], fmt.Sprintf("broker %d is demoted", sick.id))
+		<-time.After(time.Minute)
+		if n := strings.Count(m.logs(), fmt.Sprintf(`take over its partitions" broker=%d`, sick.id)); n > 1 {
+			m.t.Errorf("it was fenced %d times\n%s", n, m.logs())
+		}
+	})
 }
 
 // TestLinks_ALeaderAloneStaysWithMinISR1: it has records that nobody else has.

@@ -11,8 +11,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// NoteBrokenLinks replaces the broken links of the metadata. It changes no partition: leaders leave out of their ISRs whom they
-// do not reach, and MoveLeaders moves those that reach too few.
+// NoteBrokenLinks replaces the broken links of the metadata. Leaders then leave out of their ISRs whom they do not reach, and
+// MoveLeaders moves those that reach too few.
 type NoteBrokenLinks struct {
 	Pairs []reach.Pair
 }
@@ -42,10 +42,31 @@ func (c NoteBrokenLinks) decide(d *decision) (Reply, error) {
 		return p.Low >= p.High || d.image.Broker(p.Low) == nil || d.image.Broker(p.High) == nil
 	})
 	pairs = pairs[:min(len(pairs), meta.BrokenLinksMax)]
-	if !slices.Equal(pairs, d.image.BrokenLinks()) {
-		d.emit(&meta.BrokenLinks{Pairs: pairs})
+	if slices.Equal(pairs, d.image.BrokenLinks()) {
+		return Reply{}, nil
+	}
+	d.noted = &meta.BrokenLinks{Pairs: pairs}
+	d.emit(d.noted)
+	for t, p := range d.image.Unsettled() {
+		if p.IsReassigning() { // it may have waited for a link
+			d.transition(t, p).settle()
+		}
 	}
 	return Reply{}, nil
+}
+
+// brokenLinks are those of the image, or of this decision's own record.
+func (d *decision) brokenLinks() reach.Broken {
+	if d.noted != nil {
+		return d.noted.Pairs
+	}
+	return d.image.BrokenLinks()
+}
+
+// areApart reports whether broken links would keep some replicas from taking writes by themselves.
+func (x *transition) areApart(replicas []kafka.BrokerID) bool {
+	broken, need := x.d.brokenLinks(), min(x.next.MinISR, len(replicas))
+	return len(broken) > 0 && !slices.ContainsFunc(replicas, func(id kafka.BrokerID) bool { return len(broken.Reached(id, replicas)) >= need })
 }
 
 func (c MoveLeaders) decide(d *decision) (Reply, error) {
@@ -133,7 +154,7 @@ func (x *transition) successor() kafka.BrokerID {
 func (x *transition) reachesEnough(id kafka.BrokerID) bool {
 	reached := 0
 	for _, other := range x.next.Replicas {
-		if other == id || x.d.isLive(other) && !x.d.image.BrokenLinks().Has(id, other) {
+		if other == id || x.d.isLive(other) && !x.d.brokenLinks().Has(id, other) {
 			reached++
 		}
 	}
@@ -142,5 +163,5 @@ func (x *transition) reachesEnough(id kafka.BrokerID) bool {
 
 // isCutOff reports whether a replica reaches too few, and has a broken link to a live one.
 func (x *transition) isCutOff(id kafka.BrokerID) bool {
-	return slices.ContainsFunc(x.d.image.BrokenLinks().Unreached(id, x.next.Replicas), x.d.isLive) && !x.reachesEnough(id)
+	return slices.ContainsFunc(x.d.brokenLinks().Unreached(id, x.next.Replicas), x.d.isLive) && !x.reachesEnough(id)
 }

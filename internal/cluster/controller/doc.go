@@ -36,7 +36,8 @@
 //     incarnation is not the one that the leader has seen; who becomes so leaves
 //     it, unless he is the last one there.
 //  13. A reassignment is done when its whole target is in the ISR, or is live and has its new
-//     replicas and enough copies there (IsExchanged); min ISR moves in the same record.
+//     replicas and enough copies there (IsExchanged); min ISR moves in the same record. It waits while broken
+//     links would leave the target without writes.
 //  14. What an older program could not read is written only from the feature
 //     level on that every registered broker knows, and an operator has finalised.
 //

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/reach"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -16,6 +17,7 @@ type load struct {
 	at      map[kafka.BrokerID]int
 	racks   int           // 1 unless every broker has one
 	topic   kafka.TopicID // what brokerLoad.topic is about
+	broken  reach.Broken
 }
 
 type brokerLoad struct {
@@ -51,7 +53,7 @@ func (d *decision) placement() *load {
 }
 
 func newLoad(image *meta.Image) *load {
-	l, hosts := &load{at: map[kafka.BrokerID]int{}}, image.Hosts()
+	l, hosts := &load{at: map[kafka.BrokerID]int{}, broken: image.BrokenLinks()}, image.Hosts()
 	hasRacks := !slices.ContainsFunc(hosts, func(b *meta.Broker) bool { return b.Rack == "" })
 	sizes, turn := map[string]int{}, map[kafka.BrokerID]int{}
 	for _, b := range hosts {
@@ -221,17 +223,17 @@ func (b *brokerLoad) rank(leads bool) int {
 }
 
 // candidates are the brokers that suit a partition's next replica equally well: by rank, then by the copies that their rack has,
-// and a demoted one last. They are in the order of the ring, from the first replica on.
+// then by its broken links to the replicas so far, and a demoted one last. They are in the order of the ring, from the first replica on.
 func (l *load) candidates(taken []kafka.BrokerID) []*brokerLoad {
 	racks, from := l.racksOf(taken), 0
 	if len(taken) > 0 {
 		from = l.at[taken[0]]
 	}
-	var lowest [3]int
+	var lowest [4]int
 	list := make([]*brokerLoad, 0, len(l.brokers))
 	for i := range l.brokers {
 		b := &l.brokers[(from+i)%len(l.brokers)]
-		switch cost := [...]int{b.rank(len(taken) == 0), racks[b.rack], btoi(b.demoted)}; {
+		switch cost := [...]int{b.rank(len(taken) == 0), racks[b.rack], len(l.broken.Unreached(b.id, taken)), btoi(b.demoted)}; {
 		case slices.Contains(taken, b.id):
 		case len(list) == 0 || slices.Compare(cost[:], lowest[:]) < 0:
 			list, lowest = append(list[:0], b), cost

@@ -129,6 +129,9 @@ func (x *transition) complete() {
 	if !isSubset(target, x.next.ISR) && (slices.ContainsFunc(target, isDown) || !x.next.IsExchanged()) {
 		return
 	}
+	if x.areApart(target) { // the replicas that would go carry its writes
+		return
+	}
 	x.dropped = x.dropped || !isSubset(target, x.next.ISR)
 	x.retain(target)
 	x.next.Adding, x.next.Removing = nil, nil

@@ -47,6 +47,20 @@ func (d *Detours) cutOff() (ids []kafka.BrokerID) {
 	return ids
 }
 
+// isNeeded reports whether this controller is the one voter that reaches most members.
+func (d *Detours) isNeeded() (is bool) {
+	voters := d.voters()
+	d.with(func(j *detour.Judge, m detour.Moment) { is = j.IsNeeded(m, d.l.self, voters) })
+	return is
+}
+
+func (d *Detours) voters() (ids []kafka.BrokerID) {
+	for _, v := range d.l.o.Quorum.Describe().Voters {
+		ids = append(ids, v.Node)
+	}
+	return ids
+}
+
 // tell puts this broker's links and answers into a heartbeat.
 func (d *Detours) tell(q *wire.ReportHeartbeatRequest) {
 	links := d.l.Links.All()
@@ -105,10 +119,8 @@ func (d *Detours) act(ctx context.Context, leads bool) {
 		d.mu.judge = detour.Judge{}
 		return
 	}
-	var voters, heirs []kafka.BrokerID
-	for _, v := range d.l.o.Quorum.Describe().Voters {
-		voters = append(voters, v.Node)
-	}
+	var heirs []kafka.BrokerID
+	voters := d.voters()
 	var note, move controller.Command
 	d.with(func(j *detour.Judge, m detour.Moment) {
 		j.Yields.Look(m)

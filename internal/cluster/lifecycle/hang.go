@@ -88,7 +88,7 @@ func (l hang) catchUp(ctx context.Context) bool {
 // it sends nothing, and the others elect without its help.
 func (l *Lifecycle) runResignation(ctx context.Context) {
 	for l.pause(ctx, stall.Tick, nil) {
-		if unfit := l.hangs() || l.o.Quorum.Image().IsDemoted(l.self); !unfit || !l.sessions.leads() {
+		if unfit := l.hangs() || l.o.Quorum.Image().IsDemoted(l.self) && !l.Detours.isNeeded(); !unfit || !l.sessions.leads() {
 			continue
 		}
 		bounded, cancel := clock.Within(ctx, l.o.Env.Clock, upkeepWait)

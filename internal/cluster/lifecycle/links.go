@@ -91,7 +91,7 @@ func (k *Links) meet(image *meta.Image) {
 
 // run begins the probes that are due. start runs one beside it.
 func (k *Links) run(ctx context.Context, start func(func())) {
-	var said []reach.Link
+	said := map[kafka.BrokerID]bool{}
 	began := k.o.Env.Clock.Now()
 	for {
 		k.meet(k.o.Quorum.Image())
@@ -100,7 +100,7 @@ func (k *Links) run(ctx context.Context, start func(func())) {
 		for _, p := range due {
 			start(func() { k.probe(ctx, p) })
 		}
-		said = k.say(said)
+		k.say(said)
 		if !clock.Wait(ctx, k.o.Env.Clock, reach.ProbeEvery-k.o.Env.Clock.Since(began)%reach.ProbeEvery, k.kick) {
 			return
 		}
@@ -122,18 +122,18 @@ func (k *Links) probe(ctx context.Context, p reach.Probe) {
 	}
 }
 
-// say logs what differs from the broken links of the last time, and returns those of now.
-func (k *Links) say(before []reach.Link) []reach.Link {
-	now := k.Broken()
-	for _, l := range now {
-		if !reach.BrokenOf(before).Has(l.From, l.To) {
+// say logs each link once when it breaks, and once when it works again. said has the other ends of those in between.
+func (k *Links) say(said map[kafka.BrokerID]bool) {
+	for _, l := range k.Broken() {
+		if other := l.Other(k.o.Registration.ID); !said[other] {
+			said[other] = true
 			k.o.Log.Warn("a link between brokers is broken: " + l.String() + "; " + l.Advice())
 		}
 	}
-	for _, l := range before {
-		if other := l.Other(k.o.Registration.ID); !reach.BrokenOf(now).Has(l.From, l.To) && k.Own(other).State == reach.Sound {
-			k.o.Log.Info("a link between brokers works again", "broker", other)
+	for other := range said {
+		if !reach.UnprovenOf(k.All()).Has(k.o.Registration.ID, other) {
+			delete(said, other)
+			k.o.Log.Info("a link between brokers is not broken any more", "broker", other)
 		}
 	}
-	return now
 }

@@ -65,6 +65,5 @@ func (a *applier) applyBrokenLinks(r *BrokenLinks) error {
 
 // isSameReach reports whether a broker has the same broken links in both.
 func isSameReach(from, to reach.Broken, id kafka.BrokerID) bool {
-	isOthers := func(p reach.Pair) bool { return p.Low != id && p.High != id }
-	return slices.Equal(slices.DeleteFunc(slices.Clone(from), isOthers), slices.DeleteFunc(slices.Clone(to), isOthers))
+	return slices.Equal(from.Of(id), to.Of(id))
 }

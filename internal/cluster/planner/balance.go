@@ -19,7 +19,7 @@ const (
 func (l *layout) awaited() kafka.BrokerID {
 	for _, h := range l.hosts {
 		isLive, holds := l.in.Image.Broker(h.id).IsLive(), l.in.Image.ShareOf(h.id).Replicas > 0
-		if !isLive && holds || h.standing == open && (h.silent || h.demoted) {
+		if !isLive && holds || h.standing == open && (h.silent || h.demoted || len(h.unreached) > 0) {
 			return h.id
 		}
 	}

@@ -41,6 +41,8 @@ type host struct {
 	disk     *Disk // nil: it has not answered
 	silent   bool  // it was asked, and has not: nobody knows whether it has room
 	demoted  bool  // it gets only what nobody else can take
+	// unreached are the brokers to which its link is broken.
+	unreached []kafka.BrokerID
 	// used is the disk once all that is on its way has come, and freed what leaves it then.
 	used, freed int64
 	incoming    int64 // bytes left to copy
@@ -119,6 +121,7 @@ func newHosts(in Input) (hosts []*host) {
 	}
 	for _, b := range brokers {
 		h := &host{id: b.ID, disk: in.Disks[b.ID], standing: standingOf(in, b, down), demoted: in.Image.IsDemoted(b.ID)}
+		h.unreached = in.Image.BrokenLinks().Of(b.ID)
 		h.silent = h.disk == nil && in.Disks != nil
 		if racks {
 			h.rack = slices.IndexFunc(brokers, func(first *meta.Broker) bool { return first.Rack == b.Rack })

@@ -122,12 +122,16 @@ func (l *layout) best(p *part, chosen []*host, fill int) (best *host) {
 	return best
 }
 
-// prefers goes by the rack with the fewest of the chosen brokers, then by who has a copy, then by who has the least.
+// prefers goes by the rack with the fewest of the chosen brokers, then by who reaches them, then by who has a copy,
+// then by who has the least.
 func (p *part) prefers(a, b *host, chosen []*host) bool {
 	if a.rack != b.rack {
 		if x, y := neighbours(chosen, a), neighbours(chosen, b); x != y {
 			return x < y
 		}
+	}
+	if x, y := a.unreachedOf(chosen), b.unreachedOf(chosen); x != y {
+		return x < y
 	}
 	if a.demoted != b.demoted {
 		return b.demoted
@@ -136,6 +140,16 @@ func (p *part) prefers(a, b *host, chosen []*host) bool {
 		return p.HasReplica(a.id)
 	}
 	return a.compare(b, p.class) < 0
+}
+
+// unreachedOf counts those of some brokers to which the link of this one is broken.
+func (h *host) unreachedOf(others []*host) (n int) {
+	for _, o := range others {
+		if o != nil && slices.Contains(h.unreached, o.id) {
+			n++
+		}
+	}
+	return n
 }
 
 // whyNone says why no broker takes a replica beside the chosen ones.

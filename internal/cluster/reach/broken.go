@@ -51,6 +51,19 @@ func (b Broken) Has(x, y kafka.BrokerID) bool {
 	return has
 }
 
+// Of are the brokers to which the link of one is broken.
+func (b Broken) Of(id kafka.BrokerID) (others []kafka.BrokerID) {
+	for _, p := range b {
+		switch id {
+		case p.Low:
+			others = append(others, p.High)
+		case p.High:
+			others = append(others, p.Low)
+		}
+	}
+	return others
+}
+
 // Among are the broken links with both ends in ids.
 func (b Broken) Among(ids []kafka.BrokerID) (within Broken) {
 	for i, x := range ids {

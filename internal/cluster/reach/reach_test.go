@@ -71,13 +71,29 @@ func TestTracker_ASuspicionIsFollowedUp(t *testing.T) {
 	w := newWatcher(100)
 	w.faults[70] = reach.LosesLargePackets
 	w.Suspect(70, w.now)
-	w.pass(4)
+	w.pass(3)
 	w.want(t, reach.Link{From: 1, To: 70, State: reach.Doubtful})
 	w.pass(1)
 	w.want(t, reach.Link{From: 1, To: 70, State: reach.LosesLargePackets})
 	clear(w.faults)
-	w.pass(1)
+	w.pass(7)
 	w.want(t)
+}
+
+func TestTracker_ALinkThatLosesMostIsBroken(t *testing.T) {
+	for lostOfFive, want := range []bool{false, false, true, true} {
+		w := newWatcher(2)
+		for second := range 100 {
+			clear(w.faults)
+			if second%5 < lostOfFive {
+				w.faults[2] = reach.LosesLargePackets
+			}
+			w.pass(1)
+			if is := len(reach.BrokenOf(w.Links(w.now))) > 0; is != want && second > 10 {
+				t.Fatalf("%d of five probes are lost, and after %d s it is broken: %v", lostOfFive, second, is)
+			}
+		}
+	}
 }
 
 func TestTracker_TwoFailuresMakeItLookAtAll(t *testing.T) {

@@ -2,6 +2,7 @@ package reach
 
 import (
 	"cmp"
+	"math/bits"
 	"slices"
 	"time"
 
@@ -15,6 +16,9 @@ const (
 	// of its own, so a link that loses one packet in ten passes one in time. A broker that is frozen is fenced sooner.
 	brokenAfter = 4 * time.Second
 	failuresMin = 2
+	// A link that loses most large packets lets a probe through now and then, and no replica keeps up over it. It is broken from
+	// lossesMin of the last eight probes on, until at most one of them has lost its large message.
+	lossesMin = 4
 	// jitter is by how much a timer may be early for the probe after the one that it began before.
 	jitter = ProbeEvery / 10
 )
@@ -58,6 +62,8 @@ type watch struct {
 	failures  int       // since then
 	fault     Link      // of the last failure
 	theirs    Link
+	losses    uint8 // a bit for each of the last probes, set if it has lost a large message
+	lossy     Link  // the last of those, while they are too many; else sound
 }
 
 // NewTracker knows no link yet.
@@ -118,7 +124,7 @@ func (t *Tracker) Due(now time.Time) (probes []Probe) {
 		t.watches[t.turn].suspected = true
 	}
 	for _, w := range t.watches {
-		unsettled := w.link(t.self, now).State != Sound && !w.isGone(now)
+		unsettled := (w.link(t.self, now).State != Sound || w.losses != 0) && !w.isGone(now)
 		if !w.suspected && !unsettled || now.Sub(w.began) < ProbeEvery-jitter {
 			continue
 		}
@@ -134,8 +140,12 @@ func (t *Tracker) Due(now time.Time) (probes []Probe) {
 // Told takes the result of a probe.
 func (t *Tracker) Told(p Probe, r Result, now time.Time) {
 	w := t.find(p.ID)
+	if w == nil || w.Epoch != p.Epoch {
+		return
+	}
+	w.count(r.Link)
 	switch {
-	case w == nil || w.Epoch != p.Epoch || p.Began.Before(w.passed):
+	case p.Began.Before(w.passed):
 	case r.Link.State == Sound:
 		w.pass(p, r.Theirs, now)
 	default:
@@ -176,6 +186,20 @@ func (t *Tracker) Links(now time.Time) (list []Link) {
 	return list
 }
 
+// count notes a result, also one that a later probe has overtaken.
+func (w *watch) count(found Link) {
+	w.losses <<= 1
+	if found.State == LosesLargePackets {
+		w.losses |= 1
+	}
+	switch lost := bits.OnesCount8(w.losses); {
+	case lost >= lossesMin && found.State == LosesLargePackets:
+		w.lossy = found
+	case lost <= 1:
+		w.lossy = Link{}
+	}
+}
+
 func (w *watch) pass(p Probe, theirs Link, now time.Time) {
 	w.passed, w.took, w.theirs = p.Began, now.Sub(p.Began), theirs
 	w.waiting, w.failures = time.Time{}, 0
@@ -198,6 +222,8 @@ func (w *watch) own(self kafka.BrokerID, now time.Time) Link {
 	switch {
 	case w.isBroken(now):
 		return w.fault
+	case w.lossy.State.IsBroken():
+		return w.lossy
 	case w.passed.IsZero(), w.failures > 0, overdue:
 		return Link{From: self, To: w.ID, State: Doubtful}
 	}

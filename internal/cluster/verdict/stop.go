@@ -200,6 +200,11 @@ func (j *stopJudge) tighten(left []kafka.BrokerID, need int, what func() string)
 // bringBack is the advice for members that are needed, and are down or behind.
 func (j *stopJudge) bringBack(ids []kafka.BrokerID) string {
 	ids = union(ids, nil)
+	for _, id := range ids {
+		if others := j.links.broken.Of(id); len(others) > 0 {
+			return j.links.repair(j.links.broken, append(others, id))
+		}
+	}
 	if down := those(ids, func(id kafka.BrokerID) bool { return !j.runs(id) && !j.isReplaced(id) }); len(down) > 0 {
 		return fmt.Sprintf("start broker %s, and let it catch up (--wait)", joined(down, " and "))
 	}
@@ -273,8 +278,6 @@ func (j *stopJudge) adviceFor(p Partition, left, others []kafka.BrokerID) string
 	switch outlook := outlookOf(left, others, p.MinISR); {
 	case p.Leader == kafka.NoBroker || outlook == goesOn:
 		return "`holdfast cluster health` says what to do"
-	case outlook == haltsForNow && len(j.links.broken.Reached(p.Leader, others)) < p.MinISR:
-		return j.links.repair(j.links.broken, p.Replicas)
 	case outlook == haltsForNow:
 		return j.bringBack(those(others, func(id kafka.BrokerID) bool { return !slices.Contains(left, id) }))
 	case len(p.Replicas) > p.MinISR:

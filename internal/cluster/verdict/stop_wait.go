@@ -22,10 +22,12 @@ type StopWait struct {
 	Awaited, CountedOn []kafka.BrokerID
 	// Links are broken, and the others need them for a majority or for min ISR.
 	Links reach.Broken
+	// Holding are partitions in which it has acknowledged records that broken links keep from being committed.
+	Holding []kafka.TopicPartition
 }
 
 // Helps reports whether there is something to wait for.
-func (w StopWait) Helps() bool { return w.Partitions > 0 || len(w.Links) > 0 }
+func (w StopWait) Helps() bool { return w.Partitions > 0 || len(w.Links) > 0 || len(w.Holding) > 0 }
 
 // Stopper is a broker that was told to stop, and what it knows besides the metadata.
 type Stopper struct {
@@ -97,6 +99,10 @@ func (s Stopper) missedLinks(image *meta.Image, stays func(kafka.BrokerID) bool)
 
 // String says why the broker waits.
 func (w StopWait) String() string {
+	if len(w.Holding) > 0 {
+		return fmt.Sprintf("without this broker, records are lost that it has acknowledged with acks=1 in %d partition(s), such as %s-%d: "+
+			"its links to their other replicas are broken", len(w.Holding), w.Holding[0].Topic, w.Holding[0].Partition)
+	}
 	if w.Partitions == 0 && len(w.Links) > 0 {
 		return fmt.Sprintf("without this broker, writes would stop until the link between %s works again", w.Links[0])
 	}

@@ -111,9 +111,10 @@ func TestJudge_NotesWhatLasts(t *testing.T) {
 	c.wantNoted(0)
 }
 
-func TestJudge_NotesNoDoubtNoHearsayAndNobodyWhoIsFenced(t *testing.T) {
+func TestJudge_NotesNoDoubtNoHearsayAndNobodyWhoIsDown(t *testing.T) {
 	c := newCourt(t)
 	c.fence(4)
+	c.frozen = 4
 	c.links = reports{1: links(2, reach.NoConnection, 3), 2: links(2, reach.Doubtful, 3), 3: links(3, reach.NoConnection, 4)}
 	c.pass(time.Minute)
 	c.wantNoted(0)
@@ -130,6 +131,22 @@ func TestJudge_AFrozenBrokerBreaksNoLink(t *testing.T) {
 	}
 }
 
+func TestJudge_ABrokerThatIsFencedAgainAndAgainIsCutOff(t *testing.T) {
+	c := newCourt(t)
+	c.links = reports{2: links(2, reach.NoConnection, 4), 3: links(3, reach.NoConnection, 4)}
+	for range 2 {
+		c.frozen = 0
+		c.do(controller.Heartbeat{Broker: 4, Epoch: c.Image.Broker(4).Epoch, Applied: c.Image.Offset()})
+		c.pass(time.Second)
+		c.frozen = 4
+		c.fence(4)
+		c.pass(3 * time.Second)
+	}
+	if got := c.CutOff(c.Moment); !slices.Equal(got, []kafka.BrokerID{4}) {
+		t.Errorf("cut off: %v", got)
+	}
+}
+
 func TestJudge_Heirs(t *testing.T) {
 	lost := links(1, reach.NoConnection, 4)
 	for name, x := range map[string]struct {
@@ -143,7 +160,7 @@ func TestJudge_Heirs(t *testing.T) {
 	} {
 		c := newCourt(t)
 		c.fence(4)
-		c.links = x.links
+		c.frozen, c.links = 4, x.links
 		c.pass(5 * time.Second)
 		if !slices.Equal(c.heirs, x.want) {
 			t.Errorf("%s: heirs %v, want %v", name, c.heirs, x.want)

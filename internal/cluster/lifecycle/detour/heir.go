@@ -37,22 +37,51 @@ func (j *Judge) Heirs(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) []
 	return nil
 }
 
-// better are the voters that reach most of the running members, if that is more than this one does. A doubt counts against them.
+// IsNeeded reports whether every other voter reaches fewer members than this controller. Then it stays, even if it is demoted.
+// So does a new one until the reports are in.
+func (j *Judge) IsNeeded(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) bool {
+	if j.reports == nil || m.Now.Sub(j.began) < m.Fresh {
+		return true
+	}
+	told := j.told(m)
+	broken := reach.BrokenOf(told)
+	return len(broken) > 0 && slices.Equal(broken.Best(append(j.fit(m, self, voters), self), j.running(m, told)), []kafka.BrokerID{self})
+}
+
+// better are the voters that reach most of the running members, if that is more than this one does. A doubt counts against them,
+// and a demoted one comes last.
 func (j *Judge) better(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) []kafka.BrokerID {
 	told := j.told(m)
 	broken := reach.BrokenOf(told)
 	if len(broken) == 0 {
 		return nil
 	}
-	running := j.running(m, told)
-	fit := slices.DeleteFunc(slices.Clone(voters), func(id kafka.BrokerID) bool {
-		_, reports := j.fresh(m, id)
-		return id == self || !reports || !m.Image.Broker(id).IsLive() || m.Image.IsDemoted(id)
-	})
-	doubted := reach.UnprovenOf(told)
-	best := doubted.Best(fit, running)
+	running, doubted := j.running(m, told), reach.UnprovenOf(told)
+	best := doubted.Best(j.fit(m, self, voters), running)
 	if len(best) == 0 || len(doubted.Unreached(best[0], running)) >= len(broken.Unreached(self, running)) {
 		return nil
 	}
+	if len(best) > 1 {
+		return slices.DeleteFunc(best, m.Image.IsDemoted)
+	}
 	return best
+}
+
+// fit are the other voters that are live, and report.
+func (j *Judge) fit(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) []kafka.BrokerID {
+	return slices.DeleteFunc(slices.Clone(voters), func(id kafka.BrokerID) bool {
+		_, reports := j.fresh(m, id)
+		return id == self || !reports || !m.Image.Broker(id).IsLive()
+	})
+}
+
+// running are the members that report now, or have answered somebody's probe.
+func (j *Judge) running(m Moment, told []reach.Link) []kafka.BrokerID {
+	ids := j.heard(m, m.Fresh)
+	for _, l := range told {
+		if l.ShowsLife() {
+			ids = append(ids, l.From, l.To)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(ids)))
 }

@@ -16,6 +16,9 @@ const (
 	noteAfter = 3 * time.Second
 	// forgetAfter keeps a link that comes and goes from changing the metadata each time.
 	forgetAfter = 5 * time.Second
+	// flapsWithin: a broker that is heard this often runs, though it may be fenced in between. One that is frozen or cut off from all
+	// has been silent for longer before its links would be noted.
+	flapsWithin = 5 * time.Second
 )
 
 // Report is what a heartbeat says of its broker's links, see reach.Tracker.Links.
@@ -40,12 +43,13 @@ type Judge struct {
 	// differs is since when the reports and the metadata differ about a link.
 	differs map[reach.Pair]time.Time
 	heir    heir
+	began   time.Time // with the first report
 }
 
 // Hear takes a report. What it says of links between others is dropped.
 func (j *Judge) Hear(id kafka.BrokerID, r Report) {
 	if j.reports == nil {
-		j.reports = map[kafka.BrokerID]Report{}
+		j.reports, j.began = map[kafka.BrokerID]Report{}, r.At
 	}
 	r.Links = slices.DeleteFunc(r.Links, func(l reach.Link) bool { return (l.From == id) == (l.To == id) })
 	j.reports[id] = r
@@ -68,44 +72,25 @@ func (j *Judge) told(m Moment) (links []reach.Link) {
 	return links
 }
 
-// unfenced are the members that the controller hears.
-func unfenced(image *meta.Image) (ids []kafka.BrokerID) {
-	for _, b := range image.Brokers() {
-		if !b.Fenced {
+// heard are the members that have reported within some time.
+func (j *Judge) heard(m Moment, within time.Duration) (ids []kafka.BrokerID) {
+	for _, b := range m.Image.Brokers() {
+		if r, has := j.reports[b.ID]; has && r.Epoch == b.Epoch && m.Now.Sub(r.At) <= within {
 			ids = append(ids, b.ID)
 		}
 	}
 	return ids
 }
 
-// running are the members that are known to: they report, or have answered a probe. One that is frozen is not fenced before its
-// session ends, and takes no connections either.
-func (j *Judge) running(m Moment, told []reach.Link) (ids []kafka.BrokerID) {
-	for id := range j.reports {
-		if _, counts := j.fresh(m, id); counts {
-			ids = append(ids, id)
-		}
-	}
-	for _, l := range told {
-		if l.ShowsLife() {
-			ids = append(ids, l.From, l.To)
-		}
-	}
-	return slices.Compact(slices.Sorted(slices.Values(ids)))
-}
-
-// reported are the links between members that run and are not fenced, and that one of them calls broken now.
+// reported are the links between members that run, and that one of them calls broken now. A frozen member takes no connections
+// either, and is not fenced before its session ends.
 func (j *Judge) reported(m Moment) reach.Broken {
-	told := j.told(m)
-	broken := reach.BrokenOf(told)
+	broken := reach.BrokenOf(j.told(m))
 	if len(broken) == 0 {
 		return nil
 	}
-	running := j.running(m, told)
-	isAway := func(id kafka.BrokerID) bool {
-		return m.Image.Broker(id) == nil || m.Image.Broker(id).Fenced || !slices.Contains(running, id)
-	}
-	return slices.DeleteFunc(broken, func(p reach.Pair) bool { return isAway(p.Low) || isAway(p.High) })
+	running := j.heard(m, max(m.Fresh, flapsWithin))
+	return slices.DeleteFunc(broken, func(p reach.Pair) bool { return !slices.Contains(running, p.Low) || !slices.Contains(running, p.High) })
 }
 
 // Note is the command that brings the metadata in line with the reports; nil: none is due.
@@ -140,5 +125,6 @@ func (j *Judge) CutOff(m Moment) []kafka.BrokerID {
 	if len(noted) == 0 {
 		return nil
 	}
-	return slices.DeleteFunc(j.reported(m), func(p reach.Pair) bool { return !noted.Has(p.Low, p.High) }).CutOff(unfenced(m.Image))
+	still := slices.DeleteFunc(j.reported(m), func(p reach.Pair) bool { return !noted.Has(p.Low, p.High) })
+	return still.CutOff(j.heard(m, max(m.Fresh, flapsWithin)))
 }
