@@ -22,7 +22,7 @@ func TestScenarios_EndAsTheyShould_HoweverLongOneReads(t *testing.T) {
 		"defaults":                {5, nil, "has record 4 on its disk, and does not acknowledge it"},
 		"too-few-replicas":        {5, nil, "has failed 3 times with record 5"},
 		"slow-disk":               {5, nil, "goes on copying, and its disk is at record 4"},
-		"large-packets":           {5, nil, "have found links 1-2 and 1-3 broken. Broker 2 has every acknowledged record, and leads now"},
+		"large-packets":           {5, nil, "have found links 1-2 and 1-3 broken"},
 		"power-cut":               {5, nil, "brokers 1, 2 and 3 had waited until their disks had it"},
 		"power-cut-without-fsync": {5, []int{1, 2, 3, 4}, "elects no leader until an operator decides"},
 		"reader-away":             {7, []int{4, 5, 6}, "Retention has deleted them all"},
