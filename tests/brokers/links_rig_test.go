@@ -115,6 +115,12 @@ func (m *mesh) write(through *box, topic string, partitions []int32, within time
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
+	// Several partitions would wait for the id on a mutex of the client, and that stops the bubble's clock.
+	for _, _, err := c.ProducerID(ctx); err != nil; _, _, err = c.ProducerID(ctx) {
+		if !clock.Wait(ctx, clock.Real{}, 100*time.Millisecond, nil) {
+			return fmt.Errorf("no producer id within %v: %w", within, err)
+		}
+	}
 	done := make(chan *kgo.Record, len(partitions))
 	for _, p := range partitions {
 		value := fmt.Sprint(time.Now().UnixNano(), strings.Repeat(".", 2*smallMTU))
