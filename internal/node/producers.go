@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"holdfast/internal/platform/shell"
 	"holdfast/internal/replication/broker"
 )
 
@@ -14,9 +15,14 @@ func (n *Node) manyProducers(m broker.ProducerMemory) string {
 	if !m.IsHigh() {
 		return ""
 	}
-	byTopic := map[string]int64{}
+	image, byTopic := n.quorum.Image(), map[string]int64{}
 	for _, p := range n.broker.Partitions() {
-		byTopic[p.Topic()] += p.Log().ProducerBytes()
+		name := p.Topic()
+		if t := image.TopicByID(p.ID().TopicID); t != nil && t.Deleted != nil { // it keeps its producers for an undelete
+			name = fmt.Sprintf("%s, which is deleted (`%s` frees their memory)", t.PlainName(),
+				shell.Holdfast("topic purge", t.PlainName()))
+		}
+		byTopic[name] += p.Log().ProducerBytes()
 	}
 	topics := slices.Sorted(maps.Keys(byTopic))
 	if len(topics) == 0 {

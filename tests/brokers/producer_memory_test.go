@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -194,5 +195,20 @@ func TestProducerMemory_TransactionsEnd(t *testing.T) {
 			stable, high := c.ends("t")
 			return stable == high
 		})
+	})
+}
+
+func TestProducerMemory_HealthSaysHowToFreeThatOfADeletedTopic(t *testing.T) {
+	withCrowd(t, 3, func(c crowd) {
+		c.fill()
+		cl := c.client()
+		defer cl.Close()
+		if _, err := kadm.NewClient(cl).DeleteTopic(c.t.Context(), "t"); err != nil {
+			c.t.Fatal(err)
+		}
+		<-time.After(10 * time.Second)
+		if w := c.warning(); !strings.Contains(w.Reason, "in topic t, which is deleted (`holdfast topic purge t`") {
+			c.t.Errorf("health says %+v", w)
+		}
 	})
 }

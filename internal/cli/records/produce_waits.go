@@ -9,7 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
@@ -27,6 +29,8 @@ type waits struct {
 	broker  string
 	last    string
 	refused retried // the last one that had a message
+	// idAnswers counts the answers to InitProducerId since the client last got further. It asks again only after a refusal.
+	idAnswers int
 }
 
 // note remembers an error.
@@ -76,7 +80,17 @@ func (w *waits) OnBrokerConnect(meta kgo.BrokerMetadata, _ time.Duration, _ net.
 }
 
 // OnBrokerE2E is called by the client after every request.
-func (w *waits) OnBrokerE2E(_ kgo.BrokerMetadata, _ int16, e2e kgo.BrokerE2E) { w.note(e2e.Err()) }
+func (w *waits) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
+	w.note(e2e.Err())
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch k := kmsg.Key(key); {
+	case k == kmsg.InitProducerID && e2e.Err() == nil:
+		w.idAnswers++
+	case k == kmsg.Produce, k == kmsg.AddPartitionsToTxn, k == kmsg.EndTxn, e2e.Err() != nil:
+		w.idAnswers = 0
+	}
+}
 
 // Level asks the client for what it is worth listening to.
 func (w *waits) Level() kgo.LogLevel {
@@ -123,6 +137,9 @@ func (w *waits) where() string {
 func (w *waits) why() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if w.idAnswers > 1 && (w.last == "" || strings.Contains(w.last, kerr.CoordinatorLoadInProgress.Message)) {
+		return "it refuses a producer id, without which nothing is sent (`holdfast cluster health` shows whether producers lack memory)"
+	}
 	if w.last == "" {
 		return "no answer yet"
 	}

@@ -251,6 +251,9 @@ func (g *Group) sumUp() {
 		case p.Lag > 0 && p.Stable >= 0:
 			p.StableLag = min(max(0, p.Stable-p.Committed), p.Lag)
 		}
+		if p.Lag > 0 && p.End > 0 && p.Start == p.End { // what it lacks is gone, so no record waits
+			p.BehindMs = 0
+		}
 		g.LeastLag += max(0, p.Lag)
 		g.LeastBehindMs = max(g.LeastBehindMs, p.BehindMs)
 		g.StableLag += max(0, p.StableLag)
