@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -35,7 +36,7 @@ func TestMissingSegments(t *testing.T) {
 		t.Run(what, func(t *testing.T) {
 			lost := 12 - len(c.left)
 			bubble(t, func(t *testing.T) {
-				r := newRig(t, 1, "admin.listen", adminAddress)
+				r := newRig(t, 1, "admin.listen", adminAddress, "offsets.topic.num.partitions", "1")
 				r.mustStart()
 				c1 := r.client()
 				r.createTopic(c1, "orders", 1, "segment.bytes", "1048576")
@@ -44,6 +45,10 @@ func TestMissingSegments(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
+				r.findCoordinator()
+				l := r.line()
+				wantRefusal(t, "a commit", l.commit(commitAt(8, "g", "orders", 0)), kafka.ErrNone)
+				l.close()
 				c1.Close()
 				if err := r.stop(); err != nil {
 					t.Fatal(err)
@@ -68,6 +73,8 @@ func TestMissingSegments(t *testing.T) {
 					t.Fatalf("it does not go on: %s", text)
 				}
 				<-time.After(10 * time.Second)
+				gapShop{&flock{t: t, world: r.world}, client, kadm.NewClient(client)}.wantMissed("g",
+					"records-given-up "+strings.TrimPrefix(c.missing, "offsets "))
 				if err := produceOne(client, "orders", "more"); err != nil {
 					t.Fatal(err)
 				}

@@ -201,3 +201,21 @@ func TestCut_NoGapLeadsBackToRecordsThatALaterCutHasTaken(t *testing.T) {
 		}
 	}
 }
+
+func TestCut_RecordsThatAreGivenUpCountOnceAndHideNoRemovalBelow(t *testing.T) {
+	r := newCutRig(t)
+	r.store(10)
+	for _, c := range []struct {
+		cause          wire.MissedCause
+		from, to, want int64
+	}{{wire.MissedByLoss, 50, 60, 10}, {wire.MissedByLoss, 50, 60, 0}, {wire.MissedByLoss, 0, 10, 0}, {wire.MissedByTrim, 0, 30, 20}} {
+		list := []wire.TellRemovalsRequestRemoval{{TopicID: cutPartition.TopicID, From: c.from, To: c.to, Cause: int8(c.cause)}}
+		e := r.m.NoteRemovals(r.now, r.call(), NewRemovals(list), 0)
+		e.Replies = nil // the rig takes only those for clients
+		r.take(e)
+		if got := r.m.TakeMissedCount(); got != c.want {
+			t.Errorf("%+v: %d offsets count as missed", c, got)
+		}
+		r.reload()
+	}
+}

@@ -73,11 +73,18 @@ func (h *gapHistory) counted(p kafka.PartitionIndex) (end kafka.Offset) {
 		return told
 	}
 	for _, x := range h.gaps {
-		if x.partition == p && !x.cause.LeavesRecords() {
+		if x.partition == p && x.cause.RaisesStart() {
 			end = max(end, x.to)
 		}
 	}
 	return end
+}
+
+// hasLoss reports whether offsets that were given up have been counted. h may be nil.
+func (h *gapHistory) hasLoss(x gap) bool {
+	return h != nil && x.cause == wire.MissedByLoss && slices.ContainsFunc(h.gaps, func(old gap) bool {
+		return old.cause == x.cause && old.partition == x.partition && old.from <= x.from && old.to == x.to
+	})
 }
 
 func (h *gapHistory) setCounted(p kafka.PartitionIndex, end kafka.Offset) {
@@ -91,7 +98,7 @@ func (h *gapHistory) setCounted(p kafka.PartitionIndex, end kafka.Offset) {
 // if that has the same cause: the group has committed nothing in between.
 func (h *gapHistory) add(x gap, committed kafka.Offset) int64 {
 	more := int64(x.to - x.from)
-	if i := slices.IndexFunc(h.gaps, func(old gap) bool { return old.partition == x.partition && old.isOpen() }); i >= 0 {
+	if i := slices.IndexFunc(h.gaps, func(old gap) bool { return old.partition == x.partition && old.isOpen() }); i >= 0 && x.isOpen() {
 		old := &h.gaps[i]
 		old.skippedTo = old.back() // the next commit belongs to the newer gap
 		if old.cause == x.cause && !x.cause.LeavesRecords() && committed <= old.to {
@@ -171,7 +178,7 @@ func (s *missed) add(k missedKey, x gap, committed kafka.Offset, room int64) {
 	}
 	s.weight -= k.weight(h)
 	s.found += h.add(x, committed)
-	if !x.cause.LeavesRecords() {
+	if x.cause.RaisesStart() {
 		h.setCounted(x.partition, x.to)
 	}
 	s.weight += k.weight(h)

@@ -43,8 +43,10 @@ func (m *Machine) NoteRemovals(now kafka.Timestamp, call CallID, r *Removals, he
 		x := r.list[found.removal]
 		k, p := missedKey{found.group, x.TopicID}, kafka.PartitionIndex(x.Partition)
 		// What lies below From went earlier, and may have been accepted since.
-		if from := max(found.committed, kafka.Offset(x.From), m.missed.get(k).counted(p)); from < kafka.Offset(x.To) {
-			o.addGap(k, gap{partition: p, from: from, to: kafka.Offset(x.To), cause: wire.MissedCause(x.Cause)}, found.committed)
+		from := max(found.committed, kafka.Offset(x.From), m.missed.get(k).counted(p))
+		news := gap{partition: p, from: from, to: kafka.Offset(x.To), cause: wire.MissedCause(x.Cause)}
+		if news.from < news.to && !m.missed.get(k).hasLoss(news) {
+			o.addGap(k, news, found.committed)
 		}
 	}
 	o.saveMissed()
@@ -89,6 +91,9 @@ func (r *Removals) appendOvertaken(list []overtaken, group string, t *topicOffse
 
 func (o *operation) addGap(k missedKey, x gap, committed kafka.Offset) {
 	x.at, x.skippedTo = o.wall, kafka.NoOffset
+	if x.cause == wire.MissedByLoss { // consumers read across it, and do not jump
+		x.skippedTo = x.to
+	}
 	o.missed.add(k, x, committed, o.limit.Offsets-o.weight.Offsets)
 }
 

@@ -64,7 +64,10 @@ func (c *Courier) Listens() bool {
 // Removed implements partition.Listener.
 func (c *Courier) Removed(r partition.Removal) {
 	cause := wire.MissedByRetention
-	if r.ByTrim {
+	switch {
+	case r.IsLoss:
+		cause = wire.MissedByLoss
+	case r.ByTrim:
 		cause = wire.MissedByTrim
 	}
 	c.outbox.add(wire.TellRemovalsRequestRemoval{TopicID: r.ID.TopicID, Partition: int32(r.ID.Partition),

@@ -30,7 +30,7 @@ type MissedRange struct {
 	Partition int32  `json:"partition"`
 	Range            // of the gap
 	TimeMs    int64  `json:"time_ms"` // since 1970
-	Cause     string `json:"cause"`   // retention, trim or offsets-expired
+	Cause     string `json:"cause"`   // see wire.MissedCause
 	// Skipped ends at the group's first commit after the gap. It may have jumped there, or have read that far.
 	Skipped *Range `json:"possibly_skipped,omitempty"`
 	// Seek is the command that goes back to what is left of that. Only the oldest such gap of a partition has one.

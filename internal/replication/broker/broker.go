@@ -43,7 +43,7 @@ type Options struct {
 	LastPeers datadir.Peers
 	// Readers asks the groups of retention.groups; nil: they are silent.
 	Readers Readers
-	// Listener hears what retention and trims take; nil: nobody does.
+	// Listener hears what retention and trims take, and what is given up; nil: nobody does.
 	Listener partition.Listener
 	// Followers fetches for the partitions that follow; nil: nobody does.
 	Followers Followers

@@ -101,7 +101,19 @@ func (g *givingUp) note(ctx context.Context, lost log.Losses) error {
 		return fmt.Errorf("%s were not given up, because the loss ledger could not be written: %w", news, err)
 	}
 	g.noted = append(g.noted, news...)
+	g.tellGroups(news)
 	return nil
+}
+
+// tellGroups comes before a consumer can pass the offsets. A coordinator of an older version would take them for a new log start.
+func (g *givingUp) tellGroups(lost log.Losses) {
+	l := g.b.o.Listener
+	if l == nil || g.level < meta.LevelReach || !l.Listens() {
+		return
+	}
+	for _, x := range lost {
+		l.Removed(partition.Removal{ID: g.id, From: x.From, To: x.To, IsLoss: true})
+	}
 }
 
 // woundsOf are the offsets of a partition that are known to be corrupt.

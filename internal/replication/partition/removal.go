@@ -11,6 +11,7 @@ type Removal struct {
 	ID       kafka.TopicIDPartition
 	From, To kafka.Offset
 	ByTrim   bool // otherwise by retention
+	IsLoss   bool // neither: an operator goes on without them, and the log start stays
 }
 
 // Listener hears of removals; *notice.Courier is the real one. Neither method waits.
