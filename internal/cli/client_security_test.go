@@ -324,3 +324,16 @@ func TestDoctor_WrongAdvertisedAddress(t *testing.T) {
 	hf(t, "", "doctor", "connect", addr).want(t, 10, "advertised  FAILED",
 		"broker 7 tells clients to connect to 127.0.0.1:1: nothing listens there", "advertised.listeners")
 }
+
+// The broker sends only its own certificate, and is asked by its name.
+func TestDoctor_ConnectNamesAnAuthorityThatOnlyTheClientHas(t *testing.T) {
+	authority := certstest.New(t).Below(t, "brief", time.Hour)
+	cert := authority.IssueWith(t, pkix.Name{CommonName: "broker"}, 100*time.Hour, func(c *x509.Certificate) {
+		c.DNSNames = forThisMachine().DNSNames
+	}).TLS()
+	cert.Certificate = cert.Certificate[:1]
+	file := properties(t, "security.protocol=SASL_SSL", "sasl.mechanism=PLAIN", "sasl.username=alice", "sasl.password="+password,
+		"ssl.ca.location="+properties(t, authority.PEM()))
+	got := hf(t, "", "doctor", "connect", strings.Replace(fakeSecured(t, &cert, nil), "127.0.0.1", "localhost", 1), "-F", file)
+	got.want(t, got.code, `when its authority "CN=brief" ends`)
+}

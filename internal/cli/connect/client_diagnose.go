@@ -167,9 +167,10 @@ func (d *diagnosis) encryption(ctx context.Context) bool {
 	}
 	_ = conn.Close()
 	leaf, chain := seen.state.PeerCertificates[0], seen.state.PeerCertificates
-	if secured, ok := conn.(*tls.Conn); ok && len(secured.ConnectionState().VerifiedChains) > 0 { // with this client's own roots
-		state := secured.ConnectionState()
-		leaf, chain = state.PeerCertificates[0], slices.Concat(state.VerifiedChains...)
+	// The handshake keeps no verified chain where the name was checked beside it.
+	trusted := x509.VerifyOptions{Roots: d.client.Secured.TLS.RootCAs, Intermediates: certs.Pool(chain[1:])}
+	if chains, err := leaf.Verify(trusted); err == nil {
+		chain = slices.Concat(chains...)
 	}
 	first := certs.FirstToEnd(leaf, chain)
 	until := day(first.NotAfter)
