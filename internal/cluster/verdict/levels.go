@@ -63,7 +63,7 @@ func Brings(level int) []string {
 		return []string{"share groups (KIP-932), which make a topic a queue of jobs, and their dead letter topics"}
 	case 19:
 		return []string{
-			"after a recovery, groups go back to where the log was cut",
+			"after a recovery, groups go back to where the log was cut, and get a gap for records that were given up",
 			"a running group's offsets in a topic that it has left expire",
 			"a leader that reaches too few replicas is replaced, and a broker that most others cannot reach is demoted",
 		}
