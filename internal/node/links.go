@@ -34,6 +34,24 @@ func (n *Node) recheckLinks(ctx context.Context) {
 	}
 }
 
+// wayAround is a third broker that reaches both ends, where the link to another one is noted as broken.
+func (n *Node) wayAround(to kafka.BrokerID) (via kafka.BrokerID, needed bool) {
+	image := n.quorum.Image()
+	broken := image.BrokenLinks()
+	if len(broken) == 0 {
+		return kafka.NoBroker, false
+	}
+	self := n.dir.Identity().NodeID
+	if !broken.Has(self, to) {
+		return kafka.NoBroker, false
+	}
+	both := broken.Reached(to, broken.Reached(self, liveOthers(image, self)))
+	if len(both) == 0 {
+		return kafka.NoBroker, false
+	}
+	return both[0], true
+}
+
 func (n *Node) showLinks(image *meta.Image, v *admin.View) {
 	if faults := n.plant.lifecycle(); faults.Plants(faults.HidesLinks) {
 		return
@@ -43,7 +61,10 @@ func (n *Node) showLinks(image *meta.Image, v *admin.View) {
 		v.Checks = append(v.Checks, verdict.HoldingLeader(image, h))
 	}
 	broken := n.life.Links.Broken()
-	if reach.BrokenOf(broken).IsCutOff(v.Broker, append(liveOthers(image, v.Broker), v.Broker)) {
+	brokers := slices.DeleteFunc(append(liveOthers(image, v.Broker), v.Broker), func(id kafka.BrokerID) bool {
+		return id != v.Broker && !image.Broker(id).Role.HoldsPartitions()
+	})
+	if reach.BrokenOf(broken).IsCutOff(v.Broker, brokers) {
 		v.Checks = append(v.Checks, verdict.CutOffBroker(broken))
 	}
 }

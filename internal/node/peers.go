@@ -148,6 +148,7 @@ func (n *Node) addressOf(b *meta.Broker) string {
 // services are what other brokers reach before the API is open, and beside it.
 func (n *Node) services() api.Services {
 	return api.Services{
+		Relay: n.peers.Relay,
 		Probe: func(from auth.Identity, q *wire.FoundingProbeRequest) *wire.FoundingProbeResponse {
 			if peer.IsProbe(q) {
 				return peer.AnswerProbe(q, n.ownLink(from.Broker))

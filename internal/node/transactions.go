@@ -17,5 +17,8 @@ func newTransactions(n *Node) *txncoord.Coordinator {
 
 // send is a request to another broker.
 func (n *Node) send(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, request, response wire.Message) error {
+	if via, needed := n.wayAround(to); needed {
+		return n.peers.Through(ctx, peer.Way{Via: via, To: to, Purpose: purpose}, request, response)
+	}
 	return n.peers.For(to, purpose).Call(ctx, &peer.Call{Key: request.Key(), Request: request, Response: response})
 }

@@ -2,6 +2,7 @@ package brokers_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -338,6 +339,75 @@ func TestLinks_AVoterThatNobodyCanDialStaysLive(t *testing.T) {
 		if n := strings.Count(m.logs(), fmt.Sprintf(`take over its partitions" broker=%d`, sick.id)); n > 1 {
 			m.t.Errorf("it was fenced %d times\n%s", n, m.logs())
 		}
+	})
+}
+
+// TestLinks_TransactionsGoAround: whichever broker coordinates one, some leader is behind the broken link.
+func TestLinks_TransactionsGoAround(t *testing.T) {
+	meshOf(t, 3, nil, func(m *mesh) {
+		active, rest := m.controller()
+		var producers []*kgo.Client
+		for i := range 6 {
+			c := m.clientOf(active, kgo.TransactionalID(fmt.Sprint("t", i)))
+			defer c.Close()
+			producers = append(producers, c)
+		}
+		commitAll := func() {
+			ctx, cancel := context.WithTimeout(context.Background(), resumesWithin)
+			defer cancel()
+			for i, c := range producers {
+				err := c.BeginTransaction()
+				for _, p := range m.partitions() {
+					err = errors.Join(err, c.ProduceSync(ctx, &kgo.Record{Topic: "orders", Partition: p}).FirstErr())
+				}
+				if err = errors.Join(err, c.EndTransaction(ctx, kgo.TryCommit)); err != nil {
+					m.t.Fatalf("producer %d: %v", i, err)
+				}
+			}
+		}
+		commitAll()
+		m.cut(rest[0], rest[1])
+		commitAll()
+		commitAll()
+	})
+}
+
+// TestLinks_ALeaderThatCanOnlyFollowGivesWay, where every replica is needed.
+func TestLinks_ALeaderThatCanOnlyFollowGivesWay(t *testing.T) {
+	meshOf(t, 3, nil, func(m *mesh) {
+		active, rest := m.controller()
+		m.set("orders", "min.insync.replicas", "3")
+		m.loseLarge(rest[0])
+		if err := m.write(active, "orders", m.partitions(), 2*resumesWithin); err != nil {
+			m.t.Error(err)
+		}
+	})
+}
+
+// TestLinks_ControllersAreNoMeasureForABroker that reaches only them.
+func TestLinks_ControllersAreNoMeasureForABroker(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newFlock(t, 92, 6)
+		f.doors = true
+		for i, b := range f.boxes {
+			b.role = []string{"broker", "controller"}[i/3]
+		}
+		f.startAll()
+		defer f.stopAll()
+		f.world.Network.Partition([]string{"broker1"}, []string{"broker2", "broker3"}, true)
+		<-time.After(30 * time.Second)
+		f.wantPage(f.boxes[0], "/readyz", 503, "broker 1 is demoted")
+	})
+}
+
+// TestLinks_AFirewallForInboundConnectionsFencesNobody: the broker would lose its leaderships unasked.
+func TestLinks_AFirewallForInboundConnectionsFencesNobody(t *testing.T) {
+	meshOf(t, 3, nil, func(m *mesh) {
+		active, rest := m.controller()
+		m.refuse(active, rest[0])
+		m.world.Network.Refuse(rest[1].host, rest[0].host, true)
+		<-time.After(30 * time.Second)
+		m.wantUnsaid("no heartbeat for")
 	})
 }
 

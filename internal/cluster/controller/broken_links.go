@@ -142,7 +142,12 @@ func (x *transition) successor() kafka.BrokerID {
 	if takesWrites && x.d.image.DemotionOf(leader).Rank != meta.DemotedAsCutOff {
 		return kafka.NoBroker
 	}
-	canLead := func(id kafka.BrokerID) bool { return id != leader && x.reachesEnough(id) }
+	// Where nobody reaches enough, a demoted leader gives way all the same: it may be able to follow, which takes only small
+	// packets from it.
+	givesWay := x.isCutOff(leader) && x.d.image.IsDemoted(leader)
+	canLead := func(id kafka.BrokerID) bool {
+		return id != leader && (x.reachesEnough(id) || givesWay && x.reached(id) > x.reached(leader))
+	}
 	inSync := x.firstLive(func(id kafka.BrokerID) bool { return x.old.InSync(id) && canLead(id) })
 	if inSync != kafka.NoBroker || takesWrites {
 		return inSync
@@ -152,13 +157,17 @@ func (x *transition) successor() kafka.BrokerID {
 
 // reachesEnough reports whether a replica could keep min ISR in sync as the leader, and at least one follower.
 func (x *transition) reachesEnough(id kafka.BrokerID) bool {
-	reached := 0
+	return x.reached(id) >= max(x.next.MinISR, 2)
+}
+
+// reached counts the live replicas that one reaches, and itself.
+func (x *transition) reached(id kafka.BrokerID) (n int) {
 	for _, other := range x.next.Replicas {
 		if other == id || x.d.isLive(other) && !x.d.brokenLinks().Has(id, other) {
-			reached++
+			n++
 		}
 	}
-	return reached >= max(x.next.MinISR, 2)
+	return n
 }
 
 // isCutOff reports whether a replica reaches too few, and has a broken link to a live one.

@@ -70,16 +70,21 @@ func (l *Lifecycle) runHeartbeats(ctx context.Context) {
 	alone := l.o.Env.Clock.AfterFunc(l.o.Settings().SessionTimeout, func() { l.isolate(true) })
 	defer alone.Stop()
 	pulse := NewPulse(l.self)
+	last := answered{leader: kafka.NoBroker}
 	for {
-		if last := l.left.Swap(nil); last != nil {
-			l.contact(alone, last.leader, last.sent)
+		if left := l.left.Swap(nil); left != nil {
+			l.contact(alone, left.leader, left.sent)
 		}
 		if l.Epoch() >= 0 && !l.leaving.Load() && !l.hangs() { // whoever leaves or hangs says so itself
-			sent, leader := l.o.Env.Clock.Now(), l.o.Quorum.Leader()
+			sent := l.o.Env.Clock.Now()
+			leader := last.or(l.o.Quorum.Leader(), sent)
 			if to, ask := pulse.Whom(leader); to != kafka.NoBroker && (!ask || l.hearsLeader(ctx, to)) {
 				_, err := l.beat(ctx, to, false)
 				if pulse.Told(leader, err); err == nil {
 					l.contact(alone, leader, sent)
+				}
+				if err != nil || leader == l.self {
+					last.leader = kafka.NoBroker
 				}
 			}
 		}
@@ -87,6 +92,27 @@ func (l *Lifecycle) runHeartbeats(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// unledMax is a little longer than a voter to which nobody sends entries waits before it pulls them.
+const unledMax = 6 * time.Second
+
+// answered is the controller that has answered every heartbeat since it was last known to lead. One that cannot connect to this
+// voter is taken for gone here, though it is not.
+type answered struct {
+	leader kafka.BrokerID
+	known  time.Time
+}
+
+// or is whom the heartbeat of this moment is for, given who leads as far as the member here knows.
+func (a *answered) or(leader kafka.BrokerID, now time.Time) kafka.BrokerID {
+	if leader != kafka.NoBroker {
+		a.leader, a.known = leader, now
+	}
+	if now.Sub(a.known) > unledMax {
+		return kafka.NoBroker
+	}
+	return a.leader
 }
 
 // beaten is a heartbeat that was answered.

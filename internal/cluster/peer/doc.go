@@ -19,5 +19,5 @@
 // Locks: Peers.mu and connection.mu are leaves; neither is held across a wait.
 //
 // recall.go has the question of a starting broker to the voters. tunnel.go gives a connection up to the guest of a console.
-// probe.go tries a link.
+// probe.go tries a link, and relay.go goes around a broken one.
 package peer

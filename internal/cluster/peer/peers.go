@@ -120,6 +120,9 @@ type linkKey struct {
 	broker  kafka.BrokerID
 	address string
 	purpose Purpose
+	// relays: broker passes the requests on to relaysTo.
+	relays   bool
+	relaysTo kafka.BrokerID
 }
 
 // Name sets the addresses that the operator has written, HOST:PORT each and none of

@@ -278,6 +278,8 @@ func (j *stopJudge) adviceFor(p Partition, left, others []kafka.BrokerID) string
 	switch outlook := outlookOf(left, others, p.MinISR); {
 	case p.Leader == kafka.NoBroker || outlook == goesOn:
 		return "`holdfast cluster health` says what to do"
+	case outlook == haltsForNow && len(j.links.broken.Among(p.Replicas)) > 0:
+		return j.links.repair(j.links.broken, p.Replicas)
 	case outlook == haltsForNow:
 		return j.bringBack(those(others, func(id kafka.BrokerID) bool { return !slices.Contains(left, id) }))
 	case len(p.Replicas) > p.MinISR:

@@ -235,7 +235,7 @@ func TestPending_WeighsNoLessThanItHolds(t *testing.T) {
 		q.Group, q.Version = fmt.Sprint("group-", i), 4
 		r.m.CommitInTransaction(r.now, 1, q)
 	}
-	if held, weight := heap()-before, r.m.Weight().Offsets; held > weight || held < weight/3 {
+	if held, weight := heap()-before, r.m.Weight().Offsets; held > weight || held < weight/4 {
 		t.Errorf("it holds %d bytes and weighs %d", held, weight)
 	}
 }

@@ -268,3 +268,5 @@ func FuzzMeasureQueuesRequest(f *testing.F)      { fuzzMessage(f, NewRequest(Key
 func FuzzMeasureQueuesResponse(f *testing.F)     { fuzzMessage(f, NewResponse(KeyMeasureQueues)) }
 func FuzzFindCutsRequest(f *testing.F)           { fuzzMessage(f, NewRequest(KeyFindCuts)) }
 func FuzzFindCutsResponse(f *testing.F)          { fuzzMessage(f, NewResponse(KeyFindCuts)) }
+func FuzzRelayRequest(f *testing.F)              { fuzzMessage(f, NewRequest(KeyRelay)) }
+func FuzzRelayResponse(f *testing.F)             { fuzzMessage(f, NewResponse(KeyRelay)) }

@@ -302,6 +302,7 @@ const (
 	KeyWriteLetters      kafka.APIKey = 30020
 	KeyMeasureQueues     kafka.APIKey = 30021
 	KeyFindCuts          kafka.APIKey = 30022
+	KeyRelay             kafka.APIKey = 30023
 )
 
 // private is indexed by key minus PrivateFirst.
@@ -329,6 +330,7 @@ var private = [...]API{
 	20: {Key: KeyWriteLetters, Name: "WriteLetters", MaxVersion: 0, FlexibleSince: 0, FrameCap: 104857600, DecodeFactor: 1},
 	21: {Key: KeyMeasureQueues, Name: "MeasureQueues", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 4},
 	22: {Key: KeyFindCuts, Name: "FindCuts", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 2},
+	23: {Key: KeyRelay, Name: "Relay", MaxVersion: 0, FlexibleSince: 0, FrameCap: 104857600, DecodeFactor: 2},
 }
 
 // privateMakers is indexed as private.
@@ -356,4 +358,5 @@ var privateMakers = [...]maker{
 	20: {freshRequest[WriteLettersRequest], freshResponse[WriteLettersResponse]},
 	21: {freshRequest[MeasureQueuesRequest], freshResponse[MeasureQueuesResponse]},
 	22: {freshRequest[FindCutsRequest], freshResponse[FindCutsResponse]},
+	23: {freshRequest[RelayRequest], freshResponse[RelayResponse]},
 }

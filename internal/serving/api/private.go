@@ -1,6 +1,6 @@
 package api
 
-// The requests of other brokers, keys 30002 to 30022. They come on broker
+// The requests of other brokers, keys 30002 to 30023. They come on broker
 // connections only and are never advertised.
 
 import (
@@ -33,6 +33,8 @@ type Services struct {
 	// Heartbeat and Dead are the controller's ears.
 	Heartbeat func(ctx context.Context, from auth.Identity, q *wire.ReportHeartbeatRequest) *wire.ReportHeartbeatResponse
 	Dead      func(ctx context.Context, from auth.Identity, q *wire.ReportDeadRequest) *wire.ReportDeadResponse
+	// Relay passes a request on to another broker.
+	Relay func(ctx context.Context, q *wire.RelayRequest) *wire.RelayResponse
 }
 
 // brokerPrincipal is who speaks on a broker connection.
@@ -85,6 +87,8 @@ func (d *Door) private(r *Request) (*Reply, Pending) {
 		return nil, d.heartbeat(r, from, q)
 	case *wire.ReportDeadRequest:
 		return nil, d.dead(r, from, q)
+	case *wire.RelayRequest:
+		return nil, d.relay(r, q)
 	}
 	a := d.api.Load()
 	if a == nil {
@@ -144,6 +148,8 @@ func notYet(key kafka.APIKey) wire.Message {
 	case *wire.WriteLettersResponse:
 		out.ErrorCode = notThere
 	case *wire.MeasureQueuesResponse:
+		out.ErrorCode = notThere
+	case *wire.RelayResponse:
 		out.ErrorCode = notThere
 	case *wire.BeginPushesResponse:
 		out.ErrorCode = notThere
@@ -252,6 +258,16 @@ func (d *Door) heartbeat(r *Request, from auth.Identity, q *wire.ReportHeartbeat
 			return d.o.Services.Heartbeat(ctx, from, q)
 		}
 		return &out
+	})
+}
+
+func (d *Door) relay(r *Request, q *wire.RelayRequest) Pending {
+	q.Body = append([]byte(nil), q.Body...) // the frame ends with Begin
+	return later(r, millis(q.TimeoutMillis), func(ctx context.Context) wire.Message {
+		if d.o.Services.Relay == nil {
+			return notYet(wire.KeyRelay)
+		}
+		return d.o.Services.Relay(ctx, q)
 	})
 }
 

@@ -119,12 +119,13 @@ func (j *Judge) Note(m Moment) controller.Command {
 	return controller.NoteBrokenLinks{Pairs: next}
 }
 
-// CutOff are the members that most others cannot reach, by links that are noted and still reported.
+// CutOff are the brokers that most other brokers cannot reach, by links that are noted and still reported.
 func (j *Judge) CutOff(m Moment) []kafka.BrokerID {
 	noted := m.Image.BrokenLinks()
 	if len(noted) == 0 {
 		return nil
 	}
 	still := slices.DeleteFunc(j.reported(m), func(p reach.Pair) bool { return !noted.Has(p.Low, p.High) })
-	return still.CutOff(j.heard(m, max(m.Fresh, flapsWithin)))
+	isOnlyController := func(id kafka.BrokerID) bool { return !m.Image.Broker(id).Role.HoldsPartitions() }
+	return still.CutOff(slices.DeleteFunc(j.heard(m, max(m.Fresh, flapsWithin)), isOnlyController))
 }
