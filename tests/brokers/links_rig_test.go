@@ -240,7 +240,8 @@ func (m *mesh) createAt(topic string, layout [][]int32) {
 	q, t := kmsg.NewPtrCreateTopicsRequest(), kmsg.NewCreateTopicsRequestTopic()
 	t.Topic, t.NumPartitions, t.ReplicationFactor = topic, -1, -1
 	for p, replicas := range layout {
-		t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(p), Replicas: replicas})
+		t.ReplicaAssignment = append(t.ReplicaAssignment,
+			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(p), Replicas: replicas})
 	}
 	q.Topics = append(q.Topics, t)
 	if answer := request[*kmsg.CreateTopicsResponse](m.t, m.admin, q); answer.Topics[0].ErrorCode != 0 {

@@ -165,7 +165,8 @@ func TestLinks_ASmallCommandPassesALostOne(t *testing.T) {
 		large := kmsg.NewPtrCreateTopicsRequest()
 		large.TimeoutMillis = 100
 		for i := range 50 {
-			large.Topics = append(large.Topics, kmsg.CreateTopicsRequestTopic{Topic: fmt.Sprint("t", i), NumPartitions: 1, ReplicationFactor: 3})
+			large.Topics = append(large.Topics,
+				kmsg.CreateTopicsRequestTopic{Topic: fmt.Sprint("t", i), NumPartitions: 1, ReplicationFactor: 3})
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()

@@ -113,7 +113,8 @@ func TestNearest_AFollowerOutOfTouchSendsConsumersBack(t *testing.T) {
 				<-time.After(time.Second)
 				began := time.Now()
 				breakLink(r, true)
-				if got := []string{<-parked, <-parked}; slices.ContainsFunc(got, func(to string) bool { return to != fmt.Sprint(leader) }) ||
+				got := []string{<-parked, <-parked}
+				if slices.ContainsFunc(got, func(to string) bool { return to != fmt.Sprint(leader) }) ||
 					time.Since(began) > 8*time.Second {
 					r.t.Fatalf("after %v, the parked fetches are sent to %v, want %d", time.Since(began), got, leader)
 				}

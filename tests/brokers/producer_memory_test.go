@@ -180,7 +180,8 @@ func TestProducerMemory_AStartCountsWhatItLoads(t *testing.T) {
 
 func TestProducerMemory_TransactionsEnd(t *testing.T) {
 	withCrowd(t, 1, func(c crowd) {
-		ending, fenced := c.producer("ending", kgo.TransactionTimeout(time.Minute)), c.producer("fenced", kgo.TransactionTimeout(time.Minute))
+		patient := kgo.TransactionTimeout(time.Minute)
+		ending, fenced := c.producer("ending", patient), c.producer("fenced", patient)
 		ending.open("kept", "t")
 		fenced.open("aborted", "t")
 		c.fill()

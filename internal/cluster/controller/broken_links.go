@@ -66,7 +66,8 @@ func (d *decision) brokenLinks() reach.Broken {
 // areApart reports whether broken links would keep some replicas from taking writes by themselves.
 func (x *transition) areApart(replicas []kafka.BrokerID) bool {
 	broken, need := x.d.brokenLinks(), min(x.next.MinISR, len(replicas))
-	return len(broken) > 0 && !slices.ContainsFunc(replicas, func(id kafka.BrokerID) bool { return len(broken.Reached(id, replicas)) >= need })
+	canLead := func(id kafka.BrokerID) bool { return len(broken.Reached(id, replicas)) >= need }
+	return len(broken) > 0 && !slices.ContainsFunc(replicas, canLead)
 }
 
 func (c MoveLeaders) decide(d *decision) (Reply, error) {

@@ -67,7 +67,7 @@ func linkWorlds(t *testing.T, decide decider) map[string]*replicaWorld {
 		"in sync":   world(moves, "broker 1 is noted as cut off"),
 		"behind":    world(moves, behind...),
 		"min isr 1": world(moves, "min isr 1", "broker 1 is noted as cut off", "the leader drops 2 from the isr"),
-		"disks":     world(slices.Concat(moves, diskMoves, flightMoves), slices.Concat(behind, []string{"the leader drops 3 from the isr"})...),
+		"disks":     world(slices.Concat(moves, diskMoves, flightMoves), append(behind, "the leader drops 3 from the isr")...),
 	}
 }
 

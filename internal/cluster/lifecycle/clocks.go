@@ -71,7 +71,8 @@ func (c *clocks) take(r *wire.ReportHeartbeatResponse, sent time.Time) {
 	case judge < 0:
 		c.o.Time.HeardOne(stamp, sent)
 	default:
-		c.o.Time.Heard(walltime.Median{Judge: judge, Held: kafka.Timestamp(r.TimeHeld), Stamp: stamp, Of: kafka.BrokerID(r.TimeOfBroker)}, sent)
+		median := walltime.Median{Judge: judge, Held: kafka.Timestamp(r.TimeHeld), Stamp: stamp, Of: kafka.BrokerID(r.TimeOfBroker)}
+		c.o.Time.Heard(median, sent)
 	}
 }
 

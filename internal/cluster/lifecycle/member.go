@@ -94,27 +94,6 @@ func (l *Lifecycle) runHeartbeats(ctx context.Context) {
 	}
 }
 
-// unledMax is a little longer than a voter to which nobody sends entries waits before it pulls them.
-const unledMax = 6 * time.Second
-
-// answered is the controller that has answered every heartbeat since it was last known to lead. One that cannot connect to this
-// voter is taken for gone here, though it is not.
-type answered struct {
-	leader kafka.BrokerID
-	known  time.Time
-}
-
-// or is whom the heartbeat of this moment is for, given who leads as far as the member here knows.
-func (a *answered) or(leader kafka.BrokerID, now time.Time) kafka.BrokerID {
-	if leader != kafka.NoBroker {
-		a.leader, a.known = leader, now
-	}
-	if now.Sub(a.known) > unledMax {
-		return kafka.NoBroker
-	}
-	return a.leader
-}
-
 // beaten is a heartbeat that was answered.
 type beaten struct {
 	leader kafka.BrokerID

@@ -37,6 +37,27 @@ func (p *Pulse) Told(leader kafka.BrokerID, err error) {
 	}
 }
 
+// unledMax is a little longer than a voter to which nobody sends entries waits before it pulls them.
+const unledMax = 6 * time.Second
+
+// answered is the controller that has answered every heartbeat since it was last known to lead. One that cannot connect to this
+// voter is taken for gone here, though it is not.
+type answered struct {
+	leader kafka.BrokerID
+	known  time.Time
+}
+
+// or is whom the heartbeat of this moment is for, given who leads as far as the member here knows.
+func (a *answered) or(leader kafka.BrokerID, now time.Time) kafka.BrokerID {
+	if leader != kafka.NoBroker {
+		a.leader, a.known = leader, now
+	}
+	if now.Sub(a.known) > unledMax {
+		return kafka.NoBroker
+	}
+	return a.leader
+}
+
 // Round is one heartbeat on its way: it goes to whoever leads, and to whom that one names
 // instead.
 type Round struct {

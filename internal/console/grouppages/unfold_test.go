@@ -16,7 +16,8 @@ func (d desk) stable(group string, topics []string, assigned []kmsg.ConsumerMemb
 	d.t.Helper()
 	cl, join := d.client(), kmsg.NewPtrJoinGroupRequest()
 	join.Group, join.ProtocolType, join.SessionTimeoutMillis, join.RebalanceTimeoutMillis = group, "consumer", 600_000, 600_000
-	join.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: (&kmsg.ConsumerMemberMetadata{Topics: topics}).AppendTo(nil)}}
+	subscription := kmsg.ConsumerMemberMetadata{Topics: topics}
+	join.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: subscription.AppendTo(nil)}}
 	joined, err := join.RequestWith(d.t.Context(), cl)
 	d.must(err)
 	join.MemberID = joined.MemberID

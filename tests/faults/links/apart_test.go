@@ -105,7 +105,8 @@ func (s *series) run(name string, play func(*testing.T) outcome) {
 		var o outcome
 		must(t, json.Unmarshal(text, &o))
 		if o.Resumed > 0 {
-			t.Logf("writes go on after %.1f s, health takes %.1f s, a stop is allowed: %v", o.Resumed.Seconds(), o.Health.Seconds(), o.Stopped)
+			t.Logf("writes go on after %.1f s, health takes %.1f s, a stop is allowed: %v",
+				o.Resumed.Seconds(), o.Health.Seconds(), o.Stopped)
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()

@@ -52,7 +52,8 @@ func newStage(t *testing.T, n *network, set ...string) *stage {
 	t.Helper()
 	brokers := len(n.hosts)
 	s := &stage{t: t, network: n, ledger: rig.NewLedger(),
-		steady: rig.Topic{Name: "steady", Partitions: int32(2 * brokers)}, trials: rig.Topic{Name: "trials", Partitions: int32(2 * brokers)}}
+		steady: rig.Topic{Name: "steady", Partitions: int32(2 * brokers)},
+		trials: rig.Topic{Name: "trials", Partitions: int32(2 * brokers)}}
 	var hosts []string
 	for i := range brokers {
 		hosts = append(hosts, addressOf(kafka.BrokerID(i+1)))

@@ -32,7 +32,8 @@ func newCourt(t *testing.T) *court {
 	c := &court{t: t, Moment: detour.Moment{Image: image, Now: time.Unix(1e9, 0), Fresh: time.Second}}
 	for id := kafka.BrokerID(1); id <= 4; id++ {
 		c.do(controller.RegisterBroker{ID: id, Incarnation: kafka.UUID{byte(id)}, Starts: 1, Directories: []kafka.DirectoryID{{byte(id)}},
-			Endpoints: []meta.Endpoint{{Listener: "PLAINTEXT", Host: "h", Port: int32(id)}}, PreviousEpoch: -1, Features: meta.FeatureLevelMax})
+			Endpoints: []meta.Endpoint{{Listener: "PLAINTEXT", Host: "h", Port: int32(id)}}, PreviousEpoch: -1,
+			Features: meta.FeatureLevelMax})
 		c.do(controller.Heartbeat{Broker: id, Epoch: c.Image.Broker(id).Epoch, Applied: c.Image.Offset()})
 	}
 	return c
@@ -153,8 +154,8 @@ func TestJudge_Heirs(t *testing.T) {
 		links reports
 		want  []kafka.BrokerID
 	}{
-		"one reaches the fenced broker": {reports{1: lost, 2: links(2, reach.Doubtful, 4), 3: links(3, reach.Sound, 4)}, []kafka.BrokerID{3}},
-		"nobody does":                   {reports{1: lost, 2: links(2, reach.Doubtful, 4), 3: links(3, reach.NoConnection, 4)}, nil},
+		"one reaches it": {reports{1: lost, 2: links(2, reach.Doubtful, 4), 3: links(3, reach.Sound, 4)}, []kafka.BrokerID{3}},
+		"nobody does":    {reports{1: lost, 2: links(2, reach.Doubtful, 4), 3: links(3, reach.NoConnection, 4)}, nil},
 		"it misses another instead": {reports{1: lost, 2: links(2, reach.Sound, 4),
 			3: slices.Concat(links(3, reach.Sound, 4), links(3, reach.NoConnection, 2))}, nil},
 	} {

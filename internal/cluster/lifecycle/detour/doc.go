@@ -5,8 +5,8 @@
 //
 // # Invariants
 //
-//  1. Only links between members whose heartbeats arrive are noted, and only after they were reported for a while. A broker that was frozen or cut
-//     off for a moment comes back with reports that are out of date.
+//  1. Only links between members whose heartbeats arrive are noted, and only after they were reported for a while. A broker that was
+//     frozen or cut off for a moment comes back with reports that are out of date.
 //  2. No leadership is ended that its leader has not yielded. Questions and answers travel on heartbeats, a few at a time: a
 //     leader that is live gets those through, whatever else it loses.
 //  3. The role of controller goes only to a voter that reaches more members.

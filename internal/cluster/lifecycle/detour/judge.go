@@ -90,7 +90,8 @@ func (j *Judge) reported(m Moment) reach.Broken {
 		return nil
 	}
 	running := j.heard(m, max(m.Fresh, flapsWithin))
-	return slices.DeleteFunc(broken, func(p reach.Pair) bool { return !slices.Contains(running, p.Low) || !slices.Contains(running, p.High) })
+	isAway := func(id kafka.BrokerID) bool { return !slices.Contains(running, id) }
+	return slices.DeleteFunc(broken, func(p reach.Pair) bool { return isAway(p.Low) || isAway(p.High) })
 }
 
 // Note is the command that brings the metadata in line with the reports; nil: none is due.
