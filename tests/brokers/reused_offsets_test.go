@@ -308,3 +308,37 @@ func TestReusedOffsets_ALagCheckOnTheSameHostHidesNoGap(t *testing.T) {
 		y.gaps.wantMissed("alone", "offsets-reused 20 to 49, skipped 20 to 49")
 	})
 }
+
+func (y yard) trimJobs(before int64) {
+	y.t.Helper()
+	var at kadm.Offsets
+	at.AddOffset("jobs", 0, before, -1)
+	answers, err := y.adm.DeleteRecords(y.t.Context(), at)
+	if err != nil || answers.Error() != nil {
+		y.t.Fatal(err, answers.Error())
+	}
+}
+
+func TestReusedOffsets_ATopicThatWasMadeAnewAndTrimmed(t *testing.T) {
+	for _, kept := range []string{"0", "86400000"} {
+		inYard(t, 1, []string{"topic.delete.retention.ms", kept}, func(y yard) {
+			l, gaps := y.lineToGroups(), gapShop{y.flock, y.admin, y.adm}
+			running := commitAsMember("member", "jobs", 40, l.foundReading("member", "jobs"))
+			wantRefusal(y.t, "a commit", l.commit(running), kafka.ErrNone)
+			wantRefusal(y.t, "a commit", l.commit(commitAt(8, "stopped", "jobs", 40)), kafka.ErrNone)
+			_, err := y.adm.DeleteTopic(y.t.Context(), "jobs")
+			gaps.must(err)
+			<-time.After(2 * time.Second)
+			y.createOn(y.admin, "jobs", 1, "1", 1)
+			y.fill(50)
+			y.trimJobs(10)
+			<-time.After(2 * time.Second)
+			wantRefusal(y.t, "a position that was kept", l.commit(running), kafka.ErrUnknownMemberID)
+			for _, group := range []string{"member", "stopped", "stopped"} {
+				l.wantOffset(group, "jobs", 10)
+				gaps.wantMissed(group, "trim 0 to 9")
+			}
+			l.wantOffset("new", "jobs", -1)
+		})
+	}
+}

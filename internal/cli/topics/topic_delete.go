@@ -176,6 +176,9 @@ func (o *topicDelete) send(ctx context.Context, names []string) (map[string]kmsg
 	return byName, nil
 }
 
+const groupsAfterPurge = "After the purge its groups may be forgotten, stopped ones too, and begin where auto.offset.reset says.\n" +
+	"To be sure that one reads a new topic of that name whole, seek it to the start there."
+
 var errUnanswered = errors.New("the broker's answer leaves it out")
 
 // tell prints what became of the topics, and how those that are kept come back.
@@ -210,6 +213,7 @@ func (o *topicDelete) tell(names []string, answers map[string]kmsg.DeleteTopicsR
 	err := o.resultsHere(list, firstErr)
 	if slices.ContainsFunc(list, func(r topicResult) bool { return r.Result == "deleted" }) {
 		o.Talk("%s", verdict.PositionsAfterDeletion)
+		o.Talk("%s", groupsAfterPurge)
 	}
 	for _, line := range back[:min(len(back), display.SomeShown)] {
 		o.Talk("to bring it back: %s", line)

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/coordinator/group"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
 )
 
 // doubtsAtOnce bounds the doubts that one shard adds to a round of questions.
@@ -75,6 +76,7 @@ func (l *logs) logOf(t *meta.Topic, p meta.Partition) group.Log {
 	}
 	if p.Forced != nil {
 		x.RecoveredIn, x.RecoveredAt, x.LostBefore = p.Forced.LeaderEpoch, p.Forced.At, p.Forced.LostAt()
+		x.KeptTo = max(p.Forced.Cut, 0)
 	}
 	lostAt, isOpen := l.openLoss(t.PlainName(), p.Index)
 	x.OpenLossAt, x.IsVolatile = lostAt, isOpen || l.isCached(t)
@@ -192,4 +194,17 @@ func (c *Coordinator) logUncheckedPositions(answers []group.Cut) {
 			"may skip what follows a cut",
 			"offsets", len(answers), "topic", t.PlainName(), "partition", first.ID.Partition, "cut", first.End)
 	}
+}
+
+// Beginnings are the partitions of an OffsetFetch in which the group begins at the start of a topic that was made anew.
+func (c *Coordinator) Beginnings(q wire.OffsetFetchRequestGroup) (ids []kafka.TopicIDPartition) {
+	if len(q.Topics) > 0 && c.currentLogs() != nil {
+		c.shardOf(q.Group).Look(func(m *groups) { ids = m.Beginnings(q) })
+	}
+	return ids
+}
+
+// NoteStarts tells a group where the logs of its Beginnings start.
+func (c *Coordinator) NoteStarts(name string, ids []kafka.TopicIDPartition, starts map[kafka.TopicIDPartition]kafka.Offset) {
+	c.shardOf(name).Tell(func(m *groups, now kafka.Timestamp) group.Effects { return m.NoteStarts(now, name, ids, starts) })
 }

@@ -25,6 +25,8 @@ type Log struct {
 	RecoveredAt kafka.Timestamp
 	// LostBefore is the same for the last one whose replica was not known to have every record.
 	LostBefore kafka.LeaderEpoch
+	// KeptTo is an offset below which no recovery has cut the log.
+	KeptTo kafka.Offset
 	// OpenLossAt is the time of the newest loss in the ledger that nobody has accepted; 0: there is none.
 	OpenLossAt kafka.Timestamp
 	// IsVolatile: every new leader may lack records, as in page-cache mode.
@@ -71,6 +73,8 @@ type Doubt struct {
 type Cut struct {
 	Doubt
 	End kafka.Offset
+	// Start is that of the log, no earlier than End was found. A log forgets where epochs end below it.
+	Start kafka.Offset
 }
 
 // Rewind is an offset that has gone back.
@@ -273,8 +277,12 @@ func (s *settling) settleOffset(key kafka.TopicPartition, c *committed, cut Cut)
 	if c.offset <= cut.End && !hasLost {
 		return true
 	}
+	if cut.End <= cut.Start && cut.Meant < log.LostBefore {
+		cut.End = min(cut.End, log.KeptTo)
+	}
+	isBeyond := c.offset > cut.End
 	topic := listedAs(s.o.catalog(), key.Topic, c.topicID)
-	if c.offset > cut.End {
+	if isBeyond {
 		s.rewinds = append(s.rewinds, Rewind{kafka.TopicPartition{Topic: topic, Partition: key.Partition}, c.offset, cut.End})
 		c.offset, c.leaderEpoch = cut.End, kafka.NoLeaderEpoch
 	}
@@ -285,6 +293,9 @@ func (s *settling) settleOffset(key kafka.TopicPartition, c *committed, cut Cut)
 	s.o.restarts.forget(s.g.name, cut.ID)
 	s.o.missed.countAgain(missedKey{s.g.name, c.topicID}, key.Partition, cut.End)
 	s.o.missed.endSkippedAt(missedKey{s.g.name, c.topicID}, key.Partition, cut.End)
+	if isBeyond {
+		s.o.noteBelowStart(s.g.name, cut.ID, cut.End, cut.Start)
+	}
 	return true
 }
 

@@ -43,7 +43,7 @@ func (r cutRig) recover() {
 func (r cutRig) answerAll(end kafka.Offset) {
 	var cuts []Cut
 	for _, d := range r.m.AllDoubts(10) {
-		cuts = append(cuts, Cut{d, end})
+		cuts = append(cuts, Cut{Doubt: d, End: end})
 	}
 	e, _ := r.m.Settle(r.now, "g", cuts)
 	r.take(e)
@@ -217,5 +217,41 @@ func TestCut_RecordsThatAreGivenUpCountOnceAndHideNoRemovalBelow(t *testing.T) {
 			t.Errorf("%+v: %d offsets count as missed", c, got)
 		}
 		r.reload()
+	}
+}
+
+func TestCut_ATrimThatHidesTheCutLeavesAGap(t *testing.T) {
+	r := newCutRig(t)
+	r.store(100)
+	r.recover()
+	r.oneLog.log.KeptTo = 20
+	e, _ := r.m.Settle(r.now, "g", []Cut{{Doubt: r.m.AllDoubts(1)[0], End: 50, Start: 50}})
+	r.take(e)
+	if got := r.m.TakeMissedCount(); got != 30 {
+		t.Errorf("%d offsets count as missed, want 30", got)
+	}
+	r.wantTold("/here", 20, kafka.ErrNone)
+}
+
+func TestCut_EveryPartitionOfARemadeTopicBeginsAtItsStart(t *testing.T) {
+	old := kafka.TopicID{6}
+	for name, then := range map[string]func(cutRig){
+		"nothing": func(cutRig) {},
+		"a purge": func(r cutRig) { r.take(r.m.DeleteTopics(r.now, []TopicRef{{"t", old}})) },
+		"a commit in its place": func(r cutRig) {
+			q := cutCommit(5)
+			q.Topics[0].Partitions[0].Partition = 1
+			r.take(r.m.Commit(r.now, r.call(), q))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, q := newCutRig(t), cutCommit(100)
+			q.Topics[0].TopicID, q.Topics[0].Partitions[0].Partition = old, 1
+			r.take(r.m.Commit(r.now, r.call(), q))
+			then(r)
+			r.wantTold("/here", 0, kafka.ErrNone)
+			r.reload()
+			r.wantTold("/here", 0, kafka.ErrNone)
+		})
 	}
 }

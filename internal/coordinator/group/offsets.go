@@ -246,6 +246,11 @@ func (o *operation) tombstone(g *group, tp kafka.TopicPartition, cause Cause) {
 		o.effects.Actions = append(o.effects.Actions, effect.Action[Removed]{Value: removed})
 	}
 	o.record(encodeOffsetKey(g.name, tp), nil)
+	if cause == TopicDeleted {
+		o.restarts.noteReplaced(g, tp, kafka.TopicID{})
+	} else {
+		delete(o.restarts.earlier, restartKeyOf(g.name, []byte(tp.Topic), 0))
+	}
 	g.forget(tp)
 	o.amended.forget(offsetKey{g.name, tp})
 	if cause == TopicDeleted {

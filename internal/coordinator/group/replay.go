@@ -86,6 +86,7 @@ func (m *Machine) replayOffset(k key, value []byte) error {
 	tp := kafka.TopicPartition{Topic: k.topic, Partition: k.partition}
 	if value == nil {
 		if g := m.groups[k.group]; g != nil {
+			m.restarts.noteReplaced(g, tp, kafka.TopicID{}) // a tombstone does not say why, so it may be a purge
 			g.forget(tp)
 			m.transactions.overtake(g, tp)
 			m.settle(g)
@@ -101,6 +102,7 @@ func (m *Machine) replayOffset(k key, value []byte) error {
 		return nil
 	}
 	g := m.make(k.group)
+	m.restarts.noteReplaced(g, tp, c.topicID)
 	g.keep(tp, c)
 	m.transactions.overtake(g, tp)
 	return nil

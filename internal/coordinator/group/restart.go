@@ -28,6 +28,9 @@ type restarts struct {
 	askers map[restartKey][]string
 	// purged are the clients' epochs in offsets of topics that are gone for good. Their names may come again.
 	purged map[restartKey]kafka.LeaderEpoch
+	// earlier is the topic that had a name when a group last lost an offset under it. Its keys have the partition 0. The replay
+	// finds it again until the log is compacted.
+	earlier map[restartKey]kafka.TopicID
 }
 
 // restartKey has a hash for the group and the topic, because nothing else bounds the memory of names that are gone.
@@ -99,11 +102,12 @@ func (m *Machine) FetchFrom(conn string, r wire.OffsetFetchRequestGroup, require
 		g = newGroup(r.Group)
 	}
 	for _, t := range answer.Value.Topics {
+		isRemade := m.isRemade(g, t.Topic, t.TopicID)
 		for i := range t.Partitions {
 			if p := &t.Partitions[i]; p.ErrorCode == 0 {
 				id := kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}
 				m.noteAsking(g, conn, t.Topic, id)
-				if p.Offset < 0 && m.beginsAnew(g, t.Topic, id) {
+				if p.Offset < 0 && isRemade && m.beginsAnew(g, id) {
 					p.Offset = 0
 				}
 			}
@@ -120,15 +124,6 @@ func (m *Machine) noteAsking(g *group, conn, topic string, id kafka.TopicIDParti
 	if log, _ := m.logOf(id); g.ranThroughLoss(log, id) {
 		m.restarts.noteAsker(g.name, id, askerAfter(log, conn))
 	}
-}
-
-// beginsAnew reports whether members go on in a topic that was made anew. Told "no offset", they might begin at its end.
-func (m *Machine) beginsAnew(g *group, topic string, id kafka.TopicIDPartition) bool {
-	if _, remade := m.predecessor(g, topic, id); !remade || g.phase == empty || !g.subscribes(topic) {
-		return false
-	}
-	log, known := m.logOf(id)
-	return known && !log.IsCopy
 }
 
 // predecessor reports whether a group has no offset in a partition, and had one in an earlier topic of that name. epoch is the
@@ -170,6 +165,7 @@ func (o *operation) noteIfCarriedOver(g *group, conn string, e offsetEntry) {
 		x := gap{partition: e.tp.Partition, from: from, to: e.value.offset, cause: wire.MissedByReuse}
 		o.addGap(missedKey{g.name, e.value.topicID}, x, from)
 	}
+	o.restarts.noteReplaced(g, kafka.TopicPartition{Topic: e.topic, Partition: e.tp.Partition}, e.value.topicID)
 	if len(o.restarts.purged) > 0 {
 		delete(o.restarts.purged, restartKeyOf(g.name, []byte(e.topic), e.tp.Partition))
 	}
@@ -189,6 +185,7 @@ func (o *operation) restartInRemade(g *group, r *CommitRequest) (restarted bool)
 			if !o.comesFromPredecessor(g, r.Connection, &e) {
 				continue
 			}
+			o.restarts.noteReplaced(g, key, t.TopicID)
 			key = o.keyFor(g, t.Topic, t.TopicID, p.Partition)
 			o.amend(g, key, committed{leaderEpoch: kafka.NoLeaderEpoch, at: o.wall, expires: kafka.NoTimestamp, topicID: t.TopicID,
 				logEpoch: o.logEpochOf(g, r.Connection, &e), reusedFrom: some(kafka.Offset(0))})

@@ -1,6 +1,8 @@
 package readers
 
 import (
+	"context"
+
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/coordinator/group"
 	"holdfast/internal/protocol/kafka"
@@ -38,6 +40,22 @@ func cutsOf(doubts []group.Doubt, response *wire.FindCutsResponse) (cuts []group
 		}
 	}
 	return cuts
+}
+
+// withStarts adds where the logs start, and leaves out the cuts for which no leader says it.
+func (a *Asker) withStarts(ctx context.Context, cuts []group.Cut) (complete []group.Cut) {
+	ids := make([]kafka.TopicIDPartition, len(cuts))
+	for i := range cuts {
+		ids[i] = cuts[i].ID
+	}
+	starts := a.Starts(ctx, a.Image(), ids)
+	for _, cut := range cuts {
+		if start, known := starts[cut.ID]; known {
+			cut.Start = start
+			complete = append(complete, cut)
+		}
+	}
+	return complete
 }
 
 func (a *Asker) cuts(q *wire.FindCutsRequest) *wire.FindCutsResponse {

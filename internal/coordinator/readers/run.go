@@ -160,7 +160,7 @@ func (a *Asker) Check(ctx context.Context, doubts []group.Doubt) {
 	for to, list := range byLeader(a.Image(), doubts) {
 		all.Go(func() {
 			if response, ok := a.ask(ctx, to, peer.Control, cutsRequest(list)).(*wire.FindCutsResponse); ok {
-				a.Groups.Settle(cutsOf(list, response))
+				a.Groups.Settle(a.withStarts(ctx, cutsOf(list, response)))
 			}
 		})
 	}

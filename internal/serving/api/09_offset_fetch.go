@@ -45,6 +45,7 @@ func (a *API) offsetFetch(r *Request) (*Reply, Pending) {
 	}
 	unknown := make([][]wire.OffsetFetchResponseGroupTopic, len(q.Groups))
 	starts := make([]floors, len(q.Groups))
+	begins := make([]beginnings, len(q.Groups))
 	startsDue := sync.OnceValue(func() time.Time { return a.o.Clock.Now().Add(startsWait) })
 	makeCurrent := sync.OnceValue(func() bool {
 		ctx, end := inReader()
@@ -62,12 +63,14 @@ func (a *API) offsetFetch(r *Request) (*Reply, Pending) {
 		}
 		starts[i] = a.floorsOf(asked, startsDue)
 		a.checkBeforeFetch(asked, startsDue)
+		begins[i] = a.beginningsOf(asked, startsDue)
 		return a.o.Coord.Fetch(g.waiter, connectionOf(r), asked, q.RequireStable, current)
 	})
 	return g.await(func(parts []coord.Outcome) wire.Message {
 		groups := make([]wire.OffsetFetchResponseGroup, len(parts))
 		for i, p := range parts {
 			groups[i] = a.fetchedGroup(r, &q.Groups[i], p)
+			begins[i].lift(groups[i].Topics)
 			if !starts[i].lift(groups[i].Topics) {
 				groups[i] = wire.OffsetFetchResponseGroup{Group: names[i], ErrorCode: int16(kafka.ErrCoordinatorLoadInProgress)}
 			}
