@@ -282,15 +282,13 @@ func TestReusedOffsets_InATopicThatWasMadeAnew(t *testing.T) {
 			l.wantOffset("restarted", "jobs", -1)
 			lagCheck := y.lineToGroups() // on the consumers' host
 			lagCheck.wantOffset("alone", "jobs", -1)
-			if at, code := lagCheck.offset("member", "jobs", false); at != 0 {
-				y.t.Errorf("a running group is told %d (%v), and may begin at the end of the new topic", at, code)
-			}
+			lagCheck.wantTold("member", 0)
 			for i, want := range []kafka.ErrorCode{kafka.ErrUnknownMemberID, kafka.ErrNone, kafka.ErrNone} {
 				wantRefusal(y.t, "a commit of "+commits[i].Group, l.commit(commits[i]), want)
 			}
 			l.wantOffset("member", "jobs", 0)
 			gaps.wantMissed("alone", "offsets-reused 0 to 39, skipped 0 to 39")
-			gaps.wantMissed("restarted", "")
+			gaps.wantMissed("restarted", "offsets-reused 0 to 39, skipped 0 to 39")
 		})
 	}
 }
@@ -307,6 +305,14 @@ func TestReusedOffsets_ALagCheckOnTheSameHostHidesNoGap(t *testing.T) {
 		wantRefusal(y.t, "a commit", l.commit(commitAt(8, "alone", "jobs", 50)), kafka.ErrNone)
 		y.gaps.wantMissed("alone", "offsets-reused 20 to 49, skipped 20 to 49")
 	})
+}
+
+// wantTold asks as a consumer does, which names its partition.
+func (l *line) wantTold(group string, want int64) {
+	l.t.Helper()
+	if at, code := l.offset(group, "jobs", false); at != want || code != kafka.ErrNone {
+		l.t.Errorf("group %s is told %d (%v), want %d", group, at, code, want)
+	}
 }
 
 func (y yard) trimJobs(before int64) {
@@ -334,8 +340,10 @@ func TestReusedOffsets_ATopicThatWasMadeAnewAndTrimmed(t *testing.T) {
 			y.trimJobs(10)
 			<-time.After(2 * time.Second)
 			wantRefusal(y.t, "a position that was kept", l.commit(running), kafka.ErrUnknownMemberID)
+			l.foundReading("member", "jobs")
+			l.foundReading("stopped", "jobs")
 			for _, group := range []string{"member", "stopped", "stopped"} {
-				l.wantOffset(group, "jobs", 10)
+				l.wantTold(group, 10)
 				gaps.wantMissed(group, "trim 0 to 9")
 			}
 			l.wantOffset("new", "jobs", -1)

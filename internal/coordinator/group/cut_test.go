@@ -249,9 +249,24 @@ func TestCut_EveryPartitionOfARemadeTopicBeginsAtItsStart(t *testing.T) {
 			q.Topics[0].TopicID, q.Topics[0].Partitions[0].Partition = old, 1
 			r.take(r.m.Commit(r.now, r.call(), q))
 			then(r)
-			r.wantTold("/here", 0, kafka.ErrNone)
 			r.reload()
+			r.wantTold("/here", -1, kafka.ErrNone)
+			r.enter("a")
+			r.advance(r.m.settings.InitialDelay)
+			r.sync("a", 1, "a", "all")
 			r.wantTold("/here", 0, kafka.ErrNone)
 		})
+	}
+}
+
+func TestCut_AConsumerThatIsNoMemberLeavesAGapInARemadeTopic(t *testing.T) {
+	r, q := newCutRig(t), cutCommit(100)
+	q.Topics[0].TopicID, q.Topics[0].Partitions[0].Partition = kafka.TopicID{6}, 1
+	r.take(r.m.Commit(r.now, r.call(), q))
+	r.wantTold("/here", -1, kafka.ErrNone)
+	r.store(150)
+	r.store(160)
+	if got := r.m.TakeMissedCount(); got != 150 {
+		t.Errorf("%d offsets count as missed, want 150", got)
 	}
 }

@@ -55,6 +55,17 @@ func (m *Machine) beginsAnew(g *group, id kafka.TopicIDPartition) bool {
 	return known && !log.IsCopy
 }
 
+// hasMembersIn reports whether members subscribe to a topic. Whoever else asks may be a tool, which expects "no offset" as from Kafka.
+func (g *group) hasMembersIn(topic string) bool { return g.phase != empty && g.subscribes(topic) }
+
+// wasToldNoOffset reports whether a commit is the first in a topic that was made anew, of a consumer that may have begun at its end.
+func (m *Machine) wasToldNoOffset(g *group, e *offsetEntry) bool {
+	if _, own := g.find(e.value.topicID, e.tp.Partition); own || g.hasMembersIn(e.topic) {
+		return false
+	}
+	return m.beginsAnew(g, e.id()) && m.isRemade(g, e.topic, e.value.topicID)
+}
+
 // Beginnings are the partitions of an OffsetFetch in which the group begins anew. Their log starts are for NoteStarts.
 func (m *Machine) Beginnings(r wire.OffsetFetchRequestGroup) (ids []kafka.TopicIDPartition) {
 	g := m.groups[r.Group]
@@ -62,7 +73,7 @@ func (m *Machine) Beginnings(r wire.OffsetFetchRequestGroup) (ids []kafka.TopicI
 		g = newGroup(r.Group)
 	}
 	for _, t := range r.Topics {
-		if !m.isRemade(g, t.Topic, t.TopicID) {
+		if !g.hasMembersIn(t.Topic) || !m.isRemade(g, t.Topic, t.TopicID) {
 			continue
 		}
 		for _, p := range t.Partitions {

@@ -102,7 +102,7 @@ func (m *Machine) FetchFrom(conn string, r wire.OffsetFetchRequestGroup, require
 		g = newGroup(r.Group)
 	}
 	for _, t := range answer.Value.Topics {
-		isRemade := m.isRemade(g, t.Topic, t.TopicID)
+		isRemade := g.hasMembersIn(t.Topic) && m.isRemade(g, t.Topic, t.TopicID)
 		for i := range t.Partitions {
 			if p := &t.Partitions[i]; p.ErrorCode == 0 {
 				id := kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}
@@ -158,7 +158,7 @@ func (o *operation) noteIfCarriedOver(g *group, conn string, e offsetEntry) {
 	if old, _ := g.stored(e.id()); old.reusedFrom.isSet() && conn != "" && !o.restarts.hasAsked(g.name, e.id(), conn) {
 		from = kafka.Offset(old.reusedFrom.value())
 	}
-	if o.comesFromPredecessor(g, conn, &e) {
+	if o.comesFromPredecessor(g, conn, &e) || conn != "" && o.wasToldNoOffset(g, &e) {
 		from = 0
 	}
 	if from < e.value.offset {

@@ -7,7 +7,7 @@ package api
 //   - An offset beyond the place where a recovery has cut the log goes back to that place.
 //   - While the partition's leader cannot be asked about such an offset, an OffsetFetch that names the partition gets
 //     UNSTABLE_OFFSET_COMMIT, also without RequireStable.
-//   - In a topic that was made anew, a group that had an offset in the old one is told the log start instead of "no offset".
+//   - In a topic that was made anew, members whose group had an offset in the old one are told the log start, not "no offset".
 
 import (
 	"time"
