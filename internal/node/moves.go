@@ -42,7 +42,7 @@ func (n *Node) diskOf(ctx context.Context, id kafka.BrokerID, sizes bool) (*plan
 	if sizes {
 		route = sizesRoute
 	}
-	report, err := reporter{peers: n.peers}.ReportOf(ctx, id, route)
+	report, err := reporter{node: n}.ReportOf(ctx, id, route)
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +118,7 @@ func (n *Node) planned(ctx context.Context, route string, query url.Values) ([]b
 	if leader == kafka.NoBroker || n.mover.Leads() {
 		return n.ownPlan(ctx, route, query)
 	}
-	report, err := reporter{peers: n.peers}.ReportOf(ctx, leader, controllerRoute+route+"?"+query.Encode())
+	report, err := reporter{node: n}.ReportOf(ctx, leader, controllerRoute+route+"?"+query.Encode())
 	if err != nil {
 		return nil, fmt.Errorf("ask the active controller, %d: %w", leader, err)
 	}

@@ -59,7 +59,11 @@ func (r reporter) handshakes(ctx context.Context, member kafka.BrokerID) error {
 func (r reporter) ReportOf(ctx context.Context, member kafka.BrokerID, route string) ([]byte, error) {
 	q, answer := wire.NewDescribeClusterRequest(), wire.NewDescribeClusterResponse()
 	q.Route, q.Member = route, int32(member)
-	if err := r.peers.For(member, peer.Report).Do(ctx, wire.KeyDescribeCluster, 0, &q, &answer); err != nil {
+	send := r.node.send
+	if route == handshakeRoute { // it is about the link itself
+		send = r.node.sendDirectly
+	}
+	if err := send(ctx, member, peer.Report, &q, &answer); err != nil {
 		return nil, err
 	}
 	switch code := kafka.ErrorCode(answer.ErrorCode); {

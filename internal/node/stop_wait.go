@@ -115,7 +115,7 @@ func (n *Node) brokersThat(ctx context.Context, ids []kafka.BrokerID, is func(*a
 	for i, id := range ids {
 		all.Go(func() {
 			var status admin.BrokerStatus
-			body, err := reporter{peers: n.peers}.ReportOf(ctx, id, "/v1/status")
+			body, err := reporter{node: n}.ReportOf(ctx, id, "/v1/status")
 			if err != nil || json.Unmarshal(body, &status) != nil {
 				return
 			}

@@ -20,5 +20,9 @@ func (n *Node) send(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose
 	if via, needed := n.wayAround(to); needed {
 		return n.peers.Through(ctx, peer.Way{Via: via, To: to, Purpose: purpose}, request, response)
 	}
+	return n.sendDirectly(ctx, to, purpose, request, response)
+}
+
+func (n *Node) sendDirectly(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, request, response wire.Message) error {
 	return n.peers.For(to, purpose).Call(ctx, &peer.Call{Key: request.Key(), Request: request, Response: response})
 }

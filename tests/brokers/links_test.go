@@ -15,6 +15,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/reach"
+	"holdfast/internal/ops"
 	"holdfast/internal/platform/vnet"
 	"holdfast/internal/protocol/wire"
 )
@@ -370,6 +371,22 @@ func TestLinks_TransactionsGoAround(t *testing.T) {
 		m.cut(rest[0], rest[1])
 		commitAll()
 		commitAll()
+	})
+}
+
+// TestLinks_ReportsGoAround: commands ask members through whichever broker they have reached.
+func TestLinks_ReportsGoAround(t *testing.T) {
+	meshOf(t, 3, nil, func(m *mesh) {
+		_, rest := m.controller()
+		m.cut(rest[0], rest[1])
+		<-time.After(notedAfter)
+		m.ask(rest[0], func(ctx context.Context, c *ops.Conn, _ *kadm.Client) error {
+			through := ops.Door{Broker: int32(rest[1].id), Via: c.Client.Broker(int(rest[0].id))}
+			if _, silent := ops.BrokerStatuses(ctx, []ops.Door{through}); len(silent) > 0 {
+				return fmt.Errorf("no answer: %v", silent)
+			}
+			return nil
+		})
 	})
 }
 

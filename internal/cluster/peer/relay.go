@@ -47,7 +47,7 @@ func (p *Peers) Relay(ctx context.Context, q *wire.RelayRequest) *wire.RelayResp
 
 func (p *Peers) pass(ctx context.Context, q *wire.RelayRequest) (wire.Message, error) {
 	key, purpose := kafka.APIKey(q.APIKey), Purpose(q.Purpose)
-	if !isRelayed(key) || purpose < Marker || purpose > Letter {
+	if !isRelayed(key) || purpose < Report || purpose > Letter {
 		return nil, fmt.Errorf("request %d for purpose %d is not passed on", key, purpose)
 	}
 	request, response := wire.NewRequest(key), wire.NewResponse(key)
