@@ -26,8 +26,7 @@ const (
 	watched = 12 * time.Second
 )
 
-// BenchmarkThirtyBrokersAtRest has a topic of 90 partitions that nobody uses. The machine's figure includes what the kernel does
-// for their connections, and needs a quiet machine.
+// BenchmarkThirtyBrokersAtRest has a topic of 90 partitions that nobody uses.
 func BenchmarkThirtyBrokersAtRest(b *testing.B) {
 	own, err := rig.Build("./cmd/holdfast", "")
 	if err != nil {
@@ -37,20 +36,19 @@ func BenchmarkThirtyBrokersAtRest(b *testing.B) {
 	if *beside != "" {
 		builds["beside"] = *beside
 	}
-	brokers, machine := map[string][]float64{}, map[string][]float64{}
+	cores := map[string][]float64{}
 	for range turns {
 		for _, name := range slices.Sorted(maps.Keys(builds)) {
-			ofBrokers, ofMachine := coresAtRest(b, builds[name])
-			brokers[name], machine[name] = append(brokers[name], ofBrokers), append(machine[name], ofMachine)
+			cores[name] = append(cores[name], coresAtRest(b, builds[name]))
 		}
 	}
 	for name := range builds {
-		b.Logf("%s: cores of the brokers %.3f, of the machine %.3f", name, brokers[name], machine[name])
-		b.ReportMetric(slices.Sorted(slices.Values(brokers[name]))[turns/2], "cores-"+name)
+		b.Logf("%s: %.3f cores", name, cores[name])
+		b.ReportMetric(slices.Sorted(slices.Values(cores[name]))[turns/2], "cores-"+name)
 	}
 }
 
-func coresAtRest(b *testing.B, binary string) (ofBrokers, ofMachine float64) {
+func coresAtRest(b *testing.B, binary string) float64 {
 	places, err := rig.Cluster(b.TempDir(), crowd)
 	if err != nil {
 		b.Fatal(err)
@@ -82,21 +80,15 @@ func coresAtRest(b *testing.B, binary string) (ofBrokers, ofMachine float64) {
 	}
 	<-time.After(settles)
 	began := time.Now()
-	brokersBefore, machineBefore := secondsUsed(b, procs)
+	before := secondsUsed(b, procs)
 	<-time.After(watched)
-	brokersAfter, machineAfter := secondsUsed(b, procs)
-	passed := time.Since(began).Seconds()
-	return (brokersAfter - brokersBefore) / passed, (machineAfter - machineBefore) / passed
+	return (secondsUsed(b, procs) - before) / time.Since(began).Seconds()
 }
 
-// secondsUsed are processor seconds so far.
-func secondsUsed(b *testing.B, procs []*rig.Process) (byBrokers, byMachine float64) {
-	fs, err := procfs.NewDefaultFS()
-	if err != nil {
-		b.Fatal(err)
-	}
+// secondsUsed are the processor seconds of the brokers so far.
+func secondsUsed(b *testing.B, procs []*rig.Process) (seconds float64) {
 	for _, p := range procs {
-		proc, err := fs.Proc(p.PID())
+		proc, err := procfs.NewProc(p.PID())
 		if err != nil {
 			b.Fatalf("a broker has ended: %v\n%s", err, p.Tail(2000))
 		}
@@ -104,12 +96,7 @@ func secondsUsed(b *testing.B, procs []*rig.Process) (byBrokers, byMachine float
 		if err != nil {
 			b.Fatal(err)
 		}
-		byBrokers += stat.CPUTime()
+		seconds += stat.CPUTime()
 	}
-	all, err := fs.Stat()
-	if err != nil {
-		b.Fatal(err)
-	}
-	t := all.CPUTotal
-	return byBrokers, t.User + t.Nice + t.System + t.IRQ + t.SoftIRQ
+	return seconds
 }
