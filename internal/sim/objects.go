@@ -112,3 +112,8 @@ func (s remoteShelf) Delete(ctx context.Context, allowed permit.Objects, name st
 	s.w.archiving.check.deletes(s.e.n, name)
 	return s.reply(name, s.directory.Delete(ctx, allowed, name))
 }
+
+// DeleteAll implements objects.Store.
+func (s remoteShelf) DeleteAll(ctx context.Context, allowed permit.Objects, names []string) (int, error) {
+	return objects.DeleteEach(ctx, s, allowed, names)
+}

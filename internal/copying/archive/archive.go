@@ -93,7 +93,7 @@ func All(ctx context.Context, store objects.Store) (all []catalog.Marker, _ erro
 	if err != nil {
 		return nil, err
 	}
-	if slices.Contains(entries, objects.Entry{Name: objects.Marker}) {
+	if slices.ContainsFunc(entries, func(e objects.Entry) bool { return e.Name == objects.Marker }) {
 		return nil, refuse("that is the directory of one archive; name the directory above it as the store")
 	}
 	entries = slices.DeleteFunc(entries, func(e objects.Entry) bool { return !e.IsDir || !catalog.IsArchiveID(e.Name) })

@@ -39,7 +39,7 @@ func (s shelf) List(_ context.Context, dir string) (list []objects.Entry, _ erro
 	for _, name := range slices.Sorted(maps.Keys(s)) {
 		if rest, is := strings.CutPrefix(name, dir+"/"); is {
 			first, _, isDir := strings.Cut(rest, "/")
-			list = append(list, objects.Entry{Name: first, IsDir: isDir})
+			list = append(list, objects.Entry{Name: first, IsDir: isDir, Size: int64(len(s[dir+"/"+first]))})
 		}
 	}
 	return slices.Compact(list), nil
@@ -51,6 +51,10 @@ func (s shelf) Delete(_ context.Context, allowed permit.Objects, name string) er
 	}
 	delete(s, name)
 	return nil
+}
+
+func (s shelf) DeleteAll(ctx context.Context, allowed permit.Objects, names []string) (int, error) {
+	return objects.DeleteEach(ctx, s, allowed, names)
 }
 
 // sample is a point with one partition: three chunks of two blocks, of which a page lists the first two.

@@ -351,7 +351,7 @@ func (e *errand) List(_ context.Context, dir string) (list []objects.Entry, _ er
 	for name := range e.objects {
 		if rest, is := strings.CutPrefix(name, dir+"/"); is {
 			first, _, isDir := strings.Cut(rest, "/")
-			list = append(list, objects.Entry{Name: first, IsDir: isDir})
+			list = append(list, objects.Entry{Name: first, IsDir: isDir, Size: int64(len(e.objects[dir+"/"+first]))})
 		}
 	}
 	slices.SortFunc(list, func(x, y objects.Entry) int { return strings.Compare(x.Name, y.Name) })
@@ -372,6 +372,10 @@ func (e *errand) Delete(_ context.Context, allowed permit.Objects, name string) 
 	e.deleted(name)
 	delete(e.objects, name)
 	return nil
+}
+
+func (e *errand) DeleteAll(ctx context.Context, allowed permit.Objects, names []string) (int, error) {
+	return objects.DeleteEach(ctx, e, allowed, names)
 }
 
 func pointPath(id meta.PointID, kind string) string {

@@ -1,10 +1,13 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
+	"maps"
 	"path"
+	"slices"
 	"strings"
 
 	"holdfast/internal/platform/vfs"
@@ -141,34 +144,80 @@ func (d Directory) List(_ context.Context, dir string) ([]Entry, error) {
 	case len(found) > ListMax:
 		return nil, Errorf(Failed, "%s has more than %d entries", path.Join(d.Root, dir), ListMax)
 	}
-	list := make([]Entry, len(found))
-	for i, e := range found {
-		list[i] = Entry(e)
+	list := make([]Entry, 0, len(found))
+	for _, e := range found {
+		entry, isThere := Entry{Name: e.Name, IsDir: e.IsDir}, true
+		if !e.IsDir {
+			entry.Size, isThere = d.sizeOf(path.Join(dir, e.Name))
+		}
+		if isThere {
+			list = append(list, entry)
+		}
 	}
 	return list, nil
 }
 
-// Delete implements Store. It is durable, so that no point comes back without its chunks.
-func (d Directory) Delete(_ context.Context, allowed permit.Objects, name string) error {
-	if err := allowed.Allow(name); err != nil {
-		return err
-	}
-	top, _, _ := strings.Cut(name, "/")
-	err := d.FS.Remove(path.Join(d.Root, name))
-	if errors.Is(err, fs.ErrNotExist) {
-		return d.isMounted(path.Join(top, Marker))
-	}
-	if err == nil {
-		err = d.FS.SyncDir(path.Join(d.Root, path.Dir(name)))
-	}
+// sizeOf lets no file fail the listing of the others. One may have been deleted since it was listed.
+func (d Directory) sizeOf(name string) (size int64, isThere bool) {
+	info, err := d.FS.Stat(path.Join(d.Root, name))
 	if err != nil {
-		return d.failure("delete", name, err)
+		return SizeUnknown, !errors.Is(err, fs.ErrNotExist)
+	}
+	return info.Size, true
+}
+
+// Delete implements Store.
+func (d Directory) Delete(ctx context.Context, allowed permit.Objects, name string) error {
+	_, err := d.DeleteAll(ctx, allowed, []string{name})
+	return err
+}
+
+// DeleteAll implements Store. It is durable, so that no point comes back without its chunks.
+func (d Directory) DeleteAll(ctx context.Context, allowed permit.Objects, names []string) (int, error) {
+	return InBatches(allowed, names, func(batch []string) (gone int, first error) {
+		byDir := map[string][]string{}
+		for _, name := range batch {
+			byDir[path.Dir(name)] = append(byDir[path.Dir(name)], name)
+		}
+		for _, dir := range slices.Sorted(maps.Keys(byDir)) {
+			n, err := d.deleteIn(ctx, dir, byDir[dir])
+			gone += n
+			if StopsDeletions(err) {
+				return gone, err
+			}
+			first = cmp.Or(first, err)
+		}
+		return gone, first
+	})
+}
+
+// deleteIn syncs the directory once.
+func (d Directory) deleteIn(ctx context.Context, dir string, names []string) (gone int, first error) {
+	wasMissing := false
+	for _, name := range names {
+		if ctx.Err() != nil {
+			return 0, Errorf(Hangs, "delete %s: the store has not answered in time", path.Join(d.Root, name))
+		}
+		err := d.FS.Remove(path.Join(d.Root, name))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			first = cmp.Or(first, d.failure("delete", name, err))
+			continue
+		}
+		gone, wasMissing = gone+1, wasMissing || err != nil
+	}
+	if top, _, _ := strings.Cut(dir, "/"); wasMissing {
+		if err := d.isMounted(path.Join(top, Marker)); err != nil {
+			return 0, err
+		}
+	}
+	if err := d.FS.SyncDir(path.Join(d.Root, dir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return 0, d.failure("sync", dir, err)
 	}
 	// The last object of a purged topic takes the directories of its partition and its topic along. One that is not empty refuses.
-	if dir := path.Dir(name); strings.Count(dir, "/") > 1 && d.FS.Remove(path.Join(d.Root, dir)) == nil {
+	if strings.Count(dir, "/") > 1 && d.FS.Remove(path.Join(d.Root, dir)) == nil {
 		_ = d.FS.Remove(path.Join(d.Root, path.Dir(dir)))
 	}
-	return nil
+	return gone, first
 }
 
 func (d Directory) failure(verb, name string, err error) error {

@@ -116,3 +116,51 @@ func TestDirectory_FailingDiskIsNoMissingObject(t *testing.T) {
 		objectstest.Fails(t, err, cause)
 	}
 }
+
+// stubborn counts syncs of directories, and can neither remove one file nor look at it.
+type stubborn struct {
+	vfs.FS
+	locked string
+	syncs  int
+}
+
+func (s *stubborn) SyncDir(name string) error {
+	s.syncs++
+	return s.FS.SyncDir(name)
+}
+
+func (s *stubborn) Remove(name string) error {
+	if name == s.locked {
+		return fs.ErrPermission
+	}
+	return s.FS.Remove(name)
+}
+
+func (s *stubborn) Stat(name string) (vfs.Info, error) {
+	if name == s.locked {
+		return vfs.Info{}, fs.ErrPermission
+	}
+	return s.FS.Stat(name)
+}
+
+func TestDirectory_DeleteAllSyncsOnceAndPassesALockedFile(t *testing.T) {
+	disk, d := mounted(t)
+	objectstest.Begin(t, d)
+	names := []string{chunk, chunk + "b", chunk + "c", chunk + "d"}
+	for _, name := range names {
+		objectstest.Put(t, d, name, []byte("records"))
+	}
+	counted := &stubborn{FS: disk, locked: root + "/" + chunk}
+	d.FS = counted
+	gone, err := d.DeleteAll(t.Context(), objectstest.Permit(t), names)
+	if objectstest.Fails(t, err, objects.Denied); gone != 3 || counted.syncs != 1 {
+		t.Errorf("%d are gone after %d syncs", gone, counted.syncs)
+	}
+	for seed := range uint64(20) {
+		counted.FS = disk.CrashClone(vfs.CrashOptions{Seed: seed})
+		left, err := d.List(t.Context(), objectstest.Archive+"/topic/0")
+		if len(left) != 1 || left[0].Size != objects.SizeUnknown {
+			t.Fatalf("after a crash it lists %v, with error %v", left, err)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"holdfast/internal/platform/clock"
@@ -51,6 +52,14 @@ func (g *Guard) Delete(ctx context.Context, allowed permit.Objects, name string)
 		return struct{}{}, g.store.Delete(ctx, allowed, name)
 	})
 	return err
+}
+
+// DeleteAll implements Store. Each batch is a call.
+func (g *Guard) DeleteAll(ctx context.Context, allowed permit.Objects, names []string) (int, error) {
+	return InBatches(allowed, names, func(batch []string) (int, error) {
+		batch = slices.Clone(batch) // a call that hangs outlives this one
+		return guarded(ctx, g, "delete "+batch[0], func(ctx context.Context) (int, error) { return g.store.DeleteAll(ctx, allowed, batch) })
+	})
 }
 
 func guarded[T any](ctx context.Context, g *Guard, what string, call func(context.Context) (T, error)) (none T, _ error) {

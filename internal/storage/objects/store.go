@@ -18,13 +18,21 @@ type Store interface {
 	List(ctx context.Context, dir string) ([]Entry, error)
 	// Delete succeeds also where there is no such object.
 	Delete(ctx context.Context, allowed permit.Objects, name string) error
+	// DeleteAll takes any number of names, and counts those that are gone, also beside an error. One that cannot be deleted keeps no
+	// other, and gives the error. It ends early if the store fails, or refuses a whole batch. A name that the permit does not cover
+	// refuses all.
+	DeleteAll(ctx context.Context, allowed permit.Objects, names []string) (gone int, _ error)
 }
 
 // Entry is an object or a directory.
 type Entry struct {
 	Name  string // without its directory
 	IsDir bool
+	Size  int64 // of an object, or SizeUnknown; 0 for a directory
 }
+
+// SizeUnknown is that of an object which the store lists and cannot look at.
+const SizeUnknown = -1
 
 // ListMax bounds a listing. So many chunks of one partition are 16 TiB.
 const ListMax = 1 << 20

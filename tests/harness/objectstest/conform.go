@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"path"
 	"slices"
 	"sync"
 	"testing"
@@ -77,16 +78,19 @@ func Conform(t *testing.T, s objects.Store, many int) {
 
 	ranges(t, s)
 	deletions(t, s)
-	listing(t, s, many)
+	batches(t, s, listing(t, s, many))
 }
 
 func ranges(t *testing.T, s objects.Store) {
+	var stored []objects.Entry
 	for _, size := range []int{0, 1, 1000, 3<<20 + 1} {
 		name, content := fmt.Sprint(Archive, "/ranges/", size), make([]byte, size)
 		_, _ = rand.NewChaCha8([32]byte{}).Read(content) // it never fails
 		Put(t, s, name, content)
 		Put(t, s, name, content) // as after a reply that was lost
 		Has(t, s, name, content)
+		stored = append(stored, objects.Entry{Name: fmt.Sprint(size), Size: int64(size)})
+		lists(t, s, Archive+"/ranges", stored...)
 		for _, from := range []int{0, size / 2, max(size-1, 0), size, size + 7} {
 			for _, most := range []int{1, 300, 1 << 30} {
 				want := content[min(from, size):min(from+most, size)]
@@ -118,19 +122,21 @@ func deletions(t *testing.T, s objects.Store) {
 	_, err := s.Get(t.Context(), gone, 0, 1)
 	Fails(t, err, objects.Missing)
 	Has(t, s, kept, []byte("kept"))
-	lists(t, s, dir, objects.Entry{Name: "1-ab"})
+	lists(t, s, dir, objects.Entry{Name: "1-ab", Size: 4})
 	if err := s.Delete(t.Context(), Permit(t), kept); err != nil {
 		t.Fatal(err)
 	}
 	lists(t, s, dir)
 }
 
-func listing(t *testing.T, s objects.Store, many int) {
+// listing returns the objects that it has stored.
+func listing(t *testing.T, s objects.Store, many int) (names []string) {
 	const dir = Archive + "/many"
 	var want []objects.Entry
 	var puts sync.WaitGroup
 	places := make(chan struct{}, objects.CallsMax)
 	put := func(name string) {
+		names = append(names, dir+"/"+name)
 		places <- struct{}{}
 		puts.Go(func() {
 			if err := s.Put(t.Context(), dir+"/"+name, []byte(name)); err != nil {
@@ -140,7 +146,7 @@ func listing(t *testing.T, s objects.Store, many int) {
 		})
 	}
 	for i := range many {
-		want = append(want, objects.Entry{Name: fmt.Sprint(i, "-object")})
+		want = append(want, objects.Entry{Name: fmt.Sprint(i, "-object"), Size: int64(len(fmt.Sprint(i, "-object")))})
 		put(fmt.Sprint(i, "-object"))
 		if i%10 == 0 {
 			want = append(want, objects.Entry{Name: fmt.Sprint(i), IsDir: true})
@@ -150,6 +156,30 @@ func listing(t *testing.T, s objects.Store, many int) {
 	}
 	puts.Wait()
 	lists(t, s, dir, want...)
+	return names
+}
+
+// batches deletes objects in several directories of Archive/many, all but the first.
+func batches(t *testing.T, s objects.Store, names []string) {
+	const dir = Archive + "/many"
+	kept, names := names[0], append(names[1:], dir+"/never-stored", dir+"/no-directory/a&b<c")
+	if gone, err := s.DeleteAll(t.Context(), Permit(t), nil); gone != 0 || err != nil {
+		t.Errorf("of no names %d are gone, with error %v", gone, err)
+	}
+	if gone, err := s.DeleteAll(t.Context(), Permit(t), []string{kept, "other/a"}); gone != 0 || !errors.Is(err, permit.ErrNoObjects) {
+		t.Errorf("with one name beyond the permit %d are gone, with error %v", gone, err)
+	}
+	for range 2 { // as after a reply that was lost
+		if gone, err := s.DeleteAll(t.Context(), Permit(t), names); gone != len(names) || err != nil {
+			t.Errorf("%d of %d are gone, with error %v", gone, len(names), err)
+		}
+	}
+	Has(t, s, kept, []byte(path.Base(kept)))
+	lists(t, s, dir+"/0")
+	left, err := s.List(t.Context(), dir)
+	if left = slices.DeleteFunc(left, func(e objects.Entry) bool { return e.IsDir }); len(left) != 1 || err != nil {
+		t.Errorf("%.500s are left, with error %v", fmt.Sprint(left), err)
+	}
 }
 
 func lists(t *testing.T, s objects.Store, dir string, want ...objects.Entry) {

@@ -2,6 +2,7 @@ package bucket
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/md5"
 	"encoding/base64"
@@ -19,7 +20,6 @@ import (
 	"holdfast/internal/config"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/storage/objects"
-	"holdfast/internal/storage/permit"
 )
 
 // pagesMax ends a listing whose pages never do. Amazon's have 1,000 names.
@@ -190,36 +190,24 @@ type listing struct {
 
 func (l *listing) addPage(page *s3.ListObjectsV2Output) {
 	for _, object := range page.Contents {
-		l.add(aws.ToString(object.Key))
+		l.add(aws.ToString(object.Key), *cmp.Or(object.Size, new(int64(objects.SizeUnknown))))
 	}
 	for _, dir := range page.CommonPrefixes {
-		l.add(aws.ToString(dir.Prefix))
+		l.add(aws.ToString(dir.Prefix), 0)
 	}
 }
 
-func (l *listing) add(key string) {
+func (l *listing) add(key string, size int64) {
 	rest, isInside := strings.CutPrefix(key, l.prefix)
 	var e objects.Entry
 	e.Name, _, e.IsDir = strings.Cut(rest, "/")
 	if isInside && e.Name != "" && !l.seen[e] { // a web console makes a folder as an object without a name
 		l.seen[e] = true
+		if !e.IsDir {
+			e.Size = size
+		}
 		l.entries = append(l.entries, e)
 	}
-}
-
-// Delete implements objects.Store.
-func (s *store) Delete(ctx context.Context, allowed permit.Objects, name string) error {
-	if err := allowed.Allow(name); err != nil {
-		return err
-	}
-	err := s.try(ctx, "delete", name, func(as login) error {
-		_, err := s.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &s.settings.Bucket, Key: new(s.key(name))}, as.apply)
-		return err
-	})
-	if objects.CauseOf(err) == objects.Missing { // Google's answer
-		return nil
-	}
-	return err
 }
 
 func (s *store) url(name string) string { return "s3://" + path.Join(s.settings.Bucket, s.key(name)) }

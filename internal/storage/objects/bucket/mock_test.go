@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"crypto/md5"
 	"encoding/base64"
+	"encoding/xml"
 	"fmt"
+	"html"
 	"io"
 	"maps"
 	"net/http"
@@ -38,6 +40,7 @@ type world struct {
 	disk     *vfs.Mem
 	own      []string
 	settings config.Store
+	locked   map[string]string // keys that cannot be deleted, with the code that a batch has for them
 
 	mu       sync.Mutex
 	objects  map[string][]byte
@@ -128,20 +131,24 @@ func (w *world) answer(p http.ResponseWriter, q *http.Request) {
 	sum := md5.Sum(body)
 	w.mu.Lock()
 	content, has := w.objects[key]
-	keys := slices.Sorted(maps.Keys(w.objects))
 	w.mu.Unlock()
 	switch {
 	case bucket != "backups":
 		refuse(404, "NoSuchBucket", "")(p, q)
-	case q.Method == http.MethodPut && q.Header.Get("Content-MD5") != base64.StdEncoding.EncodeToString(sum[:]):
+	case (q.Method == http.MethodPut || len(body) > 0) &&
+		q.Header.Get("Content-MD5") != base64.StdEncoding.EncodeToString(sum[:]):
 		refuse(400, "BadDigest", "")(p, q)
 	case q.Method == http.MethodPut:
 		w.change(func() { w.objects[key] = body })
+	case q.Method == http.MethodPost:
+		w.deleteBatch(p, body)
+	case q.Method == http.MethodDelete && w.locked[key] != "":
+		refuse(403, "AccessDenied", "")(p, q)
 	case q.Method == http.MethodDelete:
 		w.change(func() { delete(w.objects, key) })
 		p.WriteHeader(http.StatusNoContent)
 	case key == "":
-		listPage(p, q, keys)
+		w.change(func() { w.listPage(p, q, slices.Sorted(maps.Keys(w.objects))) })
 	case !has:
 		refuse(404, "NoSuchKey", "")(p, q)
 	case len(content) == 0:
@@ -151,6 +158,26 @@ func (w *world) answer(p http.ResponseWriter, q *http.Request) {
 	}
 }
 
+func (w *world) deleteBatch(p http.ResponseWriter, body []byte) {
+	var batch struct {
+		Keys []string `xml:"Object>Key"`
+	}
+	if xml.Unmarshal(body, &batch) != nil || len(batch.Keys) > 1000 {
+		refuse(400, "MalformedXML", "")(p, nil)
+		return
+	}
+	fmt.Fprint(p, "<DeleteResult>")
+	for _, key := range batch.Keys {
+		if code := w.locked[key]; code != "" {
+			fmt.Fprintf(p, "<Error><Key>%s</Key><Code>%s</Code></Error>", html.EscapeString(key), code)
+			continue
+		}
+		w.change(func() { delete(w.objects, key) })
+		fmt.Fprintf(p, "<Deleted><Key>%s</Key></Deleted>", html.EscapeString(key))
+	}
+	fmt.Fprint(p, "</DeleteResult>")
+}
+
 func (w *world) change(f func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -158,7 +185,7 @@ func (w *world) change(f func()) {
 }
 
 // listPage counts keys, so that a directory can be on two pages.
-func listPage(p http.ResponseWriter, q *http.Request, keys []string) {
+func (w *world) listPage(p http.ResponseWriter, q *http.Request, keys []string) {
 	query := q.URL.Query()
 	keys = slices.DeleteFunc(keys, func(key string) bool {
 		return !strings.HasPrefix(key, query.Get("prefix")) || key <= query.Get("continuation-token")
@@ -172,7 +199,7 @@ func listPage(p http.ResponseWriter, q *http.Request, keys []string) {
 		if dir, _, isDir := strings.Cut(key[len(query.Get("prefix")):], "/"); isDir && query.Get("delimiter") == "/" {
 			fmt.Fprintf(p, "<CommonPrefixes><Prefix>%s%s/</Prefix></CommonPrefixes>", query.Get("prefix"), dir)
 		} else {
-			fmt.Fprintf(p, "<Contents><Key>%s</Key></Contents>", key)
+			fmt.Fprintf(p, "<Contents><Key>%s</Key><Size>%d</Size></Contents>", key, len(w.objects[key]))
 		}
 	}
 	fmt.Fprint(p, "</ListBucketResult>")

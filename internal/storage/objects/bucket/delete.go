@@ -1,0 +1,112 @@
+package bucket
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/aws/smithy-go/middleware"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"holdfast/internal/storage/objects"
+	"holdfast/internal/storage/permit"
+)
+
+// deleted stands for the code of a key that is gone.
+const deleted = ""
+
+// Delete implements objects.Store.
+func (s *store) Delete(ctx context.Context, allowed permit.Objects, name string) error {
+	if err := allowed.Allow(name); err != nil {
+		return err
+	}
+	return s.deleteOne(ctx, name)
+}
+
+func (s *store) deleteOne(ctx context.Context, name string) error {
+	err := s.try(ctx, "delete", name, func(as login) error {
+		_, err := s.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &s.settings.Bucket, Key: new(s.key(name))}, as.apply)
+		return err
+	})
+	if objects.CauseOf(err) == objects.Missing { // Google's answer
+		return nil
+	}
+	return err
+}
+
+// DeleteAll implements objects.Store.
+func (s *store) DeleteAll(ctx context.Context, allowed permit.Objects, names []string) (int, error) {
+	return objects.InBatches(allowed, names, func(batch []string) (int, error) { return s.deleteBatch(ctx, batch) })
+}
+
+// deleteBatch believes only what the answer says of each name. All others are deleted one by one.
+func (s *store) deleteBatch(ctx context.Context, names []string) (gone int, refused error) {
+	answers, err := s.askToDelete(ctx, names)
+	if err != nil {
+		return 0, err
+	}
+	var open []string
+	for _, name := range names {
+		switch code, isAnswered := answers[s.key(name)]; {
+		case isAnswered && (code == deleted || code == "NoSuchKey"):
+			gone++
+		case code == "AccessDenied":
+			refused = cmp.Or[error](refused, objects.Errorf(objects.Denied, "delete %s: %s (%s)", s.url(name), noRights.text, code))
+		default:
+			open = append(open, name)
+		}
+	}
+	n, err := s.deleteSideBySide(ctx, open)
+	return gone + n, cmp.Or(err, refused)
+}
+
+// askToDelete returns the code that the server has for each key. One that takes no batches says nothing.
+func (s *store) askToDelete(ctx context.Context, names []string) (map[string]string, error) {
+	answers := map[string]string{}
+	if len(names) == 1 {
+		return answers, nil
+	}
+	batch := &types.Delete{}
+	for _, name := range names {
+		batch.Objects = append(batch.Objects, types.ObjectIdentifier{Key: new(s.key(name))})
+	}
+	err := s.try(ctx, "delete", names[0], func(as login) error {
+		out, err := s.client.DeleteObjects(ctx, &s3.DeleteObjectsInput{Bucket: &s.settings.Bucket, Delete: batch}, as.apply, withMD5)
+		if err != nil {
+			return unlessDeclined(err)
+		}
+		for _, d := range out.Deleted {
+			answers[aws.ToString(d.Key)] = deleted
+		}
+		for _, e := range out.Errors {
+			answers[aws.ToString(e.Key)] = cmp.Or(aws.ToString(e.Code), "InternalError")
+		}
+		return nil
+	})
+	return answers, err
+}
+
+// unlessDeclined is nil where a server, a proxy or a policy may refuse only batches.
+func unlessDeclined(err error) error {
+	r, is := errors.AsType[*refusal](err)
+	if is && r.meaning().retry == never && (r.status/100 == 4 || r.status == http.StatusNotImplemented) {
+		return nil
+	}
+	return err
+}
+
+// withMD5 replaces the SDK's checksum, which a batch must have, by the one that every server knows.
+func withMD5(o *s3.Options) {
+	o.APIOptions = append(o.APIOptions, func(stack *middleware.Stack) error {
+		// One that the SDK no longer has is no failure.
+		_, _ = stack.Initialize.Remove("AWSChecksum:SetupInputContext")
+		_, _ = stack.Build.Remove("AWSChecksum:RequestMetricsTracking")
+		_, _ = stack.Finalize.Remove("AWSChecksum:ComputeInputPayloadChecksum")
+		_, _ = stack.Finalize.Remove("addInputChecksumTrailer")
+		return smithyhttp.AddContentChecksumMiddleware(stack)
+	})
+}

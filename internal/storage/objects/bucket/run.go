@@ -1,0 +1,44 @@
+package bucket
+
+import (
+	"cmp"
+	"context"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"holdfast/internal/storage/objects"
+)
+
+// deletionsAtOnce hides the 30 ms that S3 takes for each.
+const deletionsAtOnce = 16
+
+// deleteSideBySide has a request for each name. It begins no more of them once the store fails.
+func (s *store) deleteSideBySide(ctx context.Context, names []string) (gone int, refused error) {
+	var mu sync.Mutex
+	failures := 0
+	group, running := errgroup.WithContext(ctx)
+	group.SetLimit(deletionsAtOnce)
+	for _, name := range names {
+		group.Go(func() error {
+			if running.Err() != nil {
+				return objects.Errorf(objects.Hangs, "delete %s: the store has not answered in time", s.url(name))
+			}
+			err := s.deleteOne(ctx, name)
+			mu.Lock()
+			defer mu.Unlock()
+			if refused = cmp.Or(refused, err); err == nil {
+				gone++
+			}
+			if objects.CauseOf(err) == objects.Failed { // each has taken all its attempts
+				failures++
+			}
+			if objects.StopsDeletions(err) || failures > gone+deletionsAtOnce {
+				return err
+			}
+			return nil
+		})
+	}
+	err := group.Wait()
+	return gone, cmp.Or(err, refused)
+}
