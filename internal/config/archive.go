@@ -24,6 +24,8 @@ const (
 	archivePrefix = "archive."
 )
 
+var encryptions = []string{"bucket", "AES256", "aws:kms"}
+
 // storeTable says where a store is, and how to log in.
 var storeTable = []Key{
 	{Name: ArchiveURLKey, Type: String, NoDefault: true, Importance: High,
@@ -43,6 +45,11 @@ var storeTable = []Key{
 		Doc: "A file in the form of ~/.aws/credentials, whose profile default has the keys instead. It is read again every minute."},
 	{Name: "archive.s3.ca.file", Type: String, NoDefault: true, Importance: Low,
 		Doc: "A PEM file with the CAs that sign the endpoint's certificate, instead of the system's."},
+	{Name: "archive.s3.encryption", Type: String, Default: "bucket", Rule: oneOf(encryptions...), Importance: Medium,
+		Doc: "The server-side encryption that each upload asks for, as a bucket's policy may demand. With bucket it asks for none, " +
+			"and the bucket's default applies."},
+	{Name: "archive.s3.kms.key.id", Type: String, NoDefault: true, Importance: Medium,
+		Doc: "The id, ARN or alias of the key for archive.s3.encryption=aws:kms. Without it, the store chooses the key."},
 	{Name: "archive.credentials", Type: String, Default: "settings", Rule: oneOf("settings", "environment"), Importance: Medium,
 		Doc: "Where the keys come from. environment looks where AWS's tools do, also for the role of a pod, a task or an instance. " +
 			"With settings, no metadata address is ever asked."},
@@ -80,6 +87,8 @@ type Store struct {
 	Endpoint, Region string
 	PathStyle        bool
 	CAFile           string
+	// Encryption is what each put asks the server for, in S3's words; empty: nothing.
+	Encryption, KMSKey string
 
 	// One of the three says where the keys come from.
 	AccessKey, SecretKey string
@@ -111,10 +120,16 @@ func parseStore(settings map[string]string, prefix string) (Store, *ValueError) 
 	}
 	s := Store{URL: get("url"), Endpoint: get("s3.endpoint"), Region: get("s3.region"), CAFile: get("s3.ca.file"),
 		AccessKey: get("s3.access.key.id"), SecretKey: get("s3.secret.access.key"), CredentialsFile: get("s3.credentials.file"),
-		FromEnvironment: get("credentials") == "environment"}
+		FromEnvironment: get("credentials") == "environment", KMSKey: get("s3.kms.key.id")}
+	if asked := get("s3.encryption"); asked != "bucket" {
+		s.Encryption = asked
+	}
 	addressing := cmp.Or(get("s3.addressing"), "auto")
 	s.PathStyle = addressing == "path" || addressing == "auto" && s.Endpoint != ""
 	if dir := strings.TrimPrefix(s.URL, "file://"); strings.HasPrefix(dir, "/") {
+		if s.Encryption+s.KMSKey != "" {
+			return refuse("s3.encryption", "a directory takes neither this nor a KMS key; encrypt its volume instead")
+		}
 		s.Directory = path.Clean(dir)
 		return s, nil
 	}
@@ -133,6 +148,10 @@ func parseStore(settings map[string]string, prefix string) (Store, *ValueError) 
 		return refuse("s3.addressing", "expected auto, path or host")
 	case !slices.Contains([]string{"", "settings", "environment"}, get("credentials")):
 		return refuse("credentials", "expected settings or environment")
+	case s.Encryption != "" && !slices.Contains(encryptions, s.Encryption):
+		return refuse("s3.encryption", "expected bucket, AES256 or aws:kms")
+	case s.KMSKey != "" && s.Encryption != "aws:kms":
+		return refuse("s3.kms.key.id", "it needs "+prefix+"s3.encryption=aws:kms")
 	case logins != 1 || (s.AccessKey == "") != (s.SecretKey == ""):
 		return refuse("url", "a bucket needs exactly one of these: "+prefix+"s3.access.key.id with "+prefix+"s3.secret.access.key; "+
 			prefix+"s3.credentials.file; "+prefix+"credentials=environment, for a cloud role")

@@ -61,6 +61,10 @@ archive:
   region: ""
   # Whether the bucket's name goes into the path or into the host name: auto, path or host.
   addressing: auto
+  # The server-side encryption to ask for: AES256 or aws:kms. Empty: the bucket's default applies.
+  encryption: ""
+  # The key for aws:kms. Empty: the store chooses it.
+  kmsKeyId: ""
   # The name of a Secret with the endpoint's CA under the key ca.crt. Empty: it is a public one.
   caSecret: ""
   # Where the keys for a bucket come from.

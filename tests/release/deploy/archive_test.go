@@ -72,6 +72,13 @@ func TestChart_ArchiveWithKeysInFile(t *testing.T) {
 	}
 }
 
+func TestChart_ArchiveWithEncryption(t *testing.T) {
+	s := storeOf(t, install(t, inBucket, "archive.existingSecret=keys,archive.encryption=aws:kms,archive.kmsKeyId=alias/backups"))
+	if s.Encryption != "aws:kms" || s.KMSKey != "alias/backups" {
+		t.Errorf("got encryption %q with the key %q", s.Encryption, s.KMSKey)
+	}
+}
+
 func TestChart_ArchiveWithKeysInVariables(t *testing.T) {
 	s := storeOf(t, install(t, inBucket, "archive.existingSecret=keys,archive.keys=variables"))
 	if s.AccessKey != "keys/AWS_ACCESS_KEY_ID" || s.SecretKey != "keys/AWS_SECRET_ACCESS_KEY" {

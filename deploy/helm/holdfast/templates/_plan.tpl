@@ -79,7 +79,7 @@ here because `helm upgrade --reuse-values` from an older chart does not read val
 {{- fail "that archive.volume ends with its pod, and is another one for each broker: set archive.volume.persistentVolumeClaim.claimName" }}
 {{- end }}
 {{- end }}
-{{- if and (not $p.bucketKeys) (or $p.archive.endpoint $p.archive.region $p.archive.caSecret $p.archive.existingSecret) }}
+{{- if and (not $p.bucketKeys) (or $p.archive.endpoint $p.archive.region $p.archive.caSecret $p.archive.existingSecret $p.archive.encryption $p.archive.kmsKeyId) }}
 {{- fail "these values of archive are for a bucket: set archive.url=s3://BUCKET/PREFIX" }}
 {{- end }}
 {{- if and $p.bucketKeys (eq (empty $p.archive.existingSecret) (ne $p.bucketKeys "role")) }}
@@ -125,6 +125,8 @@ here because `helm upgrade --reuse-values` from an older chart does not read val
 {{- $_ := set $s "archive.s3.addressing" $p.archive.addressing }}
 {{- with $p.archive.endpoint }}{{ $_ = set $s "archive.s3.endpoint" . }}{{ end }}
 {{- with $p.archive.region }}{{ $_ = set $s "archive.s3.region" . }}{{ end }}
+{{- with $p.archive.encryption }}{{ $_ = set $s "archive.s3.encryption" . }}{{ end }}
+{{- with $p.archive.kmsKeyId }}{{ $_ = set $s "archive.s3.kms.key.id" . }}{{ end }}
 {{- if $p.archive.caSecret }}{{ $_ = set $s "archive.s3.ca.file" "/etc/holdfast/archive-ca/ca.crt" }}{{ end }}
 {{- if eq $p.bucketKeys "file" }}{{ $_ = set $s "archive.s3.credentials.file" "/etc/holdfast/archive-keys/credentials" }}{{ end }}
 {{- if eq $p.bucketKeys "role" }}{{ $_ = set $s "archive.credentials" "environment" }}{{ end }}

@@ -61,9 +61,14 @@ func (s *store) prefix(dir string) string { return strings.TrimPrefix(s.key(dir)
 func (s *store) Put(ctx context.Context, name string, content []byte) error {
 	sum := md5.Sum(content)
 	return s.try(ctx, "put", name, func(as login) error {
-		_, err := s.client.PutObject(ctx, &s3.PutObjectInput{Bucket: &s.settings.Bucket, Key: new(s.key(name)),
-			Body: bytes.NewReader(content), ContentMD5: new(base64.StdEncoding.EncodeToString(sum[:]))}, as.apply)
-		return err
+		in := &s3.PutObjectInput{Bucket: &s.settings.Bucket, Key: new(s.key(name)), Body: bytes.NewReader(content),
+			ContentMD5: new(base64.StdEncoding.EncodeToString(sum[:]))}
+		s.askToEncrypt(in)
+		out, err := s.client.PutObject(ctx, in, as.apply)
+		if err != nil {
+			return s.explainPut(err)
+		}
+		return s.confirmEncrypted(out)
 	})
 }
 

@@ -45,10 +45,13 @@ var (
 		"s3:DeleteObject and s3:ListBucket"}
 	wrongSecret = verdict{objects.Denied, never, "the secret is not that of the access key, or a proxy alters requests; correct it"}
 	skewed      = verdict{objects.Denied, never, "the clocks of this machine and of the store differ too much; set them right"}
-	throttled   = verdict{objects.Throttled, long, "the store is overloaded or limits requests; if that lasts, raise its limits"}
-	full        = verdict{objects.Full, never, "the store is full; give it room, raise its quota, or shorten archive.history.ms"}
-	altered     = verdict{objects.Failed, long, "the bytes were altered on their way to the store; check the network and its proxies"}
-	failing     = verdict{objects.Failed, long, "the store fails; its own log says why, such as a full disk or a quota"}
+	noKMSKey    = verdict{objects.Denied, never, "the KMS key cannot be used; check archive.s3.kms.key.id, that the key is enabled, " +
+		"and that it allows kms:GenerateDataKey and kms:Decrypt"}
+	declined  = verdict{objects.Failed, never, "the store refuses the request; check that archive.s3.endpoint is S3's port"}
+	throttled = verdict{objects.Throttled, long, "the store is overloaded or limits requests; if that lasts, raise its limits"}
+	full      = verdict{objects.Full, never, "the store is full; give it room, raise its quota, or shorten archive.history.ms"}
+	altered   = verdict{objects.Failed, long, "the bytes were altered on their way to the store; check the network and its proxies"}
+	failing   = verdict{objects.Failed, long, "the store fails; its own log says why, such as a full disk or a quota"}
 )
 
 // byCode has the codes of Amazon, and of the servers that are named.
@@ -72,10 +75,11 @@ var byCode = map[string]verdict{
 	"InvalidObjectState": {objects.Denied, never, "the object was moved to a class such as Glacier; restore it there, " +
 		"and remove the bucket's lifecycle rule"},
 
-	"SlowDown":             throttled,
-	"RequestLimitExceeded": throttled,
-	"RequestTimeout":       {objects.Unreachable, long, "the request came too slowly for the store; check the network"},
-	"OperationAborted":     failing,
+	"SlowDown":                throttled,
+	"RequestLimitExceeded":    throttled,
+	"KMS.ThrottlingException": throttled,
+	"RequestTimeout":          {objects.Unreachable, long, "the request came too slowly for the store; check the network"},
+	"OperationAborted":        failing,
 
 	"BadDigest":                 altered,
 	"IncompleteBody":            altered,
@@ -88,7 +92,7 @@ var byCode = map[string]verdict{
 	"InsufficientCapacity":           full, // Ceph
 }
 
-// byMessage is for Garage, which has one code for several causes.
+// byMessage is for servers that have one code for several causes.
 var byMessage = []struct {
 	words string
 	verdict
@@ -97,6 +101,7 @@ var byMessage = []struct {
 	{"invalid signature", wrongSecret},
 	{"no such key: ", wrongKey},
 	{"date is too old", skewed},
+	{"perform: kms:", noKMSKey},
 }
 
 func judge(err error) verdict {
@@ -123,6 +128,9 @@ func judge(err error) verdict {
 func (r *refusal) meaning() verdict {
 	if v, is := byCode[r.Code]; is {
 		return v
+	}
+	if r.status/100 == 4 && (strings.HasPrefix(r.Code, "KMS.") || strings.HasPrefix(r.Code, "kms:")) { // Amazon, and MinIO
+		return noKMSKey
 	}
 	for _, m := range byMessage {
 		if r.status/100 == 4 && strings.Contains(strings.ToLower(r.Message), m.words) {
@@ -151,7 +159,7 @@ func (r *refusal) meaning() verdict {
 	case r.status/100 == 5 && r.status != http.StatusNotImplemented:
 		return failing
 	}
-	return verdict{objects.Failed, never, "the store refuses the request; check that archive.s3.endpoint is S3's port"}
+	return declined
 }
 
 func (b broken) meaning() verdict {

@@ -1,0 +1,51 @@
+package bucket
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+
+	"holdfast/internal/storage/objects"
+)
+
+func (s *store) askToEncrypt(in *s3.PutObjectInput) {
+	in.ServerSideEncryption = types.ServerSideEncryption(s.settings.Encryption)
+	if s.settings.KMSKey != "" {
+		in.SSEKMSKeyId = &s.settings.KMSKey
+	}
+}
+
+// confirmEncrypted does not take silence for it: Garage passes over the request, and stores the object as it is.
+func (s *store) confirmEncrypted(out *s3.PutObjectOutput) error {
+	if s.settings.Encryption == "" || string(out.ServerSideEncryption) == s.settings.Encryption {
+		return nil
+	}
+	return verdict{objects.NoSettings, never, fmt.Sprintf("archive.s3.encryption asks for %s, and the store confirms %s; "+
+		"remove the setting, and let the store encrypt in its own way", s.settings.Encryption, cmp.Or(out.ServerSideEncryption, "none"))}
+}
+
+// explainPut names the settings where they may be the reason. A policy that demands encryption says only that access is denied.
+func (s *store) explainPut(err error) error {
+	r, is := errors.AsType[*refusal](err)
+	if !is {
+		return err
+	}
+	v, asked := r.meaning(), s.settings.Encryption
+	switch {
+	case v == noRights && asked == "":
+		v.text += ". If the bucket's policy demands encryption, set archive.s3.encryption, and for its key archive.s3.kms.key.id"
+	case v == noRights:
+		v.text += ". The bucket's policy may demand other values of archive.s3.encryption and archive.s3.kms.key.id, " +
+			"and a KMS key needs kms:GenerateDataKey"
+	case v == declined && asked != "" && (r.status == http.StatusBadRequest || r.status == http.StatusNotImplemented):
+		v = verdict{objects.NoSettings, never, "the store refuses archive.s3.encryption=" + asked + "; it may need https, or a KMS"}
+	default:
+		return err
+	}
+	v.text += " (" + r.Error() + ")"
+	return v
+}
