@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/failure"
@@ -18,9 +20,13 @@ func Archive(ctx context.Context, a *Conn) (status archivecall.Status, err error
 	return status, withoutArchive(a, err)
 }
 
-// CallArchive has any broker answer. What that says has failed is the error, too: an *objects.Error.
+// CallArchive has any broker answer, or the one of the call's ticket. What that says has failed is the error, too: an *objects.Error.
 func CallArchive(ctx context.Context, a *Conn, call archivecall.Call) (archivecall.Answer, error) {
-	answer, err := callBroker[archivecall.Answer](ctx, a, wire.BackupTag, call)
+	var to kmsg.Requestor = a.Client
+	if call.Ticket != (archivecall.Ticket{}) {
+		to = a.Client.Broker(int(call.Ticket.Broker))
+	}
+	answer, err := callAt[archivecall.Answer](ctx, to, wire.BackupTag, call)
 	if err != nil {
 		return answer, withoutArchive(a, err)
 	}

@@ -12,14 +12,18 @@ import (
 
 // callBroker has any broker answer a call, which travels as JSON in a tag of DescribeCluster. The error says that no answer has
 // come. It is ErrNoSuchReport where the broker does not know the tag.
-func callBroker[Answer any](ctx context.Context, a *Conn, tag uint32, call any) (answer Answer, _ error) {
+func callBroker[Answer any](ctx context.Context, a *Conn, tag uint32, call any) (Answer, error) {
+	return callAt[Answer](ctx, a.Client, tag, call)
+}
+
+func callAt[Answer any](ctx context.Context, to kmsg.Requestor, tag uint32, call any) (answer Answer, _ error) {
 	text, err := json.Marshal(call)
 	if err != nil {
 		return answer, fmt.Errorf("encode the call: %w", err)
 	}
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.UnknownTags.Set(tag, kbin.AppendCompactBytes(nil, text))
-	err = askFor(ctx, patiently{a.Client}, q, &answer)
+	err = askFor(ctx, patiently{to}, q, &answer)
 	return answer, err
 }
 

@@ -63,6 +63,14 @@ type Call struct {
 	Metadata kafka.Offset    `json:"metadata,omitzero"`
 	Witness  string          `json:"witness,omitzero"` // an object that the sender has just stored
 	Wants    []Want          `json:"wants,omitzero"`
+	Ticket   Ticket          `json:"ticket,omitzero"`
+}
+
+// Ticket stands for a call that only reads, and that a broker is still working on. The same call with it, sent to that broker, waits
+// for that work.
+type Ticket struct {
+	Broker kafka.BrokerID `json:"broker"`
+	Number uint64         `json:"number"`
 }
 
 // Wish is how topics are restored.
@@ -103,7 +111,8 @@ const (
 
 // Answer has the fields that the Kind names. With Error it may still have Archives and Checks.
 type Answer struct {
-	Error *objects.Error `json:"error,omitzero"`
+	Error  *objects.Error `json:"error,omitzero"`
+	Ticket Ticket         `json:"ticket,omitzero"` // only with the cause Waits
 
 	Archive  string           `json:"archive,omitzero"`
 	Archives []catalog.Marker `json:"archives,omitzero"`

@@ -29,7 +29,7 @@ func (s *Service) Answer(ctx context.Context, call archivecall.Call, submit mirr
 	var err error
 	switch call.Kind {
 	case archivecall.List, archivecall.Show, archivecall.Verify:
-		return s.read(ctx, call)
+		return s.readings.answer(ctx, call)
 	case archivecall.Init:
 		a, err = s.begin(ctx, call, submit)
 	case archivecall.Claim:

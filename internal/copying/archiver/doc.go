@@ -28,6 +28,7 @@
 //	claim.go     archive init, claim and check
 //	held.go      which topics of a point a claiming cluster has
 //	calls.go     what commands and other brokers ask
+//	readings.go  those that read a slow store for longer than a request lasts
 //	status.go    how the backups are
 //	faults*.go   planted faults, for proving the tests
 package archiver

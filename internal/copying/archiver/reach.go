@@ -14,7 +14,7 @@ import (
 const (
 	// markerEvery is how often a broker without trouble looks for the marker.
 	markerEvery = time.Minute
-	// checkLimit bounds that, and a check of all operations.
+	// checkLimit is how long the store may be silent during that, or during a check of all operations.
 	checkLimit = 15 * time.Second
 	// The pause after a failure doubles from the first to the last.
 	retryFirst = time.Second
@@ -56,8 +56,7 @@ func (r *reach) probe(ctx context.Context) {
 	if !isDue {
 		return
 	}
-	bounded, cancel := r.s.within(ctx, checkLimit)
-	defer cancel()
+	bounded := objects.Impatient(ctx, checkLimit)
 	a, err := r.s.o.Stores.Archive("", of.ID)
 	switch {
 	case err != nil:

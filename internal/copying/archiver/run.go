@@ -4,7 +4,9 @@ import (
 	"context"
 	"sync"
 
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
 )
 
 // workers is how many partitions a broker uploads at once. At 30 ms for each of three calls, 10,000 take two minutes.
@@ -12,6 +14,7 @@ const workers = 8
 
 // Run makes backups until ctx ends. It does not wait for calls that hang in the store.
 func (s *Service) Run(ctx context.Context) {
+	defer s.readings.cancelParked()
 	for s.o.Quorum.Image().Archive() == nil { // a cluster without backups has one look a second, and not five
 		if !s.wait(ctx, lookEvery, nil) {
 			return
@@ -45,6 +48,18 @@ func (u *uploader) start(ctx context.Context, group *sync.WaitGroup, id kafka.To
 		defer func() { <-u.workers }()
 		u.upload(ctx, id)
 	})
+}
+
+// start begins a reading that does not end with ctx.
+func (all *readings) start(ctx context.Context, call archivecall.Call) *reading {
+	ctx, cancel := context.WithCancel(objects.Impatient(context.WithoutCancel(ctx), readSilence))
+	r := &reading{cancel: cancel, done: make(chan struct{})}
+	go func() {
+		defer close(r.done)
+		defer cancel()
+		r.answer = all.s.read(ctx, call)
+	}()
+	return r
 }
 
 // sideBySide calls do for each key, and returns when all are through.

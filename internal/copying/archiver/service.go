@@ -51,6 +51,7 @@ type Options struct {
 type Service struct {
 	o        Options
 	reach    *reach
+	readings *readings
 	uploader *uploader
 	sweeper  *sweeper
 	keeper   *keeper
@@ -60,6 +61,7 @@ type Service struct {
 // New makes one that does nothing until it runs.
 func New(o Options) *Service {
 	s := &Service{o: o}
+	s.readings = &readings{s: s, parked: map[uint64]*reading{}}
 	s.reach, s.uploader, s.sweeper, s.keeper = &reach{s: s}, newUploader(s), &sweeper{s: s}, newKeeper(s)
 	return s
 }

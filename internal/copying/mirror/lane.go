@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/convert"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
@@ -155,9 +156,7 @@ func (l *lane) fetch(ctx context.Context, maxBytes int) {
 
 // ask sends a fetch. If that fails, the lane has no replicas left but those whose checks begin anew.
 func (l *lane) ask(ctx context.Context, f Fetch) (Reply, bool) {
-	bounded, cancel := l.c.s.within(ctx)
-	defer cancel()
-	reply, err := l.reader.Fetch(bounded, f)
+	reply, err := l.fetchInTime(ctx, f)
 	if err == nil {
 		return reply, true
 	}
@@ -178,6 +177,16 @@ func (l *lane) ask(ctx context.Context, f Fetch) (Reply, bool) {
 		l.pause(r, source.ErrorOf(err))
 	}
 	return reply, false
+}
+
+// fetchInTime sets a restore no limit: its store ends a read that is silent, and a slow one would never get through.
+func (l *lane) fetchInTime(ctx context.Context, f Fetch) (Reply, error) {
+	if meta.IsRestoreLink(l.c.name) {
+		return l.reader.Fetch(ctx, f)
+	}
+	ctx, cancel := l.c.s.within(ctx)
+	defer cancel()
+	return l.reader.Fetch(ctx, f)
 }
 
 // probe asks for one partition alone that has got nothing, though its source has more. Others may have taken its room,

@@ -21,6 +21,8 @@ const (
 	lanes = 8
 	// fetchFor is when a fetch begins no further read.
 	fetchFor = 2 * time.Second
+	// storePatience is how long the whole store may be silent before a restore says so.
+	storePatience = 30 * time.Second
 	// cursorsMax bounds those that a lane keeps. Each has up to two lists of chunks.
 	cursorsMax = 128
 )
@@ -91,11 +93,13 @@ func (p *pointSource) point(ctx context.Context) (*readPoint, error) {
 type lane struct {
 	*pointSource
 	turn    int
+	step    int // the bytes that one read may have beyond a block
 	cursors map[kafka.TopicIDPartition]*archive.Cursor
 }
 
 // Fetch answers for every partition. The reply counts as throttled, because a partition without batches only waits for its turn.
 func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) {
+	ctx = objects.Impatient(ctx, storePatience)
 	point, err := l.point(ctx)
 	if err != nil {
 		return mirror.Reply{}, errorOf(err)
@@ -110,7 +114,7 @@ func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) 
 		answer := source.Fetched{Start: part.From, Stable: part.To, End: part.To, OutOfRange: w.From < part.From || w.From > part.To}
 		isIdle = isIdle && w.From == part.To
 		for from := w.From; !answer.OutOfRange && from < part.To && room > 0 && now.Since(began) < fetchFor; {
-			piece, err := l.cursor(point, w).Read(ctx, from, room)
+			piece, err := l.readPiece(ctx, l.cursor(point, w), from, room)
 			if archive.IsDamage(err) {
 				if answer.Batches == nil { // else the next fetch says it
 					answer.Error = errorOf(err)
@@ -132,6 +136,19 @@ func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) 
 		clock.Wait(ctx, now, f.Wait, nil)
 	}
 	return reply, nil
+}
+
+// readPiece asks for about what the link carries in fetchFor. Records arrive only at the end of a read, and are lost with its failure.
+func (l *lane) readPiece(ctx context.Context, cursor *archive.Cursor, from kafka.Offset, room int) (archive.Piece, error) {
+	began := l.s.o.Clock.Now()
+	piece, err := cursor.Read(ctx, from, min(room, catalog.BlockBytes+l.step))
+	switch took := l.s.o.Clock.Since(began); {
+	case err != nil || took > fetchFor:
+		l.step /= 4
+	case took < fetchFor/2:
+		l.step = max(l.step, 2*len(piece.Batches))
+	}
+	return piece, err
 }
 
 func join(first, second []byte) []byte {

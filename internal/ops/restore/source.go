@@ -73,6 +73,9 @@ func (c Cluster) Call(ctx context.Context, call archivecall.Call) (archivecall.A
 	began, told := c.Conn.Clock.Now(), ""
 	for pause := pauseFirst; ; pause = min(2*pause, pauseLast) {
 		a, err := c.Try(ctx, call)
+		if call.Ticket = a.Ticket; a.Ticket != (archivecall.Ticket{}) { // the broker is not away, and its store not silent
+			began = c.Conn.Clock.Now()
+		}
 		if !mayPass(err) || ctx.Err() != nil || c.Conn.Clock.Since(began) >= AwayMax {
 			return a, withCure(err)
 		}

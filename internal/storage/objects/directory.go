@@ -24,7 +24,7 @@ type Directory struct {
 }
 
 // Put implements Store. It looks at the marker before and after: what is written beside a mount is in no backup.
-func (d Directory) Put(_ context.Context, name string, content []byte) error {
+func (d Directory) Put(ctx context.Context, name string, content []byte) error {
 	top, rest, _ := strings.Cut(name, "/")
 	proof := path.Join(top, Marker)
 	if rest == Marker {
@@ -39,7 +39,7 @@ func (d Directory) Put(_ context.Context, name string, content []byte) error {
 	if err := d.makeParents(name); err != nil {
 		return d.failure("make the directory of", name, err)
 	}
-	if err := vfs.WritePrivateFile(d.FS, path.Join(d.Root, name), content); err != nil {
+	if err := vfs.WritePrivateFile(inPieces{d.FS, ctx}, path.Join(d.Root, name), content); err != nil {
 		_ = d.FS.Remove(path.Join(d.Root, name) + ".tmp") // a full store needs the room; else it goes with its version
 		return d.failure("write", name, err)
 	}
@@ -101,7 +101,7 @@ func (d Directory) isMounted(proof string) error {
 }
 
 // Get implements Store. It reads from the disk, and not what a put has left in the page cache.
-func (d Directory) Get(_ context.Context, name string, from int64, most int) ([]byte, error) {
+func (d Directory) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
 	f, err := d.FS.OpenFile(path.Join(d.Root, name), 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		top, _, _ := strings.Cut(name, "/")
@@ -114,7 +114,7 @@ func (d Directory) Get(_ context.Context, name string, from int64, most int) ([]
 	if err != nil {
 		return nil, d.failure("open", name, err)
 	}
-	content, err := readPart(f, from, most)
+	content, err := readPart(fileInPieces{f, ctx}, from, most)
 	if err := errors.Join(err, f.Close()); err != nil {
 		return nil, d.failure("read", name, err)
 	}
@@ -132,7 +132,7 @@ func readPart(f vfs.File, from int64, most int) ([]byte, error) {
 }
 
 // List implements Store.
-func (d Directory) List(_ context.Context, dir string) ([]Entry, error) {
+func (d Directory) List(ctx context.Context, dir string) ([]Entry, error) {
 	found, err := d.FS.ReadDir(path.Join(d.Root, dir))
 	switch top, _, _ := strings.Cut(dir, "/"); {
 	case errors.Is(err, fs.ErrNotExist) && dir == "":
@@ -149,6 +149,7 @@ func (d Directory) List(_ context.Context, dir string) ([]Entry, error) {
 		entry, isThere := Entry{Name: e.Name, IsDir: e.IsDir}, true
 		if !e.IsDir {
 			entry.Size, isThere = d.sizeOf(path.Join(dir, e.Name))
+			Moved(ctx)
 		}
 		if isThere {
 			list = append(list, entry)
@@ -199,6 +200,7 @@ func (d Directory) deleteIn(ctx context.Context, dir string, names []string) (go
 			return 0, Errorf(Hangs, "delete %s: the store has not answered in time", path.Join(d.Root, name))
 		}
 		err := d.FS.Remove(path.Join(d.Root, name))
+		Moved(ctx)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			first = cmp.Or(first, d.failure("delete", name, err))
 			continue
@@ -223,6 +225,8 @@ func (d Directory) deleteIn(ctx context.Context, dir string, names []string) (go
 func (d Directory) failure(verb, name string, err error) error {
 	cause := Failed
 	switch {
+	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
+		cause = Hangs
 	case errors.Is(err, vfs.ErrNoSpace):
 		cause = Full
 	case errors.Is(err, fs.ErrPermission):

@@ -9,4 +9,5 @@
 //  2. Every error has a Cause. Missing is said only by a store that is there.
 //  3. Nothing is deleted without a permit.
 //  4. Behind a Guard no call outlasts its context, although the system call may.
+//  5. A call is cut for silence, and never for its length. A store tells its progress with Moved.
 package objects

@@ -9,28 +9,29 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-const (
-	// CallsMax is how many calls a Guard lets into its store at once. One that hangs keeps its place.
-	CallsMax = 24
-	// CallLimit bounds a call with its retries. A chunk of 16 MiB needs 1.1 Mbit/s for that.
-	CallLimit = 2 * time.Minute
-)
-
-// Guard is a store whose callers can give up. A call to a dead NFS server never returns.
+// Guard is a store whose callers can give up, and that ends a call which is silent. A call to a dead NFS server never returns.
 type Guard struct {
-	store  Store
-	clock  clock.Clock
-	places chan struct{}
+	store    Store
+	clock    clock.Clock
+	places   *places
+	progress *progress
 }
 
 // NewGuard wraps a store.
 func NewGuard(store Store, c clock.Clock) *Guard {
-	return &Guard{store: store, clock: c, places: make(chan struct{}, CallsMax)}
+	return &Guard{store: store, clock: c, places: newPlaces(c), progress: newProgress(c, nil)}
+}
+
+// call is what a Guard knows of one.
+type call struct {
+	what      string
+	onlyReads bool
+	bytes     int // that it sends
 }
 
 // Put implements Store.
 func (g *Guard) Put(ctx context.Context, name string, content []byte) error {
-	_, err := guarded(ctx, g, "put "+name, func(ctx context.Context) (struct{}, error) {
+	_, err := guarded(ctx, g, call{what: "put " + name, bytes: len(content)}, func(ctx context.Context) (struct{}, error) {
 		return struct{}{}, g.store.Put(ctx, name, content)
 	})
 	return err
@@ -38,17 +39,21 @@ func (g *Guard) Put(ctx context.Context, name string, content []byte) error {
 
 // Get implements Store.
 func (g *Guard) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
-	return guarded(ctx, g, "get "+name, func(ctx context.Context) ([]byte, error) { return g.store.Get(ctx, name, from, most) })
+	return guarded(ctx, g, call{what: "get " + name, onlyReads: true}, func(ctx context.Context) ([]byte, error) {
+		return g.store.Get(ctx, name, from, most)
+	})
 }
 
 // List implements Store.
 func (g *Guard) List(ctx context.Context, dir string) ([]Entry, error) {
-	return guarded(ctx, g, "list "+dir+"/", func(ctx context.Context) ([]Entry, error) { return g.store.List(ctx, dir) })
+	return guarded(ctx, g, call{what: "list " + dir + "/", onlyReads: true}, func(ctx context.Context) ([]Entry, error) {
+		return g.store.List(ctx, dir)
+	})
 }
 
 // Delete implements Store.
 func (g *Guard) Delete(ctx context.Context, allowed permit.Objects, name string) error {
-	_, err := guarded(ctx, g, "delete "+name, func(ctx context.Context) (struct{}, error) {
+	_, err := guarded(ctx, g, call{what: "delete " + name}, func(ctx context.Context) (struct{}, error) {
 		return struct{}{}, g.store.Delete(ctx, allowed, name)
 	})
 	return err
@@ -58,33 +63,85 @@ func (g *Guard) Delete(ctx context.Context, allowed permit.Objects, name string)
 func (g *Guard) DeleteAll(ctx context.Context, allowed permit.Objects, names []string) (int, error) {
 	return InBatches(allowed, names, func(batch []string) (int, error) {
 		batch = slices.Clone(batch) // a call that hangs outlives this one
-		return guarded(ctx, g, "delete "+batch[0], func(ctx context.Context) (int, error) { return g.store.DeleteAll(ctx, allowed, batch) })
+		return guarded(ctx, g, call{what: "delete " + batch[0]}, func(ctx context.Context) (int, error) {
+			return g.store.DeleteAll(ctx, allowed, batch)
+		})
 	})
 }
 
-func guarded[T any](ctx context.Context, g *Guard, what string, call func(context.Context) (T, error)) (none T, _ error) {
-	ctx, cancel := clock.Within(ctx, g.clock, CallLimit)
+func guarded[T any](ctx context.Context, g *Guard, c call, do func(context.Context) (T, error)) (none T, _ error) {
+	began := g.clock.Now()
+	place, hasPlace := g.enter(ctx, c, began)
+	if !hasPlace {
+		return none, hangs(c, g.clock.Since(began))
+	}
+	own := newProgress(g.clock, g.progress)
+	ctx, cancel := context.WithCancel(context.WithValue(ctx, progressKey{}, own))
 	defer cancel()
-	type outcome struct {
-		value T
-		err   error
+	var value T
+	var err error
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		defer place.leave()
+		if value, err = do(ctx); err == nil {
+			own.note()
+		}
+	}()
+	left := func() time.Duration {
+		return min(SilenceLimit+Draining(int64(c.bytes))-own.silence(), g.patienceLeft(ctx, began, SilenceLimit+Draining(bufferedMax)))
 	}
-	began, done := g.clock.Now(), make(chan outcome, 1)
-	select {
-	case g.places <- struct{}{}:
-		go func() {
-			defer func() { <-g.places }()
-			value, err := call(ctx)
-			done <- outcome{value, err}
-		}()
-	case <-ctx.Done():
+	if !g.await(ctx, done, left) {
+		place.abandon()
+		return none, hangs(c, own.silence())
 	}
-	select {
-	case o := <-done:
-		return o.value, o.err
-	case <-ctx.Done():
-		return none, Errorf(Hangs, "%s: the store has not answered for %v", what, g.clock.Since(began).Round(time.Second))
+	return value, err
+}
+
+func hangs(c call, silence time.Duration) error {
+	return Errorf(Hangs, "%s: the store has not answered for %v", c.what, silence.Round(time.Second))
+}
+
+// enter waits for a place as long as the calls that have one get on.
+func (g *Guard) enter(ctx context.Context, c call, began time.Time) (*place, bool) {
+	if ended := g.places.stuck(c); ended != nil {
+		if !g.await(ctx, ended, func() time.Duration { return stuckWait - g.clock.Since(began) }) {
+			return nil, false
+		}
 	}
+	if !g.await(ctx, g.places.free, func() time.Duration { return g.patienceLeft(ctx, began, SilenceLimit) }) {
+		return nil, false
+	}
+	return &place{of: g.places, call: c, ended: make(chan struct{})}, true
+}
+
+// patienceLeft is how much longer the whole store may be silent.
+func (g *Guard) patienceLeft(ctx context.Context, began time.Time, otherwise time.Duration) time.Duration {
+	patience, isSet := ctx.Value(patienceKey{}).(time.Duration)
+	if !isSet {
+		patience = otherwise
+	}
+	return patience - min(g.progress.silence(), g.clock.Since(began))
+}
+
+// await reports whether a signal has come while there was time left.
+func (g *Guard) await(ctx context.Context, signal <-chan struct{}, left func() time.Duration) bool {
+	timer := g.clock.NewTimer(left())
+	defer timer.Stop()
+	for ctx.Err() == nil {
+		select {
+		case <-signal:
+			return true
+		case <-ctx.Done():
+		case <-timer.C():
+			more := left()
+			if more <= 0 {
+				return false
+			}
+			timer.Reset(more)
+		}
+	}
+	return false
 }
 
 // Warner is a store that can tell what endangers its objects, as the lifecycle rules of a bucket do.
@@ -99,7 +156,9 @@ func (g *Guard) Warnings(ctx context.Context) []string {
 	if !is {
 		return nil
 	}
-	list, err := guarded(ctx, g, "ask for its rules", func(ctx context.Context) ([]string, error) { return w.Warnings(ctx), nil })
+	list, err := guarded(ctx, g, call{what: "ask for its rules", onlyReads: true}, func(ctx context.Context) ([]string, error) {
+		return w.Warnings(ctx), nil
+	})
 	if err != nil {
 		return []string{err.Error()}
 	}

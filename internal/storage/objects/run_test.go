@@ -37,7 +37,7 @@ func TestGuard_GivesUpOnHang(t *testing.T) {
 		for range objects.CallsMax + 3 {
 			began := time.Now()
 			objectstest.Fails(t, guard.Put(t.Context(), chunk, nil), objects.Hangs)
-			if took := time.Since(began); took != objects.CallLimit {
+			if took := time.Since(began); took != objects.SilenceLimit {
 				t.Fatalf("it gave up after %v", took)
 			}
 		}

@@ -6,10 +6,6 @@ import (
 	"context"
 	"crypto/md5"
 	"encoding/base64"
-	"errors"
-	"fmt"
-	"io"
-	"net/http"
 	"path"
 	"strings"
 
@@ -81,55 +77,6 @@ func (s *store) Get(ctx context.Context, name string, from int64, most int) ([]b
 		}
 	}
 	return content, err
-}
-
-func (s *store) get(ctx context.Context, name string, from int64, most int) (content []byte, err error) {
-	err = s.try(ctx, "get", name, func(as login) error {
-		out, err := s.client.GetObject(ctx, &s3.GetObjectInput{Bucket: &s.settings.Bucket, Key: new(s.key(name)),
-			Range: new(fmt.Sprintf("bytes=%d-%d", from, from+int64(most)-1))}, as.apply)
-		if r, is := errors.AsType[*refusal](err); is && r.status == http.StatusRequestedRangeNotSatisfiable {
-			content = nil
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		defer out.Body.Close()
-		content, err = readPart(out, from, int64(most))
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	return content, nil
-}
-
-// readPart also takes the whole object, from a server that ignores Range.
-func readPart(out *s3.GetObjectOutput, from, most int64) ([]byte, error) {
-	var first, last, size int64
-	switch {
-	case out.ContentRange != nil:
-		if _, err := fmt.Sscanf(*out.ContentRange, "bytes %d-%d/%d", &first, &last, &size); err != nil ||
-			first < 0 || first > from || size > from && last < min(from+most, size)-1 {
-			return nil, nonsense(fmt.Sprintf("it has %q for %d bytes from %d", *out.ContentRange, most, from))
-		}
-	case out.ContentLength != nil && *out.ContentLength >= 0:
-		size = *out.ContentLength
-	default:
-		return nil, nonsense("it does not say how long the object is")
-	}
-	if size <= from {
-		return nil, nil
-	}
-	content := make([]byte, min(most, size-from))
-	_, err := io.CopyN(io.Discard, out.Body, from-first)
-	if err == nil {
-		_, err = io.ReadFull(out.Body, content)
-	}
-	if err != nil {
-		return nil, broken{err}
-	}
-	return content, nil
 }
 
 // hasArchiveOf tells an object that is missing from a wrong prefix, or a bucket that was made anew.

@@ -114,7 +114,7 @@ func TestRefusals(t *testing.T) {
 					began := time.Now()
 					fails(t, call(), c.cause, c.says)
 					// net/http repeats a request once more if its connection had been idle.
-					if n := len(w.seen()); n > 1 != c.repeats || n > attemptsMax+1 || time.Since(began) > objects.CallLimit {
+					if n := len(w.seen()); n > 1 != c.repeats || n > attemptsMax+1 || time.Since(began) > objects.SilenceLimit {
 						t.Errorf("%s was tried %d times in %v", verb, n, time.Since(began))
 					}
 					if c.repeats {
@@ -178,7 +178,7 @@ func TestSlowLineIsNoSilence(t *testing.T) {
 		w.fail(1, func(p http.ResponseWriter, _ *http.Request) {
 			p.Header().Set("Content-Length", "5")
 			for i := range 5 {
-				time.Sleep(silenceLimit / 2)
+				time.Sleep(getSilenceFirst - time.Second)
 				fmt.Fprint(p, i)
 				p.(http.Flusher).Flush()
 			}
@@ -326,17 +326,23 @@ func FuzzRefusal(f *testing.F) {
 	})
 }
 
+func readOf(out *s3.GetObjectOutput, from, most int64) ([]byte, error) {
+	d := download{from: from, most: most}
+	err := d.read(out, func() {})
+	return d.content, err
+}
+
 func FuzzReadPart(f *testing.F) {
 	f.Add("bytes 4-7/10", "4567", uint16(4), uint16(4))
 	f.Add("bytes 0-9/10", "0123456789", uint16(12), uint16(1))
 	f.Add("bytes -1--1/-1", "", uint16(0), uint16(9))
 	good := &s3.GetObjectOutput{ContentRange: new("bytes 4-7/10"), Body: io.NopCloser(strings.NewReader("4567"))}
-	if got, err := readPart(good, 4, 4); err != nil || string(got) != "4567" {
+	if got, err := readOf(good, 4, 4); err != nil || string(got) != "4567" {
 		f.Fatalf("a good seed is read as %q: %v", got, err)
 	}
 	f.Fuzz(func(t *testing.T, contentRange, body string, from, most uint16) {
 		out := &s3.GetObjectOutput{ContentRange: &contentRange, Body: io.NopCloser(strings.NewReader(body))}
-		got, err := readPart(out, int64(from), int64(most))
+		got, err := readOf(out, int64(from), int64(most))
 		if err == nil && (len(got) > int(most) || !strings.Contains(body, string(got))) {
 			t.Errorf("got %q", got)
 		}

@@ -2,6 +2,7 @@ package bucket
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"holdfast/internal/platform/clock"
@@ -20,6 +21,11 @@ const (
 	long                  = 30 * time.Second
 )
 
+// interrupted is the failure of a request that has brought its call further. The attempts before it no longer count.
+type interrupted struct{ error }
+
+func (i interrupted) Unwrap() error { return i.error }
+
 // try makes a request until it succeeds, or its failure is final. Every request may be repeated, for no object ever changes.
 func (s *store) try(ctx context.Context, verb, name string, request func(login) error) error {
 	var firstFailed time.Time
@@ -29,7 +35,11 @@ func (s *store) try(ctx context.Context, verb, name string, request func(login) 
 			err = request(as)
 		}
 		if err == nil {
+			objects.Moved(ctx)
 			return nil
+		}
+		if _, hasMoved := errors.AsType[interrupted](err); hasMoved {
+			attempt = 1
 		}
 		if attempt == 1 {
 			firstFailed = s.env.Clock.Now()

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/aws/smithy-go/middleware"
@@ -58,7 +59,7 @@ func dialer(e env.Env) func(context.Context, string, string) (net.Conn, error) {
 		if err != nil {
 			return nil, undialled{err}
 		}
-		return watched{c, e.Clock}, nil
+		return watched{c, e.Clock, new(atomic.Int64)}, nil
 	}
 }
 
@@ -66,20 +67,45 @@ func dialer(e env.Env) func(context.Context, string, string) (net.Conn, error) {
 type watched struct {
 	net.Conn
 	clock clock.Clock
+	sent  *atomic.Int64 // since the server has last said something: buffers may still have them
+}
+
+func (w watched) extend() error {
+	return w.SetDeadline(w.clock.Now().Add(silenceLimit + objects.Draining(w.sent.Load())))
 }
 
 func (w watched) Read(p []byte) (int, error) {
-	if err := w.SetDeadline(w.clock.Now().Add(silenceLimit)); err != nil {
+	if err := w.extend(); err != nil {
 		return 0, err
 	}
+	defer w.sent.Store(0)
 	return w.Conn.Read(p)
 }
 
 func (w watched) Write(p []byte) (int, error) {
-	if err := w.SetDeadline(w.clock.Now().Add(silenceLimit)); err != nil {
+	w.sent.Add(int64(len(p)))
+	if err := w.extend(); err != nil {
 		return 0, err
 	}
-	return w.Conn.Write(p)
+	n, err := w.Conn.Write(p)
+	if err == nil {
+		_ = w.extend() // the wait for the answer begins now; a connection that has failed says so there
+	}
+	return n, err
+}
+
+// moving is a body that tells when bytes have passed.
+type moving struct {
+	io.ReadCloser
+	moved func()
+}
+
+func (m moving) Read(p []byte) (int, error) {
+	n, err := m.ReadCloser.Read(p)
+	if n > 0 {
+		m.moved()
+	}
+	return n, err
 }
 
 // wire is the SDK's HTTP client. It follows no redirect, and reads refusals itself: the SDK drops the region that they name.
@@ -87,9 +113,16 @@ type wire struct{ transport http.RoundTripper }
 
 func (w wire) Do(q *http.Request) (*http.Response, error) {
 	q.Header.Set("Accept-Encoding", "identity")
+	moved := func() { objects.Moved(q.Context()) }
+	if q.ContentLength > 0 {
+		q.Body = moving{q.Body, moved}
+	}
 	p, err := w.transport.RoundTrip(q)
 	if err != nil {
 		return nil, broken{err}
+	}
+	if p.StatusCode/100 == 2 {
+		p.Body = moving{p.Body, moved}
 	}
 	if p.StatusCode/100 == 2 && q.Header.Get("Range") != "" {
 		return p, nil
