@@ -6,6 +6,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/policy"
 	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
 )
 
 func TestInForce_HoldsWhatIsOrWasDeleted(t *testing.T) {
@@ -22,6 +23,16 @@ func TestInForce_HoldsWhatIsOrWasDeleted(t *testing.T) {
 		}
 		if want := fate.Deleted == nil && fate.HeldUntil == 0; removes != want || len(doubts) > 0 {
 			t.Errorf("%+v: %+v, %v", fate, s, doubts)
+		}
+	}
+}
+
+func TestInForce_TheSizeOfACompactedTopicWaitsWithItsCompaction(t *testing.T) {
+	topic := &meta.Topic{Configs: map[string]string{"cleanup.policy": "compact,delete", "retention.bytes": "5"}}
+	for heldUntil, want := range []int64{5, -1} {
+		topic.HeldUntil = kafka.Timestamp(heldUntil)
+		if s, _ := policy.InForce(config.Default(), topic); s.RetentionBytes != want {
+			t.Errorf("held until %d: retention.bytes is %d", heldUntil, s.RetentionBytes)
 		}
 	}
 }

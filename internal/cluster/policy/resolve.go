@@ -17,14 +17,15 @@ func Of(file *config.Broker, self kafka.BrokerID, image *meta.Image, t *meta.Top
 }
 
 // InForce is TopicInForce for a topic of the metadata. Nothing is removed from one that is deleted. After an undelete only
-// retention.bytes counts for a while: the records have aged meanwhile, but have not become more.
+// retention.bytes counts for a while: the records have aged meanwhile, but have not become more. In a compacted topic it waits,
+// too: replaced values pile up during the hold, and would push out keys that are nowhere else.
 //
 // A mirror has no retention of its own: it follows the start of its source. The groups that a standby names are the source's.
 func InForce(b *config.Broker, t *meta.Topic) (config.Topic, []config.Doubt) {
 	settings, doubts := b.TopicInForce(t.Configs)
 	if t.IsHeld() {
 		held, _ := b.Holding("the topic is deleted, or was lately").TopicInForce(t.Configs) // the same doubts
-		if t.Deleted == nil {
+		if t.Deleted == nil && !settings.Compact {
 			held.RetentionBytes = settings.RetentionBytes
 		}
 		settings = held

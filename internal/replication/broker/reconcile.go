@@ -425,7 +425,9 @@ func (b *Broker) host(o *opening, state meta.Partition, l *log.Log) *partition.P
 
 // adopt makes an open partition what the metadata says.
 func (b *Broker) adopt(p *partition.Partition, state meta.Partition, o *opening) {
-	p.Log().SetConfig(LogConfig(o.settings))
+	c := LogConfig(o.settings)
+	c.CopyEnd = o.topic.Mirror.End(state.Index)
+	p.Log().SetConfig(c)
 	p.SetConfig(o.settings)
 	if o.settings.Groups != "" {
 		b.waiting.named.Store(true)
@@ -546,5 +548,5 @@ func LogConfig(c *config.Topic) log.Config {
 	return log.Config{SegmentBytes: c.SegmentBytes, SegmentMs: c.SegmentMs, SegmentIndexBytes: c.SegmentIndexBytes,
 		IndexIntervalBytes: c.IndexIntervalBytes, RetentionMs: retention, RetentionBytes: bytes, FileDeleteDelay: c.FileDeleteDelay,
 		Groups: string(c.Groups), GroupsMaxMs: c.GroupsMaxMs, Journaled: c.Durability != config.DurabilityPageCache,
-		HasFillers: c.Mirrored}
+		HasFillers: c.Mirrored, Compacts: c.Compact, Compaction: partition.CompactionOf(c)}
 }

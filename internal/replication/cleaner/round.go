@@ -83,8 +83,7 @@ func (j *Job) look(p Replica, sealed kafka.Offset) (x look, err error) {
 		x.Segments = x.Segments[:i]
 	}
 	x.behind, x.Asked = marks.Behind, min(x.Asked, x.Segments[len(x.Segments)-1].End)
-	x.settings = compaction.Settings{MinLag: c.MinCompactionLagMs, MaxLag: c.MaxCompactionLagMs,
-		DeleteRetention: c.DeleteRetentionMs, SegmentAge: c.SegmentMs, Ratio: c.MinDirtyRatio}
+	x.settings = partition.CompactionOf(c)
 	x.plan = compaction.Decide(x.View, x.settings)
 	return x, held
 }

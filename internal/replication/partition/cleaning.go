@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/storage/compaction"
@@ -326,4 +327,10 @@ func (p *Partition) hearLocked(told compaction.Told) {
 	}
 	r := p.reapingLocked()
 	r.everywhere, r.wanted = told.Everywhere, told.Wanted
+}
+
+// CompactionOf is the part of a topic's settings that says when it is cleaned.
+func CompactionOf(c *config.Topic) compaction.Settings {
+	return compaction.Settings{MinLag: c.MinCompactionLagMs, MaxLag: c.MaxCompactionLagMs,
+		DeleteRetention: c.DeleteRetentionMs, SegmentAge: c.SegmentMs, Ratio: c.MinDirtyRatio}
 }

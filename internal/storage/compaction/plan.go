@@ -33,6 +33,8 @@ type View struct {
 	Now                                           kafka.Timestamp
 	// Asked: somebody wants everything below it cleaned now, whatever the ratio.
 	Asked kafka.Offset
+	// CopyEnd: the records below it came from a mirror's source or a backup, and retention.bytes waits for their compaction.
+	CopyEnd kafka.Offset
 	// Full: the disk takes no appends, so whatever can be freed is worth a round.
 	Full bool
 }
@@ -84,9 +86,12 @@ func (p *Plan) over(t, now kafka.Timestamp) bool {
 // Decide makes the plan.
 func Decide(v View, s Settings) Plan {
 	p := Plan{Next: Never, Dirty: max(v.Ledger.Cleaned, v.Start)}
-	if active := v.Segments[len(v.Segments)-1]; active.Size > 0 {
+	active := v.Segments[len(v.Segments)-1]
+	copyEnd := min(v.CopyEnd, active.End)
+	if active.Size > 0 {
 		holds := func(end kafka.Offset) bool { return active.Base < end && end <= active.End }
-		p.Roll = v.Full || holds(v.Asked) || holds(v.Wanted) || p.over(later(active.Begun, min(s.MaxLag, s.SegmentAge)), v.Now)
+		p.Roll = v.Full || holds(v.Asked) || holds(v.Wanted) || holds(copyEnd) ||
+			p.over(later(active.Begun, min(s.MaxLag, s.SegmentAge)), v.Now)
 	}
 	oldest := p.measure(&v, s)
 	tombstones := p.planReaping(&v, s)
@@ -102,6 +107,8 @@ func Decide(v View, s Settings) Plan {
 		p.Run = "max.compaction.lag.ms"
 	case p.DirtyBytes > 0 && p.Dirty < v.Wanted && v.Wanted <= p.Limit:
 		p.Run = "tombstones wait for this replica"
+	case p.DirtyBytes > 0 && p.Dirty < copyEnd && copyEnd <= p.Limit:
+		p.Run = "retention.bytes waits for the copied records"
 	case tombstones:
 		p.Run = "delete.retention.ms"
 	}

@@ -13,12 +13,26 @@ import (
 func (l *Log) Layout(v *compaction.View) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.layoutLocked(v)
+	return l.usableLocked()
+}
+
+func (l *Log) layoutLocked(v *compaction.View) {
 	v.Start, v.Ledger, v.Segments = l.mu.start, l.Ledger(), v.Segments[:0]
+	if c := l.settings(); c.RetentionBytes >= 0 {
+		v.CopyEnd = c.CopyEnd
+	}
 	for _, s := range l.mu.segments {
 		v.Segments = append(v.Segments, compaction.Segment{Base: s.base, End: s.end, Size: s.size, Begun: s.firstAppend,
 			Newest: s.ageFromLocked(v.Now)})
 	}
-	return l.usableLocked()
+}
+
+// uncountedLocked takes every record for committed. That leaves more out, and so keeps more.
+func (l *Log) uncountedLocked(c *Config, now kafka.Timestamp) int64 {
+	v := compaction.View{HighWatermark: l.mu.end, LastStable: l.mu.end, Now: now}
+	l.layoutLocked(&v)
+	return compaction.Uncounted(v, c.Compaction)
 }
 
 // Repeatable is producer.Table.Repeatable of the log's table.

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/platform/turn"
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/compaction"
 	"holdfast/internal/storage/journal"
 	"holdfast/internal/storage/logfile"
 	"holdfast/internal/storage/permit"
@@ -38,6 +39,10 @@ type Config struct {
 	Journaled bool
 	// HasFillers: batches without records may stand anywhere, not only where compaction has been.
 	HasFillers bool
+	// Compacts: the log is compacted by these settings, and RetentionBytes leaves out what compaction.Uncounted says.
+	Compacts   bool
+	Compaction compaction.Settings
+	CopyEnd    kafka.Offset // see compaction.View
 }
 
 // DefaultConfig has Kafka's defaults.

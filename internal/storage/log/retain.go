@@ -124,6 +124,9 @@ func (l *Log) expendableLocked(c *Config, now kafka.Timestamp, highWatermark kaf
 	if c.RetentionBytes >= 0 {
 		over = l.mu.size - c.RetentionBytes
 	}
+	if over >= 0 && c.Compacts {
+		over -= l.uncountedLocked(c, now)
+	}
 	for _, s := range l.mu.segments[:len(l.mu.segments)-1] {
 		d := Deleted{Base: s.base, End: s.end, Size: s.size}
 		switch {
