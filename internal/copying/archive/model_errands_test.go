@@ -28,6 +28,8 @@ type cluster struct {
 	recorded map[meta.PointID]bool
 	storedAt map[meta.PointID]int64
 	failed   map[kafka.TopicID]chunk // see reuseFailed
+	leaders  map[leadership]*leader
+	found    []found
 }
 
 type chunk struct{ name, content string }
@@ -157,7 +159,9 @@ func (e *errand) uploadOf(t *meta.Topic, renews bool) {
 	if !a.IsOwned() {
 		return
 	}
-	old, dir := e.image.Manifest(id), archiveID+"/"+catalog.Dir(id)+"/"
+	old, dir, self := e.image.Manifest(id), archiveID+"/"+catalog.Dir(id)+"/", e.leaderOf(t)
+	self.uploads++
+	defer func() { self.uploads-- }()
 	next := meta.Manifest{ID: id, Version: a.NextVersion(old), Random: e.random(), State: meta.Following,
 		Epoch: t.Partitions[0].LeaderEpoch}
 	if e.mutant == sameNames {
@@ -176,6 +180,10 @@ func (e *errand) uploadOf(t *meta.Topic, renews bool) {
 		}
 	}
 	added, isThere := e.failed[t.ID]
+	if draft := self.takeDraft(next.Version); draft.name != "" && !isThere {
+		added, isThere = draft, true
+		e.counts["resumed"]++
+	}
 	if delete(e.failed, t.ID); !isThere {
 		added = chunk{catalog.Name(next.Version, next.Random, catalog.KindChunk), e.name}
 		if e.Put(ctx, dir+added.name, []byte(added.content)) != nil {
@@ -189,8 +197,10 @@ func (e *errand) uploadOf(t *meta.Topic, renews bool) {
 	o = catalog.ObjectOf(&next)
 	needs[dir+added.name], needs[dir+o.Name] = added.content, string(content)
 	e.manifests[manifestKey{dir, o}] = needs
-	if e.Put(ctx, dir+o.Name, content) == nil {
-		e.submit(controller.OfferManifests{Claim: controller.ClaimOf(a), Manifests: []meta.Manifest{next}})
+	if e.mishap == putFails || e.Put(ctx, dir+o.Name, content) != nil {
+		self.draft = added
+	} else {
+		e.offer(self, controller.OfferManifests{Claim: controller.ClaimOf(a), Manifests: []meta.Manifest{next}})
 	}
 	if now := e.image.Manifest(id); e.mutant == reuseFailed && (now == nil || now.Random != next.Random) {
 		e.failed[t.ID] = added

@@ -6,10 +6,13 @@ import (
 )
 
 // race is too narrow for a walk to meet. One errand stands still, at each of its steps in turn, while others run to their ends.
-// Errands are written as "A point"; "time" lets the history pass.
+// Errands are written as "A point"; "time" lets the history pass, and "late" lets late calls arrive.
 type race struct{ before, slow, meanwhile, after string }
 
-const aging = "time, A expire, A retire, A sweep"
+const (
+	aging   = "time, A expire, A retire, A sweep"
+	tidying = "A tidy, A point, A tidy"
+)
 
 var races = []race{
 	{"A upload, A point", "A point", "A purge, A retire", aging},
@@ -20,15 +23,27 @@ var races = []race{
 	{"A upload, A point, clone, A upload, A point, time, A expire", "A sweep", "B claim, B upload, B point", "time, B expire, B sweep"},
 	{"A upload, A point, clone, A purge, A retire, A point, A point, time, A expire", "A retire", "B claim, B upload, B point", "B sweep"},
 	{"A upload, A point, clone", "B claim", "A claim, A upload, A point, " + aging, "B upload, B point, time, B expire, B sweep"},
+	{"A upload, A point", "A upload", tidying, "A point"},
+	{"A upload, A point, A fail", "A tidy", "A point, A tidy, A upload", "A point"},
+	{"A upload, A point, A lose-answer", "A tidy", "A point, A tidy, late", "A point"},
+	{"A upload, A point", "A tidy", "A elect, A fail", "A point, A tidy, A upload, A point"},
+	{"A upload, A point, A fail, A elect", "A tidy", "A upload", tidying + ", A point"},
+	{"A upload, A point, clone, B upload", "A tidy", "time", "A tidy, B point"},
 }
 
 var errandsByName = map[string]func(*errand){"point": (*errand).point, "expire": (*errand).expire, "sweep": (*errand).sweep,
 	"retire": (*errand).retire, "claim": (*errand).claim, "restore": (*errand).restore, "purge": (*errand).purge,
-	"upload": func(e *errand) {
+	"tidy": (*errand).tidy, "elect": (*errand).elect, "upload": uploadAll(noMishap),
+	"fail": uploadAll(putFails), "lose-answer": uploadAll(offerIsLate)}
+
+func uploadAll(x mishap) func(*errand) {
+	return func(e *errand) {
+		e.mishap = x
 		for _, t := range e.image.Topics() {
 			e.uploadOf(t, true)
 		}
-	}}
+	}
+}
 
 func (m *model) named(text string) *errand {
 	return m.begin(m.clusters[text[0]-'A'], text[2:], errandsByName[text[2:]])
@@ -39,6 +54,11 @@ func (m *model) play(script string) {
 		switch text {
 		case "time":
 			m.now += 10
+		case "late":
+			for _, arrive := range m.late {
+				arrive()
+			}
+			m.late = nil
 		case "clone":
 			m.fork(false)
 		default:
@@ -73,7 +93,7 @@ func TestModel_Races(t *testing.T) {
 	if r, finding := runRaces(""); finding != "" {
 		t.Errorf("%+v: %s", r, finding)
 	}
-	for _, x := range []mutant{retireEarly, confirmBlindly, sweepAtClaim} {
+	for _, x := range []mutant{retireEarly, confirmBlindly, sweepAtClaim, tidyAtOnce, tidyOffered, tidyDraft, tidyDeposed} {
 		if _, finding := runRaces(x); finding == "" {
 			t.Errorf("%q is not refuted", x)
 		} else {

@@ -50,6 +50,10 @@ const (
 	leaveInSilence mutant = "no conflict object"
 	sweepAtClaim   mutant = "sweeps go on after a claim"
 	forgetPending  mutant = "a point that is not in the store yet is forgotten"
+	tidyAtOnce     mutant = "leftovers go before the next point"
+	tidyOffered    mutant = "a manifest that got no answer is a leftover"
+	tidyDraft      mutant = "an upload that waits for another try is a leftover"
+	tidyDeposed    mutant = "a deposed leader finds leftovers"
 )
 
 func TestModel_NoObjectOfAKeptPointIsDeleted(t *testing.T) {
@@ -65,7 +69,7 @@ func TestModel_NoObjectOfAKeptPointIsDeleted(t *testing.T) {
 	}
 	t.Log(seen)
 	for _, what := range []string{"clone", "drill", "lost", "conflict", "displaced", "claimed", "late put", "expired", "restore",
-		"emptied", "deleted with two clusters"} {
+		"emptied", "deleted with two clusters", "late offer", "resumed", "tidied"} {
 		if seen[what] == 0 {
 			t.Errorf("no walk has %q", what)
 		}
@@ -79,19 +83,19 @@ func TestModel_RefutesMutants(t *testing.T) {
 		shows string
 		from  uint64
 	}{
-		{sameNames, "KEPT", 0},
-		{reuseFailed, "KEPT", 61},
-		{numberLate, "KEPT", 67},
+		{sameNames, "KEPT", 42},
+		{reuseFailed, "KEPT", 71},
+		{numberLate, "KEPT", 187},
 		{ownTime, "KEPT", 1},
-		{ignoreRestores, "KEPT", 3},
-		{chunksFirst, "LISTED", 172},
-		{sweepUnnamed, "BROKEN", 61},
-		{sweepUnread, "KEPT", 44},
-		{emptyAtOnce, "KEPT", 0},
-		{drillOwns, "KEPT", 20},
-		{expireBlindly, "KEPT", 15},
-		{leaveInSilence, "KEPT", 7},
-		{forgetPending, "ALONE", 5},
+		{ignoreRestores, "KEPT", 5},
+		{chunksFirst, "LISTED", 570},
+		{sweepUnnamed, "BROKEN", 98},
+		{sweepUnread, "KEPT", 67},
+		{emptyAtOnce, "KEPT", 1},
+		{drillOwns, "KEPT", 30},
+		{expireBlindly, "KEPT", 35},
+		{leaveInSilence, "KEPT", 14},
+		{forgetPending, "ALONE", 7},
 	} {
 		t.Run(string(x.mutant), func(t *testing.T) {
 			for seed := x.from; seed < x.from+1000; seed++ {
@@ -110,7 +114,7 @@ type model struct {
 	mutant   mutant
 	now      int64
 	objects  map[string]string
-	late     []func() // puts that have failed, and are still to arrive
+	late     []func() // puts and offers that have failed, and are still to arrive
 	clusters []*cluster
 	errands  []*errand
 	isCalm   bool // the store does not fail
@@ -141,6 +145,7 @@ type errand struct {
 	*model
 	*cluster
 	name   string
+	mishap mishap
 	speed  int // one of so many turns is taken
 	resume func() (struct{}, bool)
 	stop   func()
@@ -211,7 +216,7 @@ var usual = []struct {
 	do   func(*errand)
 }{{"uploads", (*errand).upload}, {"uploads", (*errand).upload}, {"uploads", (*errand).upload}, {"makes a point", (*errand).point},
 	{"makes a point", (*errand).point}, {"expires", (*errand).expire}, {"expires", (*errand).expire}, {"sweeps", (*errand).sweep},
-	{"sweeps", (*errand).sweep}, {"retires", (*errand).retire}}
+	{"sweeps", (*errand).sweep}, {"retires", (*errand).retire}, {"tidies", (*errand).tidy}}
 
 func (m *model) step() {
 	c := m.clusters[m.r.IntN(len(m.clusters))]
@@ -230,6 +235,8 @@ func (m *model) step() {
 		m.do(c, "restores", (*errand).restore)
 	case draw == 20 || draw == 21:
 		m.do(c, "purges", (*errand).purge)
+	case draw == 22 || draw == 23:
+		m.do(c, "elects", (*errand).elect)
 	case draw < 100 && len(m.errands) < 6:
 		x := usual[m.r.IntN(len(usual))]
 		m.errands = append(m.errands, m.begin(c, x.name, x.do))

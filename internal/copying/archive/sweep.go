@@ -28,13 +28,13 @@ func (s *Sweep) delete(ctx context.Context, dir string, names []string) error {
 	if err != nil {
 		return err
 	}
-	for _, name := range names {
-		if err := s.Store.Delete(ctx, allowed, s.path(dir+"/"+name)); err != nil {
-			return err
-		}
-		s.Deleted++
+	paths := make([]string, len(names))
+	for i, name := range names {
+		paths[i] = s.path(dir + "/" + name)
 	}
-	return nil
+	gone, err := s.Store.DeleteAll(ctx, allowed, paths)
+	s.Deleted += int64(gone)
+	return err
 }
 
 // Points deletes those below the horizon. They go before their chunks.

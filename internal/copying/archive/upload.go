@@ -56,7 +56,7 @@ type Replica interface {
 	Read(partition.ReadRequest) partition.ReadResult
 }
 
-// Upload is one task of a leader. The fields are set before Run.
+// Upload is one task of a leader. The fields are set before the first Run.
 type Upload struct {
 	Archive
 	Replica  Replica
@@ -70,16 +70,21 @@ type Upload struct {
 
 	// Stored counts the bytes that were put.
 	Stored int64
+	// Names are the objects that it has stored. Failed are those whose put has failed: they may exist, and no manifest lists them.
+	Names, Failed []string
 
 	listing catalog.Listing
-	end     kafka.Offset // of what was read
-	goal    kafka.Offset
 	chunks  int
+	place         // of what was read
+	kept    place // of what was stored
 	copy    convert.Copy
 	blocks  []catalog.Block
 	scratch []byte
 	large   *buffer
 }
+
+// place is how far an upload has come. It goes on to goal, and a manifest is right from floor on.
+type place struct{ end, goal, floor kafka.Offset }
 
 // ErrOvertaken says that the log has changed under an upload. The next one begins from what is there then.
 var ErrOvertaken = errors.New("the log has changed during the upload")
@@ -88,7 +93,7 @@ var ErrOvertaken = errors.New("the log has changed during the upload")
 type LogError struct{ error }
 
 // Run stores the chunks and the manifest, and returns the record to offer. An error whose cause is damage is about the previous
-// manifest.
+// manifest. After an error it may be called again, and goes on behind the last chunk that it has stored.
 func (u *Upload) Run(ctx context.Context) (meta.Manifest, error) {
 	if u.Task.Action == catalog.Exclude {
 		return u.Next, nil
@@ -100,10 +105,30 @@ func (u *Upload) Run(ctx context.Context) (meta.Manifest, error) {
 			err = u.putChunk(ctx)
 		}
 	}
+	if _, isOfLog := errors.AsType[LogError](err); isOfLog && len(u.blocks) > 0 { // the records before the damage are saved
+		err = cmp.Or(u.putChunk(ctx), err)
+	}
+	if err != nil {
+		return u.Next, err
+	}
+	return u.End(ctx)
+}
+
+// HasProgress reports whether a further Run would spare work.
+func (u *Upload) HasProgress() bool { return u.chunks > 0 }
+
+// MayEndEarly reports whether the chunks that a failed Run has stored make a right manifest.
+func (u *Upload) MayEndEarly() bool { return u.HasProgress() && u.kept.end >= u.kept.floor }
+
+// End stores the manifest of the chunks so far, and returns the record to offer. Who calls it after a failure asks MayEndEarly first.
+func (u *Upload) End(ctx context.Context) (meta.Manifest, error) {
 	m := u.Next
-	m.Start, m.End, m.Bytes = u.listing.Start, u.listing.End(), u.listing.Bytes()
-	if err != nil || m.Start == m.End {
+	if err := u.putFullPage(ctx); err != nil {
 		return m, err
+	}
+	m.Start, m.End, m.Bytes = u.listing.Start, u.listing.End(), u.listing.Bytes()
+	if m.Start == m.End {
+		return m, nil
 	}
 	m.Random = catalog.Random(u.Rand.Uint64())
 	content, o := u.listing.Encode()
@@ -114,19 +139,24 @@ func (u *Upload) Run(ctx context.Context) (meta.Manifest, error) {
 func (u *Upload) dir() string { return catalog.Dir(u.Next.ID) }
 
 func (u *Upload) put(ctx context.Context, name string, content []byte) error {
-	err := u.Store.Put(ctx, u.path(u.dir()+"/"+name), content)
-	if err == nil {
-		u.Stored += int64(len(content))
+	if err := u.Store.Put(ctx, u.path(u.dir()+"/"+name), content); err != nil {
+		u.Failed = append(u.Failed, name)
+		return err
 	}
-	return err
+	u.Stored, u.Names = u.Stored+int64(len(content)), append(u.Names, name)
+	return nil
 }
 
 func (u *Upload) name(kind string) string {
 	return catalog.Name(u.Next.Version, catalog.Random(u.Rand.Uint64()), kind)
 }
 
-// begin takes over what stays of the previous manifest.
+// begin takes over what stays of the previous manifest, or what an earlier Run has stored.
 func (u *Upload) begin(ctx context.Context) error {
+	if u.HasProgress() {
+		u.place = u.kept
+		return u.putFullPage(ctx)
+	}
 	t := u.Task
 	u.end, u.goal, u.listing = t.From, t.Goal(0, t.Log.Told, t.Log.End), catalog.Listing{Start: t.Start}
 	if t.Action != catalog.Extend || t.Start == t.From {
@@ -165,14 +195,16 @@ func (u *Upload) takeLarge(ctx context.Context) error {
 	return nil
 }
 
+// giveBack leaves an upload that waits for its next Run without memory for records.
 func (u *Upload) giveBack() {
-	if u.large == nil {
-		return
+	switch {
+	case u.large == nil:
+	case len(u.copy.Batches) > 0: // a put that has failed may still be reading it
+		u.Buffers.free <- nil
+	default:
+		u.Buffers.free <- u.large
 	}
-	if len(u.copy.Batches) > 0 { // a put that has failed may still be reading it
-		u.large = nil
-	}
-	u.Buffers.free <- u.large
+	u.large, u.copy, u.blocks, u.scratch = nil, convert.Copy{}, nil, nil
 }
 
 // readBlock adds verified batches to the chunk, as a mirror would have them.
@@ -192,6 +224,7 @@ func (u *Upload) readBlock(ctx context.Context) error {
 	end, unread := u.copy.Add(u.end, f)
 	switch {
 	case unread != nil:
+		u.copy.Batches = u.copy.Batches[:position]
 		return LogError{fmt.Errorf("read its log at offset %d: %s", u.end, unread.Text)}
 	case end == u.end: // Used lies beyond what is committed here
 		return ErrOvertaken
@@ -203,6 +236,7 @@ func (u *Upload) readBlock(ctx context.Context) error {
 		ahead++
 	}
 	u.goal = u.Task.Goal(ahead, result.Told, result.Offsets.LogEnd)
+	u.floor = u.Task.Least(result.Told, result.Offsets.LogEnd)
 	return nil
 }
 
@@ -237,14 +271,22 @@ func (u *Upload) putChunk(ctx context.Context) error {
 		return err
 	}
 	u.copy.Reset()
-	u.blocks, u.chunks = u.blocks[:0], u.chunks+1
-	if u.listing.Chunks = append(u.listing.Chunks, e); len(u.listing.Chunks) < cmp.Or(u.PageChunks, catalog.PageChunks) {
+	u.blocks, u.chunks, u.kept = u.blocks[:0], u.chunks+1, u.place
+	u.listing.Chunks = append(u.listing.Chunks, e)
+	return u.putFullPage(ctx)
+}
+
+func (u *Upload) putFullPage(ctx context.Context) error {
+	if len(u.listing.Chunks) < cmp.Or(u.PageChunks, catalog.PageChunks) {
 		return nil
 	}
 	page := catalog.Listing{Start: u.listing.Chunks[0].From, Chunks: u.listing.Chunks}
 	content, o := page.Encode()
 	o.Name = u.name(catalog.KindPage)
+	if err := u.put(ctx, o.Name, content); err != nil {
+		return err
+	}
 	u.listing.Pages = append(u.listing.Pages, catalog.Entry{Object: o, From: page.Start, To: page.End(), Bytes: page.Bytes()})
 	u.listing.Chunks = nil
-	return u.put(ctx, o.Name, content)
+	return nil
 }

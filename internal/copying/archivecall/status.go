@@ -58,12 +58,36 @@ type Work struct {
 	// Failing are the first partitions whose last upload or sweep has failed for a reason of their own.
 	Failing []Note `json:"failing,omitzero"`
 	Backlog int64  `json:"backlog"` // about so many bytes are not uploaded yet
+	// Deletions are those that are under way, or fail.
+	Deletions []Deletion `json:"deletions,omitzero"`
 	// These count since the broker started: bytes, objects and calls.
 	Uploaded int64 `json:"uploaded"`
 	Deleted  int64 `json:"deleted"`
 	Failures int64 `json:"failures"`
 	// SharesDisk: the store is a directory on the disk of its data directory.
 	SharesDisk bool `json:"shares_disk,omitzero"`
+}
+
+// Chore is a kind of deletion. The words are in reports.
+type Chore string
+
+// The chores. The first two are the active controller's.
+const (
+	ExpiredPoints Chore = "expired points"
+	PurgedTopics  Chore = "purged topics"
+	OldObjects    Chore = "old objects"
+	Leftovers     Chore = "leftovers of failed uploads"
+)
+
+// Deletion is how far a member is behind with a chore.
+type Deletion struct {
+	Of Chore `json:"of"`
+	// Left counts points for ExpiredPoints, and otherwise partitions. Behind is how long some have been left.
+	Left   int           `json:"left"`
+	Behind time.Duration `json:"behind_ns"`
+	// Trouble is the first failure of its last try, and Troubled how long the tries have failed.
+	Trouble  *objects.Error `json:"trouble,omitzero"`
+	Troubled time.Duration  `json:"troubled_ns,omitzero"`
 }
 
 // Patience is how long a store may fail before anybody is told.

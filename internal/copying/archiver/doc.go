@@ -18,7 +18,11 @@
 //	run.go       their goroutines
 //	reach.go     whether this broker can use the store
 //	uploader.go  which partitions are uploaded now
-//	offers.go    their manifests go to the controller together
+//	course.go    what it remembers of a partition, and how long that waits after a failure
+//	draft.go     an upload that has failed goes on where it has stopped
+//	tidier.go    the leftovers of failed uploads are found and deleted
+//	chore.go     the pauses and the status of each kind of deletion
+//	offers.go    manifests go to the controller together
 //	sweeper.go   a leader deletes, and looks for missing objects
 //	keeper.go    the controller's turn: ownership, expiry, purged topics
 //	point.go     making one

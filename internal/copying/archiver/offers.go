@@ -2,29 +2,24 @@ package archiver
 
 import (
 	"context"
-	"runtime"
 	"slices"
 	"sync"
 	"time"
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/storage/objects"
 )
 
-const (
-	// offerPause is the least time between two commands of one broker: each is a write on every controller.
-	offerPause = 50 * time.Millisecond
-	// collectAfter is a number of uploads, which leave 16 KB of garbage each. Go would let that grow as large as all that 10,000
-	// partitions take.
-	collectAfter = 1000
-)
+// offerPause is the least time between two commands of one broker: each is a write on every controller.
+const offerPause = 50 * time.Millisecond
 
 // offers are manifests that are stored, and that the metadata does not name yet. There is one for a partition at most.
 type offers struct {
-	u           *uploader
-	kick        chan struct{}
-	uncollected int // of its goroutine
+	u    *uploader
+	kick chan struct{}
 
 	mu      sync.Mutex
 	waiting map[controller.Claim][]meta.Manifest
@@ -46,30 +41,41 @@ func (o *offers) send(ctx context.Context) {
 	o.waiting = nil
 	o.mu.Unlock()
 	for claim, all := range waiting {
+		pause := offerPause
 		for some := range slices.Chunk(all, controller.ArchiveStep) {
-			o.settle(some, o.u.s.submit(ctx, controller.OfferManifests{Claim: claim, Manifests: some}))
-			if o.uncollected += len(some); o.uncollected >= collectAfter {
-				o.uncollected = 0
-				runtime.GC()
+			err := o.u.s.submit(ctx, controller.OfferManifests{Claim: claim, Manifests: some})
+			if err != nil {
+				pause = retryFirst
+			}
+			for _, m := range some {
+				o.settle(claim, m, err)
 			}
 		}
 		clock.Signal(o.u.kick)
-		o.u.s.wait(ctx, offerPause, nil)
+		o.u.s.wait(ctx, pause, nil)
 	}
 }
 
-// settle frees the partitions. One whose manifest was not accepted is uploaded again, and what it has stored is garbage.
-func (o *offers) settle(offered []meta.Manifest, err error) {
+// settle frees the partition, unless its manifest may still be accepted. That one is offered again, and nothing is uploaded twice.
+func (o *offers) settle(claim controller.Claim, m meta.Manifest, unanswered error) {
 	s := o.u.s
-	if err != nil {
-		s.o.Log.Debug("manifests were not accepted, and their partitions are uploaded again", "error", err)
-	}
 	image := s.o.Quorum.Image()
-	for _, m := range offered {
-		var retryAt time.Time
-		if now := image.Manifest(m.ID); now == nil || *now != m {
-			retryAt = s.now().Add(retryFirst)
-		}
-		o.u.change(m.ID, func(c *course) { *c = course{want: c.want, retryAt: retryAt} })
+	state, exists := image.Partition(m.ID)
+	switch now := image.Manifest(m.ID); {
+	case !exists || !isOf(image, claim):
+	case now != nil && now.Version == m.Version && now.Random == m.Random && now.Epoch == m.Epoch:
+		s.tidier.noteAccepted(now)
+		o.u.change(m.ID, func(c *course) { c.noteAccepted() })
+	case state.LeaderEpoch != m.Epoch: // the next leadership looks for what is left
+	case unanswered != nil:
+		why := objects.Errorf(archivecall.Waits, "the controller has not taken its manifest: %v", unanswered)
+		o.u.change(m.ID, func(c *course) { c.noteWaiting(why, s.now()) })
+		o.add(claim, m)
+		return
+	default:
+		s.tidier.noteRefused(claim, m)
+		why := objects.Errorf(archivecall.Waits, "the controller has refused its manifest, and it is uploaded again")
+		o.u.change(m.ID, func(c *course) { c.fail(why, s.now(), pauseLast) })
 	}
+	o.u.change(m.ID, func(c *course) { c.isBusy = false })
 }

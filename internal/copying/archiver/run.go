@@ -33,6 +33,7 @@ func (s *Service) Run(ctx context.Context) {
 	every(func(ctx context.Context) { s.uploader.look(ctx, &group) }, s.uploader.kick)
 	every(s.uploader.offers.send, s.uploader.offers.kick)
 	every(s.sweeper.look, nil)
+	every(s.tidier.look, nil)
 	every(s.keeper.look, s.keeper.kick)
 }
 

@@ -54,6 +54,7 @@ type Service struct {
 	readings *readings
 	uploader *uploader
 	sweeper  *sweeper
+	tidier   *tidier
 	keeper   *keeper
 	deleted  atomic.Int64
 }
@@ -63,6 +64,7 @@ func New(o Options) *Service {
 	s := &Service{o: o}
 	s.readings = &readings{s: s, parked: map[uint64]*reading{}}
 	s.reach, s.uploader, s.sweeper, s.keeper = &reach{s: s}, newUploader(s), &sweeper{s: s}, newKeeper(s)
+	s.tidier = newTidier(s)
 	return s
 }
 

@@ -61,6 +61,7 @@ func (s *Service) Work() archivecall.Work {
 	s.reach.fillStatus(&w)
 	s.uploader.fillStatus(image, &w)
 	s.sweeper.fillStatus(&w)
+	s.tidier.chore.fillStatus(&w)
 	sortNotes(w.Failing)
 	return w
 }

@@ -49,7 +49,7 @@ func (w *sweeper) look(ctx context.Context) {
 		w.lastAt, w.rest = w.s.now(), sweepFirst
 		return
 	}
-	if w.s.reach.isFull() {
+	if w.s.isFull() {
 		w.rest = min(w.rest, sweepAgain)
 	}
 	if w.s.now().Sub(w.lastAt) < min(w.rest, w.s.sweepEvery()) {
@@ -83,8 +83,14 @@ func (w *sweeper) fillStatus(work *archivecall.Work) {
 	work.Failing = append(work.Failing, w.failing[:min(len(w.failing), archivecall.NotesMax-len(work.Failing))]...)
 }
 
-// errNotNow ends a sweep for a reason that passes, or that the status shows anyway.
-var errNotNow = errors.New("nothing may be deleted now")
+// isFull reports whether the store has no room, if only for large chunks.
+func (s *Service) isFull() bool { return s.reach.isFull() || s.uploader.lacksRoom() }
+
+// mayDelete reports whether the store is worth a try.
+func (s *Service) mayDelete(claim controller.Claim) bool {
+	_, works := s.reach.archive(claim.Archive)
+	return works || s.reach.isFull()
+}
 
 // rollOf lists the points. A list without this cluster's own claim would prove nothing about others.
 func (s *Service) rollOf(ctx context.Context, a archive.Archive, claim controller.Claim) (catalog.Roll, error) {
@@ -136,7 +142,7 @@ func (p *sweepPass) fail(id kafka.TopicIDPartition, err error) {
 }
 
 func (p *sweepPass) sweep(ctx context.Context, ids []kafka.TopicIDPartition) error {
-	if _, works := p.s.reach.archive(p.claim.Archive); !works && !p.s.reach.isFull() {
+	if !p.s.mayDelete(p.claim) {
 		return errNotNow
 	}
 	if err := p.audit(ctx, ids); err != nil {

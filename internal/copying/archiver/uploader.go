@@ -15,7 +15,6 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
-	"holdfast/internal/storage/objects"
 )
 
 const (
@@ -42,14 +41,8 @@ type uploader struct {
 	courses map[kafka.TopicIDPartition]course // most partitions have none
 	making  int64                             // the number of the point that a controller has last asked for
 	until   time.Time
-}
-
-// course is what a leader remembers of a partition.
-type course struct {
-	want    catalog.Want
-	isBusy  bool
-	failure *objects.Error // of its last upload, if that was not the store's
-	retryAt time.Time
+	// failedAt is when an upload has last been taken for a failure of the store, and workedAt when one has last stored anything.
+	failedAt, workedAt time.Time
 }
 
 func newUploader(s *Service) *uploader {
@@ -112,7 +105,7 @@ func (s *Service) see(image *meta.Image, state meta.Partition) (x sight, leads b
 	return x, leads
 }
 
-// look starts the uploads that are due, first those that a point waits for.
+// look starts the uploads that are due: first those that a point waits for, and last those that have failed before.
 func (u *uploader) look(ctx context.Context, group *sync.WaitGroup) {
 	image, began := u.s.o.Quorum.Image(), u.s.now()
 	wanted, others := u.due(image)
@@ -135,6 +128,7 @@ func (u *uploader) due(image *meta.Image) (wanted, others []kafka.TopicIDPartiti
 		return nil, nil
 	}
 	isQuiet, stamp, now, backlog := !u.isMaking(image.Archive()), u.s.stamp(), u.s.now(), int64(0)
+	var failed []kafka.TopicIDPartition
 	u.s.eachLed(image, func(_ *meta.Topic, state meta.Partition) {
 		x, leads := u.s.see(image, state)
 		id := idOf(state)
@@ -143,11 +137,19 @@ func (u *uploader) due(image *meta.Image) (wanted, others []kafka.TopicIDPartiti
 			return
 		}
 		backlog += x.log.Backlog(x.manifest)
-		switch task := catalog.Next(x.manifest, x.log, c.want, isQuiet, stamp); {
+		u.s.tidier.noteLeadership(image.Archive(), id, x.log.Epoch, x.manifest)
+		if !c.isBusy {
+			c.draft.limitSparing(now)
+		}
+		switch task := catalog.Next(x.manifest, x.log, c.want, c.mayShrink(isQuiet, now), stamp); {
 		case c.isBusy || now.Before(c.retryAt):
+		case c.draft != nil:
+			failed = append(failed, id)
 		case task.Action == catalog.Rest && isQuiet && c != course{}:
-			u.change(id, func(now *course) { *now = course{want: unless(now.want, c.want)} })
+			u.change(id, func(fresh *course) { fresh.rest(c.want, now) })
 		case task.Action == catalog.Rest:
+		case c.failure != nil:
+			failed = append(failed, id)
 		case c.want != catalog.Want{}:
 			wanted = append(wanted, id)
 		default:
@@ -155,15 +157,7 @@ func (u *uploader) due(image *meta.Image) (wanted, others []kafka.TopicIDPartiti
 		}
 	})
 	u.backlog.Store(backlog)
-	return wanted, others
-}
-
-// unless is a want that has come since one was met.
-func unless(now, met catalog.Want) catalog.Want {
-	if now == met {
-		return catalog.Want{}
-	}
-	return now
+	return wanted, append(others, u.inTurn(failed)...)
 }
 
 // isIdle reports whether no upload runs, or has failed and is to be tried again.
@@ -179,12 +173,17 @@ func (u *uploader) isIdle() bool {
 }
 
 func (u *uploader) forgetOthers(image *meta.Image) {
+	var drafts []*draft
 	u.mu.Lock()
-	defer u.mu.Unlock()
 	for id, c := range u.courses {
 		if p, exists := image.Partition(id); !c.isBusy && (!exists || p.Leader != u.s.o.Self || !image.Archive().IsOwned()) {
+			drafts = append(drafts, c.draft)
 			delete(u.courses, id)
 		}
+	}
+	u.mu.Unlock()
+	for _, d := range drafts {
+		u.abandon(d)
 	}
 }
 
@@ -198,8 +197,8 @@ func (u *uploader) prepare(id kafka.TopicIDPartition) (*archive.Upload, controll
 	}
 	a, works := u.s.reach.archive(of.ID)
 	x, leads := u.s.see(image, state)
-	now := u.s.stamp()
-	task := catalog.Next(x.manifest, x.log, u.course(id).want, !u.isMaking(of), now)
+	now, c := u.s.stamp(), u.course(id)
+	task := catalog.Next(x.manifest, x.log, c.want, c.mayShrink(!u.isMaking(of), u.s.now()), now)
 	if !works || !leads || task.Action == catalog.Rest {
 		return nil, controller.Claim{}
 	}
@@ -208,35 +207,48 @@ func (u *uploader) prepare(id kafka.TopicIDPartition) (*archive.Upload, controll
 }
 
 func (u *uploader) upload(ctx context.Context, id kafka.TopicIDPartition) {
-	x, claim := u.prepare(id)
-	if x == nil {
+	d := u.takeDraft(id)
+	if d == nil {
 		u.change(id, func(c *course) { c.isBusy = false })
 		return
 	}
-	if replica := x.Replica.(*partition.Partition); replica.Config().Compact {
-		defer u.s.o.Clean(replica)
-		defer replica.SpareTombstones()()
+	d.spareTombstones(u.s.o.Clean)
+	before := d.Stored
+	m, err := d.Run(ctx)
+	isStored := err == nil
+	if !isStored && endsAttempt(err) && d.MayEndEarly() && u.isCurrent(d) {
+		var unstored error
+		m, unstored = d.End(ctx)
+		isStored = unstored == nil
 	}
-	m, err := x.Run(ctx)
-	u.uploaded.Add(x.Stored)
-	var failure *objects.Error
-	switch _, isOfLog := errors.AsType[archive.LogError](err); {
-	case err == nil:
-		if x.Stored > 0 {
-			u.s.reach.markHealthy()
-		}
-		u.offers.add(claim, m)
+	u.noteStored(d, d.Stored-before, err)
+	u.s.tidier.discard(d.claim, id, d.Failed)
+	d.Failed = nil
+	u.change(id, func(c *course) { c.hasWorked = err == nil })
+	if err != nil {
+		u.noteFailure(ctx, d, err, isStored)
+	}
+	if isStored {
+		d.endSparing()
+		u.offers.add(d.claim, m)
+	} else {
+		u.keepOrAbandon(d, err)
+	}
+}
+
+func (u *uploader) noteStored(d *draft, bytes int64, err error) {
+	if bytes == 0 {
 		return
-	case errors.Is(err, archive.ErrOvertaken):
-	case isOfLog:
-		failure = objects.Errorf(archivecall.Unreadable, "%v", err)
-	case archive.IsDamage(err) && x.Previous != nil:
-		failure = objects.ErrorOf(err)
-		u.s.distrust(ctx, claim, x.Previous, err)
-	default:
-		u.s.reach.fail(ctx, err, true)
 	}
-	u.change(id, func(c *course) { c.isBusy, c.failure, c.retryAt = false, failure, u.s.now().Add(retryFirst) })
+	u.uploaded.Add(bytes)
+	d.storedAt = u.s.now()
+	if err != nil {
+		return
+	}
+	u.s.reach.markHealthy()
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.workedAt = d.storedAt
 }
 
 // distrust has a partition uploaded anew. If the controller does not hear of it, the next look finds the damage again.
@@ -249,10 +261,11 @@ func (s *Service) distrust(ctx context.Context, claim controller.Claim, m *meta.
 
 func (u *uploader) fillStatus(image *meta.Image, w *archivecall.Work) {
 	w.Backlog, w.Uploaded = u.backlog.Load(), u.uploaded.Load()
+	now, isOfStore := u.s.now(), w.Trouble != nil
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for id, c := range u.courses {
-		if c.failure != nil && len(w.Failing) < archivecall.NotesMax {
+		if c.isTold(now, isOfStore) && len(w.Failing) < archivecall.NotesMax {
 			w.Failing = append(w.Failing, noteOf(image, id, c.failure))
 		}
 	}

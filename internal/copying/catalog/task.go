@@ -71,7 +71,7 @@ type Task struct {
 }
 
 const (
-	// chunksAtOnce bounds what a failure throws away.
+	// chunksAtOnce bounds what a change of the leader throws away.
 	chunksAtOnce = 8
 	// renewEvery is a week, in milliseconds. Else a value that compaction has erased would stay in the store for ever.
 	renewEvery = 7 * 24 * 3600 * 1000
@@ -111,10 +111,18 @@ func (t Task) Misses(from kafka.Offset, told compaction.Told, logEnd kafka.Offse
 	return min(told.Reaped, logEnd) > from && !isOneLog
 }
 
-// Goal is how far the task has to go after so many chunks. A manifest reaches Used: K=v1 may have been removed for a K=v2
-// beyond its end, and it would have no K.
+// Least is how far a manifest of the task has to reach. That includes Used: K=v1 may have been removed for a K=v2 beyond its end,
+// and it would have no K.
+func (t Task) Least(told compaction.Told, logEnd kafka.Offset) kafka.Offset {
+	return max(t.Floor, min(told.Used, logEnd))
+}
+
+// OnlyShrinks reports whether the task replaces a manifest that is right, and so can be put off.
+func (t Task) OnlyShrinks() bool { return t.Action == Renew && t.Floor > 0 }
+
+// Goal is how far the task has to go after so many chunks.
 func (t Task) Goal(chunks int, told compaction.Told, logEnd kafka.Offset) kafka.Offset {
-	goal := max(t.Floor, min(told.Used, logEnd))
+	goal := t.Least(told, logEnd)
 	if chunks < t.Chunks {
 		goal = max(goal, t.Until)
 	}

@@ -87,7 +87,7 @@ func ofBackups(s archivecall.Status) []Trouble {
 			Text: fmt.Sprintf("no backups go to archive %s, because %s", s.Archive, why),
 			Cure: "Run `holdfast archive claim` on the cluster that is in production, and `holdfast archive init --beside` on a copy."}}
 	}
-	return slices.Concat(ofPoints(s), ofBrokers(s))
+	return slices.Concat(ofPoints(s), ofBrokers(s), ofDeletions(s))
 }
 
 func ofPoints(s archivecall.Status) (all []Trouble) {

@@ -1,0 +1,56 @@
+package backups
+
+import (
+	"fmt"
+	"time"
+
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/ops/trouble"
+	"holdfast/internal/storage/objects"
+)
+
+// The causes of deletions that do not end.
+const (
+	Undeleted objects.Cause = "undeleted"
+	Deleting  objects.Cause = "deleting"
+)
+
+// behindMax is how long a deletion may take. The next sweep is due by then.
+const behindMax = 24 * time.Hour
+
+// ofDeletions has one trouble for each chore, that of the broker which is worst off. None is a problem: backups go on.
+func ofDeletions(s archivecall.Status) (all []Trouble) {
+	at := map[archivecall.Chore]int{}
+	for _, w := range s.Brokers {
+		for _, d := range w.Deletions {
+			t := ofDeletion(w, d)
+			switch i, isKnown := at[d.Of]; {
+			case d.Trouble == nil && (s.Kept != "" || d.Behind < archivecall.Patience):
+			case !isKnown:
+				at[d.Of], all = len(all), append(all, t)
+			case t.Severity == trouble.Warning && all[i].Severity != trouble.Warning:
+				all[i] = t
+			}
+		}
+	}
+	return all
+}
+
+func ofDeletion(w archivecall.Work, d archivecall.Deletion) Trouble {
+	if d.Trouble == nil {
+		unit := "partitions"
+		if d.Of == archivecall.ExpiredPoints {
+			unit = "points"
+		}
+		return Trouble{Severity: trouble.After(d.Behind, behindMax), Cause: Deleting,
+			Text: fmt.Sprintf("broker %d has been deleting %s for %s; %s left: %d", w.Broker, d.Of, ageText(d.Behind), unit, d.Left),
+			Cure: "It goes on by itself, and points are made meanwhile."}
+	}
+	cure := Cure(d.Trouble.Cause)
+	if d.Trouble.Cause == objects.Denied {
+		cure = "Let the brokers delete there, or remove the lock of the bucket."
+	}
+	return Trouble{Severity: trouble.After(d.Troubled, archivecall.Patience), Cause: Undeleted,
+		Text: fmt.Sprintf("broker %d cannot delete %s, and the store grows (%s): %s", w.Broker, d.Of, d.Trouble.Cause, d.Trouble.Text),
+		Cure: "Backups do not wait for it, and it is tried again. " + cure}
+}
