@@ -18,6 +18,11 @@ const (
 	ArchiveIntervalKey = "archive.interval.ms"
 	ArchiveHistoryKey  = "archive.history.ms"
 	ArchiveEnableKey   = "archive.enable" // of a topic
+
+	ArchiveReadBytesKey    = "archive.read.bytes.per.second"
+	ArchiveReadRequestsKey = "archive.read.requests.per.second"
+	ArchiveScrubKey        = "archive.scrub.interval.ms"
+
 	// StorePrefix begins the settings of further stores, which are only restored from: archive.store.NAME.url, and so on.
 	StorePrefix = "archive.store."
 
@@ -59,14 +64,23 @@ var archiveTable = []Key{
 	{Name: ArchiveIntervalKey, Type: Long, Default: "900000", Rule: between(1000, 86_400_000), Importance: Medium, Dynamic: true,
 		Doc: "How often a restore point is made. The value on the controller applies."},
 	{Name: ArchiveHistoryKey, Type: Long, Default: "259200000", Rule: between(0, 31_536_000_000), Importance: High, Dynamic: true,
-		Doc: "How long a restore point is kept after the next complete one was stored, for the whole cluster. Deleted records " +
+		Doc: "How long a restore point is kept after the next sound one was stored, for the whole cluster. Deleted records " +
 			"stay in the store so long."},
+	{Name: ArchiveReadBytesKey, Type: Long, Default: "67108864", Rule: between(65_536, 1<<40), Importance: Medium, Dynamic: true,
+		Doc: "How many bytes each broker reads from the store in a second, at most, to read backups back and to scrub them."},
+	{Name: ArchiveReadRequestsKey, Type: Long, Default: "100", Rule: between(1, 100_000), Importance: Low, Dynamic: true,
+		Doc: "How many requests each broker makes for that in a second, at most."},
+	{Name: ArchiveScrubKey, Type: Long, Default: "604800000", Rule: between(1000, 31_536_000_000), Importance: Medium, Dynamic: true,
+		Doc: "How often all objects of the kept restore points are read again. The value on the controller applies."},
 }
 
 // Archive are the settings of backups.
 type Archive struct {
-	Interval, History time.Duration
-	stores            map[string]Store
+	Interval, History, ScrubInterval time.Duration
+	// The budget of one broker for reading back and scrubbing, in a second.
+	ReadBytes, ReadRequests int64
+
+	stores map[string]Store
 }
 
 // Store returns that of archive.url for the empty name, or a further one.
@@ -171,7 +185,8 @@ func storeRow(key string) (name string, _ Key, ok bool) {
 }
 
 func (b *Broker) fillArchive(v map[string]Value) (refused []*ValueError) {
-	b.Archive = Archive{Interval: millis(v[ArchiveIntervalKey].Int), History: millis(v[ArchiveHistoryKey].Int), stores: map[string]Store{}}
+	b.Archive = Archive{Interval: millis(v[ArchiveIntervalKey].Int), History: millis(v[ArchiveHistoryKey].Int), stores: map[string]Store{},
+		ScrubInterval: millis(v[ArchiveScrubKey].Int), ReadBytes: v[ArchiveReadBytesKey].Int, ReadRequests: v[ArchiveReadRequestsKey].Int}
 	prefixes := map[string]string{}
 	if strings.TrimSpace(b.layers.static[ArchiveURLKey]) != "" {
 		prefixes[""] = archivePrefix

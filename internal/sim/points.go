@@ -190,6 +190,8 @@ func (x *archiving) makePoint(e *errand) {
 	noted.Point.Stored = stampOf(w.moment())
 	if _, ok := x.owns(e); ok && e.submit(noted) == nil {
 		w.count(pointsStored)
+		rests := meta.Walk{Of: meta.ReadBack, Stage: meta.Rests}
+		_ = e.submit(controller.NoteWalk{Claim: noted.Claim, Walk: rests, Read: noted.Point.ID}) // else the next point lets others expire
 	}
 }
 

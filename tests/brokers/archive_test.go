@@ -302,7 +302,7 @@ func TestArchive_ALeaderFindsAMissingChunkByItself(t *testing.T) {
 		v.produce(v.admin, "orders", 0, 0, 3)
 		v.point()
 		v.must(v.store.Remove(v.stored(".chunk")[0]))
-		v.awaitTrouble(objects.Missing, trouble.Warning)
+		v.awaitTrouble(backups.Damaged, trouble.Warning)
 		v.wantRestored("orders", v.point().Point, v.records("orders"))
 	})
 }

@@ -76,7 +76,7 @@ func oneOfEverything() admin.View {
 		Links: []admin.Link{{Status: mirrorcall.Status{Pattern: "orders", Watch: &mirrorcall.Watch{}},
 			Names: map[kafka.TopicID]string{{}: "orders"},
 			Work:  mirrorcall.Work{Partitions: []mirrorcall.Progress{{Trouble: &source.Error{}}}}}},
-		Archive:      &archivecall.Outline{Archive: "0123456789abcdef"},
+		Archive:      &archivecall.Outline{Archive: "0123456789abcdef", Reading: &archivecall.Reading{}},
 		Risks:        func() risk.Report { return risk.Report{} },
 		Transactions: &verdict.Transactions{},
 		Losses:       func() admin.LossLedger { return admin.LossLedger{Entries: []admin.Incident{{Cause: "records-lost"}}} },

@@ -59,7 +59,7 @@ func (r *reading) listPoints(ctx context.Context, from restore.Source) error {
 }
 
 func (r *run) writePoints(p *page, points []archivecall.Listed, withCluster bool) {
-	header := []any{"POINT", "BEGAN", "FINISHED", "AGE", "TOPICS", "SIZE", "STATE", "CLUSTER"}
+	header := []any{"POINT", "BEGAN", "FINISHED", "AGE", "TOPICS", "SIZE", "STATE", "READ BACK", "CLUSTER"}
 	if !withCluster {
 		header = header[:len(header)-1]
 	}
@@ -67,9 +67,9 @@ func (r *run) writePoints(p *page, points []archivecall.Listed, withCluster bool
 	for _, x := range points {
 		finished := timeText(x.Finished + 999) // rounded up, so that it chooses this point as --time
 		row := []any{x.Point, timeText(x.Began), finished, r.ago(x.Began), fmt.Sprint(x.Topics), display.BytesText(x.Bytes),
-			stateText(x.Head), x.Cluster}
+			backups.StateText(x.Head, x.Proof), backups.ReadText(x.Proof, r.ago), x.Cluster}
 		if x.Error != nil {
-			row = []any{x.Point, "?", "?", "?", "?", "?", string(x.Error.Cause), "?"}
+			row = []any{x.Point, "?", "?", "?", "?", "?", string(x.Error.Cause), "?", "?"}
 		}
 		rows = append(rows, row[:len(header)])
 	}
@@ -77,16 +77,11 @@ func (r *run) writePoints(p *page, points []archivecall.Listed, withCluster bool
 	if i := slices.IndexFunc(points, func(x archivecall.Listed) bool { return x.Error != nil }); i >= 0 {
 		p.Line("warning: %s. %s", points[i].Error, backups.Cure(points[i].Error.Cause))
 	}
-}
-
-func stateText(h catalog.Head) string {
-	switch {
-	case h.IsComplete():
-		return "complete"
-	case h.Incomplete == 0:
-		return "incomplete: groups"
+	isDamaged := func(x archivecall.Listed) bool { return x.Error == nil && x.Proof != nil && len(x.Proof.Damage) > 0 }
+	if i := slices.IndexFunc(points, isDamaged); i >= 0 {
+		p.Line("warning: %s. `holdfast archive list --point POINT` names the damage of each point.",
+			backups.DamageText(points[i].Proof.Damage, points[i].Proof.Flaws))
 	}
-	return "incomplete: " + count(h.Incomplete, "partition")
 }
 
 func writeArchives(p *page, a archivecall.Answer) {
@@ -116,7 +111,7 @@ func (r *reading) listTopics(ctx context.Context, from restore.Source) error {
 		p.Line("Point %s in archive %s, with the offsets of %s.", r.pointText(c.Point), c.Archive, count(c.Point.Groups, "group"))
 		var rows [][]any
 		for _, t := range c.Topics {
-			rows = append(rows, topicRow(t))
+			rows = append(rows, topicRow(t, c.Proof))
 		}
 		p.Grid([]any{"TOPIC", "PARTITIONS", "OFFSETS", "SIZE", "STATE"}, rows)
 		if wide {
@@ -124,10 +119,23 @@ func (r *reading) listTopics(ctx context.Context, from restore.Source) error {
 		}
 		writeNotes(p, "incomplete", c.Incomplete(), wide)
 		writeSilent(p, c.Point)
+		r.writeProof(p, c.Proof)
 	})
 }
 
-func topicRow(t catalog.Topic) []any {
+func (r *run) writeProof(p *page, proof *archivecall.Proof) {
+	if p.Line("Read back: %s.", backups.ReadText(proof, r.ago)); proof == nil {
+		return
+	}
+	for i := range proof.Damage {
+		p.Line("damaged: %s", backups.DamageText(proof.Damage[i:], 1))
+	}
+	if more := proof.Flaws - len(proof.Damage); more > 0 {
+		p.Line("damaged: %d more; `holdfast archive verify` names all", more)
+	}
+}
+
+func topicRow(t catalog.Topic, proof *archivecall.Proof) []any {
 	if t.IsCancelled() {
 		return []any{t.Name, fmt.Sprint(len(t.Partitions)), "-", "-", "not backed up: a copy that was deleted before it was complete"}
 	}
@@ -139,6 +147,13 @@ func topicRow(t catalog.Topic) []any {
 		if offsets, bytes = offsets+int64(x.To-x.From), bytes+x.Bytes; x.Lacks != "" {
 			state = "incomplete"
 		}
+	}
+	switch {
+	case proof == nil:
+	case slices.ContainsFunc(proof.Damage, func(n archivecall.Note) bool { return n.Topic == t.Name }):
+		state = "damaged"
+	case proof.Verdict == archivecall.Doubted || proof.Flaws > len(proof.Damage):
+		state = "may be damaged"
 	}
 	if t.IsPartial() && !t.IsBeingRestored() {
 		state += ", began as a partial copy"

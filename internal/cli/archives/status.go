@@ -87,6 +87,7 @@ func (r *run) writeBackup(p *page, s archivecall.Status, wide bool) {
 		p.Line("%s; the oldest began %s, and the newest %s.", count(s.Points, "restore point"), ageText(s.OldestAge), ageText(s.Age))
 	}
 	p.Line("Newest complete point: %s.", ageText(s.CompleteAge))
+	writeReading(p, s.Reading, wide)
 	if s.Adopted {
 		p.Line("The points from before the claim are kept, too, and not counted here: `holdfast archive list` shows all.")
 	}
@@ -98,6 +99,30 @@ func (r *run) writeBackup(p *page, s archivecall.Status, wide bool) {
 		}
 	}
 	writeWork(p, s.Brokers)
+}
+
+func writeReading(p *page, r *archivecall.Reading, wide bool) {
+	switch {
+	case r == nil:
+		p.Line("No point is read back until the upgrade is finalised: `holdfast cluster upgrade`.")
+		return
+	case r.Sound == "":
+		p.Line("Newest sound point: none.")
+	default:
+		p.Line("Newest sound point: %s, %s; it was read back %s.", r.Sound, ageText(r.SoundAge), ageText(r.ReadAge))
+	}
+	if r.Unread > 0 {
+		p.Line("To be read back: %s, beginning with %s, of which %d%% are read.", count(r.Unread, "point"), r.Next, r.NextPercent)
+	}
+	if r.ProvenAge != archivecall.Never {
+		p.Line("Scrub: every %s; the oldest reading of an object was %s at most.", spanText(r.ScrubInterval), ageText(r.ProvenAge))
+	}
+	if r.Scrubs != "" {
+		p.Line("A scrub runs from the newest point to the oldest, and is at %s.", r.Scrubs)
+	}
+	for i := 0; wide && i < len(r.Damage); i++ { // a warning has the first
+		p.Line("damaged: %s", backups.DamageText(r.Damage[i:], 1))
+	}
 }
 
 func ageText(age time.Duration) string {

@@ -1,8 +1,6 @@
 package controller
 
 import (
-	"slices"
-
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/protocol/kafka"
@@ -133,8 +131,7 @@ func (c OfferManifests) decide(d *decision) (Reply, error) {
 	for _, m := range c.Manifests {
 		p, exists := d.image.Partition(m.ID)
 		old := d.image.Manifest(m.ID)
-		keepsDamage := old != nil && old.State == meta.Damaged && m.Whole != m.Version
-		if exists && !seen[m.ID] && p.LeaderEpoch == m.Epoch && m.Version == a.NextVersion(old) && !keepsDamage && isSound(m) {
+		if exists && !seen[m.ID] && p.LeaderEpoch == m.Epoch && m.Version == a.NextVersion(old) && !keepsDamage(old, m) && isWellFormed(m) {
 			seen[m.ID] = true
 			d.emit(&m)
 		}
@@ -142,8 +139,16 @@ func (c OfferManifests) decide(d *decision) (Reply, error) {
 	return Reply{}, nil
 }
 
-// isSound reports whether the metadata can hold a manifest.
-func isSound(m meta.Manifest) bool {
+// keepsDamage reports whether the successor of a manifest, which may be nil, may list an object that is known to be damaged.
+func keepsDamage(old *meta.Manifest, m meta.Manifest) bool {
+	if old == nil {
+		return m.Flaws != 0
+	}
+	return m.Flaws != old.Flaws || old.State == meta.Damaged && m.Whole != m.Version
+}
+
+// isWellFormed reports whether the metadata can hold a manifest.
+func isWellFormed(m meta.Manifest) bool {
 	return (m.State == meta.Following || m.State == meta.Excluded) && 0 <= m.Start && m.Start <= m.End &&
 		m.Size >= 0 && m.Size < 1<<31 && m.Bytes >= 0 && m.Break >= 0 && m.Whole >= 0 && m.Used >= 0
 }
@@ -153,7 +158,7 @@ func (c DistrustManifests) decide(d *decision) (Reply, error) {
 		return Reply{}, err
 	}
 	for _, x := range c.Manifests {
-		if m := d.image.Manifest(x.ID); m != nil && m.Whole <= x.Version && m.State == meta.Following {
+		if m := d.image.Manifest(x.ID); m != nil && mayList(m, x.Version) {
 			damaged := *m
 			damaged.State = meta.Damaged
 			d.emit(&damaged)
@@ -173,7 +178,7 @@ func (c NotePoint) decide(d *decision) (Reply, error) {
 		}
 	}
 	p := c.Point
-	p.Lacking = min(max(p.Lacking, 0), 1<<31-1)
+	p.Lacking, p.Read = min(max(p.Lacking, 0), 1<<31-1), 0
 	switch old := d.image.Point(p.ID.Number); {
 	case old != nil && old.ID == p.ID && old.Stored == 0:
 	case p.ID.Generation != a.Generation || p.ID.Number != a.NextPoint || p.Stored != 0:
@@ -200,24 +205,6 @@ func WhyNothingExpires(image *meta.Image, settings *config.Broker) string {
 	return settings.Held()
 }
 
-// Horizon is the number of the oldest point that has to be kept at a time; 0 while nothing has expired. A point is kept for
-// the history after the next complete one was read back: counted from its own time, all good ones would expire after a long outage.
-// And after a recovery, the partitions that have no replica left are only in the points before.
-func Horizon(image *meta.Image, settings *config.Broker, now kafka.Timestamp) int64 {
-	a := image.Archive()
-	horizon := a.Horizon
-	for _, p := range image.Points() {
-		isPassed := func(r *meta.Restore) bool { return r.IsRunning() && r.Archive == a.ID && r.Point.Compare(p.ID) < 0 }
-		if slices.ContainsFunc(image.Restores(), isPassed) {
-			break
-		}
-		if p.Stored != 0 && p.Lacking == 0 && p.Stored+kafka.Timestamp(settings.Archive.History.Milliseconds()) <= now {
-			horizon = p.ID.Number
-		}
-	}
-	return horizon
-}
-
 func (c ExpirePoints) decide(d *decision) (Reply, error) {
 	a, err := d.owned(c.Claim, 0)
 	if err != nil {
@@ -236,6 +223,7 @@ func (c ExpirePoints) decide(d *decision) (Reply, error) {
 			d.emit(&meta.RemovePoint{Number: p.ID.Number})
 		}
 	}
+	d.endExpiredFlaws(a)
 	return Reply{}, nil
 }
 

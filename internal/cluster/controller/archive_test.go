@@ -29,13 +29,26 @@ func (w *world) refusesWith(words string, command controller.Command) {
 	}
 }
 
-// addPoint names the next one, and with a time calls it stored.
-func (w *world) addPoint(stored kafka.Timestamp) meta.PointID {
+// addUnread names the next point, and with a time calls it stored.
+func (w *world) addUnread(stored kafka.Timestamp) meta.PointID {
 	w.t.Helper()
 	a := w.image.Archive()
 	id := meta.PointID{Generation: a.Generation, Number: a.NextPoint, Random: 9}
 	w.mustDo(controller.NotePoint{Claim: controller.ClaimOf(a), Point: meta.Point{ID: id}})
 	w.mustDo(controller.NotePoint{Claim: controller.ClaimOf(a), Point: meta.Point{ID: id, Stored: stored}})
+	return id
+}
+
+func (w *world) readBack(id meta.PointID) {
+	w.t.Helper()
+	w.mustDo(controller.NoteWalk{Claim: firstClaim, Walk: meta.Walk{Of: meta.ReadBack, Stage: meta.Rests}, Read: id, At: 1})
+}
+
+// addPoint is addUnread, and has the point read back.
+func (w *world) addPoint(stored kafka.Timestamp) meta.PointID {
+	w.t.Helper()
+	id := w.addUnread(stored)
+	w.readBack(id)
 	return id
 }
 

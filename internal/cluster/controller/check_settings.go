@@ -31,6 +31,9 @@ var dynamicSince = map[string]meta.FeatureLevel{
 	config.ArchiveEnableKey:       meta.LevelArchive,
 	config.ArchiveIntervalKey:     meta.LevelArchive,
 	config.ArchiveHistoryKey:      meta.LevelArchive,
+	config.ArchiveReadBytesKey:    meta.LevelSound,
+	config.ArchiveReadRequestsKey: meta.LevelSound,
+	config.ArchiveScrubKey:        meta.LevelSound,
 	config.GroupsFillKey:          meta.LevelUnread,
 	config.DeadLettersKey:         meta.LevelShareGroups,
 }

@@ -67,6 +67,8 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"MarkBrokers":         decodeBody[MarkBrokers],
 	"MoveLeaders":         decodeBody[MoveLeaders],
 	"NoteBrokenLinks":     decodeBody[NoteBrokenLinks],
+	"NoteFlaws":           decodeBody[NoteFlaws],
+	"NoteWalk":            decodeBody[NoteWalk],
 	"NoteGoing":           decodeBody[NoteGoing],
 	"NotePoint":           decodeBody[NotePoint],
 	"OfferManifests":      decodeBody[OfferManifests],
@@ -83,6 +85,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"RetireTopics":        decodeBody[RetireTopics],
 	"SetBalancing":        decodeBody[SetBalancing],
 	"SetLink":             decodeBody[SetLink],
+	"SettleFlaws":         decodeBody[SettleFlaws],
 	"StartMoves":          decodeBody[StartMoves],
 	"StateDefaults":       decodeBody[StateDefaults],
 	"TakeArchive":         decodeBody[TakeArchive],
@@ -104,7 +107,8 @@ type envelope struct {
 func IsRepeatable(command Command) bool {
 	switch command.(type) {
 	case RegisterBroker, Heartbeat, FenceBroker, AlterISR, FinalizeLevel, MarkBrokers, SetBalancing, DemoteBroker, PromoteBroker,
-		CreateMirrors, FollowSource, ReportDiverged, SetLink, RemoveLink, PromoteMirrors, OfferManifests, DistrustManifests, RetireTopics:
+		CreateMirrors, FollowSource, ReportDiverged, SetLink, RemoveLink, PromoteMirrors, OfferManifests, DistrustManifests, RetireTopics,
+		NoteFlaws:
 		return true
 	}
 	return false

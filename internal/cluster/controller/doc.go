@@ -110,6 +110,7 @@
 //	errors.go            refusals
 //	mirrors.go           mirrors: creating, following their sources, divergences
 //	archive.go, restores.go  backups; restores
+//	horizon.go, flaws.go  which points expire; which are damaged
 //	links.go             links, the rounds of a standby, promotions
 //	mutant/              wrong deciders that the models and the seeded world refute
 //

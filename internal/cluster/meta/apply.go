@@ -135,7 +135,7 @@ func (a *applier) applyCopying(r Record) error {
 		return a.applyRemoveLink(r)
 	case *Mirror:
 		return a.applyMirror(r)
-	case *Archive, *Manifest, *Point, *RemovePoint, *Retired:
+	case *Archive, *Manifest, *Point, *RemovePoint, *Retired, *Walk, *Flaw, *RemoveFlaw:
 		return a.applyBackup(r)
 	case *Restore:
 		return a.applyRestore(r)
@@ -152,6 +152,8 @@ func levelOf(r Record) FeatureLevel {
 		return LevelReach
 	}
 	switch kind, version := r.Kind(), r.version(); {
+	case kind >= KindWalk, kind >= KindArchive && version > 1:
+		return LevelSound
 	case kind >= KindBrokenLinks:
 		return LevelReach
 	case (kind == KindPartition || kind == KindPartitionChange) && version > 4:

@@ -27,7 +27,7 @@ func (o Ownership) String() string {
 }
 
 // Archive is where the backups of a cluster go. Its store is in the brokers' files. A record of another id or generation
-// ends all manifests, points and retired topics.
+// ends all manifests, points, retired topics, walks and flaws.
 type Archive struct {
 	ID string
 	// Generation counts the claims, from 1. Claim tells this one from another cluster's with the same number.
@@ -62,7 +62,8 @@ type ManifestState uint8
 const (
 	Following ManifestState = 1
 	Excluded  ManifestState = 2 // it is empty, because the topic is not backed up
-	Damaged   ManifestState = 3 // an object that it lists is missing or corrupt
+	Damaged   ManifestState = 3 // it, or an object that it lists, is missing or corrupt: all is uploaded anew
+	Flawed    ManifestState = 4 // it may list damaged chunks or pages, which are uploaded again
 )
 
 // Manifest names the object that lists what the archive has of a partition. It replaces the partition's earlier one.
@@ -84,6 +85,8 @@ type Manifest struct {
 	Whole   int64
 	WholeAt kafka.Timestamp
 	Used    kafka.Offset
+	// Flaws counts those that the partition's manifests have had. A leader offers it with the next one, to show that it knew them all.
+	Flaws int64
 }
 
 // PointID names a restore point. Random tells it from that of a clone.
@@ -104,10 +107,12 @@ func (p PointID) String() string { return fmt.Sprintf("%d-%d-%012x", p.Generatio
 type Point struct {
 	ID    PointID
 	Began kafka.Timestamp
-	// Stored is when it was read back; 0: it may be in the store, or not.
+	// Stored is when its own object was found in the store; 0: it may be in the store, or not.
 	Stored kafka.Timestamp
 	// Lacking counts its incomplete partitions, and the coordinators whose offsets are older than it.
 	Lacking int
+	// Read is when the reading of all that it lists has last ended; 0: it has not.
+	Read kafka.Timestamp
 }
 
 // RemovePoint ends one.
@@ -126,11 +131,14 @@ type backups struct {
 	manifests ordered.Map[kafka.TopicIDPartition, *Manifest]
 	points    ordered.Map[int64, *Point]
 	retired   ordered.Map[kafka.TopicID, *Retired]
+	walks     [Scrub]*Walk
+	flaws     ordered.Map[FlawKey, *Flaw]
 }
 
 func newBackups(a *Archive) backups {
 	return backups{archive: a, manifests: ordered.New[kafka.TopicIDPartition, *Manifest](comparePartitions),
-		points: ordered.New[int64, *Point](cmp.Compare[int64]), retired: ordered.New[kafka.TopicID, *Retired](compareTopicIDs)}
+		points: ordered.New[int64, *Point](cmp.Compare[int64]), retired: ordered.New[kafka.TopicID, *Retired](compareTopicIDs),
+		flaws: ordered.New[FlawKey, *Flaw](FlawKey.Compare)}
 }
 
 // Archive is nil before `archive init`.
@@ -144,6 +152,25 @@ func (i *Image) Manifest(id kafka.TopicIDPartition) *Manifest {
 
 // Points lists the restore points, the oldest first.
 func (i *Image) Points() []*Point { return slices.Collect(ordered.Values(i.backups.points)) }
+
+// PointsFrom goes over those from a number on.
+func (i *Image) PointsFrom(number int64) iter.Seq[*Point] {
+	return func(yield func(*Point) bool) {
+		for _, p := range ordered.From(i.backups.points, number) {
+			if !yield(p) {
+				return
+			}
+		}
+	}
+}
+
+// PointBefore is the newest one below a number, or nil.
+func (i *Image) PointBefore(number int64) *Point {
+	if before, is := ordered.Below(i.backups.points, number); is {
+		return i.Point(before)
+	}
+	return nil
+}
 
 // Point is nil where there is none with the number.
 func (i *Image) Point(number int64) *Point {
@@ -175,6 +202,14 @@ func (b backups) appendRecords(out []Record) []Record {
 	for r := range ordered.Values(b.retired) {
 		out = append(out, r)
 	}
+	for _, w := range b.walks {
+		if w != nil {
+			out = append(out, w)
+		}
+	}
+	for f := range ordered.Values(b.flaws) {
+		out = append(out, f)
+	}
 	return out
 }
 
@@ -201,6 +236,12 @@ func (a *applier) applyBackup(r Record) error {
 		b.points = ordered.Set(b.points, r.ID.Number, r)
 	case *RemovePoint:
 		b.points = ordered.Delete(b.points, r.Number)
+	case *Walk:
+		b.walks[r.Of-1] = r
+	case *Flaw:
+		b.flaws = ordered.Set(b.flaws, r.FlawKey, r)
+	case *RemoveFlaw:
+		b.flaws = ordered.Delete(b.flaws, r.FlawKey)
 	case *Retired:
 		if b.retired = ordered.Set(b.retired, r.ID, r); r.Since == 0 {
 			b.retired = ordered.Delete(b.retired, r.ID)

@@ -38,8 +38,8 @@ var versions = map[Kind]uint8{
 
 	KindIncident: 1, KindAcceptance: 1, KindDeparture: 1, KindBalancing: 1, KindTopicFate: 1, KindDemotion: 1,
 	KindLink: 1, KindRemoveLink: 1, KindMirror: 1,
-	KindArchive: 1, KindManifest: 1, KindPoint: 1, KindRemovePoint: 1, KindRetired: 1, KindRestore: 1,
-	KindBrokenLinks: 1,
+	KindArchive: 1, KindManifest: 2, KindPoint: 2, KindRemovePoint: 1, KindRetired: 1, KindRestore: 1,
+	KindBrokenLinks: 1, KindWalk: 1, KindFlaw: 1, KindRemoveFlaw: 1,
 }
 
 // Bounds of what a record may hold. Decide stays below them; a decoder that sees
@@ -182,8 +182,8 @@ func decodeBody(kind Kind, version uint8, r *bin.Reader) Record {
 		return &RemoveLink{Name: text(r, textMax)}
 	case KindMirror:
 		return decodeMirror(r)
-	case KindArchive, KindManifest, KindPoint, KindRemovePoint, KindRetired, KindRestore:
-		return decodeBackup(kind, r)
+	case KindArchive, KindManifest, KindPoint, KindRemovePoint, KindRetired, KindRestore, KindWalk, KindFlaw, KindRemoveFlaw:
+		return decodeBackup(kind, version, r)
 	default: // KindProducerIDs; decodeFrame let nothing else pass
 		return &ProducerIDs{Next: kafka.ProducerID(natural(r)), Broker: kafka.BrokerID(r.Varint()), Epoch: kafka.BrokerEpoch(r.Varlong())}
 	}

@@ -26,21 +26,39 @@ func (*Retired) Kind() Kind { return KindRetired }
 func (*Restore) Kind() Kind { return KindRestore }
 
 func (*Archive) version() uint8     { return 1 }
-func (*Manifest) version() uint8    { return 1 }
-func (*Point) version() uint8       { return 1 }
 func (*RemovePoint) version() uint8 { return 1 }
 func (*Retired) version() uint8     { return 1 }
 func (*Restore) version() uint8     { return 1 }
 
-func decodeBackup(kind Kind, r *bin.Reader) Record {
+func (m *Manifest) version() uint8 {
+	if m.Flaws > 0 {
+		return 2
+	}
+	return 1
+}
+
+func (p *Point) version() uint8 {
+	if p.Read != 0 {
+		return 2
+	}
+	return 1
+}
+
+func decodeBackup(kind Kind, version uint8, r *bin.Reader) Record {
 	switch kind {
 	case KindArchive:
 		return &Archive{ID: text(r, textMax), Generation: natural(r), Claim: r.Uvarlong(), Since: timestamp(r),
 			Ownership: numbered(r, Displaced), NextPoint: natural(r), Horizon: natural(r)}
 	case KindManifest:
-		return decodeManifest(r)
+		return decodeManifest(version, r)
 	case KindPoint:
-		return &Point{ID: decodePointID(r), Began: timestamp(r), Stored: timestamp(r), Lacking: int(bounded(r, math.MaxInt32))}
+		return decodePoint(version, r)
+	case KindWalk:
+		return decodeWalk(r)
+	case KindFlaw:
+		return decodeFlaw(r)
+	case KindRemoveFlaw:
+		return &RemoveFlaw{decodeFlawKey(r)}
 	case KindRemovePoint:
 		return &RemovePoint{Number: natural(r)}
 	case KindRetired:
@@ -78,15 +96,26 @@ func (m *Manifest) body(dst []byte) []byte {
 	dst = bin.AppendUvarlong(dst, m.Random)
 	dst = appendNaturals(dst, int64(m.Size), int64(m.Sum), int64(m.State), int64(m.Start), int64(m.End), m.Bytes, int64(m.Epoch),
 		m.Break, m.Whole)
-	return appendNaturals(bin.AppendVarlong(dst, int64(m.WholeAt)), int64(m.Used))
+	dst = appendNaturals(bin.AppendVarlong(dst, int64(m.WholeAt)), int64(m.Used))
+	if m.version() >= 2 {
+		dst = appendNaturals(dst, m.Flaws)
+	}
+	return dst
 }
 
-func decodeManifest(r *bin.Reader) *Manifest {
-	id := kafka.TopicIDPartition{TopicID: kafka.TopicID(r.UUID()), Partition: kafka.PartitionIndex(bounded(r, math.MaxInt32))}
-	return &Manifest{ID: id, Version: natural(r), Random: r.Uvarlong(), Size: int(bounded(r, math.MaxInt32)), Sum: r.Uvarint(),
-		State: numbered(r, Damaged), Start: kafka.Offset(natural(r)), End: kafka.Offset(natural(r)), Bytes: natural(r),
+func decodeManifest(version uint8, r *bin.Reader) *Manifest {
+	id := decodePartitionID(r)
+	m := &Manifest{ID: id, Version: natural(r), Random: r.Uvarlong(), Size: int(bounded(r, math.MaxInt32)), Sum: r.Uvarint(),
+		State: numbered(r, Flawed), Start: kafka.Offset(natural(r)), End: kafka.Offset(natural(r)), Bytes: natural(r),
 		Epoch: kafka.LeaderEpoch(bounded(r, math.MaxInt32)), Break: natural(r), Whole: natural(r),
 		WholeAt: timestamp(r), Used: kafka.Offset(natural(r))}
+	if version >= 2 {
+		m.Flaws = natural(r)
+	}
+	if r.OK() && (m.version() != version || m.State == Flawed && m.Flaws == 0) {
+		r.Fail(errValue)
+	}
+	return m
 }
 
 func (p PointID) append(dst []byte) []byte {
@@ -99,7 +128,22 @@ func decodePointID(r *bin.Reader) PointID {
 
 func (p *Point) body(dst []byte) []byte {
 	dst = bin.AppendVarlong(bin.AppendVarlong(p.ID.append(dst), int64(p.Began)), int64(p.Stored))
-	return appendNaturals(dst, int64(p.Lacking))
+	dst = appendNaturals(dst, int64(p.Lacking))
+	if p.version() >= 2 {
+		dst = bin.AppendVarlong(dst, int64(p.Read))
+	}
+	return dst
+}
+
+func decodePoint(version uint8, r *bin.Reader) *Point {
+	p := &Point{ID: decodePointID(r), Began: timestamp(r), Stored: timestamp(r), Lacking: int(bounded(r, math.MaxInt32))}
+	if version >= 2 {
+		p.Read = timestamp(r)
+	}
+	if r.OK() && p.version() != version {
+		r.Fail(errValue)
+	}
+	return p
 }
 
 func (p *RemovePoint) body(dst []byte) []byte { return appendNaturals(dst, p.Number) }

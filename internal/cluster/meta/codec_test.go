@@ -163,6 +163,7 @@ func TestCodec_Damage(t *testing.T) {
 	all["demotion"], all["broken-links"] = demotionSample(), brokenLinksSample()
 	maps.Copy(all, mirrorSamples())
 	maps.Copy(all, archiveSamples())
+	maps.Copy(all, soundSamples())
 	for name, r := range growthSamples() {
 		all[name+" of growth"] = r
 	}
@@ -209,6 +210,7 @@ func FuzzDecodeRecords(f *testing.F) {
 		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
 	}
 	f.Add(meta.AppendRecords(nil, []meta.Record{demotionSample(), brokenLinksSample()}))
+	f.Add(meta.AppendRecords(nil, []meta.Record{soundSamples()["walk"], soundSamples()["flaw"], soundSamples()["manifest"]}))
 	for _, r := range growthSamples() {
 		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
 	}

@@ -40,6 +40,7 @@
 //	broken_links.go     links between brokers that do not work
 //	deleted.go          deleted topics, and those that clients may know of
 //	archive.go, restore.go, codec_archive.go  backups and restores
+//	flaw.go, walk.go, codec_flaw.go  what is damaged in a backup, and how far it was read
 //	mirror.go           links, and the topics that they copy
 //	partial.go          which copies are not known to be whole
 //	incident.go         the loss ledger: incidents in two rings

@@ -55,6 +55,11 @@ const (
 	KindRestore     Kind = 33
 
 	KindBrokenLinks Kind = 34 // for LevelReach
+
+	// What follows is for LevelSound.
+	KindWalk       Kind = 35
+	KindFlaw       Kind = 36
+	KindRemoveFlaw Kind = 37
 )
 
 var kindNames = map[Kind]string{
@@ -70,7 +75,7 @@ var kindNames = map[Kind]string{
 	KindDeparture: "departure", KindBalancing: "balancing", KindTopicFate: "topic-fate", KindDemotion: "demotion",
 	KindLink: "link", KindRemoveLink: "remove-link", KindMirror: "mirror",
 	KindArchive: "archive", KindManifest: "manifest", KindPoint: "point", KindRemovePoint: "remove-point", KindRetired: "retired",
-	KindRestore: "restore", KindBrokenLinks: "broken-links",
+	KindRestore: "restore", KindBrokenLinks: "broken-links", KindWalk: "walk", KindFlaw: "flaw", KindRemoveFlaw: "remove-flaw",
 }
 
 // String is the kind's name as pictures and errors print it.
@@ -103,7 +108,7 @@ const FeatureName = "holdfast.version"
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelReach
+	FeatureLevelMax FeatureLevel = LevelSound
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -166,6 +171,9 @@ const LevelShareGroups FeatureLevel = 18
 
 // LevelReach allows what brokers know of their links to move leaders and to demote.
 const LevelReach FeatureLevel = 19
+
+// LevelSound allows backups to be read back, and their damage to be recorded. An older controller would let the last sound point expire.
+const LevelSound FeatureLevel = 20
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:

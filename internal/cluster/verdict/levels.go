@@ -67,6 +67,8 @@ func Brings(level int) []string {
 			"a running group's offsets in a topic that it has left expire",
 			"a leader that reaches too few replicas is replaced, and a broker that most others cannot reach is demoted",
 		}
+	case 20:
+		return []string{"backups are read back and scrubbed, damaged objects are replaced, and the newest sound point never expires"}
 	}
 	return nil
 }

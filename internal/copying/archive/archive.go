@@ -17,7 +17,13 @@ import (
 )
 
 // OpenStore does not call the store.
-func OpenStore(s config.Store, e env.Env) (*objects.Guard, error) { return open(s, e, "") }
+func OpenStore(s config.Store, e env.Env) (objects.Store, error) {
+	store, err := open(s, e, "")
+	if err != nil {
+		return nil, err
+	}
+	return judging{store, e.Clock}, nil
+}
 
 func open(s config.Store, e env.Env, dataDir string) (*objects.Guard, error) {
 	if s.Directory != "" {
@@ -194,23 +200,27 @@ func (a Archive) Point(ctx context.Context, id meta.PointID) (*catalog.Point, er
 	return p, nil
 }
 
-// listing reads a manifest or a page.
-func (a Archive) listing(ctx context.Context, dir string, o catalog.Object) (l catalog.Listing, _ error) {
-	content, err := a.get(ctx, dir+"/"+o.Name, 0, o.Size+1)
+// listing reads a manifest.
+func (a Archive) listing(ctx context.Context, dir string, o catalog.Object) (catalog.Listing, error) {
+	return a.listingOf(ctx, dir, catalog.Entry{Object: o})
+}
+
+func (a Archive) listingOf(ctx context.Context, dir string, e catalog.Entry) (l catalog.Listing, _ error) {
+	content, err := a.get(ctx, dir+"/"+e.Name, 0, e.Size+1)
 	if err != nil {
-		return l, err
+		return l, about(e, err)
 	}
-	if l, err = catalog.ParseListing(content, o); err != nil {
-		return l, a.damaged(dir+"/"+o.Name, err)
+	if l, err = catalog.ParseListing(content, e.Object); err != nil {
+		return l, about(e, a.damaged(dir+"/"+e.Name, err))
 	}
 	return l, nil
 }
 
 // page reads those of its chunks that count in a manifest with that start.
 func (a Archive) page(ctx context.Context, dir string, e catalog.Entry, start kafka.Offset) (catalog.Listing, error) {
-	l, err := a.listing(ctx, dir, e.Object)
+	l, err := a.listingOf(ctx, dir, e)
 	if err == nil && (l.Start != e.From || l.End() != e.To || len(l.Pages) > 0) {
-		err = a.damaged(dir+"/"+e.Name, errors.New("it has other offsets than its manifest says"))
+		err = about(e, a.damaged(dir+"/"+e.Name, errors.New("it has other offsets than its manifest says")))
 	}
 	return l.From(start), err
 }

@@ -42,6 +42,11 @@ func (c *Cursor) Read(ctx context.Context, from kafka.Offset, maxBytes int) (Pie
 	if err != nil {
 		return Piece{}, err
 	}
+	piece, err := c.readChunk(ctx, e, from, maxBytes)
+	return piece, about(e, err)
+}
+
+func (c *Cursor) readChunk(ctx context.Context, e catalog.Entry, from kafka.Offset, maxBytes int) (Piece, error) {
 	name := c.dir + "/" + e.Name
 	whole, err := c.open(ctx, name, e)
 	if err != nil {

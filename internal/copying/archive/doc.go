@@ -8,4 +8,24 @@
 //  1. Nothing is returned whose checksum was not compared. An object that is missing or differs is an error with its name.
 //  2. No range of a log is held while the store is called.
 //  3. A sweep that cannot read all of its manifest deletes nothing.
+//
+// # File map
+//
+//	archive.go    the marker, points and listings
+//	stores.go     the stores of a broker
+//	failing.go    an object that fails, while its store works
+//	damage.go     which object an error is about
+//	check.go      whether a store works, and is the same for all
+//	upload.go     a leader's chunks and manifest
+//	cursor.go     the records of a partition
+//	contents.go   whether a manifest lists an object
+//	reader.go     which point is meant
+//	originals.go  the topics that copies hide
+//	verify.go     all of a point is read, for a command
+//	readback.go   what is new is read, for the controller
+//	audit.go      objects are there with their sizes
+//	trace.go      which points list a damaged object
+//	proof.go      what is known of a point
+//	sweep.go      deleting
+//	run.go        goroutines
 package archive

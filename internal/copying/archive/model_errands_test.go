@@ -249,6 +249,8 @@ func (e *errand) confirm(note controller.NotePoint) {
 	e.pause()
 	if note.Forget, note.Point.Stored = nil, kafka.Timestamp(e.now); e.decide(e.cluster, note) {
 		e.stored(e.cluster, note.Point.ID)
+		rests := meta.Walk{Of: meta.ReadBack, Stage: meta.Rests}
+		e.decide(e.cluster, controller.NoteWalk{Claim: note.Claim, Walk: rests, Read: note.Point.ID})
 	}
 }
 

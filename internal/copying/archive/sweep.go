@@ -2,8 +2,6 @@ package archive
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"strconv"
 
 	"holdfast/internal/cluster/meta"
@@ -81,28 +79,6 @@ func (a Archive) Topics(ctx context.Context) (ids []kafka.TopicID, _ error) {
 		}
 	}
 	return ids, err
-}
-
-// Audit looks whether all that a manifest lists is there. Else a bucket's lifecycle rule would spoil every later point in silence.
-func (a Archive) Audit(ctx context.Context, m *meta.Manifest) error {
-	dir := catalog.Dir(m.ID)
-	listed, err := a.listed(ctx, dir, catalog.ObjectOf(m))
-	if err != nil || len(listed) == 0 {
-		return err
-	}
-	names, err := a.names(ctx, dir)
-	if err != nil {
-		return err
-	}
-	for _, name := range names {
-		delete(listed, name)
-	}
-	for _, name := range slices.Sorted(maps.Keys(listed)) { // a listing may be stale
-		if _, err := a.get(ctx, dir+"/"+name, 0, 1); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // IsDamage reports whether an error is about one object, and not about the store.

@@ -38,7 +38,7 @@ func (c *Chosen) Verify(ctx context.Context, now clock.Clock, names []string, at
 			p := t.Partitions[at.Partition]
 			v.Spoiled = append(v.Spoiled,
 				archivecall.Spoiled{ID: kafka.TopicIDPartition{TopicID: kafka.TopicID(t.ID), Partition: at.Partition},
-					Version: p.Version, Offset: max(at.Offset, p.From)})
+					Version: p.Version, Offset: max(at.Offset, p.From), Err: err})
 		case err != nil:
 			return v, err
 		case end < t.Partitions[at.Partition].To:

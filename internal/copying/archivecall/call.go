@@ -36,6 +36,7 @@ const (
 	TellGroups Kind = "groups"     // Number, a partition of __consumer_offsets: Groups
 	Reach      Kind = "reach"      // Number of the point, Wants
 	CheckHere  Kind = "check-here" // Choice.Archive, Witness: Checks
+	ReadHere   Kind = "read-here"  // Choice with the newest point, Jobs: Outcomes
 	PointHere  Kind = "point-here" // as Point
 )
 
@@ -63,6 +64,7 @@ type Call struct {
 	Metadata kafka.Offset    `json:"metadata,omitzero"`
 	Witness  string          `json:"witness,omitzero"` // an object that the sender has just stored
 	Wants    []Want          `json:"wants,omitzero"`
+	Jobs     []Job           `json:"jobs,omitzero"`
 	Ticket   Ticket          `json:"ticket,omitzero"`
 }
 
@@ -126,16 +128,22 @@ type Answer struct {
 	Plan     *Plan            `json:"plan,omitzero"`
 	Lacking  []Note           `json:"lacking,omitzero"`
 
-	Work   Work            `json:"work,omitzero"`
-	Watch  Watch           `json:"watch,omitzero"`
-	Marks  []Mark          `json:"marks,omitzero"`
-	Groups []catalog.Group `json:"groups,omitzero"`
+	// Proof is that of Point, where the cluster that answers reads it back.
+	Proof *Proof `json:"proof,omitzero"`
+
+	Outcomes []Outcome       `json:"outcomes,omitzero"`
+	Work     Work            `json:"work,omitzero"`
+	Watch    Watch           `json:"watch,omitzero"`
+	Marks    []Mark          `json:"marks,omitzero"`
+	Groups   []catalog.Group `json:"groups,omitzero"`
 }
 
 // Listed is a point in a store. With Error, its head has only the name.
 type Listed struct {
 	catalog.Head
 	Error *objects.Error `json:"error,omitzero"`
+	// Proof is nil unless the cluster that answers reads the point back.
+	Proof *Proof `json:"proof,omitzero"`
 }
 
 // Note is a partition that something is wrong with.
@@ -169,6 +177,7 @@ type Spoiled struct {
 	ID      kafka.TopicIDPartition
 	Version int64
 	Offset  kafka.Offset
+	Err     error // of the Cursor
 }
 
 // Checked is how one member has fared with the store.

@@ -14,7 +14,7 @@ var rights = map[Kind]Right{
 	Init: Administrators, Claim: Administrators, Check: Administrators, Point: Administrators,
 	Restore: Administrators, Finish: Administrators,
 	TellWork: Brokers, TellWatch: Brokers, TellMarks: Brokers, TellGroups: Brokers,
-	Reach: Brokers, CheckHere: Brokers, PointHere: Brokers,
+	Reach: Brokers, CheckHere: Brokers, PointHere: Brokers, ReadHere: Brokers,
 }
 
 // Right is that of the call's row. A call without a row is not answered.

@@ -30,6 +30,8 @@ type Outline struct {
 	CompleteAge time.Duration `json:"complete_age_ns"`
 	// Lacking is meta.Point.Lacking of the newest.
 	Lacking int `json:"lacking"`
+	// Reading is nil in a cluster that reads nothing back: it is no owner, or has not finalised its upgrade.
+	Reading *Reading `json:"reading,omitzero"`
 	// Kept says why no point expires; empty: they do.
 	Kept string `json:"kept,omitzero"`
 	// Restoring counts the restores that run.
@@ -64,6 +66,9 @@ type Work struct {
 	Uploaded int64 `json:"uploaded"`
 	Deleted  int64 `json:"deleted"`
 	Failures int64 `json:"failures"`
+	// ReadBytes were read back or scrubbed here, with ReadRequests.
+	ReadBytes    int64 `json:"read_bytes"`
+	ReadRequests int64 `json:"read_requests"`
 	// SharesDisk: the store is a directory on the disk of its data directory.
 	SharesDisk bool `json:"shares_disk,omitzero"`
 }
@@ -104,6 +109,9 @@ type Watch struct {
 	Making   time.Duration `json:"making_ns,omitzero"`
 	Waiting  int           `json:"waiting,omitzero"`
 	WaitsFor []Note        `json:"waits_for,omitzero"`
+	// ReadTrouble is why nothing is read back, and ReadTroubled how long that has lasted.
+	ReadTrouble  *objects.Error `json:"read_trouble,omitzero"`
+	ReadTroubled time.Duration  `json:"read_troubled_ns,omitzero"`
 	// Stalled says why a restore cannot end, by its number.
 	Stalled map[int64]*objects.Error `json:"stalled,omitzero"`
 }

@@ -1,6 +1,7 @@
 package archiver
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -28,7 +29,7 @@ func (s *Service) Answer(ctx context.Context, call archivecall.Call, submit mirr
 	defer cancel()
 	var err error
 	switch call.Kind {
-	case archivecall.List, archivecall.Show, archivecall.Verify:
+	case archivecall.List, archivecall.Show, archivecall.Verify, archivecall.ReadHere:
 		return s.readings.answer(ctx, call)
 	case archivecall.Init:
 		a, err = s.begin(ctx, call, submit)
@@ -79,9 +80,12 @@ func (s *Service) answerBroker(ctx context.Context, call archivecall.Call) (a ar
 	return a, err
 }
 
-// read has the partitions uploaded anew in which a verification of the cluster's own archive finds damage. Later points have the
-// same chunks.
+// read records at once what it finds in the cluster's own archive. A list does so in passing: the roll call finds its damage, too.
 func (s *Service) read(ctx context.Context, call archivecall.Call) archivecall.Answer {
+	if call.Kind == archivecall.ReadHere {
+		outcomes, err := s.reader.run(ctx, call)
+		return archivecall.Answer{Outcomes: outcomes, Error: objects.ErrorOf(err)}
+	}
 	r, err := s.o.Stores.Reader(call.Choice.Store)
 	if err != nil {
 		return archivecall.Answer{Error: objects.ErrorOf(err)}
@@ -91,15 +95,13 @@ func (s *Service) read(ctx context.Context, call archivecall.Call) archivecall.A
 		own = ownID(image)
 	}
 	a := r.Answer(ctx, call, own)
-	if a.Archive != own || !image.Archive().IsOwned() || len(a.Verified.Damaged) == 0 {
+	if own == "" || a.Archive != own || !image.Archive().IsOwned() {
 		return a
 	}
-	claim := controller.ClaimOf(image.Archive())
-	for i, x := range a.Verified.Spoiled {
-		if m := image.Manifest(x.ID); m != nil && x.Offset >= m.Start {
-			s.distrust(ctx, claim, &meta.Manifest{ID: x.ID, Version: x.Version}, &a.Verified.Damaged[i].Error)
-		}
+	if err := s.reportFound(ctx, controller.ClaimOf(image.Archive()), &a); err != nil && call.Kind == archivecall.Verify {
+		a.Error = cmp.Or(a.Error, objects.Errorf(archivecall.Waits, "%v", err))
 	}
+	addProofs(s.o.Quorum.Image(), &a)
 	return a
 }
 
@@ -156,6 +158,8 @@ func (s *Service) call(ctx context.Context, to kafka.BrokerID, call archivecall.
 		purpose = peer.Report
 	case archivecall.CheckHere:
 		limit, purpose = askLimit, peer.Mirror
+	case archivecall.ReadHere:
+		limit, purpose = 2*errandWait, peer.ReadBack
 	}
 	ctx, cancel := s.within(ctx, limit)
 	defer cancel()

@@ -11,6 +11,7 @@
 //     read although its results are not in the point.
 //  4. Whoever adds a point or deletes anything has just listed the points, and judged them by metadata that is newer.
 //  5. What the controller remembers may be lost at any time.
+//  6. The flaws of a point are recorded before it counts as read.
 //
 // # File map
 //
@@ -23,10 +24,15 @@
 //	tidier.go    the leftovers of failed uploads are found and deleted
 //	chore.go     the pauses and the status of each kind of deletion
 //	offers.go    manifests go to the controller together
-//	sweeper.go   a leader deletes, and looks for missing objects
+//	sweeper.go   a leader deletes
 //	keeper.go    the controller's turn: ownership, expiry, purged topics
 //	point.go     making one
 //	readback.go  its manifests are in the controller's store
+//	checker*.go  the controller has the objects of all points read: walks, their steps, and what becomes of flaws
+//	reader.go    a broker reads them, within its budget
+//	audit.go     a leader compares its manifests with a listing
+//	flaws.go     damage is recorded
+//	proof.go     what was read and found, for people
 //	groups.go    its offsets
 //	body.go      its topics, settings and users
 //	claim.go     archive init, claim and check

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -105,7 +106,7 @@ func (k *keeper) retryAfter() time.Duration {
 
 // newestStored is nil before the first point.
 func newestStored(image *meta.Image) *meta.Point {
-	for _, p := range slices.Backward(image.Points()) {
+	for p := image.PointBefore(math.MaxInt64); p != nil; p = image.PointBefore(p.ID.Number) {
 		if p.Stored != 0 {
 			return p
 		}

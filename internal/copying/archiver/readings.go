@@ -41,7 +41,11 @@ func (all *readings) answer(ctx context.Context, call archivecall.Call) archivec
 	if r == nil {
 		r = all.start(ctx, call)
 	}
-	isAwaited := all.s.wait(ctx, readFor, r.done)
+	wait := readFor
+	if call.Kind == archivecall.ReadHere {
+		wait = errandWait
+	}
+	isAwaited := all.s.wait(ctx, wait, r.done)
 	select {
 	case <-r.done:
 		return r.answer

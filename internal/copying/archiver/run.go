@@ -34,6 +34,7 @@ func (s *Service) Run(ctx context.Context) {
 	every(s.uploader.offers.send, s.uploader.offers.kick)
 	every(s.sweeper.look, nil)
 	every(s.tidier.look, nil)
+	every(s.checker.look, nil)
 	every(s.keeper.look, s.keeper.kick)
 }
 

@@ -56,6 +56,8 @@ type Service struct {
 	sweeper  *sweeper
 	tidier   *tidier
 	keeper   *keeper
+	checker  *checker
+	reader   *reader
 	deleted  atomic.Int64
 }
 
@@ -65,6 +67,7 @@ func New(o Options) *Service {
 	s.readings = &readings{s: s, parked: map[uint64]*reading{}}
 	s.reach, s.uploader, s.sweeper, s.keeper = &reach{s: s}, newUploader(s), &sweeper{s: s}, newKeeper(s)
 	s.tidier = newTidier(s)
+	s.checker, s.reader = &checker{s: s}, &reader{s: s}
 	return s
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/protocol/kafka"
 )
@@ -37,14 +38,15 @@ func (s *Service) Outline(image *meta.Image) *archivecall.Outline {
 	o.Archive, o.Ownership, o.Owned = of.ID, of.Ownership.String(), age(of.Since)
 	o.Adopted = of.Generation > 1 && of.Horizon == 0
 	o.Interval, o.History, o.Kept = settings.Archive.Interval, settings.Archive.History, controller.WhyNothingExpires(image, settings)
-	for _, p := range image.Points() {
+	soundness := image.Soundness()
+	for p := range image.PointsFrom(0) {
 		if p.Stored == 0 {
 			continue
 		}
 		if o.Points++; o.Points == 1 {
 			o.OldestAge = age(p.Began)
 		}
-		if o.Age, o.Lacking = age(p.Began), p.Lacking; p.Lacking == 0 {
+		if o.Age, o.Lacking = age(p.Began), p.Lacking; p.Lacking == 0 && !soundness.IsDamaged(p) {
 			o.CompleteAge = o.Age
 		}
 	}
@@ -52,12 +54,17 @@ func (s *Service) Outline(image *meta.Image) *archivecall.Outline {
 		o.Kept = "the last complete one stays until another is complete. Repair what the new ones lack, " +
 			"or give that topic archive.enable=false"
 	}
+	if archive.ReadsBack(image, of.ID) {
+		o.Reading = readingOf(image, settings, now)
+		o.Kept = cmp.Or(o.Kept, whyUnsoundPointsKeep(image, settings, now-kafka.Timestamp(o.AgeMax().Milliseconds())))
+	}
 	return o
 }
 
 // Work is what this broker does. It asks nobody.
 func (s *Service) Work() archivecall.Work {
 	w, image := archivecall.Work{Broker: s.o.Self, Deleted: s.deleted.Load()}, s.o.Quorum.Image()
+	w.ReadBytes, w.ReadRequests = s.reader.bytes.Load(), s.reader.requests.Load()
 	s.reach.fillStatus(&w)
 	s.uploader.fillStatus(image, &w)
 	s.sweeper.fillStatus(&w)
@@ -71,6 +78,7 @@ func (s *Service) watch() (archivecall.Watch, error) {
 		return archivecall.Watch{}, s.notController()
 	}
 	w := s.keeper.watched()
+	s.checker.fillStatus(&w)
 	w.Stalled = s.o.Restorer.Stalled()
 	return w, nil
 }

@@ -188,18 +188,3 @@ func (p *sweepPass) unlessPassed(sweep *archive.Sweep, err error) error {
 	}
 	return err
 }
-
-func (p *sweepPass) audit(ctx context.Context, ids []kafka.TopicIDPartition) error {
-	a, err := p.s.o.Stores.Archive("", p.claim.Archive)
-	for _, id := range ids {
-		m := p.s.o.Quorum.Image().Manifest(id)
-		if err != nil || m == nil || m.State != meta.Following {
-			continue
-		}
-		if err = a.Audit(ctx, m); archive.IsDamage(err) {
-			p.s.distrust(ctx, p.claim, m, err)
-			p.failing, err = append(p.failing, noteOf(p.s.o.Quorum.Image(), id, objects.ErrorOf(err))), nil
-		}
-	}
-	return err
-}

@@ -41,7 +41,7 @@ func (l Log) Backlog(m *meta.Manifest) int64 {
 
 // mustBeginAnew: with a tombstone reaped beyond its end, a manifest would keep a deleted value for ever.
 func (l Log) mustBeginAnew(m *meta.Manifest) bool {
-	return m == nil || !l.Fits || m.State == meta.Damaged || l.Start > m.End || l.reaped() > m.End
+	return m == nil || !l.Fits || m.State != meta.Following || l.Start > m.End || l.reaped() > m.End
 }
 
 // Want is what a point asks of a partition: all below End, and nothing below Start any more. That may have been noted
@@ -86,7 +86,7 @@ func Next(m *meta.Manifest, l Log, w Want, isQuiet bool, now kafka.Timestamp) Ta
 		return Task{Action: Exclude, Log: l}
 	case l.Excluded, l.Stable < max(l.used(), l.Start): // a new leader does not know yet what is committed
 		return Task{}
-	case m != nil && (!l.Fits || m.State == meta.Damaged):
+	case m != nil && (!l.Fits || m.State != meta.Following):
 		return t
 	case m == nil && w.End > l.Start && l.Stable > l.Start:
 		return t
@@ -134,7 +134,7 @@ func (t Task) Manifest(id kafka.TopicIDPartition, version int64, m *meta.Manifes
 	next := meta.Manifest{ID: id, Version: version, State: meta.Following, Epoch: t.Log.Epoch,
 		Whole: version, WholeAt: now, Used: t.Log.used()}
 	if m != nil {
-		next.Break = m.Break
+		next.Break, next.Flaws = m.Break, m.Flaws
 	}
 	switch {
 	case t.Action == Exclude:

@@ -23,6 +23,9 @@ const (
 	SharesDisk  objects.Cause = "shares-disk"
 	Interrupted objects.Cause = "interrupted"
 	Restoring   objects.Cause = "restoring"
+	Unread      objects.Cause = "unread"
+	Unscrubbed  objects.Cause = "unscrubbed"
+	Damaged     objects.Cause = "damaged"
 )
 
 // Trouble is one thing that is wrong.
@@ -40,7 +43,9 @@ var cures = map[objects.Cause]string{
 	objects.Missing: "Put the object back, and stop whatever deletes in the store, such as a lifecycle rule. " +
 		"`holdfast archive verify` shows whether a point is whole.",
 	objects.Corrupt: "Check the store's disks. `holdfast archive verify` shows whether a point is whole.",
-	objects.Failed:  "`holdfast archive check` tries the store from every broker.",
+	objects.Failing: "Look in the store's own log why it cannot read that object. " +
+		"`holdfast archive verify` shows whether a point is whole.",
+	objects.Failed: "`holdfast archive check` tries the store from every broker.",
 	archivecall.Incomplete: "The next point tries again. `holdfast cluster health` names partitions without a leader, " +
 		"and stuck transactions.",
 	archivecall.Unreadable: "`holdfast cluster health` says how the replica is repaired.",
@@ -87,14 +92,14 @@ func ofBackups(s archivecall.Status) []Trouble {
 			Text: fmt.Sprintf("no backups go to archive %s, because %s", s.Archive, why),
 			Cure: "Run `holdfast archive claim` on the cluster that is in production, and `holdfast archive init --beside` on a copy."}}
 	}
-	return slices.Concat(ofPoints(s), ofBrokers(s), ofDeletions(s))
+	return slices.Concat(ofPoints(s), ofReading(s), ofBrokers(s), ofDeletions(s))
 }
 
 func ofPoints(s archivecall.Status) (all []Trouble) {
 	if age := s.Exposure(); age > s.AgeMax() {
-		text := fmt.Sprintf("the newest complete restore point began %s ago", ageText(age))
+		text := fmt.Sprintf("the newest complete restore point without known damage began %s ago", ageText(age))
 		if s.CompleteAge == archivecall.Never {
-			text = fmt.Sprintf("there is no complete restore point, after %s", ageText(age))
+			text = fmt.Sprintf("there is no complete restore point without known damage, after %s", ageText(age))
 		}
 		all = append(all, Trouble{Severity: trouble.Problem, Cause: Stale, Text: text,
 			Cure: "`holdfast archive status` shows what the next one waits for."})

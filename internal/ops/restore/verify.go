@@ -15,6 +15,8 @@ type Contents struct {
 	Point   catalog.Head    `json:"point"`
 	Topics  []catalog.Topic `json:"topics"`
 	Groups  []catalog.Group `json:"groups,omitzero"`
+	// Proof is nil unless the cluster that was asked reads the point back.
+	Proof *archivecall.Proof `json:"proof,omitzero"`
 }
 
 // Show reads the point that is meant: the topics of these names, or with none all.
@@ -26,7 +28,7 @@ func Show(ctx context.Context, from Source, choice archivecall.Choice, topics []
 	case a.Point == nil:
 		return Contents{}, errors.New("the broker has answered without a point")
 	}
-	return Contents{a.Archive, *a.Point, append([]catalog.Topic{}, a.Topics...), a.Groups}, nil
+	return Contents{a.Archive, *a.Point, append([]catalog.Topic{}, a.Topics...), a.Groups, a.Proof}, nil
 }
 
 // Incomplete are such partitions, the first of each topic.

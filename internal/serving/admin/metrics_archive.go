@@ -26,4 +26,22 @@ func (e emitter) archive(o *archivecall.Outline, w *archivecall.Work) {
 	e.counter("holdfast_archive_uploaded_bytes_total", "Bytes that this broker has put into the store.", float64(w.Uploaded))
 	e.counter("holdfast_archive_deleted_objects_total", "Objects that this broker has deleted there.", float64(w.Deleted))
 	e.counter("holdfast_archive_store_failures_total", "Uploads and checks of this broker that the store has failed.", float64(w.Failures))
+	e.counter("holdfast_archive_read_bytes_total", "Bytes that this broker has read back or scrubbed.", float64(w.ReadBytes))
+	e.counter("holdfast_archive_read_requests_total", "Requests that it has made for that.", float64(w.ReadRequests))
+	if o.Reading != nil {
+		e.archiveReading(o, o.Reading)
+	}
+}
+
+func (e emitter) archiveReading(o *archivecall.Outline, r *archivecall.Reading) {
+	e.gauge("holdfast_archive_sound_point_age_seconds", "How long ago the newest complete point began that was read back, and has no "+
+		"known damage. Before the first, how long ago the archive was begun or claimed.", o.SoundExposure().Seconds())
+	e.gauge("holdfast_archive_sound_point_age_max_seconds", "The highest age that is healthy: four times archive.interval.ms, and a "+
+		"minute.", o.SoundAgeMax().Seconds())
+	e.gauge("holdfast_archive_point_read_ratio", "How much of the newest point was read back, from 0 to 1.", float64(r.Percent)/100)
+	e.gauge("holdfast_archive_unread_points", "Kept points that wait to be read back.", float64(r.Unread))
+	e.gauge("holdfast_archive_scrub_age_seconds", "The longest time for which an object that was read back may not have been read "+
+		"again.", max(r.ProvenAge, 0).Seconds())
+	e.gauge("holdfast_archive_damaged_points", "Kept points that list a damaged object.", float64(r.DamagedPoints))
+	e.gauge("holdfast_archive_damaged_objects", "Objects that were found damaged, and that a kept point may list.", float64(r.Flaws))
 }

@@ -54,11 +54,12 @@ const (
 	Full        Cause = "full"
 	Missing     Cause = "missing" // one object
 	Corrupt     Cause = "corrupt" // an object has other bytes than were stored
+	Failing     Cause = "failing" // one object cannot be read, again and again, while others can
 	Failed      Cause = "failed"  // anything else
 )
 
 // IsDamage reports whether the cause is one object, and not the store.
-func (c Cause) IsDamage() bool { return c == Missing || c == Corrupt }
+func (c Cause) IsDamage() bool { return c == Missing || c == Corrupt || c == Failing }
 
 // Error is a failure with one of these causes.
 type Error = caused.Error[Cause]

@@ -1,0 +1,130 @@
+package controller_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+// chunkFlaw is in the offsets 0 to 4 of a manifest.
+func chunkFlaw(m meta.Manifest, name string, in meta.PointID) controller.FoundFlaw {
+	return controller.FoundFlaw{Made: m.Version, Flaw: meta.Flaw{FlawKey: meta.FlawKey{ID: m.ID, Name: name}, To: 5, Blocks: 1, In: in}}
+}
+
+func (w *world) noteFlaws(all ...controller.FoundFlaw) {
+	w.t.Helper()
+	w.mustDo(controller.NoteFlaws{Claim: firstClaim, Flaws: all})
+}
+
+func (w *world) trace(key meta.FlawKey, trace meta.Trace, first, until int64) {
+	w.t.Helper()
+	traced := controller.TracedFlaw{FlawKey: key, Trace: trace, First: first, Until: until}
+	w.mustDo(controller.SettleFlaws{Claim: firstClaim, Traced: []controller.TracedFlaw{traced}})
+}
+
+func (w *world) wantHorizon(when string, now kafka.Timestamp, want int64) {
+	w.t.Helper()
+	if got := w.horizonAt(now); got != want {
+		w.t.Errorf("%s: the horizon is %d, want %d", when, got, want)
+	}
+}
+
+func TestHorizon_KeepsTheNewestSoundPoint(t *testing.T) {
+	w := archiving(t)
+	m := w.nextManifest()
+	w.addPoint(1000)
+	second, third := w.addPoint(2000), w.addUnread(3000)
+	w.wantHorizon("with an unread point", 9999, 2)
+	w.readBack(third)
+	f := chunkFlaw(m, "a", third)
+	w.noteFlaws(f)
+	w.wantHorizon("while any point may have the damage", 9999, 0)
+	w.trace(f.FlawKey, meta.Lasting, second.Number, 4)
+	w.addPoint(4000)
+	w.wantHorizon("while a later point may have it", 9999, 1)
+	w.trace(f.FlawKey, meta.Bounded, second.Number, 4)
+	w.wantHorizon("before the sound point is old", 4099, 1)
+	w.mustDo(controller.ExpirePoints{Claim: firstClaim, Horizon: 4, At: 4100})
+	if w.noteFlaws(chunkFlaw(m, "b", third)); len(slices.Collect(w.image.Flaws())) > 0 {
+		t.Errorf("expired points have flaws:\n%s", w.image)
+	}
+}
+
+func TestHorizon_StandsUntilAnUnreadablePointExpires(t *testing.T) {
+	w := archiving(t)
+	w.addPoint(1000)
+	second := w.addPoint(2000)
+	w.addPoint(3000)
+	w.noteFlaws(controller.FoundFlaw{Flaw: meta.Flaw{FlawKey: meta.FlawKey{Name: "point"}, In: second}})
+	w.wantHorizon("below it", 3099, 0)
+	w.wantHorizon("above it", 3100, 3)
+}
+
+func TestNoteFlaws_OnlyALeaderThatKnowsAllRepairs(t *testing.T) {
+	w := archiving(t)
+	m := w.nextManifest()
+	m.Whole = m.Version
+	w.accepts(m)
+	next := func() meta.Manifest {
+		n := w.nextManifest()
+		n.Whole, n.Flaws = m.Whole, w.image.Manifest(m.ID).Flaws
+		return n
+	}
+	unaware := next()
+	w.noteFlaws(chunkFlaw(m, "a", meta.PointID{}))
+	knowsOne := next()
+	w.noteFlaws(chunkFlaw(m, "b", meta.PointID{}))
+	if w.image.Manifest(m.ID).State != meta.Flawed || w.accepts(unaware) || w.accepts(knowsOne) || !w.accepts(next()) {
+		t.Errorf("got\n%s", w.image)
+	}
+	oldManifest := controller.FoundFlaw{Made: m.Version, Flaw: meta.Flaw{FlawKey: meta.FlawKey{ID: m.ID, Name: "old"}}}
+	if w.noteFlaws(chunkFlaw(m, "a", meta.PointID{}), oldManifest); w.image.Manifest(m.ID).State != meta.Following {
+		t.Error("what the manifest no longer lists has it repaired")
+	}
+	oldManifest.Name, oldManifest.Made = "present", m.Version+1
+	if w.noteFlaws(oldManifest); w.image.Manifest(m.ID).State != meta.Damaged {
+		t.Error("a damaged manifest is trusted")
+	}
+}
+
+func TestSettleFlaws_AListThatIsBackHasItsPointsReadAgain(t *testing.T) {
+	w := archiving(t)
+	first, second := w.addPoint(1000), w.addPoint(2000)
+	chunk, page := chunkFlaw(w.nextManifest(), "chunk", first), chunkFlaw(w.nextManifest(), "page", second)
+	page.Blocks = 0
+	w.noteFlaws(chunk, page)
+	w.trace(page.FlawKey, meta.Lasting, 2, 3)
+	w.mustDo(controller.SettleFlaws{Claim: firstClaim, Healed: []meta.FlawKey{chunk.FlawKey, page.FlawKey}})
+	w.mustDo(controller.NoteWalk{Claim: firstClaim, Walk: meta.Walk{Of: meta.Scrub, Stage: meta.Rests}, Read: second, At: 1})
+	w.wantHorizon("before that", 9999, 1)
+}
+
+func TestNoteFlaws_BeyondTheirLimitAllPointsAreInDoubt(t *testing.T) {
+	w := archiving(t)
+	m, first := w.nextManifest(), w.addPoint(1000)
+	w.accepts(m)
+	var all []controller.FoundFlaw
+	var keys []meta.FlawKey
+	for i := range controller.FlawsMax + 1 {
+		all = append(all, chunkFlaw(m, fmt.Sprint(i), first))
+		all[i].Found, keys = 5000, append(keys, all[i].FlawKey)
+	}
+	for some := range slices.Chunk(all, controller.ArchiveStep) {
+		w.noteFlaws(some...)
+	}
+	if n := len(w.image.FlawsOf(m.ID)); n != controller.FlawsMax || w.image.Manifest(m.ID).State != meta.Damaged {
+		t.Errorf("%d flaws, and %+v", n, w.image.Manifest(m.ID))
+	}
+	for some := range slices.Chunk(keys, controller.ArchiveStep) {
+		w.mustDo(controller.SettleFlaws{Claim: firstClaim, Healed: some})
+	}
+	for proven, want := range []int64{0, 1} {
+		ended := meta.Walk{Of: meta.Scrub, Stage: meta.Rests, Proven: kafka.Timestamp(5000 + proven)}
+		w.mustDo(controller.NoteWalk{Claim: firstClaim, Walk: ended})
+		w.wantHorizon(fmt.Sprint("after a scrub from ", 5000+proven), 9999, want)
+	}
+}

@@ -1,0 +1,75 @@
+package meta
+
+import (
+	"math"
+
+	"holdfast/internal/protocol/bin"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Kind implements Record.
+func (*Walk) Kind() Kind { return KindWalk }
+
+// Kind implements Record.
+func (*Flaw) Kind() Kind { return KindFlaw }
+
+// Kind implements Record.
+func (*RemoveFlaw) Kind() Kind { return KindRemoveFlaw }
+
+func (*Walk) version() uint8       { return 1 }
+func (*Flaw) version() uint8       { return 1 }
+func (*RemoveFlaw) version() uint8 { return 1 }
+
+func appendPartitionID(dst []byte, id kafka.TopicIDPartition) []byte {
+	return appendNaturals(bin.AppendUUID(dst, id.TopicID), int64(id.Partition))
+}
+
+func decodePartitionID(r *bin.Reader) kafka.TopicIDPartition {
+	return kafka.TopicIDPartition{TopicID: kafka.TopicID(r.UUID()), Partition: kafka.PartitionIndex(bounded(r, math.MaxInt32))}
+}
+
+func (w *Walk) body(dst []byte) []byte {
+	dst = appendNaturals(dst, int64(w.Of), int64(w.Stage))
+	for _, t := range []kafka.Timestamp{w.Began, w.Proven, w.Ended} {
+		dst = bin.AppendVarlong(dst, int64(t))
+	}
+	dst = appendNaturals(appendPartitionID(w.Point.append(dst), w.Next), w.Bytes, w.Total, int64(len(w.Open)))
+	for _, p := range w.Open {
+		dst = appendNaturals(appendPartitionID(dst, p.ID), int64(p.Offset))
+	}
+	return dst
+}
+
+func decodeWalk(r *bin.Reader) *Walk {
+	w := &Walk{Of: numbered(r, Scrub), Stage: numbered(r, ReadsChanges), Began: timestamp(r), Proven: timestamp(r), Ended: timestamp(r),
+		Point: decodePointID(r), Next: decodePartitionID(r), Bytes: natural(r), Total: natural(r)}
+	for range count(r, PlacesMax, 18) {
+		w.Open = append(w.Open, Place{ID: decodePartitionID(r), Offset: kafka.Offset(natural(r))})
+	}
+	return w
+}
+
+func (k FlawKey) append(dst []byte) []byte {
+	return bin.AppendString(appendPartitionID(dst, k.ID), k.Name, true)
+}
+
+func decodeFlawKey(r *bin.Reader) FlawKey {
+	return FlawKey{ID: decodePartitionID(r), Name: text(r, textMax)}
+}
+
+func (f *Flaw) body(dst []byte) []byte {
+	dst = bin.AppendString(f.FlawKey.append(dst), f.Topic, true)
+	dst = appendNaturals(dst, int64(f.Size), int64(f.Sum), int64(f.From), int64(f.To), int64(f.Blocks))
+	dst = bin.AppendString(bin.AppendString(dst, f.Cause, true), f.Text, true)
+	dst = appendNaturals(bin.AppendVarlong(dst, int64(f.Found)), f.Version)
+	return appendNaturals(f.In.append(dst), int64(f.Trace), f.First, f.Until)
+}
+
+func decodeFlaw(r *bin.Reader) *Flaw {
+	return &Flaw{FlawKey: decodeFlawKey(r), Topic: text(r, textMax), Size: int(bounded(r, math.MaxInt32)), Sum: r.Uvarint(),
+		From: kafka.Offset(natural(r)), To: kafka.Offset(natural(r)), Blocks: int(bounded(r, math.MaxInt32)),
+		Cause: text(r, textMax), Text: text(r, textMax), Found: timestamp(r), Version: natural(r),
+		In: decodePointID(r), Trace: numbered(r, Bounded), First: natural(r), Until: natural(r)}
+}
+
+func (f *RemoveFlaw) body(dst []byte) []byte { return f.FlawKey.append(dst) }

@@ -1,0 +1,81 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/catalog"
+)
+
+// Audit returns the objects of a manifest that are not there with their sizes.
+func (a Archive) Audit(ctx context.Context, m *meta.Manifest) ([]archivecall.Damage, error) {
+	r, o := reading{a: a, dir: catalog.Dir(m.ID)}, catalog.ObjectOf(m)
+	if o.Name == "" {
+		return nil, nil
+	}
+	l, err := a.listing(ctx, r.dir, o)
+	if err != nil {
+		err = r.unlessDamage(err)
+		return r.Damaged, err
+	}
+	chunks := slices.Clone(l.Chunks)
+	for _, e := range l.Pages {
+		page, err := a.page(ctx, r.dir, e, l.Start)
+		if err == nil {
+			chunks = append(chunks, page.Chunks...)
+		} else if err = r.unlessDamage(err); err != nil {
+			return nil, err
+		}
+	}
+	listed, err := a.Store.List(ctx, a.path(r.dir))
+	if err != nil {
+		return nil, err
+	}
+	sizes := map[string]int64{}
+	for _, e := range listed {
+		sizes[e.Name] = e.Size
+	}
+	for _, e := range chunks {
+		if sizes[e.Name] == int64(e.Size) {
+			continue
+		}
+		if err := r.unlessDamage(about(e, a.hasSize(ctx, r.dir+"/"+e.Name, e.Size))); err != nil { // a listing may be stale
+			return nil, err
+		}
+	}
+	return r.Damaged, nil
+}
+
+// hasSize reads the last byte of an object.
+func (a Archive) hasSize(ctx context.Context, name string, size int) error {
+	last, err := a.get(ctx, name, size-1, 2)
+	if err == nil && len(last) != 1 {
+		return a.damaged(name, errors.New("it has another size than was stored"))
+	}
+	return err
+}
+
+// FindPoints returns the errors of those that are not there with their sizes.
+func (a Archive) FindPoints(ctx context.Context, ids []meta.PointID) (map[meta.PointID]error, error) {
+	errs := make([]error, len(ids))
+	failed := each(len(ids), func(i int) error {
+		h, bodyAt, err := a.head(ctx, ids[i])
+		if err == nil {
+			err = a.hasSize(ctx, catalog.PointName(ids[i], catalog.KindPoint), bodyAt+h.BodySize)
+		}
+		if IsDamage(err) {
+			errs[i], err = err, nil
+		}
+		return err
+	})
+	damaged := map[meta.PointID]error{}
+	for i, err := range errs {
+		if err != nil {
+			damaged[ids[i]] = err
+		}
+	}
+	return damaged, failed
+}

@@ -1,0 +1,53 @@
+package archive
+
+import (
+	"context"
+	"slices"
+
+	"holdfast/internal/copying/catalog"
+)
+
+// contents says what a manifest lists. It reads no more than it must, and is for one goroutine.
+type contents struct {
+	a      Archive
+	dir    string
+	object catalog.Object
+
+	manifest *catalog.Listing
+	page     catalog.Listing // the one that was read last
+}
+
+func (c *contents) open(ctx context.Context) error {
+	if c.manifest != nil {
+		return nil
+	}
+	l, err := c.a.listing(ctx, c.dir, c.object)
+	if err == nil {
+		c.manifest = &l
+	}
+	return err
+}
+
+// lists reports whether it has a chunk or a page. It reads no page whose name is among the flawed, and knows of no chunk there.
+func (c *contents) lists(ctx context.Context, e catalog.Entry, flawed []string) (bool, error) {
+	if err := c.open(ctx); err != nil {
+		return false, err
+	}
+	last, chunks := e.To-1, c.manifest.Chunks
+	page, isPaged := holding(c.manifest.Pages, last)
+	if e.Blocks == 0 || isPaged && slices.Contains(flawed, page.Name) {
+		return page.Name == e.Name, nil
+	}
+	if isPaged {
+		if _, has := holding(c.page.Chunks, last); !has {
+			l, err := c.a.page(ctx, c.dir, page, c.manifest.Start)
+			if err != nil {
+				return false, err
+			}
+			c.page = l
+		}
+		chunks = c.page.Chunks
+	}
+	found, _ := holding(chunks, last)
+	return found.Name == e.Name, nil
+}

@@ -1,0 +1,65 @@
+package archive
+
+import (
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
+)
+
+// ReadsBack reports whether the cluster of an image reads the points of an archive back.
+func ReadsBack(image *meta.Image, id string) bool {
+	return image.Archive().IsOwned() && image.Archive().ID == id && image.FeatureLevel() >= meta.LevelSound
+}
+
+// ProofOf is what a cluster knows of a point of an archive, with so many notes at most. It is nil where it reads none back.
+func ProofOf(image *meta.Image, archive string, id meta.PointID, notes int) *archivecall.Proof {
+	if !ReadsBack(image, archive) {
+		return nil
+	}
+	p := &archivecall.Proof{Verdict: archivecall.Unread, At: readAt(image, id), Percent: PercentRead(image, id)}
+	if p.At != 0 {
+		p.Verdict = archivecall.Sound
+	}
+	for f := range image.Flaws() {
+		isAdopted := id.Generation != image.Archive().Generation
+		if p.Verdict == archivecall.Sound && (f.MaySpoil(id) || isAdopted && f.FlawKey == meta.FurtherFlaws) {
+			p.Verdict = archivecall.Doubted
+		}
+		if !f.Spoils(id) {
+			continue
+		}
+		if p.Verdict, p.Flaws = archivecall.Damaged, p.Flaws+1; len(p.Damage) < notes {
+			p.Damage = append(p.Damage, NoteOf(f))
+		}
+	}
+	return p
+}
+
+// NoteOf names a damaged object for people.
+func NoteOf(f *meta.Flaw) archivecall.Note {
+	return archivecall.Note{Topic: f.Topic, Partition: f.ID.Partition, Error: objects.Error{Cause: objects.Cause(f.Cause), Text: f.Text}}
+}
+
+// readAt is 0 for a point that is not through. Only a scrub reads those from before a claim.
+func readAt(image *meta.Image, id meta.PointID) kafka.Timestamp {
+	if a := image.Archive(); id.Generation < a.Generation && a.Keeps(id) {
+		return image.Walk(meta.Scrub).Ended
+	}
+	if p := image.Point(id.Number); p != nil && p.ID == id {
+		return p.Read
+	}
+	return 0
+}
+
+// PercentRead is 100 only for a point that is through.
+func PercentRead(image *meta.Image, id meta.PointID) int {
+	switch w := image.Walk(meta.ReadBack); {
+	case readAt(image, id) != 0:
+		return 100
+	case w.Stage == meta.Rests || w.Point != id || w.Total == 0:
+		return 0
+	default:
+		return min(99, int(float64(w.Bytes)*100/float64(w.Total)))
+	}
+}

@@ -1,0 +1,159 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
+)
+
+// pieceBytes is how much of a chunk one request reads back.
+const pieceBytes = 4 << 20
+
+// ReadBack does jobs for as long as goOn says, and compares every checksum. Each job that it begins gets on.
+func (a Archive) ReadBack(ctx context.Context, jobs []archivecall.Job, goOn func() bool) []archivecall.Outcome {
+	outcomes := make([]archivecall.Outcome, len(jobs))
+	_ = each(len(jobs), func(i int) error { // each outcome has its own error
+		job := jobs[i]
+		r := reading{a: a, dir: catalog.Dir(job.ID), flawed: slices.Clone(job.Flawed), goOn: goOn}
+		r.Next = job.From
+		if job.Beside.Name != "" && !slices.Contains(job.Flawed, job.Beside.Name) {
+			r.beside = &contents{a: a, dir: r.dir, object: job.Beside}
+		}
+		if i == 0 || goOn() {
+			r.end(r.manifest(ctx, job.Manifest))
+		}
+		outcomes[i] = r.Outcome
+		return nil
+	})
+	return outcomes
+}
+
+// reading is one job.
+type reading struct {
+	a      Archive
+	dir    string
+	beside *contents // nil: nothing was read before
+	flawed []string
+	goOn   func() bool
+	archivecall.Outcome
+}
+
+var errPaused = errors.New("its time is over")
+
+func (r *reading) end(err error) {
+	if r.Done = err == nil; !errors.Is(err, errPaused) {
+		r.Error = objects.ErrorOf(err)
+	}
+}
+
+// unlessDamage notes it, so that the reading goes on behind that object.
+func (r *reading) unlessDamage(err error) error {
+	if d, is := DamageOf(err); is {
+		r.Damaged = append(r.Damaged, d)
+		return nil
+	}
+	return err
+}
+
+func (r *reading) manifest(ctx context.Context, o catalog.Object) error {
+	if slices.Contains(r.flawed, o.Name) {
+		return nil
+	}
+	l, err := r.a.listing(ctx, r.dir, o)
+	if err != nil {
+		return r.unlessDamage(err)
+	}
+	return r.entries(ctx, slices.Concat(l.Pages, l.Chunks), l.Start)
+}
+
+// entries are of a manifest with that start.
+func (r *reading) entries(ctx context.Context, all []catalog.Entry, start kafka.Offset) error {
+	for _, e := range all {
+		if e.To <= r.Next || slices.Contains(r.flawed, e.Name) {
+			continue
+		}
+		wasRead, err := r.wasRead(ctx, e, start)
+		if err == nil && !wasRead {
+			err = r.unlessDamage(r.entry(ctx, e, start))
+		}
+		if err != nil {
+			return err
+		}
+		if r.Next = e.To; !wasRead && e.To < all[len(all)-1].To && !r.goOn() {
+			return errPaused
+		}
+	}
+	return nil
+}
+
+// wasRead reports whether the other manifest has all of an entry that counts here.
+func (r *reading) wasRead(ctx context.Context, e catalog.Entry, start kafka.Offset) (bool, error) {
+	if r.beside == nil {
+		return false, nil
+	}
+	lists, err := r.beside.lists(ctx, e, r.flawed)
+	if d, is := DamageOf(err); is {
+		r.DamagedBeside, r.flawed = append(r.DamagedBeside, d), append(r.flawed, d.Entry.Name)
+		if r.beside.manifest == nil {
+			r.beside = nil
+		}
+		return false, nil
+	}
+	return lists && (e.Blocks > 0 || max(e.From, start) >= r.beside.manifest.Start), err
+}
+
+func (r *reading) entry(ctx context.Context, e catalog.Entry, start kafka.Offset) error {
+	if e.Blocks == 0 {
+		page, err := r.a.page(ctx, r.dir, e, start)
+		if err != nil {
+			return err
+		}
+		return r.entries(ctx, page.Chunks, start)
+	}
+	for cursor := (&Cursor{a: r.a, dir: r.dir}); ; {
+		piece, err := cursor.readChunk(ctx, e, max(r.Next, e.From), pieceBytes)
+		if err != nil || piece.End == e.To {
+			return about(e, err)
+		}
+		if r.Next = piece.End; !r.goOn() {
+			return errPaused
+		}
+	}
+}
+
+// EntryOf is that of a damaged object in its listing.
+func EntryOf(f *meta.Flaw) catalog.Entry {
+	return catalog.Entry{Object: catalog.Object{Name: f.Name, Size: f.Size, Sum: f.Sum}, From: f.From, To: f.To, Blocks: f.Blocks}
+}
+
+// Healed returns those of the objects that can be read again.
+func (a Archive) Healed(ctx context.Context, flaws []*meta.Flaw) (healed []meta.FlawKey, _ error) {
+	errs := make([]error, len(flaws))
+	failed := each(len(flaws), func(i int) error {
+		switch f := flaws[i]; {
+		case f.IsPoint():
+			_, errs[i] = a.Point(ctx, f.In)
+		case f.IsChunk():
+			r := reading{a: a, dir: catalog.Dir(f.ID), goOn: func() bool { return true }}
+			errs[i] = r.entry(ctx, EntryOf(f), f.From)
+		default:
+			_, errs[i] = a.listing(ctx, catalog.Dir(f.ID), EntryOf(f).Object)
+		}
+		if IsDamage(errs[i]) {
+			return nil
+		}
+		return errs[i]
+	})
+	for i, err := range errs {
+		if err == nil {
+			healed = append(healed, flaws[i].FlawKey)
+		}
+	}
+	return healed, failed
+}

@@ -1,0 +1,40 @@
+package archiver
+
+import (
+	"context"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+// audit looks whether the objects of the present manifests are listed with their sizes. That finds what a lifecycle rule has taken
+// long before a scrub does.
+func (p *sweepPass) audit(ctx context.Context, ids []kafka.TopicIDPartition) error {
+	a, err := p.s.o.Stores.Archive("", p.claim.Archive)
+	if err != nil {
+		return err
+	}
+	for _, id := range ids {
+		image := p.s.o.Quorum.Image()
+		m := image.Manifest(id)
+		if m == nil || m.State != meta.Following {
+			continue
+		}
+		damaged, err := a.Audit(ctx, m)
+		if err != nil {
+			return err
+		}
+		var flaws []controller.FoundFlaw
+		for _, d := range damaged {
+			flaws = append(flaws, p.s.presentFlaw(id, d))
+		}
+		if err := p.s.report(ctx, p.claim, flaws...); err != nil {
+			return err
+		}
+		if len(damaged) > 0 && image.FeatureLevel() < meta.LevelSound { // else the metadata tells of it
+			p.failing = append(p.failing, noteOf(image, id, &damaged[0].Why))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,220 @@
+package archiver
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
+)
+
+// noteWalkEvery is how much of a long reading a change of the controller can cost.
+const noteWalkEvery = 10 * time.Second
+
+// walker is a walk, which may be ahead of the metadata.
+type walker struct {
+	meta.Walk
+	step    *step // nil: that of its point is not made yet
+	notedAt time.Time
+}
+
+// moveTo begins a point.
+func (w *walker) moveTo(stage meta.WalkStage, id meta.PointID) {
+	w.Stage, w.Point, w.step = stage, id, nil
+	w.Next, w.Open, w.Bytes, w.Total = kafka.TopicIDPartition{}, nil, 0, 0
+}
+
+// read has one round read. New points come first.
+func (c *checking) read(ctx context.Context) (bool, error) {
+	image := c.image()
+	if c.aimReadBack(image); c.readBack.Stage != meta.Rests {
+		return true, c.goOn(ctx, &c.readBack)
+	}
+	if c.aimScrub(image); c.scrub.Stage != meta.Rests {
+		return true, c.goOn(ctx, &c.scrub)
+	}
+	if noted := image.Walk(meta.Scrub); noted.Proven < c.scrub.Proven {
+		return false, c.note(ctx, &c.scrub, meta.PointID{})
+	}
+	return false, nil
+}
+
+func isReadable(image *meta.Image, id meta.PointID) bool {
+	return image.Archive().Keeps(id) && image.Flaw(pointKey(id)) == nil
+}
+
+// wasRead reports whether a point of this generation can vouch for the objects that it shares with another.
+func wasRead(image *meta.Image, p *meta.Point) bool { return p.Read != 0 && isReadable(image, p.ID) }
+
+// aimReadBack stays with its point, or takes the oldest that waits. One whose put has had no answer may be in the store, too.
+func (c *checking) aimReadBack(image *meta.Image) {
+	w := &c.readBack
+	waits := func(p *meta.Point) bool { return p != nil && p.Read == 0 && isReadable(image, p.ID) }
+	if w.Stage != meta.Rests && waits(image.Point(w.Point.Number)) {
+		return
+	}
+	w.moveTo(meta.Rests, meta.PointID{})
+	newest := newestStored(image)
+	for p := range image.PointsFrom(c.readTo) {
+		if newest == nil || p.ID.Number > newest.ID.Number {
+			return
+		}
+		if c.readTo = p.ID.Number; waits(p) {
+			w.moveTo(meta.ReadsChanges, p.ID)
+			break
+		}
+	}
+	if w.Began == 0 && w.Stage != meta.Rests {
+		w.Began = c.s.stamp()
+	}
+}
+
+// aimScrub goes from the newest point to the oldest. So what expires on its way is what it needs no more, and what is added is read back.
+func (c *checking) aimScrub(image *meta.Image) {
+	w, now := &c.scrub, c.s.stamp()
+	interval := kafka.Timestamp(c.s.o.Broker.Settings().Archive.ScrubInterval.Milliseconds())
+	since := now - max(w.Began, c.readBack.Began) // far below zero after a wrong clock
+	isDue := c.readBack.Began != 0 && max(since, -since) >= interval
+	if w.Stage == meta.Rests && !isDue || w.Stage != meta.Rests && isReadable(image, w.Point) {
+		return
+	}
+	if w.Stage == meta.ReadsChanges {
+		c.passScrubbed(image)
+		return
+	}
+	newest, exists := c.earlier(image, meta.PointID{Generation: c.claim.Generation, Number: image.Archive().NextPoint})
+	switch {
+	case !exists || newest.Generation != c.claim.Generation:
+		w.moveTo(meta.Rests, meta.PointID{})
+	case w.Stage == meta.Rests:
+		w.Began = now
+		w.moveTo(meta.ReadsAll, newest)
+	case newest.Compare(w.Point) > 0: // it keeps its place
+		w.Point, w.step = newest, nil
+	default:
+		w.moveTo(meta.ReadsAll, newest)
+	}
+}
+
+// passScrubbed goes on to the point before, or ends the scrub.
+func (c *checking) passScrubbed(image *meta.Image) {
+	w := &c.scrub
+	if next, exists := c.earlier(image, w.Point); exists {
+		w.moveTo(meta.ReadsChanges, next)
+		return
+	}
+	w.Proven, w.Ended = w.Began, c.s.stamp()
+	w.moveTo(meta.Rests, meta.PointID{})
+}
+
+// earlier is the nearest point before one that a scrub takes.
+func (c *checking) earlier(image *meta.Image, id meta.PointID) (meta.PointID, bool) {
+	for p := image.PointBefore(id.Number); p != nil && id.Generation == c.claim.Generation; p = image.PointBefore(p.ID.Number) {
+		if wasRead(image, p) {
+			return p.ID, true
+		}
+	}
+	n, _ := slices.BinarySearchFunc(c.adopted, id, meta.PointID.Compare)
+	for _, adopted := range slices.Backward(c.adopted[:n]) {
+		if isReadable(image, adopted) {
+			return adopted, true
+		}
+	}
+	return meta.PointID{}, false
+}
+
+// later is the nearest one after it.
+func (c *checking) later(image *meta.Image, id meta.PointID) (meta.PointID, bool) {
+	n, _ := slices.BinarySearchFunc(c.adopted, id, meta.PointID.Compare)
+	for _, adopted := range c.adopted[n:] {
+		if adopted != id && isReadable(image, adopted) {
+			return adopted, true
+		}
+	}
+	for p := range image.PointsFrom(id.Number + 1) {
+		if id.Generation != c.claim.Generation { // generations share no object
+			break
+		}
+		if wasRead(image, p) {
+			return p.ID, true
+		}
+	}
+	return meta.PointID{}, false
+}
+
+// neighbour is the point whose objects a walk leaves out.
+func (c *checking) neighbour(image *meta.Image, w *walker) (meta.PointID, bool) {
+	if w.Stage == meta.ReadsAll {
+		return meta.PointID{}, false
+	}
+	if id, exists := c.earlier(image, w.Point); w.Of == meta.ReadBack && exists && id.Generation == c.claim.Generation {
+		return id, true
+	}
+	return c.later(image, w.Point)
+}
+
+func (c *checking) goOn(ctx context.Context, w *walker) error {
+	if w.step == nil {
+		w.notedAt = c.s.now()
+		return c.makeStep(ctx, w)
+	}
+	if len(w.step.open)+len(w.step.waiting) > 0 {
+		err := c.round(ctx, w)
+		if err != nil || c.s.now().Sub(w.notedAt) < noteWalkEvery {
+			return err
+		}
+		return c.note(ctx, w, meta.PointID{})
+	}
+	through := *w
+	if w.Of == meta.Scrub {
+		c.passScrubbed(c.image())
+	} else {
+		w.moveTo(meta.Rests, meta.PointID{})
+	}
+	err := c.note(ctx, w, through.Point)
+	if err != nil {
+		*w = through
+	}
+	return err
+}
+
+func (c *checking) note(ctx context.Context, w *walker, read meta.PointID) error {
+	w.notedAt = c.s.now()
+	return c.s.submit(ctx, controller.NoteWalk{Claim: c.claim, Walk: w.Walk, Read: read, At: c.s.stamp()})
+}
+
+// makeStep makes none if a point is damaged. The next turn passes over that one.
+func (c *checking) makeStep(ctx context.Context, w *walker) error {
+	point, err := c.point(ctx, w.Point)
+	if point == nil {
+		return err
+	}
+	id, exists := c.neighbour(c.image(), w)
+	beside := &catalog.Point{}
+	if exists {
+		if beside, err = c.point(ctx, id); beside == nil {
+			return err
+		}
+	}
+	w.step = newStep(point, beside, id, w.Walk)
+	return nil
+}
+
+// point is nil without an error where its damage is recorded.
+func (c *checking) point(ctx context.Context, id meta.PointID) (*catalog.Point, error) {
+	point, err := c.a.Point(ctx, id)
+	if !archive.IsDamage(err) {
+		return point, err
+	}
+	if p := c.image().Point(id.Number); p != nil && p.ID == id && p.Stored == 0 && p.Read == 0 && objects.CauseOf(err) == objects.Missing {
+		c.readTo = id.Number + 1 // it has never reached the store
+		c.readBack.moveTo(meta.Rests, meta.PointID{})
+		return nil, nil
+	}
+	return nil, c.s.report(ctx, c.claim, pointFlaw(id, err))
+}

@@ -1,0 +1,70 @@
+package archiver
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
+)
+
+// flawsAtOnce keeps a command at about 100 KB.
+const flawsAtOnce = 200
+
+// flawOf is a damaged object of a partition. in is the point that lists it, or zero for the present manifest.
+func flawOf(topic string, id kafka.TopicIDPartition, in meta.PointID, d archivecall.Damage) controller.FoundFlaw {
+	e := d.Entry
+	made, _ := catalog.VersionOf(e.Name) // a listing has no other names
+	return controller.FoundFlaw{Made: made, Flaw: meta.Flaw{FlawKey: meta.FlawKey{ID: id, Name: e.Name}, Topic: topic, In: in,
+		Size: e.Size, Sum: e.Sum, From: e.From, To: e.To, Blocks: e.Blocks, Cause: string(d.Why.Cause), Text: d.Why.Text}}
+}
+
+func pointKey(id meta.PointID) meta.FlawKey {
+	return meta.FlawKey{Name: catalog.PointName(id, catalog.KindPoint)}
+}
+
+// pointFlaw is the damage of a point's own object.
+func pointFlaw(id meta.PointID, err error) controller.FoundFlaw {
+	why := objects.ErrorOf(err)
+	return controller.FoundFlaw{Flaw: meta.Flaw{FlawKey: pointKey(id), In: id, Cause: string(why.Cause), Text: why.Text}}
+}
+
+// presentFlaw is a damaged object of a partition's present manifest.
+func (s *Service) presentFlaw(id kafka.TopicIDPartition, d archivecall.Damage) controller.FoundFlaw {
+	return flawOf(noteOf(s.o.Quorum.Image(), id, &d.Why).Topic, id, meta.PointID{}, d)
+}
+
+// report has damage recorded and repaired. Below meta.LevelSound nothing can record it, and the whole partition is uploaded anew.
+func (s *Service) report(ctx context.Context, claim controller.Claim, flaws ...controller.FoundFlaw) error {
+	image := s.o.Quorum.Image()
+	flaws = slices.DeleteFunc(slices.Clone(flaws), func(f controller.FoundFlaw) bool { return image.Flaw(f.FlawKey) != nil })
+	if len(flaws) == 0 {
+		return nil
+	}
+	s.o.Log.Error("objects of the archive are damaged: the points that list them do not restore whole, and what the log still has is "+
+		"uploaded again", "objects", len(flaws), "topic", flaws[0].Topic, "partition", flaws[0].ID.Partition, "error", flaws[0].Text)
+	for some := range slices.Chunk(flaws, flawsAtOnce) {
+		distrust := controller.DistrustManifests{Claim: claim}
+		for i := range some {
+			f := &some[i]
+			f.Found, f.Text = s.stamp(), strings.ToValidUTF8(f.Text, "?")
+			if m := image.Manifest(f.ID); m != nil && (f.To > m.Start || f.IsManifest() && f.Made == m.Version) {
+				distrust.Manifests = append(distrust.Manifests, controller.ManifestVersion{ID: f.ID, Version: f.Made})
+			}
+		}
+		var command controller.Command = controller.NoteFlaws{Claim: claim, Flaws: some}
+		if image.FeatureLevel() < meta.LevelSound {
+			command = distrust
+		}
+		if err := s.submit(ctx, command); err != nil {
+			return fmt.Errorf("record the damage of %s: %w", some[0].Name, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,99 @@
+package archiver
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/protocol/kafka"
+)
+
+func readingOf(image *meta.Image, settings *config.Broker, now kafka.Timestamp) *archivecall.Reading {
+	age := func(at kafka.Timestamp) time.Duration {
+		if at == 0 {
+			return archivecall.Never
+		}
+		return time.Duration(max(0, now-at)) * time.Millisecond
+	}
+	scrub, soundness, sound := image.Walk(meta.Scrub), image.Soundness(), &meta.Point{}
+	r := &archivecall.Reading{ScrubInterval: settings.Archive.ScrubInterval}
+	r.ProvenAge = age(cmp.Or(scrub.Proven, image.Walk(meta.ReadBack).Began))
+	for p := range image.PointsFrom(0) {
+		switch {
+		case p.Stored == 0:
+		case soundness.IsDamaged(p):
+			r.DamagedPoints++
+		case p.Read == 0:
+			if r.Unread++; r.Unread == 1 {
+				r.Next, r.NextPercent = p.ID.String(), archive.PercentRead(image, p.ID)
+			}
+		case p.Lacking == 0 && soundness.IsSound(p):
+			sound = p
+		}
+	}
+	if r.SoundAge, r.ReadAge = age(sound.Began), age(sound.Read); sound.Read != 0 {
+		r.Sound = sound.ID.String()
+	}
+	if newest := newestStored(image); newest != nil {
+		r.Percent = archive.PercentRead(image, newest.ID)
+	}
+	if scrub.Stage != meta.Rests {
+		r.Scrubs = scrub.Point.String()
+	}
+	for f := range image.Flaws() {
+		if f.FlawKey == meta.FurtherFlaws {
+			r.Uncounted = true
+		} else if r.Flaws++; len(r.Damage) < archivecall.NotesMax {
+			r.Damage = append(r.Damage, archive.NoteOf(f))
+		}
+	}
+	return r
+}
+
+// whyUnsoundPointsKeep is empty unless points should have expired by a time, and stay for want of a sound one.
+func whyUnsoundPointsKeep(image *meta.Image, settings *config.Broker, by kafka.Timestamp) string {
+	switch {
+	case controller.HorizonIfSound(image, settings, by) <= controller.Horizon(image, settings, by):
+		return ""
+	case image.UnreadablePoint() != 0:
+		return "a kept point cannot be read, so records stay beyond the history until a sound point after it is as old as that"
+	}
+	return "the points that are as old as the history are damaged or not read back, so the last sound one keeps its records beyond that"
+}
+
+// addProofs says what the owner knows of the points in an answer.
+func addProofs(image *meta.Image, a *archivecall.Answer) {
+	proofOf := func(h *catalog.Head, notes int) *archivecall.Proof {
+		id, _ := catalog.ParsePointID(h.Point) // it was listed by that name
+		return archive.ProofOf(image, a.Archive, id, notes)
+	}
+	for i := range a.Points {
+		a.Points[i].Proof = proofOf(&a.Points[i].Head, 1)
+	}
+	if a.Point != nil {
+		a.Proof = proofOf(a.Point, archivecall.NotesMax)
+	}
+}
+
+// reportFound records the damage that a command has met in the cluster's own archive.
+func (s *Service) reportFound(ctx context.Context, claim controller.Claim, a *archivecall.Answer) error {
+	var flaws []controller.FoundFlaw
+	for _, x := range a.Points {
+		if id, _ := catalog.ParsePointID(x.Point); x.Error != nil && x.Error.Cause.IsDamage() {
+			flaws = append(flaws, pointFlaw(id, x.Error))
+		}
+	}
+	for i, x := range a.Verified.Spoiled {
+		if d, is := archive.DamageOf(x.Err); is {
+			in, _ := catalog.ParsePointID(a.Point.Point)
+			flaws = append(flaws, flawOf(a.Verified.Damaged[i].Topic, x.ID, in, d))
+		}
+	}
+	return s.report(ctx, claim, flaws...)
+}

@@ -1,0 +1,107 @@
+package backups
+
+import (
+	"fmt"
+
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/ops/trouble"
+	"holdfast/internal/protocol/kafka"
+)
+
+const readFaster = "If the store works, raise archive.read.bytes.per.second or archive.read.requests.per.second with " +
+	"`holdfast cluster config set`."
+
+// ofReading has what reading back and scrubbing have found, and whether they keep up.
+func ofReading(s archivecall.Status) (all []Trouble) {
+	r := s.Reading
+	if r == nil {
+		return nil
+	}
+	if r.Flaws > 0 || r.Uncounted {
+		all = append(all, ofDamage(r))
+	}
+	if age := s.SoundExposure(); age > s.SoundAgeMax() && r.Unread > 0 {
+		text := fmt.Sprintf("the newest sound restore point began %s ago", ageText(age))
+		if r.Sound == "" {
+			text = "no restore point is sound"
+		}
+		all = append(all, Trouble{Severity: trouble.Warning, Cause: Unread, Cure: readFaster,
+			Text: fmt.Sprintf("%s: %s not read back, and %d%% of %s are", text, plural(r.Unread, "point is", "points are"),
+				r.NextPercent, r.Next)})
+	}
+	if r.ProvenAge > r.ProvenAgeMax() {
+		all = append(all, Trouble{Severity: trouble.Warning, Cause: Unscrubbed, Cure: readFaster,
+			Text: fmt.Sprintf("some objects of the archive have not been read for %s", ageText(r.ProvenAge))})
+	}
+	if w := s.Watch; w != nil && w.ReadTrouble != nil {
+		why := w.ReadTrouble
+		all = append(all, Trouble{Severity: trouble.After(w.ReadTroubled, archivecall.Patience), Cause: why.Cause, Cure: Cure(why.Cause),
+			Text: fmt.Sprintf("backups are not read back (%s): %s", why.Cause, why.Text)})
+	}
+	return all
+}
+
+func ofDamage(r *archivecall.Reading) Trouble {
+	text := "more objects of the archive were damaged than can be named, so no point counts as sound until the next scrub"
+	switch {
+	case r.DamagedPoints > 0:
+		text = fmt.Sprintf("%s not restore whole: %s", plural(r.DamagedPoints, "restore point does", "restore points do"),
+			DamageText(r.Damage, r.Flaws))
+	case r.Flaws > 0:
+		text = "the archive is damaged: " + DamageText(r.Damage, r.Flaws)
+	}
+	if r.Uncounted && r.Flaws > 0 {
+		text += "; there are more than can be named"
+	}
+	return Trouble{Severity: trouble.Warning, Cause: Damaged, Text: text,
+		Cure: "What the logs still have is uploaded again by itself, and `holdfast archive list` shows the sound points. The others are " +
+			"whole again if you put the objects back. Find what has damaged them, such as a lifecycle rule or the store's disks."}
+}
+
+func plural(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return fmt.Sprint(n, " ", many)
+}
+
+// DamageText names the first of so many damaged objects.
+func DamageText(notes []archivecall.Note, count int) string {
+	text := notes[0].Text
+	if notes[0].Topic != "" {
+		text = fmt.Sprintf("in %s-%d, %s", notes[0].Topic, notes[0].Partition, text)
+	}
+	if count > 1 {
+		text += fmt.Sprintf(" (and %s)", plural(count-1, "more object", "more objects"))
+	}
+	return text
+}
+
+// StateText says what a point is worth. One that is known to be damaged is never called complete. proof may be nil.
+func StateText(h catalog.Head, proof *archivecall.Proof) string {
+	switch {
+	case proof != nil && proof.Verdict == archivecall.Damaged:
+		return "damaged: " + plural(proof.Flaws, "object", "objects")
+	case proof != nil && proof.Verdict == archivecall.Doubted:
+		return "may be damaged"
+	case h.IsComplete():
+		return "complete"
+	case h.Incomplete == 0:
+		return "incomplete: groups"
+	}
+	return "incomplete: " + plural(h.Incomplete, "partition", "partitions")
+}
+
+// ReadText says how much of a point was read back, and when. ago has the words for an age, such as 5m. proof may be nil.
+func ReadText(proof *archivecall.Proof, ago func(kafka.Timestamp) string) string {
+	switch {
+	case proof == nil:
+		return "unknown"
+	case proof.At == 0:
+		return fmt.Sprintf("%d%%", proof.Percent)
+	case proof.Verdict == archivecall.Sound:
+		return fmt.Sprintf("100%% %s ago, sound", ago(proof.At))
+	}
+	return fmt.Sprintf("100%% %s ago", ago(proof.At))
+}

@@ -1,0 +1,246 @@
+package brokers_test
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/internal/config"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/trouble"
+	"holdfast/internal/platform/vfs"
+)
+
+// spoilers are what a store does to one object.
+var spoilers = map[string]func(v vault, name string){
+	"lost":    func(v vault, name string) { v.must(v.store.Remove(name)) },
+	"emptied": func(v vault, name string) { v.must(vfs.WritePrivateFile(v.store, name, nil)) },
+	"altered": func(v vault, name string) { v.must(v.store.FlipBit(name, 70)) },
+	"failing": func(v vault, name string) { v.store.Inject(vfs.Fault{Op: vfs.OpRead, Path: name}) },
+}
+
+func (v vault) listed() []archivecall.Listed {
+	return v.call(archivecall.Call{Kind: archivecall.List}).Points
+}
+
+// reading is empty while no broker answers.
+func (v vault) reading() archivecall.Reading {
+	if r := v.state().Reading; r != nil {
+		return *r
+	}
+	return archivecall.Reading{}
+}
+
+// soundPoint makes one, and waits until it is read back.
+func (v vault) soundPoint() string {
+	v.t.Helper()
+	point := v.point().Point
+	v.eventually("point "+point+" is sound", func() bool { return v.reading().Sound == point })
+	return point
+}
+
+// verdicts has the first letter of each listed point's.
+func (v vault) verdicts() (letters string) {
+	for _, p := range v.listed() {
+		letters += map[archivecall.Verdict]string{archivecall.Sound: "s", archivecall.Damaged: "d", archivecall.Unread: "u",
+			archivecall.Doubted: "?"}[p.Proof.Verdict]
+	}
+	return letters
+}
+
+func (v vault) awaitVerdicts(want string) {
+	v.t.Helper()
+	for range 600 {
+		if v.verdicts() == want {
+			return
+		}
+		<-time.After(250 * time.Millisecond)
+	}
+	v.t.Fatalf("the points are %s, want %s; troubles: %v", v.verdicts(), want, backups.Troubles(v.state()))
+}
+
+// threeLots leaves the points 1 to 4, which have 0 to 3 chunks of orders.
+func (v vault) threeLots() {
+	v.eventually("the first point is sound", func() bool { return v.reading().Sound != "" })
+	v.topic("orders", 1)
+	for lot := range 3 {
+		v.produce(v.admin, "orders", 0, 3*lot, 3*lot+3)
+		v.soundPoint()
+	}
+}
+
+func TestSound_AScrubNamesJustThePointsThatListADamagedObject(t *testing.T) {
+	for how, spoil := range spoilers {
+		for _, c := range []struct {
+			kind  string
+			which int
+			want  string
+		}{{".chunk", 1, "ssdds"}, {".manifest", 0, "sdsss"}, {".manifest", 2, "sssds"}, {".point", 2, "ssdss"}} {
+			t.Run(fmt.Sprint(how, c.kind, c.which), func(t *testing.T) {
+				bubble(t, func(t *testing.T) {
+					v := startVault(t, 1, config.ArchiveScrubKey, "60000")
+					v.threeLots()
+					spoil(v, v.stored(c.kind)[c.which])
+					v.awaitTrouble(backups.Damaged, trouble.Warning)
+					v.wantRestored("orders", v.soundPoint(), v.records("orders"))
+					if how == "lost" && c.kind == ".point" { // it is no longer listed
+						c.want = "ssss"
+					}
+					v.awaitVerdicts(c.want)
+				})
+			})
+		}
+	}
+}
+
+func TestSound_ANewChunkIsReadBack(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 3)
+		v.threeLots()
+		v.produce(v.admin, "orders", 0, 9, 12)
+		v.store.Inject(vfs.Fault{Op: vfs.OpRead, Path: "*4-*.chunk"})
+		v.point()
+		if got := v.verdicts(); got != "ssssu" {
+			t.Errorf("the command has waited for the reading, or the point is sound without it: %s", got)
+		}
+		v.awaitVerdicts("ssssd")
+		v.wantRestored("orders", v.soundPoint(), v.records("orders"))
+	})
+}
+
+func TestSound_AListingComparesSizes(t *testing.T) {
+	for _, kind := range []string{".chunk", ".point"} {
+		bubble(t, func(t *testing.T) {
+			v := startVault(t, 1, config.ArchiveIntervalKey, "100000")
+			v.setForAll(config.ArchiveHistoryKey, "600000")
+			v.threeLots()
+			name := v.stored(kind)[1]
+			content, err := vfs.ReadFile(v.store, name, 1<<20)
+			v.must(errors.Join(err, vfs.WritePrivateFile(v.store, name, content[:len(content)-1])))
+			v.awaitTrouble(backups.Damaged, trouble.Warning)
+		})
+	}
+}
+
+func TestSound_WhatVerifyFindsCountsAtOnceAndEndsWhenTheObjectIsBack(t *testing.T) {
+	for _, kind := range []string{".chunk", ".manifest"} {
+		bubble(t, func(t *testing.T) {
+			v := startVault(t, 3)
+			v.threeLots()
+			name, newest := v.stored(kind)[2], v.reading().Sound
+			v.must(v.store.Rename(name, "/away"))
+			if notes := v.damage(newest); len(notes) != 1 || !strings.HasSuffix(v.verdicts(), "d") {
+				t.Fatalf("found %v, and the points are %s", notes, v.verdicts())
+			}
+			v.stopAll()
+			v.startAll()
+			v.soundPoint()
+			v.awaitVerdicts("sssds")
+			v.must(v.store.Rename("/away", name))
+			v.awaitVerdicts("sssss")
+			v.awaitNoTrouble()
+		})
+	}
+}
+
+func TestSound_TheNewestSoundPointNeverExpires(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.threeLots()
+		good, had := v.reading().Sound, v.records("orders")
+		for _, versions := range []string{"*[4-9]", "*[1-9]?"} { // the store loses all records that it takes from now on
+			v.store.Inject(vfs.Fault{Op: vfs.OpRead, Path: versions + "-*.chunk"})
+		}
+		v.produce(v.admin, "orders", 0, 9, 12)
+		v.setForAll(config.ArchiveIntervalKey, "5000")
+		v.setForAll(config.ArchiveHistoryKey, "1000")
+		<-time.After(2 * time.Minute)
+		v.awaitTrouble(backups.Kept, trouble.Warning)
+		if oldest := v.listed()[0]; v.reading().Sound != oldest.Point || oldest.Proof.Verdict != archivecall.Sound {
+			t.Fatalf("%s was sound, and the oldest is now %+v", good, oldest)
+		}
+		v.wantRestored("orders", v.reading().Sound, had)
+		v.store.Heal()
+		v.awaitNoTrouble()
+	})
+}
+
+func TestSound_AnOutageOrARevokedKeyIsNoDamage(t *testing.T) {
+	for name, fault := range map[string]vfs.Fault{
+		"outage":                 {Op: vfs.OpRead},
+		"revoked":                {Op: vfs.OpOpen, Err: fs.ErrPermission},
+		"all but the old marker": {Op: vfs.OpRead, Path: "*-*"},
+		"a hiccup":               {Op: vfs.OpRead, Path: "*.chunk", Times: 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				v := startVault(t, 1, config.ArchiveScrubKey, "5000")
+				v.threeLots()
+				v.store.Inject(fault)
+				for range 90 {
+					if <-time.After(time.Second); v.reading().Flaws > 0 {
+						t.Fatal(v.reading().Damage)
+					}
+				}
+				v.store.Heal()
+				v.awaitNoTrouble()
+				if got := v.stored(".chunk"); len(got) != 3 {
+					t.Errorf("the store has %q", got)
+				}
+			})
+		})
+	}
+}
+
+func TestSound_OneFailingManifestStopsNoPoint(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.threeLots()
+		spoilers["failing"](v, v.stored(".manifest")[2])
+		v.stopAll()
+		v.startAll()
+		v.topic("other", 1)
+		v.produce(v.admin, "other", 0, 0, 3)
+		point := v.soundPoint()
+		v.wantRestored("other", point, v.records("other"))
+		v.wantRestored("orders", point, v.records("orders"))
+		v.awaitVerdicts("sssds")
+	})
+}
+
+func TestSound_ThePointsFromBeforeAClaimAreScrubbedToo(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.threeLots()
+		v.stopAll()
+		spoilers["altered"](v, v.stored(".chunk")[1])
+		w := v.another(1, config.ArchiveScrubKey, "60000")
+		w.call(archivecall.Call{Kind: archivecall.Claim, Force: true})
+		w.awaitVerdicts("uuuus")
+		w.awaitVerdicts("ssdds")
+	})
+}
+
+func TestSound_AChunkThatOnlyOldPointsHaveIsScrubbedAndNotUploadedAgain(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1, config.ArchiveScrubKey, "60000")
+		v.threeLots()
+		v.mustTrim("orders", 3)
+		v.soundPoint()
+		v.soundPoint()
+		chunks := v.stored(".chunk")
+		spoilers["altered"](v, chunks[0])
+		v.eventually("the damage is traced", func() bool {
+			return strings.HasPrefix(v.verdicts(), "sddd") && strings.HasSuffix(v.verdicts(), "s")
+		})
+		if v.soundPoint(); !slices.Equal(v.stored(".chunk"), chunks) {
+			t.Errorf("beside %s there are %q", path.Base(chunks[0]), v.stored(".chunk"))
+		}
+	})
+}
