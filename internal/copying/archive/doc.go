@@ -17,6 +17,7 @@
 //	damage.go     which object an error is about
 //	check.go      whether a store works, and is the same for all
 //	upload.go     a leader's chunks and manifest
+//	mend.go       it replaces those that are damaged
 //	cursor.go     the records of a partition
 //	contents.go   whether a manifest lists an object
 //	reader.go     which point is meant
@@ -26,6 +27,7 @@
 //	audit.go      objects are there with their sizes
 //	trace.go      which points list a damaged object
 //	proof.go      what is known of a point
+//	leftovers.go  what failed uploads have left
 //	sweep.go      deleting
 //	run.go        goroutines
 package archive

@@ -63,6 +63,7 @@ type Upload struct {
 	Task     catalog.Task
 	Previous *meta.Manifest // may be nil
 	Next     meta.Manifest  // see catalog.Task.Manifest
+	Flawed   []string       // see catalog.RepairOf
 	Rand     env.Rand
 	Buffers  *Buffers
 	// ChunkBytes and PageChunks stand for catalog's where they are set, in a world that is small.
@@ -81,6 +82,9 @@ type Upload struct {
 	blocks  []catalog.Block
 	scratch []byte
 	large   *buffer
+	// parts are the uploads that replace damaged objects, by the names of those. Each ends exactly at its limit, which others lack.
+	parts map[string]*Upload
+	limit kafka.Offset
 }
 
 // place is how far an upload has come. It goes on to goal, and a manifest is right from floor on.
@@ -98,27 +102,34 @@ func (u *Upload) Run(ctx context.Context) (meta.Manifest, error) {
 	if u.Task.Action == catalog.Exclude {
 		return u.Next, nil
 	}
+	if err := u.fill(ctx); err != nil {
+		return u.Next, err
+	}
+	return u.End(ctx)
+}
+
+// fill stores the chunks.
+func (u *Upload) fill(ctx context.Context) error {
 	defer u.giveBack()
 	err := u.begin(ctx)
-	for err == nil && u.end < u.goal {
-		if err = u.readBlock(ctx); err == nil && (u.end >= u.goal || u.isFull()) {
+	for err == nil && !u.isThrough() {
+		if err = u.readBlock(ctx); err == nil && (u.isThrough() || u.isFull()) {
 			err = u.putChunk(ctx)
 		}
 	}
 	if _, isOfLog := errors.AsType[LogError](err); isOfLog && len(u.blocks) > 0 { // the records before the damage are saved
 		err = cmp.Or(u.putChunk(ctx), err)
 	}
-	if err != nil {
-		return u.Next, err
-	}
-	return u.End(ctx)
+	return err
 }
 
+func (u *Upload) isThrough() bool { return u.end >= u.goal || u.limit > 0 && u.end == u.limit }
+
 // HasProgress reports whether a further Run would spare work.
-func (u *Upload) HasProgress() bool { return u.chunks > 0 }
+func (u *Upload) HasProgress() bool { return u.chunks > 0 || len(u.parts) > 0 }
 
 // MayEndEarly reports whether the chunks that a failed Run has stored make a right manifest.
-func (u *Upload) MayEndEarly() bool { return u.HasProgress() && u.kept.end >= u.kept.floor }
+func (u *Upload) MayEndEarly() bool { return u.chunks > 0 && u.kept.end >= u.kept.floor }
 
 // End stores the manifest of the chunks so far, and returns the record to offer. Who calls it after a failure asks MayEndEarly first.
 func (u *Upload) End(ctx context.Context) (meta.Manifest, error) {
@@ -153,7 +164,7 @@ func (u *Upload) name(kind string) string {
 
 // begin takes over what stays of the previous manifest, or what an earlier Run has stored.
 func (u *Upload) begin(ctx context.Context) error {
-	if u.HasProgress() {
+	if u.chunks > 0 {
 		u.place = u.kept
 		return u.putFullPage(ctx)
 	}
@@ -166,7 +177,11 @@ func (u *Upload) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if u.listing = l.From(t.Start); len(u.listing.Pages) > 0 && t.Start > l.Start {
+	u.listing = l.From(t.Start)
+	if err := u.mend(ctx); err != nil {
+		return err
+	}
+	if len(u.listing.Pages) > 0 && t.Start > l.Start {
 		first, err := u.page(ctx, u.dir(), u.listing.Pages[0], t.Start)
 		u.listing.Pages[0].Bytes = first.Bytes()
 		return err
@@ -219,6 +234,11 @@ func (u *Upload) readBlock(ctx context.Context) error {
 	if u.Task.Misses(u.end, result.Told, result.Offsets.LogEnd) {
 		return ErrOvertaken
 	}
+	if u.limit > 0 && min(result.Told.Used, result.Offsets.LogEnd) > u.Task.From { // the log may no longer have all that is replaced
+		return ErrOvertaken
+	}
+	hasRead := len(f.Batches) > 0
+	f.Batches = within(f.Batches, u.limit)
 	position := len(u.copy.Batches)
 	u.copy.Headers = u.copy.Headers[:0]
 	end, unread := u.copy.Add(u.end, f)
@@ -226,6 +246,8 @@ func (u *Upload) readBlock(ctx context.Context) error {
 	case unread != nil:
 		u.copy.Batches = u.copy.Batches[:position]
 		return LogError{fmt.Errorf("read its log at offset %d: %s", u.end, unread.Text)}
+	case u.limit > 0 && (end > u.limit || end == u.end && hasRead):
+		return errNoFit
 	case end == u.end: // Used lies beyond what is committed here
 		return ErrOvertaken
 	}
@@ -280,13 +302,16 @@ func (u *Upload) putFullPage(ctx context.Context) error {
 	if len(u.listing.Chunks) < cmp.Or(u.PageChunks, catalog.PageChunks) {
 		return nil
 	}
-	page := catalog.Listing{Start: u.listing.Chunks[0].From, Chunks: u.listing.Chunks}
+	page, err := u.putPage(ctx, u.listing.Chunks)
+	if err == nil {
+		u.listing.Pages, u.listing.Chunks = append(u.listing.Pages, page), nil
+	}
+	return err
+}
+
+func (u *Upload) putPage(ctx context.Context, chunks []catalog.Entry) (catalog.Entry, error) {
+	page := catalog.Listing{Start: chunks[0].From, Chunks: chunks}
 	content, o := page.Encode()
 	o.Name = u.name(catalog.KindPage)
-	if err := u.put(ctx, o.Name, content); err != nil {
-		return err
-	}
-	u.listing.Pages = append(u.listing.Pages, catalog.Entry{Object: o, From: page.Start, To: page.End(), Bytes: page.Bytes()})
-	u.listing.Chunks = nil
-	return nil
+	return catalog.Entry{Object: o, From: page.Start, To: page.End(), Bytes: page.Bytes()}, u.put(ctx, o.Name, content)
 }

@@ -76,12 +76,17 @@ func (m *making) readBack(ctx context.Context, a archive.Archive) (map[kafka.Top
 // distrust opens the partitions again.
 func (m *making) distrust(ctx context.Context, damaged map[kafka.TopicIDPartition]error) error {
 	var all []controller.ManifestVersion
-	for id := range damaged {
+	var flaws []controller.FoundFlaw
+	for id, why := range damaged {
+		if d, is := archive.DamageOf(why); is { // earlier points may have the same manifest
+			flaws = append(flaws, m.s.presentFlaw(id, d))
+		}
 		all = append(all, controller.ManifestVersion{ID: id, Version: m.settled[id].Version})
 		delete(m.settled, id)
 	}
-	m.s.o.Log.Error("the store lacks the backups of partitions, which are uploaded anew; earlier points may not restore them",
-		"partitions", len(all), "error", damaged[all[0].ID])
+	if err := m.s.report(ctx, m.k.claim, flaws...); err != nil {
+		return err
+	}
 	for some := range slices.Chunk(all, controller.ArchiveStep) {
 		if err := m.s.submit(ctx, controller.DistrustManifests{Claim: m.k.claim, Manifests: some}); err != nil {
 			return err

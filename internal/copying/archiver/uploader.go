@@ -95,12 +95,16 @@ type sight struct {
 	replica  *partition.Partition
 	manifest *meta.Manifest
 	log      catalog.Log
+	flawed   []string
 }
 
 func (s *Service) see(image *meta.Image, state meta.Partition) (x sight, leads bool) {
 	x.manifest = image.Manifest(idOf(state))
 	if x.replica, _ = s.o.Broker.ByID(state.TopicID, state.Index); x.replica != nil { // health names one that does not open
 		x.log, leads = archive.LogOf(x.replica, state, x.manifest)
+	}
+	if x.manifest != nil && x.manifest.State == meta.Flawed {
+		x.log.Repair, x.flawed = catalog.RepairOf(x.manifest, image.FlawsOf(idOf(state)))
 	}
 	return x, leads
 }
@@ -203,7 +207,7 @@ func (u *uploader) prepare(id kafka.TopicIDPartition) (*archive.Upload, controll
 		return nil, controller.Claim{}
 	}
 	return &archive.Upload{Archive: a, Replica: x.replica, Task: task, Previous: x.manifest, Rand: u.s.o.Env.Rand, Buffers: u.buffers,
-		Next: task.Manifest(id, of.NextVersion(x.manifest), x.manifest, now)}, controller.ClaimOf(of)
+		Flawed: x.flawed, Next: task.Manifest(id, of.NextVersion(x.manifest), x.manifest, now)}, controller.ClaimOf(of)
 }
 
 func (u *uploader) upload(ctx context.Context, id kafka.TopicIDPartition) {
@@ -251,8 +255,15 @@ func (u *uploader) noteStored(d *draft, bytes int64, err error) {
 	u.workedAt = d.storedAt
 }
 
-// distrust has a partition uploaded anew. If the controller does not hear of it, the next look finds the damage again.
+// distrust has a damaged object replaced, or else the partition uploaded anew. If the controller does not hear of it, the next upload
+// finds the damage again.
 func (s *Service) distrust(ctx context.Context, claim controller.Claim, m *meta.Manifest, damage error) {
+	if d, is := archive.DamageOf(damage); is && s.o.Quorum.Image().Flaw(meta.FlawKey{ID: m.ID, Name: d.Entry.Name}) == nil {
+		if err := s.report(ctx, claim, s.presentFlaw(m.ID, d)); err != nil {
+			s.o.Log.Warn("damage in the archive is not recorded yet", "error", err)
+		}
+		return
+	}
 	err := s.submit(ctx, controller.DistrustManifests{Claim: claim,
 		Manifests: []controller.ManifestVersion{{ID: m.ID, Version: m.Version}}})
 	s.o.Log.Error("the backup of a partition is damaged, and it is uploaded anew; earlier points may not restore it",

@@ -12,8 +12,9 @@ type Log struct {
 	Start, Stable, High, End kafka.Offset
 	Bytes                    int64
 	Told                     compaction.Told
-	Excluded                 bool // by archive.enable=false
-	Fits                     bool // see Fits
+	Excluded                 bool   // by archive.enable=false
+	Fits                     bool   // see Fits
+	Repair                   Repair // of a manifest in the state meta.Flawed
 }
 
 // Fits reports whether a log still has the history that a manifest has, which may be nil. lostAt is meta.ForcedRecovery.LostAt, and
@@ -39,9 +40,11 @@ func (l Log) Backlog(m *meta.Manifest) int64 {
 	return int64(float64(l.Bytes) * float64(l.Stable-from) / float64(l.End-l.Start))
 }
 
-// mustBeginAnew: with a tombstone reaped beyond its end, a manifest would keep a deleted value for ever.
+// mustBeginAnew: with a tombstone reaped beyond its end, a manifest would keep a deleted value for ever. Where compaction has
+// come to a damaged object, the log may no longer have all its records.
 func (l Log) mustBeginAnew(m *meta.Manifest) bool {
-	return m == nil || !l.Fits || m.State != meta.Following || l.Start > m.End || l.reaped() > m.End
+	return m == nil || !l.Fits || m.State == meta.Damaged || l.Start > m.End || l.reaped() > m.End ||
+		m.State == meta.Flawed && max(l.used(), l.reaped()) > l.Repair.From
 }
 
 // Want is what a point asks of a partition: all below End, and nothing below Start any more. That may have been noted
@@ -55,7 +58,7 @@ type Action uint8
 const (
 	Rest    Action = iota
 	Exclude        // empties it
-	Extend         // adds chunks, and drops those below the start
+	Extend         // adds chunks, drops those below the start, and replaces those that are damaged
 	Renew          // replaces all chunks
 )
 
@@ -86,8 +89,14 @@ func Next(m *meta.Manifest, l Log, w Want, isQuiet bool, now kafka.Timestamp) Ta
 		return Task{Action: Exclude, Log: l}
 	case l.Excluded, l.Stable < max(l.used(), l.Start): // a new leader does not know yet what is committed
 		return Task{}
-	case m != nil && (!l.Fits || m.State != meta.Following):
+	case m != nil && (!l.Fits || m.State == meta.Damaged):
 		return t
+	case m != nil && m.State == meta.Flawed && l.Repair.waits(now):
+		return Task{}
+	case m != nil && m.State == meta.Flawed:
+		if l.Repair.From < l.Start { // what the log has lost cannot be replaced
+			w.Start = l.Start
+		}
 	case m == nil && w.End > l.Start && l.Stable > l.Start:
 		return t
 	case m != nil && isQuiet && l.used() > m.Used && l.Stable >= m.End && (m.Bytes > 2*l.Bytes || now-m.WholeAt > renewEvery):
