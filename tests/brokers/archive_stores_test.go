@@ -1,17 +1,25 @@
 package brokers_test
 
 import (
+	"fmt"
+	"io/fs"
 	"math/rand/v2"
+	"path"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/config"
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/restore"
+	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
+	"holdfast/internal/storage/objects"
 )
 
 // produceNoise writes records of 100 KiB that cannot be compressed.
@@ -48,5 +56,80 @@ func TestArchive_ASlowStoreIsVerifiedAndRestored(t *testing.T) {
 		if r := v.awaitRestore(v.beginRestore(restoreAs("orders", "again", point))); r.Phase != "restored" {
 			t.Errorf("the restore is %s", r.Phase)
 		}
+	})
+}
+
+// keepsProbes is a store that does not delete them.
+var keepsProbes = vfs.Fault{Op: vfs.OpRemove, Path: storeDir + "/*/probes/*[^p]", Err: fs.ErrPermission}
+
+func (v vault) probes() int {
+	return len(slices.DeleteFunc(v.stored(""), func(name string) bool { return !strings.Contains(name, "/probes/") }))
+}
+
+func (v vault) wantWarning(call archivecall.Call, text string) {
+	v.t.Helper()
+	if checks := v.call(call).Checks; !strings.Contains(fmt.Sprint(checks), text) {
+		v.t.Errorf("%s should warn that %s: %v", call.Kind, text, checks)
+	}
+}
+
+func TestArchive_AStoreThatDoesNotDeleteGetsBackups(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := newVault(t, 1, config.ArchiveIntervalKey, "10000")
+		v.store.Inject(keepsProbes)
+		v.begin()
+		v.wantWarning(archivecall.Call{Kind: archivecall.Init}, "does not delete")
+		v.wantWarning(archivecall.Call{Kind: archivecall.Check}, "does not delete")
+		v.topic("orders", 1)
+		heal := v.store.Inject(vfs.Fault{Op: vfs.OpRename, Path: "*.chunk*"})
+		v.produce(v.admin, "orders", 0, 0, 3)
+		v.awaitTrouble(objects.Failed, trouble.Passing)
+		heal()
+		v.awaitNoTrouble()
+		v.wantRestored("orders", v.point().Point, v.records("orders"))
+		v.another(1).wantWarning(archivecall.Call{Kind: archivecall.Claim, Force: true}, "does not delete")
+	})
+}
+
+func TestArchive_ProbesDoNotPileUp(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.topic("orders", 1)
+		allow, heal := v.store.Inject(keepsProbes), v.store.Inject(vfs.Fault{Op: vfs.OpRename, Path: "*.chunk*"})
+		v.produce(v.admin, "orders", 0, 0, 3)
+		<-time.After(65 * time.Minute)
+		if n := v.probes(); n != archive.RetryProbesMax {
+			t.Errorf("the retries have left %d probes", n)
+		}
+		heal()
+		v.point()
+		probes := path.Dir(v.stored(objects.Marker)[0]) + "/probes/"
+		for i := v.probes(); i < archive.CommandProbesMax; i++ {
+			v.must(vfs.WriteFile(v.store, fmt.Sprintf("%sa%015d", probes, i), nil))
+		}
+		v.wantWarning(archivecall.Call{Kind: archivecall.Check}, "writing was not tried")
+		v.wantWarning(archivecall.Call{Kind: archivecall.Check}, "the same store was not tried")
+		if n := v.probes(); n != archive.CommandProbesMax {
+			t.Errorf("the checks have left %d probes", n)
+		}
+		allow()
+		v.call(archivecall.Call{Kind: archivecall.Check})
+		if n := v.probes(); n > archive.RetryProbesMax {
+			t.Errorf("%d probes stay although the store deletes again", n)
+		}
+	})
+}
+
+func TestArchive_AFullStoreIsStillRead(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1, config.ArchiveIntervalKey, "10000")
+		v.topic("orders", 1)
+		v.produce(v.admin, "orders", 0, 0, 3)
+		point, want := v.point().Point, v.records("orders")
+		v.store.Inject(vfs.Fault{Op: vfs.OpWrite, Err: vfs.ErrNoSpace})
+		v.produce(v.admin, "orders", 0, 3, 6)
+		v.awaitTrouble(objects.Full, trouble.Warning)
+		v.must(v.spoiled(point))
+		v.wantRestored("orders", point, want)
 	})
 }

@@ -34,6 +34,7 @@ A cluster that lacks topics of the archive is refused: restore them first.`
 
 const checkLong = `Have every broker and controller store, read, list and delete an object in the store of archive.url.
 A bucket is also asked for lifecycle rules, which could delete what a restore point needs.
+A store that does not delete gets a warning: backups go on there, and it grows.
 
 Exit status: 0 all of them can use the store, 10 one cannot.`
 

@@ -3,6 +3,7 @@ package archiver
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -170,13 +171,19 @@ func (s *Service) check(ctx context.Context, image *meta.Image, id string) (all 
 	if failed == nil && id != "" {
 		bounded, cancel := s.within(ctx, askLimit+askLimit/4)
 		defer cancel()
-		failed = a.WithWitness(bounded, s.o.Env.Rand, func(name string) {
+		failed = a.WithWitness(bounded, s.o.Env, func(name string) {
 			call.Witness = name
 			all = s.askToCheck(ctx, image, call)
 		})
 	}
 	if all == nil { // the checks say better what is wrong
 		all = s.askToCheck(ctx, image, call)
+	}
+	if errors.Is(failed, archive.ErrNoWitness) {
+		for i := range all {
+			all[i].Warnings = append(all[i].Warnings, failed.Error())
+		}
+		failed = nil
 	}
 	for _, c := range all {
 		if c.Error != nil {
@@ -215,18 +222,18 @@ func (s *Service) checkHere(ctx context.Context, id, witness string) archivecall
 	settings, _ := s.o.Stores.Config.Archive.Store("")
 	checked := archivecall.Checked{Broker: s.o.Self, URL: settings.URL}
 	a, err := s.o.Stores.Archive("", id)
+	if err == nil && witness != "" { // first, for a deletion may use up the time
+		err = a.FindWitness(ctx, witness)
+	}
 	switch {
 	case err != nil:
 	case id == "":
 		_, err = archive.All(ctx, a.Store)
 	default:
-		err = a.Check(ctx, s.o.Env.Rand)
-	}
-	if err == nil && witness != "" {
-		err = a.FindWitness(ctx, witness)
+		checked.Warnings, err = a.Check(ctx, s.o.Env, archive.CommandProbesMax)
 	}
 	if checked.Error = objects.ErrorOf(err); err == nil {
-		checked.Warnings = a.Store.(objects.Warner).Warnings(ctx)
+		checked.Warnings = append(checked.Warnings, a.Store.(objects.Warner).Warnings(ctx)...)
 	}
 	return checked
 }

@@ -61,7 +61,7 @@ func (r *reach) probe(ctx context.Context) {
 	switch {
 	case err != nil:
 	case isTroubled && of.IsOwned():
-		err = a.Check(bounded, r.s.o.Env.Rand)
+		_, err = a.Check(bounded, r.s.o.Env, archive.RetryProbesMax) // a sweep reports a store that does not delete
 	default:
 		_, err = a.Marker(bounded)
 	}
