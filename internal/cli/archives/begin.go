@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -21,9 +22,9 @@ import (
 const initLong = `Begin continuous backups. First set archive.url in the file of every broker and controller: a directory
 that all of them have mounted, or s3://BUCKET/PREFIX. Each of them must be able to write and read there.
 
-From then on the cluster makes a restore point every 15 minutes. Running the command again changes
-nothing. It refuses a store that has the archive of another cluster: "archive claim" goes on with that
-one, and --beside begins a second one.`
+From then on the cluster makes a restore point every 15 minutes. Running the command again only puts
+the archive's marker or claim back, if the store has lost it. It refuses a store that has the archive of
+another cluster: "archive claim" goes on with that one, and --beside begins a second one.`
 
 const claimLong = `Make this cluster the one that writes to an archive: after "archive restore --all" into a new cluster,
 after "cluster recover", or when two clusters have written to it.
@@ -60,6 +61,7 @@ func (r *run) begin(ctx context.Context, c restore.Cluster, beside bool) error {
 	s, unknown := c.Status(ctx)
 	return r.Show(a, func(p *page, _ bool) {
 		writeChecks(p, a.Checks)
+		writeMended(p, a)
 		switch {
 		case unknown != nil || s.Archive != a.Archive: // the broker that was asked may be behind
 			p.Line("This cluster has archive %s. `holdfast archive status` shows its restore points.", a.Archive)
@@ -71,6 +73,13 @@ func (r *run) begin(ctx context.Context, c restore.Cluster, beside bool) error {
 			p.Line("`holdfast archive point` makes one now, and `holdfast archive status` shows the newest.")
 		}
 	})
+}
+
+func writeMended(p *page, a archivecall.Answer) {
+	if len(a.Mended) > 0 {
+		p.Line("Put the archive's %s back. Look for what has deleted in the store, and run `holdfast archive verify`.",
+			strings.Join(a.Mended, " and "))
+	}
 }
 
 // refused shows what the members have said, before the error.
@@ -108,6 +117,8 @@ func (r *run) claim(ctx context.Context, c restore.Cluster, call archivecall.Cal
 		return r.refused(a, err)
 	}
 	return r.Show(a, func(p *page, _ bool) {
+		writeWarnings(p, a.Checks)
+		writeMended(p, a)
 		p.Line("This cluster owns archive %s. `holdfast archive point` returns when its first point is complete.", a.Archive)
 	})
 }
@@ -161,7 +172,6 @@ func writeChecks(p *page, checks []archivecall.Checked) {
 
 func writeCheckTable(p *page, checks []archivecall.Checked) {
 	var rows [][]any
-	warned := map[string][]int32{}
 	for _, c := range checks {
 		result := "ok"
 		if c.Error != nil {
@@ -170,11 +180,18 @@ func writeCheckTable(p *page, checks []archivecall.Checked) {
 			result = "not asked"
 		}
 		rows = append(rows, []any{fmt.Sprint(c.Broker), display.Dash(c.URL), result})
+	}
+	p.Grid([]any{"BROKER", "STORE", "RESULT"}, rows)
+	writeWarnings(p, checks)
+}
+
+func writeWarnings(p *page, checks []archivecall.Checked) {
+	warned := map[string][]int32{}
+	for _, c := range checks {
 		for _, text := range c.Warnings {
 			warned[text] = append(warned[text], int32(c.Broker))
 		}
 	}
-	p.Grid([]any{"BROKER", "STORE", "RESULT"}, rows)
 	for _, text := range slices.Sorted(maps.Keys(warned)) {
 		p.Line("warning: broker %s: %s", display.Joined(warned[text], ", "), text)
 	}

@@ -87,7 +87,11 @@ func (r *run) writePoints(p *page, points []archivecall.Listed, withCluster bool
 func writeArchives(p *page, a archivecall.Answer) {
 	var rows [][]any
 	for _, m := range a.Archives {
-		if m.ID != a.Archive {
+		switch {
+		case m.ID == a.Archive:
+		case m.Created == 0:
+			rows = append(rows, []any{m.ID, "?", "?"})
+		default:
 			rows = append(rows, []any{m.ID, timeText(m.Created), m.Cluster})
 		}
 	}
@@ -100,6 +104,11 @@ func writeArchives(p *page, a archivecall.Answer) {
 		p.Line("The store also has these archives; --archive chooses one:")
 	}
 	p.Grid([]any{"ARCHIVE", "BEGUN", "BY CLUSTER"}, rows)
+	for _, m := range a.Archives {
+		if m.Unread != "" {
+			p.Line("warning: %s", m.Unread)
+		}
+	}
 }
 
 func (r *reading) listTopics(ctx context.Context, from restore.Source) error {

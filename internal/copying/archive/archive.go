@@ -2,7 +2,6 @@ package archive
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -58,71 +57,10 @@ func (a Archive) get(ctx context.Context, name string, from, most int) ([]byte, 
 	if objects.CauseOf(err) != objects.Missing {
 		return content, err
 	}
-	if name == objects.Marker {
-		return nil, objects.Errorf(objects.NoStore, "the store does not have %s", a.path(name))
-	}
-	if _, err := a.Marker(ctx); err != nil {
+	if err := a.find(ctx); err != nil {
 		return nil, err
 	}
 	return nil, objects.Errorf(objects.Missing, "%s is missing in the store", a.path(name))
-}
-
-// Begin stores the marker.
-func (a Archive) Begin(ctx context.Context, cluster kafka.ClusterID, now kafka.Timestamp) error {
-	marker, _ := json.Marshal(catalog.Marker{Format: catalog.Format, ID: a.ID, Cluster: cluster.String(), Created: now}) // plain fields
-	return a.Store.Put(ctx, a.path(objects.Marker), append(marker, '\n'))
-}
-
-const markerBytesMax = 4096
-
-// Marker proves that the store is the one that was meant.
-func (a Archive) Marker(ctx context.Context) (m catalog.Marker, _ error) {
-	content, err := a.get(ctx, objects.Marker, 0, markerBytesMax)
-	switch {
-	case err != nil:
-		return m, err
-	case json.Unmarshal(content, &m) != nil || m.ID != a.ID:
-		// Not Corrupt: that is of one object, and has it uploaded anew.
-		return m, objects.Errorf(objects.Failed, "%s has other bytes than were stored", a.path(objects.Marker))
-	case m.Format > catalog.Format:
-		return m, a.damaged(objects.Marker, catalog.ErrNewer)
-	}
-	return m, nil
-}
-
-// archivesMax bounds those of one store.
-const archivesMax = 1000
-
-// All lists the archives in a store, the oldest first. One that was begun and never taken by a cluster is none.
-func All(ctx context.Context, store objects.Store) (all []catalog.Marker, _ error) {
-	entries, err := store.List(ctx, "")
-	if err != nil {
-		return nil, err
-	}
-	if slices.ContainsFunc(entries, func(e objects.Entry) bool { return e.Name == objects.Marker }) {
-		return nil, refuse("that is the directory of one archive; name the directory above it as the store")
-	}
-	entries = slices.DeleteFunc(entries, func(e objects.Entry) bool { return !e.IsDir || !catalog.IsArchiveID(e.Name) })
-	if len(entries) > archivesMax {
-		return nil, fmt.Errorf("the store has %d archives, at most %d; use a directory or a prefix of its own", len(entries), archivesMax)
-	}
-	for _, e := range entries {
-		a := Archive{store, e.Name}
-		roll, err := a.Roll(ctx)
-		if objects.CauseOf(err) == objects.NoStore || err == nil && roll.Generation() == 0 {
-			continue
-		}
-		var marker catalog.Marker
-		if err == nil {
-			marker, err = a.Marker(ctx)
-		}
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, marker)
-	}
-	slices.SortFunc(all, func(x, y catalog.Marker) int { return int(x.Created - y.Created) })
-	return all, nil
 }
 
 // names are those of the objects in a directory.

@@ -75,7 +75,7 @@ func (r *Reader) Archive(ctx context.Context, named, own string) (Archive, error
 	}
 	if named != "" && catalog.IsArchiveID(named) {
 		a := Archive{r.Store, named}
-		if _, err := a.Marker(ctx); objects.CauseOf(err) != objects.NoStore || named == own {
+		if err := a.find(ctx); objects.CauseOf(err) != objects.NoStore || named == own {
 			return a, err
 		}
 	}
@@ -98,6 +98,10 @@ func (r *Reader) Archive(ctx context.Context, named, own string) (Archive, error
 func Describe(all []catalog.Marker) string {
 	var parts []string
 	for _, m := range all[max(0, len(all)-5):] {
+		if m.Created == 0 {
+			parts = append(parts, m.ID)
+			continue
+		}
 		parts = append(parts, fmt.Sprintf("%s (begun by cluster %.40s at %s)", m.ID, m.Cluster, timeText(int64(m.Created))))
 	}
 	return strings.Join(parts, ", ")

@@ -123,6 +123,7 @@ type Answer struct {
 	Point    *catalog.Head    `json:"point,omitzero"`
 	Topics   []catalog.Topic  `json:"topics,omitzero"`
 	Verified Verified         `json:"verified,omitzero"`
+	Mended   []string         `json:"mended,omitzero"` // what Init or Claim has put back: marker, claim
 	Checks   []Checked        `json:"checks,omitzero"`
 	After    kafka.Timestamp  `json:"after,omitzero"`
 	Plan     *Plan            `json:"plan,omitzero"`

@@ -49,6 +49,12 @@ func (s *Service) begin(ctx context.Context, call archivecall.Call, submit mirro
 	if err != nil {
 		return answer, err
 	}
+	if image.Archive().IsOwned() && !call.DryRun {
+		answer.Mended, err = s.mend(ctx, archive.Archive{Store: r.Store, ID: ownID(image)})
+		if err != nil {
+			return answer, err
+		}
+	}
 	if answer.Archives, err = archive.All(ctx, r.Store); err != nil {
 		return answer, err
 	}
@@ -57,12 +63,15 @@ func (s *Service) begin(ctx context.Context, call archivecall.Call, submit mirro
 	switch {
 	case isThere && had.IsOwned():
 		answer.Archive = had.ID
-		answer.Checks, err = s.check(ctx, image, had.ID)
+		if answer.Checks, err = s.check(ctx, image, had.ID); err == nil {
+			_, err = s.rollOf(ctx, archive.Archive{Store: r.Store, ID: had.ID}, controller.ClaimOf(had))
+		}
 		return answer, err
 	case call.Beside:
 	case had != nil && !isThere:
 		return answer, objects.Errorf(objects.NoStore, "the store does not have this cluster's archive %s; if it is meant to be "+
-			"another store, `holdfast archive init --beside` begins a new archive there", had.ID)
+			"another store, `holdfast archive init --beside` begins a new archive there. If it has only lost the archive's claim "+
+			"and points, `holdfast archive claim` goes on with it", had.ID)
 	case len(answer.Archives) > 0:
 		return answer, refuse("the store has an archive already: %s. `holdfast archive restore --all` restores it here, `holdfast "+
 			"archive claim` goes on with it, and `holdfast archive init --beside` begins another one", archive.Describe(answer.Archives))
@@ -103,7 +112,7 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 	if had := image.Archive(); had != nil && had.ID == a.ID {
 		generation = max(generation, had.Generation)
 		if had.IsOwned() && roll.Generation() == had.Generation && roll.Ownership(image) == meta.Owner {
-			return answer, refuse("this cluster owns archive %s already", a.ID)
+			return answer, refuse("this cluster owns archive %s already; `holdfast archive init` puts a lost marker or claim back", a.ID)
 		}
 	}
 	if answer = r.Answer(ctx, archivecall.Call{Kind: archivecall.List}, a.ID); answer.Error != nil {
@@ -114,6 +123,12 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 	}
 	if err != nil || call.DryRun {
 		return answer, err
+	}
+	if _, err := a.Marker(ctx); objects.CauseOf(err) == objects.NoMarker {
+		if err := a.PutMarkerBack(ctx, roll, image.ClusterID(), s.stamp()); err != nil {
+			return answer, fmt.Errorf("put the marker back: %w", err)
+		}
+		answer.Mended = []string{"marker"}
 	}
 	if answer.Checks, err = s.check(ctx, image, a.ID); err != nil {
 		return answer, err

@@ -36,6 +36,7 @@
 //	groups.go    its offsets
 //	body.go      its topics, settings and users
 //	claim.go     archive init, claim and check
+//	mend.go      a lost marker or claim is put back
 //	held.go      which topics of a point a claiming cluster has
 //	calls.go     what commands and other brokers ask
 //	readings.go  those that read a slow store for longer than a request lasts

@@ -2,6 +2,7 @@ package archiver
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
@@ -65,11 +66,23 @@ func (r *reach) probe(ctx context.Context) {
 	default:
 		_, err = a.Marker(bounded)
 	}
+	if objects.CauseOf(err) == objects.NoMarker && of.IsOwned() && r.s.isController() {
+		err = r.mend(bounded, a, err)
+	}
 	if err != nil {
 		r.fail(ctx, err, false)
 		return
 	}
 	r.find(of.ID, r.s.sharesDisk(bounded))
+}
+
+// mend returns the marker's error, unless that is back.
+func (r *reach) mend(ctx context.Context, a archive.Archive, lost error) error {
+	if err := r.s.mendMarker(ctx, a); err != nil {
+		return fmt.Errorf("%w. It is not put back unasked: %s", lost, err.Error())
+	}
+	_, err := a.Marker(ctx)
+	return err
 }
 
 func (r *reach) find(id string, sharesDisk bool) {

@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
 )
 
 // Format is the version of every object that this program writes, and the newest that it reads.
@@ -40,6 +41,8 @@ type Marker struct {
 	ID      string          `json:"id"`
 	Cluster string          `json:"cluster"` // that has begun it
 	Created kafka.Timestamp `json:"created"`
+	// Unread is never stored. It says why the marker cannot be read; the other fields are then those of the oldest point, or zero.
+	Unread string `json:"unread,omitzero"`
 }
 
 // TopicID is written in hexadecimal digits, because some file systems ignore case.
@@ -91,7 +94,7 @@ func VersionOf(name string) (version int64, ok bool) {
 }
 
 // PointsDir has the points of an archive, and what says who owns it. One listing shows them all.
-const PointsDir = "points"
+const PointsDir = objects.PointsDir
 
 // The kinds of objects in PointsDir. A claim and a conflict have the number 0.
 const (

@@ -33,7 +33,7 @@ func (d Directory) Put(ctx context.Context, name string, content []byte) error {
 	if proof == "" && d.isInDataDir() {
 		return Errorf(NoSettings, "%s lies in the data directory, and would be lost with it; choose a directory on another disk", d.Root)
 	}
-	if err := d.isMounted(proof); err != nil {
+	if err := d.mayWrite(top, proof); err != nil {
 		return err
 	}
 	if err := d.makeParents(name); err != nil {
@@ -43,7 +43,7 @@ func (d Directory) Put(ctx context.Context, name string, content []byte) error {
 		_ = d.FS.Remove(path.Join(d.Root, name) + ".tmp") // a full store needs the room; else it goes with its version
 		return d.failure("write", name, err)
 	}
-	return d.isMounted(proof)
+	return d.mayWrite(top, proof)
 }
 
 // isInDataDir goes upwards by "..", which follows links.
@@ -86,7 +86,24 @@ func (d Directory) makeParents(name string) error {
 	return nil
 }
 
-// isMounted looks for the root, or for a marker in it.
+func (d Directory) mayWrite(top, proof string) error {
+	err := d.isMounted(proof)
+	if CauseOf(err) == NoStore && d.isMounted(path.Join(top, PointsDir)) == nil {
+		return LostMarker(top, "is missing")
+	}
+	return err
+}
+
+// hasArchive tells an object that is missing from a mount that is.
+func (d Directory) hasArchive(top string) error {
+	err := d.isMounted(path.Join(top, Marker))
+	if CauseOf(err) == NoStore && d.isMounted(path.Join(top, PointsDir)) == nil {
+		return nil
+	}
+	return err
+}
+
+// isMounted looks for the root, or for a name in it.
 func (d Directory) isMounted(proof string) error {
 	_, err := d.FS.Stat(path.Join(d.Root, proof))
 	switch {
@@ -105,7 +122,7 @@ func (d Directory) Get(ctx context.Context, name string, from int64, most int) (
 	f, err := d.FS.OpenFile(path.Join(d.Root, name), 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		top, _, _ := strings.Cut(name, "/")
-		if err := d.isMounted(path.Join(top, Marker)); err != nil {
+		if err := d.hasArchive(top); err != nil {
 			return nil, err
 		}
 		_, _ = d.FS.ReadDir(path.Join(d.Root, path.Dir(name))) // NFS remembers a missing file until it has looked at its directory
@@ -138,7 +155,7 @@ func (d Directory) List(ctx context.Context, dir string) ([]Entry, error) {
 	case errors.Is(err, fs.ErrNotExist) && dir == "":
 		return nil, d.isMounted("")
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, d.isMounted(path.Join(top, Marker))
+		return nil, d.hasArchive(top)
 	case err != nil:
 		return nil, d.failure("list", dir, err)
 	case len(found) > ListMax:
@@ -208,7 +225,7 @@ func (d Directory) deleteIn(ctx context.Context, dir string, names []string) (go
 		gone, wasMissing = gone+1, wasMissing || err != nil
 	}
 	if top, _, _ := strings.Cut(dir, "/"); wasMissing {
-		if err := d.isMounted(path.Join(top, Marker)); err != nil {
+		if err := d.hasArchive(top); err != nil {
 			return 0, err
 		}
 	}

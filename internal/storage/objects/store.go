@@ -37,8 +37,18 @@ const SizeUnknown = -1
 // ListMax bounds a listing. So many chunks of one partition are 16 TiB.
 const ListMax = 1 << 20
 
-// Marker is the first object of a directory at the top. A store without it is another one than was meant.
-const Marker = "archive.json"
+const (
+	// Marker is the first object of a directory at the top. Nothing is written where it is missing.
+	Marker = "archive.json"
+	// PointsDir lies beside it. A store that has neither is another one than was meant.
+	PointsDir = "points"
+)
+
+// LostMarker is the error of an archive that is there without a marker that can be read.
+func LostMarker(archive, how string) error {
+	return Errorf(NoMarker, "the marker %s/%s %s; `holdfast archive init` on the archive's owner puts it back, and so does "+
+		"`holdfast archive claim` on a cluster that replaces the owner", archive, Marker, how)
+}
 
 // Cause says what is wrong with a store. The words are in reports and metrics.
 type Cause string
@@ -47,6 +57,7 @@ type Cause string
 const (
 	NoSettings  Cause = "no-settings" // they are missing, or cannot be used
 	NoStore     Cause = "no-store"    // the directory or the bucket does not exist, or lacks the archive
+	NoMarker    Cause = "no-marker"   // the archive is there, and its marker is lost
 	Denied      Cause = "denied"      // wrong keys, or too few rights
 	Unreachable Cause = "unreachable"
 	Hangs       Cause = "hangs"

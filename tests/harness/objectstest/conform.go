@@ -79,6 +79,19 @@ func Conform(t *testing.T, s objects.Store, many int) {
 	ranges(t, s)
 	deletions(t, s)
 	batches(t, s, listing(t, s, many))
+	withoutMarker(t, s)
+}
+
+// withoutMarker: points show that an archive is there, too.
+func withoutMarker(t *testing.T, s objects.Store) {
+	Put(t, s, Archive+"/"+objects.PointsDir+"/1-a", nil)
+	if err := s.Delete(t.Context(), Permit(t), Archive+"/"+objects.Marker); err != nil {
+		t.Fatal(err)
+	}
+	_, err := s.Get(t.Context(), Archive+"/a", 0, 1)
+	Fails(t, err, objects.Missing)
+	lists(t, s, Archive+"/nothing")
+	Begin(t, s)
 }
 
 func ranges(t *testing.T, s objects.Store) {

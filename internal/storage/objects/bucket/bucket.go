@@ -84,7 +84,17 @@ func (s *store) hasArchiveOf(ctx context.Context, name string) error {
 	top, _, _ := strings.Cut(name, "/")
 	marker := path.Join(top, objects.Marker)
 	_, err := s.get(ctx, marker, 0, 1)
-	if objects.CauseOf(err) == objects.Missing {
+	if err == nil {
+		return nil
+	}
+	if cause := objects.CauseOf(err); cause != objects.Missing && cause != objects.Failed && cause != objects.Throttled {
+		return err
+	}
+	points, unlisted := s.page(ctx, path.Join(top, objects.PointsDir), nil)
+	switch {
+	case unlisted != nil || len(points.Contents) > 0:
+		return unlisted
+	case objects.CauseOf(err) == objects.Missing:
 		return objects.Errorf(objects.NoStore, "%s does not have %s", s.settings.URL, marker)
 	}
 	return err

@@ -1,0 +1,162 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
+)
+
+const (
+	markerBytesMax = 4096
+	// archivesMax bounds those of one store.
+	archivesMax = 1000
+	// oldestTried is how many points are asked for what a lost marker has said.
+	oldestTried = 3
+)
+
+// Begin stores the marker.
+func (a Archive) Begin(ctx context.Context, cluster kafka.ClusterID, now kafka.Timestamp) error {
+	return a.putMarker(ctx, catalog.Marker{Cluster: cluster.String(), Created: now})
+}
+
+func (a Archive) putMarker(ctx context.Context, m catalog.Marker) error {
+	m.Format, m.ID = catalog.Format, a.ID
+	content, _ := json.Marshal(m) // plain fields
+	return a.Store.Put(ctx, a.path(objects.Marker), append(content, '\n'))
+}
+
+// PutMarkerBack is for a caller that has seen the cause NoMarker, and has found this to be the store that was meant. Without a
+// point that can be read, the marker gets that cluster and time.
+func (a Archive) PutMarkerBack(ctx context.Context, roll catalog.Roll, cluster kafka.ClusterID, at kafka.Timestamp) error {
+	m := a.markerByPoints(ctx, roll)
+	return a.putMarker(ctx, catalog.Marker{Cluster: cmp.Or(m.Cluster, cluster.String()), Created: cmp.Or(m.Created, at)})
+}
+
+// Marker proves that the store is the one that was meant. The cause is NoMarker if claims or points are there without it. It is
+// never one of damage, which would have partitions uploaded anew.
+func (a Archive) Marker(ctx context.Context) (catalog.Marker, error) {
+	m, err := a.readMarker(ctx)
+	cause := objects.CauseOf(err)
+	switch {
+	case m.Format > catalog.Format:
+		return m, a.damaged(objects.Marker, catalog.ErrNewer)
+	case cause == objects.Missing:
+		return m, a.lostMarker(ctx, "is missing")
+	case cause == objects.Corrupt:
+		return m, a.lostMarker(ctx, "has other bytes than were stored")
+	case cause != objects.Failed && cause != objects.Throttled || !a.canReadAPoint(ctx):
+		return m, err
+	}
+	if m, err = a.readMarker(ctx); objects.CauseOf(err) == cause { // so a server answers that has lost an object's data
+		return m, objects.LostMarker(a.ID, fmt.Sprintf("keeps failing while points can be read (%v)", err))
+	}
+	if err != nil {
+		return m, objects.Errorf(objects.Failed, "%v", err)
+	}
+	return m, nil
+}
+
+func (a Archive) readMarker(ctx context.Context) (m catalog.Marker, _ error) {
+	content, err := a.Store.Get(ctx, a.path(objects.Marker), 0, markerBytesMax)
+	if err != nil {
+		return m, err
+	}
+	if json.Unmarshal(content, &m) != nil || m.ID != a.ID {
+		return catalog.Marker{}, a.damaged(objects.Marker, errors.New("it is not the marker of this archive"))
+	}
+	return m, nil
+}
+
+func (a Archive) lostMarker(ctx context.Context, how string) error {
+	roll, err := a.Roll(ctx)
+	switch {
+	case err != nil:
+		return err
+	case roll.Generation() == 0:
+		return objects.Errorf(objects.NoStore, "the store does not have archive %s: %s %s, and there is no claim and no point",
+			a.ID, objects.Marker, how)
+	}
+	return objects.LostMarker(a.ID, how)
+}
+
+// canReadAPoint asks the store itself: a point that is missing would lead back to the marker.
+func (a Archive) canReadAPoint(ctx context.Context) bool {
+	roll, err := a.Roll(ctx)
+	if err != nil || len(roll.Points) == 0 {
+		return false
+	}
+	_, err = a.Store.Get(ctx, a.path(catalog.PointName(roll.Points[len(roll.Points)-1], catalog.KindPoint)), 0, 1)
+	return err == nil
+}
+
+// find is nil if the store has the archive, with or without its marker. That is enough to read it.
+func (a Archive) find(ctx context.Context) error {
+	if _, err := a.Marker(ctx); objects.CauseOf(err) != objects.NoMarker {
+		return err
+	}
+	return nil
+}
+
+func (a Archive) markerByPoints(ctx context.Context, roll catalog.Roll) catalog.Marker {
+	for _, id := range roll.Points[:min(len(roll.Points), oldestTried)] {
+		if h, err := a.Head(ctx, id); err == nil {
+			return catalog.Marker{Format: h.Format, ID: a.ID, Cluster: h.Cluster, Created: h.Began}
+		}
+	}
+	return catalog.Marker{ID: a.ID}
+}
+
+// All lists the archives in a store, the oldest first. One that was begun and never taken by a cluster is none. One that cannot be
+// read is listed with the reason, unless that is so for all.
+func All(ctx context.Context, store objects.Store) (all []catalog.Marker, _ error) {
+	entries, err := store.List(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(entries, func(e objects.Entry) bool { return e.Name == objects.Marker }) {
+		return nil, refuse("that is the directory of one archive; name the directory above it as the store")
+	}
+	entries = slices.DeleteFunc(entries, func(e objects.Entry) bool { return !e.IsDir || !catalog.IsArchiveID(e.Name) })
+	if len(entries) > archivesMax {
+		return nil, fmt.Errorf("the store has %d archives, at most %d; use a directory or a prefix of its own", len(entries), archivesMax)
+	}
+	failures := 0
+	for _, e := range entries {
+		m, err := Archive{store, e.Name}.describe(ctx)
+		switch cause := objects.CauseOf(err); {
+		case cause == objects.NoStore:
+		case err == nil:
+			all = append(all, m)
+		case cause != objects.Denied && cause != objects.Failed, failures == len(entries)-1:
+			return nil, err
+		default:
+			all, failures = append(all, catalog.Marker{ID: e.Name, Unread: err.Error()}), failures+1
+		}
+	}
+	slices.SortFunc(all, func(x, y catalog.Marker) int { return cmp.Compare(x.Created, y.Created) })
+	return all, nil
+}
+
+// describe fails with NoStore for a directory that is no archive.
+func (a Archive) describe(ctx context.Context) (m catalog.Marker, _ error) {
+	roll, err := a.Roll(ctx)
+	if err != nil {
+		return m, err
+	}
+	if roll.Generation() == 0 {
+		return m, objects.Errorf(objects.NoStore, "no cluster has taken archive %s", a.ID)
+	}
+	if m, err = a.Marker(ctx); objects.CauseOf(err) != objects.NoMarker {
+		return m, err
+	}
+	m = a.markerByPoints(ctx, roll)
+	m.Unread = err.Error()
+	return m, nil
+}
