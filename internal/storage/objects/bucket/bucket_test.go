@@ -280,6 +280,9 @@ func TestWarnings(t *testing.T) {
 	moves := func(class string) string {
 		return "<Transition><StorageClass>" + class + "</StorageClass></Transition>"
 	}
+	and := func(prefix string) string {
+		return "<Filter><And><Prefix>" + prefix + "</Prefix><Tag><Key>k</Key></Tag></And></Filter>"
+	}
 	none, plain := refuse(404, "NoSuchLifecycleConfiguration", ""), reply(200, "<VersioningConfiguration/>")
 	versioned := reply(200, "<VersioningConfiguration>"+on+"</VersioningConfiguration>")
 	for name, c := range map[string]struct {
@@ -293,7 +296,17 @@ func TestWarnings(t *testing.T) {
 		"inside":         {rule(on + expires + "<Filter><Prefix>prod/a</Prefix></Filter>"), plain, "deletes old objects"},
 		"elsewhere":      {rule(on + expires + "<Filter><Prefix>prod-logs/</Prefix></Filter>"), plain, ""},
 		"old form":       {rule(on + expires + "<Prefix>logs/</Prefix>"), plain, ""},
-		"tagged":         {rule(on + expires + "<Filter><Tag><Key>k</Key><Value>v</Value></Tag></Filter>"), plain, ""},
+		"tagged":         {rule(on + expires + "<Filter><Tag><Key>k</Key><Value>v</Value></Tag></Filter>"), plain, "by tag is not"},
+		"by size":        {rule(on + expires + "<Filter><ObjectSizeLessThan>9</ObjectSizeLessThan></Filter>"), plain, "by size is not"},
+		"and":            {rule(on + expires + and("prod/")), plain, "by tag is not"},
+		"and elsewhere":  {rule(on + expires + and("logs/")), plain, ""},
+		"a tier":         {rule(on + moves("INTELLIGENT_TIERING")), plain, "not understood, because it has a transition"},
+		"MinIO's":        {rule(on + "<AllVersionsExpiration><Days>3</Days></AllVersionsExpiration>"), plain, "AllVersionsExpiration"},
+		"Google's":       {rule("<Action><Delete/></Action><Condition><Age>30</Age></Condition>"), plain, "the element Action"},
+		"no status":      {rule(""), plain, "neither enabled"},
+		"a listing":      {reply(200, "<ListBucketResult/>"), plain, "rules are not understood"},
+		"no XML":         {reply(200, "{}"), plain, "rules are not understood"},
+		"some versions":  {rule(on + "<NoncurrentVersionExpiration/>" + and("")), versioned, "for ever"},
 		"disabled":       {rule("<Status>Disabled</Status>" + expires), plain, ""},
 		"Glacier":        {rule(on + moves("GLACIER")), plain, "cannot be read at once"},
 		"cheaper":        {rule(on + moves("STANDARD_IA")), plain, ""},
@@ -312,6 +325,18 @@ func TestWarnings(t *testing.T) {
 			})
 		})
 	}
+}
+
+func FuzzJudgeRules(f *testing.F) {
+	f.Add([]byte("<LifecycleConfiguration><Rule><ID>a&#10;b</ID><Expiration><Days>1</Days></Expiration></Rule></LifecycleConfiguration>"))
+	f.Add([]byte("<LifecycleConfiguration><Rule><Filter><And><Tag>k</Tag></And></Filter><Other/></Rule></LifecycleConfiguration>"))
+	f.Fuzz(func(t *testing.T, document []byte) {
+		got := judgeRules(document, "prod/", "s3://backups/prod").warnings
+		isRules := bytes.Contains(document, []byte("LifecycleConfiguration"))
+		if len(got) > warnedMax || !isRules && len(got) == 0 || strings.ContainsAny(strings.Join(got, ""), "\n\x1b") {
+			t.Errorf("got %q", got)
+		}
+	})
 }
 
 func FuzzRefusal(f *testing.F) {

@@ -1,0 +1,152 @@
+package bucket
+
+import (
+	"cmp"
+	"encoding/xml"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// warnedMax bounds the warnings of one bucket, which may have 1,000 rules.
+const warnedMax = 20
+
+// lifecycle is what the rules of a bucket mean for the objects below a prefix.
+type lifecycle struct {
+	warnings      []string
+	dropsVersions bool
+}
+
+// element is any of XML. Servers have rules that Amazon has not, and Google's have another form altogether.
+type element struct {
+	XMLName  xml.Name
+	Text     string    `xml:",chardata"`
+	Children []element `xml:",any"`
+}
+
+// judgeRules passes a rule in silence only if it has understood all of it, or that it lies elsewhere.
+func judgeRules(document []byte, prefix, url string) (l lifecycle) {
+	const lookYourself = "; see for yourself that nothing below %s expires or moves to a class that cannot be read at once"
+	var root element
+	if xml.Unmarshal(document, &root) != nil || !strings.HasSuffix(root.XMLName.Local, "LifecycleConfiguration") {
+		return lifecycle{warnings: []string{fmt.Sprintf("the bucket's lifecycle rules are not understood"+lookYourself, url)}}
+	}
+	for i, e := range root.Children {
+		r := ruleOf(e)
+		if r.status == "Disabled" || !strings.HasPrefix(prefix, r.prefix) && !strings.HasPrefix(r.prefix, prefix) {
+			continue
+		}
+		name := fmt.Sprintf("the bucket's lifecycle rule %.100q", cmp.Or(r.id, fmt.Sprint("number ", i+1)))
+		switch {
+		case r.harm != "" && r.narrowedBy == "":
+			l.warn("%s %s, also those that the newest restore point needs; remove it, or keep it away from %s", name, r.harm, url)
+		case r.harm != "":
+			l.warn("%s %s, and its filter by %s is not understood"+lookYourself, name, r.harm, r.narrowedBy, url)
+		case r.unknown != "":
+			l.warn("%s is not understood, because it has %.100s"+lookYourself, name, r.unknown, url)
+		case r.status != "Enabled":
+			l.warn("%s is not understood, because it is neither enabled nor disabled"+lookYourself, name, url)
+		}
+		isForAll := r.status == "Enabled" && r.narrowedBy == "" && strings.HasPrefix(prefix, r.prefix)
+		l.dropsVersions = l.dropsVersions || r.dropsVersions && isForAll
+	}
+	return l
+}
+
+func (l *lifecycle) warn(format string, args ...any) {
+	if len(l.warnings) < warnedMax {
+		l.warnings = append(l.warnings, printable(fmt.Sprintf(format, args...)))
+	}
+}
+
+// rule is one of them. Each text is empty where there is no such thing.
+type rule struct {
+	id, status, prefix string
+	narrowedBy         string // beside the prefix
+	harm               string
+	unknown            string // the first that is
+	dropsVersions      bool
+}
+
+// The classes whose objects can be read at once, and those whose objects cannot.
+var (
+	warmClasses = []string{"STANDARD", "STANDARD_IA", "ONEZONE_IA", "GLACIER_IR"}
+	coldClasses = []string{"GLACIER", "DEEP_ARCHIVE"}
+)
+
+func ruleOf(e element) (r rule) {
+	if e.XMLName.Local != "Rule" {
+		return rule{unknown: "the element " + e.XMLName.Local}
+	}
+	for _, c := range e.Children {
+		switch c.XMLName.Local {
+		case "ID":
+			r.id = c.Text
+		case "Status":
+			r.status = strings.TrimSpace(c.Text)
+		case "Prefix", "Filter": // old rules have the first
+			r.readFilter(c)
+		case "Expiration":
+			r.readExpiration(c)
+		case "Transition":
+			r.readTransition(c)
+		case "NoncurrentVersionExpiration":
+			r.dropsVersions = true
+		case "NoncurrentVersionTransition", "AbortIncompleteMultipartUpload": // they touch no object that is read
+		default:
+			r.notKnown("the element " + c.XMLName.Local)
+		}
+	}
+	return r
+}
+
+func (r *rule) notKnown(what string) { r.unknown = cmp.Or(r.unknown, what) }
+
+func (r *rule) readFilter(e element) {
+	isEmpty := len(e.Children) == 0 && strings.TrimSpace(e.Text) == ""
+	switch name := e.XMLName.Local; {
+	case isEmpty:
+	case name == "Filter", name == "And":
+		for _, c := range e.Children {
+			r.readFilter(c)
+		}
+	case name == "Prefix":
+		r.prefix = e.Text
+	case name == "Tag": // Holdfast sets none, but another program may
+		r.narrowedBy = "tag"
+	case name == "ObjectSizeGreaterThan", name == "ObjectSizeLessThan":
+		r.narrowedBy = "size"
+	default:
+		r.narrowedBy = name
+	}
+}
+
+func (r *rule) readExpiration(e element) {
+	for _, c := range e.Children {
+		switch c.XMLName.Local {
+		case "Days", "Date":
+			if text := strings.TrimSpace(c.Text); text != "" && text != "0" { // so some servers write one that is not set
+				r.harm = "deletes old objects"
+			}
+		case "ExpiredObjectDeleteMarker":
+		default:
+			r.notKnown("the element " + c.XMLName.Local)
+		}
+	}
+}
+
+func (r *rule) readTransition(e element) {
+	class := ""
+	for _, c := range e.Children {
+		if c.XMLName.Local == "StorageClass" {
+			class = strings.TrimSpace(c.Text)
+		}
+	}
+	switch {
+	case len(e.Children) == 0, slices.Contains(warmClasses, class):
+	case slices.Contains(coldClasses, class):
+		r.harm = cmp.Or(r.harm, "moves old objects to a class that cannot be read at once")
+	default:
+		r.notKnown(fmt.Sprintf("a transition to the class %q", class))
+	}
+}
