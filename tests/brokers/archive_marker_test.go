@@ -88,7 +88,8 @@ func TestArchive_IsRestoredAndClaimedWithoutItsMarker(t *testing.T) {
 		lose()
 		w := v.another(1)
 		list := w.call(archivecall.Call{Kind: archivecall.List})
-		if len(list.Points) == 0 || list.Archives[0].Cluster != point.Cluster || !strings.Contains(list.Archives[0].Unread, "archive claim") {
+		if len(list.Points) == 0 || list.Archives[0].Cluster != point.Cluster ||
+			!strings.Contains(list.Archives[0].Unread, "archive claim") {
 			v.t.Errorf("it lists %+v", list)
 		}
 		w.wantFailure(initCall, archivecall.Refused, "has an archive already")
