@@ -66,6 +66,14 @@ func (v vault) probes() int {
 	return len(slices.DeleteFunc(v.stored(""), func(name string) bool { return !strings.Contains(name, "/probes/") }))
 }
 
+// leaveProbes adds some of an earlier version, until there are so many.
+func (v vault) leaveProbes(count int) {
+	probes := path.Dir(v.stored(objects.Marker)[0]) + "/probes/"
+	for i := v.probes(); i < count; i++ {
+		v.must(vfs.WriteFile(v.store, fmt.Sprintf("%sa%015d", probes, i), nil))
+	}
+}
+
 func (v vault) wantWarning(call archivecall.Call, text string) {
 	v.t.Helper()
 	if checks := v.call(call).Checks; !strings.Contains(fmt.Sprint(checks), text) {
@@ -96,17 +104,16 @@ func TestArchive_ProbesDoNotPileUp(t *testing.T) {
 		v := startVault(t, 1)
 		v.topic("orders", 1)
 		allow, heal := v.store.Inject(keepsProbes), v.store.Inject(vfs.Fault{Op: vfs.OpRename, Path: "*.chunk*"})
+		v.leaveProbes(archive.RetryProbesMax - 3)
 		v.produce(v.admin, "orders", 0, 0, 3)
-		<-time.After(65 * time.Minute)
+		v.call(archivecall.Call{Kind: archivecall.Point})
+		<-time.After(10 * time.Minute)
 		if n := v.probes(); n != archive.RetryProbesMax {
 			t.Errorf("the retries have left %d probes", n)
 		}
 		heal()
 		v.point()
-		probes := path.Dir(v.stored(objects.Marker)[0]) + "/probes/"
-		for i := v.probes(); i < archive.CommandProbesMax; i++ {
-			v.must(vfs.WriteFile(v.store, fmt.Sprintf("%sa%015d", probes, i), nil))
-		}
+		v.leaveProbes(archive.CommandProbesMax)
 		v.wantWarning(archivecall.Call{Kind: archivecall.Check}, "writing was not tried")
 		v.wantWarning(archivecall.Call{Kind: archivecall.Check}, "the same store was not tried")
 		if n := v.probes(); n != archive.CommandProbesMax {

@@ -11,7 +11,8 @@
 //
 // # File map
 //
-//	archive.go    the marker, points and listings
+//	archive.go    points and listings
+//	marker.go     which archives a store has, also without their markers
 //	stores.go     the stores of a broker
 //	failing.go    an object that fails, while its store works
 //	damage.go     which object an error is about
