@@ -278,6 +278,20 @@ groups:
         annotations:
           summary: "The newest complete backup of {{ $labels.job }} is too old: see holdfast archive status"
 
+      - alert: HoldfastBackupUnsound
+        expr: max by (job) (holdfast_archive_sound_point_age_seconds - holdfast_archive_sound_point_age_max_seconds) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The newest backup of {{ $labels.job }} that was read back is too old: see holdfast archive status"
+
+      - alert: HoldfastBackupDamaged
+        expr: max by (job) (holdfast_archive_damaged_objects - min_over_time(holdfast_archive_damaged_objects[1h])) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The store of {{ $labels.job }} has damaged objects of its backups: see holdfast archive list"
+
       - alert: HoldfastBackupStoreFails
         expr: holdfast_archive_store_failing_seconds > 600
         labels: {severity: warning}

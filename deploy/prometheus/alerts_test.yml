@@ -284,7 +284,23 @@ tests:
       - {series: 'holdfast_archive_point_age_seconds{job="holdfast",instance="a"}', values: 0+60x60}
       - {series: 'holdfast_archive_point_age_max_seconds{job="holdfast",instance="a"}', values: 2760x60}
       - {series: 'holdfast_archive_store_failing_seconds{job="holdfast",instance="a"}', values: 0 60 120 0x30 60+60x30}
+      - {series: 'holdfast_archive_sound_point_age_seconds{job="holdfast",instance="a"}', values: 0+60x130}
+      - {series: 'holdfast_archive_sound_point_age_max_seconds{job="holdfast",instance="a"}', values: 3660x130}
+      - {series: 'holdfast_archive_damaged_objects{job="holdfast",instance="a"}', values: 0x10 2x120}
     alert_rule_test:
+      - {eval_time: 100m, alertname: HoldfastBackupUnsound}
+      - eval_time: 125m
+        alertname: HoldfastBackupUnsound
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations: {summary: "The newest backup of holdfast that was read back is too old: see holdfast archive status"}
+      - {eval_time: 5m, alertname: HoldfastBackupDamaged}
+      - eval_time: 20m
+        alertname: HoldfastBackupDamaged
+        exp_alerts:
+          - exp_labels: {job: holdfast, severity: warning}
+            exp_annotations: {summary: "The store of holdfast has damaged objects of its backups: see holdfast archive list"}
+      - {eval_time: 80m, alertname: HoldfastBackupDamaged}
       - {eval_time: 31m, alertname: HoldfastBackupStale}
       - eval_time: 50m
         alertname: HoldfastBackupStale

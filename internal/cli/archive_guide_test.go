@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"holdfast/internal/console/consoletest"
+	"holdfast/internal/ops/restore"
 )
 
 var (
@@ -29,7 +30,9 @@ func TestArchive_TheGuidesToBackUpAndToRestore(t *testing.T) {
 	a := startOn(t, t.TempDir(), consoletest.Options{Brokers: 3})
 	fillShop(t, a.patient)
 	g := readArchiveGuide(a, "backup.md")
-	g.run(4)
+	g.run(3)
+	a.awaitSays("archive status", "Newest sound point: "+decoded[restore.Contents](t, a.archive("list --point latest -O json")).Point.Point)
+	g.run(1)
 	drill := consoletest.Options{Set: append([]string{"archive.store.production.url=" + a.store}, quickGroups...)}
 	g.p = patient{consoletest.Start(t, drill), t}
 	g.run(2)

@@ -8,10 +8,10 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// keptStore is the archive of level 17. make.sh beside it tells how it was made.
-func keptStore(t *testing.T) *vfs.Mem {
+// keptStore is the archive of a level. make.sh beside it tells how it was made.
+func keptStore(t *testing.T, level string) *vfs.Mem {
 	store := vfs.NewMem(17)
-	unpackKept(t, store, "testdata/level17/store.tar.gz")
+	unpackKept(t, store, "testdata/"+level+"/store.tar.gz")
 	if err := store.Rename(dataDir, storeDir); err != nil {
 		t.Fatal(err)
 	}
@@ -21,7 +21,7 @@ func keptStore(t *testing.T) *vfs.Mem {
 // TestLevel17_Opens: a directory of feature level 17 opens with its points and its restore, and goes on with its archive.
 func TestLevel17_Opens(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := mounting(t, keptStore(t), 1)
+		v := mounting(t, keptStore(t, "level17"), 1)
 		unpackKept(t, v.boxes[0].ground.Disk, "testdata/level17/level17.tar.gz")
 		v.begin()
 		wantValues(t, v.readAll("copy", 0, 6), numbers(0, 6))
@@ -40,7 +40,7 @@ func TestLevel17_Opens(t *testing.T) {
 // TestLevel17_ItsArchiveRestores: a new cluster restores an archive of format 1.
 func TestLevel17_ItsArchiveRestores(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := mounting(t, keptStore(t), 1)
+		v := mounting(t, keptStore(t, "level17"), 1)
 		v.begin()
 		v.awaitRestore(v.beginRestore(archivecall.Call{Restore: archivecall.Wish{All: true}}))
 		got := v.readAll("orders", 0, 6)
