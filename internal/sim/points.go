@@ -217,7 +217,11 @@ func (x *archiving) retire(e *errand, s *archive.Sweep) {
 	found, _ := s.Topics(w.context) // else the next time
 	command.Found = slices.DeleteFunc(found, func(id kafka.TopicID) bool { return e.n.quorum.Image().TopicByID(id) != nil })
 	for t := range e.n.quorum.Image().Retired() {
-		if t.Since <= s.Of.Horizon && s.Topic(w.context, t.ID) == nil {
+		if t.Since > s.Of.Horizon {
+			continue
+		}
+		ids, err := s.Partitions(w.context, t.ID)
+		if err == nil && !slices.ContainsFunc(ids, func(id kafka.TopicIDPartition) bool { return s.Retired(w.context, id) != nil }) {
 			command.Emptied = append(command.Emptied, t.ID)
 		}
 	}

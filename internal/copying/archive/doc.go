@@ -8,6 +8,7 @@
 //  1. Nothing is returned whose checksum was not compared. An object that is missing or differs is an error with its name.
 //  2. No range of a log is held while the store is called.
 //  3. A sweep that cannot read all of its manifest deletes nothing.
+//  4. A point that is listed keeps its objects, also one that has expired and cannot be deleted.
 //
 // # File map
 //
@@ -30,5 +31,7 @@
 //	proof.go      what is known of a point
 //	leftovers.go  what failed uploads have left
 //	sweep.go      deleting
+//	kept.go       the points that it goes by
+//	leftovers.go  what failed uploads have left
 //	run.go        goroutines
 package archive

@@ -314,21 +314,42 @@ func (e *errand) sweep() {
 	if oldest == nil && e.mutant == sweepAtClaim && s.Of.Generation > 1 && len(roll.Points) > 0 {
 		oldest, s.Of = &meta.Point{ID: roll.Points[0]}, &meta.Archive{Generation: roll.Points[0].Generation, Horizon: roll.Points[0].Number}
 	}
-	if oldest == nil || err != nil || roll.Ownership(e.image) != meta.Owner || len(roll.Expired(s.Of)) > 0 && e.mutant != chunksFirst {
+	if oldest == nil || err != nil || roll.Ownership(e.image) != meta.Owner {
 		return
 	}
-	point, err := s.Point(ctx, oldest.ID)
+	kept, err := e.kept(s, roll, oldest.ID)
 	for _, t := range e.image.Topics() {
 		switch {
 		case err != nil && e.mutant == sweepUnread:
-			_ = s.Topic(ctx, t.ID)
+			_ = s.Retired(ctx, partitionOf(t))
 		case err != nil:
 		case e.mutant == sweepUnnamed:
 			e.sweepUnnamed(t)
 		default:
-			err = s.Partition(ctx, partitionOf(t), point.ByID()[t.ID].Partition(0))
+			part, lingering := kept.Of(partitionOf(t))
+			e.counts["swept beside an expired point"] += len(lingering)
+			_ = s.Partition(ctx, partitionOf(t), part, lingering...) // the next sweep goes on
 		}
 	}
+}
+
+func (e *errand) kept(s *archive.Sweep, roll catalog.Roll, oldest meta.PointID) (*archive.Kept, error) {
+	lingering := roll.Expired(s.Of)
+	if e.mutant == chunksFirst {
+		lingering = nil
+	}
+	return s.Kept(ctx, roll, oldest, lingering)
+}
+
+// empty reports whether all of a retired topic is gone.
+func (e *errand) empty(s *archive.Sweep, roll catalog.Roll, oldest *meta.Point, id kafka.TopicID) bool {
+	if oldest != nil {
+		if kept, err := e.kept(s, roll, oldest.ID); err != nil || kept.Lingers(id) {
+			return false
+		}
+	}
+	ids, err := s.Partitions(ctx, id)
+	return err == nil && !slices.ContainsFunc(ids, func(id kafka.TopicIDPartition) bool { return s.Retired(ctx, id) != nil })
 }
 
 func (e *errand) sweepUnnamed(t *meta.Topic) {
@@ -350,9 +371,9 @@ func (e *errand) retire() {
 	if !ok || s == nil {
 		return
 	}
-	command := controller.RetireTopics{Claim: e.claimed()}
+	command, oldest := controller.RetireTopics{Claim: e.claimed()}, e.image.Point(s.Of.Horizon)
 	for _, t := range retired {
-		if (t.Since <= s.Of.Horizon || e.mutant == emptyAtOnce) && len(roll.Expired(s.Of)) == 0 && s.Topic(ctx, t.ID) == nil {
+		if (t.Since <= s.Of.Horizon || e.mutant == emptyAtOnce) && e.empty(s, roll, oldest, t.ID) {
 			command.Emptied = append(command.Emptied, t.ID)
 			e.counts["emptied"]++
 		}

@@ -23,6 +23,9 @@ var races = []race{
 	{"A upload, A point, clone, A upload, A point, time, A expire", "A sweep", "B claim, B upload, B point", "time, B expire, B sweep"},
 	{"A upload, A point, clone, A purge, A retire, A point, A point, time, A expire", "A retire", "B claim, B upload, B point", "B sweep"},
 	{"A upload, A point, clone", "B claim", "A claim, A upload, A point, " + aging, "B upload, B point, time, B expire, B sweep"},
+}
+
+var racesForLeftovers = []race{
 	{"A upload, A point", "A upload", tidying, "A point"},
 	{"A upload, A point, A fail", "A tidy", "A point, A tidy, A upload", "A point"},
 	{"A upload, A point, A lose-answer", "A tidy", "A point, A tidy, late", "A point"},
@@ -68,7 +71,7 @@ func (m *model) play(script string) {
 }
 
 // runRaces returns the first finding. The seeds decide which of two points with one number is listed first.
-func runRaces(x mutant) (race, string) {
+func runRaces(races []race, x mutant) (race, string) {
 	for _, r := range races {
 		for seed := range uint64(3) {
 			for steps, more := 1, true; more; steps++ {
@@ -89,12 +92,18 @@ func runRaces(x mutant) (race, string) {
 	return race{}, ""
 }
 
-func TestModel_Races(t *testing.T) {
-	if r, finding := runRaces(""); finding != "" {
+func TestModel_Races(t *testing.T) { refute(t, races, retireEarly, confirmBlindly, sweepAtClaim) }
+
+func TestModel_RacesForLeftovers(t *testing.T) {
+	refute(t, racesForLeftovers, tidyAtOnce, tidyOffered, tidyDraft, tidyDeposed)
+}
+
+func refute(t *testing.T, races []race, mutants ...mutant) {
+	if r, finding := runRaces(races, ""); finding != "" {
 		t.Errorf("%+v: %s", r, finding)
 	}
-	for _, x := range []mutant{retireEarly, confirmBlindly, sweepAtClaim, tidyAtOnce, tidyOffered, tidyDraft, tidyDeposed} {
-		if _, finding := runRaces(x); finding == "" {
+	for _, x := range mutants {
+		if _, finding := runRaces(races, x); finding == "" {
 			t.Errorf("%q is not refuted", x)
 		} else {
 			t.Logf("%s: %s", x, finding)

@@ -69,7 +69,7 @@ func TestModel_NoObjectOfAKeptPointIsDeleted(t *testing.T) {
 	}
 	t.Log(seen)
 	for _, what := range []string{"clone", "drill", "lost", "conflict", "displaced", "claimed", "late put", "expired", "restore",
-		"emptied", "deleted with two clusters", "late offer", "resumed", "tidied"} {
+		"emptied", "deleted with two clusters", "late offer", "resumed", "tidied", "swept beside an expired point"} {
 		if seen[what] == 0 {
 			t.Errorf("no walk has %q", what)
 		}
@@ -94,7 +94,7 @@ func TestModel_RefutesMutants(t *testing.T) {
 		{emptyAtOnce, "KEPT", 1},
 		{drillOwns, "KEPT", 30},
 		{expireBlindly, "KEPT", 35},
-		{leaveInSilence, "KEPT", 14},
+		{leaveInSilence, "KEPT", 23},
 		{forgetPending, "ALONE", 7},
 	} {
 		t.Run(string(x.mutant), func(t *testing.T) {

@@ -1,7 +1,9 @@
 package archive
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"strconv"
 
 	"holdfast/internal/cluster/meta"
@@ -17,22 +19,35 @@ type Sweep struct {
 	// Of is the archive as the metadata had it when the settings were confirmed.
 	Of        *meta.Archive
 	Confirmed permit.Confirmed
+	// MayGoOn is asked before each batch, and its error ends the deletion. It may be nil.
+	MayGoOn func() error
 	// Deleted counts objects.
 	Deleted int64
 }
 
-func (s *Sweep) delete(ctx context.Context, dir string, names []string) error {
+// delete goes on behind objects that the store refuses, and returns the first such error.
+func (s *Sweep) delete(ctx context.Context, dir string, names []string) (first error) {
 	allowed, err := permit.ExpiredIn(s.path(dir), s.Confirmed)
 	if err != nil {
 		return err
 	}
-	paths := make([]string, len(names))
-	for i, name := range names {
-		paths[i] = s.path(dir + "/" + name)
+	for batch := range slices.Chunk(names, objects.BatchMax) {
+		if s.MayGoOn != nil {
+			if err := s.MayGoOn(); err != nil {
+				return err
+			}
+		}
+		paths := make([]string, len(batch))
+		for i, name := range batch {
+			paths[i] = s.path(dir + "/" + name)
+		}
+		gone, err := s.Store.DeleteAll(ctx, allowed, paths)
+		if s.Deleted += int64(gone); objects.StopsDeletions(err) {
+			return err
+		}
+		first = cmp.Or(first, err)
 	}
-	gone, err := s.Store.DeleteAll(ctx, allowed, paths)
-	s.Deleted += int64(gone)
-	return err
+	return first
 }
 
 // Points deletes those below the horizon. They go before their chunks.
@@ -44,30 +59,41 @@ func (s *Sweep) Points(ctx context.Context, roll catalog.Roll) error {
 	return s.delete(ctx, catalog.PointsDir, names)
 }
 
-// Partition takes what the point at the horizon has of it, which may be nothing.
-func (s *Sweep) Partition(ctx context.Context, id kafka.TopicIDPartition, oldest catalog.Partition) error {
+// Partition takes what the point at the horizon has of it, which may be nothing, and what expired points have that are still listed.
+func (s *Sweep) Partition(ctx context.Context, id kafka.TopicIDPartition, oldest catalog.Partition, lingering ...catalog.Partition) error {
 	dir := catalog.Dir(id)
 	names, err := s.names(ctx, dir)
-	if err != nil || len(catalog.Garbage(names, s.Of, oldest.Version, nil)) == 0 {
-		return err
-	}
-	listed, err := s.listed(ctx, dir, oldest.Manifest)
 	if err != nil {
 		return err
 	}
-	return s.delete(ctx, dir, catalog.Garbage(names, s.Of, oldest.Version, listed))
+	names = catalog.Garbage(names, s.Of, oldest.Version, nil)
+	for _, p := range append([]catalog.Partition{oldest}, lingering...) {
+		if len(names) == 0 {
+			return nil
+		}
+		listed, err := s.listed(ctx, dir, p.Manifest)
+		if err != nil {
+			return err
+		}
+		names = catalog.Garbage(names, s.Of, oldest.Version, listed)
+	}
+	return s.delete(ctx, dir, names)
 }
 
-// Topic deletes all of a retired one.
-func (s *Sweep) Topic(ctx context.Context, id kafka.TopicID) error {
-	entries, err := s.Store.List(ctx, s.path(catalog.TopicID(id).String()))
+// Retired deletes all of a partition whose topic no listed point has.
+func (s *Sweep) Retired(ctx context.Context, id kafka.TopicIDPartition) error {
+	return s.Partition(ctx, id, catalog.Partition{Version: catalog.LastVersion(s.Of)})
+}
+
+// Partitions are those of a topic that have a directory in the archive.
+func (a Archive) Partitions(ctx context.Context, id kafka.TopicID) (ids []kafka.TopicIDPartition, _ error) {
+	entries, err := a.Store.List(ctx, a.path(catalog.TopicID(id).String()))
 	for _, e := range entries {
-		if index, notOne := strconv.ParseUint(e.Name, 10, 31); err == nil && notOne == nil && e.IsDir {
-			all := catalog.Partition{Version: catalog.LastVersion(s.Of)}
-			err = s.Partition(ctx, kafka.TopicIDPartition{TopicID: id, Partition: kafka.PartitionIndex(index)}, all)
+		if index, notOne := strconv.ParseUint(e.Name, 10, 31); notOne == nil && e.IsDir {
+			ids = append(ids, kafka.TopicIDPartition{TopicID: id, Partition: kafka.PartitionIndex(index)})
 		}
 	}
-	return err
+	return ids, err
 }
 
 // Topics are those that have a directory in the archive.

@@ -87,7 +87,7 @@ const (
 // Deletion is how far a member is behind with a chore.
 type Deletion struct {
 	Of Chore `json:"of"`
-	// Left counts points for ExpiredPoints, and otherwise partitions. Behind is how long some have been left.
+	// Left counts points, partitions, or the uploads that have left something. Behind is how long some have been left.
 	Left   int           `json:"left"`
 	Behind time.Duration `json:"behind_ns"`
 	// Trouble is the first failure of its last try, and Troubled how long the tries have failed.
@@ -100,7 +100,7 @@ const Patience = time.Minute
 
 // Watch is what the active controller knows.
 type Watch struct {
-	// Trouble is why its last point, or its last expiry, has failed.
+	// Trouble is why its last point has failed.
 	Trouble *objects.Error `json:"trouble,omitzero"`
 	Newest  *catalog.Head  `json:"newest,omitzero"`
 	// Incomplete are the first such partitions of the newest point.

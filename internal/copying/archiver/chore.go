@@ -1,8 +1,10 @@
 package archiver
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -96,4 +98,44 @@ func (c *chore) fillStatus(w *archivecall.Work) {
 	if c.left > 0 || c.trouble != nil {
 		w.Deletions = append(w.Deletions, d)
 	}
+}
+
+// failuresInARow is how many items may fail as if the store did, before the others wait for the next try.
+const failuresInARow = 3
+
+// ofAll is an error that is not about one item.
+type ofAll struct{ error }
+
+func (e ofAll) Unwrap() error { return e.error }
+
+// workOff does each item, whatever becomes of the others. It returns the first error, and the items that are left: first those that it
+// has not come to, so that the same ones never stop it twice. It tells c of its progress, which may be nil.
+func workOff[T any](todo []T, c *chore, do func(T) error) (left []T, first error) {
+	var failed []T
+	tell := func() {
+		if c != nil {
+			c.noteLeft(len(todo) + len(failed))
+		}
+	}
+	for inARow := 0; len(todo) > 0 && inARow < failuresInARow; todo = todo[1:] {
+		tell()
+		err := do(todo[0])
+		if _, isOfAll := errors.AsType[ofAll](err); isOfAll || errors.Is(err, errNotNow) {
+			first = cmp.Or(first, err)
+			break
+		}
+		if inARow++; !mayBeOfStore(err) {
+			inARow = 0
+		}
+		if err != nil {
+			first, failed = cmp.Or(first, err), append(failed, todo[0])
+		}
+	}
+	tell()
+	return slices.Concat(todo, failed), first
+}
+
+func mayBeOfStore(err error) bool {
+	cause := objects.CauseOf(err)
+	return objects.StopsDeletions(err) && !cause.IsDamage() && cause != archivecall.Refused
 }

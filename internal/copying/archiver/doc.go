@@ -12,6 +12,7 @@
 //  4. Whoever adds a point or deletes anything has just listed the points, and judged them by metadata that is newer.
 //  5. What the controller remembers may be lost at any time.
 //  6. The flaws of a point are recorded before it counts as read.
+//  7. No point waits for a deletion, and no deletion for another that the store refuses.
 //
 // # File map
 //
@@ -25,7 +26,10 @@
 //	chore.go     the pauses and the status of each kind of deletion
 //	offers.go    manifests go to the controller together
 //	sweeper.go   a leader deletes
-//	keeper.go    the controller's turn: ownership, expiry, purged topics
+//	keeper.go    the controller's turn: when a point is made, and who owns the archive
+//	expirer.go   it ends old points, and deletes them
+//	emptier.go   it deletes the objects of purged topics
+//	leave.go     what every deletion has to pass
 //	point.go     making one
 //	readback.go  its manifests are in the controller's store
 //	checker*.go  the controller has the objects of all points read: walks, their steps, and what becomes of flaws

@@ -3,9 +3,7 @@ package archiver
 import (
 	"cmp"
 	"context"
-	"errors"
 	"math"
-	"slices"
 	"sync"
 	"time"
 
@@ -19,7 +17,7 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// keeper is the active controller's work for the archive.
+// keeper is the active controller's work of making points. It deletes nothing, so that no point waits for a deletion.
 type keeper struct {
 	s    *Service
 	kick chan struct{}
@@ -27,21 +25,14 @@ type keeper struct {
 	// These are of its goroutine.
 	claim    controller.Claim // zero while it is not the controller of an owner
 	failedAt time.Time        // its last point
-	expiry   expiry
 	found    readBack
 
 	mu     sync.Mutex
 	watch  archivecall.Watch
 	began  time.Time       // the point under way; zero: there is none
 	wanted kafka.Timestamp // somebody waits for a point that begins later
-	// troubles are those of the last point, and of the last expiry.
-	pointTrouble, expiryTrouble *objects.Error
-}
-
-// expiry is when the controller has last deleted.
-type expiry struct {
-	horizon           int64 // below which no point is in the store
-	triedAt, topicsAt time.Time
+	// pointTrouble is that of the last point.
+	pointTrouble *objects.Error
 }
 
 func newKeeper(s *Service) *keeper { return &keeper{s: s, kick: make(chan struct{}, 1)} }
@@ -56,7 +47,7 @@ func (k *keeper) watched() archivecall.Watch {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	w := k.watch
-	w.Trouble = cmp.Or(k.pointTrouble, k.expiryTrouble)
+	w.Trouble = k.pointTrouble
 	if !k.began.IsZero() {
 		w.Making = max(k.s.now().Sub(k.began), 1)
 	}
@@ -77,31 +68,29 @@ func (k *keeper) ask(after kafka.Timestamp) *catalog.Head {
 
 func (k *keeper) look(ctx context.Context) {
 	image := k.s.o.Quorum.Image()
-	var claim controller.Claim
-	if image.Archive().IsOwned() && k.s.isController() {
-		claim = controller.ClaimOf(image.Archive())
-	}
+	claim := k.s.controllerClaim(image)
 	if claim != k.claim {
-		k.claim, k.failedAt, k.expiry, k.found = claim, time.Time{}, expiry{}, nil
-		k.note(func() { k.watch, k.pointTrouble, k.expiryTrouble = archivecall.Watch{}, nil, nil })
+		k.claim, k.failedAt, k.found = claim, time.Time{}, nil
+		k.note(func() { k.watch, k.pointTrouble = archivecall.Watch{}, nil })
 	}
 	if claim == (controller.Claim{}) {
 		return
 	}
-	if k.expiryIsDue(image) {
-		err := k.expire(ctx)
-		if errors.Is(err, errNotNow) {
-			err = k.judge(ctx)
-		}
-		k.note(func() { k.expiryTrouble = objects.ErrorOf(err) })
-	}
-	if image = k.s.o.Quorum.Image(); isOf(image, claim) && k.s.now().Sub(k.failedAt) >= k.retryAfter() {
+	if k.s.now().Sub(k.failedAt) >= k.s.retryAfter() {
 		k.goOn(ctx, image)
 	}
 }
 
-func (k *keeper) retryAfter() time.Duration {
-	return min(k.s.o.Broker.Settings().Archive.Interval, 5*time.Second)
+// controllerClaim is zero unless this is the active controller of an owner.
+func (s *Service) controllerClaim(image *meta.Image) controller.Claim {
+	if image.Archive().IsOwned() && s.isController() {
+		return controller.ClaimOf(image.Archive())
+	}
+	return controller.Claim{}
+}
+
+func (s *Service) retryAfter() time.Duration {
+	return min(s.o.Broker.Settings().Archive.Interval, 5*time.Second)
 }
 
 // newestStored is nil before the first point.
@@ -159,113 +148,50 @@ func (k *keeper) show(ctx context.Context, point *catalog.Point, err error) {
 
 var errNotOwner = refuse("this cluster no longer owns the archive")
 
-// judge is roll for who needs only to know that the cluster is the owner.
-func (k *keeper) judge(ctx context.Context) error {
-	_, _, err := k.roll(ctx)
+// judge is judgedRoll for who needs only to know that the cluster is the owner.
+func (s *Service) judge(ctx context.Context, claim controller.Claim) error {
+	_, _, err := s.judgedRoll(ctx, claim)
 	return err
 }
 
-// roll lists the points, and gives the archive up if another cluster writes there, too. The image is newer than the list.
-func (k *keeper) roll(ctx context.Context) (catalog.Roll, *meta.Image, error) {
-	a, err := k.s.o.Stores.Archive("", k.claim.Archive)
+// judgedRoll lists the points, and gives the archive up if another cluster writes there, too. The image is newer than the list.
+func (s *Service) judgedRoll(ctx context.Context, claim controller.Claim) (catalog.Roll, *meta.Image, error) {
+	a, err := s.o.Stores.Archive("", claim.Archive)
 	if err != nil {
 		return catalog.Roll{}, nil, err
 	}
-	roll, err := k.s.rollOf(ctx, a, k.claim)
+	roll, err := s.rollOf(ctx, a, claim)
 	if err != nil {
 		return roll, nil, err
 	}
-	image, err := k.s.current(ctx)
+	image, err := s.current(ctx)
 	switch {
 	case err != nil:
 		return roll, nil, err
-	case !isOf(image, k.claim):
+	case !isOf(image, claim):
 		return roll, nil, errNotOwner
 	}
 	why := roll.Ownership(image)
 	if why == meta.Owner {
 		return roll, image, nil
 	}
-	k.s.o.Log.Error("another cluster writes to the archive, so this one makes no backups until `holdfast archive claim`",
+	s.o.Log.Error("another cluster writes to the archive, so this one makes no backups until `holdfast archive claim`",
 		"archive", a.ID, "cause", why.String())
 	if why == meta.Conflicted && !roll.HasConflict() { // first, for the other one has to stop as well
-		err = a.Note(ctx, catalog.KindConflict, k.claim.Generation, catalog.Random(k.s.o.Env.Rand.Uint64()), image.ClusterID())
+		err = a.Note(ctx, catalog.KindConflict, claim.Generation, catalog.Random(s.o.Env.Rand.Uint64()), image.ClusterID())
 	}
 	if err == nil {
-		err = k.s.submit(ctx, controller.GiveUpArchive{Claim: k.claim, Why: why})
+		err = s.submit(ctx, controller.GiveUpArchive{Claim: claim, Why: why})
 	}
 	return roll, nil, cmp.Or(err, errNotOwner)
 }
 
-func (k *keeper) expiryIsDue(image *meta.Image) bool {
-	settings, since := k.s.o.Broker.Settings(), k.s.now().Sub
-	if controller.WhyNothingExpires(image, settings) != "" || since(k.expiry.triedAt) < k.retryAfter() {
-		return false
+// rollOf lists the points. A list without this cluster's own claim would prove nothing about others.
+func (s *Service) rollOf(ctx context.Context, a archive.Archive, claim controller.Claim) (catalog.Roll, error) {
+	roll, err := a.Roll(ctx)
+	if err == nil && roll.Generation() < claim.Generation && !s.o.Faults.Plants(s.o.Faults.AnyListing) {
+		err = objects.Errorf(objects.NoStore, "the store does not list this cluster's claim of archive %s; if it is the right "+
+			"store, and has lost that, `holdfast archive claim` goes on with it", a.ID)
 	}
-	return controller.Horizon(image, settings, k.s.stamp()) > k.expiry.horizon || since(k.expiry.topicsAt) >= k.s.sweepEvery()
-}
-
-// expire writes nothing to the store, which may be full.
-func (k *keeper) expire(ctx context.Context) error {
-	k.expiry.triedAt = k.s.now()
-	sweep, roll, image, err := k.s.permitted(ctx, k.claim)
-	if err != nil || sweep == nil {
-		return err
-	}
-	defer func() { k.s.deleted.Add(sweep.Deleted) }()
-	now, _ := sweep.Confirmed.Time() // it was confirmed
-	if horizon := controller.Horizon(image, k.s.o.Broker.Settings(), now); horizon > sweep.Of.Horizon {
-		if err := k.s.submit(ctx, controller.ExpirePoints{Claim: k.claim, Horizon: horizon, At: now}); err != nil {
-			return err
-		}
-		sweep.Of = new(*sweep.Of)
-		sweep.Of.Horizon = horizon
-	}
-	if err := sweep.Points(ctx, roll); err != nil {
-		return err
-	}
-	k.expiry.horizon = sweep.Of.Horizon
-	if k.s.now().Sub(k.expiry.topicsAt) < k.s.sweepEvery() {
-		return nil
-	}
-	if err := k.retire(ctx); err != nil {
-		return err
-	}
-	k.expiry.topicsAt = k.s.now()
-	return nil
-}
-
-// retire notes the topics that only the store has, and deletes those that no point has any more.
-func (k *keeper) retire(ctx context.Context) error {
-	a, err := k.s.o.Stores.Archive("", k.claim.Archive)
-	if err != nil {
-		return err
-	}
-	found, err := a.Topics(ctx)
-	image := k.s.o.Quorum.Image()
-	found = slices.DeleteFunc(found, func(id kafka.TopicID) bool { return image.TopicByID(id) != nil || image.IsRetired(id) })
-	for some := range slices.Chunk(found, controller.ArchiveStep) {
-		err = cmp.Or(err, k.s.submit(ctx, controller.RetireTopics{Claim: k.claim, Found: some}))
-	}
-	for r := range image.Retired() {
-		hasExpired := r.Since <= image.Archive().Horizon || k.s.o.Faults.Plants(k.s.o.Faults.EmptiesEarly)
-		if err == nil && hasExpired {
-			err = k.empty(ctx, r.ID)
-		}
-	}
-	return err
-}
-
-func (k *keeper) empty(ctx context.Context, id kafka.TopicID) error {
-	sweep, roll, _, err := k.s.permitted(ctx, k.claim)
-	if err != nil || sweep == nil || len(roll.Expired(sweep.Of)) > 0 {
-		return err
-	}
-	err = sweep.Topic(ctx, id)
-	k.s.deleted.Add(sweep.Deleted)
-	if err != nil {
-		return err
-	}
-	k.s.o.Log.Info("removed the backup of a purged topic", "topic_id", id, "objects", sweep.Deleted)
-	return k.s.submit(ctx, controller.RetireTopics{Claim: k.claim, Emptied: []kafka.TopicID{id}})
+	return roll, err
 }

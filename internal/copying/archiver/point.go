@@ -44,7 +44,7 @@ var errDeposed = refuse("broker is no longer the active controller")
 func (k *keeper) makePoint(ctx context.Context, a archive.Archive) (*catalog.Point, error) {
 	k.note(func() { k.began = k.s.now() })
 	point := &catalog.Point{Head: catalog.Head{Began: k.s.stamp()}}
-	roll, first, err := k.roll(ctx)
+	roll, first, err := k.s.judgedRoll(ctx, k.claim)
 	if err != nil {
 		return nil, err
 	}
@@ -201,7 +201,7 @@ func (m *making) settle(image *meta.Image, isLate bool) {
 
 // store names the point in the metadata first: one that is in the store and not there would be a clone's.
 func (m *making) store(ctx context.Context, a archive.Archive, point *catalog.Point) error {
-	roll, image, err := m.k.roll(ctx)
+	roll, image, err := m.s.judgedRoll(ctx, m.k.claim)
 	if err != nil {
 		return err
 	}
@@ -220,7 +220,7 @@ func (m *making) store(ctx context.Context, a archive.Archive, point *catalog.Po
 		return err
 	}
 	if !m.s.o.Faults.Plants(m.s.o.Faults.NoLastCheck) {
-		if err := m.k.judge(ctx); err != nil {
+		if err := m.s.judge(ctx, m.k.claim); err != nil {
 			return err
 		}
 	}

@@ -35,6 +35,8 @@ func (s *Service) Run(ctx context.Context) {
 	every(s.sweeper.look, nil)
 	every(s.tidier.look, nil)
 	every(s.checker.look, nil)
+	every(s.expirer.look, nil)
+	every(s.emptier.look, nil)
 	every(s.keeper.look, s.keeper.kick)
 }
 

@@ -58,6 +58,8 @@ type Service struct {
 	keeper   *keeper
 	checker  *checker
 	reader   *reader
+	expirer  *expirer
+	emptier  *emptier
 	deleted  atomic.Int64
 }
 
@@ -65,8 +67,8 @@ type Service struct {
 func New(o Options) *Service {
 	s := &Service{o: o}
 	s.readings = &readings{s: s, parked: map[uint64]*reading{}}
-	s.reach, s.uploader, s.sweeper, s.keeper = &reach{s: s}, newUploader(s), &sweeper{s: s}, newKeeper(s)
-	s.tidier = newTidier(s)
+	s.reach, s.uploader, s.sweeper, s.keeper = &reach{s: s}, newUploader(s), newSweeper(s), newKeeper(s)
+	s.tidier, s.expirer, s.emptier = newTidier(s), newExpirer(s), newEmptier(s)
 	s.checker, s.reader = &checker{s: s}, &reader{s: s}
 	return s
 }

@@ -68,7 +68,9 @@ func (s *Service) Work() archivecall.Work {
 	s.reach.fillStatus(&w)
 	s.uploader.fillStatus(image, &w)
 	s.sweeper.fillStatus(&w)
-	s.tidier.chore.fillStatus(&w)
+	for _, c := range []*chore{s.expirer.ending, s.expirer.deleting, s.emptier.chore, s.sweeper.chore, s.tidier.chore} {
+		c.fillStatus(&w)
+	}
 	sortNotes(w.Failing)
 	return w
 }

@@ -114,7 +114,9 @@ func (t *tidier) look(ctx context.Context) {
 			return
 		}
 	}
-	if t.chore.isDue() {
+	if t.s.keepsObjects(image) {
+		t.chore.forget()
+	} else if t.chore.isDue() {
 		t.delete(ctx, claim)
 	}
 }
@@ -215,25 +217,14 @@ func (t *tidier) delete(ctx context.Context, claim controller.Claim) {
 		t.chore.forget()
 		return
 	}
-	sweep, _, _, refusal := t.s.permitted(ctx, claim)
-	if sweep == nil {
-		refusal = cmp.Or(refusal, errNotNow)
+	l, err := t.s.leaveForObjects(ctx, claim)
+	if err == nil {
+		ready, err = workOff(ready, t.chore, func(f found) error { return l.Leftovers(ctx, f.Leftovers) })
+		t.s.deleted.Add(l.Deleted)
 	}
-	var first error
-	left := map[kafka.TopicIDPartition]bool{}
 	for _, f := range ready {
-		err := refusal
-		if err == nil {
-			err = sweep.Leftovers(ctx, f.Leftovers)
-		}
-		if err != nil {
-			first, left[f.ID] = cmp.Or(first, err), true
-			t.add(f)
-		}
+		t.add(f)
 	}
-	if sweep != nil {
-		t.s.deleted.Add(sweep.Deleted)
-	}
-	t.chore.noteLeft(len(left))
-	t.chore.noteTry(ctx, first)
+	t.chore.noteLeft(len(ready))
+	t.chore.noteTry(ctx, err)
 }

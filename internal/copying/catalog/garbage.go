@@ -59,7 +59,7 @@ func (r Roll) Ownership(image *meta.Image) meta.Ownership {
 	return meta.Owner
 }
 
-// Expired are the points below the horizon. No other object is deleted while one of them is there.
+// Expired are the points below the horizon. Each keeps its objects for as long as it is there.
 func (r Roll) Expired(a *meta.Archive) []meta.PointID {
 	if a.Horizon == 0 {
 		return nil

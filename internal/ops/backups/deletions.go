@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -18,6 +19,8 @@ const (
 // behindMax is how long a deletion may take. The next sweep is due by then.
 const behindMax = 24 * time.Hour
 
+var units = map[archivecall.Chore]string{archivecall.ExpiredPoints: "points", archivecall.Leftovers: "uploads"}
+
 // ofDeletions has one trouble for each chore, that of the broker which is worst off. None is a problem: backups go on.
 func ofDeletions(s archivecall.Status) (all []Trouble) {
 	at := map[archivecall.Chore]int{}
@@ -25,7 +28,7 @@ func ofDeletions(s archivecall.Status) (all []Trouble) {
 		for _, d := range w.Deletions {
 			t := ofDeletion(w, d)
 			switch i, isKnown := at[d.Of]; {
-			case d.Trouble == nil && (s.Kept != "" || d.Behind < archivecall.Patience):
+			case d.Trouble == nil && d.Behind < archivecall.Patience:
 			case !isKnown:
 				at[d.Of], all = len(all), append(all, t)
 			case t.Severity == trouble.Warning && all[i].Severity != trouble.Warning:
@@ -38,10 +41,7 @@ func ofDeletions(s archivecall.Status) (all []Trouble) {
 
 func ofDeletion(w archivecall.Work, d archivecall.Deletion) Trouble {
 	if d.Trouble == nil {
-		unit := "partitions"
-		if d.Of == archivecall.ExpiredPoints {
-			unit = "points"
-		}
+		unit := cmp.Or(units[d.Of], "partitions")
 		return Trouble{Severity: trouble.After(d.Behind, behindMax), Cause: Deleting,
 			Text: fmt.Sprintf("broker %d has been deleting %s for %s; %s left: %d", w.Broker, d.Of, ageText(d.Behind), unit, d.Left),
 			Cure: "It goes on by itself, and points are made meanwhile."}

@@ -123,7 +123,7 @@ func ofPoints(s archivecall.Status) (all []Trouble) {
 	}
 	if w.Trouble != nil {
 		t := Trouble{Severity: trouble.Warning, Cause: w.Trouble.Cause, Cure: Cure(w.Trouble.Cause),
-			Text: fmt.Sprintf("the controller cannot make or expire restore points (%s): %s", w.Trouble.Cause, w.Trouble.Text)}
+			Text: fmt.Sprintf("the controller cannot make restore points (%s): %s", w.Trouble.Cause, w.Trouble.Text)}
 		all = append(all, t)
 	}
 	if w.Waiting > 0 && len(w.WaitsFor) > 0 {

@@ -1,0 +1,151 @@
+package archiver
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/protocol/kafka"
+)
+
+// emptier is the active controller's work of deleting the topics that only the store has. Another controller goes on where it has
+// stopped, since the store lists only what is left.
+type emptier struct {
+	s     *Service
+	chore *chore
+	emptying
+}
+
+// emptying is what its goroutine remembers for one claim.
+type emptying struct {
+	claim    controller.Claim
+	listedAt time.Time // the topics of the store
+	// unlisted are the topics whose partitions are not known yet, and unemptied the partitions that are left.
+	unlisted  []kafka.TopicID
+	unemptied []kafka.TopicIDPartition
+	// left counts those of each topic that it has taken up, or is unknown.
+	left      map[kafka.TopicID]int
+	lingering meta.PointID // see clearing
+}
+
+const unknown = -1
+
+func newEmptier(s *Service) *emptier {
+	return &emptier{s: s, chore: &chore{s: s, of: archivecall.PurgedTopics}}
+}
+
+func (e *emptier) look(ctx context.Context) {
+	image := e.s.o.Quorum.Image()
+	if claim := e.s.controllerClaim(image); claim != e.claim || claim == (controller.Claim{}) || e.s.keepsObjects(image) {
+		e.emptying = emptying{claim: claim}
+		e.chore.forget()
+		return
+	}
+	if !e.s.mayDelete(e.claim) || !e.chore.isDue() {
+		return
+	}
+	e.takeUp(image)
+	mustList := e.s.now().Sub(e.listedAt) >= e.s.sweepEvery()
+	if !mustList && len(e.left) == 0 {
+		return
+	}
+	a, err := e.s.o.Stores.Archive("", e.claim.Archive)
+	if err != nil {
+		e.chore.noteTry(ctx, err)
+		return
+	}
+	if mustList {
+		err = e.retire(ctx, a)
+	}
+	e.chore.noteTry(ctx, cmp.Or(err, e.list(ctx, a), e.empty(ctx), e.finish(ctx)))
+}
+
+// retire notes the topics that only the store has.
+func (e *emptier) retire(ctx context.Context, a archive.Archive) error {
+	found, err := a.Topics(ctx)
+	if err != nil {
+		return err
+	}
+	image := e.s.o.Quorum.Image()
+	found = slices.DeleteFunc(found, func(id kafka.TopicID) bool { return image.TopicByID(id) != nil || image.IsRetired(id) })
+	for some := range slices.Chunk(found, controller.ArchiveStep) {
+		if err := e.s.submit(ctx, controller.RetireTopics{Claim: e.claim, Found: some}); err != nil {
+			return err
+		}
+	}
+	e.listedAt = e.s.now()
+	return nil
+}
+
+// takeUp adds the retired topics that no kept point has.
+func (e *emptier) takeUp(image *meta.Image) {
+	if e.left == nil {
+		e.left = map[kafka.TopicID]int{}
+	}
+	for r := range image.Retired() {
+		hasExpired := r.Since <= image.Archive().Horizon || e.s.o.Faults.Plants(e.s.o.Faults.EmptiesEarly)
+		if _, isTaken := e.left[r.ID]; hasExpired && !isTaken {
+			e.left[r.ID], e.unlisted = unknown, append(e.unlisted, r.ID)
+		}
+	}
+}
+
+func (e *emptier) list(ctx context.Context, a archive.Archive) (err error) {
+	e.unlisted, err = workOff(e.unlisted, nil, func(id kafka.TopicID) error {
+		ids, err := a.Partitions(ctx, id)
+		if err == nil {
+			e.left[id], e.unemptied = len(ids), append(e.unemptied, ids...)
+		}
+		return err
+	})
+	return err
+}
+
+func (e *emptier) empty(ctx context.Context) (err error) {
+	c := clearing{s: e.s, claim: e.claim, seen: &e.lingering}
+	defer c.end()
+	e.unemptied, err = workOff(e.unemptied, e.chore, func(id kafka.TopicIDPartition) error {
+		if !e.s.isController() {
+			return errNotNow
+		}
+		if err := c.renew(ctx); err != nil {
+			return err
+		}
+		if c.kept.Lingers(id.TopicID) {
+			return refuse("an expired point that is still in the store has the purged topic %s", catalog.TopicID(id.TopicID))
+		}
+		if err := c.sweep.Retired(ctx, id); err != nil {
+			return fmt.Errorf("%s: %w", catalog.Dir(id), err)
+		}
+		e.left[id.TopicID]--
+		return nil
+	})
+	return err
+}
+
+// finish has the metadata forget the topics that are empty.
+func (e *emptier) finish(ctx context.Context) error {
+	var emptied []kafka.TopicID
+	for id, n := range e.left {
+		if n == 0 {
+			emptied = append(emptied, id)
+		}
+	}
+	for some := range slices.Chunk(emptied, controller.ArchiveStep) {
+		if err := e.s.submit(ctx, controller.RetireTopics{Claim: e.claim, Emptied: some}); err != nil {
+			return err
+		}
+		for _, id := range some {
+			e.s.o.Log.Info("removed the backup of a purged topic", "topic_id", id)
+			delete(e.left, id)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,94 @@
+package archiver
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/copying/archivecall"
+)
+
+// expirer is the active controller's work of ending old points in the metadata, and then deleting them. Points end also while the
+// store refuses to delete them: the metadata has room for only so many. It writes nothing to the store, which may be full.
+type expirer struct {
+	s                *Service
+	ending, deleting *chore
+
+	// These are of its goroutine.
+	claim     controller.Claim
+	lookedAt  time.Time
+	clearedTo int64 // the horizon below which no point is in the store
+}
+
+func newExpirer(s *Service) *expirer {
+	return &expirer{s: s, ending: &chore{s: s, of: archivecall.ExpiredPoints}, deleting: &chore{s: s, of: archivecall.ExpiredPoints}}
+}
+
+func (e *expirer) look(ctx context.Context) {
+	image := e.s.o.Quorum.Image()
+	if claim := e.s.controllerClaim(image); claim != e.claim || claim == (controller.Claim{}) || e.s.isHeld(image) {
+		e.claim, e.clearedTo = claim, 0
+		e.ending.forget()
+		e.deleting.forget()
+		return
+	}
+	if e.s.now().Sub(e.lookedAt) < e.s.retryAfter() || !e.s.mayDelete(e.claim) {
+		return
+	}
+	e.lookedAt = e.s.now()
+	switch {
+	case controller.Horizon(image, e.s.o.Broker.Settings(), e.s.stamp()) == image.Archive().Horizon:
+		e.ending.forget()
+	case e.ending.isDue():
+		e.try(ctx, e.ending, e.end)
+	}
+	image = e.s.o.Quorum.Image()
+	if isOf(image, e.claim) && image.Archive().Horizon > e.clearedTo && !e.s.keepsObjects(image) && e.deleting.isDue() {
+		e.try(ctx, e.deleting, e.delete)
+	}
+}
+
+// try gives the archive up if that is why nothing may be deleted.
+func (e *expirer) try(ctx context.Context, c *chore, do func(context.Context) error) {
+	err := do(ctx)
+	if errors.Is(err, errNotNow) {
+		if failed := e.s.judge(ctx, e.claim); failed != nil && !errors.Is(failed, errNotOwner) {
+			err = failed
+		}
+	}
+	c.noteTry(ctx, err)
+}
+
+// end moves the horizon, and only to a point that it has just read.
+func (e *expirer) end(ctx context.Context) error {
+	l, err := e.s.leave(ctx, e.claim)
+	if err != nil {
+		return err
+	}
+	now, _ := l.Confirmed.Time() // it was confirmed
+	horizon := controller.Horizon(l.image, e.s.o.Broker.Settings(), now)
+	if horizon <= l.Of.Horizon {
+		return nil
+	}
+	if _, err := l.ListedPoint(ctx, l.roll, l.image.Point(horizon).ID); err != nil {
+		return err
+	}
+	return e.s.submit(ctx, controller.ExpirePoints{Claim: e.claim, Horizon: horizon, At: now})
+}
+
+func (e *expirer) delete(ctx context.Context) error {
+	l, err := e.s.leaveForObjects(ctx, e.claim)
+	if err != nil {
+		return err
+	}
+	expired := len(l.roll.Expired(l.Of))
+	e.deleting.noteLeft(expired)
+	err = l.Points(ctx, l.roll)
+	e.s.deleted.Add(l.Deleted)
+	e.deleting.noteLeft(expired - int(l.Deleted))
+	if err == nil {
+		e.clearedTo = l.Of.Horizon
+	}
+	return err
+}
