@@ -21,11 +21,15 @@ var bans = []ban{
 	{"net", []string{"Dial", "DialTimeout", "DialTCP", "DialUDP", "DialUnix", "DialIP", "Listen", "ListenTCP", "ListenPacket", "ListenUDP", "ListenUnix", "Pipe"},
 		[]string{"vnet", "ops", "consoletest", "cli", "cmd", "tests"}, "use vnet.Net"},
 	{"fmt", []string{"Print", "Printf", "Println"}, []string{"cli", "cmd", "tests"}, "write to an io.Writer or to slog"},
+	{"runtime", []string{"GC"}, []string{"tests"}, forcedCollection},
+	{"runtime/debug", []string{"FreeOSMemory"}, []string{"tests"}, forcedCollection},
 	{"context", []string{"Background", "TODO"}, nil, "pass the caller's context; only what may start goroutines begins one"},
 	{"sync/atomic", []string{"AddInt32", "AddInt64", "AddUint32", "AddUint64", "LoadInt32", "LoadInt64", "LoadUint32", "LoadUint64", "LoadPointer",
 		"StoreInt32", "StoreInt64", "StoreUint32", "StoreUint64", "StorePointer", "CompareAndSwapInt32", "CompareAndSwapInt64", "SwapInt32", "SwapInt64"},
 		nil, "use the typed atomics (atomic.Int64)"},
 }
+
+const forcedCollection = "clients pay for a forced collection; make less garbage"
 
 // terminalModules make flags, tables and prompts.
 var terminalModules = []string{"github.com/spf13/", "github.com/jedib0t/go-pretty/", "golang.org/x/term"}
