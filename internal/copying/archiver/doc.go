@@ -8,7 +8,7 @@
 //  1. Nothing that serves a client waits for the store, but a trim while a point is being made, for trimWait at most.
 //  2. A partition has one upload at a time, until the metadata here shows what became of its manifest.
 //  3. A point notes log starts, then the offsets of groups, then high watermarks. In another order, a job's input would count as
-//     read although its results are not in the point.
+//     read although its results are not in the point. The high watermark of a registry is noted when all other manifests are fixed.
 //  4. Whoever adds a point or deletes anything has just listed the points, and judged them by metadata that is newer.
 //  5. What the controller remembers may be lost at any time.
 //  6. The flaws of a point are recorded before it counts as read.
@@ -31,6 +31,7 @@
 //	emptier.go   it deletes the objects of purged topics
 //	leave.go     what every deletion has to pass
 //	point.go     making one
+//	schemas.go   the topic of a registry is settled last
 //	readback.go  its manifests are in the controller's store
 //	checker*.go  the controller has the objects of all points read: walks, their steps, and what becomes of flaws
 //	reader.go    a broker reads them, within its budget

@@ -37,6 +37,8 @@ type making struct {
 	// open are the partitions that are not settled yet, and settled those that are complete, or never will be.
 	open    map[kafka.TopicIDPartition]*catalog.Cover
 	settled map[kafka.TopicIDPartition]catalog.Partition
+	// schemas are the partitions of registries, which are settled last.
+	schemas map[kafka.TopicIDPartition]*catalog.Cover
 }
 
 var errDeposed = refuse("broker is no longer the active controller")
@@ -60,11 +62,17 @@ func (k *keeper) makePoint(ctx context.Context, a archive.Archive) (*catalog.Poi
 	if err != nil {
 		return nil, err
 	}
-	m.open = map[kafka.TopicIDPartition]*catalog.Cover{}
+	m.open, m.schemas = map[kafka.TopicIDPartition]*catalog.Cover{}, map[kafka.TopicIDPartition]*catalog.Cover{}
 	for id := range k.s.backedUp(listed) {
 		m.open[id] = &catalog.Cover{Before: first.Manifest(id), Start: starts[id]}
+		if hasSchemas(listed.TopicByID(id.TopicID)) {
+			m.schemas[id] = m.open[id]
+		}
 	}
 	last, err := m.awaitFound(ctx, a)
+	if err == nil {
+		err = hasAllRegistries(listed, last)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -123,8 +131,9 @@ func (m *making) noteStarts(ctx context.Context, image *meta.Image) map[kafka.To
 	return starts
 }
 
-// await notes the high watermarks, and waits until the manifests reach them, for one interval at most.
-func (m *making) await(ctx context.Context) (*meta.Image, error) {
+// awaitOpen notes the high watermarks, and waits until the manifests reach them. It gives up one interval after first, but not
+// within waitLeast.
+func (m *making) awaitOpen(ctx context.Context, first time.Time) (*meta.Image, error) {
 	began, askedAt, seen := m.s.now(), time.Time{}, kafka.NoOffset
 	for {
 		asks := m.s.now().Sub(askedAt) >= askPause
@@ -133,7 +142,7 @@ func (m *making) await(ctx context.Context) (*meta.Image, error) {
 			askedAt = m.s.now()
 		}
 		image := m.s.o.Quorum.Image()
-		isLate := m.s.now().Sub(began) >= max(m.s.o.Broker.Settings().Archive.Interval, waitLeast)
+		isLate := m.s.now().Sub(first) >= m.s.o.Broker.Settings().Archive.Interval && m.s.now().Sub(began) >= waitLeast
 		if !isOf(image, m.k.claim) || !m.s.isController() {
 			return nil, errDeposed
 		}
