@@ -56,6 +56,10 @@ func TestArchive_PointsAreMadeWhileAPurgedTopicGoes(t *testing.T) {
 			}
 			return 0
 		})
+		defer func() { // a call that is under way outlives its broker
+			v.store.SetLatency(v.world.Clock, func(vfs.Op, string, int) time.Duration { return 0 })
+			<-time.After(2 * time.Second)
+		}()
 		v.setForAll(config.ArchiveHistoryKey, "0")
 		v.eventually("the topic begins to go", func() bool { return len(v.storedIn(dir)) < 40 })
 		<-time.After(70 * time.Second)
@@ -189,4 +193,17 @@ func TestArchive_NothingIsDeletedWithoutTheClaimOrTheOldestPoint(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestArchive_InitReplacesAClaimThatCannotBeRead(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := purgingVault(t)
+		v.pointBeforeATrim()
+		v.must(v.store.Spoil(v.stored(".claim")[0], 0))
+		v.setForAll(config.ArchiveHistoryKey, "0")
+		v.awaitTrouble(backups.Undeleted, trouble.Warning)
+		v.call(archivecall.Call{Kind: archivecall.Init})
+		v.eventually("the old chunk goes", func() bool { return len(v.stored(".chunk")) == 1 })
+		v.awaitNoTrouble()
+	})
 }

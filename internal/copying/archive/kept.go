@@ -99,13 +99,14 @@ func (a Archive) isListed(roll catalog.Roll, id meta.PointID) error {
 
 // FindClaim looks whether the claim of the owner is listed and can be read. A store that has lost it may have lost a later one, too.
 func (a Archive) FindClaim(ctx context.Context, roll catalog.Roll, of *meta.Archive) error {
+	const cure = "if it is lost, `holdfast archive init` puts it back"
 	own := meta.PointID{Generation: of.Generation, Random: of.Claim}
 	name := catalog.PointName(own, catalog.KindClaim)
 	if !slices.Contains(roll.Claims, own) {
-		return objects.Errorf(objects.Missing, "the store does not list this cluster's claim, %s", a.path(name))
+		return objects.Errorf(objects.Missing, "the store does not list this cluster's claim, %s; %s", a.path(name), cure)
 	}
 	if _, err := a.get(ctx, name, 0, 1); err != nil {
-		return fmt.Errorf("read this cluster's claim: %w", err)
+		return fmt.Errorf("read this cluster's claim: %w; %s", err, cure)
 	}
 	return nil
 }

@@ -62,7 +62,8 @@ func (s *Service) mend(ctx context.Context, a archive.Archive) (mended []string,
 	}
 	// A later claim that is gone with all its points may be a store that was put back. Then only `archive claim` looks at what it has.
 	isFirst := of.IsOwned() && of.Generation == 1 && found.newestPoint
-	if found.claim || !found.anyPoint && !isFirst {
+	isWhole := found.claim && !archive.IsDamage(a.FindClaim(ctx, found.roll, of))
+	if isWhole || !found.anyPoint && !isFirst {
 		return mended, nil
 	}
 	if err := a.Note(ctx, catalog.KindClaim, of.Generation, of.Claim, image.ClusterID()); err != nil {
