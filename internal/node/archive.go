@@ -21,7 +21,7 @@ func (n *Node) buildArchive() {
 		stores.Env.FS = n.o.Mounts
 	}
 	n.restorer = restorer.New(restorer.Options{Self: self, Clock: n.o.Env.Clock, Log: n.o.Log, Quorum: n.quorum, Broker: n.broker,
-		Mirrors: n.mirrors, Stores: stores})
+		Mirrors: n.mirrors, Stores: stores, Damaged: func(ctx context.Context, d restorer.Damage) { n.archiver.ReportOfRestore(ctx, d) }})
 	n.archiver = archiver.New(archiver.Options{Self: self, Env: n.o.Env, Log: n.o.Log, Quorum: n.quorum, Broker: n.broker, Groups: n.coord,
 		Stores: stores, Restorer: n.restorer, Mirrors: n.mirrors, Send: n.send, Faults: n.plant.archiver(),
 		Clean: func(p *partition.Partition) { n.cleaner.Watch(p) }})

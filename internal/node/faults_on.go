@@ -35,6 +35,7 @@ import (
 //	listing-without-claim  believe a list of points that lacks the own claim
 //	delete-for-any-owner   delete in an archive that another cluster has claimed
 //	objects-before-points  delete the objects of expired points that are still listed
+//	chunks-unread          call objects read back without reading them
 //	sweep-by-newest        keep only what the newest manifest names
 //	deposed-mark-counts    make a point by the mark of a deposed leader; a second guard makes that harmless
 //	point-without-check    announce a point although the archive was claimed while it was stored
@@ -92,7 +93,8 @@ func (p planted) mirror() mirror.Faults {
 }
 
 func (p planted) archiver() archiver.Faults {
-	return archiver.Faults{HalfCopyCounts: p.has("half-copy-counts"), EmptiesEarly: p.has("purge-before-expiry"),
+	return archiver.Faults{ChunksUnread: p.has("chunks-unread"),
+		HalfCopyCounts: p.has("half-copy-counts"), EmptiesEarly: p.has("purge-before-expiry"),
 		AnyListing: p.has("listing-without-claim"), AnyOwner: p.has("delete-for-any-owner"),
 		ObjectsFirst: p.has("objects-before-points"), SweepsByNewest: p.has("sweep-by-newest"),
 		DeposedMarkCounts: p.has("deposed-mark-counts"), NoLastCheck: p.has("point-without-check")}

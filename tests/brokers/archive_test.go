@@ -266,11 +266,14 @@ func TestArchive_ADamagedChunk(t *testing.T) {
 				first := v.records("orders")
 				v.produce(v.admin, "orders", 0, 3, 6)
 				v.seek("billing", "orders", 5)
-				bad := v.point()
+				bad := v.soundPoint()
 				v.must(spoil(v.store, v.stored(".chunk")[1]))
 
 				number := v.beginRestore(restoreAs("orders", "copy", ""))
 				v.awaitTrouble(cause, trouble.Problem)
+				if got := v.verdicts(); !strings.HasSuffix(got, "d") {
+					t.Errorf("a restore has met damage, and the points are %s", got)
+				}
 				if err := v.admin.ProduceSync(t.Context(), &kgo.Record{Topic: "copy"}).FirstErr(); !errors.Is(err, kerr.PolicyViolation) {
 					t.Errorf("a write during the restore: %v", err)
 				}
@@ -285,7 +288,7 @@ func TestArchive_ADamagedChunk(t *testing.T) {
 					t.Errorf("the group is at %d", at)
 				}
 
-				if notes := v.damage(bad.Point); len(notes) != 1 || notes[0].Cause != cause {
+				if notes := v.damage(bad); len(notes) != 1 || notes[0].Cause != cause {
 					t.Fatal(notes)
 				}
 				v.wantRestored("orders", v.point().Point, v.records("orders"))

@@ -140,8 +140,11 @@ func (w *world) completePoints(ctx context.Context, c *ops.Conn) (points []catal
 	return points, err
 }
 
-// hasExpired fails the world if a complete point is gone before its history has passed.
+// hasExpired fails the world if a complete point is gone before its history has passed, unless the store has lost it.
 func (w *world) hasExpired(ctx context.Context, c *ops.Conn, point catalog.Head) bool {
+	if w.store.hasSpoilt(point.Point + ".point") {
+		return true
+	}
 	kept, err := w.completePoints(ctx, c)
 	if err != nil || slices.ContainsFunc(kept, func(p catalog.Head) bool { return p.Point == point.Point }) {
 		return false

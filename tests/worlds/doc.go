@@ -34,6 +34,7 @@
 //	backups_test.go       feature: backups, with points that are made, listed and verified
 //	restores_test.go      restores, which try those points; feature: a restore that is cancelled
 //	store_test.go         the store of the backups, its faults, and a clone that uses it too
+//	spoilt_test.go        the store loses, alters and hides objects, or refuses deletions
 //	mirrors_test.go       features: a mirror and a standby
 //	source_test.go        their source, and its faults
 package worlds

@@ -90,6 +90,8 @@ func faults() []fault {
 		{name: "failing-store", needs: "backups", strike: failStore},
 		{name: "full-store", needs: "backups", strike: fillStore},
 		{name: "slow-store", needs: "backups", strike: slowStore},
+		{name: "spoilt-objects", needs: "backups", reach: alone, strike: spoilObjects},
+		{name: "refused-deletions", needs: "backups", reach: alone, longest: 30 * time.Second, strike: refuseDeletions},
 		{name: "clone", needs: "backups", reach: alone, strike: cloneCluster},
 		{name: "source-cut", needs: "standby", strike: cutSource},
 		{name: "source-power-cut", needs: "standby", strike: powerCutSource},

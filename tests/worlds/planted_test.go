@@ -16,6 +16,7 @@ func TestWorlds_FindPlantedFaults(t *testing.T) {
 		{"half-copy-counts", "restores", "lacks record"},
 		{"sweep-by-newest", "backups", "is missing in the store"},
 		{"purge-before-expiry", "restores", "is missing in the store"},
+		{"chunks-unread", "spoilt-objects", "each point that is called complete can be read|a sound point follows"},
 		{"ack-before-high-watermark", "isolation", "record|lost"},
 		{"leaders-stay", "large-packets", "a connected majority remains"},
 		{"links-hidden", "cut-link", "health says healthy|can-stop lets"},

@@ -90,6 +90,8 @@ func (s *site) awaitRestore(number int64, dice *rand.Rand) {
 			switch r, stage, err := watcher.See(status); {
 			case err != nil || stage == restore.Restored:
 				return err
+			case stage == restore.Damaged && w.store.hasSpoilt(""): // it goes on when the object is back
+				return fmt.Errorf("it has the stage %d: %v", stage, r.Troubles)
 			case stage != restore.Unseen && stage != restore.Running:
 				w.fail("restore %d has the stage %d: %+v", number, stage, r)
 			}

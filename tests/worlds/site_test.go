@@ -66,7 +66,7 @@ func (w *world) newSite(name string, size int, settings ...string) *site {
 		w.must(err)
 		b.Options = node.Options{Config: loaded, DataDir: dataDir, Version: "test", Secret: secret, Log: w.logOf(b.Host), Faults: w.planted}
 		if w.store != nil {
-			b.Options.Mounts = w.store.Mem
+			b.Options.Mounts = w.store
 		}
 		s.brokers = append(s.brokers, b)
 	}

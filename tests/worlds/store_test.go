@@ -28,6 +28,9 @@ type store struct {
 
 	mu     sync.Mutex
 	clones []cloneLife
+	// spoilt are the objects that were ever spoilt, and unlisted those that no listing has.
+	spoilt   []string
+	unlisted map[string]bool
 }
 
 // cloneLife is from the snapshot to the end of a clone, which is zero while it runs.
@@ -53,7 +56,7 @@ func (s *store) vouchedUntil(began time.Time) time.Time {
 
 func mountStore(w *world) []string {
 	dice := w.dice("store")
-	s := &store{Mem: vfs.NewMem(dice.Uint64()), history: between(dice, 4*time.Second, 20*time.Second)}
+	s := &store{Mem: vfs.NewMem(dice.Uint64()), history: between(dice, 4*time.Second, 20*time.Second), unlisted: map[string]bool{}}
 	w.must(s.MkdirAll(storeDir))
 	s.SetLatency(clock.Real{}, func(op vfs.Op, name string, _ int) time.Duration {
 		switch {
@@ -65,7 +68,8 @@ func mountStore(w *world) []string {
 		return 0
 	})
 	w.store = s
-	return []string{"archive.url", storeDir, "archive.interval.ms", fmt.Sprint(3000 + dice.IntN(5000))}
+	return []string{"archive.url", storeDir, "archive.interval.ms", fmt.Sprint(3000 + dice.IntN(5000)),
+		"archive.scrub.interval.ms", fmt.Sprint(scrubInterval.Milliseconds())}
 }
 
 func failStore(w *world, b blow) func() {

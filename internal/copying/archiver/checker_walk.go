@@ -201,6 +201,9 @@ func (c *checking) makeStep(ctx context.Context, w *walker) error {
 			return err
 		}
 	}
+	if c.s.o.Faults.Plants(c.s.o.Faults.ChunksUnread) {
+		beside = point
+	}
 	w.step = newStep(point, beside, id, w.Walk)
 	return nil
 }

@@ -15,6 +15,8 @@ type Faults struct {
 	ObjectsFirst, SweepsByNewest bool
 	// DeposedMarkCounts takes the mark of a leader whose epoch has ended meanwhile. No test can notice that: making.marks says why.
 	DeposedMarkCounts bool
+	// ChunksUnread takes the name of a partition's manifest for proof of its objects.
+	ChunksUnread bool
 	// NoLastCheck announces a stored point without looking whether the archive is still this cluster's.
 	NoLastCheck bool
 }

@@ -8,8 +8,10 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
+	"holdfast/internal/copying/restorer"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -67,4 +69,17 @@ func (s *Service) report(ctx context.Context, claim controller.Claim, flaws ...c
 		}
 	}
 	return nil
+}
+
+// ReportOfRestore records the damage that a restore has met, if that is in the cluster's own archive.
+func (s *Service) ReportOfRestore(ctx context.Context, d restorer.Damage) {
+	image := s.o.Quorum.Image()
+	damage, is := archive.DamageOf(d.Err)
+	if !is || d.Store != "" || !archive.ReadsBack(image, d.Archive) {
+		return
+	}
+	id := kafka.TopicIDPartition{TopicID: kafka.TopicID(d.Topic.ID), Partition: d.Partition}
+	if err := s.report(ctx, controller.ClaimOf(image.Archive()), flawOf(d.Topic.Name, id, d.Point, damage)); err != nil {
+		s.o.Log.Warn("damage in the archive is not recorded yet; the restore meets it again", "error", err)
+	}
 }

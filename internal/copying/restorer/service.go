@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/catalog"
 	"holdfast/internal/copying/mirror"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
@@ -29,6 +30,16 @@ type Options struct {
 	Broker  *broker.Broker
 	Mirrors *mirror.Service
 	Stores  *archive.Stores
+	// Damaged hears of an object that a restore cannot read. It is told again with each try.
+	Damaged func(ctx context.Context, d Damage)
+}
+
+// Damage is the error of an object in a partition of a point.
+type Damage struct {
+	meta.Origin
+	Topic     *catalog.Topic
+	Partition kafka.PartitionIndex
+	Err       error
 }
 
 // Service is the restores of one broker. It is safe for concurrent use.

@@ -116,6 +116,7 @@ func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) 
 		for from := w.From; !answer.OutOfRange && from < part.To && room > 0 && now.Since(began) < fetchFor; {
 			piece, err := l.readPiece(ctx, l.cursor(point, w), from, room)
 			if archive.IsDamage(err) {
+				l.s.o.Damaged(ctx, Damage{l.restore.Origin, point.topics[w.ID], w.Partition, err})
 				if answer.Batches == nil { // else the next fetch says it
 					answer.Error = errorOf(err)
 				}

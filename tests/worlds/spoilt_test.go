@@ -1,0 +1,209 @@
+package worlds_test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/internal/config"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/backups"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/vfs"
+)
+
+const (
+	scrubInterval = 10 * time.Second
+	// namedWithin is the interval, the time of two scrubs, and a claim that may be due after an earlier fault.
+	namedWithin = time.Minute
+)
+
+// ReadDir leaves out the objects that the store hides.
+func (s *store) ReadDir(dir string) ([]vfs.DirEntry, error) {
+	entries, err := s.Mem.ReadDir(dir)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.DeleteFunc(entries, func(e vfs.DirEntry) bool { return s.unlisted[path.Join(dir, e.Name)] }), err
+}
+
+func (s *store) list(name string, isListed bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unlisted[name] = !isListed
+}
+
+// hasSpoilt reports whether an object whose name ends so was ever spoilt.
+func (s *store) hasSpoilt(suffix string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.ContainsFunc(s.spoilt, func(name string) bool { return strings.HasSuffix(name, suffix) })
+}
+
+func (s *store) objects(kind string) (names []string) {
+	for dirs := []string{storeDir}; len(dirs) > 0; dirs = dirs[1:] {
+		entries, _ := s.Mem.ReadDir(dirs[0]) // it may just have gone
+		for _, e := range entries {
+			if name := path.Join(dirs[0], e.Name); e.IsDir {
+				dirs = append(dirs, name)
+			} else if strings.HasSuffix(name, "."+kind) {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
+}
+
+// spoilObjects lasts until the damage is named and a sound point has followed. Then the operator puts the objects back.
+func spoilObjects(w *world, b blow) func() {
+	var putBacks []func()
+	for range 1 + b.dice.IntN(3) {
+		names := w.store.objects(oneOf(b.dice, "chunk", "chunk", "chunk", "manifest", "point"))
+		if names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(w.store.spoilt, name) }); len(names) > 0 {
+			putBacks = append(putBacks, w.spoil(oneOf(b.dice, names...), b.dice))
+		}
+	}
+	began := time.Now()
+	return func() {
+		w.main.startMissing() // the operator may have stopped one, and a partition without a leader makes points incomplete
+		w.awaitArchive("each point that is called complete can be read", began, b.dice, w.findsNoSecretDamage)
+		w.awaitSoundPoint(time.Now(), b.dice)
+		for _, putBack := range putBacks {
+			putBack()
+		}
+		w.awaitArchive("no point is called damaged", time.Now(), b.dice, func(ctx context.Context, c *ops.Conn) error {
+			status, err := ops.Archive(ctx, c)
+			if err == nil && status.Reading != nil && status.Reading.Flaws > 0 {
+				return fmt.Errorf("%v", status.Reading.Damage)
+			}
+			return err
+		})
+	}
+}
+
+func (w *world) spoil(name string, dice *rand.Rand) (putBack func()) {
+	s, how := w.store, oneOf(dice, "loses", "empties", "alters", "cannot read", "hides")
+	content, err := vfs.ReadFile(s.Mem, name, 1<<30)
+	if err != nil { // it has expired
+		return nothing
+	}
+	s.mu.Lock()
+	s.spoilt = append(s.spoilt, name)
+	s.mu.Unlock()
+	switch w.note("the store %s %s", how, name); how {
+	case "cannot read":
+		return s.Inject(vfs.Fault{Op: vfs.OpRead, Path: name})
+	case "hides":
+		s.list(name, false)
+		return func() { s.list(name, true) }
+	case "loses":
+		err = s.Remove(name)
+	case "empties":
+		err = vfs.WritePrivateFile(s.Mem, name, nil)
+	default:
+		err = s.FlipBit(name, dice.Int64N(int64(len(content))))
+	}
+	if !errors.Is(err, fs.ErrNotExist) {
+		w.must(err)
+	}
+	return func() {
+		if err := vfs.WritePrivateFile(s.Mem, name, content); !errors.Is(err, fs.ErrNotExist) { // its topic may be purged
+			w.must(err)
+		}
+	}
+}
+
+// awaitArchive is insist for what has to hold while a fault lasts.
+func (w *world) awaitArchive(what string, since time.Time, dice *rand.Rand, holds command) {
+	for ; ; <-time.After(time.Second) {
+		ctx, cancel := context.WithTimeout(context.Background(), namedWithin)
+		err := w.main.runOnce(ctx, dice, holds)
+		cancel()
+		if err == nil {
+			return
+		}
+		if w.note("not yet: %s: %v", what, err); time.Since(since) > namedWithin {
+			w.fail("not within %v: %s: %v", namedWithin, what, err)
+		}
+	}
+}
+
+// findsNoSecretDamage reads the store itself, since the cluster would learn from a verification.
+func (w *world) findsNoSecretDamage(ctx context.Context, c *ops.Conn) error {
+	answer, err := w.archiveAt(c).Try(ctx, archivecall.Call{Kind: archivecall.List})
+	for _, p := range answer.Points[max(0, len(answer.Points)-pointsTried):] {
+		if err == nil && p.Error == nil && backups.StateText(p.Head, p.Proof) == "complete" {
+			err = w.readAlone(ctx, p.Point)
+		}
+	}
+	return err
+}
+
+// pointsTried bounds the time of a world with a long history.
+const pointsTried = 6
+
+func (w *world) readAlone(ctx context.Context, point string) error {
+	objects, err := archive.OpenStore(config.Store{Directory: storeDir}, env.Env{FS: w.store.Mem, Clock: clock.Real{}})
+	w.must(err)
+	reader := archive.Reader{Store: objects, Clock: clock.Real{}}
+	for call := (archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: point}}); ; {
+		a := reader.Answer(ctx, call, "")
+		switch call.Place = a.Verified.Next; {
+		case a.Error != nil && a.Error.Cause == archivecall.Refused: // it has expired
+			return nil
+		case a.Error != nil:
+			return fmt.Errorf("point %s: %w", point, a.Error)
+		case len(a.Verified.Damaged) > 0:
+			return fmt.Errorf("point %s has %v", point, a.Verified.Damaged)
+		case a.Verified.Done:
+			w.tried("complete, beside damage")
+			return nil
+		}
+	}
+}
+
+// awaitSoundPoint demands one that has begun after a time, and can be read.
+func (w *world) awaitSoundPoint(after time.Time, dice *rand.Rand) {
+	w.awaitArchive("a sound point follows", after, dice, func(ctx context.Context, c *ops.Conn) error {
+		answer, err := w.archiveAt(c).Try(ctx, archivecall.Call{Kind: archivecall.List})
+		for _, p := range slices.Backward(answer.Points) {
+			if p.Proof != nil && p.Proof.Verdict == archivecall.Sound && timeOf(p.Began).After(after) {
+				return w.trySound(ctx, c, p.Point)
+			}
+		}
+		return errors.Join(err, errors.New("there is none"))
+	})
+}
+
+// trySound lets a point lack only the copies that are being restored, since their restores may wait for the damaged objects.
+func (w *world) trySound(ctx context.Context, c *ops.Conn, point string) error {
+	answer, err := w.archiveAt(c).Try(ctx, archivecall.Call{Kind: archivecall.Show, Choice: archivecall.Choice{Point: point}})
+	for _, t := range answer.Topics {
+		if t.IsIncomplete() && !t.IsBeingRestored() {
+			return fmt.Errorf("point %s lacks records of %s", point, t.Name)
+		}
+	}
+	if err = cmp.Or(err, w.readAlone(ctx, point)); err == nil {
+		w.tried("sound")
+	}
+	return err
+}
+
+// refuseDeletions lasts until a sound point was made in spite of it.
+func refuseDeletions(w *world, b blow) func() {
+	heal := w.store.Inject(vfs.Fault{Op: vfs.OpRemove, Err: fs.ErrPermission})
+	return func() {
+		w.main.startMissing()
+		w.awaitSoundPoint(time.Now(), b.dice)
+		heal()
+	}
+}
