@@ -159,7 +159,7 @@ func TestArchive_LifeOfOne(t *testing.T) {
 	}
 
 	a.archive("restore --topic orders -y").want(t, 1, "nothing was changed", "topic orders exists here", "--as")
-	then := fmt.Sprint("restore --topic orders --as before --time ", first.Finished)
+	then := fmt.Sprint("restore --topic orders --as before --group-offsets --time ", first.Finished)
 	a.archive(then+" --dry-run -O wide").want(t, 0, "From point "+first.Point, "orders  before  1", "retention.ms  -1", "are needed",
 		"the offsets of 1 group", "nothing was changed")
 	a.archive(then).want(t, 2, "This restores 1 topic", "--yes")
@@ -430,27 +430,32 @@ func TestArchive_ARestoreWaitsForABrokerThatTurnsClientsAway(t *testing.T) {
 
 func TestArchive_WrongCommandLines(t *testing.T) {
 	for line, text := range map[string]string{
-		"restore":                                "--topic TOPIC or --all",
-		"restore --all --topic a":                "--topic TOPIC or --all",
-		"restore --topic=":                       "name a topic",
-		"restore --all --as b":                   "exactly one --topic",
-		"restore --topic a,b --as c":             "exactly one --topic",
-		"restore --all -r 0":                     "expected 1 or more",
-		"restore --all --time=":                  "--time is empty",
-		"restore --all --time monday":            "is not a time",
-		"restore --all --time 1767225600":        "looks like a time in seconds",
-		"restore --all --point 2026-01-31":       "--time takes a time",
-		"restore --all --point latest --time -1": "point",
-		"finish first":                           "not the number of a restore",
-		"point --timeout 0s":                     "expected a time",
-		"list --url gs://bucket":                 "s3://BUCKET/PREFIX",
-		"list --url s3://key:hush@bucket":        "without keys",
-		"list --url s3://bucket":                 "a bucket needs exactly one of these",
-		"list --url /tmp --set hush":             "expected KEY=VALUE",
-		"list --set archive.s3.secret.key=hush":  "unknown setting",
-		"cat orders":                             "no store is named",
-		"cat orders --url /tmp -o x":             "is not an offset",
-		"cat orders --url /tmp -f yaml":          "json or jsonl",
+		"restore":                                   "--topic TOPIC or --all",
+		"restore --all --topic a":                   "--topic TOPIC or --all",
+		"restore --topic=":                          "name a topic",
+		"restore --all --as b":                      "exactly one --topic",
+		"restore --topic a,b --as c":                "exactly one --topic",
+		"restore --all -r 0":                        "expected 1 or more",
+		"restore --all --time=":                     "--time is empty",
+		"restore --all --time monday":               "is not a time",
+		"restore --all --time 1767225600":           "looks like a time in seconds",
+		"restore --all --point 2026-01-31":          "--time takes a time",
+		"restore --all --point latest --time -1":    "point",
+		"restore --topic a* --as c":                 "exactly one --topic",
+		"restore --all --id AQAAAAAAAAAAAAAAAAAAAA": "exactly one --topic",
+		"restore --topic a --id b":                  "expected an id",
+		"restore --all --throttle fast":             "is not a rate",
+		"throttle 1 fast":                           "is not a rate",
+		"finish first":                              "not the number of a restore",
+		"point --timeout 0s":                        "expected a time",
+		"list --url gs://bucket":                    "s3://BUCKET/PREFIX",
+		"list --url s3://key:hush@bucket":           "without keys",
+		"list --url s3://bucket":                    "a bucket needs exactly one of these",
+		"list --url /tmp --set hush":                "expected KEY=VALUE",
+		"list --set archive.s3.secret.key=hush":     "unknown setting",
+		"cat orders":                                "no store is named",
+		"cat orders --url /tmp -o x":                "is not an offset",
+		"cat orders --url /tmp -f yaml":             "json or jsonl",
 	} {
 		args := strings.Fields("archive " + line)
 		if args[1] != "cat" {

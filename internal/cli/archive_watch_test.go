@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/console/consoletest"
 	"holdfast/internal/console/pages"
+	"holdfast/internal/copying/catalog"
 )
 
 func TestArchive_EverybodyTellsOfItAndNobodyOfTheKeys(t *testing.T) {
@@ -27,7 +28,13 @@ func TestArchive_EverybodyTellsOfItAndNobodyOfTheKeys(t *testing.T) {
 	p.run("topic create orders -p 1").want(t, 0)
 	hf(t, "a\nb\n", "produce", "orders", "-b", p.Addresses[0]).want(t, 0)
 	p.run("archive init --yes").want(t, 0)
-	p.run("archive point").want(t, 0)
+	point := decoded[struct{ Point catalog.Head }](t, p.run("archive point -O json").want(t, 0)).Point
+	browser.Await("/backups", "List the restore points")
+	browser.Await("/backups/points", point.Point)
+	browser.Await("/backups/points", "ago, sound")
+	if page := browser.Get("/backups/points?before=" + point.Point).Body; strings.Contains(page, "<td>"+point.Point) {
+		t.Errorf("the page before a point has it: %s", page)
+	}
 
 	chunks, _ := filepath.Glob(filepath.Join(store, "*", "*", "0", "*.chunk")) // the pattern is valid
 	if len(chunks) != 1 || os.Remove(chunks[0]) != nil {

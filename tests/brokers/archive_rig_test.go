@@ -151,7 +151,7 @@ func (v vault) awaitRestore(number int64) (r archivecall.Restoration) {
 }
 
 func restoreAs(topic, as, point string) archivecall.Call {
-	return archivecall.Call{Kind: archivecall.Restore, Topics: []string{topic}, Restore: archivecall.Wish{As: as},
+	return archivecall.Call{Kind: archivecall.Restore, Topics: []string{topic}, Restore: archivecall.Wish{As: as, GroupOffsets: true},
 		Choice: archivecall.Choice{Point: point}}
 }
 

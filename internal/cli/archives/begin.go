@@ -129,7 +129,7 @@ func (r *run) writeClaim(p *page, plan archivecall.Answer, wide bool) {
 	if !wide {
 		shown = shown[max(0, len(shown)-display.SomeShown):]
 	}
-	p.Line("Archive %s has %s, which this cluster adopts.", plan.Archive, count(len(plan.Points), "restore point"))
+	p.Line("Archive %s has %s, which this cluster adopts.", plan.Archive, count(len(plan.Points)+plan.Earlier, "restore point"))
 	if len(shown) < len(plan.Points) {
 		p.Line("These are the newest; -O wide lists all.")
 	}

@@ -50,6 +50,7 @@ func catCommand(a *connect.App) *cobra.Command {
 	f.Int64VarP(&o.number, "num", "n", 0, "stop after this many records; 0 is no limit")
 	o.Flags(cmd)
 	o.storeFlags(cmd)
+	o.idFlag(cmd)
 	return cmd
 }
 
@@ -70,6 +71,7 @@ func (o *cat) cat(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
+	o.choice.PassOver = true
 	c, err := store.Choose(cmd.Context(), o.choice, "", args)
 	if err != nil {
 		return store.Explain(err)
@@ -85,6 +87,15 @@ func (o *cat) printTopic(ctx context.Context, c *archive.Chosen, t *catalog.Topi
 		return failure.Usagef("-p %d: topic %s has %s in point %s", o.partitions[i], t.Name, count(len(t.Partitions), "partition"), c.ID)
 	}
 	o.Say("reading point %s", o.pointText(c.Head))
+	for _, x := range c.Passed {
+		o.Say("warning: %s", unreadableText(x))
+	}
+	for _, other := range c.Body.Topics {
+		if other.Name == t.Name && other.ID != t.ID && !other.Excluded {
+			o.Say("warning: the point has another topic of that name, with %s: --id=%s", count(other.Offsets(), "offset"),
+				kafka.TopicID(other.ID))
+		}
+	}
 	if t.IsPartial() {
 		o.Say("warning: %s began as a copy that was not completed; an earlier point may have all of its original", t.Name)
 	}

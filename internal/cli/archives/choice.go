@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -31,8 +32,8 @@ from that file or from the brokers' variables, such as HOLDFAST_ARCHIVE_S3_SECRE
 
 // choosing is the flags that say which point is meant.
 type choosing struct {
-	choice archivecall.Choice
-	time   string
+	choice   archivecall.Choice
+	time, id string
 }
 
 func (c *choosing) pointFlags(cmd *cobra.Command) {
@@ -44,11 +45,51 @@ func (c *choosing) pointFlags(cmd *cobra.Command) {
 	cmd.MarkFlagsMutuallyExclusive("point", "time")
 }
 
+// idFlag is for a command that takes one topic.
+func (c *choosing) idFlag(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&c.id, "id", "", "the id of the topic, if its name has meant several")
+}
+
+// parseID takes the form of Kafka's tools, and that of the store.
+func parseID(text string) (id catalog.TopicID, _ error) {
+	if uuid, err := kafka.ParseUUID(text); err == nil {
+		id = catalog.TopicID(uuid)
+	} else if id.UnmarshalText([]byte(text)) != nil {
+		id = catalog.TopicID{}
+	}
+	if id == (catalog.TopicID{}) {
+		return id, failure.Usagef("--id %q: expected an id that `holdfast archive list --point POINT -O wide` shows", text)
+	}
+	return id, nil
+}
+
+// matching puts the topics of the chosen point in the place of patterns. Names may still be those of an earlier point.
+func (c *choosing) matching(ctx context.Context, from restore.Source, names []string) ([]string, error) {
+	if !slices.ContainsFunc(names, command.IsPattern) {
+		return names, nil
+	}
+	point, err := restore.Show(ctx, from, c.choice, nil)
+	if err != nil {
+		return nil, err
+	}
+	names, err = command.Matching(names, point.Names(), "topic")
+	if f, is := errors.AsType[*failure.Failure](err); is && f.Code == failure.Failed {
+		f.Fix = fmt.Sprintf("A pattern chooses among the topics of one point, here %s. --time or --point chooses an earlier one.",
+			point.Point.Point)
+	}
+	return names, err
+}
+
 // choose reads the flags. One that is given and empty, as from a script's unset variable, must not mean the newest point.
-func (c *choosing) choose(cmd *cobra.Command, s command.Streams) error {
-	for _, name := range []string{"point", "time", "archive", "from"} {
-		if f := cmd.Flag(name); f.Changed && f.Value.String() == "" {
+func (c *choosing) choose(cmd *cobra.Command, s command.Streams) (err error) {
+	for _, name := range []string{"point", "time", "archive", "from", "id"} {
+		if f := cmd.Flag(name); f != nil && f.Changed && f.Value.String() == "" {
 			return failure.Usagef("--%s is empty; give it a value, or leave it out", name)
+		}
+	}
+	if c.id != "" {
+		if c.choice.TopicID, err = parseID(c.id); err != nil {
+			return err
 		}
 	}
 	if c.choice.Point == latest {

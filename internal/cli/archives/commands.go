@@ -3,6 +3,7 @@ package archives
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/restore"
 	"holdfast/internal/protocol/kafka"
 )
@@ -23,7 +25,7 @@ const nothingChanged = "nothing was changed"
 func Commands(with *connect.App) []*cobra.Command {
 	return []*cobra.Command{command.Parent("archive", "Back up to a directory or S3, and restore topics or the whole cluster",
 		[]string{"backup"}, initCommand(with), checkCommand(with), claimCommand(with), pointCommand(with), statusCommand(with),
-		listCommand(with), verifyCommand(with), catCommand(with), restoreCommand(with), finishCommand(with))}
+		listCommand(with), verifyCommand(with), catCommand(with), restoreCommand(with), throttleCommand(with), finishCommand(with))}
 }
 
 type page = connect.Page
@@ -130,4 +132,23 @@ func writeSilent(p *page, h catalog.Head) {
 		p.Line("incomplete: the groups of %s of __consumer_offsets have the offsets of an earlier point, or none",
 			count(h.Silent, "partition"))
 	}
+}
+
+// writeUnreadable tells of newer points that were passed over.
+func writeUnreadable(p *page, points []archivecall.Listed) {
+	for _, x := range points {
+		p.Line("warning: %s", unreadableText(x))
+	}
+}
+
+func unreadableText(x archivecall.Listed) string {
+	return fmt.Sprintf("the newer point %s cannot be read, and was passed over: %s", x.Point, x.Error)
+}
+
+func parseNumber(text string) (int64, error) {
+	number, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || number < 1 {
+		return 0, failure.Usagef("%q is not the number of a restore; `holdfast archive status` shows those", text)
+	}
+	return number, nil
 }

@@ -3,20 +3,18 @@ package archives
 import (
 	"context"
 	"fmt"
-	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/restore"
 )
 
 const finishLong = `End a restore that cannot complete, because an object is missing or corrupt, and open its topics for
-writes as they are. Each partition ends where its copy has stopped: what the point has beyond that is
-missing, and new records take those offsets. "loss list" keeps a note of them.
+writes as they are. Each partition has its records up to where its copy has stopped: what the point has
+beyond that is missing, and new records come behind those offsets. "loss list" keeps a note of them.
 
 "archive status" shows the number of the restore, and why it does not go on.`
 
@@ -26,9 +24,9 @@ func finishCommand(a *connect.App) *cobra.Command {
 		Args: command.Words(1, 1), Example: "  holdfast archive finish 3 --dry-run"}
 	o.planFlags(cmd)
 	return o.does(cmd, func(cmd *cobra.Command, args []string) error {
-		number, err := strconv.ParseInt(args[0], 10, 64)
-		if err != nil || number < 1 {
-			return failure.Usagef("%q is not the number of a restore; `holdfast archive status` shows those", args[0])
+		number, err := parseNumber(args[0])
+		if err != nil {
+			return err
 		}
 		return o.ask(cmd, func(ctx context.Context, c restore.Cluster) error { return o.finish(ctx, c, number) })
 	})
@@ -38,6 +36,28 @@ func finishCommand(a *connect.App) *cobra.Command {
 type finished struct {
 	Number  int64              `json:"number"`
 	Lacking []archivecall.Note `json:"lacking"`
+	// Total also counts the partitions that Lacking has no room for.
+	Total archivecall.Shortfall `json:"total"`
+}
+
+func finishedOf(number int64, a archivecall.Answer) finished {
+	return finished{number, append([]archivecall.Note{}, a.Lacking...), a.Shortfall}
+}
+
+func (f finished) write(p *page, _ bool) {
+	writeNotes(p, "missing", f.Lacking, true)
+	if more := f.Total.Partitions - len(f.Lacking); more > 0 {
+		p.Line("missing: records of %s more", count(more, "partition"))
+	}
+	switch {
+	case f.Total.Unread != "":
+		p.Line("The point cannot be read, so its ends are not known, and no group gets its offsets: %s", f.Total.Unread)
+	case f.Total.Partitions > 0:
+		p.Line("In all, %s in %s. Every other partition is copied.", count(f.Total.Offsets, "offset"),
+			count(f.Total.Partitions, "partition"))
+	case len(f.Lacking) == 0:
+		p.Line("Every partition is copied.")
+	}
 }
 
 func (r *run) finish(ctx context.Context, c restore.Cluster, number int64) error {
@@ -45,12 +65,9 @@ func (r *run) finish(ctx context.Context, c restore.Cluster, number int64) error
 	if err != nil {
 		return err
 	}
-	agreed, err := r.agree(finished{number, append([]archivecall.Note{}, plan.Lacking...)}, func(p *page, _ bool) {
-		writeNotes(p, "missing", plan.Lacking, true)
-		if len(plan.Lacking) == 0 {
-			p.Line("Every partition is copied.")
-		}
-	}, fmt.Sprintf("This opens the topics of restore %d on %s as they are, and cannot be taken back.", number, r.Target))
+	shown := finishedOf(number, plan)
+	agreed, err := r.agree(shown, shown.write,
+		fmt.Sprintf("This opens the topics of restore %d on %s as they are, and cannot be taken back.", number, r.Target))
 	if !agreed {
 		return err
 	}
@@ -58,7 +75,7 @@ func (r *run) finish(ctx context.Context, c restore.Cluster, number int64) error
 	if err != nil {
 		return err
 	}
-	return r.Show(finished{number, append([]archivecall.Note{}, a.Lacking...)}, func(p *page, _ bool) {
+	return r.Show(finishedOf(number, a), func(p *page, _ bool) {
 		p.Line("Restore %d has ended, and its topics are open for writes. `holdfast loss list` names what they lack.", number)
 	})
 }

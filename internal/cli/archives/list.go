@@ -9,11 +9,13 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/restore"
+	"holdfast/internal/protocol/kafka"
 )
 
 const listLong = `List the restore points of an archive, the oldest first, and the other archives in its store. With
@@ -27,16 +29,17 @@ func listCommand(a *connect.App) *cobra.Command {
 		Args: command.Words(0, 0),
 		Example: "  holdfast archive list\n  holdfast archive list --point latest\n  holdfast archive list --time -2h\n" +
 			"  holdfast archive list --url /mnt/backups"}
+	all := cmd.Flags().Bool("all", false, fmt.Sprintf("list every point, and not only the newest %d", archive.ListedMax))
 	return o.reads(cmd, func(ctx context.Context, from restore.Source) error {
 		if cmd.Flags().Changed("point") || cmd.Flags().Changed("time") {
 			return o.listTopics(ctx, from)
 		}
-		return o.listPoints(ctx, from)
+		return o.listPoints(ctx, from, *all)
 	})
 }
 
-func (r *reading) listPoints(ctx context.Context, from restore.Source) error {
-	a, err := from.Call(ctx, archivecall.Call{Kind: archivecall.List, Choice: r.choice})
+func (r *reading) listPoints(ctx context.Context, from restore.Source, all bool) error {
+	a, err := restore.List(ctx, from, r.choice, all)
 	if err != nil {
 		return err
 	}
@@ -45,10 +48,14 @@ func (r *reading) listPoints(ctx context.Context, from restore.Source) error {
 		Conflict bool                 `json:"conflict,omitzero"`
 		Points   []archivecall.Listed `json:"points"`
 		Archives []catalog.Marker     `json:"archives"`
+		Earlier  int                  `json:"earlier,omitzero"`
 	}{a.Archive, a.Conflict, append([]archivecall.Listed{}, a.Points...),
-		append([]catalog.Marker{}, a.Archives...)}, func(p *page, wide bool) {
+		append([]catalog.Marker{}, a.Archives...), a.Earlier}, func(p *page, wide bool) {
 		if a.Archive != "" {
-			p.Line("Archive %s has %s.", a.Archive, count(len(a.Points), "restore point"))
+			p.Line("Archive %s has %s.", a.Archive, count(len(a.Points)+a.Earlier, "restore point"))
+		}
+		if a.Earlier > 0 {
+			p.Line("These are the newest; --all lists the %d earlier ones, too.", a.Earlier)
 		}
 		r.writePoints(p, a.Points, wide || a.Conflict)
 		if a.Conflict {
@@ -118,11 +125,8 @@ func (r *reading) listTopics(ctx context.Context, from restore.Source) error {
 	}
 	return r.Show(c, func(p *page, wide bool) {
 		p.Line("Point %s in archive %s, with the offsets of %s.", r.pointText(c.Point), c.Archive, count(c.Point.Groups, "group"))
-		var rows [][]any
-		for _, t := range c.Topics {
-			rows = append(rows, topicRow(t, c.Proof))
-		}
-		p.Grid([]any{"TOPIC", "PARTITIONS", "OFFSETS", "SIZE", "STATE"}, rows)
+		writeUnreadable(p, c.Unreadable)
+		writeTopics(p, c, wide)
 		if wide {
 			writePartitions(p, c.Topics)
 		}
@@ -142,6 +146,22 @@ func (r *run) writeProof(p *page, proof *archivecall.Proof) {
 	if more := proof.Flaws - len(proof.Damage); more > 0 {
 		p.Line("damaged: %d more; `holdfast archive verify` names all", more)
 	}
+}
+
+// writeTopics has their ids where a name does not tell them apart.
+func writeTopics(p *page, c restore.Contents, withIDs bool) {
+	header, isNamed := []any{"TOPIC", "PARTITIONS", "OFFSETS", "SIZE", "STATE", "ID"}, map[string]bool{}
+	for _, t := range c.Topics {
+		withIDs, isNamed[t.Name] = withIDs || isNamed[t.Name], true
+	}
+	if !withIDs {
+		header = header[:len(header)-1]
+	}
+	var rows [][]any
+	for _, t := range c.Topics {
+		rows = append(rows, append(topicRow(t, c.Proof), kafka.TopicID(t.ID).String())[:len(header)])
+	}
+	p.Grid(header, rows)
 }
 
 func topicRow(t catalog.Topic, proof *archivecall.Proof) []any {

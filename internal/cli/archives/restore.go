@@ -26,13 +26,15 @@ const restoreLong = `Bring topics back from a restore point, with their offsets,
 --all brings back every topic, and users, ACLs and quotas, also into a new cluster that has only the
 same archive.url. Without --point or --time, it takes the newest point that has the topics.
 
-A restore creates topics, and never overwrites one: --as gives it another name. Consumers can read
-a topic while it is filled, and producers can write when the restore has ended.
+A restore creates topics, and never overwrites one: --as gives it another name. In such a copy, groups
+get their offsets only with --group-offsets. Consumers can read a topic while it is filled, and
+producers can write when the restore has ended.
 
 The cluster does the work, and goes on if this command is interrupted. Run it again to follow the same
 restore. Deleting its topics cancels it.`
 
 const restoreExample = `  holdfast archive restore --topic orders --as orders-before --time -2h
+  holdfast archive restore --topic 'shop.*' --throttle 50MiB
   holdfast archive restore --all --dry-run
   holdfast archive restore --all --from production --yes`
 
@@ -40,8 +42,9 @@ const restoreExample = `  holdfast archive restore --topic orders --as orders-be
 type restoring struct {
 	run
 	choosing
-	request restore.Request
-	noWait  bool
+	request  restore.Request
+	noWait   bool
+	throttle string
 }
 
 func restoreCommand(a *connect.App) *cobra.Command {
@@ -49,15 +52,18 @@ func restoreCommand(a *connect.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "restore (--topic TOPIC | --all)", Short: "Bring back topics or the whole cluster from a restore point",
 		Long: restoreLong, Example: restoreExample, Args: command.Words(0, 0)}
 	f, wish := cmd.Flags(), &o.request.Wish
-	f.StringSliceVar(&o.request.Topics, "topic", nil, "the topic to restore; may be repeated")
+	f.StringSliceVar(&o.request.Topics, "topic", nil, "the topic to restore, or a pattern such as 'shop.*'; may be repeated")
 	f.StringVar(&wish.As, "as", "", "the name that the one topic gets")
 	f.BoolVar(&wish.All, "all", false, "every topic, and users, ACLs, quotas and the settings of groups")
 	f.IntVarP(&wish.Replicas, "replicas", "r", 0, "replicas of each partition (default: as many as it had)")
 	f.BoolVar(&wish.SkipExisting, "skip-existing", false, "leave out the topics that exist here")
 	f.BoolVar(&wish.AllowIncomplete, "allow-incomplete", false, "take what the point has of partitions that are incomplete")
+	f.BoolVar(&wish.GroupOffsets, "group-offsets", false, "give groups their offsets also in a topic that --as names")
+	f.StringVar(&o.throttle, "throttle", "", "bytes a second that each broker may copy, such as 50MiB, or none")
 	f.BoolVar(&o.noWait, "no-wait", false, "return when the restore has begun")
 	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics)
 	o.pointFlags(cmd)
+	o.idFlag(cmd)
 	o.planFlags(cmd)
 	return o.does(cmd, func(cmd *cobra.Command, _ []string) error {
 		if err := o.prepare(cmd); err != nil {
@@ -69,15 +75,25 @@ func restoreCommand(a *connect.App) *cobra.Command {
 
 func (o *restoring) prepare(cmd *cobra.Command) error {
 	given, topics, wish := cmd.Flags().Changed, o.request.Topics, o.request.Wish
+	isOne := len(topics) == 1 && !command.IsPattern(topics[0])
 	switch {
 	case wish.All == given("topic"):
 		return failure.Usagef("say what to restore: either --topic TOPIC or --all")
 	case given("topic") && (len(topics) == 0 || slices.Contains(topics, "")):
 		return failure.Usagef("--topic is empty; name a topic")
-	case given("as") && (len(topics) != 1 || wish.As == ""):
+	case given("as") && (!isOne || wish.As == ""):
 		return failure.Usagef("--as needs a name, and exactly one --topic")
+	case given("id") && !isOne:
+		return failure.Usagef("--id needs exactly one --topic")
 	case given("replicas") && wish.Replicas < 1:
 		return failure.Usagef("--replicas %d: expected 1 or more", wish.Replicas)
+	}
+	if given("throttle") {
+		rate, err := command.ParseRate(o.throttle)
+		if err != nil {
+			return err
+		}
+		o.request.Wish.Throttle = &rate
 	}
 	err := o.choose(cmd, o.Streams)
 	o.request.Choice, o.request.Topics = o.choice, slices.Compact(slices.Sorted(slices.Values(topics)))
@@ -113,7 +129,10 @@ func (o *restoring) mayBeStarting(err error) bool {
 	return unread == nil && (ops.IsAway(err) || errors.Is(err, connect.ErrRefused)) && slices.ContainsFunc(c.Brokers, ops.Listens)
 }
 
-func (o *restoring) restore(ctx context.Context, c restore.Cluster) error {
+func (o *restoring) restore(ctx context.Context, c restore.Cluster) (err error) {
+	if o.request.Topics, err = o.matching(ctx, c, o.request.Topics); err != nil {
+		return err
+	}
 	plan, err := c.Plan(ctx, o.request)
 	if err != nil {
 		return err
@@ -134,7 +153,7 @@ func (o *restoring) restore(ctx context.Context, c restore.Cluster) error {
 func (o *restoring) carryOut(ctx context.Context, c restore.Cluster, shown restore.Plan) error {
 	plan, err := c.Begin(ctx, o.request, shown)
 	for _, text := range plan.Warnings { // such as of a user whom the cluster has refused
-		if !slices.Contains(shown.Warnings, text) {
+		if !slices.Contains(shown.Warnings, text) || o.yes && !o.IsText() { // else the plan has shown it
 			o.Say("warning: %s", text)
 		}
 	}
@@ -196,6 +215,9 @@ func (o *restoring) writePlan(p *page, plan restore.Plan, wide bool) {
 		p.Line("Also: the offsets of %s, and the settings of %s.", count(plan.Groups, "group"), count(plan.GroupSettings, "group"))
 	} else if plan.Groups > 0 {
 		p.Line("Also: the offsets of %s.", count(plan.Groups, "group"))
+	}
+	if plan.Throttle > 0 {
+		p.Line("Throttle: %s.", command.RateText(plan.Throttle))
 	}
 	for _, x := range plan.Left {
 		p.Line("left out: %s: %s", x.Name, x.Why)

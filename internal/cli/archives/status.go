@@ -168,8 +168,12 @@ func (r *run) writeRestores(p *page, all []archivecall.Restoration, wide bool) {
 }
 
 func copiedText(x archivecall.Restoration) string {
-	return fmt.Sprintf("%d of %s, %s at %s/s", x.Copied, count(x.Partitions, "partition"), display.BytesText(x.Bytes),
+	text := fmt.Sprintf("%d of %s, %s at %s/s", x.Copied, count(x.Partitions, "partition"), display.BytesText(x.Bytes),
 		display.BytesText(x.Rate))
+	if x.Throttle > 0 {
+		text += ", throttled to " + command.RateText(x.Throttle)
+	}
+	return text
 }
 
 func writeRestoreNotes(p *page, x archivecall.Restoration) {

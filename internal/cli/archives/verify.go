@@ -3,12 +3,16 @@ package archives
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/ops"
 	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -32,20 +36,17 @@ func verifyCommand(a *connect.App) *cobra.Command {
 		Args: command.Words(0, 0),
 		Example: "  holdfast archive verify\n  holdfast archive verify --time -24h --topic orders\n" +
 			"  holdfast archive verify --config /etc/holdfast/server.properties"}
-	topics := cmd.Flags().StringSlice("topic", nil, "only this topic; may be repeated")
+	topics := cmd.Flags().StringSlice("topic", nil, "only this topic, or those of a pattern such as 'shop.*'; may be repeated")
 	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics)
 	return o.reads(cmd, func(ctx context.Context, from restore.Source) error { return o.verify(ctx, from, *topics) })
 }
 
 func (r *reading) verify(ctx context.Context, from restore.Source, topics []string) error {
-	now := r.Streams.Clock
-	toldAt := now.Now()
-	v, err := restore.Verify(ctx, from, r.choice, topics, func(v restore.Verification) {
-		if now.Since(toldAt) >= tellEvery {
-			r.Say("reading: %d of %s, %s", v.Read, count(v.Partitions, "partition"), display.BytesText(v.Bytes))
-			toldAt = now.Now()
-		}
-	})
+	var v restore.Verification
+	topics, err := r.matching(ctx, from, topics)
+	if err == nil {
+		v, err = restore.Verify(ctx, from, r.choice, topics, r.progress())
+	}
 	if f, is := errors.AsType[*failure.Failure](err); is && objects.CauseOf(err).IsDamage() { // of the point itself
 		f.Code = command.ExitBad
 	}
@@ -56,10 +57,29 @@ func (r *reading) verify(ctx context.Context, from restore.Source, topics []stri
 		return err
 	}
 	err = r.Show(v, func(p *page, _ bool) { r.writeVerification(p, v) })
-	if len(v.Damaged) > 0 {
+	if len(v.Damaged)+len(v.Unreadable) > 0 {
 		return display.CmpOr(err, command.Exit(command.ExitBad))
 	}
 	return err
+}
+
+// progress says now and then where a verification stands.
+func (r *run) progress() func(restore.Verification) {
+	now := r.Streams.Clock
+	began, toldAt := now.Now(), now.Now()
+	return func(v restore.Verification) {
+		if now.Since(toldAt) < tellEvery {
+			return
+		}
+		toldAt = now.Now()
+		rate := max(int64(float64(v.Bytes)/now.Since(began).Seconds()), 1)
+		text := fmt.Sprintf("%d of %s, %s of about %s at %s/s", v.Read, count(v.Partitions, "partition"), display.BytesText(v.Bytes),
+			display.BytesText(max(v.Size, v.Bytes)), display.BytesText(rate))
+		if left := (v.Size - v.Bytes) / rate; left > 0 && v.Bytes > 0 {
+			text += ", " + ops.TimeText(left) + " left"
+		}
+		r.Say("reading: %s", text)
+	}
 }
 
 func (r *run) writeVerification(p *page, v restore.Verification) {
@@ -68,9 +88,17 @@ func (r *run) writeVerification(p *page, v restore.Verification) {
 	writeNotes(p, "incomplete", v.Incomplete, true)
 	writeSilent(p, v.Point)
 	writeNotes(p, "damaged", v.Damaged, true)
-	if len(v.Damaged) == 0 {
-		p.Line("Nothing is damaged.")
-		return
+	if v.MoreDamaged > 0 {
+		p.Line("damaged: %d more", v.MoreDamaged)
 	}
-	p.Line("%s cannot be restored from this point. %s", count(len(v.Damaged), "partition"), backups.Cure(v.Damaged[0].Cause))
+	writeUnreadable(p, v.Unreadable)
+	isSame := func(x, y archivecall.Note) bool { return x.Compare(y) == 0 }
+	switch partitions := len(slices.CompactFunc(slices.Clone(v.Damaged), isSame)); {
+	case partitions > 0:
+		p.Line("%s cannot be restored from this point. %s", count(partitions, "partition"), backups.Cure(v.Damaged[0].Cause))
+	case len(v.Unreadable) > 0:
+		p.Line("This point can be restored. %s", backups.Cure(v.Unreadable[0].Error.Cause))
+	default:
+		p.Line("Nothing is damaged.")
+	}
 }

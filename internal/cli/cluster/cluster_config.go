@@ -153,7 +153,8 @@ func (a *app) clusterConfigSetCommand() *cobra.Command {
 		})}
 	cmd.Flags().Int32SliceVar(&brokers, "broker", nil, "only these brokers")
 	cmd.Flags().StringSliceVarP(&del, "delete", "d", nil, "remove KEY, so that the file or the default applies again")
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask before a default that deletes records, or a lower security.mode")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false,
+		"do not ask before a change that deletes records or restore points, or a lower security.mode")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "check the request and count what would be deleted, but change nothing")
 	a.ClientFlags(cmd)
 	return cmd
@@ -179,6 +180,9 @@ func (a *app) setClusterConfig(ctx context.Context, adm *kadm.Client, changes []
 		}
 	}
 	if err := a.allowDefaults(ctx, adm, changes, brokers, yes); err != nil {
+		return err
+	}
+	if err := a.allowHistory(ctx, changes, brokers, yes); err != nil {
 		return err
 	}
 	if err := a.allowOpening(ctx, adm, changes, yes); err != nil {

@@ -11,6 +11,7 @@
 //	cluster_in_force.go     which value of a policy setting counts, and where it comes from
 //	cluster_defaults.go     the defaults of all brokers: where they differ, and what an upgrade stores
 //	cluster_loss.go         what a change of a default deletes
+//	cluster_history.go      what a shorter history of the archive deletes
 //	security_mode.go        cluster config set: the question before access is opened
 //	cluster_controllers.go  cluster controllers
 //	cluster_balance.go      cluster balance

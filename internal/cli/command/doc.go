@@ -13,6 +13,7 @@
 //	yaml.go        the same as YAML
 //	document.go    YAML and JSON files that people write
 //	pattern.go     names with * and ?
+//	rate.go        the throttle of a link or a restore
 //	text_input.go  byte order marks, UTF-16, CR LF
 //	start.go       what a broker is started with
 //	input.go       files and stdin, read with a bound

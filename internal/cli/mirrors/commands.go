@@ -3,8 +3,6 @@ package mirrors
 import (
 	"context"
 	"fmt"
-	"math"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -140,24 +138,6 @@ func completeFirstLink(a *connect.App) cobra.CompletionFunc {
 }
 
 // parseRate reads bytes a second; 0 is no limit.
-func parseRate(text string) (int64, error) {
-	rate, ok := command.ParseAmount(strings.TrimSuffix(text, "/s"))
-	if text == "none" {
-		return 0, nil
-	}
-	if !ok || math.IsNaN(rate) || rate < 0 || rate > 1<<50 || 0 < rate && rate < 1 {
-		return 0, failure.Usagef("%q is not a rate; expected bytes a second such as 50MiB, or none", text)
-	}
-	return int64(rate), nil
-}
-
-func rateText(rate int64) string {
-	if rate == 0 {
-		return "none"
-	}
-	return display.BytesText(rate) + "/s for each broker"
-}
-
 func sizeText(bytes int64) string {
 	if bytes < 0 {
 		return "?"

@@ -71,7 +71,7 @@ func (o *create) flags(cmd *cobra.Command, f func(context.Context, cutover.Link)
 		if !cmd.Flags().Changed("throttle") {
 			return nil
 		}
-		rate, err := parseRate(o.throttle)
+		rate, err := command.ParseRate(o.throttle)
 		o.creation.Throttle = &rate
 		return err
 	}, f)

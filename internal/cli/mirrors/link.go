@@ -26,7 +26,7 @@ func throttleCommand(a *connect.App) *cobra.Command {
 		Args: command.Words(1, 2), Example: "  holdfast mirror throttle old 50MiB\n  holdfast mirror throttle old none"}
 	o.planFlags(cmd)
 	o.does(cmd, func(args []string) (err error) {
-		rate, err = parseRate(args[0])
+		rate, err = command.ParseRate(args[0])
 		return err
 	}, func(ctx context.Context, l cutover.Link) error {
 		status, err := l.Status(ctx)
@@ -38,7 +38,7 @@ func throttleCommand(a *connect.App) *cobra.Command {
 			return err
 		}
 		return a.Show(result, func(p *page, _ bool) {
-			p.Line("link %s: the throttle %s %s (before: %s)", l.Name, verb, rateText(rate), rateText(status.Throttle))
+			p.Line("link %s: the throttle %s %s (before: %s)", l.Name, verb, command.RateText(rate), command.RateText(status.Throttle))
 		})
 	})
 	return cmd

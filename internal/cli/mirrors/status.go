@@ -99,7 +99,7 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 func writeLink(p *page, l mirrored.Link, asked time.Time) {
 	p.Line("Link %s, from cluster %s: %s", l.Name, display.Dash(l.Source), progressText(l))
 	if l.Throttle > 0 {
-		p.Line("Throttle: %s", rateText(l.Throttle))
+		p.Line("Throttle: %s", command.RateText(l.Throttle))
 	}
 	if l.Pattern != "" {
 		p.Line("Standby of %s. Loss window: %s", cutover.Quoted(l.Pattern), windowText(l.Window))

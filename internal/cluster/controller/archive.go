@@ -8,8 +8,8 @@ import (
 
 // Limits of the archive.
 const (
-	// PointsMax is 200 days at the default interval.
-	PointsMax = 20_000
+	// PointsMax is more than a year at the default interval. Points are made less often before it is reached: see archivecall.Pace.
+	PointsMax = 50_000
 	// ArchiveStep is how many manifests, points or topics one command has.
 	ArchiveStep = 2_000
 )
@@ -183,7 +183,7 @@ func (c NotePoint) decide(d *decision) (Reply, error) {
 	case old != nil && old.ID == p.ID && old.Stored == 0:
 	case p.ID.Generation != a.Generation || p.ID.Number != a.NextPoint || p.Stored != 0:
 		return Reply{}, refuse(kafka.ErrPolicyViolation, "another controller has made a point meanwhile")
-	case len(d.image.Points()) >= PointsMax:
+	case d.image.PointCount() >= PointsMax:
 		return Reply{}, refuse(kafka.ErrPolicyViolation, "the archive has %d points, and takes no more: lower %s, or let points expire "+
 			"(`holdfast archive status` says why they do not)", PointsMax, config.ArchiveHistoryKey)
 	default:

@@ -52,6 +52,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"DistrustManifests":   decodeBody[DistrustManifests],
 	"ElectLeaders":        decodeBody[ElectLeaders],
 	"EndHolds":            decodeBody[EndHolds],
+	"ThrottleRestore":     decodeBody[ThrottleRestore],
 	"EndRestore":          decodeBody[EndRestore],
 	"EndRound":            decodeBody[EndRound],
 	"EnsureReplication":   decodeBody[EnsureReplication],

@@ -214,7 +214,8 @@ func (d *decision) adoptGroups(t *meta.Topic, asked PromotedTopic) *Error {
 	if asked.Groups == "" {
 		return nil
 	}
-	after := maps.Clone(t.Configs)
+	after := map[string]string{} // a topic without settings has no map
+	maps.Copy(after, t.Configs)
 	after[config.GroupsKey] = string(config.ParseGroups(own + "," + asked.Groups))
 	if own == "" && asked.GroupsMax != "" {
 		after[config.GroupsMaxKey] = asked.GroupsMax

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -27,6 +28,15 @@ type BeginRestore struct {
 	At     kafka.Timestamp
 
 	ValidateOnly bool
+
+	// These need meta.LevelSound, and count only in the first command.
+	Throttle int64 `json:",omitzero"` // see meta.Link
+	NoGroups bool  `json:",omitzero"` // see meta.Restore
+}
+
+// ThrottleRestore changes the throttle of one that runs.
+type ThrottleRestore struct {
+	Number, Throttle int64
 }
 
 // RestoredTopic is a topic of the point, under the name that it gets.
@@ -69,7 +79,7 @@ func (c BeginRestore) restore(d *decision) (*meta.Restore, *Error) {
 	if c.Number != 0 {
 		return d.runningRestore(c.Number)
 	}
-	r, running := &meta.Restore{Number: 1, Origin: c.Origin, Phase: meta.Creating, All: c.All, Began: c.At}, 0
+	r, running := &meta.Restore{Number: 1, Origin: c.Origin, Phase: meta.Creating, All: c.All, NoGroups: c.NoGroups, Began: c.At}, 0
 	for _, x := range d.image.Restores() {
 		if r.Number = x.Number + 1; x.IsRunning() {
 			running++
@@ -84,12 +94,34 @@ func (c BeginRestore) restore(d *decision) (*meta.Restore, *Error) {
 		point.Compare(meta.PointID{Generation: a.Generation, Number: a.Horizon}) < 0:
 		return nil, refuse(kafka.ErrPolicyViolation, "point %s has expired; choose a later one", point)
 	}
-	d.emit(&meta.Link{Name: r.Link()})
+	d.emit(&meta.Link{Name: r.Link(), Throttle: c.Throttle})
 	return r, nil
+}
+
+func (d *decision) checkRestoreThrottle(rate int64) *Error {
+	if rate < 0 {
+		return refuse(kafka.ErrInvalidRequest, "a throttle of %d bytes a second; expected more, or 0 for none", rate)
+	}
+	return d.needLevel(meta.LevelSound, "the throttle of a restore")
+}
+
+func (c ThrottleRestore) decide(d *decision) (Reply, error) {
+	r, err := d.runningRestore(c.Number)
+	if err = cmp.Or(d.checkRestoreThrottle(c.Throttle), err); err != nil {
+		return Reply{}, err
+	}
+	d.emit(&meta.Link{Name: r.Link(), Throttle: c.Throttle})
+	return Reply{}, nil
 }
 
 func (c BeginRestore) decide(d *decision) (Reply, error) {
 	if err := d.needLevel(meta.LevelArchive, "a restore"); err != nil {
+		return Reply{}, err
+	}
+	if err := d.checkRestoreThrottle(c.Throttle); err != nil && c.Throttle != 0 {
+		return Reply{}, err
+	}
+	if err := d.needLevel(meta.LevelSound, "a restore without the offsets of groups"); err != nil && c.NoGroups {
 		return Reply{}, err
 	}
 	r, err := c.restore(d)

@@ -153,6 +153,9 @@ func (i *Image) Manifest(id kafka.TopicIDPartition) *Manifest {
 // Points lists the restore points, the oldest first.
 func (i *Image) Points() []*Point { return slices.Collect(ordered.Values(i.backups.points)) }
 
+// PointCount is how many there are.
+func (i *Image) PointCount() int { return i.backups.points.Len() }
+
 // PointsFrom goes over those from a number on.
 func (i *Image) PointsFrom(number int64) iter.Seq[*Point] {
 	return func(yield func(*Point) bool) {

@@ -28,7 +28,14 @@ func (*Restore) Kind() Kind { return KindRestore }
 func (*Archive) version() uint8     { return 1 }
 func (*RemovePoint) version() uint8 { return 1 }
 func (*Retired) version() uint8     { return 1 }
-func (*Restore) version() uint8     { return 1 }
+
+// version 2 has the body of 1, and says NoGroups by itself.
+func (x *Restore) version() uint8 {
+	if x.NoGroups {
+		return 2
+	}
+	return 1
+}
 
 func (m *Manifest) version() uint8 {
 	if m.Flaws > 0 {
@@ -64,7 +71,7 @@ func decodeBackup(kind Kind, version uint8, r *bin.Reader) Record {
 	case KindRetired:
 		return &Retired{ID: kafka.TopicID(r.UUID()), Since: natural(r)}
 	}
-	return decodeRestore(r)
+	return decodeRestore(version, r)
 }
 
 func timestamp(r *bin.Reader) kafka.Timestamp { return kafka.Timestamp(r.Varlong()) }
@@ -161,8 +168,8 @@ func (x *Restore) body(dst []byte) []byte {
 	return dst
 }
 
-func decodeRestore(r *bin.Reader) *Restore {
-	x := &Restore{Number: int64(bounded(r, math.MaxInt32)),
+func decodeRestore(version uint8, r *bin.Reader) *Restore {
+	x := &Restore{NoGroups: version >= 2, Number: int64(bounded(r, math.MaxInt32)),
 		Origin: Origin{Store: text(r, textMax), Archive: text(r, textMax), Point: decodePointID(r)},
 		Phase:  numbered(r, Cancelled), All: flag(r), Began: timestamp(r), Ended: timestamp(r),
 		Topics: int(bounded(r, math.MaxInt32)), Groups: int(bounded(r, math.MaxInt32)), NoteCount: int(bounded(r, math.MaxInt32))}

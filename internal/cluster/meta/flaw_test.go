@@ -11,7 +11,9 @@ func soundSamples() map[string]meta.Record {
 	m, p := archiveSamples()["manifest"].(*meta.Manifest), archiveSamples()["point"].(*meta.Point)
 	m.ID.Partition, m.State, m.Flaws, p.Read = 0, meta.Flawed, 300, 1234567890130
 	key := meta.FlawKey{ID: m.ID, Name: "2000000000009-00000000000a.chunk"}
-	return map[string]meta.Record{"manifest": m, "point": p, "remove-flaw": &meta.RemoveFlaw{FlawKey: key},
+	r := archiveSamples()["restore"].(*meta.Restore)
+	r.NoGroups = true
+	return map[string]meta.Record{"restore": r, "manifest": m, "point": p, "remove-flaw": &meta.RemoveFlaw{FlawKey: key},
 		"walk": &meta.Walk{Of: meta.Scrub, Stage: meta.ReadsChanges, Began: 1234567890131, Proven: 1234567890132, Ended: 1234567890133,
 			Point: p.ID, Next: kafka.TopicIDPartition{TopicID: topicID(4), Partition: 7}, Open: []meta.Place{{ID: m.ID, Offset: 500}},
 			Bytes: 1 << 33, Total: 1 << 34},

@@ -40,6 +40,7 @@ type Restore struct {
 	Origin
 	Phase        RestorePhase
 	All          bool // it was asked for the whole cluster
+	NoGroups     bool // no group gets offsets, and retention waits for none
 	Began, Ended kafka.Timestamp
 	// Topics were opened at its end, and Groups got their offsets. Notes are the first lines on what did not come back.
 	Topics, Groups, NoteCount int

@@ -68,7 +68,8 @@ func Brings(level int) []string {
 			"a leader that reaches too few replicas is replaced, and a broker that most others cannot reach is demoted",
 		}
 	case 20:
-		return []string{"backups are read back and scrubbed, damaged objects are replaced, and the newest sound point never expires"}
+		return []string{"backups are read back and scrubbed, damaged objects are replaced, and the newest sound point never expires",
+			"a restore takes a throttle, and one under another name gives groups offsets only with --group-offsets"}
 	}
 	return nil
 }

@@ -22,7 +22,9 @@
 //	mend.go       it replaces those that are damaged
 //	cursor.go     the records of a partition
 //	contents.go   whether a manifest lists an object
-//	reader.go     which point is meant
+//	reader.go     the calls that only read, and the list of points
+//	choose.go     which point is meant
+//	others.go     the topics that only other points have
 //	originals.go  the topics that copies hide
 //	verify.go     all of a point is read, for a command
 //	readback.go   what is new is read, for the controller
@@ -32,6 +34,5 @@
 //	leftovers.go  what failed uploads have left
 //	sweep.go      deleting
 //	kept.go       the points that it goes by
-//	leftovers.go  what failed uploads have left
 //	run.go        goroutines
 package archive

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sort"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -17,12 +16,8 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-const (
-	// ListedMax is how many of the newest points a list has: three weeks at the default interval.
-	ListedMax = 2000
-	// searchLimit bounds the search for the last point that had a topic.
-	searchLimit = 20 * time.Second
-)
+// ListedMax is how many points one answer lists: three weeks at the default interval. Each costs a call to the store.
+const ListedMax = 2000
 
 // Reader answers the calls that only read a store. It is safe for concurrent use.
 type Reader struct {
@@ -30,13 +25,6 @@ type Reader struct {
 	Clock clock.Clock
 
 	last atomic.Pointer[Chosen] // a verification asks for one point again and again
-}
-
-// Chosen is a point with its archive. Nobody changes it.
-type Chosen struct {
-	Archive Archive
-	ID      meta.PointID
-	*catalog.Point
 }
 
 func refuse(format string, args ...any) error {
@@ -47,7 +35,7 @@ func refuse(format string, args ...any) error {
 func (r *Reader) Answer(ctx context.Context, call archivecall.Call, own string) (a archivecall.Answer) {
 	var err error
 	if call.Kind == archivecall.List {
-		a, err = r.list(ctx, call.Choice.Archive, own)
+		a, err = r.list(ctx, call.Choice.Archive, own, call.Page)
 		a.Error = objects.ErrorOf(err)
 		return a
 	}
@@ -58,7 +46,7 @@ func (r *Reader) Answer(ctx context.Context, call archivecall.Call, own string) 
 	if err != nil {
 		return archivecall.Answer{Error: objects.ErrorOf(err)}
 	}
-	a.Archive, a.Point = c.Archive.ID, &c.Head
+	a.Archive, a.Point, a.Passed = c.Archive.ID, &c.Head, c.Passed
 	if call.Kind == archivecall.Verify {
 		a.Verified, err = c.Verify(ctx, r.Clock, call.Topics, call.Place)
 	} else {
@@ -109,7 +97,7 @@ func Describe(all []catalog.Marker) string {
 
 func timeText(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
 
-func (r *Reader) list(ctx context.Context, named, own string) (answer archivecall.Answer, err error) {
+func (r *Reader) list(ctx context.Context, named, own string, page archivecall.Page) (answer archivecall.Answer, err error) {
 	if answer.Archives, err = All(ctx, r.Store); err != nil || named+own == "" && len(answer.Archives) != 1 {
 		return answer, err
 	}
@@ -121,66 +109,53 @@ func (r *Reader) list(ctx context.Context, named, own string) (answer archivecal
 	if err != nil {
 		return answer, err
 	}
-	ids := roll.Points[max(0, len(roll.Points)-ListedMax):]
+	ids := roll.Points
+	if before, isNamed := catalog.ParsePointID(page.Before); isNamed {
+		n, _ := slices.BinarySearchFunc(ids, before, meta.PointID.Compare)
+		ids = ids[:n]
+	}
+	answer.Earlier = max(0, len(ids)-min(cmp.Or(max(page.Most, 0), ListedMax), ListedMax))
+	answer.Archive, answer.Conflict = a.ID, roll.HasConflict()
+	answer.Points, err = a.heads(ctx, ids[answer.Earlier:])
+	return answer, err
+}
+
+// heads lists points, also those that cannot be read.
+func (a Archive) heads(ctx context.Context, ids []meta.PointID) ([]archivecall.Listed, error) {
 	listed := make([]archivecall.Listed, len(ids))
-	err = each(len(ids), func(i int) error {
+	err := each(len(ids), func(i int) error {
 		h, err := a.Head(ctx, ids[i])
 		if listed[i].Head = h; IsDamage(err) {
-			listed[i], err = archivecall.Listed{Head: catalog.Head{Point: ids[i].String()}, Error: objects.ErrorOf(err)}, nil
+			listed[i], err = unreadable(ids[i], err), nil
 		}
 		return err
 	})
 	if err != nil {
-		return answer, err
+		return nil, err
 	}
-	hasExpired := func(l archivecall.Listed) bool { return l.Error != nil && l.Error.Cause == objects.Missing }
-	answer.Archive, answer.Conflict, answer.Points = a.ID, roll.HasConflict(), slices.DeleteFunc(listed, hasExpired)
-	return answer, nil
+	return a.withoutExpired(ctx, listed)
 }
 
-// Choose reads the point that is meant. Unless that is named, it is the newest that has the topics. One in which
-// a restore is filling them counts only if there is no other.
-func (r *Reader) Choose(ctx context.Context, choice archivecall.Choice, own string, topics []string) (*Chosen, error) {
-	a, err := r.Archive(ctx, choice.Archive, own)
+func unreadable(id meta.PointID, why error) archivecall.Listed {
+	return archivecall.Listed{Head: catalog.Head{Point: id.String()}, Error: objects.ErrorOf(why)}
+}
+
+// withoutExpired leaves out the points that were deleted since they were listed. One that is missing and still listed has lost
+// its data in the store.
+func (a Archive) withoutExpired(ctx context.Context, points []archivecall.Listed) ([]archivecall.Listed, error) {
+	isMissing := func(l archivecall.Listed) bool { return l.Error != nil && l.Error.Cause == objects.Missing }
+	if !slices.ContainsFunc(points, isMissing) {
+		return points, nil
+	}
+	roll, err := a.Roll(ctx)
 	if err != nil {
 		return nil, err
 	}
-	ids, err := candidates(ctx, a, choice)
-	if err != nil {
-		return nil, err
-	}
-	began, lacks := r.Clock.Now(), ""
-	var filling *Chosen
-	for _, id := range slices.Backward(ids) {
-		if r.Clock.Since(began) > searchLimit {
-			return nil, refuse("no point after %s has topic %.300q; if an earlier one has, choose it with --time", id, lacks)
-		}
-		c, err := r.Read(ctx, a, id)
-		if err != nil {
-			return nil, fmt.Errorf("read point %s: %w", id, err)
-		}
-		i := slices.IndexFunc(topics, func(name string) bool { return c.Topic(name) == nil })
-		if i < 0 {
-			i = slices.IndexFunc(topics, func(name string) bool { return c.Topic(name).IsBeingRestored() })
-			filling = cmp.Or(filling, c)
-		}
-		if i < 0 {
-			return c, nil
-		}
-		lacks = topics[i]
-	}
-	if filling != nil {
-		return filling, nil
-	}
-	if choice.Point != "" {
-		return nil, refuse("point %s has no topic %.300q", choice.Point, lacks)
-	}
-	if choice.Time != 0 {
-		return nil, refuse("no point that was finished by %s has topic %.300q; `holdfast archive list` shows the later ones",
-			timeText(int64(choice.Time)), lacks)
-	}
-	return nil, refuse("no point of archive %s has topic %.300q; check its name, and whether it has archive.enable=false. If it is "+
-		"new, `holdfast archive point` makes a point with it", a.ID, lacks)
+	return slices.DeleteFunc(points, func(l archivecall.Listed) bool {
+		id, _ := catalog.ParsePointID(l.Point) // it was listed by that name
+		_, isListed := slices.BinarySearchFunc(roll.Points, id, meta.PointID.Compare)
+		return isMissing(l) && !isListed
+	}), nil
 }
 
 // Read reads one point, or has it still.
@@ -192,67 +167,7 @@ func (r *Reader) Read(ctx context.Context, a Archive, id meta.PointID) (*Chosen,
 	if err != nil {
 		return nil, err
 	}
-	c := &Chosen{a, id, p}
+	c := &Chosen{Archive: a, ID: id, Point: p}
 	r.last.Store(c)
 	return c, nil
-}
-
-// candidates are the points that a choice allows, the oldest first. There is at least one.
-func candidates(ctx context.Context, a Archive, choice archivecall.Choice) ([]meta.PointID, error) {
-	roll, err := a.Roll(ctx)
-	id, _ := catalog.ParsePointID(choice.Point)
-	switch {
-	case err != nil:
-		return nil, err
-	case choice.Point != "" && !slices.Contains(roll.Points, id):
-		return nil, refuse("archive %s has no point %.60q, or that has expired; `holdfast archive list` shows its points",
-			a.ID, choice.Point)
-	case choice.Point != "":
-		return []meta.PointID{id}, nil
-	case len(roll.Points) == 0:
-		return nil, refuse("archive %s has no point yet; `holdfast archive list` shows whether its store has other archives", a.ID)
-	case roll.HasConflict():
-		return nil, refuse("two clusters have written points to archive %s; choose one of `holdfast archive list` with --point", a.ID)
-	case choice.Time == 0:
-		return roll.Points, nil
-	}
-	var first catalog.Head
-	n := sort.Search(len(roll.Points), func(i int) bool {
-		h, failed := a.Head(ctx, roll.Points[i])
-		if failed != nil && objects.CauseOf(failed) != objects.Missing { // else it has just expired
-			err = failed
-		}
-		if h.Finished > choice.Time {
-			first = h
-		}
-		return h.Finished > choice.Time
-	})
-	if err == nil && n == 0 {
-		err = refuse("no point was finished by %s; the oldest is of %s. Choose a later time, or leave it out for the newest",
-			timeText(int64(choice.Time)), timeText(int64(first.Finished)+999))
-	}
-	return roll.Points[:n], err
-}
-
-// Topic is the one that can be restored under a name, or nil. Without one that is in use, it is the one that was deleted last.
-func (c *Chosen) Topic(name string) (found *catalog.Topic) {
-	for i := range c.Body.Topics { // deleted ones come first, in the order of their deletion
-		if t := &c.Body.Topics[i]; t.Name == name && !t.Excluded {
-			found = t
-		}
-	}
-	return found
-}
-
-// Named are the topics of these names, or with none all.
-func (c *Chosen) Named(names []string) (list []catalog.Topic) {
-	if len(names) == 0 {
-		return c.Body.Topics
-	}
-	for _, name := range names {
-		if t := c.Topic(name); t != nil {
-			list = append(list, *t)
-		}
-	}
-	return list
 }

@@ -2,6 +2,8 @@ package archive
 
 import (
 	"context"
+	"fmt"
+	"sort"
 	"time"
 
 	"holdfast/internal/copying/archivecall"
@@ -12,53 +14,189 @@ import (
 )
 
 const (
-	// verifyFor is how long one call works, and verifyBytes what it reads at once.
+	// verifyFor is how long one call begins new reads, and verifyBytes what one of them has.
 	verifyFor   = 2 * time.Second
 	verifyBytes = 4 << 20
+	// One round of a verification has at most so many reads and bytes.
+	roundReads = 8 * readsAtOnce
+	roundBytes = 2 * readsAtOnce * verifyBytes
 )
 
 // Verify reads the topics of these names, or all, from a place on and for a while. Damage is no error, and a failing store is.
 func (c *Chosen) Verify(ctx context.Context, now clock.Clock, names []string, at archivecall.Place) (v archivecall.Verified, _ error) {
-	topics, began := c.Named(names), now.Now()
 	at.Topic, at.Partition = max(at.Topic, 0), max(at.Partition, 0)
-	var cursor *Cursor
-	for at.Topic < len(topics) && now.Since(began) < verifyFor && len(v.Damaged) < archivecall.NotesMax {
-		t := &topics[at.Topic]
-		if t.Excluded || int(at.Partition) >= len(t.Partitions) {
-			at = archivecall.Place{Topic: at.Topic + 1}
-			continue
+	w := &walk{a: c.Archive, topics: c.Named(names), unopened: at}
+	for began := now.Now(); now.Since(began) < verifyFor && len(v.Damaged) < archivecall.NotesMax && !w.isDone(); {
+		// A round has no more than the call has read so far. On a slow link, a large one would outlast the call.
+		round, err := w.nextRound(ctx, min(max(int(v.Bytes), verifyBytes), roundBytes))
+		if err == nil {
+			err = each(len(round), func(i int) error { return round[i].read(ctx) })
 		}
-		if cursor == nil {
-			cursor = c.Archive.Cursor(t, at.Partition)
-		}
-		end, err := verifyNext(ctx, cursor, at.Offset, &v)
-		switch {
-		case IsDamage(err):
-			v.Damaged = append(v.Damaged, archivecall.Note{Topic: t.Name, Partition: at.Partition, Error: *objects.ErrorOf(err)})
-			p := t.Partitions[at.Partition]
-			v.Spoiled = append(v.Spoiled,
-				archivecall.Spoiled{ID: kafka.TopicIDPartition{TopicID: kafka.TopicID(t.ID), Partition: at.Partition},
-					Version: p.Version, Offset: max(at.Offset, p.From), Err: err})
-		case err != nil:
+		if err != nil {
 			return v, err
-		case end < t.Partitions[at.Partition].To:
-			at.Offset = end
-			continue
 		}
-		at, cursor = archivecall.Place{Topic: at.Topic, Partition: at.Partition + 1}, nil
-		v.Partitions++
+		for i := range round {
+			round[i].addTo(&v)
+		}
 	}
-	v.Next, v.Done = at, at.Topic >= len(topics)
+	v.Next, v.Done = w.place(), w.isDone()
 	return v, nil
 }
 
-func verifyNext(ctx context.Context, cursor *Cursor, from kafka.Offset, v *archivecall.Verified) (end kafka.Offset, _ error) {
-	if from = max(from, cursor.part.From); from >= cursor.part.To {
-		return from, nil
+// walk cuts the partitions of a verification into spans, in their order.
+type walk struct {
+	a        Archive
+	topics   []catalog.Topic
+	opened   []span            // the rest of each partition whose manifest was read
+	unopened archivecall.Place // behind those
+}
+
+// span is offsets of a partition that one read has, or that a damaged object hides.
+type span struct {
+	topic  *catalog.Topic
+	at     archivecall.Place
+	to     kafka.Offset
+	cursor Cursor
+	size   int // in the store
+
+	records, bytes int64
+	damage         error
+}
+
+func (w *walk) isDone() bool { return len(w.opened) == 0 && w.unopened.Topic >= len(w.topics) }
+
+func (w *walk) place() archivecall.Place {
+	if len(w.opened) > 0 {
+		return w.opened[0].at
 	}
-	piece, err := cursor.Read(ctx, from, verifyBytes)
-	v.Records, v.Bytes = v.Records+piece.Records, v.Bytes+int64(len(piece.Batches))
-	return piece.End, err
+	return w.unopened
+}
+
+func (w *walk) nextRound(ctx context.Context, room int) (round []span, _ error) {
+	for room > 0 && len(round) < roundReads && !w.isDone() {
+		if len(w.opened) == 0 {
+			if err := w.open(ctx); err != nil {
+				return nil, err
+			}
+			continue
+		}
+		rest := &w.opened[0]
+		s, err := rest.cut(ctx)
+		if err != nil {
+			return nil, err
+		}
+		round, room = append(round, s), room-s.size
+		if s.to == rest.to {
+			w.opened = w.opened[1:]
+		}
+	}
+	return round, nil
+}
+
+// open reads the manifests of the next partitions side by side.
+func (w *walk) open(ctx context.Context) error {
+	for len(w.opened) < readsAtOnce && w.unopened.Topic < len(w.topics) {
+		at, t := w.unopened, &w.topics[w.unopened.Topic]
+		if t.Excluded || int(at.Partition) >= len(t.Partitions) {
+			w.unopened = archivecall.Place{Topic: at.Topic + 1}
+			continue
+		}
+		p := t.Partitions[at.Partition]
+		at.Offset = min(max(at.Offset, p.From), p.To)
+		w.opened = append(w.opened, span{topic: t, at: at, to: p.To, cursor: *w.a.Cursor(t, at.Partition)})
+		w.unopened = archivecall.Place{Topic: at.Topic, Partition: at.Partition + 1}
+	}
+	return each(len(w.opened), func(i int) error {
+		s := &w.opened[i]
+		if s.at.Offset == s.to {
+			return nil
+		}
+		_, err := s.cursor.find(ctx, s.at.Offset)
+		return s.unlessDamage(err)
+	})
+}
+
+// unlessDamage keeps damage, and returns any other error.
+func (s *span) unlessDamage(err error) error {
+	if !IsDamage(err) {
+		return err
+	}
+	s.damage = err
+	return nil
+}
+
+// cut takes the first span from the rest of a partition.
+func (s *span) cut(ctx context.Context) (first span, err error) {
+	first = *s
+	switch {
+	case s.at.Offset == s.to:
+	case s.damage != nil:
+		first.to = s.cursor.endOfListing(s.at.Offset)
+	default:
+		first.to, first.size, err = s.cursor.extent(ctx, s.at.Offset)
+		first.cursor, err = s.cursor, first.unlessDamage(err)
+	}
+	s.at.Offset, s.damage = first.to, nil
+	return first, err
+}
+
+// extent says where one read from an offset on ends, and its size. With damage, that is the end of what the object hides.
+func (c *Cursor) extent(ctx context.Context, from kafka.Offset) (to kafka.Offset, size int, _ error) {
+	e, err := c.find(ctx, from)
+	if err != nil {
+		return c.endOfListing(from), 0, err
+	}
+	if e.Size <= verifyBytes {
+		return e.To, e.Size, nil
+	}
+	if _, err := c.open(ctx, c.dir+"/"+e.Name, e); err != nil {
+		return e.To, 0, err
+	}
+	first := sort.Search(len(c.blocks), func(i int) bool { return c.blocks[i].From > from }) - 1
+	for _, b := range c.blocks[first:] {
+		if size > 0 && size+b.Size > verifyBytes {
+			return b.From, size, nil
+		}
+		size += b.Size
+	}
+	return e.To, size, nil
+}
+
+// endOfListing is where the page ends that lists an offset. Without a manifest, it is the end of the partition.
+func (c *Cursor) endOfListing(offset kafka.Offset) kafka.Offset {
+	if c.manifest != nil {
+		if page, isPaged := holding(c.manifest.Pages, offset); isPaged {
+			return page.To
+		}
+	}
+	return c.part.To
+}
+
+func (s *span) read(ctx context.Context) error {
+	for from := s.at.Offset; from < s.to && s.damage == nil; {
+		piece, err := s.cursor.Read(ctx, from, verifyBytes)
+		if err != nil {
+			return s.unlessDamage(err)
+		}
+		from, s.records, s.bytes = piece.End, s.records+piece.Records, s.bytes+int64(len(piece.Batches))
+	}
+	return nil
+}
+
+func (s *span) addTo(v *archivecall.Verified) {
+	p := s.cursor.part
+	v.Records, v.Bytes = v.Records+s.records, v.Bytes+s.bytes
+	if s.to == p.To {
+		v.Partitions++
+	}
+	if s.damage == nil {
+		return
+	}
+	why := *objects.ErrorOf(s.damage)
+	why.Text += fmt.Sprintf(" (offsets %d to %d)", s.at.Offset, s.to-1)
+	v.Damaged = append(v.Damaged, archivecall.Note{Topic: s.topic.Name, Partition: s.at.Partition, Error: why})
+	id := kafka.TopicIDPartition{TopicID: kafka.TopicID(s.topic.ID), Partition: s.at.Partition}
+	v.Spoiled = append(v.Spoiled, archivecall.Spoiled{ID: id, Version: p.Version, Offset: s.at.Offset, Err: s.damage})
 }
 
 // Incomplete lists the first such partitions of a topic.

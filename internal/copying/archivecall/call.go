@@ -13,8 +13,8 @@ type Kind string
 
 // These only read a store. archive.Reader answers them, in a broker or without one.
 const (
-	List   Kind = "list"   // Choice.Store, Choice.Archive: Archives; and if one is chosen, Archive, Points, Conflict
-	Show   Kind = "show"   // Choice, Topics (none for all): Archive, Point, Topics, Groups
+	List   Kind = "list"   // Choice.Store, Choice.Archive, Page: Archives; and if one is chosen, Archive, Points, Earlier, Conflict
+	Show   Kind = "show"   // Choice, Topics (none for all): Archive, Point, Topics, Groups, Passed
 	Verify Kind = "verify" // Choice with its Point, Topics, Place: Verified, for some seconds' work
 )
 
@@ -25,7 +25,10 @@ const (
 	Check   Kind = "check"   // Checks
 	Point   Kind = "point"   // After, 0 the first time: After, and Point once one is stored that began later
 	Restore Kind = "restore" // Choice, Topics, Restore, DryRun: Plan
-	Finish  Kind = "finish"  // Number, DryRun: Lacking. It opens the topics of a restore as they are
+	Finish  Kind = "finish"  // Number, DryRun: Lacking, Shortfall. It opens the topics of a restore as they are
+
+	Throttle Kind = "throttle" // Throttling
+	Foresee  Kind = "foresee"  // Shorter: Expiring
 )
 
 // Only brokers send these.
@@ -46,6 +49,16 @@ type Choice struct {
 	Archive string          `json:"archive,omitzero"`
 	Point   string          `json:"point,omitzero"`
 	Time    kafka.Timestamp `json:"time,omitzero"` // the newest that was finished by then
+	// TopicID chooses among the topics that have had the one name of the call.
+	TopicID catalog.TopicID `json:"topic_id,omitzero"`
+	// PassOver lets the search go on behind points that cannot be read. Only a caller that tells its user of them sets it.
+	PassOver bool `json:"pass_over,omitzero"`
+}
+
+// Page is the part of the points that a list has. The zero value is the newest, as many as fit into an answer.
+type Page struct {
+	Before string `json:"before,omitzero"` // a point
+	Most   int    `json:"most,omitzero"`
 }
 
 // Call is a question or an order. It is the tag Backup of DescribeCluster.
@@ -59,6 +72,7 @@ type Call struct {
 	Force    bool            `json:"force,omitzero"`  // a cluster may claim an archive whose topics it lacks
 	After    kafka.Timestamp `json:"after,omitzero"`
 	Place    Place           `json:"place,omitzero"`
+	Page     Page            `json:"page,omitzero"`
 	Restore  Wish            `json:"restore,omitzero"`
 	Number   int64           `json:"number,omitzero"`
 	Metadata kafka.Offset    `json:"metadata,omitzero"`
@@ -66,6 +80,15 @@ type Call struct {
 	Wants    []Want          `json:"wants,omitzero"`
 	Jobs     []Job           `json:"jobs,omitzero"`
 	Ticket   Ticket          `json:"ticket,omitzero"`
+
+	Throttling Throttling `json:"throttling,omitzero"`
+	Shorter    Shorter    `json:"shorter,omitzero"`
+}
+
+// Throttling changes the rate of a restore that runs.
+type Throttling struct {
+	Restore int64 `json:"restore"`
+	Rate    int64 `json:"rate"` // see Wish.Throttle
 }
 
 // Ticket stands for a call that only reads, and that a broker is still working on. The same call with it, sent to that broker, waits
@@ -82,6 +105,10 @@ type Wish struct {
 	Replicas        int    `json:"replicas,omitzero"`
 	SkipExisting    bool   `json:"skip_existing,omitzero"`
 	AllowIncomplete bool   `json:"allow_incomplete,omitzero"`
+	// GroupOffsets gives groups their offsets also in a topic that gets another name.
+	GroupOffsets bool `json:"group_offsets,omitzero"`
+	// Throttle is the bytes a second that each broker may copy; 0: no limit; nil: that of a restore that is resumed stays.
+	Throttle *int64 `json:"throttle,omitzero"`
 }
 
 // Place is where a verification goes on. The zero value is its beginning.
@@ -118,7 +145,9 @@ type Answer struct {
 
 	Archive  string           `json:"archive,omitzero"`
 	Archives []catalog.Marker `json:"archives,omitzero"`
-	Points   []Listed         `json:"points,omitzero"` // the oldest first
+	Points   []Listed         `json:"points,omitzero"`  // the oldest first
+	Earlier  int              `json:"earlier,omitzero"` // so many points come before them
+	Passed   []Listed         `json:"passed,omitzero"`  // the first points that were passed over, the newest first
 	Conflict bool             `json:"conflict,omitzero"`
 	Point    *catalog.Head    `json:"point,omitzero"`
 	Topics   []catalog.Topic  `json:"topics,omitzero"`
@@ -128,6 +157,9 @@ type Answer struct {
 	After    kafka.Timestamp  `json:"after,omitzero"`
 	Plan     *Plan            `json:"plan,omitzero"`
 	Lacking  []Note           `json:"lacking,omitzero"`
+
+	Shortfall Shortfall `json:"shortfall,omitzero"`
+	Expiring  *Expiring `json:"expiring,omitzero"`
 
 	// Proof is that of Point, where the cluster that answers reads it back.
 	Proof *Proof `json:"proof,omitzero"`
@@ -162,7 +194,7 @@ func (n Note) Compare(o Note) int {
 // NotesMax bounds each list of notes.
 const NotesMax = 100
 
-// Verified is a part of a verification. A partition is read up to its first damage.
+// Verified is a part of a verification. It goes on behind a damaged object, so a partition may have several notes.
 type Verified struct {
 	Next       Place     `json:"next"`
 	Done       bool      `json:"done,omitzero"`
@@ -173,7 +205,7 @@ type Verified struct {
 	Spoiled    []Spoiled `json:"-"` // one for each of Damaged
 }
 
-// Spoiled is where a manifest could not be read on.
+// Spoiled is where the records of a manifest could not be read.
 type Spoiled struct {
 	ID      kafka.TopicIDPartition
 	Version int64
@@ -196,28 +228,43 @@ type Plan struct {
 	// Number is that of the restore once it has begun. Resumed: an earlier command had begun it.
 	Number  int64 `json:"number,omitzero"`
 	Resumed bool  `json:"resumed,omitzero"`
+	// Throttle is that of Wish, as it will be in force.
+	Throttle int64 `json:"throttle,omitzero"`
 
 	Topics []Planned `json:"topics"`
 	Left   []Left    `json:"left,omitzero"`
+	// Namesakes are the first other topics that have had the names of these. Only a dry run looks for them.
+	Namesakes []Sighting `json:"namesakes,omitzero"`
 	// Groups have offsets in these topics. The others count what is added here; what exists already stays as it is.
 	Groups        int `json:"groups"`
 	Users         int `json:"users"`
 	ACLs          int `json:"acls"`
 	Quotas        int `json:"quotas"`
 	GroupSettings int `json:"group_settings"`
+	// GroupsLeft have offsets in the original, and get none in a copy under another name.
+	GroupsLeft int `json:"groups_left,omitzero"`
 
 	Warnings  []string `json:"warnings,omitzero"`
 	Obstacles []string `json:"obstacles,omitzero"` // each says what to do
 }
 
+// Shortfall is all that the topics of a restore lack. Answer.Lacking has only the first partitions.
+type Shortfall struct {
+	Partitions int   `json:"partitions"`
+	Offsets    int64 `json:"offsets"`
+	// Unread says why the point cannot be read. Its ends are then unknown, and no group gets its offsets.
+	Unread string `json:"unread,omitzero"`
+}
+
 // Planned is a topic that comes back.
 type Planned struct {
-	Name       string `json:"name"`
-	As         string `json:"as"`
-	Partitions int    `json:"partitions"`
-	Replicas   int    `json:"replicas"`
-	Offsets    int64  `json:"offsets"`
-	Bytes      int64  `json:"bytes"` // of one copy
+	ID         catalog.TopicID `json:"id,omitzero"` // in the point
+	Name       string          `json:"name"`
+	As         string          `json:"as"`
+	Partitions int             `json:"partitions"`
+	Replicas   int             `json:"replicas"`
+	Offsets    int64           `json:"offsets"`
+	Bytes      int64           `json:"bytes"` // of one copy
 	// Settings are its own, and those defaults of then that differ here.
 	Settings   map[string]string `json:"settings,omitzero"`
 	Incomplete []Note            `json:"incomplete,omitzero"`
@@ -227,4 +274,13 @@ type Planned struct {
 type Left struct {
 	Name string `json:"name"`
 	Why  string `json:"why"`
+}
+
+// Sighting is a topic in the newest point that it was found in.
+type Sighting struct {
+	Name     string          `json:"name"`
+	ID       catalog.TopicID `json:"id"`
+	Offsets  int64           `json:"offsets"`
+	Point    string          `json:"point"`
+	Finished kafka.Timestamp `json:"finished"`
 }

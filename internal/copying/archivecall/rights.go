@@ -7,12 +7,13 @@ type Right uint8
 const (
 	Administrators Right = iota + 1 // a restore reads any topic, and brings users and ACLs
 	Brokers
+	Configurers // whoever may shorten the history is told what that deletes
 )
 
 var rights = map[Kind]Right{
 	List: Administrators, Show: Administrators, Verify: Administrators,
 	Init: Administrators, Claim: Administrators, Check: Administrators, Point: Administrators,
-	Restore: Administrators, Finish: Administrators,
+	Restore: Administrators, Finish: Administrators, Throttle: Administrators, Foresee: Configurers,
 	TellWork: Brokers, TellWatch: Brokers, TellMarks: Brokers, TellGroups: Brokers,
 	Reach: Brokers, CheckHere: Brokers, PointHere: Brokers, ReadHere: Brokers,
 }

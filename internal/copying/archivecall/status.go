@@ -39,7 +39,7 @@ type Outline struct {
 }
 
 // AgeMax is the highest healthy age of a point. Each may wait for an interval, and the next one must be able to fail once.
-func (o Outline) AgeMax() time.Duration { return 3*o.Interval + time.Minute }
+func (o Outline) AgeMax() time.Duration { return 3*Pace(o.Points, o.Interval, o.History) + time.Minute }
 
 // Exposure is how much a loss of the cluster would take: the age of the newest complete point, and before the first the time
 // for which that has been awaited.
@@ -136,7 +136,8 @@ type Restoration struct {
 	Copied     int      `json:"copied,omitzero"`
 	Bytes      int64    `json:"bytes,omitzero"`
 	Left       int64    `json:"left,omitzero"`
-	Rate       int64    `json:"rate,omitzero"` // bytes a second, lately
+	Rate       int64    `json:"rate,omitzero"`     // bytes a second, lately
+	Throttle   int64    `json:"throttle,omitzero"` // see Wish
 	// Troubles are the first partitions that do not copy, and Stopped the longest time for which one has not.
 	Troubles []Note        `json:"troubles,omitzero"`
 	Stopped  time.Duration `json:"stopped_ns,omitzero"`

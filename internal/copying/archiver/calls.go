@@ -45,7 +45,11 @@ func (s *Service) Answer(ctx context.Context, call archivecall.Call, submit mirr
 	case archivecall.Restore:
 		a.Plan, err = s.o.Restorer.Begin(ctx, call, submit)
 	case archivecall.Finish:
-		a.Lacking, err = s.o.Restorer.Finish(ctx, call, submit)
+		a, err = s.o.Restorer.Finish(ctx, call, submit)
+	case archivecall.Throttle:
+		err = s.o.Restorer.Throttle(ctx, call.Throttling, submit)
+	case archivecall.Foresee:
+		a.Expiring, err = s.foresee(ctx, call.Shorter)
 	default:
 		a, err = s.answerBroker(ctx, call)
 	}

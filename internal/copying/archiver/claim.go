@@ -119,7 +119,7 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 		return answer, answer.Error
 	}
 	if !call.Force {
-		err = s.checkRestored(ctx, a, answer.Points, image)
+		err = s.checkRestored(ctx, a, roll.Points, image)
 	}
 	if err != nil || call.DryRun {
 		return answer, err
@@ -137,16 +137,20 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 }
 
 // checkRestored refuses a cluster that lacks topics of the newest point. The claim would let their only copy expire.
-func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points []archivecall.Listed, image *meta.Image) error {
+func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points []meta.PointID, image *meta.Image) error {
 	const cure = "Restore them to their end first with `holdfast archive restore`, or give them up with --force"
 	const counted = "A copy that is partial or deleted does not count, nor a mirror that is behind the point"
 	if len(points) == 0 {
 		return nil
 	}
-	id, _ := catalog.ParsePointID(points[len(points)-1].Point) // it was listed by that name
+	id := points[len(points)-1]
 	newest, err := a.Point(ctx, id)
+	if err == nil {
+		err = widenIncomplete(ctx, a, newest, points[:len(points)-1], image)
+	}
 	if err != nil {
-		return refuse("which topics the archive has is not known: %v. %s", err, cure)
+		return refuse("which topics the archive has is not known: %v. Put the point back if you can. Otherwise restore all that the "+
+			"other points have, and give the rest up with --force", err)
 	}
 	lacked, err := s.lackedTopics(ctx, &archive.Chosen{Archive: a, ID: id, Point: newest}, image)
 	if err != nil {

@@ -43,6 +43,7 @@
 //	claim.go     archive init, claim and check
 //	mend.go      a lost marker or claim is put back
 //	held.go      which topics of a point a claiming cluster has
+//	history.go   what a shorter history deletes
 //	calls.go     what commands and other brokers ask
 //	readings.go  those that read a slow store for longer than a request lasts
 //	status.go    how the backups are

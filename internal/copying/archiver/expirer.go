@@ -33,7 +33,8 @@ func (e *expirer) look(ctx context.Context) {
 		e.deleting.forget()
 		return
 	}
-	if e.s.now().Sub(e.lookedAt) < e.s.retryAfter() || !e.s.mayDelete(e.claim) {
+	rest := max(e.s.retryAfter(), time.Duration(image.PointCount())*time.Millisecond) // a look goes over all points
+	if e.s.now().Sub(e.lookedAt) < rest || !e.s.mayDelete(e.claim) {
 		return
 	}
 	e.lookedAt = e.s.now()

@@ -58,6 +58,44 @@ func (s *Service) lackedTopics(ctx context.Context, point *archive.Chosen, image
 	return names, err
 }
 
+// widenIncomplete gives each incomplete partition of a point the end that it has in the last earlier point in which it is complete,
+// if that is higher. A partition without a leader has no records in its point, and an empty mirror would have all of it.
+func widenIncomplete(ctx context.Context, a archive.Archive, point *catalog.Point, earlier []meta.PointID, image *meta.Image) error {
+	isMirrored, open := map[kafka.TopicID]bool{}, map[kafka.TopicIDPartition]*catalog.Partition{}
+	for t := range image.EachTopic() {
+		if t.Mirror != nil && t.Mirror.Phase != meta.Promoted { // no other copy is judged by its ends
+			isMirrored[t.Mirror.SourceID] = true
+		}
+	}
+	for _, t := range point.Body.Topics {
+		for i, p := range t.Partitions {
+			if p.Lacks != "" && (isMirrored[kafka.TopicID(t.ID)] || isMirrored[kafka.TopicID(t.MirrorOf)]) {
+				open[kafka.TopicIDPartition{TopicID: kafka.TopicID(t.ID), Partition: kafka.PartitionIndex(i)}] = &t.Partitions[i]
+			}
+		}
+	}
+	for _, id := range slices.Backward(earlier) {
+		if len(open) == 0 {
+			break
+		}
+		before, err := a.Point(ctx, id)
+		if err != nil {
+			return err
+		}
+		topics := before.ByID()
+		for at, p := range open {
+			then := topics[at.TopicID].Partition(at.Partition)
+			if then.From < then.To {
+				p.From, p.To = min(p.From, then.From), max(p.To, then.To)
+			}
+			if then.Lacks == "" {
+				delete(open, at)
+			}
+		}
+	}
+	return nil
+}
+
 func (h holdings) hasItself(id catalog.TopicID) bool {
 	return h.image.Served().TopicByID(kafka.TopicID(id)) != nil
 }

@@ -111,7 +111,8 @@ func (k *keeper) goOn(ctx context.Context, image *meta.Image) {
 	k.mu.Unlock()
 	var point *catalog.Point
 	a, err := k.s.o.Stores.Archive("", k.claim.Archive)
-	interval := kafka.Timestamp(k.s.o.Broker.Settings().Archive.Interval.Milliseconds())
+	settings := k.s.o.Broker.Settings().Archive
+	interval := kafka.Timestamp(archivecall.Pace(image.PointCount(), settings.Interval, settings.History).Milliseconds())
 	switch {
 	case err != nil:
 	// A point that began in the future was made by a wrong clock, which must not stop the backups.

@@ -3,6 +3,7 @@ package archiver
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"holdfast/internal/cluster/controller"
@@ -84,7 +85,7 @@ func addProofs(image *meta.Image, a *archivecall.Answer) {
 // reportFound records the damage that a command has met in the cluster's own archive.
 func (s *Service) reportFound(ctx context.Context, claim controller.Claim, a *archivecall.Answer) error {
 	var flaws []controller.FoundFlaw
-	for _, x := range a.Points {
+	for _, x := range slices.Concat(a.Points, a.Passed) {
 		if id, _ := catalog.ParsePointID(x.Point); x.Error != nil && x.Error.Cause.IsDamage() {
 			flaws = append(flaws, pointFlaw(id, x.Error))
 		}

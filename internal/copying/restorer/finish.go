@@ -42,6 +42,7 @@ type standing struct {
 	topics    []controller.PromotedTopic
 	here      map[kafka.TopicID]string // their names, by their ids in the point
 	lacking   []meta.Range
+	troubles  map[kafka.TopicPartition]*source.Error // why they lack records
 	untrimmed int
 }
 
@@ -49,14 +50,17 @@ type standing struct {
 func (s *Service) standingOf(ctx context.Context, r *meta.Restore, point map[kafka.TopicID]*catalog.Topic) standing {
 	image := s.o.Quorum.Image()
 	progress, _ := s.o.Mirrors.Progress(ctx, image, r.Link())
-	x := standing{restore: r, here: map[kafka.TopicID]string{}}
+	x := standing{restore: r, here: map[kafka.TopicID]string{}, troubles: map[kafka.TopicPartition]*source.Error{}}
 	for _, t := range topicsOf(image, r) {
 		then, promoted := point[t.Mirror.SourceID], controller.PromotedTopic{ID: t.ID}
-		if x.here[t.Mirror.SourceID] = t.Name; then != nil {
+		if x.here[t.Mirror.SourceID] = t.Name; then != nil && !r.NoGroups {
 			promoted.Groups, promoted.GroupsMax = then.Settings[config.GroupsKey], then.Settings[config.GroupsMaxKey]
 		}
 		for _, state := range t.Partitions {
 			p, told := progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: state.Index}]
+			if !told {
+				p.Trouble = errUntold
+			}
 			want := then.Partition(state.Index)
 			lacks := meta.Range{Topic: t.Name, Partition: state.Index, From: max(p.End, want.From), To: want.To}
 			switch {
@@ -65,6 +69,7 @@ func (s *Service) standingOf(ctx context.Context, r *meta.Restore, point map[kaf
 				fallthrough
 			case !told || p.End < want.To || p.State == mirrorcall.Diverged:
 				x.lacking = append(x.lacking, lacks)
+				x.troubles[kafka.TopicPartition{Topic: t.Name, Partition: state.Index}] = p.Trouble
 			case p.Start < want.From:
 				x.untrimmed++
 			}
@@ -103,11 +108,11 @@ func (e *ending) look(ctx context.Context, r *meta.Restore) (err error) {
 }
 
 // Finish opens the topics of a restore as they are, and returns what they lack.
-func (s *Service) Finish(ctx context.Context, call archivecall.Call, submit mirror.Submit) (lacking []archivecall.Note, _ error) {
+func (s *Service) Finish(ctx context.Context, call archivecall.Call, submit mirror.Submit) (a archivecall.Answer, _ error) {
 	all := s.o.Quorum.Image().Restores()
 	i := slices.IndexFunc(all, func(r *meta.Restore) bool { return r.Number == call.Number && r.IsRunning() })
 	if i < 0 {
-		return nil, refuse("restore %d is not running; see `holdfast archive status`", call.Number)
+		return a, refuse("restore %d is not running; see `holdfast archive status`", call.Number)
 	}
 	command := controller.EndRestore{Force: true}
 	bounded, cancel := clock.Within(ctx, s.o.Clock, 10*time.Second)
@@ -116,23 +121,36 @@ func (s *Service) Finish(ctx context.Context, call archivecall.Call, submit mirr
 	point, err := s.point(bounded, all[i].Origin)
 	if err != nil {
 		command.Notes = []string{fmt.Sprintf("no group has got its offsets, because the point cannot be read: %v", err)}
+		a.Shortfall.Unread = err.Error()
 	} else {
 		topics = point.ByID()
 	}
 	x := s.standingOf(ctx, all[i], topics)
-	for _, r := range x.lacking[:min(len(x.lacking), archivecall.NotesMax)] {
-		text := fmt.Sprintf("offsets %d to %d are not copied", r.From, r.To-1)
-		if r.To <= r.From {
-			text = fmt.Sprintf("what follows offset %d is not known to be copied", r.From-1)
+	for _, r := range x.lacking {
+		a.Shortfall.Partitions, a.Shortfall.Offsets = a.Shortfall.Partitions+1, a.Shortfall.Offsets+int64(max(r.To-r.From, 0))
+		if len(a.Lacking) < archivecall.NotesMax {
+			a.Lacking = append(a.Lacking, x.noteOf(r))
 		}
-		lacking = append(lacking, archivecall.Note{Topic: r.Topic, Partition: r.Partition,
-			Error: objects.Error{Cause: archivecall.Incomplete, Text: text}})
 	}
 	if call.DryRun {
-		return lacking, nil
+		return a, nil
 	}
 	command.Lacking = x.lacking[:min(len(x.lacking), controller.ArchiveStep)]
-	return lacking, s.end(ctx, point, x, command, submit)
+	return a, s.end(ctx, point, x, command, submit)
+}
+
+// noteOf says what a partition lacks, and why. One without a trouble would be complete if the operator waited.
+func (x standing) noteOf(r meta.Range) archivecall.Note {
+	text := fmt.Sprintf("offsets %d to %d are not copied", r.From, r.To-1)
+	if r.To <= r.From {
+		text = fmt.Sprintf("what follows offset %d is not known to be copied", r.From-1)
+	}
+	if why := x.troubles[kafka.TopicPartition{Topic: r.Topic, Partition: r.Partition}]; why != nil {
+		text += ": " + why.Text
+	} else if r.From < r.To {
+		text += " yet, and nothing is known to stop them"
+	}
+	return archivecall.Note{Topic: r.Topic, Partition: r.Partition, Error: objects.Error{Cause: archivecall.Incomplete, Text: text}}
 }
 
 // end gives the groups their offsets first: a consumer without one would start at the end. point may be nil.
@@ -159,6 +177,9 @@ func (s *Service) end(ctx context.Context, point *archive.Chosen, x standing, co
 // groupsOf limits the offsets to the starts and ends: one outside of them resets the consumer. A partition that lacks records
 // ends, for now, where they begin.
 func groupsOf(point *archive.Chosen, x standing) (groups []source.Group) {
+	if x.restore.NoGroups {
+		return nil
+	}
 	topics, ends := point.ByID(), map[kafka.TopicPartition]kafka.Offset{}
 	for _, r := range x.lacking {
 		ends[kafka.TopicPartition{Topic: r.Topic, Partition: r.Partition}] = r.From

@@ -26,7 +26,6 @@ func (p *planning) checkCopies(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.warnOfNamesakes(topics)
 	const cure = "choose that one with --point or --time, or take the copy with --allow-incomplete"
 	for _, t := range topics {
 		switch isRefused := hiding[t.ID] && !p.call.Restore.AllowIncomplete; {
@@ -42,22 +41,6 @@ func (p *planning) checkCopies(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// warnOfNamesakes names deleted topics that the point has under the name of a chosen one. A point of an earlier release has no
-// other sign of a partial copy.
-func (p *planning) warnOfNamesakes(chosen []*catalog.Topic) {
-	byName := map[string]*catalog.Topic{}
-	for _, t := range chosen {
-		byName[t.Name] = t
-	}
-	for i := range p.point.Body.Topics {
-		other := &p.point.Body.Topics[i]
-		if t := byName[other.Name]; t != nil && t.ID != other.ID && !other.Excluded && other.Offsets() > 0 {
-			p.warn("topic %s is the last of its name. The point also has a deleted topic of that name with %d offsets; "+
-				"--time or --point chooses a point from before its deletion", t.Name, other.Offsets())
-		}
-	}
 }
 
 // isPartialCopyOf reports whether a topic here may lack records that the point has of t.

@@ -53,7 +53,12 @@ func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirro
 	if err := p.choose(ctx); err != nil {
 		return nil, err
 	}
+	if err := p.planThrottle(); err != nil {
+		return nil, err
+	}
 	p.listTopics()
+	p.warnOfDamage()
+	p.warnOfNamesakes(ctx)
 	if err := p.checkCopies(ctx); err != nil {
 		return nil, err
 	}
@@ -66,6 +71,9 @@ func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirro
 		p.obstructEmpty()
 	}
 	if err := p.create(ctx, true); err != nil || call.DryRun || len(p.Obstacles) > 0 {
+		return &p.Plan, err
+	}
+	if err := p.throttleResumed(ctx); err != nil {
 		return &p.Plan, err
 	}
 	if err := p.giveAccess(ctx, access); err != nil { // first: no record is here before its ACLs
@@ -123,11 +131,16 @@ func (p *planning) choose(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	choice.PassOver = true
 	if p.point, err = r.Choose(ctx, choice, own, p.call.Topics); err != nil {
 		return err
 	}
 	if p.Archive, p.Point = p.point.Archive.ID, p.point.Head; begun != nil && begun.Origin == p.origin() {
 		p.resumed, p.Resumed, p.Number = begun, true, begun.Number
+	}
+	if passed := p.point.Passed; len(passed) > 0 {
+		p.warn("%d newer point(s) cannot be read, so this takes an older one, which may lack later records. Of point %s: %s",
+			len(passed), passed[0].Point, passed[0].Error.Text)
 	}
 	if p.Point.Silent > 0 {
 		p.warn("%d coordinators were silent when the point was made: their groups get older offsets, or none", p.Point.Silent)
@@ -141,7 +154,13 @@ func (p *planning) origin() meta.Origin {
 
 func (p *planning) listTopics() {
 	wish, defaults, incomplete := p.call.Restore, p.s.o.Broker.Settings().KeptDefaults(), 0
-	for _, t := range p.point.Named(p.call.Topics) {
+	named, last := p.point.Named(p.call.Topics), map[string]catalog.TopicID{}
+	for _, t := range named {
+		if !t.Excluded {
+			last[t.Name] = t.ID
+		}
+	}
+	for _, t := range named {
 		name := cmp.Or(wish.As, t.Name)
 		here := p.image.Served().TopicByName(name)
 		isTaken := here != nil && (p.resumed == nil || here.Mirror == nil || here.Mirror.Link != p.resumed.Link())
@@ -151,7 +170,7 @@ func (p *planning) listTopics() {
 				Why: "it was a copy that was deleted before it was complete; restore the original by its name"})
 		case t.Excluded:
 			p.Left = append(p.Left, archivecall.Left{Name: t.Name, Why: "it had archive.enable=false"})
-		case t.Deleted && wish.All && p.point.Topic(t.Name).ID != t.ID: // a later topic has its name
+		case t.Deleted && wish.All && last[t.Name] != t.ID: // a later topic has its name
 		case t.Deleted && wish.All:
 			p.Left = append(p.Left, archivecall.Left{Name: t.Name, Why: "it was deleted; restore it by its name"})
 		case isTaken && wish.SkipExisting && isPartialCopyOf(here, &t):
@@ -175,8 +194,8 @@ func (p *planning) listTopics() {
 }
 
 func (p *planning) addTopic(t *catalog.Topic, name string, defaults map[string]string) archivecall.Planned {
-	x := archivecall.Planned{Name: t.Name, As: name, Partitions: len(t.Partitions), Replicas: cmp.Or(p.call.Restore.Replicas, t.Replicas),
-		Offsets: t.Offsets(), Incomplete: archive.Incomplete(t)}
+	x := archivecall.Planned{ID: t.ID, Name: t.Name, As: name, Partitions: len(t.Partitions),
+		Replicas: cmp.Or(p.call.Restore.Replicas, t.Replicas), Offsets: t.Offsets(), Incomplete: archive.Incomplete(t)}
 	for _, part := range t.Partitions {
 		x.Bytes += part.Bytes
 	}
@@ -189,6 +208,10 @@ func (p *planning) addTopic(t *catalog.Topic, name string, defaults map[string]s
 	created := maps.Clone(x.Settings) // its groups come at the end: until then they would hold up the trim to its start
 	delete(created, config.GroupsKey)
 	delete(created, config.GroupsMaxKey)
+	if named := x.Settings[config.GroupsKey]; named != "" && p.leavesGroups() {
+		x.Settings = created
+		p.warn("topic %s does not get %s=%.300s, because those groups get no offsets in it", name, config.GroupsKey, named)
+	}
 	p.Topics = append(p.Topics, x)
 	p.topics = append(p.topics, controller.RestoredTopic{Name: name, SourceID: kafka.TopicID(t.ID), Partitions: x.Partitions,
 		Replicas: x.Replicas, Settings: created})
@@ -223,6 +246,23 @@ func (p *planning) countGroups() {
 			p.Groups++
 		}
 	}
+	if p.leavesGroups() {
+		p.Groups, p.GroupsLeft = 0, p.Groups
+	}
+	if p.GroupsLeft > 0 {
+		p.warn("%d group(s) get no offsets in %s, where they would have a lag that nobody reads; --group-offsets gives them those of "+
+			"the point", p.GroupsLeft, p.call.Restore.As)
+	}
+}
+
+// leavesGroups reports whether the topic is a copy under another name, in which nobody has asked for offsets. A group without
+// members may be running, too: Flink and Spark commit without joining, and a nightly job is mostly away.
+func (p *planning) leavesGroups() bool {
+	if p.resumed != nil {
+		return p.resumed.NoGroups
+	}
+	wish := p.call.Restore
+	return wish.As != "" && wish.As != p.call.Topics[0] && !wish.GroupOffsets && p.image.FeatureLevel() >= meta.LevelSound
 }
 
 // create gives the commands in pieces that the controller takes. What that refuses of a topic is an obstacle.
@@ -233,7 +273,8 @@ func (p *planning) create(ctx context.Context, validateOnly bool) error {
 			partitions += rest[n].Partitions
 		}
 		reply, err := p.submit(ctx, controller.BeginRestore{Number: p.Number, Origin: p.origin(), All: p.call.Restore.All, Topics: rest[:n],
-			Last: n == len(rest), At: p.s.o.Broker.Confirmer().Stamp(), ValidateOnly: validateOnly})
+			Last: n == len(rest), At: p.s.o.Broker.Confirmer().Stamp(), ValidateOnly: validateOnly,
+			Throttle: p.Throttle, NoGroups: p.leavesGroups()})
 		if err != nil {
 			return refuse("%v", err)
 		}

@@ -93,9 +93,12 @@ func (s *Service) Status(ctx context.Context, image *meta.Image) (all []archivec
 	return all
 }
 
+var errUntold = source.Errorf(source.NoLeader, "it has no leader here, or that has not answered")
+
 func (s *Service) addProgress(ctx context.Context, image *meta.Image, r *meta.Restore, x *archivecall.Restoration) {
 	var progress map[kafka.TopicIDPartition]mirrorcall.Progress
 	progress, x.Rate = s.o.Mirrors.Progress(ctx, image, r.Link())
+	x.Throttle = throttleOf(image, r)
 	for _, t := range topicsOf(image, r) {
 		if x.Topics++; len(x.Names) < archivecall.NotesMax {
 			x.Names = append(x.Names, t.Name)
@@ -103,7 +106,7 @@ func (s *Service) addProgress(ctx context.Context, image *meta.Image, r *meta.Re
 		for _, state := range t.Partitions {
 			p, told := progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: state.Index}]
 			if !told {
-				p.Trouble = source.Errorf(source.NoLeader, "it has no leader here, or that has not answered")
+				p.Trouble = errUntold
 			}
 			x.Partitions, x.Bytes, x.Left, x.Stopped = x.Partitions+1, x.Bytes+p.Bytes, x.Left+p.Lag(), max(x.Stopped, stoppedFor(p))
 			if p.State == mirrorcall.Copying && p.SourceEnd != kafka.NoOffset && p.End >= p.SourceEnd {

@@ -3,6 +3,8 @@ package restorer
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -95,6 +97,43 @@ type lane struct {
 	turn    int
 	step    int // the bytes that one read may have beyond a block
 	cursors map[kafka.TopicIDPartition]*archive.Cursor
+	resting map[kafka.TopicIDPartition]rest
+}
+
+// rest is the damage of a partition that took long to show, and until when the store is not asked again. An object that hangs
+// would otherwise take nearly all the time of the other partitions in its lane.
+type rest struct {
+	why   *source.Error
+	until time.Time
+}
+
+// restFactor leaves the others nine tenths of the time.
+const restFactor = 9
+
+func idOf(w source.Want) kafka.TopicIDPartition {
+	return kafka.TopicIDPartition{TopicID: w.ID, Partition: w.Partition}
+}
+
+func (l *lane) noteDamage(w source.Want, err error, took time.Duration) {
+	if took <= fetchFor {
+		return
+	}
+	if l.resting == nil {
+		l.resting = map[kafka.TopicIDPartition]rest{}
+	}
+	l.resting[idOf(w)] = rest{errorOf(err), l.s.o.Clock.Now().Add(restFactor * took)}
+}
+
+// endRests ends those whose time is over, and all when no other partition has records left.
+func (l *lane) endRests(point *readPoint, wants []source.Want) {
+	now := l.s.o.Clock.Now()
+	maps.DeleteFunc(l.resting, func(_ kafka.TopicIDPartition, r rest) bool { return !now.Before(r.until) })
+	hasWork := func(w source.Want) bool {
+		return l.resting[idOf(w)].why == nil && w.From < point.topics[w.ID].Partition(w.Partition).To
+	}
+	if len(l.resting) > 0 && !slices.ContainsFunc(wants, hasWork) {
+		clear(l.resting)
+	}
 }
 
 // Fetch answers for every partition. The reply counts as throttled, because a partition without batches only waits for its turn.
@@ -106,6 +145,9 @@ func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) 
 	}
 	reply := mirror.Reply{Answers: make(map[int]source.Fetched, len(f.Wants)), Throttled: true}
 	now := l.s.o.Clock
+	if f.Scope != mirror.Aside { // that has only one of the partitions
+		l.endRests(point, f.Wants)
+	}
 	room, began, first, isIdle := f.MaxBytes, now.Now(), l.turn, f.Scope == mirror.Changes
 	for n := range f.Wants {
 		i := (first + n) % len(f.Wants)
@@ -113,9 +155,12 @@ func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) 
 		part := point.topics[w.ID].Partition(w.Partition)
 		answer := source.Fetched{Start: part.From, Stable: part.To, End: part.To, OutOfRange: w.From < part.From || w.From > part.To}
 		isIdle = isIdle && w.From == part.To
-		for from := w.From; !answer.OutOfRange && from < part.To && room > 0 && now.Since(began) < fetchFor; {
+		answer.Error = l.resting[idOf(w)].why
+		for from := w.From; answer.Error == nil && !answer.OutOfRange && from < part.To && room > 0 && now.Since(began) < fetchFor; {
+			asked := now.Now()
 			piece, err := l.readPiece(ctx, l.cursor(point, w), from, room)
 			if archive.IsDamage(err) {
+				l.noteDamage(w, err, now.Since(asked))
 				l.s.o.Damaged(ctx, Damage{l.restore.Origin, point.topics[w.ID], w.Partition, err})
 				if answer.Batches == nil { // else the next fetch says it
 					answer.Error = errorOf(err)
@@ -160,7 +205,7 @@ func join(first, second []byte) []byte {
 }
 
 func (l *lane) cursor(point *readPoint, w source.Want) *archive.Cursor {
-	id := kafka.TopicIDPartition{TopicID: w.ID, Partition: w.Partition}
+	id := idOf(w)
 	if l.cursors[id] == nil {
 		if l.cursors == nil || len(l.cursors) >= cursorsMax {
 			l.cursors = map[kafka.TopicIDPartition]*archive.Cursor{}

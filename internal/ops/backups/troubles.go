@@ -106,6 +106,9 @@ func ofPoints(s archivecall.Status) (all []Trouble) {
 		all = append(all, Trouble{Severity: trouble.Problem, Cause: Stale, Text: text,
 			Cure: "`holdfast archive status` shows what the next one waits for."})
 	}
+	if t, is := OfSettings(s.Interval, s.History); is {
+		all = append(all, t)
+	}
 	if s.Kept != "" {
 		all = append(all, Trouble{Severity: trouble.Warning, Cause: Kept, Text: "no restore point expires, and the store grows: " + s.Kept})
 	}

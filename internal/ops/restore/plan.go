@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/serving/admin"
 )
@@ -84,8 +86,10 @@ func neededBy(p archivecall.Plan) (bytes int64) {
 
 // Begin carries a plan out, with the point that it has shown. With obstacles in the result, nothing was done.
 func (c Cluster) Begin(ctx context.Context, r Request, shown Plan) (Plan, error) {
-	r.Choice = archivecall.Choice{Store: r.Choice.Store, Archive: shown.Archive, Point: shown.Point.Point}
+	r.Choice = archivecall.Choice{Store: r.Choice.Store, Archive: shown.Archive, Point: shown.Point.Point, TopicID: r.Choice.TopicID}
 	begun, err := c.restore(ctx, r, false)
+	added := slices.DeleteFunc(begun.Warnings, func(text string) bool { return slices.Contains(shown.Warnings, text) })
+	begun.Warnings, begun.Namesakes = slices.Concat(shown.Warnings, added), shown.Namesakes // of the search for the point
 	return Plan{begun, shown.Room}, err
 }
 
@@ -97,5 +101,15 @@ func (c Cluster) restore(ctx context.Context, r Request, dryRun bool) (archiveca
 	case a.Plan == nil:
 		return archivecall.Plan{}, errors.New("the broker has answered without a plan")
 	}
-	return *a.Plan, nil
+	return *a.Plan, r.checkHeeded(*a.Plan)
+}
+
+// checkHeeded notices a broker of an older version, which ignores what it does not know.
+func (r Request) checkHeeded(p archivecall.Plan) error {
+	isOther := func(t archivecall.Planned) bool { return t.ID != cmp.Or(r.Choice.TopicID, t.ID) }
+	if slices.ContainsFunc(p.Topics, isOther) || r.Wish.Throttle != nil && *r.Wish.Throttle != p.Throttle {
+		return failure.WithFix(errors.New("the broker runs an older version, whose restores know neither ids nor a throttle"),
+			"Upgrade the cluster, or leave out --id and --throttle.")
+	}
+	return nil
 }

@@ -3,6 +3,7 @@ package restore
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
@@ -17,10 +18,13 @@ type Contents struct {
 	Groups  []catalog.Group `json:"groups,omitzero"`
 	// Proof is nil unless the cluster that was asked reads the point back.
 	Proof *archivecall.Proof `json:"proof,omitzero"`
+	// Unreadable are newer points that may have been meant.
+	Unreadable []archivecall.Listed `json:"unreadable,omitzero"`
 }
 
 // Show reads the point that is meant: the topics of these names, or with none all.
 func Show(ctx context.Context, from Source, choice archivecall.Choice, topics []string) (Contents, error) {
+	choice.PassOver = true
 	a, err := from.Call(ctx, archivecall.Call{Kind: archivecall.Show, Choice: choice, Topics: topics})
 	switch {
 	case err != nil:
@@ -28,7 +32,17 @@ func Show(ctx context.Context, from Source, choice archivecall.Choice, topics []
 	case a.Point == nil:
 		return Contents{}, errors.New("the broker has answered without a point")
 	}
-	return Contents{a.Archive, *a.Point, append([]catalog.Topic{}, a.Topics...), a.Groups, a.Proof}, nil
+	return Contents{a.Archive, *a.Point, append([]catalog.Topic{}, a.Topics...), a.Groups, a.Proof, a.Passed}, nil
+}
+
+// Names are those of the topics that can be restored, in their order.
+func (c Contents) Names() (names []string) {
+	for _, t := range c.Topics {
+		if !t.Excluded {
+			names = append(names, t.Name)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
 // Incomplete are such partitions, the first of each topic.
@@ -50,7 +64,15 @@ type Verification struct {
 	Bytes      int64              `json:"bytes"`
 	Damaged    []archivecall.Note `json:"damaged,omitzero"`
 	Incomplete []archivecall.Note `json:"incomplete,omitzero"`
+	// Size is about how many bytes there are to read.
+	Size int64 `json:"size"`
+	// MoreDamaged counts the notes that Damaged has no room for.
+	MoreDamaged int                  `json:"more_damaged,omitzero"`
+	Unreadable  []archivecall.Listed `json:"unreadable,omitzero"` // see Contents
 }
+
+// damagedMax bounds the memory of a verification in a store that has lost everything.
+const damagedMax = 100_000
 
 // Verify reads every byte that a restore of these topics would, and tells its progress between two calls. Damage is no error.
 func Verify(ctx context.Context, from Source, choice archivecall.Choice, topics []string, tell func(Verification)) (Verification, error) {
@@ -58,10 +80,13 @@ func Verify(ctx context.Context, from Source, choice archivecall.Choice, topics 
 	if err != nil {
 		return Verification{}, err
 	}
-	v := Verification{Archive: c.Archive, Point: c.Point, Incomplete: c.Incomplete()}
+	v := Verification{Archive: c.Archive, Point: c.Point, Incomplete: c.Incomplete(), Unreadable: c.Unreadable}
 	for _, t := range c.Topics {
-		if !t.Excluded {
-			v.Partitions += len(t.Partitions)
+		if t.Excluded {
+			continue
+		}
+		for _, p := range t.Partitions {
+			v.Partitions, v.Size = v.Partitions+1, v.Size+p.Bytes
 		}
 	}
 	choice = archivecall.Choice{Store: choice.Store, Archive: c.Archive, Point: c.Point.Point}
@@ -81,5 +106,7 @@ func (v *Verification) add(part archivecall.Verified) {
 	v.Read += part.Partitions
 	v.Records += part.Records
 	v.Bytes += part.Bytes
-	v.Damaged = append(v.Damaged, part.Damaged...)
+	n := min(len(part.Damaged), damagedMax-len(v.Damaged))
+	v.Damaged = append(v.Damaged, part.Damaged[:n]...)
+	v.MoreDamaged += len(part.Damaged) - n
 }

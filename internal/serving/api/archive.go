@@ -26,9 +26,9 @@ type Archiver interface {
 func (a *API) callArchive(r *Request, q *wire.DescribeClusterRequest) (*Reply, Pending) {
 	refuse := func(code kafka.ErrorCode, why string) (*Reply, Pending) { return respond(r, noReport(code, why)), nil }
 	var call archivecall.Call
-	switch {
-	case !a.may(r.Conn, wire.KeyDescribeCluster, "Archive", ""):
-		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, wire.KeyDescribeCluster, "Archive", ""))
+	switch key, part := archiveRight(q.Backup); {
+	case !a.may(r.Conn, key, part, ""):
+		return refuse(kafka.ErrClusterAuthorizationFailed, needs(r.Conn, key, part, ""))
 	case len(q.Backup) > callBytesMax || json.Unmarshal(q.Backup, &call) != nil:
 		return refuse(kafka.ErrInvalidRequest, fmt.Sprintf("a call is JSON of at most %d bytes", callBytesMax))
 	case call.Kind.Right() == archivecall.Brokers && !isBroker(r.Conn):
@@ -42,6 +42,16 @@ func (a *API) callArchive(r *Request, q *wire.DescribeClusterRequest) (*Reply, P
 		report, err := json.Marshal(a.o.Archiver.Answer(ctx, call, submit))
 		return reportReply(conn, report, err)
 	})
+}
+
+// archiveRight names the row of the rights that a call needs. It reads only a small call, since its sender may have no right at all.
+func archiveRight(text []byte) (_ kafka.APIKey, part string) {
+	const smallMax = 256
+	var call archivecall.Call
+	if len(text) <= smallMax && json.Unmarshal(text, &call) == nil && call.Kind.Right() == archivecall.Configurers {
+		return wire.KeyIncrementalAlterConfigs, ""
+	}
+	return wire.KeyDescribeCluster, "Archive"
 }
 
 // archiveBeforeTrims lets a restore point that is being made have what the request deletes.

@@ -19,6 +19,8 @@ func changedArchive(command controller.Command, reply *controller.Reply, add fun
 				add(audit.Topics, "create", t.Name, detail, topicResult(reply, i).Code)
 			}
 		}
+	case controller.ThrottleRestore:
+		add(audit.Cluster, "alter", fmt.Sprint("restore ", c.Number), fmt.Sprint("throttle=", c.Throttle), kafka.ErrNone)
 	case controller.EndRestore:
 		add(audit.Cluster, "promote", fmt.Sprint("restore ", c.Number), fmt.Sprint("force=", c.Force), kafka.ErrNone)
 	}

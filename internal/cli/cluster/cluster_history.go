@@ -1,0 +1,108 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/config"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/display"
+)
+
+// allowHistory is allowDefaults for the settings of the archive.
+func (a *app) allowHistory(ctx context.Context, changes []kadm.AlterConfig, brokers []int32, yes bool) error {
+	history, setsHistory := spanAfter(changes, config.ArchiveHistoryKey)
+	interval, setsInterval := spanAfter(changes, config.ArchiveIntervalKey)
+	if setsHistory = setsHistory && len(brokers) == 0; !setsHistory && !setsInterval { // no single broker has a history
+		return nil
+	}
+	s, err := ops.Archive(ctx, a.Conn)
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case errors.Is(err, ops.ErrNoSuchReport), err != nil && !setsHistory:
+		return nil
+	case err != nil:
+		return a.Allow(yes, fmt.Sprintf("This may permanently delete restore points of %s, which cannot be counted: %v.", a.Target, err))
+	}
+	if !setsHistory {
+		history = s.History
+	}
+	if !setsInterval {
+		interval = s.Interval
+	}
+	if t, is := backups.OfSettings(interval, history); is && interval > 0 {
+		a.Talk("warning: %s. %s", t.Text, t.Cure)
+	}
+	if s.Archive == "" || history >= s.History {
+		return nil
+	}
+	a.Talk("warning: %s goes from %s to %s", config.ArchiveHistoryKey, spanText(s.History), spanText(history))
+	loss := a.historyLoss(ctx, s.Outline, history)
+	if loss == "" && history < interval {
+		loss = "each restore point soon after the next one is made"
+	}
+	if loss == "" || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return a.Allow(yes, fmt.Sprintf("On %s, this permanently deletes %s.", a.Target, loss))
+}
+
+// spanAfter is the value that the changes give a setting. It is not set by a value that the brokers refuse.
+func spanAfter(changes []kadm.AlterConfig, name string) (_ time.Duration, isSet bool) {
+	i := slices.IndexFunc(changes, func(c kadm.AlterConfig) bool { return c.Name == name })
+	if i < 0 {
+		return 0, false
+	}
+	key, _ := config.BrokerKey(name) // it is one of ours
+	text := key.Default
+	if changes[i].Op != kadm.DeleteConfig {
+		text = display.Deref(changes[i].Value)
+	}
+	value, err := key.Parse(text)
+	return time.Duration(value.Int) * time.Millisecond, err == nil
+}
+
+// spanText always has a unit, which shows the slip of who has meant days.
+func spanText(d time.Duration) string {
+	const day = 24 * time.Hour
+	if d >= day {
+		return fmt.Sprintf("%.4g day(s)", float64(d)/float64(day))
+	}
+	return d.String()
+}
+
+// historyLoss says which points go at once with a history, and is empty if none does.
+func (a *app) historyLoss(ctx context.Context, o archivecall.Outline, history time.Duration) string {
+	answer, err := ops.CallArchive(ctx, a.Conn, archivecall.Call{Kind: archivecall.Foresee, Shorter: archivecall.Shorter{History: history}})
+	x := answer.Expiring
+	switch {
+	case err == nil && x != nil:
+	case o.OldestAge < history && !o.Adopted:
+		return ""
+	default: // as while the store fails, and at an older broker
+		return fmt.Sprintf("the restore points that are older than about %s, with every topic that only they have", spanText(history))
+	}
+	if x.Points == 0 {
+		return ""
+	}
+	loss := fmt.Sprintf("%d restore point(s), all from before %s", x.Points, time.UnixMilli(int64(x.Oldest)).UTC().Format(time.RFC3339))
+	var names []string
+	for _, t := range x.Topics {
+		names = append(names, display.Clean(t.Name))
+	}
+	if len(names) > 0 {
+		loss += ", with the only copy of the purged topic(s) " + display.SomeNames(names)
+	}
+	if x.Unsure {
+		loss += ", and perhaps with the only copy of other purged topics"
+	}
+	return loss
+}

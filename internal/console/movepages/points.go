@@ -1,0 +1,73 @@
+package movepages
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"time"
+
+	"holdfast/internal/console"
+	"holdfast/internal/console/web"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/backups"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
+)
+
+// Each point costs a request to the store, which may be billed. So the page has few, and is not live.
+const (
+	pointsShown = 50
+	pointsEvery = 5 * time.Second
+)
+
+type pointsPage struct {
+	archivecall.Answer
+	Newest  []pointRow // the newest first
+	IsFirst bool
+	Older   string // the address of the next page
+	Here    string
+}
+
+type pointRow struct {
+	archivecall.Listed
+	State, Tone, Read, Damage string
+}
+
+func rowOf(p archivecall.Listed, ago func(kafka.Timestamp) string) pointRow {
+	row := pointRow{Listed: p, State: backups.StateText(p.Head, p.Proof), Tone: "ok", Read: backups.ReadText(p.Proof, ago)}
+	switch {
+	case p.Proof != nil && len(p.Proof.Damage) > 0:
+		row.Tone, row.Damage = "bad", backups.DamageText(p.Proof.Damage, p.Proof.Flaws)
+	case !p.IsComplete(), p.Proof != nil && p.Proof.Verdict == archivecall.Doubted:
+		row.Tone = "warn"
+	}
+	return row
+}
+
+func showPoints(r *console.Request) error {
+	before := r.URL.Query().Get("before")
+	if _, isPoint := catalog.ParsePointID(before); before != "" && !isPoint {
+		return console.NotFound("%.60q is not the name of a restore point", before)
+	}
+	call := archivecall.Call{Kind: archivecall.List, Page: archivecall.Page{Before: before, Most: pointsShown}}
+	list, err := console.Cached(r, "points before "+before, pointsEvery, func(ctx context.Context) (archivecall.Answer, error) {
+		return ops.CallArchive(ctx, r.Surveyor, call)
+	})
+	if err != nil && objects.CauseOf(err) != objects.NoSettings { // without a store, there are none
+		return err
+	}
+	page := pointsPage{Answer: list, IsFirst: before == "", Here: flagHere(r)}
+	ago := func(at kafka.Timestamp) string {
+		return web.Duration(max(r.Conn.Clock.Since(time.UnixMilli(int64(at))), 0))
+	}
+	for _, p := range slices.Backward(list.Points) {
+		page.Newest = append(page.Newest, rowOf(p, ago))
+	}
+	if list.Earlier > 0 && len(list.Points) > 0 {
+		page.Older = "/backups/points?" + url.Values{"before": {list.Points[0].Point}}.Encode()
+	}
+	return r.Render(console.Page{Title: "Restore points", Section: "/backups", Template: "points", Data: page,
+		Lead: "What the store has, the newest first."})
+}

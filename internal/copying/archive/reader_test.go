@@ -1,0 +1,248 @@
+package archive_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/objects"
+)
+
+// distant is a store in which each read takes a while. It still lists the objects that it has lost.
+type distant struct {
+	shelf
+	delay time.Duration
+	lost  map[string]bool
+	reads atomic.Int64
+}
+
+func (d *distant) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
+	d.reads.Add(1)
+	<-time.After(d.delay)
+	if d.lost[name] {
+		return nil, objects.Errorf(objects.Missing, "no %s", name)
+	}
+	return d.shelf.Get(ctx, name, from, most)
+}
+
+// shelved is an archive whose point number n was finished at the time n.
+type shelved struct {
+	*sample
+	store  *distant
+	reader *archive.Reader
+}
+
+func pointID(n int) meta.PointID { return meta.PointID{Generation: 1, Number: int64(n), Random: 7} }
+
+func numberedPath(n int) string {
+	return archiveID + "/" + catalog.PointName(pointID(n), catalog.KindPoint)
+}
+
+// shelve makes so many points. Each of their topics has the records of the sample.
+func shelve(t *testing.T, points int, topicsIn func(n int) map[byte]string) shelved {
+	s := newSample(t)
+	must(t, s.Note(ctx, catalog.KindClaim, 1, 7, kafka.ClusterID{1}))
+	for n := 1; n <= points; n++ {
+		p := &catalog.Point{Head: catalog.Head{Finished: kafka.Timestamp(n)}}
+		for id, name := range topicsIn(n) {
+			topic := catalog.Topic{ID: catalog.TopicID{id}, Name: name, Partitions: []catalog.Partition{s.part}}
+			p.Body.Topics = append(p.Body.Topics, topic)
+			s.shelf[archiveID+"/"+catalog.TopicID{id}.String()+"/0/object"] = nil
+		}
+		must(t, s.PutPoint(ctx, pointID(n), p))
+	}
+	store := &distant{shelf: s.shelf, lost: map[string]bool{}}
+	return shelved{s, store, &archive.Reader{Store: store, Clock: clock.Real{}}}
+}
+
+func onlyOrders(int) map[byte]string { return map[byte]string{1: "orders"} }
+
+func TestChoose_PassesOverUnreadablePointsAndNamesThem(t *testing.T) {
+	const points = 6
+	s := shelve(t, points, onlyOrders)
+	for lost := range 1 << points {
+		for at := 1; at <= points; at++ {
+			want, passed := 0, 0
+			for n := 1; n <= points; n++ {
+				s.store.lost[numberedPath(n)] = lost>>(n-1)&1 == 1
+			}
+			for n := 1; n <= points && (n <= at || s.store.lost[numberedPath(n)]); n++ {
+				if passed++; !s.store.lost[numberedPath(n)] {
+					want, passed = n, 0
+				}
+			}
+			reader := &archive.Reader{Store: s.store, Clock: clock.Real{}}
+			choice := archivecall.Choice{Time: kafka.Timestamp(at), PassOver: true}
+			c, err := reader.Choose(ctx, choice, archiveID, []string{"orders"})
+			if want == 0 && !archive.IsDamage(err) || want > 0 && (err != nil || c.ID != pointID(want) || len(c.Passed) != passed) {
+				t.Fatalf("lost %06b, time %d: want point %d behind %d; got %+v, %v", lost, at, want, passed, c, err)
+			}
+			choice.PassOver = false
+			if _, err := reader.Choose(ctx, choice, archiveID, nil); archive.IsDamage(err) != (passed > 0) {
+				t.Fatalf("lost %06b, time %d: a caller that cannot tell of %d points gets %v", lost, at, passed, err)
+			}
+		}
+	}
+}
+
+func TestList_HasPagesAndThePointsThatTheStoreHasLost(t *testing.T) {
+	s := shelve(t, 5, onlyOrders)
+	s.store.lost[numberedPath(5)] = true
+	var got []string
+	for page := (archivecall.Page{Most: 2}); len(got) < 10; {
+		a := s.reader.Answer(ctx, archivecall.Call{Kind: archivecall.List, Page: page}, archiveID)
+		for _, p := range slices.Backward(a.Points) {
+			got, page.Before = append(got, fmt.Sprint(p.Point[2:3], " ", p.Error != nil, " ", a.Earlier)), p.Point
+		}
+		if a.Earlier == 0 {
+			break
+		}
+	}
+	if want := []string{"5 true 3", "4 false 3", "3 false 1", "2 false 1", "1 false 0"}; !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestNamesakes_AreFoundInTheirLastPointsWithFewReads(t *testing.T) {
+	const points = 500
+	s := shelve(t, points, func(n int) map[byte]string {
+		topics := map[byte]string{9: "steady"}
+		switch {
+		case n <= 123:
+			topics[1] = "orders"
+		case n > 200 && n <= 311:
+			topics[2] = "orders"
+		case n > 400:
+			topics[3] = "orders"
+		}
+		return topics
+	})
+	c, err := s.reader.Choose(ctx, archivecall.Choice{}, archiveID, nil)
+	must(t, err)
+	for name, want := range map[string]string{"orders": "2 in 311,1 in 123,", "steady": ""} {
+		s.store.reads.Store(0)
+		others, err := c.Namesakes(ctx, clock.Real{}, map[string]bool{name: true})
+		got := ""
+		for _, x := range others.Topics {
+			got += fmt.Sprint(x.ID[0], " in ", int64(x.Finished), ",")
+		}
+		if reads := s.store.reads.Load(); err != nil || got != want || others.Unsure || reads > 50 {
+			t.Errorf("%s: %q after %d reads, unsure: %t, %v", name, got, reads, others.Unsure, err)
+		}
+	}
+	if c, err := s.reader.Choose(ctx, archivecall.Choice{TopicID: catalog.TopicID{2}}, archiveID, []string{"orders"}); err != nil ||
+		c.ID != pointID(311) {
+		t.Errorf("by its id: %+v, %v", c, err)
+	}
+	for n := 201; n <= 311; n++ {
+		s.store.lost[numberedPath(n)] = true
+	}
+	if others, err := c.Namesakes(ctx, clock.Real{}, map[string]bool{"orders": true}); err != nil || !others.Unsure {
+		t.Errorf("with a topic that only unreadable points have: %+v, %v", others, err)
+	}
+}
+
+func (s shelved) verify(t *testing.T) (all archivecall.Verified) {
+	for call := (archivecall.Call{Kind: archivecall.Verify, Choice: archivecall.Choice{Point: pointID(1).String()}}); !all.Done; {
+		a := s.reader.Answer(ctx, call, archiveID)
+		if a.Error != nil {
+			t.Fatal(a.Error)
+		}
+		v := a.Verified
+		all.Partitions, all.Records, all.Done, call.Place = all.Partitions+v.Partitions, all.Records+v.Records, v.Done, v.Next
+		all.Damaged, all.Spoiled = append(all.Damaged, v.Damaged...), append(all.Spoiled, v.Spoiled...)
+	}
+	return all
+}
+
+func TestVerify_NamesEveryDamagedObject(t *testing.T) {
+	chunk := func(from uint64) string { return catalog.Name(sampleVersion, from, catalog.KindChunk) }
+	page, manifest := catalog.Name(sampleVersion, 1, catalog.KindPage), catalog.Name(sampleVersion, 1, catalog.KindManifest)
+	for _, c := range []struct {
+		lost    []string
+		offsets []string
+		records int64
+	}{
+		{nil, nil, 12},
+		{[]string{chunk(0), chunk(8)}, []string{"0 to 3", "8 to 11"}, 4},
+		{[]string{page}, []string{"0 to 7"}, 4},
+		{[]string{page, chunk(8)}, []string{"0 to 7", "8 to 11"}, 0},
+		{[]string{manifest}, []string{"0 to 11"}, 0},
+	} {
+		s := shelve(t, 1, onlyOrders)
+		for _, name := range c.lost {
+			s.store.lost[s.path(name)] = true
+		}
+		v := s.verify(t)
+		if len(v.Damaged) != len(c.lost) || v.Records != c.records || v.Partitions != 1 {
+			t.Fatalf("without %q: %+v", c.lost, v)
+		}
+		for i, name := range c.lost {
+			if text := v.Damaged[i].Text; !strings.Contains(text, name) || !strings.Contains(text, c.offsets[i]) ||
+				!strings.Contains(v.Spoiled[i].Err.Error(), name) {
+				t.Errorf("without %s: %s, %+v", name, text, v.Spoiled[i])
+			}
+		}
+	}
+}
+
+func TestVerify_ReadsSideBySide(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const partitions, readsEach = 200, 5
+		s := shelve(t, 1, onlyOrders)
+		topic := catalog.Topic{ID: catalog.TopicID(s.partition.TopicID), Name: "orders", Partitions: []catalog.Partition{s.part}}
+		must(t, s.PutPoint(ctx, pointID(1), &catalog.Point{Body: catalog.Body{Topics: slices.Repeat([]catalog.Topic{topic}, partitions)}}))
+		s.store.delay = 30 * time.Millisecond
+		began := time.Now()
+		v := s.verify(t)
+		took, oneByOne := time.Since(began), partitions*readsEach*s.store.delay
+		if v.Records != 12*partitions || v.Partitions != partitions || took > oneByOne/6 {
+			t.Errorf("%+v after %v", v, took)
+		}
+	})
+}
+
+func TestVerify_ReadsALargeChunkOnceInSeveralCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const count = 14
+		s := shelve(t, 1, onlyOrders)
+		var chunk []byte
+		var blocks []catalog.Block
+		for base := range kafka.Offset(count) {
+			b := record.NewBuilder(record.Options{BaseOffset: base})
+			b.Append(1000, nil, make([]byte, catalog.BlockBytes))
+			batch, err := b.Build(nil)
+			must(t, err)
+			h, err := record.ParseHeader(batch)
+			must(t, err)
+			chunk = append(chunk, batch...)
+			blocks = append(blocks, catalog.BlockOf(chunk, len(chunk)-len(batch), []record.Header{h}))
+		}
+		content, e := catalog.Seal(chunk, blocks, count)
+		e.Name = catalog.Name(sampleVersion, 99, catalog.KindChunk)
+		s.shelf[s.path(e.Name)] = content
+		part := catalog.Partition{To: count, Manifest: s.listing(catalog.Listing{Chunks: []catalog.Entry{e}}, catalog.KindManifest)}
+		topic := catalog.Topic{ID: catalog.TopicID(s.partition.TopicID), Name: "orders", Partitions: []catalog.Partition{part}}
+		must(t, s.PutPoint(ctx, pointID(1), &catalog.Point{Body: catalog.Body{Topics: []catalog.Topic{topic}}}))
+		s.store.delay = time.Second
+		if v := s.verify(t); v.Records != count || v.Partitions != 1 || len(v.Damaged) > 0 {
+			t.Errorf("%+v", v)
+		}
+		content[4*catalog.BlockBytes+5000]++
+		if v := s.verify(t); v.Records != count-3 || len(v.Damaged) != 1 || !strings.Contains(v.Damaged[0].Text, "3 to 5") {
+			t.Errorf("with an altered block: %+v", v)
+		}
+	})
+}

@@ -1,0 +1,73 @@
+package restorer
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/protocol/kafka"
+)
+
+// damagesSaid is how many damaged objects get a warning each.
+const damagesSaid = 10
+
+// warnOfDamage tells what the owner of the archive knows. It is no obstacle: the operator may just have put the object back.
+func (p *planning) warnOfDamage() {
+	if p.call.Choice.Store != "" || !archive.ReadsBack(p.image, p.Archive) { // another store may have a whole copy of the archive
+		return
+	}
+	planned, topics := map[kafka.TopicID]bool{}, p.point.ByID()
+	for _, t := range p.topics {
+		planned[t.SourceID] = true
+	}
+	count := 0
+	for f := range p.image.Flaws() {
+		part := topics[f.ID.TopicID].Partition(f.ID.Partition)
+		isBelowStart := !f.IsManifest() && f.To <= part.From
+		if !planned[f.ID.TopicID] || !f.MaySpoil(p.point.ID) || isBelowStart {
+			continue
+		}
+		if count++; count <= damagesSaid {
+			p.warn("%s-%d %s a damaged object: %s", topics[f.ID.TopicID].Name, f.ID.Partition, stopsText(f.Spoils(p.point.ID)), f.Text)
+		}
+	}
+	if count > 0 {
+		p.warn("with %d damaged object(s), the restore cannot end by itself. %s", count, p.soundPointText())
+	}
+}
+
+func stopsText(isSure bool) string {
+	if isSure {
+		return "will stop at"
+	}
+	return "may stop at"
+}
+
+// soundPointText also names an earlier point, since a later one may have the mistake that the restore is to undo.
+func (p *planning) soundPointText() string {
+	newest := p.soundBefore(math.MaxInt64)
+	if newest == nil {
+		return "No point is known to be sound; `holdfast archive verify --point POINT` tries one"
+	}
+	text := "The newest sound point is " + pointText(newest)
+	if earlier := p.soundBefore(p.point.ID.Number); earlier != nil && earlier != newest && earlier.ID.Generation == p.point.ID.Generation {
+		text += ", and the newest before this one is " + pointText(earlier)
+	}
+	return text + "; choose with --point"
+}
+
+func (p *planning) soundBefore(number int64) *meta.Point {
+	soundness := p.image.Soundness()
+	for x := p.image.PointBefore(number); x != nil; x = p.image.PointBefore(x.ID.Number) {
+		if x.Lacking == 0 && soundness.IsSound(x) {
+			return x
+		}
+	}
+	return nil
+}
+
+func pointText(x *meta.Point) string { return fmt.Sprintf("%s of %s", x.ID, timeText(x.Began)) }
+
+func timeText(at kafka.Timestamp) string { return time.UnixMilli(int64(at)).UTC().Format(time.RFC3339) }

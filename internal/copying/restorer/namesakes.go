@@ -1,0 +1,55 @@
+package restorer
+
+import (
+	"context"
+
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/protocol/kafka"
+)
+
+// namesakesSaid is how many of them get a warning each. A topic that tests make anew every night has many.
+const namesakesSaid = 10
+
+// warnOfNamesakes names the other topics that have had the name of a planned one. The last of a name is often the empty topic that
+// a client has created after a deletion. And a point of an earlier release has no other sign of a partial copy.
+func (p *planning) warnOfNamesakes(ctx context.Context) {
+	if !p.call.DryRun || len(p.Topics) == 0 {
+		return
+	}
+	names, planned := map[string]bool{}, map[catalog.TopicID]bool{}
+	for _, t := range p.Topics {
+		names[t.Name], planned[t.ID] = true, true
+	}
+	for i := range p.point.Body.Topics {
+		switch t := &p.point.Body.Topics[i]; {
+		case !names[t.Name] || planned[t.ID] || t.Excluded || t.Offsets() == 0:
+		case t.Deleted:
+			p.addNamesake(archive.SightingOf(t, p.Point), "a deleted topic")
+		default:
+			p.addNamesake(archive.SightingOf(t, p.Point), "a later topic")
+		}
+	}
+	others, err := p.point.Namesakes(ctx, p.s.o.Clock, names)
+	for _, t := range others.Topics {
+		p.addNamesake(t, "another topic")
+	}
+	if len(p.Namesakes) > namesakesSaid {
+		p.warn("still more topics have had these names; -O json lists up to %d", archivecall.NotesMax)
+	}
+	if err != nil || others.Unsure { // the restore needs none of those points
+		p.warn("not all other points could be searched for other topics of the same name; `holdfast archive list --time TIME` " +
+			"shows the topics of one")
+	}
+}
+
+func (p *planning) addNamesake(t archivecall.Sighting, what string) {
+	if len(p.Namesakes) < namesakesSaid {
+		p.warn("the name %s has meant several topics. Point %s of %s has %s of that name with %d offsets; to take that one, use "+
+			"--topic %[1]s --id=%[6]s --point %[2]s", t.Name, t.Point, timeText(t.Finished), what, t.Offsets, kafka.TopicID(t.ID))
+	}
+	if len(p.Namesakes) < archivecall.NotesMax {
+		p.Namesakes = append(p.Namesakes, t)
+	}
+}

@@ -1,0 +1,56 @@
+package restorer
+
+import (
+	"context"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/mirror"
+)
+
+// Throttle changes the rate of a restore that runs.
+func (s *Service) Throttle(ctx context.Context, to archivecall.Throttling, submit mirror.Submit) error {
+	if err := checkThrottle(s.o.Quorum.Image()); err != nil {
+		return err
+	}
+	if _, err := submit(ctx, controller.ThrottleRestore{Number: to.Restore, Throttle: to.Rate}); err != nil {
+		return refuse("%v", err)
+	}
+	return nil
+}
+
+// checkThrottle comes before any command: an older controller would restore without the throttle, and not say so.
+func checkThrottle(image *meta.Image) error {
+	if image.FeatureLevel() >= meta.LevelSound {
+		return nil
+	}
+	return refuse("the throttle of a restore needs feature level %d, but the cluster is at %d: when every broker runs this version, "+
+		"run `holdfast cluster upgrade`", meta.LevelSound, image.FeatureLevel())
+}
+
+func throttleOf(image *meta.Image, r *meta.Restore) int64 {
+	if l := image.Link(r.Link()); l != nil {
+		return l.Throttle
+	}
+	return 0
+}
+
+// planThrottle keeps that of a restore that is resumed, unless the call has one.
+func (p *planning) planThrottle() error {
+	if wished := p.call.Restore.Throttle; wished != nil {
+		p.Throttle = *wished
+		return checkThrottle(p.image)
+	}
+	if p.resumed != nil {
+		p.Throttle = throttleOf(p.image, p.resumed)
+	}
+	return nil
+}
+
+func (p *planning) throttleResumed(ctx context.Context) error {
+	if p.resumed == nil || p.call.Restore.Throttle == nil {
+		return nil
+	}
+	return p.s.Throttle(ctx, archivecall.Throttling{Restore: p.Number, Rate: p.Throttle}, p.submit)
+}

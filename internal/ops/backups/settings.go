@@ -1,0 +1,26 @@
+package backups
+
+import (
+	"fmt"
+	"time"
+
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/ops/trouble"
+	"holdfast/internal/storage/objects"
+)
+
+// TooManyPoints is the cause of settings that need more points than can be kept.
+const TooManyPoints objects.Cause = "too-many-points"
+
+// OfSettings is the trouble of such settings.
+func OfSettings(interval, history time.Duration) (_ Trouble, is bool) {
+	needed := archivecall.PointsNeeded(interval, history)
+	if needed <= archivecall.PointsKept {
+		return Trouble{}, false
+	}
+	return Trouble{Severity: trouble.Warning, Cause: TooManyPoints,
+		Text: fmt.Sprintf("archive.history.ms and archive.interval.ms need %d restore points, and %d can be kept: beyond those, one is "+
+			"made only every %s", needed, archivecall.PointsKept, ageText(archivecall.Pace(needed, interval, history))),
+		Cure: fmt.Sprintf("Raise archive.interval.ms to %d, or lower archive.history.ms to %d.",
+			(history.Milliseconds()+archivecall.PointsKept-1)/archivecall.PointsKept, interval.Milliseconds()*archivecall.PointsKept)}, true
+}
