@@ -60,6 +60,10 @@ func beginBackups(w *world) func() {
 
 func (w *world) setHistory(history time.Duration) {
 	change := kadm.AlterConfig{Name: "archive.history.ms", Value: new(fmt.Sprint(history.Milliseconds()))}
+	asked := time.Now()
+	w.note("operator: a history of %v", history)
+	w.histories.allow(history)
+	defer w.histories.confirm(asked)
 	w.insist("set the history", func(ctx context.Context) error {
 		answers, err := w.main.admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{change})
 		if err != nil {
@@ -113,6 +117,7 @@ func (w *world) claimIfDue(ctx context.Context, c *ops.Conn) error {
 	if err != nil || status.Ownership == "owner" || w.store.isCloned() {
 		return err
 	}
+	w.histories.allow(status.History) // a recovery may have brought an earlier one back
 	w.note("operator: archive claim, because of the ownership %q", status.Ownership)
 	_, err = w.archiveAt(c).Try(ctx, archivecall.Call{Kind: archivecall.Claim, Force: true})
 	return err
@@ -149,8 +154,8 @@ func (w *world) hasExpired(ctx context.Context, c *ops.Conn, point catalog.Head)
 	if err != nil || slices.ContainsFunc(kept, func(p catalog.Head) bool { return p.Point == point.Point }) {
 		return false
 	}
-	if age := time.Since(timeOf(point.Finished)); age < w.store.history || len(kept) == 0 {
-		w.fail("point %s is gone after %v of its %v; %d complete ones are left", point.Point, age, w.store.history, len(kept))
+	if age := time.Since(timeOf(point.Finished)); !w.mayHaveExpired(timeOf(point.Finished)) || len(kept) == 0 {
+		w.fail("point %s is gone after %v, before any history has passed; %d complete ones are left", point.Point, age, len(kept))
 	}
 	w.note("point %s has expired", point.Point)
 	return true

@@ -35,6 +35,8 @@ func features() []feature {
 		{name: "standby", prepare: linkTo(standbyLink), begin: beginStandby},
 		{name: "backups", prepare: mountStore, begin: beginBackups},
 		{name: "restores", needs: "backups", begin: beginRestores},
+		{name: "histories", needs: "backups", begin: beginHistories},
+		{name: "claims", needs: "backups", begin: beginClaims},
 	}
 }
 

@@ -14,6 +14,7 @@ func TestWorlds_FindPlantedFaults(t *testing.T) {
 		{"queue-begins-unconfirmed", "queues,late-metadata", "finishes its jobs"},
 		{"empty-answer-counts", "empty-answers", "lacks record|verify finds differences"},
 		{"half-copy-counts", "restores", "lacks record"},
+		{"half-copy-counts", "claims", "a claim counts"},
 		{"sweep-by-newest", "backups", "is missing in the store"},
 		{"purge-before-expiry", "restores", "is missing in the store"},
 		{"chunks-unread", "spoilt-objects", "each point that is called complete can be read|a sound point follows"},

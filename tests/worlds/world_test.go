@@ -33,9 +33,12 @@ type world struct {
 	*trace
 	ground *env.Test
 	main   *site
-	source *source   // nil without a link
-	store  *store    // nil without backups
-	mark   *bookmark // nil without groups
+	source *source // nil without a link
+	store  *store  // nil without backups
+
+	histories histories
+
+	mark *bookmark // nil without groups
 
 	// loading ends after the last fault. A task then finishes what it has begun.
 	loading context.Context

@@ -1,0 +1,86 @@
+package worlds_test
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/ops"
+)
+
+// histories are the values that archive.history.ms may have had.
+type histories struct {
+	mu    sync.Mutex
+	terms []term
+}
+
+// term is a value from before it was asked for until another was confirmed. until is zero while it may be in force.
+type term struct {
+	history     time.Duration
+	from, until time.Time
+}
+
+// allow notes a value that may be in force from now on.
+func (h *histories) allow(history time.Duration) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.terms = append(h.terms, term{history: history, from: time.Now()})
+}
+
+// confirm ends the values that were allowed before a time.
+func (h *histories) confirm(asked time.Time) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for i, t := range h.terms {
+		if t.until.IsZero() && t.from.Before(asked) {
+			h.terms[i].until = time.Now()
+		}
+	}
+}
+
+// mayHaveExpired reports whether a point has been older than a history while that was in force, also in a clone.
+func (w *world) mayHaveExpired(finished time.Time) bool {
+	w.histories.mu.Lock()
+	defer w.histories.mu.Unlock()
+	w.store.mu.Lock()
+	defer w.store.mu.Unlock()
+	hasPassedBy := func(t term, end time.Time) bool {
+		if end.IsZero() {
+			end = time.Now()
+		}
+		return end.Sub(finished) >= t.history
+	}
+	return slices.ContainsFunc(w.histories.terms, func(t term) bool {
+		return hasPassedBy(t, t.until) || slices.ContainsFunc(w.store.clones, func(c cloneLife) bool {
+			return !c.from.Before(t.from) && !c.from.After(t.until) && hasPassedBy(t, c.to)
+		})
+	})
+}
+
+// beginHistories changes the history up and down, and looks after each change whether a point has gone too early.
+func beginHistories(w *world) func() {
+	var known []catalog.Head
+	judge := func(dice *rand.Rand) {
+		kept := w.listPoints(dice)
+		for _, point := range known {
+			if !slices.Contains(kept, point) {
+				w.main.run("look for point "+point.Point, dice, func(ctx context.Context, c *ops.Conn) error {
+					if w.hasExpired(ctx, c, point) {
+						w.tried("expired, by the histories in force")
+					}
+					return nil
+				})
+			}
+		}
+		known = kept
+	}
+	w.repeat("histories", 8*time.Second, func(dice *rand.Rand) {
+		w.setHistory(oneOf(dice, between(dice, 2*time.Second, 6*time.Second), between(dice, 6*time.Second, 30*time.Second), time.Hour))
+		judge(dice)
+		w.meet("histories")
+	})
+	return func() { judge(w.dice("last history")) }
+}
