@@ -232,3 +232,22 @@ func TestRetireTopics_SparesThePointUnderWay(t *testing.T) {
 		t.Error("an emptied topic stays")
 	}
 }
+
+func TestPoints_AYearOfThemIsKeptAndExpiresAtOnce(t *testing.T) {
+	const year = 365 * 24 * 4
+	w := archiving(t)
+	a := *w.image.Archive()
+	a.NextPoint = year + 1
+	records := []meta.Record{&a}
+	for n := range int64(year) {
+		records = append(records, &meta.Point{ID: meta.PointID{Generation: 1, Number: n + 1}, Stored: 1, Read: 1})
+	}
+	var err error
+	if w.image, _, err = w.image.Apply(w.image.Offset()+1, records); err != nil {
+		t.Fatal(err)
+	}
+	last := w.addPoint(2)
+	if w.mustDo(controller.ExpirePoints{Claim: firstClaim, Horizon: last.Number, At: 1000}); w.image.PointCount() != 1 {
+		t.Errorf("%d points are left", w.image.PointCount())
+	}
+}
