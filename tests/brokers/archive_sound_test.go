@@ -10,11 +10,13 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/ops/backups"
 	"holdfast/internal/ops/trouble"
 	"holdfast/internal/platform/vfs"
+	"holdfast/internal/storage/objects"
 )
 
 // spoilers are what a store does to one object.
@@ -147,6 +149,40 @@ func TestSound_WhatVerifyFindsCountsAtOnceAndEndsWhenTheObjectIsBack(t *testing.
 			v.awaitNoTrouble()
 		})
 	}
+}
+
+func TestSound_APointThatVerifyCannotReadIsDamagedAtOnce(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.threeLots()
+		name := v.stored(".point")[3]
+		info, err := v.store.Stat(name)
+		v.must(errors.Join(err, v.store.FlipBit(name, info.Size-20)))
+		v.wantFailure(archivecall.Call{Kind: archivecall.Verify}, objects.Corrupt, "read point")
+		if got := v.verdicts(); got != "sssd" {
+			t.Errorf("the points are %s", got)
+		}
+	})
+}
+
+func TestSound_AnOlderLevelUploadsTheWholePartitionAndLetsPointsExpire(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := newVault(t, 1)
+		v.boxes[0].level = meta.LevelSound - 1
+		v.begin()
+		v.call(archivecall.Call{Kind: archivecall.Init})
+		v.topic("orders", 1)
+		v.produce(v.admin, "orders", 0, 0, 3)
+		bad := v.point().Point
+		spoilers["failing"](v, v.stored(".chunk")[0])
+		v.damage(bad)
+		v.wantRestored("orders", v.point().Point, v.records("orders"))
+		v.setForAll(config.ArchiveHistoryKey, "0")
+		v.eventually("the damaged point expires", func() bool { return len(v.listed()) == 1 })
+		if proof := v.listed()[0].Proof; proof != nil || v.state().Reading != nil {
+			t.Errorf("it claims to have read %+v", proof)
+		}
+	})
 }
 
 func TestSound_TheNewestSoundPointNeverExpires(t *testing.T) {

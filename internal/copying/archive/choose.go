@@ -80,6 +80,8 @@ func (s *search) run(ctx context.Context, ids []meta.PointID) (filling *Chosen, 
 		case IsDamage(err) && s.choice.PassOver && s.choice.Point == "":
 			s.pass(id, err)
 			continue
+		case IsDamage(err):
+			return nil, pointError{s.a.ID, id, fmt.Errorf("read point %s: %w", id, err)}
 		case err != nil:
 			return nil, fmt.Errorf("read point %s: %w", id, err)
 		case s.choice.Time != 0 && read.Finished > s.choice.Time: // its head could not be read a moment ago

@@ -3,6 +3,7 @@ package archive
 import (
 	"errors"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/storage/objects"
@@ -31,4 +32,22 @@ func DamageOf(err error) (archivecall.Damage, bool) {
 		return archivecall.Damage{}, false
 	}
 	return archivecall.Damage{Entry: d.entry, Why: *objects.ErrorOf(d.error)}, true
+}
+
+// pointError is the damage of the object of the point that was chosen.
+type pointError struct {
+	archive string
+	id      meta.PointID
+	error
+}
+
+func (p pointError) Unwrap() error { return p.error }
+
+// failedChoice names a damaged point, so that its owner records that.
+func failedChoice(err error) archivecall.Answer {
+	a := archivecall.Answer{Error: objects.ErrorOf(err)}
+	if p, is := errors.AsType[pointError](err); is {
+		a.Archive, a.Passed = p.archive, []archivecall.Listed{unreadable(p.id, p.error)}
+	}
+	return a
 }

@@ -44,7 +44,7 @@ func (r *Reader) Answer(ctx context.Context, call archivecall.Call, own string) 
 	}
 	c, err := r.Choose(ctx, call.Choice, own, call.Topics)
 	if err != nil {
-		return archivecall.Answer{Error: objects.ErrorOf(err)}
+		return failedChoice(err)
 	}
 	a.Archive, a.Point, a.Passed = c.Archive.ID, &c.Head, c.Passed
 	if call.Kind == archivecall.Verify {
