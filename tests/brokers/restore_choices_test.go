@@ -216,6 +216,8 @@ func TestRestore_AnObjectThatFailsSlowlyLeavesTheOthersTheirTime(t *testing.T) {
 		if took := time.Since(began); took > 70*time.Second {
 			t.Errorf("they took %v", took)
 		}
+		w.stopAll()
+		<-time.After(time.Minute) // a stop does not wait for the store
 	})
 }
 
