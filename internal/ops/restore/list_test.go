@@ -1,0 +1,42 @@
+package restore_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/ops/restore"
+)
+
+// pages has five points, and answers with two. After so many calls, an older broker answers, which knows no pages.
+type pages struct{ newer int }
+
+func (p *pages) Call(_ context.Context, call archivecall.Call) (a archivecall.Answer, _ error) {
+	end := int64(5)
+	if id, isNamed := catalog.ParsePointID(call.Page.Before); isNamed && p.newer > 0 {
+		end = id.Number - 1
+	}
+	for n := max(end-2, 0); n < end; n++ {
+		a.Points = append(a.Points, archivecall.Listed{Head: catalog.Head{Point: fmt.Sprintf("1-%d-000000000000", n+1), Topics: int(n + 1)}})
+	}
+	if p.newer--; p.newer >= 0 {
+		a.Earlier = int(max(end-2, 0))
+	}
+	return a, nil
+}
+
+func TestList_JoinsPagesAndCountsWhatItLacks(t *testing.T) {
+	for newer, want := range map[int][]int{1: {4, 5}, 2: {2, 3, 4, 5}, 3: {1, 2, 3, 4, 5}} {
+		a, err := restore.List(t.Context(), &pages{newer}, archivecall.Choice{}, true)
+		var got []int
+		for _, p := range a.Points {
+			got = append(got, p.Topics)
+		}
+		if err != nil || !slices.Equal(got, want) || a.Earlier != 5-len(want) {
+			t.Errorf("with %d answers of a newer broker: %v and %d earlier ones, %v", newer, got, a.Earlier, err)
+		}
+	}
+}
