@@ -12,5 +12,8 @@
 //
 // The store is a directory whose mount goes away, Garage or SeaweedFS.
 //
+// A second rig spoils one object of each kind in Garage, in turn. Every point that is called complete must restore, or have its
+// damage named, and a sound point must follow without an operator.
+//
 //	ledger.go  what clients were told, and the verdict
 package drill

@@ -1,7 +1,11 @@
 package stores
 
 import (
+	"bytes"
 	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -49,6 +53,25 @@ func StartGarage(tb testing.TB) Garage {
 
 // SetQuota takes a size such as 1MiB, or none.
 func (g Garage) SetQuota(size string) { g.do("bucket", "set-quotas", "--max-size", size, bucketName) }
+
+// LoseBlock removes an object's data from Garage's disk, which still lists the object. Garage has a block for one of 3 KiB to 1 MiB.
+func (g Garage) LoseBlock(tb testing.TB, content []byte) {
+	tb.Helper()
+	isLost := false
+	must(tb, filepath.WalkDir(filepath.Join(g.command.Dir, "data"), func(name string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		if block, err := os.ReadFile(name); err != nil || !bytes.Equal(block, content) { // another one may just have been renamed
+			return nil
+		}
+		isLost = true
+		return os.Remove(name)
+	}))
+	if !isLost {
+		tb.Fatalf("Garage has no block with these %d bytes", len(content))
+	}
+}
 
 func (g Garage) do(args ...string) string {
 	g.tb.Helper()

@@ -24,6 +24,9 @@ func TestGarageConforms(t *testing.T) {
 	s := conforms(t, garage.Server)
 	refuses(t, garage.Server, "archive.s3.region=eu-west-1", objects.NoSettings, "archive.s3.region=garage")
 
+	err := open(t, garage.Server, "archive.s3.encryption=AES256").Put(t.Context(), chunk+"c", nil)
+	objectstest.Fails(t, err, objects.NoSettings)
+
 	garage.SetQuota("1MiB")
 	sites.Await(t, "the quota counts", func() error {
 		if err := s.Put(t.Context(), chunk+"b", make([]byte, 2<<20)); objects.CauseOf(err) != objects.Full {

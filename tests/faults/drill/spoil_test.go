@@ -1,0 +1,247 @@
+//go:build rig
+
+package drill_test
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/storage/objects"
+	"holdfast/internal/storage/permit"
+	"holdfast/tests/harness/rig"
+	"holdfast/tests/harness/sites"
+	"holdfast/tests/harness/stores"
+)
+
+// The ways to spoil an object. Garage keeps a small one with its metadata, so only chunks and pages have a block to lose.
+const deleted, emptied, altered, blockLost = "deleted", "emptied", "altered", "without its block"
+
+func TestGarageWithEachKindOfObjectSpoilt(t *testing.T) {
+	t.Parallel()
+	began, s, rounds := time.Now(), startSpoiling(t), 0
+	for _, c := range []struct {
+		kind string
+		ways []string
+	}{
+		{catalog.KindPage, []string{blockLost}},
+		{catalog.KindChunk, []string{blockLost, deleted, emptied, altered}},
+		{catalog.KindManifest, []string{deleted, emptied, altered}},
+		{catalog.KindPoint, []string{deleted, emptied, altered}},
+		{catalog.KindClaim, []string{altered, deleted}},
+		{objects.Marker, []string{deleted, emptied, altered}},
+	} {
+		for _, way := range c.ways {
+			rounds++
+			s.round(fmt.Sprint("topic", rounds), c.kind, way)
+		}
+	}
+	restorable, named := s.judgePoints()
+	rig.Record(t, rig.Result{What: "one object of each kind was spoilt in Garage", Rounds: rounds, Seconds: time.Since(began).Seconds(),
+		Figures: fmt.Sprintf("%d complete points were read whole, and the damage of %d was named", restorable, named)})
+}
+
+// spoiling is two brokers that back up to Garage, and a hand of its own in the bucket.
+type spoiling struct {
+	t       *testing.T
+	garage  stores.Garage
+	store   objects.Store
+	archive string
+	brokers sites.Holdfast
+	client  *kgo.Client
+	noise   *rand.ChaCha8
+	written map[string][][]byte
+}
+
+func startSpoiling(t *testing.T) *spoiling {
+	s := &spoiling{t: t, garage: stores.StartGarage(t), noise: rand.NewChaCha8([32]byte{}), written: map[string][][]byte{}}
+	var err error
+	s.store, err = archive.OpenStore(stores.Parse(t, s.garage.Settings()...), env.NewReal())
+	must(t, err)
+	s.brokers = sites.NewHoldfast(t, 2, append(s.garage.Settings(), "archive.interval.ms=1000", "archive.scrub.interval.ms=2000")...)
+	s.brokers.Confine(stores.Environment(t)...)
+	s.brokers.Start()
+	s.brokers.Do("archive", "init")
+	s.archive = s.brokers.AwaitBackups("the archive is known", func(status archivecall.Status) error {
+		if status.Reading == nil {
+			return errors.New("nothing is read back")
+		}
+		return nil
+	}).Archive
+	s.client = newClient(t, s.brokers.Addr())
+	return s
+}
+
+// round runs no command between the damage and the sound point that follows it.
+func (s *spoiling) round(topic, kind, way string) {
+	rig.CreateTopics(s.t, s.client, rig.Topic{Name: topic, Partitions: 1, Replicas: 2})
+	s.write(topic)
+	point := s.awaitSound()
+	dir := s.dirOf(point, topic)
+	for kind == catalog.KindPage && len(s.names(dir, kind)) == 0 {
+		s.write(topic)
+		s.brokers.Do("archive", "point")
+	}
+	name := s.choose(s.awaitSound(), dir, kind)
+	began := time.Now()
+	s.spoil(name, way)
+	switch kind {
+	case objects.Marker:
+		sites.Await(s.t, "the marker is back", func() error {
+			_, err := archive.Archive{Store: s.store, ID: s.archive}.Marker(s.t.Context())
+			return err
+		})
+	case catalog.KindClaim: // only its name counts, and the points say as much
+	default:
+		s.awaitNamed(name, way)
+	}
+	named := time.Since(began)
+	s.write(topic)
+	point = s.awaitSound()
+	s.t.Logf("%s %s: named or put back after %.1f s, and a sound point after %.1f s", kind, way, named.Seconds(), time.Since(began).Seconds())
+	s.restore(point, topic)
+}
+
+func (s *spoiling) write(topic string) {
+	value := make([]byte, 4<<10)
+	_, _ = s.noise.Read(value) // it never fails
+	must(s.t, s.client.ProduceSync(within(s.t), &kgo.Record{Topic: topic, Value: value}).FirstErr())
+	s.written[topic] = append(s.written[topic], value)
+}
+
+// awaitSound returns a point that begins after now.
+func (s *spoiling) awaitSound() string {
+	began := time.Now()
+	return s.brokers.AwaitBackups("a new point is sound", func(status archivecall.Status) error {
+		// The age may be as old as the question.
+		if r := status.Reading; r == nil || r.Sound == "" || r.SoundAge+500*time.Millisecond > time.Since(began) {
+			return fmt.Errorf("%+v, %+v, %+v", r, status.Watch, status.Brokers)
+		}
+		return nil
+	}).Reading.Sound
+}
+
+func (s *spoiling) read(point string) *archive.Chosen {
+	c, err := (&archive.Reader{Store: s.store, Clock: env.NewReal().Clock}).Choose(s.t.Context(), archivecall.Choice{Point: point}, "", nil)
+	must(s.t, err)
+	return c
+}
+
+func (s *spoiling) dirOf(point, topic string) string {
+	return path.Join(s.archive, s.read(point).Topic(topic).ID.String(), "0")
+}
+
+func (s *spoiling) names(dir, kind string) (names []string) {
+	entries, err := s.store.List(s.t.Context(), dir)
+	must(s.t, err)
+	for _, e := range entries {
+		if strings.HasSuffix(e.Name, "."+kind) {
+			names = append(names, path.Join(dir, e.Name))
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// choose takes an object that the point needs.
+func (s *spoiling) choose(point, dir, kind string) string {
+	switch kind {
+	case objects.Marker:
+		return path.Join(s.archive, kind)
+	case catalog.KindPoint:
+		return path.Join(s.archive, catalog.PointsDir, point+"."+kind)
+	case catalog.KindClaim:
+		dir = path.Join(s.archive, catalog.PointsDir)
+	}
+	names := s.names(dir, kind)
+	return names[len(names)-1]
+}
+
+func (s *spoiling) spoil(name, way string) {
+	ctx := s.t.Context()
+	content, err := s.store.Get(ctx, name, 0, 1<<20)
+	must(s.t, err)
+	switch way {
+	case blockLost:
+		s.garage.LoseBlock(s.t, content)
+	case emptied:
+		must(s.t, s.store.Put(ctx, name, nil))
+	case altered:
+		content[len(content)/4] ^= 1
+		must(s.t, s.store.Put(ctx, name, content))
+	case deleted:
+		confirmed, err := permit.Confirm(1, 0, 0)
+		must(s.t, err)
+		allowed, err := permit.ExpiredIn(s.archive, confirmed)
+		must(s.t, err)
+		must(s.t, s.store.Delete(ctx, allowed, name))
+	}
+}
+
+func (s *spoiling) awaitNamed(name, way string) {
+	s.brokers.AwaitBackups(name+" is named, which was "+way, func(status archivecall.Status) error {
+		names := func(n archivecall.Note) bool { return strings.Contains(n.Text, path.Base(name)) }
+		if status.Reading == nil || !slices.ContainsFunc(status.Reading.Damage, names) {
+			return fmt.Errorf("%+v, %+v", status.Reading, status.Watch)
+		}
+		return nil
+	})
+}
+
+func (s *spoiling) restore(point, topic string) {
+	as := topic + "-again"
+	s.brokers.Do("archive", "restore", "--topic", topic, "--as", as, "--point", point, "--yes")
+	records := sites.Read(s.t, s.client, as)[sites.Partition{Topic: as}]
+	if !slices.EqualFunc(records, s.written[topic], func(r *kgo.Record, value []byte) bool { return bytes.Equal(r.Value, value) }) {
+		s.t.Errorf("point %s has restored %d records of %s, and not the %d that were written", point, len(records), topic,
+			len(s.written[topic]))
+	}
+}
+
+// judgePoints reads every point whose damage is not named, as a restore does, and without the cluster.
+func (s *spoiling) judgePoints() (restorable, named int) {
+	var listed struct{ Points []archivecall.Listed }
+	out, err := s.brokers.Try("archive", "list", "--output", "json")
+	must(s.t, errors.Join(err, sites.DecodeFirst(out, &listed)))
+	wasRead := map[string]bool{} // by the names of manifests
+	for _, p := range listed.Points {
+		switch {
+		case p.Error != nil, len(p.Proof.Damage) > 0:
+			named++
+		case p.IsComplete():
+			restorable++
+			s.readWhole(s.read(p.Point), wasRead)
+		}
+	}
+	if restorable == 0 || named == 0 {
+		s.t.Errorf("%d points can be restored, and %d are damaged: this shows nothing", restorable, named)
+	}
+	return restorable, named
+}
+
+func (s *spoiling) readWhole(c *archive.Chosen, wasRead map[string]bool) {
+	for i := range c.Body.Topics {
+		topic := &c.Body.Topics[i]
+		part, cursor := topic.Partition(0), c.Archive.Cursor(topic, 0)
+		for at := part.From; at < part.To && !wasRead[part.Manifest.Name]; {
+			piece, err := cursor.Read(s.t.Context(), at, 1<<20)
+			if err != nil {
+				s.t.Fatalf("point %s is called complete, with no damage, and %s cannot be read: %v", c.ID, topic.Name, err)
+			}
+			at = piece.End
+		}
+		wasRead[part.Manifest.Name] = true
+	}
+}
