@@ -115,7 +115,7 @@ func (s *Service) Finish(ctx context.Context, call archivecall.Call, submit mirr
 		return a, refuse("restore %d is not running; see `holdfast archive status`", call.Number)
 	}
 	command := controller.EndRestore{Force: true}
-	bounded, cancel := clock.Within(ctx, s.o.Clock, 10*time.Second)
+	bounded, cancel := clock.Within(objects.Impatient(ctx, 10*time.Second), s.o.Clock, 35*time.Second) // a call has less than a minute
 	defer cancel()
 	var topics map[kafka.TopicID]*catalog.Topic
 	point, err := s.point(bounded, all[i].Origin)

@@ -41,6 +41,8 @@ func TestSlowLink_BuffersHideTheEndOfAnUpload(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		guard := objects.NewGuard(w.begun(), clock.Real{})
 		w.fail(100, func(p http.ResponseWriter, q *http.Request) {
+			time.Sleep(time.Second)
+			p.WriteHeader(http.StatusContinue) // late, it is no sign that the buffers are empty
 			if clock.Wait(q.Context(), clock.Real{}, 4*time.Minute, nil) {
 				w.answer(p, q)
 			}

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"sync/atomic"
 	"time"
 
@@ -24,8 +25,8 @@ import (
 
 const (
 	dialLimit    = 3 * time.Second
-	silenceLimit = 30 * time.Second // also ends a connection that is idle
-	fileMax      = 1 << 20          // of keys or CAs
+	silenceLimit = 30 * time.Second
+	fileMax      = 1 << 20 // of keys or CAs
 	refusalMax   = 64 << 10
 	documentMax  = 8 << 20 // a page of 1,000 of the longest names has less than 2 MiB
 )
@@ -33,7 +34,8 @@ const (
 func newTransport(caFile string, e env.Env) (*http.Transport, error) {
 	t := &http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: dialer(e), DisableCompression: true,
 		MaxIdleConnsPerHost: objects.CallsMax, MaxResponseHeaderBytes: refusalMax, TLSHandshakeTimeout: 2 * dialLimit,
-		ExpectContinueTimeout: time.Second, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}}
+		ExpectContinueTimeout: time.Second, IdleConnTimeout: silenceLimit,
+		TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}}
 	if caFile == "" {
 		return t, nil
 	}
@@ -66,24 +68,22 @@ func dialer(e env.Env) func(context.Context, string, string) (net.Conn, error) {
 // watched is a connection that fails when nothing has moved in either direction. A slow upload may take as long as it likes.
 type watched struct {
 	net.Conn
-	clock clock.Clock
-	sent  *atomic.Int64 // since the server has last said something: buffers may still have them
+	clock   clock.Clock
+	sending *atomic.Int64 // the size of the request under way: buffers may hide how that gets on
 }
 
 func (w watched) extend() error {
-	return w.SetDeadline(w.clock.Now().Add(silenceLimit + objects.Draining(w.sent.Load())))
+	return w.SetDeadline(w.clock.Now().Add(silenceLimit + objects.Draining(w.sending.Load())))
 }
 
 func (w watched) Read(p []byte) (int, error) {
 	if err := w.extend(); err != nil {
 		return 0, err
 	}
-	defer w.sent.Store(0)
 	return w.Conn.Read(p)
 }
 
 func (w watched) Write(p []byte) (int, error) {
-	w.sent.Add(int64(len(p)))
 	if err := w.extend(); err != nil {
 		return 0, err
 	}
@@ -92,6 +92,19 @@ func (w watched) Write(p []byte) (int, error) {
 		_ = w.extend() // the wait for the answer begins now; a connection that has failed says so there
 	}
 	return n, err
+}
+
+// withSize has the connection of a request know its size.
+func withSize(q *http.Request) *http.Request {
+	return q.WithContext(httptrace.WithClientTrace(q.Context(), &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
+		c := got.Conn
+		for secured, is := c.(*tls.Conn); is; secured, is = c.(*tls.Conn) { // a proxy may have TLS of its own
+			c = secured.NetConn()
+		}
+		if w, is := c.(watched); is {
+			w.sending.Store(q.ContentLength)
+		}
+	}}))
 }
 
 // moving is a body that tells when bytes have passed.
@@ -117,7 +130,7 @@ func (w wire) Do(q *http.Request) (*http.Response, error) {
 	if q.ContentLength > 0 {
 		q.Body = moving{q.Body, moved}
 	}
-	p, err := w.transport.RoundTrip(q)
+	p, err := w.transport.RoundTrip(withSize(q))
 	if err != nil {
 		return nil, broken{err}
 	}
