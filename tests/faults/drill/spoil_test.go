@@ -110,7 +110,8 @@ func (s *spoiling) round(topic, kind, way string) {
 	named := time.Since(began)
 	s.write(topic)
 	point = s.awaitSound()
-	s.t.Logf("%s %s: named or put back after %.1f s, and a sound point after %.1f s", kind, way, named.Seconds(), time.Since(began).Seconds())
+	s.t.Logf("%s %s: named or put back after %.1f s, and a sound point after %.1f s", kind, way, named.Seconds(),
+		time.Since(began).Seconds())
 	s.restore(point, topic)
 }
 
