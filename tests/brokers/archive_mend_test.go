@@ -67,7 +67,7 @@ func TestMend_KeepsWhatTheLogStillHasOfADamagedChunk(t *testing.T) {
 
 func TestMend_AStoreThatLosesAllGetsFewCopies(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1, config.ArchiveIntervalKey, "5000")
+		v := startVault(t, 1, config.ArchiveIntervalKey, "10000")
 		v.topic("orders", 1)
 		v.store.Inject(vfs.Fault{Op: vfs.OpRead, Path: "*.chunk"})
 		v.produce(v.admin, "orders", 0, 0, 3)

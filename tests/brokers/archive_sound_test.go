@@ -185,6 +185,29 @@ func TestSound_AnOlderLevelUploadsTheWholePartitionAndLetsPointsExpire(t *testin
 	})
 }
 
+func TestSound_AfterAnUpgradeTheNewestPointIsReadFirst(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := newVault(t, 1)
+		v.boxes[0].level = meta.LevelSound - 1
+		v.begin()
+		v.call(archivecall.Call{Kind: archivecall.Init})
+		v.topic("orders", 1)
+		for n := range 5 {
+			v.produce(v.admin, "orders", 0, n, n+1)
+			v.point()
+		}
+		v.stopAll()
+		v.boxes[0].level, v.boxes[0].extra = meta.LevelSound, []config.Setting{setting(config.ArchiveReadRequestsKey, "1")}
+		v.startAll()
+		v.eventually("the upgrade is finalised", func() bool { return v.finalize(v.admin) == "" })
+		v.eventually("a point is sound", func() bool { return v.reading().Sound != "" })
+		if got := v.verdicts(); !strings.HasPrefix(got, "uuu") || !strings.HasSuffix(got, "s") {
+			t.Errorf("the points are %s", got)
+		}
+		v.eventually("all are sound", func() bool { return strings.Trim(v.verdicts(), "s") == "" })
+	})
+}
+
 func TestSound_TheNewestSoundPointNeverExpires(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := startVault(t, 1)

@@ -112,7 +112,7 @@ func writeReading(p *page, r *archivecall.Reading, wide bool) {
 		p.Line("Newest sound point: %s, %s; it was read back %s.", r.Sound, ageText(r.SoundAge), ageText(r.ReadAge))
 	}
 	if r.Unread > 0 {
-		p.Line("To be read back: %s, beginning with %s, of which %d%% are read.", count(r.Unread, "point"), r.Next, r.NextPercent)
+		p.Line("To be read back: %s; %d%% of %s are read.", count(r.Unread, "point"), r.NextPercent, r.Next)
 	}
 	if r.ProvenAge != archivecall.Never {
 		p.Line("Scrub: every %s; the oldest reading of an object was %s at most.", spanText(r.ScrubInterval), ageText(r.ProvenAge))

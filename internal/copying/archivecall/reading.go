@@ -67,7 +67,7 @@ type Reading struct {
 	// Unread counts the points that wait to be read back. Percent is how much of the newest point was.
 	Unread  int `json:"unread"`
 	Percent int `json:"percent"`
-	// Next is the oldest of them, of which NextPercent were read.
+	// Next is the one that is being read, or else the newest of them, of which NextPercent were read.
 	Next        string `json:"next,omitzero"`
 	NextPercent int    `json:"next_percent,omitzero"`
 

@@ -34,9 +34,8 @@ type checking struct {
 	adopted []meta.PointID
 
 	readBack, scrub walker
-	// readTo is the number below which no point waits to be read back.
-	readTo int64
-	rounds int
+	looked          looked // zero: no point was looked at
+	rounds          int
 
 	// rechecked is the flaw that was tried last, and recheckAt when the next are.
 	rechecked meta.FlawKey

@@ -118,7 +118,7 @@ func (c *checking) recheck(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	c.s.o.Log.Info("damaged objects of the archive can be read again", "objects", len(healed), "first", healed[0].Name)
-	c.readTo = 0
+	c.looked = looked{}
 	return true, c.s.submit(ctx, controller.SettleFlaws{Claim: c.claim, Healed: healed})
 }
 

@@ -1,6 +1,7 @@
 package archiver
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -51,26 +52,64 @@ func isReadable(image *meta.Image, id meta.PointID) bool {
 // wasRead reports whether a point of this generation can vouch for the objects that it shares with another.
 func wasRead(image *meta.Image, p *meta.Point) bool { return p.Read != 0 && isReadable(image, p.ID) }
 
-// aimReadBack stays with its point, or takes the oldest that waits. One whose put has had no answer may be in the store, too.
+// aimReadBack stays with its point, or takes the next that waits.
 func (c *checking) aimReadBack(image *meta.Image) {
 	w := &c.readBack
-	waits := func(p *meta.Point) bool { return p != nil && p.Read == 0 && isReadable(image, p.ID) }
-	if w.Stage != meta.Rests && waits(image.Point(w.Point.Number)) {
+	if w.Stage != meta.Rests && waitsForReading(image, image.Point(w.Point.Number)) {
 		return
 	}
 	w.moveTo(meta.Rests, meta.PointID{})
+	if p := c.nextUnread(image); p != nil {
+		w.moveTo(meta.ReadsChanges, p.ID)
+		w.Began = cmp.Or(w.Began, c.s.stamp())
+	}
+}
+
+func waitsForReading(image *meta.Image, p *meta.Point) bool {
+	return p != nil && p.Read == 0 && isReadable(image, p.ID)
+}
+
+// nextUnread takes new points in their order, and then goes back to older ones. So after an upgrade, the newest point does not wait
+// for the whole history. One whose put has had no answer is tried, too, once a later one is stored.
+func (c *checking) nextUnread(image *meta.Image) *meta.Point {
 	newest := newestStored(image)
-	for p := range image.PointsFrom(c.readTo) {
-		if newest == nil || p.ID.Number > newest.ID.Number {
-			return
-		}
-		if c.readTo = p.ID.Number; waits(p) {
-			w.moveTo(meta.ReadsChanges, p.ID)
-			break
+	if newest == nil {
+		return nil
+	}
+	if c.looked == (looked{}) {
+		c.looked = lookFrom(image, newest)
+	}
+	for ; c.looked.until <= newest.ID.Number; c.looked.until++ {
+		if p := image.Point(c.looked.until); waitsForReading(image, p) {
+			return p
 		}
 	}
-	if w.Began == 0 && w.Stage != meta.Rests {
-		w.Began = c.s.stamp()
+	for p := image.PointBefore(c.looked.first); p != nil; p = image.PointBefore(p.ID.Number) {
+		if waitsForReading(image, p) {
+			return p
+		}
+		c.looked.first = p.ID.Number
+	}
+	return nil
+}
+
+// looked are the numbers of points that do not wait to be read back: from first to below until.
+type looked struct{ first, until int64 }
+
+// lookFrom begins at the newest point that was read, or else at the newest.
+func lookFrom(image *meta.Image, newest *meta.Point) looked {
+	for p := newest; p != nil; p = image.PointBefore(p.ID.Number) {
+		if p.Read != 0 {
+			return looked{p.ID.Number, p.ID.Number}
+		}
+	}
+	return looked{newest.ID.Number, newest.ID.Number}
+}
+
+// pass adds a point next to them.
+func (l *looked) pass(number int64) {
+	if *l != (looked{}) {
+		l.first, l.until = min(l.first, number), max(l.until, number+1)
 	}
 }
 
@@ -215,7 +254,7 @@ func (c *checking) point(ctx context.Context, id meta.PointID) (*catalog.Point, 
 		return point, err
 	}
 	if p := c.image().Point(id.Number); p != nil && p.ID == id && p.Stored == 0 && p.Read == 0 && objects.CauseOf(err) == objects.Missing {
-		c.readTo = id.Number + 1 // it has never reached the store
+		c.looked.pass(id.Number) // it has never reached the store
 		c.readBack.moveTo(meta.Rests, meta.PointID{})
 		return nil, nil
 	}

@@ -31,7 +31,7 @@ func readingOf(image *meta.Image, settings *config.Broker, now kafka.Timestamp) 
 		case soundness.IsDamaged(p):
 			r.DamagedPoints++
 		case p.Read == 0:
-			if r.Unread++; r.Unread == 1 {
+			if r.Unread++; r.NextPercent == 0 {
 				r.Next, r.NextPercent = p.ID.String(), archive.PercentRead(image, p.ID)
 			}
 		case p.Lacking == 0 && soundness.IsSound(p):
