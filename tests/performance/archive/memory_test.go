@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/prometheus/procfs"
 
@@ -16,7 +15,8 @@ import (
 )
 
 // BenchmarkMemory gives two single brokers the same partitions and records, and compares the most memory that each has held.
-// One of them makes backups, and is its own controller. Its second point finds every partition idle.
+// One of them makes backups, reads them back, and is its own controller. Its second point finds every partition idle. The peak has
+// all garbage that Go has not collected by itself.
 func BenchmarkMemory(b *testing.B) {
 	for _, count := range []int{100, sizetest.Pick(300, 10_000)} {
 		b.Run(fmt.Sprint(count, "-partitions"), func(b *testing.B) {
@@ -25,9 +25,12 @@ func BenchmarkMemory(b *testing.B) {
 			do(b, backed, "archive", "init", "--yes")
 			fill(b, plain, count)
 			fill(b, backed, count)
-			b.ReportMetric(timePoint(b, backed), "first-point-s")
+			stored, read := timePoint(b, backed)
+			b.ReportMetric(stored, "first-point-s")
+			b.ReportMetric(read, "read-back-s")
 			uploaded := objectsOfPartitions(b, store)
-			b.ReportMetric(timePoint(b, backed), "idle-point-s")
+			stored, _ = timePoint(b, backed)
+			b.ReportMetric(stored, "idle-point-s")
 			if now := objectsOfPartitions(b, store); len(uploaded) < count || !slices.Equal(now, uploaded) {
 				b.Errorf("%d partitions have uploaded %d objects, and %d after a point at rest", count, len(uploaded), len(now))
 			}
@@ -57,12 +60,6 @@ func fill(b *testing.B, h sites.Holdfast, count int) {
 		p.create(fmt.Sprint("topic-", i), int32(each), true)
 	}
 	p.flood("topic-0", 10, sizetest.Pick(10_000, 400_000))
-}
-
-func timePoint(b *testing.B, h sites.Holdfast) float64 {
-	began := time.Now()
-	do(b, h, "archive", "point")
-	return time.Since(began).Seconds()
 }
 
 // objectsOfPartitions are ARCHIVE/TOPIC/PARTITION/NAME.

@@ -4,9 +4,11 @@ package archive_test
 
 import (
 	"crypto/rand"
+	"encoding/json"
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -14,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/catalog"
 	"holdfast/tests/harness/rig"
 	"holdfast/tests/harness/sites"
 	"holdfast/tests/harness/sizetest"
@@ -58,6 +62,42 @@ func do(b *testing.B, h sites.Holdfast, args ...string) {
 	b.Helper()
 	if out, err := h.Try(args...); err != nil {
 		b.Fatalf("holdfast %v: %v\n%s", args, err, out)
+	}
+}
+
+// status is `archive status`, which may fail for what it shows.
+func status(b *testing.B, h sites.Holdfast) (s archivecall.Status) {
+	b.Helper()
+	out, failed := h.Try("archive", "status", "--output", "json")
+	if err := json.NewDecoder(strings.NewReader(out)).Decode(&s); err != nil || s.Reading == nil {
+		b.Fatalf("holdfast archive status: %v, %v\n%s", failed, err, out)
+	}
+	return s
+}
+
+// readMB is how much the brokers have read back so far.
+func readMB(b *testing.B, h sites.Holdfast) (sum float64) {
+	for _, w := range status(b, h).Brokers {
+		sum += float64(w.ReadBytes) / 1e6
+	}
+	return sum
+}
+
+// timePoint returns the seconds until a new point is stored, and those from then until it is read back.
+func timePoint(b *testing.B, h sites.Holdfast) (stored, read float64) {
+	began := time.Now()
+	do(b, h, "archive", "point")
+	storedAt, pause := time.Now(), 200*time.Millisecond
+	for wanted := status(b, h).Watch.Newest.Point; ; pause = min(pause*5/4, 5*time.Second) {
+		s := status(b, h)
+		sound, _ := catalog.ParsePointID(s.Reading.Sound) // zero without one
+		if id, _ := catalog.ParsePointID(wanted); sound.Compare(id) >= 0 {
+			return storedAt.Sub(began).Seconds(), time.Since(storedAt).Seconds()
+		}
+		if s.Reading.Flaws > 0 || time.Since(storedAt) > 10*time.Minute {
+			b.Fatalf("point %s does not become sound: %+v", wanted, *s.Reading)
+		}
+		<-time.After(pause)
 	}
 }
 
@@ -126,10 +166,13 @@ func percentile(values []float64, n int) float64 {
 }
 
 // BenchmarkProducers takes turns on three brokers between a topic with backups and one without, and reports medians.
-// catch-up-s is how long a point takes after a flood: uploads that were merely put off would show there.
+// A point is made every second, so that chunks are read back during the flood: read-MB is how much. catch-up-s is how long a point
+// takes after a flood, and read-back-s how long its reading then takes. Work that was merely put off shows there, and is over before
+// the next turn.
 func BenchmarkProducers(b *testing.B) {
 	h := start(b, 3, inMemory(b))
 	do(b, h, "archive", "init", "--yes")
+	do(b, h, "cluster", "config", "set", "archive.interval.ms=1000", "--yes")
 	p, figures := newProducer(b, h), map[string][]float64{}
 	note := func(name string, value float64) { figures[name] = append(figures[name], value) }
 	p.create("warm-up", partitions, false)
@@ -142,10 +185,12 @@ func BenchmarkProducers(b *testing.B) {
 		topic := fmt.Sprint("round-", round)
 		p.create(topic, partitions, backedUp)
 		note("p99-ms-"+mode, p.pace(topic, sizetest.Pick(time.Second, 10*time.Second)))
+		before := readMB(b, h)
 		note("MB/s-"+mode, p.flood(topic, partitions, sizetest.Pick(20_000, 400_000)))
-		began := time.Now()
-		do(b, h, "archive", "point")
-		note("catch-up-s-"+mode, time.Since(began).Seconds())
+		note("read-MB-"+mode, readMB(b, h)-before)
+		stored, read := timePoint(b, h)
+		note("catch-up-s-"+mode, stored)
+		note("read-back-s-"+mode, read)
 	}
 	median := func(name string) float64 { return percentile(figures[name], 50) }
 	for name := range figures {
