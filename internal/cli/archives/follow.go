@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/cluster/meta"
@@ -15,6 +16,9 @@ import (
 	"holdfast/internal/ops/restore"
 	"holdfast/internal/platform/shell"
 )
+
+// pauseEach keeps the questions a small part of a restore: each has the brokers go over all of its partitions.
+const pauseEach = time.Millisecond
 
 // outcome is what archive restore prints as data.
 type outcome struct {
@@ -59,7 +63,7 @@ func (f *following) look(ctx context.Context, c restore.Cluster) (connect.Progre
 	if f.stage == restore.Unseen {
 		return progress, nil
 	}
-	progress.Figures = copiedText(f.seen)
+	progress.Figures, progress.Pause = copiedText(f.seen), time.Duration(f.seen.Partitions)*pauseEach
 	if left := f.plan.SecondsLeft(f.seen); left > 0 {
 		progress.Figures += ", " + ops.TimeText(left) + " left"
 	}

@@ -28,6 +28,8 @@ const (
 type Progress struct {
 	Waits   string // why it is not done; empty: it is
 	Figures string // what changes all the time, such as the bytes that are left
+	// Pause is the least time until the next look, where one is costly for the cluster.
+	Pause time.Duration
 }
 
 // String is one line.
@@ -88,7 +90,7 @@ func Follow(ctx context.Context, a *App, limit time.Duration, look func(context.
 				a.Talk("waiting: %s", last)
 				said, saidAt = last, now.Now()
 			}
-			if clock.Wait(ctx, now, pause, nil) {
+			if clock.Wait(ctx, now, max(pause, last.Pause), nil) {
 				continue
 			}
 		}

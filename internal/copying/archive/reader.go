@@ -42,6 +42,9 @@ func (r *Reader) Answer(ctx context.Context, call archivecall.Call, own string) 
 	if call.Kind == archivecall.Verify && call.Place == (archivecall.Place{}) { // the point itself is verified, too
 		r.last.Store(nil)
 	}
+	if c := r.last.Load(); call.Kind == archivecall.Verify && c != nil && c.isNamed(call.Choice, own) {
+		return r.verifyOn(ctx, c, call, own)
+	}
 	c, err := r.Choose(ctx, call.Choice, own, call.Topics)
 	if err != nil {
 		return failedChoice(err)
@@ -54,6 +57,22 @@ func (r *Reader) Answer(ctx context.Context, call archivecall.Call, own string) 
 	}
 	a.Error = objects.ErrorOf(err)
 	return a
+}
+
+func (c *Chosen) isNamed(choice archivecall.Choice, own string) bool {
+	return c.Archive.ID == cmp.Or(choice.Archive, own) && c.ID.String() == choice.Point && choice.TopicID == catalog.TopicID{}
+}
+
+// verifyOn lists the points only to tell damage from an expiry. Slow partitions take as many calls as they have points, and a
+// listing for each would cost with the square of that.
+func (r *Reader) verifyOn(ctx context.Context, c *Chosen, call archivecall.Call, own string) archivecall.Answer {
+	verified, err := c.Verify(ctx, r.Clock, call.Topics, call.Place)
+	if len(verified.Damaged) > 0 {
+		if _, err := r.Choose(ctx, call.Choice, own, call.Topics); err != nil {
+			return archivecall.Answer{Error: objects.ErrorOf(err)}
+		}
+	}
+	return archivecall.Answer{Archive: c.Archive.ID, Point: &c.Head, Verified: verified, Error: objects.ErrorOf(err)}
 }
 
 // Archive finds the one that is meant.

@@ -93,9 +93,10 @@ func (w *walk) nextRound(ctx context.Context, room int) (round []span, _ error) 
 	return round, nil
 }
 
-// open reads the manifests of the next partitions side by side.
+// open reads the manifests of the next partitions side by side. One that an earlier call has not finished is opened alone: it may
+// take all of this call, too.
 func (w *walk) open(ctx context.Context) error {
-	for len(w.opened) < readsAtOnce && w.unopened.Topic < len(w.topics) {
+	for isAlone := false; !isAlone && len(w.opened) < readsAtOnce && w.unopened.Topic < len(w.topics); {
 		at, t := w.unopened, &w.topics[w.unopened.Topic]
 		if t.Excluded || int(at.Partition) >= len(t.Partitions) {
 			w.unopened = archivecall.Place{Topic: at.Topic + 1}
@@ -103,6 +104,7 @@ func (w *walk) open(ctx context.Context) error {
 		}
 		p := t.Partitions[at.Partition]
 		at.Offset = min(max(at.Offset, p.From), p.To)
+		isAlone = at.Offset > p.From
 		w.opened = append(w.opened, span{topic: t, at: at, to: p.To, cursor: *w.a.Cursor(t, at.Partition)})
 		w.unopened = archivecall.Place{Topic: at.Topic, Partition: at.Partition + 1}
 	}

@@ -37,13 +37,10 @@ type chore struct {
 
 // isDue reports whether its pause is over. A full store cannot wait for long.
 func (c *chore) isDue() bool {
-	limit := c.s.sweepEvery()
-	if c.s.isFull() {
-		limit = min(limit, sweepAgain)
-	}
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.s.now().Sub(c.triedAt) >= min(c.pause, limit)
+	since, pause := c.s.now().Sub(c.triedAt), c.pause
+	c.mu.Unlock()
+	return since >= min(pause, c.s.sweepEvery()) || since >= sweepAgain && c.s.isFull()
 }
 
 // noteLeft says how much is still to do.

@@ -20,9 +20,11 @@ const (
 	waitLeast = 30 * time.Second
 	// startsWait is how long it waits for a leader to tell its log start. Without that it has some deleted records, too.
 	startsWait = 5 * time.Second
-	// It looks at the manifests every pollPause, and asks leaders again every askPause.
+	// It looks at the manifests every pollPause, and asks leaders again every askPause. Both are paced, but a leader has to hear of
+	// the point again within makingFor.
 	pollPause = 50 * time.Millisecond
 	askPause  = time.Second
+	askLast   = makingFor / 3
 	// wantsAtOnce keeps a call at about a megabyte.
 	wantsAtOnce = 10_000
 	// pendingKept is how many points that never reached the store stay known, in case their put is only late.
@@ -37,8 +39,16 @@ type making struct {
 	// open are the partitions that are not settled yet, and settled those that are complete, or never will be.
 	open    map[kafka.TopicIDPartition]*catalog.Cover
 	settled map[kafka.TopicIDPartition]catalog.Partition
+	// judged has what each open one was last judged by. Judging makes texts, too many for every look at thousands of partitions.
+	judged map[kafka.TopicIDPartition]judged
 	// schemas are the partitions of registries, which are settled last.
 	schemas map[kafka.TopicIDPartition]*catalog.Cover
+}
+
+type judged struct {
+	manifest *meta.Manifest
+	end      *catalog.Mark
+	lostAt   kafka.LeaderEpoch
 }
 
 var errDeposed = refuse("broker is no longer the active controller")
@@ -135,8 +145,9 @@ func (m *making) noteStarts(ctx context.Context, image *meta.Image) map[kafka.To
 // within waitLeast.
 func (m *making) awaitOpen(ctx context.Context, first time.Time) (*meta.Image, error) {
 	began, askedAt, seen := m.s.now(), time.Time{}, kafka.NoOffset
+	m.judged = make(map[kafka.TopicIDPartition]judged, len(m.open))
 	for {
-		asks := m.s.now().Sub(askedAt) >= askPause
+		asks := m.s.now().Sub(askedAt) >= min(paced(askPause, len(m.open)), askLast)
 		if asks {
 			m.ask(ctx)
 			askedAt = m.s.now()
@@ -153,7 +164,7 @@ func (m *making) awaitOpen(ctx context.Context, first time.Time) (*meta.Image, e
 		if len(m.open) == 0 {
 			return image, nil
 		}
-		if !m.s.wait(ctx, pollPause, nil) {
+		if !m.s.wait(ctx, paced(pollPause, len(m.open)), nil) {
 			return nil, ctx.Err()
 		}
 	}
@@ -197,7 +208,12 @@ func (m *making) settle(image *meta.Image, isLate bool) {
 			delete(m.open, id)
 			continue
 		}
-		p, isFinal := c.Of(image.Manifest(id), state.Forced.LostAt())
+		now := judged{image.Manifest(id), c.End, state.Forced.LostAt()}
+		if was, is := m.judged[id]; is && was == now && !isLate && len(waitsFor) == archivecall.NotesMax {
+			continue
+		}
+		m.judged[id] = now
+		p, isFinal := c.Of(now.manifest, now.lostAt)
 		if p.Lacks == "" || isFinal || isLate {
 			m.settled[id] = p
 			delete(m.open, id)

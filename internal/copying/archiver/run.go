@@ -3,6 +3,7 @@ package archiver
 import (
 	"context"
 	"sync"
+	"time"
 
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/protocol/kafka"
@@ -11,6 +12,9 @@ import (
 
 // workers is how many partitions a broker uploads at once. At 30 ms for each of three calls, 10,000 take two minutes.
 const workers = 8
+
+// restEach is the least pause between two looks for uploads, for each partition: about a hundred times what the look takes.
+const restEach = 100 * time.Microsecond
 
 // Run makes backups until ctx ends. It does not wait for calls that hang in the store.
 func (s *Service) Run(ctx context.Context) {
@@ -30,7 +34,7 @@ func (s *Service) Run(ctx context.Context) {
 		})
 	}
 	every(s.reach.probe, nil)
-	every(func(ctx context.Context) { s.uploader.look(ctx, &group) }, s.uploader.kick)
+	group.Go(func() { s.uploader.run(ctx, &group) })
 	every(s.uploader.offers.send, s.uploader.offers.kick)
 	every(s.sweeper.look, nil)
 	every(s.tidier.look, nil)
@@ -38,6 +42,14 @@ func (s *Service) Run(ctx context.Context) {
 	every(s.expirer.look, nil)
 	every(s.emptier.look, nil)
 	every(s.keeper.look, s.keeper.kick)
+}
+
+// run looks at once when it is asked to, but each accepted manifest asks, and a look goes over all partitions.
+func (u *uploader) run(ctx context.Context, group *sync.WaitGroup) {
+	for ok := true; ok; {
+		led := u.look(ctx, group)
+		ok = u.s.wait(ctx, time.Duration(led)*restEach, nil) && u.s.wait(ctx, min(paced(lookEvery, led), pauseLast), u.kick)
+	}
 }
 
 // start has a worker upload a partition, as soon as one is free.

@@ -29,6 +29,12 @@ const (
 	lookEvery = time.Second
 )
 
+// paced is the pause between two looks at so many partitions. It grows with their number from 1,000 on. Work takes longer with
+// more partitions, so at a fixed pause the looks during it would cost with their square.
+func paced(pause time.Duration, partitions int) time.Duration {
+	return max(pause, pause*time.Duration(partitions)/1000)
+}
+
 // Options are what a service is made of. All are set.
 type Options struct {
 	Self     kafka.BrokerID

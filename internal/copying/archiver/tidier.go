@@ -27,6 +27,8 @@ const (
 type tidier struct {
 	s     *Service
 	chore *chore
+	// restsUntil is of its goroutine.
+	restsUntil time.Time
 
 	mu       sync.Mutex
 	searches map[kafka.TopicIDPartition]search
@@ -127,6 +129,9 @@ func (t *tidier) due(image *meta.Image) (ids []kafka.TopicIDPartition) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.found = slices.DeleteFunc(t.found, func(f found) bool { return !isOf(image, f.claim) })
+	if now.Before(t.restsUntil) {
+		return nil
+	}
 	for id, x := range t.searches {
 		if now.Before(x.at) {
 			continue
@@ -136,6 +141,9 @@ func (t *tidier) due(image *meta.Image) (ids []kafka.TopicIDPartition) {
 		} else if len(ids) < sweepAtOnce {
 			ids = append(ids, id)
 		}
+	}
+	if len(ids) < sweepAtOnce {
+		t.restsUntil = now.Add(paced(lookEvery, len(t.searches)) - lookEvery)
 	}
 	return ids
 }
@@ -194,6 +202,12 @@ func (t *tidier) planNext(x *search, was search, knewNext bool) {
 
 // take removes some of the lists that may go now.
 func (t *tidier) take() (ready []found) {
+	t.mu.Lock()
+	isEmpty := len(t.found) == 0
+	t.mu.Unlock()
+	if isEmpty {
+		return nil
+	}
 	newest, isFull := int64(0), t.s.isFull()
 	if p := newestStored(t.s.o.Quorum.Image()); p != nil {
 		newest = p.ID.Number

@@ -3,6 +3,7 @@ package archiver
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -110,29 +111,30 @@ func (s *Service) see(image *meta.Image, state meta.Partition) (x sight, leads b
 }
 
 // look starts the uploads that are due: first those that a point waits for, and last those that have failed before.
-func (u *uploader) look(ctx context.Context, group *sync.WaitGroup) {
-	image, began := u.s.o.Quorum.Image(), u.s.now()
-	wanted, others := u.due(image)
-	defer u.s.wait(ctx, 20*u.s.now().Sub(began), nil) // each accepted manifest asks for a look, and that goes over all partitions
-	if len(wanted)+len(others) == 0 && u.isIdle() {   // the partition whose upload has failed may have another leader by now
+// It returns how many partitions it has looked at.
+func (u *uploader) look(ctx context.Context, group *sync.WaitGroup) int {
+	image := u.s.o.Quorum.Image()
+	due, led := u.due(image)
+	if len(due) == 0 && u.isIdle() { // the partition whose upload has failed may have another leader by now
 		u.s.reach.markHealthy()
 	}
-	for _, id := range append(wanted, others...) {
+	for _, id := range due {
 		if _, works := u.s.reach.archive(image.Archive().ID); !works {
-			return
+			break
 		}
 		u.start(ctx, group, id)
 	}
+	return led
 }
 
-func (u *uploader) due(image *meta.Image) (wanted, others []kafka.TopicIDPartition) {
+func (u *uploader) due(image *meta.Image) (_ []kafka.TopicIDPartition, led int) {
 	u.forgetOthers(image)
 	if !image.Archive().IsOwned() {
 		u.backlog.Store(0)
-		return nil, nil
+		return nil, 0
 	}
 	isQuiet, stamp, now, backlog := !u.isMaking(image.Archive()), u.s.stamp(), u.s.now(), int64(0)
-	var failed []kafka.TopicIDPartition
+	var wanted, others, failed []kafka.TopicIDPartition
 	u.s.eachLed(image, func(_ *meta.Topic, state meta.Partition) {
 		x, leads := u.s.see(image, state)
 		id := idOf(state)
@@ -140,6 +142,7 @@ func (u *uploader) due(image *meta.Image) (wanted, others []kafka.TopicIDPartiti
 		if !leads {
 			return
 		}
+		led++
 		backlog += x.log.Backlog(x.manifest)
 		u.s.tidier.noteLeadership(image.Archive(), id, x.log.Epoch, x.manifest)
 		if !c.isBusy {
@@ -161,7 +164,7 @@ func (u *uploader) due(image *meta.Image) (wanted, others []kafka.TopicIDPartiti
 		}
 	})
 	u.backlog.Store(backlog)
-	return wanted, append(others, u.inTurn(failed)...)
+	return slices.Concat(wanted, others, u.inTurn(failed)), led
 }
 
 // isIdle reports whether no upload runs, or has failed and is to be tried again.

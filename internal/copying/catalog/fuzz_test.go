@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -168,7 +169,15 @@ func FuzzNames(f *testing.F) {
 		catalog.ArchiveID(7), "../" + catalog.ArchiveID(7), ""} {
 		f.Add(name)
 	}
+	for _, name := range []string{"+1-000000000001.chunk", "1_0-000000000001.page", "1-00000000000A.chunk", "1-0000000000001.manifest",
+		"1-000000000001.tmp", "1-000000000001.page.tmp.tmp", "-000000000001.chunk", "1-000000000001.point"} {
+		f.Add(name)
+	}
+	objectName := regexp.MustCompile(`^[1-9][0-9]{0,17}-[0-9a-f]{12}\.(chunk|page|manifest)(\.tmp)?$`)
 	f.Fuzz(func(t *testing.T, name string) {
+		if _, ok := catalog.VersionOf(name); ok != objectName.MatchString(name) && strings.Index(name, "-") < 19 {
+			t.Errorf("taken: %t", ok)
+		}
 		if v, ok := catalog.VersionOf(name); ok && (v < 1 ||
 			!strings.HasPrefix(name, fmt.Sprint(v, "-")) || strings.ContainsAny(name, "/\n")) {
 			t.Errorf("version %d", v)

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"regexp"
 	"strconv"
+	"strings"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
@@ -81,15 +82,15 @@ func Name(version int64, random uint64, kind string) string {
 	return fmt.Sprintf("%d-%012x.%s", version, random, kind)
 }
 
-var objectName = regexp.MustCompile(`^([1-9][0-9]{0,18})-[0-9a-f]{12}\.(chunk|page|manifest)(\.tmp)?$`)
-
-// VersionOf reads a name in a partition's directory, also that of a file which a put has left behind.
+// VersionOf reads a name in a partition's directory, also that of a file which a put has left behind. A sweep reads millions.
 func VersionOf(name string) (version int64, ok bool) {
-	parts := objectName.FindStringSubmatch(name)
-	if parts == nil {
+	number, rest, _ := strings.Cut(name, "-")
+	random, kind, _ := strings.Cut(strings.TrimSuffix(rest, ".tmp"), ".")
+	isHex := len(random) == 12 && !strings.ContainsFunc(random, func(r rune) bool { return (r < '0' || r > '9') && (r < 'a' || r > 'f') })
+	if !isHex || kind != KindChunk && kind != KindPage && kind != KindManifest || number == "" || number[0] < '1' || number[0] > '9' {
 		return 0, false
 	}
-	version, err := strconv.ParseInt(parts[1], 10, 64)
+	version, err := strconv.ParseInt(number, 10, 64)
 	return version, err == nil
 }
 

@@ -267,7 +267,9 @@ func (c *copier) report(ctx context.Context) {
 func (c *copier) work() mirrorcall.Work {
 	now := c.s.o.Clock.Now()
 	w := mirrorcall.Work{Rate: c.meter.rate.Load(), Copied: c.meter.bytes.Load()}
-	for _, r := range c.all() {
+	all := c.all()
+	w.Partitions = slices.Grow(w.Partitions, len(all))
+	for _, r := range all {
 		if r.mirror().Leads() {
 			w.Partitions = append(w.Partitions, c.s.o.Faults.bend(r.progress(c.s.o.Self, c.began, now)))
 		}

@@ -20,8 +20,12 @@ const tellWait = 1500 * time.Millisecond
 // if the leader of its present epoch has not answered. rate is that of all brokers.
 func (s *Service) Progress(ctx context.Context, image *meta.Image,
 	name string) (_ map[kafka.TopicIDPartition]mirrorcall.Progress, rate int64) {
-	all, leaders := map[kafka.TopicIDPartition]mirrorcall.Progress{}, map[kafka.BrokerID]bool{}
-	for _, t := range mirrorsOf(image, name) {
+	mirrors, partitions := mirrorsOf(image, name), 0
+	for _, t := range mirrors {
+		partitions += len(t.Partitions)
+	}
+	all, leaders := make(map[kafka.TopicIDPartition]mirrorcall.Progress, partitions), map[kafka.BrokerID]bool{}
+	for _, t := range mirrors {
 		for _, p := range t.Partitions {
 			leaders[p.Leader] = true
 		}

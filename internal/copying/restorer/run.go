@@ -8,13 +8,17 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// lookEvery is how often the controller asks whether a restore is through.
-const lookEvery = 250 * time.Millisecond
+// The controller asks whether a restore is through after lookEvery, or after lookEach for each of its partitions if that is longer.
+// Each look goes over all of them.
+const (
+	lookEvery = 250 * time.Millisecond
+	lookEach  = time.Millisecond
+)
 
 // Run ends the restores that are through, while this is the active controller, until ctx ends.
 func (s *Service) Run(ctx context.Context) {
 	for rest := time.Second; clock.Wait(ctx, s.o.Clock, rest, nil); {
-		began := s.o.Clock.Now()
+		partitions := 0
 		endings, stalled := map[int64]*ending{}, map[int64]*objects.Error{}
 		for _, r := range s.o.Quorum.Image().Restores() {
 			if !r.IsRunning() || s.o.Quorum.Describe().Leader != s.o.Self {
@@ -26,12 +30,15 @@ func (s *Service) Run(ctx context.Context) {
 			if err := endings[r.Number].look(ctx, r); err != nil {
 				stalled[r.Number] = objects.ErrorOf(err)
 			}
+			for _, t := range topicsOf(s.o.Quorum.Image(), r) {
+				partitions += len(t.Partitions)
+			}
 		}
 		s.mu.Lock()
 		s.endings, s.stalled = endings, stalled
 		s.mu.Unlock()
 		if rest = time.Second; len(endings) > 0 && len(stalled) == 0 {
-			rest = lookEvery + 10*s.o.Clock.Since(began) // a look at 10,000 partitions is work
+			rest = max(lookEvery, time.Duration(partitions)*lookEach)
 		}
 	}
 }

@@ -136,14 +136,15 @@ func (l *lane) endRests(point *readPoint, wants []source.Want) {
 	}
 }
 
-// Fetch answers for every partition. The reply counts as throttled, because a partition without batches only waits for its turn.
+// Fetch leaves out the partitions without news, as a fetch session does. The reply counts as throttled, because a partition without
+// batches only waits for its turn.
 func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) {
 	ctx = objects.Impatient(ctx, storePatience)
 	point, err := l.point(ctx)
 	if err != nil {
 		return mirror.Reply{}, errorOf(err)
 	}
-	reply := mirror.Reply{Answers: make(map[int]source.Fetched, len(f.Wants)), Throttled: true}
+	reply := mirror.Reply{Answers: map[int]source.Fetched{}, Throttled: true}
 	now := l.s.o.Clock
 	if f.Scope != mirror.Aside { // that has only one of the partitions
 		l.endRests(point, f.Wants)
@@ -176,7 +177,9 @@ func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) 
 				room = 0
 			}
 		}
-		reply.Answers[i] = answer
+		if f.Scope != mirror.Changes || answer.Batches != nil || answer.Error != nil || answer.OutOfRange {
+			reply.Answers[i] = answer
+		}
 	}
 	if isIdle {
 		clock.Wait(ctx, now, f.Wait, nil)

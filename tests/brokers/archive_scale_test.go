@@ -1,0 +1,152 @@
+package brokers_test
+
+import (
+	"fmt"
+	"runtime"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/config"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/platform/vfs"
+	"holdfast/tests/harness/sizetest"
+)
+
+// cost is that of one piece of work, with all that its broker and its clients do meanwhile.
+type cost struct {
+	// calls are those of the store's file system, where a listing takes one for each entry.
+	calls, bytes, allocated int64
+	cpu                     time.Duration
+}
+
+func allocatedBytes() int64 {
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return int64(stats.TotalAlloc)
+}
+
+// costOf has each read and each put take 30 ms, as on S3. So work that is repeated while the store is awaited counts.
+func (v vault) costOf(work func()) (c cost) {
+	var calls, bytes atomic.Int64
+	v.store.SetLatency(v.world.Clock, func(op vfs.Op, _ string, n int) time.Duration {
+		if calls.Add(1); op == vfs.OpRead || op == vfs.OpWrite {
+			bytes.Add(int64(n))
+			return 30 * time.Millisecond
+		}
+		return 0
+	})
+	defer v.store.SetLatency(nil, nil)
+	before := allocatedBytes()
+	c.cpu = sizetest.Work(v.t, work)
+	c.calls, c.bytes, c.allocated = calls.Load(), bytes.Load(), allocatedBytes()-before
+	return c
+}
+
+// patiently asks again after each pause.
+func (v vault) patiently(what string, pause time.Duration, done func() bool) {
+	v.t.Helper()
+	for began := time.Now(); !done(); <-time.After(pause) {
+		if time.Since(began) > 6*time.Hour {
+			v.t.Fatalf("never: %s", what)
+		}
+	}
+}
+
+// patientPoint makes one, and waits until it is read back.
+func (v vault) patientPoint() {
+	v.t.Helper()
+	call, answer := archivecall.Call{Kind: archivecall.Point}, archivecall.Answer{}
+	v.patiently("a point is made", time.Second/2, func() bool {
+		answer = v.call(call)
+		call.After = answer.After
+		return answer.Point != nil
+	})
+	v.patiently("it is read back", time.Second, func() bool { return v.state().Reading.Sound == answer.Point.Point })
+}
+
+var archiveWork = []string{"point", "verify", "restore", "sweep"}
+
+// archiveCosts writes a record to each partition before each point. The costs are those of archiveWork.
+func archiveCosts(t *testing.T, partitions, points int) (costs []cost) {
+	const day = "86400000"
+	v := startVault(t, 1, config.ArchiveIntervalKey, day, "log.retention.ms", "-1")
+	v.topic("orders", int32(partitions))
+	write := func() {
+		records := make([]*kgo.Record, partitions)
+		for i := range records {
+			records[i] = &kgo.Record{Topic: "orders", Partition: int32(i), Value: []byte("slowly")}
+		}
+		v.must(v.admin.ProduceSync(t.Context(), records...).FirstErr())
+	}
+	for range points - 1 {
+		write()
+		v.patientPoint()
+	}
+	<-time.After(2*time.Minute + time.Duration(partitions)*10*time.Millisecond) // a new leader searches for leftovers
+	write()
+	costs = append(costs, v.costOf(v.patientPoint))
+	newest := v.state().Reading.Sound
+	costs = append(costs, v.costOf(func() { v.wantWhole(newest) }))
+	v.stopAll()
+
+	w := v.another(1)
+	costs = append(costs, w.costOf(func() {
+		w.beginRestore(archivecall.Call{Restore: archivecall.Wish{All: true}})
+		pause := max(time.Second, time.Duration(partitions)*time.Millisecond) // as that of the command
+		w.patiently("the restore ends", pause, func() bool { return !w.state().Restores[0].Running })
+		if got := len(w.records("orders")); got != points || w.state().Restores[0].Phase != "restored" {
+			t.Fatalf("the first partition has %d of %d records after %+v", got, points, w.state().Restores)
+		}
+		w.stopAll() // a short restore would otherwise end before its logs have left the journal
+	}))
+
+	v.startAll() // a broker sweeps soon after its start
+	costs = append(costs, v.costOf(func() {
+		v.setForAll(config.ArchiveHistoryKey, "0")
+		v.patiently("all old manifests are deleted", 10*time.Second, func() bool {
+			work := v.state().Brokers[0]
+			return work.Deleted >= int64(partitions*(points-1)) && len(work.Deletions) == 0
+		})
+	}))
+	if left := len(v.stored(".manifest")); left != partitions {
+		t.Fatalf("%d manifests are left", left)
+	}
+	return costs
+}
+
+// TestArchive_CostsGrowLinearly compares each size with a tenth of it. CPU time is only shown: the machine has a share in it.
+func TestArchive_CostsGrowLinearly(t *testing.T) {
+	sizetest.SkipSweep(t)
+	type size struct{ partitions, points int }
+	partitions, points := sizetest.Pick(1000, 10_000), sizetest.Pick(200, 2000)
+	most := sizetest.Pick[int64](20, 12) // the smallest size has no pages, and its work ends before any checkpoint
+	for of, sizes := range map[string][2]size{
+		"partitions": {{partitions / 10, 3}, {partitions, 3}},
+		"points":     {{10, points / 10}, {10, points}},
+	} {
+		t.Run(of, func(t *testing.T) {
+			var costs [2][]cost
+			for i, s := range sizes {
+				busyBubble(t, func(t *testing.T) { costs[i] = archiveCosts(t, s.partitions, s.points) })
+			}
+			for i := range min(len(costs[0]), len(costs[1])) {
+				small, large := costs[0][i], costs[1][i]
+				t.Log(comparison(archiveWork[i], small, large))
+				if large.calls > 12*small.calls || large.bytes > most*small.bytes || large.allocated > most*small.allocated {
+					t.Errorf("%s: %+v costs too much, compared with %+v", archiveWork[i], sizes[1], sizes[0])
+				}
+			}
+		})
+	}
+}
+
+func comparison(what string, small, large cost) string {
+	times := func(x, y int64) float64 { return float64(y) / float64(x) }
+	return fmt.Sprintf("%s: %d calls (%.1fx), %d KB (%.1fx), %d MB allocated (%.1fx), %v of CPU (%.1fx)", what,
+		large.calls, times(small.calls, large.calls), large.bytes/1000, times(small.bytes, large.bytes),
+		large.allocated/1e6, times(small.allocated, large.allocated),
+		large.cpu.Round(time.Millisecond), times(int64(small.cpu), int64(large.cpu)))
+}
