@@ -35,13 +35,15 @@ func readHeapUse() (u heapUse) {
 
 // trimmer decides when memory is given back: when work has left some, and has ended.
 type trimmer struct {
+	served    int64  // bytes of records, at the last look
 	allocated uint64 // at the last look
 	least     uint64 // resident since the last time
 }
 
-func (t *trimmer) isDue(u heapUse) bool {
-	quiet := u.allocated-t.allocated <= quietMost
-	t.allocated, t.least = u.allocated, min(t.least, u.resident)
+// isDue takes the bytes that producers and consumers have moved so far. A slow client allocates little, and would pay, too.
+func (t *trimmer) isDue(u heapUse, served int64) bool {
+	quiet := u.allocated-t.allocated <= quietMost && served == t.served
+	t.served, t.allocated, t.least = served, u.allocated, min(t.least, u.resident)
 	return quiet && u.resident >= t.least+trimLeast
 }
 
@@ -49,7 +51,8 @@ func (t *trimmer) isDue(u heapUse) bool {
 func (n *Node) trimMemory(ctx context.Context) {
 	var t trimmer
 	for n.wait(ctx, trimEvery) == nil {
-		if n.dir.Logs() >= trimLogs && t.isDue(readHeapUse()) {
+		totals := &n.broker.Totals
+		if n.dir.Logs() >= trimLogs && t.isDue(readHeapUse(), totals.BytesIn.Load()+totals.BytesOut.Load()) {
 			debug.FreeOSMemory()
 			t.least = readHeapUse().resident
 		}

@@ -17,11 +17,14 @@ func TestTrimmer_OnceAfterWork(t *testing.T) {
 		{300 * mib, 120 * mib, false},
 		{300 * mib, 120 * mib, true},
 	} {
-		if due := x.isDue(heapUse{c.allocated, c.resident}); due != c.due {
+		if due := x.isDue(heapUse{c.allocated, c.resident}, 0); due != c.due {
 			t.Errorf("look %d: due is %v", i, due)
 		} else if due {
 			x.least = 60 * mib
 		}
+	}
+	if used := (heapUse{300 * mib, 120 * mib}); x.isDue(used, 1) || x.isDue(used, 2) || !x.isDue(used, 2) {
+		t.Error("memory is given back just when no client has moved a record")
 	}
 	if u := readHeapUse(); u.allocated == 0 || u.resident == 0 {
 		t.Errorf("the runtime says %+v", u)
