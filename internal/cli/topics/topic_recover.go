@@ -84,6 +84,9 @@ func (a *App) topicRecoverCommand() *cobra.Command {
 	return cmd
 }
 
+const noGapForTheLost = "Groups get no gap for lost records that they had not read, because nobody knows how many there were.\n" +
+	"Only `holdfast loss list` keeps the loss."
+
 // recovery is a partition without a leader, what its replicas hold, and what was done.
 type recovery struct {
 	Topic     string             `json:"topic"`
@@ -110,6 +113,8 @@ type recoverableState struct {
 	LastEpoch int32  `json:"last_epoch"`  // of its last batch; -1: unknown, or an empty log
 	Durable   int64  `json:"durable_end"` // exclusive; -1: unknown
 	Loses     string `json:"loses"`       // if it leads; or why it cannot
+
+	shared int64 // up to where it has the records of every later leader; -1: unknown
 }
 
 func (a *App) recoverPartition(ctx context.Context, adm *kadm.Client, topic string, o topicRecover) error {
@@ -140,7 +145,7 @@ func (a *App) recoverPartition(ctx context.Context, adm *kadm.Client, topic stri
 	r.Cluster, r.Transactions = a.Target, lossOfTransactions(ctx, adm, topic)
 	if o.from >= 0 {
 		r.From = &o.from
-		r.Seeks = a.seeksAfter(ctx, adm, topic, o.partition, r.durableEndOf(o.from))
+		r.Seeks = a.seeksAfter(ctx, adm, topic, o.partition, r.sharedEndOf(o.from))
 		if r.Verdict, err = a.forceElection(ctx, topic, o); err != nil {
 			return fmt.Errorf("continue with broker %d: %w", o.from, err)
 		}
@@ -150,11 +155,11 @@ func (a *App) recoverPartition(ctx context.Context, adm *kadm.Client, topic stri
 	return a.printRecovery(r, o)
 }
 
-// durableEndOf is -1 where it is not known.
-func (r recovery) durableEndOf(broker int32) int64 {
+// sharedEndOf is -1 where it is not known.
+func (r recovery) sharedEndOf(broker int32) int64 {
 	for _, x := range r.Replicas {
 		if x.Broker == broker {
-			return x.Durable
+			return x.shared
 		}
 	}
 	return -1
@@ -183,7 +188,7 @@ func recoveryOf(topic string, p *describedPartition) recovery {
 		known = max(known, s.HighWatermark)
 	}
 	for _, s := range p.States {
-		x := recoverableState{Broker: s.Broker, LastEpoch: s.LastEpoch, Durable: s.Durable}
+		x := recoverableState{Broker: s.Broker, LastEpoch: s.LastEpoch, Durable: s.Durable, shared: p.sharedEnd(s)}
 		switch {
 		case s.Unknown != "":
 			x.Loses = display.Clean(s.Unknown)
@@ -194,9 +199,25 @@ func recoveryOf(topic string, p *describedPartition) recovery {
 		default:
 			x.Loses = fmt.Sprintf("all acknowledged records from offset %d on", s.Durable)
 		}
+		if s.Unknown == "" && s.Fault == "" && x.shared < s.Durable {
+			x.Loses += fmt.Sprintf(", and whatever a later leader has written from offset %d on", x.shared)
+		}
 		r.Replicas = append(r.Replicas, x)
 	}
 	return r
+}
+
+// sharedEnd is up to where a replica has the same records as the leaders after its last batch. They may have replaced what it did
+// not know to be committed, and what an earlier recovery has given up.
+func (p *describedPartition) sharedEnd(s describedReplica) int64 {
+	end := min(s.Durable, max(s.HighWatermark, 0))
+	switch {
+	case p.Forced != nil && s.LastEpoch < p.Forced.LeaderEpoch:
+		return min(end, p.Forced.Cut)
+	case p.LeaderEpoch == s.LastEpoch+1: // nobody has led since
+		return s.Durable
+	}
+	return end
 }
 
 // forceElection asks for the forced recovery, or only for what it would lose.
@@ -254,6 +275,7 @@ func (a *App) printRecovery(r recovery, o topicRecover) error {
 		}
 		if r.From != nil && !kafka.IsInternalTopic(r.Topic) {
 			fmt.Fprintf(out, "\n%s\n", verdict.PositionsAfterLoss)
+			fmt.Fprintf(out, "\n%s\n", noGapForTheLost)
 		}
 		if r.Backup != "" {
 			fmt.Fprintf(out, "\n%s\n", r.Backup)

@@ -73,8 +73,23 @@ func TestRecovery_WarnsOfRunningConsumers(t *testing.T) {
 		if err := a.printRecovery(recovery{Topic: topic, From: new(int32(2)), Executed: true}, topicRecover{from: 2}); err != nil {
 			t.Fatal(err)
 		}
-		if strings.Contains(out.String(), "Restart such consumers") != want {
+		if strings.Contains(out.String(), "Restart such consumers") != want || strings.Contains(out.String(), "get no gap") != want {
 			t.Errorf("of %s it says:\n%s", topic, out.String())
+		}
+	}
+}
+
+func TestRecovery_NamesWhatALaterLeaderHasWritten(t *testing.T) {
+	const all = "all acknowledged records from offset 30 on"
+	const later = all + ", and whatever a later leader has written from offset "
+	for want, p := range map[string]describedPartition{
+		all:             {LeaderEpoch: 1},
+		later + "25 on": {LeaderEpoch: 3},
+		later + "10 on": {LeaderEpoch: 3, Forced: &forcedRecovery{LeaderEpoch: 2, Cut: 10}},
+	} {
+		p.States = []describedReplica{{Broker: 1, Durable: 30, HighWatermark: 25}}
+		if got := recoveryOf("orders", &p).Replicas[0].Loses; got != want {
+			t.Errorf("%q, want %q", got, want)
 		}
 	}
 }

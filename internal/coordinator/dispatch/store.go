@@ -173,5 +173,5 @@ func (t *term) loaded(now kafka.Timestamp, answer wire.StoreQueuesResponseQueue)
 // epochEnd is where a leader epoch ends in the log. EpochEnd would have no answer if the log has lost its last epoch.
 func epochEnd(part *partition.Partition, epoch kafka.LeaderEpoch) kafka.Offset {
 	_, end := part.Log().EpochFloor(epoch)
-	return end
+	return part.SharedEnd(epoch, end)
 }

@@ -402,8 +402,26 @@ func (p *Partition) EndOfEpoch(epoch, believed kafka.LeaderEpoch) (EpochEnd, kaf
 		return EpochEnd{Epoch: epoch, End: o.LogEnd}, kafka.ErrNone
 	}
 	if last, end := p.log.Tail(); last < epoch && epoch < o.Epoch { // an only replica notes no epoch before its first record
-		return EpochEnd{Epoch: epoch, End: end}, kafka.ErrNone
+		return EpochEnd{Epoch: epoch, End: p.SharedEnd(epoch, end)}, kafka.ErrNone
 	}
 	e, end := p.log.EpochEnd(epoch)
-	return EpochEnd{Epoch: e, End: end}, kafka.ErrNone
+	return EpochEnd{Epoch: e, End: p.SharedEnd(epoch, end)}, kafka.ErrNone
+}
+
+// SharedEnd lowers the end of an epoch to where this log is known to have the records that the epoch's leader had. A log that was
+// forced to lead may lack the whole epoch, and have an older tail that this leader had replaced.
+//
+// Deviations from Apache Kafka:
+//   - After an unclean election Kafka answers with the end of the older tail, and consumers skip the records in it.
+func (p *Partition) SharedEnd(epoch kafka.LeaderEpoch, end kafka.Offset) kafka.Offset {
+	p.mu.Lock()
+	mayDiffer, keptTo := p.mu.term.MayHaveForked && epoch < p.mu.term.Forced, p.mu.term.KeptTo
+	p.mu.Unlock()
+	if !mayDiffer {
+		return end
+	}
+	if known, _ := p.log.EpochFloor(epoch); known == epoch {
+		return end
+	}
+	return min(end, max(keptTo, p.log.Start()))
 }
