@@ -81,6 +81,7 @@ type posting struct {
 	request wire.WriteLettersRequest
 	letters []queue.Range // the records that they are about
 	read    queue.Range   // whatever else is among doomed here has no record any more
+	lost    []queue.Range // what an operator has given up there
 	doomed  []queue.Doomed
 }
 
@@ -176,6 +177,9 @@ func (p *posting) bury(q *queue.Queue) {
 	for _, r := range p.letters {
 		q.Bury(r, queue.Lettered)
 	}
+	for _, r := range p.lost {
+		q.Bury(r, queue.Lost)
+	}
 	for _, x := range p.doomed {
 		q.Bury(queue.Range{First: x.First, End: min(x.End, p.read.End)}, queue.Compacted)
 	}
@@ -205,7 +209,7 @@ func (w *letterWriter) write(ask readAsk) error {
 	if len(got.list) == 0 {
 		return kafka.ErrOffsetNotAvailable
 	}
-	w.read, w.rest = got.found.Range, w.doomed
+	w.read, w.lost, w.rest = got.found.Range, got.found.Lost, w.doomed
 	w.builder = record.NewBuilder(record.Options{Compression: record.Compression{Codec: got.list[0].header.Attributes.Compression()}})
 	for i := range got.list {
 		b := &got.list[i]

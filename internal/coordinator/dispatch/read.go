@@ -105,6 +105,8 @@ func (g *batches) findRecords(aborted []log.Aborted, inflatedMax int) {
 			open[aborted[0].Producer] = true
 		}
 		switch {
+		case h.IsGap():
+			g.found.Lost = append(g.found.Lost, b.Range)
 		case h.Attributes.Control():
 			delete(open, h.ProducerID)
 		case h.IsEmpty(), h.Attributes.Transactional() && open[h.ProducerID]:

@@ -14,6 +14,7 @@ type Appetite struct {
 type Found struct {
 	Range           // that was read
 	Records []Range // in order, each within a batch; the other offsets hold nothing that may be delivered
+	Lost    []Range // in order: those of the others whose records an operator has given up
 }
 
 // Delivery is records that go to a worker.
@@ -59,25 +60,43 @@ func (q *Queue) Acquire(h Holder, a Appetite, l Limits, found Found) Taken {
 	x := acquiring{q: q, holder: h, appetite: a, limits: l}
 	at := found.First
 	for _, r := range found.Records {
-		q.pass(Range{at, r.First})
+		q.passLost(Range{at, r.First}, found.Lost)
 		if !x.again(r) || !x.first(r) {
 			return x.Taken
 		}
 		at = r.End
 	}
-	q.pass(Range{at, found.End})
+	q.passLost(Range{at, found.End}, found.Lost)
 	return x.Taken
 }
 
-// pass finishes offsets that hold no record.
-func (q *Queue) pass(hole Range) {
+// passLost is pass, and counts what is lost in the hole as expired.
+func (q *Queue) passLost(hole Range, lost []Range) {
+	for _, r := range lost {
+		if r.Overlaps(hole) {
+			r = Range{max(r.First, hole.First), min(r.End, hole.End)}
+			q.pass(Range{hole.First, r.First})
+			q.counters.Expired += q.pass(r)
+			hole.First = r.End
+		}
+	}
+	q.pass(hole)
+}
+
+// pass finishes offsets that hold no record, and returns how many.
+func (q *Queue) pass(hole Range) (finished int64) {
 	q.edit(hole, func(r *run) bool {
-		q.changed = q.changed || r.state == available
+		if r.state == available {
+			finished += int64(r.Len())
+		}
 		return r.state != available
 	})
 	if hole.First <= q.next && q.next < hole.End {
-		q.next, q.changed = hole.End, true
+		finished += int64(hole.End - q.next)
+		q.next = hole.End
 	}
+	q.changed = q.changed || finished > 0
+	return finished
 }
 
 // acquiring is one call of Acquire.

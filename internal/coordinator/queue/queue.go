@@ -149,6 +149,7 @@ const (
 	Lettered  Ending = iota // its dead letter is committed
 	GivenUp                 // the group has no dead letter topic
 	Compacted               // the log no longer has it
+	Lost                    // an operator has given it up in the log
 )
 
 // Bury finishes what is archiving in a range.
@@ -162,6 +163,8 @@ func (q *Queue) Bury(within Range, how Ending) {
 			q.counters.DeadLetters += int64(r.Len())
 		case GivenUp:
 			q.counters.GivenUp += int64(r.Len())
+		case Lost:
+			q.counters.Expired += int64(r.Len())
 		}
 		q.changed = true
 		return false

@@ -200,3 +200,14 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+func TestQueue_CountsLostRecordsOnce(t *testing.T) {
+	q := Restore(Stored{Next: 12, Unfinished: []Delivery{{Range{5, 8}, 1}, {Range{10, 11}, 1}}}, 100)
+	found := Found{Range: Range{5, 30}, Records: []Range{{5, 6}}, Lost: []Range{{6, 15}, {20, 25}}}
+	for range 2 {
+		q.Acquire(1, Appetite{Records: 100, Most: 100}, Limits{Deliveries: 5, InFlight: 100}, found)
+		if f := q.Figures(30); f != (Figures{Counters: Counters{Expired: 2 + 1 + 3 + 5}, InFlight: 1}) {
+			t.Fatalf("%+v", f)
+		}
+	}
+}
