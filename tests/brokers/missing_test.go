@@ -119,9 +119,14 @@ func (r *rig) givenUp(topic string) []admin.GivenUp {
 // goOn asks a broker what a partition that it leads lacks, or to go on without it.
 func goOn(t *testing.T, c *kgo.Client, leader int32, reason string, do bool) string {
 	t.Helper()
+	return goOnWith(t, c, "orders", leader, reason, do)
+}
+
+func goOnWith(t *testing.T, c *kgo.Client, topic string, leader int32, reason string, do bool) string {
+	t.Helper()
 	q := kmsg.NewPtrElectLeadersRequest()
 	q.ElectionType, q.TimeoutMillis = wire.ElectionGoOn, 10_000
-	q.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: "orders", Partitions: []int32{0}}}
+	q.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: topic, Partitions: []int32{0}}}
 	q.UnknownTags.Set(wire.ForcedElectionTag, wire.ForcedElection{Broker: leader, ValidateOnly: !do, Reason: reason}.Append(nil))
 	reply, err := c.Broker(int(leader)).Request(context.Background(), q)
 	if err != nil {

@@ -34,7 +34,8 @@ type groupSeek struct {
 
 const groupSeekLong = `Move the committed offsets of a consumer group. Without --execute (or --yes)
 it only shows the plan. The group must have no members: stop its
-consumers first.
+consumers first. Those that choose their partitions themselves (assign) are no members, so the
+command cannot see them. If they run on, they keep their positions and commit them again.
 
 Choose one of:
   --to start|end         the first record; after the last one

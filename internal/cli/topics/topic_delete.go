@@ -177,7 +177,8 @@ func (o *topicDelete) send(ctx context.Context, names []string) (map[string]kmsg
 }
 
 const groupsAfterPurge = "After the purge its groups may be forgotten, stopped ones too, and begin where auto.offset.reset says.\n" +
-	"Consumers that use assign always do. To have a group read a new topic of that name whole, seek it to the start there."
+	"Consumers that use assign always do. To have a group read a new topic of that name whole, stop its consumers,\n" +
+	"seek it to the start there, and start them again: a seek moves no consumer that runs."
 
 var errUnanswered = errors.New("the broker's answer leaves it out")
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -88,6 +89,10 @@ func (o *topicUndelete) run(ctx context.Context, name string) error {
 	if len(all) > 1 {
 		o.Talk("%d deleted topics are called %s. This is the last one; `%s` shows the ids of the others, for --id.",
 			len(all), display.Clean(name), commandHere(o.App, "topic list", name).With("--deleted"))
+	}
+	if o.as != "" && o.as != name && slices.ContainsFunc(deleted.all, func(d planner.DeletedTopic) bool { return d.Topic == o.as }) {
+		o.Say("warning: a deleted topic was called %s, too. Restart its consumers: one that keeps its position may skip records here.",
+			display.Clean(o.as))
 	}
 	answer, err := ops.Undeletion{ID: t.ID, Name: cmp.Or(o.as, name), Force: o.force, DryRun: o.dryRun}.Send(ctx, o.Conn)
 	if err != nil {

@@ -52,7 +52,7 @@ type Options struct {
 	Faults   Faults
 	// AsksLeaders: somebody takes Doubts to the leaders, and calls Settle. Otherwise no offset is ever in doubt.
 	AsksLeaders bool
-	// OffsetsGone hears of the offsets whose tombstones were appended. It never waits.
+	// OffsetsGone hears of the offsets whose tombstones were appended, and of those that are due. It never waits.
 	OffsetsGone func([]group.Removed)
 }
 

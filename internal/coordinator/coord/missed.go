@@ -2,6 +2,7 @@ package coord
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"holdfast/internal/cluster/meta"
@@ -35,6 +36,17 @@ func (c *Coordinator) NoteRemovals(w *purgatory.Waiter, q *wire.TellRemovalsRequ
 func (c *Coordinator) NoteRest(r group.Rest) {
 	if c.KeepsMissed() {
 		c.shardOf(r.Group).Tell(func(m *groups, now kafka.Timestamp) group.Effects { return m.NoteRest(now, r) })
+	}
+}
+
+// EndExpiry deletes offsets that were due, and stores their gaps.
+func (c *Coordinator) EndExpiry(rests []group.Rest) {
+	byGroup := map[string][]group.Rest{}
+	for _, r := range rests {
+		byGroup[r.Group] = append(byGroup[r.Group], r)
+	}
+	for _, name := range slices.Sorted(maps.Keys(byGroup)) {
+		c.shardOf(name).Tell(func(m *groups, now kafka.Timestamp) group.Effects { return m.EndExpiry(now, name, byGroup[name]) })
 	}
 }
 

@@ -15,6 +15,8 @@ func recordRemoved(log *slog.Logger, removed []group.Removed) {
 		for ; len(removed) > 0 && removed[0].Of == of; removed = removed[1:] {
 			offsets.Committed = append(offsets.Committed, permit.Committed{Partition: removed[0].Partition, Offset: removed[0].Offset})
 		}
-		offsets.Record(log)
+		if of.Cause != group.Due {
+			offsets.Record(log)
+		}
 	}
 }

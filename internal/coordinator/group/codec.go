@@ -95,7 +95,7 @@ type committed struct {
 	topicID     kafka.TopicID
 	// logEpoch is the newest leader epoch whose records the offset can mean. Unlike leaderEpoch it is the coordinator's word.
 	logEpoch optional
-	// reusedFrom is where the log was cut, until the next commit. See cut.go.
+	// reusedFrom is from where a consumer that has kept its position would skip records. See cut.go and restart.go.
 	reusedFrom optional
 	// leftAt is since when no member subscribes to the topic. See left.go.
 	leftAt optional

@@ -31,8 +31,10 @@ type Log struct {
 	OpenLossAt kafka.Timestamp
 	// IsVolatile: every new leader may lack records, as in page-cache mode.
 	IsVolatile bool
-	// IsCopy: it has the records of another topic at their offsets, so positions in that topic count here.
+	// IsCopy: it is a mirror, or was restored.
 	IsCopy bool
+	// IsUndeleted: groups may have offsets from before it got its name.
+	IsUndeleted bool
 }
 
 // MayBeCut reports whether any offset can be in doubt.
@@ -146,9 +148,11 @@ func (m *Machine) isFirstCommitAcross(g *group, conn string, log Log, e *offsetE
 	if !g.ranThroughLoss(log, e.id()) || e.value.leaderEpoch >= log.RecoveredIn {
 		return false
 	}
-	isSameGeneration := g.phase == stable && g.since <= log.RecoveredAt
-	return isSameGeneration || !m.restarts.hasAsked(g.name, e.id(), askerAfter(log, conn))
+	return g.isStableSince(log.RecoveredAt) || !m.restarts.hasAsked(g.name, e.id(), askerAfter(log, conn))
 }
+
+// isStableSince reports whether a classic group has had the same generation since a time, so that no member has begun anew.
+func (g *group) isStableSince(at kafka.Timestamp) bool { return g.phase == stable && g.since <= at }
 
 // ranThroughLoss reports whether a group has no offset in a partition, and a classic member from before its last loss.
 func (g *group) ranThroughLoss(log Log, id kafka.TopicIDPartition) bool {
@@ -283,8 +287,9 @@ func (s *settling) settleOffset(key kafka.TopicPartition, c *committed, cut Cut)
 	isBeyond := c.offset > cut.End
 	topic := listedAs(s.o.catalog(), key.Topic, c.topicID)
 	if isBeyond {
-		s.rewinds = append(s.rewinds, Rewind{kafka.TopicPartition{Topic: topic, Partition: key.Partition}, c.offset, cut.End})
-		c.offset, c.leaderEpoch = cut.End, kafka.NoLeaderEpoch
+		to := max(cut.End, cut.Start) // below the log start, "latest" would skip what is left
+		s.rewinds = append(s.rewinds, Rewind{kafka.TopicPartition{Topic: topic, Partition: key.Partition}, c.offset, to})
+		c.offset, c.leaderEpoch = to, kafka.NoLeaderEpoch
 	}
 	if !c.reusedFrom.isSet() || int64(cut.End) < c.reusedFrom.value() {
 		c.reusedFrom = some(cut.End)

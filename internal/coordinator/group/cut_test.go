@@ -230,7 +230,7 @@ func TestCut_ATrimThatHidesTheCutLeavesAGap(t *testing.T) {
 	if got := r.m.TakeMissedCount(); got != 30 {
 		t.Errorf("%d offsets count as missed, want 30", got)
 	}
-	r.wantTold("/here", 20, kafka.ErrNone)
+	r.wantTold("/here", 50, kafka.ErrNone)
 }
 
 func TestCut_EveryPartitionOfARemadeTopicBeginsAtItsStart(t *testing.T) {
@@ -268,5 +268,30 @@ func TestCut_AConsumerThatIsNoMemberLeavesAGapInARemadeTopic(t *testing.T) {
 	r.store(160)
 	if got := r.m.TakeMissedCount(); got != 150 {
 		t.Errorf("%d offsets count as missed, want 150", got)
+	}
+}
+
+func TestCut_ACopyThatTakesTheNameOfADeletedTopicIsMadeAnew(t *testing.T) {
+	for _, isSynced := range []bool{false, true} {
+		r, q := newCutRig(t), cutCommit(21)
+		q.Topics[0].TopicID, q.Topics[0].Partitions[0].LeaderEpoch = kafka.TopicID{6}, 0
+		r.take(r.m.Commit(r.now, r.call(), q))
+		r.oneLog.log.IsCopy = true
+		want := int64(31)
+		if isSynced {
+			for _, offset := range []int64{1, 2} {
+				q = cutCommit(offset)
+				q.Connection = ""
+				r.take(r.m.Commit(r.now, r.call(), q))
+			}
+			r.reload()
+			want -= 2
+		}
+		q = cutCommit(31)
+		q.Topics[0].Partitions[0].LeaderEpoch = 3
+		r.take(r.m.Commit(r.now, r.call(), q))
+		if got := r.m.TakeMissedCount(); got != want {
+			t.Errorf("%d offsets count as missed, want %d", got, want)
+		}
 	}
 }

@@ -121,6 +121,7 @@
 //	cut.go           offsets whose log has lost records
 //	restart.go       consumers that carry a position over into another log
 //	remade.go        where a group begins in a topic that was made anew
+//	expiry.go        offsets that are due, until their gaps are known
 //	left.go          offsets of topics that the members have left
 //	amend.go         offsets that the machine changes by itself
 //	fetch.go         OffsetFetch

@@ -22,7 +22,7 @@ type (
 	Read[T any] = effect.Read[T]
 )
 
-// Removed is a committed offset that goes.
+// Removed is a committed offset that goes, or is Due.
 type Removed struct {
 	Of        RemovedOf
 	Partition kafka.PartitionIndex
@@ -46,6 +46,8 @@ const (
 	GroupDeleted   Cause = "group deleted"
 	OffsetsDeleted Cause = "offsets deleted"
 	OffsetsReset   Cause = "offsets reset" // of a share group, with its unfinished records
+	// Due is no removal yet: the offset waits for EndExpiry.
+	Due Cause = "due"
 )
 
 // Caller says who sent a request.

@@ -30,6 +30,8 @@ type logged struct {
 // rig is a shell in miniature: it keeps the log, and gives out replies only when
 // what they wait for is committed.
 type rig struct {
+	isUnanswered bool // no leader says what lies behind an offset that is due
+
 	t         testing.TB
 	m         *Machine
 	now       kafka.Timestamp
@@ -60,6 +62,12 @@ func (r *rig) take(e Effects) {
 		r.committed = r.m.seq
 	}
 	r.release()
+	for _, a := range e.Actions { // as a leader that has no record behind the offset
+		if x := a.Value; x.Of.Cause == Due && !r.isUnanswered {
+			id := kafka.TopicIDPartition{TopicID: x.Of.Topic.ID, Partition: x.Partition}
+			r.take(r.m.EndExpiry(r.now, x.Of.Group, []Rest{{Group: x.Of.Group, ID: id, Behind: x.Offset}}))
+		}
+	}
 }
 
 // flush commits everything.

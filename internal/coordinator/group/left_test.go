@@ -132,3 +132,23 @@ func TestLeft_ANewSubscriptionEndsNoPendingOffset(t *testing.T) {
 	r.reload()
 	r.wantAfter(7*day-time.Hour, 10)
 }
+
+func TestLeft_AnAnswerThatComesLateDeletesNothing(t *testing.T) {
+	for name, meanwhile := range map[string]func(*leftRig){
+		"a commit":       func(r *leftRig) { r.store(10) },
+		"a subscription": func(r *leftRig) { r.subscribe(reading("t")) },
+		"a name":         func(r *leftRig) { r.isNamed = true },
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newLeftRig(t)
+			r.isUnanswered = true
+			r.wantAfter(8*day, 10)
+			meanwhile(r)
+			r.take(r.m.EndExpiry(r.now, "g", []Rest{{Group: "g", ID: cutPartition, Behind: 10, From: 10, To: 20}}))
+			r.wantAfter(0, 10)
+			if got := r.m.TakeMissedCount(); got != 0 {
+				t.Errorf("%d offsets count as missed", got)
+			}
+		})
+	}
+}

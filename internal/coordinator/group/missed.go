@@ -209,6 +209,20 @@ func (s *missed) endSkippedAt(k missedKey, p kafka.PartitionIndex, cut kafka.Off
 	}
 }
 
+// reopenLoss lets the next commit say what was skipped behind the records that were given up below end.
+func (s *missed) reopenLoss(k missedKey, p kafka.PartitionIndex, end kafka.Offset) {
+	h := s.get(k)
+	if h == nil {
+		return
+	}
+	for i := range h.gaps {
+		if x := &h.gaps[i]; x.partition == p && x.cause == wire.MissedByLoss && x.to == end && x.skippedTo == end {
+			x.skippedTo = kafka.NoOffset
+			s.unsaved[k] = struct{}{}
+		}
+	}
+}
+
 // resume takes a commit.
 func (s *missed) resume(group string, p kafka.PartitionIndex, c committed) {
 	k := missedKey{group, c.topicID}

@@ -42,6 +42,10 @@ func (m *Machine) NoteRemovals(now kafka.Timestamp, call CallID, r *Removals, he
 	for _, found := range m.overtakenBy(r, heard) {
 		x := r.list[found.removal]
 		k, p := missedKey{found.group, x.TopicID}, kafka.PartitionIndex(x.Partition)
+		if wire.MissedCause(x.Cause) == wire.MissedByLoss && x.From == x.To {
+			o.passLostStart(m.groups[found.group], kafka.TopicIDPartition{TopicID: x.TopicID, Partition: p}, kafka.Offset(x.To))
+			continue
+		}
 		// What lies below From went earlier, and may have been accepted since.
 		from := max(found.committed, kafka.Offset(x.From), m.missed.get(k).counted(p))
 		news := gap{partition: p, from: from, to: kafka.Offset(x.To), cause: wire.MissedCause(x.Cause)}
@@ -49,9 +53,21 @@ func (m *Machine) NoteRemovals(now kafka.Timestamp, call CallID, r *Removals, he
 			o.addGap(k, news, found.committed)
 		}
 	}
+	o.saveAmended()
 	o.saveMissed()
 	o.reply(call, o.savedCode())
 	return o.finish()
+}
+
+// passLostStart moves a group to the start of a log whose oldest records were given up. Below it, "latest" would skip the rest.
+// A consumer that runs may still do so, as after retention, so the gap waits for the next commit.
+func (o *operation) passLostStart(g *group, id kafka.TopicIDPartition, start kafka.Offset) {
+	key, _ := g.find(id.TopicID, id.Partition)
+	if c, there := g.stored(id); there && c.offset < start {
+		c.offset, c.leaderEpoch = start, kafka.NoLeaderEpoch
+		o.amend(g, key, c)
+	}
+	o.missed.reopenLoss(missedKey{g.name, id.TopicID}, id.Partition, start)
 }
 
 // overtakenBy looks only at the offsets of the topics that r names, and at no group if there are none.
@@ -97,20 +113,25 @@ func (o *operation) addGap(k missedKey, x gap, committed kafka.Offset) {
 	o.missed.add(k, x, committed, o.limit.Offsets-o.weight.Offsets)
 }
 
-// Rest is the offsets [From, To) that lay behind an offset of a group when that expired.
+// Rest is the offsets [From, To) that lay behind the offset Behind of a group when that expired.
 type Rest struct {
 	Group    string
 	ID       kafka.TopicIDPartition
+	Behind   kafka.Offset
 	From, To kafka.Offset
 }
 
-// NoteRest stores the gap of an offset that has expired. Tick writes it, together with the others.
+func (o *operation) addRest(r Rest) {
+	if r.From >= 0 && r.From < r.To {
+		x := gap{partition: r.ID.Partition, from: r.From, to: r.To, cause: wire.MissedByExpiry}
+		o.addGap(missedKey{r.Group, r.ID.TopicID}, x, r.From)
+	}
+}
+
+// NoteRest stores the gap of an offset that has expired without Logs. Tick writes it, together with the others.
 func (m *Machine) NoteRest(now kafka.Timestamp, r Rest) Effects {
 	o := m.begin(now)
-	if r.From < 0 || r.To <= r.From {
-		return o.finish()
-	}
-	o.addGap(missedKey{r.Group, r.ID.TopicID}, gap{partition: r.ID.Partition, from: r.From, to: r.To, cause: wire.MissedByExpiry}, r.From)
+	o.addRest(r)
 	if g := m.groups[r.Group]; g != nil { // it may have come back while the leader was asked
 		m.missed.resume(r.Group, r.ID.Partition, g.position(r.ID.TopicID, r.ID.Partition))
 	}

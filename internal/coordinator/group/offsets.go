@@ -34,7 +34,9 @@ func (m *Machine) Commit(now kafka.Timestamp, call CallID, r CommitRequest) Effe
 		g.keep(e.tp, e.value)
 		m.transactions.overtake(g, e.tp)
 		m.amended.forget(offsetKey{g.name, e.tp})
-		m.restarts.forget(g.name, e.id())
+		if !e.value.reusedFrom.isSet() {
+			m.restarts.forget(g.name, e.id())
+		}
 		m.missed.resume(g.name, e.tp.Partition, e.value)
 	}
 	for _, e := range entries {
@@ -121,6 +123,7 @@ func (o *operation) writeOffsets(g *group, r *CommitRequest) ([]offsetEntry, *wi
 			}
 			e := offsetEntry{o.keyFor(g, topic.Topic, topic.TopicID, p.Partition), topic.Topic, o.commitOf(r, topic.TopicID, p)}
 			e.value.logEpoch = o.logEpochOf(g, r.Connection, &e)
+			e.value.reusedFrom = o.reusedFromOf(g, r, &e)
 			entries = append(entries, e)
 			k, v := encodeOffsetKey(g.name, e.tp), encodeOffset(e.value)
 			size += len(k) + len(v) + recordOverhead

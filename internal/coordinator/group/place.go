@@ -15,7 +15,8 @@ import (
 //   - One key has the offsets of one topic at most that is still in the metadata.
 //
 // A commit goes where its partition lies already; the first one goes under the topic's name or, if that is taken, under
-// "~" and the id. Moving it to the name afterwards only serves programs that read the log: no answer depends on it.
+// "~" and the id. Moving it to the name afterwards serves programs that read the log, and tells under which name the group has
+// committed last (see restart.go). No offset that is told depends on it.
 
 // Catalog is what the metadata here says of topics. It may be behind, and it does not change.
 type Catalog interface {
@@ -164,6 +165,7 @@ func (o *operation) moveToName(g *group, from kafka.TopicPartition, name string)
 	}
 	o.record(encodeOffsetKey(g.name, from), nil)
 	g.forget(from)
+	delete(o.restarts.resumed, restartKeyOf(g.name, c.topicID[:], from.Partition))
 }
 
 // hasRoomToMove reports whether the batch stays half empty, and the machine within its limit.

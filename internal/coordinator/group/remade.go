@@ -51,8 +51,8 @@ func (m *Machine) beginsAnew(g *group, id kafka.TopicIDPartition) bool {
 	if c, there := g.stored(id); there && (c.offset > 0 || !c.reusedFrom.isSet()) {
 		return false
 	}
-	log, known := m.logOf(id)
-	return known && !log.IsCopy
+	_, known := m.logOf(id)
+	return known
 }
 
 // hasMembersIn reports whether members subscribe to a topic. Whoever else asks may be a tool, which expects "no offset" as from Kafka.

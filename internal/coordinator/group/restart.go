@@ -26,11 +26,19 @@ const (
 type restarts struct {
 	// askers are the connections that have asked for an offset since other records got the offsets of its log. The latest is last.
 	askers map[restartKey][]string
-	// purged are the clients' epochs in offsets of topics that are gone for good. Their names may come again.
-	purged map[restartKey]kafka.LeaderEpoch
+	// purged are the offsets of topics that are gone for good. Their names may come again.
+	purged map[restartKey]trace
+	// resumed are the offsets that were committed under their topic's name, and still lie under another key.
+	resumed map[restartKey]struct{}
 	// earlier is the topic that had a name when a group last lost an offset under it. Its keys have the partition 0. The replay
 	// finds it again until the log is compacted.
 	earlier map[restartKey]kafka.TopicID
+}
+
+// trace is what is needed of an offset in an earlier topic.
+type trace struct {
+	leaderEpoch kafka.LeaderEpoch // the client's
+	at          kafka.Timestamp
 }
 
 // restartKey has a hash for the group and the topic, because nothing else bounds the memory of names that are gone.
@@ -73,9 +81,16 @@ func (r *restarts) forget(group string, id kafka.TopicIDPartition) {
 
 func (r *restarts) notePurged(group string, tp kafka.TopicPartition, c committed) {
 	if r.purged == nil || len(r.purged) >= restartsMax {
-		r.purged = map[restartKey]kafka.LeaderEpoch{}
+		r.purged = map[restartKey]trace{}
 	}
-	r.purged[restartKeyOf(group, []byte(tp.Topic), tp.Partition)] = c.leaderEpoch
+	r.purged[restartKeyOf(group, []byte(tp.Topic), tp.Partition)] = trace{c.leaderEpoch, c.at}
+}
+
+func (r *restarts) noteResumed(group string, id kafka.TopicIDPartition) {
+	if r.resumed == nil || len(r.resumed) >= restartsMax {
+		r.resumed = map[restartKey]struct{}{}
+	}
+	r.resumed[restartKeyOf(group, id.TopicID[:], id.Partition)] = struct{}{}
 }
 
 // PartitionsOf goes over the partitions of a commit.
@@ -126,44 +141,96 @@ func (m *Machine) noteAsking(g *group, conn, topic string, id kafka.TopicIDParti
 	}
 }
 
-// predecessor reports whether a group has no offset in a partition, and had one in an earlier topic of that name. epoch is the
-// one that the client named there.
-func (m *Machine) predecessor(g *group, topic string, id kafka.TopicIDPartition) (epoch kafka.LeaderEpoch, found bool) {
-	if _, own := g.find(id.TopicID, id.Partition); own {
-		return 0, false
+// predecessor is the last commit of a group in a partition of an earlier topic of that name, if its consumers may still stand there.
+func (m *Machine) predecessor(g *group, topic string, id kafka.TopicIDPartition) (last trace, found bool) {
+	if key, own := g.find(id.TopicID, id.Partition); own && (key.Topic == topic || !m.isBroughtAlong(g, id)) {
+		return last, false
 	}
-	epoch, found = m.restarts.purged[restartKeyOf(g.name, []byte(topic), id.Partition)]
+	last, found = m.restarts.purged[restartKeyOf(g.name, []byte(topic), id.Partition)]
 	g.offsets[topic].each(id.Partition, func(c committed) {
 		if otherTopic(c.topicID, id.TopicID) {
-			epoch, found = c.leaderEpoch, true
+			last, found = trace{c.leaderEpoch, c.at}, true
 		}
 	})
-	return epoch, found
+	return last, found
 }
 
-// comesFromPredecessor reports whether the first commit in a partition may be a position in an earlier topic of that name.
+// isBroughtAlong reports whether an offset that does not lie under its topic's name is from before an undelete, and not marked yet.
+func (m *Machine) isBroughtAlong(g *group, id kafka.TopicIDPartition) bool {
+	c, there := g.stored(id)
+	log, _ := m.logOf(id)
+	_, isResumed := m.restarts.resumed[restartKeyOf(g.name, id.TopicID[:], id.Partition)]
+	return there && log.IsUndeleted && !c.reusedFrom.isSet() && !isResumed
+}
+
+// markBroughtAlong comes before such an offset moves under its topic's name, where nothing else would tell of the predecessor.
+func (o *operation) markBroughtAlong(g *group, key kafka.TopicPartition, topic string) {
+	c := g.offsets[key.Topic].partitions[key.Partition]
+	if _, found := o.predecessor(g, topic, kafka.TopicIDPartition{TopicID: c.topicID, Partition: key.Partition}); found {
+		c.reusedFrom = some(c.offset)
+		o.amend(g, key, c)
+	}
+}
+
+// comesFromPredecessor reports whether the first commit under a topic's name may be a position in an earlier topic of that name.
 func (m *Machine) comesFromPredecessor(g *group, conn string, e *offsetEntry) bool {
 	before, found := m.predecessor(g, e.topic, e.id())
-	if !found || conn == "" || e.value.offset <= 0 || m.restarts.hasAsked(g.name, e.id(), conn) {
+	if !found || conn == "" || e.value.offset <= g.beginning(e.id()) {
 		return false
 	}
+	// A member asks for its position after a rebalance. Without one it has only looked at the offset, as committed() does.
+	if m.restarts.hasAsked(g.name, e.id(), conn) && !g.isStableSince(before.at) {
+		return false
+	}
+	// A client that keeps epochs validates its position (KIP-320). That finds nothing in a log that has epochs from earlier times.
 	log, known := m.logOf(e.id())
-	hasNoticed := before >= 0 && e.value.leaderEpoch > before // a client that keeps epochs validates its position (KIP-320)
-	return known && !log.IsCopy && !hasNoticed
+	hasNoticed := before.leaderEpoch >= 0 && e.value.leaderEpoch > before.leaderEpoch && !log.IsCopy && !log.IsUndeleted
+	return known && !hasNoticed
+}
+
+// beginning is where a group goes on in a topic that has taken the name of another.
+func (g *group) beginning(id kafka.TopicIDPartition) kafka.Offset {
+	if c, there := g.stored(id); there {
+		return max(c.offset, 0)
+	}
+	return 0
+}
+
+// reusedFromOf is the reusedFrom of a new commit. One that is not a member's may come from a tool or a mirror, while a consumer
+// with an old position has yet to commit. So it speaks only for its own connection.
+func (m *Machine) reusedFromOf(g *group, r *CommitRequest, e *offsetEntry) (from optional) {
+	if _, known := m.logOf(e.id()); !known || r.Generation >= 0 || e.value.offset < 0 {
+		return from
+	}
+	old, there := g.stored(e.id())
+	isMarked := there && old.reusedFrom.isSet()
+	switch _, found := m.predecessor(g, e.topic, e.id()); {
+	case !found && !isMarked, m.restarts.hasAsked(g.name, e.id(), r.Connection):
+		return from
+	case isMarked && e.value.offset >= old.offset:
+		return max(old.reusedFrom, some(e.value.offset))
+	}
+	return some(e.value.offset)
 }
 
 // noteIfCarriedOver stores a gap if a commit, which g does not have yet, may have jumped over records that got old offsets.
 func (o *operation) noteIfCarriedOver(g *group, conn string, e offsetEntry) {
 	from := e.value.offset
-	if old, _ := g.stored(e.id()); old.reusedFrom.isSet() && conn != "" && !o.restarts.hasAsked(g.name, e.id(), conn) {
+	if old, there := g.stored(e.id()); there && old.reusedFrom.isSet() && conn != "" && !o.restarts.hasAsked(g.name, e.id(), conn) {
 		from = kafka.Offset(old.reusedFrom.value())
 	}
 	if o.comesFromPredecessor(g, conn, &e) || conn != "" && o.wasToldNoOffset(g, &e) {
-		from = 0
+		from = g.beginning(e.id())
 	}
 	if from < e.value.offset {
 		x := gap{partition: e.tp.Partition, from: from, to: e.value.offset, cause: wire.MissedByReuse}
 		o.addGap(missedKey{g.name, e.value.topicID}, x, from)
+	}
+	if e.value.reusedFrom.isSet() && conn != "" {
+		o.restarts.noteAsker(g.name, e.id(), conn)
+	}
+	if e.tp.Topic != e.topic {
+		o.restarts.noteResumed(g.name, e.id())
 	}
 	o.restarts.noteReplaced(g, kafka.TopicPartition{Topic: e.topic, Partition: e.tp.Partition}, e.value.topicID)
 	if len(o.restarts.purged) > 0 {
@@ -171,8 +238,8 @@ func (o *operation) noteIfCarriedOver(g *group, conn string, e offsetEntry) {
 	}
 }
 
-// restartInRemade reports whether a member commits positions of an earlier topic. Its group then gets the offset 0 for them, and
-// the members have to join again.
+// restartInRemade reports whether a member commits positions of an earlier topic. Its group then keeps the offsets that it has in
+// this one, or gets the offset 0, and the members have to join again.
 func (o *operation) restartInRemade(g *group, r *CommitRequest) (restarted bool) {
 	if r.Generation < 0 {
 		return false
@@ -187,8 +254,14 @@ func (o *operation) restartInRemade(g *group, r *CommitRequest) (restarted bool)
 			}
 			o.restarts.noteReplaced(g, key, t.TopicID)
 			key = o.keyFor(g, t.Topic, t.TopicID, p.Partition)
-			o.amend(g, key, committed{leaderEpoch: kafka.NoLeaderEpoch, at: o.wall, expires: kafka.NoTimestamp, topicID: t.TopicID,
-				logEpoch: o.logEpochOf(g, r.Connection, &e), reusedFrom: some(kafka.Offset(0))})
+			c, there := g.stored(e.id())
+			if !there {
+				c = committed{leaderEpoch: kafka.NoLeaderEpoch, at: o.wall, expires: kafka.NoTimestamp, topicID: t.TopicID,
+					logEpoch: o.logEpochOf(g, r.Connection, &e)}
+			}
+			c.reusedFrom = some(c.offset)
+			o.amend(g, key, c)
+			o.restarts.forget(g.name, e.id())
 			restarted = true
 		}
 	}

@@ -143,24 +143,25 @@ func (o *operation) sweepGroup(g *group) bool {
 			o.sweepKept(g, tp, c)
 		}
 	}
-	if o.sweep.expire && g.phase == empty && len(g.offsets)+len(g.pending) == 0 {
+	if o.sweep.expire && g.isSpent() {
 		o.bury(g)
 	}
 	o.settle(g)
 	return true
 }
 
+func (g *group) isSpent() bool { return g.phase == empty && len(g.offsets)+len(g.pending) == 0 }
+
 // sweepKept is the regular sweep of an offset whose topic is not known to be gone.
 func (o *operation) sweepKept(g *group, tp kafka.TopicPartition, c committed) {
 	s := o.standing(c.topicID)
-	isKept := s.Held || s.Waits != nil && s.Waits(g.name)
-	isLeft := !isKept && s.Name == tp.Topic && g.offsets[tp.Topic].isLeft
-	if !isKept && o.expired(g, c) || isLeft && o.expiredAsLeft(g, tp.Topic, c) {
-		o.tombstone(g, tp, Expired)
+	if o.isDue(g, tp, c) {
+		o.beginExpiry(g, tp, c)
 		return
 	}
-	o.markLeft(g, tp, isLeft)
+	o.markLeft(g, tp, g.hasLeft(tp.Topic, s))
 	if s.Name != "" && !s.Deleted {
+		o.markBroughtAlong(g, tp, s.Name)
 		o.moveToName(g, tp, s.Name)
 	}
 }

@@ -1,6 +1,6 @@
 // Package notice brings coordinators what they need to store the gaps of their groups. Leaders tell them what retention and trims
-// have taken, and they ask leaders what lay behind offsets that have expired. Nobody waits for either, and both are kept only in
-// memory: a broker that dies at once leaves no gap.
+// have taken, and they ask leaders what lay behind offsets that expire. Removals are kept only in memory: a leader that dies at
+// once leaves no gap. An offset waits for its answer from meta.LevelReach on.
 //
 // What it is not: it does not decide what a gap is (package group does).
 //

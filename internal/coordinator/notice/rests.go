@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	// expiredMax bounds the queue. Beyond it, offsets expire without a gap.
+	// expiredMax bounds the queue. Beyond it, offsets wait for the next sweep, or have expired without a gap.
 	expiredMax = 100_000
 	// restsAtOnce bounds a round of questions, each of which may read from the leader's disk.
 	restsAtOnce = 256
@@ -16,11 +16,12 @@ const (
 	restTries = 60
 )
 
-// expired is an offset that has gone.
+// expired is an offset that has gone, or is due.
 type expired struct {
 	group  string
 	id     kafka.TopicIDPartition
 	offset kafka.Offset
+	isDue  bool // it stays until the leader has answered, and the next sweep asks again
 	tries  int
 }
 

@@ -78,9 +78,11 @@ func (c *Courier) Removed(r partition.Removal) {
 // OffsetsGone is coord.Options.OffsetsGone.
 func (c *Courier) OffsetsGone(list []group.Removed) {
 	for _, x := range list {
-		if x.Of.Cause == group.Expired && x.Offset >= 0 && c.Listens() {
+		isDue := x.Of.Cause == group.Due
+		lacksGap := x.Of.Cause == group.Expired && x.Offset >= 0 && c.Listens() && c.Image().FeatureLevel() < meta.LevelReach
+		if isDue || lacksGap {
 			id := kafka.TopicIDPartition{TopicID: x.Of.Topic.ID, Partition: x.Partition}
-			c.expiries.add(expired{group: x.Of.Group, id: id, offset: x.Offset})
+			c.expiries.add(expired{group: x.Of.Group, id: id, offset: x.Offset, isDue: isDue})
 			clock.Signal(c.expired)
 		}
 	}
@@ -155,7 +157,7 @@ func (c *Courier) findRests(ctx context.Context) {
 	}
 }
 
-// findRestsAt reports whether the leader has answered for all. The others go back into the queue.
+// findRestsAt reports whether the leader has answered for all. The others go back into the queue, unless they are due.
 func (c *Courier) findRestsAt(ctx context.Context, leader kafka.BrokerID, list []expired) bool {
 	q := &wire.FindRestsRequest{}
 	for _, x := range list {
@@ -164,15 +166,24 @@ func (c *Courier) findRestsAt(ctx context.Context, leader kafka.BrokerID, list [
 	}
 	response, answered := c.ask(ctx, leader, q).(*wire.FindRestsResponse)
 	all := true
+	var due []group.Rest
 	for i, x := range list {
 		if !answered || len(response.Rests) != len(list) || response.Rests[i].To < 0 {
-			c.expiries.add(x)
 			all = false
+			if !x.isDue {
+				c.expiries.add(x)
+			}
 			continue
 		}
-		rest := response.Rests[i]
-		c.Groups.NoteRest(group.Rest{Group: x.group, ID: x.id, From: kafka.Offset(rest.From), To: kafka.Offset(rest.To)})
+		found := response.Rests[i]
+		rest := group.Rest{Group: x.group, ID: x.id, Behind: x.offset, From: kafka.Offset(found.From), To: kafka.Offset(found.To)}
+		if x.isDue {
+			due = append(due, rest)
+		} else {
+			c.Groups.NoteRest(rest)
+		}
 	}
+	c.Groups.EndExpiry(due)
 	return all
 }
 

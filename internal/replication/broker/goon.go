@@ -76,6 +76,7 @@ func (b *Broker) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision D
 	if do {
 		b.o.Log.Warn("an operator continued a partition without the records that its log is missing", "topic", topic.Name,
 			"partition", id.Partition, "lacks", lost.String(), "reason", reason)
+		g.tellNewStart(topic.Dir(), lost[0])
 		b.mu.Lock()
 		delete(b.mu.failed, id)
 		delete(b.mu.damaged, id)

@@ -116,6 +116,13 @@ func (g *givingUp) tellGroups(lost log.Losses) {
 	}
 }
 
+// tellNewStart follows a salvage. If that has raised the log start, consumers cannot read across the first loss. In doubt it has.
+func (g *givingUp) tellNewStart(dir string, first log.Lost) {
+	if start, err := g.b.o.Dir.StoredStart(dir, g.id.Partition); err != nil || start >= first.To {
+		g.tellGroups(log.Losses{{From: first.To, To: first.To}})
+	}
+}
+
 // woundsOf are the offsets of a partition that are known to be corrupt.
 func woundsOf(p *partition.Partition) (lost log.Losses) {
 	for _, w := range p.Log().Wounds() {

@@ -11,7 +11,8 @@ type Removal struct {
 	ID       kafka.TopicIDPartition
 	From, To kafka.Offset
 	ByTrim   bool // otherwise by retention
-	IsLoss   bool // neither: an operator goes on without them, and the log start stays
+	// IsLoss: neither, an operator goes on without them. If that raises the log start, an empty one follows at the new start.
+	IsLoss bool
 }
 
 // Listener hears of removals; *notice.Courier is the real one. Neither method waits.

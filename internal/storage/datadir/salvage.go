@@ -71,6 +71,17 @@ func (d *Dir) Salvage(topic string, id kafka.TopicIDPartition, c log.Config, con
 	return lost, d.forgetUnread(o.Key)
 }
 
+// StoredStart is where a log that is not open begins, as far as its start was ever raised.
+func (d *Dir) StoredStart(topic string, index kafka.PartitionIndex) (kafka.Offset, error) {
+	dir := path.Join(d.o.Dir, kafka.TopicPartition{Topic: topic, Partition: index}.String())
+	found, err := logfile.ReadIdentity(d.o.Env.FS, dir)
+	if err != nil {
+		return 0, err
+	}
+	bounds, err := logfile.ReadBounds(d.o.Env.FS, dir, found.Key)
+	return bounds.Start, err
+}
+
 func (d *Dir) beginWhereItEnded(o log.Options, replay log.Replay, high kafka.Offset, reason string, do bool) (log.Losses, error) {
 	end := max(replay.RecoveryPoint, high)
 	for _, e := range replay.Entries {

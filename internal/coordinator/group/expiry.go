@@ -1,0 +1,59 @@
+package group
+
+import (
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/protocol/kafka"
+)
+
+// An offset that is due goes only together with its gap, so it stays until the leader has said what lies behind it. Every sweep
+// asks again.
+
+func (s Standing) keeps(group string) bool { return s.Held || s.Waits != nil && s.Waits(group) }
+
+// hasLeft reports whether the offsets under a key may expire although the group runs.
+func (g *group) hasLeft(key string, s Standing) bool {
+	return !s.keeps(g.name) && s.Name == key && g.offsets[key].isLeft
+}
+
+// isDue reports whether the retention of an offset has ended.
+func (o *operation) isDue(g *group, tp kafka.TopicPartition, c committed) bool {
+	s := o.standing(c.topicID)
+	return !s.keeps(g.name) && o.expired(g, c) || g.hasLeft(tp.Topic, s) && o.expiredAsLeft(g, tp.Topic, c)
+}
+
+// beginExpiry has the leader asked. Where there is nobody to ask, the offset goes at once.
+func (o *operation) beginExpiry(g *group, tp kafka.TopicPartition, c committed) {
+	log, known := o.logOf(kafka.TopicIDPartition{TopicID: c.topicID, Partition: tp.Partition})
+	if !known || c.offset < 0 {
+		o.tombstone(g, tp, Expired)
+		return
+	}
+	if _, doubted := log.doubts(c); log.IsLed && !doubted {
+		of := RemovedOf{Group: g.name, Topic: TopicRef{Name: tp.Topic, ID: c.topicID}, Cause: Due}
+		o.effects.Actions = append(o.effects.Actions, effect.Action[Removed]{Value: Removed{of, tp.Partition, c.offset}})
+	}
+}
+
+// EndExpiry takes the answers about offsets of one group that were Due, and deletes those that still are.
+func (m *Machine) EndExpiry(now kafka.Timestamp, name string, rests []Rest) Effects {
+	o := m.begin(now)
+	g := m.groups[name]
+	if g == nil || o.noRoom() {
+		return o.finish()
+	}
+	for _, r := range rests {
+		key, _ := g.find(r.ID.TopicID, r.ID.Partition)
+		c, there := g.stored(r.ID)
+		if o.half() || !there || c.offset != r.Behind || len(g.offsets[key.Topic].pendingAt(key.Partition)) > 0 || !o.isDue(g, key, c) {
+			continue
+		}
+		o.addRest(r)
+		o.tombstone(g, key, Expired)
+	}
+	o.saveMissed()
+	if g.isSpent() && len(o.effects.Actions) > 0 && !o.full() {
+		o.bury(g)
+	}
+	o.settle(g)
+	return o.finish()
+}
