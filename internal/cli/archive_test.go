@@ -339,7 +339,7 @@ func TestArchive_ARestoreOfAlteredBytesOffersChoices(t *testing.T) {
 	a.alone("verify -O json").want(t, 10, `"cause": "corrupt"`)
 	a.alone(`cat orders -f %v\n`).want(t, 1, "is corrupt").prints(t, numbered(0, 10))
 	_, wait := a.begin("restore --topic orders --as copy -y", 20)
-	wait().want(t, 1, "restore 1 cannot end", "copy-0: ", "is corrupt", "Put the object back", "an earlier point",
+	wait().want(t, 1, "restore 1 cannot end", "copy-0: ", "is corrupt", "Put the object back", "another point",
 		"`holdfast archive finish 1 -b ")
 
 	a.archive("finish 2 -y").want(t, 1, "restore 2 is not running")

@@ -82,9 +82,9 @@ func (o *restoring) prepare(cmd *cobra.Command) error {
 	case given("topic") && (len(topics) == 0 || slices.Contains(topics, "")):
 		return failure.Usagef("--topic is empty; name a topic")
 	case given("as") && (!isOne || wish.As == ""):
-		return failure.Usagef("--as needs a name, and exactly one --topic")
+		return failure.Usagef("--as needs a name, and exactly one --topic that is no pattern")
 	case given("id") && !isOne:
-		return failure.Usagef("--id needs exactly one --topic")
+		return failure.Usagef("--id needs exactly one --topic that is no pattern")
 	case given("replicas") && wish.Replicas < 1:
 		return failure.Usagef("--replicas %d: expected 1 or more", wish.Replicas)
 	}
@@ -182,7 +182,8 @@ func (o *restoring) tellOfEnded(ctx context.Context, c restore.Cluster, plan res
 	}
 	if last := s.Restores[len(s.Restores)-1]; last.Phase == meta.Restored.String() && last.Archive == plan.Archive &&
 		(last.Point == plan.Point.Point || o.choice.Point == "" && o.choice.Time == 0) {
-		o.Say("note: restore %d has brought back %s from point %s, and ended %s ago. If that is what you wanted, it is done",
+		o.Say("note: restore %d has brought back %s from point %s, and ended %s ago. If those were the topics that you name here, "+
+			"it is done",
 			last.Number, count(last.Topics, "topic"), last.Point, o.ago(last.Ended))
 	}
 }

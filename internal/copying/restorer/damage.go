@@ -55,7 +55,7 @@ func (p *planning) soundPointText() string {
 	if earlier := p.soundBefore(p.point.ID.Number); earlier != nil && earlier != newest && earlier.ID.Generation == p.point.ID.Generation {
 		text += ", and the newest before this one is " + pointText(earlier)
 	}
-	return text + "; choose with --point"
+	return text + "; choose with --point, if it has the topics. The next point will have what the cluster still has"
 }
 
 func (p *planning) soundBefore(number int64) *meta.Point {

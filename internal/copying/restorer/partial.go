@@ -1,6 +1,7 @@
 package restorer
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -64,7 +65,9 @@ func (p *planning) adviseUndelete(t *catalog.Topic) {
 	if len(kept) > 1 || kept[i].Deleted.Reused {
 		command = command.With("--id=" + kept[i].ID.String()) // an id may begin with a dash
 	}
-	if kept[i].Deleted.Reused {
+	if p.image.TopicByName(t.Name) != nil {
+		command = command.With("--as=" + cmp.Or(p.call.Restore.As, t.Name+"-undeleted"))
+	} else if kept[i].Deleted.Reused {
 		command, first = command.With("--force"), ". Another topic has had its name since: stop that topic's clients first"
 	}
 	p.warn("topic %s is deleted and still kept: `%s` brings it back at once, as it was when it was deleted%s", t.Name, command, first)

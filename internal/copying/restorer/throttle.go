@@ -39,7 +39,9 @@ func throttleOf(image *meta.Image, r *meta.Restore) int64 {
 // planThrottle keeps that of a restore that is resumed, unless the call has one.
 func (p *planning) planThrottle() error {
 	if wished := p.call.Restore.Throttle; wished != nil {
-		p.Throttle = *wished
+		if p.Throttle = *wished; p.resumed != nil && throttleOf(p.image, p.resumed) != *wished {
+			p.warn("this changes the throttle of restore %d; leave --throttle out to keep it", p.resumed.Number)
+		}
 		return checkThrottle(p.image)
 	}
 	if p.resumed != nil {

@@ -31,8 +31,10 @@ const (
 // Trouble is one thing that is wrong.
 type Trouble = trouble.Trouble[objects.Cause]
 
+const repairs = "The cluster that owns the archive uploads the records again if it still has them, so that its next point is whole."
+
 var cures = map[objects.Cause]string{
-	objects.NoSettings: "Give every broker and controller the same archive.url with its keys, and restart them one by one.",
+	objects.NoSettings: "For backups, give every broker and controller the same archive.url with its keys, and restart them one by one.",
 	objects.NoStore: "Mount or create the directory, or create the bucket, and check that archive.url is the same store on every " +
 		"broker. `holdfast archive check` tries it.",
 	objects.NoMarker: "Run `holdfast archive init` on the archive's owner, and stop whatever deletes in the store, such as a " +
@@ -42,12 +44,10 @@ var cures = map[objects.Cause]string{
 	objects.Hangs:       "Check the store's server and the network, or mount it again. It is tried again by itself.",
 	objects.Throttled:   "It is tried again by itself. If this lasts, raise the store's limits or archive.interval.ms.",
 	objects.Full:        "Make room in the store, or lower archive.history.ms with `holdfast cluster config set`.",
-	objects.Missing: "Put the object back, and stop whatever deletes in the store, such as a lifecycle rule. " +
-		"`holdfast archive verify` shows whether a point is whole.",
-	objects.Corrupt: "Check the store's disks. `holdfast archive verify` shows whether a point is whole.",
-	objects.Failing: "Look in the store's own log why it cannot read that object. " +
-		"`holdfast archive verify` shows whether a point is whole.",
-	objects.Failed: "`holdfast archive check` tries the store from every broker.",
+	objects.Missing:     "Put the object back, and stop whatever deletes in the store, such as a lifecycle rule. " + repairs,
+	objects.Corrupt:     "Check the store's disks. " + repairs,
+	objects.Failing:     "Look in the store's own log why it cannot read that object. " + repairs,
+	objects.Failed:      "`holdfast archive check` tries the store from every broker.",
 	archivecall.Incomplete: "The next point tries again. `holdfast cluster health` names partitions without a leader, " +
 		"and stuck transactions.",
 	archivecall.Unreadable: "`holdfast cluster health` says how the replica is repaired.",
@@ -174,7 +174,7 @@ func ofBrokers(s archivecall.Status) (all []Trouble) {
 // ofRestore is never less than a warning: its topics take no writes, and have only some of their records.
 func ofRestore(r archivecall.Restoration) Trouble {
 	name := fmt.Sprintf("restore %d", r.Number)
-	giveUp := fmt.Sprintf("Or delete its topics and restore an earlier point, or open them as they are with `holdfast archive finish %d`.",
+	giveUp := fmt.Sprintf("Or delete its topics and restore another point, or open them as they are with `holdfast archive finish %d`.",
 		r.Number)
 	if i := slices.IndexFunc(r.Troubles, func(n archivecall.Note) bool { return n.Cause.IsDamage() }); i >= 0 {
 		return Trouble{Severity: trouble.Problem, Cause: r.Troubles[i].Cause, Cure: "Put the object back, and it goes on. " + giveUp,

@@ -20,7 +20,8 @@ func (p *pages) Call(_ context.Context, call archivecall.Call) (a archivecall.An
 		end = id.Number - 1
 	}
 	for n := max(end-2, 0); n < end; n++ {
-		a.Points = append(a.Points, archivecall.Listed{Head: catalog.Head{Point: fmt.Sprintf("1-%d-000000000000", n+1), Topics: int(n + 1)}})
+		a.Points = append(a.Points, archivecall.Listed{Head: catalog.Head{Point: fmt.Sprintf("1-%d-000000000000", n+1),
+			Topics: int(n + 1)}})
 	}
 	if p.newer--; p.newer >= 0 {
 		a.Earlier = int(max(end-2, 0))
