@@ -25,6 +25,7 @@ func (n *Node) buildArchive() {
 	n.archiver = archiver.New(archiver.Options{Self: self, Env: n.o.Env, Log: n.o.Log, Quorum: n.quorum, Broker: n.broker, Groups: n.coord,
 		Stores: stores, Restorer: n.restorer, Mirrors: n.mirrors, Send: n.send, Faults: n.plant.archiver(),
 		Clean: func(p *partition.Partition) { n.cleaner.Watch(p) }})
+	stores.Knower = n.archiver
 }
 
 // archiveStatus is admin.Options.Archive.

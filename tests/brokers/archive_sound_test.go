@@ -91,9 +91,6 @@ func TestSound_AScrubNamesJustThePointsThatListADamagedObject(t *testing.T) {
 					spoil(v, v.stored(c.kind)[c.which])
 					v.awaitTrouble(backups.Damaged, trouble.Warning)
 					v.wantRestored("orders", v.soundPoint(), v.records("orders"))
-					if how == "lost" && c.kind == ".point" { // it is no longer listed
-						c.want = "ssss"
-					}
 					v.awaitVerdicts(c.want)
 				})
 			})
@@ -205,6 +202,84 @@ func TestSound_AfterAnUpgradeTheNewestPointIsReadFirst(t *testing.T) {
 			t.Errorf("the points are %s", got)
 		}
 		v.eventually("all are sound", func() bool { return strings.Trim(v.verdicts(), "s") == "" })
+	})
+}
+
+func TestSound_ALostPointIsNotPassedOverInSilence(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.threeLots()
+		spoilers["lost"](v, v.stored(".point")[3])
+		call := restoreAs("orders", "copy", "")
+		call.DryRun = true
+		if said := v.call(call).Plan.Warnings; !strings.Contains(fmt.Sprint(said), "1 newer point(s) cannot be read") {
+			t.Errorf("the plan says %q", said)
+		}
+		v.wantFailure(archivecall.Call{Kind: archivecall.Verify}, objects.Missing, "read point")
+		v.awaitVerdicts("sssd")
+	})
+}
+
+func TestSound_AClaimKeepsWhatIsKnownOfDamage(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.threeLots()
+		spoilers["altered"](v, v.stored(".chunk")[2])
+		v.damage("")
+		drill := v.another(1)
+		drill.call(archivecall.Call{Kind: archivecall.Claim, Force: true})
+		drill.topic("tried", 1)
+		drill.point()
+		drill.stopAll()
+		v.wantFailure(archivecall.Call{Kind: archivecall.Claim}, archivecall.Refused, "If that was a drill")
+		v.call(archivecall.Call{Kind: archivecall.Claim, Force: true})
+		v.soundPoint()
+		if got := v.verdicts(); !strings.HasPrefix(got, "uuudu") {
+			t.Errorf("the points are %s", got)
+		}
+	})
+}
+
+func TestSound_AnExpiredPointThatTheStoreKeepsCanBeRestored(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.threeLots()
+		point, had := v.reading().Sound, v.records("orders")
+		heal := v.store.Inject(vfs.Fault{Op: vfs.OpRemove, Err: fs.ErrPermission})
+		v.mustTrim("orders", 9)
+		v.soundPoint()
+		v.soundPoint()
+		v.setForAll(config.ArchiveHistoryKey, "0")
+		v.eventually("it expires", func() bool { return v.state().Points == 1 })
+		call := restoreAs("orders", "copy", point)
+		call.Restore.Throttle = new(int64(10))
+		number := v.beginRestore(call)
+		heal()
+		if r := v.awaitRestore(number); r.Phase != "restored" || !slices.Equal(v.records("copy"), had) {
+			t.Errorf("%+v", r)
+		}
+	})
+}
+
+func TestSound_OldObjectsThatHangKeepNoNewPointWaiting(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1, config.ArchiveScrubKey, "10000")
+		v.threeLots()
+		old, back := v.stored(".chunk"), make(chan struct{})
+		defer close(back)
+		v.store.SetLatency(v.world.Clock, func(op vfs.Op, name string, _ int) time.Duration {
+			if op == vfs.OpRead && slices.Contains(old, name) {
+				<-back
+			}
+			return 0
+		})
+		<-time.After(20 * time.Second)
+		v.topic("other", 1)
+		v.produce(v.admin, "other", 0, 0, 3)
+		began := time.Now()
+		if v.soundPoint(); time.Since(began) > 15*time.Second {
+			t.Errorf("it took %v", time.Since(began))
+		}
 	})
 }
 

@@ -32,6 +32,8 @@ type BeginRestore struct {
 	// These need meta.LevelSound, and count only in the first command.
 	Throttle int64 `json:",omitzero"` // see meta.Link
 	NoGroups bool  `json:",omitzero"` // see meta.Restore
+	// Expired: the point was read from the store after it had expired, as in a bucket that refuses deletions.
+	Expired bool `json:",omitzero"`
 }
 
 // ThrottleRestore changes the throttle of one that runs.
@@ -90,8 +92,7 @@ func (c BeginRestore) restore(d *decision) (*meta.Restore, *Error) {
 		return nil, refuse(kafka.ErrPolicyViolation, "%d restores are running, and no more may; wait for one of them", running)
 	case len(c.Origin.Store)+len(c.Origin.Archive) > RegistrationTextMax || point.Generation < 0 || point.Number < 0:
 		return nil, refuse(kafka.ErrInvalidRequest, "that is not the name of a point")
-	case a != nil && a.ID == c.Origin.Archive && a.Horizon > 0 &&
-		point.Compare(meta.PointID{Generation: a.Generation, Number: a.Horizon}) < 0:
+	case a != nil && a.ID == c.Origin.Archive && a.HasExpired(point) && !c.Expired:
 		return nil, refuse(kafka.ErrPolicyViolation, "point %s has expired; choose a later one", point)
 	}
 	d.emit(&meta.Link{Name: r.Link(), Throttle: c.Throttle})

@@ -27,7 +27,7 @@ func (o Ownership) String() string {
 }
 
 // Archive is where the backups of a cluster go. Its store is in the brokers' files. A record of another id or generation
-// ends all manifests, points, retired topics, walks and flaws.
+// ends all manifests, points, retired topics and walks. Only another id ends flaws.
 type Archive struct {
 	ID string
 	// Generation counts the claims, from 1. Claim tells this one from another cluster's with the same number.
@@ -220,7 +220,10 @@ func (a *applier) applyBackup(r Record) error {
 	b := &a.next.backups
 	if x, is := r.(*Archive); is {
 		if old := b.archive; old == nil || old.ID != x.ID || old.Generation != x.Generation {
-			*b = newBackups(x)
+			flaws := b.flaws
+			if *b = newBackups(x); old != nil && old.ID == x.ID { // a claim adopts the points that they spoil
+				b.flaws = flaws
+			}
 			clear(a.manifests)
 		}
 		b.archive = x

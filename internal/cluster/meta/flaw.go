@@ -117,6 +117,9 @@ func (i *Image) UnreadablePoint() (number int64) {
 	return number
 }
 
+// HasExpired reports whether a point lies below the horizon. One of a later generation does not.
+func (a *Archive) HasExpired(id PointID) bool { return !a.Keeps(id) && id.Generation <= a.Generation }
+
 // Keeps reports whether a point has not expired.
 func (a *Archive) Keeps(id PointID) bool {
 	return a.Horizon == 0 || id.Generation == a.Generation && id.Number >= a.Horizon

@@ -39,7 +39,12 @@ func TestFlaws_WaitForTheirLevelAndOutliveASnapshot(t *testing.T) {
 	}
 	claimed := *i.Archive()
 	claimed.Generation++
-	for _, r := range []meta.Record{s["remove-flaw"], &claimed} {
+	if after, _ := mustApply(t, i, 4, &claimed); len(after.FlawsOf(id)) != 1 {
+		t.Error("a claim forgets the flaw")
+	}
+	other := *i.Archive()
+	other.ID = "00000000000000a3"
+	for _, r := range []meta.Record{s["remove-flaw"], &other} {
 		if after, _ := mustApply(t, i, 4, r); len(after.FlawsOf(id)) > 0 {
 			t.Errorf("the flaw outlives %v", r.Kind())
 		}

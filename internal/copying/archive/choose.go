@@ -38,14 +38,14 @@ func (r *Reader) Choose(ctx context.Context, choice archivecall.Choice, own stri
 	if err != nil {
 		return nil, err
 	}
-	ids, err := candidates(ctx, a, choice)
+	ids, err := r.candidates(ctx, a, choice)
 	if err != nil {
 		return nil, err
 	}
 	s := search{r: r, a: a, choice: choice, topics: topics}
 	c, err := s.run(ctx, ids)
 	if err == nil {
-		s.passed, err = a.withoutExpired(ctx, s.passed)
+		s.passed, err = r.withoutExpired(ctx, a, s.passed)
 	}
 	switch {
 	case err != nil:
@@ -136,14 +136,14 @@ func (s *search) failure() error {
 }
 
 // candidates are the points that a choice allows, the oldest first. There is at least one.
-func candidates(ctx context.Context, a Archive, choice archivecall.Choice) ([]meta.PointID, error) {
+func (r *Reader) candidates(ctx context.Context, a Archive, choice archivecall.Choice) ([]meta.PointID, error) {
 	id, isNamed := catalog.ParsePointID(choice.Point)
 	if isNamed { // a verification names its point in each call, and the list of a year takes dozens of requests
 		if _, err := a.Head(ctx, id); objects.CauseOf(err) != objects.Missing && (err == nil || IsDamage(err)) {
 			return []meta.PointID{id}, nil
 		}
 	}
-	roll, err := a.Roll(ctx)
+	roll, err := r.roll(ctx, a)
 	switch {
 	case err != nil:
 		return nil, err

@@ -25,6 +25,7 @@
 //	reader.go     the calls that only read, and the list of points
 //	choose.go     which point is meant
 //	others.go     the topics that only other points have
+//	known.go      points that only the owner knows of
 //	originals.go  the topics that copies hide
 //	verify.go     all of a point is read, for a command
 //	readback.go   what is new is read, for the controller

@@ -16,6 +16,8 @@ const (
 	// An object is asked for at least twice and for failingFor, with failingPause in between, before it counts as damaged.
 	failingFor   = 3 * time.Second
 	failingPause = time.Second
+	// throttledFor is failingFor where the store says that it is busy. MinIO says so of lost data, and S3 of one prefix for a while.
+	throttledFor = time.Minute
 	// witnessesMax is how many of the newest points may vouch for the store. One of them may be damaged, too.
 	witnessesMax = 3
 )
@@ -35,7 +37,11 @@ func (j judging) Get(ctx context.Context, name string, from int64, most int) ([]
 		if ctx.Err() != nil || !mayBeOfOneObject(err) || !j.canReadOthers(ctx, name) {
 			return content, err
 		}
-		if tries > 1 && j.clock.Since(began) >= failingFor {
+		patience := failingFor
+		if objects.CauseOf(err) == objects.Throttled {
+			patience = throttledFor
+		}
+		if tries > 1 && j.clock.Since(began) >= patience {
 			return nil, objects.Errorf(objects.Failing, "%s keeps failing while other objects can be read: %v", name, err)
 		}
 		if !clock.Wait(ctx, j.clock, failingPause, nil) {

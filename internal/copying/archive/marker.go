@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
@@ -98,10 +99,30 @@ func (a Archive) canReadAPoint(ctx context.Context) bool {
 
 // find is nil if the store has the archive, with or without its marker. That is enough to read it.
 func (a Archive) find(ctx context.Context) error {
-	if _, err := a.Marker(ctx); objects.CauseOf(err) != objects.NoMarker {
-		return err
+	_, err := a.Marker(ctx)
+	switch {
+	case objects.CauseOf(err) == objects.NoMarker && a.canReadAny(ctx):
+		return nil
+	case objects.CauseOf(err) == objects.NoMarker, IsDamage(err):
+		return objects.Errorf(objects.NoStore, "the store has no object of archive %s that can be read: %v", a.ID, err)
 	}
-	return nil
+	return err
+}
+
+// canReadAny tries the newest claim and points. A gateway that has lost its bucket says of every object that it is missing.
+func (a Archive) canReadAny(ctx context.Context) bool {
+	roll, err := a.Roll(ctx)
+	if err != nil {
+		return false
+	}
+	for kind, ids := range map[string][]meta.PointID{catalog.KindClaim: roll.Claims, catalog.KindPoint: roll.Points} {
+		for _, id := range ids[max(0, len(ids)-witnessesMax):] {
+			if _, err := a.Store.Get(ctx, a.path(catalog.PointName(id, kind)), 0, 1); err == nil {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (a Archive) markerByPoints(ctx context.Context, roll catalog.Roll) catalog.Marker {

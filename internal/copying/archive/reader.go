@@ -21,8 +21,9 @@ const ListedMax = 2000
 
 // Reader answers the calls that only read a store. It is safe for concurrent use.
 type Reader struct {
-	Store objects.Store
-	Clock clock.Clock
+	Store  objects.Store
+	Clock  clock.Clock
+	Knower Knower // nil without a cluster, and for a store that it only restores from
 
 	last atomic.Pointer[Chosen] // a verification asks for one point again and again
 }
@@ -124,7 +125,7 @@ func (r *Reader) list(ctx context.Context, named, own string, page archivecall.P
 	if err != nil {
 		return answer, err
 	}
-	roll, err := a.Roll(ctx)
+	roll, err := r.roll(ctx, a)
 	if err != nil {
 		return answer, err
 	}
@@ -135,12 +136,12 @@ func (r *Reader) list(ctx context.Context, named, own string, page archivecall.P
 	}
 	answer.Earlier = max(0, len(ids)-min(cmp.Or(max(page.Most, 0), ListedMax), ListedMax))
 	answer.Archive, answer.Conflict = a.ID, roll.HasConflict()
-	answer.Points, err = a.heads(ctx, ids[answer.Earlier:])
+	answer.Points, err = r.heads(ctx, a, ids[answer.Earlier:])
 	return answer, err
 }
 
 // heads lists points, also those that cannot be read.
-func (a Archive) heads(ctx context.Context, ids []meta.PointID) ([]archivecall.Listed, error) {
+func (r *Reader) heads(ctx context.Context, a Archive, ids []meta.PointID) ([]archivecall.Listed, error) {
 	listed := make([]archivecall.Listed, len(ids))
 	err := each(len(ids), func(i int) error {
 		h, err := a.Head(ctx, ids[i])
@@ -152,7 +153,7 @@ func (a Archive) heads(ctx context.Context, ids []meta.PointID) ([]archivecall.L
 	if err != nil {
 		return nil, err
 	}
-	return a.withoutExpired(ctx, listed)
+	return r.withoutExpired(ctx, a, listed)
 }
 
 func unreadable(id meta.PointID, why error) archivecall.Listed {
@@ -161,12 +162,12 @@ func unreadable(id meta.PointID, why error) archivecall.Listed {
 
 // withoutExpired leaves out the points that were deleted since they were listed. One that is missing and still listed has lost
 // its data in the store.
-func (a Archive) withoutExpired(ctx context.Context, points []archivecall.Listed) ([]archivecall.Listed, error) {
+func (r *Reader) withoutExpired(ctx context.Context, a Archive, points []archivecall.Listed) ([]archivecall.Listed, error) {
 	isMissing := func(l archivecall.Listed) bool { return l.Error != nil && l.Error.Cause == objects.Missing }
 	if !slices.ContainsFunc(points, isMissing) {
 		return points, nil
 	}
-	roll, err := a.Roll(ctx)
+	roll, err := r.roll(ctx, a)
 	if err != nil {
 		return nil, err
 	}

@@ -17,6 +17,7 @@ type Stores struct {
 	Self    kafka.BrokerID
 	Config  *config.Broker
 	Env     env.Env
+	Knower  Knower
 
 	mu      sync.Mutex
 	readers map[string]*Reader
@@ -41,6 +42,9 @@ func (s *Stores) Reader(name string) (*Reader, error) {
 		s.readers = map[string]*Reader{}
 	}
 	s.readers[name] = &Reader{Store: judging{store, s.Env.Clock}, Clock: s.Env.Clock}
+	if name == "" {
+		s.readers[name].Knower = s.Knower
+	}
 	return s.readers[name], nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"holdfast/internal/cluster/controller"
@@ -13,10 +14,27 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// checker is the active controller's work of having the objects of all points read: each new one once, and all again and again.
-// It works in short turns, so that new damage and new points never wait for a scrub.
+// checkers are the active controller's work of having the objects of all points read: each new one once, and all again and again.
+// They are two, so that a new point never waits for an old object that hangs.
+type checkers struct {
+	ofNew, ofOld *checker
+	// isReadingBack has the scrub wait, so that new points get the whole budget.
+	isReadingBack atomic.Bool
+	// healedLists go from the checker of old objects to the other one, see checking.takeHealed.
+	healedLists chan meta.FlawKey
+}
+
+func newCheckers(s *Service) *checkers {
+	type work = func(*checking, context.Context) (bool, error)
+	return &checkers{healedLists: make(chan meta.FlawKey, flawsAtOnce),
+		ofNew: &checker{s: s, works: []work{(*checking).trace, (*checking).takeHealed, (*checking).readNew}},
+		ofOld: &checker{s: s, works: []work{(*checking).recheck, (*checking).callRoll, (*checking).readOld}}}
+}
+
+// checker does a little of each of its works in turn. Each reports whether it has done anything.
 type checker struct {
-	s *Service
+	s     *Service
+	works []func(*checking, context.Context) (bool, error)
 	// checking is of its goroutine; nil while it is not the controller of an owner.
 	checking *checking
 
@@ -25,7 +43,7 @@ type checker struct {
 	since   time.Time // of the trouble
 }
 
-// checking is what a controller remembers for one claim.
+// checking is what a checker remembers for one claim. Each uses the fields of its works.
 type checking struct {
 	s     *Service
 	claim controller.Claim
@@ -58,7 +76,7 @@ func (c *checker) look(ctx context.Context) {
 			c.checking, err = c.s.beginChecking(ctx, image)
 		}
 		if err == nil {
-			isBusy, err = c.checking.turn(ctx)
+			isBusy, err = c.turn(ctx)
 		}
 		if pause := c.show(ctx, err); err != nil {
 			c.s.wait(ctx, pause, nil)
@@ -92,10 +110,10 @@ func (s *Service) beginChecking(ctx context.Context, image *meta.Image) (*checki
 
 func (c *checking) image() *meta.Image { return c.s.o.Quorum.Image() }
 
-// turn does a little of each kind of work, whatever becomes of the others.
-func (c *checking) turn(ctx context.Context) (isBusy bool, failed error) {
-	for _, work := range []func(context.Context) (bool, error){c.trace, c.recheck, c.callRoll, c.read} {
-		hasWorked, err := work(ctx)
+// turn does each work, whatever becomes of the others.
+func (c *checker) turn(ctx context.Context) (isBusy bool, failed error) {
+	for _, work := range c.works {
+		hasWorked, err := work(c.checking, ctx)
 		isBusy, failed = isBusy || hasWorked, cmp.Or(failed, err)
 	}
 	return isBusy, failed
@@ -119,7 +137,7 @@ func (c *checker) show(ctx context.Context, err error) time.Duration {
 func (c *checker) fillStatus(w *archivecall.Watch) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if w.ReadTrouble = c.trouble; c.trouble != nil {
-		w.ReadTroubled = c.s.now().Sub(c.since)
+	if w.ReadTrouble == nil && c.trouble != nil {
+		w.ReadTrouble, w.ReadTroubled = c.trouble, c.s.now().Sub(c.since)
 	}
 }

@@ -61,7 +61,7 @@ func untraced(image *meta.Image) (flaws []*meta.Flaw, end int64) {
 		end = newest.ID.Number + 1
 	}
 	for f := range image.Flaws() {
-		isDue := f.Trace == meta.Untraced || f.Trace == meta.Lasting && f.Until < end
+		isDue := f.Trace == meta.Untraced || f.Trace == meta.Lasting && (f.Until < end || f.In.Generation != image.Archive().Generation)
 		if isDue && len(flaws) < flawsAtOnce && (len(flaws) == 0 || f.In.Generation == flaws[0].In.Generation) {
 			flaws = append(flaws, f)
 		}
@@ -92,11 +92,10 @@ func (c *checking) reportPoints(ctx context.Context, damaged map[meta.PointID]er
 	return c.s.report(ctx, c.claim, flaws...)
 }
 
-// recheck ends the flaws of objects that were put back, or whose server is. It waits for the point that is being read back: that
-// has passed over what a damaged list names, and would never come back to it.
+// recheck ends the flaws of objects that were put back, or whose server is.
 func (c *checking) recheck(ctx context.Context) (bool, error) {
 	began := c.s.now()
-	if began.Before(c.recheckAt) || c.readBack.Stage != meta.Rests {
+	if began.Before(c.recheckAt) {
 		return false, nil
 	}
 	var flaws []*meta.Flaw
@@ -112,14 +111,44 @@ func (c *checking) recheck(ctx context.Context) (bool, error) {
 		c.rechecked = flaws[len(flaws)-1].FlawKey
 	}
 	healed, err := c.a.Healed(ctx, flaws)
-	if len(healed) == 0 {
+	isAnyBack := len(healed) > 0
+	healed = slices.DeleteFunc(healed, func(key meta.FlawKey) bool {
+		f := c.image().Flaw(key)
+		if f != nil && !f.IsChunk() {
+			select {
+			case c.s.checkers.healedLists <- key:
+			default: // the next try finds it again
+			}
+		}
+		return f == nil || !f.IsChunk()
+	})
+	if !isAnyBack {
 		pause := min(recheckEvery, c.s.o.Broker.Settings().Archive.Interval)
 		c.recheckAt = c.s.now().Add(max(pause, 4*c.s.now().Sub(began)))
+	}
+	if len(healed) == 0 {
 		return false, err
 	}
-	c.s.o.Log.Info("damaged objects of the archive can be read again", "objects", len(healed), "first", healed[0].Name)
+	return true, c.heal(ctx, healed)
+}
+
+// takeHealed waits for the point that is being read back: that has passed over what a damaged list names, and would never come back
+// to it. The points that have the list are then read again, so one that is gone again is found again.
+func (c *checking) takeHealed(ctx context.Context) (bool, error) {
+	var healed []meta.FlawKey
+	for lists := c.s.checkers.healedLists; c.readBack.Stage == meta.Rests && len(lists) > 0 && len(healed) < flawsAtOnce; {
+		healed = append(healed, <-lists)
+	}
+	if len(healed) == 0 {
+		return false, nil
+	}
 	c.looked = looked{}
-	return true, c.s.submit(ctx, controller.SettleFlaws{Claim: c.claim, Healed: healed})
+	return true, c.heal(ctx, healed)
+}
+
+func (c *checking) heal(ctx context.Context, healed []meta.FlawKey) error {
+	c.s.o.Log.Info("damaged objects of the archive can be read again", "objects", len(healed), "first", healed[0].Name)
+	return c.s.submit(ctx, controller.SettleFlaws{Claim: c.claim, Healed: healed})
 }
 
 // callRoll looks whether the points are there with their sizes, as often as leaders do for the present manifests.

@@ -30,12 +30,23 @@ func (w *walker) moveTo(stage meta.WalkStage, id meta.PointID) {
 	w.Next, w.Open, w.Bytes, w.Total = kafka.TopicIDPartition{}, nil, 0, 0
 }
 
-// read has one round read. New points come first.
-func (c *checking) read(ctx context.Context) (bool, error) {
-	image := c.image()
-	if c.aimReadBack(image); c.readBack.Stage != meta.Rests {
-		return true, c.goOn(ctx, &c.readBack)
+// readNew has one round read back.
+func (c *checking) readNew(ctx context.Context) (bool, error) {
+	c.aimReadBack(c.image())
+	if c.readBack.Stage == meta.Rests {
+		c.s.checkers.isReadingBack.Store(false)
+		return false, nil
 	}
+	c.s.checkers.isReadingBack.Store(true)
+	return true, c.goOn(ctx, &c.readBack)
+}
+
+// readOld has one round scrubbed, unless a new point waits.
+func (c *checking) readOld(ctx context.Context) (bool, error) {
+	if c.s.checkers.isReadingBack.Load() {
+		return false, nil
+	}
+	image := c.image()
 	if c.aimScrub(image); c.scrub.Stage != meta.Rests {
 		return true, c.goOn(ctx, &c.scrub)
 	}
@@ -117,8 +128,9 @@ func (l *looked) pass(number int64) {
 func (c *checking) aimScrub(image *meta.Image) {
 	w, now := &c.scrub, c.s.stamp()
 	interval := kafka.Timestamp(c.s.o.Broker.Settings().Archive.ScrubInterval.Milliseconds())
-	since := now - max(w.Began, c.readBack.Began) // far below zero after a wrong clock
-	isDue := c.readBack.Began != 0 && max(since, -since) >= interval
+	firstRead := image.Walk(meta.ReadBack).Began
+	since := now - max(w.Began, firstRead) // far below zero after a wrong clock
+	isDue := firstRead != 0 && max(since, -since) >= interval
 	if w.Stage == meta.Rests && !isDue || w.Stage != meta.Rests && isReadable(image, w.Point) {
 		return
 	}

@@ -156,6 +156,11 @@ func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points [
 	if err != nil {
 		return refuse("which topics the archive has is not known: %v. %s", err, cure)
 	}
+	if had := image.Archive(); len(lacked) > 0 && had != nil && had.ID == a.ID && id.Generation > had.Generation {
+		return refuse("point %s is of the cluster that has claimed the archive since, and this one lacks %d of its topics, such as its "+
+			"%.300s. If that was a drill, stop it, and give its copies up with --force. Otherwise restore them here under other "+
+			"names first", id, len(lacked), lacked[0])
+	}
 	if len(lacked) > 0 {
 		return refuse("this cluster lacks %d of the topics in point %s, such as %.300s, and a claim would let their backup expire. %s. %s",
 			len(lacked), id, lacked[0], counted, cure)

@@ -3,6 +3,7 @@ package archiver
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"holdfast/internal/cluster/controller"
@@ -41,8 +42,11 @@ func (s *Service) isHeld(image *meta.Image) bool {
 }
 
 // keepsObjects is isHeld for objects. They also stay while a kept point is damaged, and only the horizon may move beyond that.
+// And they stay while a point is restored that has expired, and could not be deleted so far.
 func (s *Service) keepsObjects(image *meta.Image) bool {
-	return s.isHeld(image) || image.UnreadablePoint() != 0
+	a := image.Archive()
+	needsExpired := func(r *meta.Restore) bool { return r.IsRunning() && r.Archive == a.ID && a.HasExpired(r.Point) }
+	return s.isHeld(image) || image.UnreadablePoint() != 0 || slices.ContainsFunc(image.Restores(), needsExpired)
 }
 
 // leave is what every deletion begins with: it lists the points, has the settings confirmed, and reads the claim.

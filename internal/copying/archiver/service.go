@@ -62,7 +62,7 @@ type Service struct {
 	sweeper  *sweeper
 	tidier   *tidier
 	keeper   *keeper
-	checker  *checker
+	checkers *checkers
 	reader   *reader
 	expirer  *expirer
 	emptier  *emptier
@@ -75,7 +75,7 @@ func New(o Options) *Service {
 	s.readings = &readings{s: s, parked: map[uint64]*reading{}}
 	s.reach, s.uploader, s.sweeper, s.keeper = &reach{s: s}, newUploader(s), newSweeper(s), newKeeper(s)
 	s.tidier, s.expirer, s.emptier = newTidier(s), newExpirer(s), newEmptier(s)
-	s.checker, s.reader = &checker{s: s}, &reader{s: s}
+	s.checkers, s.reader = newCheckers(s), &reader{s: s}
 	return s
 }
 
@@ -115,6 +115,16 @@ func (s *Service) current(ctx context.Context) (*meta.Image, error) {
 		return nil, err
 	}
 	return s.o.Quorum.Image(), nil
+}
+
+// Image implements archive.Knower.
+func (s *Service) Image() *meta.Image { return s.o.Quorum.Image() }
+
+// Current implements archive.Knower.
+func (s *Service) Current(ctx context.Context) (*meta.Image, error) {
+	ctx, cancel := s.within(ctx, tellWait)
+	defer cancel()
+	return s.current(ctx)
 }
 
 // isOf reports whether the cluster of an image owns that generation.

@@ -80,7 +80,8 @@ func (s *Service) watch() (archivecall.Watch, error) {
 		return archivecall.Watch{}, s.notController()
 	}
 	w := s.keeper.watched()
-	s.checker.fillStatus(&w)
+	s.checkers.ofNew.fillStatus(&w)
+	s.checkers.ofOld.fillStatus(&w)
 	w.Stalled = s.o.Restorer.Stalled()
 	return w, nil
 }

@@ -142,10 +142,19 @@ func (p *planning) choose(ctx context.Context) error {
 		p.warn("%d newer point(s) cannot be read, so this takes an older one, which may lack later records. Of point %s: %s",
 			len(passed), passed[0].Point, passed[0].Error.Text)
 	}
+	if p.hasExpired() {
+		p.warn("point %s has expired and is no longer scrubbed, but the store still has it", p.Point.Point)
+	}
 	if p.Point.Silent > 0 {
 		p.warn("%d coordinators were silent when the point was made: their groups get older offsets, or none", p.Point.Silent)
 	}
 	return nil
+}
+
+// hasExpired goes by the metadata from before the point was read.
+func (p *planning) hasExpired() bool {
+	a := p.image.Archive()
+	return a != nil && a.ID == p.Archive && a.HasExpired(p.point.ID) && p.image.FeatureLevel() >= meta.LevelSound
 }
 
 func (p *planning) origin() meta.Origin {
@@ -274,7 +283,7 @@ func (p *planning) create(ctx context.Context, validateOnly bool) error {
 		}
 		reply, err := p.submit(ctx, controller.BeginRestore{Number: p.Number, Origin: p.origin(), All: p.call.Restore.All, Topics: rest[:n],
 			Last: n == len(rest), At: p.s.o.Broker.Confirmer().Stamp(), ValidateOnly: validateOnly,
-			Throttle: p.Throttle, NoGroups: p.leavesGroups()})
+			Throttle: p.Throttle, NoGroups: p.leavesGroups(), Expired: p.hasExpired()})
 		if err != nil {
 			return refuse("%v", err)
 		}

@@ -67,7 +67,7 @@ func (s *store) deleteBatch(ctx context.Context, names []string) (gone int, refu
 // askToDelete returns the code that the server has for each key. One that takes no batches says nothing.
 func (s *store) askToDelete(ctx context.Context, names []string) (map[string]string, error) {
 	answers := map[string]string{}
-	if len(names) == 1 {
+	if len(names) <= deletionsAtOnce/2 { // they take no longer one by one
 		return answers, nil
 	}
 	batch := &types.Delete{}
