@@ -385,6 +385,12 @@ var promises = []promise{
 		figures: true,
 	},
 	{
+		text:    "With objects of each kind spoilt in Garage, a complete point restores or its damage is named, and a sound point follows",
+		suites:  "drill",
+		tests:   "TestGarageWithEachKindOfObjectSpoilt",
+		figures: true,
+	},
+	{
 		text: "Under kills of workers and brokers, slow disks and power cuts, every job of a queue is accepted or a dead letter, " +
 			"and none comes again after its confirmation",
 		suites:  "queues",
