@@ -55,6 +55,11 @@ func (c *copier) all() map[kafka.TopicIDPartition]*replica {
 	return c.replicas
 }
 
+// rest is the pause between two looks over all replicas. It grows with their number, up to that of a round.
+func (c *copier) rest() time.Duration {
+	return min(max(lookEvery, time.Duration(len(c.all()))*time.Millisecond), RoundEvery)
+}
+
 // follow makes the replicas those that are led here.
 func (c *copier) follow(image *meta.Image) {
 	applied := min(image.Offset(), c.s.o.Broker.Applied())

@@ -66,7 +66,7 @@ func (s *Service) startCopier(ctx context.Context, group *sync.WaitGroup, name s
 		}
 	})
 	group.Go(func() {
-		for clock.Wait(ctx, s.o.Clock, lookEvery, nil) {
+		for clock.Wait(ctx, s.o.Clock, c.rest(), nil) {
 			c.meter.note(s.o.Clock.Now())
 			c.confirmPolicies()
 			c.report(ctx)
