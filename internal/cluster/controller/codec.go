@@ -71,6 +71,9 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"NoteFlaws":           decodeBody[NoteFlaws],
 	"NoteWalk":            decodeBody[NoteWalk],
 	"NoteGoing":           decodeBody[NoteGoing],
+	"NoteRanges":          decodeBody[NoteRanges],
+	"NoteSaving":          decodeBody[NoteSaving],
+	"SettleRanges":        decodeBody[SettleRanges],
 	"NotePoint":           decodeBody[NotePoint],
 	"OfferManifests":      decodeBody[OfferManifests],
 	"PromoteBroker":       decodeBody[PromoteBroker],
@@ -109,7 +112,7 @@ func IsRepeatable(command Command) bool {
 	switch command.(type) {
 	case RegisterBroker, Heartbeat, FenceBroker, AlterISR, FinalizeLevel, MarkBrokers, SetBalancing, DemoteBroker, PromoteBroker,
 		CreateMirrors, FollowSource, ReportDiverged, SetLink, RemoveLink, PromoteMirrors, OfferManifests, DistrustManifests, RetireTopics,
-		NoteFlaws:
+		NoteFlaws, NoteRanges, SettleRanges:
 		return true
 	}
 	return false

@@ -192,7 +192,7 @@ func (d *decision) noteIncidents(by kafka.Principal) error {
 	if err != nil {
 		return err
 	}
-	for _, x := range slices.Concat(incidentsOf(d.image, d.records), d.purgedTopics(), d.forcedPromotion(), shortened) {
+	for _, x := range slices.Concat(incidentsOf(d.image, d.records), d.purgedTopics(), d.forcedPromotion(), d.rangeIncidents(), shortened) {
 		x.At, x.By = d.in.Now, by
 		d.emit(x.Fitted())
 	}

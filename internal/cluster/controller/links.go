@@ -230,7 +230,7 @@ func (d *decision) adoptGroups(t *meta.Topic, asked PromotedTopic) *Error {
 // promote begins new leader epochs, so that no copy and no trim that is under way meets a producer's records.
 func (c PromoteMirrors) promote(d *decision, t *meta.Topic, asked PromotedTopic) {
 	m := *t.Mirror
-	m.Phase, m.Ends, m.Skip = meta.Promoted, asked.Ends, c.Skip
+	m.Phase, m.Ends, m.Skip, m.Since = meta.Promoted, asked.Ends, c.Skip, d.since(c.At)
 	if c.Force {
 		m.Phase = meta.Forced
 	}

@@ -29,6 +29,8 @@ type SourceTopic struct {
 	Partitions int
 	// Settings are those in effect there; nil: they are not known.
 	Settings map[string]string
+	// Starts are those of its logs, for a new mirror from LevelCutover on. One that is not known is NoOffset.
+	Starts []kafka.Offset `json:",omitzero"`
 }
 
 // FollowSource gives mirrors the partitions and the settings of their sources, and the source's id to one that has none.
@@ -115,8 +117,17 @@ func (c CreateMirrors) create(d *decision, t SourceTopic, n *naming, result *Top
 	if err := d.createTopic(&topic, n, result); err != nil {
 		return err
 	}
-	d.emit(&meta.Mirror{ID: result.ID, Link: c.Link, SourceID: t.SourceID, Phase: phase})
+	d.emit(&meta.Mirror{ID: result.ID, Link: c.Link, SourceID: t.SourceID, Phase: phase, Since: d.since(0)})
+	d.noteEarlier(result.ID, t.Starts[:min(len(t.Starts), t.Partitions)])
 	return nil
+}
+
+// since is the Since of a mirror that is made or promoted at a time of the cluster; 0: now.
+func (d *decision) since(at kafka.Timestamp) kafka.Timestamp {
+	if d.image.FeatureLevel() < meta.LevelCutover {
+		return 0
+	}
+	return cmp.Or(at, d.in.Now)
 }
 
 // checkMirrorOf refuses to take a topic over that is anything but the mirror of that topic of the source.

@@ -135,6 +135,8 @@ func (a *applier) applyCopying(r Record) error {
 		return a.applyRemoveLink(r)
 	case *Mirror:
 		return a.applyMirror(r)
+	case *LossRanges:
+		return a.applyLossRanges(r)
 	case *Archive, *Manifest, *Point, *RemovePoint, *Retired, *Walk, *Flaw, *RemoveFlaw:
 		return a.applyBackup(r)
 	case *Restore:
@@ -151,7 +153,12 @@ func levelOf(r Record) FeatureLevel {
 	if x, is := r.(*Demotion); is && x.Rank == DemotedAsCutOff {
 		return LevelReach
 	}
+	if x, is := r.(*Incident); is && x.Cause >= MirrorSkipped {
+		return LevelCutover
+	}
 	switch kind, version := r.Kind(), r.version(); {
+	case kind >= KindLossRanges, (kind == KindLink || kind == KindMirror) && version > 1:
+		return LevelCutover
 	case kind >= KindWalk, kind >= KindArchive && version > 1:
 		return LevelSound
 	case kind >= KindBrokenLinks:

@@ -164,6 +164,7 @@ func TestCodec_Damage(t *testing.T) {
 	maps.Copy(all, mirrorSamples())
 	maps.Copy(all, archiveSamples())
 	maps.Copy(all, soundSamples())
+	maps.Copy(all, cutoverSamples())
 	for name, r := range growthSamples() {
 		all[name+" of growth"] = r
 	}
@@ -211,6 +212,7 @@ func FuzzDecodeRecords(f *testing.F) {
 	}
 	f.Add(meta.AppendRecords(nil, []meta.Record{demotionSample(), brokenLinksSample()}))
 	f.Add(meta.AppendRecords(nil, []meta.Record{soundSamples()["walk"], soundSamples()["flaw"], soundSamples()["manifest"]}))
+	f.Add(meta.AppendRecords(nil, []meta.Record{cutoverSamples()["loss-ranges"], cutoverSamples()["mirror-2"]}))
 	for _, r := range growthSamples() {
 		f.Add(meta.AppendRecords(nil, []meta.Record{r}))
 	}

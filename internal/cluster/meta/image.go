@@ -66,6 +66,7 @@ type Topic struct {
 	Directory    string
 	Fate
 	Mirror *Mirror // nil: it was not created as one
+	losses ordered.Map[kafka.PartitionIndex, *LossRanges]
 }
 
 // Partition is one partition of an image. Copying it copies a pointer: the record
@@ -265,6 +266,9 @@ func (i *Image) Records() []Record {
 		}
 		if t.Mirror != nil {
 			out = append(out, t.Mirror)
+		}
+		for l := range t.AllLossRanges() {
+			out = append(out, l)
 		}
 		for _, p := range t.Partitions {
 			out = append(out, p.PartitionRecord)

@@ -36,6 +36,11 @@ const (
 	EarlierLosses Cause = 6
 	// TailSetAside: a follower has cut records of which nobody knows whether they were acknowledged. From LevelKeepsKnown on.
 	TailSetAside Cause = 11
+	// These point to the ranges that are stored with the mirrors of a link; see RangeCause. From LevelCutover on.
+	MirrorSkipped    Cause = 12
+	MirrorUnchecked  Cause = 13
+	MirrorTombstones Cause = 14
+	MirrorLate       Cause = 15
 )
 
 // The causes of the second ring.
@@ -51,13 +56,14 @@ var causeNames = map[Cause]string{
 	ClusterRecovered: "cluster-recovered", EarlierLosses: "earlier-losses",
 	TopicDeleted: "topic-deleted", PolicyShortened: "policy-shortened", DirectoryReplaced: "directory-replaced",
 	TopicPurged: "topic-purged", TailSetAside: "tail-set-aside",
+	MirrorSkipped: "mirror-skipped", MirrorUnchecked: "mirror-unchecked", MirrorTombstones: "mirror-tombstones", MirrorLate: "mirror-late",
 }
 
 // String is the name that users see.
 func (c Cause) String() string { return cmp.Or(causeNames[c], "unknown") }
 
 // IsLoss reports whether a partition went on without acknowledged records, or may have.
-func (c Cause) IsLoss() bool { return c < TopicDeleted || c == TailSetAside }
+func (c Cause) IsLoss() bool { return c < TopicDeleted || c >= TailSetAside }
 
 // needsAcceptance is false where an operator has decided it, or has chosen the page cache.
 func (c Cause) needsAcceptance() bool {

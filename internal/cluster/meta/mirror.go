@@ -67,6 +67,11 @@ type Mirror struct {
 	Diverged []Divergence // ascending; after a restore, the mark of a partial copy: see IsPartial
 	// WasCompacted: the source has compacted it, and no longer does. The copy may still have missed a tombstone.
 	WasCompacted bool
+
+	// What follows is for LevelCutover, and in version 2.
+
+	// Since is when it was made, and after its promotion when that was; 0: not known.
+	Since kafka.Timestamp
 }
 
 // IsCopying reports whether only the link writes to the topic. m may be nil.
@@ -171,7 +176,13 @@ func (*Mirror) Kind() Kind { return KindMirror }
 
 func (*Link) version() uint8       { return 1 }
 func (*RemoveLink) version() uint8 { return 1 }
-func (*Mirror) version() uint8     { return 1 }
+
+func (m *Mirror) version() uint8 {
+	if m.Since != 0 {
+		return 2
+	}
+	return 1
+}
 
 func (l *Link) body(dst []byte) []byte {
 	dst = bin.AppendString(bin.AppendString(dst, l.Name, true), l.Source, true)
@@ -204,10 +215,13 @@ func (m *Mirror) body(dst []byte) []byte {
 		dst = bin.AppendUvarint(dst, uint32(d.Partition))
 		dst = bin.AppendString(bin.AppendVarlong(dst, int64(d.At)), d.Reason, true)
 	}
-	return bin.AppendBool(dst, m.WasCompacted)
+	if dst = bin.AppendBool(dst, m.WasCompacted); m.version() == 1 {
+		return dst
+	}
+	return bin.AppendVarlong(dst, int64(m.Since))
 }
 
-func decodeMirror(r *bin.Reader) *Mirror {
+func decodeMirror(version uint8, r *bin.Reader) *Mirror {
 	m := &Mirror{ID: kafka.TopicID(r.UUID()), Link: text(r, textMax), SourceID: kafka.TopicID(r.UUID()),
 		Phase: MirrorPhase(bounded(r, uint32(Forced)))}
 	if r.OK() && m.Phase < Copying {
@@ -221,7 +235,13 @@ func decodeMirror(r *bin.Reader) *Mirror {
 		m.Diverged = append(m.Diverged, Divergence{Partition: kafka.PartitionIndex(bounded(r, math.MaxInt32)),
 			At: kafka.Offset(r.Varlong()), Reason: text(r, textMax)})
 	}
-	m.WasCompacted = flag(r)
+	if m.WasCompacted = flag(r); version == 1 {
+		return m
+	}
+	m.Since = kafka.Timestamp(r.Varlong())
+	if r.OK() && m.version() != version {
+		r.Fail(errValue)
+	}
 	return m
 }
 
@@ -236,6 +256,6 @@ func (m *Mirror) text() string {
 	if m == nil {
 		return ""
 	}
-	return fmt.Sprintf(" %s of %q %s ends %v+%d diverged %v was compacted %t", m.Phase, m.Link, m.SourceID, m.Ends, m.Skip,
-		m.Diverged, m.WasCompacted)
+	return fmt.Sprintf(" %s of %q %s ends %v+%d diverged %v was compacted %t since %d", m.Phase, m.Link, m.SourceID, m.Ends, m.Skip,
+		m.Diverged, m.WasCompacted, m.Since)
 }

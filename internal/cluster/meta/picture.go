@@ -54,9 +54,7 @@ func (i *Image) String() string {
 			fmt.Fprintf(&b, " younger than producers below %d", t.OldProducers)
 		}
 		b.WriteString("\n")
-		for _, p := range t.Partitions {
-			fmt.Fprintf(&b, "  %s\n", p.PartitionRecord)
-		}
+		t.picturePartitions(&b)
 	}
 	i.pictureBackups(&b)
 	if i.producers.Next > 0 {
@@ -178,4 +176,13 @@ func list(ids []kafka.BrokerID) string {
 		parts[i] = fmt.Sprint(int32(id))
 	}
 	return "[" + strings.Join(parts, ",") + "]"
+}
+
+func (t *Topic) picturePartitions(b *strings.Builder) {
+	for _, p := range t.Partitions {
+		fmt.Fprintf(b, "  %s\n", p.PartitionRecord)
+	}
+	for l := range t.AllLossRanges() {
+		fmt.Fprintf(b, "  ranges of partition %d: %v, saving from %d\n", l.ID.Partition, l.List, l.SavingFrom)
+	}
 }

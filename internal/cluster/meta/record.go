@@ -60,6 +60,8 @@ const (
 	KindWalk       Kind = 35
 	KindFlaw       Kind = 36
 	KindRemoveFlaw Kind = 37
+
+	KindLossRanges Kind = 38 // for LevelCutover
 )
 
 var kindNames = map[Kind]string{
@@ -76,6 +78,7 @@ var kindNames = map[Kind]string{
 	KindLink: "link", KindRemoveLink: "remove-link", KindMirror: "mirror",
 	KindArchive: "archive", KindManifest: "manifest", KindPoint: "point", KindRemovePoint: "remove-point", KindRetired: "retired",
 	KindRestore: "restore", KindBrokenLinks: "broken-links", KindWalk: "walk", KindFlaw: "flaw", KindRemoveFlaw: "remove-flaw",
+	KindLossRanges: "loss-ranges",
 }
 
 // String is the kind's name as pictures and errors print it.
@@ -108,7 +111,7 @@ const FeatureName = "holdfast.version"
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelSound
+	FeatureLevelMax FeatureLevel = LevelCutover
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -174,6 +177,9 @@ const LevelReach FeatureLevel = 19
 
 // LevelSound allows backups to be read back, and their damage to be recorded. An older controller would let the last sound point expire.
 const LevelSound FeatureLevel = 20
+
+// LevelCutover allows what a mirror has lost to be stored, and promoted topics to go back. An older leader would trim unchecked records.
+const LevelCutover FeatureLevel = 21
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:

@@ -50,6 +50,12 @@ func Brings(level int) []string {
 			"the loss ledger names records that a follower has set aside",
 			"a recovery from a replica that has every record puts no transaction in doubt",
 		}
+	}
+	return bringsFromUnread(level)
+}
+
+func bringsFromUnread(level int) []string {
+	switch level {
 	case 15:
 		return []string{
 			"retention can wait for consumer groups (retention.groups)",
@@ -70,6 +76,8 @@ func Brings(level int) []string {
 	case 20:
 		return []string{"backups are read back and scrubbed, damaged objects are replaced, and the newest sound point never expires",
 			"a restore takes a throttle, and one under another name gives groups offsets only with --group-offsets"}
+	case 21:
+		return []string{"what a mirror has lost is stored, and it keeps records that it could not check: `holdfast mirror losses`"}
 	}
 	return nil
 }
