@@ -116,6 +116,9 @@ func writeLink(p *page, l mirrored.Link, asked time.Time) {
 		if t.State == mirrored.Promoted {
 			row = []any{t.Name, t.Phase, fmt.Sprint(t.Partitions), "-", "-", "-"}
 		}
+		if t.Back == mirrorcall.Returning || t.Back == mirrorcall.Returned {
+			row[1] = string(t.Back)
+		}
 		rows = append(rows, row)
 	}
 	p.Grid([]any{"TOPIC", "STATE", "PARTITIONS", "LAG", "COPIED", "LEFT"}, rows)

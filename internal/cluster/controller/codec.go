@@ -87,6 +87,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"ReportLost":          decodeBody[ReportLost],
 	"ReportTails":         decodeBody[ReportTails],
 	"RetireTopics":        decodeBody[RetireTopics],
+	"ReturnTopics":        decodeBody[ReturnTopics],
 	"SetBalancing":        decodeBody[SetBalancing],
 	"SetLink":             decodeBody[SetLink],
 	"SettleFlaws":         decodeBody[SettleFlaws],
@@ -112,7 +113,7 @@ func IsRepeatable(command Command) bool {
 	switch command.(type) {
 	case RegisterBroker, Heartbeat, FenceBroker, AlterISR, FinalizeLevel, MarkBrokers, SetBalancing, DemoteBroker, PromoteBroker,
 		CreateMirrors, FollowSource, ReportDiverged, SetLink, RemoveLink, PromoteMirrors, OfferManifests, DistrustManifests, RetireTopics,
-		NoteFlaws, NoteRanges, SettleRanges:
+		NoteFlaws, ReturnTopics, NoteRanges, SettleRanges:
 		return true
 	}
 	return false

@@ -43,6 +43,9 @@ func (d *decision) addPartitions(m *MorePartitions, asked int, result *TopicResu
 	if t.Mirror.IsCopying() {
 		return refuseForMirror(t, "its partitions")
 	}
+	if t.Mirror.IsReturning() {
+		return refuseForReturn(t)
+	}
 	return d.growTopic(t, m, result)
 }
 

@@ -72,6 +72,8 @@ func (d *decision) deletable(ref TopicRef, asked map[kafka.TopicID]int) (*meta.T
 		return nil, refuse(kafka.ErrInvalidRequest, "topic %s is listed twice", t.Name)
 	case t.Name == offsetsTopic, t.Name == kafka.TransactionsTopic && d.image.FeatureLevel() >= meta.LevelTransactions:
 		return nil, refuse(kafka.ErrPolicyViolation, "%s contains %s, and cannot be deleted", t.Name, contentOf(t.Name))
+	case t.Mirror.IsReturning():
+		return nil, refuseForReturn(t)
 	case !d.settings().DeleteTopics:
 		return nil, refuse(kafka.ErrTopicDeletionDisabled, "the deletion of topics is disabled (delete.topic.enable)")
 	}

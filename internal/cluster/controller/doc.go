@@ -112,6 +112,7 @@
 //	loss_ranges.go       what mirrors have lost, and its entries in the ledger
 //	archive.go, restores.go  backups; restores
 //	horizon.go, flaws.go  which points expire; which are damaged
+//	returns.go           the way back of promoted topics: closing, ending, opening again
 //	links.go             links, the rounds of a standby, promotions
 //	mutant/              wrong deciders that the models and the seeded world refute
 //

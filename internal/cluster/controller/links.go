@@ -126,6 +126,9 @@ func (c RemoveLink) decide(d *decision) (Reply, error) {
 			return Reply{}, refuse(kafka.ErrPolicyViolation, "link %s still copies topic %s; promote or delete its mirrors first", c.Link,
 				t.Name)
 		}
+		if t.Mirror.IsReturning() {
+			return Reply{}, refuseForReturn(t)
+		}
 		d.detach(t)
 	}
 	d.emit(&meta.RemoveLink{Name: c.Link})

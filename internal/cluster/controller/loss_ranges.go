@@ -74,6 +74,9 @@ func (d *decision) changeRanges(ranges []PartitionRange, change func(meta.LossRa
 
 func (c NoteRanges) decide(d *decision) (Reply, error) {
 	return Reply{}, d.changeRanges(c.Ranges, func(l meta.LossRanges, r PartitionRange) meta.LossRanges {
+		if r.Cause == meta.RangeLate && d.image.TopicByID(r.ID.TopicID).Mirror.IsClosed() { // the look began before it was closed
+			return l
+		}
 		return l.With(r.in(meta.RangeOpen, d.in.Now))
 	})
 }

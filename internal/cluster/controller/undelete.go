@@ -93,7 +93,10 @@ func (c UndeleteTopic) decide(d *decision) (Reply, error) {
 	d.emit(&meta.TopicFate{ID: t.ID, Name: c.Name, Fate: meta.Fate{HeldUntil: held, Restored: true}})
 	// The source of a link has no topic of another name. That of a restore goes by ids.
 	if t.Mirror != nil && c.Name != t.PlainName() && !meta.IsRestoreLink(t.Mirror.Link) {
-		d.detach(t)
+		renamed := *t
+		renamed.Mirror = new(*t.Mirror)
+		renamed.Mirror.Return = nil // no client of the source knows the new name, so it need not be closed
+		d.detach(&renamed)
 	}
 	d.beginEpochs(t, d.image.FirstLeaderEpoch()) // clients ignore metadata with a lower epoch than they have seen under this name
 	return reply, nil

@@ -13,6 +13,8 @@ func cutoverSamples() map[string]meta.Record {
 		"loss-ranges": &meta.LossRanges{ID: kafka.TopicIDPartition{TopicID: kafka.TopicID{1}, Partition: 2}, SavingFrom: 500,
 			List: []meta.LossRange{{Cause: meta.RangeSkipped, From: 100, To: 1000, Offsets: 700, At: 1234567890123},
 				{Cause: meta.RangeLate, State: meta.RangeSaved, From: 2000, To: 2003, Offsets: 3, At: 1234567899999}}},
+		"mirror-returning": &meta.Mirror{ID: kafka.TopicID{1}, Link: "old", Phase: meta.Promoted, Ends: []kafka.Offset{100},
+			Return: &meta.Return{Phase: meta.Returning, Attempt: 2, Producer: 4000, Ends: []kafka.Offset{130, kafka.NoOffset}}},
 		"mirror-2": &meta.Mirror{ID: kafka.TopicID{1}, Link: "old", SourceID: kafka.TopicID{2}, Phase: meta.Promoted,
 			Ends: []kafka.Offset{100}, Since: 1234567890123},
 	}

@@ -72,6 +72,8 @@ type Mirror struct {
 
 	// Since is when it was made, and after its promotion when that was; 0: not known.
 	Since kafka.Timestamp
+	// Return is its way back to the source; nil: none was begun.
+	Return *Return
 }
 
 // IsCopying reports whether only the link writes to the topic. m may be nil.
@@ -178,7 +180,7 @@ func (*Link) version() uint8       { return 1 }
 func (*RemoveLink) version() uint8 { return 1 }
 
 func (m *Mirror) version() uint8 {
-	if m.Since != 0 {
+	if m.Since != 0 || m.Return != nil {
 		return 2
 	}
 	return 1
@@ -218,7 +220,7 @@ func (m *Mirror) body(dst []byte) []byte {
 	if dst = bin.AppendBool(dst, m.WasCompacted); m.version() == 1 {
 		return dst
 	}
-	return bin.AppendVarlong(dst, int64(m.Since))
+	return m.Return.appendTo(bin.AppendVarlong(dst, int64(m.Since)))
 }
 
 func decodeMirror(version uint8, r *bin.Reader) *Mirror {
@@ -239,6 +241,7 @@ func decodeMirror(version uint8, r *bin.Reader) *Mirror {
 		return m
 	}
 	m.Since = kafka.Timestamp(r.Varlong())
+	m.Return = decodeReturn(r)
 	if r.OK() && m.version() != version {
 		r.Fail(errValue)
 	}
@@ -257,5 +260,5 @@ func (m *Mirror) text() string {
 		return ""
 	}
 	return fmt.Sprintf(" %s of %q %s ends %v+%d diverged %v was compacted %t since %d", m.Phase, m.Link, m.SourceID, m.Ends, m.Skip,
-		m.Diverged, m.WasCompacted, m.Since)
+		m.Diverged, m.WasCompacted, m.Since) + m.Return.text()
 }

@@ -30,6 +30,9 @@ func InForce(b *config.Broker, t *meta.Topic) (config.Topic, []config.Doubt) {
 		}
 		settings = held
 	}
+	if t.Mirror.IsReturning() {
+		settings, _ = b.Holding("the topic is on its way back to its source").TopicInForce(t.Configs) // the same doubts
+	}
 	settings.Mirrored, settings.Copied = t.Mirror != nil, t.Mirror.IsCopying()
 	if t.Mirror.IsCopying() {
 		settings.RetentionMs, settings.RetentionBytes = -1, -1

@@ -77,7 +77,8 @@ func bringsFromUnread(level int) []string {
 		return []string{"backups are read back and scrubbed, damaged objects are replaced, and the newest sound point never expires",
 			"a restore takes a throttle, and one under another name gives groups offsets only with --group-offsets"}
 	case 21:
-		return []string{"what a mirror has lost is stored, and it keeps records that it could not check: `holdfast mirror losses`"}
+		return []string{"what a mirror has lost is stored, and it keeps records that it could not check: `holdfast mirror losses`",
+			"promoted topics can go back to their source: `holdfast mirror move-back`"}
 	}
 	return nil
 }

@@ -99,7 +99,7 @@ func (c *Coordinator) catalog() group.Catalog {
 // Topic implements group.Catalog.
 func (c catalog) Topic(id kafka.TopicID) group.Standing {
 	if t := c.image.TopicByID(id); t != nil {
-		s := group.Standing{Name: t.PlainName(), Deleted: t.Deleted != nil, Held: t.IsHeld() || c.isAwaited(t)}
+		s := group.Standing{Name: t.PlainName(), Deleted: t.Deleted != nil, Held: t.IsHeld() || c.isAwaited(t) || t.Mirror.IsReturning()}
 		if named := t.Configs[config.GroupsKey]; named != "" {
 			s.Waits = func(group string) bool { return config.ParseGroups(named).Has(group) }
 		}

@@ -36,6 +36,8 @@ func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submi
 	case mirrorcall.MoveGroups:
 		call.Kind, call.Renew = mirrorcall.RaiseHere, false
 		a.Moved = s.commit(ctx, call)
+	case mirrorcall.StepBack:
+		err = stepBack(ctx, call, submit)
 	case mirrorcall.Compare:
 		_, p, missing := compared(s.o.Quorum.Image(), call)
 		if err = missing; err == nil {

@@ -25,6 +25,7 @@
 //	follow.go    topics, partitions and settings of the source; writes there after a promotion
 //	groups.go    committing offsets of groups here
 //	verify.go    digests of both sides, for mirror verify
+//	returns.go   the stored steps of a way back
 //	calls.go     what commands and other brokers ask
 //	status.go    how far the links have come
 //	faults*.go   planted faults, for proving the tests

@@ -232,7 +232,7 @@ func (k *keeper) watchPromoted(ctx context.Context, from Source, l meta.Link, cl
 	counts, isAnother := map[string]int{}, map[string]bool{}
 	for t := range k.s.o.Quorum.Image().TopicsOf(l.Name) {
 		there, gone := cluster.Find(l.Source, t.Name, t.Mirror.SourceID)
-		if (gone == nil || gone.Cause == source.Recreated) && !t.Mirror.IsCopying() { // a producer may have its topic created
+		if (gone == nil || gone.Cause == source.Recreated) && !t.Mirror.IsCopying() && !t.Mirror.IsClosed() { // a producer may create it
 			promoted, counts[t.Name], isAnother[t.Name] = append(promoted, t), len(there.Partitions), gone != nil
 		}
 	}
@@ -247,7 +247,7 @@ func (k *keeper) watchPromoted(ctx context.Context, from Source, l meta.Link, cl
 	for _, t := range promoted {
 		for i, end := range ends[t.Name] {
 			index := kafka.PartitionIndex(i)
-			from := max(t.Mirror.End(index), 0)
+			from := max(t.Mirror.SharedEnd(index), 0)
 			if d, diverged := t.Mirror.DivergenceOf(index); diverged {
 				from = min(from, d.At)
 			}

@@ -27,6 +27,7 @@ const (
 	Throttle   Kind = "throttle"    // Throttle
 	MoveGroups Kind = "move-groups" // Commits, DryRun: Moved. It only raises offsets
 	Promote    Kind = "promote"     // Promotion: Results
+	StepBack   Kind = "step-back"   // Step
 	Remove     Kind = "remove"
 )
 
@@ -56,6 +57,7 @@ type Call struct {
 	Pattern   string         `json:"pattern,omitzero"`
 	Commits   []source.Group `json:"commits,omitzero"`
 	Promotion *Promotion     `json:"promotion,omitzero"`
+	Step      *ReturnStep    `json:"step,omitzero"`
 	Renew     bool           `json:"renew,omitzero"` // commits offsets that are here already, too
 	DryRun    bool           `json:"dry_run,omitzero"`
 }

@@ -153,6 +153,7 @@ type Topic struct {
 	Settings   map[string]string `json:"settings,omitzero"`
 	Partitions []Progress        `json:"partitions,omitzero"` // while it is copied
 	Ends       []kafka.Offset    `json:"ends,omitzero"`       // once it is promoted
+	Back       Back              `json:"back,omitzero"`       // likewise
 	// WasCompacted: it was as a mirror, and its policy has changed since.
 	WasCompacted bool            `json:"was_compacted,omitzero"`
 	HeldUntil    kafka.Timestamp `json:"held_until,omitzero"`

@@ -59,6 +59,8 @@ type Topic struct {
 	Phase string `json:"phase"` // see mirrorcall.Topic
 	Totals
 	HeldUntil kafka.Timestamp `json:"held_until,omitzero"`
+	// Back is the phase of its way back, if one was begun.
+	Back mirrorcall.ReturnPhase `json:"back,omitzero"`
 }
 
 // Link is the summary of a mirrorcall.Status.
@@ -99,7 +101,7 @@ func Summarize(s mirrorcall.Status) Link {
 		late[x.Topic] += int64(x.To - x.From)
 	}
 	for _, t := range s.Topics {
-		topic := Topic{Name: t.Name, Phase: t.Phase, Totals: totalsOf(t), HeldUntil: t.HeldUntil}
+		topic := Topic{Name: t.Name, Phase: t.Phase, Totals: totalsOf(t), HeldUntil: t.HeldUntil, Back: t.Back.Phase}
 		topic.LateOffsets = late[t.Name]
 		l.Topics = append(l.Topics, topic)
 		l.add(topic.Totals)

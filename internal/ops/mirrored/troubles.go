@@ -43,7 +43,7 @@ type finding struct {
 }
 
 func troublesOf(s mirrorcall.Status) []Trouble {
-	found := slices.Concat(ofWindow(s), ofPartitions(s), ofTombstones(s), ofPromoted(s))
+	found := slices.Concat(ofWindow(s), ofPartitions(s), ofTombstones(s), ofPromoted(s), ofReturns(s))
 	return gather(s.Name, append(found, ofWatch(s, found)...))
 }
 

@@ -57,6 +57,7 @@ func Leadership(state meta.Partition, image *meta.Image) partition.Leadership {
 	}
 	if topic := image.TopicByID(state.TopicID); topic != nil {
 		t.IsMirror, t.FirstOwn = topic.Mirror.IsCopying(), topic.Mirror.FirstOwn(state.Index)
+		t.IsClosed = topic.Mirror.IsClosed()
 	}
 	if t.Forced > 0 && !t.IsMirror && !hasOnlyLostItsTail(state, image) {
 		t.MayHaveForked, t.KeptTo = true, state.Forced.Cut

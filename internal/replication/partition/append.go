@@ -162,6 +162,9 @@ func (p *Partition) appendLocked(r AppendRequest, c *config.Topic, h record.Head
 	if r.Own && r.Epoch != p.mu.lead.Epoch() {
 		return AppendResult{Code: kafka.ErrNotLeaderOrFollower, Message: "the leader epoch has ended"}
 	}
+	if r.Claim != nil && p.mu.term.IsClosed {
+		return closedRefusal
+	}
 	if r.Claim != nil {
 		return Transactions{p}.appendLocked(r, c, h, sums, now)
 	}
@@ -170,6 +173,8 @@ func (p *Partition) appendLocked(r AppendRequest, c *config.Topic, h record.Head
 	switch {
 	case verdict.Duplicate:
 		return p.repeatedLocked(r, c, h, verdict)
+	case p.mu.term.IsClosed: // after the duplicates: who is refused a batch that is stored would write it again at the source
+		return closedRefusal
 	case !producers.Admits(h, r.Owner):
 		return p.refuseProducer("somebody else writes with this producer id and epoch")
 	case isBegun(h, err) && !ownerKnown(producers, h, r.Owner):

@@ -24,6 +24,9 @@ func (p *Partition) Mirror(epoch kafka.LeaderEpoch) Mirror { return Mirror{p, ep
 const MirrorRefusal = "the topic is a mirror, and only its link writes to it; use the source, or run holdfast mirror promote. " +
 	"If it is being restored, holdfast archive status shows how far that has come"
 
+var closedRefusal = AppendResult{Code: kafka.ErrPolicyViolation,
+	Message: "the topic is closed here by holdfast mirror move-back; write to the old cluster when that has ended"}
+
 func (m Mirror) leadsLocked() bool {
 	p := m.p
 	return p.mu.role == leads && p.mu.epoch == m.epoch && p.mu.term.IsMirror && !p.Name().IsDeleted()
@@ -156,6 +159,13 @@ func (p *Partition) IsMirror() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.mu.term.IsMirror
+}
+
+// IsClosed reports whether this replica leads a partition whose topic is closed for a way back.
+func (p *Partition) IsClosed() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.mu.term.IsClosed
 }
 
 // sourcePolicy is how far a replica of a mirror may be compacted. The source may have changed to cleanup.policy=delete, and

@@ -44,6 +44,8 @@ type Leadership struct {
 	// IsMirror: only its link appends. After a promotion, no producer gets an offset below FirstOwn.
 	IsMirror bool
 	FirstOwn kafka.Offset
+	// IsClosed: the topic goes back to its source, or has gone. It takes the markers of transactions, and no record or trim.
+	IsClosed bool
 }
 
 // noTerm is that of every replica that does not lead.

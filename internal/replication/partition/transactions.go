@@ -42,7 +42,7 @@ func (t Transactions) Begin(transactionalID string, id kafka.ProducerID, epoch k
 	if !t.leadsLocked() {
 		return producer.Claim{}, false, kafka.ErrNotLeaderOrFollower
 	}
-	if t.p.mu.term.IsMirror {
+	if t.p.mu.term.IsMirror || t.p.mu.term.IsClosed {
 		return producer.Claim{}, false, kafka.ErrPolicyViolation
 	}
 	term, table := t.termLocked()

@@ -11,7 +11,7 @@ import (
 // that a transaction below before has not ended, and nothing was done: ask again. POLICY_VIOLATION is also for more than named groups
 // have released.
 func (p *Partition) Trim(before kafka.Offset, released permit.Released) (isr.Trim, kafka.ErrorCode) {
-	if p.config.Load().IsOnlyCompacted() && p.snapshot().Leading || p.IsMirror() {
+	if p.config.Load().IsOnlyCompacted() && p.snapshot().Leading || p.IsMirror() || p.IsClosed() {
 		return isr.Trim{}, kafka.ErrPolicyViolation
 	}
 	return p.trim(before, released)

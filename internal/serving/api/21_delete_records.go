@@ -99,7 +99,7 @@ func (t *trimming) try() {
 
 // isUpToGroups reports whether nothing but named groups refuses a trim.
 func (t *trimming) isUpToGroups() bool {
-	return !t.part.Config().IsOnlyCompacted() && !t.part.IsMirror()
+	return !t.part.Config().IsOnlyCompacted() && !t.part.IsMirror() && !t.part.IsClosed()
 }
 
 // complainOfTrim names the group in the log, because the answer has no room for a message.

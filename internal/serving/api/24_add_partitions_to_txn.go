@@ -73,5 +73,8 @@ func (c txnCall) writable(image *meta.Image, name string) (*meta.Topic, kafka.Er
 	if t != nil && t.Mirror.IsCopying() { // the marker of its abort would take the offset of the source's next record
 		return nil, kafka.ErrPolicyViolation
 	}
+	if t != nil && t.Mirror.IsClosed() {
+		return nil, kafka.ErrPolicyViolation
+	}
 	return t, kafka.ErrNone
 }

@@ -28,6 +28,12 @@ func changedLinks(command controller.Command, reply *controller.Reply, add func(
 		add(audit.Cluster, "alter", "link "+c.Link, detail, kafka.ErrNone)
 	case controller.RemoveLink:
 		add(audit.Cluster, "delete", "link "+c.Link, "", kafka.ErrNone)
+	case controller.ReturnTopics:
+		detail := fmt.Sprintf("%s force=%t", c.To, c.Force)
+		add(audit.Cluster, "move-back", "link "+c.Link, detail, kafka.ErrNone)
+		for _, t := range reply.Topics {
+			add(audit.Topics, "move-back", t.Name, detail, t.Code)
+		}
 	case controller.PromoteMirrors:
 		detail := fmt.Sprintf("force=%t skip=%d", c.Force, c.Skip)
 		add(audit.Cluster, "promote", "link "+c.Link, detail, kafka.ErrNone)

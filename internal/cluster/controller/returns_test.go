@@ -1,0 +1,50 @@
+package controller_test
+
+import (
+	"testing"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+func TestReturnTopics_ALateOrderChangesNothing(t *testing.T) {
+	w := newWorld(t, 3)
+	w.mustDo(mirrorOf("orders", 1, ""))
+	orders := func() *meta.Topic { return w.image.TopicByName("orders") }
+	step := func(to meta.ReturnPhase, attempt int64, ends ...kafka.Offset) controller.ReturnTopics {
+		return controller.ReturnTopics{Link: "old", To: to, Producer: kafka.ProducerID(70 + attempt),
+			Topics: []controller.ReturnedTopic{{ID: orders().ID, Attempt: attempt, Ends: ends}}}
+	}
+	w.wantRefused("a mirror", step(meta.Returning, 0), kafka.ErrUnknownTopicID)
+	w.mustDo(promotion(orders(), 5))
+	w.wantRefused("the end before the closing", step(meta.Returned, 0), kafka.ErrPolicyViolation)
+
+	epoch := orders().Partitions[0].LeaderEpoch
+	w.mustDo(step(meta.Returning, 0))
+	w.mustDo(step(meta.Returning, 0))
+	if m := orders().Mirror; !m.IsReturning() || m.Return.Attempt != 1 || orders().Partitions[0].LeaderEpoch != epoch+1 {
+		t.Fatalf("closed twice: %+v in epoch %d", m.Return, orders().Partitions[0].LeaderEpoch)
+	}
+	w.wantRefused("its deletion", controller.DeleteTopics{Topics: []controller.TopicRef{{Name: "orders"}}}, kafka.ErrPolicyViolation)
+	w.wantRefused("the end of its link", controller.RemoveLink{Link: "old"}, kafka.ErrPolicyViolation)
+	w.wantRefused("more partitions", controller.CreatePartitions{Topics: []controller.MorePartitions{{Topic: "orders", Count: 2}}},
+		kafka.ErrPolicyViolation)
+
+	w.mustDo(step(meta.Reopened, 1, 8))
+	w.wantRefused("a late closing", step(meta.Returning, 0), kafka.ErrPolicyViolation)
+	w.wantRefused("the end of a run that was given up", step(meta.Returned, 1), kafka.ErrPolicyViolation)
+	if m := orders().Mirror; m.IsClosed() || m.SharedEnd(0) != 8 {
+		t.Fatalf("opened again: %+v", m.Return)
+	}
+
+	w.mustDo(step(meta.Returning, 1))
+	w.wantRefused("a late opening", step(meta.Reopened, 1), kafka.ErrPolicyViolation)
+	w.mustDo(step(meta.Returned, 2, 12))
+	w.wantRefused("opening what has gone back", step(meta.Reopened, 2), kafka.ErrPolicyViolation)
+	w.mustDo(controller.NoteRanges{Ranges: []controller.PartitionRange{{ID: kafka.TopicIDPartition{TopicID: orders().ID},
+		Cause: meta.RangeLate, From: 5, To: 12}}})
+	if m := orders().Mirror; !m.IsClosed() || m.IsReturning() || m.Return.Producer != 70 || len(orders().LossRangesOf(0).List) > 0 {
+		t.Fatalf("returned: %+v, with the ranges %v", m.Return, orders().LossRangesOf(0))
+	}
+}

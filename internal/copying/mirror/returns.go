@@ -1,0 +1,43 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/mirrorcall"
+)
+
+var returnPhases = map[mirrorcall.ReturnPhase]meta.ReturnPhase{
+	mirrorcall.Returning: meta.Returning, mirrorcall.Returned: meta.Returned, mirrorcall.Reopened: meta.Reopened,
+}
+
+// stepBack stores a step of a way back. The command does all the rest: no broker writes to a source.
+func stepBack(ctx context.Context, call mirrorcall.Call, submit Submit) error {
+	step := call.Step
+	if step == nil {
+		return errors.New("the call names no step of a way back")
+	}
+	command := controller.ReturnTopics{Link: call.Link, To: returnPhases[step.To], Producer: step.Producer, Force: step.Force}
+	for _, t := range step.Topics {
+		command.Topics = append(command.Topics, controller.ReturnedTopic(t))
+	}
+	_, err := submit(ctx, command)
+	return err
+}
+
+// backOf is empty for a topic that is still copied.
+func backOf(t *meta.Topic) (b mirrorcall.Back) {
+	if t.Mirror.IsCopying() {
+		return b
+	}
+	b.Skip, b.Diverged = t.Mirror.Skip, len(t.Mirror.Diverged) > 0
+	for _, p := range t.Partitions {
+		b.Epochs = append(b.Epochs, p.LeaderEpoch)
+	}
+	if r := t.Mirror.Return; r != nil {
+		b.Phase, b.Attempt, b.Producer = mirrorcall.ReturnPhase(r.Phase.String()), r.Attempt, r.Producer
+	}
+	return b
+}
