@@ -132,3 +132,28 @@ func TestMirror_TheGuideToAStandby(t *testing.T) {
 	p.Await("the hold has ended", func() bool { return !strings.Contains(p.mirror("status -O json").out, "held_until") })
 	p.mirror("remove main -y").want(t, 0, "the source has not told its topics", "removed")
 }
+
+func TestMirror_TheGuideToMoveOneApplicationAtATime(t *testing.T) {
+	t.Parallel()
+	s := startSites(t, 1)
+	s.old.run("topic create orders invoices letters -p 1").want(t, 0)
+	work := func(p patient, group, from, to, records string) {
+		p.produce(to, p.run("consume "+from+" -g "+group+" -o start -n "+records+` -f %v\n`).want(t, 0).out).want(t, 0)
+	}
+	s.old.produce("orders", numbered(0, 100)).want(t, 0)
+	work(s.old, "billing", "orders", "invoices", "60")
+	work(s.old, "mailer", "invoices", "letters", "30")
+	s.new.mirror("create old --topics .* -y").want(t, 0)
+	s.new.mirror("promote old --topics invoices --idle 0s --dry-run").want(t, 0, "have to run here: mailer", "billing  1        1")
+
+	g := readGuide(s.new, "move-one-at-a-time.md")
+	g.run(1)
+	work(s.new, "mailer", "invoices", "letters", "30")
+	g.run(1)
+	work(s.new, "billing", "orders", "invoices", "40")
+	work(s.new, "mailer", "invoices", "letters", "40")
+	s.new.mirror("promote --link old --idle 0s -y").want(t, 0, "open for writes")
+	if got := s.new.run(`consume letters -o :end -f %v\n`).want(t, 0).out; got != numbered(0, 100) {
+		t.Errorf("the letters are\n%s", got)
+	}
+}

@@ -58,10 +58,12 @@ func (r *run) moveGroups(ctx context.Context, l cutover.Link, names []string) er
 	if err := r.Confirm(r.yes || !isNew, fmt.Sprintf("This commits these offsets on %s.", r.Target)); err != nil {
 		return err
 	}
-	if moves, err = l.MoveGroups(ctx, moves); err != nil {
+	planned := moves
+	if moves, err = l.MoveGroups(ctx, planned); err != nil {
 		return err
 	}
 	return display.CmpOr(r.Show(moves, func(p *page, _ bool) {
+		writeChanges(p, moves, planned)
 		if movable() > 0 {
 			p.Line("%s moved. Start the consumers with the address of this cluster.", count(movable(), "group"))
 		}
@@ -102,6 +104,25 @@ func writeMoves(p *page, moves []cutover.Move, wide bool) {
 		}
 		if len(m.Left) > 0 {
 			p.Line("warning: group %s also has offsets in what is not copied: %s", m.Group, display.SomeNames(m.Left))
+		}
+		if m.Streams {
+			p.Line("warning: group %s is a streams group. %s.", m.Group, cutover.StreamsCure)
+		}
+	}
+	writeChanges(p, moves, nil)
+}
+
+// writeChanges has a line for every changed offset, however many they are, unless an earlier plan has shown it.
+func writeChanges(p *page, moves, shown []cutover.Move) {
+	said := map[string][]cutover.Change{}
+	for _, m := range shown {
+		said[m.Group] = m.Changes
+	}
+	for _, m := range moves {
+		for _, c := range m.Changes {
+			if m.Error == nil && !slices.Contains(said[m.Group], c) {
+				p.Line("group %s: %s", m.Group, c)
+			}
 		}
 	}
 }

@@ -23,6 +23,9 @@ The command checks that the source is at rest, waits until the copies have reach
 compacted topics, and moves the groups. It returns when the topics take writes. Then start the clients
 with the address of this cluster. After an interruption, run it again.
 
+To move one application, give --topics all that it writes to, and --groups its groups. They get their
+offsets in the topics that stay mirrors, too. Without --groups, every group that is at rest does.
+
 --force is for a source that is lost or has diverged. It asks the source nothing, and shows what is
 known to be missing. Only a standby has the offsets of groups then. Retention by age and compaction
 wait for a day, so that consumers can catch up.`
@@ -41,10 +44,11 @@ func promoteCommand(a *connect.App) *cobra.Command {
 	o := &promote{run: run{App: a}}
 	cmd := &cobra.Command{Use: "promote LINK", Short: "Check the mirrors, move their groups, and open them for writes",
 		Long: promoteLong, Args: command.Words(0, 1),
-		Example: "  holdfast mirror promote old --dry-run\n  holdfast mirror promote old --topics 'shop\\..*'\n" +
+		Example: "  holdfast mirror promote old --dry-run\n  holdfast mirror promote old --topics invoices --groups billing\n" +
 			"  holdfast mirror promote main --force     the source is lost"}
 	f := cmd.Flags()
 	o.topicsFlag(cmd, "only the mirrors that match this regular expression")
+	f.StringSliceVar(&o.promotion.Groups, "groups", nil, "refuse unless these groups move too, in all topics that they read")
 	f.DurationVar(&o.promotion.Idle, "idle", idleDefault, "how long the source must have taken no write and no commit")
 	f.StringVar(&o.verified, "verified-at", "", "the time that 'mirror verify' printed; saves comparing compacted topics again")
 	f.BoolVar(&o.promotion.Force, "force", false, "promote without the source and without the checks; what was not copied is lost")
@@ -52,6 +56,7 @@ func promoteCommand(a *connect.App) *cobra.Command {
 	o.waitFlag(cmd, "how long to wait for the copies, and then for the leaders")
 	o.planFlags(cmd)
 	cmd.MarkFlagsMutuallyExclusive("force", "idle")
+	cmd.MarkFlagsMutuallyExclusive("force", "groups")
 	cmd.MarkFlagsMutuallyExclusive("force", "verified-at")
 	o.does(cmd, o.prepare, o.promote)
 	return cmd
@@ -62,6 +67,8 @@ func (o *promote) prepare([]string) (err error) {
 	switch r.Topics = o.topics; {
 	case r.Skip < 0 || r.Skip > 0 && !r.Force:
 		return failure.Usagef("--skip-offsets %d: expected a positive number, and --force", r.Skip)
+	case slices.Contains(r.Groups, "") || r.Groups != nil && len(r.Groups) == 0:
+		return failure.Usagef("--groups: the name of a group is empty")
 	case r.Idle < 0:
 		return failure.Usagef("--idle %s: expected a time such as 30s", r.Idle)
 	case o.verified == "":
@@ -78,7 +85,7 @@ func (o *promote) promote(ctx context.Context, l cutover.Link) error {
 	if err != nil {
 		return o.unasked(err)
 	}
-	write := func(p *page, _ bool) { o.writePlan(p, plan) }
+	write := func(p *page, wide bool) { o.writePlan(p, plan, wide) }
 	if len(plan.Obstacles) > 0 {
 		return o.refuse(plan)
 	}
@@ -92,7 +99,7 @@ func (o *promote) promote(ctx context.Context, l cutover.Link) error {
 	if err := o.Preview(o.yes, write); err != nil {
 		return err
 	}
-	if err := o.Confirm(o.yes || !plan.IsDue(), o.question(plan)); err != nil {
+	if err := o.Confirm(o.yes || !plan.IsDue() && !plan.MovesGroups(), o.question(plan)); err != nil {
 		return err
 	}
 	err = l.Promote(ctx, o.promotion, &plan)
@@ -116,6 +123,9 @@ func (o *promote) unasked(err error) error {
 }
 
 func (o *promote) question(plan cutover.PromotionPlan) string {
+	if !plan.IsDue() {
+		return fmt.Sprintf("This commits these offsets on %s.", o.Target)
+	}
 	text := fmt.Sprintf("This promotes %s on %s, and cannot be taken back.", count(len(plan.Topics), "topic"), o.Target)
 	if o.promotion.Force {
 		text += " What was not copied is lost."
@@ -126,6 +136,9 @@ func (o *promote) question(plan cutover.PromotionPlan) string {
 func (o *promote) refuse(plan cutover.PromotionPlan) error {
 	err := o.Show(plan, func(p *page, wide bool) {
 		writeObstacles(p, plan.Obstacles, wide, func(c source.Cause) string { return cutover.Cure(o.name, c) })
+		if plan.WouldStarve() {
+			p.Line("%s.", readersFirst)
+		}
 	})
 	return display.CmpOr(err, failure.WithFix(fmt.Errorf("the promotion is refused: %s", display.Clean(plan.Obstacles[0].String())),
 		"No topic was promoted. Run the command again when that is put right."))
@@ -158,11 +171,12 @@ func writeObstacles(p *page, list []cutover.Obstacle, all bool, cure func(source
 	}
 }
 
-func (o *promote) writePlan(p *page, plan cutover.PromotionPlan) {
+func (o *promote) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 	if len(plan.Before) > 0 {
 		p.Line("Promoted before: %s", display.SomeNames(plan.Before))
 	}
 	if !plan.IsDue() {
+		writeMoves(p, plan.Groups, wide)
 		return
 	}
 	var rows [][]any
@@ -182,7 +196,8 @@ func (o *promote) writePlan(p *page, plan cutover.PromotionPlan) {
 			p.Line("%s goes on waiting for these groups: %s", t.Topic, display.Clean(t.Groups))
 		}
 	}
-	writeMoves(p, plan.Groups, false)
+	writeMoves(p, plan.Groups, wide)
+	writeBorder(p, plan.Border, wide)
 	if plan.Unmirrored.Count > 0 {
 		p.Line("warning: %s. %s.", unmirroredText(plan.Unmirrored), cutover.CopyMore(o.name, ""))
 	}
@@ -221,6 +236,7 @@ func (o *promote) writeResult(p *page, plan cutover.PromotionPlan) {
 			count(len(plan.Topics)+len(plan.Before), "topic"))
 		p.Line("`%s` names what is still written at the source.", cutover.StatusCommand(o.name))
 	}
+	writeStaying(p, o.name, plan.Border)
 	if len(plan.Held) > 0 {
 		p.Line("Retention by age and compaction wait for a day in %s.", display.SomeNames(plan.Held))
 		p.Line("To end that for a topic, lower its retention by any amount: `holdfast topic alter TOPIC --set retention.ms=MS`,")

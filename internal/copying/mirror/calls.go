@@ -112,6 +112,8 @@ func (s *Service) askSource(ctx context.Context, call mirrorcall.Call, submit Su
 		a.Groups, err = from.Groups(ctx, call.Groups, true)
 	case mirrorcall.AskSizes:
 		a.Sizes, err = from.Sizes(ctx, counts)
+	case mirrorcall.AskWriters:
+		a.Writers = from.Writers(ctx, counts)
 	case mirrorcall.AskAccess:
 		a.Access, err = from.Access(ctx)
 	case mirrorcall.Create:

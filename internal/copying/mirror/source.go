@@ -29,6 +29,7 @@ type Source interface {
 	// Groups have their offsets; none stands for all. Exact ones also have their members, and no offset of an open transaction.
 	Groups(ctx context.Context, names []string, exact bool) ([]source.Group, error)
 	Sizes(ctx context.Context, topics map[string]int) (map[string]int64, error)
+	Writers(ctx context.Context, topics map[string]int) map[string]source.Writers
 	Access(ctx context.Context) (source.Access, error)
 }
 

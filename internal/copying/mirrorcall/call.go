@@ -16,6 +16,7 @@ const (
 	AskOffsets  Kind = "offsets"  // Topics, Mark: Offsets
 	AskGroups   Kind = "groups"   // Groups, none for all: Groups, with members and stable offsets
 	AskSizes    Kind = "sizes"    // Topics: Sizes
+	AskWriters  Kind = "writers"  // Topics: Writers
 	AskAccess   Kind = "access"   // Access
 	Compare     Kind = "compare"  // Topics with one, Partition, From, To: Here and There, of the first offsets
 )
@@ -90,6 +91,7 @@ type Answer struct {
 	Offsets  source.Offsets               `json:"offsets,omitzero"`
 	Groups   []source.Group               `json:"groups,omitzero"`
 	Sizes    map[string]int64             `json:"sizes,omitzero"` // bytes of one copy, by topic
+	Writers  map[string]source.Writers    `json:"writers,omitzero"`
 	Access   source.Access                `json:"access,omitzero"`
 	Here     convert.Side                 `json:"here,omitzero"`
 	There    convert.Side                 `json:"there,omitzero"`

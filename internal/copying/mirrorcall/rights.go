@@ -12,7 +12,7 @@ const (
 
 var rights = map[Kind]Right{
 	AskTopics: Administrators, AskSettings: Administrators, AskOffsets: Administrators, AskGroups: Administrators,
-	AskSizes: Administrators, AskAccess: Administrators, Compare: Administrators,
+	AskSizes: Administrators, AskWriters: Administrators, AskAccess: Administrators, Compare: Administrators,
 	Create: Administrators, Stand: Administrators, Throttle: Administrators, Remove: Administrators,
 	MoveGroups: Operators, Promote: Operators, StepBack: Operators,
 	TellWork: Brokers, TellWatch: Brokers, CopyGroups: Brokers, RaiseHere: Brokers, DigestHere: Brokers,

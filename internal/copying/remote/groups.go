@@ -57,7 +57,7 @@ func (s *Source) consumerGroups(ctx context.Context, names []string, exact bool)
 		if answer, ok := shard.Resp.(*kmsg.OffsetFetchResponse); ok {
 			for _, g := range answer.Groups {
 				if into := groups[g.Group]; into != nil {
-					into.Commits, into.Error = commitsOf(g)
+					takeCommits(into, g)
 				}
 			}
 		}
@@ -69,26 +69,36 @@ func (s *Source) consumerGroups(ctx context.Context, names []string, exact bool)
 	return list, nil
 }
 
-func commitsOf(g kmsg.OffsetFetchResponseGroup) (commits []source.Commit, _ *source.Error) {
+// takeCommits keeps the stable offsets of a group beside its pending ones: a busy job always has one pending.
+func takeCommits(into *source.Group, g kmsg.OffsetFetchResponseGroup) {
 	what := "ask the source for the offsets of group " + g.Group
 	if g.ErrorCode != 0 && g.ErrorCode != kerr.GroupIDNotFound.Code {
-		return nil, refusal(what, g.ErrorCode)
+		into.Error = refusal(what, g.ErrorCode)
+		return
 	}
+	var commits []source.Commit
+	var pending []string
 	for _, t := range g.Topics {
 		for _, p := range t.Partitions {
-			if p.ErrorCode != 0 {
-				return nil, refusal(what, p.ErrorCode)
-			}
 			c := source.Commit{Topic: t.Topic, Partition: kafka.PartitionIndex(p.Partition), Offset: kafka.Offset(p.Offset)}
 			if p.Metadata != nil {
 				c.Metadata = *p.Metadata
 			}
-			if p.Offset >= 0 {
+			switch {
+			case p.ErrorCode == kerr.UnstableOffsetCommit.Code:
+				pending = append(pending, t.Topic)
+			case p.ErrorCode != 0:
+				into.Error = refusal(what, p.ErrorCode)
+				return
+			case p.Offset >= 0:
 				commits = append(commits, c)
 			}
 		}
 	}
-	return commits, nil
+	into.Commits, into.Pending, into.Error = commits, slices.Compact(slices.Sorted(slices.Values(pending))), nil
+	if len(pending) > 0 {
+		into.Error = source.Errorf(source.Failed, "an open transaction at the source has offsets of it in %s", into.Pending[0])
+	}
 }
 
 // listGroups names share groups apart: other requests tell their offsets.
@@ -117,6 +127,7 @@ func (s *Source) listGroups(ctx context.Context) (names, shares []string, _ erro
 // countMembers knows classic groups by their members, and the other kinds by their state: one member stands for any number.
 func (s *Source) countMembers(ctx context.Context, groups map[string]*source.Group) error {
 	const what = "ask the source for the members of groups"
+	var newer []string // of the consumer protocol, with members
 	for _, shard := range s.client.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest()) {
 		if shard.Err != nil {
 			return failure(what, shard.Err)
@@ -126,8 +137,17 @@ func (s *Source) countMembers(ctx context.Context, groups map[string]*source.Gro
 			return err
 		}
 		for _, g := range answer.Groups {
-			if into := groups[g.Group]; into != nil && !slices.Contains([]string{"", "Empty", "Dead"}, g.GroupState) {
-				into.Members = 1
+			into := groups[g.Group]
+			if into == nil {
+				continue
+			}
+			into.Streams = strings.EqualFold(g.GroupType, "streams")
+			if slices.Contains([]string{"", "Empty", "Dead"}, g.GroupState) {
+				continue
+			}
+			into.Members = 1
+			if strings.EqualFold(g.GroupType, "consumer") {
+				newer = append(newer, g.Group)
 			}
 		}
 	}
@@ -142,9 +162,50 @@ func (s *Source) countMembers(ctx context.Context, groups map[string]*source.Gro
 				return refusal(what, g.ErrorCode)
 			}
 			if into := groups[g.Group]; into != nil {
-				into.Members = max(into.Members, len(g.Members))
+				into.Members, into.Subscribed = max(into.Members, len(g.Members)), subscribedBy(&g)
 			}
 		}
 	}
+	s.findSubscriptions(ctx, groups, newer)
 	return nil
+}
+
+// subscribedBy is nil unless every member tells its topics. During a rebalance none does.
+func subscribedBy(g *kmsg.DescribeGroupsResponseGroup) (topics []string) {
+	for _, m := range g.Members {
+		var told kmsg.ConsumerMemberMetadata
+		if g.ProtocolType != "consumer" || told.ReadFrom(m.ProtocolMetadata) != nil || len(told.Topics) == 0 {
+			return nil
+		}
+		topics = append(topics, told.Topics...)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(topics)))
+}
+
+// findSubscriptions is subscribedBy for the consumer protocol. A group that does not answer keeps none, and so counts as reading
+// all that it has offsets in.
+func (s *Source) findSubscriptions(ctx context.Context, groups map[string]*source.Group, names []string) {
+	if len(names) == 0 {
+		return
+	}
+	q := kmsg.NewPtrConsumerGroupDescribeRequest()
+	q.Groups = names
+	for _, shard := range s.client.RequestSharded(ctx, q) {
+		answer, ok := shard.Resp.(*kmsg.ConsumerGroupDescribeResponse)
+		for i := 0; ok && i < len(answer.Groups); i++ {
+			if g := &answer.Groups[i]; g.ErrorCode == 0 && groups[g.Group] != nil {
+				groups[g.Group].Subscribed = topicsOf(g.Members)
+			}
+		}
+	}
+}
+
+func topicsOf(members []kmsg.ConsumerGroupDescribeResponseGroupMember) (topics []string) {
+	for _, m := range members {
+		if len(m.SubscribedTopics) == 0 || m.SubscribedTopicRegex != nil && *m.SubscribedTopicRegex != "" {
+			return nil
+		}
+		topics = append(topics, m.SubscribedTopics...)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(topics)))
 }

@@ -106,7 +106,22 @@ type Group struct {
 	Commits []Commit `json:"commits,omitzero"`
 	// Shares are the topics that the members of a share group read.
 	Shares []string `json:"shares,omitzero"`
-	Error  *Error   `json:"error,omitzero"` // its offsets are not known
+	// Subscribed are the topics that the members of a consumer group read; empty: it has none, or they do not all tell.
+	Subscribed []string `json:"subscribed,omitzero"`
+	// Streams: it uses the protocol of streams groups.
+	Streams bool   `json:"streams,omitzero"`
+	Error   *Error `json:"error,omitzero"` // not all of its offsets are known
+	// Pending are the topics in which an open transaction has offsets of it. Error is then about these alone.
+	Pending []string `json:"pending,omitzero"`
+}
+
+// Writers is what a source remembers of who has written to a topic. It keeps no trace of a producer without idempotence,
+// and does not know to which group a producer belongs.
+type Writers struct {
+	Transactional []string `json:"transactional_ids,omitzero"` // sorted
+	// Unnamed counts the producers that have no transactional id, or one that the link's user may not see.
+	Unnamed int    `json:"unnamed,omitzero"`
+	Error   *Error `json:"error,omitzero"` // there may be more
 }
 
 // Commit is a committed offset.

@@ -6,7 +6,7 @@
 //  1. Every step can be repeated, and a later run finishes what an interrupted one has left.
 //  2. A promotion without force makes its entry only if the source still is as it was judged: the same topics, settings,
 //     ends and offsets, and no member in their groups.
-//  3. The offsets of groups are only raised, and never beyond the end of a copy.
+//  3. The offsets of groups are only raised, and never beyond the end of a copy. Each that is changed on its way is a Change.
 //  4. A comparison says which offsets it has left out.
 //
 // # File map
@@ -22,6 +22,7 @@
 //	verify.go     compares both sides
 //	tally.go      judges the digests of one partition
 //	groups.go     moves the offsets of groups
+//	border.go     groups and producers on both sides of a promotion of some topics
 //	obstacles.go  judges whether mirrors may be promoted
 //	promote.go    the order of a promotion
 //	leaders.go    what the leaders here say of promoted partitions

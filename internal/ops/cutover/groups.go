@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,6 +18,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/mirrored"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 )
@@ -30,9 +32,50 @@ type Move struct {
 	// Higher are offsets that it has here already, and keeps.
 	Higher []source.Commit `json:"higher,omitzero"`
 	// Left are topics that it has offsets for at the source, and that are not copied.
-	Left  []string      `json:"left,omitzero"`
-	Error *source.Error `json:"error,omitzero"`
+	Left []string `json:"left,omitzero"`
+	// Changes are all offsets that do not arrive as they are.
+	Changes []Change `json:"changes,omitzero"`
+	// Streams: it is a streams group at the source, and a consumer group here.
+	Streams bool          `json:"streams,omitzero"`
+	Error   *source.Error `json:"error,omitzero"`
 }
+
+// ChangeKind says how an offset is changed on its way.
+type ChangeKind string
+
+// The kinds.
+const (
+	Limited     ChangeKind = "limited"  // to where the source's records end here
+	ToStart     ChangeKind = "raised"   // to the start of the log
+	NoPartition ChangeKind = "left-out" // this cluster lacks the partition, or does not know where the source's records end
+)
+
+// Change is one such offset.
+type Change struct {
+	Kind      ChangeKind           `json:"kind"`
+	Topic     string               `json:"topic"`
+	Partition kafka.PartitionIndex `json:"partition"`
+	From      kafka.Offset         `json:"from"`
+	To        kafka.Offset         `json:"to"` // NoOffset: it gets none
+}
+
+var changeTexts = map[ChangeKind]string{
+	Limited:     "offset %d becomes %d, where the source's records end here",
+	ToStart:     "offset %d is raised to %d, the start of the log; the records between them are gone",
+	NoPartition: "offset %[1]d is left out, because the partition is not copied; auto.offset.reset decides there",
+}
+
+// String is one line.
+func (c Change) String() string {
+	return fmt.Sprintf("%s: %s", at(c.Topic, c.Partition), fmt.Sprintf(changeTexts[c.Kind], c.From, c.To))
+}
+
+func changeOf(kind ChangeKind, x source.Commit, to kafka.Offset) Change {
+	return Change{Kind: kind, Topic: x.Topic, Partition: x.Partition, From: x.Offset, To: to}
+}
+
+// StreamsCure is what a streams group needs.
+const StreamsCure = "Holdfast has none: start the application with group.protocol=classic, and it goes on at these offsets"
 
 func byName(a, b source.Group) int { return strings.Compare(a.Name, b.Name) }
 
@@ -58,6 +101,39 @@ func (c copies) of(g source.Group) []source.Commit {
 	return commits
 }
 
+// among are those of the names that are such topics, sorted and each once.
+func (c copies) among(names []string) []string {
+	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(names))), func(name string) bool { return c[name].Name == "" })
+}
+
+// topicsOf are all that a group has offsets in, pending ones too, or that its members read.
+func topicsOf(g source.Group) []string {
+	names := slices.Concat(g.Pending, g.Subscribed, g.Shares)
+	for _, x := range g.Commits {
+		names = append(names, x.Topic)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
+// unknown is why the offsets of a group in these topics are not known; nil: they are, whatever is pending in others.
+func (c copies) unknown(g source.Group) *source.Error {
+	switch pending := c.among(g.Pending); {
+	case len(pending) > 0:
+		return source.Errorf(mirrored.OpenTransaction, "an open transaction at the source has offsets of it in %s", pending[0])
+	case len(g.Pending) > 0:
+		return nil
+	}
+	return g.Error
+}
+
+// areReadBy reports whether members of a consumer group may be reading these topics. Offsets alone may be those of last year.
+func (c copies) areReadBy(g source.Group) bool {
+	if len(g.Subscribed) > 0 {
+		return len(c.among(g.Subscribed)) > 0
+	}
+	return g.Members > 0 && len(c.of(g)) > 0
+}
+
 // end is where the source's records end here, or NoOffset. Behind a promotion the same offsets have other records.
 func (c copies) end(x source.Commit) kafka.Offset {
 	switch t := c[x.Topic]; {
@@ -72,12 +148,17 @@ func (c copies) end(x source.Commit) kafka.Offset {
 
 // moveOf limits the offsets of a group to our ends: one beyond would reset its consumer.
 func (c copies) moveOf(g source.Group) Move {
-	m := Move{Group: g.Name, Offsets: []source.Commit{}}
+	m := Move{Group: g.Name, Offsets: []source.Commit{}, Streams: g.Streams}
 	for _, x := range c.of(g) {
-		if end := c.end(x); end != kafka.NoOffset {
-			x.Offset = min(x.Offset, end)
-			m.Offsets = append(m.Offsets, x)
+		switch end := c.end(x); {
+		case end == kafka.NoOffset:
+			m.Changes = append(m.Changes, changeOf(NoPartition, x, end))
+			continue
+		case x.Offset > end:
+			m.Changes = append(m.Changes, changeOf(Limited, x, end))
+			x.Offset = end
 		}
+		m.Offsets = append(m.Offsets, x)
 	}
 	for _, x := range g.Commits {
 		if c[x.Topic].Name == "" || c.end(x) == kafka.NoOffset {
@@ -88,15 +169,16 @@ func (c copies) moveOf(g source.Group) Move {
 	return m
 }
 
-// behind says why the copies do not have what a group has read; nil: they do. stable are the source's last stable offsets.
-func (c copies) behind(g source.Group, stable source.Offsets, reached func(mirrorcall.Progress, kafka.Offset) bool) *source.Error {
+// behind says why the copies do not have what a group has read; nil: they do. Its offsets were read so long before their status
+// was asked for, and the source's ends after its offsets.
+func (c copies) behind(g source.Group, ends source.Offsets, ago time.Duration) *source.Error {
 	for _, x := range c.of(g) {
-		t, end := c[x.Topic], stable.Of(x.Topic, x.Partition)
+		t, end := c[x.Topic], ends.Of(x.Topic, x.Partition)
 		switch {
 		case !t.IsCopying():
 		case end == kafka.NoOffset || int(x.Partition) >= len(t.Partitions):
 			return source.Errorf(source.NoLeader, "%s has no leader at the source, or is not copied yet", at(x.Topic, x.Partition))
-		case !reached(t.Partitions[x.Partition], min(x.Offset, end)):
+		case !t.Partitions[x.Partition].HasReached(min(x.Offset, end), ago):
 			why := lagOf(t.Partitions[x.Partition], min(x.Offset, end))
 			return source.Errorf(why.Cause, "%s: %s", at(x.Topic, x.Partition), why.Text)
 		}
@@ -109,8 +191,8 @@ func (c copies) unmovable(g source.Group, membersHere bool) *source.Error {
 	commits := c.of(g)
 	standby := slices.IndexFunc(commits, func(x source.Commit) bool { return c[x.Topic].Phase == standbyPhase })
 	switch {
-	case g.Error != nil:
-		return g.Error
+	case c.unknown(g) != nil:
+		return c.unknown(g)
 	case g.Members > 0:
 		return source.Errorf(source.HasMembers, "it has members at the source; stop them first")
 	case len(commits) == 0:
@@ -146,7 +228,7 @@ func (l Link) PlanMoves(ctx context.Context, names []string) ([]Move, error) {
 	if err != nil {
 		return nil, err
 	}
-	stable, err := l.offsets(ctx, namesOf(copying(status.Topics)), source.Stable)
+	ends, err := l.offsets(ctx, namesOf(copying(status.Topics)), source.End)
 	if err != nil {
 		return nil, err
 	}
@@ -160,7 +242,7 @@ func (l Link) PlanMoves(ctx context.Context, names []string) ([]Move, error) {
 			if moves[i].Error = here.unmovable(g, active[g.Name]); moves[i].Error != nil {
 				continue
 			}
-			why := here.behind(g, stable, func(p mirrorcall.Progress, offset kafka.Offset) bool { return p.HasReached(offset, ago) })
+			why := here.behind(g, ends, ago)
 			if moves[i].Error = why; why != nil && !isLasting(why.Cause) {
 				waits = why.Text
 			}

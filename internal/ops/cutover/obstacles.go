@@ -23,6 +23,9 @@ const (
 	Untrimmed source.Cause = "untrimmed" // a compacted copy has keys below the source's start
 	Differs   source.Cause = "differs"   // by the comparison
 	Unmoved   source.Cause = "unmoved"   // the offsets of a group cannot be committed here
+	// Unmirrored: a named group reads a topic that has no mirror. NoGroup: the source has no offsets of it.
+	Unmirrored source.Cause = "unmirrored"
+	NoGroup    source.Cause = "no-group"
 	// Unfinished: the topic at the source is itself being restored, or a mirror.
 	Unfinished source.Cause = "unfinished"
 )
@@ -39,6 +42,9 @@ var cures = map[source.Cause]string{
 	Differs:   "Copy the topic anew: `holdfast topic delete TOPIC`, and `holdfast mirror create LINK --topics TOPIC`",
 	Unmoved:   "If consumers use such a group here, stop them",
 
+	Unmirrored: "Copy it first: `holdfast mirror create LINK --topics TOPIC`. " +
+		"If the group no longer reads it, delete those offsets at the source",
+	NoGroup:    "Check the name, and that the link's user may describe the group. Leave out one that has never committed",
 	Unfinished: "Let the restore at the source end, or promote the mirror there first",
 
 	NoLink: "Mirror commands go to the cluster that receives the copy; -b HOST:PORT chooses it. " +
@@ -68,7 +74,7 @@ func obstacle(cause source.Cause, place, format string, args ...any) Obstacle {
 // isLasting reports whether waiting cannot help.
 func isLasting(c source.Cause) bool {
 	return slices.Contains([]source.Cause{source.Diverged, source.Missing, source.Recreated, source.OtherCluster, source.Forbidden,
-		source.OldFormat, source.NameTaken, source.HasMembers, mirrored.LeftOut, Written, Consumed, Unfinished}, c)
+		source.OldFormat, source.NameTaken, source.HasMembers, mirrored.LeftOut, Written, Consumed, Unfinished, Unmirrored, NoGroup}, c)
 }
 
 // worthWaiting is the first of the obstacles if all may pass by themselves, and else empty.
@@ -103,6 +109,8 @@ type scope struct {
 	topics []mirrorcall.Topic // that are copying
 	// pattern is that of a standby which ends; nil: none does.
 	pattern *Choice
+	// named are the groups that have to move with the topics, sorted.
+	named []string
 }
 
 // obstacles judges the copies against a sight of the source, which was complete so long before the status was asked for.
@@ -119,11 +127,12 @@ func (s scope) obstacles(there sight, ago time.Duration) (list []Obstacle) {
 		list = append(list, s.ofTopic(t, there, ago)...)
 	}
 	for _, g := range there.groups {
-		switch {
-		case g.Error != nil:
-			list = append(list, obstacle(g.Error.Cause, "group "+g.Name, "its offsets are not known: %s", g.Error.Text))
-		case g.Members > 0 && len(here.of(g)) > 0:
+		switch why := here.unknown(g); {
+		case len(here) == 0 && s.pattern == nil: // a command that is repeated
+		case here.areReadBy(g):
 			list = append(list, obstacle(Consumed, "group "+g.Name, "it has members at the source"))
+		case why != nil:
+			list = append(list, obstacle(why.Cause, "group "+g.Name, "its offsets are not known: %s", why.Text))
 		case slices.ContainsFunc(g.Shares, func(topic string) bool { return here[topic].Name != "" }):
 			list = append(list, obstacle(Consumed, "share group "+g.Name, "it has members at the source"))
 		}
@@ -181,15 +190,16 @@ func (s scope) changes(before, after sight) (list []Obstacle) {
 	}
 	here := copiesOf(s.topics)
 	for _, g := range after.groups {
-		var was source.Group
-		if i, found := slices.BinarySearchFunc(before.groups, g, byName); found {
-			was = before.groups[i]
-		}
-		if g.Error == nil && was.Error == nil && g.Members == 0 && !slices.Equal(here.of(g), here.of(was)) {
+		if !here.areReadBy(g) && here.hasChanged(before.group(g.Name), g) {
 			list = append(list, obstacle(Consumed, "group "+g.Name, "its offsets at the source have just changed"))
 		}
 	}
 	return list
+}
+
+// hasChanged reports whether the offsets of a group in these topics are known to differ between two sights.
+func (c copies) hasChanged(was, is source.Group) bool {
+	return c.unknown(was) == nil && c.unknown(is) == nil && !slices.Equal(c.of(was), c.of(is))
 }
 
 // clockSlack is how far the clocks of two brokers may differ for the age of a round.

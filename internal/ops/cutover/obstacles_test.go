@@ -1,6 +1,7 @@
 package cutover
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -129,7 +130,9 @@ func TestMove_StaysWithinTheCopy(t *testing.T) {
 	m := here.moveOf(source.Group{Commits: []source.Commit{{Topic: "copying", Offset: 100, Metadata: "m"}, {Topic: "other", Offset: 1},
 		{Topic: "promoted", Offset: 12}, {Topic: "promoted", Partition: 1, Offset: 3}}})
 	want := []source.Commit{{Topic: "copying", Offset: 95, Metadata: "m"}, {Topic: "promoted", Offset: 10}}
-	if !slices.Equal(m.Offsets, want) || !slices.Equal(m.Left, []string{"other", "promoted"}) {
+	changes := []Change{{Limited, "copying", 0, 100, 95}, {Limited, "promoted", 0, 12, 10}, {NoPartition, "promoted", 1, 3, kafka.NoOffset}}
+	if !slices.Equal(m.Offsets, want) || !slices.Equal(m.Changes, changes) || strings.Contains(fmt.Sprint(changes), "%!") ||
+		!slices.Equal(m.Left, []string{"other", "promoted"}) {
 		t.Errorf("%+v", m)
 	}
 }

@@ -21,6 +21,8 @@ import (
 // Promotion asks for mirrors to become ordinary topics.
 type Promotion struct {
 	Topics Choice
+	// Groups have to move with the topics, with their offsets in all topics of the link. None: those do that are at rest.
+	Groups []string
 	// Idle is how long the source must have taken no write and no commit.
 	Idle time.Duration
 	// VerifiedAt is when a comparison began that has found the topics equal; zero: there was none.
@@ -52,6 +54,8 @@ type PromotionPlan struct {
 	Before    []string   `json:"promoted_before,omitzero"`
 	Obstacles []Obstacle `json:"obstacles,omitzero"`
 	Groups    []Move     `json:"groups,omitzero"`
+	// Border is empty unless topics stay mirrors, or groups read topics that were promoted earlier.
+	Border Border `json:"border,omitzero"`
 	// Room is what the topics can grow by before retention catches up.
 	Room ops.Room `json:"room"`
 	// Standby is the pattern that ends. Window is its loss window, or mirrorcall.Never.
@@ -80,8 +84,18 @@ type PromotionPlan struct {
 // IsDue reports whether anything is left to promote.
 func (p PromotionPlan) IsDue() bool { return len(p.Topics) > 0 || p.Standby != "" }
 
+// MovesGroups reports whether offsets are left to commit. A repeated command brings along the groups that have stopped since.
+func (p PromotionPlan) MovesGroups() bool {
+	return slices.ContainsFunc(p.Groups, func(m Move) bool { return m.Raised > 0 })
+}
+
+// needsSource reports whether topics or groups are left to move. After the last promotion the source may be gone.
+func (s scope) needsSource() bool {
+	return len(s.topics) > 0 || s.pattern != nil || len(s.named) > 0 || len(s.inputs()) > 0
+}
+
 func (r Promotion) scopeOf(status mirrorcall.Status) (scope, error) {
-	s := scope{status: status, topics: copying(r.Topics.here(status))}
+	s := scope{status: status, topics: copying(r.Topics.here(status)), named: slices.Compact(slices.Sorted(slices.Values(r.Groups)))}
 	switch {
 	case r.Topics.IsAll() && status.Pattern != "":
 		pattern, err := Choose(status.Pattern)
@@ -117,13 +131,21 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 		}
 	}
 	switch {
-	case len(p.scope.topics) == 0 && p.scope.pattern == nil:
 	case r.Force:
 		p.Missing, p.SourceAnswers = p.scope.missing(), p.scope.hearsSource()
+	case !p.scope.needsSource():
 	default:
 		if err := l.check(ctx, r, &p); err != nil {
 			return p, err
 		}
+	}
+	if inputs := p.scope.inputs(); len(inputs) > 0 {
+		p.Border.Mirrors = sampleOf(inputs)
+		if !r.Force && len(p.scope.topics) > 0 {
+			p.Border.Writers, p.Border.Straddlers = l.writers(ctx, namesOf(p.scope.topics), inputs)
+		}
+	} else {
+		p.Border.Groups = slices.DeleteFunc(p.Border.Groups, func(x Crossing) bool { return len(x.Others) == 0 })
 	}
 	p.Unmirrored = sampleOf(unmirrored(p.sight.cluster, p.scope.status))
 	p.Link, p.Topics, p.Window = l.Name, p.openings(r), mirrorcall.Never
@@ -192,13 +214,14 @@ func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 			p.Groups[i].Error = errMembersHere
 		}
 	}
+	p.dropBystanders()
 	p.Obstacles = unmoved(p.Groups)
 	return err
 }
 
 // settle waits until the copies have all of a source that is at rest.
 func (l Link) settle(ctx context.Context, r Promotion, p *PromotionPlan) (err error) {
-	if p.sight, err = l.see(ctx, namesOf(p.scope.topics)); err != nil {
+	if p.sight, err = l.see(ctx, namesOf(p.scope.topics), p.scope.inputs()...); err != nil {
 		return err
 	}
 	if p.scope, err = l.scope(ctx, r); err != nil { // a round that ends from now on counts
@@ -213,7 +236,7 @@ func (l Link) settle(ctx context.Context, r Promotion, p *PromotionPlan) (err er
 	}
 	_, err = l.await(ctx, func() (waits string, _ error) {
 		asked := namesOf(p.scope.topics)
-		now, err := l.see(ctx, asked)
+		now, err := l.see(ctx, asked, p.scope.inputs()...)
 		if err != nil {
 			return "", err
 		}
@@ -227,24 +250,38 @@ func (l Link) settle(ctx context.Context, r Promotion, p *PromotionPlan) (err er
 			p.Obstacles = []Obstacle{obstacle(Unequal, "", "the link has new topics")}
 			return p.Obstacles[0].String(), nil
 		}
+		p.Border.Groups = s.crossings(p.sight, now, ago)
 		p.Obstacles = slices.Concat(s.changes(p.sight, now), s.obstacles(now, ago), s.ofRound(rounds, ago))
-		if len(p.Obstacles) == 0 && !p.sight.covers(now) { // what the first sight lacked has not been watched
+		if len(p.Obstacles) == 0 && !s.covers(p.sight, now) { // what the first sight lacked has not been watched
 			p.Obstacles = []Obstacle{obstacle(Unequal, "", "the source has only just told all of its ends and offsets")}
 			p.sight, rounds = now, s.status.Rounds
+		}
+		if p.Obstacles = withOthers(p.Obstacles, s.ofNamed(now, p.Border.Groups)); len(p.Obstacles) == 0 {
+			return worthAMoment(p.Border.Groups, ago), nil
 		}
 		return worthWaiting(p.Obstacles), nil
 	})
 	return err
 }
 
-// covers reports whether a later sight has the same ends, and whether the offsets of all groups were known.
-func (s sight) covers(later sight) bool {
+// withOthers adds the obstacles that a list does not have yet.
+func withOthers(list, more []Obstacle) []Obstacle {
+	return append(list, slices.DeleteFunc(more, func(o Obstacle) bool { return slices.Contains(list, o) })...)
+}
+
+// covers reports whether a later sight has the same ends as the first, and whether that has all offsets which have to move and
+// are known now.
+func (s scope) covers(first, later sight) bool {
 	for topic, ends := range later.ends {
-		if !slices.Equal(ends, s.ends[topic]) {
+		if !slices.Equal(ends, first.ends[topic]) {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(s.groups, func(g source.Group) bool { return g.Error != nil })
+	inside, all := copiesOf(s.topics), copiesOf(s.status.Topics)
+	return !slices.ContainsFunc(first.groups, func(g source.Group) bool {
+		return len(inside) > 0 && inside.unknown(g) != nil ||
+			s.isNamed(g.Name) && all.unknown(g) != nil && all.unknown(later.group(g.Name)) == nil
+	})
 }
 
 // needsComparison reports whether the source may have removed a tombstone that neither the copy nor a comparison has seen.
@@ -280,19 +317,6 @@ func (l Link) compareCompacted(ctx context.Context, r Promotion, p *PromotionPla
 	return list, err
 }
 
-// moves are those of the groups that no round copies.
-func (p PromotionPlan) moves() (moves []Move) {
-	here := copiesOf(slices.DeleteFunc(slices.Clone(p.scope.topics), func(t mirrorcall.Topic) bool { return t.Phase == standbyPhase }))
-	known := copiesOf(p.scope.status.Topics)
-	for _, g := range p.sight.groups {
-		if m := here.moveOf(g); len(m.Offsets) > 0 {
-			m.Left = slices.DeleteFunc(m.Left, func(topic string) bool { return known[topic].Name != "" })
-			moves = append(moves, m)
-		}
-	}
-	return moves
-}
-
 func unmoved(moves []Move) (list []Obstacle) {
 	for _, m := range moves {
 		if m.Error != nil {
@@ -305,7 +329,7 @@ func unmoved(moves []Move) (list []Obstacle) {
 // Promote carries a plan out, or what an earlier run has left of it, and notes in it how far it has come. If it meets new
 // obstacles, nothing is promoted.
 func (l Link) Promote(ctx context.Context, r Promotion, p *PromotionPlan) error {
-	if p.IsDue() && !r.Force && len(p.Obstacles) == 0 {
+	if p.scope.needsSource() && !r.Force && len(p.Obstacles) == 0 {
 		if err := l.prepare(ctx, r, p); err != nil {
 			return err
 		}
@@ -333,6 +357,7 @@ func (l Link) prepare(ctx context.Context, r Promotion, p *PromotionPlan) (err e
 	if err = l.raise(ctx, p.Groups, false); err != nil {
 		return err
 	}
+	p.dropBystanders()
 	if p.Obstacles = unmoved(p.Groups); len(p.Obstacles) > 0 {
 		return nil
 	}
@@ -350,12 +375,14 @@ func (l Link) lookAgain(ctx context.Context, r Promotion, p *PromotionPlan) erro
 		if !slices.EqualFunc(s.topics, p.scope.topics, isSame) {
 			return "", failure.WithFix(errors.New("the topics of the link have changed since they were checked"), "Run the command again.")
 		}
-		now, err := l.see(ctx, namesOf(s.topics))
+		now, err := l.see(ctx, namesOf(s.topics), s.inputs()...)
 		if err != nil {
 			return "", err
 		}
 		p.Obstacles = slices.Concat(s.changes(p.sight, now), s.obstacles(now, ago))
-		if len(p.Obstacles) == 0 && !p.sight.covers(now) {
+		p.Obstacles = withOthers(p.Obstacles, s.ofNamed(now, s.crossings(p.sight, now, ago)))
+		p.dropRestless(now)
+		if len(p.Obstacles) == 0 && !s.covers(p.sight, now) {
 			return "", failure.WithFix(errors.New("the source has changed since it was checked"), "Run the command again.")
 		}
 		return worthWaiting(p.Obstacles), nil

@@ -15,11 +15,12 @@ type sight struct {
 	settings     map[string]map[string]string
 	groups       []source.Group
 	starts, ends source.Offsets
-	at           time.Time // when all of it had arrived
+	inputs       source.Offsets // the ends of mirrors that stay, which go on moving
+	at           time.Time      // when all of it had arrived
 }
 
 // see asks by name, and then for the ids: an answer counts only if the topic is still the one that was copied.
-func (l Link) see(ctx context.Context, topics []string) (s sight, err error) {
+func (l Link) see(ctx context.Context, topics []string, inputs ...string) (s sight, err error) {
 	if s.settings, err = l.settings(ctx, topics); err != nil {
 		return s, err
 	}
@@ -29,12 +30,25 @@ func (l Link) see(ctx context.Context, topics []string) (s sight, err error) {
 	if s.groups, err = l.groups(ctx, nil); err != nil {
 		return s, err
 	}
-	if s.ends, err = l.offsets(ctx, topics, source.End); err != nil {
+	if s.ends, err = l.offsets(ctx, slices.Concat(topics, inputs), source.End); err != nil {
 		return s, err
+	}
+	s.inputs = source.Offsets{}
+	for _, name := range inputs {
+		s.inputs[name] = s.ends[name]
+		delete(s.ends, name)
 	}
 	s.cluster, err = l.cluster(ctx)
 	s.at = l.Conn.Clock.Now()
 	return s, err
+}
+
+// group is the zero value for one that the source does not have.
+func (s sight) group(name string) source.Group {
+	if i, found := slices.BinarySearchFunc(s.groups, source.Group{Name: name}, byName); found {
+		return s.groups[i]
+	}
+	return source.Group{}
 }
 
 func (l Link) cluster(ctx context.Context) (source.Cluster, error) {
