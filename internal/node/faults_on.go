@@ -30,6 +30,7 @@ import (
 //	forget-reaped       let a replica go on that has missed tombstones
 //	clean-drops-latest  compact as if different keys were one, without a receipt
 //	empty-answer-counts take a source that sends nothing for one that has nothing
+//	window-covers-all   state a loss window although a topic or group is outside the last round
 //	half-copy-counts    take a copy that a restore has not completed for its original
 //	purge-before-expiry    delete the backup of a purged topic while points have it
 //	listing-without-claim  believe a list of points that lacks the own claim
@@ -88,7 +89,8 @@ func (p planted) coord() coord.Faults {
 }
 
 func (p planted) mirror() mirror.Faults {
-	return mirror.Faults{EmptyAnswerCounts: p.has("empty-answer-counts"), TrustsNewConnection: p.has("connection-unchecked"),
+	return mirror.Faults{WindowCoversAll: p.has("window-covers-all"),
+		EmptyAnswerCounts: p.has("empty-answer-counts"), TrustsNewConnection: p.has("connection-unchecked"),
 		TrimsUnchecked: p.has("trim-unchecked"), TrimsAhead: p.has("trim-ahead-of-rounds")}
 }
 

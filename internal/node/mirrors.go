@@ -58,7 +58,7 @@ func (n *Node) mirrorStatus(ctx context.Context, _ string, query url.Values) ([]
 // fillLinks adds what this broker does for each link.
 func (n *Node) fillLinks(image *meta.Image, v *admin.View) {
 	for l := range image.ClusterLinks() {
-		shown := admin.Link{Status: n.mirrors.Outline(l), Work: n.mirrors.Work(l.Name), Names: map[kafka.TopicID]string{}}
+		shown := admin.Link{Status: n.mirrors.Outline(image, l), Work: n.mirrors.Work(l.Name), Names: map[kafka.TopicID]string{}}
 		if watch, keeps := n.mirrors.Watch(l.Name); keeps {
 			shown.Watch = &watch
 		}

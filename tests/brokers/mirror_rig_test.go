@@ -138,7 +138,8 @@ func (s sites) awaitRounds() mirrorcall.Status {
 	s.t.Helper()
 	began := time.Now()
 	s.here.within(2*time.Minute, "a round ends", func() bool {
-		window := s.status().Window
+		status := s.status()
+		window := max(status.Window, status.Rest)
 		return window > 0 && window < time.Since(began)
 	})
 	return s.status()

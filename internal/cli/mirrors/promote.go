@@ -11,6 +11,7 @@ import (
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
@@ -211,7 +212,12 @@ func (o *promote) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 }
 
 func (o *promote) writeLoss(p *page, plan cutover.PromotionPlan) {
-	if plan.Standby != "" {
+	if plan.Standby != "" && plan.Window == mirrorcall.Never {
+		p.Line("Loss window: not known. Records and offsets of any age may be missing, and groups may repeat or skip work.")
+		if plan.Rest > 0 {
+			p.Line("For what has a complete copy, it is %s.", windowText(plan.Rest))
+		}
+	} else if plan.Standby != "" {
 		p.Line("Loss window: %s. What the source took in that time may be missing, and groups may repeat work.", windowText(plan.Window))
 	} else {
 		p.Line("What the source took since its last answer is missing, and no group is moved: this link is no standby.")

@@ -82,6 +82,7 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 				p.Line("")
 			}
 			writeLink(p, l, asked)
+			writeOmitted(p, l, wide)
 			if wide {
 				writePartitions(p, told.Links[i])
 			}
@@ -106,6 +107,12 @@ func writeLink(p *page, l mirrored.Link, asked time.Time) {
 	}
 	if l.Pattern != "" && l.Window != mirrorcall.Never {
 		p.Line("It has everything up to %s, unless a line below says otherwise.", asked.Add(-l.Window).UTC().Format(time.RFC3339))
+	}
+	if l.Rest > 0 && len(l.Omitted) > 0 {
+		p.Line("For what has a complete copy, it is %s.", windowText(l.Rest))
+	}
+	if len(l.Outside) > 0 {
+		p.Line("The pattern does not match these mirrors, so they have no loss window: %s", display.SomeNames(l.Outside))
 	}
 	var rows, late [][]any
 	for _, t := range l.Topics {
@@ -142,6 +149,28 @@ func writeLink(p *page, l mirrored.Link, asked time.Time) {
 	}
 }
 
+// omittedShown is how many rows of omissions fit on a screen beside the rest.
+const omittedShown = 20
+
+func writeOmitted(p *page, l mirrored.Link, wide bool) {
+	if len(l.Omitted) == 0 || l.Pattern != "" && l.Rest == 0 && !wide { // before the first round, that is everything
+		return
+	}
+	var rows [][]any
+	for _, o := range l.Omitted {
+		if wide || len(rows) < omittedShown {
+			rows = append(rows, []any{display.Clean(o.Place()), string(o.Cause), windowText(o.For) + " ago"})
+		}
+	}
+	if l.Pattern == "" {
+		p.Line("These had no complete copy at the fail-over:")
+	}
+	p.Grid([]any{"NO COMPLETE COPY OF", "CAUSE", "SINCE"}, rows)
+	if len(rows) < len(l.Omitted) {
+		p.Line("and %d more; -O wide lists them", len(l.Omitted)-len(rows))
+	}
+}
+
 func progressText(l mirrored.Link) string {
 	switch {
 	case len(l.Topics) == 0:
@@ -174,7 +203,7 @@ func lagText(t mirrored.Totals) string {
 
 func windowText(window time.Duration) string {
 	if window == mirrorcall.Never {
-		return "not known until the first copy is complete"
+		return "not known"
 	}
 	return (window + time.Second - 1).Truncate(time.Second).String() // never less than it is
 }

@@ -71,6 +71,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"NoteFlaws":           decodeBody[NoteFlaws],
 	"NoteWalk":            decodeBody[NoteWalk],
 	"NoteGoing":           decodeBody[NoteGoing],
+	"NoteOmissions":       decodeBody[NoteOmissions],
 	"NoteRanges":          decodeBody[NoteRanges],
 	"NoteSaving":          decodeBody[NoteSaving],
 	"SettleRanges":        decodeBody[SettleRanges],
@@ -113,7 +114,7 @@ func IsRepeatable(command Command) bool {
 	switch command.(type) {
 	case RegisterBroker, Heartbeat, FenceBroker, AlterISR, FinalizeLevel, MarkBrokers, SetBalancing, DemoteBroker, PromoteBroker,
 		CreateMirrors, FollowSource, ReportDiverged, SetLink, RemoveLink, PromoteMirrors, OfferManifests, DistrustManifests, RetireTopics,
-		NoteFlaws, ReturnTopics, NoteRanges, SettleRanges:
+		NoteFlaws, NoteOmissions, ReturnTopics, NoteRanges, SettleRanges:
 		return true
 	}
 	return false

@@ -48,6 +48,7 @@ func Decide(image *meta.Image, in Inputs, command Command) ([]meta.Record, Reply
 	if err := d.keepPoliciesOfDeleted(); err != nil {
 		return nil, Reply{}, err
 	}
+	d.omitChanged()
 	if err := d.noteIncidents(principalOf(command)); err != nil {
 		return nil, Reply{}, err
 	}

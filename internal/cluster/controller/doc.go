@@ -109,6 +109,7 @@
 //	confirm.go           the command that only asks what is committed
 //	errors.go            refusals
 //	mirrors.go           mirrors: creating, following their sources, divergences
+//	omissions.go         what the loss window of a standby does not hold for
 //	loss_ranges.go       what mirrors have lost, and its entries in the ledger
 //	archive.go, restores.go  backups; restores
 //	horizon.go, flaws.go  which points expire; which are damaged

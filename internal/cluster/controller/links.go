@@ -108,8 +108,8 @@ func (c SetLink) decide(d *decision) (Reply, error) {
 	if c.Throttle != nil {
 		l.Throttle = *c.Throttle
 	}
-	if c.Pattern != nil && *c.Pattern != l.Pattern { // the last round says nothing about the topics that match now
-		l.Pattern, l.Since, l.RoundAt, l.Listed = *c.Pattern, cmp.Or(c.At, d.in.Now), 0, 0
+	if c.Pattern != nil && *c.Pattern != l.Pattern {
+		d.beginPattern(l, *c.Pattern, cmp.Or(c.At, d.in.Now))
 	}
 	if old := d.image.Link(c.Link); old == nil || *old != *l {
 		d.emit(l)

@@ -135,6 +135,8 @@ func (a *applier) applyCopying(r Record) error {
 		return a.applyRemoveLink(r)
 	case *Mirror:
 		return a.applyMirror(r)
+	case *Omission:
+		return a.applyOmission(r)
 	case *LossRanges:
 		return a.applyLossRanges(r)
 	case *Archive, *Manifest, *Point, *RemovePoint, *Retired, *Walk, *Flaw, *RemoveFlaw:

@@ -37,7 +37,7 @@ var versions = map[Kind]uint8{
 	KindQuota: 1, KindStatedDefaults: 1, KindStoredDefaults: 1,
 
 	KindIncident: 1, KindAcceptance: 1, KindDeparture: 1, KindBalancing: 1, KindTopicFate: 1, KindDemotion: 1,
-	KindLink: 1, KindRemoveLink: 1, KindMirror: 2, KindLossRanges: 1,
+	KindLink: 1, KindRemoveLink: 1, KindMirror: 2, KindLossRanges: 1, KindOmission: 1,
 	KindArchive: 1, KindManifest: 2, KindPoint: 2, KindRemovePoint: 1, KindRetired: 1, KindRestore: 2,
 	KindBrokenLinks: 1, KindWalk: 1, KindFlaw: 1, KindRemoveFlaw: 1,
 }
@@ -182,6 +182,8 @@ func decodeBody(kind Kind, version uint8, r *bin.Reader) Record {
 		return &RemoveLink{Name: text(r, textMax)}
 	case KindMirror:
 		return decodeMirror(version, r)
+	case KindOmission:
+		return decodeOmission(r)
 	case KindLossRanges:
 		return decodeLossRanges(r)
 	case KindArchive, KindManifest, KindPoint, KindRemovePoint, KindRetired, KindRestore, KindWalk, KindFlaw, KindRemoveFlaw:

@@ -43,6 +43,7 @@
 //	flaw.go, walk.go, codec_flaw.go  what is damaged in a backup, and how far it was read
 //	mirror.go           links, and the topics that they copy
 //	mirror_return.go    the way back of a promoted topic
+//	omission.go         what the loss window of a standby does not hold for
 //	loss_ranges.go      what a mirror has lost, or may have
 //	partial.go          which copies are not known to be whole
 //	incident.go         the loss ledger: incidents in two rings

@@ -50,9 +50,10 @@ type Image struct {
 
 	brokenLinks reach.Broken
 
-	links    ordered.Map[string, *Link]
-	backups  backups
-	restores []*Restore
+	links     ordered.Map[string, *Link]
+	omissions ordered.Map[omissionKey, *Omission]
+	backups   backups
+	restores  []*Restore
 }
 
 // Topic is a topic with its partitions, which are 0 to n-1 without a gap.
@@ -103,6 +104,7 @@ func Empty() *Image {
 		departures:  ordered.New[kafka.BrokerID, *Departure](cmp.Compare[kafka.BrokerID]),
 		demotions:   ordered.New[kafka.BrokerID, *Demotion](cmp.Compare[kafka.BrokerID]),
 		links:       ordered.New[string, *Link](cmp.Compare[string]),
+		omissions:   ordered.New[omissionKey, *Omission](omissionKey.compare),
 		backups:     newBackups(nil),
 		odd:         ordered.New[string, kafka.TopicID](cmp.Compare[string]),
 	}
@@ -258,6 +260,9 @@ func (i *Image) Records() []Record {
 	}
 	for l := range i.Links() {
 		out = append(out, l)
+		for o := range i.Omissions(l.Name) {
+			out = append(out, o)
+		}
 	}
 	for t := range ordered.Values(i.topics) {
 		out = append(out, &TopicRecord{ID: t.ID, Name: t.Name, OldProducers: t.OldProducers, Directory: t.Directory})

@@ -19,7 +19,7 @@ type Link struct {
 	Throttle int64  // bytes a second that each broker may copy; 0: no limit
 	// Pattern chooses the topics of a standby, now and later; empty: the link is none.
 	Pattern string
-	Since   kafka.Timestamp // it has this pattern
+	Since   kafka.Timestamp // it is a standby, or the last round of its earlier pattern began
 	// Rounds counts the finished rounds: of a standby, or those that read the settings of compacted mirrors.
 	// The last began at RoundAt, which is 0 before the first of this pattern,
 	// and left out so many topics, partitions and groups.
@@ -134,7 +134,9 @@ func (i *Image) TopicsOf(link string) iter.Seq[*Topic] {
 }
 
 func isSameLinks(from, to *Image) bool {
-	return slices.EqualFunc(slices.Collect(from.Links()), slices.Collect(to.Links()), func(a, b *Link) bool { return *a == *b })
+	return slices.EqualFunc(slices.Collect(from.Links()), slices.Collect(to.Links()), func(a, b *Link) bool {
+		return *a == *b && slices.Equal(slices.Collect(from.Omissions(a.Name)), slices.Collect(to.Omissions(a.Name)))
+	})
 }
 
 func (a *applier) applyLink(r *Link) error {
@@ -149,6 +151,7 @@ func (a *applier) applyRemoveLink(r *RemoveLink) error {
 	if a.next.Link(r.Name) == nil {
 		return fmt.Errorf("link %q: %w", r.Name, errUnknown)
 	}
+	a.dropOmissions(r.Name)
 	a.next.links = ordered.Delete(a.next.links, r.Name)
 	return nil
 }

@@ -43,7 +43,7 @@ func (i *Image) String() string {
 		fmt.Fprintf(&b, "%s: %s\n", GroupResource(name), settings(of))
 	}
 	for l := range i.Links() {
-		b.WriteString(l.String() + "\n")
+		i.pictureLink(&b, l)
 	}
 	for _, t := range i.Topics() {
 		fmt.Fprintf(&b, "topic %s %s%s%s", t.Name, t.ID, t.fateText(), t.Mirror.text())
@@ -176,6 +176,13 @@ func list(ids []kafka.BrokerID) string {
 		parts[i] = fmt.Sprint(int32(id))
 	}
 	return "[" + strings.Join(parts, ",") + "]"
+}
+
+func (i *Image) pictureLink(b *strings.Builder, l *Link) {
+	b.WriteString(l.String() + "\n")
+	for o := range i.Omissions(l.Name) {
+		fmt.Fprintf(b, "  omits %+v\n", *o)
+	}
 }
 
 func (t *Topic) picturePartitions(b *strings.Builder) {

@@ -62,6 +62,7 @@ const (
 	KindRemoveFlaw Kind = 37
 
 	KindLossRanges Kind = 38 // for LevelCutover
+	KindOmission   Kind = 39
 )
 
 var kindNames = map[Kind]string{
@@ -78,7 +79,7 @@ var kindNames = map[Kind]string{
 	KindLink: "link", KindRemoveLink: "remove-link", KindMirror: "mirror",
 	KindArchive: "archive", KindManifest: "manifest", KindPoint: "point", KindRemovePoint: "remove-point", KindRetired: "retired",
 	KindRestore: "restore", KindBrokenLinks: "broken-links", KindWalk: "walk", KindFlaw: "flaw", KindRemoveFlaw: "remove-flaw",
-	KindLossRanges: "loss-ranges",
+	KindLossRanges: "loss-ranges", KindOmission: "omission",
 }
 
 // String is the kind's name as pictures and errors print it.

@@ -78,6 +78,7 @@ func bringsFromUnread(level int) []string {
 			"a restore takes a throttle, and one under another name gives groups offsets only with --group-offsets"}
 	case 21:
 		return []string{"what a mirror has lost is stored, and it keeps records that it could not check: `holdfast mirror losses`",
+			"a standby stores which topics and groups its loss window does not hold for, and since when",
 			"promoted topics can go back to their source: `holdfast mirror move-back`"}
 	}
 	return nil

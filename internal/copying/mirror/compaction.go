@@ -30,9 +30,9 @@ func (c *copier) confirmPolicies() {
 // followOnly is the round of a link that is no standby. Only compaction needs to know when it began.
 func (k *keeper) followOnly(ctx context.Context, from Source, l meta.Link) ([]mirrorcall.Note, error) {
 	began := k.s.o.Broker.Confirmer().Stamp()
-	_, listed, err := k.follow(ctx, from, l)
+	f, err := k.follow(ctx, from, l)
 	if err == nil && slices.ContainsFunc(mirrorsOf(k.s.o.Quorum.Image(), l.Name), isCompacted) {
 		_, err = k.s.submit(ctx, controller.EndRound{Link: l.Name, After: l.Rounds, Began: began})
 	}
-	return listed, err
+	return f.listed, err
 }

@@ -23,6 +23,8 @@
 //	compaction.go only under a policy that the source has confirmed
 //	keeper.go    the controller's look at a link, and a standby's rounds
 //	follow.go    topics, partitions and settings of the source; writes there after a promotion
+//	window.go    what a standby's loss window holds for
+//	deletions.go offsets of a standby that somebody deletes here
 //	groups.go    committing offsets of groups here
 //	verify.go    digests of both sides, for mirror verify
 //	returns.go   the stored steps of a way back

@@ -10,6 +10,8 @@ type Faults struct {
 	plant.None[bool]
 	// EmptyAnswerCounts takes a source that sends nothing for one that has nothing.
 	EmptyAnswerCounts bool
+	// WindowCoversAll states the age of the last round as the loss window, whatever it has left out.
+	WindowCoversAll bool
 	// TrustsNewConnection goes on copying without a check.
 	TrustsNewConnection bool
 	// TrimsUnchecked follows the source's start before the check has passed, and TrimsAhead before a standby's rounds have.

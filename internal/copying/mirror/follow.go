@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -52,19 +53,27 @@ func (s *Service) surveyOf(ctx context.Context, from Source, chooses func(string
 	return survey{before, settings}, nil
 }
 
+func (v survey) names() []string { return slices.Sorted(maps.Keys(v.Topics)) }
+
 func (v survey) topic(name string) controller.SourceTopic {
 	t := v.Topics[name]
 	return controller.SourceTopic{Name: name, SourceID: t.ID, Partitions: len(t.Partitions), Settings: v.settings[name]}
 }
 
-// follow gives the mirrors what their sources have, and a standby the topics that it lacks. It returns the topics that a
-// round waits for, and those that cannot be followed.
-func (k *keeper) follow(ctx context.Context, from Source, l meta.Link) (topics []rounds.Topic, listed []mirrorcall.Note, err error) {
+// followed is the outcome of a look at the source's topics.
+type followed struct {
+	image  *meta.Image       // once they were followed
+	topics []rounds.Topic    // that a round waits for
+	listed []mirrorcall.Note // cannot be followed
+}
+
+// follow gives the mirrors what their sources have, and a standby the topics that it lacks.
+func (k *keeper) follow(ctx context.Context, from Source, l meta.Link) (f followed, err error) {
 	matches := func(string, source.Topic) bool { return false }
 	if l.Pattern != "" {
 		pattern, err := mirrorcall.ParsePattern(l.Pattern)
 		if err != nil {
-			return nil, nil, err
+			return f, err
 		}
 		matches = pattern.Chooses
 	}
@@ -76,26 +85,53 @@ func (k *keeper) follow(ctx context.Context, from Source, l meta.Link) (topics [
 		_, other := v.Find(l.Source, "", kafka.TopicID{})
 		err = other
 	}
+	if err == nil {
+		err = k.askByName(ctx, from, v, mirrorsOf(image, l.Name))
+	}
 	if err != nil {
-		return nil, nil, err
+		return f, err
 	}
 	k.mu.Lock()
 	k.lookedAt = k.s.o.Clock.Now()
 	k.mu.Unlock()
-	if listed, err = k.create(ctx, l, v, matches); err != nil {
-		return nil, nil, err
+	if f.listed, err = k.create(ctx, l, v, matches); err != nil {
+		return f, err
 	}
-	unfollowed, err := k.alter(ctx, l, v, image)
+	unaltered, err := k.alter(ctx, l, v, image)
 	if err != nil {
-		return nil, nil, err
+		return f, err
 	}
-	for _, t := range mirrorsOf(k.s.o.Quorum.Image(), l.Name) {
+	f.image = k.s.o.Quorum.Image()
+	f.listed = distinct(slices.Concat(f.listed, unaltered, unfollowed(f.image, l, v, matches)))
+	for _, t := range mirrorsOf(f.image, l.Name) {
 		// One that the source only fails to describe is waited for: it may have the results of the groups.
 		if _, gone := v.Find(l.Source, t.Name, t.Mirror.SourceID); t.Mirror.IsStandby() && (gone == nil || !rounds.IsLasting(gone.Cause)) {
-			topics = append(topics, rounds.Topic{Name: t.Name, ID: t.ID, Partitions: len(t.Partitions)})
+			f.topics = append(f.topics, rounds.Topic{Name: t.Name, ID: t.ID, Partitions: len(t.Partitions)})
 		}
 	}
-	return topics, append(listed, unfollowed...), k.watchPromoted(ctx, from, l, v.Cluster)
+	return f, k.watchPromoted(ctx, from, l, v.Cluster)
+}
+
+// askByName adds the topics of mirrors that a survey lacks. A source leaves a topic that the link's user may not see out of its
+// list, and refuses it when it is named: only then is "missing" its own word.
+func (k *keeper) askByName(ctx context.Context, from Source, v survey, mirrors []*meta.Topic) error {
+	var names []string
+	for _, t := range mirrors {
+		if _, isListed := v.Topics[t.Name]; !isListed {
+			names = append(names, t.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	ctx, cancel := k.s.within(ctx)
+	defer cancel()
+	named, err := from.Describe(ctx, names)
+	for name, t := range named.Topics {
+		t.Error = cmp.Or(t.Error, source.Errorf(source.Failed, "the source has topic %s, and has not listed it", name))
+		v.Topics[name] = t
+	}
+	return err
 }
 
 func isCopiedBy(t *meta.Topic, l meta.Link) bool {
@@ -111,7 +147,7 @@ func (k *keeper) create(ctx context.Context, l meta.Link, v survey,
 	matches func(string, source.Topic) bool) (listed []mirrorcall.Note, _ error) {
 	image := k.s.o.Quorum.Image()
 	command := controller.CreateMirrors{Link: l.Name, Source: v.ID, Pattern: l.Pattern, Replicas: controller.Default}
-	for _, name := range slices.Sorted(maps.Keys(v.Topics)) {
+	for _, name := range v.names() {
 		here := image.Served().TopicByName(name)
 		switch t := v.Topics[name]; {
 		case !matches(name, t), here != nil && here.Mirror.IsStandby() && here.Mirror.Link == l.Name: // alter sees to the rest

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -115,31 +116,43 @@ func (k *keeper) look(ctx context.Context) time.Duration {
 func (k *keeper) round(ctx context.Context, from Source, l meta.Link) (listed []mirrorcall.Note, err error) {
 	began := k.s.o.Broker.Confirmer().Stamp()
 	var r rounds.Round
+	var seen *meta.Image
 	for pause := awaitFirst; err == nil && r.Step() != rounds.Ended; {
 		switch r.Step() {
 		case rounds.ReadOffsets:
 			err = k.readOffsets(ctx, from, &r)
 		case rounds.FollowTopics:
-			var topics []rounds.Topic
-			topics, listed, err = k.follow(ctx, from, l)
-			r.Followed(topics)
-			k.note(func(w *mirrorcall.Watch) { w.Listed = firstNotes(listed) }) // a taken name shows while a first copy takes hours
+			seen, listed, err = k.followTopics(ctx, from, l, &r)
 		case rounds.ReadEnds:
 			err = k.readEnds(ctx, from, &r)
 		case rounds.AwaitEnds:
 			err = k.await(ctx, &r, l, pause)
 			pause = min(2*pause, awaitLast)
 		case rounds.CommitOffsets:
-			listed = slices.Concat(listed, r.Listed(), k.commit(ctx, &r))
+			listed = distinct(slices.Concat(listed, r.Listed(), k.commit(ctx, &r)))
+			if err = k.storeOmitted(ctx, l, listed); err == nil {
+				err = k.storeCovered(ctx, l, seen, listed)
+			}
 		}
 	}
 	if err == nil {
 		_, err = k.s.submit(ctx, controller.EndRound{Link: k.name, Pattern: l.Pattern, After: l.Rounds, Began: began, Listed: len(listed)})
 	}
 	if err == nil {
-		k.noteClosed(k.s.Outline(&l).Exposure())
+		k.noteClosed(age(cmp.Or(l.RoundAt, l.Since), k.s.o.Broker.Confirmer().Stamp()))
 	}
 	return listed, err
+}
+
+// followTopics stores at once what cannot be followed: a taken name shows while a first copy takes hours.
+func (k *keeper) followTopics(ctx context.Context, from Source, l meta.Link, r *rounds.Round) (*meta.Image, []mirrorcall.Note, error) {
+	f, err := k.follow(ctx, from, l)
+	if err != nil {
+		return nil, nil, err
+	}
+	r.Followed(f.topics)
+	k.note(func(w *mirrorcall.Watch) { w.Listed = firstNotes(f.listed) })
+	return f.image, f.listed, k.storeOmitted(ctx, l, distinct(slices.Concat(f.listed, returned(f.image, l, f.topics))))
 }
 
 func (k *keeper) readOffsets(ctx context.Context, from Source, r *rounds.Round) error {

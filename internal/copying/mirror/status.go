@@ -64,12 +64,12 @@ func unknown(t *meta.Topic, p meta.Partition) mirrorcall.Progress {
 		Start:   kafka.NoOffset, End: kafka.NoOffset, Reached: kafka.NoOffset, SourceEnd: kafka.NoOffset}
 }
 
-// Window is the loss window of a standby at a time of the cluster, or mirrorcall.Never.
+// Window is the age of a standby's last round at a time of the cluster, or mirrorcall.Never.
 func Window(l *meta.Link, now kafka.Timestamp) time.Duration {
 	if l.Pattern == "" || l.RoundAt == 0 {
 		return mirrorcall.Never
 	}
-	return time.Duration(max(0, now-l.RoundAt)) * time.Millisecond
+	return age(l.RoundAt, now)
 }
 
 // Status asks the cluster how far one link has come, or with no name all of them.
@@ -90,19 +90,19 @@ func (s *Service) Status(ctx context.Context, name string) mirrorcall.Links {
 }
 
 // Outline is the status of a link without its topics, its rate and its watch. It asks nobody.
-func (s *Service) Outline(l *meta.Link) mirrorcall.Status {
+func (s *Service) Outline(image *meta.Image, l *meta.Link) mirrorcall.Status {
 	now := s.o.Broker.Confirmer().Stamp()
 	status := mirrorcall.Status{Name: l.Name, Source: l.Source, Throttle: l.Throttle, Pattern: l.Pattern, Rounds: l.Rounds,
-		Listed: l.Listed,
-		Window: Window(l, now), WindowMax: s.o.Config.MirrorWindowMax, Crowded: !s.o.Broker.Fills.AreRoomy(), Topics: []mirrorcall.Topic{}}
+		Listed: l.Listed, WindowMax: s.o.Config.MirrorWindowMax, Crowded: !s.o.Broker.Fills.AreRoomy(), Topics: []mirrorcall.Topic{}}
+	s.fillWindow(&status, image, l, now)
 	if l.Pattern != "" {
-		status.Standing = time.Duration(max(0, now-l.Since)) * time.Millisecond
+		status.Standing = age(l.Since, now)
 	}
 	return status
 }
 
 func (s *Service) statusOf(ctx context.Context, image *meta.Image, l *meta.Link) mirrorcall.Status {
-	status := s.Outline(l)
+	status := s.Outline(image, l)
 	progress, rate := s.Progress(ctx, image, l.Name)
 	status.Rate = rate
 	ctx, cancel := clock.Within(ctx, s.o.Clock, tellWait/2)

@@ -1,6 +1,7 @@
 package mirrorcall
 
 import (
+	"cmp"
 	"time"
 
 	"holdfast/internal/copying/source"
@@ -82,6 +83,30 @@ type Note struct {
 	source.Error
 }
 
+// The causes for which a standby lacks something, although nothing is wrong with its link. A round ends them.
+const (
+	FirstCopy   source.Cause = "first-copy"   // the topic is new here, or back
+	DeletedHere source.Cause = "deleted-here" // a mirror, or offsets of a group
+)
+
+// Place names the topic, partition or group.
+func (n Note) Place() string {
+	switch {
+	case n.Group != "":
+		return "group " + n.Group
+	case n.Partition < 0:
+		return n.Topic
+	}
+	return kafka.TopicPartition{Topic: n.Topic, Partition: n.Partition}.String()
+}
+
+// Omitted is something that the last round of a standby does not vouch for.
+type Omitted struct {
+	Note
+	// For is how long no round has. Older records and offsets may be missing, too.
+	For time.Duration `json:"for_ns"`
+}
+
 // Late is offsets that the source has beyond where a partition ended when it was promoted.
 type Late struct {
 	Topic     string               `json:"topic"`
@@ -118,12 +143,16 @@ type Status struct {
 	Source   string `json:"source,omitzero"` // its cluster id
 	Throttle int64  `json:"throttle,omitzero"`
 	Pattern  string `json:"pattern,omitzero"` // of a standby
-	// Window is the loss window of a standby: it has all that was committed at the source so long ago, but for what is
-	// listed. Never before its first round.
+	// Window is the loss window of a standby: it has all that was committed at the source so long ago, in every topic
+	// and group. It is Never if that is not known: before the first round, and while something is omitted.
 	Window time.Duration `json:"window_ns"`
+	// Omitted is all that a standby has no complete copy of, or had none of at its fail-over.
+	Omitted []Omitted `json:"omitted,omitzero"`
+	// Rest is the window of what is not omitted, while Window is Never; 0: there is none.
+	Rest time.Duration `json:"rest_window_ns,omitzero"`
 	// WindowMax is the longest that is healthy, by the settings of the broker that answers.
 	WindowMax time.Duration `json:"window_max_ns,omitzero"`
-	// Standing is how long it has been a standby of this pattern.
+	// Standing is how long it has been a standby, or how long ago the last round of its earlier pattern began.
 	Standing time.Duration `json:"standing_ns,omitzero"`
 	// Crowded: a disk of this cluster is nearly full.
 	Crowded bool    `json:"crowded,omitzero"`
@@ -134,12 +163,17 @@ type Status struct {
 	Topics  []Topic `json:"topics"`
 }
 
-// Exposure is what WindowMax limits: the loss window, and before the first round the time for which that has been awaited.
+// Exposure is what WindowMax limits: the loss window, and while that is not known, the longest time for which something
+// has had no complete copy.
 func (s Status) Exposure() time.Duration {
-	if s.Window == Never {
-		return s.Standing
+	if s.Window != Never {
+		return s.Window
 	}
-	return s.Window
+	longest := cmp.Or(s.Rest, s.Standing)
+	for _, o := range s.Omitted {
+		longest = max(longest, o.For)
+	}
+	return longest
 }
 
 // Topic is a mirror, or what was one.

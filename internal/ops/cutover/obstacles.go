@@ -218,28 +218,6 @@ func (s scope) ofRound(rounds int64, ago time.Duration) (list []Obstacle) {
 	return s.listed()
 }
 
-// listed is what the last round of a standby has left out.
-func (s scope) listed() (list []Obstacle) {
-	if s.pattern == nil || s.status.Listed == 0 {
-		return nil
-	}
-	list = []Obstacle{obstacle(mirrored.LeftOut, "", "the last round has left out %d topics, partitions or groups", s.status.Listed)}
-	if s.status.Watch == nil {
-		return list
-	}
-	for _, n := range s.status.Watch.Listed {
-		place := n.Topic
-		switch {
-		case n.Group != "":
-			place = "group " + n.Group
-		case n.Partition >= 0:
-			place = at(n.Topic, n.Partition).String()
-		}
-		list = append(list, obstacle(n.Cause, place, "%s", n.Text))
-	}
-	return list
-}
-
 // justNow is longer than a source that lives leaves a fetch unanswered.
 const justNow = 5 * time.Second
 
@@ -267,7 +245,9 @@ func (s scope) missing() (list []Obstacle) {
 		}
 	}
 	// The round lists what has diverged, too.
-	return append(list, slices.DeleteFunc(s.listed(), func(o Obstacle) bool {
-		return slices.ContainsFunc(list, func(said Obstacle) bool { return said.Place == o.Place })
-	})...)
+	said := map[string]bool{}
+	for _, o := range list {
+		said[o.Place] = o.Cause == source.Diverged
+	}
+	return slices.Concat(list, slices.DeleteFunc(s.listed(), func(o Obstacle) bool { return said[o.Place] }), s.outside())
 }

@@ -61,6 +61,8 @@ type PromotionPlan struct {
 	// Standby is the pattern that ends. Window is its loss window, or mirrorcall.Never.
 	Standby string        `json:"standby,omitzero"`
 	Window  time.Duration `json:"window_ns"`
+	// Rest is the window of what Missing does not name, while Window is not known; 0: there is none.
+	Rest time.Duration `json:"rest_window_ns,omitzero"`
 	// Missing is what a forced promotion is known to lose.
 	Missing []Obstacle `json:"missing,omitzero"`
 	// Unmirrored are the source's topics that stay behind. A forced promotion does not know them.
@@ -150,7 +152,7 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 	p.Unmirrored = sampleOf(unmirrored(p.sight.cluster, p.scope.status))
 	p.Link, p.Topics, p.Window = l.Name, p.openings(r), mirrorcall.Never
 	if p.scope.pattern != nil {
-		p.Standby, p.Window = p.scope.pattern.String(), p.scope.status.Window
+		p.Standby, p.Window, p.Rest = p.scope.pattern.String(), p.scope.status.Window, p.scope.status.Rest
 	}
 	for _, t := range r.Topics.here(p.scope.status) {
 		if !t.IsCopying() {
@@ -379,7 +381,7 @@ func (l Link) lookAgain(ctx context.Context, r Promotion, p *PromotionPlan) erro
 		if err != nil {
 			return "", err
 		}
-		p.Obstacles = slices.Concat(s.changes(p.sight, now), s.obstacles(now, ago))
+		p.Obstacles = slices.Concat(s.changes(p.sight, now), s.obstacles(now, ago), s.listed())
 		p.Obstacles = withOthers(p.Obstacles, s.ofNamed(now, s.crossings(p.sight, now, ago)))
 		p.dropRestless(now)
 		if len(p.Obstacles) == 0 && !s.covers(p.sight, now) {

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 )
 
@@ -14,6 +15,7 @@ const (
 	seeStatus = "`holdfast mirror status LINK` shows the rest; the link tries again by itself"
 	sendsNone = "If the source's tiered storage is slow, raise remote.fetch.max.wait.ms there. If compaction has removed the " +
 		"partition's last records, write one more record to it there"
+	nextRound = "The next round copies it; `holdfast mirror status LINK` says what that waits for"
 	lateStays = "This line stays even then, until `holdfast mirror remove LINK`"
 	siteDown  = "When it is back, the link names the records that only it has. If it is gone for good, `holdfast mirror remove LINK`"
 )
@@ -36,11 +38,15 @@ var cures = map[source.Cause]string{
 	source.NameTaken:    "Leave it out of the pattern. Only if no client needs ours, `holdfast topic delete TOPIC` frees the name",
 	source.HasMembers:   "The offsets of this group belong to the source: give the consumers here another group.id",
 
+	mirrorcall.FirstCopy:   nextRound,
+	mirrorcall.DeletedHere: nextRound,
+
 	Unanswered:      "Ask again. If this stays, start the brokers that are down, and look at the network between them",
 	Unchecked:       "The source answers slowly, or has not committed what was copied. Start its brokers that are down",
 	OpenTransaction: "End the transaction at the source; `kafka-transactions.sh find-hanging` or `holdfast txn list` finds it there",
 	Withheld:        sendsNone,
 	WideWindow:      "A fail-over now loses that much. `holdfast mirror status LINK` shows what is behind",
+	UnknownWindow:   "A fail-over now may lose older records and offsets of these. `holdfast mirror status LINK` names them all",
 	NoRound:         "A first copy takes its time; `holdfast mirror status LINK` shows how much is left",
 	LeftOut:         "The loss window does not hold for them. `holdfast mirror status LINK` names the first after the next round",
 	Tombstones:      "When the link has caught up, run `holdfast mirror verify --link LINK`, and delete the topics that differ",

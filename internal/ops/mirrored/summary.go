@@ -73,12 +73,16 @@ type Link struct {
 	Rate int64 `json:"rate"` // bytes a second, lately
 	// TimeLeft is BytesLeft at that rate, or NotKnown. What the source gets meanwhile comes on top.
 	TimeLeft time.Duration `json:"time_left_ns"`
-	// Window is the loss window of a standby; mirrorcall.Never for other links, and before the first round.
-	Window    time.Duration     `json:"window_ns"`
-	WindowMax time.Duration     `json:"window_max_ns,omitzero"`
-	Topics    []Topic           `json:"topics"`
-	Late      []mirrorcall.Late `json:"late,omitzero"`
-	Troubles  []Trouble         `json:"troubles"` // the worst first
+	// Window is the loss window of a standby; mirrorcall.Never for other links, and while it is not known.
+	Window    time.Duration `json:"window_ns"`
+	WindowMax time.Duration `json:"window_max_ns,omitzero"`
+	// Omitted and Rest are those of the status, and Outside is what the function of that name returns.
+	Omitted  []mirrorcall.Omitted `json:"omitted,omitzero"`
+	Rest     time.Duration        `json:"rest_window_ns,omitzero"`
+	Outside  []string             `json:"outside_standby,omitzero"`
+	Topics   []Topic              `json:"topics"`
+	Late     []mirrorcall.Late    `json:"late,omitzero"`
+	Troubles []Trouble            `json:"troubles"` // the worst first
 }
 
 // All sums each link up.
@@ -92,7 +96,7 @@ func All(all mirrorcall.Links) (list []Link) {
 // Summarize sums a status up.
 func Summarize(s mirrorcall.Status) Link {
 	l := Link{Name: s.Name, Source: s.Source, Pattern: s.Pattern, Throttle: s.Throttle, Rate: s.Rate, Window: s.Window,
-		WindowMax: s.WindowMax, Topics: []Topic{}, Troubles: troublesOf(s)}
+		WindowMax: s.WindowMax, Omitted: s.Omitted, Rest: s.Rest, Outside: Outside(s), Topics: []Topic{}, Troubles: troublesOf(s)}
 	late := map[string]int64{}
 	if s.Watch != nil {
 		l.Late, l.LateOffsets = s.Watch.Late, s.Watch.LateOffsets

@@ -11,7 +11,6 @@ import (
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops/trouble"
-	"holdfast/internal/protocol/kafka"
 )
 
 // The causes that no broker reports, and that follow from a status.
@@ -21,6 +20,7 @@ const (
 	OpenTransaction source.Cause = "open-transaction"
 	Withheld        source.Cause = "withheld" // the source answers without records, below its end
 	WideWindow      source.Cause = "wide-window"
+	UnknownWindow   source.Cause = "unknown-window"
 	NoRound         source.Cause = "no-round"
 	LeftOut         source.Cause = "left-out"
 	Tombstones      source.Cause = "tombstones"
@@ -81,15 +81,7 @@ func some(places []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(places[:placesShown], ", "), len(places)-placesShown)
 }
 
-func placeOf(n mirrorcall.Note) string {
-	switch {
-	case n.Group != "":
-		return "group " + n.Group
-	case n.Partition < 0:
-		return n.Topic
-	}
-	return kafka.TopicPartition{Topic: n.Topic, Partition: n.Partition}.String()
-}
+func placeOf(n mirrorcall.Note) string { return n.Place() }
 
 func rounded(d time.Duration) time.Duration { return d.Round(time.Second) }
 
@@ -130,33 +122,6 @@ func ofPartition(p mirrorcall.Progress) finding {
 	return finding{}
 }
 
-func ofWindow(s mirrorcall.Status) []finding {
-	var f finding
-	switch isWide := s.Exposure() > s.WindowMax; {
-	case s.Pattern == "", s.Window != mirrorcall.Never && !isWide:
-		return nil
-	case s.Window != mirrorcall.Never:
-		f = finding{severity: trouble.Problem, cause: WideWindow,
-			predicate: fmt.Sprintf("the loss window is %s, and mirror.window.max.ms allows %s", rounded(s.Window), s.WindowMax)}
-	default:
-		f = finding{severity: trouble.Warning, cause: NoRound, predicate: "the standby has no complete copy yet"}
-		if s.Standing >= mirrorcall.Patience {
-			f.predicate += fmt.Sprintf(", after %s", rounded(s.Standing))
-		}
-		if isWide {
-			f.severity = trouble.Problem
-		}
-	}
-	if s.Watch != nil && len(s.Watch.WaitsFor) > 0 {
-		var places []string
-		for _, n := range s.Watch.WaitsFor {
-			places = append(places, placeOf(n))
-		}
-		f.detail = fmt.Sprintf("the round waits for %s (%s)", some(places), s.Watch.WaitsFor[0].Text)
-	}
-	return []finding{f}
-}
-
 // ofWatch is what the controller knows, without what the leaders have said already.
 func ofWatch(s mirrorcall.Status, known []finding) (found []finding) {
 	w := s.Watch
@@ -181,7 +146,8 @@ func ofWatch(s mirrorcall.Status, known []finding) (found []finding) {
 		}
 		found = append(found, f)
 	}
-	for _, n := range w.Listed {
+	notes := leftOut(s)
+	for _, n := range notes {
 		f := finding{severity: trouble.Warning, cause: n.Cause, topic: n.Topic, place: placeOf(n), detail: n.Text,
 			predicate: fmt.Sprintf("left out (%s)", n.Cause)}
 		if n.Cause == source.NameTaken {
@@ -191,7 +157,7 @@ func ofWatch(s mirrorcall.Status, known []finding) (found []finding) {
 			found = append(found, f)
 		}
 	}
-	if s.Pattern != "" && s.Listed > len(w.Listed) { // the list is cut, or its controller is gone
+	if s.Pattern != "" && s.Listed > max(len(w.Listed), len(s.Omitted)) { // not all are stored, and the list is cut or its controller gone
 		found = append(found, finding{severity: trouble.Warning, cause: LeftOut,
 			predicate: fmt.Sprintf("the last round has left out %d topics, partitions or groups", s.Listed)})
 	}

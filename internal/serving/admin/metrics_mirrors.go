@@ -23,14 +23,20 @@ func (e emitter) link(l *Link) {
 			"Only on the active controller.", float64(w.LateOffsets), "link", l.Name)
 		listed := len(w.Listed)
 		if l.Pattern != "" {
-			listed = max(listed, l.Listed)
+			listed = max(listed, l.Listed, len(l.Omitted))
 		}
 		e.gauge("holdfast_mirror_left_out", "Topics, partitions and groups that the link cannot follow. Only on the active controller.",
 			float64(listed), "link", l.Name)
 	}
 	if l.Pattern != "" {
-		e.gauge("holdfast_mirror_loss_window_seconds", "The loss window of a standby. Before its first round, its age.",
-			l.Exposure().Seconds(), "link", l.Name)
+		e.gauge("holdfast_mirror_loss_window_seconds", "The loss window of a standby. While that is not known, the longest time "+
+			"for which a topic or group has had no complete copy.", l.Exposure().Seconds(), "link", l.Name)
+		known := 1.0
+		if l.Window == mirrorcall.Never {
+			known = 0
+		}
+		e.gauge("holdfast_mirror_loss_window_known", "1 if the loss window holds for every topic and group of a standby; 0 if a "+
+			"fail-over may lose older records or offsets, too.", known, "link", l.Name)
 		e.gauge("holdfast_mirror_loss_window_max_seconds", "The longest loss window that is healthy: mirror.window.max.ms.",
 			l.WindowMax.Seconds(), "link", l.Name)
 	}

@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/purgatory"
 )
 
 func (a *API) deleteGroups(r *Request) (*Reply, Pending) {
@@ -18,11 +19,12 @@ func (a *API) deleteGroups(r *Request) (*Reply, Pending) {
 	if len(q.Accepted) > 0 {
 		return a.acceptMissed(r, &q)
 	}
-	g := a.newGrouped(r, len(q.Groups), groupWait)
-	tickets := a.once(r, g.waiter, q.Groups, func(i int) *coord.Ticket {
-		return g.inTime(r, func() *coord.Ticket { return a.o.Coord.DeleteGroup(g.waiter, q.Groups[i]) })
-	})
-	return g.await(func(parts []coord.Outcome) wire.Message {
+	var deletions []offsetDeletion
+	for i, code := range a.groupRefusals(r, q.Groups) {
+		deletions = append(deletions, offsetDeletion{group: q.Groups[i], refused: code,
+			call: func(w *purgatory.Waiter) *coord.Ticket { return a.o.Coord.DeleteGroup(w, q.Groups[i]) }})
+	}
+	return a.deleteOffsets(r, func(parts []coord.Outcome) wire.Message {
 		out := wire.NewDeleteGroupsResponse()
 		for i, p := range parts {
 			if p.Code != kafka.ErrNone {
@@ -32,5 +34,5 @@ func (a *API) deleteGroups(r *Request) (*Reply, Pending) {
 			out.Groups = append(out.Groups, p.Value.(*wire.DeleteGroupsResponse).Groups...)
 		}
 		return &out
-	}, tickets...)
+	}, deletions...)
 }

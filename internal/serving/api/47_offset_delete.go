@@ -6,6 +6,7 @@ import (
 	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/purgatory"
 )
 
 func (a *API) offsetDelete(r *Request) (*Reply, Pending) {
@@ -17,8 +18,12 @@ func (a *API) offsetDelete(r *Request) (*Reply, Pending) {
 		return respond(r, &wire.OffsetDeleteResponse{ErrorCode: int16(kafka.ErrGroupAuthorizationFailed)}), nil
 	}
 	known, refused := a.deletableOffsets(r, &q)
-	g := a.newGrouped(r, 1, groupWait)
-	return g.await(func(parts []coord.Outcome) wire.Message {
+	deletion := offsetDeletion{group: q.Group, topics: []string{},
+		call: func(w *purgatory.Waiter) *coord.Ticket { return a.o.Coord.DeleteOffsets(w, known) }}
+	for _, t := range known.Topics {
+		deletion.topics = append(deletion.topics, t.Topic)
+	}
+	return a.deleteOffsets(r, func(parts []coord.Outcome) wire.Message {
 		if parts[0].Code != kafka.ErrNone {
 			return &wire.OffsetDeleteResponse{ErrorCode: int16(parts[0].Code)}
 		}
@@ -27,7 +32,7 @@ func (a *API) offsetDelete(r *Request) (*Reply, Pending) {
 			out.Topics = append(out.Topics, refused...)
 		}
 		return out
-	}, g.inTime(r, func() *coord.Ticket { return a.o.Coord.DeleteOffsets(g.waiter, known) }))
+	}, deletion)
 }
 
 // deletableOffsets parts the request into what the coordinator decides on and

@@ -8,9 +8,13 @@ package api
 //   - A topic of which the group has no state is no error: a large deletion is done in steps, and clients send it again.
 
 import (
+	"maps"
+	"slices"
+
 	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/purgatory"
 )
 
 func deleteShareOffsets(a *API, r *Request) (*Reply, Pending) {
@@ -31,11 +35,12 @@ func deleteShareOffsets(a *API, r *Request) (*Reply, Pending) {
 		}
 		out.Topics = append(out.Topics, one)
 	}
-	g := a.newGrouped(r, 1, groupWait)
-	return g.await(func(parts []coord.Outcome) wire.Message {
+	deletion := offsetDeletion{group: q.GroupID, topics: slices.AppendSeq([]string{}, maps.Values(topics)),
+		call: func(w *purgatory.Waiter) *coord.Ticket { return a.o.Coord.DeleteShares(w, q.GroupID, topics) }}
+	return a.deleteOffsets(r, func(parts []coord.Outcome) wire.Message {
 		if code, why := shareChanged(parts[0]); code != kafka.ErrNone {
 			return &wire.DeleteShareGroupOffsetsResponse{ErrorCode: int16(code), ErrorMessage: why}
 		}
 		return out
-	}, g.inTime(r, func() *coord.Ticket { return a.o.Coord.DeleteShares(g.waiter, q.GroupID, topics) }))
+	}, deletion)
 }

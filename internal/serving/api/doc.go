@@ -81,5 +81,6 @@
 //	hints.go          who leads what somebody asked us for (KIP-951)
 //	NN_*.go           one API each
 //	archive.go  calls about backups and restores
+//	offset_deletion.go  what the requests share that delete offsets of groups
 //	links.go          calls about links to other clusters
 package api

@@ -107,20 +107,29 @@ func connectionOf(r *Request) string {
 // that it names one is refused: the answers of a short request would have no end.
 func (a *API) once(r *Request, w *purgatory.Waiter, names []string, ask func(i int) *coord.Ticket) []*coord.Ticket {
 	tickets := make([]*coord.Ticket, len(names))
-	seen := make(map[string]struct{}, len(names))
+	for i, code := range a.groupRefusals(r, names) {
+		if code != kafka.ErrNone {
+			tickets[i] = coord.Refused(w, code)
+			continue
+		}
+		tickets[i] = ask(i)
+	}
+	return tickets
+}
+
+func (a *API) groupRefusals(r *Request, names []string) []kafka.ErrorCode {
+	codes, seen := make([]kafka.ErrorCode, len(names)), make(map[string]struct{}, len(names))
 	for i, name := range names {
 		_, again := seen[name]
 		seen[name] = struct{}{}
 		switch {
 		case again:
-			tickets[i] = coord.Refused(w, kafka.ErrInvalidRequest)
+			codes[i] = kafka.ErrInvalidRequest
 		case !a.may(r.Conn, r.Header.Key, "Groups", name):
-			tickets[i] = coord.Refused(w, kafka.ErrGroupAuthorizationFailed)
-		default:
-			tickets[i] = ask(i)
+			codes[i] = kafka.ErrGroupAuthorizationFailed
 		}
 	}
-	return tickets
+	return codes
 }
 
 func millis(n int32) time.Duration { return time.Duration(max(0, n)) * time.Millisecond }

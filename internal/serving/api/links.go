@@ -8,16 +8,20 @@ import (
 	"fmt"
 
 	"holdfast/internal/cluster/controller"
+	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/copying/mirror"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/purgatory"
 	"holdfast/internal/serving/changes"
 )
 
 // Links answers calls; *mirror.Service is the real one.
 type Links interface {
 	Answer(ctx context.Context, call mirrorcall.Call, submit mirror.Submit) mirrorcall.Answer
+	HasStandby() bool
+	DeleteOffsets(ctx context.Context, group string, topics []string, call func(*purgatory.Waiter) *coord.Ticket) coord.Outcome
 }
 
 // callBytesMax bounds a call. The largest have the offsets of many groups.

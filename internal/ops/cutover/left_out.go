@@ -1,0 +1,44 @@
+package cutover
+
+import (
+	"time"
+
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/ops/mirrored"
+)
+
+// listed is what the last round of a standby does not vouch for.
+func (s scope) listed() (list []Obstacle) {
+	if s.pattern == nil {
+		return nil
+	}
+	if s.status.Listed > len(s.status.Omitted) {
+		list = append(list, obstacle(mirrored.LeftOut, "", "the last round has left out %d topics, partitions or groups", s.status.Listed))
+	}
+	stored := map[string]bool{}
+	for _, o := range s.status.Omitted {
+		stored[o.Place()] = true
+		list = append(list, obstacle(o.Cause, o.Place(), "no complete copy for %s: %s", o.For.Round(time.Second), o.Text))
+	}
+	var watched []mirrorcall.Note
+	if s.status.Watch != nil && s.status.Listed > 0 {
+		watched = s.status.Watch.Listed
+	}
+	for _, n := range watched {
+		if !stored[n.Place()] {
+			list = append(list, obstacle(n.Cause, n.Place(), "%s", n.Text))
+		}
+	}
+	return list
+}
+
+// outside are the mirrors that a fail-over promotes, although they are no part of the standby.
+func (s scope) outside() (list []Obstacle) {
+	if s.pattern == nil {
+		return nil
+	}
+	for _, topic := range mirrored.Outside(s.status) {
+		list = append(list, obstacle(mirrored.LeftOut, topic, "it is outside the pattern: it has no window, and no group is moved"))
+	}
+	return list
+}

@@ -1,0 +1,85 @@
+package mirrored
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops/trouble"
+)
+
+// ofWindow fails a standby of which anything has had no complete copy for longer than the limit.
+func ofWindow(s mirrorcall.Status) []finding {
+	var f finding
+	isWide := s.Exposure() > s.WindowMax
+	switch {
+	case s.Pattern == "", s.Window != mirrorcall.Never && !isWide:
+		return nil
+	case s.Window != mirrorcall.Never:
+		f = finding{cause: WideWindow,
+			predicate: fmt.Sprintf("the loss window is %s, and mirror.window.max.ms allows %s", rounded(s.Window), s.WindowMax)}
+	case s.Rest > 0:
+		f = finding{severity: after(s.Exposure()), cause: UnknownWindow, predicate: "the loss window is not known: " + lacking(s)}
+	default:
+		f = finding{severity: trouble.Warning, cause: NoRound, predicate: "the standby has no complete copy yet"}
+		if s.Exposure() >= mirrorcall.Patience {
+			f.predicate += fmt.Sprintf(", after %s", rounded(s.Exposure()))
+		}
+	}
+	if isWide {
+		f.severity = trouble.Problem
+	}
+	if s.Watch != nil && len(s.Watch.WaitsFor) > 0 {
+		var places []string
+		for _, n := range s.Watch.WaitsFor {
+			places = append(places, n.Place())
+		}
+		f.detail = fmt.Sprintf("the round waits for %s (%s)", some(places), s.Watch.WaitsFor[0].Text)
+	}
+	return []finding{f}
+}
+
+// lacking names what is omitted, the oldest first.
+func lacking(s mirrorcall.Status) string {
+	if len(s.Omitted) == 0 {
+		return "some topics or groups are outside the last round"
+	}
+	var places []string
+	oldestFirst := func(a, b mirrorcall.Omitted) int { return cmp.Compare(b.For, a.For) }
+	for _, o := range slices.SortedStableFunc(slices.Values(s.Omitted), oldestFirst) {
+		places = append(places, fmt.Sprintf("%s (%s)", o.Place(), o.Cause))
+	}
+	return fmt.Sprintf("no complete copy of %s for %s, and mirror.window.max.ms allows %s", some(places), rounded(s.Exposure()),
+		s.WindowMax)
+}
+
+// leftOut is what a link cannot follow: all that is stored, and what only the controller knows.
+func leftOut(s mirrorcall.Status) (notes []mirrorcall.Note) {
+	stored := map[string]bool{}
+	for _, o := range s.Omitted {
+		if s.Pattern != "" {
+			notes, stored[o.Place()] = append(notes, o.Note), true
+		}
+	}
+	if s.Watch != nil {
+		notes = append(notes, slices.DeleteFunc(slices.Clone(s.Watch.Listed), func(n mirrorcall.Note) bool { return stored[n.Place()] })...)
+	}
+	return slices.DeleteFunc(notes, func(n mirrorcall.Note) bool { return endsByItself(n.Cause) })
+}
+
+func endsByItself(c source.Cause) bool {
+	return c == mirrorcall.FirstCopy || c == mirrorcall.DeletedHere
+}
+
+// Outside are the mirrors on a standby's link that its pattern has never matched. A fail-over promotes them, but no round
+// waits for their records or copies their groups.
+func Outside(s mirrorcall.Status) (topics []string) {
+	for _, t := range s.Topics {
+		if s.Pattern != "" && t.Phase == "mirror" {
+			topics = append(topics, t.Name)
+		}
+	}
+	return topics
+}

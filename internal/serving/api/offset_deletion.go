@@ -1,0 +1,43 @@
+package api
+
+// The requests that delete offsets of groups. On a standby, package mirror hears of each deletion first.
+
+import (
+	"context"
+
+	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/purgatory"
+)
+
+// offsetDeletion is the part of a request that is about one group.
+type offsetDeletion struct {
+	group   string
+	topics  []string // nil: all
+	refused kafka.ErrorCode
+	call    func(*purgatory.Waiter) *coord.Ticket
+}
+
+func (a *API) deleteOffsets(r *Request, answer func([]coord.Outcome) wire.Message, parts ...offsetDeletion) (*Reply, Pending) {
+	if a.o.Links != nil && a.o.Links.HasStandby() {
+		return nil, a.later(r, groupWait, func(ctx context.Context) wire.Message {
+			outcomes := make([]coord.Outcome, len(parts))
+			for i, p := range parts {
+				if outcomes[i].Code = p.refused; p.refused == kafka.ErrNone {
+					outcomes[i] = a.o.Links.DeleteOffsets(ctx, p.group, p.topics, p.call)
+				}
+			}
+			return answer(outcomes)
+		})
+	}
+	g, tickets := a.newGrouped(r, len(parts), groupWait), make([]*coord.Ticket, len(parts))
+	for i, p := range parts {
+		if p.refused != kafka.ErrNone {
+			tickets[i] = coord.Refused(g.waiter, p.refused)
+			continue
+		}
+		tickets[i] = g.inTime(r, func() *coord.Ticket { return p.call(g.waiter) })
+	}
+	return g.await(answer, tickets...)
+}
