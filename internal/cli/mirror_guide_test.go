@@ -102,9 +102,9 @@ func TestMirror_TheGuideToMoveFromKafka(t *testing.T) {
 	g := readGuide(s.new, "move-from-kafka.md")
 	g.run(6)
 	s.old.produce("orders -p 2", numbered(0, 3)).want(t, 0) // the forgotten producer
-	g.run(1)
-	late := s.old.run("consume orders -p 2 -o 2000:end --read-committed -f jsonl").want(t, 0).out
-	s.new.produce("orders -f jsonl --keep-partitions", late).want(t, 0, "acknowledged=3")
+	g.run(2)
+	s.new.mirror("losses old").want(t, 0, "2000 to 2002", "saved")
+	s.new.mirror("accept old --yes").want(t, 0, "no such range is open")
 }
 
 func TestMirror_TheGuideToAStandby(t *testing.T) {

@@ -43,6 +43,8 @@ import (
 //	connection-unchecked   copy from a new connection to a source without a check
 //	trim-unchecked         follow the start of a source before the check has passed
 //	trim-ahead-of-rounds   let a standby follow the start of its source before its groups do
+//	ranges-forgotten       store neither skipped nor unchecked offsets of a mirror
+//	old-site-trusted       compare no promoted partition with its source
 //	leaders-stay           move no leader that reaches too few replicas
 //	links-hidden           tell health and can-stop of no broken link
 type planted struct{ names string }
@@ -91,7 +93,8 @@ func (p planted) coord() coord.Faults {
 func (p planted) mirror() mirror.Faults {
 	return mirror.Faults{WindowCoversAll: p.has("window-covers-all"),
 		EmptyAnswerCounts: p.has("empty-answer-counts"), TrustsNewConnection: p.has("connection-unchecked"),
-		TrimsUnchecked: p.has("trim-unchecked"), TrimsAhead: p.has("trim-ahead-of-rounds")}
+		TrimsUnchecked: p.has("trim-unchecked"), TrimsAhead: p.has("trim-ahead-of-rounds"),
+		ForgetsRanges: p.has("ranges-forgotten"), TrustsOldSite: p.has("old-site-trusted")}
 }
 
 func (p planted) archiver() archiver.Faults {

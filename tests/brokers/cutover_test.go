@@ -245,6 +245,7 @@ func TestCutover_RefusesACopyThatHasMissedATombstone(t *testing.T) {
 		if c := s.verify()[0]; !slices.Equal(c.First, want) || c.Keys != 2 {
 			t.Errorf("%+v", c)
 		}
+		s.acceptAll()
 		s.wantRefused(s.plan(cutover.Promotion{VerifiedAt: verified}), cutover.Differs)
 
 		if _, err := kadm.NewClient(s.here.admin).DeleteTopic(t.Context(), "prices"); err != nil {

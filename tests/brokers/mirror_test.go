@@ -218,7 +218,9 @@ func TestMirror_FollowsStartSettingsAndPartitions(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.here.startAll()
-		s.await("orders", "has skipped 5 to 7", func(p mirrorcall.Progress) bool { return p.Start == 8 && p.Skipped == 3 })
+		s.await("orders", "has skipped 5 to 7", func(p mirrorcall.Progress) bool { return p.Skipped == 3 })
+		s.acceptAll()
+		s.await("orders", "starts at 8", func(p mirrorcall.Progress) bool { return p.Start == 8 })
 		s.wantEqual("orders", 2)
 		s.here.within(time.Minute, "the mirror follows", func() bool {
 			m := s.mirrorOf("orders")

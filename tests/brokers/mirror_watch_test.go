@@ -46,6 +46,7 @@ func TestMirror_TroublesAreToldAndStopNoBroker(t *testing.T) {
 		s.topic("orders", 1)
 		s.topic("prices", 1, "cleanup.policy", "compact", "delete.retention.ms", "100000")
 		s.write("orders", 0, 3)
+		s.there.put("prices", "tea", []byte("3"))
 		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
 		s.awaitRounds()
 		s.awaitTroubles()
@@ -68,6 +69,7 @@ func TestMirror_TroublesAreToldAndStopNoBroker(t *testing.T) {
 		s.there.startAll()
 		s.awaitRounds()
 		s.awaitTroubles("warning tombstones")
+		s.acceptAll()
 
 		if err := s.promote(mirrorcall.Promotion{All: true, Force: true}); err != nil {
 			t.Fatal(err)

@@ -27,7 +27,8 @@ const (
 func Commands(with *connect.App) []*cobra.Command {
 	return []*cobra.Command{command.Parent("mirror", "Move in from another cluster with the same offsets, or keep a standby of it",
 		[]string{"mirrors"}, checkCommand(with), createCommand(with), standbyCommand(with), statusCommand(with), verifyCommand(with),
-		moveGroupCommand(with), promoteCommand(with), throttleCommand(with), removeCommand(with))}
+		moveGroupCommand(with), promoteCommand(with), throttleCommand(with), removeCommand(with),
+		lossesCommand(with), acceptCommand(with), saveCommand(with))}
 }
 
 type page = connect.Page

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/ops/cutover"
+	"holdfast/internal/platform/shell"
 )
 
 // change is what has become of a link.
@@ -75,8 +76,11 @@ func (r *run) remove(ctx context.Context, l cutover.Link) error {
 		}
 		return done("unchanged", "there is nothing to remove; "+nothingChanged)
 	case status.Watch != nil && status.Watch.LateOffsets > 0:
-		r.Say("warning: the source has %s that this cluster lacks; `%s` names them until the link is removed",
-			count(status.Watch.LateOffsets, "offset"), cutover.StatusCommand(l.Name))
+		r.Say("warning: the source has %s that this cluster lacks; `%s` needs the link to copy them",
+			count(status.Watch.LateOffsets, "offset"), shell.Holdfast("mirror save", l.Name))
+	case len(status.Topics) > 0 && (status.Watch == nil || status.Watch.Trouble != nil || status.Watch.Uncompared > 0):
+		r.Say("warning: it is not known whether the source has taken records since the promotion; `%s` says why",
+			cutover.StatusCommand(l.Name))
 	}
 	if left, err = l.Unmirrored(ctx, status); err != nil {
 		r.Say("the source has not told its topics, so it is not known whether some have no mirror here")

@@ -177,6 +177,7 @@ func (o *promote) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 		p.Line("Promoted before: %s", display.SomeNames(plan.Before))
 	}
 	if !plan.IsDue() {
+		writeLosses(p, plan.Losses)
 		writeMoves(p, plan.Groups, wide)
 		return
 	}
@@ -224,7 +225,7 @@ func (o *promote) writeLoss(p *page, plan cutover.PromotionPlan) {
 	}
 	if len(plan.Missing) > 0 {
 		p.Line("Known to be missing:")
-		writeObstacles(p, plan.Missing, o.Format == command.FormatWide, nil)
+		writeObstacles(p, plan.Missing, true, nil)
 	}
 	if o.promotion.Skip > 0 {
 		p.Line("In each partition, %s stay unused.", count(o.promotion.Skip, "offset"))

@@ -13,6 +13,7 @@ import (
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/shell"
 )
 
 const verifyLong = `Compare mirrors with their source: the offset, timestamp, key, value and headers of every committed
@@ -88,6 +89,10 @@ func (r *run) writeVerification(p *page, v cutover.Verification) {
 	p.Grid([]any{"TOPIC", "PARTITIONS", "EQUAL", "RESULT"}, rows)
 	for _, c := range v.Partitions {
 		writeComparison(p, c)
+	}
+	if len(v.Losses) > 0 {
+		p.Line("These ranges are open; `%s` ends their warnings:", shell.Holdfast("mirror accept", r.name))
+		writeLosses(p, v.Losses)
 	}
 	switch result := resultOf(v.Partitions); {
 	case result == different:

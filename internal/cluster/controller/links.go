@@ -65,6 +65,8 @@ type PromotedTopic struct {
 	Hold bool
 	// Groups and GroupsMax are its source's retention.groups, which it goes on waiting for, and their limit.
 	Groups, GroupsMax string
+	// SourceEnds are those that the source has last told, with Force and from LevelCutover on.
+	SourceEnds []kafka.Offset `json:",omitzero"`
 }
 
 // linkTo is a copy of the link, or a new one. It refuses another source than the link has.
@@ -208,7 +210,7 @@ func (c PromoteMirrors) check(t *meta.Topic, ends []kafka.Offset) *Error {
 		return refuse(code, "partition %d of topic %s has diverged from the source; copy it anew, or keep it with --force",
 			t.Mirror.Diverged[0].Partition, t.Name)
 	}
-	return nil
+	return checkAccepted(t)
 }
 
 // adoptGroups adds the source's named groups to those of the topic. Its limit comes along only where the topic names none.
@@ -236,6 +238,7 @@ func (c PromoteMirrors) promote(d *decision, t *meta.Topic, asked PromotedTopic)
 	m.Phase, m.Ends, m.Skip, m.Since = meta.Promoted, asked.Ends, c.Skip, d.since(c.At)
 	if c.Force {
 		m.Phase = meta.Forced
+		d.noteUncopied(t, asked)
 	}
 	if c.Force || asked.Hold {
 		fate := t.Fate

@@ -14,7 +14,7 @@ type NoteRanges struct {
 	Ranges []PartitionRange
 }
 
-// SettleRanges says that an operator has accepted offsets, or that their records are saved.
+// SettleRanges says that an operator has accepted offsets, that their records are saved, or that the source has lost them.
 type SettleRanges struct {
 	Ranges []PartitionRange
 	State  meta.RangeState
@@ -51,7 +51,8 @@ func (d *decision) changeRanges(ranges []PartitionRange, change func(meta.LossRa
 	changed := map[kafka.TopicIDPartition]meta.LossRanges{}
 	for _, r := range ranges {
 		if !r.Cause.IsValid() || r.From < 0 || r.ID.Partition < 0 {
-			return refuse(kafka.ErrInvalidRequest, "offsets %d to %d of partition %d are no range of a mirror", r.From, r.To, r.ID.Partition)
+			return refuse(kafka.ErrInvalidRequest, "offsets %d to %d of partition %d are no range of a mirror", r.From, r.To,
+				r.ID.Partition)
 		}
 		t := d.image.TopicByID(r.ID.TopicID)
 		if t == nil || t.Mirror == nil {
@@ -82,8 +83,8 @@ func (c NoteRanges) decide(d *decision) (Reply, error) {
 }
 
 func (c SettleRanges) decide(d *decision) (Reply, error) {
-	if c.State != meta.RangeAccepted && c.State != meta.RangeSaved {
-		return Reply{}, refuse(kafka.ErrInvalidRequest, "a range is accepted or saved, and has no state %d", c.State)
+	if c.State == meta.RangeOpen || c.State > meta.RangeRewound {
+		return Reply{}, refuse(kafka.ErrInvalidRequest, "a range cannot get the state %d", c.State)
 	}
 	return Reply{}, d.changeRanges(c.Ranges, func(l meta.LossRanges, r PartitionRange) meta.LossRanges {
 		after := l.Settled(r.in(c.State, 0))
@@ -117,6 +118,27 @@ func (d *decision) noteEarlier(id kafka.TopicID, starts []kafka.Offset) {
 	}
 }
 
+// noteUncopied stores what the source was known to have at a forced promotion. The operator has accepted that by forcing it.
+func (d *decision) noteUncopied(t *meta.Topic, asked PromotedTopic) {
+	for i, end := range asked.SourceEnds[:min(len(asked.SourceEnds), len(asked.Ends), len(t.Partitions))] {
+		if from := asked.Ends[i]; from != kafka.NoOffset && from < end && d.image.FeatureLevel() >= meta.LevelCutover {
+			r := meta.LossRange{Cause: meta.RangeUncopied, State: meta.RangeAccepted, From: from, To: end, At: d.in.Now}
+			d.emit(new(t.LossRangesOf(kafka.PartitionIndex(i)).With(r)))
+		}
+	}
+}
+
+// checkAccepted refuses a promotion that would hand unchecked records to retention.
+func checkAccepted(t *meta.Topic) *Error {
+	for l := range t.AllLossRanges() {
+		if _, open := l.FirstOpen(meta.RangeUnchecked); open {
+			return refuse(kafka.ErrPolicyViolation, "partition %d of topic %s keeps records that could not be checked; see `%s`",
+				l.ID.Partition, t.Name, shell.Holdfast("mirror losses", t.Mirror.Link))
+		}
+	}
+	return nil
+}
+
 // ledgerCauses has the causes of ranges that get an entry of their own. A forced promotion has one already.
 var ledgerCauses = map[meta.RangeCause]meta.Cause{meta.RangeSkipped: meta.MirrorSkipped, meta.RangeUnchecked: meta.MirrorUnchecked,
 	meta.RangeTombstones: meta.MirrorTombstones, meta.RangeLate: meta.MirrorLate, meta.RangeRecreated: meta.MirrorLate}
@@ -143,6 +165,7 @@ func (d *decision) rangeIncidents() (list []meta.Incident) {
 		}
 	}
 	return slices.DeleteFunc(list, func(x meta.Incident) bool {
-		return slices.ContainsFunc(d.image.Losses(), func(old *meta.Incident) bool { return old.Cause == x.Cause && old.Reason == x.Reason })
+		isAlike := func(old *meta.Incident) bool { return old.Cause == x.Cause && old.Reason == x.Reason }
+		return slices.ContainsFunc(d.image.Losses(), isAlike)
 	})
 }

@@ -56,11 +56,13 @@ const (
 	RangeOpen     RangeState = 0
 	RangeAccepted RangeState = 1
 	RangeSaved    RangeState = 2
+	// RangeRewound: it was accepted or saved, and then the source has lost these offsets. It may give them to other records.
+	RangeRewound RangeState = 3
 )
 
 // String is the word that users see.
 func (s RangeState) String() string {
-	return [...]string{"open", "accepted", "saved"}[min(s, RangeSaved)]
+	return [...]string{"open", "accepted", "saved", "rewound"}[min(s, RangeRewound)]
 }
 
 // LossRange is the source's offsets [From, To) of one partition.
@@ -72,6 +74,9 @@ type LossRange struct {
 	Offsets int64
 	At      kafka.Timestamp // the last of them became known
 }
+
+// IsSettled reports whether an operator has dealt with the records that the source has there.
+func (r LossRange) IsSettled() bool { return r.State == RangeAccepted || r.State == RangeSaved }
 
 // RangesMax is how many ranges of one cause and state a partition keeps apart. Beyond that, the nearest two are joined.
 const RangesMax = 8
@@ -109,7 +114,7 @@ func (l LossRanges) FirstOpen(cause RangeCause) (LossRange, bool) {
 func (l LossRanges) Uncovered(r LossRange) (parts []LossRange) {
 	for _, known := range l.List { // what is earlier lies below what is skipped, so they come in ascending order
 		tells := known.Cause == r.Cause || known.Cause == RangeEarlier && r.Cause == RangeSkipped
-		if !tells || known.To <= r.From || r.To <= known.From {
+		if !tells || known.State == RangeRewound || known.To <= r.From || r.To <= known.From {
 			continue
 		}
 		if r.From < known.From {
@@ -139,7 +144,7 @@ func (l LossRanges) Settled(done LossRange) LossRanges {
 	var list []LossRange
 	for _, r := range l.List {
 		from, to := max(r.From, done.From), min(r.To, done.To)
-		if r.Cause != done.Cause || r.State >= done.State || from >= to {
+		if r.Cause != done.Cause || r.State >= done.State || done.State == RangeRewound && !r.IsSettled() || from >= to {
 			list = append(list, r)
 			continue
 		}
@@ -223,7 +228,7 @@ func decodeLossRanges(r *bin.Reader) *LossRanges {
 	id := kafka.TopicIDPartition{TopicID: kafka.TopicID(r.UUID()), Partition: kafka.PartitionIndex(bounded(r, math.MaxInt32))}
 	l := &LossRanges{ID: id, SavingFrom: kafka.Offset(r.Varlong())}
 	for range count(r, math.MaxInt32, 6) {
-		x := LossRange{Cause: RangeCause(bounded(r, math.MaxUint8)), State: RangeState(bounded(r, uint32(RangeSaved))),
+		x := LossRange{Cause: RangeCause(bounded(r, math.MaxUint8)), State: RangeState(bounded(r, uint32(RangeRewound))),
 			From: kafka.Offset(natural(r)), To: kafka.Offset(natural(r)), Offsets: natural(r), At: kafka.Timestamp(r.Varlong())}
 		if r.OK() && (!x.Cause.IsValid() || x.From >= x.To) {
 			r.Fail(errValue)

@@ -28,6 +28,8 @@ type Side struct {
 	Ended bool `json:"ended,omitzero"`
 	// Short: the leader of the copy does not know all offsets that were asked for as committed, as just after an election.
 	Short bool `json:"short,omitzero"`
+	// Cleaned: below it, compaction may have removed records of the copy.
+	Cleaned kafka.Offset `json:"cleaned,omitzero"`
 
 	void [][2]kafka.Offset // aborted batches and markers: no record was ever compacted away there
 }
@@ -59,6 +61,32 @@ func SideOf(f source.Fetched, from, to kafka.Offset, most int) (Side, *source.Er
 		}
 	}
 	return s, nil
+}
+
+// EachRecord goes over the committed records of an answer in [from, to), and returns the offset up to which it has come. Once
+// take has wanted no more, it stops behind that batch.
+func EachRecord(f source.Fetched, from, to kafka.Offset, take func(record.Record) (more bool)) (kafka.Offset, *source.Error) {
+	end, more := from, true
+	for b, err := range batchesOf(f.Batches, f.Aborted) {
+		if err != nil {
+			return end, err
+		}
+		if !b.void && !b.IsEmpty() && b.BaseOffset < to {
+			unread := record.Iterate(b.bytes, record.LengthMax, func(r record.Record) error {
+				if from <= r.Offset && r.Offset < to {
+					more = take(r) && more
+				}
+				return nil
+			})
+			if unread != nil {
+				return end, source.Errorf(source.Corrupt, "%v", unread)
+			}
+		}
+		if end = max(from, min(b.End(), to)); end == to || !more {
+			break
+		}
+	}
+	return end, nil
 }
 
 func digestOf(r record.Record, scratch *[]byte) Digest {

@@ -27,6 +27,8 @@ type Course struct {
 	tail       Tail
 	identified bool         // both sides have a topic id
 	checked    kafka.Offset // the check has come so far; NoOffset: it has passed
+	matched    bool         // the check has found a record of ours at the source
+	deleted    kafka.Offset // the source's start, as last told while both sides agreed
 	marks      Marks
 	hasCopied  bool
 	skipped    int64
@@ -62,7 +64,7 @@ func (c *Course) patience() time.Duration {
 // records meanwhile, and written others in their place. It fetches again from our last record up to our end. The last record
 // alone would prove little, for we hold fillers where the source had aborted ones.
 func (c *Course) Begin(t Tail, identified bool) {
-	c.tail, c.identified, c.checked = t, identified, max(t.Start, t.Last)
+	c.tail, c.identified, c.checked, c.matched = t, identified, max(t.Start, t.Last), false
 	c.hasCopied = c.hasCopied || t.Last != kafka.NoOffset || t.Start > 0
 	c.marks = Marks{kafka.NoOffset, kafka.NoOffset, kafka.NoOffset}
 }
@@ -89,11 +91,22 @@ func (c *Course) From() kafka.Offset {
 // Kafka answers with nothing, and without an error, while its tiered storage is slow.
 func (c *Course) IsStarved() bool { return c.From() < c.marks.Stable }
 
-// Outcome is what an answer means, besides the batches to append. With either set, the course needs Begin before it goes on.
+// Outcome is what an answer means, besides the batches to append. With Pause or Diverged, the course needs Begin before it goes on.
 type Outcome struct {
 	Pause    *source.Error
 	Diverged *Difference
+	// Skipped are offsets that the source has deleted before they were copied. IsFirst: nothing was copied before them.
+	Skipped Span
+	IsFirst bool
+	// Unchecked are records here that may be the only copy: the check has passed without one to compare.
+	Unchecked Span
 }
+
+// Span is the offsets [From, To).
+type Span struct{ From, To kafka.Offset }
+
+// IsEmpty reports whether it has none.
+func (s Span) IsEmpty() bool { return s.To <= s.From }
 
 // Take judges the answer to a fetch at From, and adds to into what has to be appended. If that fails, the course needs
 // Begin. own reads the batch that has Tail.Last.
@@ -107,13 +120,12 @@ func (c *Course) Take(now time.Time, f source.Fetched, own func() ([]byte, error
 	case c.IsChecking() && !c.identified && f.Start != kafka.NoOffset && f.Start < c.tail.Start:
 		return c.doubt(now, f.Start, "the source's log starts below where it had started, as that of a new topic does")
 	case f.OutOfRange:
-		c.skipTo(f.Start, into)
-		return Outcome{}
+		return c.skipTo(f.Start, into)
 	}
 	c.marks = Marks{f.Start, f.Stable, f.End}
 	if !c.IsChecking() {
 		end, err := into.Add(from, f)
-		c.tail.End, c.hasCopied = end, c.hasCopied || end > from
+		c.tail.End, c.hasCopied, c.deleted = end, c.hasCopied || end > from, max(c.deleted, f.Start)
 		return Outcome{Pause: err}
 	}
 	if from == c.tail.End {
@@ -134,23 +146,30 @@ func (c *Course) doubt(now time.Time, at kafka.Offset, reason string) Outcome {
 }
 
 // skipTo goes on where the source starts. Stopping would halt every repartition topic, which Kafka Streams purges twice a minute.
-func (c *Course) skipTo(start kafka.Offset, into *Copy) {
+func (c *Course) skipTo(start kafka.Offset, into *Copy) Outcome {
 	c.marks.Start = start
 	if c.IsChecking() {
-		c.checkedTo(start)
-		return
+		return c.checkedTo(start)
 	}
+	outcome := Outcome{Skipped: Span{c.tail.End, start}, IsFirst: !c.hasCopied}
 	end := into.fill(c.tail.End, start)
 	if c.hasCopied { // a first copy that begins at 100 has skipped nothing
 		c.skipped += int64(end - c.tail.End)
 	}
-	c.tail.End = end
+	c.tail.End, c.deleted = end, max(c.deleted, start)
+	return outcome
 }
 
-func (c *Course) checkedTo(offset kafka.Offset) {
-	if c.checked = offset; offset >= c.tail.End {
-		c.checked, c.shorter = kafka.NoOffset, streak{}
+// checkedTo ends the check at our end. A source that has trimmed or compacted our last record away may have lost it first.
+func (c *Course) checkedTo(offset kafka.Offset) Outcome {
+	if c.checked = offset; offset < c.tail.End {
+		return Outcome{}
 	}
+	c.checked, c.shorter = kafka.NoOffset, streak{}
+	if c.matched {
+		return Outcome{}
+	}
+	return Outcome{Unchecked: Span{max(c.tail.Start, c.deleted), c.tail.Last + 1}}
 }
 
 // compare goes on with the check. The first answer begins with the batch of our last record, and all of that is compared.
@@ -175,8 +194,10 @@ func (c *Course) compare(f source.Fetched, own func() ([]byte, error)) Outcome {
 	if d := firstDifference(here, there, c.tail.Cleaned); d != nil {
 		return Outcome{Diverged: d}
 	}
-	c.checkedTo(max(c.checked, there.To))
-	return Outcome{}
+	for x, y := range Pairs(here, there) {
+		c.matched = c.matched || x != nil && y != nil
+	}
+	return c.checkedTo(max(c.checked, there.To))
 }
 
 // baseOf is the first offset of the first batch, or none that matters where that cannot be read.

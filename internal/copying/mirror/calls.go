@@ -14,6 +14,9 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
+// atLeader is what a partition's leader is asked for a call.
+var atLeader = map[mirrorcall.Kind]mirrorcall.Kind{mirrorcall.Compare: mirrorcall.DigestHere, mirrorcall.Save: mirrorcall.SaveHere}
+
 // Answer answers a call whose sender has the right to it. submit gives commands in the sender's name.
 func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submit) (a mirrorcall.Answer) {
 	if call.Kind.Right() == 0 {
@@ -38,10 +41,12 @@ func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submi
 		a.Moved = s.commit(ctx, call)
 	case mirrorcall.StepBack:
 		err = stepBack(ctx, call, submit)
-	case mirrorcall.Compare:
+	case mirrorcall.Accept:
+		_, err = submit(ctx, acceptance(call.Losses))
+	case mirrorcall.Compare, mirrorcall.Save:
 		_, p, missing := compared(s.o.Quorum.Image(), call)
 		if err = missing; err == nil {
-			call.Kind = mirrorcall.DigestHere
+			call.Kind = atLeader[call.Kind]
 			return s.call(ctx, p.Leader, call)
 		}
 	case mirrorcall.Throttle, mirrorcall.Promote, mirrorcall.Remove: // they need nothing from the source, which may be lost
@@ -71,8 +76,11 @@ func (s *Service) order(ctx context.Context, call mirrorcall.Call, submit Submit
 		p := call.Promotion
 		promote := controller.PromoteMirrors{Link: call.Link, All: p.All, Force: p.Force, Skip: p.Skip, At: s.o.Broker.Confirmer().Stamp()}
 		for _, t := range p.Topics {
+			if !storesRanges(s.o.Quorum.Image()) { // an older controller would refuse the field
+				t.SourceEnds = nil
+			}
 			promote.Topics = append(promote.Topics, controller.PromotedTopic{ID: t.ID, Ends: t.Ends, Hold: t.Hold,
-				Groups: t.Groups, GroupsMax: t.GroupsMax})
+				Groups: t.Groups, GroupsMax: t.GroupsMax, SourceEnds: t.SourceEnds})
 		}
 		command = promote
 	}
@@ -91,6 +99,10 @@ func (s *Service) askSource(ctx context.Context, call mirrorcall.Call, submit Su
 	}
 	if call.Kind == mirrorcall.DigestHere {
 		a.Here, a.There, err = s.digest(ctx, from, call)
+		return a, err
+	}
+	if call.Kind == mirrorcall.SaveHere {
+		a.Saving, err = s.saveHere(ctx, from, call)
 		return a, err
 	}
 	cluster, err := s.describe(ctx, from, call)

@@ -20,6 +20,9 @@ func (c *copier) confirmPolicies() {
 	}
 	for _, t := range slices.DeleteFunc(mirrorsOf(image, c.name), func(t *meta.Topic) bool { return !isCompacted(t) }) {
 		for _, state := range t.Partitions {
+			if _, keeps := keptFrom(t, state.Index); keeps {
+				continue
+			}
 			if p, _ := c.s.o.Broker.ByID(t.ID, state.Index); p != nil && p.NotePolicyRead(l.RoundAt, now) {
 				c.s.o.Clean(p)
 			}
@@ -31,7 +34,10 @@ func (c *copier) confirmPolicies() {
 func (k *keeper) followOnly(ctx context.Context, from Source, l meta.Link) ([]mirrorcall.Note, error) {
 	began := k.s.o.Broker.Confirmer().Stamp()
 	f, err := k.follow(ctx, from, l)
-	if err == nil && slices.ContainsFunc(mirrorsOf(k.s.o.Quorum.Image(), l.Name), isCompacted) {
+	if err != nil || !slices.ContainsFunc(mirrorsOf(k.s.o.Quorum.Image(), l.Name), isCompacted) {
+		return f.listed, err
+	}
+	if err = k.noteTombstones(ctx, from, l); err == nil {
 		_, err = k.s.submit(ctx, controller.EndRound{Link: l.Name, After: l.Rounds, Began: began})
 	}
 	return f.listed, err

@@ -10,6 +10,7 @@
 //  2. Whatever interrupts a replica sends it back to the router, and so through the check of convert.Course.
 //  3. A partition has at most one reply that is appended and not committed.
 //  4. Nothing is written to a source, and nothing of a link's login leaves this broker but to its source.
+//  5. What an answer shows of a loss is stored before the copy goes on.
 //
 // # File map
 //
@@ -22,9 +23,12 @@
 //	trim.go      following the source's log start
 //	compaction.go only under a policy that the source has confirmed
 //	keeper.go    the controller's look at a link, and a standby's rounds
-//	follow.go    topics, partitions and settings of the source; writes there after a promotion
+//	follow.go    topics, partitions and settings of the source
 //	window.go    what a standby's loss window holds for
 //	deletions.go offsets of a standby that somebody deletes here
+//	ranges.go    storing what is known of a loss
+//	late.go      records that only the source has after a promotion
+//	save.go      appending those here
 //	groups.go    committing offsets of groups here
 //	verify.go    digests of both sides, for mirror verify
 //	returns.go   the stored steps of a way back

@@ -16,6 +16,10 @@ type Faults struct {
 	TrustsNewConnection bool
 	// TrimsUnchecked follows the source's start before the check has passed, and TrimsAhead before a standby's rounds have.
 	TrimsUnchecked, TrimsAhead bool
+	// ForgetsRanges stores neither skipped nor unchecked offsets.
+	ForgetsRanges bool
+	// TrustsOldSite takes the source's records below the ends of a promotion for those that were copied.
+	TrustsOldSite bool
 }
 
 // bend edits what a leader tells of a partition.

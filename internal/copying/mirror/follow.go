@@ -19,6 +19,7 @@ import (
 type survey struct {
 	source.Cluster
 	settings map[string]map[string]string
+	starts   source.Offsets // of the topics that have no mirror yet
 }
 
 // surveyOf asks for all topics, and for the settings of those that are chosen.
@@ -39,6 +40,10 @@ func (s *Service) surveyOf(ctx context.Context, from Source, chooses func(string
 	if err != nil {
 		return survey{}, err
 	}
+	starts, err := s.startsOfNew(ctx, from, before, names)
+	if err != nil {
+		return survey{}, err
+	}
 	after, err := from.Describe(ctx, names)
 	if err != nil {
 		return survey{}, err
@@ -50,14 +55,29 @@ func (s *Service) surveyOf(ctx context.Context, from Source, chooses func(string
 			before.Topics[name] = t
 		}
 	}
-	return survey{before, settings}, nil
+	return survey{before, settings, starts}, nil
+}
+
+// startsOfNew asks where the topics start that have no mirror yet. What the source deletes from then on is skipped.
+func (s *Service) startsOfNew(ctx context.Context, from Source, cluster source.Cluster, names []string) (source.Offsets, error) {
+	image, counts := s.o.Quorum.Image(), map[string]int{}
+	for _, name := range names {
+		if image.Served().TopicByName(name) == nil && storesRanges(image) {
+			counts[name] = len(cluster.Topics[name].Partitions)
+		}
+	}
+	if len(counts) == 0 {
+		return nil, nil
+	}
+	return from.Offsets(ctx, source.Start, counts)
 }
 
 func (v survey) names() []string { return slices.Sorted(maps.Keys(v.Topics)) }
 
 func (v survey) topic(name string) controller.SourceTopic {
 	t := v.Topics[name]
-	return controller.SourceTopic{Name: name, SourceID: t.ID, Partitions: len(t.Partitions), Settings: v.settings[name]}
+	return controller.SourceTopic{Name: name, SourceID: t.ID, Partitions: len(t.Partitions), Settings: v.settings[name],
+		Starts: v.starts[name]}
 }
 
 // followed is the outcome of a look at the source's topics.
@@ -259,44 +279,4 @@ func hasPassed(t *meta.Topic, progress map[kafka.TopicIDPartition]mirrorcall.Pro
 	return !slices.ContainsFunc(t.Partitions, func(p meta.Partition) bool {
 		return !progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: p.Index}].HasReached(0, 2*fetchWait)
 	})
-}
-
-// watchPromoted looks for offsets beyond the ends of a promotion. Kafka has no switch that makes a topic read-only, and a
-// producer that was forgotten goes on writing there.
-func (k *keeper) watchPromoted(ctx context.Context, from Source, l meta.Link, cluster source.Cluster) error {
-	var promoted []*meta.Topic
-	counts, isAnother := map[string]int{}, map[string]bool{}
-	for t := range k.s.o.Quorum.Image().TopicsOf(l.Name) {
-		there, gone := cluster.Find(l.Source, t.Name, t.Mirror.SourceID)
-		if (gone == nil || gone.Cause == source.Recreated) && !t.Mirror.IsCopying() && !t.Mirror.IsClosed() { // a producer may create it
-			promoted, counts[t.Name], isAnother[t.Name] = append(promoted, t), len(there.Partitions), gone != nil
-		}
-	}
-	ctx, cancel := k.s.within(ctx)
-	defer cancel()
-	ends, err := from.Offsets(ctx, source.End, counts)
-	if err != nil {
-		return err
-	}
-	var late []mirrorcall.Late
-	offsets := int64(0)
-	for _, t := range promoted {
-		for i, end := range ends[t.Name] {
-			index := kafka.PartitionIndex(i)
-			from := max(t.Mirror.SharedEnd(index), 0)
-			if d, diverged := t.Mirror.DivergenceOf(index); diverged {
-				from = min(from, d.At)
-			}
-			if isAnother[t.Name] {
-				from = 0
-			}
-			if end > from {
-				late, offsets = append(late, mirrorcall.Late{Topic: t.Name, Partition: index, From: from, To: end}), offsets+int64(end-from)
-			}
-		}
-	}
-	k.note(func(w *mirrorcall.Watch) {
-		w.Late, w.LateOffsets = slices.Clone(late[:min(len(late), mirrorcall.NotesMax)]), offsets
-	})
-	return nil
 }

@@ -34,13 +34,16 @@ type keeper struct {
 	stop    context.CancelFunc
 	changed chan struct{}
 
-	renewedAt time.Time // of its goroutine
+	// These are of its goroutine.
+	renewedAt time.Time
+	late      lateWatch
 
-	mu       sync.Mutex
-	pattern  string
-	watch    mirrorcall.Watch
-	lookedAt time.Time
-	widestAt time.Time
+	mu        sync.Mutex
+	pattern   string
+	watch     mirrorcall.Watch
+	lookedAt  time.Time
+	widestAt  time.Time
+	watchedAt time.Time
 }
 
 func newKeeper(s *Service, name string) *keeper {
@@ -73,12 +76,18 @@ func (k *keeper) watched() mirrorcall.Watch {
 	if k.s.o.Clock.Since(k.widestAt) > mirrorcall.WidestKept {
 		w.Widest = 0
 	}
+	if !k.watchedAt.IsZero() {
+		w.Watched = max(1, k.s.o.Clock.Since(k.watchedAt))
+	}
+	if image := k.s.o.Quorum.Image(); storesRanges(image) {
+		w.SetLate(storedLate(image, k.name))
+	}
 	return w
 }
 
 // noteClosed remembers a loss window that a round has closed: only now can the operator verify what it may have cost.
 func (k *keeper) noteClosed(window time.Duration) {
-	if window >= k.watched().Widest {
+	if !storesRanges(k.s.o.Quorum.Image()) && window >= k.watched().Widest {
 		k.note(func(w *mirrorcall.Watch) { w.Widest, k.widestAt = window, k.s.o.Clock.Now() })
 	}
 }
@@ -134,6 +143,9 @@ func (k *keeper) round(ctx context.Context, from Source, l meta.Link) (listed []
 				err = k.storeCovered(ctx, l, seen, listed)
 			}
 		}
+	}
+	if err == nil {
+		err = k.noteTombstones(ctx, from, l)
 	}
 	if err == nil {
 		_, err = k.s.submit(ctx, controller.EndRound{Link: k.name, Pattern: l.Pattern, After: l.Rounds, Began: began, Listed: len(listed)})

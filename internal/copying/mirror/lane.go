@@ -1,11 +1,13 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"time"
 
+	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/convert"
 	"holdfast/internal/copying/mirrorcall"
@@ -129,11 +131,11 @@ func (l *lane) fetch(ctx context.Context, maxBytes int) {
 		return
 	}
 	l.scope = Changes
-	bytes, until := 0, l.now().Add(commitWait)
-	for i, f := range reply.Answers {
+	bytes := 0
+	for _, f := range reply.Answers {
 		bytes += len(f.Batches)
-		l.answer(ctx, i, f, until)
 	}
+	l.answerAll(ctx, reply.Answers)
 	heard, now := int64(sent.Sub(l.c.began))+1, l.now()
 	for _, r := range l.replicas {
 		if r == nil {
@@ -210,21 +212,49 @@ func (l *lane) probe(ctx context.Context, last Reply, maxBytes int) {
 	if !ok || !answered {
 		return
 	}
-	l.answer(ctx, i, f, l.now().Add(commitWait))
+	l.answerAll(ctx, map[int]source.Fetched{i: f})
 	if l.replicas[i] != nil && len(f.Batches) == 0 && !f.OutOfRange && !reply.Throttled {
 		r.showSilence(l.now())
 	}
 }
 
-// answer takes what the source has said of one partition. One that cannot go on leaves the lane.
-func (l *lane) answer(ctx context.Context, i int, f source.Fetched, until time.Time) {
-	r := l.replicas[i]
-	if r.ended.Load() {
+// answerAll takes the answers of a reply. Those that show a loss wait until it is stored, which takes one command for all.
+func (l *lane) answerAll(ctx context.Context, answers map[int]source.Fetched) {
+	var losses []controller.PartitionRange
+	var waiting []int
+	until := l.now().Add(commitWait)
+	for i, f := range answers {
+		if found := l.answer(ctx, i, f, until); len(found) > 0 {
+			losses, waiting = append(losses, found...), append(waiting, i)
+		}
+	}
+	if len(waiting) == 0 {
 		return
 	}
+	err := l.c.s.storeRanges(ctx, losses)
+	until = l.now().Add(commitWait)
+	for _, i := range waiting {
+		if r := l.replicas[i]; len(l.answer(ctx, i, answers[i], until)) > 0 {
+			l.replicas[i] = nil
+			l.pause(r, cmp.Or(source.ErrorOf(err), source.Errorf(source.Refused, "what is known of a loss is not stored yet")))
+		}
+	}
+}
+
+// answer takes what the source has said of one partition. One that cannot go on leaves the lane. If it returns ranges
+// to store, it has changed nothing.
+func (l *lane) answer(ctx context.Context, i int, f source.Fetched, until time.Time) []controller.PartitionRange {
+	r := l.replicas[i]
+	if r.ended.Load() {
+		return nil
+	}
 	l.copy.Reset()
-	wasChecking := r.course.IsChecking()
-	outcome := r.course.Take(l.now(), f, r.lastBatch, &l.copy)
+	wasChecking, course := r.course.IsChecking(), r.course
+	outcome := course.Take(l.now(), f, r.lastBatch, &l.copy)
+	if losses := l.c.toStore(r, outcome); len(losses) > 0 {
+		return losses
+	}
+	r.course = course
 	if len(l.copy.Headers) > 0 {
 		if why := l.append(ctx, r, until); why != nil {
 			outcome.Pause = why
@@ -245,6 +275,7 @@ func (l *lane) answer(ctx context.Context, i int, f source.Fetched, until time.T
 		}
 		r.show(l.now())
 	}
+	return nil
 }
 
 // append waits for the commit of the reply before: a first copy would outrun the followers, and the ISR would shrink.

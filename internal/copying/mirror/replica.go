@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/copying/source"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/log"
 )
 
 // The pause before a copy is tried again doubles from the first to the last.
@@ -115,12 +116,20 @@ func LastBatch(p *partition.Partition, t convert.Tail) ([]byte, error) {
 // readLog reads whole batches from the one that has an offset on, and at least that one.
 func readLog(p *partition.Partition, from, to kafka.Offset, maxBytes int) ([]byte, error) {
 	rng, err := p.Log().ReadVerified(from, to, maxBytes, true)
-	if err != nil || rng.Source == nil {
+	if err != nil {
 		return nil, err
+	}
+	return batchesIn(rng)
+}
+
+// batchesIn reads a range, and releases it.
+func batchesIn(rng log.Range) ([]byte, error) {
+	if rng.Source == nil {
+		return nil, nil
 	}
 	defer rng.Source.Release()
 	batches := make([]byte, rng.Length)
-	_, err = rng.Source.ReadAt(batches, rng.Position)
+	_, err := rng.Source.ReadAt(batches, rng.Position)
 	return batches, err
 }
 

@@ -60,6 +60,7 @@ type Service struct {
 	o       Options
 	changed chan struct{}
 	digests chan struct{} // the turns of those who compare: each holds megabytes
+	savings chan *saving  // the turn of who saves late records, with what the last has left
 
 	mu      sync.Mutex
 	sources map[string]Source
@@ -69,7 +70,9 @@ type Service struct {
 
 // New makes one that copies nothing until it runs.
 func New(o Options) *Service {
-	return &Service{o: o, changed: make(chan struct{}, 1), digests: make(chan struct{}, 2), sources: map[string]Source{},
+	savings := make(chan *saving, 1)
+	savings <- nil
+	return &Service{o: o, savings: savings, changed: make(chan struct{}, 1), digests: make(chan struct{}, 2), sources: map[string]Source{},
 		copiers: map[string]*copier{}, keepers: map[string]*keeper{}}
 }
 

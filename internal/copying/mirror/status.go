@@ -78,6 +78,7 @@ func (s *Service) Status(ctx context.Context, name string) mirrorcall.Links {
 	all := mirrorcall.Links{Links: []mirrorcall.Status{}, Unused: slices.DeleteFunc(s.o.Config.Links(), func(n string) bool {
 		return image.Link(n) != nil
 	})}
+	all.Unlinked = unlinkedLosses(image)
 	links := map[int]*meta.Link{}
 	for l := range image.ClusterLinks() {
 		if name == "" || l.Name == name {
@@ -115,7 +116,7 @@ func (s *Service) statusOf(ctx context.Context, image *meta.Image, l *meta.Link)
 			continue
 		}
 		topic := mirrorcall.Topic{Name: t.Name, ID: t.ID, SourceID: t.Mirror.SourceID, Phase: t.Mirror.Phase.String(), Settings: t.Configs,
-			WasCompacted: t.Mirror.WasCompacted, Ends: t.Mirror.Ends, HeldUntil: t.HeldUntil}
+			WasCompacted: t.Mirror.WasCompacted, Ends: t.Mirror.Ends, HeldUntil: t.HeldUntil, Losses: lossesOf(t), Since: t.Mirror.Since}
 		topic.Back = backOf(t)
 		for _, state := range t.Partitions {
 			p, told := progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: state.Index}]

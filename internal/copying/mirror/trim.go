@@ -3,6 +3,7 @@ package mirror
 import (
 	"context"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/broker"
@@ -10,11 +11,11 @@ import (
 
 // trim lets the partitions follow the log starts of the source, once their checks have passed.
 func (c *copier) trim(ctx context.Context) {
-	starts := map[*replica]kafka.Offset{}
+	image, starts := c.s.o.Quorum.Image(), map[*replica]kafka.Offset{}
 	for _, r := range c.all() {
 		s := r.shown.Load()
 		isChecked := s.state == mirrorcall.Copying || c.s.o.Faults.Plants(c.s.o.Faults.TrimsUnchecked)
-		if start := s.course.Marks().Start; isChecked && start > r.p.Log().Start() {
+		if start := s.course.Marks().Start; isChecked && start > r.p.Log().Start() && belowKept(image, r, start) > r.p.Log().Start() {
 			starts[r] = start
 		} else {
 			r.crowded.Store(r.crowded.Load() && !c.s.o.Broker.Fills.AreRoomy())
@@ -27,6 +28,16 @@ func (c *copier) trim(ctx context.Context) {
 	if err != nil && ctx.Err() == nil {
 		c.s.o.Log.Debug("mirrors keep what their source has deleted until the next look", "link", c.name, "error", err)
 	}
+}
+
+// belowKept lowers a start to the unchecked records of a partition. They stay also on a full disk.
+func belowKept(image *meta.Image, r *replica, start kafka.Offset) kafka.Offset {
+	if t := image.TopicByID(r.id.TopicID); t != nil {
+		if from, keeps := keptFrom(t, r.id.Partition); keeps {
+			return min(start, from)
+		}
+	}
+	return start
 }
 
 // allowed is as much of the starts as may be trimmed. The metadata is newer than they are.
@@ -47,7 +58,7 @@ func (c *copier) allowed(starts map[*replica]kafka.Offset) (trims []broker.Mirro
 		} else if t.Mirror.IsStandby() && allowed < start { // a full disk would keep every round from ending
 			r.crowded.Store(true)
 		}
-		if start > r.p.Log().Start() {
+		if start = belowKept(image, r, start); start > r.p.Log().Start() {
 			trims = append(trims, broker.MirrorTrim{Partition: r.p, Epoch: r.epoch, Before: start})
 		}
 	}

@@ -48,7 +48,7 @@ func (s *Service) digest(ctx context.Context, from Source, call mirrorcall.Call)
 	if code != kafka.ErrNone {
 		return here, there, code
 	}
-	f, start, err := s.fetchOnce(ctx, from, t, call)
+	f, start, err := s.fetchOnce(ctx, from, t.Mirror.SourceID, call)
 	if err != nil {
 		return here, there, err
 	}
@@ -62,6 +62,7 @@ func (s *Service) digest(ctx context.Context, from Source, call mirrorcall.Call)
 		to = call.To
 	}
 	here, err = ownSide(p, call.From, to)
+	here.Cleaned = p.Log().Told().Used
 	return here, there, err
 }
 
@@ -86,12 +87,13 @@ func ownSide(p *partition.Partition, from, to kafka.Offset) (convert.Side, error
 }
 
 // fetchOnce reads the source from the call's offset on, or from its log start, and returns which.
-func (s *Service) fetchOnce(ctx context.Context, from Source, t *meta.Topic, call mirrorcall.Call) (source.Fetched, kafka.Offset, error) {
+func (s *Service) fetchOnce(ctx context.Context, from Source, id kafka.TopicID,
+	call mirrorcall.Call) (source.Fetched, kafka.Offset, error) {
 	cluster, err := from.Describe(ctx, call.Topics)
 	if err != nil {
 		return source.Fetched{}, 0, err
 	}
-	there, gone := findPartition(cluster, s.sourceID(call.Link), t.Name, t.Mirror.SourceID, call.Partition)
+	there, gone := findPartition(cluster, s.sourceID(call.Link), call.Topics[0], id, call.Partition)
 	if gone != nil {
 		return source.Fetched{}, 0, gone
 	}
@@ -100,7 +102,7 @@ func (s *Service) fetchOnce(ctx context.Context, from Source, t *meta.Topic, cal
 		return source.Fetched{}, 0, err
 	}
 	defer reader.Close()
-	want := wantOf(t.Name, there, call.Partition)
+	want := wantOf(call.Topics[0], there, call.Partition)
 	want.From = call.From
 	for ctx.Err() == nil {
 		reply, err := reader.Fetch(ctx, Fetch{Wants: []source.Want{want}, MaxBytes: compareBytes, Scope: Aside})

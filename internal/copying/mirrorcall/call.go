@@ -30,15 +30,18 @@ const (
 	Promote    Kind = "promote"     // Promotion: Results
 	StepBack   Kind = "step-back"   // Step
 	Remove     Kind = "remove"
+	Accept     Kind = "accept" // Losses
+	Save       Kind = "save"   // Topics with one, Partition, Losses with one, DryRun: Saving
 )
 
 // Only brokers send these.
 const (
-	TellWork   Kind = "work"   // Work
-	TellWatch  Kind = "watch"  // Watch
-	CopyGroups Kind = "copy"   // Commits, Renew: Moved. It is a standby's, and also lowers offsets
-	RaiseHere  Kind = "raise"  // Commits, DryRun: Moved
-	DigestHere Kind = "digest" // as Compare
+	TellWork   Kind = "work"      // Work
+	TellWatch  Kind = "watch"     // Watch
+	CopyGroups Kind = "copy"      // Commits, Renew: Moved. It is a standby's, and also lowers offsets
+	RaiseHere  Kind = "raise"     // Commits, DryRun: Moved
+	DigestHere Kind = "digest"    // as Compare
+	SaveHere   Kind = "save-here" // as Save
 )
 
 // Call is a question or an order about one link. It is the tag Call of DescribeCluster.
@@ -59,6 +62,7 @@ type Call struct {
 	Commits   []source.Group `json:"commits,omitzero"`
 	Promotion *Promotion     `json:"promotion,omitzero"`
 	Step      *ReturnStep    `json:"step,omitzero"`
+	Losses    []Loss         `json:"losses,omitzero"`
 	Renew     bool           `json:"renew,omitzero"` // commits offsets that are here already, too
 	DryRun    bool           `json:"dry_run,omitzero"`
 }
@@ -76,9 +80,10 @@ type Ends struct {
 	ID   kafka.TopicID  `json:"id"`
 	Ends []kafka.Offset `json:"ends"`
 	// These are those of controller.PromotedTopic.
-	Hold      bool   `json:"hold,omitzero"`
-	Groups    string `json:"groups,omitzero"`
-	GroupsMax string `json:"groups_max,omitzero"`
+	Hold       bool           `json:"hold,omitzero"`
+	Groups     string         `json:"groups,omitzero"`
+	GroupsMax  string         `json:"groups_max,omitzero"`
+	SourceEnds []kafka.Offset `json:"source_ends,omitzero"`
 }
 
 // Answer has the fields that the Kind names, or Error.
@@ -97,6 +102,7 @@ type Answer struct {
 	There    convert.Side                 `json:"there,omitzero"`
 	Results  []Result                     `json:"results,omitzero"`
 	Moved    []Moved                      `json:"moved,omitzero"`
+	Saving   Saving                       `json:"saving,omitzero"`
 	Work     Work                         `json:"work,omitzero"`
 	Watch    Watch                        `json:"watch,omitzero"`
 }

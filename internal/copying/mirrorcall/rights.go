@@ -16,6 +16,7 @@ var rights = map[Kind]Right{
 	Create: Administrators, Stand: Administrators, Throttle: Administrators, Remove: Administrators,
 	MoveGroups: Operators, Promote: Operators, StepBack: Operators,
 	TellWork: Brokers, TellWatch: Brokers, CopyGroups: Brokers, RaiseHere: Brokers, DigestHere: Brokers,
+	Accept: Operators, Save: Administrators, SaveHere: Brokers,
 }
 
 // Right is that of the call's row. A call without a row is not answered.

@@ -115,7 +115,7 @@ type Late struct {
 	To        kafka.Offset         `json:"to"`
 }
 
-// NotesMax bounds each list of a Watch.
+// NotesMax bounds each list of notes in a Watch.
 const NotesMax = 100
 
 // WidestKept is how long a wide loss window is remembered after it has closed.
@@ -130,10 +130,15 @@ type Watch struct {
 	Listed []Note `json:"listed,omitzero"`
 	// WaitsFor are partitions that the round under way waits for.
 	WaitsFor []Note `json:"waits_for,omitzero"`
-	// Late are the first partitions that somebody still writes to at the source; LateOffsets counts the offsets of all.
+	// Late are the offsets that only the source has, and that nobody has saved or accepted; LateOffsets counts them.
 	Late        []Late `json:"late,omitzero"`
 	LateOffsets int64  `json:"late_offsets,omitzero"`
-	// Widest is the longest loss window that a round of this controller has closed, for WidestKept; 0: none.
+	// Watched is how long ago it began to read the ends that Late goes by; 0: it has not.
+	Watched time.Duration `json:"watched_ns,omitzero"`
+	// Uncompared counts the promoted partitions whose last records are yet to be compared with the source's.
+	Uncompared    int           `json:"uncompared,omitzero"`
+	UncomparedFor *source.Error `json:"uncompared_for,omitzero"` // nil: their turn has not come
+	// Widest is the longest loss window that a round of this controller has closed, for WidestKept; 0: none, or ranges are stored.
 	Widest time.Duration `json:"widest_ns,omitzero"`
 }
 
@@ -191,6 +196,9 @@ type Topic struct {
 	// WasCompacted: it was as a mirror, and its policy has changed since.
 	WasCompacted bool            `json:"was_compacted,omitzero"`
 	HeldUntil    kafka.Timestamp `json:"held_until,omitzero"`
+	// Since is when it was made, and after its promotion when that was; 0: not known.
+	Since  kafka.Timestamp `json:"since,omitzero"`
+	Losses []Loss          `json:"losses,omitzero"`
 }
 
 // IsCopying reports whether the topic has not been promoted.
@@ -201,4 +209,6 @@ type Links struct {
 	Links []Status `json:"links"`
 	// Unused are links that the answering broker has settings for, and that copy nothing yet.
 	Unused []string `json:"unused,omitzero"`
+	// Unlinked are the losses of topics that have outlived their links.
+	Unlinked []Loss `json:"unlinked_losses,omitzero"`
 }

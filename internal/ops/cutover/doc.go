@@ -20,6 +20,7 @@
 //	create.go     mirrors and standbys; the throttle; the end of a link
 //	omitted.go    topics of the source that a pattern or a link leaves out
 //	verify.go     compares both sides
+//	losses.go     stored ranges: accepting them, and saving late records
 //	tally.go      judges the digests of one partition
 //	groups.go     moves the offsets of groups
 //	border.go     groups and producers on both sides of a promotion of some topics

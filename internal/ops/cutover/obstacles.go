@@ -44,7 +44,9 @@ var cures = map[source.Cause]string{
 
 	Unmirrored: "Copy it first: `holdfast mirror create LINK --topics TOPIC`. " +
 		"If the group no longer reads it, delete those offsets at the source",
-	NoGroup:    "Check the name, and that the link's user may describe the group. Leave out one that has never committed",
+	NoGroup: "Check the name, and that the link's user may describe the group. Leave out one that has never committed",
+	mirrorcall.KeysUnknown: "Read the late records at the source with `holdfast consume`, and decide for each key; " +
+		"then `holdfast mirror accept LINK --cause late`",
 	Unfinished: "Let the restore at the source end, or promote the mirror there first",
 
 	NoLink: "Mirror commands go to the cluster that receives the copy; -b HOST:PORT chooses it. " +
@@ -74,7 +76,8 @@ func obstacle(cause source.Cause, place, format string, args ...any) Obstacle {
 // isLasting reports whether waiting cannot help.
 func isLasting(c source.Cause) bool {
 	return slices.Contains([]source.Cause{source.Diverged, source.Missing, source.Recreated, source.OtherCluster, source.Forbidden,
-		source.OldFormat, source.NameTaken, source.HasMembers, mirrored.LeftOut, Written, Consumed, Unfinished, Unmirrored, NoGroup}, c)
+		source.OldFormat, source.NameTaken, source.HasMembers, mirrored.LeftOut, Written, Consumed, Unfinished, Unmirrored, NoGroup,
+		mirrored.UncheckedRecords}, c)
 }
 
 // worthWaiting is the first of the obstacles if all may pass by themselves, and else empty.
@@ -160,9 +163,12 @@ func (s scope) ofTopic(t mirrorcall.Topic, there sight, ago time.Duration) (list
 			list = append(list, obstacle(Unequal, t.Name, "%s is %q at the source, and %q here", key, wanted[key], t.Settings[key]))
 		}
 	}
+	unchecked := uncheckedOf(t.Losses)
 	for _, p := range t.Partitions {
 		place, start, end := at(t.Name, p.Partition).String(), there.starts.Of(t.Name, p.Partition), there.ends.Of(t.Name, p.Partition)
-		switch {
+		switch why := unchecked[at(t.Name, p.Partition)]; {
+		case why != nil:
+			list = append(list, obstacle(why.Cause, place, "%s", why.Text))
 		case p.State != mirrorcall.Diverged && (start == kafka.NoOffset || end == kafka.NoOffset):
 			list = append(list, obstacle(source.NoLeader, place, "the source does not tell where it starts and ends"))
 		case !p.HasReached(end, ago):

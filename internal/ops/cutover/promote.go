@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/mirrored"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 )
@@ -65,6 +66,8 @@ type PromotionPlan struct {
 	Rest time.Duration `json:"rest_window_ns,omitzero"`
 	// Missing is what a forced promotion is known to lose.
 	Missing []Obstacle `json:"missing,omitzero"`
+	// Losses are all stored ranges of the topics.
+	Losses []mirrorcall.Loss `json:"losses,omitzero"`
 	// Unmirrored are the source's topics that stay behind. A forced promotion does not know them.
 	Unmirrored Sample `json:"unmirrored,omitzero"`
 	// SourceAnswers: a forced promotion is about partitions that have all just heard from the source.
@@ -150,6 +153,7 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 		p.Border.Groups = slices.DeleteFunc(p.Border.Groups, func(x Crossing) bool { return len(x.Others) == 0 })
 	}
 	p.Unmirrored = sampleOf(unmirrored(p.sight.cluster, p.scope.status))
+	p.Losses = lossesOf(p.scope.topics)
 	p.Link, p.Topics, p.Window = l.Name, p.openings(r), mirrorcall.Never
 	if p.scope.pattern != nil {
 		p.Standby, p.Window, p.Rest = p.scope.pattern.String(), p.scope.status.Window, p.scope.status.Rest
@@ -167,13 +171,13 @@ func (p PromotionPlan) openings(r Promotion) []Opening {
 	list := []Opening{}
 	for _, t := range p.scope.topics {
 		o := Opening{Topic: t.Name, Bytes: bytesOf(t), Compacted: isCompacted(t), Overdue: p.overdue[t.Name],
-			Groups: p.sight.settings[t.Name][config.GroupsKey]}
+			Groups: p.sight.settings[t.Name][config.GroupsKey], Skipped: mirrored.SkippedOf(t)}
 		for _, x := range t.Partitions {
 			end := x.End
 			if !r.Force {
 				end = p.sight.ends.Of(t.Name, x.Partition)
 			}
-			o.Ends, o.Skipped = append(o.Ends, end), o.Skipped+x.Skipped
+			o.Ends = append(o.Ends, end)
 		}
 		list = append(list, o)
 	}
@@ -404,7 +408,7 @@ func (l Link) enter(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 	order := mirrorcall.Promotion{All: r.Topics.IsAll(), Force: r.Force, Skip: r.Skip}
 	for i, t := range p.scope.topics {
 		order.Topics = append(order.Topics, mirrorcall.Ends{ID: t.ID, Ends: p.Topics[i].Ends, Hold: p.Topics[i].Overdue,
-			Groups: p.Topics[i].Groups, GroupsMax: p.sight.settings[t.Name][config.GroupsMaxKey]})
+			Groups: p.Topics[i].Groups, GroupsMax: p.sight.settings[t.Name][config.GroupsMaxKey], SourceEnds: sourceEnds(t)})
 	}
 	if _, err = l.call(ctx, mirrorcall.Call{Kind: mirrorcall.Promote, Promotion: &order}); err != nil {
 		return failure.WithFix(err, "`%s` shows whether the topics were promoted. The command can be run again.", StatusCommand(l.Name))

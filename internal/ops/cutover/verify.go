@@ -1,10 +1,12 @@
 package cutover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -37,6 +39,8 @@ type Verification struct {
 	Link       string       `json:"link"`
 	Began      time.Time    `json:"began"`
 	Partitions []Comparison `json:"partitions"`
+	// Losses are the open ranges of these topics, which a comparison cannot see.
+	Losses []mirrorcall.Loss `json:"losses,omitzero"`
 }
 
 // job is one partition to compare below an offset.
@@ -86,7 +90,15 @@ func (l Link) Verify(ctx context.Context, topics Choice) (v Verification, _ erro
 	if err != nil {
 		return v, err
 	}
-	v.Partitions, err = l.compareAll(ctx, jobs)
+	if v.Partitions, err = l.compareAll(ctx, jobs); err != nil {
+		return v, err
+	}
+	v.Losses, err = l.Losses(ctx, topics) // after the comparison: a range is stored before its offsets are filled
+	v.Losses = slices.DeleteFunc(v.Losses, func(x mirrorcall.Loss) bool { return !x.IsOpen() })
+	unchecked := uncheckedOf(v.Losses)
+	for i, c := range v.Partitions {
+		v.Partitions[i].Unfinished = cmp.Or(c.Unfinished, unchecked[at(c.Topic, c.Partition)])
+	}
 	return v, err
 }
 

@@ -13,11 +13,14 @@ import (
 // The findings that troubles of a link make. Those that are not here leave the copy behind its source.
 var (
 	mirrorFindings = map[source.Cause]*risk.Finding{
-		source.Diverged:     {Cause: risk.MirrorDiffers, What: "the mirror has records that its source lacks, and gets no more"},
-		source.Recreated:    {Cause: risk.MirrorDiffers, What: "the mirror has records that its source lacks, and gets no more"},
-		mirrored.Tombstones: {Cause: risk.MirrorDiffers, What: "keys that the source has deleted may be back after a promotion"},
-		mirrored.LateWrites: {Cause: risk.LateWrites, What: "records that the source took after the promotion are missing here"},
-		mirrored.Held:       {Cause: risk.HeldRetention, What: "a disk can fill up, and stop writes"},
+		source.Diverged:           {Cause: risk.MirrorDiffers, What: "the mirror has records that its source lacks, and gets no more"},
+		source.Recreated:          {Cause: risk.MirrorDiffers, What: "the mirror has records that its source lacks, and gets no more"},
+		mirrored.Tombstones:       {Cause: risk.MirrorDiffers, What: "keys that the source has deleted may be back after a promotion"},
+		mirrored.LateWrites:       {Cause: risk.LateWrites, What: "records that the source took after the promotion are missing here"},
+		mirrored.Uncompared:       {Cause: risk.LateWrites, What: "records that the source took after the promotion may be missing here"},
+		mirrored.SkippedRecords:   {Cause: risk.MirrorDiffers, What: "the mirror lacks records that its source had"},
+		mirrored.UncheckedRecords: {Cause: risk.MirrorDiffers, What: "the mirror may have the only copy of records, and deletes nothing"},
+		mirrored.Held:             {Cause: risk.HeldRetention, What: "a disk can fill up, and stop writes"},
 	}
 	mirrorBehind = &risk.Finding{Cause: risk.MirrorBehind, What: "records or offsets of groups are missing here if the source is lost"}
 )

@@ -16,7 +16,6 @@ const (
 	sendsNone = "If the source's tiered storage is slow, raise remote.fetch.max.wait.ms there. If compaction has removed the " +
 		"partition's last records, write one more record to it there"
 	nextRound = "The next round copies it; `holdfast mirror status LINK` says what that waits for"
-	lateStays = "This line stays even then, until `holdfast mirror remove LINK`"
 	siteDown  = "When it is back, the link names the records that only it has. If it is gone for good, `holdfast mirror remove LINK`"
 )
 
@@ -49,9 +48,14 @@ var cures = map[source.Cause]string{
 	UnknownWindow:   "A fail-over now may lose older records and offsets of these. `holdfast mirror status LINK` names them all",
 	NoRound:         "A first copy takes its time; `holdfast mirror status LINK` shows how much is left",
 	LeftOut:         "The loss window does not hold for them. `holdfast mirror status LINK` names the first after the next round",
-	Tombstones:      "When the link has caught up, run `holdfast mirror verify --link LINK`, and delete the topics that differ",
-	LateWrites:      "Move the producers that still write there, and save those records. " + lateStays,
-	Held:            "Make room, or end the hold by lowering the retention: `holdfast topic alter TOPIC --set retention.ms=MS`",
+	Tombstones: "When the link has caught up, run `holdfast mirror verify --link LINK`, and copy the topics anew that differ. " +
+		acceptThem,
+	LateWrites:     saveLate,
+	SkippedRecords: "Tell those who read these topics here. " + acceptThem,
+	UncheckedRecords: "The mirror keeps these records, and deletes nothing behind them. Save what you need with `holdfast consume`. " +
+		acceptThem,
+	Uncompared: "Keep the link until this has passed. Start the brokers that are down, here and at the source",
+	Held:       "Make room, or end the hold by lowering the retention: `holdfast topic alter TOPIC --set retention.ms=MS`",
 }
 
 // Cure says what to do about a cause on a link.

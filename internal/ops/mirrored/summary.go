@@ -43,7 +43,7 @@ type Totals struct {
 	Skipped int64 `json:"skipped,omitzero"`
 	// BytesLeft is Lag at the size of what has been copied, or NotKnown.
 	BytesLeft int64 `json:"bytes_left"`
-	// LateOffsets were written at the source after the promotion. A topic has only those of the partitions that are listed.
+	// LateOffsets were written at the source after the promotion.
 	LateOffsets int64 `json:"late_offsets,omitzero"`
 }
 
@@ -106,7 +106,7 @@ func Summarize(s mirrorcall.Status) Link {
 	}
 	for _, t := range s.Topics {
 		topic := Topic{Name: t.Name, Phase: t.Phase, Totals: totalsOf(t), HeldUntil: t.HeldUntil, Back: t.Back.Phase}
-		topic.LateOffsets = late[t.Name]
+		topic.LateOffsets, topic.Skipped = late[t.Name], SkippedOf(t)
 		l.Topics = append(l.Topics, topic)
 		l.add(topic.Totals)
 	}
@@ -144,7 +144,7 @@ func totalsOf(t mirrorcall.Topic) Totals {
 	}
 	var sum Totals
 	for _, p := range t.Partitions {
-		one := Totals{State: stateOf(p), Partitions: 1, Bytes: p.Bytes, Skipped: p.Skipped, Offsets: max(0, int64(p.End-p.Start))}
+		one := Totals{State: stateOf(p), Partitions: 1, Bytes: p.Bytes, Offsets: max(0, int64(p.End-p.Start))}
 		if p.SourceEnd == kafka.NoOffset {
 			one.Untold = 1
 		} else {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -43,7 +42,7 @@ type finding struct {
 }
 
 func troublesOf(s mirrorcall.Status) []Trouble {
-	found := slices.Concat(ofWindow(s), ofPartitions(s), ofTombstones(s), ofPromoted(s), ofReturns(s))
+	found := slices.Concat(ofWindow(s), ofPartitions(s), ofTombstones(s), ofLosses(s), ofPromoted(s), ofReturns(s))
 	return gather(s.Name, append(found, ofWatch(s, found)...))
 }
 
@@ -167,41 +166,4 @@ func ofWatch(s mirrorcall.Status, known []finding) (found []finding) {
 func hasFailedOver(s mirrorcall.Status) bool {
 	return s.Pattern == "" && !slices.ContainsFunc(s.Topics, mirrorcall.Topic.IsCopying) &&
 		slices.ContainsFunc(s.Topics, func(t mirrorcall.Topic) bool { return t.Phase == "forced" })
-}
-
-// ofTombstones finds the compacted topics whose source may have removed a tombstone that was never copied.
-func ofTombstones(s mirrorcall.Status) (found []finding) {
-	window := s.Exposure()
-	if s.Watch != nil {
-		window = max(window, s.Watch.Widest)
-	}
-	for _, t := range s.Topics {
-		kept, err := strconv.ParseInt(t.Settings["delete.retention.ms"], 10, 64)
-		isCompacted := strings.Contains(t.Settings["cleanup.policy"], "compact")
-		if s.Pattern != "" && t.IsCopying() && isCompacted && err == nil && window >= mirrorcall.Patience && window.Milliseconds() > kept {
-			found = append(found, finding{severity: trouble.Warning, cause: Tombstones, topic: t.Name, place: t.Name,
-				predicate: "deleted keys may still be here",
-				detail:    fmt.Sprintf("the loss window has reached %s, which is more than delete.retention.ms", rounded(window))})
-		}
-	}
-	return found
-}
-
-func ofPromoted(s mirrorcall.Status) (found []finding) {
-	for _, t := range s.Topics {
-		if s.Crowded && t.HeldUntil != 0 && !t.IsCopying() {
-			until := time.UnixMilli(int64(t.HeldUntil)).UTC().Format(time.RFC3339)
-			found = append(found, finding{severity: trouble.Warning, cause: Held, topic: t.Name, place: t.Name,
-				predicate: "a disk is nearly full, and retention waits after the forced promotion", detail: "it goes on at " + until})
-		}
-	}
-	if s.Watch == nil {
-		return found
-	}
-	for _, x := range s.Watch.Late {
-		found = append(found, finding{severity: trouble.Warning, cause: LateWrites, topic: x.Topic,
-			place:     fmt.Sprintf("%s from offset %d", placeOf(mirrorcall.Note{Topic: x.Topic, Partition: x.Partition}), x.From),
-			predicate: fmt.Sprintf("the source has %d offsets beyond the promotion, which this cluster lacks", s.Watch.LateOffsets)})
-	}
-	return found
 }

@@ -28,6 +28,8 @@ type AppendRequest struct {
 	// an older one may be overtaken.
 	Own   bool
 	Epoch kafka.LeaderEpoch
+	// At is the offset that the batch has to get, or it is refused with ErrOffsetOutOfRange; nil: any.
+	At *kafka.Offset
 	// Later says that the caller has the flush round begun that makes the batch durable.
 	Later bool
 	// First says that nothing of the producer for this partition is under way before the
@@ -164,6 +166,9 @@ func (p *Partition) appendLocked(r AppendRequest, c *config.Topic, h record.Head
 	}
 	if r.Claim != nil && p.mu.term.IsClosed {
 		return closedRefusal
+	}
+	if r.At != nil && *r.At != p.log.End() {
+		return AppendResult{Code: kafka.ErrOffsetOutOfRange, Message: "the log has grown"}
 	}
 	if r.Claim != nil {
 		return Transactions{p}.appendLocked(r, c, h, sums, now)

@@ -26,6 +26,8 @@ func changedLinks(command controller.Command, reply *controller.Reply, add func(
 			detail += fmt.Sprint("throttle=", *c.Throttle)
 		}
 		add(audit.Cluster, "alter", "link "+c.Link, detail, kafka.ErrNone)
+	case controller.SettleRanges:
+		add(audit.Cluster, "accept", "losses of mirrors", fmt.Sprintf("%d ranges", len(c.Ranges)), kafka.ErrNone)
 	case controller.RemoveLink:
 		add(audit.Cluster, "delete", "link "+c.Link, "", kafka.ErrNone)
 	case controller.ReturnTopics:
@@ -43,8 +45,13 @@ func changedLinks(command controller.Command, reply *controller.Reply, add func(
 	}
 }
 
-// ByCall is what a call about a link has changed without a command: the offsets of groups that an operator has moved.
+// ByCall is what a call about a link has changed without a command: the offsets of groups that an operator has moved,
+// and the records that one has saved.
 func ByCall(call mirrorcall.Call, answer mirrorcall.Answer) (list []audit.Change) {
+	if call.Kind == mirrorcall.Save && answer.Saving.Saved > 0 {
+		return []audit.Change{{Kind: audit.Topics, Action: "save", Name: call.Topics[0],
+			Detail: fmt.Sprintf("%d late records of partition %d from link %s", answer.Saving.Saved, call.Partition, call.Link)}}
+	}
 	if call.Kind != mirrorcall.MoveGroups || call.DryRun {
 		return nil
 	}

@@ -1,0 +1,127 @@
+package mirrors
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/ops/cutover"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/mirrored"
+)
+
+const lossesLong = `List the offsets that the mirrors of a link lack, or may lack: all of them, for every partition. They are
+stored with the topics, and stay when they are accepted or saved, and when the link is removed.`
+
+// ranges is what losses and accept print.
+type ranges struct {
+	Link   string            `json:"link"`
+	Result string            `json:"result,omitzero"` // accepted, would-accept, unchanged
+	Losses []mirrorcall.Loss `json:"losses"`
+}
+
+func lossesCommand(a *connect.App) *cobra.Command {
+	o := &run{App: a}
+	cmd := &cobra.Command{Use: "losses LINK", Short: "List the offsets that were skipped, not checked, or written late", Long: lossesLong,
+		Args: command.Words(0, 1), Example: "  holdfast mirror losses old\n  holdfast mirror losses old --topics orders -O json"}
+	o.topicsFlag(cmd, "only the topics that match this regular expression")
+	o.does(cmd, nil, func(ctx context.Context, l cutover.Link) error {
+		list, err := l.Losses(ctx, o.topics)
+		if err != nil {
+			return err
+		}
+		return a.Show(ranges{Link: l.Name, Losses: list}, func(p *page, _ bool) {
+			if writeLosses(p, list); len(list) == 0 {
+				p.Line("No loss is stored for these topics.")
+			}
+		})
+	})
+	return cmd
+}
+
+// writeLosses has every range, and what each cause means.
+func writeLosses(p *page, list []mirrorcall.Loss) {
+	var rows [][]any
+	var causes []mirrorcall.LossCause
+	for _, x := range list {
+		rows = append(rows, []any{x.Topic, fmt.Sprint(x.Partition), mirrored.Offsets(x), fmt.Sprint(x.Offsets), string(x.Cause),
+			string(x.State),
+			time.UnixMilli(int64(x.At)).UTC().Format(time.RFC3339)})
+		if !slices.Contains(causes, x.Cause) {
+			causes = append(causes, x.Cause)
+		}
+	}
+	p.Grid([]any{"TOPIC", "PARTITION", "OFFSETS", "COUNT", "CAUSE", "STATE", "NOTICED"}, rows)
+	for _, cause := range causes {
+		p.Line("%s: %s.", cause, mirrored.Meaning(cause))
+	}
+}
+
+const acceptLong = `Say that you have seen the open ranges of "mirror losses". Their warnings end, and they stay listed.
+
+A mirror keeps records that it could not check, which may be the only copy. Once they are accepted, it
+deletes what its source has deleted, so first save what you need of them. Late records that are
+accepted are no longer saved by "mirror save".`
+
+var acceptable = []mirrorcall.LossCause{mirrorcall.Skipped, mirrorcall.Unchecked, mirrorcall.Tombstones, mirrorcall.LateWrites,
+	mirrorcall.Recreated}
+
+func acceptCommand(a *connect.App) *cobra.Command {
+	o, cause := &run{App: a}, ""
+	cmd := &cobra.Command{Use: "accept LINK", Short: "Accept what the mirrors have lost, and release unchecked records", Long: acceptLong,
+		Args:    command.Words(0, 1),
+		Example: "  holdfast mirror accept old --dry-run\n  holdfast mirror accept old --topics orders --cause skipped"}
+	o.topicsFlag(cmd, "only the topics that match this regular expression")
+	cmd.Flags().StringVar(&cause, "cause", "", "only the ranges of this cause: skipped, unchecked, tombstones, late or recreated")
+	o.planFlags(cmd)
+	o.does(cmd, func([]string) error {
+		if cmd.Flags().Changed("cause") && !slices.Contains(acceptable, mirrorcall.LossCause(cause)) {
+			return failure.Usagef("--cause %q: expected one of %v", cause, acceptable)
+		}
+		return nil
+	}, func(ctx context.Context, l cutover.Link) error { return o.accept(ctx, l, mirrorcall.LossCause(cause)) })
+	return cmd
+}
+
+func (r *run) accept(ctx context.Context, l cutover.Link, cause mirrorcall.LossCause) error {
+	list, err := l.Losses(ctx, r.topics)
+	if err != nil {
+		return err
+	}
+	list = slices.DeleteFunc(list, func(x mirrorcall.Loss) bool { return !x.IsOpen() || cause != "" && x.Cause != cause })
+	write := func(p *page, _ bool) { writeLosses(p, list) }
+	switch {
+	case len(list) == 0:
+		return r.Show(ranges{l.Name, "unchanged", list}, func(p *page, _ bool) { p.Line("no such range is open; %s", nothingChanged) })
+	case r.dryRun:
+		defer r.Talk(nothingChanged)
+		return r.Show(ranges{l.Name, "would-accept", list}, write)
+	}
+	if err := r.Preview(r.yes, write); err != nil {
+		return err
+	}
+	if err := r.Confirm(r.yes, acceptQuestion(list, r.Target)); err != nil {
+		return err
+	}
+	if err := l.Accept(ctx, list); err != nil {
+		return err
+	}
+	return r.Show(ranges{l.Name, "accepted", list}, func(p *page, _ bool) { p.Line("%s accepted", count(len(list), "range")) })
+}
+
+func acceptQuestion(list []mirrorcall.Loss, target any) string {
+	text := fmt.Sprintf("This accepts %s on %v.", count(len(list), "range"), target)
+	if slices.ContainsFunc(list, func(x mirrorcall.Loss) bool { return x.Cause == mirrorcall.Unchecked }) {
+		text += " The unchecked records are then deleted, and may be the only copy."
+	}
+	if slices.ContainsFunc(list, func(x mirrorcall.Loss) bool { return x.Cause.IsAtSource() }) {
+		text += " The late records are then never saved."
+	}
+	return text
+}

@@ -1,0 +1,119 @@
+package mirrors
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops/cutover"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/platform/shell"
+)
+
+const saveLong = `Append the records that only the source has to the promoted topics: those of a producer that was
+forgotten, or of an old site that is back. They keep their partitions and their order, and get new
+offsets. The command can be interrupted and repeated, and saves each record once.
+
+In a compacted topic, a key that was written or deleted here since the promotion stays as it is. The
+command refuses such a topic once compaction may have removed one of those tombstones.`
+
+// salvages is what the command prints.
+type salvages struct {
+	Link   string            `json:"link"`
+	DryRun bool              `json:"dry_run,omitzero"`
+	Ranges []cutover.Salvage `json:"ranges"`
+}
+
+func saveCommand(a *connect.App) *cobra.Command {
+	o := &run{App: a}
+	cmd := &cobra.Command{Use: "save LINK", Short: "Copy the records that the source took after the promotion", Long: saveLong,
+		Args: command.Words(0, 1), Example: "  holdfast mirror save old --dry-run\n  holdfast mirror save old --topics orders"}
+	o.topicsFlag(cmd, "only the topics that match this regular expression")
+	o.waitFlag(cmd, "how long to wait for a step that does not get on")
+	o.planFlags(cmd)
+	o.does(cmd, nil, o.save)
+	return cmd
+}
+
+func (r *run) save(ctx context.Context, l cutover.Link) error {
+	plan, err := l.PlanSalvage(ctx, r.topics)
+	if err != nil {
+		return err
+	}
+	all := salvages{Link: l.Name, DryRun: r.dryRun, Ranges: plan}
+	write := func(p *page, _ bool) { writeSalvagePlan(p, plan) }
+	switch {
+	case len(plan) == 0:
+		return r.Show(all, func(p *page, _ bool) { p.Line("no late records are open in these topics; %s", nothingChanged) })
+	case r.dryRun:
+		defer r.Talk(nothingChanged)
+		return display.CmpOr(r.Show(all, write), unsaved(l.Name, plan))
+	}
+	if err := r.Preview(r.yes, write); err != nil {
+		return err
+	}
+	if err := r.Confirm(r.yes, fmt.Sprintf("This appends these records on %s, where consumers will read them.", r.Target)); err != nil {
+		return err
+	}
+	err = l.Save(ctx, plan)
+	return display.CmpOr(display.CmpOr(r.Show(all, func(p *page, wide bool) { writeSalvages(p, plan, wide) }), err), unsaved(l.Name, plan))
+}
+
+func writeSalvagePlan(p *page, plan []cutover.Salvage) {
+	var rows [][]any
+	for _, s := range plan {
+		step := "save"
+		switch {
+		case s.Error != nil:
+			step = "refused: " + s.Error.Text
+		case s.Compacted:
+			step = "save, but for keys that were written here since"
+		}
+		rows = append(rows, []any{s.Topic, fmt.Sprint(s.Partition), mirrored.Offsets(s.Loss), step})
+	}
+	p.Grid([]any{"TOPIC", "PARTITION", "OFFSETS", "PLAN"}, rows)
+}
+
+func writeSalvages(p *page, done []cutover.Salvage, wide bool) {
+	saved := 0
+	for _, s := range done {
+		place := mirrored.PlaceOf(s.Loss)
+		if saved += s.Saved; s.Present > 0 {
+			p.Line("%s: %s here already", place, count(s.Present, "record"))
+		}
+		if n := len(s.Superseded); n > display.SomeShown && !wide {
+			p.Line("%s: %s left out, whose keys have a newer state here: offsets %v and more; -O wide or json lists them", place,
+				count(n, "record"), s.Superseded[:display.SomeShown])
+		} else if n > 0 {
+			p.Line("%s: %s left out, whose keys have a newer state here: offsets %v", place, count(n, "record"), s.Superseded)
+		}
+		if s.Gone > 0 {
+			p.Line("%s: the source no longer has %s of %s", place, count(s.Gone, "offset"), mirrored.Offsets(s.Loss))
+		}
+		if s.Error != nil {
+			p.Line("%s: not saved to its end: %s", place, s.Error.Text)
+		}
+	}
+	p.Line("%s saved", count(saved, "record"))
+}
+
+// unsaved is the error for the first range that stays open.
+func unsaved(link string, list []cutover.Salvage) error {
+	i := slices.IndexFunc(list, func(s cutover.Salvage) bool { return s.Error != nil || s.Gone > 0 })
+	switch {
+	case i < 0:
+		return nil
+	case list[i].Error == nil:
+		return failure.WithFix(fmt.Errorf("%s: the source has deleted or lost late records", mirrored.PlaceOf(list[i].Loss)),
+			"Tell their producers. `%s` then ends the warning.", shell.Holdfast("mirror accept", link).With("--cause",
+				string(list[i].Cause)))
+	}
+	return failure.WithFix(fmt.Errorf("%s: %s", mirrored.PlaceOf(list[i].Loss), display.Clean(list[i].Error.Text)),
+		"%s. The command can be run again.", cutover.Cure(link, list[i].Error.Cause))
+}

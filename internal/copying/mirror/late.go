@@ -1,0 +1,217 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/convert"
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
+)
+
+// compareFor is how long one look begins new comparisons. The next goes on where it has stopped.
+const compareFor = 3 * time.Second
+
+// lateWatch is what a keeper remembers of the promoted partitions at the source.
+type lateWatch struct {
+	partitions map[kafka.TopicIDPartition]*promoted
+	at         time.Time // its last look has ended
+}
+
+// promoted is one partition of a topic that was promoted.
+type promoted struct {
+	id    kafka.TopicIDPartition
+	topic *meta.Topic
+	cause meta.RangeCause
+	now   sourceEnd
+	// compared is the end for which the search has begun.
+	compared sourceEnd
+	search   convert.Parting
+	triedAt  time.Time
+	failure  *source.Error
+}
+
+type sourceEnd struct {
+	offset kafka.Offset
+	epoch  kafka.LeaderEpoch
+}
+
+// watchPromoted looks for records that only the source has. Kafka has no switch that makes a topic read-only, and a
+// producer that was forgotten goes on writing there.
+func (k *keeper) watchPromoted(ctx context.Context, from Source, l meta.Link, cluster source.Cluster) error {
+	began := k.s.o.Clock.Now()
+	all, err := k.promotedAt(ctx, from, l, cluster)
+	if err != nil {
+		return err
+	}
+	uncompared := k.compareEnds(ctx, l, all)
+	k.late.at = k.s.o.Clock.Now()
+	var ranges, rewound []controller.PartitionRange
+	var late []mirrorcall.Late
+	for _, p := range all {
+		if from := p.lateFrom(); from != kafka.NoOffset && from < p.now.offset {
+			ranges = append(ranges, controller.PartitionRange{ID: p.id, Cause: p.cause, From: from, To: p.now.offset})
+			late = append(late, mirrorcall.Late{Topic: p.topic.Name, Partition: p.id.Partition, From: from, To: p.now.offset})
+		}
+		rewound = append(rewound, p.rewound()...)
+	}
+	for some := range slices.Chunk(rewound, controller.RangesAtOnce) {
+		if _, err := k.s.submit(ctx, controller.SettleRanges{Ranges: some, State: meta.RangeRewound}); err != nil {
+			return err
+		}
+	}
+	if err := k.s.storeRanges(ctx, ranges); err != nil {
+		return err
+	}
+	k.note(func(w *mirrorcall.Watch) {
+		w.SetLate(late)
+		w.Uncompared, w.UncomparedFor, k.watchedAt = len(uncompared), firstFailure(uncompared), began
+	})
+	return nil
+}
+
+// promotedAt lists the promoted partitions whose ends the source tells.
+func (k *keeper) promotedAt(ctx context.Context, from Source, l meta.Link, cluster source.Cluster) (all []*promoted, _ error) {
+	var topics []*meta.Topic
+	counts := map[string]int{}
+	for t := range k.s.o.Quorum.Image().TopicsOf(l.Name) {
+		there, gone := cluster.Find(l.Source, t.Name, t.Mirror.SourceID)
+		if (gone == nil || gone.Cause == source.Recreated) && isWatched(t) { // a producer may have its topic created
+			topics, counts[t.Name] = append(topics, t), len(there.Partitions)
+		}
+	}
+	ctx, cancel := k.s.within(ctx)
+	defer cancel()
+	ends, err := from.Offsets(ctx, source.End, counts)
+	if err != nil {
+		return nil, err
+	}
+	known := k.late.partitions
+	if k.s.o.Clock.Since(k.late.at) > 2*RoundEvery { // the source was away, and may have come back with other records
+		known = nil
+	}
+	k.late.partitions = map[kafka.TopicIDPartition]*promoted{}
+	for _, t := range topics {
+		there, gone := cluster.Find(l.Source, t.Name, t.Mirror.SourceID)
+		for i, end := range ends[t.Name][:min(len(ends[t.Name]), len(there.Partitions))] {
+			id := kafka.TopicIDPartition{TopicID: t.ID, Partition: kafka.PartitionIndex(i)}
+			p := cmp.Or(known[id], &promoted{id: id, compared: sourceEnd{offset: kafka.NoOffset}, search: convert.NewParting(0)})
+			if p.topic, p.cause, p.now = t, meta.RangeLate, (sourceEnd{end, there.Partitions[i].Epoch}); gone != nil {
+				p.cause = meta.RangeRecreated
+			}
+			if end != kafka.NoOffset {
+				k.late.partitions[id], all = p, append(all, p)
+			}
+		}
+	}
+	return all, nil
+}
+
+func isWatched(t *meta.Topic) bool {
+	return !t.Mirror.IsCopying() && !t.Mirror.IsClosed() && t.Deleted == nil
+}
+
+// knownFrom is from where on the metadata says that the source's records are not here; NoOffset: it does not know.
+func (p *promoted) knownFrom() kafka.Offset {
+	m := p.topic.Mirror
+	if p.cause == meta.RangeRecreated || len(m.Ends) > 0 && int(p.id.Partition) >= len(m.Ends) ||
+		int(p.id.Partition) >= len(p.topic.Partitions) {
+		return 0
+	}
+	from := m.SharedEnd(p.id.Partition)
+	if d, diverged := m.DivergenceOf(p.id.Partition); diverged {
+		from = lower(from, d.At)
+	}
+	for _, r := range p.topic.LossRangesOf(p.id.Partition).List {
+		if r.Cause == meta.RangeLate {
+			from = lower(from, r.From)
+		}
+	}
+	return from
+}
+
+// lower takes NoOffset for one that is not known.
+func lower(a, b kafka.Offset) kafka.Offset {
+	if a == kafka.NoOffset || b == kafka.NoOffset {
+		return max(a, b)
+	}
+	return min(a, b)
+}
+
+func (p *promoted) lateFrom() kafka.Offset {
+	if !p.search.IsDone() {
+		return p.knownFrom()
+	}
+	return lower(p.knownFrom(), p.search.At())
+}
+
+// rewound are the offsets that an operator has dealt with, and that the source can give to other records now.
+func (p *promoted) rewound() (list []controller.PartitionRange) {
+	for _, r := range p.topic.LossRangesOf(p.id.Partition).List {
+		if r.Cause == p.cause && r.IsSettled() && r.To > p.now.offset {
+			list = append(list, controller.PartitionRange{ID: p.id, Cause: p.cause, From: p.now.offset, To: r.To})
+		}
+	}
+	return list
+}
+
+// compareEnds goes on with the searches, and returns the partitions that are not through.
+func (k *keeper) compareEnds(ctx context.Context, l meta.Link, all []*promoted) []*promoted {
+	var due []*promoted
+	for _, p := range all {
+		if p.search.IsDone() && p.compared != p.now && !k.s.o.Faults.Plants(k.s.o.Faults.TrustsOldSite) {
+			top := lower(p.knownFrom(), p.topic.Mirror.End(p.id.Partition)) // what a way back has written there has other offsets here
+			p.compared, p.search = p.now, convert.NewParting(lower(top, p.now.offset))
+		}
+		if !p.search.IsDone() {
+			due = append(due, p)
+		}
+	}
+	slices.SortStableFunc(due, func(a, b *promoted) int { return a.triedAt.Compare(b.triedAt) })
+	began := k.s.o.Clock.Now()
+	for _, p := range due {
+		for ok := true; ok && !p.search.IsDone() && k.s.o.Clock.Since(began) < compareFor; ok = p.failure == nil {
+			p.triedAt, p.failure = k.s.o.Clock.Now(), k.searchOn(ctx, l, p)
+		}
+	}
+	return slices.DeleteFunc(due, func(p *promoted) bool { return p.search.IsDone() })
+}
+
+func (k *keeper) searchOn(ctx context.Context, l meta.Link, p *promoted) *source.Error {
+	call := mirrorcall.Call{Kind: mirrorcall.Compare, Link: l.Name, Topics: []string{p.topic.Name}, Partition: p.id.Partition}
+	call.From, call.To = p.search.Next()
+	a := k.s.Answer(ctx, call, k.s.submit)
+	if a.Error == nil && !p.search.Take(a.Here, a.There) {
+		a.Error = source.Errorf(source.Failed, "one side has sent no records from offset %d on", call.From)
+	}
+	if a.Error == nil {
+		return nil
+	}
+	return source.Errorf(a.Error.Cause, "%s: %s", kafka.TopicPartition{Topic: p.topic.Name, Partition: p.id.Partition}, a.Error.Text)
+}
+
+func firstFailure(list []*promoted) *source.Error {
+	for _, p := range list {
+		if p.failure != nil {
+			return p.failure
+		}
+	}
+	return nil
+}
+
+// storedLate are the records that only the source has, and that nobody has saved or accepted.
+func storedLate(image *meta.Image, link string) (late []mirrorcall.Late) {
+	for t := range image.TopicsOf(link) {
+		for _, x := range lossesOf(t) {
+			if isWatched(t) && x.IsOpen() && x.Cause.IsAtSource() {
+				late = append(late, mirrorcall.Late{Topic: t.Name, Partition: x.Partition, From: x.From, To: x.To})
+			}
+		}
+	}
+	return late
+}

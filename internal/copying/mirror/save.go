@@ -1,0 +1,268 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/convert"
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/salvage"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/partition"
+)
+
+const (
+	// saveFor is how long one call works on a piece. The next goes on with it.
+	saveFor = 5 * time.Second
+	// savePause is the rest while records here wait for their commit.
+	savePause = 10 * time.Millisecond
+	scanBytes = 1 << 20
+)
+
+// saving is late records on their way into a partition that this broker leads. A broker has one at a time.
+type saving struct {
+	*salvage.Piece
+	of    controller.PartitionRange // as far as it was open when this began
+	p     *partition.Partition
+	epoch kafka.LeaderEpoch
+	// first is from where the records here count, and seen how far they have been read.
+	first, seen kafka.Offset
+	// An earlier saving may have appended in [resume, began).
+	resume, began kafka.Offset
+}
+
+// saveHere saves the first records of a range, or comes nearer to that.
+func (s *Service) saveHere(ctx context.Context, from Source, call mirrorcall.Call) (step mirrorcall.Saving, err error) {
+	var x *saving
+	select {
+	case x = <-s.savings:
+		defer func() { s.savings <- x }()
+	case <-ctx.Done():
+		return step, ctx.Err()
+	}
+	t, _, err := compared(s.o.Quorum.Image(), call)
+	if err != nil || len(call.Losses) != 1 || t.Mirror.IsCopying() {
+		return step, errors.Join(err, source.Errorf(source.Missing, "the call names no late records of a promoted topic"))
+	}
+	want, isOpen := stillOpen(t, rangeOf(call.Losses[0]))
+	if !isOpen {
+		return mirrorcall.Saving{Next: call.Losses[0].To}, nil
+	}
+	if x == nil || x.of != want || x.p.Offsets().Epoch != x.epoch {
+		if x, step, err = s.beginSaving(ctx, from, t, want, call.DryRun); x == nil {
+			return step, err
+		}
+	}
+	waits, err := x.advance(ctx, s.o.Clock)
+	if err == nil && waits != "" {
+		return mirrorcall.Saving{Next: want.From, Seen: x.seen, IsReading: x.seen < x.began, WaitsFor: waits}, nil
+	}
+	done := x
+	if x = nil; err != nil {
+		return step, err
+	}
+	want.To = done.To
+	_, err = s.submit(ctx, controller.SettleRanges{Ranges: []controller.PartitionRange{want}, State: meta.RangeSaved})
+	return mirrorcall.Saving{Next: done.To, Saved: done.Saved, Present: done.Present, Superseded: done.Superseded}, err
+}
+
+// stillOpen is the first part of a range that nobody has saved or accepted meanwhile.
+func stillOpen(t *meta.Topic, r controller.PartitionRange) (controller.PartitionRange, bool) {
+	for _, x := range t.LossRangesOf(r.ID.Partition).List {
+		if r.ID.TopicID == t.ID && x.Cause == r.Cause && x.Cause.IsAtSource() && x.State == meta.RangeOpen && r.From < x.To &&
+			x.From < r.To {
+			r.From, r.To = max(r.From, x.From), min(r.To, x.To)
+			return r, true
+		}
+	}
+	return r, false
+}
+
+// beginSaving fetches the first records of a range. It returns no saving where the step is all that there is to say.
+func (s *Service) beginSaving(ctx context.Context, from Source, t *meta.Topic, r controller.PartitionRange,
+	dryRun bool) (_ *saving, step mirrorcall.Saving, _ error) {
+	p, code := s.o.Broker.ByID(t.ID, r.ID.Partition)
+	if code != kafka.ErrNone {
+		return nil, step, code
+	}
+	o, ranges := p.Offsets(), t.LossRangesOf(r.ID.Partition)
+	target := salvage.Target{Partition: kafka.TopicPartition{Topic: t.Name, Partition: r.ID.Partition},
+		Promoted: max(0, t.Mirror.End(r.ID.Partition)), IsKeyed: p.Config().Compact}
+	x := &saving{Piece: &salvage.Piece{Target: target}, of: r, p: p, epoch: o.Epoch, first: r.From,
+		resume: lower(ranges.SavingFrom, o.LogEnd), began: o.LogEnd}
+	if target.IsKeyed {
+		x.first = firstThatCounts(ranges, target.Promoted)
+	}
+	if err := x.checkWhole(); err != nil || dryRun {
+		return nil, mirrorcall.Saving{Next: r.From}, err
+	}
+	f, start, err := s.fetchLate(ctx, from, t, r)
+	switch {
+	case err != nil:
+		return nil, step, err
+	case start > r.From:
+		return nil, mirrorcall.Saving{Next: min(start, r.To), Gone: true}, nil
+	case f.OutOfRange, f.End != kafka.NoOffset && f.End <= start:
+		return nil, mirrorcall.Saving{Next: r.To, Gone: true}, nil
+	}
+	var unread *source.Error
+	if x.Piece, unread = salvage.NewPiece(target, f, r.From, r.To); unread != nil {
+		return nil, step, unread
+	}
+	if x.To == r.From {
+		return nil, mirrorcall.Saving{Next: r.From, WaitsFor: silenceOf(f, start)}, nil
+	}
+	if _, err := s.submit(ctx, controller.NoteSaving{ID: r.ID, From: o.HighWatermark}); err != nil {
+		return nil, step, err
+	}
+	x.seen = min(x.first, x.resume)
+	return x, step, nil
+}
+
+// firstThatCounts is from where records here may be newer than late ones: the promotion, or what the source has lost.
+func firstThatCounts(ranges meta.LossRanges, promoted kafka.Offset) kafka.Offset {
+	for _, r := range ranges.List {
+		if r.Cause == meta.RangeLate {
+			promoted = min(promoted, r.From)
+		}
+	}
+	return promoted
+}
+
+func (s *Service) fetchLate(ctx context.Context, from Source, t *meta.Topic,
+	r controller.PartitionRange) (source.Fetched, kafka.Offset, error) {
+	id := t.Mirror.SourceID
+	if r.Cause == meta.RangeRecreated {
+		id = kafka.TopicID{}
+	}
+	return s.fetchOnce(ctx, from, id, mirrorcall.Call{Link: t.Mirror.Link, Topics: []string{t.Name}, Partition: r.ID.Partition,
+		From: r.From})
+}
+
+func silenceOf(f source.Fetched, from kafka.Offset) string {
+	if f.Stable != kafka.NoOffset && f.Stable <= from {
+		return "a transaction at the source is open"
+	}
+	return "the source sends no records, although it has more"
+}
+
+// checkWhole refuses a compacted log that may have lost the sign that a key was written or deleted here.
+func (x *saving) checkWhole() error {
+	switch l := x.p.Log(); {
+	case !x.IsKeyed:
+		return nil
+	case l.Told().Reaped > x.first:
+		return source.Errorf(mirrorcall.KeysUnknown,
+			"compaction may have removed tombstones here since the promotion, so deleted keys could return")
+	case l.Start() > max(x.first, x.Promoted):
+		return source.Errorf(mirrorcall.KeysUnknown, "records since the promotion are deleted here, so older values could win")
+	}
+	return nil
+}
+
+// advance appends the piece, and waits for its commit. It says what it still waits for when its time is over.
+func (x *saving) advance(ctx context.Context, now clock.Clock) (waits string, _ error) {
+	for began := now.Now(); now.Since(began) < saveFor; {
+		o := x.p.Offsets()
+		if !o.Leading || o.Epoch != x.epoch {
+			return "", source.Errorf(source.NoLeader, "the partition has a new leader here")
+		}
+		before, err := x.seen, error(nil)
+		switch batch, appended, unbuilt := x.batchIfSeen(o); {
+		case unbuilt != nil:
+			err = unbuilt
+		case batch != nil:
+			waits, err = "producers here leave no gap between two writes", x.append(batch, appended)
+		case x.seen < o.LogEnd && x.HasDue():
+			waits, err = "records here are being read, or wait for their commit", x.scan(o)
+		case o.HighWatermark >= min(x.seen, o.LogEnd):
+			return "", nil
+		default:
+			waits = "the followers here have not stored the records yet"
+		}
+		if err != nil {
+			return "", err
+		}
+		if x.seen == before && !clock.Wait(ctx, now, savePause, nil) {
+			return "", ctx.Err()
+		}
+	}
+	return waits, nil
+}
+
+// batchIfSeen has the next batch once all records here that could bear on it have been read.
+func (x *saving) batchIfSeen(o partition.Offsets) ([]byte, func(), error) {
+	if !x.IsKeyed && x.seen >= x.To { // only an earlier saving can have them, and that has ended
+		x.seen = max(x.seen, x.resume)
+	}
+	if x.seen < o.LogEnd && (x.IsKeyed || x.seen < x.began) {
+		return nil, nil, nil
+	}
+	return x.Batch()
+}
+
+// scan reads on. It stops in front of a record that concerns the piece, until that is committed or aborted.
+func (x *saving) scan(o partition.Offsets) error {
+	x.seen = max(x.seen, o.LogStart)
+	if x.seen >= o.LogEnd {
+		return nil
+	}
+	f, isDecided, err := x.read(o)
+	if err != nil {
+		return source.Errorf(source.Failed, "read the partition here at offset %d: %v", x.seen, err)
+	}
+	undecided := kafka.NoOffset
+	end, unread := convert.EachRecord(f, x.seen, o.LogEnd, func(r record.Record) bool {
+		if isDecided {
+			x.See(r)
+		} else if undecided == kafka.NoOffset && x.Concerns(r) {
+			undecided = r.Offset
+		}
+		return true
+	})
+	if unread != nil {
+		return unread
+	}
+	x.seen = lower(end, undecided)
+	return x.checkWhole()
+}
+
+func (x *saving) read(o partition.Offsets) (f source.Fetched, isDecided bool, err error) {
+	if x.seen >= o.LastStable {
+		f.Batches, err = readLog(x.p, x.seen, o.LogEnd, scanBytes)
+		return f, false, err
+	}
+	result := x.p.Read(partition.ReadRequest{From: x.seen, MaxBytes: scanBytes, MinOne: true, CurrentEpoch: x.epoch,
+		LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, Committed: true, Mends: true, Archives: true})
+	if result.Code != kafka.ErrNone {
+		return f, true, result.Code
+	}
+	for _, aborted := range result.Aborted {
+		f.Aborted = append(f.Aborted, source.Aborted(aborted))
+	}
+	f.Batches, err = batchesIn(result.Range)
+	return f, true, err
+}
+
+// append takes a compacted log only if that still ends where it was read: a client may have written one of the keys since.
+func (x *saving) append(batch []byte, appended func()) error {
+	r := partition.AppendRequest{Records: batch, Own: true, Epoch: x.epoch, Asked: -1, Wait: partition.WaitISR}
+	if x.IsKeyed {
+		r.At = new(x.seen)
+	}
+	switch result := x.p.Append(r); result.Code {
+	case kafka.ErrNone:
+		appended()
+		x.seen = result.Receipt.End
+	case kafka.ErrOffsetOutOfRange:
+	default:
+		return refusalOf(result)
+	}
+	return nil
+}

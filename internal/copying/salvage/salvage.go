@@ -1,0 +1,165 @@
+// Package salvage decides which of the records that a source took after a promotion are appended here. It is pure.
+//
+// # Invariants
+//
+//  1. Records are saved in their order, and one that is here already is not saved again.
+//  2. In a compacted topic, a key that a client has written or deleted here since the promotion is not touched. Clocks of
+//     two sites cannot tell which write was meant to be the last.
+package salvage
+
+import (
+	"bytes"
+	"slices"
+	"strconv"
+	"strings"
+
+	"holdfast/internal/copying/convert"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+)
+
+// Header marks a saved record. Its value is the partition and the offset at the source, such as orders-2@2000.
+const Header = "__mirror.saved.from"
+
+const (
+	// pieceBytes is how much of the records a Piece holds, and one batch more.
+	pieceBytes = 8 << 20
+	// recordBytes is what a record takes in memory besides its key, value and headers.
+	recordBytes = 150
+	batchBytes  = 256 << 10
+)
+
+// Target is the partition here.
+type Target struct {
+	Partition kafka.TopicPartition
+	Promoted  kafka.Offset // records from here on are those of its own clients
+	IsKeyed   bool         // it is compacted
+}
+
+// Piece is the first late records of a range.
+type Piece struct {
+	Target
+	From, To kafka.Offset // at the source
+	// Saved counts the records that were appended, and Present those that were here already.
+	Saved, Present int
+	// Superseded are the offsets of records whose keys have a newer state here.
+	Superseded []kafka.Offset
+
+	records []late
+	byKey   map[string][]int
+	next    int // the first that no batch has taken
+}
+
+type late struct {
+	record.Record
+	isDue bool
+}
+
+// NewPiece takes the committed records of an answer in [from, to). Its To is from if no batch has arrived.
+func NewPiece(t Target, f source.Fetched, from, to kafka.Offset) (*Piece, *source.Error) {
+	p, size := &Piece{Target: t, From: from, byKey: map[string][]int{}}, 0
+	var err *source.Error
+	p.To, err = convert.EachRecord(f, from, to, func(r record.Record) (more bool) {
+		r.Headers = slices.Clone(r.Headers)
+		if t.IsKeyed {
+			p.byKey[string(r.Key)] = append(p.byKey[string(r.Key)], len(p.records))
+		}
+		p.records, size = append(p.records, late{r, true}), size+recordBytes+len(r.Key)+len(r.Value)
+		for _, h := range r.Headers {
+			size += len(h.Key) + len(h.Value)
+		}
+		return size < pieceBytes
+	})
+	return p, err
+}
+
+func (p *Piece) mark(at kafka.Offset) string {
+	return p.Partition.String() + "@" + strconv.FormatInt(int64(at), 10)
+}
+
+// savedFrom is the source's offset of a record here that was saved into this partition, or NoOffset.
+func (p *Piece) savedFrom(r record.Record) kafka.Offset {
+	if len(r.Headers) == 0 || r.Headers[len(r.Headers)-1].Key != Header {
+		return kafka.NoOffset
+	}
+	digits, isOurs := strings.CutPrefix(string(r.Headers[len(r.Headers)-1].Value), p.Partition.String()+"@")
+	at, err := strconv.ParseInt(digits, 10, 64)
+	if !isOurs || err != nil || at < 0 {
+		return kafka.NoOffset
+	}
+	return kafka.Offset(at)
+}
+
+// twin is the late record that one here is a copy of, by the link or by an earlier saving; nil: there is none.
+func (p *Piece) twin(r record.Record) *late {
+	at := p.savedFrom(r)
+	isCopied := at == kafka.NoOffset
+	if isCopied {
+		at = r.Offset
+	}
+	i, found := slices.BinarySearchFunc(p.records, at, func(x late, at kafka.Offset) int { return int(x.Offset - at) })
+	if !found {
+		return nil
+	}
+	x := &p.records[i]
+	isAlike := bytes.Equal(x.Key, r.Key) && bytes.Equal(x.Value, r.Value) && (x.Value == nil) == (r.Value == nil)
+	if !isAlike || isCopied && x.Timestamp != r.Timestamp {
+		return nil
+	}
+	return x
+}
+
+// supersedes reports whether a record here is newer than a late one of its key.
+func (p *Piece) supersedes(r record.Record, x late) bool {
+	if at := p.savedFrom(r); at != kafka.NoOffset {
+		return at > x.Offset
+	}
+	return r.Offset >= p.Promoted || r.Timestamp >= x.Timestamp // below the promotion: one that the source has lost
+}
+
+// Concerns reports whether a record here could change what is due.
+func (p *Piece) Concerns(r record.Record) bool {
+	x := p.twin(r)
+	return x != nil && x.isDue || slices.ContainsFunc(p.byKey[string(r.Key)], func(i int) bool { return p.records[i].isDue })
+}
+
+// See takes a committed record of the partition here.
+func (p *Piece) See(r record.Record) {
+	twin := p.twin(r)
+	if twin != nil && twin.isDue {
+		twin.isDue = false
+		p.Present++
+	}
+	for _, i := range p.byKey[string(r.Key)] {
+		x := &p.records[i]
+		if x.isDue && (twin != nil && x.Offset < twin.Offset || twin == nil && p.supersedes(r, *x)) {
+			x.isDue = false
+			p.Superseded = append(p.Superseded, x.Offset)
+		}
+	}
+}
+
+// HasDue reports whether records are left to append.
+func (p *Piece) HasDue() bool {
+	return slices.ContainsFunc(p.records[p.next:], func(x late) bool { return x.isDue })
+}
+
+// Batch has the next records that are due, or is nil. Once it is in the log, call appended.
+func (p *Piece) Batch() (batch []byte, appended func(), _ error) {
+	b, end := record.NewBuilder(record.Options{}), p.next
+	for ; end < len(p.records) && b.Size() < batchBytes; end++ {
+		if x := p.records[end]; x.isDue {
+			b.Append(x.Timestamp, x.Key, x.Value, append(x.Headers, record.KeyValue{Key: Header, Value: []byte(p.mark(x.Offset))})...)
+		}
+	}
+	if b.Count() == 0 {
+		return nil, nil, nil
+	}
+	batch, err := b.Build(nil)
+	return batch, func() {
+		for p.Saved += b.Count(); p.next < end; p.next++ {
+			p.records[p.next].isDue = false
+		}
+	}, err
+}

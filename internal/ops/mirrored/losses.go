@@ -1,0 +1,151 @@
+package mirrored
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops/trouble"
+	"holdfast/internal/protocol/kafka"
+)
+
+// The causes of troubles that follow from stored ranges, and from the watch on promoted topics.
+const (
+	SkippedRecords   source.Cause = "skipped"
+	UncheckedRecords source.Cause = "unchecked-records"
+	Uncompared       source.Cause = "uncompared"
+)
+
+const (
+	acceptThem = "`holdfast mirror losses LINK` lists the offsets, and `holdfast mirror accept LINK` ends this warning"
+	saveLate   = "Move the producers that still write there, and run `holdfast mirror save LINK`"
+	// saveCompacted warns of the pipeline that an operator would think of.
+	saveCompacted = saveLate + ". Do not copy the records of a compacted topic by hand: older values would win, and deleted keys return"
+)
+
+// Meaning says what is known of the offsets of a range.
+func Meaning(cause mirrorcall.LossCause) string {
+	switch cause {
+	case mirrorcall.Skipped:
+		return "the source deleted them before they were copied"
+	case mirrorcall.Unchecked:
+		return "the source no longer had the copy's last record, so it may have lost these and taken others in their place"
+	case mirrorcall.Tombstones:
+		return "the source may have removed tombstones there before they were copied, so deleted keys may still be here"
+	case mirrorcall.Uncopied:
+		return "the source had them, and the topic was promoted by force"
+	case mirrorcall.LateWrites:
+		return "the source has records there which this cluster lacks"
+	case mirrorcall.Recreated:
+		return "the source has made the topic anew, and has records there which this cluster lacks"
+	}
+	return "a newer version of holdfast knows this cause"
+}
+
+// Offsets is a range for people.
+func Offsets(x mirrorcall.Loss) string { return fmt.Sprintf("%d to %d", x.From, x.To-1) }
+
+// PlaceOf is the partition of a range.
+func PlaceOf(x mirrorcall.Loss) string {
+	return kafka.TopicPartition{Topic: x.Topic, Partition: x.Partition}.String()
+}
+
+// SkippedOf counts the offsets of a topic that the source has deleted before they were copied.
+func SkippedOf(t mirrorcall.Topic) int64 {
+	stored, counted := int64(0), int64(0)
+	for _, x := range t.Losses {
+		if x.Cause == mirrorcall.Skipped {
+			stored += x.Offsets
+		}
+	}
+	for _, p := range t.Partitions { // all that there is until the upgrade is finalised
+		counted += p.Skipped
+	}
+	return max(stored, counted)
+}
+
+func isCompacted(t mirrorcall.Topic) bool {
+	return strings.Contains(t.Settings["cleanup.policy"], "compact")
+}
+
+// ofLosses has the ranges that wait for an operator, but for late writes.
+func ofLosses(s mirrorcall.Status) (found []finding) {
+	for _, t := range s.Topics {
+		for _, x := range t.Losses {
+			f := finding{severity: trouble.Warning, topic: t.Name, place: PlaceOf(x) + " offsets " + Offsets(x),
+				predicate: Meaning(x.Cause)}
+			switch {
+			case !x.IsOpen():
+				continue
+			case x.Cause == mirrorcall.Skipped:
+				f.cause = SkippedRecords
+			case x.Cause == mirrorcall.Unchecked:
+				f.cause = UncheckedRecords
+			case x.Cause == mirrorcall.Tombstones && (t.IsCopying() || t.Phase == "forced"): // any other promotion compares the keys
+				f.cause = Tombstones
+			default:
+				continue
+			}
+			found = append(found, f)
+		}
+	}
+	return found
+}
+
+// ofTombstones finds the compacted topics whose source may remove a tombstone now that was never copied.
+func ofTombstones(s mirrorcall.Status) (found []finding) {
+	window := s.Exposure()
+	if s.Watch != nil {
+		window = max(window, s.Watch.Widest)
+	}
+	for _, t := range s.Topics {
+		kept, err := strconv.ParseInt(t.Settings["delete.retention.ms"], 10, 64)
+		if s.Pattern != "" && t.IsCopying() && isCompacted(t) && err == nil && mirrorcall.OutlastsTombstones(window, kept) {
+			found = append(found, finding{severity: trouble.Warning, cause: Tombstones, topic: t.Name, place: t.Name,
+				predicate: "deleted keys may still be here",
+				detail:    fmt.Sprintf("the loss window has reached %s, which is more than delete.retention.ms", rounded(window))})
+		}
+	}
+	return found
+}
+
+func ofPromoted(s mirrorcall.Status) (found []finding) {
+	compacted := map[string]bool{}
+	for _, t := range s.Topics {
+		if compacted[t.Name] = isCompacted(t); s.Crowded && t.HeldUntil != 0 && !t.IsCopying() {
+			until := time.UnixMilli(int64(t.HeldUntil)).UTC().Format(time.RFC3339)
+			found = append(found, finding{severity: trouble.Warning, cause: Held, topic: t.Name, place: t.Name,
+				predicate: "a disk is nearly full, and retention waits after the forced promotion", detail: "it goes on at " + until})
+		}
+	}
+	if s.Watch == nil {
+		return found
+	}
+	cure := saveLate
+	for _, x := range s.Watch.Late {
+		if compacted[x.Topic] {
+			cure = saveCompacted
+		}
+	}
+	for _, x := range s.Watch.Late {
+		found = append(found, finding{severity: trouble.Warning, cause: LateWrites, topic: x.Topic, cure: cure,
+			place:     fmt.Sprintf("%s from offset %d", placeOf(mirrorcall.Note{Topic: x.Topic, Partition: x.Partition}), x.From),
+			predicate: fmt.Sprintf("the source has %d offsets beyond the promotion, which this cluster lacks", s.Watch.LateOffsets)})
+	}
+	return append(found, ofUncompared(s.Watch)...)
+}
+
+func ofUncompared(w *mirrorcall.Watch) []finding {
+	if w.Uncompared == 0 {
+		return nil
+	}
+	f := finding{severity: trouble.Passing, cause: Uncompared,
+		predicate: fmt.Sprintf("it is not known yet whether the source has other records in %d promoted partition(s)", w.Uncompared)}
+	if w.UncomparedFor != nil {
+		f.severity, f.detail = trouble.Warning, w.UncomparedFor.Text
+	}
+	return []finding{f}
+}

@@ -1,0 +1,207 @@
+package brokers_test
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/ops/cutover"
+	"holdfast/internal/protocol/kafka"
+)
+
+func (s sites) trySave(ctx context.Context) ([]cutover.Salvage, error) {
+	plan, err := s.link().PlanSalvage(ctx, cutover.Choice{})
+	if err != nil {
+		return nil, err
+	}
+	return plan, s.link().Save(ctx, plan)
+}
+
+func (s sites) save() []cutover.Salvage {
+	s.t.Helper()
+	done, err := s.trySave(s.t.Context())
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return done
+}
+
+// pairs are the committed records here, as KEY=VALUE.
+func (s sites) pairs(topic string) (list []string) {
+	for _, r := range s.here.records(topic) {
+		list = append(list, strings.Fields(r)[1])
+	}
+	return list
+}
+
+func (s sites) wantValues(topic string, want []string) {
+	s.t.Helper()
+	if got := s.pairs(topic); strings.Join(got, "") != "="+strings.Join(want, "=") {
+		s.t.Errorf("%s has %q, want %q", topic, got, want)
+	}
+}
+
+// table has the newest value of each key that is not deleted.
+func (s sites) table(topic string) []string {
+	newest := map[string]string{}
+	for _, pair := range s.pairs(topic) {
+		key, value, _ := strings.Cut(pair, "=")
+		if newest[key] = pair; value == "" {
+			delete(newest, key)
+		}
+	}
+	return slices.Sorted(maps.Values(newest))
+}
+
+func TestSave_TakesCommittedRecordsOnceAndInOrder(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startOrders(t, 3)
+		s.wantPromoted(planned)
+		s.write("orders", 10, 12)
+		p := s.there.producer("shop")
+		p.open("aborted", "orders")
+		p.mustEnd(kgo.TryAbort)
+		s.write("orders", 12, 14)
+		s.here.produce(s.here.admin, "orders", 0, 50, 51)
+		if done := s.save(); len(done) != 1 || done[0].Saved != 4 || done[0].Error != nil {
+			t.Errorf("%+v", done)
+		}
+		s.awaitTroubles()
+		s.write("orders", 14, 15)
+		s.save()
+		s.save()
+		s.wantValues("orders", slices.Concat(numbers(0, 10), []string{"50"}, numbers(10, 15)))
+		s.awaitLosses("orders-0 late 10 to 16 saved")
+		if last := s.here.records("orders")[15]; !strings.Contains(last, fmt.Sprint([]byte("orders-0@16"))) {
+			t.Errorf("the last record is %s", last)
+		}
+	})
+}
+
+func TestSave_NamesWhatTheSourceHasDeleted(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startOrders(t, 1)
+		s.wantPromoted(planned)
+		s.write("orders", 10, 20)
+		s.there.mustTrim("orders", 16)
+		if done := s.save(); done[0].Saved != 4 || done[0].Gone != 6 {
+			t.Errorf("%+v", done)
+		}
+		s.awaitLosses("orders-0 late 10 to 15 open", "orders-0 late 16 to 19 saved")
+	})
+}
+
+// The old site loses records that were saved, and gives their offsets to others.
+func TestSave_TakesOffsetsThatAreUsedAgain(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startOrders(t, 1)
+		s.wantPromoted(planned)
+		b := s.there.boxes[0]
+		older := b.copyDisk()
+		s.write("orders", 10, 15)
+		s.save()
+		b.kill(1)
+		b.restore(older)
+		s.there.startAll()
+		s.awaitLosses("orders-0 late 10 to 14 rewound")
+		s.write("orders", 15, 18)
+		s.save()
+		s.wantValues("orders", numbers(0, 18))
+	})
+}
+
+// The brokers here die at each step of the way from the append to the entry that says so.
+func TestSave_GoesOnAfterACrash(t *testing.T) {
+	resumed := 0
+	for step := range 16 {
+		bubble(t, func(t *testing.T) {
+			s := startOrders(t, 1)
+			s.wantPromoted(planned)
+			s.write("orders", 10, 15)
+			plan, err := s.link().PlanSalvage(t.Context(), cutover.Choice{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			b := s.here.boxes[0]
+			b.slowDisk(4 * time.Millisecond)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Duration(step)*3*time.Millisecond)
+			defer cancel()
+			_ = s.link().Save(ctx, plan) // it is cut off
+			b.kill(uint64(step))
+			s.here.startAll()
+			for _, x := range s.save() {
+				resumed += x.Present
+			}
+			s.wantValues("orders", numbers(0, 15))
+		})
+	}
+	if resumed == 0 {
+		t.Error("no crash fell between the append and its entry")
+	}
+}
+
+func startPrices(t *testing.T, settings ...string) sites {
+	s := startSites(t, 1, 1)
+	s.topic("prices", 1, settings...)
+	s.there.put("prices", "rye", []byte("1"))
+	s.mirror("prices")
+	s.wantPromoted(planned)
+	return s
+}
+
+func TestSave_TouchesNoKeyThatWasWrittenHere(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startPrices(t, "cleanup.policy", "compact")
+		for _, key := range []string{"tea", "ann", "oat", "aborted", "open"} {
+			s.there.put("prices", key, []byte("late"))
+		}
+		s.there.put("prices", "rye", nil)
+		s.here.put("prices", "tea", []byte("new"))
+		s.here.put("prices", "ann", nil)
+		write := func(key string) *txnProducer {
+			p := s.here.producer(key)
+			if err := p.BeginTransaction(); err != nil {
+				t.Fatal(err)
+			}
+			r := &kgo.Record{Topic: "prices", Key: []byte(key), Value: []byte("new")}
+			if err := p.ProduceSync(t.Context(), r).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+			return p
+		}
+		write("aborted").mustEnd(kgo.TryAbort)
+		open := write("open")
+		time.AfterFunc(25*time.Second, func() { open.mustEnd(kgo.TryCommit) })
+		if done := s.save(); !slices.Equal(done[0].Superseded, []kafka.Offset{1, 2, 5}) || done[0].Saved != 3 {
+			t.Errorf("%+v", done)
+		}
+		s.there.put("prices", "oat", []byte("later")) // a saved record does not stand against the next
+		s.save()
+		if got, want := s.table("prices"), []string{"aborted=late", "oat=later", "open=new", "tea=new"}; !slices.Equal(got, want) {
+			t.Errorf("the table is %q, want %q", got, want)
+		}
+	})
+}
+
+func TestSave_RefusesOnceATombstoneMayBeGone(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startPrices(t, quickCompaction...)
+		s.there.put("prices", "ann", []byte("late"))
+		s.here.put("prices", "ann", nil)
+		s.here.awaitCompacted("prices", "ann=")
+		if done := s.save(); done[0].Error == nil || done[0].Error.Cause != mirrorcall.KeysUnknown {
+			t.Errorf("%+v", done)
+		}
+		if got := s.table("prices"); slices.Contains(got, "ann=late") {
+			t.Errorf("the table is %q", got)
+		}
+		s.awaitLosses("prices-0 late 1 to 1 open")
+	})
+}
