@@ -222,7 +222,7 @@ func TestFuzzing_FindsTheTargets(t *testing.T) {
 		t.Skip("this is no clone")
 	}
 	targets, err := fuzzTargets()
-	if err != nil || !slices.Contains(targets, "./internal/storage/objects/bucket FuzzParseKeys") {
+	if err != nil || !slices.Contains(targets, "./internal/security/awskeys FuzzParseKeys") {
 		t.Errorf("%d targets, %v", len(targets), err)
 	}
 }

@@ -222,6 +222,9 @@ func (d *diagnosis) login(ctx context.Context) bool {
 		if s.User() != "" {
 			who = "as " + s.User()
 		}
+		if s.Mechanism() == client.MSKIAM {
+			who = "with the keys of AWS"
+		}
 		return d.good(checkLogin, "logged in %s by %s", who, s.Mechanism())
 	}
 	if t, ok := tlsTrouble(d.address, err); ok { // in TLS 1.3 a refusal comes after the handshake
@@ -247,7 +250,10 @@ func (d *diagnosis) protocol(ctx context.Context) bool {
 func loginTrouble(c ops.ClientConfig, address string, seen listener, err error) (trouble, bool) {
 	s := c.Security
 	var token *client.TokenError
+	var unsigned *client.SigningError
 	switch {
+	case errors.As(err, &unsigned):
+		return trouble{unsigned.Error(), sideClient, "Check where the keys come from: aws.credentials, or sasl.jaas.config."}, true
 	case errors.As(err, &token):
 		return trouble{token.Error(), sideClient, "Check sasl.oauthbearer.token.endpoint.url, the client id and the client secret."}, true
 	case !s.LogsIn() && len(seen.mechanisms) > 0:
@@ -268,6 +274,10 @@ func loginTrouble(c ops.ClientConfig, address string, seen listener, err error) 
 	case len(seen.mechanisms) == 0 && !IsSecurityError(err): // a broker that is starting ends every connection
 		return trouble{}, false
 	case !isSilence(err): // it took the mechanism, and some brokers only close the connection then
+		if s.Mechanism() == client.MSKIAM {
+			return trouble{fmt.Sprintf("%s refuses the login by %s: %s", address, s.Mechanism(), reasonOf(err)), sideClient,
+				"Check the keys, the clock of this machine, and that an IAM policy allows kafka-cluster:Connect."}, true
+		}
 		if s.User() == "" {
 			return trouble{fmt.Sprintf("%s refuses the token", address), sideClient, // brokers tell only their logs why
 				"It may have expired, or be for others: compare it with the broker's sasl.oauthbearer.expected.audience and .issuer."}, true
@@ -411,7 +421,8 @@ func explainHeldLogin(ctx context.Context, c ops.ClientConfig) error {
 func IsSecurityError(err error) bool {
 	_, ok := tlsTrouble("", err)
 	_, token := errors.AsType[*client.TokenError](err)
-	return ok || token || errors.Is(err, kerr.SaslAuthenticationFailed) || errors.Is(err, kerr.UnsupportedSaslMechanism) ||
+	_, unsigned := errors.AsType[*client.SigningError](err)
+	return ok || token || unsigned || errors.Is(err, kerr.SaslAuthenticationFailed) || errors.Is(err, kerr.UnsupportedSaslMechanism) ||
 		errors.Is(err, kerr.IllegalSaslState)
 }
 

@@ -110,12 +110,13 @@ func failure(what string, err error) *source.Error {
 	code, _ := errors.AsType[*kerr.Error](err)
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	_, noToken := errors.AsType[*client.TokenError](err)
+	_, unsigned := errors.AsType[*client.SigningError](err)
 	_, hungUp := errors.AsType[*kgo.ErrFirstReadEOF](err)
 	alert, _ := errors.AsType[*net.OpError](err)
 	switch {
 	case code != nil:
 		return refusal(what, code.Code)
-	case untrusted, noToken, alert != nil && alert.Op == "remote error":
+	case untrusted, noToken, unsigned, alert != nil && alert.Op == "remote error":
 		return source.Errorf(source.LoginRefused, "%s: %v; check the link's settings for TLS and SASL", what, err)
 	case hungUp:
 		return source.Errorf(source.LoginRefused,
@@ -135,7 +136,7 @@ func refusal(what string, code int16) *source.Error {
 	case nil:
 		return nil
 	case kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState:
-		return source.Errorf(source.LoginRefused, "%s: the source refuses the link's login (%s); check its user, password and mechanism",
+		return source.Errorf(source.LoginRefused, "%s: the source refuses the link's login (%s); check its mechanism and credentials",
 			what, err.Message)
 	case kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed:
 		return source.Errorf(source.Forbidden, "%s: the link's user lacks the right (%s); grant it at the source", what, err.Message)

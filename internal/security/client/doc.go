@@ -2,7 +2,7 @@
 // Kafka's Java clients and librdkafka encrypt connections and log in, and makes a TLS
 // configuration and a SASL mechanism of them.
 //
-// It opens no connection to a broker. The one thing that it asks by itself is a token endpoint, when a connection logs in.
+// It opens no connection to a broker. By itself it asks only for a token or for the keys of AWS, when a connection logs in.
 //
 // # Invariants
 //

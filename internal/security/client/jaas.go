@@ -30,9 +30,14 @@ func setJAAS(s *Settings, text string) error {
 			s.mechanism = kafka.OAuthBearer
 		}
 		s.setTokenOptions(options)
+	case "IAMLoginModule":
+		if s.mechanism == "" {
+			s.mechanism = MSKIAM
+		}
+		return s.iam.setModule(options)
 	default:
-		return fmt.Errorf("the login module %q is not supported; expected PlainLoginModule, ScramLoginModule or OAuthBearerLoginModule",
-			module)
+		return fmt.Errorf("the login module %q is not supported; expected PlainLoginModule, ScramLoginModule, "+
+			"OAuthBearerLoginModule or IAMLoginModule", module)
 	}
 	return nil
 }

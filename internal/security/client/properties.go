@@ -55,7 +55,8 @@ var properties = sorted(
 		return err
 	}},
 
-	Property{Name: "sasl.mechanism", Doc: "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 (default) or OAUTHBEARER", set: setMechanism},
+	Property{Name: "sasl.mechanism", Doc: "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 (default), OAUTHBEARER or AWS_MSK_IAM",
+		set: setMechanism},
 	Property{Name: "sasl.mechanisms", Doc: "the same as sasl.mechanism", set: setMechanism},
 	Property{Name: "sasl.jaas.config", Doc: "login module with user and password, as in Kafka's client.properties", Secret: true,
 		set: setJAAS},
@@ -94,6 +95,30 @@ var properties = sorted(
 	Property{Name: "https.ca.location", Doc: "OAUTHBEARER: PEM file with the authorities of the token endpoint; default: the system's",
 		File: true, set: func(s *Settings, v string) error {
 			s.oauth.authorities = source{file: v, property: "https.ca.location"}
+			return nil
+		}},
+
+	Property{Name: "aws.credentials", Doc: "AWS_MSK_IAM: environment looks for keys where AWS's tools do, also for a role",
+		set: setCredentials},
+	Property{Name: "aws.credentials.file", Doc: "AWS_MSK_IAM: file in the form of ~/.aws/credentials, whose profile default has the keys",
+		File: true,
+		set: func(s *Settings, v string) error {
+			s.iam.file = v
+			return nil
+		}},
+	Property{Name: "aws.access.key.id", Doc: "AWS_MSK_IAM: access key", Secret: true,
+		set: func(s *Settings, v string) error {
+			s.iam.id = v
+			return nil
+		}},
+	Property{Name: "aws.secret.access.key", Doc: "AWS_MSK_IAM: secret of that key", Secret: true,
+		set: func(s *Settings, v string) error {
+			s.iam.secret = v
+			return nil
+		}},
+	Property{Name: "aws.session.token", Doc: "AWS_MSK_IAM: token of a temporary key", Secret: true,
+		set: func(s *Settings, v string) error {
+			s.iam.token = v
 			return nil
 		}},
 
@@ -211,7 +236,7 @@ func setMechanism(s *Settings, v string) (err error) {
 	if strings.EqualFold(v, "GSSAPI") {
 		return fmt.Errorf("no login by Kerberos is supported; expected one of %s", strings.Join(kafka.Mechanisms(), ", "))
 	}
-	s.mechanism, err = oneOf(v, kafka.Mechanisms())
+	s.mechanism, err = oneOf(v, append(kafka.Mechanisms(), MSKIAM))
 	return err
 }
 

@@ -23,6 +23,8 @@ func (s Settings) SASL(fs vfs.FS) ([]sasl.Mechanism, error) {
 		return []sasl.Mechanism{password.AsSha256Mechanism()}, nil
 	case kafka.ScramSHA512:
 		return []sasl.Mechanism{password.AsSha512Mechanism()}, nil
+	case MSKIAM:
+		return []sasl.Mechanism{signing{s.iam.source(fs)}}, nil
 	case kafka.OAuthBearer:
 		m, err := s.oauth.mechanism(fs)
 		return []sasl.Mechanism{m}, err

@@ -28,6 +28,7 @@ type Settings struct {
 	delegated      bool // the user is the id of a delegation token
 
 	oauth tokens
+	iam   iam
 
 	authorities source // whom the client trusts; empty: whom the system trusts
 	chain       source // the client's own certificate, perhaps with its key
@@ -84,9 +85,9 @@ func (s Settings) HasCertificate() bool {
 // LogsIn reports whether connections log in.
 func (s Settings) LogsIn() bool { return s.protocol == SASLPlaintext || s.protocol == SASLSSL }
 
-// User is who logs in by a password; empty: nobody, or a token does.
+// User is who logs in by a password; empty: nobody, or a token or a key does.
 func (s Settings) User() string {
-	if !s.LogsIn() || s.mechanism == kafka.OAuthBearer {
+	if !s.LogsIn() || s.mechanism == kafka.OAuthBearer || s.mechanism == MSKIAM {
 		return ""
 	}
 	return s.user
@@ -114,6 +115,8 @@ func (s Settings) Check() error {
 		return nil
 	case s.mechanism == kafka.OAuthBearer:
 		return s.oauth.check()
+	case s.mechanism == MSKIAM:
+		return s.iam.check()
 	case s.user == "" || s.password == "":
 		return fmt.Errorf("security.protocol=%s needs a user and a password: set sasl.username and sasl.password, or sasl.jaas.config",
 			s.protocol)

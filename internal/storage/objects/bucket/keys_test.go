@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"holdfast/internal/platform/vfs"
+	"holdfast/internal/security/awskeys"
 	"holdfast/internal/storage/objects"
 	"holdfast/tests/harness/objectstest"
 )
@@ -123,7 +124,7 @@ func TestRoleIsRefused(t *testing.T) {
 func TestByDefaultNoRoleIsAsked(t *testing.T) {
 	withRoles(t, func(t *testing.T, w *world, r *roles) {
 		s := w.open()
-		w.signs(s, accessKey, defaultRegion, "")
+		w.signs(s, accessKey, awskeys.DefaultRegion, "")
 		w.fail(1, refuse(403, "InvalidAccessKeyId", ""))
 		objectstest.Fails(t, s.Put(t.Context(), chunk, nil), objects.Denied)
 		w.settings.AccessKey, w.settings.SecretKey = "", ""
@@ -140,7 +141,7 @@ func TestKeysInVariables(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		t.Setenv("AWS_ACCESS_KEY_ID", roleKey)
 		t.Setenv("AWS_SECRET_ACCESS_KEY", secretKey)
-		w.signs(w.fromEnvironment(), roleKey, defaultRegion, "")
+		w.signs(w.fromEnvironment(), roleKey, awskeys.DefaultRegion, "")
 	})
 }
 
@@ -153,28 +154,11 @@ func TestFileIsReadAgain(t *testing.T) {
 		write("[other]\naws_access_key_id=" + accessKey + "\naws_secret_access_key=" + secretKey)
 		fails(t, s.Put(t.Context(), chunk, nil), objects.NoSettings, "[default]")
 		write("# keys\r\n[default]\r\naws_access_key_id = one # new\r\naws_secret_access_key = a/b=\r\n[other]\r\naws_access_key_id=x\r\n")
-		w.signs(s, "one", defaultRegion, "")
+		w.signs(s, "one", awskeys.DefaultRegion, "")
 		write("[default]\naws_access_key_id=two\naws_secret_access_key=s\naws_session_token=t==")
-		w.signs(s, "one", defaultRegion, "")
-		time.Sleep(fileLife)
-		w.signs(s, "two", defaultRegion, "t==")
-	})
-}
-
-func FuzzParseKeys(f *testing.F) {
-	f.Add("[default]\naws_access_key_id = a\naws_secret_access_key=\"b\"\n")
-	f.Add("[\n=\n[default")
-	f.Fuzz(func(t *testing.T, text string) {
-		if keys := parseKeys(text); !strings.Contains(text, keys.SecretAccessKey) || strings.Contains(keys.AccessKeyID, "\n") {
-			t.Errorf("got %+v", keys)
-		}
-		// Whatever stands before them, the last keys of the default profile count, and those of no other.
-		const last = "\n[ default ] # ours\r\nAWS_Access_Key_ID = id\naws_secret_access_key='se=cret' # new\n" +
-			"aws_session_token=\"token\"\n" +
-			"[other]\naws_access_key_id = other\n"
-		if keys := parseKeys(text + last); keys.AccessKeyID != "id" || keys.SecretAccessKey != "se=cret" || keys.SessionToken != "token" {
-			t.Errorf("after %q got %+v", text, keys)
-		}
+		w.signs(s, "one", awskeys.DefaultRegion, "")
+		time.Sleep(awskeys.FileLife)
+		w.signs(s, "two", awskeys.DefaultRegion, "t==")
 	})
 }
 

@@ -49,7 +49,7 @@ func (s *store) try(ctx context.Context, verb, name string, request func(login) 
 			v = verdict{objects.Hangs, never, "the store has not answered in time"}
 		}
 		if attempt == attemptsMax || s.env.Clock.Since(firstFailed)+pause > v.retry || !clock.Wait(ctx, s.env.Clock, pause, nil) {
-			return objects.Errorf(v.cause, "%s %s: %s", verb, s.url(name), printable(as.hide(v.text)))
+			return objects.Errorf(v.cause, "%s %s: %s", verb, s.url(name), printable(as.Hide(v.text)))
 		}
 	}
 }
