@@ -74,6 +74,9 @@ func Window(l *meta.Link, now kafka.Timestamp) time.Duration {
 
 // Status asks the cluster how far one link has come, or with no name all of them.
 func (s *Service) Status(ctx context.Context, name string) mirrorcall.Links {
+	ctx, cancel := clock.Within(ctx, s.o.Clock, tellWait*3/2)
+	defer cancel()
+	isStale := s.HasStandby() && !s.isCurrent(ctx)
 	image := s.o.Quorum.Image()
 	all := mirrorcall.Links{Links: []mirrorcall.Status{}, Unused: slices.DeleteFunc(s.o.Config.Links(), func(n string) bool {
 		return image.Link(n) != nil
@@ -86,8 +89,19 @@ func (s *Service) Status(ctx context.Context, name string) mirrorcall.Links {
 			all.Links = append(all.Links, mirrorcall.Status{})
 		}
 	}
-	sideBySide(links, func(i int, l *meta.Link) { all.Links[i] = s.statusOf(ctx, image, l) })
+	sideBySide(links, func(i int, l *meta.Link) {
+		if all.Links[i] = s.statusOf(ctx, image, l); isStale && l.Pattern != "" {
+			all.Links[i].Window, all.Links[i].Rest, all.Links[i].Stale = mirrorcall.Never, 0, true
+		}
+	})
 	return all
+}
+
+// isCurrent reports whether the metadata here has all that was committed before the call, such as the deletion of a mirror.
+func (s *Service) isCurrent(ctx context.Context) bool {
+	ctx, cancel := clock.Within(ctx, s.o.Clock, tellWait*2/3)
+	defer cancel()
+	return s.o.Groups.AwaitCurrent(ctx) == nil
 }
 
 // Outline is the status of a link without its topics, its rate and its watch. It asks nobody.

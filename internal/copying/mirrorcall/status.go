@@ -155,6 +155,8 @@ type Status struct {
 	Omitted []Omitted `json:"omitted,omitzero"`
 	// Rest is the window of what is not omitted, while Window is Never; 0: there is none.
 	Rest time.Duration `json:"rest_window_ns,omitzero"`
+	// Stale: the broker that answers has not heard whether its metadata is current, so it states no window.
+	Stale bool `json:"stale,omitzero"`
 	// WindowMax is the longest that is healthy, by the settings of the broker that answers.
 	WindowMax time.Duration `json:"window_max_ns,omitzero"`
 	// Standing is how long it has been a standby, or how long ago the last round of its earlier pattern began.

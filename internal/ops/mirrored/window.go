@@ -17,6 +17,9 @@ func ofWindow(s mirrorcall.Status) []finding {
 	switch {
 	case s.Pattern == "", s.Window != mirrorcall.Never && !isWide:
 		return nil
+	case s.Stale:
+		return []finding{{severity: trouble.Problem, cause: Unanswered,
+			predicate: "the loss window is not known: the controller has not said whether this broker's metadata is current"}}
 	case s.Window != mirrorcall.Never:
 		f = finding{cause: WideWindow,
 			predicate: fmt.Sprintf("the loss window is %s, and mirror.window.max.ms allows %s", rounded(s.Window), s.WindowMax)}
