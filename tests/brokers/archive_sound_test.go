@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -194,7 +195,7 @@ func TestSound_AfterAnUpgradeTheNewestPointIsReadFirst(t *testing.T) {
 			v.point()
 		}
 		v.stopAll()
-		v.boxes[0].level, v.boxes[0].extra = meta.LevelSound, []config.Setting{setting(config.ArchiveReadRequestsKey, "1")}
+		v.boxes[0].level, v.boxes[0].extra = meta.FeatureLevelMax, []config.Setting{setting(config.ArchiveReadRequestsKey, "1")}
 		v.startAll()
 		v.eventually("the upgrade is finalised", func() bool { return v.finalize(v.admin) == "" })
 		v.eventually("a point is sound", func() bool { return v.reading().Sound != "" })
@@ -375,6 +376,78 @@ func TestSound_AChunkThatOnlyOldPointsHaveIsScrubbedAndNotUploadedAgain(t *testi
 		})
 		if v.soundPoint(); !slices.Equal(v.stored(".chunk"), chunks) {
 			t.Errorf("beside %s there are %q", path.Base(chunks[0]), v.stored(".chunk"))
+		}
+	})
+}
+
+func TestSound_ANewClusterIsToldOfAPointThatIsLostBetweenOthers(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.threeLots()
+		v.stopAll()
+		spoilers["lost"](v, v.stored(".point")[2])
+		points := v.another(1).listed()
+		if len(points) != 4 || points[2].Error == nil || points[2].Error.Cause != objects.Missing {
+			t.Errorf("%+v", points)
+		}
+	})
+}
+
+func TestSound_APointThatLandsLateIsReadBack(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.threeLots()
+		var isStoring atomic.Bool
+		v.store.SetLatency(v.world.Clock, func(op vfs.Op, name string, _ int) time.Duration {
+			if op == vfs.OpWrite && strings.Contains(name, ".point") && !isStoring.Swap(true) {
+				return 2 * time.Minute
+			}
+			return 0
+		})
+		v.call(archivecall.Call{Kind: archivecall.Point})
+		v.eventually("the point is being stored", isStoring.Load)
+		v.stopAll()
+		v.startAll()
+		v.soundPoint()
+		<-time.After(3 * time.Minute)
+		v.soundPoint()
+		v.awaitVerdicts("sssssss")
+	})
+}
+
+func TestSound_APointThatExpiresDuringAVerificationIsNotDamaged(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.threeLots()
+		drill, chunks, points := v.another(1), v.stored(".chunk"), v.stored(".point")
+		v.stopAll()
+		var isReading atomic.Bool
+		v.store.SetLatency(v.world.Clock, func(op vfs.Op, name string, _ int) time.Duration {
+			if op == vfs.OpRead && strings.Contains(name, ".manifest") && !isReading.Swap(true) {
+				return time.Second
+			}
+			return 0
+		})
+		time.AfterFunc(time.Second/2, func() {
+			for _, name := range slices.Concat(points[3:], chunks) {
+				spoilers["lost"](v, name)
+			}
+		})
+		drill.wantFailure(archivecall.Call{Kind: archivecall.Verify}, archivecall.Refused, "has expired")
+	})
+}
+
+func TestSound_AClaimAfterAnEarlierPointNamesTheLaterRecords(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.threeLots()
+		earlier := v.listed()[1].Point
+		v.stopAll()
+		w := v.another(1)
+		w.awaitRestore(w.beginRestore(restoreAs("orders", "orders", earlier)))
+		lacking := w.call(archivecall.Call{Kind: archivecall.Claim, DryRun: true}).Lacking
+		if len(lacking) != 1 || lacking[0].Topic != "orders" || lacking[0].Text != "offsets 3 to 8" {
+			t.Errorf("%+v", lacking)
 		}
 	})
 }

@@ -86,7 +86,8 @@ func (f *following) failure() error {
 		}
 		return failure.WithFix(fmt.Errorf("restore %d cannot end:\n%s", n, strings.Join(lines[:min(len(lines), display.SomeShown)], "\n")),
 			"The other partitions go on, and its topics take no writes. Choose one:\n"+
-				"- Put the object back, as from an older version in the bucket. The restore goes on by itself.\n"+
+				"- Put the object back, as from an older version in the bucket. The restore goes on by itself. If the point "+
+				"has expired meanwhile, `holdfast archive list` no longer has it.\n"+
 				"- Delete the topics that have stopped, and restore them from another point that `holdfast archive verify --point "+
 				"POINT` passes. The other topics then open.\n"+
 				"- `%s` opens the topics without what is missing.", shell.Holdfast("archive finish", fmt.Sprint(n)))

@@ -19,8 +19,13 @@ type Knower interface {
 // an older point in silence.
 func (r *Reader) roll(ctx context.Context, a Archive) (catalog.Roll, error) {
 	roll, err := a.Roll(ctx)
-	if err != nil || r.Knower == nil || len(unlisted(r.Knower.Image(), a.ID, roll)) == 0 {
+	switch {
+	case err != nil:
 		return roll, err
+	case r.Knower == nil || !isOwner(r.Knower.Image(), a.ID, roll):
+		return withPrevious(ctx, a, roll)
+	case len(unlisted(r.Knower.Image(), a.ID, roll)) == 0:
+		return roll, nil
 	}
 	image, err := r.Knower.Current(ctx) // they may just have expired
 	if err != nil {
@@ -31,8 +36,40 @@ func (r *Reader) roll(ctx context.Context, a Archive) (catalog.Roll, error) {
 	return roll, nil
 }
 
+// gapsMax is how many gaps between the numbers of points are looked into, the newest first.
+const gapsMax = 100
+
+// withPrevious adds the points that the store has lost between two others. Each names the one before it.
+func withPrevious(ctx context.Context, a Archive, roll catalog.Roll) (catalog.Roll, error) {
+	var gaps []int
+	for i := len(roll.Points) - 1; i > 0 && len(gaps) < gapsMax; i-- {
+		if before, id := roll.Points[i-1], roll.Points[i]; before.Generation == id.Generation && before.Number+1 < id.Number {
+			gaps = append(gaps, i)
+		}
+	}
+	heads := make([]catalog.Head, len(gaps))
+	err := each(len(gaps), func(i int) (err error) {
+		if heads[i], err = a.Head(ctx, roll.Points[gaps[i]]); IsDamage(err) { // whoever reads that one is told
+			return nil
+		}
+		return err
+	})
+	for i, h := range heads {
+		previous, isNamed := catalog.ParsePointID(h.Previous)
+		if at := gaps[i]; isNamed && roll.Points[at-1].Compare(previous) < 0 && previous.Compare(roll.Points[at]) < 0 {
+			roll.Points = slices.Insert(roll.Points, at, previous)
+		}
+	}
+	return roll, err
+}
+
+func isOwner(image *meta.Image, archive string, roll catalog.Roll) bool {
+	of := image.Archive()
+	return of.IsOwned() && of.ID == archive && roll.Generation() <= of.Generation
+}
+
 func unlisted(image *meta.Image, archive string, roll catalog.Roll) (ids []meta.PointID) {
-	if of := image.Archive(); !of.IsOwned() || of.ID != archive || roll.Generation() > of.Generation {
+	if !isOwner(image, archive, roll) {
 		return nil
 	}
 	for p := range image.PointsFrom(0) {

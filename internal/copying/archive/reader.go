@@ -52,11 +52,11 @@ func (r *Reader) Answer(ctx context.Context, call archivecall.Call, own string) 
 	}
 	a.Archive, a.Point, a.Passed = c.Archive.ID, &c.Head, c.Passed
 	if call.Kind == archivecall.Verify {
-		a.Verified, err = c.Verify(ctx, r.Clock, call.Topics, call.Place)
-	} else {
-		a.Topics, a.Groups = c.Named(call.Topics), c.Body.Groups
+		a = r.verifyOn(ctx, c, call, own)
+		a.Passed = c.Passed
+		return a
 	}
-	a.Error = objects.ErrorOf(err)
+	a.Topics, a.Groups = c.Named(call.Topics), c.Body.Groups
 	return a
 }
 
@@ -69,6 +69,7 @@ func (c *Chosen) isNamed(choice archivecall.Choice, own string) bool {
 func (r *Reader) verifyOn(ctx context.Context, c *Chosen, call archivecall.Call, own string) archivecall.Answer {
 	verified, err := c.Verify(ctx, r.Clock, call.Topics, call.Place)
 	if len(verified.Damaged) > 0 {
+		call.Choice.Point, call.Choice.Time = c.ID.String(), 0
 		if _, err := r.Choose(ctx, call.Choice, own, call.Topics); err != nil {
 			return archivecall.Answer{Error: objects.ErrorOf(err)}
 		}

@@ -52,7 +52,8 @@ type checking struct {
 	adopted []meta.PointID
 
 	readBack, scrub walker
-	looked          looked // zero: no point was looked at
+	looked          looked  // zero: no point was looked at
+	unanswered      []int64 // points that were tried before they counted as stored
 	rounds          int
 
 	// rechecked is the flaw that was tried last, and recheckAt when the next are.

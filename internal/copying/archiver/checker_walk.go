@@ -73,6 +73,9 @@ func (c *checking) aimReadBack(image *meta.Image) {
 	if p := c.nextUnread(image); p != nil {
 		w.moveTo(meta.ReadsChanges, p.ID)
 		w.Began = cmp.Or(w.Began, c.s.stamp())
+		if p.Stored == 0 && !slices.Contains(c.unanswered, p.ID.Number) {
+			c.unanswered = append(c.unanswered, p.ID.Number)
+		}
 	}
 }
 
@@ -89,6 +92,15 @@ func (c *checking) nextUnread(image *meta.Image) *meta.Point {
 	}
 	if c.looked == (looked{}) {
 		c.looked = lookFrom(image, newest)
+	}
+	c.unanswered = slices.DeleteFunc(c.unanswered, func(number int64) bool {
+		p := image.Point(number)
+		return p == nil || p.Stored != 0 && !waitsForReading(image, p)
+	})
+	for _, number := range c.unanswered {
+		if p := image.Point(number); p.Stored != 0 {
+			return p
+		}
 	}
 	for ; c.looked.until <= newest.ID.Number; c.looked.until++ {
 		if p := image.Point(c.looked.until); waitsForReading(image, p) {

@@ -119,7 +119,7 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 		return answer, answer.Error
 	}
 	if !call.Force {
-		err = s.checkRestored(ctx, a, roll.Points, image)
+		answer.Lacking, err = s.checkRestored(ctx, a, roll.Points, image)
 	}
 	if err != nil || call.DryRun {
 		return answer, err
@@ -137,11 +137,13 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 }
 
 // checkRestored refuses a cluster that lacks topics of the newest point. The claim would let their only copy expire.
-func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points []meta.PointID, image *meta.Image) error {
+// It returns the records of that point which whole copies lack.
+func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points []meta.PointID,
+	image *meta.Image) ([]archivecall.Note, error) {
 	const cure = "Restore them to their end first with `holdfast archive restore`, or give them up with --force"
 	const counted = "A copy that is partial or deleted does not count, nor a mirror that is behind the point"
 	if len(points) == 0 {
-		return nil
+		return nil, nil
 	}
 	id := points[len(points)-1]
 	newest, err := a.Point(ctx, id)
@@ -149,29 +151,31 @@ func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points [
 		err = widenIncomplete(ctx, a, newest, points[:len(points)-1], image)
 	}
 	if err != nil {
-		return refuse("which topics the archive has is not known: %v. Put the point back if you can. Otherwise restore all that the "+
+		return nil, refuse("which topics the archive has is not known: %v. Put the point back if you can. Otherwise restore all that the "+
 			"other points have, and give the rest up with --force", err)
 	}
 	lacked, err := s.lackedTopics(ctx, &archive.Chosen{Archive: a, ID: id, Point: newest}, image)
 	if err != nil {
-		return refuse("which topics the archive has is not known: %v. %s", err, cure)
+		return nil, refuse("which topics the archive has is not known: %v. %s", err, cure)
 	}
 	if had := image.Archive(); len(lacked) > 0 && had != nil && had.ID == a.ID && id.Generation > had.Generation {
-		return refuse("point %s is of the cluster that has claimed the archive since, and this one lacks %d of its topics, such as its "+
-			"%.300s. If that was a drill, stop it, and give its copies up with --force. Otherwise restore them here under other "+
-			"names first", id, len(lacked), lacked[0])
+		return nil,
+			refuse("point %s is of the cluster that has claimed the archive since, and this one lacks %d of its topics, such as its "+
+				"%.300s. If that was a drill, stop it, and give its copies up with --force. Otherwise restore them here under other "+
+				"names first", id, len(lacked), lacked[0])
 	}
 	if len(lacked) > 0 {
-		return refuse("this cluster lacks %d of the topics in point %s, such as %.300s, and a claim would let their backup expire. %s. %s",
-			len(lacked), id, lacked[0], counted, cure)
+		return nil,
+			refuse("this cluster lacks %d of the topics in point %s, such as %.300s, and a claim would let their backup expire. %s. %s",
+				len(lacked), id, lacked[0], counted, cure)
 	}
 	key, _ := config.BrokerKey(config.ArchiveHistoryKey)
 	history, err := strconv.ParseInt(cmp.Or(newest.Body.Settings[key.Name], key.Default), 10, 64)
 	if here := s.o.Broker.Settings().Archive.History.Milliseconds(); err != nil || here < history {
-		return refuse("the archive's points were kept for longer than this cluster would keep them. Run `%s` first, or shorten that "+
+		return nil, refuse("the archive's points were kept for longer than this cluster would keep them. Run `%s` first, or shorten that "+
 			"with --force", shell.Holdfast("cluster config set", fmt.Sprint(config.ArchiveHistoryKey, "=", history)))
 	}
-	return nil
+	return s.holdingsOf(ctx, image).behind(newest), nil
 }
 
 // take stores the claim first, so that the former owner has stopped before this one begins.

@@ -8,9 +8,11 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
 )
 
 // holdings are the topics that a cluster has in use. A name proves nothing: a client may have created an empty topic.
@@ -116,14 +118,38 @@ func (h holdings) hasAllOf(id catalog.TopicID, listed *catalog.Topic) bool {
 // reaches judges a mirror that still copies, or that was promoted by force.
 func (h holdings) reaches(t *meta.Topic, listed *catalog.Topic) bool {
 	for i, p := range listed.Partitions {
-		index := kafka.PartitionIndex(i)
-		end := t.Mirror.End(index)
-		if progress, told := h.progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: index}]; told {
-			end = progress.End
-		}
-		if p.From < p.To && end < p.To {
+		if p.From < p.To && h.endOf(t, kafka.PartitionIndex(i)) < p.To {
 			return false
 		}
 	}
 	return len(t.Mirror.Diverged) == 0
+}
+
+// behind names the first partitions of a point that have more than their copies here, as after a restore to an earlier time.
+func (h holdings) behind(point *catalog.Point) (notes []archivecall.Note) {
+	for _, listed := range point.Body.Topics {
+		copies := h.copies[kafka.TopicID(listed.ID)]
+		if listed.Excluded || listed.Deleted || h.hasItself(listed.ID) || len(copies) == 0 {
+			continue
+		}
+		for i, p := range listed.Partitions {
+			index, end := kafka.PartitionIndex(i), p.From
+			for _, t := range copies {
+				end = max(end, h.endOf(t, index))
+			}
+			if end < p.To && len(notes) < archivecall.NotesMax {
+				why := objects.Errorf(archivecall.Incomplete, "offsets %d to %d", end, p.To-1)
+				notes = append(notes, archivecall.Note{Topic: listed.Name, Partition: index, Error: *why})
+			}
+		}
+	}
+	return notes
+}
+
+// endOf is how far a copy has the records of its source.
+func (h holdings) endOf(t *meta.Topic, index kafka.PartitionIndex) kafka.Offset {
+	if progress, told := h.progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: index}]; told {
+		return progress.End
+	}
+	return t.Mirror.End(index)
 }

@@ -230,6 +230,12 @@ func (m *making) store(ctx context.Context, a archive.Archive, point *catalog.Po
 	if err != nil {
 		return err
 	}
+	if err := m.adoptLate(ctx, a, roll, image); err != nil {
+		return err
+	}
+	if previous := newestStored(m.s.o.Quorum.Image()); previous != nil {
+		point.Previous = previous.ID.String()
+	}
 	id := meta.PointID{Generation: m.k.claim.Generation, Number: m.number, Random: catalog.Random(m.s.o.Env.Rand.Uint64())}
 	note := controller.NotePoint{Claim: m.k.claim, Point: meta.Point{ID: id, Began: point.Began}}
 	for _, p := range image.Points() {
@@ -254,4 +260,22 @@ func (m *making) store(ctx context.Context, a archive.Archive, point *catalog.Po
 		m.s.o.Log.Warn("restore point is incomplete", "point", point.Point, "partitions", point.Incomplete, "coordinators", point.Silent)
 	}
 	return m.s.submit(ctx, note)
+}
+
+// adoptLate counts the points as stored whose puts have landed without an answer. They are listed, so they have to be read back.
+func (m *making) adoptLate(ctx context.Context, a archive.Archive, roll catalog.Roll, image *meta.Image) error {
+	for p := range image.PointsFrom(0) {
+		if _, isThere := slices.BinarySearchFunc(roll.Points, p.ID, meta.PointID.Compare); p.Stored != 0 || !isThere {
+			continue
+		}
+		h, err := a.Head(ctx, p.ID)
+		if err != nil && !archive.IsDamage(err) { // reading back names damage
+			return err
+		}
+		late := meta.Point{ID: p.ID, Began: p.Began, Stored: max(m.s.stamp(), 1), Lacking: h.Incomplete + h.Silent}
+		if err := m.s.submit(ctx, controller.NotePoint{Claim: m.k.claim, Point: late}); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -17,6 +17,8 @@ type Head struct {
 	Format  int    `json:"format"`
 	Point   string `json:"point"`
 	Cluster string `json:"cluster"`
+	// Previous is the point that its owner had stored before; empty: none, or not known. Numbers also have gaps for failed points.
+	Previous string `json:"previous,omitzero"`
 	// It has what was committed when it Began, and nothing that was written after it had Finished.
 	Began    kafka.Timestamp `json:"began"`
 	Finished kafka.Timestamp `json:"finished"`
@@ -153,7 +155,7 @@ const (
 // Encode counts what the head says of the body, and returns the object.
 func (p *Point) Encode() ([]byte, error) {
 	p.Head = Head{Format: Format, Point: p.Point, Cluster: p.Cluster, Began: p.Began, Finished: p.Finished, Silent: p.Silent,
-		Groups: len(p.Body.Groups)}
+		Groups: len(p.Body.Groups), Previous: p.Previous}
 	for _, t := range p.Body.Topics {
 		p.count(t)
 	}
