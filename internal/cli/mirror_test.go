@@ -7,9 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"holdfast/internal/console/consoletest"
 )
@@ -155,27 +157,112 @@ func TestMirror_CheckOfALinkToItself(t *testing.T) {
 	p.mirror("check old").want(t, 10, "problem  source: the link leads to this very cluster")
 }
 
-// The broker's secret may promote, and may not read the offsets that have to be raised afterwards.
-func TestMirror_AFailOverNamesItsLoginBeforeItChangesAnything(t *testing.T) {
+// The broker's secret may not read the offsets of groups, and has to raise them all the same: also in a second run without force.
+func TestMirror_AFailOverRaisesOffsetsWithTheBrokersSecret(t *testing.T) {
 	t.Parallel()
 	old := patient{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
-	old.run("topic create orders -p 1").want(t, 0)
-	old.run("group seek billing --topic orders --to end --execute").want(t, 0)
+	old.run("topic create orders carts -p 1").want(t, 0)
+	old.produce("orders", numbered(0, 10)).want(t, 0)
+	old.run("group seek billing --topic orders --to 2 --execute").want(t, 0)
+	old.run("topic trim orders -o 6 -y").want(t, 0)
 	p := patient{consoletest.Start(t, consoletest.Options{Secure: true,
 		Set: append([]string{"mirror.link.old.bootstrap.servers=" + old.Addresses[0]}, quickGroups...)}), t}
-	p.mirror("standby old --topics .* -y").want(t, 0)
-	p.Await("a round has ended", func() bool { return strings.Contains(p.mirror("status").out, "It has everything up to") })
+	p.mirror("create old --topics .* -y").want(t, 0)
+	p.mirror("move-group billing --link old -y").want(t, 0)
+	const line = "group billing: orders-0: offset 2 is raised to 6"
+	p.Await("the copy follows the start", func() bool { return strings.Contains(p.mirror("promote old --force --dry-run").out, line) })
+	p.mirror("promote old --force --dry-run -O json").want(t, 0, `"kind": "raised"`)
 	old.Stop(0)
-	p.mirror("promote old --force -y").want(t, 1, "the broker's secret may not", "Nothing was changed", "DESCRIBE on all")
+	p.mirror("promote old --force --skip-offsets 5 --skip-topics cart -y").want(t, 1, "matches none")
+	p.mirror("promote old --force --skip-offsets 5 --skip-topics carts -y").want(t, 0, line, "In each partition of carts, 5 offsets",
+		"group billing: 1 offset raised")
+	p.mirror("promote old --force --skip-offsets 5 -y").want(t, 1, "orders: promoted before, without skipping")
 
 	p.AddUser("oncall")
-	p.operate("acl create oncall --allow alter,describe --cluster").want(t, 0)
-	login := properties(t, "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-256", "sasl.username=oncall",
+	p.operate("acl grant admin oncall -y").want(t, 0)
+	login := " -F " + properties(t, "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-256", "sasl.username=oncall",
 		"sasl.password="+consoletest.Password)
-	p.run("mirror promote old --force -y -F "+login).want(t, 1, "this login may not: billing")
-	p.mirror("status").want(t, 0, "Standby of")
-	p.operate("acl create oncall --allow describe --group * --topic *").want(t, 0)
-	p.run("mirror promote old --force -y -F "+login).want(t, 0, "open for writes")
+	commitBelowStart(t, p, "billing", "orders", 2)
+	p.mirror("promote old -y").want(t, 0, line, "open for writes")
+	p.run("group seek billing --shift 0 --export"+login).want(t, 0, "orders,0,6")
+}
+
+func commitBelowStart(t *testing.T, p patient, group, topic string, at int64) {
+	t.Helper()
+	login := scram.Auth{User: "oncall", Pass: consoletest.Password}
+	cl, err := kgo.NewClient(kgo.SeedBrokers(p.Addresses...), kgo.SASL(login.AsSha256Mechanism()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	var offsets kadm.Offsets
+	offsets.AddOffset(topic, 0, at, -1)
+	if err := kadm.NewClient(cl).CommitAllOffsets(t.Context(), group, offsets); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestMirror_ExcludesTopics(t *testing.T) {
+	t.Parallel()
+	s := startSites(t, 1)
+	s.old.run("topic create orders carts tmp-1 -p 1").want(t, 0)
+	s.new.mirror("check old --exclude tmp-.*,tpm").want(t, 0, "2 with 2 partition(s)", `"tpm" matches no topic`)
+	s.new.mirror("create old --topics .* --exclude tmp-.* -y").want(t, 0, "2 mirrors created", "leaves out 1 topic of the source: tmp-1")
+	if r := s.new.mirror("verify old --exclude carts").want(t, 0, "orders"); strings.Contains(r.out, "carts") {
+		t.Error(r.out)
+	}
+	s.new.mirror("promote old --exclude carts --idle 0s -y").want(t, 0, "1 topic promoted", "take no writes here: carts")
+
+	s.old.run("topic create later -p 1").want(t, 0)
+	s.new.mirror("standby old --topics .* --exclude tmp-.*,orders -y").want(t, 0)
+	s.new.Await("a round has ended", func() bool { return strings.Contains(s.new.mirror("status").out, "It has everything up to") })
+	r := s.new.mirror("status").want(t, 0, `Standby of ".*" without "tmp-.*,orders"`, "later")
+	if strings.Contains(r.out, "tmp-1") {
+		t.Error(r.out)
+	}
+}
+
+func TestMirror_CheckComparesWhoMayRead(t *testing.T) {
+	t.Parallel()
+	old := patient{consoletest.Start(t, consoletest.Options{Set: []string{"offsets.retention.minutes=43200", "log.retention.hours=-1"}}), t}
+	old.run("topic create orders -p 1").want(t, 0)
+	old.operate("acl grant admin ANONYMOUS -y").want(t, 0)
+	old.operate("cluster config set security.mode=enforce -y").want(t, 0)
+	p := startLinked(t, 1, "bootstrap.servers="+old.Addresses[0])
+	p.operate("acl grant admin ANONYMOUS -y").want(t, 0)
+	p.mirror("check old").want(t, 10, "here everybody may read the copies", "offsets.retention.minutes is 43200 at the source and 10080",
+		"log.retention.ms is -1 at the source")
+	p.operate("cluster config set security.mode=enforce -y").want(t, 0)
+	p.mirror("check old").want(t, 0, "the same logins may read")
+	p.operate("acl create guest --allow read --topic ord*").want(t, 0)
+	p.mirror("check old").want(t, 0, "may read here, and not at the source: User:guest (orders)")
+	p.operate("acl create * --allow read --topic orders").want(t, 0)
+	p.mirror("check old").want(t, 10, "User:* (orders)")
+}
+
+// The steps are those of the guide, "To give up".
+func TestMirror_GivingUpKeepsTheOffsets(t *testing.T) {
+	t.Parallel()
+	s := startSites(t, 1)
+	s.old.run("topic create orders -p 1").want(t, 0)
+	s.old.produce("orders", numbered(0, 10)).want(t, 0)
+	s.old.run("consume orders -g billing -o start -n 4").want(t, 0)
+	s.new.mirror("create old --topics orders -y").want(t, 0)
+	s.new.mirror("move-group billing --link old -y").want(t, 0)
+	s.new.mirror("offsets old").want(t, 0, "No group has read further")
+	s.new.run("consume orders -g billing -n 3").want(t, 0)
+
+	s.new.run("cluster config set topic.delete.retention.ms=0 -y").want(t, 0)
+	s.new.run("topic delete orders -y").want(t, 1, "would be final", "billing", "mirror offsets old")
+	s.new.run("cluster config set topic.delete.retention.ms=86400000").want(t, 0)
+	s.new.Await("the mirror is deleted", func() bool { return strings.Contains(s.new.run("topic delete orders -y").out, "kept until") })
+	s.new.mirror("remove old -y").want(t, 1, "offsets that the source lacks", "billing", "topic purge orders")
+	s.new.mirror("offsets old").want(t, 0, "billing  orders  0          7     4")
+	s.new.mirror("offsets old --export biling").want(t, 1, "has not read further")
+	file := s.new.mirror("offsets old --export billing").want(t, 0).out
+	s.old.run("group seek billing --execute --from-file "+properties(t, file)).want(t, 0)
+	s.new.mirror("remove old -y").want(t, 0, "removed")
+	s.old.run(`consume orders -g billing -n 1 -f next=%v\n`).want(t, 0, "next=7")
 }
 
 func TestMirror_WrongCommandLines(t *testing.T) {
@@ -193,6 +280,9 @@ func TestMirror_WrongCommandLines(t *testing.T) {
 		"status --link Old":                       "not the name of a link",
 		`create old --topics \.(`:                 `"\.(" is not`,
 		"promote --link old --topics=":            "not a regular expression",
+		"promote old --force --skip-topics a":     "needs --skip-offsets",
+		"promote old --groups=":                   "is empty",
+		"verify old --exclude (":                  "--exclude",
 		"promote --link old --skip-offsets 5":     "--force",
 		"promote --link old --verified-at monday": "mirror verify",
 		"verify --link old --wait -1s":            "expected a time",
@@ -260,5 +350,6 @@ func TestMirror_PrintsAFileThatUserApplyTakes(t *testing.T) {
 			t.Errorf("%s here:\n%s\nat the source:\n%s\nthe file:\n%s", line, here, there, file)
 		}
 	}
-	s.new.mirror("check old").want(t, 0, "0 problems, 0 warnings")
+	s.new.mirror("check old").want(t, 0, "0 problems, 1 warning", "in a way that does not move: CN=shop,O=x, Group:x",
+		"passwords cannot be copied or compared, so try a login of: billing")
 }

@@ -14,8 +14,9 @@ import (
 )
 
 const checkLong = `Say what would not work if the source of a link moved here: the connection and its rights, names
-that are taken, settings that do not come along, room on the disks, groups, and the users, ACLs and
-quotas that are missing. It changes nothing. -O wide also lists the topics.
+that are taken, settings that do not come along, room on the disks, groups, the users, ACLs and quotas
+that are missing, and who may read on one side only. It changes nothing.
+-O wide also lists the topics.
 
 --print-access prints the source's ACLs and quotas as a file for "holdfast user apply" instead.
 Passwords cannot be read there: add password_file to the users who log in with one.
@@ -29,6 +30,7 @@ func checkCommand(a *connect.App) *cobra.Command {
 	o.topicsFlag(cmd, "only the topics that match this regular expression")
 	cmd.Flags().BoolVar(&printAccess, "print-access", false, "print the source's ACLs and quotas as a file for 'user apply'")
 	cmd.MarkFlagsMutuallyExclusive("topics", "print-access")
+	cmd.MarkFlagsMutuallyExclusive("exclude", "print-access")
 	o.does(cmd, nil, func(ctx context.Context, l cutover.Link) error {
 		if printAccess {
 			return o.printAccess(ctx, l)

@@ -27,7 +27,7 @@ const (
 func Commands(with *connect.App) []*cobra.Command {
 	return []*cobra.Command{command.Parent("mirror", "Move in from another cluster with the same offsets, or keep a standby of it",
 		[]string{"mirrors"}, checkCommand(with), createCommand(with), standbyCommand(with), statusCommand(with), verifyCommand(with),
-		moveGroupCommand(with), promoteCommand(with), throttleCommand(with), removeCommand(with),
+		moveGroupCommand(with), offsetsCommand(with), promoteCommand(with), throttleCommand(with), removeCommand(with),
 		lossesCommand(with), acceptCommand(with), saveCommand(with))}
 }
 
@@ -39,6 +39,7 @@ type run struct {
 	name        string
 	after       int // how many arguments follow the link; command.NoMost: it is no argument
 	pattern     string
+	exclude     string
 	topics      cutover.Choice
 	wait        time.Duration
 	yes, dryRun bool
@@ -56,6 +57,11 @@ func (r *run) does(cmd *cobra.Command, prepare func(args []string) error, f func
 		if cmd.Flags().Changed("topics") {
 			if r.topics, err = cutover.Choose(r.pattern); err != nil {
 				return failure.Usagef("--topics: %w", err)
+			}
+		}
+		if cmd.Flags().Changed("exclude") {
+			if r.topics, err = r.topics.Without(r.exclude); err != nil {
+				return failure.Usagef("--exclude: %w", err)
 			}
 		}
 		if r.wait < 0 {
@@ -105,7 +111,9 @@ func (r *run) takeLink(cmd *cobra.Command, args []string) ([]string, error) {
 
 func (r *run) topicsFlag(cmd *cobra.Command, usage string) {
 	cmd.Flags().StringVar(&r.pattern, "topics", "", usage)
+	cmd.Flags().StringVar(&r.exclude, "exclude", "", "leave out the topics that match this regular expression")
 	_ = cmd.RegisterFlagCompletionFunc("topics", cobra.NoFileCompletions)
+	_ = cmd.RegisterFlagCompletionFunc("exclude", cobra.NoFileCompletions)
 }
 
 func (r *run) waitFlag(cmd *cobra.Command, usage string) {

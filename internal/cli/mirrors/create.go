@@ -22,7 +22,8 @@ A link is named in the settings of every broker: mirror.link.LINK.bootstrap.serv
 client's settings for TLS and SASL under the same prefix. The source is never changed.
 
 --topics is a regular expression for whole names, and a comma means "or". Run the command again
-to add topics. The cluster does the copying; "mirror status" shows how far it is.`
+to add topics, or to copy one anew that was deleted: its groups then keep their offsets.
+The cluster does the copying; "mirror status" shows how far it is.`
 
 const standbyLong = `Keep a copy of another cluster, for the day on which that is lost. Every topic that matches becomes
 a mirror, now or later, and the offsets of their groups are copied every 10 seconds. Those groups
@@ -86,29 +87,33 @@ func (o *create) create(ctx context.Context, l cutover.Link) error {
 		for _, text := range plan.Doubts {
 			o.Say("warning: %s", text)
 		}
-		return failure.WithFix(fmt.Errorf("no topic at the source of link %s matches %s", l.Name, cutover.Quoted(o.pattern)),
+		return failure.WithFix(fmt.Errorf("no topic at the source of link %s matches %s", l.Name, cutover.Quoted(o.topics.String())),
 			"The pattern is for whole names. `%s` lists the topics that the link's user may see.",
 			shell.Holdfast("mirror check", l.Name).With("-O", "wide"))
 	}
 	due := len(plan.Named(cutover.ToCreate))
 	question := fmt.Sprintf("This copies %s to %s.", count(due, "topic"), o.Target)
-	return o.carryOut(&plan, due > 0, question, func() (string, error) {
+	return o.carryOut(&plan, due+len(plan.Groups) > 0, question, func() (string, error) {
 		err := l.Create(ctx, o.creation, &plan)
 		if n := len(plan.Named(cutover.Created)); n > 0 {
 			return fmt.Sprintf("%s created; `%s` shows the progress", count(n, "mirror"), cutover.StatusCommand(l.Name)), err
+		}
+		if len(plan.Groups) > 0 {
+			return "no mirror was created; only offsets of groups were left to do", err
 		}
 		return "no mirror was created", err
 	})
 }
 
 func (o *create) stand(ctx context.Context, l cutover.Link) error {
+	o.creation.Standby = true
 	plan, err := l.PlanCopy(ctx, o.creation)
 	if err != nil {
 		return err
 	}
-	pattern := cutover.Quoted(o.pattern)
+	pattern := cutover.Quoted(o.topics.String())
 	question := fmt.Sprintf("This makes %s a standby of link %s.", o.Target, l.Name)
-	if plan.Pattern != "" && plan.Pattern != o.pattern {
+	if plan.Pattern != "" && plan.Pattern != o.topics.String() {
 		plan.Replaces = plan.Pattern
 		question = fmt.Sprintf("This changes the pattern of link %s from %s to %s.", l.Name, cutover.Quoted(plan.Pattern), pattern)
 	}
@@ -119,7 +124,7 @@ func (o *create) stand(ctx context.Context, l cutover.Link) error {
 	})
 }
 
-// carryOut goes on without the topics that are refused, since a pattern cannot leave one out, and then fails.
+// carryOut goes on without the topics that are refused, and then fails.
 func (o *create) carryOut(plan *cutover.CopyPlan, isNew bool, question string, change func() (string, error)) error {
 	write := func(p *page, _ bool) { writeCopyPlan(p, *plan) }
 	if o.dryRun {
@@ -152,6 +157,10 @@ func (o *create) refusals(plan cutover.CopyPlan) (err error) {
 			err = command.Exit(command.ExitFailed)
 		}
 	}
+	if failed := o.failedMoves(plan.Groups); failed != nil {
+		o.Say("Stop these groups here, and run the command again: until then they lack the offsets that they had in the deleted copy.")
+		return failed
+	}
 	return err
 }
 
@@ -172,6 +181,10 @@ func writeCopies(p *page, topics []cutover.Copy) {
 
 func writeCopyPlan(p *page, plan cutover.CopyPlan) {
 	writeCopies(p, plan.Topics)
+	if len(plan.Groups) > 0 {
+		p.Line("These groups keep the offsets that they had in the deleted copy. Start them when the new one has caught up:")
+		writeMoves(p, plan.Groups, false)
+	}
 	if plan.Replaces != "" {
 		p.Line("This pattern replaces %s. The mirrors that exist go on.", cutover.Quoted(plan.Replaces))
 	}

@@ -39,6 +39,7 @@ type promote struct {
 	run
 	promotion cutover.Promotion
 	verified  string
+	skipIn    string
 }
 
 func promoteCommand(a *connect.App) *cobra.Command {
@@ -54,22 +55,30 @@ func promoteCommand(a *connect.App) *cobra.Command {
 	f.StringVar(&o.verified, "verified-at", "", "the time that 'mirror verify' printed; saves comparing compacted topics again")
 	f.BoolVar(&o.promotion.Force, "force", false, "promote without the source and without the checks; what was not copied is lost")
 	f.Int64Var(&o.promotion.Skip, "skip-offsets", 0, "with --force, leave so many offsets unused behind each end")
+	f.StringVar(&o.skipIn, "skip-topics", "", "with --skip-offsets, only in the topics that match this regular expression")
 	o.waitFlag(cmd, "how long to wait for the copies, and then for the leaders")
 	o.planFlags(cmd)
 	cmd.MarkFlagsMutuallyExclusive("force", "idle")
 	cmd.MarkFlagsMutuallyExclusive("force", "groups")
 	cmd.MarkFlagsMutuallyExclusive("force", "verified-at")
-	o.does(cmd, o.prepare, o.promote)
+	o.does(cmd, func([]string) error { return o.prepare(cmd) }, o.promote)
 	return cmd
 }
 
-func (o *promote) prepare([]string) (err error) {
+func (o *promote) prepare(cmd *cobra.Command) (err error) {
 	r := &o.promotion
+	if cmd.Flags().Changed("skip-topics") {
+		if r.SkipIn, err = cutover.Choose(o.skipIn); err != nil {
+			return failure.Usagef("--skip-topics: %w", err)
+		}
+	}
 	switch r.Topics = o.topics; {
 	case r.Skip < 0 || r.Skip > 0 && !r.Force:
 		return failure.Usagef("--skip-offsets %d: expected a positive number, and --force", r.Skip)
 	case slices.Contains(r.Groups, "") || r.Groups != nil && len(r.Groups) == 0:
 		return failure.Usagef("--groups: the name of a group is empty")
+	case r.Skip == 0 && !r.SkipIn.IsAll():
+		return failure.Usagef("--skip-topics needs --skip-offsets")
 	case r.Idle < 0:
 		return failure.Usagef("--idle %s: expected a time such as 30s", r.Idle)
 	case o.verified == "":
@@ -103,6 +112,7 @@ func (o *promote) promote(ctx context.Context, l cutover.Link) error {
 	if err := o.Confirm(o.yes || !plan.IsDue() && !plan.MovesGroups(), o.question(plan)); err != nil {
 		return err
 	}
+	shown := plan.Raised
 	err = l.Promote(ctx, o.promotion, &plan)
 	switch {
 	case err == nil && len(plan.Obstacles) > 0:
@@ -110,8 +120,16 @@ func (o *promote) promote(ctx context.Context, l cutover.Link) error {
 	case !plan.Entered:
 		return err
 	}
-	err = display.CmpOr(err, o.Show(plan, func(p *page, _ bool) { o.writeResult(p, plan) }))
-	return display.CmpOr(err, o.failedMoves(plan.Raised))
+	err = display.CmpOr(err, o.Show(plan, func(p *page, _ bool) { o.writeResult(p, plan, shown) }))
+	return display.CmpOr(display.CmpOr(err, o.failedMoves(plan.Raised)), unskipped(plan))
+}
+
+func unskipped(plan cutover.PromotionPlan) error {
+	if len(plan.Unskipped) == 0 {
+		return nil
+	}
+	return failure.WithFix(fmt.Errorf("%s: promoted before, without skipping so many offsets", display.SomeNames(plan.Unskipped)),
+		"Only a promotion skips offsets. Set a program that stores its own position to the end that `holdfast topic describe` shows.")
 }
 
 // unasked tells of --force where the source does not answer.
@@ -176,6 +194,7 @@ func (o *promote) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 	if len(plan.Before) > 0 {
 		p.Line("Promoted before: %s", display.SomeNames(plan.Before))
 	}
+	writeChanges(p, plan.Raised, nil)
 	if !plan.IsDue() {
 		writeLosses(p, plan.Losses)
 		writeMoves(p, plan.Groups, wide)
@@ -227,14 +246,23 @@ func (o *promote) writeLoss(p *page, plan cutover.PromotionPlan) {
 		p.Line("Known to be missing:")
 		writeObstacles(p, plan.Missing, true, nil)
 	}
-	if o.promotion.Skip > 0 {
-		p.Line("In each partition, %s stay unused.", count(o.promotion.Skip, "offset"))
+	var skipping []string
+	for _, t := range plan.Topics {
+		if t.Unused > 0 {
+			skipping = append(skipping, t.Topic)
+		}
+	}
+	if len(skipping) > 0 {
+		p.Line("In each partition of %s, %s stay unused.", display.SomeNames(skipping), count(o.promotion.Skip, "offset"))
 	}
 }
 
-func (o *promote) writeResult(p *page, plan cutover.PromotionPlan) {
+func (o *promote) writeResult(p *page, plan cutover.PromotionPlan, shown []cutover.Move) {
+	writeChanges(p, plan.Raised, shown)
 	for _, m := range plan.Raised {
-		if m.Raised > 0 {
+		if m.Error != nil {
+			p.Line("warning: group %s may stand below the start of a log. Stop its consumers, and run the command again.", m.Group)
+		} else if m.Raised > 0 {
 			p.Line("group %s: %s raised to the start of the log", m.Group, count(m.Raised, "offset"))
 		}
 	}

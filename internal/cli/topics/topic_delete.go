@@ -66,6 +66,9 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 	cancel()
 	planned, total := recordsIn(deletions)
 	outlook, note := outlookOf(keeping, unknown, o.now, deletions)
+	if err := o.guardMovedGroups(ctx, names, outlook != final && outlook != doubtful); err != nil {
+		return err
+	}
 	if o.dryRun {
 		o.Talk("%s", cmp.Or(note, "The deletion "+outlook+"."))
 		return o.resultsHere(planned, nil)
@@ -104,9 +107,11 @@ func lasting(after planner.Deletions, topics []plan.TopicDeletion) []planner.Del
 	})
 }
 
+// The outlooks of a deletion that may leave nothing.
+const final, doubtful = "cannot be undone", "may be final"
+
 // outlookOf says whether a deletion can be undone: as the end of the question, and in a line of its own where there is more to say.
 func outlookOf(keeping planner.Deletions, unknown error, now bool, topics []plan.TopicDeletion) (outlook, note string) {
-	const final, doubtful = "cannot be undone", "may be final"
 	switch {
 	case now, errors.Is(unknown, ops.ErrNoSuchReport):
 		return final, ""

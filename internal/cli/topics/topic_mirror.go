@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
 	"holdfast/internal/platform/shell"
 )
 
@@ -54,4 +56,45 @@ func (t DescribedTopic) mirrorLine() string {
 	}
 	return fmt.Sprintf("Mirror:              of link %s; it takes no writes until `%s`\n", display.Clean(t.MirrorOf),
 		shell.Holdfast("mirror promote").With("--link", t.MirrorOf))
+}
+
+// guardMovedGroups tells what becomes of the offsets that groups have in mirrors, which the source may lack. It refuses to lose
+// them unasked. A cluster that does not tell its mirrors stops no deletion.
+func (o *topicDelete) guardMovedGroups(ctx context.Context, names []string, isKept bool) error {
+	ctx, cancel := context.WithTimeout(ctx, keepingMax)
+	defer cancel()
+	all, _ := ops.Mirrors(ctx, o.Conn, "")
+	for _, l := range all.Links {
+		var mirrors []string
+		for _, t := range l.Topics {
+			if t.Phase == "mirror" && slices.Contains(names, t.Name) {
+				mirrors = append(mirrors, t.Name)
+			}
+		}
+		if len(mirrors) == 0 {
+			continue
+		}
+		a, err := ops.CallLink(ctx, o.Conn, mirrorcall.Call{Kind: mirrorcall.AskPositions, Link: l.Name, Topics: mirrors})
+		var groups []string
+		for _, p := range a.Positions {
+			groups = append(groups, p.Group)
+		}
+		who := fmt.Sprintf("these groups have offsets in %s: %s", display.SomeNames(mirrors),
+			display.Clean(display.SomeNames(slices.Compact(groups))))
+		if err != nil {
+			who = "groups may have offsets in " + display.SomeNames(mirrors)
+		}
+		show := commandHere(o.App, "mirror offsets", l.Name)
+		switch {
+		case err == nil && len(groups) == 0:
+		case isKept:
+			o.Say("%s. While the deleted mirror is kept, a new copy gets them, and `%s` shows those that the source needs", who, show)
+		case o.now:
+			o.Say("warning: %s. They go with the mirror; before that, `%s` shows those that the source needs", who, show)
+		default:
+			return failure.WithFix(fmt.Errorf("the deletion of a mirror would be final, and %s", who),
+				"Nothing was deleted. Save those that the source or a new copy needs with `%s`, and then add --now.", show)
+		}
+	}
+	return nil
 }

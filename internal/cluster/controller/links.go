@@ -53,8 +53,10 @@ type PromoteMirrors struct {
 	// Force is for a source that is lost or has diverged. Skip offsets are then left free behind each end.
 	Force bool
 	Skip  int64
-	At    kafka.Timestamp // the cluster's time; 0: the controller's own
-	By    kafka.Principal // see WithPrincipal
+	// SkipIn are the only topics that skip offsets, from LevelCutover on; none: all do.
+	SkipIn []kafka.TopicID `json:",omitzero"`
+	At     kafka.Timestamp // the cluster's time; 0: the controller's own
+	By     kafka.Principal // see WithPrincipal
 }
 
 // PromotedTopic has the ends that were checked, one for each partition. With Force, one that is not known is NoOffset.
@@ -165,6 +167,9 @@ func (c PromoteMirrors) decide(d *decision) (Reply, error) {
 	case c.Skip < 0 || c.Skip > SkipOffsetsMax || c.Skip > 0 && !c.Force:
 		return Reply{}, refuse(kafka.ErrInvalidRequest, "only a forced promotion skips offsets, and at most %d", int64(SkipOffsetsMax))
 	}
+	if err := d.needLevel(meta.LevelCutover, "skipping offsets in some topics only"); err != nil && len(c.SkipIn) > 0 {
+		return Reply{}, err
+	}
 	asked := map[kafka.TopicID]PromotedTopic{}
 	for _, t := range c.Topics {
 		asked[t.ID] = t
@@ -191,6 +196,13 @@ func (c PromoteMirrors) decide(d *decision) (Reply, error) {
 	return reply, nil
 }
 
+func (c PromoteMirrors) skipOf(t *meta.Topic) int64 {
+	if len(c.SkipIn) > 0 && !slices.Contains(c.SkipIn, t.ID) {
+		return 0
+	}
+	return c.Skip
+}
+
 func (c PromoteMirrors) check(t *meta.Topic, ends []kafka.Offset) *Error {
 	const code = kafka.ErrPolicyViolation
 	isWhole := len(ends) == len(t.Partitions) && !slices.Contains(ends, kafka.NoOffset)
@@ -199,7 +211,7 @@ func (c PromoteMirrors) check(t *meta.Topic, ends []kafka.Offset) *Error {
 		return refuse(kafka.ErrInvalidRequest, "an end of topic %s is no offset", t.Name)
 	case t.Mirror.IsStandby() && !c.All:
 		return refuse(code, "topic %s belongs to a standby, whose topics are promoted together; leave out --topics", t.Name)
-	case c.Skip > 0 && !isWhole:
+	case c.skipOf(t) > 0 && !isWhole:
 		return refuse(code, "not every partition of topic %s has told its end, so offsets cannot be skipped; run the command again "+
 			"when all have a leader", t.Name)
 	case c.Force:
@@ -235,7 +247,7 @@ func (d *decision) adoptGroups(t *meta.Topic, asked PromotedTopic) *Error {
 // promote begins new leader epochs, so that no copy and no trim that is under way meets a producer's records.
 func (c PromoteMirrors) promote(d *decision, t *meta.Topic, asked PromotedTopic) {
 	m := *t.Mirror
-	m.Phase, m.Ends, m.Skip, m.Since = meta.Promoted, asked.Ends, c.Skip, d.since(c.At)
+	m.Phase, m.Ends, m.Skip, m.Since = meta.Promoted, asked.Ends, c.skipOf(t), d.since(c.At)
 	if c.Force {
 		m.Phase = meta.Forced
 		d.noteUncopied(t, asked)

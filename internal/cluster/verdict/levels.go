@@ -79,6 +79,7 @@ func bringsFromUnread(level int) []string {
 	case 21:
 		return []string{"what a mirror has lost is stored, and it keeps records that it could not check: `holdfast mirror losses`",
 			"a standby stores which topics and groups its loss window does not hold for, and since when",
+			"a standby takes --exclude, and a fail-over can skip offsets in some topics only",
 			"promoted topics can go back to their source: `holdfast mirror move-back`"}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/peer"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
@@ -41,6 +42,10 @@ func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submi
 		a.Moved = s.commit(ctx, call)
 	case mirrorcall.StepBack:
 		err = stepBack(ctx, call, submit)
+	case mirrorcall.AskPositions:
+		a.Positions, err = s.positions(ctx, call)
+	case mirrorcall.TellPositions:
+		a.Positions, err = s.positionsHere(ctx, call)
 	case mirrorcall.Accept:
 		_, err = submit(ctx, acceptance(call.Losses))
 	case mirrorcall.Compare, mirrorcall.Save:
@@ -75,6 +80,7 @@ func (s *Service) order(ctx context.Context, call mirrorcall.Call, submit Submit
 	default:
 		p := call.Promotion
 		promote := controller.PromoteMirrors{Link: call.Link, All: p.All, Force: p.Force, Skip: p.Skip, At: s.o.Broker.Confirmer().Stamp()}
+		promote.SkipIn = p.SkipIn
 		for _, t := range p.Topics {
 			if !storesRanges(s.o.Quorum.Image()) { // an older controller would refuse the field
 				t.SourceEnds = nil
@@ -131,7 +137,7 @@ func (s *Service) askSource(ctx context.Context, call mirrorcall.Call, submit Su
 	case mirrorcall.Create:
 		a.Results, err = s.create(ctx, from, call, submit)
 	case mirrorcall.Stand:
-		if _, err = mirrorcall.ParsePattern(call.Pattern); err == nil {
+		if err = checkPattern(s.o.Quorum.Image(), call.Pattern); err == nil {
 			_, err = submit(ctx, controller.SetLink{Link: call.Link, Source: cluster.ID, Pattern: &call.Pattern, Throttle: call.Throttle,
 				At: s.o.Broker.Confirmer().Stamp()})
 		}
@@ -139,6 +145,16 @@ func (s *Service) askSource(ctx context.Context, call mirrorcall.Call, submit Su
 		err = s.unknownCall(call)
 	}
 	return a, err
+}
+
+// checkPattern refuses an exclusion while a controller may be one that cannot read it.
+func checkPattern(image *meta.Image, pattern string) error {
+	if _, excluded := mirrorcall.SplitPattern(pattern); excluded != "" && image.FeatureLevel() < meta.LevelCutover {
+		return source.Errorf(source.Failed, "a standby with --exclude needs feature level %d: run `holdfast cluster upgrade`",
+			meta.LevelCutover)
+	}
+	_, err := mirrorcall.ParsePattern(pattern)
+	return err
 }
 
 func (s *Service) describe(ctx context.Context, from Source, call mirrorcall.Call) (source.Cluster, error) {

@@ -30,6 +30,7 @@
 //	late.go      records that only the source has after a promotion
 //	save.go      appending those here
 //	groups.go    committing offsets of groups here
+//	positions.go reading them, also in mirrors that were deleted
 //	verify.go    digests of both sides, for mirror verify
 //	returns.go   the stored steps of a way back
 //	calls.go     what commands and other brokers ask

@@ -109,16 +109,17 @@ func (s *Service) commitSome(ctx context.Context, call mirrorcall.Call, commits 
 		if refused != nil {
 			return refused
 		}
-		due, higher := commits, []source.Commit(nil)
+		d := difference{due: commits}
 		if code = kafka.ErrNone; !call.Renew {
-			due, higher, code = s.differing(ctx, call.Kind, into.Group, topics, commits)
+			d, code = s.differing(ctx, call.Kind, into.Group, topics, commits)
 		}
-		if code == kafka.ErrNone && len(due) > 0 && !call.DryRun {
-			code = s.commitOffsets(ctx, into.Group, topics, due)
+		if code == kafka.ErrNone && len(d.due) > 0 && !call.DryRun {
+			code = s.commitOffsets(ctx, into.Group, topics, d.due)
 		}
 		switch code {
 		case kafka.ErrNone:
-			into.Committed, into.Higher = into.Committed+len(due), append(into.Higher, higher...)
+			into.Committed, into.Higher = into.Committed+len(d.due), append(into.Higher, d.higher...)
+			into.OtherMetadata = append(into.OtherMetadata, d.otherMetadata...)
 			return nil
 		case kafka.ErrGroupIDNotFound:
 			return source.Errorf(source.Refused, "a group of another kind has that name here; delete it, or choose another name")
@@ -160,13 +161,16 @@ func committable(image *meta.Image, call mirrorcall.Call, commits []source.Commi
 	return ids, nil
 }
 
+// difference is how commits stand to what a group has here.
+type difference struct{ due, higher, otherMetadata []source.Commit }
+
 // differing returns the commits that would change what the group has here. Only a standby's lower it: a group that has moved
 // is empty while it restarts, and must not be rewound. It keeps the higher offsets.
 func (s *Service) differing(ctx context.Context, kind mirrorcall.Kind, group string, topics map[string]kafka.TopicID,
-	commits []source.Commit) (due, higher []source.Commit, code kafka.ErrorCode) {
+	commits []source.Commit) (d difference, code kafka.ErrorCode) {
 	offsets := s.o.Quorum.Image().TopicByName(kafka.OffsetsTopic)
 	if offsets == nil {
-		return nil, nil, kafka.ErrCoordinatorNotAvailable
+		return d, kafka.ErrCoordinatorNotAvailable
 	}
 	q := wire.FindPositionsRequestGroup{Group: group,
 		CoordinatorEpoch: int32(offsets.Partitions[coord.PartitionOf(group, len(offsets.Partitions))].LeaderEpoch)}
@@ -181,18 +185,53 @@ func (s *Service) differing(ctx context.Context, kind mirrorcall.Kind, group str
 		response = s.o.Groups.Positions(w, &wire.FindPositionsRequest{Groups: []wire.FindPositionsRequestGroup{q}})
 	})
 	here := response().Groups[0]
+	var equal []source.Commit
 	for i, c := range commits {
 		switch {
 		case i >= len(here.Positions) || kafka.Offset(here.Positions[i].Offset) < c.Offset:
-			due = append(due, c)
+			d.due = append(d.due, c)
 		case kafka.Offset(here.Positions[i].Offset) == c.Offset:
+			equal = append(equal, c)
 		case kind == mirrorcall.CopyGroups:
-			due = append(due, c)
+			d.due = append(d.due, c)
 		default:
-			higher = append(higher, source.Commit{Topic: c.Topic, Partition: c.Partition, Offset: kafka.Offset(here.Positions[i].Offset)})
+			c.Offset, c.Metadata, c.Share = kafka.Offset(here.Positions[i].Offset), "", false
+			d.higher = append(d.higher, c)
 		}
 	}
-	return due, higher, kafka.ErrorCode(here.ErrorCode)
+	if here.ErrorCode != 0 {
+		return d, kafka.ErrorCode(here.ErrorCode)
+	}
+	d.otherMetadata, code = s.withOtherMetadata(ctx, group, equal)
+	if kind == mirrorcall.CopyGroups {
+		d.due, d.otherMetadata = append(d.due, d.otherMetadata...), nil
+	}
+	return d, code
+}
+
+// withOtherMetadata are the commits whose metadata the group does not have here.
+func (s *Service) withOtherMetadata(ctx context.Context, group string, commits []source.Commit) ([]source.Commit, kafka.ErrorCode) {
+	commits = slices.DeleteFunc(commits, func(c source.Commit) bool { return c.Metadata == "" })
+	if len(commits) == 0 {
+		return nil, kafka.ErrNone
+	}
+	outcome := s.outcome(ctx, func(w *purgatory.Waiter) *coord.Ticket {
+		return s.o.Groups.Fetch(w, "", wire.OffsetFetchRequestGroup{Group: group, MemberEpoch: -1}, false, true)
+	})
+	if outcome.Code != kafka.ErrNone {
+		return nil, outcome.Code
+	}
+	answer, here := outcome.Value.(wire.OffsetFetchResponseGroup), map[kafka.TopicPartition]string{}
+	for _, t := range answer.Topics {
+		for _, p := range t.Partitions {
+			if p.Metadata != nil {
+				here[kafka.TopicPartition{Topic: t.Topic, Partition: kafka.PartitionIndex(p.Partition)}] = *p.Metadata
+			}
+		}
+	}
+	return slices.DeleteFunc(commits, func(c source.Commit) bool {
+		return here[kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}] == c.Metadata
+	}), kafka.ErrorCode(answer.ErrorCode)
 }
 
 // commitOffsets commits as nobody's member, and without a leader epoch: those of the source mean nothing here.

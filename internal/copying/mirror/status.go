@@ -119,7 +119,7 @@ func (s *Service) Outline(image *meta.Image, l *meta.Link) mirrorcall.Status {
 func (s *Service) statusOf(ctx context.Context, image *meta.Image, l *meta.Link) mirrorcall.Status {
 	status := s.Outline(image, l)
 	progress, rate := s.Progress(ctx, image, l.Name)
-	status.Rate = rate
+	status.Rate, status.Deleted = rate, deletedMirrors(image, l.Name)
 	ctx, cancel := clock.Within(ctx, s.o.Clock, tellWait/2)
 	defer cancel()
 	if a := s.call(ctx, s.o.Quorum.Describe().Leader, mirrorcall.Call{Kind: mirrorcall.TellWatch, Link: l.Name}); a.Error == nil {

@@ -21,6 +21,9 @@ const (
 	Compare     Kind = "compare"  // Topics with one, Partition, From, To: Here and There, of the first offsets
 )
 
+// AskPositions asks this cluster, and not the source. Topics, none for all: Positions.
+const AskPositions Kind = "positions"
+
 // Orders change this cluster.
 const (
 	Create     Kind = "create"      // Topics, Replicas, Throttle, DryRun: Results
@@ -36,12 +39,13 @@ const (
 
 // Only brokers send these.
 const (
-	TellWork   Kind = "work"      // Work
-	TellWatch  Kind = "watch"     // Watch
-	CopyGroups Kind = "copy"      // Commits, Renew: Moved. It is a standby's, and also lowers offsets
-	RaiseHere  Kind = "raise"     // Commits, DryRun: Moved
-	DigestHere Kind = "digest"    // as Compare
-	SaveHere   Kind = "save-here" // as Save
+	TellWork      Kind = "work"           // Work
+	TellWatch     Kind = "watch"          // Watch
+	CopyGroups    Kind = "copy"           // Commits, Renew: Moved. It is a standby's, and also lowers offsets
+	RaiseHere     Kind = "raise"          // Commits, DryRun: Moved
+	TellPositions Kind = "positions-here" // Topics, Shards: Positions, in every copy
+	DigestHere    Kind = "digest"         // as Compare
+	SaveHere      Kind = "save-here"      // as Save
 )
 
 // Call is a question or an order about one link. It is the tag Call of DescribeCluster.
@@ -49,12 +53,13 @@ type Call struct {
 	Kind Kind   `json:"kind"`
 	Link string `json:"link"`
 
-	Topics    []string             `json:"topics,omitzero"`
-	Mark      source.Mark          `json:"mark,omitzero"`
-	Groups    []string             `json:"groups,omitzero"`
-	Partition kafka.PartitionIndex `json:"partition,omitzero"`
-	From      kafka.Offset         `json:"from,omitzero"`
-	To        kafka.Offset         `json:"to,omitzero"`
+	Topics    []string               `json:"topics,omitzero"`
+	Mark      source.Mark            `json:"mark,omitzero"`
+	Groups    []string               `json:"groups,omitzero"`
+	Partition kafka.PartitionIndex   `json:"partition,omitzero"`
+	Shards    []kafka.PartitionIndex `json:"shards,omitzero"` // of __consumer_offsets
+	From      kafka.Offset           `json:"from,omitzero"`
+	To        kafka.Offset           `json:"to,omitzero"`
 
 	Replicas  int            `json:"replicas,omitzero"` // 0: the default
 	Throttle  *int64         `json:"throttle,omitzero"` // nil: it stays
@@ -69,10 +74,11 @@ type Call struct {
 
 // Promotion is controller.PromoteMirrors.
 type Promotion struct {
-	Topics []Ends `json:"topics"`
-	All    bool   `json:"all,omitzero"`
-	Force  bool   `json:"force,omitzero"`
-	Skip   int64  `json:"skip,omitzero"`
+	Topics []Ends          `json:"topics"`
+	All    bool            `json:"all,omitzero"`
+	Force  bool            `json:"force,omitzero"`
+	Skip   int64           `json:"skip,omitzero"`
+	SkipIn []kafka.TopicID `json:"skip_in,omitzero"`
 }
 
 // Ends are those of a mirror's partitions.
@@ -92,19 +98,20 @@ type Answer struct {
 
 	Cluster source.Cluster `json:"cluster,omitzero"`
 	// Settings are those in effect, by topic. One whose settings the link's user may not see has no entry.
-	Settings map[string]map[string]string `json:"settings,omitzero"`
-	Offsets  source.Offsets               `json:"offsets,omitzero"`
-	Groups   []source.Group               `json:"groups,omitzero"`
-	Sizes    map[string]int64             `json:"sizes,omitzero"` // bytes of one copy, by topic
-	Writers  map[string]source.Writers    `json:"writers,omitzero"`
-	Access   source.Access                `json:"access,omitzero"`
-	Here     convert.Side                 `json:"here,omitzero"`
-	There    convert.Side                 `json:"there,omitzero"`
-	Results  []Result                     `json:"results,omitzero"`
-	Moved    []Moved                      `json:"moved,omitzero"`
-	Saving   Saving                       `json:"saving,omitzero"`
-	Work     Work                         `json:"work,omitzero"`
-	Watch    Watch                        `json:"watch,omitzero"`
+	Settings  map[string]map[string]string `json:"settings,omitzero"`
+	Offsets   source.Offsets               `json:"offsets,omitzero"`
+	Groups    []source.Group               `json:"groups,omitzero"`
+	Sizes     map[string]int64             `json:"sizes,omitzero"` // bytes of one copy, by topic
+	Writers   map[string]source.Writers    `json:"writers,omitzero"`
+	Access    source.Access                `json:"access,omitzero"`
+	Here      convert.Side                 `json:"here,omitzero"`
+	There     convert.Side                 `json:"there,omitzero"`
+	Results   []Result                     `json:"results,omitzero"`
+	Positions []Position                   `json:"positions,omitzero"`
+	Moved     []Moved                      `json:"moved,omitzero"`
+	Saving    Saving                       `json:"saving,omitzero"`
+	Work      Work                         `json:"work,omitzero"`
+	Watch     Watch                        `json:"watch,omitzero"`
 }
 
 // Result is what has become of a topic, or would.
@@ -122,5 +129,7 @@ type Moved struct {
 	Group     string          `json:"group"`
 	Committed int             `json:"committed,omitzero"`
 	Higher    []source.Commit `json:"higher,omitzero"` // were here already, and stay
-	Error     *source.Error   `json:"error,omitzero"`
+	// OtherMetadata are offsets that were here already with other metadata, which stays.
+	OtherMetadata []source.Commit `json:"other_metadata,omitzero"`
+	Error         *source.Error   `json:"error,omitzero"`
 }

@@ -10,13 +10,17 @@ import (
 )
 
 var patterns = map[string]string{
-	"orders":           "orders",
-	"orders, payments": "orders payments",
-	`shop\..*`:         "shop.a",
-	"*":                "orders orders2 payments shop.a _schemas",
-	"orders2{0,1}":     "orders orders2",
-	"":                 "refused",
-	"a)|(b":            "refused",
+	"orders":                      "orders",
+	"orders, payments":            "orders payments",
+	`shop\..*`:                    "shop.a",
+	"*":                           "orders orders2 payments shop.a _schemas",
+	"orders2{0,1}":                "orders orders2",
+	"(?!orders2,_.*$)*":           "orders payments shop.a",
+	"(?!(orders$)|[$)]$)orders.*": "orders2",
+	"(?!orders$)":                 "refused",
+	"(?!$).*":                     "refused",
+	"":                            "refused",
+	"a)|(b":                       "refused",
 }
 
 func chosen(text string) string {

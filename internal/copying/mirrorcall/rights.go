@@ -15,6 +15,7 @@ var rights = map[Kind]Right{
 	AskSizes: Administrators, AskWriters: Administrators, AskAccess: Administrators, Compare: Administrators,
 	Create: Administrators, Stand: Administrators, Throttle: Administrators, Remove: Administrators,
 	MoveGroups: Operators, Promote: Operators, StepBack: Operators,
+	AskPositions: Operators, TellPositions: Brokers,
 	TellWork: Brokers, TellWatch: Brokers, CopyGroups: Brokers, RaiseHere: Brokers, DigestHere: Brokers,
 	Accept: Operators, Save: Administrators, SaveHere: Brokers,
 }

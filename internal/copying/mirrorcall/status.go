@@ -168,6 +168,8 @@ type Status struct {
 	Rate    int64   `json:"rate"`            // bytes a second, lately
 	Watch   *Watch  `json:"watch,omitzero"`  // nil: the controller has not answered
 	Topics  []Topic `json:"topics"`
+	// Deleted are the names of mirrors that were deleted before a promotion, and still hold the offsets of their groups.
+	Deleted []string `json:"deleted,omitzero"`
 }
 
 // Exposure is what WindowMax limits: the loss window, and while that is not known, the longest time for which something

@@ -3,6 +3,8 @@ package remote
 import (
 	"cmp"
 	"context"
+	"slices"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,7 +14,8 @@ import (
 
 // Access implements mirror.Source.
 func (s *Source) Access(ctx context.Context) (a source.Access, err error) {
-	a.ACLs, a.ACLsError = s.acls(ctx)
+	a.ACLs, a.Open, a.ACLsError = s.acls(ctx)
+	a.Broker = s.brokerSettings(ctx)
 	a.Users, a.UsersError = s.users(ctx)
 	a.Quotas, a.QuotasError = s.quotas(ctx)
 	a.Unreadable, err = s.unreadable(ctx)
@@ -35,7 +38,7 @@ func (s *Source) unreadable(ctx context.Context) (names []string, _ error) {
 	return names, nil
 }
 
-func (s *Source) acls(ctx context.Context) (list []source.ACL, _ *source.Error) {
+func (s *Source) acls(ctx context.Context) (list []source.ACL, open bool, _ *source.Error) {
 	const what = "ask the source for its ACLs"
 	q := kmsg.NewPtrDescribeACLsRequest()
 	q.ResourceType, q.ResourcePatternType = kmsg.ACLResourceTypeAny, kmsg.ACLResourcePatternTypeAny
@@ -43,9 +46,9 @@ func (s *Source) acls(ctx context.Context) (list []source.ACL, _ *source.Error) 
 	answer, err := q.RequestWith(ctx, s.client)
 	switch {
 	case err != nil:
-		return nil, failure(what, err)
+		return nil, false, failure(what, err)
 	case answer.ErrorCode == kerr.SecurityDisabled.Code:
-		return nil, nil
+		return nil, true, nil
 	}
 	for _, r := range answer.Resources {
 		for _, x := range r.ACLs {
@@ -53,7 +56,35 @@ func (s *Source) acls(ctx context.Context) (list []source.ACL, _ *source.Error) 
 				Principal: x.Principal, Host: x.Host, Operation: int8(x.Operation), Permission: int8(x.PermissionType)})
 		}
 	}
-	return list, refusal(what, answer.ErrorCode)
+	return list, false, refusal(what, answer.ErrorCode)
+}
+
+// brokerSettings is nil unless a broker tells them.
+func (s *Source) brokerSettings(ctx context.Context) map[string]string {
+	brokers := kmsg.NewPtrMetadataRequest()
+	brokers.Topics = []kmsg.MetadataRequestTopic{}
+	cluster, err := brokers.RequestWith(ctx, s.client)
+	if err != nil || len(cluster.Brokers) == 0 {
+		return nil
+	}
+	q := kmsg.NewPtrDescribeConfigsRequest()
+	q.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker,
+		ResourceName: strconv.Itoa(int(cluster.Brokers[0].NodeID))}}
+	answer, err := q.RequestWith(ctx, s.client)
+	if err != nil || len(answer.Resources) == 0 || answer.Resources[0].ErrorCode != 0 {
+		return nil
+	}
+	settings := map[string]string{}
+	for _, c := range answer.Resources[0].Configs {
+		switch {
+		case !slices.Contains(source.BrokerKeys, c.Name):
+		case c.IsSensitive:
+			settings[c.Name] = source.Hidden
+		case c.Value != nil:
+			settings[c.Name] = *c.Value
+		}
+	}
+	return settings
 }
 
 func (s *Source) users(ctx context.Context) (names []string, _ *source.Error) {

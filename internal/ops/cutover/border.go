@@ -59,11 +59,11 @@ const Unnamed source.Cause = "unnamed"
 const unnamedWait = 10 * time.Second
 
 // others are the topics of the link outside the scope. The groups of a standby's are left to its rounds. After a promotion by
-// force, an offset at the source may stand for results that never came here.
+// force, an offset at the source may stand for results that never came here, and after a way back for other records.
 func (s scope) others() []mirrorcall.Topic {
 	inside := copiesOf(s.topics)
 	return slices.DeleteFunc(Choice{}.here(s.status), func(t mirrorcall.Topic) bool {
-		return inside[t.Name].Name != "" || t.Phase == standbyPhase || t.Phase == forcedPhase
+		return inside[t.Name].Name != "" || t.Phase == standbyPhase || t.Phase == forcedPhase || t.Back.IsClosed()
 	})
 }
 

@@ -30,7 +30,7 @@ const (
 // Finding is one result of a check.
 type Finding struct {
 	Level Level  `json:"level"`
-	About string `json:"about"` // source, topics, settings, disks, groups, users, acls or quotas
+	About string `json:"about"` // source, topics, settings, disks, groups, users, acls, quotas, readers or defaults
 	Text  string `json:"text"`
 	// Names are all the topics, groups, users or rules that it is about.
 	Names []string `json:"names,omitzero"`
@@ -114,8 +114,18 @@ func (l Link) Check(ctx context.Context, topics Choice) (Report, error) {
 		return r, err
 	}
 	here, err := l.grantsHere(ctx)
+	if err != nil {
+		return r, err
+	}
 	r.ofAccess(told.Access, here)
-	return r, err
+	r.ofLogins(grantsOf(told.Access), here)
+	settings, err := l.settingsHere(ctx)
+	if err != nil {
+		return r, err
+	}
+	r.ofReaders(told.Access, here, settings, names)
+	r.ofDefaults(told.Access.Broker, settings)
+	return r, nil
 }
 
 func (l Link) checkNotItself(ctx context.Context, r *Report, sourceID string) error {
@@ -235,16 +245,22 @@ const usualMetadataMax = 4096
 
 // ofGroups takes sorted topics, and the groups here with whether they have members.
 func (r *Report) ofGroups(groups []source.Group, topics []string, here map[string]bool) {
-	var hidden, split, taken, sharing, wordy []string
+	var hidden, split, taken, sharing, wordy, streams []string
 	moving, running := 0, 0
 	for _, g := range groups {
 		inside := 0
+		for _, topic := range g.Pending { // it has an offset there, which is not told yet
+			g.Commits = append(g.Commits, source.Commit{Topic: topic})
+		}
 		for _, x := range g.Commits {
 			if _, chosen := slices.BinarySearch(topics, x.Topic); chosen {
 				inside++
 			}
 		}
-		if g.Error != nil {
+		if g.Streams && inside > 0 {
+			streams = append(streams, g.Name)
+		}
+		if g.Error != nil && len(g.Pending) == 0 {
 			hidden = append(hidden, g.Name)
 		}
 		if g.IsShare() && inside > 0 || slices.ContainsFunc(g.Shares, func(topic string) bool { return slices.Contains(topics, topic) }) {
@@ -270,6 +286,7 @@ func (r *Report) ofGroups(groups []source.Group, topics []string, here map[strin
 		Cure: "Give each its dead letter topic and its other settings here, with `holdfast group config set`, before its workers move"})
 	r.addIfAny(Finding{Level: Warning, About: "groups", Text: "their offsets have more metadata than the default allows", Names: wordy,
 		Cure: "Give offset.metadata.max.bytes here the value that it has at the source"})
+	r.addIfAny(Finding{Level: Problem, About: "groups", Text: "these are streams groups", Names: streams, Cure: StreamsCure})
 	r.conclude("groups", "%d have offsets in these topics, and %d of them have members", moving, running)
 	r.addIfAny(Finding{Level: Warning, About: "groups", Text: "these also read topics that are not copied", Names: split,
 		Cure: "Copy all topics of a group, since its consumers read from one cluster"})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
@@ -41,6 +42,7 @@ type Creation struct {
 	Topics   Choice
 	Replicas int    // 0: the default
 	Throttle *int64 // nil: it stays
+	Standby  bool   // the offsets of groups are then the source's
 }
 
 // CopyPlan is what a Creation would do, or has done.
@@ -58,6 +60,8 @@ type CopyPlan struct {
 	// Unmatched are the source's topics that do not match, and have no mirror. Doubts are warnings about parts of the pattern.
 	Unmatched Sample   `json:"unmatched,omitzero"`
 	Doubts    []string `json:"pattern_warnings,omitzero"`
+	// Groups get the offsets that they had in deleted mirrors of these topics.
+	Groups []Move `json:"groups,omitzero"`
 
 	cluster source.Cluster
 	status  mirrorcall.Status
@@ -99,6 +103,16 @@ func (l Link) PlanCopy(ctx context.Context, c Creation) (CopyPlan, error) {
 	plan.Unmatched = sampleOf(slices.DeleteFunc(unmirrored(cluster, status), func(name string) bool {
 		return c.Topics.has(name, cluster.Topics[name])
 	}))
+	if !c.Standby {
+		if err := l.planInheritance(ctx, &plan); err != nil {
+			return plan, err
+		}
+	}
+	for i, t := range plan.Topics {
+		if t.Result == Exists && c.Replicas > 0 && t.Replicas != c.Replicas {
+			plan.Topics[i].Warning = "the mirror exists, and keeps its number of replicas"
+		}
+	}
 	if unsized != nil {
 		plan.Room.Needed, plan.Room.Unknown = NotKnown, unsized.Error()
 	}
@@ -161,8 +175,38 @@ func (c *Copy) take(r mirrorcall.Result, ifNew Step) {
 	}
 }
 
+// inheritWait is how long the coordinators may take to hear of a new mirror.
+const inheritWait = 10 * time.Second
+
 // Create makes the mirrors that a plan has shown, and no others, and notes in it what became of them.
 func (l Link) Create(ctx context.Context, c Creation, plan *CopyPlan) error {
+	if err := l.createMirrors(ctx, c, plan); err != nil {
+		return err
+	}
+	if len(plan.Groups) == 0 {
+		return nil
+	}
+	var outcome []Move
+	l.Wait = inheritWait
+	_, err := l.await(ctx, func() (waits string, _ error) {
+		moves := slices.Clone(plan.Groups)
+		err := l.raise(ctx, moves, false)
+		for _, m := range moves {
+			if m.Error != nil && !isLasting(m.Error.Cause) { // its coordinator may not know the topic yet
+				waits = "group " + m.Group + ": " + m.Error.Text
+			}
+		}
+		outcome = moves
+		return waits, err
+	})
+	plan.Groups = outcome
+	if err != nil {
+		return failure.WithFix(fmt.Errorf("the mirrors exist, but their groups lack their offsets: %w", err), "Run the command again.")
+	}
+	return nil
+}
+
+func (l Link) createMirrors(ctx context.Context, c Creation, plan *CopyPlan) error {
 	names := plan.Named(ToCreate)
 	if len(names) == 0 && (c.Throttle == nil || len(plan.Named(Exists)) == 0) {
 		return nil
@@ -199,6 +243,9 @@ func (l Link) PlanRemoval(ctx context.Context) (_ mirrorcall.Status, found bool,
 	if names := namesOf(copying(s.Topics)); len(names) > 0 {
 		err = failure.WithFix(fmt.Errorf("link %s still copies %d topic(s), such as %s", l.Name, len(names), names[0]),
 			"Promote them with `%s`, or delete them with `holdfast topic delete`.", shell.Holdfast("mirror promote").With("--link", l.Name))
+	}
+	if err == nil {
+		err = l.checkNothingLeft(ctx, s)
 	}
 	return s, found, err
 }

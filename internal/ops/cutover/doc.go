@@ -16,6 +16,7 @@
 //	check.go      what would not work here
 //	settings.go   which settings of the source do not come along
 //	access.go     users, ACLs and quotas that are missing, and their file
+//	readers.go    who may read on one side only, and defaults that keep less here
 //	room.go       how many bytes have to fit
 //	create.go     mirrors and standbys; the throttle; the end of a link
 //	omitted.go    topics of the source that a pattern or a link leaves out
@@ -23,6 +24,8 @@
 //	losses.go     stored ranges: accepting them, and saving late records
 //	tally.go      judges the digests of one partition
 //	groups.go     moves the offsets of groups
+//	starts.go     raises them to the starts after a promotion by force
+//	positions.go  the offsets in deleted mirrors: for a new copy, or for the source
 //	border.go     groups and producers on both sides of a promotion of some topics
 //	obstacles.go  judges whether mirrors may be promoted
 //	left_out.go   what the loss window of a standby does not hold for

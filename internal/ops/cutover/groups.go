@@ -3,21 +3,16 @@ package cutover
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/display"
-	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/mirrored"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -45,9 +40,11 @@ type ChangeKind string
 
 // The kinds.
 const (
-	Limited     ChangeKind = "limited"  // to where the source's records end here
-	ToStart     ChangeKind = "raised"   // to the start of the log
-	NoPartition ChangeKind = "left-out" // this cluster lacks the partition, or does not know where the source's records end
+	Limited     ChangeKind = "limited"          // to where the source's records end here
+	ToStart     ChangeKind = "raised"           // to the start of the log
+	NoPartition ChangeKind = "left-out"         // this cluster lacks the partition, or does not know where the source's records end
+	NoMetadata  ChangeKind = "metadata-dropped" // the group has the same offset here, with other metadata
+	Parted      ChangeKind = "diverged"         // to the offset at the source, because the copy has other records
 )
 
 // Change is one such offset.
@@ -63,6 +60,8 @@ var changeTexts = map[ChangeKind]string{
 	Limited:     "offset %d becomes %d, where the source's records end here",
 	ToStart:     "offset %d is raised to %d, the start of the log; the records between them are gone",
 	NoPartition: "offset %[1]d is left out, because the partition is not copied; auto.offset.reset decides there",
+	NoMetadata:  "offset %[1]d is here already, and keeps the metadata that it has here; that of the source is dropped",
+	Parted:      "offset %d becomes %d, because the source may have other records than the group has read here",
 }
 
 // String is one line.
@@ -232,6 +231,7 @@ func (l Link) PlanMoves(ctx context.Context, names []string) ([]Move, error) {
 	if err != nil {
 		return nil, err
 	}
+	earlier := l.uninherited(ctx, status, copying(status.Topics))
 	readAt, moves := l.Conn.Clock.Now(), make([]Move, len(groups))
 	_, err = l.await(ctx, func() (waits string, _ error) {
 		ago := l.Conn.Clock.Since(readAt)
@@ -240,6 +240,10 @@ func (l Link) PlanMoves(ctx context.Context, names []string) ([]Move, error) {
 		for i, g := range groups {
 			moves[i] = here.moveOf(g)
 			if moves[i].Error = here.unmovable(g, active[g.Name]); moves[i].Error != nil {
+				continue
+			}
+			if k := slices.IndexFunc(earlier, func(o Obstacle) bool { return o.Place == "" || o.Place == "group "+g.Name }); k >= 0 {
+				moves[i].Error = source.Errorf(earlier[k].Cause, "%s. %s", earlier[k].Text, Cure(l.Name, earlier[k].Cause))
 				continue
 			}
 			why := here.behind(g, ends, ago)
@@ -305,6 +309,9 @@ func (l Link) raise(ctx context.Context, moves []Move, dryRun bool) error {
 		}
 		for i, m := range into {
 			m.Raised += a.Moved[i].Committed
+			for _, x := range a.Moved[i].OtherMetadata {
+				m.Changes = append(m.Changes, changeOf(NoMetadata, x, x.Offset))
+			}
 			m.Higher, m.Error = append(m.Higher, a.Moved[i].Higher...), cmp.Or(m.Error, a.Moved[i].Error)
 		}
 		batch, into, size = nil, nil, 0
@@ -312,6 +319,7 @@ func (l Link) raise(ctx context.Context, moves []Move, dryRun bool) error {
 	}
 	for i := range moves {
 		m := &moves[i]
+		m.Changes = slices.DeleteFunc(slices.Clone(m.Changes), func(c Change) bool { return c.Kind == NoMetadata })
 		if m.Raised, m.Higher = 0, nil; m.Error != nil {
 			continue
 		}
@@ -328,70 +336,4 @@ func (l Link) raise(ctx context.Context, moves []Move, dryRun bool) error {
 		return nil
 	}
 	return send()
-}
-
-// offsetsHere are those of all groups of this cluster.
-func (l Link) offsetsHere(ctx context.Context) (kadm.FetchOffsetsResponses, error) {
-	active, err := l.activeHere(ctx)
-	if err != nil || len(active) == 0 {
-		return nil, err
-	}
-	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
-	defer cancel()
-	return kadm.NewClient(l.Conn.Client).FetchManyOffsets(ctx, slices.Sorted(maps.Keys(active))...), nil
-}
-
-// mayReadOffsets refuses a login that could promote by force, and then not finish with belowStarts.
-func (l Link) mayReadOffsets(ctx context.Context) error {
-	if !l.Conn.Secret.IsZero() { // it would be told of no group, and take that for nothing to raise
-		return needsLogin("the broker's secret may not")
-	}
-	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
-	defer cancel()
-	fetched, _ := l.offsetsHere(ctx) // a broker that is down stops no fail-over; belowStarts asks again, and reports it
-	var hidden []string
-	for _, name := range slices.Sorted(maps.Keys(fetched)) {
-		if errors.Is(fetched[name].Err, kerr.GroupAuthorizationFailed) {
-			hidden = append(hidden, name)
-		}
-	}
-	if len(hidden) == 0 {
-		return nil
-	}
-	return needsLogin("this login may not: " + display.Clean(display.SomeNames(hidden)))
-}
-
-func needsLogin(why string) error {
-	return failure.WithFix(errors.New("a forced promotion has to read the offsets of groups, and "+why),
-		"Nothing was changed. Log in (-F FILE or --profile) as a user with ALTER and DESCRIBE on the cluster, and DESCRIBE on all\n"+
-			"groups and topics. The broker's secret can make such a user:\n"+
-			"  `holdfast user create NAME --ask-password`\n"+
-			"  `holdfast acl create NAME --allow alter,describe --cluster`\n"+
-			"  `holdfast acl create NAME --allow describe --group '*' --topic '*'`")
-}
-
-// belowStarts are the moves that bring the groups here up to the starts of some topics. Their consumers would otherwise
-// follow auto.offset.reset, and mostly skip to the end.
-func (l Link) belowStarts(ctx context.Context, topics []mirrorcall.Topic, all leaders) (moves []Move, _ error) {
-	fetched, err := l.offsetsHere(ctx)
-	if err != nil {
-		return nil, err
-	}
-	here := copiesOf(topics)
-	for _, name := range slices.Sorted(maps.Keys(fetched)) {
-		m := Move{Group: name}
-		if err := cmp.Or(fetched[name].Err, fetched[name].Fetched.Error()); err != nil {
-			m.Error = source.Errorf(source.Failed, "read its offsets: %s", display.Clean(err.Error()))
-		}
-		for _, o := range fetched[name].Fetched.Sorted() {
-			x := source.Commit{Topic: o.Topic, Partition: kafka.PartitionIndex(o.Partition), Metadata: o.Metadata}
-			if x.Offset = all[at(x.Topic, x.Partition)].LogStart; here[x.Topic].Name != "" && 0 <= o.At && o.At < int64(x.Offset) {
-				m.Offsets = append(m.Offsets, x)
-			}
-		}
-		if m.Error != nil || len(m.Offsets) > 0 {
-			moves = append(moves, m)
-		}
-	}
-	return moves, nil
 }

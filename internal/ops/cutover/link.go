@@ -55,8 +55,26 @@ func Choose(text string) (Choice, error) {
 	return Choice{text, pattern}, nil
 }
 
+// Without leaves the topics out that match another pattern.
+func (c Choice) Without(text string) (Choice, error) {
+	if _, err := Choose(text); err != nil {
+		return Choice{}, err
+	}
+	both := mirrorcall.Excluding(cmp.Or(c.text, ".*"), text)
+	if _, excluded := mirrorcall.SplitPattern(both); excluded != text {
+		return Choice{}, fmt.Errorf("%s cannot be stored beside another pattern; write it more simply", Quoted(text))
+	}
+	return Choose(both)
+}
+
 // Quoted is a pattern as it was typed, for a terminal. %q would double its backslashes.
-func Quoted(pattern string) string { return `"` + display.Clean(pattern) + `"` }
+func Quoted(pattern string) string {
+	chosen, excluded := mirrorcall.SplitPattern(pattern)
+	if excluded == "" {
+		return `"` + display.Clean(pattern) + `"`
+	}
+	return fmt.Sprintf(`"%s" without "%s"`, display.Clean(chosen), display.Clean(excluded))
+}
 
 // IsAll reports whether no pattern was given.
 func (c Choice) IsAll() bool { return c.text == "" }

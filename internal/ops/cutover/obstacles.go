@@ -26,6 +26,8 @@ const (
 	// Unmirrored: a named group reads a topic that has no mirror. NoGroup: the source has no offsets of it.
 	Unmirrored source.Cause = "unmirrored"
 	NoGroup    source.Cause = "no-group"
+	// Uninherited: the offsets of a group are still in the deleted mirror of a topic that was copied anew.
+	Uninherited source.Cause = "uninherited"
 	// Unfinished: the topic at the source is itself being restored, or a mirror.
 	Unfinished source.Cause = "unfinished"
 )
@@ -47,7 +49,8 @@ var cures = map[source.Cause]string{
 	NoGroup: "Check the name, and that the link's user may describe the group. Leave out one that has never committed",
 	mirrorcall.KeysUnknown: "Read the late records at the source with `holdfast consume`, and decide for each key; " +
 		"then `holdfast mirror accept LINK --cause late`",
-	Unfinished: "Let the restore at the source end, or promote the mirror there first",
+	Uninherited: "Stop the group here, and run `holdfast mirror create LINK --topics TOPIC` again: it gives the new copy these offsets",
+	Unfinished:  "Let the restore at the source end, or promote the mirror there first",
 
 	NoLink: "Mirror commands go to the cluster that receives the copy; -b HOST:PORT chooses it. " +
 		"A new link needs mirror.link.LINK.bootstrap.servers in the settings of its brokers",

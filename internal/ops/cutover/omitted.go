@@ -85,6 +85,16 @@ var globSigns = strings.NewReplacer(`\*`, ".*", `\?`, ".")
 
 // doubts has a warning for each part of a pattern that seems to be a slip.
 func (c Choice) doubts(cluster source.Cluster) (warnings []string) {
+	chosen, excluded := mirrorcall.SplitPattern(c.text)
+	for _, text := range []string{chosen, excluded} {
+		if half, err := Choose(text); err == nil { // there may be none
+			warnings = append(warnings, half.slips(cluster)...)
+		}
+	}
+	return warnings
+}
+
+func (c Choice) slips(cluster source.Cluster) (warnings []string) {
 	all := Choice{}.atSource(cluster)
 	left := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return c.has(name, cluster.Topics[name]) })
 	for _, part := range c.parts() {

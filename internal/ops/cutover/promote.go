@@ -31,6 +31,8 @@ type Promotion struct {
 	// Force asks the source nothing. Skip offsets then stay free behind each end.
 	Force bool
 	Skip  int64
+	// SkipIn are the topics that skip them.
+	SkipIn Choice
 }
 
 // Opening is a topic that is promoted.
@@ -41,6 +43,8 @@ type Opening struct {
 	// Skipped counts offsets that the source had deleted before they were copied.
 	Skipped   int64 `json:"skipped,omitzero"`
 	Compacted bool  `json:"compacted,omitzero"`
+	// Unused offsets stay free behind each end.
+	Unused int64 `json:"unused,omitzero"`
 	// Overdue: a group has not read records that are older than retention.ms, so the topic is held for a day.
 	Overdue bool `json:"overdue,omitzero"`
 	// Groups are the source's retention.groups, which it goes on waiting for.
@@ -52,7 +56,9 @@ type PromotionPlan struct {
 	Link   string    `json:"link"`
 	Topics []Opening `json:"topics"`
 	// Before are the chosen topics that an earlier run has promoted.
-	Before    []string   `json:"promoted_before,omitzero"`
+	Before []string `json:"promoted_before,omitzero"`
+	// Unskipped are those of them that have skipped fewer offsets than this run asks for. That cannot be made up for.
+	Unskipped []string   `json:"unskipped,omitzero"`
 	Obstacles []Obstacle `json:"obstacles,omitzero"`
 	Groups    []Move     `json:"groups,omitzero"`
 	// Border is empty unless topics stay mirrors, or groups read topics that were promoted earlier.
@@ -75,7 +81,7 @@ type PromotionPlan struct {
 	// Entered: the cluster has taken the promotion. Open: its leaders take writes.
 	Entered bool `json:"promoted"`
 	Open    bool `json:"open"`
-	// Raised are the groups whose offsets lay below the starts, after a forced promotion.
+	// Raised are the groups whose offsets lie below the starts, at a forced promotion.
 	Raised []Move `json:"raised,omitzero"`
 	// Held are the topics whose retention waits for a day.
 	Held []string `json:"held,omitzero"`
@@ -99,16 +105,39 @@ func (s scope) needsSource() bool {
 	return len(s.topics) > 0 || s.pattern != nil || len(s.named) > 0 || len(s.inputs()) > 0
 }
 
+func (r Promotion) skipOf(t mirrorcall.Topic) int64 {
+	if !r.SkipIn.has(t.Name, source.Topic{}) {
+		return 0
+	}
+	return r.Skip
+}
+
+// skipping is what the controller is told. Without ids, all topics skip.
+func (r Promotion) skipping(topics []mirrorcall.Topic) (offsets int64, only []kafka.TopicID) {
+	if r.SkipIn.IsAll() {
+		return r.Skip, nil
+	}
+	for _, t := range topics {
+		if r.skipOf(t) > 0 {
+			offsets, only = r.Skip, append(only, t.ID)
+		}
+	}
+	return offsets, only
+}
+
 func (r Promotion) scopeOf(status mirrorcall.Status) (scope, error) {
 	s := scope{status: status, topics: copying(r.Topics.here(status)), named: slices.Compact(slices.Sorted(slices.Values(r.Groups)))}
 	switch {
+	case !r.SkipIn.IsAll() && len(r.SkipIn.here(mirrorcall.Status{Topics: r.Topics.here(status)})) == 0:
+		return s, failure.WithFix(fmt.Errorf("--skip-topics %s matches none of the topics to promote", Quoted(r.SkipIn.text)),
+			"`%s` lists the topics of the link.", StatusCommand(status.Name))
 	case r.Topics.IsAll() && status.Pattern != "":
 		pattern, err := Choose(status.Pattern)
 		s.pattern = &pattern
 		return s, err
 	case !r.Topics.IsAll() && slices.ContainsFunc(s.topics, func(t mirrorcall.Topic) bool { return t.Phase == standbyPhase }):
 		return s, failure.WithFix(fmt.Errorf("link %s is a standby, whose topics are promoted together", status.Name),
-			"Leave out --topics.")
+			"Leave out --topics and --exclude.")
 	case !r.Topics.IsAll() && len(r.Topics.here(status)) == 0:
 		return s, failure.WithFix(fmt.Errorf("no topic of link %s matches %s", status.Name, Quoted(r.Topics.text)),
 			"`%s` lists its topics.", StatusCommand(status.Name))
@@ -130,14 +159,15 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 	if p.scope, err = l.scope(ctx, r); err != nil {
 		return p, err
 	}
-	if r.Force {
-		if err := l.mayReadOffsets(ctx); err != nil {
+	if raising := r.raising(p.scope.status); len(raising) > 0 {
+		if p.Raised, err = l.planRaising(ctx, raising); err != nil {
 			return p, err
 		}
 	}
 	switch {
 	case r.Force:
 		p.Missing, p.SourceAnswers = p.scope.missing(), p.scope.hearsSource()
+		p.Missing = append(p.Missing, l.uninherited(ctx, p.scope.status, p.scope.topics)...)
 	case !p.scope.needsSource():
 	default:
 		if err := l.check(ctx, r, &p); err != nil {
@@ -162,6 +192,9 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 		if !t.IsCopying() {
 			p.Before = append(p.Before, t.Name)
 		}
+		if !t.IsCopying() && t.Back.Skip < r.skipOf(t) {
+			p.Unskipped = append(p.Unskipped, t.Name)
+		}
 	}
 	p.Room = l.roomAfter(ctx, r, p.scope.topics)
 	return p, ctx.Err()
@@ -171,7 +204,7 @@ func (p PromotionPlan) openings(r Promotion) []Opening {
 	list := []Opening{}
 	for _, t := range p.scope.topics {
 		o := Opening{Topic: t.Name, Bytes: bytesOf(t), Compacted: isCompacted(t), Overdue: p.overdue[t.Name],
-			Groups: p.sight.settings[t.Name][config.GroupsKey], Skipped: mirrored.SkippedOf(t)}
+			Groups: p.sight.settings[t.Name][config.GroupsKey], Skipped: mirrored.SkippedOf(t), Unused: r.skipOf(t)}
 		for _, x := range t.Partitions {
 			end := x.End
 			if !r.Force {
@@ -209,6 +242,9 @@ func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 	}
 	if p.Obstacles, err = l.compareCompacted(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
 		return err
+	}
+	if p.Obstacles = l.uninherited(ctx, p.scope.status, p.scope.topics); len(p.Obstacles) > 0 {
+		return nil
 	}
 	p.Groups, p.overdue = p.moves(), l.overdue(ctx, p.scope.topics, p.sight)
 	if err := l.raise(ctx, p.Groups, true); err != nil {
@@ -405,11 +441,12 @@ func (l Link) enter(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 		}
 		p.Topics = p.openings(r)
 	}
-	order := mirrorcall.Promotion{All: r.Topics.IsAll(), Force: r.Force, Skip: r.Skip}
+	order := mirrorcall.Promotion{All: r.Topics.IsAll(), Force: r.Force}
 	for i, t := range p.scope.topics {
 		order.Topics = append(order.Topics, mirrorcall.Ends{ID: t.ID, Ends: p.Topics[i].Ends, Hold: p.Topics[i].Overdue,
 			Groups: p.Topics[i].Groups, GroupsMax: p.sight.settings[t.Name][config.GroupsMaxKey], SourceEnds: sourceEnds(t)})
 	}
+	order.Skip, order.SkipIn = r.skipping(p.scope.topics)
 	if _, err = l.call(ctx, mirrorcall.Call{Kind: mirrorcall.Promote, Promotion: &order}); err != nil {
 		return failure.WithFix(err, "`%s` shows whether the topics were promoted. The command can be run again.", StatusCommand(l.Name))
 	}

@@ -34,7 +34,7 @@ var cures = map[source.Cause]string{
 	source.Shorter:      "Start the source's brokers that are down. If it has lost these records, the partition diverges",
 	source.Refused:      "`holdfast cluster health` says why this cluster takes no writes; the link goes on by itself",
 	source.Diverged:     "This may be the only copy of records that the source has lost. " + copyAnew,
-	source.NameTaken:    "Leave it out of the pattern. Only if no client needs ours, `holdfast topic delete TOPIC` frees the name",
+	source.NameTaken:    "Leave it out with --exclude. Only if no client needs ours, `holdfast topic delete TOPIC` frees the name",
 	source.HasMembers:   "The offsets of this group belong to the source: give the consumers here another group.id",
 
 	mirrorcall.FirstCopy:   nextRound,

@@ -142,7 +142,11 @@ func (m *move) run(rounds int) {
 	t, seed := m.t, rig.Seed(m.t)
 	load := startLoad(t, m.kafka.Addr(), seed)
 	load.goesOn(t)
-	if out := m.here.Do("mirror", "check", old, "--topics", shop); strings.Contains(out, "is no setting") {
+	checked, err := m.here.Try("mirror", "check", old, "--topics", shop)
+	if isGuarded := m.kind.Secured != ""; strings.Contains(checked, "here everybody may read") != isGuarded || err != nil && !isGuarded {
+		t.Errorf("only a source with ACLs is less open than this cluster: %s %v", checked, err)
+	}
+	if strings.Contains(checked, "is no setting") {
 		t.Error("the check warns of a default of Kafka")
 	}
 	m.here.Do("mirror", "create", old, "--topics", shop, "--yes")

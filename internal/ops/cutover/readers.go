@@ -1,0 +1,225 @@
+package cutover
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/config"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/security/access"
+)
+
+const (
+	everyoneKey = "allow.everyone.if.no.acl.found"
+	supersKey   = "super.users"
+	// anybody stands for a login that no rule names.
+	anybody = kafka.Principal("User:" + access.Wildcard)
+)
+
+// settingsHere are those of one broker of this cluster.
+func (l Link) settingsHere(ctx context.Context) (map[string]string, error) {
+	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
+	defer cancel()
+	adm := kadm.NewClient(l.Conn.Client)
+	cluster, err := adm.BrokerMetadata(ctx)
+	if err != nil || len(cluster.Brokers) == 0 {
+		return nil, fmt.Errorf("list the brokers here: %w", display.CmpOr(err, error(kafka.ErrBrokerNotAvailable)))
+	}
+	all, err := adm.DescribeBrokerConfigs(ctx, cluster.Brokers[0].NodeID)
+	settings := map[string]string{}
+	for _, broker := range all {
+		err = display.CmpOr(err, broker.Err)
+		for _, c := range broker.Configs {
+			if c.Value != nil {
+				settings[c.Key] = *c.Value
+			}
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the settings of a broker here: %w", err)
+	}
+	return settings, nil
+}
+
+// enforces reports whether a broker with these settings goes by its ACLs.
+func enforces(settings map[string]string) bool {
+	return settings[config.SecurityModeKey] == config.SecurityEnforce || settings["authorizer.class.name"] != ""
+}
+
+// gate is who gets into a cluster that goes by its ACLs.
+type gate struct {
+	rules    *access.Rules
+	supers   []kafka.Principal
+	everyone bool
+}
+
+func gateOf(g grants, settings map[string]string) gate {
+	x := gate{rules: access.None(), everyone: strings.EqualFold(settings[everyoneKey], "true")}
+	for _, r := range g.rules {
+		x.rules = x.rules.With(r)
+	}
+	for name := range strings.SplitSeq(settings[supersKey], ";") {
+		if name = strings.TrimSpace(name); name != "" && name != source.Hidden {
+			x.supers = append(x.supers, kafka.Principal(name))
+		}
+	}
+	return x
+}
+
+// reader is a login at an address.
+type reader struct {
+	who  kafka.Principal
+	host string
+}
+
+func (g gate) lets(r reader, topic string) bool {
+	host, _, _ := strings.Cut(r.host, "/") // the first address of a network stands for it
+	answer := g.rules.Decide(access.Question{Principal: r.who, Host: host, Operation: access.Read, Resource: access.Topic, Name: topic,
+		Networks: true})
+	return slices.Contains(g.supers, r.who) || answer == access.Allowed || answer == access.Unruled && g.everyone
+}
+
+// beyond names those whom g lets read one of the topics, while other does not. Only the readers of a rule that one side lacks
+// can differ, and anybody.
+func (g gate) beyond(other gate, topics []string) (names []string) {
+	readers := map[reader]bool{{anybody, access.Wildcard}: true}
+	for _, who := range g.supers {
+		readers[reader{who, access.Wildcard}] = true
+	}
+	for _, sides := range [][2]gate{{g, other}, {other, g}} {
+		for r := range sides[0].rules.All() {
+			if r.Resource == access.Topic && !sides[1].rules.Has(r) {
+				readers[reader{r.Principal, r.Host}] = true
+			}
+		}
+	}
+	for r := range maps.Keys(readers) {
+		opened := slices.DeleteFunc(slices.Clone(topics), func(topic string) bool { return !g.lets(r, topic) || other.lets(r, topic) })
+		name := string(r.who)
+		if r.host != access.Wildcard {
+			name += " at " + r.host
+		}
+		if len(opened) > 0 {
+			names = append(names, fmt.Sprintf("%s (%s)", name, display.SomeNames(opened)))
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// ofReaders compares who may read the topics on both sides.
+func (r *Report) ofReaders(told source.Access, here grants, settings map[string]string, topics []string) {
+	const about = "readers"
+	isRefused := told.ACLsError != nil && told.ACLsError.Cause == source.Forbidden
+	isHoldfast := told.Broker[config.SecurityModeKey] != ""
+	isOpen := told.Open || isHoldfast && !enforces(told.Broker)
+	isGuarded := !isOpen && (isRefused || enforces(told.Broker) || len(told.ACLs) > 0)
+	switch {
+	case isOpen && !enforces(settings):
+		r.conclude(about, "everybody may read on both sides")
+	case isOpen:
+		r.add(Finding{Level: Warning, About: about, Text: "everybody may read at the source, and here only those whom an ACL lets",
+			Cure: "Give each application a login and its ACLs, with `holdfast acl grant`"})
+	case isGuarded && !enforces(settings):
+		r.add(Finding{Level: Problem, About: about, Text: "the source goes by its ACLs, and here everybody may read the copies",
+			Cure: "Apply the users and ACLs, and run `holdfast cluster config set security.mode=enforce`, before you copy"})
+	case !isGuarded || told.ACLsError != nil || told.Broker == nil:
+		r.add(Finding{Level: Warning, About: about, Text: "it is not known who may read at the source", Cure: accessRights})
+	default:
+		r.ofGates(gateOf(grantsOf(told), told.Broker), gateOf(here, settings), topics)
+		hidden := slices.DeleteFunc([]string{everyoneKey, supersKey}, func(key string) bool { return told.Broker[key] != source.Hidden })
+		r.addIfAny(Finding{Level: Warning, About: about, Text: "the source hides these settings, so they count as not set", Names: hidden,
+			Cure: "Compare them in the brokers' files"})
+		r.conclude(about, "the same logins may read on both sides")
+	}
+}
+
+func (r *Report) ofGates(there, here gate, topics []string) {
+	more := Finding{Level: Warning, About: "readers", Text: "these may read here, and not at the source", Names: here.beyond(there, topics),
+		Cure: "Unless that is meant, correct the ACLs, " + supersKey + " or " + everyoneKey + " here"}
+	if slices.ContainsFunc(more.Names, func(name string) bool { return strings.HasPrefix(name, string(anybody)+" ") }) {
+		more.Level = Problem
+	}
+	r.addIfAny(more)
+	r.addIfAny(Finding{Level: Warning, About: "readers", Text: "these may read at the source, and not here",
+		Names: there.beyond(here, topics), Cure: "Give them ACLs here"})
+}
+
+// ofLogins names what no broker tells: passwords, and the logins that a source keeps outside its users.
+func (r *Report) ofLogins(there, here grants) {
+	both := slices.DeleteFunc(slices.Clone(there.users), func(name string) bool { return !slices.Contains(here.users, name) })
+	if len(both) > 0 {
+		r.add(Finding{Level: Fine, About: "users", Text: "passwords cannot be copied or compared, so try a login of", Names: both})
+	}
+	var others []string
+	for _, rule := range there.rules {
+		name := strings.TrimPrefix(string(rule.Principal), "User:")
+		if rule.Principal != anybody && name != "ANONYMOUS" && !slices.Contains(there.users, name) && !slices.Contains(here.users, name) {
+			others = append(others, name)
+		}
+	}
+	r.addIfAny(Finding{Level: Warning, About: "users", Text: "these have ACLs at the source, and log in there in a way that does not move",
+		Names: slices.Compact(slices.Sorted(slices.Values(others))),
+		Cure:  "Make those with a password here, with `holdfast user create`. For certificates or tokens, set up the listener"})
+}
+
+// keeping are the defaults for which a lower number keeps less, with what they are for.
+var keeping = []struct{ key, of string }{
+	{"log.retention.ms", "new topics"}, {"log.retention.bytes", "new topics"},
+	{"log.cleaner.delete.retention.ms", "tombstones in new topics"}, {"offsets.retention.minutes", "offsets of groups that pause"},
+	{"transactional.id.expiration.ms", "transactional producers that pause"}, {"producer.id.expiration.ms", "producers that pause"},
+	{"transaction.max.timeout.ms", "long transactions"},
+}
+
+// limitOf is the largest number for "no limit". Retention by age has three keys.
+func limitOf(settings map[string]string, key string) (_ int64, told bool) {
+	units := []struct {
+		key    string
+		factor int64
+	}{{key, 1}, {"log.retention.minutes", 60_000}, {"log.retention.hours", 3_600_000}}
+	if key != "log.retention.ms" {
+		units = units[:1]
+	}
+	for _, unit := range units {
+		switch n, err := strconv.ParseInt(settings[unit.key], 10, 64); {
+		case err != nil:
+		case n < 0 || n > math.MaxInt64/unit.factor:
+			return math.MaxInt64, true
+		default:
+			return n * unit.factor, true
+		}
+	}
+	return 0, false
+}
+
+// ofDefaults names the brokers' defaults that keep less here. Mirrors bring their own settings, and later topics do not.
+func (r *Report) ofDefaults(there, here map[string]string) {
+	if there == nil {
+		r.add(Finding{Level: Warning, About: "defaults", Text: "those of the source's brokers are not known", Cure: accessRights})
+		return
+	}
+	for _, x := range keeping {
+		ours, isSet := limitOf(here, x.key)
+		theirs, told := limitOf(there, x.key)
+		if !isSet || !told || ours >= theirs {
+			continue
+		}
+		if theirs == math.MaxInt64 {
+			theirs = -1
+		}
+		r.add(Finding{Level: Warning, About: "defaults", Text: fmt.Sprintf("%s is %d at the source and %d here, which counts for %s",
+			x.key, theirs, ours, x.of), Cure: fmt.Sprintf("Set %s=%d here", x.key, theirs)})
+	}
+	r.conclude("defaults", "none keeps less here")
+}

@@ -1,0 +1,216 @@
+package brokers_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops/cutover"
+)
+
+// cutter ends a command when it has sent so many calls. The last one arrives, and its answer is lost.
+type cutter struct {
+	left   atomic.Int64
+	cancel context.CancelFunc
+}
+
+func (c *cutter) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if kmsg.Key(key) == kmsg.DescribeCluster && c.left.Add(-1) == 0 {
+		c.cancel()
+	}
+}
+
+// cutAt runs a command up to one of its calls, and reports whether it has so many.
+func (s sites) cutAt(call int64, command func(context.Context, cutover.Link) error) (wasCut bool, _ error) {
+	ctx, cancel := context.WithCancel(s.t.Context())
+	defer cancel()
+	c, l := &cutter{cancel: cancel}, s.link()
+	c.left.Store(call)
+	l.Conn.Client = s.here.client(kgo.WithHooks(c))
+	defer l.Conn.Client.Close()
+	err := command(ctx, l)
+	<-time.After(time.Second)
+	return ctx.Err() != nil, err
+}
+
+func createMirrors(ctx context.Context, l cutover.Link) error {
+	plan, err := l.PlanCopy(ctx, cutover.Creation{})
+	if err == nil {
+		err = l.Create(ctx, cutover.Creation{}, &plan)
+	}
+	for _, t := range plan.Topics {
+		if t.Error != nil {
+			return t.Error
+		}
+	}
+	return errors.Join(err, errorOf(plan.Groups))
+}
+
+func errorOf(moves []cutover.Move) error {
+	for _, m := range moves {
+		if m.Error != nil {
+			return m.Error
+		}
+	}
+	return nil
+}
+
+func promoteBy(r cutover.Promotion) func(context.Context, cutover.Link) error {
+	return func(ctx context.Context, l cutover.Link) error {
+		p, err := l.PlanPromotion(ctx, r)
+		if err == nil {
+			err = l.Promote(ctx, r, &p)
+		}
+		if err == nil && !p.Open {
+			return errors.New(p.Obstacles[0].String())
+		}
+		return errors.Join(err, errorOf(p.Raised))
+	}
+}
+
+func (s sites) deleteMirror(topic string) {
+	s.t.Helper()
+	if _, err := kadm.NewClient(s.here.admin).DeleteTopic(s.t.Context(), topic); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// Each command is cut at each of its calls, in a world of its own. It may claim success only with its work done, and a second run
+// finishes that.
+func TestSteps_EachCommandCutAtEachCall(t *testing.T) {
+	type command = func(context.Context, cutover.Link) error
+	for name, prepare := range map[string]func(sites) (_ command, billingAt int64){
+		"copy anew": func(s sites) (command, int64) {
+			s.here.seek("billing", "a", 7)
+			s.deleteMirror("a")
+			return createMirrors, 7
+		},
+		"move-group": func(sites) (command, int64) {
+			return func(ctx context.Context, l cutover.Link) error {
+				moves, err := l.PlanMoves(ctx, []string{"billing"})
+				if err == nil {
+					moves, err = l.MoveGroups(ctx, moves)
+				}
+				return errors.Join(err, errorOf(moves))
+			}, 4
+		},
+		"promote one application": func(s sites) (command, int64) { return promoteBy(s.only("invoices")), 4 },
+		"promote by force": func(s sites) (command, int64) {
+			s.here.seek("billing", "a", 4)
+			s.there.mustTrim("a", 6)
+			s.await("a", "follows the start", func(p mirrorcall.Progress) bool { return p.Start == 6 })
+			return promoteBy(forced), 6
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for call, wasCut := int64(1), true; wasCut && !t.Failed(); call++ {
+				bubble(t, func(t *testing.T) {
+					s := startChain(t)
+					s.awaitEnd("a", 10)
+					run, want := prepare(s)
+					var err error
+					if wasCut, err = s.cutAt(call, run); err != nil {
+						err = run(t.Context(), s.link())
+					}
+					if got := s.here.position("billing", "a"); err != nil || got != want || call == 1 && !wasCut {
+						t.Errorf("cut at call %d: billing is at %d, want %d: %v", call, got, want, err)
+					}
+				})
+			}
+		})
+	}
+}
+
+func TestSteps_CopyingAnewSetsNoGroupBack(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startOrders(t, 3)
+		s.awaitEnd("orders", 10)
+		s.here.seek("billing", "orders", 9)
+		member := s.here.member("billing", "orders")
+		s.deleteMirror("orders")
+		if err := createMirrors(t.Context(), s.link()); source.ErrorOf(err) == nil || s.mirrorOf("orders").Name != "" {
+			t.Fatalf("a running group would read the new copy from its start: %v", err)
+		}
+		member.Close()
+
+		s.mirror("orders") // the command has ended here
+		s.wantRefused(s.plan(planned), cutover.Uninherited)
+		if m := s.moveGroup("billing"); m.Error == nil || m.Error.Cause != cutover.Uninherited {
+			t.Errorf("%+v", m)
+		}
+		copyAgain := func(want int64) {
+			t.Helper()
+			if err := createMirrors(t.Context(), s.link()); err != nil {
+				t.Fatal(err)
+			}
+			s.awaitEnd("orders", 10)
+			s.wantPosition("billing", "orders", want)
+		}
+		copyAgain(9)
+		s.here.seek("billing", "orders", 7) // on purpose
+		copyAgain(7)
+		<-time.After(time.Second)
+		s.deleteMirror("orders")
+		copyAgain(7)
+		s.wantPromoted(planned)
+		s.wantPosition("billing", "orders", 7)
+	})
+}
+
+func TestSteps_ANewCopyOfOtherRecordsIsReadFromTheSourcesOffset(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startOrders(t, 1)
+		b := s.there.boxes[0]
+		older := b.copyDisk()
+		s.write("orders", 10, 12)
+		s.awaitEnd("orders", 12)
+		s.here.seek("billing", "orders", 12)
+		s.here.stopAll()
+		b.kill(1)
+		b.restore(older)
+		s.there.startAll()
+		s.write("orders", 100, 105)
+		s.here.startAll()
+		s.awaitTrouble("orders", source.Diverged)
+		<-time.After(5 * time.Second) // until the leader has had that stored
+		s.deleteMirror("orders")
+		plan, err := s.link().PlanCopy(t.Context(), cutover.Creation{})
+		if err != nil || len(plan.Groups) != 1 || len(plan.Groups[0].Changes) != 1 || plan.Groups[0].Changes[0].To != 4 {
+			t.Fatalf("%+v, %v", plan.Groups, err)
+		}
+	})
+}
+
+func TestSteps_DroppedMetadataHasALine(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startOrders(t, 1)
+		var offsets kadm.Offsets
+		offsets.Add(kadm.Offset{Topic: "orders", At: 4, LeaderEpoch: -1, Metadata: "from here"})
+		if err := kadm.NewClient(s.here.admin).CommitAllOffsets(t.Context(), "billing", offsets); err != nil {
+			t.Fatal(err)
+		}
+		want := []cutover.Change{{Kind: cutover.NoMetadata, Topic: "orders", From: 4, To: 4}}
+		if m := s.moveGroup("billing"); !slices.Equal(m.Changes, want) {
+			t.Errorf("%+v", m)
+		}
+	})
+}
+
+func TestSteps_OnlyChosenTopicsSkipOffsets(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startChain(t)
+		s.awaitEnd("a", 10)
+		s.wantPromoted(cutover.Promotion{Force: true, Skip: 20, SkipIn: s.only("invoices").Topics})
+		s.wantNextOffset("a", 10)
+		s.wantNextOffset("invoices", 20)
+	})
+}
