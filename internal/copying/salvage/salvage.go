@@ -83,9 +83,10 @@ func (p *Piece) savedFrom(r record.Record) kafka.Offset {
 	if len(r.Headers) == 0 || r.Headers[len(r.Headers)-1].Key != Header {
 		return kafka.NoOffset
 	}
-	digits, isOurs := strings.CutPrefix(string(r.Headers[len(r.Headers)-1].Value), p.Partition.String()+"@")
+	mark := string(r.Headers[len(r.Headers)-1].Value)
+	_, digits, _ := strings.Cut(mark, "@")
 	at, err := strconv.ParseInt(digits, 10, 64)
-	if !isOurs || err != nil || at < 0 {
+	if err != nil || at < 0 || mark != p.mark(kafka.Offset(at)) {
 		return kafka.NoOffset
 	}
 	return kafka.Offset(at)

@@ -1,0 +1,111 @@
+package salvage_test
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"holdfast/internal/copying/salvage"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+)
+
+const promoted = 100
+
+func pieceOf(t testing.TB, late []record.Record, from, to kafka.Offset, isKeyed bool) *salvage.Piece {
+	b := record.NewBuilder(record.Options{BaseOffset: promoted})
+	for _, r := range late {
+		b.Append(r.Timestamp, r.Key, r.Value)
+	}
+	batch, err := b.Build(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	target := salvage.Target{Partition: kafka.TopicPartition{Topic: "prices"}, Promoted: promoted, IsKeyed: isKeyed}
+	p, unread := salvage.NewPiece(target, source.Fetched{Batches: batch}, from, to)
+	if unread != nil {
+		t.Fatal(unread)
+	}
+	return p
+}
+
+// save appends a piece to the log here.
+func save(t *testing.T, p *salvage.Piece, here []record.Record) []record.Record {
+	for _, r := range here {
+		p.See(r)
+	}
+	batch, appended, err := p.Batch()
+	if batch != nil {
+		appended()
+		err = record.Iterate(batch, 0, func(r record.Record) error {
+			r.Offset, r.Headers = promoted+kafka.Offset(len(here)), slices.Clone(r.Headers)
+			here = append(here, r)
+			return nil
+		})
+	}
+	if err != nil || p.HasDue() {
+		t.Fatal("records are left: ", err)
+	}
+	return here
+}
+
+func tableOf(records []record.Record) map[string]string {
+	table := map[string]string{}
+	for _, r := range records {
+		table[string(r.Key)] = string(r.Value)
+	}
+	return table
+}
+
+// Pieces are saved, some of them twice, between the writes of clients here.
+func TestPiece_SavesOnceAndLetsNoOlderValueWin(t *testing.T) {
+	for seed := range uint64(500) {
+		random, isKeyed := rand.New(rand.NewPCG(seed, 0)), seed%2 == 0
+		draw := func(value string) record.Record {
+			r := record.Record{Key: fmt.Append(nil, random.IntN(8)), Value: []byte(value), Timestamp: kafka.Timestamp(random.IntN(1 << 30))}
+			if random.IntN(5) == 0 {
+				r.Value = nil
+			}
+			return r
+		}
+		var late, own, here []record.Record
+		for i := range 20 {
+			late = append(late, draw(fmt.Sprint("late", i)))
+		}
+		for from := kafka.Offset(promoted); from < promoted+20; {
+			if r := draw("own"); random.IntN(2) == 0 {
+				r.Offset = promoted + kafka.Offset(len(here))
+				own, here = append(own, r), append(here, r)
+			}
+			p := pieceOf(t, late, from, from+1+kafka.Offset(random.IntN(6)), isKeyed)
+			if here = save(t, p, here); random.IntN(3) > 0 { // or the entry that says so is lost
+				from = p.To
+			}
+		}
+		if want := tableOf(slices.Concat(late, own)); isKeyed && !maps.Equal(tableOf(here), want) {
+			t.Fatalf("seed %d: the table is %v, want %v", seed, tableOf(here), want)
+		}
+		saved := slices.DeleteFunc(here, func(r record.Record) bool { return len(r.Headers) == 0 })
+		if !isKeyed && !slices.EqualFunc(saved, late, func(a, b record.Record) bool { return a.Timestamp == b.Timestamp }) {
+			t.Fatalf("seed %d: %d records were saved of %d, or in another order", seed, len(saved), len(late))
+		}
+	}
+}
+
+// FuzzHeader: only its own mark makes a late record count as saved.
+func FuzzHeader(f *testing.F) {
+	for _, mark := range []string{"prices-0@100", "prices-1@100", "prices-0@", "prices-0@-9223372036854775808", "@100", ""} {
+		f.Add(mark)
+	}
+	f.Fuzz(func(t *testing.T, mark string) {
+		r := record.Record{Offset: 500, Key: []byte("k"), Value: []byte("v")}
+		p := pieceOf(t, []record.Record{r}, promoted, promoted+1, false)
+		r.Headers = []record.KeyValue{{Key: salvage.Header, Value: []byte(mark)}}
+		if p.See(r); p.HasDue() == (mark == "prices-0@100") {
+			t.Errorf("with %q it is due: %t", mark, p.HasDue())
+		}
+	})
+}
