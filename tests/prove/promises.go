@@ -360,6 +360,13 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
+		text: "Three applications in a chain move from Apache Kafka one at a time under load, one moves back and forward again, " +
+			"and no input is skipped or repeated",
+		suites:  "mirror",
+		tests:   "TestChainMovesOneAtATimeAndBack",
+		figures: true,
+	},
+	{
 		text:    "A Kafka Streams program with exactly-once moves in from Apache Kafka, and its results are exact",
 		suites:  "mirror",
 		tests:   "TestStreamsMoveWithExactlyOnce",

@@ -13,6 +13,7 @@
 //	client_known.go      other brokers of a cluster, where the named ones are silent
 //	cluster_troubles.go  what health knows, for the other commands
 //	operator.go          a login with the broker's secret, for commands that manage users and rights
+//	other.go             the flags for a second cluster
 //	watch.go             --watch
 //	follow.go            --wait for work that the cluster does, with its progress
 //	hanging.go           brokers that turn clients away because their disks hang

@@ -125,6 +125,8 @@ func showsCluster(cmd *cobra.Command) bool {
 	case "mirror promote": // by force it asks the source nothing, and reads offsets of groups, which an operator may not
 		force, _ := cmd.Flags().GetBool("force")
 		return force
+	case "mirror move-back": // it reads records and groups, which an operator may not
+		return true
 	case "cluster controllers":
 		return !cmd.Flags().Changed("set")
 	}

@@ -297,7 +297,8 @@ func refusal(r *kgo.Record, err error) string {
 	}
 	if errors.Is(err, kerr.PolicyViolation) { // the client drops the broker's message, and nothing else gives a write this code
 		return fmt.Sprintf("POLICY_VIOLATION: topic %s is a mirror, and only its link writes to it. Write to the source, or make it an "+
-			"ordinary topic with `holdfast mirror promote`. If it is being restored, wait for that: see `holdfast archive status`",
+			"ordinary topic with `holdfast mirror promote`. If it is being restored, wait for that: see `holdfast archive status`. "+
+			"A topic that `holdfast mirror move-back` has closed answers so, too",
 			display.Clean(r.Topic))
 	}
 	if errors.Is(err, kerr.InvalidRecord) && r.Key == nil {

@@ -56,8 +56,7 @@ func (c ReturnTopics) step(d *decision, t *meta.Topic, asked ReturnedTopic) *Err
 		back = *t.Mirror.Return
 	}
 	switch {
-	case len(asked.Ends) > len(t.Partitions) || slices.ContainsFunc(asked.Ends,
-		func(end kafka.Offset) bool { return end < kafka.NoOffset }):
+	case len(asked.Ends) > len(t.Partitions), len(asked.Ends) > 0 && slices.Min(asked.Ends) < kafka.NoOffset:
 		return refuse(kafka.ErrInvalidRequest, "the ends of topic %s do not fit its partitions", t.Name)
 	case c.To == meta.Returning && t.Mirror.IsClosed(), c.To == meta.Reopened && t.Mirror.Return == nil:
 		return nil

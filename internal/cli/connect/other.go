@@ -1,0 +1,101 @@
+package connect
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+)
+
+// Other is the flags with which a command reaches a second cluster. The environment and the profile in use are the first one's,
+// and count for nothing: the second would learn their password.
+type Other struct {
+	prefix        string
+	brokers       []string
+	options       []string
+	file, profile string
+}
+
+// Flags gives a command -b, -X, -F and --profile once more, under a prefix.
+func (o *Other) Flags(a *App, cmd *cobra.Command, prefix string) {
+	o.prefix = prefix
+	f := cmd.Flags()
+	f.StringSliceVar(&o.brokers, prefix+"-brokers", nil, "as -b, for the "+prefix)
+	f.StringArrayVar(&o.options, prefix+"-option", nil, "as -X, for the "+prefix)
+	f.StringVar(&o.file, prefix+"-config", "", "as -F, for the "+prefix)
+	f.StringVar(&o.profile, prefix+"-profile", "", "as --profile, for the "+prefix)
+	_ = cmd.RegisterFlagCompletionFunc(prefix+"-brokers", cobra.NoFileCompletions)
+	_ = cmd.RegisterFlagCompletionFunc(prefix+"-option", completeClientOptions)
+	_ = cmd.RegisterFlagCompletionFunc(prefix+"-profile", a.CompleteProfiles)
+}
+
+// IsGiven reports whether one of the flags is.
+func (o *Other) IsGiven() bool {
+	return len(o.brokers)+len(o.options) > 0 || o.file != "" || o.profile != ""
+}
+
+// Config reads the profile, the file and the options, the weakest first. It has no default for the address.
+func (o *Other) Config(a *App) (c ops.ClientConfig, err error) {
+	c = ops.DefaultClient()
+	var options []string
+	if o.profile != "" {
+		all, err := a.LoadProfiles()
+		if err != nil {
+			return c, err
+		}
+		p, has := all.Profiles[o.profile]
+		if !has {
+			return c, failure.Usagef("--%s-profile %s: there is no such profile", o.prefix, display.Clean(o.profile))
+		}
+		c.Brokers, c.Profile, options = slices.Clone(p.Brokers), o.profile, p.Options
+	}
+	if o.file != "" {
+		inFile, err := a.PropertiesIn(o.file)
+		if err != nil {
+			return c, err
+		}
+		options = slices.Concat(options, inFile)
+	}
+	if c, err = a.WithOptions(c, slices.Concat(options, o.options)); err != nil {
+		return c, fmt.Errorf("for the %s: %w", o.prefix, err)
+	}
+	if len(o.brokers) > 0 {
+		c.Brokers, c.Profile = slices.Clone(o.brokers), ""
+	}
+	if len(c.Brokers) == 0 {
+		return c, failure.Usagef("missing flag: name the %s with --%[1]s-brokers HOST:PORT, --%[1]s-config FILE or --%[1]s-profile NAME",
+			o.prefix)
+	}
+	for i, b := range c.Brokers {
+		c.Brokers[i] = strings.TrimSpace(b)
+		if err := checkAddress(c.Brokers[i]); err != nil || c.Brokers[i] == "" {
+			return c, failure.Usagef("--%s-brokers %q: expected HOST:PORT", o.prefix, b)
+		}
+	}
+	c.Secured, err = Secure(c.Security)
+	return c, err
+}
+
+// Connect returns a client that the cluster has answered. The caller closes it.
+func (o *Other) Connect(ctx context.Context, a *App, c ops.ClientConfig) (*kgo.Client, error) {
+	client, _, err := c.NewClient(a.Streams.Clock)
+	if err != nil {
+		return nil, failure.Usagef("for the %s: %v", o.prefix, err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.ConnectMax())
+	defer cancel()
+	if err := client.Ping(ctx); err != nil {
+		client.Close()
+		// Not wrapped: whoever explains a failed connection would speak of the first cluster.
+		return nil, failure.WithFix(fmt.Errorf("connect to the %s at %s: %s", o.prefix, c.Target(), display.Clean(err.Error())),
+			"Check --%s-brokers, and the TLS and SASL settings in --%[1]s-config. Nothing was changed.", o.prefix)
+	}
+	return client, nil
+}

@@ -1,0 +1,119 @@
+package cli_test
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/ops"
+)
+
+func TestMirror_TheGuideToMoveBack(t *testing.T) {
+	t.Parallel()
+	s := startSites(t, 1)
+	s.old.run("topic create orders invoices letters -p 1").want(t, 0)
+	work := func(p patient, group, from, to, records string) {
+		p.produce(to, p.run("consume "+from+" -g "+group+" -o start -n "+records+` -f %v\n`).want(t, 0).out).want(t, 0)
+	}
+	s.old.produce("orders", numbered(0, 150)).want(t, 0)
+	work(s.old, "billing", "orders", "invoices", "60")
+	work(s.old, "mailer", "invoices", "letters", "30")
+	s.new.mirror("create old --topics .* -y").want(t, 0)
+	s.new.mirror("promote old --topics invoices,letters --groups billing,mailer --idle 0s -y").want(t, 0)
+	work(s.new, "billing", "orders", "invoices --transaction", "20")
+	work(s.new, "billing", "orders", "invoices --transaction", "20")
+	work(s.new, "mailer", "invoices", "letters", "60")
+
+	back := "move-back old --topics invoices --source-brokers " + s.old.Addresses[0]
+	wantJSON(t, s.new.mirror(back+" --dry-run -O json").want(t, 0, `"source_to": 100`, `"there": 90`, `"returned": false`))
+	s.new.mirror(back+" --dry-run -O wide").want(t, 0, "mailer   invoices  0          91    30             90", "nothing was changed")
+	s.new.mirror(back).want(t, 2, "This closes 1 topic", "--yes")
+
+	g := readGuide(s.new, "move-back.md")
+	g.here = strings.NewReplacer("kafka-1:9092", s.old.Addresses[0])
+	g.run(1)
+	s.new.mirror("status old").want(t, 0, "invoices  returned")
+	s.new.produce("invoices", "x\n").want(t, 1, "move-back")
+	s.new.mirror(back+" -y").want(t, 0, "Moved back before: invoices")
+	s.new.mirror(back+" --give-up -y").want(t, 1, "invoices has gone back", "--force")
+	work(s.old, "billing", "orders", "invoices", "30")
+
+	closeOnly(t, s.new, "letters")
+	s.new.run("cluster health").want(t, 0, "letters: closed for a way back")
+	s.new.run("topic delete letters -y").want(t, 1, "letters is on its way back")
+	g.run(1)
+
+	page, err := os.ReadFile("../../docs/guide/move-back.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	forward := regexp.MustCompile(`(?m)^    holdfast (.*)$`).FindAllStringSubmatch(string(page), -1)
+	for _, line := range forward[:4] {
+		s.new.operate(line[1]).want(t, 0)
+	}
+	work(s.new, "mailer", "invoices", "letters", "40")
+	s.new.operate(forward[4][1]+" --idle 0s").want(t, 0)
+	work(s.new, "billing", "orders", "invoices", "20")
+	work(s.new, "mailer", "invoices", "letters", "20")
+	if got := s.new.run(`consume letters -o :end -f %v\n`).want(t, 0).out; got != numbered(0, 150) {
+		t.Errorf("the letters are\n%s", got)
+	}
+	if got := s.new.run(`consume invoices-before -o :end -f %v\n`).want(t, 0).out; got != numbered(0, 100) {
+		t.Errorf("the topic that went back has\n%s", got)
+	}
+}
+
+// closeOnly is a run that was killed after its first step.
+func closeOnly(t *testing.T, p patient, topic string) {
+	t.Helper()
+	client, err := kgo.NewClient(kgo.SeedBrokers(p.Addresses...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	conn := &ops.Conn{Client: client}
+	all, err := ops.Mirrors(t.Context(), conn, "old")
+	if err != nil {
+		t.Fatal(err)
+	}
+	step := mirrorcall.ReturnStep{To: mirrorcall.Returning}
+	for _, x := range all.Links[0].Topics {
+		if x.Name == topic {
+			step.Topics = append(step.Topics, mirrorcall.ReturnedTopic{ID: x.ID})
+		}
+	}
+	if _, err := ops.CallLink(t.Context(), conn, mirrorcall.Call{Kind: mirrorcall.StepBack, Link: "old", Step: &step}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestMirror_MoveBackTakesOnlyItsOwnFlagsForTheSource(t *testing.T) {
+	t.Parallel()
+	s := startSites(t, 1)
+	s.old.run("topic create orders more -p 1").want(t, 0)
+	s.new.mirror("create old --topics .* -y").want(t, 0)
+	there := " --source-brokers " + s.old.Addresses[0]
+	s.new.mirror("move-back old"+there).want(t, 1, "no promoted topic", "A mirror needs no way back")
+	s.new.mirror("promote old --topics orders --idle 0s -y").want(t, 0)
+	s.new.produce("orders", numbered(0, 3)).want(t, 0)
+
+	s.new.mirror("move-back old -y").want(t, 2, "--source-brokers HOST:PORT")
+	s.new.mirror("move-back old --source-brokers tcp://kafka:9092").want(t, 2, "expected HOST:PORT")
+	s.new.mirror("move-back old --source-option acks=some"+there).want(t, 2, "for the source")
+	s.new.mirror("move-back old --force"+there).want(t, 2, "only with --give-up")
+	s.new.mirror("move-back old -y --source-brokers "+s.new.Addresses[0]).want(t, 1, "leads to", "Correct --source-brokers",
+		"No topic was closed")
+	s.new.mirror("move-back old --give-up -y").want(t, 0, "None of these topics is closed")
+
+	file := filepath.Join(t.TempDir(), "writer.properties")
+	if err := os.WriteFile(file, []byte("bootstrap.servers="+s.old.Addresses[0]+"\nacks=0\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	wantJSON(t, s.new.mirror("move-back old -y -O json --source-config "+file).want(t, 0, `"returned": true`, `"present": 3`))
+	s.old.run(`consume orders -o :end -f %v\n`).want(t, 0, numbered(0, 3))
+}

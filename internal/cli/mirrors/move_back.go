@@ -1,0 +1,300 @@
+package mirrors
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/copying/returns"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/cutover"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/moveback"
+	"holdfast/internal/protocol/kafka"
+)
+
+const moveBackLong = `Return promoted topics to the source. First stop their producers and consumers.
+
+The command closes the topics here, waits for open transactions, writes the records that were committed
+since the promotion to the source, in order and once, and sets the groups there to the matching records.
+Then start the clients with the source's address. It deletes nothing. After an interruption, run it again.
+
+It is the only command that writes to a source, and never uses the link's login: name the source and a
+login with the --source flags.
+
+--give-up opens the topics here again, if a way back was refused or is no longer wanted.`
+
+// moveBack is one run of mirror move-back.
+type moveBack struct {
+	run
+	source        connect.Other
+	config        *ops.ClientConfig // nil: the source is not asked
+	groups        []string
+	giveUp, force bool
+}
+
+func moveBackCommand(a *connect.App) *cobra.Command {
+	o := &moveBack{run: run{App: a}}
+	cmd := &cobra.Command{Use: "move-back LINK", Short: "Return promoted topics to the source, with their new records and their groups",
+		Long: moveBackLong, Args: command.Words(0, 1),
+		Example: "  holdfast mirror move-back old --topics orders --source-brokers kafka-1:9092 --dry-run\n" +
+			"  holdfast mirror move-back old --topics orders --source-config writer.properties\n" +
+			"  holdfast mirror move-back old --topics orders --source-brokers kafka-1:9092 --give-up"}
+	f := cmd.Flags()
+	o.topicsFlag(cmd, "only the promoted topics that match this regular expression")
+	o.source.Flags(a, cmd, "source")
+	f.StringSliceVar(&o.groups, "groups", nil, "groups that must go back too, although they read only mirrors")
+	_ = cmd.RegisterFlagCompletionFunc("groups", a.CompleteGroups)
+	f.BoolVar(&o.giveUp, "give-up", false, "open the topics here again")
+	f.BoolVar(&o.force, "force", false, "with --give-up, also open topics that have gone back; they lack what the source took since")
+	o.waitFlag(cmd, "how long to wait for open transactions, and for a cluster that makes no progress")
+	o.planFlags(cmd)
+	cmd.MarkFlagsMutuallyExclusive("give-up", "groups")
+	o.does(cmd, o.prepare, o.work)
+	return cmd
+}
+
+func (o *moveBack) prepare([]string) error {
+	switch {
+	case o.force && !o.giveUp:
+		return failure.Usagef("--force goes only with --give-up: no check of a way back can be skipped")
+	case slices.Contains(o.groups, ""):
+		return failure.Usagef("--groups: the name of a group is empty")
+	case o.giveUp && !o.source.IsGiven():
+		return nil
+	}
+	config, err := o.source.Config(o.App)
+	o.config = &config
+	return err
+}
+
+func (o *moveBack) work(ctx context.Context, l cutover.Link) (err error) {
+	way := moveback.Way{Link: l, Topics: o.topics, Groups: o.groups}
+	if o.config != nil {
+		if way.Source, err = o.source.Connect(ctx, o.App, *o.config); err != nil {
+			return err
+		}
+		defer way.Source.Close()
+	}
+	if o.giveUp {
+		return o.open(ctx, way)
+	}
+	return o.move(ctx, way)
+}
+
+func (o *moveBack) move(ctx context.Context, way moveback.Way) error {
+	plan, err := way.Plan(ctx)
+	if err != nil {
+		return err
+	}
+	write := func(p *page, wide bool) { writeWayBack(p, plan, wide) }
+	if len(plan.Obstacles) > 0 {
+		return o.refuse(plan)
+	}
+	if o.dryRun {
+		defer o.Talk(nothingChanged)
+		return o.Show(plan, write)
+	}
+	if err := o.Preview(o.yes, write); err != nil {
+		return err
+	}
+	question := fmt.Sprintf("This closes %s on %s, and writes records and offsets to %s.", count(len(plan.Topics), "topic"), o.Target,
+		o.config.Target())
+	if err := o.Confirm(o.yes || !plan.IsDue(), question); err != nil {
+		return err
+	}
+	shown := plan
+	if err := way.MoveBack(ctx, &plan); err != nil {
+		if plan.Closed {
+			o.Say("%s", staysClosed)
+		}
+		return err
+	}
+	if len(plan.Obstacles) > 0 {
+		return o.refuse(plan)
+	}
+	return o.Show(plan, func(p *page, wide bool) {
+		if !slices.EqualFunc(shown.Groups, plan.Groups, isSameMove) {
+			p.Line("The offsets have changed since the plan was shown:")
+			writeReturningGroups(p, plan, wide)
+		}
+		records := int64(0)
+		for _, t := range plan.Topics {
+			records += t.Records
+		}
+		if len(plan.Topics) > 0 {
+			p.Line("The source has the %s written here, and the offsets of %s.", count(records, "record"), count(len(plan.Groups), "group"))
+		}
+		p.Line("%s moved back, and closed here. Start the clients with the address of the source.",
+			count(len(plan.Topics)+len(plan.Before), "topic"))
+	})
+}
+
+func isSameMove(a, b returns.Move) bool {
+	return a.Group == b.Group && slices.Equal(a.Offsets, b.Offsets)
+}
+
+const staysClosed = "The topics stay closed here, with all their records. Run the command again, or with --give-up to open them."
+
+func (o *moveBack) refuse(plan moveback.Plan) error {
+	var list []cutover.Obstacle
+	for _, x := range plan.Obstacles {
+		list = append(list, cutover.Obstacle{Cause: x.Cause, Place: x.Place, Text: x.Text})
+	}
+	err := o.Show(plan, func(p *page, wide bool) {
+		writeObstacles(p, list, wide, func(c source.Cause) string { return moveback.Cure(o.name, c) })
+	})
+	fix := "No topic was closed."
+	if plan.Closed {
+		fix = staysClosed
+	}
+	refusal := fmt.Errorf("the way back is refused: %s", display.Clean(plan.Obstacles[0].String()))
+	return display.CmpOr(err, failure.WithFix(refusal, "%s", fix))
+}
+
+func writeWayBack(p *page, plan moveback.Plan, wide bool) {
+	if len(plan.Before) > 0 {
+		p.Line("Moved back before: %s", display.SomeNames(plan.Before))
+	}
+	var rows, spans [][]any
+	for _, t := range plan.Topics {
+		rows = append(rows, []any{t.Topic, fmt.Sprint(len(t.Partitions)), fmt.Sprint(t.Records), fmt.Sprint(t.Records - t.Present),
+			sizeText(t.Bytes)})
+		for _, s := range t.Partitions {
+			if wide || s.Differs() {
+				spans = append(spans, []any{t.Topic, fmt.Sprint(s.Partition), offsetsText(s.From, s.To),
+					offsetsText(s.SourceFrom, s.SourceTo)})
+			}
+		}
+	}
+	p.Grid([]any{"TOPIC", "PARTITIONS", "RECORDS", "TO WRITE", "SIZE"}, rows)
+	writeSpans(p, plan, spans, wide)
+	for _, t := range plan.Topics {
+		if t.Adds > 0 {
+			p.Line("%s gets %s more at the source.", t.Topic, count(t.Adds, "partition"))
+		}
+		if t.Surplus > 0 {
+			p.Line("warning: %s has %s more at the source, so keys will go to other partitions there", t.Topic,
+				count(t.Surplus, "partition"))
+		}
+	}
+	writeReturningGroups(p, plan, wide)
+}
+
+// spansShown is how many partitions a plan lists without -O wide.
+const spansShown = 12
+
+func writeSpans(p *page, plan moveback.Plan, rows [][]any, wide bool) {
+	differs := slices.ContainsFunc(plan.Topics, func(t moveback.Topic) bool {
+		return slices.ContainsFunc(t.Partitions, moveback.Span.Differs)
+	})
+	switch {
+	case differs:
+		p.Line("Offsets differ at the source: markers, aborted records and skipped offsets take none there.")
+	case len(plan.Topics) > 0:
+		p.Line("The records keep their offsets at the source.")
+	}
+	shown := len(rows)
+	if !wide {
+		shown = min(shown, spansShown)
+	}
+	p.Grid([]any{"TOPIC", "PARTITION", "OFFSETS HERE", "AT THE SOURCE"}, rows[:shown])
+	if shown < len(rows) {
+		p.Line("and %d more; -O wide lists them", len(rows)-shown)
+	}
+}
+
+func offsetsText(from, to kafka.Offset) string {
+	if from == to {
+		return fmt.Sprintf("none, ends at %d", to)
+	}
+	return fmt.Sprintf("%d to %d", from, to-1)
+}
+
+func writeReturningGroups(p *page, plan moveback.Plan, wide bool) {
+	var rows, offsets [][]any
+	for _, m := range plan.Groups {
+		rows = append(rows, []any{m.Group, fmt.Sprint(len(m.Offsets)), fmt.Sprint(len(m.Due()))})
+		for _, x := range m.Offsets {
+			was := "-"
+			if x.Was != kafka.NoOffset {
+				was = fmt.Sprint(x.Was)
+			}
+			offsets = append(offsets, []any{m.Group, x.Topic, fmt.Sprint(x.Partition), fmt.Sprint(x.Here), was, fmt.Sprint(x.There)})
+		}
+	}
+	p.Grid([]any{"GROUP", "OFFSETS", "TO UPDATE"}, rows)
+	if wide {
+		p.Grid([]any{"GROUP", "TOPIC", "PARTITION", "HERE", "AT THE SOURCE", "BECOMES"}, offsets)
+	}
+	for _, m := range plan.Groups {
+		lowered := slices.DeleteFunc(m.Due(), func(x returns.Offset) bool { return x.There > x.Was })
+		if len(lowered) > 0 {
+			p.Line("group %s is set back at the source, to where it is here: %s", m.Group, positionsText(lowered))
+		}
+		if len(m.Further) > 0 {
+			p.Line("group %s is further in mirrors at the source, and stays there: %s", m.Group, positionsText(m.Further))
+		}
+		if len(m.Left) > 0 {
+			p.Line("warning: group %s also has offsets in what stays here: %s", m.Group, display.SomeNames(m.Left))
+		}
+	}
+	if len(plan.Staying) > 0 {
+		p.Line("These groups stay here: %s. If one of them writes to these topics, stop it, and name it with --groups.",
+			display.SomeNames(plan.Staying))
+	}
+}
+
+func positionsText(offsets []returns.Offset) string {
+	var list []string
+	for _, x := range offsets {
+		list = append(list, fmt.Sprintf("%s-%d at %d, and %d by this cluster", x.Topic, x.Partition, x.Was, x.There))
+	}
+	return display.SomeNames(list)
+}
+
+func (o *moveBack) open(ctx context.Context, way moveback.Way) error {
+	plan, err := way.PlanOpening(ctx, o.force)
+	if err != nil {
+		return err
+	}
+	if len(plan.Topics) == 0 {
+		return o.Show(plan, func(p *page, _ bool) { p.Line("None of these topics is closed; %s.", nothingChanged) })
+	}
+	write := func(p *page, _ bool) {
+		p.Line("To open here: %s", display.SomeNames(plan.Topics))
+		if len(plan.Returned) > 0 {
+			p.Line("warning: these had gone back, and lack what the source has taken since: %s", display.SomeNames(plan.Returned))
+		}
+		if way.Source == nil {
+			p.Line("warning: the source is not asked, so the link may report records that were already returned as late writes. "+
+				"`holdfast mirror save` leaves those out")
+		}
+	}
+	if o.dryRun {
+		defer o.Talk(nothingChanged)
+		return o.Show(plan, write)
+	}
+	if err := o.Preview(o.yes, write); err != nil {
+		return err
+	}
+	question := fmt.Sprintf("This opens %s on %s. No client may write to them at the source.", count(len(plan.Topics), "topic"), o.Target)
+	if err := o.Confirm(o.yes, question); err != nil {
+		return err
+	}
+	if err := way.Open(ctx, &plan); err != nil {
+		return err
+	}
+	return o.Show(plan, func(p *page, _ bool) {
+		if plan.Present > 0 {
+			p.Line("The source keeps the %s that it has got. A later way back goes on behind them.", count(plan.Present, "record"))
+		}
+		p.Line("%s open for writes here.", count(len(plan.Topics), "topic"))
+	})
+}

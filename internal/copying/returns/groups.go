@@ -1,0 +1,159 @@
+package returns
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Standing is what a way back makes of a topic that a group has offsets in.
+type Standing uint8
+
+// The standings. The zero value is that of every other topic.
+const (
+	Stays    Standing = iota // it is written here
+	GoesBack                 // in this way back
+	Mirrored                 // it is written at the source, and has the same offsets here
+	WentBack                 // earlier, with its groups
+)
+
+// Groups are those of both sides, with their members and stable offsets.
+type Groups struct {
+	Here, There []source.Group
+	Topics      map[string]Standing
+	// Shared has the ends of the promotion for topics that stay. Below those, both sides have the same offsets.
+	Shared source.Offsets
+	// Named go back, although they read none of the topics that do.
+	Named []string
+}
+
+// Move is the offsets that a group gets at the source.
+type Move struct {
+	Group   string   `json:"group"`
+	Share   bool     `json:"share,omitzero"`
+	Offsets []Offset `json:"offsets"`
+	// Further are its offsets in mirrors that are higher at the source, and stay so.
+	Further []Offset `json:"further,omitzero"`
+	// Left are topics that it has offsets in, and whose records since their promotion the source does not get.
+	Left []string `json:"left,omitzero"`
+}
+
+// Offset is one of a group.
+type Offset struct {
+	Topic     string               `json:"topic"`
+	Partition kafka.PartitionIndex `json:"partition"`
+	Here      kafka.Offset         `json:"here"`
+	// There is the source's offset of the same record. Was is what the group has there now; NoOffset: nothing.
+	There    kafka.Offset `json:"there"`
+	Was      kafka.Offset `json:"was"`
+	Metadata string       `json:"metadata,omitzero"`
+}
+
+// Due are the offsets that the source does not have yet.
+func (m Move) Due() []Offset {
+	return slices.DeleteFunc(slices.Clone(m.Offsets), func(x Offset) bool { return x.There == x.Was })
+}
+
+// Choice is what becomes of the groups. The offsets in topics that go back are still those of this cluster.
+type Choice struct {
+	Moves []Move
+	// Staying are further in mirrors than at the source, and are taken for applications that stay here.
+	Staying   []string
+	Obstacles []Obstacle
+}
+
+// Choose takes the groups that read a topic which goes back, and the named ones. Nothing tells which group writes to a topic, so
+// if none is named, every other group without members gets its offsets in mirrors raised, too.
+func (g Groups) Choose() (c Choice) {
+	here, there := byName(g.Here), byName(g.There)
+	names := slices.Concat(slices.Collect(maps.Keys(here)), slices.Collect(maps.Keys(there)), g.Named)
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		h, t, isNamed := here[name], there[name], slices.Contains(g.Named, name)
+		isBound := isNamed || g.readsWhatGoes(h) || g.readsWhatGoes(t)
+		m := g.moveOf(name, h, t, isBound)
+		refuse := func(cause source.Cause, text string) {
+			c.Obstacles = append(c.Obstacles, Obstaclef(cause, "group "+name, "%s", text))
+		}
+		isPending := len(h.Pending)+len(t.Pending) > 0
+		switch why := cmp.Or(unknown(h), unknown(t)); {
+		case why != nil:
+			refuse(why.Cause, why.Text)
+		case !isBound && len(m.Offsets) == 0 && !slices.ContainsFunc(h.Pending, g.isMirrored):
+		case !isBound && h.Members+t.Members+len(t.Pending)+len(g.Named) > 0:
+			c.Staying = append(c.Staying, name)
+		case h.Members > 0:
+			refuse(source.HasMembers, "it has members in this cluster")
+		case t.Members > 0:
+			refuse(source.HasMembers, "it has members at the source")
+		case isPending: // also of a writer that was just stopped
+			refuse(Undecided, "an open transaction has offsets of it")
+		case isNamed && len(h.Commits) == 0:
+			refuse(GroupUnfit, "it has no offsets in this cluster; check its name")
+		case len(m.Offsets) > 0 && len(t.Commits) > 0 && h.IsShare() != t.IsShare():
+			refuse(GroupUnfit, "a group of another kind has that name at the source; delete that one")
+		case len(m.Offsets)+len(m.Further) > 0:
+			c.Moves = append(c.Moves, m)
+		}
+	}
+	return c
+}
+
+func byName(groups []source.Group) map[string]source.Group {
+	all := map[string]source.Group{}
+	for _, g := range groups {
+		all[g.Name] = g
+	}
+	return all
+}
+
+func (g Groups) readsWhatGoes(x source.Group) bool {
+	goes := func(topic string) bool { return g.Topics[topic] == GoesBack }
+	return slices.ContainsFunc(x.Commits, func(c source.Commit) bool { return goes(c.Topic) }) ||
+		slices.ContainsFunc(slices.Concat(x.Shares, x.Subscribed, x.Pending), goes)
+}
+
+func (g Groups) isMirrored(topic string) bool { return g.Topics[topic] == Mirrored }
+
+// unknown is why it cannot be told which topics a group reads.
+func unknown(x source.Group) *source.Error {
+	if len(x.Pending) > 0 {
+		return nil
+	}
+	return x.Error
+}
+
+// moveOf only raises offsets in topics that do not go back: the group may have gone on at the source. One that is bound to go gets
+// them in topics that stay, too, or it would repeat there what it has read here from before the promotion.
+func (g Groups) moveOf(name string, here, there source.Group, isBound bool) Move {
+	m, was := Move{Group: name, Share: here.IsShare(), Offsets: []Offset{}}, map[kafka.TopicPartition]kafka.Offset{}
+	for _, c := range there.Commits {
+		was[kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}] = c.Offset
+	}
+	for _, c := range slices.SortedFunc(slices.Values(here.Commits), byPlace) {
+		x := Offset{Topic: c.Topic, Partition: c.Partition, Here: c.Offset, There: c.Offset, Was: kafka.NoOffset, Metadata: c.Metadata}
+		if offset, has := was[kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}]; has {
+			x.Was = offset
+		}
+		switch standing := g.Topics[c.Topic]; {
+		case standing == Stays:
+			m.Left = append(m.Left, c.Topic)
+			if x.There = min(x.Here, g.Shared.Of(c.Topic, c.Partition)); isBound && x.There > x.Was {
+				m.Offsets = append(m.Offsets, x)
+			}
+		case standing == GoesBack, standing == Mirrored && x.Here > x.Was:
+			m.Offsets = append(m.Offsets, x)
+		case standing == Mirrored && x.Here < x.Was:
+			m.Further = append(m.Further, x)
+		}
+	}
+	m.Left = slices.Compact(m.Left)
+	return m
+}
+
+func byPlace(a, b source.Commit) int {
+	return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+}

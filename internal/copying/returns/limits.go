@@ -1,0 +1,150 @@
+package returns
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+)
+
+// Limits are the settings of a topic at the source that bear on returned records. A bound that it lacks is math.MaxInt64.
+type Limits struct {
+	BatchBytes                  int64
+	RetentionMs, RetentionBytes int64
+	BeforeMs, AfterMs           int64
+	IsCompacted, IsRestamping   bool
+	Codec                       *record.Codec // nil: the producer's
+}
+
+// LimitsOf reads the settings that are in effect. It assumes none that decides what the source keeps.
+func LimitsOf(settings map[string]string) (l Limits, err *source.Error) {
+	for _, key := range []string{"cleanup.policy", "retention.ms", "max.message.bytes"} {
+		if _, told := settings[key]; !told {
+			return l, source.Errorf(source.Forbidden, "the source does not tell its %s; that needs DESCRIBE_CONFIGS", key)
+		}
+	}
+	bound := func(key string) int64 {
+		text, told := settings[key]
+		n, unread := strconv.ParseInt(text, 10, 64)
+		if told && unread != nil {
+			err = source.Errorf(Unfit, "%s at the source is %.40q, which is no number", key, text)
+		}
+		if !told || n < 0 {
+			return math.MaxInt64
+		}
+		return n
+	}
+	l = Limits{BatchBytes: min(bound("max.message.bytes"), bound("segment.bytes")), RetentionMs: math.MaxInt64,
+		RetentionBytes: math.MaxInt64, IsCompacted: strings.Contains(settings["cleanup.policy"], "compact"),
+		IsRestamping: settings["message.timestamp.type"] == "LogAppendTime"}
+	if strings.Contains(settings["cleanup.policy"], "delete") {
+		l.RetentionMs, l.RetentionBytes = bound("retention.ms"), bound("retention.bytes")
+	}
+	either := bound("message.timestamp.difference.max.ms")
+	l.BeforeMs, l.AfterMs = min(either, bound("message.timestamp.before.max.ms")), min(either, bound("message.timestamp.after.max.ms"))
+	for codec := record.None; codec <= record.Zstd; codec++ {
+		if name := settings["compression.type"]; name == codec.String() || name == "uncompressed" && codec == record.None {
+			l.Codec = new(codec)
+		}
+	}
+	return l, err
+}
+
+// Tally sums up the committed records of a partition since the promotion.
+type Tally struct {
+	Records, Present int64 // Present of them are at the source
+	Bytes            int64
+	// oldest is of all records. The others are of those that the source lacks.
+	oldest, oldestDue, newestDue, largest, keyless extreme
+}
+
+// extreme is the record that has most, or least, of something.
+type extreme struct {
+	isSet bool
+	at    kafka.Offset
+	value int64
+}
+
+func (e *extreme) raise(at kafka.Offset, value int64) {
+	if !e.isSet || value > e.value {
+		*e = extreme{true, at, value}
+	}
+}
+
+func (e *extreme) lower(at kafka.Offset, value int64) {
+	if !e.isSet || value < e.value {
+		*e = extreme{true, at, value}
+	}
+}
+
+func (t *Tally) add(x Record, l Limits) error {
+	t.Records, t.Bytes = t.Records+1, t.Bytes+int64(x.Bytes)
+	hasTime := x.Timestamp != kafka.NoTimestamp
+	if hasTime {
+		t.oldest.lower(x.Offset, int64(x.Timestamp))
+	}
+	if x.IsPresent {
+		t.Present++
+		return nil
+	}
+	if hasTime {
+		t.oldestDue.lower(x.Offset, int64(x.Timestamp))
+		t.newestDue.raise(x.Offset, int64(x.Timestamp))
+	}
+	if x.Key == nil {
+		t.keyless.lower(x.Offset, 0)
+	}
+	size, err := l.sizeAlone(x)
+	t.largest.raise(x.Offset, size)
+	return err
+}
+
+// readFor is how long consumers are given for the oldest record, unless that is more than a tenth of retention.ms.
+const readFor = time.Hour
+
+// Check lists why the source would refuse, change or delete some of the records.
+func (l Limits) Check(t Tally, now kafka.Timestamp) (list []*source.Error) {
+	refuse := func(cause source.Cause, format string, args ...any) {
+		list = append(list, source.Errorf(cause, format, args...))
+	}
+	if age := int64(now) - t.oldest.value; t.oldest.isSet && l.RetentionMs != math.MaxInt64 &&
+		age > l.RetentionMs-min(l.RetentionMs/10, readFor.Milliseconds()) {
+		refuse(Expires, "offset %d is %s old, and retention.ms at the source is %d", t.oldest.at, spanText(age), l.RetentionMs)
+	}
+	if t.Bytes > l.RetentionBytes {
+		refuse(Expires, "the records have %d bytes, and retention.bytes at the source is %d", t.Bytes, l.RetentionBytes)
+	}
+	if t.Records == t.Present {
+		return list
+	}
+	if l.IsRestamping {
+		refuse(Unfit, "the source would replace the timestamps; set message.timestamp.type=CreateTime there until the records are back")
+	}
+	if age := int64(now) - t.oldestDue.value; t.oldestDue.isSet && age > l.BeforeMs {
+		refuse(Unfit, "offset %d is %s old; raise message.timestamp.before.max.ms at the source", t.oldestDue.at, spanText(age))
+	}
+	if lead := t.newestDue.value - int64(now); t.newestDue.isSet && lead > l.AfterMs {
+		refuse(Unfit, "offset %d is %s in the future; raise message.timestamp.after.max.ms at the source", t.newestDue.at, spanText(lead))
+	}
+	if t.largest.value > l.BatchBytes {
+		refuse(Unfit, "offset %d needs a batch of %d bytes; raise max.message.bytes at the source, and segment.bytes if that is lower",
+			t.largest.at, t.largest.value)
+	}
+	if l.IsCompacted && t.keyless.isSet {
+		refuse(Unfit, "offset %d has no key; take compact out of cleanup.policy at the source", t.keyless.at)
+	}
+	return list
+}
+
+func spanText(ms int64) string {
+	const day = 24 * 60 * 60 * 1000
+	if ms > 3*day {
+		return fmt.Sprintf("%d days", ms/day)
+	}
+	return (time.Duration(ms) * time.Millisecond).Round(time.Second).String()
+}

@@ -1,0 +1,132 @@
+package moveback
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"holdfast/internal/copying/returns"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops/fanout"
+)
+
+const (
+	// partitionsAtOnce are read and written side by side. Each holds a fetch and one unpacked batch of both sides.
+	partitionsAtOnce = 8
+	// checkEvery is how often a copy says where it stands, and asks whether the topics are still closed.
+	checkEvery = 5 * time.Second
+)
+
+func sideBySide(n int, do func(i int)) {
+	var workers fanout.Group
+	var next atomic.Int64
+	for range min(n, partitionsAtOnce) {
+		workers.Go(func() {
+			for i := int(next.Add(1) - 1); i < n; i = int(next.Add(1) - 1) {
+				do(i)
+			}
+		})
+	}
+	workers.Wait()
+}
+
+// copying is the writing of the records that a plan has found to be missing at the source.
+type copying struct {
+	Way
+	plan *Plan
+	due  int64
+
+	written   atomic.Int64
+	checkedAt time.Time // under mu
+	mu        sync.Mutex
+}
+
+// copyRecords returns what has stopped some partitions. The others are copied all the same.
+func (w Way) copyRecords(ctx context.Context, p *Plan) (stopped []returns.Obstacle, _ error) {
+	c := &copying{Way: w, plan: p, due: p.recordsDue(), checkedAt: w.Link.Conn.Clock.Now()}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	parts := p.sight.parts()
+	failures := make([]error, len(parts))
+	sideBySide(len(parts), func(i int) { failures[i] = c.copyPart(ctx, parts[i], cancel) })
+	for i, err := range failures {
+		if why := source.ErrorOf(err); why != nil {
+			stopped = append(stopped, returns.Obstaclef(why.Cause, parts[i].place().String(), "%s", why.Text))
+		}
+	}
+	return stopped, context.Cause(ctx)
+}
+
+// copyPart goes on as long as each wait brings it further. After any failure it compares first what the source has got.
+func (c *copying) copyPart(ctx context.Context, x part, end context.CancelCauseFunc) error {
+	s := &c.plan.sight
+	p, at := c.partition(ctx, s, x), s.targetThere(x)
+	write := func(b returns.Batch) error {
+		if err := c.check(ctx); err != nil {
+			end(err)
+			return err
+		}
+		err := c.there().produce(ctx, at, b)
+		if err == nil {
+			c.written.Add(int64(b.Count))
+		}
+		return err
+	}
+	place, isStale, isDone := p.Beginning(), false, false
+	try := func() (err error) {
+		if isStale {
+			ends, err := c.there().offsets(ctx, source.End, map[string]int{at.Topic: len(s.there.ends[at.Topic])})
+			if err != nil {
+				return err
+			}
+			p.There.End = ends.Of(at.Topic, at.Partition)
+		}
+		before := place
+		place, err = p.Send(place, s.limits[at.Topic], write)
+		if isStale, isDone = true, err == nil; place != before && lasting(err) == nil {
+			return nil
+		}
+		return err
+	}
+	for !isDone {
+		if err := c.repeat(ctx, try); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// check fails once somebody has given the way back up. A cluster that does not answer stops nothing: the records are the right
+// ones in any case.
+func (c *copying) check(ctx context.Context) error {
+	c.mu.Lock()
+	now := c.Link.Conn.Clock.Now()
+	isDue := now.Sub(c.checkedAt) >= checkEvery
+	if isDue {
+		c.checkedAt = now
+	}
+	c.mu.Unlock()
+	if !isDue {
+		return nil
+	}
+	c.tell(fmt.Sprintf("%d of %d records are written", c.written.Load(), c.due))
+	if status, err := c.Link.Status(ctx); err == nil {
+		return checkAttempts(status, c.plan.sight.topics)
+	}
+	return nil
+}
+
+func (w Way) tell(text string) {
+	if w.Link.Tell != nil {
+		w.Link.Tell(text)
+	}
+}
+
+func (p *Plan) recordsDue() (n int64) {
+	for _, t := range p.Topics {
+		n += t.Records - t.Present
+	}
+	return n
+}

@@ -1,0 +1,188 @@
+package moveback
+
+import (
+	"context"
+	"errors"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/copying/remote"
+	"holdfast/internal/copying/returns"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+)
+
+const (
+	fetchBytes = 1 << 20
+	fetchWait  = 250 * time.Millisecond
+	// routeAge is how old the metadata may be that says who leads.
+	routeAge = 500 * time.Millisecond
+)
+
+// side is one of the two clusters, as the command's own login sees it.
+type side struct {
+	name   string
+	client *kgo.Client
+	clock  clock.Clock
+}
+
+func (w Way) here() side  { return side{"this cluster", w.Link.Conn.Client, w.Link.Conn.Clock} }
+func (w Way) there() side { return side{"the source", w.Source, w.Link.Conn.Clock} }
+
+// ask bounds one question.
+func ask[T any](ctx context.Context, s side, question func(context.Context, *remote.Source) (T, error)) (T, error) {
+	ctx, cancel := clock.Within(ctx, s.clock, ops.AnswerMax)
+	defer cancel()
+	answer, err := question(ctx, remote.Over(s.client))
+	if err != nil {
+		return answer, s.reworded(source.ErrorOf(err))
+	}
+	return answer, nil
+}
+
+// reworded is an error of package remote, which speaks of a link and its source.
+func (s side) reworded(err *source.Error) *source.Error {
+	if err == nil {
+		return nil
+	}
+	words := strings.NewReplacer("at the source", "in "+s.name, "the source", s.name, "the link's", "this command's")
+	return source.Errorf(err.Cause, "%s", words.Replace(err.Text))
+}
+
+// failed gives the failure of a request its cause. One that may pass is source.Failed.
+func (s side) failed(what string, err error) *source.Error {
+	cause := source.Failed
+	if errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.GroupAuthorizationFailed) ||
+		errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		cause = source.Forbidden
+	}
+	return source.Errorf(cause, "%s, in %s: %v", what, s.name, err)
+}
+
+func (s side) request(ctx context.Context, to kmsg.Requestor, q kmsg.Request) (kmsg.Response, error) {
+	ctx, cancel := clock.Within(ctx, s.clock, ops.AnswerMax)
+	defer cancel()
+	return to.Request(ctx, q)
+}
+
+func (s side) cluster(ctx context.Context, topics []string) (source.Cluster, error) {
+	return ask(ctx, s, func(ctx context.Context, r *remote.Source) (source.Cluster, error) { return r.Describe(ctx, topics) })
+}
+
+// offsets fails unless every leader has told its mark.
+func (s side) offsets(ctx context.Context, mark source.Mark, counts map[string]int) (source.Offsets, error) {
+	all, err := ask(ctx, s, func(ctx context.Context, r *remote.Source) (source.Offsets, error) {
+		return r.Offsets(ctx, mark, counts)
+	})
+	for topic, offsets := range all {
+		for i, offset := range offsets {
+			if offset == kafka.NoOffset {
+				return nil, source.Errorf(source.NoLeader, "%s-%d has no leader that answers in %s", topic, i, s.name)
+			}
+		}
+	}
+	return all, err
+}
+
+func (s side) groups(ctx context.Context) ([]source.Group, error) {
+	all, err := ask(ctx, s, func(ctx context.Context, r *remote.Source) ([]source.Group, error) { return r.Groups(ctx, nil, true) })
+	for i := range all {
+		all[i].Error = s.reworded(all[i].Error)
+	}
+	return all, err
+}
+
+// rights are the operations that the login may do with each topic, as bits. A cluster that does not tell them allows all.
+func (s side) rights(ctx context.Context, topics []string) (map[string]int32, error) {
+	q := metadataOf(topics...)
+	q.IncludeTopicAuthorizedOperations = true
+	answer, err := s.request(ctx, s.client, q)
+	if err != nil {
+		return nil, s.failed("ask for the rights of the login", err)
+	}
+	all := map[string]int32{}
+	for _, t := range answer.(*kmsg.MetadataResponse).Topics {
+		if t.AuthorizedOperations == math.MinInt32 {
+			t.AuthorizedOperations = math.MaxInt32
+		}
+		if t.Topic != nil {
+			all[*t.Topic] = t.AuthorizedOperations
+		}
+	}
+	return all, nil
+}
+
+func metadataOf(topics ...string) *kmsg.MetadataRequest {
+	q := kmsg.NewPtrMetadataRequest()
+	for _, name := range topics {
+		q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	return q
+}
+
+// target is a partition of the topic that had this id when it was checked.
+type target struct {
+	kafka.TopicPartition
+	id kafka.TopicID
+}
+
+// toLeader sends a request once. Whoever repeats a write has to look first what became of it.
+func (s side) toLeader(ctx context.Context, at target, q kmsg.Request) (kmsg.Response, error) {
+	ctx, cancel := clock.Within(ctx, s.clock, ops.AnswerMax)
+	defer cancel()
+	answer, err := s.client.RequestCachedMetadata(ctx, metadataOf(at.Topic), routeAge)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range answer.Topics {
+		for _, p := range t.Partitions {
+			if t.TopicID == at.id && p.Partition == int32(at.Partition) && p.Leader >= 0 {
+				return s.client.Broker(int(p.Leader)).Request(ctx, q)
+			}
+		}
+	}
+	return nil, kerr.LeaderNotAvailable
+}
+
+// The isolation levels of a fetch.
+const readUncommitted, readCommitted int8 = 0, 1
+
+func (s side) fetcher(ctx context.Context, at target, isolation int8) returns.Fetch {
+	return func(from kafka.Offset) (source.Fetched, error) {
+		q, want := kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
+		want.Partition, want.FetchOffset, want.PartitionMaxBytes = int32(at.Partition), int64(from), fetchBytes
+		q.MaxWaitMillis, q.MinBytes, q.MaxBytes, q.IsolationLevel = int32(fetchWait.Milliseconds()), 1, fetchBytes, isolation
+		q.Topics = []kmsg.FetchRequestTopic{{Topic: at.Topic, TopicID: at.id, Partitions: []kmsg.FetchRequestTopicPartition{want}}}
+		answer, err := s.toLeader(ctx, at, q)
+		var f source.Fetched
+		if err == nil {
+			f, err = fetchedOf(answer.(*kmsg.FetchResponse))
+		}
+		if err != nil {
+			return f, s.failed("read "+at.String(), err)
+		}
+		return f, nil
+	}
+}
+
+func fetchedOf(answer *kmsg.FetchResponse) (f source.Fetched, _ error) {
+	if answer.ErrorCode != 0 || len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
+		return f, kerr.ErrorForCode(answer.ErrorCode)
+	}
+	p := &answer.Topics[0].Partitions[0]
+	if p.ErrorCode == kerr.OffsetOutOfRange.Code {
+		return source.Fetched{OutOfRange: true}, nil
+	}
+	for _, a := range p.AbortedTransactions {
+		f.Aborted = append(f.Aborted, source.Aborted{Producer: kafka.ProducerID(a.ProducerID), First: kafka.Offset(a.FirstOffset)})
+	}
+	f.Batches = p.RecordBatches
+	return f, kerr.ErrorForCode(p.ErrorCode)
+}

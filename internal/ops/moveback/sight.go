@@ -1,0 +1,251 @@
+package moveback
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/remote"
+	"holdfast/internal/copying/returns"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops/cutover"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/protocol/kafka"
+)
+
+// sight is what both clusters have said of the topics that go back.
+type sight struct {
+	status mirrorcall.Status
+	// topics are those of the chosen ones that nothing is wrong with so far, and before those that have gone back already.
+	topics      []mirrorcall.Topic
+	before      []string
+	here, there view
+	limits      map[string]returns.Limits
+	obstacles   []returns.Obstacle
+}
+
+// view is one side of a sight.
+type view struct {
+	cluster      source.Cluster
+	starts, ends source.Offsets
+	groups       []source.Group
+}
+
+// promoted are the chosen topics that can go back, or have.
+func (w Way) promoted(ctx context.Context) (mirrorcall.Status, []mirrorcall.Topic, error) {
+	status, err := w.Link.Status(ctx)
+	if err != nil {
+		return status, nil, err
+	}
+	topics := slices.DeleteFunc(w.Topics.Among(status), mirrorcall.Topic.IsCopying)
+	switch {
+	case len(topics) == 0:
+		err = failure.WithFix(fmt.Errorf("link %s has no promoted topic among the chosen ones", status.Name),
+			"`%s` lists its topics. A mirror needs no way back: the source has all of it.", cutover.StatusCommand(status.Name))
+	case len(topics[0].Back.Epochs) == 0:
+		err = failure.WithFix(errors.New("a broker of this cluster is too old for a way back"),
+			"Upgrade all brokers, and run `holdfast cluster upgrade`.")
+	}
+	return status, topics, err
+}
+
+func namesOf(topics []mirrorcall.Topic) (names []string) {
+	for _, t := range topics {
+		names = append(names, t.Name)
+	}
+	return names
+}
+
+func hasReturned(t mirrorcall.Topic) bool { return t.Back.Phase == mirrorcall.Returned }
+
+func (s *sight) refuse(cause source.Cause, place, format string, args ...any) {
+	s.obstacles = append(s.obstacles, returns.Obstaclef(cause, place, format, args...))
+}
+
+// see asks the source for its ends first, and for the status last. So whatever another run has written there meanwhile lies
+// within the ends here, and has the producer id that the status tells.
+func (w Way) see(ctx context.Context) (s sight, err error) {
+	var chosen []mirrorcall.Topic
+	if s.status, chosen, err = w.promoted(ctx); err != nil {
+		return s, err
+	}
+	if s.there.cluster, err = w.there().cluster(ctx, namesOf(s.status.Topics)); err != nil {
+		return s, err
+	}
+	if s.here.cluster, err = w.here().cluster(ctx, namesOf(s.status.Topics)); err != nil {
+		return s, err
+	}
+	if id := s.there.cluster.ID; id == s.here.cluster.ID || s.status.Source != "" && id != s.status.Source {
+		s.refuse(source.OtherCluster, "", "link %s copies from cluster %s, and the source's address leads to %q", s.status.Name,
+			s.status.Source, id)
+		return s, nil
+	}
+	s.topics = slices.DeleteFunc(slices.Clone(chosen), hasReturned)
+	if err := w.checkTopics(ctx, &s); err != nil {
+		return s, err
+	}
+	if err := s.there.readMarks(ctx, w.there(), s.topics, source.End); err != nil {
+		return s, err
+	}
+	if err := s.here.readMarks(ctx, w.here(), s.topics, source.Stable); err != nil {
+		return s, err
+	}
+	return s, w.renewPhases(ctx, &s, chosen)
+}
+
+func (v *view) readMarks(ctx context.Context, of side, topics []mirrorcall.Topic, end source.Mark) (err error) {
+	counts := map[string]int{}
+	for _, t := range topics {
+		counts[t.Name] = len(v.cluster.Topics[t.Name].Partitions)
+	}
+	if v.starts, err = of.offsets(ctx, source.Start, counts); err != nil {
+		return err
+	}
+	v.ends, err = of.offsets(ctx, end, counts)
+	return err
+}
+
+func (w Way) renewPhases(ctx context.Context, s *sight, chosen []mirrorcall.Topic) error {
+	status, now, err := w.promoted(ctx)
+	if err != nil {
+		return err
+	}
+	if !slices.EqualFunc(now, chosen, func(a, b mirrorcall.Topic) bool {
+		return a.ID == b.ID && a.Back.Phase == b.Back.Phase && a.Back.Attempt == b.Back.Attempt && len(a.Back.Epochs) == len(b.Back.Epochs)
+	}) {
+		return errors.New("the topics have changed while they were looked at")
+	}
+	s.status, s.before = status, namesOf(slices.DeleteFunc(now, func(t mirrorcall.Topic) bool { return !hasReturned(t) }))
+	return nil
+}
+
+// checkTopics takes those out that cannot go back, whatever their records are.
+func (w Way) checkTopics(ctx context.Context, s *sight) error {
+	names := namesOf(s.topics)
+	if s.limits = map[string]returns.Limits{}; len(names) == 0 {
+		return nil
+	}
+	settings, err := ask(ctx, w.there(), func(ctx context.Context, r *remote.Source) (map[string]map[string]string, error) {
+		return r.Settings(ctx, names)
+	})
+	if err != nil {
+		return err
+	}
+	rights, err := w.there().rights(ctx, names)
+	if err != nil {
+		return err
+	}
+	var sound []mirrorcall.Topic
+	for _, t := range s.topics {
+		why := w.unfit(s, t, rights[t.Name])
+		if why == nil {
+			s.limits[t.Name], why = returns.LimitsOf(settings[t.Name])
+		}
+		switch {
+		case why == nil:
+			sound = append(sound, t)
+		case isLasting(why.Cause):
+			s.refuse(why.Cause, t.Name, "%s", why.Text)
+		default:
+			return why
+		}
+	}
+	s.topics = sound
+	return nil
+}
+
+func (w Way) unfit(s *sight, t mirrorcall.Topic, rights int32) *source.Error {
+	there, gone := s.there.cluster.Find("", t.Name, t.SourceID)
+	if gone != nil {
+		return w.there().reworded(gone)
+	}
+	here, gone := s.here.cluster.Find("", t.Name, t.ID)
+	may := func(operation kmsg.ACLOperation) bool { return rights&(1<<operation) != 0 }
+	switch {
+	case gone != nil:
+		return w.here().reworded(gone)
+	case len(here.Partitions) != len(t.Back.Epochs):
+		return source.Errorf(source.Failed, "the brokers here do not agree on the partitions of %s", t.Name)
+	case t.Back.Diverged:
+		return source.Errorf(returns.Parted, "the source had lost records that this topic has")
+	case len(t.Ends) == 0 || slices.Contains(t.Ends, kafka.NoOffset):
+		return source.Errorf(returns.Parted, "it is not known where all partitions ended at the promotion")
+	case !may(kmsg.ACLOperationWrite) || !may(kmsg.ACLOperationRead):
+		return source.Errorf(source.Forbidden, "the login at the source lacks READ or WRITE")
+	case len(there.Partitions) < len(here.Partitions) && !may(kmsg.ACLOperationAlter):
+		return source.Errorf(source.Forbidden, "the source needs more partitions, and the login there lacks ALTER")
+	}
+	return nil
+}
+
+// standings says what the way back makes of each topic. The others count only while they have the offsets of the source's topic.
+func (s *sight) standings() (returns.Groups, *source.Error) {
+	all, shared := map[string]returns.Standing{}, source.Offsets{}
+	for _, t := range s.status.Topics {
+		_, gone := s.there.cluster.Find("", t.Name, t.SourceID)
+		hasDiverged := slices.ContainsFunc(t.Partitions, func(p mirrorcall.Progress) bool { return p.State == mirrorcall.Diverged })
+		switch hidden := s.here.cluster.Topics[t.Name].Error; {
+		case hasReturned(t):
+			all[t.Name] = returns.WentBack
+		case hidden != nil: // its offsets would be left out in silence
+			return returns.Groups{}, source.Errorf(hidden.Cause, "the login here cannot describe topic %s", t.Name)
+		case gone != nil && gone.Cause != source.Missing && gone.Cause != source.Recreated:
+			return returns.Groups{}, source.Errorf(gone.Cause, "the login at the source cannot describe topic %s", t.Name)
+		case gone != nil, hasDiverged, t.Back.Diverged:
+		case t.IsCopying():
+			all[t.Name] = returns.Mirrored
+		default:
+			shared[t.Name] = t.Ends
+		}
+	}
+	for _, t := range s.topics {
+		all[t.Name] = returns.GoesBack
+	}
+	return returns.Groups{Topics: all, Shared: shared}, nil
+}
+
+// part is one partition of a topic that goes back.
+type part struct {
+	topic mirrorcall.Topic
+	index kafka.PartitionIndex
+}
+
+func (x part) place() kafka.TopicPartition {
+	return kafka.TopicPartition{Topic: x.topic.Name, Partition: x.index}
+}
+
+// parts has those of both sides: somebody may have added partitions to either.
+func (s *sight) parts() (list []part) {
+	for _, t := range s.topics {
+		for i := range max(len(s.here.ends[t.Name]), len(s.there.ends[t.Name])) {
+			list = append(list, part{t, kafka.PartitionIndex(i)})
+		}
+	}
+	return list
+}
+
+func (s *sight) targetThere(x part) target {
+	return target{x.place(), s.there.cluster.Topics[x.topic.Name].ID}
+}
+
+// partition takes one that a side lacks for an empty one.
+func (w Way) partition(ctx context.Context, s *sight, x part) returns.Partition {
+	marksOf := func(v view, fetch returns.Fetch) returns.Side {
+		return returns.Side{Start: max(0, v.starts.Of(x.topic.Name, x.index)), End: max(0, v.ends.Of(x.topic.Name, x.index)), Fetch: fetch}
+	}
+	p := returns.Partition{Producer: kafka.NoProducerID,
+		Here:  marksOf(s.here, w.here().fetcher(ctx, target{x.place(), x.topic.ID}, readCommitted)),
+		There: marksOf(s.there, w.there().fetcher(ctx, s.targetThere(x), readUncommitted))}
+	if int(x.index) < len(x.topic.Ends) {
+		p.Base = x.topic.Ends[x.index]
+		p.First = p.Base.Add(x.topic.Back.Skip)
+	}
+	if x.topic.Back.Phase != "" {
+		p.Producer = x.topic.Back.Producer
+	}
+	return p
+}

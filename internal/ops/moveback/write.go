@@ -1,0 +1,161 @@
+package moveback
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/copying/returns"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+)
+
+// refused is failed for a write: what the source will refuse again gets the given cause.
+func (s side) refused(what string, cause source.Cause, code int16, message *string) error {
+	err := kerr.TypedErrorForCode(code)
+	if err == nil {
+		return nil
+	}
+	why := s.failed(what, err)
+	if message != nil && *message != "" {
+		why.Text += " " + *message
+	}
+	if why.Cause == source.Failed && !err.Retriable {
+		why.Cause = cause
+	}
+	return why
+}
+
+func (s side) newProducer(ctx context.Context) (kafka.ProducerID, error) {
+	const what = "get a producer id"
+	answer, err := s.request(ctx, s.client, kmsg.NewPtrInitProducerIDRequest())
+	if err != nil {
+		return kafka.NoProducerID, s.failed(what, err)
+	}
+	given := answer.(*kmsg.InitProducerIDResponse)
+	return kafka.ProducerID(given.ProducerID), s.refused(what, returns.Unfit, given.ErrorCode, nil)
+}
+
+// grow accepts that another run has been faster. The next look counts the partitions.
+func (s side) grow(ctx context.Context, topic string, count int) error {
+	what := "add partitions to " + topic
+	q := kmsg.NewPtrCreatePartitionsRequest()
+	q.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: topic, Count: int32(count)}}
+	answer, err := s.request(ctx, s.client, q)
+	if err != nil {
+		return s.failed(what, err)
+	}
+	for _, t := range answer.(*kmsg.CreatePartitionsResponse).Topics {
+		if t.ErrorCode != kerr.InvalidPartitions.Code {
+			return s.refused(what, returns.Unfit, t.ErrorCode, t.ErrorMessage)
+		}
+	}
+	return nil
+}
+
+// produce waits for all in-sync replicas, as the client is set to.
+func (s side) produce(ctx context.Context, at target, b returns.Batch) error {
+	what := fmt.Sprintf("write offset %d of %s", b.At, at.TopicPartition)
+	q := kmsg.NewPtrProduceRequest()
+	q.Topics = []kmsg.ProduceRequestTopic{{Topic: at.Topic, TopicID: at.id,
+		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: int32(at.Partition), Records: b.Bytes}}}}
+	answer, err := s.toLeader(ctx, at, q)
+	if err != nil {
+		return s.failed(what, err)
+	}
+	topics := answer.(*kmsg.ProduceResponse).Topics
+	if len(topics) != 1 || len(topics[0].Partitions) != 1 {
+		return s.failed(what, errors.New("the answer is about other partitions"))
+	}
+	switch p := topics[0].Partitions[0]; {
+	case p.ErrorCode == kerr.OutOfOrderSequenceNumber.Code, p.ErrorCode == kerr.DuplicateSequenceNumber.Code:
+		return s.failed(what, errors.New("a write of another run, or of an earlier try, has come first"))
+	case p.ErrorCode != 0:
+		return s.refused(what, returns.Unfit, p.ErrorCode, p.ErrorMessage)
+	case kafka.Offset(p.BaseOffset) != b.At:
+		return source.Errorf(returns.Written, "somebody else has just written at the source: offset %d became %d", b.At, p.BaseOffset)
+	}
+	return nil
+}
+
+// commit gives a group without members the offsets that it lacks.
+func (s side) commit(ctx context.Context, m returns.Move) error {
+	const what = "commit its offsets"
+	due := m.Due()
+	if len(due) == 0 {
+		return nil
+	}
+	ctx, cancel := clock.Within(ctx, s.clock, ops.AnswerMax)
+	defer cancel()
+	commit := s.commitOffsets
+	if m.Share {
+		commit = s.commitStarts
+	}
+	err := commit(ctx, m.Group, due)
+	switch code, isCode := errors.AsType[*kerr.Error](err); {
+	case err == nil:
+		return nil
+	case code == kerr.UnknownMemberID, code == kerr.NonEmptyGroup, code == kerr.IllegalGeneration, code == kerr.RebalanceInProgress:
+		return source.Errorf(source.HasMembers, "it has members at the source")
+	case isCode:
+		return s.refused(what, returns.GroupUnfit, code.Code, nil)
+	}
+	return s.failed(what, err)
+}
+
+// commitOffsets names no leader epoch: those of this cluster mean nothing there.
+func (s side) commitOffsets(ctx context.Context, group string, due []returns.Offset) error {
+	var offsets kadm.Offsets
+	for _, x := range due {
+		offsets.Add(kadm.Offset{Topic: x.Topic, Partition: int32(x.Partition), At: int64(x.There), LeaderEpoch: -1, Metadata: x.Metadata})
+	}
+	return kadm.NewClient(s.client).CommitAllOffsets(ctx, group, offsets)
+}
+
+func (s side) commitStarts(ctx context.Context, group string, due []returns.Offset) error {
+	q := kmsg.NewPtrAlterShareGroupOffsetsRequest()
+	q.GroupID = group
+	for _, x := range due {
+		if last := len(q.Topics) - 1; last < 0 || q.Topics[last].Topic != x.Topic {
+			q.Topics = append(q.Topics, kmsg.AlterShareGroupOffsetsRequestTopic{Topic: x.Topic})
+		}
+		t := &q.Topics[len(q.Topics)-1]
+		t.Partitions = append(t.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: int32(x.Partition),
+			StartOffset: int64(x.There)})
+	}
+	answer, err := q.RequestWith(ctx, s.client)
+	if err != nil {
+		return err
+	}
+	code, answered := answer.ErrorCode, 0
+	for _, t := range answer.Topics {
+		for _, p := range t.Partitions {
+			code, answered = cmp.Or(code, p.ErrorCode), answered+1
+		}
+	}
+	if code == 0 && answered < len(due) {
+		return fmt.Errorf("the answer has %d of %d partitions", answered, len(due))
+	}
+	return kerr.ErrorForCode(code)
+}
+
+// takesStarts reports whether it has the request that sets the start offsets of a share group.
+func (s side) takesStarts(ctx context.Context) (bool, error) {
+	answer, err := s.request(ctx, s.client, &kmsg.ApiVersionsRequest{ClientSoftwareName: "holdfast", ClientSoftwareVersion: "1"})
+	if err != nil {
+		return false, s.failed("ask for the requests that it knows", err)
+	}
+	for _, k := range answer.(*kmsg.ApiVersionsResponse).ApiKeys {
+		if k.ApiKey == kmsg.AlterShareGroupOffsets.Int16() {
+			return true, nil
+		}
+	}
+	return false, nil
+}
