@@ -103,7 +103,8 @@ func (f *txnFlock) writeKeyed(topic string, from, to, keys int) {
 	f.t.Helper()
 	for n := from; n < to; n++ {
 		random := rand.New(rand.NewPCG(uint64(n), 0))
-		f.putRecord(&kgo.Record{Topic: topic, Key: fmt.Append(nil, "key-", n%keys), Value: fmt.Append(nil, n, random.Uint64(), random.Uint64()),
+		f.putRecord(&kgo.Record{Topic: topic, Key: fmt.Append(nil, "key-", n%keys),
+			Value:   fmt.Append(nil, n, random.Uint64(), random.Uint64()),
 			Headers: []kgo.RecordHeader{{Key: "n", Value: fmt.Append(nil, n)}, {Key: "null"}}})
 	}
 }
@@ -473,7 +474,8 @@ func TestMoveBack_StopsAtAStrangersWrite(t *testing.T) {
 func TestMoveBack_ReturnedRecordsAreNeverSavedHere(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startPromoted(t, 1, smallBatches...)
-		s.here.writeKeyed("orders", 10, 50, 50)
+		s.here.producer("writer").commit("its marker moves the offsets", "orders")
+		s.here.writeKeyed("orders", 11, 50, 50)
 		s.interrupt(2)
 		s.write("orders", 0, 1)
 		blind := s.way("orders")
@@ -483,7 +485,7 @@ func TestMoveBack_ReturnedRecordsAreNeverSavedHere(t *testing.T) {
 		s.wantLate(end - 10)
 		s.save()
 		if got := s.here.records("orders"); len(got) != 51 {
-			t.Errorf("want one saved record, after offset 49:\n%q", got)
+			t.Errorf("want one saved record, at the end:\n%q", got)
 		}
 	})
 }
@@ -537,7 +539,8 @@ func TestMoveBack_AClosedTopicKnowsItsLastBatches(t *testing.T) {
 			t.Fatal(err)
 		}
 		send := func(sequence kafka.Sequence) error {
-			b := record.NewBuilder(record.Options{Producer: &record.Producer{ID: kafka.ProducerID(given.ProducerID), BaseSequence: sequence}})
+			by := &record.Producer{ID: kafka.ProducerID(given.ProducerID), BaseSequence: sequence}
+			b := record.NewBuilder(record.Options{Producer: by})
 			b.Append(kafka.Timestamp(time.Now().UnixMilli()), nil, []byte("once"))
 			batch, err := b.Build(nil)
 			q := &kmsg.ProduceRequest{Topics: []kmsg.ProduceRequestTopic{{Topic: "orders", TopicID: s.mirrorOf("orders").ID,
@@ -561,8 +564,8 @@ func TestMoveBack_GivesUpOnAnOpenTransaction(t *testing.T) {
 		s := startPromoted(t, 1)
 		s.here.producer("writer", kgo.TransactionTimeout(10*time.Minute)).open("open", "orders")
 		s.here.writeKeyed("orders", 10, 12, 12)
-		if p := s.wantKept(s.way("orders"), returns.Undecided, "orders-0"); !p.Closed {
-			t.Error("the plan does not say that the topic is closed")
+		if p := s.wantKept(s.way("orders"), returns.Undecided, ""); !p.Closed || !strings.Contains(p.Obstacles[0].Text, "orders-0") {
+			t.Errorf("the plan is %+v", p)
 		}
 		<-time.After(10 * time.Minute)
 		s.wantBack(s.way("orders"))

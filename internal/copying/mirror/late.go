@@ -119,11 +119,13 @@ func isWatched(t *meta.Topic) bool {
 // knownFrom is from where on the metadata says that the source's records are not here; NoOffset: it does not know.
 func (p *promoted) knownFrom() kafka.Offset {
 	m := p.topic.Mirror
-	if p.cause == meta.RangeRecreated || len(m.Ends) > 0 && int(p.id.Partition) >= len(m.Ends) ||
-		int(p.id.Partition) >= len(p.topic.Partitions) {
+	if p.cause == meta.RangeRecreated {
 		return 0
 	}
 	from := m.SharedEnd(p.id.Partition)
+	if p.isNew() {
+		return max(from, 0)
+	}
 	if d, diverged := m.DivergenceOf(p.id.Partition); diverged {
 		from = lower(from, d.At)
 	}
@@ -133,6 +135,12 @@ func (p *promoted) knownFrom() kafka.Offset {
 		}
 	}
 	return from
+}
+
+// isNew reports whether the partition was added after the promotion, on either side.
+func (p *promoted) isNew() bool {
+	ends := p.topic.Mirror.Ends
+	return len(ends) > 0 && int(p.id.Partition) >= len(ends) || int(p.id.Partition) >= len(p.topic.Partitions)
 }
 
 // lower takes NoOffset for one that is not known.
@@ -166,6 +174,9 @@ func (k *keeper) compareEnds(ctx context.Context, l meta.Link, all []*promoted) 
 	for _, p := range all {
 		if p.search.IsDone() && p.compared != p.now && !k.s.o.Faults.Plants(k.s.o.Faults.TrustsOldSite) {
 			top := lower(p.knownFrom(), p.topic.Mirror.End(p.id.Partition)) // what a way back has written there has other offsets here
+			if p.isNew() {
+				top = 0
+			}
 			p.compared, p.search = p.now, convert.NewParting(lower(top, p.now.offset))
 		}
 		if !p.search.IsDone() {

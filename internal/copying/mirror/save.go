@@ -94,6 +94,9 @@ func (s *Service) beginSaving(ctx context.Context, from Source, t *meta.Topic, r
 	o, ranges := p.Offsets(), t.LossRangesOf(r.ID.Partition)
 	target := salvage.Target{Partition: kafka.TopicPartition{Topic: t.Name, Partition: r.ID.Partition},
 		Promoted: max(0, t.Mirror.End(r.ID.Partition)), IsKeyed: p.Config().Compact}
+	if back := t.Mirror.Return; back != nil {
+		target.Returner = &back.Producer
+	}
 	x := &saving{Piece: &salvage.Piece{Target: target}, of: r, p: p, epoch: o.Epoch, first: r.From,
 		resume: lower(ranges.SavingFrom, o.LogEnd), began: o.LogEnd}
 	if target.IsKeyed {

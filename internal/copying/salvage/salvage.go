@@ -35,6 +35,8 @@ type Target struct {
 	Partition kafka.TopicPartition
 	Promoted  kafka.Offset // records from here on are those of its own clients
 	IsKeyed   bool         // it is compacted
+	// Returner is the producer with which a way back has written records of this partition to the source; nil: none has.
+	Returner *kafka.ProducerID
 }
 
 // Piece is the first late records of a range.
@@ -59,8 +61,16 @@ type late struct {
 // NewPiece takes the committed records of an answer in [from, to). Its To is from if no batch has arrived.
 func NewPiece(t Target, f source.Fetched, from, to kafka.Offset) (*Piece, *source.Error) {
 	p, size := &Piece{Target: t, From: from, byKey: map[string][]int{}}, 0
+	returned := t.returnedIn(f)
 	var err *source.Error
 	p.To, err = convert.EachRecord(f, from, to, func(r record.Record) (more bool) {
+		for len(returned) > 0 && returned[0].End() <= r.Offset {
+			returned = returned[1:]
+		}
+		if len(returned) > 0 && returned[0].BaseOffset <= r.Offset {
+			p.Present++
+			return true
+		}
 		r.Headers = slices.Clone(r.Headers)
 		if t.IsKeyed {
 			p.byKey[string(r.Key)] = append(p.byKey[string(r.Key)], len(p.records))
@@ -72,6 +82,16 @@ func NewPiece(t Target, f source.Fetched, from, to kafka.Offset) (*Piece, *sourc
 		return size < pieceBytes
 	})
 	return p, err
+}
+
+// returnedIn are the batches that have come from here. One that cannot be read ends the piece, too.
+func (t Target) returnedIn(f source.Fetched) (list []record.Header) {
+	for b, err := range convert.EachBatch(f) {
+		if err == nil && t.Returner != nil && b.ProducerID == *t.Returner {
+			list = append(list, b.Header)
+		}
+	}
+	return list
 }
 
 func (p *Piece) mark(at kafka.Offset) string {

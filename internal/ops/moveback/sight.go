@@ -62,6 +62,13 @@ func namesOf(topics []mirrorcall.Topic) (names []string) {
 
 func hasReturned(t mirrorcall.Topic) bool { return t.Back.Phase == mirrorcall.Returned }
 
+// hasParted reports whether the source is known to have other records below the promotion than this cluster.
+func hasParted(t mirrorcall.Topic) bool {
+	return t.Back.Diverged || slices.ContainsFunc(t.Losses, func(x mirrorcall.Loss) bool {
+		return x.Cause == mirrorcall.LateWrites && int(x.Partition) < len(t.Ends) && x.From < t.Ends[x.Partition]
+	})
+}
+
 func (s *sight) refuse(cause source.Cause, place, format string, args ...any) {
 	s.obstacles = append(s.obstacles, returns.Obstaclef(cause, place, format, args...))
 }
@@ -170,7 +177,7 @@ func (w Way) unfit(s *sight, t mirrorcall.Topic, rights int32) *source.Error {
 		return w.here().reworded(gone)
 	case len(here.Partitions) != len(t.Back.Epochs):
 		return source.Errorf(source.Failed, "the brokers here do not agree on the partitions of %s", t.Name)
-	case t.Back.Diverged:
+	case hasParted(t):
 		return source.Errorf(returns.Parted, "the source had lost records that this topic has")
 	case len(t.Ends) == 0 || slices.Contains(t.Ends, kafka.NoOffset):
 		return source.Errorf(returns.Parted, "it is not known where all partitions ended at the promotion")
@@ -195,7 +202,7 @@ func (s *sight) standings() (returns.Groups, *source.Error) {
 			return returns.Groups{}, source.Errorf(hidden.Cause, "the login here cannot describe topic %s", t.Name)
 		case gone != nil && gone.Cause != source.Missing && gone.Cause != source.Recreated:
 			return returns.Groups{}, source.Errorf(gone.Cause, "the login at the source cannot describe topic %s", t.Name)
-		case gone != nil, hasDiverged, t.Back.Diverged:
+		case gone != nil, hasDiverged, hasParted(t):
 		case t.IsCopying():
 			all[t.Name] = returns.Mirrored
 		default:
