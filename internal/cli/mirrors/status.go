@@ -158,8 +158,14 @@ func writeOmitted(p *page, l mirrored.Link, wide bool) {
 	}
 	var rows [][]any
 	for _, o := range l.Omitted {
+		place := o.Place()
+		if o.Partition >= 0 { // a line that begins with a topic's name is its row among the mirrors
+			place = "partition " + place
+		} else if o.Group == "" {
+			place = "topic " + place
+		}
 		if wide || len(rows) < omittedShown {
-			rows = append(rows, []any{display.Clean(o.Place()), string(o.Cause), windowText(o.For) + " ago"})
+			rows = append(rows, []any{display.Clean(place), string(o.Cause), windowText(o.For) + " ago"})
 		}
 	}
 	if l.Pattern == "" {
