@@ -31,6 +31,7 @@ import (
 //	clean-drops-latest  compact as if different keys were one, without a receipt
 //	empty-answer-counts take a source that sends nothing for one that has nothing
 //	window-covers-all   state a loss window although a topic or group is outside the last round
+//	all-is-equal        let mirror verify compare the source with itself
 //	half-copy-counts    take a copy that a restore has not completed for its original
 //	purge-before-expiry    delete the backup of a purged topic while points have it
 //	listing-without-claim  believe a list of points that lacks the own claim
@@ -91,7 +92,7 @@ func (p planted) coord() coord.Faults {
 }
 
 func (p planted) mirror() mirror.Faults {
-	return mirror.Faults{WindowCoversAll: p.has("window-covers-all"),
+	return mirror.Faults{WindowCoversAll: p.has("window-covers-all"), ComparesWithItself: p.has("all-is-equal"),
 		EmptyAnswerCounts: p.has("empty-answer-counts"), TrustsNewConnection: p.has("connection-unchecked"),
 		TrimsUnchecked: p.has("trim-unchecked"), TrimsAhead: p.has("trim-ahead-of-rounds"),
 		ForgetsRanges: p.has("ranges-forgotten"), TrustsOldSite: p.has("old-site-trusted")}

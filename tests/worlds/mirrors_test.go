@@ -121,6 +121,9 @@ func (m *copying) promote(how cutover.Promotion, dice *rand.Rand) {
 			m.look(dice)
 		}
 		link := m.through(c)
+		if err := m.acceptUnchecked(ctx, link); err != nil {
+			return err
+		}
 		plan, err := link.PlanPromotion(ctx, how)
 		if err == nil {
 			err = link.Promote(ctx, how, &plan)
@@ -130,6 +133,21 @@ func (m *copying) promote(how cutover.Promotion, dice *rand.Rand) {
 		}
 		return err
 	})
+}
+
+// acceptUnchecked is for a source that has compacted the copy's last record during an interruption. It loses no record, so no
+// range may say that it has.
+func (m *copying) acceptUnchecked(ctx context.Context, link cutover.Link) error {
+	losses, err := link.Losses(ctx, cutover.Choice{})
+	if err != nil {
+		return err
+	}
+	for _, x := range losses {
+		if x.Cause == mirrorcall.Skipped || x.Cause == mirrorcall.Unchecked && m.keys == 0 {
+			m.w.fail("a range is stored for a source that has lost and trimmed nothing: %+v", x)
+		}
+	}
+	return link.Accept(ctx, slices.DeleteFunc(losses, func(x mirrorcall.Loss) bool { return x.Cause != mirrorcall.Unchecked }))
 }
 
 // judgePromoted demands records and offsets as promised.

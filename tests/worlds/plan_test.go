@@ -33,6 +33,7 @@ func features() []feature {
 		{name: "queues", prepare: queueSettings, begin: beginQueues},
 		{name: "mirror", prepare: linkTo(mirrorLink), begin: beginMirror},
 		{name: "standby", prepare: linkTo(standbyLink), begin: beginStandby},
+		{name: "upheavals", prepare: startFickle, begin: beginUpheavals},
 		{name: "backups", prepare: mountStore, begin: beginBackups},
 		{name: "restores", needs: "backups", begin: beginRestores},
 		{name: "histories", needs: "backups", begin: beginHistories},
@@ -98,6 +99,7 @@ func faults() []fault {
 		{name: "source-cut", needs: "standby", strike: cutSource},
 		{name: "source-power-cut", needs: "standby", strike: powerCutSource},
 		{name: "empty-answers", needs: "mirror", longest: 100 * time.Second, strike: emptyAnswers},
+		{name: "late-answers", needs: "standby", longest: 30 * time.Second, strike: lateAnswers},
 	}
 }
 

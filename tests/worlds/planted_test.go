@@ -13,6 +13,10 @@ func TestWorlds_FindPlantedFaults(t *testing.T) {
 	for _, plant := range []struct{ name, with, finding string }{
 		{"queue-begins-unconfirmed", "queues,late-metadata", "finishes its jobs"},
 		{"empty-answer-counts", "empty-answers", "lacks record|verify finds differences"},
+		{"window-covers-all", "upheavals", "loss window.*(no stored range has it|has group)"},
+		{"ranges-forgotten", "upheavals", "no stored range has it"},
+		{"connection-unchecked", "upheavals", "no stored range has it|differs in|no advice"},
+		{"all-is-equal", "upheavals", "called equal differs"},
 		{"half-copy-counts", "restores", "lacks record"},
 		{"half-copy-counts", "claims", "a claim counts"},
 		{"sweep-by-newest", "backups", "is missing in the store"},

@@ -78,8 +78,8 @@ func (w *world) newSite(name string, size int, settings ...string) *site {
 func (w *world) giveNewDisk(b *broker) {
 	b.Ground = w.ground.Host(b.Host, w.ground.Rand.Uint64())
 	b.Ground.Disk.SetLatency(clock.Real{}, delayOfSyncs(usualSync))
-	if w.source != nil {
-		b.Ground.Net = wayToSource{b.Ground.Net, w.source}
+	if w.source != nil || w.fickle != nil {
+		b.Ground.Net = wayToSource{b.Ground.Net, w}
 	}
 }
 

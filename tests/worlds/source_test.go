@@ -18,10 +18,14 @@ import (
 const sourceName = "source"
 
 // source is the cluster that links lead to. It has one broker, and nothing happens to it that would lose a record.
-type source struct {
-	*site
-	// answersEmpty: its fetches succeed without records, as those of a Kafka whose tiered storage is slow.
-	answersEmpty atomic.Bool
+type source struct{ *site }
+
+// answers says what becomes of those of a source on their way to a link.
+type answers struct {
+	// empty: its fetches succeed without records, as those of a Kafka whose tiered storage is slow.
+	empty atomic.Bool
+	// delay is how long each takes longer. What it says may be out of date by then.
+	delay atomic.Int64
 }
 
 // linkTo starts the source, unless another link has.
@@ -45,14 +49,19 @@ func powerCutSource(w *world, b blow) func() {
 }
 
 func emptyAnswers(w *world, _ blow) func() {
-	w.source.answersEmpty.Store(true)
-	return func() { w.source.answersEmpty.Store(false) }
+	w.answers.empty.Store(true)
+	return func() { w.answers.empty.Store(false) }
 }
 
-// wayToSource is a broker's network, on which answers of the source can be emptied.
+func lateAnswers(w *world, b blow) func() {
+	w.answers.delay.Store(int64(between(b.dice, 100*time.Millisecond, 200*time.Millisecond) << b.dice.IntN(7)))
+	return func() { w.answers.delay.Store(0) }
+}
+
+// wayToSource is a broker's network, on which answers of the source can be emptied or delayed.
 type wayToSource struct {
 	vnet.Net
-	source *source
+	w *world
 }
 
 func (n wayToSource) Dial(address string, timeout time.Duration) (net.Conn, error) {
@@ -60,13 +69,13 @@ func (n wayToSource) Dial(address string, timeout time.Duration) (net.Conn, erro
 	if err != nil || !strings.HasPrefix(address, sourceName) {
 		return conn, err
 	}
-	return &emptyingConn{Conn: conn, source: n.source}, nil
+	return &emptyingConn{Conn: conn, w: n.w}, nil
 }
 
 // emptyingConn relies on a client that writes one whole request at a time.
 type emptyingConn struct {
 	net.Conn
-	source  *source
+	w       *world
 	fetches sync.Map // the version of each fetch that has no answer yet, by its correlation id
 	unread  bytes.Buffer
 }
@@ -100,12 +109,13 @@ func (c *emptyingConn) nextAnswer() ([]byte, error) {
 		return nil, err
 	}
 	version, isFetch := c.fetches.LoadAndDelete(binary.BigEndian.Uint32(answer))
-	if !isFetch || !c.source.answersEmpty.Load() {
+	<-time.After(time.Duration(c.w.answers.delay.Load()))
+	if !isFetch || !c.w.answers.empty.Load() {
 		return answer, nil
 	}
 	const header = 5 // the correlation id, and no tags
 	fetched := kmsg.FetchResponse{Version: version.(int16)}
-	c.source.w.must(fetched.ReadFrom(answer[header:]))
+	c.w.must(fetched.ReadFrom(answer[header:]))
 	for _, t := range fetched.Topics {
 		for i := range t.Partitions {
 			t.Partitions[i].RecordBatches = []byte{}

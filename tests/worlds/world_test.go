@@ -31,10 +31,12 @@ type world struct {
 	dir     string
 	planted string // faults in the brokers, in a build with the tag "faults"
 	*trace
-	ground *env.Test
-	main   *site
-	source *source // nil without a link
-	store  *store  // nil without backups
+	ground  *env.Test
+	main    *site
+	source  *source // nil without a link
+	fickle  *fickle // nil without upheavals
+	answers answers // of all sources
+	store   *store  // nil without backups
 
 	histories histories
 
@@ -127,6 +129,9 @@ func (w *world) run(p plan) {
 	w.main.stop()
 	if w.source != nil {
 		w.source.stop()
+	}
+	if w.fickle != nil {
+		w.fickle.stop()
 	}
 	w.outcome.Lasted = time.Since(w.began)
 	w.note("no finding")

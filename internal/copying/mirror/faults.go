@@ -10,6 +10,8 @@ type Faults struct {
 	plant.None[bool]
 	// EmptyAnswerCounts takes a source that sends nothing for one that has nothing.
 	EmptyAnswerCounts bool
+	// ComparesWithItself gives a comparison the source's digests for both sides.
+	ComparesWithItself bool
 	// WindowCoversAll states the age of the last round as the loss window, whatever it has left out.
 	WindowCoversAll bool
 	// TrustsNewConnection goes on copying without a check.

@@ -63,6 +63,9 @@ func (s *Service) digest(ctx context.Context, from Source, call mirrorcall.Call)
 	}
 	here, err = ownSide(p, call.From, to)
 	here.Cleaned = p.Log().Told().Used
+	if s.o.Faults.Plants(s.o.Faults.ComparesWithItself) {
+		here = there
+	}
 	return here, there, err
 }
 

@@ -1,0 +1,205 @@
+package worlds_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/platform/vfs"
+)
+
+// The topics and the group of a fickle source. Each topic has one partition.
+const (
+	plainTopic  = "fickle-plain"
+	keyedTopic  = "fickle-keyed"
+	fickleGroup = "fickle-readers"
+	// tombstonesKept is the least delete.retention.ms for which a standby has to notice that it was behind for longer.
+	tombstonesKept = time.Minute
+)
+
+var fickleTopics = []string{plainTopic, keyedTopic}
+
+// fickle is a source that loses, trims and compacts records, and makes its topics anew. One goroutine does all that, one step after
+// the other, so it knows what the source has at every time.
+type fickle struct {
+	*site
+	dice *rand.Rand
+	sent int
+	// logs are the acknowledged records that the source has not lost, by topic. Trims and compaction do not shorten them.
+	logs map[string][]deed
+	// commits are the offsets that the group has had in the plain topic; -1: none.
+	commits []commit
+	// hiddenFrom has the id of each mirror while the link is cut.
+	hiddenFrom map[string]string
+}
+
+// deed is one acknowledged record.
+type deed struct {
+	offset     int64
+	key, value string // a tombstone has no value
+	at         time.Time
+	trimmed    bool
+	// hiddenFrom is the mirror that cannot have copied it before it was trimmed.
+	hiddenFrom string
+}
+
+func startFickle(w *world) []string {
+	w.fickle = &fickle{site: w.newSite(sourceName+"-fickle", 1), dice: w.dice("fickle source"), logs: map[string][]deed{}}
+	w.fickle.start()
+	return []string{"mirror.link." + fickleLink + ".bootstrap.servers", w.fickle.addresses[0]}
+}
+
+func (f *fickle) create(topic string) {
+	settings := []string{"segment.bytes", smallSegments}
+	if topic == keyedTopic {
+		settings = append(slices.Clone(compacted), "delete.retention.ms", strconv.FormatInt(tombstonesKept.Milliseconds(), 10))
+	}
+	f.createTopic(topic, 1, settings...)
+	f.write(topic, 1+f.dice.IntN(8))
+}
+
+// write has some tombstones among the records of the keyed topic.
+func (f *fickle) write(topic string, count int) {
+	var deeds []deed
+	for range count {
+		d := f.newDeed(fmt.Sprint("key", f.dice.IntN(6)))
+		if topic == keyedTopic && f.dice.IntN(4) == 0 {
+			d.value = ""
+		}
+		deeds = append(deeds, d)
+	}
+	f.send(topic, deeds...)
+}
+
+func (f *fickle) newDeed(key string) deed {
+	f.sent++
+	return deed{key: key, value: fmt.Sprintf("%-300d", f.sent)}
+}
+
+func (f *fickle) send(topic string, deeds ...deed) {
+	c := f.producer()
+	defer c.Close()
+	for _, d := range deeds {
+		r := &kgo.Record{Topic: topic, Key: []byte(d.key)}
+		if d.value != "" {
+			r.Value = []byte(d.value)
+		}
+		f.w.must(c.ProduceSync(context.Background(), r).FirstErr())
+		d.offset, d.at, d.hiddenFrom = r.Offset, time.Now(), f.hiddenFrom[topic]
+		f.logs[topic] = append(f.logs[topic], d)
+		f.w.record("%s: %s=%.8s is acknowledged at offset %d", topic, d.key, d.value, d.offset)
+	}
+}
+
+func (f *fickle) end(topic string) int64 { return f.logs[topic][len(f.logs[topic])-1].offset + 1 }
+
+func (f *fickle) commit() {
+	var offsets kadm.Offsets
+	offsets.AddOffset(plainTopic, 0, f.end(plainTopic), -1)
+	f.w.insist("commit at the fickle source", func(ctx context.Context) error {
+		return f.admin.CommitAllOffsets(ctx, fickleGroup, offsets)
+	})
+	f.commits = append(f.commits, commit{f.end(plainTopic), time.Now()})
+}
+
+func (f *fickle) work() {
+	f.write(oneOf(f.dice, fickleTopics...), 1+f.dice.IntN(8))
+	f.commit()
+}
+
+func (f *fickle) trim() {
+	f.write(plainTopic, 1+f.dice.IntN(8))
+	log := f.logs[plainTopic]
+	before := f.end(plainTopic) - int64(f.dice.IntN(min(3, len(log))))
+	f.w.note("the fickle source trims %s to %d", plainTopic, before)
+	var offsets kadm.Offsets
+	offsets.AddOffset(plainTopic, 0, before, -1)
+	f.w.insist("trim at the fickle source", func(ctx context.Context) error {
+		answers, err := f.admin.DeleteRecords(ctx, offsets)
+		if err != nil {
+			return err
+		}
+		return answers.Error()
+	})
+	for i := range log {
+		log[i].trimmed = log[i].trimmed || log[i].offset < before
+	}
+	f.w.tried("the source has trimmed")
+}
+
+// forget deletes a key, and has the cleaner pass twice: the second time it may remove the tombstone.
+func (f *fickle) forget(pause time.Duration) {
+	f.w.note("the fickle source deletes a key, and compacts after %v", pause)
+	f.send(keyedTopic, deed{key: oneOf(f.dice, f.logs[keyedTopic]...).key})
+	for _, rest := range []time.Duration{pause, 3 * time.Second} {
+		var fillers []deed
+		for range 14 { // more than a segment
+			fillers = append(fillers, f.newDeed("filler"))
+		}
+		f.send(keyedTopic, fillers...)
+		<-time.After(rest)
+	}
+	f.w.tried("the source has compacted")
+}
+
+func (f *fickle) makeAnew() {
+	topic := oneOf(f.dice, fickleTopics...)
+	f.w.note("the fickle source makes %s anew", topic)
+	f.deleteTopic(topic, purging, f.dice)
+	delete(f.logs, topic)
+	if topic == plainTopic {
+		f.commits = append(f.commits, commit{-1, time.Now()})
+	}
+	<-time.After(oneOf(f.dice, 0, 0, 12*time.Second))
+	f.create(topic)
+	f.w.tried("the source has made a topic anew")
+}
+
+// prepareRewind has the source take records and a commit, which the function that it returns takes away with the disk.
+func (f *fickle) prepareRewind() (rewind func()) {
+	b := f.broker(0)
+	disk := b.Ground.Disk.CrashClone(vfs.CrashOptions{Kind: vfs.CrashKeep})
+	topic, committed := oneOf(f.dice, plainTopic, plainTopic, keyedTopic), f.commits[len(f.commits)-1].offset
+	kept := len(f.logs[topic])
+	f.write(topic, 1+f.dice.IntN(8))
+	f.commit()
+	<-time.After(between(f.dice, 0, 4*time.Second))
+	return func() {
+		f.w.note("the fickle source goes back to an older disk, on which %s ends at %d", topic, f.logs[topic][kept-1].offset+1)
+		b.Kill(f.dice.Uint64())
+		b.Ground.FS, b.Ground.Disk = disk, disk
+		f.logs[topic], f.commits = f.logs[topic][:kept], append(f.commits, commit{committed, time.Now()})
+		f.start()
+		f.write(topic, f.dice.IntN(16))
+		f.w.tried("the source has rewound")
+	}
+}
+
+// expose ends the time in which nothing could be copied.
+func (f *fickle) expose() {
+	f.hiddenFrom = nil
+	for _, log := range f.logs {
+		for i := range log {
+			if !log[i].trimmed {
+				log[i].hiddenFrom = ""
+			}
+		}
+	}
+}
+
+// leastCommit is the lowest offset that the group has had since a time.
+func (f *fickle) leastCommit(since time.Time) int64 {
+	least := int64(-1)
+	for _, c := range f.commits {
+		if c.at.Before(since) || c.offset < least {
+			least = c.offset
+		}
+	}
+	return least
+}
