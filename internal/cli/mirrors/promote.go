@@ -272,6 +272,9 @@ func (o *promote) writeResult(p *page, plan cutover.PromotionPlan, shown []cutov
 		p.Line("`%s` names what is still written at the source.", cutover.StatusCommand(o.name))
 	}
 	writeStaying(p, o.name, plan.Border)
+	if plan.Open && plan.Standby != "" {
+		p.Line("This cluster has no standby now. Delete nothing at the old site until it has one, or a backup.")
+	}
 	if len(plan.Held) > 0 {
 		p.Line("Retention by age and compaction wait for a day in %s.", display.SomeNames(plan.Held))
 		p.Line("To end that for a topic, lower its retention by any amount: `holdfast topic alter TOPIC --set retention.ms=MS`,")

@@ -134,8 +134,8 @@ func (d *decision) since(at kafka.Timestamp) kafka.Timestamp {
 func checkMirrorOf(t *meta.Topic, link string, sourceID kafka.TopicID) *Error {
 	switch m := t.Mirror; {
 	case !m.IsCopying() || m.Link != link:
-		return refuse(kafka.ErrTopicAlreadyExists, "topic %s exists here, and is no mirror of link %s; delete it, or leave it out",
-			t.Name, link)
+		return refuse(kafka.ErrTopicAlreadyExists, "topic %s exists here, and is no mirror of link %s; leave it out, or copy "+
+			"into a cluster that does not have it", t.Name, link)
 	case !m.SourceID.IsZero() && !sourceID.IsZero() && m.SourceID != sourceID:
 		return refuse(kafka.ErrTopicAlreadyExists, "topic %s here is the mirror of an earlier topic of that name at the source; "+
 			"delete it to copy the new one", t.Name)

@@ -15,6 +15,8 @@ const (
 	seeStatus = "`holdfast mirror status LINK` shows the rest; the link tries again by itself"
 	sendsNone = "If the source's tiered storage is slow, raise remote.fetch.max.wait.ms there. If compaction has removed the " +
 		"partition's last records, write one more record to it there"
+	nameTaken = "Leave it out with --exclude, or copy into an empty cluster. After a fail-over, the old site's topic may be the only " +
+		"second copy. Only if no client needs ours, and the source has a backup, `holdfast topic delete TOPIC` frees the name"
 	nextRound = "The next round copies it; `holdfast mirror status LINK` says what that waits for"
 	siteDown  = "When it is back, the link names the records that only it has. If it is gone for good, `holdfast mirror remove LINK`"
 )
@@ -34,7 +36,7 @@ var cures = map[source.Cause]string{
 	source.Shorter:      "Start the source's brokers that are down. If it has lost these records, the partition diverges",
 	source.Refused:      "`holdfast cluster health` says why this cluster takes no writes; the link goes on by itself",
 	source.Diverged:     "This may be the only copy of records that the source has lost. " + copyAnew,
-	source.NameTaken:    "Leave it out with --exclude. Only if no client needs ours, `holdfast topic delete TOPIC` frees the name",
+	source.NameTaken:    nameTaken,
 	source.HasMembers:   "The offsets of this group belong to the source: give the consumers here another group.id",
 
 	mirrorcall.FirstCopy:   nextRound,
