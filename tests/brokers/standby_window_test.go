@@ -1,6 +1,7 @@
 package brokers_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"testing"
@@ -10,6 +11,7 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops/cutover"
@@ -195,5 +197,43 @@ func TestWindow_IsUnknownBelowItsLevelToo(t *testing.T) {
 		}
 		s.awaitWindow()
 		s.wantEqual("orders", 10)
+	})
+}
+
+func TestWindow_IsNotStatedByABrokerThatIsCutOff(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
+		s := newSites(t, 3, 1)
+		s.here.doors = true
+		s.there.begin()
+		s.here.begin()
+		b := s.guardOrders().here.boxes[0]
+		s.here.world.Network.Partition([]string{b.host}, s.here.others(b), true)
+		defer s.here.world.Network.Partition([]string{b.host}, s.here.others(b), false)
+		var told mirrorcall.Links
+		_, body := s.here.get(b, "/v1/mirrors")
+		if err := json.Unmarshal([]byte(body), &told); err != nil || len(told.Links) != 1 || told.Links[0].Window != mirrorcall.Never {
+			t.Errorf("the others may have deleted a mirror, and it says %s (%v)", body, err)
+		}
+	})
+}
+
+// TestWindow_IsUnknownForAHiddenTopic: a source lists neither a topic that is deleted, nor one that the link may no longer see.
+func TestWindow_IsUnknownForAHiddenTopic(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := newSites(t, 1, 1)
+		s.here.doors = true
+		s.there.boxes[0].extra = []config.Setting{setting("super.users", "User:ANONYMOUS")}
+		s.there.begin()
+		s.here.begin()
+		s.guardOrders()
+		rights := kadm.NewACLs().Allow("User:ANONYMOUS").Groups("*").Clusters().Operations(kadm.OpAll).
+			ResourcePatternType(kadm.ACLPatternLiteral)
+		s.mustAdmin(kadm.NewClient(s.there.admin).CreateACLs(t.Context(), rights))
+		s.there.setMode(s.there.admin, "enforce")
+		s.there.boxes[0].kill(1)
+		s.there.boxes[0].extra = nil
+		s.there.startAll()
+		<-time.After(time.Minute)
+		s.wantNoWindow("orders", source.Forbidden)
 	})
 }

@@ -15,7 +15,6 @@ func TestWorlds_FindPlantedFaults(t *testing.T) {
 		{"empty-answer-counts", "empty-answers", "lacks record|verify finds differences"},
 		{"window-covers-all", "upheavals", "loss window.*(no stored range has it|has group)"},
 		{"ranges-forgotten", "upheavals", "no stored range has it"},
-		{"connection-unchecked", "upheavals", "no stored range has it|differs in|no advice"},
 		{"all-is-equal", "upheavals", "called equal differs"},
 		{"half-copy-counts", "restores", "lacks record"},
 		{"half-copy-counts", "claims", "a claim counts"},

@@ -96,9 +96,18 @@ func (u *upheavals) step() {
 		func() { u.forget(2 * time.Second) },
 		func() { u.prepareRewind()() },
 		func() { u.unseen(u.trim) },
-		func() { u.unseen(oneOf(u.dice, u.makeAnew, func() { u.forget(tombstonesKept + 5*time.Second) })) },
+		func() { u.unseen(u.makeAnew) },
+		u.missTombstone,
 		func() { u.unseen(u.prepareRewind(), oneOf(u.dice, u.work, u.trim, u.trim)) },
 	)()
+}
+
+// missTombstone leaves a copy that has caught up and differs, which only a comparison of the records can find.
+func (u *upheavals) missTombstone() {
+	u.unseen(func() { u.forget(tombstonesKept + 5*time.Second) })
+	<-time.After(8 * time.Second)
+	u.acceptLosses()
+	u.ask(u.tryVerify)
 }
 
 // unseen has things happen at the source while the link is cut.
