@@ -386,9 +386,51 @@ func TestSound_ANewClusterIsToldOfAPointThatIsLostBetweenOthers(t *testing.T) {
 		v.threeLots()
 		v.stopAll()
 		spoilers["lost"](v, v.stored(".point")[2])
-		points := v.another(1).listed()
-		if len(points) != 4 || points[2].Error == nil || points[2].Error.Cause != objects.Missing {
+		w := v.another(1)
+		for _, when := range []string{"before", "after"} {
+			if points := w.listed(); len(points) < 4 || points[2].Error == nil || points[2].Error.Cause != objects.Missing {
+				t.Errorf("%s the claim: %+v", when, points)
+			}
+			_, _ = w.try(archivecall.Call{Kind: archivecall.Claim, Force: true}) // the second is refused
+		}
+	})
+}
+
+// The store keeps an old point that it cannot delete.
+func TestSound_AnExpiredPointBetweenOthersIsNotCalledLost(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.threeLots()
+		oldest := v.stored(".point")[0]
+		content, err := vfs.ReadFile(v.store, oldest, 1<<20)
+		v.must(err)
+		v.setForAll(config.ArchiveHistoryKey, "0")
+		v.eventually("three points are deleted", func() bool { return len(v.stored(".point")) == 1 })
+		v.setForAll(config.ArchiveHistoryKey, "86400000")
+		v.soundPoint()
+		v.stopAll()
+		v.must(vfs.WriteFile(v.store, oldest, content))
+		if points := v.another(1).listed(); len(points) != 3 {
 			t.Errorf("%+v", points)
+		}
+	})
+}
+
+func TestSound_AClaimOnOlderDisksNamesTheLaterRecords(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.threeLots()
+		older := v.boxes[0].copyDisk()
+		v.produce(v.admin, "orders", 0, 9, 12)
+		v.point()
+		v.boxes[0].kill(1)
+		v.boxes[0].restore(older)
+		v.startAll()
+		v.call(archivecall.Call{Kind: archivecall.Point})
+		v.eventually("it gives the archive up", func() bool { return v.state().Ownership == "conflict" })
+		lacking := v.call(archivecall.Call{Kind: archivecall.Claim, DryRun: true}).Lacking
+		if len(lacking) != 1 || lacking[0].Text != "offsets 9 to 11" {
+			t.Errorf("%+v", lacking)
 		}
 	})
 }

@@ -138,7 +138,7 @@ func (r *run) writeClaim(p *page, plan archivecall.Answer, wide bool) {
 		p.Line("Two clusters have written to it. Stop the other one, or give it another archive.url.")
 	}
 	if len(plan.Lacking) > 0 {
-		p.Line("warning: the newest point has records that this cluster lacks. They are deleted for good when these points expire.")
+		p.Line("warning: the newest point has records that new points will lack. They are deleted for good when these points expire.")
 		p.Line("To keep them, first restore those topics from the newest point, with --as.")
 		writeNotes(p, "only in the backup", plan.Lacking, wide)
 	}

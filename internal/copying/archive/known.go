@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -19,13 +20,16 @@ type Knower interface {
 // an older point in silence.
 func (r *Reader) roll(ctx context.Context, a Archive) (catalog.Roll, error) {
 	roll, err := a.Roll(ctx)
-	switch {
-	case err != nil:
+	if err != nil {
 		return roll, err
-	case r.Knower == nil || !isOwner(r.Knower.Image(), a.ID, roll):
-		return withPrevious(ctx, a, roll)
-	case len(unlisted(r.Knower.Image(), a.ID, roll)) == 0:
-		return roll, nil
+	}
+	if r.Knower == nil || !isOwner(r.Knower.Image(), a.ID, roll) {
+		return withPrevious(ctx, a, roll, func(meta.PointID) bool { return true })
+	}
+	of := r.Knower.Image().Archive()
+	roll, err = withPrevious(ctx, a, roll, func(id meta.PointID) bool { return id.Generation < of.Generation && of.Keeps(id) })
+	if err != nil || len(unlisted(r.Knower.Image(), a.ID, roll)) == 0 {
+		return roll, err
 	}
 	image, err := r.Knower.Current(ctx) // they may just have expired
 	if err != nil {
@@ -39,28 +43,46 @@ func (r *Reader) roll(ctx context.Context, a Archive) (catalog.Roll, error) {
 // gapsMax is how many gaps between the numbers of points are looked into, the newest first.
 const gapsMax = 100
 
-// withPrevious adds the points that the store has lost between two others. Each names the one before it.
-func withPrevious(ctx context.Context, a Archive, roll catalog.Roll) (catalog.Roll, error) {
+// withPrevious adds the points that the store has lost in front of those that count. Each names the one before it.
+func withPrevious(ctx context.Context, a Archive, roll catalog.Roll, counts func(meta.PointID) bool) (catalog.Roll, error) {
 	var gaps []int
-	for i := len(roll.Points) - 1; i > 0 && len(gaps) < gapsMax; i-- {
-		if before, id := roll.Points[i-1], roll.Points[i]; before.Generation == id.Generation && before.Number+1 < id.Number {
+	newest := map[int64]meta.PointID{} // by generation
+	for i, id := range slices.Backward(roll.Points) {
+		newest[id.Generation] = cmp.Or(newest[id.Generation], id)
+		if i == 0 || len(gaps) == gapsMax {
+			break
+		}
+		if before := roll.Points[i-1]; before.Generation == id.Generation && before.Number+1 < id.Number && counts(id) {
 			gaps = append(gaps, i)
 		}
 	}
-	heads := make([]catalog.Head, len(gaps))
+	lost := make([]meta.PointID, len(gaps))
 	err := each(len(gaps), func(i int) (err error) {
-		if heads[i], err = a.Head(ctx, roll.Points[gaps[i]]); IsDamage(err) { // whoever reads that one is told
-			return nil
-		}
+		id := roll.Points[gaps[i]]
+		lost[i], err = lostBefore(ctx, a, id, newest[id.Generation])
 		return err
 	})
-	for i, h := range heads {
-		previous, isNamed := catalog.ParsePointID(h.Previous)
-		if at := gaps[i]; isNamed && roll.Points[at-1].Compare(previous) < 0 && previous.Compare(roll.Points[at]) < 0 {
-			roll.Points = slices.Insert(roll.Points, at, previous)
+	for i, at := range gaps {
+		if roll.Points[at-1].Compare(lost[i]) < 0 && lost[i].Compare(roll.Points[at]) < 0 {
+			roll.Points = slices.Insert(roll.Points, at, lost[i])
 		}
 	}
 	return roll, err
+}
+
+// lostBefore is the point that one names as its previous. It is zero if the newest of their generation says that it has expired.
+func lostBefore(ctx context.Context, a Archive, id, newest meta.PointID) (meta.PointID, error) {
+	var heads [2]catalog.Head
+	for i, of := range []meta.PointID{id, newest} {
+		var err error
+		if heads[i], err = a.Head(ctx, of); err != nil && !IsDamage(err) { // whoever reads a damaged one is told
+			return meta.PointID{}, err
+		}
+	}
+	if previous, isNamed := catalog.ParsePointID(heads[0].Previous); isNamed && previous.Number >= heads[1].Horizon {
+		return previous, nil
+	}
+	return meta.PointID{}, nil
 }
 
 func isOwner(image *meta.Image, archive string, roll catalog.Roll) bool {
@@ -75,6 +97,12 @@ func unlisted(image *meta.Image, archive string, roll catalog.Roll) (ids []meta.
 	for p := range image.PointsFrom(0) {
 		if _, isListed := slices.BinarySearchFunc(roll.Points, p.ID, meta.PointID.Compare); p.Stored != 0 && !isListed {
 			ids = append(ids, p.ID)
+		}
+	}
+	for f := range image.Flaws() { // of a point from before the claim, nothing else tells
+		isAdopted := f.IsPoint() && f.In.Generation < image.Archive().Generation && image.Archive().Keeps(f.In)
+		if _, isListed := slices.BinarySearchFunc(roll.Points, f.In, meta.PointID.Compare); isAdopted && !isListed {
+			ids = append(ids, f.In)
 		}
 	}
 	return ids

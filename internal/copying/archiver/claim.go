@@ -175,7 +175,7 @@ func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points [
 		return nil, refuse("the archive's points were kept for longer than this cluster would keep them. Run `%s` first, or shorten that "+
 			"with --force", shell.Holdfast("cluster config set", fmt.Sprint(config.ArchiveHistoryKey, "=", history)))
 	}
-	return s.holdingsOf(ctx, image).behind(newest), nil
+	return s.holdingsOf(ctx, image).behind(ctx, newest), nil
 }
 
 // take stores the claim first, so that the former owner has stopped before this one begins.

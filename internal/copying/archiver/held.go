@@ -125,25 +125,48 @@ func (h holdings) reaches(t *meta.Topic, listed *catalog.Topic) bool {
 	return len(t.Mirror.Diverged) == 0
 }
 
-// behind names the first partitions of a point that have more than their copies here, as after a restore to an earlier time.
-func (h holdings) behind(point *catalog.Point) (notes []archivecall.Note) {
+// behind names the first records of a point that no later point would have: after a restore to an earlier time, on older disks,
+// or in a copy that is not backed up.
+func (h holdings) behind(ctx context.Context, point *catalog.Point) (notes []archivecall.Note) {
+	ends := h.s.ownEnds(ctx, h.image)
 	for _, listed := range point.Body.Topics {
-		copies := h.copies[kafka.TopicID(listed.ID)]
-		if listed.Excluded || listed.Deleted || h.hasItself(listed.ID) || len(copies) == 0 {
+		copies := slices.Clone(h.copies[kafka.TopicID(listed.ID)])
+		itself := h.image.Served().TopicByID(kafka.TopicID(listed.ID))
+		if listed.Excluded || listed.Deleted || itself == nil && len(copies) == 0 {
 			continue
 		}
+		copies = slices.DeleteFunc(copies, isExcluded)
 		for i, p := range listed.Partitions {
-			index, end := kafka.PartitionIndex(i), p.From
+			index, end, why := kafka.PartitionIndex(i), p.From, ""
 			for _, t := range copies {
 				end = max(end, h.endOf(t, index))
 			}
+			switch own, told := ends[kafka.TopicIDPartition{TopicID: kafka.TopicID(listed.ID), Partition: index}]; {
+			case len(copies) == 0 && (itself == nil || isExcluded(itself)):
+				why = ", because it has archive.enable=false here"
+			case itself != nil && !told:
+				why = " at most; no leader here has told its end"
+			default:
+				end = max(end, own)
+			}
 			if end < p.To && len(notes) < archivecall.NotesMax {
-				why := objects.Errorf(archivecall.Incomplete, "offsets %d to %d", end, p.To-1)
-				notes = append(notes, archivecall.Note{Topic: listed.Name, Partition: index, Error: *why})
+				text := objects.Errorf(archivecall.Incomplete, "offsets %d to %d%s", end, p.To-1, why)
+				notes = append(notes, archivecall.Note{Topic: listed.Name, Partition: index, Error: *text})
 			}
 		}
 	}
 	return notes
+}
+
+// ownEnds are the high watermarks that the leaders tell.
+func (s *Service) ownEnds(ctx context.Context, image *meta.Image) map[kafka.TopicIDPartition]kafka.Offset {
+	ends := map[kafka.TopicIDPartition]kafka.Offset{}
+	for id, mark := range (&making{s: s}).marks(ctx, s.backedUp(image)) {
+		if mark.High != kafka.NoOffset {
+			ends[id] = mark.High
+		}
+	}
+	return ends
 }
 
 // endOf is how far a copy has the records of its source.

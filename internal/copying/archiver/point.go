@@ -234,7 +234,7 @@ func (m *making) store(ctx context.Context, a archive.Archive, point *catalog.Po
 		return err
 	}
 	if previous := newestStored(m.s.o.Quorum.Image()); previous != nil {
-		point.Previous = previous.ID.String()
+		point.Previous, point.Horizon = previous.ID.String(), image.Archive().Horizon
 	}
 	id := meta.PointID{Generation: m.k.claim.Generation, Number: m.number, Random: catalog.Random(m.s.o.Env.Rand.Uint64())}
 	note := controller.NotePoint{Claim: m.k.claim, Point: meta.Point{ID: id, Began: point.Began}}

@@ -19,6 +19,8 @@ type Head struct {
 	Cluster string `json:"cluster"`
 	// Previous is the point that its owner had stored before; empty: none, or not known. Numbers also have gaps for failed points.
 	Previous string `json:"previous,omitzero"`
+	// Horizon is the number of the oldest point that its owner still kept.
+	Horizon int64 `json:"horizon,omitzero"`
 	// It has what was committed when it Began, and nothing that was written after it had Finished.
 	Began    kafka.Timestamp `json:"began"`
 	Finished kafka.Timestamp `json:"finished"`
@@ -155,7 +157,7 @@ const (
 // Encode counts what the head says of the body, and returns the object.
 func (p *Point) Encode() ([]byte, error) {
 	p.Head = Head{Format: Format, Point: p.Point, Cluster: p.Cluster, Began: p.Began, Finished: p.Finished, Silent: p.Silent,
-		Groups: len(p.Body.Groups), Previous: p.Previous}
+		Groups: len(p.Body.Groups), Previous: p.Previous, Horizon: p.Horizon}
 	for _, t := range p.Body.Topics {
 		p.count(t)
 	}
