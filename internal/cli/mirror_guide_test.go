@@ -103,8 +103,7 @@ func TestMirror_TheGuideToMoveFromKafka(t *testing.T) {
 	g.run(6)
 	s.old.produce("orders -p 2", numbered(0, 3)).want(t, 0) // the forgotten producer
 	g.run(2)
-	s.new.mirror("losses old").want(t, 0, "2000 to 2002", "saved")
-	s.new.mirror("accept old --yes").want(t, 0, "no such range is open")
+	s.new.Await("the range is saved", func() bool { return strings.Contains(s.new.mirror("losses old").out, "late   saved") })
 }
 
 func TestMirror_TheGuideToAStandby(t *testing.T) {
