@@ -33,6 +33,8 @@ type fickle struct {
 	sent int
 	// logs are the acknowledged records that the source has not lost, by topic. Trims and compaction do not shorten them.
 	logs map[string][]deed
+	// lost are the records that went with a disk. The copy may have them.
+	lost []deed
 	// commits are the offsets that the group has had in the plain topic; -1: none.
 	commits []commit
 	// hiddenFrom has the id of each mirror while the link is cut.
@@ -174,6 +176,7 @@ func (f *fickle) prepareRewind() (rewind func()) {
 		f.w.note("the fickle source goes back to an older disk, on which %s ends at %d", topic, f.logs[topic][kept-1].offset+1)
 		b.Kill(f.dice.Uint64())
 		b.Ground.FS, b.Ground.Disk = disk, disk
+		f.lost = append(f.lost, f.logs[topic][kept:]...)
 		f.logs[topic], f.commits = f.logs[topic][:kept], append(f.commits, commit{committed, time.Now()})
 		f.start()
 		f.write(topic, f.dice.IntN(16))

@@ -270,7 +270,8 @@ func (u *upheavals) demandKeys(c claim, mirror *mirrorcall.Topic, records []*kgo
 		newest[d.key] = d
 	}
 	for key, d := range newest {
-		if d.at.Before(c.since) && here[key] != d.value && !u.isStored(mirror, d.offset) {
+		isOvertaken := slices.ContainsFunc(u.lost, func(x deed) bool { return x.key == key && x.value == here[key] && x.at.After(d.at) })
+		if d.at.Before(c.since) && here[key] != d.value && !isOvertaken && !u.isStored(mirror, d.offset) {
 			u.w.fail("%s has %s=%.8q, and not %.8q from offset %d of %s, acknowledged at %s, and no stored range has it: %+v", c.what, key,
 				here[key], d.value, d.offset, keyedTopic, u.w.stamp(d.at), mirror)
 		}
