@@ -117,3 +117,38 @@ func TestMirror_MoveBackTakesOnlyItsOwnFlagsForTheSource(t *testing.T) {
 	wantJSON(t, s.new.mirror("move-back old -y -O json --source-config "+file).want(t, 0, `"returned": true`, `"present": 3`))
 	s.old.run(`consume orders -o :end -f %v\n`).want(t, 0, numbered(0, 3))
 }
+
+// The rights are those of the guide. Each that is missing is named before anything is closed.
+func TestMirror_MoveBackNeedsItsRights(t *testing.T) {
+	t.Parallel()
+	s := startSites(t, 1)
+	s.old.run("topic create orders -p 1").want(t, 0)
+	s.new.mirror("create old --topics orders -y").want(t, 0)
+	s.new.mirror("promote old --idle 0s -y").want(t, 0)
+	s.new.produce("orders", numbered(0, 3)).want(t, 0)
+	s.new.run("consume orders -g billing -o start -n 2").want(t, 0)
+	for _, p := range []patient{s.old, s.new} {
+		p.operate("acl grant admin root -y").want(t, 0)
+		p.operate("cluster config set security.mode=enforce -y").want(t, 0)
+	}
+	back := "mirror move-back old -y --source-brokers " + s.old.Addresses[0]
+	s.new.operate(back).want(t, 1, "the broker's secret may not", "Log in")
+	s.new.operate("acl create ANONYMOUS --allow alter,describe --cluster").want(t, 0)
+	s.new.operate("acl create ANONYMOUS --allow describe --topic orders").want(t, 0)
+	s.old.operate("acl create ANONYMOUS --allow describe --cluster").want(t, 0)
+	for _, step := range []struct {
+		at          patient
+		says, right string
+	}{
+		{s.old, "orders: describe topic orders", "read --topic orders"},
+		{s.old, "orders: the login at the source lacks READ or WRITE", "write --topic orders"},
+		{s.old, "DESCRIBE_CONFIGS", "describe-configs --topic orders"},
+		{s.new, "billing", "describe --group *"},
+		{s.new, "orders-0: read orders-0 here", "read --topic orders"},
+		{s.old, "group billing: the login at the source lacks READ", "read --group billing"},
+	} {
+		s.new.run(back).want(t, 1, step.says, "No topic was closed")
+		step.at.operate("acl create ANONYMOUS --allow "+step.right).want(t, 0)
+	}
+	s.new.run(back).want(t, 0, "the 3 records written here, and the offsets of 1 group")
+}

@@ -114,6 +114,20 @@ func (m *copying) tryVerify(ctx context.Context, c *ops.Conn) error {
 	return nil
 }
 
+func (m *copying) create(dice *rand.Rand) {
+	creation := cutover.Creation{Topics: m.choice}
+	m.w.main.operate("mirror create", dice, func(ctx context.Context, c *ops.Conn) error {
+		plan, err := m.through(c).PlanCopy(ctx, creation)
+		if err == nil {
+			err = m.through(c).Create(ctx, creation, &plan)
+		}
+		if err == nil && len(plan.Named(cutover.Refused)) > 0 {
+			return plan.Topics[0].Error
+		}
+		return err
+	})
+}
+
 // promote returns when the topic takes writes here.
 func (m *copying) promote(how cutover.Promotion, dice *rand.Rand) {
 	m.w.main.operate(fmt.Sprintf("mirror promote %s, force %t", m.link, how.Force), dice, func(ctx context.Context, c *ops.Conn) error {
@@ -162,17 +176,7 @@ func (m *copying) judgePromoted(promise claim) {
 func beginMirror(w *world) func() {
 	m, dice := w.newCopying(mirrorLink, "moving"), w.dice("mirror")
 	w.tasks.Go(func() {
-		creation := cutover.Creation{Topics: m.choice}
-		w.main.operate("mirror create", dice, func(ctx context.Context, c *ops.Conn) error {
-			plan, err := m.through(c).PlanCopy(ctx, creation)
-			if err == nil {
-				err = m.through(c).Create(ctx, creation, &plan)
-			}
-			if err == nil && len(plan.Named(cutover.Refused)) > 0 {
-				return plan.Topics[0].Error
-			}
-			return err
-		})
+		m.create(dice)
 		writing, cancel := context.WithTimeout(w.loading, between(dice, 2*time.Second, 20*time.Second))
 		defer cancel()
 		m.writeWhileWatching(writing, dice)

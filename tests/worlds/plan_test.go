@@ -33,6 +33,7 @@ func features() []feature {
 		{name: "queues", prepare: queueSettings, begin: beginQueues},
 		{name: "mirror", prepare: linkTo(mirrorLink), begin: beginMirror},
 		{name: "standby", prepare: linkTo(standbyLink), begin: beginStandby},
+		{name: "way-back", prepare: linkTo(homeLink), begin: beginWayBack},
 		{name: "upheavals", prepare: startFickle, begin: beginUpheavals},
 		{name: "backups", prepare: mountStore, begin: beginBackups},
 		{name: "restores", needs: "backups", begin: beginRestores},

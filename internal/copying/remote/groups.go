@@ -155,11 +155,12 @@ func (s *Source) countMembers(ctx context.Context, groups map[string]*source.Gro
 	q.Groups = slices.Sorted(maps.Keys(groups))
 	for _, shard := range s.client.RequestSharded(ctx, q) {
 		if shard.Err != nil {
-			return failure(what, shard.Err)
+			asked := shard.Req.(*kmsg.DescribeGroupsRequest).Groups
+			return failure(what+" such as "+strings.Join(asked[:min(3, len(asked))], ", "), shard.Err)
 		}
 		for _, g := range shard.Resp.(*kmsg.DescribeGroupsResponse).Groups {
 			if g.ErrorCode != 0 && g.ErrorCode != kerr.GroupIDNotFound.Code {
-				return refusal(what, g.ErrorCode)
+				return refusal(what+" such as "+g.Group, g.ErrorCode)
 			}
 			if into := groups[g.Group]; into != nil {
 				into.Members, into.Subscribed = max(into.Members, len(g.Members)), subscribedBy(&g)

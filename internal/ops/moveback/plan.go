@@ -192,7 +192,26 @@ func (w Way) chooseGroups(ctx context.Context, p *Plan) (err error) {
 			return errors.New(x.String())
 		}
 	}
+	if err := w.checkGroupRights(ctx, p); err != nil {
+		return err
+	}
 	return w.checkShares(ctx, p)
+}
+
+// checkGroupRights refuses early what the commits would, with the topics closed and all records written.
+func (w Way) checkGroupRights(ctx context.Context, p *Plan) error {
+	var due []string
+	for _, m := range p.Groups {
+		due = append(due, m.Group)
+	}
+	if len(due) == 0 {
+		return nil
+	}
+	refused, err := w.there().unwritable(ctx, due)
+	for _, name := range refused {
+		p.Obstacles = append(p.Obstacles, returns.Obstaclef(source.Forbidden, "group "+name, "the login at the source lacks READ"))
+	}
+	return err
 }
 
 func (w Way) checkShares(ctx context.Context, p *Plan) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,12 +30,13 @@ const (
 // side is one of the two clusters, as the command's own login sees it.
 type side struct {
 	name   string
+	at     string // its name as a place
 	client *kgo.Client
 	clock  clock.Clock
 }
 
-func (w Way) here() side  { return side{"this cluster", w.Link.Conn.Client, w.Link.Conn.Clock} }
-func (w Way) there() side { return side{"the source", w.Source, w.Link.Conn.Clock} }
+func (w Way) here() side  { return side{"this cluster", "here", w.Link.Conn.Client, w.Link.Conn.Clock} }
+func (w Way) there() side { return side{"the source", "at the source", w.Source, w.Link.Conn.Clock} }
 
 // ask bounds one question.
 func ask[T any](ctx context.Context, s side, question func(context.Context, *remote.Source) (T, error)) (T, error) {
@@ -52,7 +54,7 @@ func (s side) reworded(err *source.Error) *source.Error {
 	if err == nil {
 		return nil
 	}
-	words := strings.NewReplacer("at the source", "in "+s.name, "the source", s.name, "the link's", "this command's")
+	words := strings.NewReplacer("at the source", s.at, "the source", s.name, "the link's", "this command's")
 	return source.Errorf(err.Cause, "%s", words.Replace(err.Text))
 }
 
@@ -63,7 +65,7 @@ func (s side) failed(what string, err error) *source.Error {
 		errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		cause = source.Forbidden
 	}
-	return source.Errorf(cause, "%s, in %s: %v", what, s.name, err)
+	return source.Errorf(cause, "%s %s: %v", what, s.at, err)
 }
 
 func (s side) request(ctx context.Context, to kmsg.Requestor, q kmsg.Request) (kmsg.Response, error) {
@@ -84,7 +86,7 @@ func (s side) offsets(ctx context.Context, mark source.Mark, counts map[string]i
 	for topic, offsets := range all {
 		for i, offset := range offsets {
 			if offset == kafka.NoOffset {
-				return nil, source.Errorf(source.NoLeader, "%s-%d has no leader that answers in %s", topic, i, s.name)
+				return nil, source.Errorf(source.NoLeader, "%s-%d has no leader that answers %s", topic, i, s.at)
 			}
 		}
 	}
@@ -117,6 +119,29 @@ func (s side) rights(ctx context.Context, topics []string) (map[string]int32, er
 		}
 	}
 	return all, nil
+}
+
+// unwritable are those of some groups that the login may not commit for, as far as the cluster tells.
+func (s side) unwritable(ctx context.Context, groups []string) (list []string, _ error) {
+	ctx, cancel := clock.Within(ctx, s.clock, ops.AnswerMax)
+	defer cancel()
+	for _, shard := range s.client.RequestSharded(ctx, &kmsg.DescribeGroupsRequest{Groups: groups, IncludeAuthorizedOperations: true}) {
+		if errors.Is(shard.Err, kerr.GroupAuthorizationFailed) {
+			list = append(list, shard.Req.(*kmsg.DescribeGroupsRequest).Groups...)
+			continue
+		}
+		if shard.Err != nil {
+			return nil, s.failed("ask for the rights of the login", shard.Err)
+		}
+		for _, g := range shard.Resp.(*kmsg.DescribeGroupsResponse).Groups {
+			isTold := g.ErrorCode == 0 && g.AuthorizedOperations != math.MinInt32
+			if g.ErrorCode == kerr.GroupAuthorizationFailed.Code || isTold && g.AuthorizedOperations&(1<<kmsg.ACLOperationRead) == 0 {
+				list = append(list, g.Group)
+			}
+		}
+	}
+	slices.Sort(list)
+	return list, nil
 }
 
 func metadataOf(topics ...string) *kmsg.MetadataRequest {

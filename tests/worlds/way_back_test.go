@@ -1,0 +1,59 @@
+package worlds_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/cutover"
+	"holdfast/internal/ops/moveback"
+)
+
+const homeLink = "home"
+
+// beginWayBack moves a topic in, writes to it here, and returns it to the source, all during the faults.
+func beginWayBack(w *world) func() {
+	const topic = "returning"
+	choice, err := cutover.Choose(topic)
+	w.must(err)
+	s, dice := w.source.newStream(topic, 2, "max.message.bytes", "3000"), w.dice("way back") // so that it needs many writes
+	s.writeLot(3, dice)
+	m := &copying{stream: s, link: homeLink, choice: choice, mark: s.newBookmark("readers of " + topic)}
+	w.tasks.Go(func() {
+		m.create(dice)
+		m.promote(cutover.Promotion{}, dice)
+		s.site = w.main
+		for range 1 + dice.IntN(3) {
+			s.writeLot(40, dice)
+			m.mark.advance()
+		}
+		s.writeLot(5, dice)
+		m.moveBack(dice)
+		s.site = w.source.site
+	})
+	return func() {
+		promise := claim{what: "a source that a topic has gone back to", since: time.Now()}
+		m.mark.check(w.source.site, promise)
+		s.judge()
+		w.tried("moved back")
+		w.meet("way-back")
+	}
+}
+
+func (m *copying) moveBack(dice *rand.Rand) {
+	m.w.main.operate("mirror move-back", dice, func(ctx context.Context, here *ops.Conn) error {
+		return m.w.source.runOnce(ctx, dice, func(ctx context.Context, there *ops.Conn) error {
+			way := moveback.Way{Link: m.through(here), Source: there.Client}
+			plan, err := way.Plan(ctx)
+			if err == nil {
+				err = way.MoveBack(ctx, &plan)
+			}
+			if err == nil && !plan.Returned {
+				return fmt.Errorf("%v", plan.Obstacles)
+			}
+			return err
+		})
+	})
+}
