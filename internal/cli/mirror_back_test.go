@@ -41,6 +41,10 @@ func TestMirror_TheGuideToMoveBack(t *testing.T) {
 	s.new.produce("invoices", "x\n").want(t, 1, "move-back")
 	s.new.mirror(back+" -y").want(t, 0, "Moved back before: invoices")
 	s.new.mirror(back+" --give-up -y").want(t, 1, "invoices has gone back", "--force")
+	s.new.mirror("promote old --topics invoices -y").want(t, 1, "topic invoices is closed here", "copy it anew")
+	s.new.mirror("promote old --idle 0s --dry-run").want(t, 0, "Promoted before: letters\n", "stay so: invoices")
+	s.new.mirror("create old --topics invoices -y").want(t, 1, "topic invoices is closed here")
+	s.new.mirror("move-group mailer --link old -y").want(t, 1, "topic invoices is closed here")
 	work(s.old, "billing", "orders", "invoices", "30")
 
 	closeOnly(t, s.new, "letters")

@@ -273,7 +273,7 @@ func (o *moveBack) open(ctx context.Context, way moveback.Way) error {
 			p.Line("warning: these had gone back, and lack what the source has taken since: %s", display.SomeNames(plan.Returned))
 		}
 		if way.Source == nil {
-			p.Line("warning: the source is not asked, so the link may report records that were already returned as late writes. "+
+			p.Line("warning: the source is not asked, so the link may report records that were already returned as late writes. " +
 				"`holdfast mirror save` leaves those out")
 		}
 	}

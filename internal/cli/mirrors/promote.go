@@ -194,6 +194,9 @@ func (o *promote) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 	if len(plan.Before) > 0 {
 		p.Line("Promoted before: %s", display.SomeNames(plan.Before))
 	}
+	if len(plan.Closed) > 0 {
+		p.Line("warning: these are closed here by a way back, and stay so: %s", display.SomeNames(plan.Closed))
+	}
 	writeChanges(p, plan.Raised, nil)
 	if !plan.IsDue() {
 		writeLosses(p, plan.Losses)

@@ -153,6 +153,9 @@ func planOf(cluster source.Cluster, status mirrorcall.Status, results []mirrorca
 		if t, has := here[r.Topic]; has && !t.IsCopying() && t.SourceID == there.ID {
 			c.Result, c.Error = Promoted, nil
 		}
+		if isClosed(here[r.Topic]) {
+			c.Result, c.Error = Refused, closedError(here[r.Topic])
+		}
 		if c.Result == ToCreate || c.Result == Exists {
 			needed += max(0, c.Bytes-bytesOf(here[r.Topic])) * int64(c.Replicas)
 		}

@@ -12,7 +12,7 @@
 // # File map
 //
 //	link.go       Link: calls, its status, and waiting
-//	borrowed.go   what the way back uses of it
+//	borrowed.go   what the way back uses of it, and the topics that it has closed
 //	sight.go      what the source says of some topics at one time
 //	check.go      what would not work here
 //	settings.go   which settings of the source do not come along

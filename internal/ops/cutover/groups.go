@@ -189,7 +189,10 @@ func (c copies) behind(g source.Group, ends source.Offsets, ago time.Duration) *
 func (c copies) unmovable(g source.Group, membersHere bool) *source.Error {
 	commits := c.of(g)
 	standby := slices.IndexFunc(commits, func(x source.Commit) bool { return c[x.Topic].Phase == standbyPhase })
+	closed := slices.IndexFunc(commits, func(x source.Commit) bool { return isClosed(c[x.Topic]) })
 	switch {
+	case closed >= 0: // it would get nothing new here
+		return closedError(c[commits[closed].Topic])
 	case c.unknown(g) != nil:
 		return c.unknown(g)
 	case g.Members > 0:

@@ -57,6 +57,8 @@ type PromotionPlan struct {
 	Topics []Opening `json:"topics"`
 	// Before are the chosen topics that an earlier run has promoted.
 	Before []string `json:"promoted_before,omitzero"`
+	// Closed are those that a way back has closed since.
+	Closed []string `json:"closed,omitzero"`
 	// Unskipped are those of them that have skipped fewer offsets than this run asks for. That cannot be made up for.
 	Unskipped []string   `json:"unskipped,omitzero"`
 	Obstacles []Obstacle `json:"obstacles,omitzero"`
@@ -127,7 +129,10 @@ func (r Promotion) skipping(topics []mirrorcall.Topic) (offsets int64, only []ka
 
 func (r Promotion) scopeOf(status mirrorcall.Status) (scope, error) {
 	s := scope{status: status, topics: copying(r.Topics.here(status)), named: slices.Compact(slices.Sorted(slices.Values(r.Groups)))}
-	switch {
+	chosen := r.Topics.here(status)
+	switch closed := slices.IndexFunc(chosen, isClosed); {
+	case closed >= 0 && !r.Topics.IsAll():
+		return s, failure.WithFix(closedError(chosen[closed]), "No topic was promoted.")
 	case !r.SkipIn.IsAll() && len(r.SkipIn.here(mirrorcall.Status{Topics: r.Topics.here(status)})) == 0:
 		return s, failure.WithFix(fmt.Errorf("--skip-topics %s matches none of the topics to promote", Quoted(r.SkipIn.text)),
 			"`%s` lists the topics of the link.", StatusCommand(status.Name))
@@ -189,6 +194,10 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 		p.Standby, p.Window, p.Rest = p.scope.pattern.String(), p.scope.status.Window, p.scope.status.Rest
 	}
 	for _, t := range r.Topics.here(p.scope.status) {
+		if isClosed(t) {
+			p.Closed = append(p.Closed, t.Name)
+			continue
+		}
 		if !t.IsCopying() {
 			p.Before = append(p.Before, t.Name)
 		}
@@ -463,7 +472,8 @@ func (l Link) open(ctx context.Context, r Promotion, p *PromotionPlan) error {
 			return "", err
 		}
 		promoted = slices.DeleteFunc(r.Topics.here(status), func(t mirrorcall.Topic) bool {
-			return t.IsCopying() && !slices.ContainsFunc(p.scope.topics, func(x mirrorcall.Topic) bool { return x.ID == t.ID })
+			return isClosed(t) ||
+				t.IsCopying() && !slices.ContainsFunc(p.scope.topics, func(x mirrorcall.Topic) bool { return x.ID == t.ID })
 		})
 		if len(copying(promoted)) > 0 {
 			return "a broker has not heard of the promotion", nil
