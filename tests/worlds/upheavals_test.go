@@ -118,6 +118,7 @@ func (u *upheavals) unseen(things ...func()) {
 	}
 	u.w.note("the fickle source is cut off")
 	heal := u.w.cut(hostsOf(u.brokers...), hostsOf(u.w.main.brokers...))
+	<-time.After(6 * time.Second) // a fetch that waits at the source would still get the next record
 	u.hiddenFrom = mirrors
 	for _, happen := range things {
 		happen()
