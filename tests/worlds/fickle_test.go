@@ -54,7 +54,8 @@ type deed struct {
 func startFickle(w *world) []string {
 	w.fickle = &fickle{site: w.newSite(sourceName+"-fickle", 1), dice: w.dice("fickle source"), logs: map[string][]deed{}}
 	w.fickle.start()
-	return []string{"mirror.link." + fickleLink + ".bootstrap.servers", w.fickle.addresses[0]}
+	// Without the factor, a mirror that is made just after a recovery from one broker has one replica.
+	return []string{"mirror.link." + fickleLink + ".bootstrap.servers", w.fickle.addresses[0], "default.replication.factor", "3"}
 }
 
 func (f *fickle) create(topic string) {
