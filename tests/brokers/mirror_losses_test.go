@@ -287,3 +287,23 @@ func TestMirror_AForcedPromotionStoresWhatWasNotCopied(t *testing.T) {
 		s.awaitLosses("orders-0 uncopied 10 to 12 accepted")
 	})
 }
+
+func TestStandby_AnOffsetThatIsLoweredHasALineInThePlan(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startSites(t, 1, 1)
+		s.topic("orders", 1)
+		s.write("orders", 0, 5)
+		s.there.seek("billing", "orders", 7)
+		s.there.seek("reports", "orders", 50)
+		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+		s.awaitRounds()
+		s.write("orders", 5, 10)
+		s.awaitRounds()
+		s.there.stopAll()
+		s.restartHere()
+		s.wantPosition("reports", "orders", 10)
+		if p := s.plan(forced); len(p.Limited) != 1 || p.Limited[0].Group != "reports" || p.Window == mirrorcall.Never {
+			t.Errorf("the window is %s, and lowered are %+v", p.Window, p.Limited)
+		}
+	})
+}

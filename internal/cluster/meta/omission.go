@@ -24,7 +24,7 @@ type Omission struct {
 	Link string
 	Subject
 	Cause, Text string
-	// Gone: the source has said that it has no such topic, so the standby lacks nothing of it.
+	// Gone: the standby lacks nothing of it. The source has no such topic, or no records up to that offset of a group.
 	Gone bool
 	// Since is when the last round began that vouched for the subject, or else when the standby began.
 	Since kafka.Timestamp

@@ -139,8 +139,9 @@ func (k *keeper) round(ctx context.Context, from Source, l meta.Link) (listed []
 			pause = min(2*pause, awaitLast)
 		case rounds.CommitOffsets:
 			listed = distinct(slices.Concat(listed, r.Listed(), k.commit(ctx, &r)))
-			if err = k.storeOmitted(ctx, l, listed); err == nil {
-				err = k.storeCovered(ctx, l, seen, listed)
+			notes := slices.Concat(listed, r.Limited())
+			if err = k.storeOmitted(ctx, l, notes); err == nil {
+				err = k.storeCovered(ctx, l, seen, notes)
 			}
 		}
 	}

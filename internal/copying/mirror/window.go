@@ -23,9 +23,12 @@ func age(at, now kafka.Timestamp) time.Duration {
 func (s *Service) fillWindow(status *mirrorcall.Status, image *meta.Image, l *meta.Link, now kafka.Timestamp) {
 	stored := 0
 	for o := range image.Omissions(l.Name) {
-		if stored++; !o.Gone {
-			status.Omitted = append(status.Omitted, mirrorcall.Omitted{For: age(o.Since, now), Note: mirrorcall.Note{Topic: o.Topic,
-				Partition: o.Partition, Group: o.Group, Error: source.Error{Cause: source.Cause(o.Cause), Text: o.Text}}})
+		note := mirrorcall.Note{Topic: o.Topic, Partition: o.Partition, Group: o.Group,
+			Error: source.Error{Cause: source.Cause(o.Cause), Text: o.Text}}
+		if note.Cause == mirrorcall.Limited {
+			status.Limited = append(status.Limited, note)
+		} else if stored++; !o.Gone {
+			status.Omitted = append(status.Omitted, mirrorcall.Omitted{For: age(o.Since, now), Note: note})
 		}
 	}
 	status.Window = Window(l, now)
@@ -60,8 +63,8 @@ func (k *keeper) storeOmitted(ctx context.Context, l meta.Link, listed []mirrorc
 	var news []controller.Omitted
 	for _, n := range listed {
 		x := controller.Omitted{Subject: subjectOf(n), Cause: string(cmp.Or(n.Cause, source.Failed)), Text: fitted(n.Text),
-			Gone: n.Cause == source.Missing && n.Partition < 0 && n.Group == ""}
-		if o := image.Omission(l.Name, x.Subject); o == nil || o.Cause != x.Cause {
+			Gone: n.Cause == source.Missing && n.Partition < 0 && n.Group == "" || n.Cause == mirrorcall.Limited}
+		if o := image.Omission(l.Name, x.Subject); o == nil || o.Cause != x.Cause || n.Cause == mirrorcall.Limited && o.Text != x.Text {
 			news = append(news, x)
 		}
 	}

@@ -100,6 +100,9 @@ func (n Note) Place() string {
 	return kafka.TopicPartition{Topic: n.Topic, Partition: n.Partition}.String()
 }
 
+// Limited is the cause of a note about an offset of a group that a round has lowered to the end of its partition.
+const Limited source.Cause = "limited"
+
 // Omitted is something that the last round of a standby does not vouch for.
 type Omitted struct {
 	Note
@@ -153,6 +156,8 @@ type Status struct {
 	Window time.Duration `json:"window_ns"`
 	// Omitted is all that a standby has no complete copy of, or had none of at its fail-over.
 	Omitted []Omitted `json:"omitted,omitzero"`
+	// Limited are the offsets that its last round has lowered. They do not widen the window.
+	Limited []Note `json:"limited,omitzero"`
 	// Rest is the window of what is not omitted, while Window is Never; 0: there is none.
 	Rest time.Duration `json:"rest_window_ns,omitzero"`
 	// Stale: the broker that answers has not heard whether its metadata is current, so it states no window.

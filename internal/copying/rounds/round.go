@@ -37,13 +37,14 @@ type Topic struct {
 
 // Round is one. The zero value is at its first step. Each method but Step is for one step, and ends it.
 type Round struct {
-	step   Step
-	groups []source.Group
-	topics []Topic
-	ends   source.Offsets
-	readAt time.Time // when the ends had been read
-	seen   map[kafka.TopicIDPartition]*standing
-	listed []mirrorcall.Note
+	step    Step
+	groups  []source.Group
+	topics  []Topic
+	ends    source.Offsets
+	readAt  time.Time // when the ends had been read
+	seen    map[kafka.TopicIDPartition]*standing
+	listed  []mirrorcall.Note
+	limited []mirrorcall.Note
 }
 
 // standing is a partition while the round waits for its end.
@@ -160,7 +161,7 @@ func (r *Round) Commits() (groups []source.Group) {
 		copied := source.Group{Name: g.Name, Error: g.Error}
 		for _, c := range g.Commits {
 			if s := r.seen[kafka.TopicIDPartition{TopicID: ids[c.Topic], Partition: c.Partition}]; s != nil && s.state == reached {
-				c.Offset = min(c.Offset, s.end)
+				c.Offset = r.limit(g.Name, c, s.end)
 				copied.Commits = append(copied.Commits, c)
 			}
 		}
@@ -174,3 +175,14 @@ func (r *Round) Commits() (groups []source.Group) {
 
 // Listed are the partitions that the round does not vouch for.
 func (r *Round) Listed() []mirrorcall.Note { return r.listed }
+
+func (r *Round) limit(group string, c source.Commit, end kafka.Offset) kafka.Offset {
+	if c.Offset > end {
+		why := source.Errorf(mirrorcall.Limited, "its offset at the source, %d, lies beyond the records, and is their end here", c.Offset)
+		r.limited = append(r.limited, mirrorcall.Note{Group: group, Topic: c.Topic, Partition: c.Partition, Error: *why})
+	}
+	return min(c.Offset, end)
+}
+
+// Limited are the offsets that Commits has lowered.
+func (r *Round) Limited() []mirrorcall.Note { return r.limited }

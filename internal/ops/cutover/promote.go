@@ -74,6 +74,8 @@ type PromotionPlan struct {
 	Rest time.Duration `json:"rest_window_ns,omitzero"`
 	// Missing is what a forced promotion is known to lose.
 	Missing []Obstacle `json:"missing,omitzero"`
+	// Limited are the offsets of groups that a standby has lowered to the ends.
+	Limited []mirrorcall.Note `json:"limited,omitzero"`
 	// Losses are all stored ranges of the topics.
 	Losses []mirrorcall.Loss `json:"losses,omitzero"`
 	// Unmirrored are the source's topics that stay behind. A forced promotion does not know them.
@@ -191,6 +193,7 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 	p.Losses = lossesOf(p.scope.topics)
 	p.Link, p.Topics, p.Window = l.Name, p.openings(r), mirrorcall.Never
 	if p.scope.pattern != nil {
+		p.Limited = p.scope.status.Limited
 		p.Standby, p.Window, p.Rest = p.scope.pattern.String(), p.scope.status.Window, p.scope.status.Rest
 	}
 	for _, t := range r.Topics.here(p.scope.status) {
