@@ -307,3 +307,18 @@ func TestStandby_AnOffsetThatIsLoweredHasALineInThePlan(t *testing.T) {
 		}
 	})
 }
+
+func TestMirror_AShortOutageCanCostATombstone(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startSites(t, 1, 1)
+		s.topic("prices", 1, "cleanup.policy", "compact", "delete.retention.ms", "15000")
+		s.there.put("prices", "tea", []byte("1"))
+		s.mirror("prices")
+		s.awaitEnd("prices", 1)
+		s.here.stopAll()
+		s.there.put("prices", "tea", nil)
+		<-time.After(20 * time.Second)
+		s.here.startAll()
+		s.awaitLosses("prices-0 tombstones 0 to 1 open")
+	})
+}

@@ -96,7 +96,7 @@ func TestCutover_ComparesATopicThatIsNoLongerCompacted(t *testing.T) {
 		})
 		s.setAtSource("kv", "cleanup.policy", "delete")
 		s.here.startAll()
-		s.awaitLosses("kv-0 unchecked 0 to 0 open")
+		s.verify() // it waits for the copy
 		s.acceptAll()
 		s.wantRefused(s.plan(cutover.Promotion{}), cutover.Differs)
 	})

@@ -35,8 +35,9 @@ type keeper struct {
 	changed chan struct{}
 
 	// These are of its goroutine.
-	renewedAt time.Time
-	late      lateWatch
+	renewedAt          time.Time
+	late               lateWatch
+	hasNotedTombstones bool
 
 	mu        sync.Mutex
 	pattern   string

@@ -35,18 +35,41 @@ func (s *Service) storeRanges(ctx context.Context, ranges []controller.Partition
 }
 
 // toStore is what an answer has shown of a loss. That is stored before the copy goes on: afterwards nothing shows it.
-func (c *copier) toStore(r *replica, o convert.Outcome) []controller.PartitionRange {
-	if o.Skipped.IsEmpty() && o.Unchecked.IsEmpty() || meta.IsRestoreLink(c.name) || c.s.o.Faults.Plants(c.s.o.Faults.ForgetsRanges) {
+// next is the course after that answer.
+func (c *copier) toStore(r *replica, o convert.Outcome, next *convert.Course) []controller.PartitionRange {
+	resumes := r.course.IsChecking() && !next.IsChecking()
+	if o.Skipped.IsEmpty() && !resumes || meta.IsRestoreLink(c.name) || c.s.o.Faults.Plants(c.s.o.Faults.ForgetsRanges) {
 		return nil
 	}
 	image := c.s.o.Quorum.Image()
-	if t := image.TopicByID(r.id.TopicID); o.IsFirst && t != nil && t.Mirror.Since == 0 { // nobody has stored where its source began
+	t := image.TopicByID(r.id.TopicID)
+	if t == nil || o.IsFirst && t.Mirror.Since == 0 { // nobody has stored where its source began
 		return nil
 	}
-	return unstored(image, []controller.PartitionRange{
+	ranges := []controller.PartitionRange{
 		{ID: r.id, Cause: meta.RangeSkipped, From: o.Skipped.From, To: o.Skipped.To},
 		{ID: r.id, Cause: meta.RangeUnchecked, From: o.Unchecked.From, To: o.Unchecked.To},
-	})
+	}
+	kept, compacts := tombstonesKept(t)
+	if end := next.Marks().End; resumes && compacts && r.tail.Last != kafka.NoOffset && end > r.tail.End && c.away(r,
+		t).Milliseconds() > kept {
+		ranges = append(ranges, controller.PartitionRange{ID: r.id, Cause: meta.RangeTombstones, To: end})
+	}
+	return unstored(image, ranges)
+}
+
+// away is how long a partition has not copied. A new leader goes by the link's last round.
+func (c *copier) away(r *replica, t *meta.Topic) time.Duration {
+	if heard := r.heard.Load(); heard > 0 {
+		return c.s.o.Clock.Since(c.began) - time.Duration(heard)
+	}
+	return age(max(c.link().RoundAt, t.Mirror.Since), c.s.o.Broker.Confirmer().Stamp())
+}
+
+// tombstonesKept is the delete.retention.ms of a compacted mirror.
+func tombstonesKept(t *meta.Topic) (millis int64, compacts bool) {
+	millis, err := strconv.ParseInt(t.Configs["delete.retention.ms"], 10, 64)
+	return millis, err == nil && isCompacted(t)
 }
 
 // keptFrom is the first offset that a partition keeps until an operator accepts that it is unchecked.
@@ -63,13 +86,21 @@ func (k *keeper) noteTombstones(ctx context.Context, from Source, l meta.Link) e
 		if l.RoundAt == 0 {
 			since = max(since, l.Since)
 		}
-		kept, err := strconv.ParseInt(t.Configs["delete.retention.ms"], 10, 64)
-		return since == 0 || !isCompacted(t) || err != nil || !mirrorcall.OutlastsTombstones(time.Duration(now-since)*time.Millisecond,
-			kept)
+		kept, compacts := tombstonesKept(t)
+		wasDown := l.RoundAt != 0 && !k.hasNotedTombstones // the leaders may have been, too, and then go by this round
+		isExposed := mirrorcall.OutlastsTombstones(age(since, now), kept) || wasDown && age(since, now).Milliseconds() > kept
+		return since == 0 || !compacts || !isExposed
 	})
-	if len(exposed) == 0 || !storesRanges(image) {
-		return nil
+	if len(exposed) > 0 && storesRanges(image) {
+		if err := k.storeTombstones(ctx, from, l, exposed); err != nil {
+			return err
+		}
 	}
+	k.hasNotedTombstones = true
+	return nil
+}
+
+func (k *keeper) storeTombstones(ctx context.Context, from Source, l meta.Link, exposed []*meta.Topic) error {
 	counts := map[string]int{}
 	for _, t := range exposed {
 		counts[t.Name] = len(t.Partitions)
@@ -80,7 +111,7 @@ func (k *keeper) noteTombstones(ctx context.Context, from Source, l meta.Link) e
 	if err != nil {
 		return err
 	}
-	progress, _ := k.s.Progress(ctx, image, l.Name)
+	progress, _ := k.s.Progress(ctx, k.s.o.Quorum.Image(), l.Name)
 	var ranges []controller.PartitionRange
 	for _, t := range exposed {
 		for _, p := range t.Partitions {
