@@ -76,6 +76,8 @@ type CommitRequest struct {
 	Version int16
 	// Connection names the one on which it came. Empty: this broker commits for itself.
 	Connection string
+
+	isInTransaction bool
 }
 
 // TopicRef is a topic that has committed offsets. ID is zero if the commit did

@@ -138,7 +138,7 @@ func (o *operation) writeOffsets(g *group, r *CommitRequest) ([]offsetEntry, *wi
 		o.groups[g.name] = g
 	}
 	for _, e := range entries {
-		o.noteIfCarriedOver(g, r.Connection, e)
+		o.noteIfCarriedOver(g, r, e)
 	}
 	return entries, response
 }

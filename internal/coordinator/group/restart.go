@@ -20,6 +20,8 @@ const (
 	restartsMax = 20_000
 	// askersMax is how many askers are remembered for one offset.
 	askersMax = 8
+	// anyMember stands among the askers for whoever asks while members subscribe. No connection has that name.
+	anyMember = "a member"
 )
 
 // restarts is not stored. A coordinator that lacks a connection reports a gap too many.
@@ -136,9 +138,21 @@ func (m *Machine) noteAsking(g *group, conn, topic string, id kafka.TopicIDParti
 	if _, remade := m.predecessor(g, topic, id); c.reusedFrom.isSet() || remade {
 		m.restarts.noteAsker(g.name, id, conn)
 	}
-	if log, _ := m.logOf(id); g.ranThroughLoss(log, id) {
+	log, _ := m.logOf(id)
+	if c.reusedFrom.isSet() && log.IsCopy && !log.IsUndeleted && g.hasMembersIn(topic) {
+		m.restarts.noteAsker(g.name, id, anyMember)
+	}
+	if g.ranThroughLoss(log, id) {
 		m.restarts.noteAsker(g.name, id, askerAfter(log, conn))
 	}
+}
+
+// beganAtOffset reports whether a commit comes from a consumer that has asked for the marked offset. A transaction comes on the
+// producer's connection, so there its member counts: an offset in a copy is marked only while the group has no members, or as
+// they are expelled, so each has joined since.
+func (m *Machine) beganAtOffset(g *group, r *CommitRequest, id kafka.TopicIDPartition) bool {
+	return m.restarts.hasAsked(g.name, id, r.Connection) ||
+		r.isInTransaction && r.Generation >= 0 && m.restarts.hasAsked(g.name, id, anyMember)
 }
 
 // predecessor is the last commit of a group in a partition of an earlier topic of that name, if its consumers may still stand there.
@@ -214,9 +228,9 @@ func (m *Machine) reusedFromOf(g *group, r *CommitRequest, e *offsetEntry) (from
 }
 
 // noteIfCarriedOver stores a gap if a commit, which g does not have yet, may have jumped over records that got old offsets.
-func (o *operation) noteIfCarriedOver(g *group, conn string, e offsetEntry) {
-	from := e.value.offset
-	if old, there := g.stored(e.id()); there && old.reusedFrom.isSet() && conn != "" && !o.restarts.hasAsked(g.name, e.id(), conn) {
+func (o *operation) noteIfCarriedOver(g *group, r *CommitRequest, e offsetEntry) {
+	from, conn := e.value.offset, r.Connection
+	if old, there := g.stored(e.id()); there && old.reusedFrom.isSet() && conn != "" && !o.beganAtOffset(g, r, e.id()) {
 		from = kafka.Offset(old.reusedFrom.value())
 	}
 	if o.comesFromPredecessor(g, conn, &e) || conn != "" && o.wasToldNoOffset(g, &e) {

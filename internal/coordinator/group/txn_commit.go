@@ -44,6 +44,7 @@ func (m *Machine) CommitInTransaction(now kafka.Timestamp, call CallID, r TxnCom
 		o.reply(call, refuseCommit(&r.CommitRequest, code))
 		return o.finish()
 	}
+	r.isInTransaction = true
 	entries, response := o.writeOffsets(g, &r.CommitRequest)
 	for _, e := range entries {
 		m.transactions.add(g, e.tp, pendingOffset{committed: e.value, producer: r.Producer})
