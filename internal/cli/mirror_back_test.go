@@ -38,7 +38,9 @@ func TestMirror_TheGuideToMoveBack(t *testing.T) {
 	g.here = strings.NewReplacer("kafka-1:9092", s.old.Addresses[0])
 	g.run(1)
 	s.new.mirror("status old").want(t, 0, "invoices  returned")
-	s.new.produce("invoices", "x\n").want(t, 1, "move-back")
+	s.new.produce("invoices", "x\n").want(t, 1, "takes no writes here", "move-back")
+	s.new.run("topic list").want(t, 0, "CLOSED", "returned")
+	s.new.run("topic describe invoices").want(t, 0, "returned to its source")
 	s.new.mirror(back+" -y").want(t, 0, "Moved back before: invoices")
 	s.new.mirror(back+" --give-up -y").want(t, 1, "invoices has gone back", "--force")
 	s.new.mirror("promote old --topics invoices -y").want(t, 1, "topic invoices is closed here", "copy it anew")
@@ -64,6 +66,8 @@ func TestMirror_TheGuideToMoveBack(t *testing.T) {
 	s.new.operate(forward[4][1]+" --idle 0s").want(t, 0)
 	work(s.new, "billing", "orders", "invoices", "20")
 	work(s.new, "mailer", "invoices", "letters", "20")
+	s.new.mirror("promote old --idle 0s -y").want(t, 0, "1 topic promoted and open")
+	s.new.mirror("remove old --dry-run").want(t, 0, "no `mirror move-back` and no `mirror save` for invoices, letters, orders")
 	if got := s.new.run(`consume letters -o :end -f %v\n`).want(t, 0).out; got != numbered(0, 150) {
 		t.Errorf("the letters are\n%s", got)
 	}

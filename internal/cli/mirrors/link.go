@@ -3,12 +3,15 @@ package mirrors
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/cutover"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/shell"
 )
 
@@ -46,7 +49,8 @@ func throttleCommand(a *connect.App) *cobra.Command {
 }
 
 const removeLong = `End a link whose mirrors are all promoted or deleted. The topics stay. From then on nobody notices
-a producer that still writes to the source, so keep the link until that is shut down.
+a producer that still writes to the source, so keep the link until that is shut down. It also ends
+"mirror move-back" and "mirror save" for the promoted topics.
 
 Afterwards, take the mirror.link settings out of the brokers' files.`
 
@@ -87,14 +91,32 @@ func (r *run) remove(ctx context.Context, l cutover.Link) error {
 	} else if left.Count > 0 {
 		r.Say("warning: %s. %s.", unmirroredText(left), cutover.CopyMore(l.Name, status.Pattern))
 	}
+	question := fmt.Sprintf("This removes link %s of %s, and ends the watch on its source.", l.Name, r.Target)
+	if promoted := namesWhere(status, func(t mirrorcall.Topic) bool { return !t.IsCopying() }); len(promoted) > 0 {
+		r.Say("warning: without the link, there is no `mirror move-back` and no `mirror save` for %s", display.SomeNames(promoted))
+		question += " The way back and `mirror save` end with it."
+	}
+	if closed := namesWhere(status, func(t mirrorcall.Topic) bool { return t.Back.IsClosed() }); len(closed) > 0 {
+		r.Say("warning: these topics have moved back, and can then never be opened for writes here: %s", display.SomeNames(closed))
+	}
 	if r.dryRun {
 		return done("would-remove", "would be removed; "+nothingChanged)
 	}
-	if err := r.Confirm(r.yes, fmt.Sprintf("This removes link %s of %s, and ends the watch on its source.", l.Name, r.Target)); err != nil {
+	if err := r.Confirm(r.yes, question); err != nil {
 		return err
 	}
 	if err := l.Remove(ctx); err != nil {
 		return err
 	}
 	return done("removed", "removed; its topics stay")
+}
+
+func namesWhere(s mirrorcall.Status, holds func(mirrorcall.Topic) bool) (names []string) {
+	for _, t := range s.Topics {
+		if holds(t) {
+			names = append(names, t.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }

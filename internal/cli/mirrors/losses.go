@@ -59,7 +59,12 @@ func writeLosses(p *page, list []mirrorcall.Loss) {
 	}
 	p.Grid([]any{"TOPIC", "PARTITION", "OFFSETS", "COUNT", "CAUSE", "STATE", "NOTICED"}, rows)
 	for _, cause := range causes {
-		p.Line("%s: %s.", cause, mirrored.Meaning(cause))
+		isOpen := slices.ContainsFunc(list, func(x mirrorcall.Loss) bool { return x.Cause == cause && x.IsOpen() })
+		if cause.IsAtSource() && !isOpen {
+			p.Line("%s: the source had records there which the promotion did not bring; none is left to save.", cause)
+		} else {
+			p.Line("%s: %s.", cause, mirrored.Meaning(cause))
+		}
 	}
 }
 

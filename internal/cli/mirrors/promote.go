@@ -18,7 +18,8 @@ import (
 	"holdfast/internal/ops/failure"
 )
 
-const promoteLong = `Make ordinary topics of mirrors, for good. First stop their producers and consumers at the source.
+const promoteLong = `Make ordinary topics of mirrors. First stop their producers and consumers at the source. They never
+become mirrors again, but for a time "mirror move-back" can return their new records to the source.
 
 The command checks that the source is at rest, waits until the copies have reached its ends, compares
 compacted topics, and moves the groups. It returns when the topics take writes. Then start the clients
@@ -145,7 +146,7 @@ func (o *promote) question(plan cutover.PromotionPlan) string {
 	if !plan.IsDue() {
 		return fmt.Sprintf("This commits these offsets on %s.", o.Target)
 	}
-	text := fmt.Sprintf("This promotes %s on %s, and cannot be taken back.", count(len(plan.Topics), "topic"), o.Target)
+	text := fmt.Sprintf("This promotes %s on %s, and ends the copying from the source.", count(len(plan.Topics), "topic"), o.Target)
 	if o.promotion.Force {
 		text += " What was not copied is lost."
 	}
@@ -273,8 +274,7 @@ func (o *promote) writeResult(p *page, plan cutover.PromotionPlan, shown []cutov
 		}
 	}
 	if plan.Open {
-		p.Line("%s promoted and open for writes. Start the clients with the address of this cluster.",
-			count(len(plan.Topics)+len(plan.Before), "topic"))
+		p.Line("%s and open for writes. Start the clients with the address of this cluster.", promotedText(plan))
 		p.Line("`%s` names what is still written at the source.", cutover.StatusCommand(o.name))
 	}
 	writeStaying(p, o.name, plan.Border)
@@ -286,4 +286,12 @@ func (o *promote) writeResult(p *page, plan cutover.PromotionPlan, shown []cutov
 		p.Line("To end that for a topic, lower its retention by any amount: `holdfast topic alter TOPIC --set retention.ms=MS`,")
 		p.Line("or delete.retention.ms if it is compacted.")
 	}
+}
+
+// promotedText counts what this run has promoted, if it has.
+func promotedText(plan cutover.PromotionPlan) string {
+	if len(plan.Topics) == 0 {
+		return count(len(plan.Before), "topic") + " promoted before,"
+	}
+	return count(len(plan.Topics), "topic") + " promoted"
 }

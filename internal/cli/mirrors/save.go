@@ -20,6 +20,9 @@ const saveLong = `Append the records that only the source has to the promoted to
 forgotten, or of an old site that is back. They keep their partitions and their order, and get new
 offsets. The command can be interrupted and repeated, and saves each record once.
 
+Save an application's inputs or its results, not both: it reads the saved inputs, and would write the
+results a second time. Choose with --topics, and give up the rest with "mirror accept".
+
 In a compacted topic, a key that was written or deleted here since the promotion stays as it is. The
 command refuses such a topic once compaction may have removed one of those tombstones.`
 
@@ -48,6 +51,9 @@ func (r *run) save(ctx context.Context, l cutover.Link) error {
 	}
 	all := salvages{Link: l.Name, DryRun: r.dryRun, Ranges: plan}
 	write := func(p *page, _ bool) { writeSalvagePlan(p, plan) }
+	if slices.ContainsFunc(plan, func(s cutover.Salvage) bool { return s.Topic != plan[0].Topic }) {
+		r.Say("warning: if one of these topics is made from another, save only one of the two with --topics, or the results come twice")
+	}
 	switch {
 	case len(plan) == 0:
 		return r.Show(all, func(p *page, _ bool) { p.Line("no late records are open in these topics; %s", nothingChanged) })

@@ -296,10 +296,9 @@ func refusal(r *kgo.Record, err error) string {
 			display.Clean(r.Topic), r.Partition, err)
 	}
 	if errors.Is(err, kerr.PolicyViolation) { // the client drops the broker's message, and nothing else gives a write this code
-		return fmt.Sprintf("POLICY_VIOLATION: topic %s is a mirror, and only its link writes to it. Write to the source, or make it an "+
-			"ordinary topic with `holdfast mirror promote`. If it is being restored, wait for that: see `holdfast archive status`. "+
-			"A topic that `holdfast mirror move-back` has closed answers so, too",
-			display.Clean(r.Topic))
+		return fmt.Sprintf("POLICY_VIOLATION: topic %s takes no writes here: it is a mirror, is closed by `holdfast mirror move-back`, "+
+			"or is being restored. `%s` says which. Write to its source, or wait for the promotion or the restore",
+			display.Clean(r.Topic), shell.Holdfast("topic describe", display.Clean(r.Topic)))
 	}
 	if errors.Is(err, kerr.InvalidRecord) && r.Key == nil {
 		return err.Error() + " A compacted topic (cleanup.policy) needs a key in every record: use -k KEY, or %k in -f. " +

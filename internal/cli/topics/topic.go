@@ -217,6 +217,7 @@ type listedTopic struct {
 	UnderReplicated   int    `json:"under_replicated"` // partitions with fewer in-sync replicas than replicas
 	Internal          bool   `json:"internal"`
 	MirrorOf          string `json:"mirror_of,omitempty"` // its link
+	Closed            string `json:"closed,omitempty"`    // by a way back: returning or returned
 	Error             string `json:"error,omitempty"`
 }
 
@@ -307,13 +308,13 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 	}
 	list, arrivals := []listedTopic{}, ops.ArrivalsIn(ctx, a.Client, details.Sorted()...)
 	var firstErr error
-	links := a.mirrorLinks(ctx)
+	links, closed := a.mirrorLinks(ctx)
 	for _, d := range details.Sorted() {
 		if d.IsInternal && !internal && !slices.Contains(names, d.Topic) {
 			continue
 		}
 		t := listedTopic{Topic: d.Topic, Partitions: len(d.Partitions), ReplicationFactor: arrivals.Factor(d), Internal: d.IsInternal,
-			MirrorOf: links[d.Topic]}
+			MirrorOf: links[d.Topic], Closed: closed[d.Topic]}
 		if d.ID != (kadm.TopicID{}) {
 			t.ID = kafka.UUID(d.ID).String()
 		}
@@ -345,6 +346,10 @@ func (a *App) printListed(list []listedTopic, wide bool) error {
 	if hasMirrors {
 		header = append(header, "MIRROR OF")
 	}
+	hasClosed := slices.ContainsFunc(list, func(t listedTopic) bool { return t.Closed != "" })
+	if hasClosed {
+		header = append(header, "CLOSED")
+	}
 	var grid [][]any
 	for _, t := range list {
 		if t.Error != "" {
@@ -356,6 +361,9 @@ func (a *App) printListed(list []listedTopic, wide bool) error {
 		}
 		if hasMirrors {
 			row = append(row, display.Dash(t.MirrorOf))
+		}
+		if hasClosed {
+			row = append(row, display.Dash(t.Closed))
 		}
 		grid = append(grid, row)
 	}

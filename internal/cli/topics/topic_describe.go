@@ -33,6 +33,7 @@ type DescribedTopic struct {
 	AcksPolicy        string `json:"acks_policy"` // "unknown" where the broker has no such setting
 	Durability        string `json:"durability"`
 	MirrorOf          string `json:"mirror_of,omitempty"` // its link
+	Closed            string `json:"closed,omitempty"`    // by a way back: returning or returned
 	Restoring         bool   `json:"restoring,omitempty"`
 	traffic
 	// Stale says why the partitions are shown as they were, not as they are.

@@ -12,34 +12,44 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// mirrorLinks has the link of each topic that is a mirror. It is empty where the cluster does not tell: it is older, is not
-// Holdfast, or this login may not describe it.
-func (a *App) mirrorLinks(ctx context.Context) map[string]string {
+// mirrorLinks has the link of each topic that is a mirror, and the phase of each that a way back has closed. They are empty
+// where the cluster does not tell: it is older, is not Holdfast, or this login may not describe it.
+func (a *App) mirrorLinks(ctx context.Context) (links, closed map[string]string) {
 	ctx, cancel := context.WithTimeout(ctx, ops.SilenceMax)
 	defer cancel()
-	links := map[string]string{}
+	links, closed = map[string]string{}, map[string]string{}
 	all, _ := ops.Mirrors(ctx, a.Conn, "")
 	for _, l := range all.Links {
 		for _, t := range l.Topics {
 			if t.IsCopying() {
 				links[t.Name] = l.Name
 			}
+			if t.Back.IsClosed() {
+				closed[t.Name] = string(t.Back.Phase)
+			}
 		}
 	}
-	return links
+	return links, closed
 }
 
-// describeMirrors asks for the links only if a leader has said that it leads a mirror.
+// describeMirrors asks for the links only if a leader has said that it leads a mirror, or a topic may be closed.
 func (a *App) describeMirrors(ctx context.Context, list []DescribedTopic) {
-	if !slices.ContainsFunc(list, DescribedTopic.isCopied) {
+	hasCopies := slices.ContainsFunc(list, DescribedTopic.isCopied)
+	if !hasCopies && !slices.ContainsFunc(list, DescribedTopic.mayBeClosed) {
 		return
 	}
-	links, restores := a.mirrorLinks(ctx), a.archiveOutline(ctx).Restoring
+	links, closed := a.mirrorLinks(ctx)
+	isRestoring := hasCopies && a.archiveOutline(ctx).Restoring > 0
 	for i := range list {
 		t := &list[i]
-		t.MirrorOf = links[t.Topic]
-		t.Restoring = t.isCopied() && t.MirrorOf == "" && restores > 0 // the link of a restore is in no list
+		t.MirrorOf, t.Closed = links[t.Topic], closed[t.Topic]
+		t.Restoring = t.isCopied() && t.MirrorOf == "" && isRestoring // the link of a restore is in no list
 	}
+}
+
+// mayBeClosed: closing begins a new leader epoch in every partition.
+func (t DescribedTopic) mayBeClosed() bool {
+	return !slices.ContainsFunc(t.Partitions, func(p describedPartition) bool { return p.LeaderEpoch == 0 })
 }
 
 func (t DescribedTopic) isCopied() bool {
@@ -50,6 +60,9 @@ func (t DescribedTopic) isCopied() bool {
 func (t DescribedTopic) mirrorLine() string {
 	if t.Restoring {
 		return "Restore:             it is being restored, and takes no writes until that ends; see `holdfast archive status`\n"
+	}
+	if t.Closed != "" {
+		return fmt.Sprintf("Closed:              %s to its source by `holdfast mirror move-back`; it takes no writes here\n", t.Closed)
 	}
 	if t.MirrorOf == "" {
 		return ""

@@ -26,6 +26,9 @@ func (a *App) printShort(t DescribedTopic) error {
 	if t.MirrorOf != "" {
 		text += ", a mirror of link " + display.Clean(t.MirrorOf)
 	}
+	if t.Closed != "" {
+		text += ", closed: " + t.Closed + " to its source"
+	}
 	if t.Restoring {
 		text += ", being restored"
 	}

@@ -118,7 +118,9 @@ func ofPromoted(s mirrorcall.Status) (found []finding) {
 		if compacted[t.Name] = isCompacted(t); s.Crowded && t.HeldUntil != 0 && !t.IsCopying() {
 			until := time.UnixMilli(int64(t.HeldUntil)).UTC().Format(time.RFC3339)
 			found = append(found, finding{severity: trouble.Warning, cause: Held, topic: t.Name, place: t.Name,
-				predicate: "a disk is nearly full, and retention waits after the forced promotion", detail: "it goes on at " + until})
+				predicate: "retention waits after the forced promotion, and a disk has little room",
+				detail: "its free space is down to what retention.groups.disk.max.percent leaves, by default 10% of its size; " +
+					"retention goes on at " + until})
 		}
 	}
 	if s.Watch == nil {

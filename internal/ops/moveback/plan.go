@@ -76,7 +76,7 @@ func (p Plan) IsDue() bool { return len(p.Topics)+len(p.Groups) > 0 }
 
 var cures = map[source.Cause]string{
 	returns.Written: "Stop that producer. The source's records cannot be taken away, so these topics cannot go back: " +
-		"keep them here, and fetch those records with `holdfast mirror save LINK`",
+		"keep them here. `holdfast mirror losses LINK` shows whether those records are saved here",
 	returns.Parted:     "The two logs do not fit together. Keep the topic here, or copy it to a new topic there with consume and produce",
 	returns.Removed:    "The time for a way back is over. Keep the topic here, or copy it to a new topic there with consume and produce",
 	returns.Expires:    "Raise that setting of the topic at the source",
