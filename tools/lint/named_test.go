@@ -27,12 +27,19 @@ func checkNamedTests(t *tree) (found []finding) {
 	return found
 }
 
-const rulesPage = "docs/internals/rules.md"
+var rulesPages = []string{"docs/internals/rules.md", "docs/internals/rules-mirrors.md"}
 
 var numberedRule = regexp.MustCompile(`(?m)^[0-9]+\. `)
 
-// checkRulesPage wants each rule of docs/internals/rules.md to name the tests that guard it, in full.
+// checkRulesPage wants each rule to name the tests that guard it, in full.
 func checkRulesPage(t *tree) (found []finding) {
+	for _, path := range rulesPages {
+		found = append(found, checkRulesOf(t, path)...)
+	}
+	return found
+}
+
+func checkRulesOf(t *tree, rulesPage string) (found []finding) {
 	page := t.markdown[rulesPage]
 	starts := append(numberedRule.FindAllStringIndex(page, -1), []int{len(page)})
 	for i, start := range starts[:len(starts)-1] {
