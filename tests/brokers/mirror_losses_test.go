@@ -322,3 +322,18 @@ func TestMirror_AShortOutageCanCostATombstone(t *testing.T) {
 		s.awaitLosses("prices-0 tombstones 0 to 1 open")
 	})
 }
+
+func TestStandby_ATrimOnACrowdedDiskEndsTheWindowOnlyForAWhile(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startSites(t, 1, 1)
+		s.topic("orders", 1)
+		s.write("orders", 0, 5)
+		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+		s.awaitRounds()
+		s.here.boxes[0].leaveFree(16)
+		s.here.within(time.Minute, "the disk is crowded", func() bool { return s.status().Crowded })
+		s.there.mustTrim("orders", 3)
+		s.here.within(time.Minute, "the window is not known", func() bool { return s.status().Window == mirrorcall.Never })
+		s.awaitRounds()
+	})
+}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/copying/mirrorcall"
@@ -203,5 +204,35 @@ func TestSave_RefusesOnceATombstoneMayBeGone(t *testing.T) {
 			t.Errorf("the table is %q", got)
 		}
 		s.awaitLosses("prices-0 late 1 to 1 open")
+	})
+}
+
+func (s sites) recreate(topic string, settings ...string) {
+	s.t.Helper()
+	if _, err := kadm.NewClient(s.there.admin).DeleteTopic(s.t.Context(), topic); err != nil {
+		s.t.Fatal(err)
+	}
+	s.topic(topic, 1, settings...)
+	s.there.admin.PurgeTopicsFromClient(topic)
+}
+
+func TestSave_EachTopicThatIsMadeAnewHasItsOwnOffsets(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startPrices(t, "cleanup.policy", "compact")
+		s.there.put("prices", "lost", []byte("1"))
+		s.awaitLosses("prices-0 late 1 to 1 open")
+		s.recreate("prices")
+		s.there.put("prices", "oat", []byte("1"))
+		s.there.put("prices", "tea", []byte("1"))
+		s.save()
+		s.recreate("prices")
+		for _, key := range []string{"tea", "oat", "rye"} {
+			s.there.put("prices", key, []byte("2"))
+		}
+		s.save()
+		if got, want := s.table("prices"), []string{"oat=2", "rye=2", "tea=2"}; !slices.Equal(got, want) {
+			t.Errorf("the table is %q, want %q", got, want)
+		}
+		s.awaitLosses("prices-0 recreated 0 to 2 saved", "prices-0 recreated 0 to 1 rewound", "prices-0 deleted 1 to 1 open")
 	})
 }

@@ -201,9 +201,9 @@ func (o *promote) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 	writeChanges(p, plan.Raised, nil)
 	if !plan.IsDue() {
 		writeLosses(p, plan.Losses)
-	for _, n := range plan.Limited {
-		p.Line("group %s, %s-%d: %s", n.Group, n.Topic, n.Partition, n.Text)
-	}
+		for _, n := range plan.Limited {
+			p.Line("group %s, %s-%d: %s", n.Group, n.Topic, n.Partition, n.Text)
+		}
 		writeMoves(p, plan.Groups, wide)
 		return
 	}

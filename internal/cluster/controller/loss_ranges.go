@@ -31,6 +31,8 @@ type PartitionRange struct {
 	ID       kafka.TopicIDPartition
 	Cause    meta.RangeCause
 	From, To kafka.Offset
+	// Recreated is the id of the source's topic, where a range of meta.RangeRecreated is noted or saved.
+	Recreated kafka.TopicID
 }
 
 // RangesAtOnce is how many ranges fit into one command.
@@ -66,7 +68,7 @@ func (d *decision) changeRanges(ranges []PartitionRange, change func(meta.LossRa
 	}
 	for _, id := range order {
 		before, after := d.image.TopicByID(id.TopicID).LossRangesOf(id.Partition), changed[id]
-		if before.SavingFrom != after.SavingFrom || !slices.Equal(before.List, after.List) {
+		if before.SavingFrom != after.SavingFrom || before.Recreated != after.Recreated || !slices.Equal(before.List, after.List) {
 			d.emit(&after)
 		}
 	}
@@ -78,6 +80,9 @@ func (c NoteRanges) decide(d *decision) (Reply, error) {
 		if r.Cause == meta.RangeLate && d.image.TopicByID(r.ID.TopicID).Mirror.IsClosed() { // the look began before it was closed
 			return l
 		}
+		if r.Cause == meta.RangeRecreated {
+			l = l.InTopic(r.Recreated)
+		}
 		return l.With(r.in(meta.RangeOpen, d.in.Now))
 	})
 }
@@ -88,8 +93,14 @@ func (c SettleRanges) decide(d *decision) (Reply, error) {
 	}
 	return Reply{}, d.changeRanges(c.Ranges, func(l meta.LossRanges, r PartitionRange) meta.LossRanges {
 		after := l.Settled(r.in(c.State, 0))
-		if c.State == meta.RangeSaved && !slices.Equal(l.List, after.List) { // a repeated command must not end a later saving
+		switch {
+		case slices.Equal(l.List, after.List): // a repeated command must not end a later saving
+		case c.State == meta.RangeSaved && r.Cause == meta.RangeRecreated && r.Recreated != l.Recreated: // it has outlasted its topic
+			return l
+		case c.State == meta.RangeSaved:
 			after.SavingFrom = kafka.NoOffset
+		case c.State == meta.RangeRewound:
+			return after.Rewound()
 		}
 		return after
 	})

@@ -31,11 +31,13 @@ const (
 	RangeLate RangeCause = 6
 	// RangeRecreated: the same in a topic that the source has made anew.
 	RangeRecreated RangeCause = 7
+	// RangeDeleted: late records that nobody had saved when the source made their topic anew.
+	RangeDeleted RangeCause = 8
 )
 
 // String is the word that users see.
 func (c RangeCause) String() string {
-	names := [...]string{"unknown", "earlier", "skipped", "unchecked", "tombstones", "uncopied", "late", "recreated"}
+	names := [...]string{"unknown", "earlier", "skipped", "unchecked", "tombstones", "uncopied", "late", "recreated", "deleted"}
 	if int(c) >= len(names) {
 		return names[0]
 	}
@@ -43,7 +45,7 @@ func (c RangeCause) String() string {
 }
 
 // IsValid reports whether it is one of the causes.
-func (c RangeCause) IsValid() bool { return RangeEarlier <= c && c <= RangeRecreated }
+func (c RangeCause) IsValid() bool { return RangeEarlier <= c && c <= RangeDeleted }
 
 // IsAtSource reports whether the source has the records, so that they can be saved.
 func (c RangeCause) IsAtSource() bool { return c == RangeLate || c == RangeRecreated }
@@ -87,6 +89,10 @@ type LossRanges struct {
 	List []LossRange // by cause, then by From
 	// SavingFrom is the offset here from which saved records may be that no range accounts for yet; NoOffset: there are none.
 	SavingFrom kafka.Offset
+	// Recreated is the id of the source's topic that the ranges of RangeRecreated are about.
+	Recreated kafka.TopicID
+	// Rewinds counts how often the source has begun to use late offsets again.
+	Rewinds int64
 }
 
 // LossRangesOf has an empty list for a partition without any.
@@ -160,6 +166,29 @@ func (l LossRanges) Settled(done LossRange) LossRanges {
 	return l
 }
 
+// Rewound notes that the source uses late offsets again.
+func (l LossRanges) Rewound() LossRanges {
+	l.Rewinds, l.SavingFrom = l.Rewinds+1, kafka.NoOffset
+	return l
+}
+
+// InTopic ends the late ranges if the source's topic is another one than they are about.
+func (l LossRanges) InTopic(id kafka.TopicID) LossRanges {
+	if id == l.Recreated {
+		return l
+	}
+	l.List, l.Recreated = slices.Clone(l.List), id
+	for i, r := range l.List {
+		if r.Cause.IsAtSource() && r.State == RangeOpen {
+			l.List[i].Cause = RangeDeleted
+		} else if r.Cause == RangeRecreated {
+			l.List[i].State = RangeRewound
+		}
+	}
+	l.List = tidied(l.List)
+	return l.Rewound()
+}
+
 // tidied sorts ranges, and joins those that touch or are too many.
 func tidied(list []LossRange) (tidy []LossRange) {
 	slices.SortFunc(list, func(a, b LossRange) int {
@@ -215,6 +244,7 @@ func (*LossRanges) version() uint8 { return 1 }
 
 func (l *LossRanges) body(dst []byte) []byte {
 	dst = bin.AppendUvarint(bin.AppendUUID(dst, l.ID.TopicID), uint32(l.ID.Partition))
+	dst = bin.AppendUvarlong(bin.AppendUUID(dst, l.Recreated), uint64(l.Rewinds))
 	dst = bin.AppendUvarint(bin.AppendVarlong(dst, int64(l.SavingFrom)), uint32(len(l.List)))
 	for _, r := range l.List {
 		dst = bin.AppendUvarint(bin.AppendUvarint(dst, uint32(r.Cause)), uint32(r.State))
@@ -226,7 +256,7 @@ func (l *LossRanges) body(dst []byte) []byte {
 
 func decodeLossRanges(r *bin.Reader) *LossRanges {
 	id := kafka.TopicIDPartition{TopicID: kafka.TopicID(r.UUID()), Partition: kafka.PartitionIndex(bounded(r, math.MaxInt32))}
-	l := &LossRanges{ID: id, SavingFrom: kafka.Offset(r.Varlong())}
+	l := &LossRanges{ID: id, Recreated: kafka.TopicID(r.UUID()), Rewinds: natural(r), SavingFrom: kafka.Offset(r.Varlong())}
 	for range count(r, math.MaxInt32, 6) {
 		x := LossRange{Cause: RangeCause(bounded(r, math.MaxUint8)), State: RangeState(bounded(r, uint32(RangeRewound))),
 			From: kafka.Offset(natural(r)), To: kafka.Offset(natural(r)), Offsets: natural(r), At: kafka.Timestamp(r.Varlong())}

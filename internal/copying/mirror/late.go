@@ -29,6 +29,8 @@ type promoted struct {
 	topic *meta.Topic
 	cause meta.RangeCause
 	now   sourceEnd
+	// recreated is the id of the source's topic, if that was made anew.
+	recreated kafka.TopicID
 	// compared is the end for which the search has begun.
 	compared sourceEnd
 	search   convert.Parting
@@ -55,7 +57,8 @@ func (k *keeper) watchPromoted(ctx context.Context, from Source, l meta.Link, cl
 	var late []mirrorcall.Late
 	for _, p := range all {
 		if from := p.lateFrom(); from != kafka.NoOffset && from < p.now.offset {
-			ranges = append(ranges, controller.PartitionRange{ID: p.id, Cause: p.cause, From: from, To: p.now.offset})
+			ranges = append(ranges, controller.PartitionRange{ID: p.id, Cause: p.cause, From: from, To: p.now.offset,
+				Recreated: p.recreated})
 			late = append(late, mirrorcall.Late{Topic: p.topic.Name, Partition: p.id.Partition, From: from, To: p.now.offset})
 		}
 		rewound = append(rewound, p.rewound()...)
@@ -102,7 +105,7 @@ func (k *keeper) promotedAt(ctx context.Context, from Source, l meta.Link, clust
 			id := kafka.TopicIDPartition{TopicID: t.ID, Partition: kafka.PartitionIndex(i)}
 			p := cmp.Or(known[id], &promoted{id: id, compared: sourceEnd{offset: kafka.NoOffset}, search: convert.NewParting(0)})
 			if p.topic, p.cause, p.now = t, meta.RangeLate, (sourceEnd{end, there.Partitions[i].Epoch}); gone != nil {
-				p.cause = meta.RangeRecreated
+				p.cause, p.recreated = meta.RangeRecreated, there.ID
 			}
 			if end != kafka.NoOffset {
 				k.late.partitions[id], all = p, append(all, p)

@@ -20,8 +20,14 @@ func storesRanges(image *meta.Image) bool { return image.FeatureLevel() >= meta.
 func unstored(image *meta.Image, ranges []controller.PartitionRange) []controller.PartitionRange {
 	return slices.DeleteFunc(ranges, func(r controller.PartitionRange) bool {
 		t := image.TopicByID(r.ID.TopicID)
-		return t == nil || !storesRanges(image) ||
-			len(t.LossRangesOf(r.ID.Partition).Uncovered(meta.LossRange{Cause: r.Cause, From: r.From, To: r.To})) == 0
+		if t == nil || !storesRanges(image) {
+			return true
+		}
+		stored := t.LossRangesOf(r.ID.Partition)
+		if r.Cause == meta.RangeRecreated {
+			stored = stored.InTopic(r.Recreated)
+		}
+		return len(stored.Uncovered(meta.LossRange{Cause: r.Cause, From: r.From, To: r.To})) == 0
 	})
 }
 

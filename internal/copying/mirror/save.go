@@ -77,7 +77,7 @@ func stillOpen(t *meta.Topic, r controller.PartitionRange) (controller.Partition
 	for _, x := range t.LossRangesOf(r.ID.Partition).List {
 		if r.ID.TopicID == t.ID && x.Cause == r.Cause && x.Cause.IsAtSource() && x.State == meta.RangeOpen && r.From < x.To &&
 			x.From < r.To {
-			r.From, r.To = max(r.From, x.From), min(r.To, x.To)
+			r.From, r.To, r.Recreated = max(r.From, x.From), min(r.To, x.To), t.LossRangesOf(r.ID.Partition).Recreated
 			return r, true
 		}
 	}
@@ -93,7 +93,7 @@ func (s *Service) beginSaving(ctx context.Context, from Source, t *meta.Topic, r
 	}
 	o, ranges := p.Offsets(), t.LossRangesOf(r.ID.Partition)
 	target := salvage.Target{Partition: kafka.TopicPartition{Topic: t.Name, Partition: r.ID.Partition},
-		Promoted: max(0, t.Mirror.End(r.ID.Partition)), IsKeyed: p.Config().Compact}
+		Promoted: max(0, t.Mirror.End(r.ID.Partition)), IsKeyed: p.Config().Compact, Rewinds: ranges.Rewinds}
 	if back := t.Mirror.Return; back != nil {
 		target.Returner = &back.Producer
 	}
@@ -142,7 +142,7 @@ func (s *Service) fetchLate(ctx context.Context, from Source, t *meta.Topic,
 	r controller.PartitionRange) (source.Fetched, kafka.Offset, error) {
 	id := t.Mirror.SourceID
 	if r.Cause == meta.RangeRecreated {
-		id = kafka.TopicID{}
+		id = r.Recreated
 	}
 	return s.fetchOnce(ctx, from, id, mirrorcall.Call{Link: t.Mirror.Link, Topics: []string{t.Name}, Partition: r.ID.Partition,
 		From: r.From})
@@ -207,7 +207,7 @@ func (x *saving) batchIfSeen(o partition.Offsets) ([]byte, func(), error) {
 	if x.seen < o.LogEnd && (x.IsKeyed || x.seen < x.began) {
 		return nil, nil, nil
 	}
-	return x.Batch()
+	return x.Batch(x.seen)
 }
 
 // scan reads on. It stops in front of a record that concerns the piece, until that is committed or aborted.

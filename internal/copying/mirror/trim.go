@@ -17,8 +17,9 @@ func (c *copier) trim(ctx context.Context) {
 		isChecked := s.state == mirrorcall.Copying || c.s.o.Faults.Plants(c.s.o.Faults.TrimsUnchecked)
 		if start := s.course.Marks().Start; isChecked && start > r.p.Log().Start() && belowKept(image, r, start) > r.p.Log().Start() {
 			starts[r] = start
-		} else {
-			r.crowded.Store(r.crowded.Load() && !c.s.o.Broker.Fills.AreRoomy())
+		} else if r.crowded.Load() { // until the groups have followed, too
+			here := r.p.Log().Start()
+			r.crowded.Store(r.trim.Allowed(here, c.link().Rounds) < here)
 		}
 	}
 	if len(starts) == 0 {

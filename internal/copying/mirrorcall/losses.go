@@ -18,6 +18,7 @@ const (
 	Uncopied   LossCause = "uncopied"
 	LateWrites LossCause = "late"
 	Recreated  LossCause = "recreated"
+	Deleted    LossCause = "deleted"
 )
 
 // IsAtSource reports whether the source has taken the records after the promotion, so that they can be saved.

@@ -100,6 +100,9 @@ func (n Note) Place() string {
 	return kafka.TopicPartition{Topic: n.Topic, Partition: n.Partition}.String()
 }
 
+// Crowded is the cause of a note about a partition with Progress.Crowded.
+const Crowded source.Cause = "crowded"
+
 // Limited is the cause of a note about an offset of a group that a round has lowered to the end of its partition.
 const Limited source.Cause = "limited"
 

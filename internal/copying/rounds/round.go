@@ -131,7 +131,8 @@ func (r *Round) judge(topic string, id kafka.TopicIDPartition, p mirrorcall.Prog
 		s.state, s.end = reached, p.End
 		if p.Crowded {
 			r.listed = append(r.listed, mirrorcall.Note{Topic: topic, Partition: id.Partition,
-				Error: *source.Errorf(source.Refused, "a disk is nearly full, so it follows the source's start before the groups do")})
+				Error: *source.Errorf(mirrorcall.Crowded,
+					"a disk here is crowded, so it has followed the source's start before the groups")})
 		}
 		return nil, false
 	case p.Trouble != nil:

@@ -9,6 +9,7 @@ package salvage
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,6 +22,10 @@ import (
 
 // Header marks a saved record. Its value is the partition and the offset at the source, such as orders-2@2000.
 const Header = "__mirror.saved.from"
+
+// placeHeader comes before it in a compacted topic, with Target.Rewinds and the record's offset here, such as 0@2417. A client
+// that writes a record back with its headers gets another offset.
+const placeHeader = "__mirror.saved.as"
 
 const (
 	// pieceBytes is how much of the records a Piece holds, and one batch more.
@@ -35,6 +40,7 @@ type Target struct {
 	Partition kafka.TopicPartition
 	Promoted  kafka.Offset // records from here on are those of its own clients
 	IsKeyed   bool         // it is compacted
+	Rewinds   int64        // see meta.LossRanges
 	// Returner is the producer with which a way back has written records of this partition to the source; nil: none has.
 	Returner *kafka.ProducerID
 }
@@ -98,9 +104,12 @@ func (p *Piece) mark(at kafka.Offset) string {
 	return p.Partition.String() + "@" + strconv.FormatInt(int64(at), 10)
 }
 
-// savedFrom is the source's offset of a record here that was saved into this partition, or NoOffset.
+// savedFrom is the source's offset of a record here that was saved into this partition since the last rewind, or NoOffset.
 func (p *Piece) savedFrom(r record.Record) kafka.Offset {
 	if len(r.Headers) == 0 || r.Headers[len(r.Headers)-1].Key != Header {
+		return kafka.NoOffset
+	}
+	if rewinds, isSaved := rewindsOf(r); p.IsKeyed && (!isSaved || rewinds != p.Rewinds) {
 		return kafka.NoOffset
 	}
 	mark := string(r.Headers[len(r.Headers)-1].Value)
@@ -111,6 +120,19 @@ func (p *Piece) savedFrom(r record.Record) kafka.Offset {
 	}
 	return kafka.Offset(at)
 }
+
+// rewindsOf is the Target.Rewinds with which a record here was saved into a compacted topic.
+func rewindsOf(r record.Record) (rewinds int64, isSaved bool) {
+	if len(r.Headers) < 2 || r.Headers[len(r.Headers)-2].Key != placeHeader {
+		return 0, false
+	}
+	place := string(r.Headers[len(r.Headers)-2].Value)
+	digits, _, _ := strings.Cut(place, "@")
+	rewinds, err := strconv.ParseInt(digits, 10, 64)
+	return rewinds, err == nil && place == placeOf(rewinds, r.Offset)
+}
+
+func placeOf(rewinds int64, at kafka.Offset) string { return fmt.Sprintf("%d@%d", rewinds, at) }
 
 // twin is the late record that one here is a copy of, by the link or by an earlier saving; nil: there is none.
 func (p *Piece) twin(r record.Record) *late {
@@ -135,6 +157,9 @@ func (p *Piece) twin(r record.Record) *late {
 func (p *Piece) supersedes(r record.Record, x late) bool {
 	if at := p.savedFrom(r); at != kafka.NoOffset {
 		return at > x.Offset
+	}
+	if rewinds, isSaved := rewindsOf(r); isSaved && rewinds < p.Rewinds { // the source took it before all that it has now
+		return false
 	}
 	return r.Offset >= p.Promoted || r.Timestamp >= x.Timestamp // below the promotion: one that the source has lost
 }
@@ -166,13 +191,19 @@ func (p *Piece) HasDue() bool {
 	return slices.ContainsFunc(p.records[p.next:], func(x late) bool { return x.isDue })
 }
 
-// Batch has the next records that are due, or is nil. Once it is in the log, call appended.
-func (p *Piece) Batch() (batch []byte, appended func(), _ error) {
+// Batch has the next records that are due, or is nil. In a compacted topic it has to get the offset at. Once it is in the
+// log, call appended.
+func (p *Piece) Batch(at kafka.Offset) (batch []byte, appended func(), _ error) {
 	b, end := record.NewBuilder(record.Options{}), p.next
 	for ; end < len(p.records) && b.Size() < batchBytes; end++ {
-		if x := p.records[end]; x.isDue {
-			b.Append(x.Timestamp, x.Key, x.Value, append(x.Headers, record.KeyValue{Key: Header, Value: []byte(p.mark(x.Offset))})...)
+		x := p.records[end]
+		if !x.isDue {
+			continue
 		}
+		if p.IsKeyed {
+			x.Headers = append(x.Headers, record.KeyValue{Key: placeHeader, Value: []byte(placeOf(p.Rewinds, at.Add(int64(b.Count()))))})
+		}
+		b.Append(x.Timestamp, x.Key, x.Value, append(x.Headers, record.KeyValue{Key: Header, Value: []byte(p.mark(x.Offset))})...)
 	}
 	if b.Count() == 0 {
 		return nil, nil, nil

@@ -37,7 +37,7 @@ func save(t *testing.T, p *salvage.Piece, here []record.Record) []record.Record 
 	for _, r := range here {
 		p.See(r)
 	}
-	batch, appended, err := p.Batch()
+	batch, appended, err := p.Batch(promoted + kafka.Offset(len(here)))
 	if batch != nil {
 		appended()
 		err = record.Iterate(batch, 0, func(r record.Record) error {
@@ -77,7 +77,10 @@ func TestPiece_SavesOnceAndLetsNoOlderValueWin(t *testing.T) {
 		}
 		for from := kafka.Offset(promoted); from < promoted+20; {
 			if r := draw("own"); random.IntN(2) == 0 {
-				r.Offset = promoted + kafka.Offset(len(here))
+				if r.Offset = promoted + kafka.Offset(len(here)); isKeyed && len(here) > 0 { // it writes a record back with its headers
+					read := here[random.IntN(len(here))]
+					r.Key, r.Headers = read.Key, read.Headers
+				}
 				own, here = append(own, r), append(here, r)
 			}
 			p := pieceOf(t, late, from, from+1+kafka.Offset(random.IntN(6)), isKeyed)

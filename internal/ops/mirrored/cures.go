@@ -35,6 +35,7 @@ var cures = map[source.Cause]string{
 	source.Corrupt:      "Look at the logs of the leaders on both sides, and let another replica lead where the damage is",
 	source.Shorter:      "Start the source's brokers that are down. If it has lost these records, the partition diverges",
 	source.Refused:      "`holdfast cluster health` says why this cluster takes no writes; the link goes on by itself",
+	mirrorcall.Crowded:  "That ends two rounds after the last trim. To avoid it, make room on the disks here",
 	source.Diverged:     "This may be the only copy of records that the source has lost. " + copyAnew,
 	source.NameTaken:    nameTaken,
 	source.HasMembers:   "The offsets of this group belong to the source: give the consumers here another group.id",

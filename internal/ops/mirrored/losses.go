@@ -39,6 +39,8 @@ func Meaning(cause mirrorcall.LossCause) string {
 		return "the source had them, and the topic was promoted by force"
 	case mirrorcall.LateWrites:
 		return "the source has records there which this cluster lacks"
+	case mirrorcall.Deleted:
+		return "the source took them after the promotion, and deleted their topic before they were saved"
 	case mirrorcall.Recreated:
 		return "the source has made the topic anew, and has records there which this cluster lacks"
 	}
@@ -80,7 +82,7 @@ func ofLosses(s mirrorcall.Status) (found []finding) {
 			switch {
 			case !x.IsOpen():
 				continue
-			case x.Cause == mirrorcall.Skipped:
+			case x.Cause == mirrorcall.Skipped, x.Cause == mirrorcall.Deleted:
 				f.cause = SkippedRecords
 			case x.Cause == mirrorcall.Unchecked:
 				f.cause = UncheckedRecords
