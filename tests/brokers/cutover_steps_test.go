@@ -166,7 +166,7 @@ func TestSteps_CopyingAnewSetsNoGroupBack(t *testing.T) {
 	})
 }
 
-func TestSteps_ANewCopyOfOtherRecordsIsReadFromTheSourcesOffset(t *testing.T) {
+func TestSteps_ANewCopyOfOtherRecordsIsReadFromWhereTheyPart(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		s := startOrders(t, 1)
 		b := s.there.boxes[0]
@@ -184,7 +184,7 @@ func TestSteps_ANewCopyOfOtherRecordsIsReadFromTheSourcesOffset(t *testing.T) {
 		<-time.After(5 * time.Second) // until the leader has had that stored
 		s.deleteMirror("orders")
 		plan, err := s.link().PlanCopy(t.Context(), cutover.Creation{})
-		if err != nil || len(plan.Groups) != 1 || len(plan.Groups[0].Changes) != 1 || plan.Groups[0].Changes[0].To != 4 {
+		if err != nil || len(plan.Groups) != 1 || len(plan.Groups[0].Changes) != 1 || plan.Groups[0].Changes[0].To != 10 {
 			t.Fatalf("%+v, %v", plan.Groups, err)
 		}
 	})

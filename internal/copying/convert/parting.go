@@ -17,20 +17,25 @@ type Parting struct {
 	differs  bool         // in this window
 	at       kafka.Offset
 	start    kafka.Offset // of the source, once it was met
+	// above are the first records behind the match, as far as it has looked; inWindow those of this window.
+	above, inWindow firsts
 	// isAtFloor: the log of one side starts in the window.
 	isAtFloor, isDone bool
 }
 
+// firsts are the offsets of one record on each side.
+type firsts struct{ here, there kafka.Offset }
+
 // NewParting begins below an offset.
 func NewParting(top kafka.Offset) Parting {
-	p := Parting{at: kafka.NoOffset, isDone: top <= 0}
+	p := Parting{at: kafka.NoOffset, isDone: top <= 0, above: firsts{top, top}}
 	p.look(top, spanFirst)
 	return p
 }
 
 func (p *Parting) look(below, span kafka.Offset) {
 	p.from, p.to = max(0, below-span), below
-	p.next, p.match, p.differs = p.from, kafka.NoOffset, false
+	p.next, p.match, p.differs, p.inWindow = p.from, kafka.NoOffset, false, p.above
 }
 
 // Next are the offsets to compare next.
@@ -41,6 +46,12 @@ func (p *Parting) IsDone() bool { return p.isDone }
 
 // At is from where on the source's records are not known to be here, once it is done. It is NoOffset if none differs.
 func (p *Parting) At() kafka.Offset { return p.at }
+
+// Shared says, once it is done, up to where each side has only records of the common history. It has found none without a
+// record that both sides have.
+func (p *Parting) Shared() (here, there kafka.Offset, found bool) {
+	return p.above.here, p.above.there, p.match != kafka.NoOffset
+}
 
 // Take goes on with both sides of Next. It reports false if one of them has told nothing.
 func (p *Parting) Take(here, there Side) bool {
@@ -59,9 +70,16 @@ func (p *Parting) Take(here, there Side) bool {
 		switch {
 		case p.differs, y == nil, x == nil && y.Offset < here.Cleaned:
 		case x != nil && x.Sum == y.Sum:
-			p.match = x.Offset
+			p.match, p.inWindow = x.Offset, p.above
+			continue
 		default:
 			p.differs, p.at = true, y.Offset
+		}
+		if x != nil {
+			p.inWindow.here = min(p.inWindow.here, x.Offset)
+		}
+		if y != nil {
+			p.inWindow.there = min(p.inWindow.there, y.Offset)
 		}
 	}
 	if there.From > p.next {
@@ -76,6 +94,7 @@ func (p *Parting) Take(here, there Side) bool {
 
 // endWindow counts what could not be compared below a difference as missing: it may have been compacted or deleted here.
 func (p *Parting) endWindow() {
+	p.above = p.inWindow
 	p.isDone = p.match != kafka.NoOffset || p.isAtFloor || p.from == 0
 	switch {
 	case !p.isDone:

@@ -16,7 +16,8 @@ import (
 )
 
 // atLeader is what a partition's leader is asked for a call.
-var atLeader = map[mirrorcall.Kind]mirrorcall.Kind{mirrorcall.Compare: mirrorcall.DigestHere, mirrorcall.Save: mirrorcall.SaveHere}
+var atLeader = map[mirrorcall.Kind]mirrorcall.Kind{mirrorcall.Compare: mirrorcall.DigestHere, mirrorcall.Save: mirrorcall.SaveHere,
+	mirrorcall.CompareCopy: mirrorcall.DigestCopy}
 
 // Answer answers a call whose sender has the right to it. submit gives commands in the sender's name.
 func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submit) (a mirrorcall.Answer) {
@@ -48,7 +49,7 @@ func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submi
 		a.Positions, err = s.positionsHere(ctx, call)
 	case mirrorcall.Accept:
 		_, err = submit(ctx, acceptance(call.Losses))
-	case mirrorcall.Compare, mirrorcall.Save:
+	case mirrorcall.Compare, mirrorcall.CompareCopy, mirrorcall.Save:
 		_, p, missing := compared(s.o.Quorum.Image(), call)
 		if err = missing; err == nil {
 			call.Kind = atLeader[call.Kind]
@@ -103,7 +104,7 @@ func (s *Service) askSource(ctx context.Context, call mirrorcall.Call, submit Su
 	if err != nil {
 		return a, err
 	}
-	if call.Kind == mirrorcall.DigestHere {
+	if call.Kind == mirrorcall.DigestHere || call.Kind == mirrorcall.DigestCopy {
 		a.Here, a.There, err = s.digest(ctx, from, call)
 		return a, err
 	}

@@ -214,6 +214,7 @@ func (k *keeper) commit(ctx context.Context, r *rounds.Round) (listed []mirrorca
 	if call.Renew {
 		k.renewedAt = now
 	}
+	r.KeepBelow(uncheckedFrom(k.s.o.Quorum.Image(), k.name))
 	for _, g := range r.Commits() {
 		if g.Error != nil {
 			listed = append(listed, mirrorcall.Note{Group: g.Name, Partition: -1, Error: *g.Error})

@@ -129,9 +129,21 @@ func (s *Service) committedIn(ctx context.Context, index kafka.PartitionIndex) (
 }
 
 func positionOf(t *meta.Topic, x group.Committed) mirrorcall.Position {
-	_, diverged := t.Mirror.DivergenceOf(x.Partition) // it may have begun below the offset that was found to differ
 	unchecked, isOpen := t.LossRangesOf(x.Partition).FirstOpen(meta.RangeUnchecked)
 	return mirrorcall.Position{Group: x.Group, ID: t.ID, SourceID: t.Mirror.SourceID, Deleted: t.Deleted != nil,
-		Doubted: diverged || isOpen && x.Offset > unchecked.From,
+		Doubted: isOpen && x.Offset > unchecked.From,
 		Commit:  source.Commit{Topic: t.PlainName(), Partition: x.Partition, Offset: x.Offset, Metadata: x.Metadata, Share: x.Share}}
+}
+
+// uncheckedFrom has the first offset of each partition of a link whose unchecked records wait for an operator.
+func uncheckedFrom(image *meta.Image, link string) map[kafka.TopicIDPartition]kafka.Offset {
+	all := map[kafka.TopicIDPartition]kafka.Offset{}
+	for t := range image.TopicsOf(link) {
+		for l := range t.AllLossRanges() {
+			if r, isOpen := l.FirstOpen(meta.RangeUnchecked); isOpen {
+				all[l.ID] = r.From
+			}
+		}
+	}
+	return all
 }

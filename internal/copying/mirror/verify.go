@@ -21,7 +21,11 @@ const (
 // compared finds the partition that a call names.
 func compared(image *meta.Image, call mirrorcall.Call) (*meta.Topic, meta.Partition, error) {
 	if len(call.Topics) == 1 {
-		if t := image.Served().TopicByName(call.Topics[0]); t != nil && t.Mirror != nil && t.Mirror.Link == call.Link {
+		t := image.Served().TopicByName(call.Topics[0])
+		if call.Kind == mirrorcall.CompareCopy || call.Kind == mirrorcall.DigestCopy {
+			t = image.TopicByID(call.ID)
+		}
+		if t != nil && t.Mirror != nil && t.Mirror.Link == call.Link && t.PlainName() == call.Topics[0] {
 			if p, ok := t.Partition(call.Partition); ok {
 				return t, p, nil
 			}
@@ -47,6 +51,9 @@ func (s *Service) digest(ctx context.Context, from Source, call mirrorcall.Call)
 	p, code := s.o.Broker.ByID(t.ID, call.Partition)
 	if code != kafka.ErrNone {
 		return here, there, code
+	}
+	if call.Kind == mirrorcall.DigestCopy && call.To == 0 {
+		return convert.Side{To: p.Offsets().HighWatermark}, there, nil
 	}
 	f, start, err := s.fetchOnce(ctx, from, t.Mirror.SourceID, call)
 	if err != nil {

@@ -19,6 +19,8 @@ const (
 	AskWriters  Kind = "writers"  // Topics: Writers
 	AskAccess   Kind = "access"   // Access
 	Compare     Kind = "compare"  // Topics with one, Partition, From, To: Here and There, of the first offsets
+	// CompareCopy is Compare for the topic with the ID, which may be deleted. With a To of 0, Here.To is the end of that copy.
+	CompareCopy Kind = "compare-copy"
 )
 
 // AskPositions asks this cluster, and not the source. Topics, none for all: Positions.
@@ -45,6 +47,7 @@ const (
 	RaiseHere     Kind = "raise"          // Commits, DryRun: Moved
 	TellPositions Kind = "positions-here" // Topics, Shards: Positions, in every copy
 	DigestHere    Kind = "digest"         // as Compare
+	DigestCopy    Kind = "digest-copy"    // as CompareCopy
 	SaveHere      Kind = "save-here"      // as Save
 )
 
@@ -54,6 +57,7 @@ type Call struct {
 	Link string `json:"link"`
 
 	Topics    []string               `json:"topics,omitzero"`
+	ID        kafka.TopicID          `json:"id,omitzero"`
 	Mark      source.Mark            `json:"mark,omitzero"`
 	Groups    []string               `json:"groups,omitzero"`
 	Partition kafka.PartitionIndex   `json:"partition,omitzero"`

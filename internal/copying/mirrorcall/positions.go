@@ -13,6 +13,6 @@ type Position struct {
 	SourceID kafka.TopicID `json:"source_id"`
 	// Deleted: it lies in a mirror that was deleted, and the group has none in a later copy.
 	Deleted bool `json:"deleted,omitzero"`
-	// Doubted: the source may have other records than the copy below the offset. Nobody knows from where on.
+	// Doubted: the copy has unchecked records below the offset, so no comparison of its end proves it.
 	Doubted bool `json:"doubted,omitzero"`
 }

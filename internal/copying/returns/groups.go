@@ -27,6 +27,8 @@ type Groups struct {
 	Topics      map[string]Standing
 	// Shared has the ends of the promotion for topics that stay. Below those, both sides have the same offsets.
 	Shared source.Offsets
+	// Safe limits the offsets in topics that do not go back: from there on, the source may have other records.
+	Safe map[kafka.TopicPartition]kafka.Offset
 	// Named go back, although they read none of the topics that do.
 	Named []string
 }
@@ -38,6 +40,8 @@ type Move struct {
 	Offsets []Offset `json:"offsets"`
 	// Further are its offsets in mirrors that are higher at the source, and stay so.
 	Further []Offset `json:"further,omitzero"`
+	// Doubted are offsets that it gets only up to There, or not at all, because the source may have other records.
+	Doubted []Offset `json:"doubted,omitzero"`
 	// Left are topics that it has offsets in, and whose records since their promotion the source does not get.
 	Left []string `json:"left,omitzero"`
 }
@@ -82,7 +86,7 @@ func (g Groups) Choose() (c Choice) {
 		switch why := cmp.Or(unknown(h), unknown(t)); {
 		case why != nil:
 			refuse(why.Cause, why.Text)
-		case !isBound && len(m.Offsets) == 0 && !slices.ContainsFunc(h.Pending, g.isMirrored):
+		case !isBound && len(m.Offsets)+len(m.Doubted) == 0 && !slices.ContainsFunc(h.Pending, g.isMirrored):
 		case !isBound && h.Members+t.Members+len(t.Pending)+len(g.Named) > 0:
 			c.Staying = append(c.Staying, name)
 		case h.Members > 0:
@@ -95,7 +99,7 @@ func (g Groups) Choose() (c Choice) {
 			refuse(GroupUnfit, "it has no offsets in this cluster; check its name")
 		case len(m.Offsets) > 0 && len(t.Commits) > 0 && h.IsShare() != t.IsShare():
 			refuse(GroupUnfit, "a group of another kind has that name at the source; delete that one")
-		case len(m.Offsets)+len(m.Further) > 0:
+		case len(m.Offsets)+len(m.Further)+len(m.Doubted) > 0:
 			c.Moves = append(c.Moves, m)
 		}
 	}
@@ -142,16 +146,41 @@ func (g Groups) moveOf(name string, here, there source.Group, isBound bool) Move
 		case standing == Stays:
 			m.Left = append(m.Left, c.Topic)
 			if x.There = min(x.Here, g.Shared.Of(c.Topic, c.Partition)); isBound && x.There > x.Was {
-				m.Offsets = append(m.Offsets, x)
+				g.raise(&m, x)
 			}
-		case standing == GoesBack, standing == Mirrored && x.Here > x.Was:
+		case standing == GoesBack:
 			m.Offsets = append(m.Offsets, x)
+		case standing == Mirrored && x.Here > x.Was:
+			g.raise(&m, x)
 		case standing == Mirrored && x.Here < x.Was:
 			m.Further = append(m.Further, x)
 		}
 	}
 	m.Left = slices.Compact(m.Left)
 	return m
+}
+
+func (g Groups) raise(m *Move, x Offset) {
+	if safe, has := g.Safe[kafka.TopicPartition{Topic: x.Topic, Partition: x.Partition}]; has && x.There > safe {
+		x.There = max(safe, x.Was)
+		m.Doubted = append(m.Doubted, x)
+	}
+	if x.There > x.Was {
+		m.Offsets = append(m.Offsets, x)
+	}
+}
+
+// Borrowed are the partitions, each once, in which the moves raise offsets although their topics do not go back.
+func (g Groups) Borrowed(moves []Move) (places []kafka.TopicPartition) {
+	seen := map[kafka.TopicPartition]bool{}
+	for _, m := range moves {
+		for _, x := range m.Offsets {
+			if place := (kafka.TopicPartition{Topic: x.Topic, Partition: x.Partition}); g.Topics[x.Topic] != GoesBack && !seen[place] {
+				seen[place], places = true, append(places, place)
+			}
+		}
+	}
+	return places
 }
 
 func byPlace(a, b source.Commit) int {

@@ -45,6 +45,8 @@ type Round struct {
 	seen    map[kafka.TopicIDPartition]*standing
 	listed  []mirrorcall.Note
 	limited []mirrorcall.Note
+	// unchecked is where the records begin that the source may never have had.
+	unchecked map[kafka.TopicIDPartition]kafka.Offset
 }
 
 // standing is a partition while the round waits for its end.
@@ -151,6 +153,9 @@ func IsLasting(c source.Cause) bool {
 	return c == source.Diverged || c == source.Missing || c == source.Recreated
 }
 
+// KeepBelow comes before Commits, with the first unchecked offset of each partition that has one. No group passes it.
+func (r *Round) KeepBelow(unchecked map[kafka.TopicIDPartition]kafka.Offset) { r.unchecked = unchecked }
+
 // Commits is CommitOffsets: the offsets that were read, for the partitions that have reached their ends. None lies beyond
 // our end, where it would reset its consumer.
 func (r *Round) Commits() (groups []source.Group) {
@@ -161,8 +166,9 @@ func (r *Round) Commits() (groups []source.Group) {
 	for _, g := range r.groups {
 		copied := source.Group{Name: g.Name, Error: g.Error}
 		for _, c := range g.Commits {
-			if s := r.seen[kafka.TopicIDPartition{TopicID: ids[c.Topic], Partition: c.Partition}]; s != nil && s.state == reached {
-				c.Offset = r.limit(g.Name, c, s.end)
+			id := kafka.TopicIDPartition{TopicID: ids[c.Topic], Partition: c.Partition}
+			if s := r.seen[id]; s != nil && s.state == reached {
+				c.Offset = r.limit(g.Name, c, id, s.end)
 				copied.Commits = append(copied.Commits, c)
 			}
 		}
@@ -177,9 +183,13 @@ func (r *Round) Commits() (groups []source.Group) {
 // Listed are the partitions that the round does not vouch for.
 func (r *Round) Listed() []mirrorcall.Note { return r.listed }
 
-func (r *Round) limit(group string, c source.Commit, end kafka.Offset) kafka.Offset {
+func (r *Round) limit(group string, c source.Commit, id kafka.TopicIDPartition, end kafka.Offset) kafka.Offset {
+	text := "its offset at the source, %d, lies beyond the records, and is their end here"
+	if from, has := r.unchecked[id]; has && from < end {
+		end, text = from, "its offset at the source, %d, lies beyond unchecked records, and is their start here until they are accepted"
+	}
 	if c.Offset > end {
-		why := source.Errorf(mirrorcall.Limited, "its offset at the source, %d, lies beyond the records, and is their end here", c.Offset)
+		why := source.Errorf(mirrorcall.Limited, text, c.Offset)
 		r.limited = append(r.limited, mirrorcall.Note{Group: group, Topic: c.Topic, Partition: c.Partition, Error: *why})
 	}
 	return min(c.Offset, end)

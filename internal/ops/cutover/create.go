@@ -65,6 +65,7 @@ type CopyPlan struct {
 
 	cluster source.Cluster
 	status  mirrorcall.Status
+	left    []mirrorcall.Position // what Groups were made of
 }
 
 // Named are the topics with a result.
@@ -183,6 +184,9 @@ const inheritWait = 10 * time.Second
 
 // Create makes the mirrors that a plan has shown, and no others, and notes in it what became of them.
 func (l Link) Create(ctx context.Context, c Creation, plan *CopyPlan) error {
+	if err := l.checkInheritance(ctx, plan); err != nil {
+		return err
+	}
 	if err := l.createMirrors(ctx, c, plan); err != nil {
 		return err
 	}

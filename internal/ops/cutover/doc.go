@@ -8,6 +8,7 @@
 //     ends and offsets, and no member in their groups.
 //  3. The offsets of groups are only raised, and never beyond the end of a copy. Each that is changed on its way is a Change.
 //  4. A comparison says which offsets it has left out.
+//  5. An offset goes to another log only as far as both are known to have one history. In doubt a group repeats records.
 //
 // # File map
 //
@@ -25,6 +26,7 @@
 //	losses.go     stored ranges: accepting them, and saving late records
 //	tally.go      judges the digests of one partition
 //	groups.go     moves the offsets of groups
+//	history.go    up to where an offset means the same on both sides
 //	starts.go     raises them to the starts after a promotion by force
 //	positions.go  the offsets in deleted mirrors: for a new copy, or for the source
 //	border.go     groups and producers on both sides of a promotion of some topics

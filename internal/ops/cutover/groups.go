@@ -44,7 +44,7 @@ const (
 	ToStart     ChangeKind = "raised"           // to the start of the log
 	NoPartition ChangeKind = "left-out"         // this cluster lacks the partition, or does not know where the source's records end
 	NoMetadata  ChangeKind = "metadata-dropped" // the group has the same offset here, with other metadata
-	Parted      ChangeKind = "diverged"         // to the offset at the source, because the copy has other records
+	Parted      ChangeKind = "diverged"         // to where both sides are known to have one history
 )
 
 // Change is one such offset.
@@ -61,7 +61,7 @@ var changeTexts = map[ChangeKind]string{
 	ToStart:     "offset %d is raised to %d, the start of the log; the records between them are gone",
 	NoPartition: "offset %[1]d is left out, because the partition is not copied; auto.offset.reset decides there",
 	NoMetadata:  "offset %[1]d is here already, and keeps the metadata that it has here; that of the source is dropped",
-	Parted:      "offset %d becomes %d, because the source may have other records than the group has read here",
+	Parted:      "offset %d becomes %d, because the two sides may have different records between them",
 }
 
 // String is one line.
@@ -236,10 +236,11 @@ func (l Link) PlanMoves(ctx context.Context, names []string) ([]Move, error) {
 	}
 	earlier := l.uninherited(ctx, status, copying(status.Topics))
 	readAt, moves := l.Conn.Clock.Now(), make([]Move, len(groups))
+	var here copies
 	_, err = l.await(ctx, func() (waits string, _ error) {
 		ago := l.Conn.Clock.Since(readAt)
 		status, err := l.Status(ctx)
-		here := copiesOf(status.Topics)
+		here = copiesOf(status.Topics)
 		for i, g := range groups {
 			moves[i] = here.moveOf(g)
 			if moves[i].Error = here.unmovable(g, active[g.Name]); moves[i].Error != nil {
@@ -259,6 +260,7 @@ func (l Link) PlanMoves(ctx context.Context, names []string) ([]Move, error) {
 	if err != nil {
 		return nil, err
 	}
+	l.keepToHistory(ctx, here, moves)
 	return moves, l.raise(ctx, moves, true)
 }
 

@@ -2,6 +2,7 @@ package cutover
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -79,7 +80,26 @@ func (l Link) planInheritance(ctx context.Context, plan *CopyPlan) error {
 			plan.Topics[i].Result, plan.Topics[i].Error = Refused, why
 		}
 	}
-	plan.Groups = inherited(slices.DeleteFunc(left, func(p mirrorcall.Position) bool { return refused[p.Topic] != nil }), there)
+	plan.left = slices.DeleteFunc(left, func(p mirrorcall.Position) bool { return refused[p.Topic] != nil })
+	plan.Groups = inherited(plan.left, there, l.historiesOf(ctx, plan.left))
+	return nil
+}
+
+// checkInheritance refuses a plan whose offsets the source no longer bears out. A person may have taken minutes to confirm.
+func (l Link) checkInheritance(ctx context.Context, plan *CopyPlan) error {
+	if len(plan.left) == 0 {
+		return nil
+	}
+	there, err := l.see(ctx, plan.status.Deleted)
+	if err != nil {
+		return err
+	}
+	if !slices.EqualFunc(plan.Groups, inherited(plan.left, there, l.historiesOf(ctx, plan.left)), func(planned, now Move) bool {
+		return slices.EqualFunc(planned.Offsets, now.Offsets, func(a, b source.Commit) bool { return a.Offset <= b.Offset })
+	}) {
+		return failure.WithFix(errors.New("the source has changed since it was compared with the deleted copies"),
+			"No mirror was created. Run the command again.")
+	}
 	return nil
 }
 
@@ -94,14 +114,11 @@ func (s sight) offsetOf(p mirrorcall.Position) kafka.Offset {
 }
 
 // inherited limits positions to the records that the source has, too. In doubt a group repeats records, and skips none.
-func inherited(left []mirrorcall.Position, there sight) (moves []Move) {
+func inherited(left []mirrorcall.Position, there sight, known histories) (moves []Move) {
 	for _, p := range left {
 		m := moveFor(&moves, p.Group)
-		to, change := p.Offset, Parted
-		if p.Doubted {
-			to = min(to, max(there.offsetOf(p), there.starts.Of(p.Topic, p.Partition)))
-		}
-		if end := there.ends.Of(p.Topic, p.Partition); end < to {
+		to, change := min(p.Offset, max(known.safeThere(p), there.offsetOf(p), there.starts.Of(p.Topic, p.Partition))), Parted
+		if end := there.ends.Of(p.Topic, p.Partition); end <= to {
 			to, change = end, Limited
 		}
 		if to != p.Offset {
@@ -138,9 +155,11 @@ type Lead struct {
 	Source    kafka.Offset         `json:"source"` // NoOffset: it has none there
 	// Doubted: the source may have other records below Here, so it must not get that offset.
 	Doubted bool `json:"doubted,omitzero"`
-	Share   bool `json:"share,omitzero"`
-	Deleted bool `json:"deleted,omitzero"` // the mirror is
-	Running bool `json:"running,omitzero"` // the group has members here
+	// Uncompared: it is doubted only because the comparison has failed.
+	Uncompared bool `json:"uncompared,omitzero"`
+	Share      bool `json:"share,omitzero"`
+	Deleted    bool `json:"deleted,omitzero"` // the mirror is
+	Running    bool `json:"running,omitzero"` // the group has members here
 }
 
 // Leads are the offsets that the source needs if the move is given up. Promoted topics have other ways back.
@@ -172,10 +191,12 @@ func (l Link) Leads(ctx context.Context, topics Choice) ([]Lead, error) {
 	if err != nil {
 		return nil, err
 	}
-	return leadsOf(fitting(all, there.cluster), there, active)
+	all = fitting(all, there.cluster)
+	further := slices.DeleteFunc(slices.Clone(all), func(p mirrorcall.Position) bool { return p.Offset <= there.offsetOf(p) })
+	return leadsOf(all, there, active, l.historiesOf(ctx, further))
 }
 
-func leadsOf(positions []mirrorcall.Position, there sight, active map[string]bool) ([]Lead, error) {
+func leadsOf(positions []mirrorcall.Position, there sight, active map[string]bool, known histories) ([]Lead, error) {
 	leads := []Lead{}
 	for _, p := range positions {
 		g := there.group(p.Group)
@@ -184,8 +205,10 @@ func leadsOf(positions []mirrorcall.Position, there sight, active map[string]boo
 				"Stop the group at the source, and ask again.")
 		}
 		x := Lead{Group: p.Group, Topic: p.Topic, Partition: p.Partition, Here: p.Offset, Source: there.offsetOf(p),
-			Doubted: p.Doubted, Share: p.Share, Deleted: p.Deleted, Running: active[p.Group]}
+			Share: p.Share, Deleted: p.Deleted, Running: active[p.Group]}
 		if x.Here > x.Source {
+			x.Doubted = x.Here > known.safeThere(p)
+			x.Uncompared = x.Doubted && known.of(p).uncompared() != nil
 			leads = append(leads, x)
 		}
 	}
@@ -205,7 +228,7 @@ func (l Link) checkNothingLeft(ctx context.Context, status mirrorcall.Status) er
 	}
 	var groups []string
 	for _, x := range leads {
-		if !x.Doubted {
+		if !x.Doubted || x.Uncompared {
 			groups = append(groups, x.Group)
 		}
 	}

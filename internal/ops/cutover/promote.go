@@ -259,6 +259,7 @@ func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 		return nil
 	}
 	p.Groups, p.overdue = p.moves(), l.overdue(ctx, p.scope.topics, p.sight)
+	l.keepToHistory(ctx, copiesOf(p.scope.status.Topics), p.Groups)
 	if err := l.raise(ctx, p.Groups, true); err != nil {
 		return err
 	}

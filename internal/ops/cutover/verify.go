@@ -49,6 +49,7 @@ type job struct {
 	partition kafka.PartitionIndex
 	end       kafka.Offset
 	byKey     bool // also if the topic is no longer compacted
+	byID      bool // the topic may be deleted
 	// unfinished is why that is not all.
 	unfinished *source.Error
 }
@@ -260,6 +261,9 @@ type partitionAsked struct {
 
 func (p partitionAsked) digests(ctx context.Context, from, to kafka.Offset) (here, there convert.Side, _ error) {
 	call := mirrorcall.Call{Kind: mirrorcall.Compare, Topics: []string{p.job.topic.Name}, Partition: p.job.partition, From: from, To: to}
+	if p.job.byID {
+		call.Kind, call.ID = mirrorcall.CompareCopy, p.job.topic.ID
+	}
 	for failed, ended, pause := 0, 0, pauseFirst; ; pause = min(2*pause, pauseLast) {
 		a, err := p.link.call(ctx, call)
 		isEmpty := a.There.To == a.There.From && a.There.From < to

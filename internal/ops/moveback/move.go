@@ -217,7 +217,7 @@ func (w Way) isAsPlanned(ctx context.Context, p *Plan) (isSame bool, _ error) {
 			return err
 		}
 		groups, hidden := now.standings()
-		groups.Here, groups.There, groups.Named = here, then.there.groups, w.Groups
+		groups.Here, groups.There, groups.Named, groups.Safe = here, then.there.groups, w.Groups, then.safe
 		c := groups.Choose()
 		isSame = waits == "" && hidden == nil && len(c.Obstacles) == 0 && slices.EqualFunc(c.Moves, p.Groups, isSameHere) &&
 			reflect.DeepEqual(ends, then.here.ends) && reflect.DeepEqual(now.there.ends, then.there.ends) && now.keepsAll(then)

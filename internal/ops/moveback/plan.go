@@ -180,6 +180,8 @@ func (w Way) chooseGroups(ctx context.Context, p *Plan) (err error) {
 		return err
 	}
 	groups.Here, groups.There, groups.Named = s.here.groups, s.there.groups, w.Groups
+	s.safe = w.Link.SafeAtSource(ctx, s.status, groups.Borrowed(groups.Choose().Moves))
+	groups.Safe = s.safe
 	c := groups.Choose()
 	p.Groups, p.Staying = c.Moves, c.Staying
 	for _, x := range c.Obstacles {

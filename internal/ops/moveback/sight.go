@@ -25,6 +25,7 @@ type sight struct {
 	before      []string
 	here, there view
 	limits      map[string]returns.Limits
+	safe        map[kafka.TopicPartition]kafka.Offset // as in returns.Groups
 	obstacles   []returns.Obstacle
 }
 
