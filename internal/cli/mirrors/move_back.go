@@ -128,8 +128,19 @@ func (o *moveBack) move(ctx context.Context, way moveback.Way) error {
 		for _, t := range plan.Topics {
 			records += t.Records
 		}
+		var unfinished []string
+		for _, m := range plan.Groups {
+			if len(m.Unmatched) > 0 {
+				unfinished = append(unfinished, m.Group)
+			}
+		}
 		if len(plan.Topics) > 0 {
-			p.Line("The source has the %s written here, and the offsets of %s.", count(records, "record"), count(len(plan.Groups), "group"))
+			p.Line("The source has the %s written here, and the offsets of %s.", count(records, "record"),
+				count(len(plan.Groups)-len(unfinished), "group"))
+		}
+		if len(unfinished) > 0 {
+			p.Line("warning: not all offsets of these groups went back; set them at the source before they start: %s",
+				display.SomeNames(unfinished))
 		}
 		p.Line("%s moved back, and closed here. Start the clients with the address of the source.",
 			count(len(plan.Topics)+len(plan.Before), "topic"))
@@ -148,17 +159,29 @@ func (o *moveBack) refuse(plan moveback.Plan) error {
 		list = append(list, cutover.Obstacle{Cause: x.Cause, Place: x.Place, Text: x.Text})
 	}
 	err := o.Show(plan, func(p *page, wide bool) {
+		writeLost(p, plan)
 		writeObstacles(p, list, wide, func(c source.Cause) string { return moveback.Cure(o.name, c) })
 	})
 	fix := "No topic was closed."
 	if plan.Closed {
 		fix = staysClosed
 	}
+	if len(plan.Lost) > 0 {
+		fix = "Keep the closed topics. If they cannot go back, open them with --give-up --force, and run `holdfast mirror save`."
+	}
 	refusal := fmt.Errorf("the way back is refused: %s", display.Clean(plan.Obstacles[0].String()))
 	return display.CmpOr(err, failure.WithFix(refusal, "%s", fix))
 }
 
+func writeLost(p *page, plan moveback.Plan) {
+	if len(plan.Lost) > 0 {
+		p.Line("warning: the source has lost records since these went back, so this cluster may have the only copy: %s",
+			display.SomeNames(plan.Lost))
+	}
+}
+
 func writeWayBack(p *page, plan moveback.Plan, wide bool) {
+	writeLost(p, plan)
 	if len(plan.Before) > 0 {
 		p.Line("Moved back before: %s", display.SomeNames(plan.Before))
 	}
@@ -243,7 +266,11 @@ func writeReturningGroups(p *page, plan moveback.Plan, wide bool) {
 				m.Group, x.Topic, x.Partition, x.Here, x.There)
 		}
 		if len(m.Further) > 0 {
-			p.Line("group %s is further in mirrors at the source, and stays there: %s", m.Group, positionsText(m.Further))
+			p.Line("group %s has gone on at the source, and stays there: %s", m.Group, positionsText(m.Further))
+		}
+		if len(m.Unmatched) > 0 {
+			p.Line("warning: group %s gets no offsets in these topics, where the source has other records now: %s", m.Group,
+				display.SomeNames(m.Unmatched))
 		}
 		if len(m.Left) > 0 {
 			p.Line("warning: group %s also has offsets in what stays here: %s", m.Group, display.SomeNames(m.Left))

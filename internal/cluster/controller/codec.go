@@ -65,6 +65,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"GiveUpRecords":       decodeBody[GiveUpRecords],
 	"Heartbeat":           decodeBody[Heartbeat],
 	"LeaveISR":            decodeBody[LeaveISR],
+	"JudgeReturned":       decodeBody[JudgeReturned],
 	"MarkBrokers":         decodeBody[MarkBrokers],
 	"MoveLeaders":         decodeBody[MoveLeaders],
 	"NoteBrokenLinks":     decodeBody[NoteBrokenLinks],

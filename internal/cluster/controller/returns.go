@@ -17,13 +17,36 @@ type ReturnTopics struct {
 	Producer kafka.ProducerID
 	// Force opens topics that have gone back.
 	Force bool
+	// Staying replace meta.Mirror.Even in promoted topics that do not go back.
+	Staying []StayingTopic
+}
+
+// StayingTopic has the marks of meta.Mirror.Even.
+type StayingTopic struct {
+	ID   kafka.TopicID
+	Even []uint64
+}
+
+// JudgeReturned stores whether the source still has what has gone back. Verdicts on an earlier attempt are left out.
+type JudgeReturned struct {
+	Verdicts []ReturnedVerdict
+}
+
+// ReturnedVerdict is meta.ReturnedEnd.IsLost of one partition.
+type ReturnedVerdict struct {
+	ID      kafka.TopicIDPartition
+	Attempt int64
+	IsLost  bool
 }
 
 // ReturnedTopic names the attempt that its sender has seen; 0: none. Ends are those of meta.Return, as far as they are known.
 type ReturnedTopic struct {
 	ID      kafka.TopicID
 	Attempt int64
-	Ends    []kafka.Offset
+	Ends    []meta.ReturnedEnd
+	// IsLost begins another attempt, although the topic has gone back. With IsAllLost that has the new producer id: a source that
+	// has lost all those records may have forgotten that it gave out the old one.
+	IsLost, IsAllLost bool
 }
 
 func (c ReturnTopics) decide(d *decision) (Reply, error) {
@@ -47,6 +70,17 @@ func (c ReturnTopics) decide(d *decision) (Reply, error) {
 		}
 		reply.Topics = append(reply.Topics, TopicResult{Name: t.Name, ID: t.ID, Partitions: len(t.Partitions)})
 	}
+	for _, x := range c.Staying {
+		if len(x.Even) > meta.EvenMax || seen[x.ID] {
+			return Reply{}, refuse(kafka.ErrInvalidRequest, "topic %s has too many groups, or is listed twice", x.ID)
+		}
+		seen[x.ID] = true
+		if t := d.image.TopicByID(x.ID); t != nil && t.Mirror != nil && t.Mirror.Link == c.Link && !slices.Equal(t.Mirror.Even, x.Even) {
+			m := *t.Mirror
+			m.Even = x.Even
+			d.emit(&m)
+		}
+	}
 	return reply, nil
 }
 
@@ -55,10 +89,11 @@ func (c ReturnTopics) step(d *decision, t *meta.Topic, asked ReturnedTopic) *Err
 	if t.Mirror.Return != nil {
 		back = *t.Mirror.Return
 	}
+	isAgain := asked.IsLost && back.Phase == meta.Returned && asked.Attempt == back.Attempt
 	switch {
-	case len(asked.Ends) > len(t.Partitions), len(asked.Ends) > 0 && slices.Min(asked.Ends) < kafka.NoOffset:
+	case len(asked.Ends) > len(t.Partitions), slices.ContainsFunc(asked.Ends, isNoEnd):
 		return refuse(kafka.ErrInvalidRequest, "the ends of topic %s do not fit its partitions", t.Name)
-	case c.To == meta.Returning && t.Mirror.IsClosed(), c.To == meta.Reopened && t.Mirror.Return == nil:
+	case c.To == meta.Returning && t.Mirror.IsClosed() && !isAgain, c.To == meta.Reopened && t.Mirror.Return == nil:
 		return nil
 	case asked.Attempt != back.Attempt, c.To == meta.Returned && back.Phase == meta.Reopened:
 		return refuse(kafka.ErrPolicyViolation, "topic %s was opened or closed by another command meanwhile; see `%s`", t.Name,
@@ -67,10 +102,12 @@ func (c ReturnTopics) step(d *decision, t *meta.Topic, asked ReturnedTopic) *Err
 		return refuse(kafka.ErrPolicyViolation, "topic %s has gone back, and its clients may be writing at the source; copy it anew, "+
 			"or add --force if the source is lost", t.Name)
 	case c.To == meta.Returning:
-		back.Attempt++
+		if back.Attempt++; asked.IsAllLost {
+			back.Producer = c.Producer
+		}
 	}
 	m := *t.Mirror
-	back.Phase, back.Ends = c.To, highest(back.Ends, asked.Ends)
+	back.Phase, back.Ends = c.To, furthest(back.Ends, asked.Ends)
 	m.Return = &back
 	d.emit(&m)
 	if m.IsClosed() != t.Mirror.IsClosed() { // a leader that tells the new epoch has heard of it
@@ -79,21 +116,56 @@ func (c ReturnTopics) step(d *decision, t *meta.Topic, asked ReturnedTopic) *Err
 	return nil
 }
 
-// highest has the higher offset of each partition.
-func highest(a, b []kafka.Offset) []kafka.Offset {
-	if len(a) < len(b) {
-		a, b = b, a
-	}
-	all := slices.Clone(a)
-	for i, end := range b {
-		all[i] = max(all[i], end)
+func isNoEnd(e meta.ReturnedEnd) bool {
+	return e.There < 0 || e.Here < 0 || e.Last < kafka.NoOffset || e.Last >= e.There
+}
+
+// furthest has for each partition the end that has more of its records behind it, or else the newer one.
+func furthest(stored, newer []meta.ReturnedEnd) []meta.ReturnedEnd {
+	all := slices.Clone(stored)
+	for i, e := range newer {
+		switch {
+		case i >= len(all):
+			all = append(all, e)
+		case e.Here >= all[i].Here:
+			all[i] = e
+		}
 	}
 	return all
+}
+
+func (c JudgeReturned) decide(d *decision) (Reply, error) {
+	var changed []*meta.Mirror
+	byID := map[kafka.TopicID]*meta.Mirror{}
+	for _, v := range c.Verdicts {
+		t := d.image.TopicByID(v.ID.TopicID)
+		if t == nil {
+			continue
+		}
+		if e, isKnown := t.Mirror.ReturnedEndOf(v.ID.Partition); !isKnown || e.IsLost == v.IsLost || t.Mirror.Return.Attempt != v.Attempt {
+			continue
+		}
+		if byID[t.ID] == nil {
+			m := *t.Mirror
+			m.Return = new(*m.Return)
+			m.Return.Ends = slices.Clone(m.Return.Ends)
+			byID[t.ID], changed = &m, append(changed, &m)
+		}
+		byID[t.ID].Return.Ends[v.ID.Partition].IsLost = v.IsLost
+	}
+	for _, m := range changed {
+		d.emit(m)
+	}
+	return Reply{}, nil
 }
 
 // refuseForReturn is for a change that would spoil a way back that is under way.
 func refuseForReturn(t *meta.Topic) *Error {
 	command := shell.Holdfast("mirror move-back", t.Mirror.Link)
+	if t.Mirror.IsLostAtSource() {
+		return refuse(kafka.ErrPolicyViolation, "the source has lost records of topic %s since it went back, so this may be the only "+
+			"copy; return them again with `%s`, or open the topic with --give-up --force", t.Name, command)
+	}
 	return refuse(kafka.ErrPolicyViolation, "topic %s is on its way back, and the source may still lack records of it; finish that with "+
 		"`%s`, or end it with --give-up", t.Name, command)
 }

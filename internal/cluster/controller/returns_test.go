@@ -12,7 +12,11 @@ func TestReturnTopics_ALateOrderChangesNothing(t *testing.T) {
 	w := newWorld(t, 3)
 	w.mustDo(mirrorOf("orders", 1, ""))
 	orders := func() *meta.Topic { return w.image.TopicByName("orders") }
-	step := func(to meta.ReturnPhase, attempt int64, ends ...kafka.Offset) controller.ReturnTopics {
+	step := func(to meta.ReturnPhase, attempt int64, offsets ...kafka.Offset) controller.ReturnTopics {
+		var ends []meta.ReturnedEnd
+		for _, end := range offsets {
+			ends = append(ends, meta.ReturnedEnd{There: end, Here: end, Last: end - 1})
+		}
 		return controller.ReturnTopics{Link: "old", To: to, Producer: kafka.ProducerID(70 + attempt),
 			Topics: []controller.ReturnedTopic{{ID: orders().ID, Attempt: attempt, Ends: ends}}}
 	}
@@ -46,5 +50,23 @@ func TestReturnTopics_ALateOrderChangesNothing(t *testing.T) {
 		Cause: meta.RangeLate, From: 5, To: 12}}})
 	if m := orders().Mirror; !m.IsClosed() || m.IsReturning() || m.Return.Producer != 70 || len(orders().LossRangesOf(0).List) > 0 {
 		t.Fatalf("returned: %+v, with the ranges %v", m.Return, orders().LossRangesOf(0))
+	}
+
+	loss := func(attempt int64) controller.JudgeReturned {
+		return controller.JudgeReturned{Verdicts: []controller.ReturnedVerdict{{ID: kafka.TopicIDPartition{TopicID: orders().ID},
+			Attempt: attempt, IsLost: true}}}
+	}
+	if w.mustDo(loss(1)); orders().Mirror.IsLostAtSource() {
+		t.Fatal("a verdict on an earlier attempt counts")
+	}
+	w.mustDo(loss(2))
+	w.wantRefused("the end of the link of the only copy", controller.RemoveLink{Link: "old"}, kafka.ErrPolicyViolation)
+	again := step(meta.Returning, 2)
+	again.Topics[0].IsLost, again.Topics[0].IsAllLost = true, true
+	w.mustDo(again)
+	w.mustDo(step(meta.Returned, 3, 12))
+	w.mustDo(again)
+	if m := orders().Mirror; m.IsReturning() || m.Return.Attempt != 3 || m.Return.Producer != 72 || m.SharedEnd(0) != 12 {
+		t.Fatalf("returned again: %+v", m.Return)
 	}
 }

@@ -74,6 +74,9 @@ type Mirror struct {
 	Since kafka.Timestamp
 	// Return is its way back to the source; nil: none was begun.
 	Return *Return
+	// Even has a mark for each group that was not further at the source than here when other topics went back. The mark is of
+	// its name and its offsets here. While it fits, a higher offset there means that the group has gone on there.
+	Even []uint64
 }
 
 // IsCopying reports whether only the link writes to the topic. m may be nil.
@@ -183,7 +186,7 @@ func (*Link) version() uint8       { return 1 }
 func (*RemoveLink) version() uint8 { return 1 }
 
 func (m *Mirror) version() uint8 {
-	if m.Since != 0 || m.Return != nil {
+	if m.Since != 0 || m.Return != nil || len(m.Even) > 0 {
 		return 2
 	}
 	return 1
@@ -223,7 +226,11 @@ func (m *Mirror) body(dst []byte) []byte {
 	if dst = bin.AppendBool(dst, m.WasCompacted); m.version() == 1 {
 		return dst
 	}
-	return m.Return.appendTo(bin.AppendVarlong(dst, int64(m.Since)))
+	dst = bin.AppendUvarint(m.Return.appendTo(bin.AppendVarlong(dst, int64(m.Since))), uint32(len(m.Even)))
+	for _, mark := range m.Even {
+		dst = bin.AppendInt64(dst, int64(mark))
+	}
+	return dst
 }
 
 func decodeMirror(version uint8, r *bin.Reader) *Mirror {
@@ -245,6 +252,9 @@ func decodeMirror(version uint8, r *bin.Reader) *Mirror {
 	}
 	m.Since = kafka.Timestamp(r.Varlong())
 	m.Return = decodeReturn(r)
+	for range count(r, EvenMax, 8) {
+		m.Even = append(m.Even, r.Uint64())
+	}
 	if r.OK() && m.version() != version {
 		r.Fail(errValue)
 	}
@@ -263,5 +273,5 @@ func (m *Mirror) text() string {
 		return ""
 	}
 	return fmt.Sprintf(" %s of %q %s ends %v+%d diverged %v was compacted %t since %d", m.Phase, m.Link, m.SourceID, m.Ends, m.Skip,
-		m.Diverged, m.WasCompacted, m.Since) + m.Return.text()
+		m.Diverged, m.WasCompacted, m.Since) + m.Return.text() + m.evenText()
 }

@@ -166,3 +166,6 @@ func firstDifference(here, there Side, cleaned kafka.Offset) *Difference {
 	}
 	return nil
 }
+
+// SumOf is the Sum of a record's Digest. The metadata stores such sums, so their form never changes.
+func SumOf(r record.Record) uint64 { return digestOf(r, new([]byte)).Sum }

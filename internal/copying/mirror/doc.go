@@ -33,6 +33,7 @@
 //	positions.go reading them, also in mirrors that were deleted
 //	verify.go    digests of both sides, for mirror verify
 //	returns.go   the stored steps of a way back
+//	returned.go  whether the source keeps what has gone back
 //	calls.go     what commands and other brokers ask
 //	status.go    how far the links have come
 //	faults*.go   planted faults, for proving the tests

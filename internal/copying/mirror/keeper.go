@@ -37,6 +37,7 @@ type keeper struct {
 	// These are of its goroutine.
 	renewedAt          time.Time
 	late               lateWatch
+	returned           returnedWatch
 	hasNotedTombstones bool
 
 	mu        sync.Mutex

@@ -47,6 +47,10 @@ type sourceEnd struct {
 // producer that was forgotten goes on writing there.
 func (k *keeper) watchPromoted(ctx context.Context, from Source, l meta.Link, cluster source.Cluster) error {
 	began := k.s.o.Clock.Now()
+	unjudged, unjudgedFor, err := k.watchReturned(ctx, from, l) // first, because a loss moves the offset from which records are late
+	if err != nil {
+		return err
+	}
 	all, err := k.promotedAt(ctx, from, l, cluster)
 	if err != nil {
 		return err
@@ -73,7 +77,7 @@ func (k *keeper) watchPromoted(ctx context.Context, from Source, l meta.Link, cl
 	}
 	k.note(func(w *mirrorcall.Watch) {
 		w.SetLate(late)
-		w.Uncompared, w.UncomparedFor, k.watchedAt = len(uncompared), firstFailure(uncompared), began
+		w.Uncompared, w.UncomparedFor, k.watchedAt = len(uncompared)+unjudged, cmp.Or(firstFailure(uncompared), unjudgedFor), began
 	})
 	return nil
 }

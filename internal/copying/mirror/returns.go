@@ -21,7 +21,14 @@ func stepBack(ctx context.Context, call mirrorcall.Call, submit Submit) error {
 	}
 	command := controller.ReturnTopics{Link: call.Link, To: returnPhases[step.To], Producer: step.Producer, Force: step.Force}
 	for _, t := range step.Topics {
-		command.Topics = append(command.Topics, controller.ReturnedTopic(t))
+		asked := controller.ReturnedTopic{ID: t.ID, Attempt: t.Attempt, IsLost: t.IsLost, IsAllLost: t.IsAllLost}
+		for _, e := range t.Ends {
+			asked.Ends = append(asked.Ends, meta.ReturnedEnd(e))
+		}
+		command.Topics = append(command.Topics, asked)
+	}
+	for _, t := range step.Staying {
+		command.Staying = append(command.Staying, controller.StayingTopic(t))
 	}
 	_, err := submit(ctx, command)
 	return err
@@ -32,12 +39,15 @@ func backOf(t *meta.Topic) (b mirrorcall.Back) {
 	if t.Mirror.IsCopying() {
 		return b
 	}
-	b.Skip, b.Diverged = t.Mirror.Skip, len(t.Mirror.Diverged) > 0
+	b.Skip, b.Diverged, b.Even = t.Mirror.Skip, len(t.Mirror.Diverged) > 0, t.Mirror.Even
 	for _, p := range t.Partitions {
 		b.Epochs = append(b.Epochs, p.LeaderEpoch)
 	}
 	if r := t.Mirror.Return; r != nil {
 		b.Phase, b.Attempt, b.Producer = mirrorcall.ReturnPhase(r.Phase.String()), r.Attempt, r.Producer
+		for _, e := range r.Ends {
+			b.Ends = append(b.Ends, mirrorcall.ReturnedEnd(e))
+		}
 	}
 	return b
 }

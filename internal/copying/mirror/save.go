@@ -94,13 +94,17 @@ func (s *Service) beginSaving(ctx context.Context, from Source, t *meta.Topic, r
 	o, ranges := p.Offsets(), t.LossRangesOf(r.ID.Partition)
 	target := salvage.Target{Partition: kafka.TopicPartition{Topic: t.Name, Partition: r.ID.Partition},
 		Promoted: max(0, t.Mirror.End(r.ID.Partition)), IsKeyed: p.Config().Compact, Rewinds: ranges.Rewinds}
+	returned, hasReturned := t.Mirror.ReturnedEndOf(r.ID.Partition)
 	if back := t.Mirror.Return; back != nil {
-		target.Returner = &back.Producer
+		target.Returner, target.Returned = &back.Producer, returned.Here
 	}
 	x := &saving{Piece: &salvage.Piece{Target: target}, of: r, p: p, epoch: o.Epoch, first: r.From,
 		resume: lower(ranges.SavingFrom, o.LogEnd), began: o.LogEnd}
 	if target.IsKeyed {
 		x.first = firstThatCounts(ranges, target.Promoted)
+		if hasReturned && !returned.IsLost && x.first == target.Promoted && r.From >= returned.There { // all these are older
+			x.first = max(x.first, returned.Here)
+		}
 	}
 	if err := x.checkWhole(); err != nil || dryRun {
 		return nil, mirrorcall.Saving{Next: r.From}, err
@@ -201,7 +205,7 @@ func (x *saving) advance(ctx context.Context, now clock.Clock) (waits string, _ 
 
 // batchIfSeen has the next batch once all records here that could bear on it have been read.
 func (x *saving) batchIfSeen(o partition.Offsets) ([]byte, func(), error) {
-	if !x.IsKeyed && x.seen >= x.To { // only an earlier saving can have them, and that has ended
+	if !x.IsKeyed && x.seen >= x.To && !x.SeeksReturned() { // only an earlier saving can have them, and that has ended
 		x.seen = max(x.seen, x.resume)
 	}
 	if x.seen < o.LogEnd && (x.IsKeyed || x.seen < x.began) {

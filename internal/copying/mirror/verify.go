@@ -99,6 +99,11 @@ func ownSide(p *partition.Partition, from, to kafka.Offset) (convert.Side, error
 // fetchOnce reads the source from the call's offset on, or from its log start, and returns which.
 func (s *Service) fetchOnce(ctx context.Context, from Source, id kafka.TopicID,
 	call mirrorcall.Call) (source.Fetched, kafka.Offset, error) {
+	return s.fetchUpTo(ctx, from, id, call, compareBytes)
+}
+
+func (s *Service) fetchUpTo(ctx context.Context, from Source, id kafka.TopicID, call mirrorcall.Call,
+	bytes int) (source.Fetched, kafka.Offset, error) {
 	cluster, err := from.Describe(ctx, call.Topics)
 	if err != nil {
 		return source.Fetched{}, 0, err
@@ -115,7 +120,7 @@ func (s *Service) fetchOnce(ctx context.Context, from Source, id kafka.TopicID,
 	want := wantOf(call.Topics[0], there, call.Partition)
 	want.From = call.From
 	for ctx.Err() == nil {
-		reply, err := reader.Fetch(ctx, Fetch{Wants: []source.Want{want}, MaxBytes: compareBytes, Scope: Aside})
+		reply, err := reader.Fetch(ctx, Fetch{Wants: []source.Want{want}, MaxBytes: bytes, Scope: Aside})
 		switch f, answered := reply.Answers[0]; {
 		case errors.Is(err, ErrNewConnection):
 		case err != nil:

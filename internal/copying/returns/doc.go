@@ -13,6 +13,7 @@
 //	causes.go     why a way back is refused
 //	log.go        the batches of one side, fetch by fetch
 //	partition.go  both sides of a partition, record by record
+//	end.go        whether the source keeps what was returned
 //	limits.go     what the source's topic accepts and keeps
 //	pack.go       the batches that are sent
 //	groups.go     which groups go back, and to which offsets

@@ -101,7 +101,7 @@ func (p Partition) Walk(from Place, visit func(Record) error) error {
 		for _, r := range records {
 			x := Record{Record: r, There: there, IsPresent: there < p.There.End, Codec: b.Attributes.Compression(),
 				Bytes: len(b.Bytes)/int(b.Count) + 1}
-			if err := t.compare(x); err != nil {
+			if err := t.compare(&x); err != nil {
 				return err
 			}
 			if err := visit(x); err != nil {
@@ -123,7 +123,7 @@ type tail struct {
 }
 
 // compare accepts a record that compaction has removed at the source, if the sequence number of a later batch counts it.
-func (t *tail) compare(x Record) error {
+func (t *tail) compare(x *Record) error {
 	for x.IsPresent && t.proven <= x.There {
 		if err := t.read(x.There); err != nil {
 			return err
@@ -134,7 +134,7 @@ func (t *tail) compare(x Record) error {
 	}
 	r := t.records[0]
 	if t.records = t.records[1:]; t.isRestamps {
-		r.Timestamp = x.Timestamp
+		x.Timestamp = r.Timestamp
 	}
 	if !isSame(r, x.Record) {
 		return source.Errorf(Written, "offset %d at the source is not the record that offset %d has here", x.There, x.Offset)
@@ -240,6 +240,8 @@ type Survey struct {
 	Tally
 	// Matches has the source's offset for each offset here that was asked for.
 	Matches map[kafka.Offset]kafka.Offset
+	// End is that of the records which are present.
+	End End
 }
 
 // Survey compares all that the source has, counts the rest, and finds the places of some offsets here. After an error, Present
@@ -250,7 +252,11 @@ func (p Partition) Survey(l Limits, offsets []kafka.Offset) (Survey, error) {
 	for ; len(offsets) > 0 && offsets[0] <= p.First; offsets = offsets[1:] {
 		s.Matches[offsets[0]] = min(offsets[0], p.Base)
 	}
+	var last *Record
 	err := p.Walk(p.Beginning(), func(x Record) error {
+		if x.IsPresent {
+			last = &x
+		}
 		for ; len(offsets) > 0 && offsets[0] <= x.Offset; offsets = offsets[1:] {
 			s.Matches[offsets[0]] = x.There
 		}
@@ -259,22 +265,24 @@ func (p Partition) Survey(l Limits, offsets []kafka.Offset) (Survey, error) {
 	for _, offset := range offsets {
 		s.Matches[offset] = p.Base.Add(s.Records)
 	}
+	s.End = p.endBehind(last)
 	return s, err
 }
 
 var errNotPresent = errors.New("the source's records end here")
 
-// CountPresent is how many records the source is found to have. After an error, it counts those before it.
-func (p Partition) CountPresent() (n int64, _ error) {
+// Present is the End of the records that the source is found to have. After an error, it is that of those before it.
+func (p Partition) Present() (End, error) {
+	var last *Record
 	err := p.Walk(p.Beginning(), func(x Record) error {
 		if !x.IsPresent {
 			return errNotPresent
 		}
-		n++
+		last = &x
 		return nil
 	})
 	if errors.Is(err, errNotPresent) {
-		return n, nil
+		err = nil
 	}
-	return n, err
+	return p.endBehind(last), err
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"holdfast/internal/copying/convert"
 	"holdfast/internal/copying/returns"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/protocol/kafka"
@@ -172,6 +173,42 @@ func TestSurvey_MatchesOffsets(t *testing.T) {
 	s, err := p.Survey(returns.Limits{BatchBytes: 1000}, []kafka.Offset{900, 1, 2, 50, 102, 103, 103, 104, 105, 106})
 	if err != nil || fmt.Sprint(s.Matches) != fmt.Sprint(want) {
 		t.Errorf("got %v, %v; want %v", s.Matches, err, want)
+	}
+}
+
+func TestEnd_Judge(t *testing.T) {
+	ours := &record.Producer{ID: producer}
+	here := copied(t).write(nil, "ab")
+	end, err := partitionOf(here, copied(t).write(ours, "ab")).Present()
+	if err != nil {
+		t.Fatal(err)
+	}
+	marked := copied(t).write(ours, "a")
+	marked.append(record.AppendEndTxn(nil, 9, 0, 1000, record.EndTxn{Commit: true}))
+	for name, c := range map[string]struct {
+		there *memory
+		want  returns.Verdict
+	}{
+		"it has gone on":                  {copied(t).write(ours, "ab").write(nil, "c"), returns.Kept},
+		"it is shorter":                   {copied(t).write(ours, "a"), returns.Lost},
+		"other records of the same id":    {copied(t).write(ours, "xyz"), returns.Lost},
+		"a marker in its place":           {marked, returns.Lost},
+		"compaction has removed the last": {copied(t).skip(2).write(nil, "c"), returns.Untold},
+	} {
+		there := partitionOf(here, c.there).There
+		if got, err := end.Judge(there.End, there.Fetch); got != c.want || err != nil {
+			t.Errorf("%s: got %d, %v; want %d", name, got, err, c.want)
+		}
+	}
+}
+
+// Digests and marks are in the metadata: other ones would report losses, and set groups back, after an upgrade.
+func TestStoredDigests_KeepTheirForm(t *testing.T) {
+	sum := convert.SumOf(record.Record{Timestamp: 5, Key: []byte("k"), Headers: []record.KeyValue{{Key: "h", Value: []byte("v")}}})
+	g := returns.Groups{Here: []source.Group{{Name: "g", Commits: []source.Commit{{Topic: "in", Partition: 1, Offset: 3}}}},
+		Shared: source.Offsets{"in": {9, 9}}}
+	if got := fmt.Sprintf("%x %x", sum, g.Choose().Even["in"]); got != "ccff4abfd639e2a4 [bceb099d2f5e4055]" {
+		t.Errorf("got %s", got)
 	}
 }
 

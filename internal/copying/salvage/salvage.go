@@ -4,7 +4,7 @@
 //
 //  1. Records are saved in their order, and one that is here already is not saved again.
 //  2. In a compacted topic, a key that a client has written or deleted here since the promotion is not touched. Clocks of
-//     two sites cannot tell which write was meant to be the last.
+//     two sites cannot tell which write was meant to be the last. What a way back has returned is older than any late record.
 package salvage
 
 import (
@@ -42,7 +42,9 @@ type Target struct {
 	IsKeyed   bool         // it is compacted
 	Rewinds   int64        // see meta.LossRanges
 	// Returner is the producer with which a way back has written records of this partition to the source; nil: none has.
+	// A source that returns with an older disk gives that id to others, so it only tells which records to look for here.
 	Returner *kafka.ProducerID
+	Returned kafka.Offset // the records here below it have gone back
 }
 
 // Piece is the first late records of a range.
@@ -56,32 +58,34 @@ type Piece struct {
 
 	records []late
 	byKey   map[string][]int
-	next    int // the first that no batch has taken
+	bySum   map[uint64][]int // those of the Returner
+	next    int              // the first that no batch has taken
 }
 
 type late struct {
 	record.Record
-	isDue bool
+	isDue, isOfReturner bool
 }
 
 // NewPiece takes the committed records of an answer in [from, to). Its To is from if no batch has arrived.
 func NewPiece(t Target, f source.Fetched, from, to kafka.Offset) (*Piece, *source.Error) {
-	p, size := &Piece{Target: t, From: from, byKey: map[string][]int{}}, 0
+	p, size := &Piece{Target: t, From: from, byKey: map[string][]int{}, bySum: map[uint64][]int{}}, 0
 	returned := t.returnedIn(f)
 	var err *source.Error
 	p.To, err = convert.EachRecord(f, from, to, func(r record.Record) (more bool) {
 		for len(returned) > 0 && returned[0].End() <= r.Offset {
 			returned = returned[1:]
 		}
-		if len(returned) > 0 && returned[0].BaseOffset <= r.Offset {
-			p.Present++
-			return true
+		isOfReturner := len(returned) > 0 && returned[0].BaseOffset <= r.Offset
+		if isOfReturner {
+			sum := convert.SumOf(r)
+			p.bySum[sum] = append(p.bySum[sum], len(p.records))
 		}
 		r.Headers = slices.Clone(r.Headers)
 		if t.IsKeyed {
 			p.byKey[string(r.Key)] = append(p.byKey[string(r.Key)], len(p.records))
 		}
-		p.records, size = append(p.records, late{r, true}), size+recordBytes+len(r.Key)+len(r.Value)
+		p.records, size = append(p.records, late{r, true, isOfReturner}), size+recordBytes+len(r.Key)+len(r.Value)
 		for _, h := range r.Headers {
 			size += len(h.Key) + len(h.Value)
 		}
@@ -90,7 +94,7 @@ func NewPiece(t Target, f source.Fetched, from, to kafka.Offset) (*Piece, *sourc
 	return p, err
 }
 
-// returnedIn are the batches that have come from here. One that cannot be read ends the piece, too.
+// returnedIn are the batches that may have come from here. One that cannot be read ends the piece, too.
 func (t Target) returnedIn(f source.Fetched) (list []record.Header) {
 	for b, err := range convert.EachBatch(f) {
 		if err == nil && t.Returner != nil && b.ProducerID == *t.Returner {
@@ -134,8 +138,40 @@ func rewindsOf(r record.Record) (rewinds int64, isSaved bool) {
 
 func placeOf(rewinds int64, at kafka.Offset) string { return fmt.Sprintf("%d@%d", rewinds, at) }
 
-// twin is the late record that one here is a copy of, by the link or by an earlier saving; nil: there is none.
+// twin is the late record that is the same as one here; nil: there is none.
 func (p *Piece) twin(r record.Record) *late {
+	if x := p.original(r); x != nil {
+		return x
+	}
+	return p.returnedCopy(r)
+}
+
+// returnedCopy is the first due record that a way back has made of one here. It has no higher offset.
+func (p *Piece) returnedCopy(r record.Record) *late {
+	if len(p.bySum) == 0 {
+		return nil
+	}
+	sum := convert.SumOf(r)
+	for alike := p.bySum[sum]; len(alike) > 0; alike = p.bySum[sum] {
+		switch x := &p.records[alike[0]]; {
+		case !x.isDue:
+			p.bySum[sum] = alike[1:]
+		case x.Offset <= r.Offset:
+			return x
+		default:
+			return nil
+		}
+	}
+	return nil
+}
+
+// SeeksReturned reports whether records are due that a way back may have written. They can be at any higher offset here.
+func (p *Piece) SeeksReturned() bool {
+	return slices.ContainsFunc(p.records, func(x late) bool { return x.isDue && x.isOfReturner })
+}
+
+// original is the late record that one here is a copy of, by the link or by an earlier saving.
+func (p *Piece) original(r record.Record) *late {
 	at := p.savedFrom(r)
 	isCopied := at == kafka.NoOffset
 	if isCopied {
@@ -160,6 +196,9 @@ func (p *Piece) supersedes(r record.Record, x late) bool {
 	}
 	if rewinds, isSaved := rewindsOf(r); isSaved && rewinds < p.Rewinds { // the source took it before all that it has now
 		return false
+	}
+	if p.Promoted <= r.Offset && r.Offset < p.Returned { // but x may have gone back before it, and be compacted away here
+		return x.isOfReturner && r.Timestamp >= x.Timestamp
 	}
 	return r.Offset >= p.Promoted || r.Timestamp >= x.Timestamp // below the promotion: one that the source has lost
 }

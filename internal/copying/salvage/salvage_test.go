@@ -112,3 +112,21 @@ func FuzzHeader(f *testing.F) {
 		}
 	})
 }
+
+// The source has lost the second record of a way back, and has given its producer id to a client.
+func TestPiece_AProducerIDIsNoProof(t *testing.T) {
+	returner := kafka.ProducerID(7)
+	b := record.NewBuilder(record.Options{Producer: &record.Producer{ID: returner}})
+	b.Append(1, nil, []byte("returned"))
+	b.Append(2, nil, []byte("new"))
+	batch, err := b.Build(nil)
+	p, unread := salvage.NewPiece(salvage.Target{Returner: &returner}, source.Fetched{Batches: batch}, 0, 2)
+	if err != nil || unread != nil {
+		t.Fatal(err, unread)
+	}
+	here := save(t, p, []record.Record{{Offset: 4, Timestamp: 1, Value: []byte("returned")},
+		{Offset: 5, Timestamp: 2, Value: []byte("lost")}})
+	if p.Present != 1 || len(here) != 3 || string(here[2].Value) != "new" {
+		t.Errorf("%d are here already, and the log has %d records", p.Present, len(here))
+	}
+}

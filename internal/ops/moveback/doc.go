@@ -14,6 +14,7 @@
 //	side.go    one cluster: questions, fetches, and the words for its failures
 //	write.go   all that is written at the source
 //	sight.go   what both clusters say of the topics at one time
+//	lost.go    whether the source still has what has gone back
 //	plan.go    what would be returned, and what stands in the way
 //	move.go    the order of a way back
 //	copy.go    the records of the partitions, side by side

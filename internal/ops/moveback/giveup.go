@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/returns"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/protocol/kafka"
@@ -55,10 +56,10 @@ func (w Way) Open(ctx context.Context, o *Opening) error {
 	if len(o.topics) == 0 {
 		return nil
 	}
-	var ends source.Offsets
+	var ends returnedEnds
 	if w.Source != nil {
 		if err := w.repeat(ctx, func() (err error) {
-			ends, o.Present, err = w.returnedEnds(ctx)
+			ends, o.Present, err = w.presentEnds(ctx)
 			return err
 		}); err != nil {
 			return failure.WithFix(err, "Nothing was changed. Without the source's address, the topics are opened all the same.")
@@ -78,9 +79,9 @@ func (w Way) Open(ctx context.Context, o *Opening) error {
 	return nil
 }
 
-// returnedEnds go as far as the source's records are found to be those of this cluster.
-func (w Way) returnedEnds(ctx context.Context) (ends source.Offsets, present int64, _ error) {
-	s, err := w.see(ctx)
+// presentEnds go as far as the source's records are found to be those of this cluster.
+func (w Way) presentEnds(ctx context.Context) (ends returnedEnds, present int64, _ error) {
+	s, err := w.see(ctx, false)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -88,18 +89,19 @@ func (w Way) returnedEnds(ctx context.Context) (ends source.Offsets, present int
 		return nil, 0, source.Errorf(s.obstacles[0].Cause, "%s", s.obstacles[0])
 	}
 	parts := slices.DeleteFunc(s.parts(), func(x part) bool { return x.topic.Back.Phase == "" || int(x.index) >= len(x.topic.Back.Epochs) })
-	counts, failures, bases := make([]int64, len(parts)), make([]error, len(parts)), make([]kafka.Offset, len(parts))
+	found, failures, bases := make([]returns.End, len(parts)), make([]error, len(parts)), make([]kafka.Offset, len(parts))
 	sideBySide(len(parts), func(i int) {
 		p := w.partition(ctx, &s, parts[i])
 		bases[i] = p.Base
-		counts[i], failures[i] = p.CountPresent()
+		found[i], failures[i] = p.Present()
 	})
-	ends = source.Offsets{}
+	ends = returnedEnds{}
 	for i, x := range parts {
 		if failures[i] != nil && lasting(failures[i]) == nil {
 			return nil, 0, failures[i]
 		}
-		ends[x.topic.Name], present = append(ends[x.topic.Name], bases[i].Add(counts[i])), present+counts[i]
+		ends.add(x.topic.Name, found[i])
+		present += int64(found[i].There - bases[i])
 	}
 	return ends, present, nil
 }

@@ -24,9 +24,7 @@ func (w Way) MoveBack(ctx context.Context, p *Plan) error {
 		return nil
 	}
 	if len(p.Topics) == 0 {
-		p.Obstacles = p.undecided
-		p.Returned = len(p.Obstacles) == 0 && w.commitGroups(ctx, p)
-		return nil
+		return w.moveOnlyGroups(ctx, p)
 	}
 	closed, err := w.close(ctx, p)
 	var stopped []returns.Obstacle
@@ -51,6 +49,28 @@ func (w Way) MoveBack(ctx context.Context, p *Plan) error {
 	return err
 }
 
+func (w Way) moveOnlyGroups(ctx context.Context, p *Plan) (err error) {
+	if p.Obstacles = p.undecided; len(p.Obstacles) > 0 || !w.commitGroups(ctx, p) {
+		return nil
+	}
+	if staying := p.stayingTopics(); len(staying) > 0 {
+		err = w.store(ctx, mirrorcall.ReturnStep{To: mirrorcall.Returned, Staying: staying})
+	}
+	p.Returned = err == nil
+	return err
+}
+
+// stayingTopics are those whose marks change. A group that finds no room among them is set back later, with a line in that plan.
+func (p *Plan) stayingTopics() (list []mirrorcall.StayingTopic) {
+	for _, t := range p.sight.status.Topics {
+		even, stays := p.even[t.Name]
+		if even = even[:min(len(even), mirrorcall.EvenMax)]; stays && !slices.Equal(even, t.Back.Even) {
+			list = append(list, mirrorcall.StayingTopic{ID: t.ID, Even: even})
+		}
+	}
+	return list
+}
+
 // close returns the topics with the attempt in which they are closed, by this run or by another.
 func (w Way) close(ctx context.Context, p *Plan) (closed []mirrorcall.Topic, _ error) {
 	step := mirrorcall.ReturnStep{To: mirrorcall.Returning}
@@ -60,16 +80,19 @@ func (w Way) close(ctx context.Context, p *Plan) (closed []mirrorcall.Topic, _ e
 	}); err != nil {
 		return nil, err
 	}
-	if err := w.step(ctx, step, p.sight.topics, nil); err != nil {
-		return nil, err
-	}
-	p.Closed = true
-	for _, t := range p.sight.topics {
-		if !t.Back.IsClosed() {
+	for i, t := range p.sight.topics {
+		isLost := hasReturned(t) || t.Back.HasLoss()
+		step.Topics = append(step.Topics, mirrorcall.ReturnedTopic{ID: t.ID, Attempt: t.Back.Attempt, IsLost: isLost,
+			IsAllLost: isLost && p.Topics[i].Present == 0})
+		if t.Back.Phase != mirrorcall.Returning {
 			t.Back.Attempt++
 		}
 		closed = append(closed, t)
 	}
+	if err := w.store(ctx, step); err != nil {
+		return nil, err
+	}
+	p.Closed = true
 	return closed, nil
 }
 
@@ -133,6 +156,8 @@ func (s *sight) unsettled(closed []mirrorcall.Topic, ends source.Offsets) (waits
 			return "", failure.WithFix(fmt.Errorf("topic %s was promoted meanwhile", t.Name), "Name the topics with --topics.")
 		case !t.Back.IsClosed():
 			return "a broker has not heard that the topics are closed", nil
+		case hasReturned(t):
+			return fmt.Sprintf("topic %s counts as returned, and the source lacks records of it", t.Name), nil
 		case !slices.Equal(s.here.ends[t.Name], ends[t.Name]):
 			return fmt.Sprintf("the end of topic %s has just moved", t.Name), nil
 		}
@@ -191,11 +216,7 @@ func (w Way) finish(ctx context.Context, p *Plan) error {
 	if isSame, err := w.isAsPlanned(ctx, p); err != nil || !isSame {
 		return err
 	}
-	ends := source.Offsets{}
-	for _, t := range p.Topics {
-		ends[t.Topic] = p.sight.there.ends[t.Topic][:len(t.Partitions)]
-	}
-	err := w.step(ctx, mirrorcall.ReturnStep{To: mirrorcall.Returned}, p.sight.topics, ends)
+	err := w.step(ctx, mirrorcall.ReturnStep{To: mirrorcall.Returned, Staying: p.stayingTopics()}, p.sight.topics, p.ends)
 	p.Returned = err == nil
 	return err
 }
@@ -212,7 +233,7 @@ func (w Way) isAsPlanned(ctx context.Context, p *Plan) (isSame bool, _ error) {
 		if err != nil {
 			return err
 		}
-		now, err := w.see(ctx)
+		now, err := w.see(ctx, true)
 		if err != nil {
 			return err
 		}

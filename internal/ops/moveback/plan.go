@@ -32,7 +32,9 @@ type Plan struct {
 	Link   string  `json:"link"`
 	Topics []Topic `json:"topics"`
 	// Before are the chosen topics that an earlier run has returned.
-	Before []string       `json:"returned_before,omitzero"`
+	Before []string `json:"returned_before,omitzero"`
+	// Lost had gone back, and the source has lost records of them since.
+	Lost   []string       `json:"lost_at_source,omitzero"`
 	Groups []returns.Move `json:"groups,omitzero"`
 	// Staying are groups that keep their offsets in mirrors here: they have members, or others were named.
 	Staying   []string           `json:"staying,omitzero"`
@@ -42,6 +44,9 @@ type Plan struct {
 	Returned bool `json:"returned"`
 
 	sight sight
+	// ends are those of the records that the source has, and even is that of returns.Choice.
+	ends returnedEnds
+	even map[string][]uint64
 	// undecided are the groups that open transactions have offsets of. They are waited for, once the topics are closed.
 	undecided []returns.Obstacle
 }
@@ -142,10 +147,10 @@ func (w Way) Plan(ctx context.Context) (p Plan, _ error) {
 
 // look reads the groups before the records, and those from the promotion on, on both sides.
 func (w Way) look(ctx context.Context) (p Plan, err error) {
-	p = Plan{Link: w.Link.Name, Topics: []Topic{}}
+	p = Plan{Link: w.Link.Name, Topics: []Topic{}, ends: returnedEnds{}}
 	s := &p.sight
-	*s, err = w.see(ctx)
-	p.Before, p.Obstacles = s.before, s.obstacles
+	*s, err = w.see(ctx, true)
+	p.Before, p.Lost, p.Obstacles = s.before, s.lost, s.obstacles
 	for _, t := range w.Topics.Among(s.status) {
 		p.Closed = p.Closed || t.Back.IsClosed() && !hasReturned(t)
 	}
@@ -183,7 +188,7 @@ func (w Way) chooseGroups(ctx context.Context, p *Plan) (err error) {
 	s.safe = w.Link.SafeAtSource(ctx, s.status, groups.Borrowed(groups.Choose().Moves))
 	groups.Safe = s.safe
 	c := groups.Choose()
-	p.Groups, p.Staying = c.Moves, c.Staying
+	p.Groups, p.Staying, p.even = c.Moves, c.Staying, c.Even
 	for _, x := range c.Obstacles {
 		switch {
 		case x.Cause == returns.Undecided:
@@ -251,6 +256,7 @@ func (p *Plan) offsetsByPlace() map[kafka.TopicPartition][]position {
 type finding struct {
 	returns.Tally
 	span      Span
+	end       returns.End
 	obstacles []returns.Obstacle
 	err       error
 }
@@ -270,6 +276,9 @@ func (w Way) survey(ctx context.Context, s *sight, x part, positions []position)
 	f.span = Span{Partition: x.index, From: p.First, To: max(p.First, p.Here.End), SourceFrom: p.Base, SourceTo: p.Base.Add(f.Records)}
 	if err == nil {
 		err = p.CheckAnchor()
+	}
+	if err == nil {
+		f.end, err = p.Anchored(found.End)
 	}
 	if why := lasting(err); why != nil {
 		refuse(why)
@@ -303,6 +312,7 @@ func (p *Plan) add(x part, f finding) {
 	t.Records, t.Present, t.Bytes = t.Records+f.Records, t.Present+f.Present, t.Bytes+f.Bytes
 	if int(x.index) < here {
 		t.Partitions = append(t.Partitions, f.span)
+		p.ends.add(name, f.end)
 	}
 	p.Obstacles = append(p.Obstacles, f.obstacles...)
 }

@@ -21,8 +21,10 @@ import (
 type sight struct {
 	status mirrorcall.Status
 	// topics are those of the chosen ones that nothing is wrong with so far, and before those that have gone back already.
-	topics      []mirrorcall.Topic
-	before      []string
+	topics []mirrorcall.Topic
+	before []string
+	// lost had gone back, and the source no longer has all their records. They go back again.
+	lost        []string
 	here, there view
 	limits      map[string]returns.Limits
 	safe        map[kafka.TopicPartition]kafka.Offset // as in returns.Groups
@@ -63,6 +65,10 @@ func namesOf(topics []mirrorcall.Topic) (names []string) {
 
 func hasReturned(t mirrorcall.Topic) bool { return t.Back.Phase == mirrorcall.Returned }
 
+func (s *sight) isDone(t mirrorcall.Topic) bool {
+	return hasReturned(t) && !slices.Contains(s.lost, t.Name)
+}
+
 // hasParted reports whether the source is known to have other records below the promotion than this cluster.
 func hasParted(t mirrorcall.Topic) bool {
 	return t.Back.Diverged || slices.ContainsFunc(t.Losses, func(x mirrorcall.Loss) bool {
@@ -75,8 +81,8 @@ func (s *sight) refuse(cause source.Cause, place, format string, args ...any) {
 }
 
 // see asks the source for its ends first, and for the status last. So whatever another run has written there meanwhile lies
-// within the ends here, and has the producer id that the status tells.
-func (w Way) see(ctx context.Context) (s sight, err error) {
+// within the ends here, and has the producer id that the status tells. Without returnsAgain, it leaves out all that has gone back.
+func (w Way) see(ctx context.Context, returnsAgain bool) (s sight, err error) {
 	var chosen []mirrorcall.Topic
 	if s.status, chosen, err = w.promoted(ctx); err != nil {
 		return s, err
@@ -92,7 +98,12 @@ func (w Way) see(ctx context.Context) (s sight, err error) {
 			s.status.Source, id)
 		return s, nil
 	}
-	s.topics = slices.DeleteFunc(slices.Clone(chosen), hasReturned)
+	if returnsAgain {
+		if s.lost, err = w.lostOf(ctx, &s, chosen); err != nil {
+			return s, err
+		}
+	}
+	s.topics = slices.DeleteFunc(slices.Clone(chosen), s.isDone)
 	if err := w.checkTopics(ctx, &s); err != nil {
 		return s, err
 	}
@@ -127,7 +138,7 @@ func (w Way) renewPhases(ctx context.Context, s *sight, chosen []mirrorcall.Topi
 	}) {
 		return errors.New("the topics have changed while they were looked at")
 	}
-	s.status, s.before = status, namesOf(slices.DeleteFunc(now, func(t mirrorcall.Topic) bool { return !hasReturned(t) }))
+	s.status, s.before = status, namesOf(slices.DeleteFunc(now, func(t mirrorcall.Topic) bool { return !s.isDone(t) }))
 	return nil
 }
 
@@ -192,28 +203,29 @@ func (w Way) unfit(s *sight, t mirrorcall.Topic, rights int32) *source.Error {
 
 // standings says what the way back makes of each topic. The others count only while they have the offsets of the source's topic.
 func (s *sight) standings() (returns.Groups, *source.Error) {
-	all, shared := map[string]returns.Standing{}, source.Offsets{}
+	all, shared, even := map[string]returns.Standing{}, source.Offsets{}, map[string][]uint64{}
 	for _, t := range s.status.Topics {
 		_, gone := s.there.cluster.Find("", t.Name, t.SourceID)
 		hasDiverged := slices.ContainsFunc(t.Partitions, func(p mirrorcall.Progress) bool { return p.State == mirrorcall.Diverged })
 		switch hidden := s.here.cluster.Topics[t.Name].Error; {
-		case hasReturned(t):
+		case s.isDone(t):
 			all[t.Name] = returns.WentBack
 		case hidden != nil: // its offsets would be left out in silence
 			return returns.Groups{}, source.Errorf(hidden.Cause, "the login here cannot describe topic %s", t.Name)
-		case gone != nil && gone.Cause != source.Missing && gone.Cause != source.Recreated:
+		case gone != nil && !returns.IsGone(gone):
 			return returns.Groups{}, source.Errorf(gone.Cause, "the login at the source cannot describe topic %s", t.Name)
 		case gone != nil, hasDiverged, hasParted(t):
+			all[t.Name] = returns.Differs
 		case t.IsCopying():
 			all[t.Name] = returns.Mirrored
 		default:
-			shared[t.Name] = t.Ends
+			shared[t.Name], even[t.Name] = t.Ends, t.Back.Even
 		}
 	}
 	for _, t := range s.topics {
 		all[t.Name] = returns.GoesBack
 	}
-	return returns.Groups{Topics: all, Shared: shared}, nil
+	return returns.Groups{Topics: all, Shared: shared, Even: even}, nil
 }
 
 // part is one partition of a topic that goes back.

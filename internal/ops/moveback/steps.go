@@ -14,11 +14,15 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// step stores a phase for topics in the attempts that they were seen in. ends are those of the returned records at the source.
-func (w Way) step(ctx context.Context, step mirrorcall.ReturnStep, topics []mirrorcall.Topic, ends source.Offsets) error {
+// step stores a phase for topics in the attempts that they were seen in.
+func (w Way) step(ctx context.Context, step mirrorcall.ReturnStep, topics []mirrorcall.Topic, ends returnedEnds) error {
 	for _, t := range topics {
 		step.Topics = append(step.Topics, mirrorcall.ReturnedTopic{ID: t.ID, Attempt: t.Back.Attempt, Ends: ends[t.Name]})
 	}
+	return w.store(ctx, step)
+}
+
+func (w Way) store(ctx context.Context, step mirrorcall.ReturnStep) error {
 	if err := w.Link.StepBack(ctx, step); err != nil {
 		return failure.WithFix(err, "`%s` shows the state of the topics. The command can be run again.", cutover.StatusCommand(w.Link.Name))
 	}

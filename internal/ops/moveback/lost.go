@@ -1,0 +1,61 @@
+package moveback
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/returns"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
+)
+
+// lostOf names those of some topics that have gone back, and whose records the source no longer has. It looks for itself, because
+// the link may not have noticed yet.
+func (w Way) lostOf(ctx context.Context, s *sight, chosen []mirrorcall.Topic) (lost []string, _ error) {
+	var parts []part
+	counts := map[string]int{}
+	for _, t := range chosen {
+		there, gone := s.there.cluster.Find("", t.Name, t.SourceID)
+		switch {
+		case !hasReturned(t):
+		case t.Back.HasLoss(), returns.IsGone(gone):
+			lost = append(lost, t.Name)
+		case gone != nil:
+			return nil, w.there().reworded(gone)
+		default:
+			counts[t.Name] = len(there.Partitions)
+			for i := range t.Back.Ends {
+				parts = append(parts, part{t, kafka.PartitionIndex(i)})
+			}
+		}
+	}
+	if len(parts) == 0 {
+		return lost, nil
+	}
+	ends, err := w.there().offsets(ctx, source.End, counts)
+	if err != nil {
+		return nil, err
+	}
+	verdicts, failures := make([]returns.Verdict, len(parts)), make([]error, len(parts))
+	sideBySide(len(parts), func(i int) {
+		x := parts[i]
+		e, fetch := x.topic.Back.Ends[x.index], w.there().fetcher(ctx, s.targetThere(x), readUncommitted)
+		end := max(0, ends.Of(x.topic.Name, x.index))
+		verdicts[i], failures[i] = returns.End{There: e.There, Last: e.Last, Sum: e.Sum}.Judge(end, fetch)
+	})
+	for i, x := range parts {
+		if verdicts[i] == returns.Lost {
+			lost = append(lost, x.topic.Name)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(lost))), cmp.Or(failures...)
+}
+
+// returnedEnds has those of the partitions of each topic, in their order.
+type returnedEnds map[string][]mirrorcall.ReturnedEnd
+
+func (all returnedEnds) add(topic string, e returns.End) {
+	all[topic] = append(all[topic], mirrorcall.ReturnedEnd{There: e.There, Here: e.Here, Last: e.Last, Sum: e.Sum})
+}
