@@ -337,3 +337,25 @@ func TestStandby_ATrimOnACrowdedDiskEndsTheWindowOnlyForAWhile(t *testing.T) {
 		s.awaitRounds()
 	})
 }
+
+// The round has read an offset behind an open transaction, and waits for that. Then the source loses both.
+func TestStandby_ARoundCommitsNoOffsetThatItsSourceHasLost(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startSites(t, 1, 1)
+		s.topic("orders", 1)
+		s.write("orders", 0, 5)
+		s.there.seek("billing", "orders", 5)
+		older := s.there.boxes[0].copyDisk()
+		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: ".*"})
+		s.awaitRounds()
+		s.there.producer("shop").open("open", "orders")
+		s.write("orders", 5, 10)
+		s.there.seek("billing", "orders", 11)
+		<-time.After(15 * time.Second)
+		rounds := s.status().Rounds
+		s.rewind(older)
+		s.write("orders", 100, 110)
+		s.here.within(time.Minute, "the round ends", func() bool { return s.status().Rounds > rounds })
+		s.wantPosition("billing", "orders", 5)
+	})
+}

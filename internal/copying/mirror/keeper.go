@@ -140,7 +140,11 @@ func (k *keeper) round(ctx context.Context, from Source, l meta.Link) (listed []
 			err = k.await(ctx, &r, l, pause)
 			pause = min(2*pause, awaitLast)
 		case rounds.CommitOffsets:
-			listed = distinct(slices.Concat(listed, r.Listed(), k.commit(ctx, &r)))
+			if err = k.readOffsetsAgain(ctx, from, &r); err != nil {
+				break
+			}
+			uncommitted := k.commit(ctx, &r)
+			listed = distinct(slices.Concat(listed, r.Listed(), uncommitted))
 			notes := slices.Concat(listed, r.Limited())
 			if err = k.storeOmitted(ctx, l, notes); err == nil {
 				err = k.storeCovered(ctx, l, seen, notes)
@@ -173,8 +177,20 @@ func (k *keeper) followTopics(ctx context.Context, from Source, l meta.Link, r *
 func (k *keeper) readOffsets(ctx context.Context, from Source, r *rounds.Round) error {
 	ctx, cancel := k.s.within(ctx)
 	defer cancel()
+	r.Begin(k.s.o.Clock.Now())
 	groups, err := from.Groups(ctx, nil, false)
 	r.TookOffsets(groups)
+	return err
+}
+
+func (k *keeper) readOffsetsAgain(ctx context.Context, from Source, r *rounds.Round) error {
+	if !r.WasInterrupted() {
+		return nil
+	}
+	ctx, cancel := k.s.within(ctx)
+	defer cancel()
+	groups, err := from.Groups(ctx, nil, false)
+	r.Lower(groups)
 	return err
 }
 

@@ -55,6 +55,7 @@ type sight struct {
 	trouble  *source.Error
 	diverged *convert.Difference
 	stopped  time.Time // since when it does not copy
+	resumed  time.Time // since when it does
 	blocked  time.Time // since when it waits for an open transaction; zero: it does not
 	withheld time.Time // since when the source sends nothing, though it has more; zero: it does not
 	course   convert.Course
@@ -172,8 +173,8 @@ func (r *replica) show(now time.Time) {
 	s := *r.shown.Load()
 	marks, wasAt := r.course.Marks(), s.course.From()
 	s.course = r.course
-	if !r.course.IsChecking() {
-		s.state, s.trouble = mirrorcall.Copying, nil
+	if !r.course.IsChecking() && s.state != mirrorcall.Copying {
+		s.state, s.trouble, s.resumed = mirrorcall.Copying, nil, now
 	}
 	if !r.course.IsStarved() || wasAt != r.course.From() {
 		s.withheld = time.Time{}
@@ -218,6 +219,8 @@ func (r *replica) progress(self kafka.BrokerID, began, now time.Time) mirrorcall
 	}
 	if s.state != mirrorcall.Copying {
 		p.Stopped = now.Sub(s.stopped)
+	} else {
+		p.Resumed = now.Sub(s.resumed)
 	}
 	if !s.blocked.IsZero() {
 		p.Blocked = now.Sub(s.blocked)

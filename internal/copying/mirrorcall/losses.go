@@ -49,6 +49,9 @@ func OutlastsTombstones(behind time.Duration, keptMillis int64) bool {
 	return behind >= Patience && behind.Milliseconds() > keptMillis
 }
 
+// UncheckedRecords is the cause of what waits until an operator accepts an unchecked range.
+const UncheckedRecords source.Cause = "unchecked-records"
+
 // KeysUnknown is why late records of a compacted topic are not saved: nothing tells which keys were written here.
 const KeysUnknown source.Cause = "keys-unknown"
 

@@ -37,6 +37,8 @@ type Progress struct {
 	Trouble   *source.Error        `json:"trouble,omitzero"`
 	// Stopped is how long it has not copied; 0 while it does.
 	Stopped time.Duration `json:"stopped_ns,omitzero"`
+	// Resumed is how long it has copied without an interruption. An older broker says 0.
+	Resumed time.Duration `json:"resumed_ns,omitzero"`
 	// Blocked is how long an open transaction at the source has been all that it waits for.
 	Blocked time.Duration `json:"blocked_ns,omitzero"`
 	// Withheld is how long the source has answered without a record, although it says that it has more.

@@ -8,6 +8,7 @@
 package rounds
 
 import (
+	"cmp"
 	"time"
 
 	"holdfast/internal/copying/mirrorcall"
@@ -28,6 +29,9 @@ const (
 	Ended // store when the round began
 )
 
+// answerWithin is how much later than it was asked a leader answers.
+const answerWithin = 2 * time.Second
+
 // Topic is a mirror of the standby.
 type Topic struct {
 	Name       string
@@ -37,14 +41,16 @@ type Topic struct {
 
 // Round is one. The zero value is at its first step. Each method but Step is for one step, and ends it.
 type Round struct {
-	step    Step
-	groups  []source.Group
-	topics  []Topic
-	ends    source.Offsets
-	readAt  time.Time // when the ends had been read
-	seen    map[kafka.TopicIDPartition]*standing
-	listed  []mirrorcall.Note
-	limited []mirrorcall.Note
+	step           Step
+	groups         []source.Group
+	topics         []Topic
+	ends           source.Offsets
+	began          time.Time // before the offsets were read
+	wasInterrupted bool      // a partition has resumed since
+	readAt         time.Time // when the ends had been read
+	seen           map[kafka.TopicIDPartition]*standing
+	listed         []mirrorcall.Note
+	limited        []mirrorcall.Note
 	// unchecked is where the records begin that the source may never have had.
 	unchecked map[kafka.TopicIDPartition]kafka.Offset
 }
@@ -67,6 +73,37 @@ const (
 
 // Step is the one that is due.
 func (r *Round) Step() Step { return r.step }
+
+// Begin comes before the offsets are read.
+func (r *Round) Begin(now time.Time) { r.began = now }
+
+// WasInterrupted reports whether the source may have lost records since the offsets were read. Then Lower comes before Commits.
+func (r *Round) WasInterrupted() bool { return r.wasInterrupted }
+
+// Lower limits the offsets to those that the source has now. A higher one may be of records that it has lost, and would skip
+// those that it has taken in their place.
+func (r *Round) Lower(now []source.Group) {
+	type place struct {
+		group     string
+		partition kafka.TopicPartition
+	}
+	offsets, failed := map[place]kafka.Offset{}, map[string]*source.Error{}
+	for _, g := range now {
+		failed[g.Name] = g.Error
+		for _, c := range g.Commits {
+			offsets[place{g.Name, kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}}] = c.Offset
+		}
+	}
+	for i, g := range r.groups {
+		r.groups[i] = source.Group{Name: g.Name, Error: cmp.Or(g.Error, failed[g.Name])}
+		for _, c := range g.Commits {
+			if offset, has := offsets[place{g.Name, kafka.TopicPartition{Topic: c.Topic, Partition: c.Partition}}]; has {
+				c.Offset = min(c.Offset, offset)
+				r.groups[i].Commits = append(r.groups[i].Commits, c)
+			}
+		}
+	}
+}
 
 // TookOffsets ends ReadOffsets.
 func (r *Round) TookOffsets(groups []source.Group) { r.groups, r.step = groups, FollowTopics }
@@ -131,6 +168,7 @@ func (r *Round) judge(topic string, id kafka.TopicIDPartition, p mirrorcall.Prog
 		return source.Errorf(source.Failed, "it has a new leader, or has skipped offsets"), true
 	case p.HasReached(end, askedAt.Sub(r.readAt)):
 		s.state, s.end = reached, p.End
+		r.wasInterrupted = r.wasInterrupted || p.Resumed <= askedAt.Sub(r.began)+answerWithin
 		if p.Crowded {
 			r.listed = append(r.listed, mirrorcall.Note{Topic: topic, Partition: id.Partition,
 				Error: *source.Errorf(mirrorcall.Crowded,
@@ -180,16 +218,18 @@ func (r *Round) Commits() (groups []source.Group) {
 	return groups
 }
 
-// Listed are the partitions that the round does not vouch for.
+// Listed are the partitions and groups that the round does not vouch for.
 func (r *Round) Listed() []mirrorcall.Note { return r.listed }
 
 func (r *Round) limit(group string, c source.Commit, id kafka.TopicIDPartition, end kafka.Offset) kafka.Offset {
-	text := "its offset at the source, %d, lies beyond the records, and is their end here"
-	if from, has := r.unchecked[id]; has && from < end {
-		end, text = from, "its offset at the source, %d, lies beyond unchecked records, and is their start here until they are accepted"
+	if from, has := r.unchecked[id]; has && from < min(end, c.Offset) { // it would repeat more than the window says
+		why := source.Errorf(mirrorcall.UncheckedRecords, "it stays at offset %d of %s-%d, in front of unchecked records", from, c.Topic,
+			c.Partition)
+		r.listed = append(r.listed, mirrorcall.Note{Group: group, Partition: -1, Error: *why})
+		return from
 	}
 	if c.Offset > end {
-		why := source.Errorf(mirrorcall.Limited, text, c.Offset)
+		why := source.Errorf(mirrorcall.Limited, "its offset at the source, %d, lies beyond the records, and is their end here", c.Offset)
 		r.limited = append(r.limited, mirrorcall.Note{Group: group, Topic: c.Topic, Partition: c.Partition, Error: *why})
 	}
 	return min(c.Offset, end)

@@ -15,7 +15,7 @@ import (
 // The causes of troubles that follow from stored ranges, and from the watch on promoted topics.
 const (
 	SkippedRecords   source.Cause = "skipped"
-	UncheckedRecords source.Cause = "unchecked-records"
+	UncheckedRecords              = mirrorcall.UncheckedRecords
 	Uncompared       source.Cause = "uncompared"
 )
 
