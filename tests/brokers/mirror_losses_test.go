@@ -334,7 +334,7 @@ func TestStandby_ATrimOnACrowdedDiskEndsTheWindowOnlyForAWhile(t *testing.T) {
 		s.here.within(time.Minute, "the disk is crowded", func() bool { return s.status().Crowded })
 		s.there.mustTrim("orders", 3)
 		s.here.within(time.Minute, "the window is not known", func() bool { return s.status().Window == mirrorcall.Never })
-		s.awaitRounds()
+		s.here.within(time.Minute, "it is known again", func() bool { return s.status().Window != mirrorcall.Never })
 	})
 }
 
