@@ -263,9 +263,9 @@ func TestStandby_AnOldSiteThatReturnsShorterIsNoticed(t *testing.T) {
 				b.restore(older)
 				s.there.startAll()
 				s.write("orders", 1000, 1000+written)
-				if written > 0 {
-					s.awaitLosses(fmt.Sprintf("orders-0 late 10 to %d open", 9+written))
-				}
+				s.here.within(time.Minute, "the records are named", func() bool {
+					return written == 0 || slices.Contains(lossTexts(s.losses()), fmt.Sprintf("orders-0 late 10 to %d open", 9+written))
+				})
 				s.save()
 				s.awaitTroubles()
 				s.wantValues("orders", slices.Concat(numbers(0, 300), numbers(1000, 1000+written)))

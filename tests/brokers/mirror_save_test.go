@@ -236,3 +236,54 @@ func TestSave_EachTopicThatIsMadeAnewHasItsOwnOffsets(t *testing.T) {
 		s.awaitLosses("prices-0 recreated 0 to 2 saved", "prices-0 recreated 0 to 1 rewound", "prices-0 deleted 1 to 1 open")
 	})
 }
+
+// The source loses the last saved record, and takes others before the link looks again.
+func TestSave_NoticesARewindBetweenTwoLooks(t *testing.T) {
+	for _, policy := range []string{"delete", "compact"} {
+		bubble(t, func(t *testing.T) {
+			s := startPrices(t, "cleanup.policy", policy)
+			s.there.put("prices", "a", []byte("1"))
+			s.there.put("prices", "a", []byte("2"))
+			older := s.there.boxes[0].copyDisk()
+			s.there.put("prices", "b", []byte("1"))
+			s.save()
+			s.rewind(older)
+			s.there.put("prices", "c", []byte("1"))
+			s.there.put("prices", "d", []byte("1"))
+			s.save()
+			if got, want := s.pairs("prices"), strings.Fields("rye=1 a=1 a=2 b=1 c=1 d=1"); !slices.Equal(got, want) {
+				t.Errorf("with %s it has %q, want %q", policy, got, want)
+			}
+		})
+	}
+}
+
+// The source falls back from ten records to five, of which this cluster has deleted the first.
+func TestSave_WithoutACommonRecord(t *testing.T) {
+	for _, c := range []struct {
+		trimmed int
+		looks   time.Duration
+		losses  []string
+		saved   []string
+	}{
+		{7, 0, []string{"orders-0 late 7 to 11 saved", "orders-0 uncertain 0 to 6 open"}, numbers(102, 107)},
+		{10, 30 * time.Second, []string{"orders-0 late 5 to 11 saved", "orders-0 late 5 to 9 rewound"}, numbers(100, 107)},
+	} {
+		bubble(t, func(t *testing.T) {
+			s := startSites(t, 1, 1)
+			s.topic("orders", 1)
+			s.write("orders", 0, 5)
+			older := s.there.boxes[0].copyDisk()
+			s.write("orders", 5, 10)
+			s.mirror("orders")
+			s.wantPromoted(planned)
+			s.here.mustTrim("orders", int64(c.trimmed))
+			s.rewind(older)
+			<-time.After(c.looks)
+			s.write("orders", 100, 107)
+			s.save()
+			s.awaitLosses(c.losses...)
+			s.wantValues("orders", slices.Concat(numbers(c.trimmed, 10), c.saved))
+		})
+	}
+}

@@ -75,7 +75,7 @@ deletes what its source has deleted, so first save what you need of them. Late r
 accepted are no longer saved by "mirror save".`
 
 var acceptable = []mirrorcall.LossCause{mirrorcall.Skipped, mirrorcall.Unchecked, mirrorcall.Tombstones, mirrorcall.LateWrites,
-	mirrorcall.Recreated, mirrorcall.Deleted}
+	mirrorcall.Recreated, mirrorcall.Deleted, mirrorcall.Uncertain}
 
 func acceptCommand(a *connect.App) *cobra.Command {
 	o, cause := &run{App: a}, ""
@@ -83,7 +83,7 @@ func acceptCommand(a *connect.App) *cobra.Command {
 		Args:    command.Words(0, 1),
 		Example: "  holdfast mirror accept old --dry-run\n  holdfast mirror accept old --topics orders --cause skipped"}
 	o.topicsFlag(cmd, "only the topics that match this regular expression")
-	cmd.Flags().StringVar(&cause, "cause", "", "only the ranges of this cause: skipped, unchecked, tombstones, late, recreated or deleted")
+	cmd.Flags().StringVar(&cause, "cause", "", "only the ranges of this cause, such as skipped, unchecked or late")
 	o.planFlags(cmd)
 	o.does(cmd, func([]string) error {
 		if cmd.Flags().Changed("cause") && !slices.Contains(acceptable, mirrorcall.LossCause(cause)) {

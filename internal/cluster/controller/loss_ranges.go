@@ -33,6 +33,9 @@ type PartitionRange struct {
 	From, To kafka.Offset
 	// Recreated is the id of the source's topic, where a range of meta.RangeRecreated is noted or saved.
 	Recreated kafka.TopicID
+	// IsRewound notes offsets that the source has lost, and Witness is the last record of a late range that is saved.
+	IsRewound bool
+	Witness   meta.Witness
 }
 
 // RangesAtOnce is how many ranges fit into one command.
@@ -83,6 +86,9 @@ func (c NoteRanges) decide(d *decision) (Reply, error) {
 		if r.Cause == meta.RangeRecreated {
 			l = l.InTopic(r.Recreated)
 		}
+		if r.IsRewound {
+			return l.With(r.in(meta.RangeRewound, d.in.Now))
+		}
 		return l.With(r.in(meta.RangeOpen, d.in.Now))
 	})
 }
@@ -98,7 +104,9 @@ func (c SettleRanges) decide(d *decision) (Reply, error) {
 		case c.State == meta.RangeSaved && r.Cause == meta.RangeRecreated && r.Recreated != l.Recreated: // it has outlasted its topic
 			return l
 		case c.State == meta.RangeSaved:
-			after.SavingFrom = kafka.NoOffset
+			if after.SavingFrom = kafka.NoOffset; r.Cause == meta.RangeLate && r.Witness.End > l.Witness.End {
+				after.Witness = r.Witness
+			}
 		case c.State == meta.RangeRewound:
 			return after.Rewound()
 		}
@@ -152,7 +160,8 @@ func checkAccepted(t *meta.Topic) *Error {
 
 // ledgerCauses has the causes of ranges that get an entry of their own. A forced promotion has one already.
 var ledgerCauses = map[meta.RangeCause]meta.Cause{meta.RangeSkipped: meta.MirrorSkipped, meta.RangeUnchecked: meta.MirrorUnchecked,
-	meta.RangeTombstones: meta.MirrorTombstones, meta.RangeLate: meta.MirrorLate, meta.RangeRecreated: meta.MirrorLate}
+	meta.RangeTombstones: meta.MirrorTombstones, meta.RangeLate: meta.MirrorLate, meta.RangeRecreated: meta.MirrorLate,
+	meta.RangeUncertain: meta.MirrorLate}
 
 // rangeIncidents lists one incident for each link and cause that the ledger has none for. One for each range would flush it.
 func (d *decision) rangeIncidents() (list []meta.Incident) {
@@ -165,7 +174,7 @@ func (d *decision) rangeIncidents() (list []meta.Incident) {
 		reason := fmt.Sprintf("`%s` lists all ranges, also later ones", shell.Holdfast("mirror losses", t.Mirror.Link))
 		for _, r := range l.List {
 			cause := ledgerCauses[r.Cause]
-			if cause == 0 || len(t.LossRangesOf(l.ID.Partition).Uncovered(r)) == 0 {
+			if cause == 0 || r.State != meta.RangeOpen || len(t.LossRangesOf(l.ID.Partition).Uncovered(r)) == 0 {
 				continue
 			}
 			at := slices.IndexFunc(list, func(x meta.Incident) bool { return x.Cause == cause && x.Reason == reason })

@@ -33,11 +33,14 @@ const (
 	RangeRecreated RangeCause = 7
 	// RangeDeleted: late records that nobody had saved when the source made their topic anew.
 	RangeDeleted RangeCause = 8
+	// RangeUncertain: the source differs behind them, and the promoted topic no longer has these records to compare.
+	RangeUncertain RangeCause = 9
 )
 
 // String is the word that users see.
 func (c RangeCause) String() string {
-	names := [...]string{"unknown", "earlier", "skipped", "unchecked", "tombstones", "uncopied", "late", "recreated", "deleted"}
+	names := [...]string{"unknown", "earlier", "skipped", "unchecked", "tombstones", "uncopied", "late", "recreated", "deleted",
+		"uncertain"}
 	if int(c) >= len(names) {
 		return names[0]
 	}
@@ -45,7 +48,7 @@ func (c RangeCause) String() string {
 }
 
 // IsValid reports whether it is one of the causes.
-func (c RangeCause) IsValid() bool { return RangeEarlier <= c && c <= RangeDeleted }
+func (c RangeCause) IsValid() bool { return RangeEarlier <= c && c <= RangeUncertain }
 
 // IsAtSource reports whether the source has the records, so that they can be saved.
 func (c RangeCause) IsAtSource() bool { return c == RangeLate || c == RangeRecreated }
@@ -58,7 +61,7 @@ const (
 	RangeOpen     RangeState = 0
 	RangeAccepted RangeState = 1
 	RangeSaved    RangeState = 2
-	// RangeRewound: it was accepted or saved, and then the source has lost these offsets. It may give them to other records.
+	// RangeRewound: the source has lost these offsets after they were copied, accepted or saved. It may give them to other records.
 	RangeRewound RangeState = 3
 )
 
@@ -93,6 +96,14 @@ type LossRanges struct {
 	Recreated kafka.TopicID
 	// Rewinds counts how often the source has begun to use late offsets again.
 	Rewinds int64
+	// Witness is the last late record that was saved. A source that has another one there has used the offsets again.
+	Witness Witness
+}
+
+// Witness is a record of the source. The zero value is none.
+type Witness struct {
+	End kafka.Offset // behind it
+	Sum uint64       // see convert.Digest
 }
 
 // LossRangesOf has an empty list for a partition without any.
@@ -168,7 +179,7 @@ func (l LossRanges) Settled(done LossRange) LossRanges {
 
 // Rewound notes that the source uses late offsets again.
 func (l LossRanges) Rewound() LossRanges {
-	l.Rewinds, l.SavingFrom = l.Rewinds+1, kafka.NoOffset
+	l.Rewinds, l.SavingFrom, l.Witness = l.Rewinds+1, kafka.NoOffset, Witness{}
 	return l
 }
 
@@ -245,6 +256,7 @@ func (*LossRanges) version() uint8 { return 1 }
 func (l *LossRanges) body(dst []byte) []byte {
 	dst = bin.AppendUvarint(bin.AppendUUID(dst, l.ID.TopicID), uint32(l.ID.Partition))
 	dst = bin.AppendUvarlong(bin.AppendUUID(dst, l.Recreated), uint64(l.Rewinds))
+	dst = bin.AppendVarlong(bin.AppendUvarlong(dst, uint64(l.Witness.End)), int64(l.Witness.Sum))
 	dst = bin.AppendUvarint(bin.AppendVarlong(dst, int64(l.SavingFrom)), uint32(len(l.List)))
 	for _, r := range l.List {
 		dst = bin.AppendUvarint(bin.AppendUvarint(dst, uint32(r.Cause)), uint32(r.State))
@@ -256,7 +268,8 @@ func (l *LossRanges) body(dst []byte) []byte {
 
 func decodeLossRanges(r *bin.Reader) *LossRanges {
 	id := kafka.TopicIDPartition{TopicID: kafka.TopicID(r.UUID()), Partition: kafka.PartitionIndex(bounded(r, math.MaxInt32))}
-	l := &LossRanges{ID: id, Recreated: kafka.TopicID(r.UUID()), Rewinds: natural(r), SavingFrom: kafka.Offset(r.Varlong())}
+	l := &LossRanges{ID: id, Recreated: kafka.TopicID(r.UUID()), Rewinds: natural(r),
+		Witness: Witness{kafka.Offset(natural(r)), uint64(r.Varlong())}, SavingFrom: kafka.Offset(r.Varlong())}
 	for range count(r, math.MaxInt32, 6) {
 		x := LossRange{Cause: RangeCause(bounded(r, math.MaxUint8)), State: RangeState(bounded(r, uint32(RangeRewound))),
 			From: kafka.Offset(natural(r)), To: kafka.Offset(natural(r)), Offsets: natural(r), At: kafka.Timestamp(r.Varlong())}

@@ -11,12 +11,12 @@ const (
 // Parting searches backwards for the offset from which a source has other records than its promoted copy. An old site
 // may return shorter and take writes, so its end tells nothing. Below a record that both sides have, they have one history.
 type Parting struct {
-	from, to kafka.Offset // the window
-	next     kafka.Offset // in it
-	match    kafka.Offset // the last equal record in front of the window's first difference
-	differs  bool         // in this window
-	at       kafka.Offset
-	start    kafka.Offset // of the source, once it was met
+	from, to  kafka.Offset // the window
+	next      kafka.Offset // in it
+	match     kafka.Offset // the last equal record in front of the window's first difference
+	differs   bool         // in this window
+	at, first kafka.Offset
+	start     kafka.Offset // of the source, once it was met
 	// above are the first records behind the match, as far as it has looked; inWindow those of this window.
 	above, inWindow firsts
 	// isAtFloor: the log of one side starts in the window.
@@ -28,7 +28,7 @@ type firsts struct{ here, there kafka.Offset }
 
 // NewParting begins below an offset.
 func NewParting(top kafka.Offset) Parting {
-	p := Parting{at: kafka.NoOffset, isDone: top <= 0, above: firsts{top, top}}
+	p := Parting{at: kafka.NoOffset, first: kafka.NoOffset, isDone: top <= 0, above: firsts{top, top}}
 	p.look(top, spanFirst)
 	return p
 }
@@ -46,6 +46,20 @@ func (p *Parting) IsDone() bool { return p.isDone }
 
 // At is from where on the source's records are not known to be here, once it is done. It is NoOffset if none differs.
 func (p *Parting) At() kafka.Offset { return p.at }
+
+// First is the first record that is proven to differ, once it is done; NoOffset: none is.
+func (p *Parting) First() kafka.Offset { return p.first }
+
+// Matched is the offset behind the record that both sides have, once it is done; 0: it has found none.
+func (p *Parting) Matched() kafka.Offset { return p.match + 1 }
+
+// Uncertain are the offsets below First whose records could not be compared, once it is done.
+func (p *Parting) Uncertain() Span {
+	if p.match != kafka.NoOffset && p.above.there >= p.first {
+		return Span{}
+	}
+	return Span{p.at, p.first}
+}
 
 // Shared says, once it is done, up to where each side has only records of the common history. It has found none without a
 // record that both sides have.
@@ -73,7 +87,7 @@ func (p *Parting) Take(here, there Side) bool {
 			p.match, p.inWindow = x.Offset, p.above
 			continue
 		default:
-			p.differs, p.at = true, y.Offset
+			p.differs, p.at, p.first = true, y.Offset, y.Offset
 		}
 		if x != nil {
 			p.inWindow.here = min(p.inWindow.here, x.Offset)

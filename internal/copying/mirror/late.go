@@ -32,11 +32,22 @@ type promoted struct {
 	// recreated is the id of the source's topic, if that was made anew.
 	recreated kafka.TopicID
 	// compared is the end for which the search has begun.
-	compared sourceEnd
-	search   convert.Parting
-	triedAt  time.Time
-	failure  *source.Error
+	compared  sourceEnd
+	search    convert.Parting
+	witness   witnessState
+	witnessed meta.Witness
+	triedAt   time.Time
+	failure   *source.Error
 }
+
+// witnessState is what is known of meta.LossRanges.Witness at the present end.
+type witnessState uint8
+
+const (
+	witnessStands witnessState = iota // or there is none, or the source has deleted it
+	witnessDue
+	witnessDiffers
+)
 
 type sourceEnd struct {
 	offset kafka.Offset
@@ -65,7 +76,7 @@ func (k *keeper) watchPromoted(ctx context.Context, from Source, l meta.Link, cl
 				Recreated: p.recreated})
 			late = append(late, mirrorcall.Late{Topic: p.topic.Name, Partition: p.id.Partition, From: from, To: p.now.offset})
 		}
-		rewound = append(rewound, p.rewound()...)
+		ranges, rewound = append(ranges, p.doubts()...), append(rewound, p.rewound()...)
 	}
 	for some := range slices.Chunk(rewound, controller.RangesAtOnce) {
 		if _, err := k.s.submit(ctx, controller.SettleRanges{Ranges: some, State: meta.RangeRewound}); err != nil {
@@ -137,7 +148,7 @@ func (p *promoted) knownFrom() kafka.Offset {
 		from = lower(from, d.At)
 	}
 	for _, r := range p.topic.LossRangesOf(p.id.Partition).List {
-		if r.Cause == meta.RangeLate {
+		if r.Cause == meta.RangeLate && r.State != meta.RangeRewound {
 			from = lower(from, r.From)
 		}
 	}
@@ -162,14 +173,44 @@ func (p *promoted) lateFrom() kafka.Offset {
 	if !p.search.IsDone() {
 		return p.knownFrom()
 	}
-	return lower(p.knownFrom(), p.search.At())
+	from := lower(p.knownFrom(), p.search.First())
+	if shortest := p.shortest(); shortest != kafka.NoOffset { // unless a record shows that the lost ones are back
+		from = lower(from, max(shortest, p.search.Matched()))
+	}
+	return from
+}
+
+// shortest is the lowest end that the source was seen to fall back to; NoOffset: it was not.
+func (p *promoted) shortest() kafka.Offset {
+	for _, r := range p.topic.LossRangesOf(p.id.Partition).List {
+		if r.Cause == p.cause && r.State == meta.RangeRewound {
+			return r.From
+		}
+	}
+	return kafka.NoOffset
+}
+
+// doubts are what has to be remembered besides late records: that the source is shorter than it was, and what cannot be compared.
+func (p *promoted) doubts() (list []controller.PartitionRange) {
+	if end := lower(p.knownFrom(), p.shortest()); p.now.offset < end {
+		list = append(list, controller.PartitionRange{ID: p.id, Cause: p.cause, From: p.now.offset, To: end, IsRewound: true})
+	}
+	if span := p.search.Uncertain(); p.search.IsDone() && !span.IsEmpty() {
+		list = append(list, controller.PartitionRange{ID: p.id, Cause: meta.RangeUncertain, From: span.From, To: min(span.To,
+			p.lateFrom())})
+	}
+	return list
 }
 
 // rewound are the offsets that an operator has dealt with, and that the source can give to other records now.
 func (p *promoted) rewound() (list []controller.PartitionRange) {
-	for _, r := range p.topic.LossRangesOf(p.id.Partition).List {
-		if r.Cause == p.cause && r.IsSettled() && r.To > p.now.offset {
-			list = append(list, controller.PartitionRange{ID: p.id, Cause: p.cause, From: p.now.offset, To: r.To})
+	ranges, from := p.topic.LossRangesOf(p.id.Partition), p.now.offset
+	if p.witness == witnessDiffers && ranges.Witness == p.witnessed { // saving finds those that are here already
+		from = 0
+	}
+	for _, r := range ranges.List {
+		if r.Cause == p.cause && r.IsSettled() && r.To > from {
+			list = append(list, controller.PartitionRange{ID: p.id, Cause: p.cause, From: from, To: r.To})
 		}
 	}
 	return list
@@ -179,32 +220,54 @@ func (p *promoted) rewound() (list []controller.PartitionRange) {
 func (k *keeper) compareEnds(ctx context.Context, l meta.Link, all []*promoted) []*promoted {
 	var due []*promoted
 	for _, p := range all {
-		if p.search.IsDone() && p.compared != p.now && !k.s.o.Faults.Plants(k.s.o.Faults.TrustsOldSite) {
+		if p.isCompared() && p.compared != p.now && !k.s.o.Faults.Plants(k.s.o.Faults.TrustsOldSite) {
 			top := lower(p.knownFrom(), p.topic.Mirror.End(p.id.Partition)) // what a way back has written there has other offsets here
 			if p.isNew() {
 				top = 0
 			}
 			p.compared, p.search = p.now, convert.NewParting(lower(top, p.now.offset))
+			p.witness, p.witnessed = witnessStands, p.topic.LossRangesOf(p.id.Partition).Witness
+			if p.cause == meta.RangeLate && 0 < p.witnessed.End && p.witnessed.End <= p.now.offset {
+				p.witness = witnessDue
+			}
 		}
-		if !p.search.IsDone() {
+		if !p.isCompared() {
 			due = append(due, p)
 		}
 	}
 	slices.SortStableFunc(due, func(a, b *promoted) int { return a.triedAt.Compare(b.triedAt) })
 	began := k.s.o.Clock.Now()
 	for _, p := range due {
-		for ok := true; ok && !p.search.IsDone() && k.s.o.Clock.Since(began) < compareFor; ok = p.failure == nil {
+		for ok := true; ok && !p.isCompared() && k.s.o.Clock.Since(began) < compareFor; ok = p.failure == nil {
 			p.triedAt, p.failure = k.s.o.Clock.Now(), k.searchOn(ctx, l, p)
 		}
 	}
-	return slices.DeleteFunc(due, func(p *promoted) bool { return p.search.IsDone() })
+	return slices.DeleteFunc(due, (*promoted).isCompared)
+}
+
+func (p *promoted) isCompared() bool { return p.search.IsDone() && p.witness != witnessDue }
+
+// take goes on with both sides of the offsets that are due. It reports false if one of them has told nothing.
+func (p *promoted) take(here, there convert.Side) bool {
+	if p.witness != witnessDue {
+		return p.search.Take(here, there)
+	}
+	if there.To == there.From && !there.Ended && there.From < p.witnessed.End {
+		return false
+	}
+	if p.witness = witnessStands; len(there.Records) > 0 && there.Records[0].Sum != p.witnessed.Sum {
+		p.witness = witnessDiffers
+	}
+	return true
 }
 
 func (k *keeper) searchOn(ctx context.Context, l meta.Link, p *promoted) *source.Error {
 	call := mirrorcall.Call{Kind: mirrorcall.Compare, Link: l.Name, Topics: []string{p.topic.Name}, Partition: p.id.Partition}
-	call.From, call.To = p.search.Next()
+	if call.From, call.To = p.search.Next(); p.witness == witnessDue {
+		call.From, call.To = p.witnessed.End-1, p.witnessed.End
+	}
 	a := k.s.Answer(ctx, call, k.s.submit)
-	if a.Error == nil && !p.search.Take(a.Here, a.There) {
+	if a.Error == nil && !p.take(a.Here, a.There) {
 		a.Error = source.Errorf(source.Failed, "one side has sent no records from offset %d on", call.From)
 	}
 	if a.Error == nil {

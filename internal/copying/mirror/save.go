@@ -68,6 +68,7 @@ func (s *Service) saveHere(ctx context.Context, from Source, call mirrorcall.Cal
 		return step, err
 	}
 	want.To = done.To
+	want.Witness.End, want.Witness.Sum = done.Last()
 	_, err = s.submit(ctx, controller.SettleRanges{Ranges: []controller.PartitionRange{want}, State: meta.RangeSaved})
 	return mirrorcall.Saving{Next: done.To, Saved: done.Saved, Present: done.Present, Superseded: done.Superseded}, err
 }
@@ -93,13 +94,17 @@ func (s *Service) beginSaving(ctx context.Context, from Source, t *meta.Topic, r
 	}
 	o, ranges := p.Offsets(), t.LossRangesOf(r.ID.Partition)
 	target := salvage.Target{Partition: kafka.TopicPartition{Topic: t.Name, Partition: r.ID.Partition},
-		Promoted: max(0, t.Mirror.End(r.ID.Partition)), IsKeyed: p.Config().Compact, Rewinds: ranges.Rewinds}
+		Promoted: max(0, t.Mirror.End(r.ID.Partition)), IsKeyed: p.Config().Compact, Rewinds: ranges.Rewinds,
+		KeepsTimes: !p.Config().LogAppendTime}
 	returned, hasReturned := t.Mirror.ReturnedEndOf(r.ID.Partition)
 	if back := t.Mirror.Return; back != nil {
 		target.Returner, target.Returned = &back.Producer, returned.Here
 	}
 	x := &saving{Piece: &salvage.Piece{Target: target}, of: r, p: p, epoch: o.Epoch, first: r.From,
 		resume: lower(ranges.SavingFrom, o.LogEnd), began: o.LogEnd}
+	if ranges.Rewinds > 0 && target.KeepsTimes { // records that the source has kept through that may be saved already
+		x.resume = min(x.resume, target.Promoted)
+	}
 	if target.IsKeyed {
 		x.first = firstThatCounts(ranges, target.Promoted)
 		if hasReturned && !returned.IsLost && x.first == target.Promoted && r.From >= returned.There { // all these are older

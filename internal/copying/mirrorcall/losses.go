@@ -19,6 +19,7 @@ const (
 	LateWrites LossCause = "late"
 	Recreated  LossCause = "recreated"
 	Deleted    LossCause = "deleted"
+	Uncertain  LossCause = "uncertain"
 )
 
 // IsAtSource reports whether the source has taken the records after the promotion, so that they can be saved.

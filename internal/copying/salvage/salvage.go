@@ -37,10 +37,11 @@ const (
 
 // Target is the partition here.
 type Target struct {
-	Partition kafka.TopicPartition
-	Promoted  kafka.Offset // records from here on are those of its own clients
-	IsKeyed   bool         // it is compacted
-	Rewinds   int64        // see meta.LossRanges
+	Partition  kafka.TopicPartition
+	Promoted   kafka.Offset // records from here on are those of its own clients
+	IsKeyed    bool         // it is compacted
+	Rewinds    int64        // see meta.LossRanges
+	KeepsTimes bool         // a saved record has its own timestamp
 	// Returner is the producer with which a way back has written records of this partition to the source; nil: none has.
 	// A source that returns with an older disk gives that id to others, so it only tells which records to look for here.
 	Returner *kafka.ProducerID
@@ -108,12 +109,12 @@ func (p *Piece) mark(at kafka.Offset) string {
 	return p.Partition.String() + "@" + strconv.FormatInt(int64(at), 10)
 }
 
-// savedFrom is the source's offset of a record here that was saved into this partition since the last rewind, or NoOffset.
+// savedFrom is the source's offset of a record here that was saved into this partition, or NoOffset.
 func (p *Piece) savedFrom(r record.Record) kafka.Offset {
 	if len(r.Headers) == 0 || r.Headers[len(r.Headers)-1].Key != Header {
 		return kafka.NoOffset
 	}
-	if rewinds, isSaved := rewindsOf(r); p.IsKeyed && (!isSaved || rewinds != p.Rewinds) {
+	if rewinds, isSaved := rewindsOf(r); p.IsKeyed && (!isSaved || rewinds != p.Rewinds && !p.KeepsTimes) {
 		return kafka.NoOffset
 	}
 	mark := string(r.Headers[len(r.Headers)-1].Value)
@@ -183,7 +184,7 @@ func (p *Piece) original(r record.Record) *late {
 	}
 	x := &p.records[i]
 	isAlike := bytes.Equal(x.Key, r.Key) && bytes.Equal(x.Value, r.Value) && (x.Value == nil) == (r.Value == nil)
-	if !isAlike || isCopied && x.Timestamp != r.Timestamp {
+	if !isAlike || (isCopied || p.KeepsTimes) && x.Timestamp != r.Timestamp {
 		return nil
 	}
 	return x
@@ -191,11 +192,11 @@ func (p *Piece) original(r record.Record) *late {
 
 // supersedes reports whether a record here is newer than a late one of its key.
 func (p *Piece) supersedes(r record.Record, x late) bool {
-	if at := p.savedFrom(r); at != kafka.NoOffset {
-		return at > x.Offset
-	}
 	if rewinds, isSaved := rewindsOf(r); isSaved && rewinds < p.Rewinds { // the source took it before all that it has now
 		return false
+	}
+	if at := p.savedFrom(r); at != kafka.NoOffset {
+		return at > x.Offset
 	}
 	if p.Promoted <= r.Offset && r.Offset < p.Returned { // but x may have gone back before it, and be compacted away here
 		return x.isOfReturner && r.Timestamp >= x.Timestamp
@@ -223,6 +224,15 @@ func (p *Piece) See(r record.Record) {
 			p.Superseded = append(p.Superseded, x.Offset)
 		}
 	}
+}
+
+// Last is the offset behind its last record, with that record's sum; 0: it has none.
+func (p *Piece) Last() (end kafka.Offset, sum uint64) {
+	if len(p.records) == 0 {
+		return 0, 0
+	}
+	last := p.records[len(p.records)-1].Record
+	return last.Offset + 1, convert.SumOf(last)
 }
 
 // HasDue reports whether records are left to append.

@@ -117,7 +117,8 @@ func (h *history) safeHere() kafka.Offset {
 func partedAt(t mirrorcall.Topic, index kafka.PartitionIndex) kafka.Offset {
 	from := kafka.Offset(math.MaxInt64)
 	for _, x := range t.Losses {
-		if x.Partition == index && (x.Cause == mirrorcall.LateWrites || x.Cause == mirrorcall.Unchecked && x.IsOpen()) {
+		isDoubt := x.IsOpen() && (x.Cause == mirrorcall.Unchecked || x.Cause == mirrorcall.Uncertain)
+		if x.Partition == index && (x.Cause == mirrorcall.LateWrites || isDoubt) {
 			from = min(from, x.From)
 		}
 	}

@@ -41,6 +41,8 @@ func Meaning(cause mirrorcall.LossCause) string {
 		return "the source has records there which this cluster lacks"
 	case mirrorcall.Deleted:
 		return "the source took them after the promotion, and deleted their topic before they were saved"
+	case mirrorcall.Uncertain:
+		return "the source may have taken other records there, and this cluster no longer has its own to compare"
 	case mirrorcall.Recreated:
 		return "the source has made the topic anew, and has records there which this cluster lacks"
 	}
@@ -84,6 +86,8 @@ func ofLosses(s mirrorcall.Status) (found []finding) {
 				continue
 			case x.Cause == mirrorcall.Skipped, x.Cause == mirrorcall.Deleted:
 				f.cause = SkippedRecords
+			case x.Cause == mirrorcall.Uncertain:
+				f.cause, f.cure = Uncompared, "Look at them at the source with `holdfast consume`, and copy what is new. "+acceptThem
 			case x.Cause == mirrorcall.Unchecked:
 				f.cause = UncheckedRecords
 			case x.Cause == mirrorcall.Tombstones && (t.IsCopying() || t.Phase == "forced"): // any other promotion compares the keys
