@@ -287,3 +287,65 @@ func TestSave_WithoutACommonRecord(t *testing.T) {
 		})
 	}
 }
+
+// The source keeps the first saved record, and has another at the same end. This cluster has deleted what it saved.
+func TestSave_RepeatsNothingThatItCannotFind(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startOrders(t, 1)
+		s.wantPromoted(planned)
+		s.write("orders", 10, 11)
+		older := s.there.boxes[0].copyDisk()
+		s.rewind(s.there.boxes[0].copyDisk()) // the leader epoch is the same after both starts
+		s.write("orders", 11, 12)
+		s.save()
+		s.here.mustTrim("orders", 12)
+		s.rewind(older)
+		s.write("orders", 50, 51)
+		if done := s.save(); len(done) != 1 || done[0].Uncertain != 1 {
+			t.Errorf("%+v", done)
+		}
+		s.wantValues("orders", []string{"50"})
+		s.awaitTroubles("warning uncompared")
+	})
+}
+
+func TestSave_AnAcceptedRangeHidesNoOtherHistory(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startSites(t, 1, 1)
+		s.topic("orders", 1)
+		s.write("orders", 0, 2)
+		older := s.there.boxes[0].copyDisk()
+		s.write("orders", 2, 4)
+		s.mirror("orders")
+		s.wantPromoted(planned)
+		s.write("orders", 4, 6)
+		s.awaitLosses("orders-0 late 4 to 5 open")
+		s.acceptAll()
+		s.rewind(older)
+		s.write("orders", 50, 55)
+		s.save()
+		s.wantValues("orders", slices.Concat(numbers(0, 4), numbers(50, 55)))
+	})
+}
+
+// The source had compacted the key away before the copy was made, and returns with a disk that has it.
+func TestSave_RevivesNoKeyThatWasDeletedBeforeTheMove(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startSites(t, 1, 1)
+		s.topic("prices", 1, quickCompaction...)
+		s.there.put("prices", "gone", []byte("1"))
+		older := s.there.boxes[0].copyDisk()
+		s.there.put("prices", "gone", nil)
+		s.there.awaitCompacted("prices", "gone=")
+		s.mirror("prices")
+		s.wantPromoted(planned)
+		s.rewind(older)
+		for range 30 {
+			s.there.put("prices", "tea", []byte("1"))
+		}
+		s.save()
+		if got := s.table("prices"); !slices.Equal(got, []string{"other=1", "tea=1"}) {
+			t.Errorf("the table is %q", got)
+		}
+	})
+}

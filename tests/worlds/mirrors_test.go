@@ -214,7 +214,7 @@ func (m *copying) safeSince(dice *rand.Rand) (since time.Time) {
 		asked := time.Now()
 		status, err := m.through(c).Status(ctx)
 		if err == nil && (status.Window == mirrorcall.Never || status.Listed > 0) {
-			return errors.New("no round has copied everything")
+			return errors.Join(errors.New("no round has copied everything"), m.acceptUnchecked(ctx, m.through(c)))
 		}
 		since = asked.Add(-status.Window)
 		return err

@@ -16,7 +16,7 @@ func TestWorlds_FindPlantedFaults(t *testing.T) {
 		{"window-covers-all", "upheavals", "loss window.*(no stored range has it|has group)"},
 		{"ranges-forgotten", "upheavals", "no stored range has it"},
 		{"all-is-equal", "upheavals", "called equal differs"},
-		{"half-copy-counts", "restores", "lacks record"},
+		{"half-copy-counts", "restores", "lacks record|a claim counts"},
 		{"half-copy-counts", "claims", "a claim counts"},
 		{"sweep-by-newest", "backups", "is missing in the store"},
 		{"purge-before-expiry", "restores", "is missing in the store"},

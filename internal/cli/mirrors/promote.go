@@ -200,10 +200,6 @@ func (o *promote) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 	}
 	writeChanges(p, plan.Raised, nil)
 	if !plan.IsDue() {
-		writeLosses(p, plan.Losses)
-		for _, n := range plan.Limited {
-			p.Line("group %s, %s-%d: %s", n.Group, n.Topic, n.Partition, n.Text)
-		}
 		writeMoves(p, plan.Groups, wide)
 		return
 	}
@@ -223,6 +219,10 @@ func (o *promote) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 		if t.Groups != "" {
 			p.Line("%s goes on waiting for these groups: %s", t.Topic, display.Clean(t.Groups))
 		}
+	}
+	writeLosses(p, plan.Losses)
+	for _, n := range plan.Limited {
+		p.Line("group %s, %s-%d: %s", n.Group, n.Topic, n.Partition, n.Text)
 	}
 	writeMoves(p, plan.Groups, wide)
 	writeBorder(p, plan.Border, wide)

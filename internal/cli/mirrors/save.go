@@ -99,6 +99,10 @@ func writeSalvages(p *page, done []cutover.Salvage, wide bool) {
 		} else if n > 0 {
 			p.Line("%s: %s left out, whose keys have a newer state here: offsets %v", place, count(n, "record"), s.Superseded)
 		}
+		if s.Uncertain > 0 {
+			p.Line("%s: %s left out as uncertain: the source has rewound, and what was saved before is no longer here to compare", place,
+				count(s.Uncertain, "offset"))
+		}
 		if s.Gone > 0 {
 			p.Line("%s: the source no longer has %s of %s", place, count(s.Gone, "offset"), mirrored.Offsets(s.Loss))
 		}
@@ -111,10 +115,13 @@ func writeSalvages(p *page, done []cutover.Salvage, wide bool) {
 
 // unsaved is the error for the first range that stays open.
 func unsaved(link string, list []cutover.Salvage) error {
-	i := slices.IndexFunc(list, func(s cutover.Salvage) bool { return s.Error != nil || s.Gone > 0 })
+	i := slices.IndexFunc(list, func(s cutover.Salvage) bool { return s.Error != nil || s.Gone+s.Uncertain > 0 })
 	switch {
 	case i < 0:
 		return nil
+	case list[i].Error == nil && list[i].Gone == 0:
+		return failure.WithFix(fmt.Errorf("%s: some late records may be new, and were not saved", mirrored.PlaceOf(list[i].Loss)),
+			"`%s` lists them as uncertain. Read them at the source, and copy what is new.", shell.Holdfast("mirror losses", link))
 	case list[i].Error == nil:
 		return failure.WithFix(fmt.Errorf("%s: the source has deleted or lost late records", mirrored.PlaceOf(list[i].Loss)),
 			"Tell their producers. `%s` then ends the warning.", shell.Holdfast("mirror accept", link).With("--cause",

@@ -36,6 +36,7 @@ type PartitionRange struct {
 	// IsRewound notes offsets that the source has lost, and Witness is the last record of a late range that is saved.
 	IsRewound bool
 	Witness   meta.Witness
+	Doubted   kafka.Offset // of a range that becomes rewound; see meta.LossRanges
 }
 
 // RangesAtOnce is how many ranges fit into one command.
@@ -108,6 +109,7 @@ func (c SettleRanges) decide(d *decision) (Reply, error) {
 				after.Witness = r.Witness
 			}
 		case c.State == meta.RangeRewound:
+			after.Doubted = max(after.Doubted, r.Doubted)
 			return after.Rewound()
 		}
 		return after

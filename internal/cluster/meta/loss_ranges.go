@@ -98,6 +98,8 @@ type LossRanges struct {
 	Rewinds int64
 	// Witness is the last late record that was saved. A source that has another one there has used the offsets again.
 	Witness Witness
+	// Doubted: late records below it may have been saved before the last rewind.
+	Doubted kafka.Offset
 }
 
 // Witness is a record of the source. The zero value is none.
@@ -188,7 +190,7 @@ func (l LossRanges) InTopic(id kafka.TopicID) LossRanges {
 	if id == l.Recreated {
 		return l
 	}
-	l.List, l.Recreated = slices.Clone(l.List), id
+	l.List, l.Recreated, l.Doubted = slices.Clone(l.List), id, 0
 	for i, r := range l.List {
 		if r.Cause.IsAtSource() && r.State == RangeOpen {
 			l.List[i].Cause = RangeDeleted
@@ -257,6 +259,7 @@ func (l *LossRanges) body(dst []byte) []byte {
 	dst = bin.AppendUvarint(bin.AppendUUID(dst, l.ID.TopicID), uint32(l.ID.Partition))
 	dst = bin.AppendUvarlong(bin.AppendUUID(dst, l.Recreated), uint64(l.Rewinds))
 	dst = bin.AppendVarlong(bin.AppendUvarlong(dst, uint64(l.Witness.End)), int64(l.Witness.Sum))
+	dst = bin.AppendUvarlong(dst, uint64(l.Doubted))
 	dst = bin.AppendUvarint(bin.AppendVarlong(dst, int64(l.SavingFrom)), uint32(len(l.List)))
 	for _, r := range l.List {
 		dst = bin.AppendUvarint(bin.AppendUvarint(dst, uint32(r.Cause)), uint32(r.State))
@@ -269,7 +272,8 @@ func (l *LossRanges) body(dst []byte) []byte {
 func decodeLossRanges(r *bin.Reader) *LossRanges {
 	id := kafka.TopicIDPartition{TopicID: kafka.TopicID(r.UUID()), Partition: kafka.PartitionIndex(bounded(r, math.MaxInt32))}
 	l := &LossRanges{ID: id, Recreated: kafka.TopicID(r.UUID()), Rewinds: natural(r),
-		Witness: Witness{kafka.Offset(natural(r)), uint64(r.Varlong())}, SavingFrom: kafka.Offset(r.Varlong())}
+		Witness: Witness{kafka.Offset(natural(r)), uint64(r.Varlong())}, Doubted: kafka.Offset(natural(r)),
+		SavingFrom: kafka.Offset(r.Varlong())}
 	for range count(r, math.MaxInt32, 6) {
 		x := LossRange{Cause: RangeCause(bounded(r, math.MaxUint8)), State: RangeState(bounded(r, uint32(RangeRewound))),
 			From: kafka.Offset(natural(r)), To: kafka.Offset(natural(r)), Offsets: natural(r), At: kafka.Timestamp(r.Varlong())}

@@ -20,7 +20,7 @@ const compareFor = 3 * time.Second
 // lateWatch is what a keeper remembers of the promoted partitions at the source.
 type lateWatch struct {
 	partitions map[kafka.TopicIDPartition]*promoted
-	at         time.Time // its last look has ended
+	dials      int64 // of the source, at its last look
 }
 
 // promoted is one partition of a topic that was promoted.
@@ -67,7 +67,6 @@ func (k *keeper) watchPromoted(ctx context.Context, from Source, l meta.Link, cl
 		return err
 	}
 	uncompared := k.compareEnds(ctx, l, all)
-	k.late.at = k.s.o.Clock.Now()
 	var ranges, rewound []controller.PartitionRange
 	var late []mirrorcall.Late
 	for _, p := range all {
@@ -110,8 +109,11 @@ func (k *keeper) promotedAt(ctx context.Context, from Source, l meta.Link, clust
 		return nil, err
 	}
 	known := k.late.partitions
-	if k.s.o.Clock.Since(k.late.at) > 2*RoundEvery { // the source was away, and may have come back with other records
-		known = nil
+	if dials := from.Dials(); dials != k.late.dials { // it may have come back with other records, and the same ends
+		k.late.dials = dials
+		for _, p := range known {
+			p.compared.offset = kafka.NoOffset
+		}
 	}
 	k.late.partitions = map[kafka.TopicIDPartition]*promoted{}
 	for _, t := range topics {
@@ -205,12 +207,14 @@ func (p *promoted) doubts() (list []controller.PartitionRange) {
 // rewound are the offsets that an operator has dealt with, and that the source can give to other records now.
 func (p *promoted) rewound() (list []controller.PartitionRange) {
 	ranges, from := p.topic.LossRangesOf(p.id.Partition), p.now.offset
-	if p.witness == witnessDiffers && ranges.Witness == p.witnessed { // saving finds those that are here already
-		from = 0
+	doubted := kafka.Offset(0)
+	partsLower := p.search.IsDone() && p.search.First() != kafka.NoOffset && p.search.First() < p.knownFrom()
+	if partsLower || p.witness == witnessDiffers && ranges.Witness == p.witnessed { // saving finds those that are here already
+		from, doubted = 0, max(0, ranges.Witness.End-1)
 	}
 	for _, r := range ranges.List {
 		if r.Cause == p.cause && r.IsSettled() && r.To > from {
-			list = append(list, controller.PartitionRange{ID: p.id, Cause: p.cause, From: from, To: r.To})
+			list = append(list, controller.PartitionRange{ID: p.id, Cause: p.cause, From: from, To: r.To, Doubted: doubted})
 		}
 	}
 	return list

@@ -35,6 +35,7 @@ type saving struct {
 	first, seen kafka.Offset
 	// An earlier saving may have appended in [resume, began).
 	resume, began kafka.Offset
+	doubted       kafka.Offset // see meta.LossRanges
 }
 
 // saveHere saves the first records of a range, or comes nearer to that.
@@ -101,7 +102,7 @@ func (s *Service) beginSaving(ctx context.Context, from Source, t *meta.Topic, r
 		target.Returner, target.Returned = &back.Producer, returned.Here
 	}
 	x := &saving{Piece: &salvage.Piece{Target: target}, of: r, p: p, epoch: o.Epoch, first: r.From,
-		resume: lower(ranges.SavingFrom, o.LogEnd), began: o.LogEnd}
+		resume: lower(ranges.SavingFrom, o.LogEnd), began: o.LogEnd, doubted: ranges.Doubted}
 	if ranges.Rewinds > 0 && target.KeepsTimes { // records that the source has kept through that may be saved already
 		x.resume = min(x.resume, target.Promoted)
 	}
@@ -110,6 +111,9 @@ func (s *Service) beginSaving(ctx context.Context, from Source, t *meta.Topic, r
 		if hasReturned && !returned.IsLost && x.first == target.Promoted && r.From >= returned.There { // all these are older
 			x.first = max(x.first, returned.Here)
 		}
+	}
+	if x.mayRepeat() && !dryRun {
+		return s.leaveUncertain(ctx, r, x.doubted)
 	}
 	if err := x.checkWhole(); err != nil || dryRun {
 		return nil, mirrorcall.Saving{Next: r.From}, err
@@ -135,6 +139,22 @@ func (s *Service) beginSaving(ctx context.Context, from Source, t *meta.Topic, r
 	}
 	x.seen = min(x.first, x.resume)
 	return x, step, nil
+}
+
+// mayRepeat reports whether records of the range may have been saved before, and can no longer be found here.
+func (x *saving) mayRepeat() bool {
+	l := x.p.Log()
+	return x.of.From < x.doubted && (!x.KeepsTimes || l.Start() > x.Promoted || l.Told().Used > x.Promoted)
+}
+
+// leaveUncertain ends the first offsets of a late range, and leaves them to an operator.
+func (s *Service) leaveUncertain(ctx context.Context, r controller.PartitionRange, below kafka.Offset) (*saving, mirrorcall.Saving, error) {
+	r.To = min(r.To, below)
+	err := s.storeRanges(ctx, []controller.PartitionRange{{ID: r.ID, Cause: meta.RangeUncertain, From: r.From, To: r.To}})
+	if err == nil {
+		_, err = s.submit(ctx, controller.SettleRanges{Ranges: []controller.PartitionRange{r}, State: meta.RangeAccepted})
+	}
+	return nil, mirrorcall.Saving{Next: r.To, Uncertain: true}, err
 }
 
 // firstThatCounts is from where records here may be newer than late ones: the promotion, or what the source has lost.
@@ -241,7 +261,9 @@ func (x *saving) scan(o partition.Offsets) error {
 	if unread != nil {
 		return unread
 	}
-	x.seen = lower(end, undecided)
+	if x.seen = lower(end, undecided); x.mayRepeat() { // the next call begins anew
+		return source.Errorf(source.Failed, "records here were removed while they were read")
+	}
 	return x.checkWhole()
 }
 

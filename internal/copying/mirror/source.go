@@ -31,6 +31,8 @@ type Source interface {
 	Sizes(ctx context.Context, topics map[string]int) (map[string]int64, error)
 	Writers(ctx context.Context, topics map[string]int) map[string]source.Writers
 	Access(ctx context.Context) (source.Access, error)
+	// Dials grows with each new connection, and so whenever a broker of the source has started again.
+	Dials() int64
 }
 
 // Reader fetches from one broker of a source. It is for one goroutine.

@@ -69,7 +69,9 @@ func (s *Service) digest(ctx context.Context, from Source, call mirrorcall.Call)
 		to = call.To
 	}
 	here, err = ownSide(p, call.From, to)
-	here.Cleaned = p.Log().Told().Used
+	if here.Cleaned = p.Log().Told().Used; isCompacted(t) || t.Mirror.WasCompacted { // the source may have removed them before the copy
+		here.Cleaned = max(here.Cleaned, t.Mirror.End(call.Partition))
+	}
 	if s.o.Faults.Plants(s.o.Faults.ComparesWithItself) {
 		here = there
 	}

@@ -61,9 +61,11 @@ type Saving struct {
 	// Next is the offset at the source up to which the step has come.
 	Next kafka.Offset `json:"next"`
 	// Gone: the source no longer has these offsets.
-	Gone    bool `json:"gone,omitzero"`
-	Saved   int  `json:"saved,omitzero"`
-	Present int  `json:"present,omitzero"` // were here already
+	Gone bool `json:"gone,omitzero"`
+	// Uncertain: they may have been saved before, and are left to an operator.
+	Uncertain bool `json:"uncertain,omitzero"`
+	Saved     int  `json:"saved,omitzero"`
+	Present   int  `json:"present,omitzero"` // were here already
 	// Superseded are the offsets of records whose keys have a newer state here.
 	Superseded []kafka.Offset `json:"superseded,omitzero"`
 	// WaitsFor says why it has not come further. While IsReading, Seen is how far the records here are read.

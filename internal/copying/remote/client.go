@@ -37,6 +37,7 @@ type Source struct {
 	id      string
 	servers []string
 	client  *kgo.Client
+	dials   atomic.Int64
 }
 
 // Open reads the properties of a link, and the files that they name. It does not connect.
@@ -65,10 +66,13 @@ func Open(properties []config.Setting, e env.Env) (*Source, error) {
 	if s.login, err = security.SASL(e.FS); err != nil {
 		return nil, err
 	}
-	s.client, err = s.newClient(new(atomic.Int64), kgo.SeedBrokers(s.servers...), kgo.RequestRetries(2),
+	s.client, err = s.newClient(&s.dials, kgo.SeedBrokers(s.servers...), kgo.RequestRetries(2),
 		kgo.MetadataMinAge(100*time.Millisecond))
 	return s, err
 }
+
+// Dials counts the connections that it has begun, without those of its readers.
+func (s *Source) Dials() int64 { return s.dials.Load() }
 
 // Close ends its connections, but not those of its readers.
 func (s *Source) Close() { s.client.Close() }

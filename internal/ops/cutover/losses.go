@@ -80,8 +80,10 @@ type Salvage struct {
 	// Superseded are the offsets of records that were left out, because their keys have a newer state here.
 	Superseded []kafka.Offset `json:"superseded,omitzero"`
 	// Gone counts the offsets that the source no longer has. They stay open.
-	Gone  int64         `json:"gone,omitzero"`
-	Error *source.Error `json:"error,omitzero"`
+	Gone int64 `json:"gone,omitzero"`
+	// Uncertain counts the offsets that were left out, because they may have been saved before.
+	Uncertain int64         `json:"uncertain,omitzero"`
+	Error     *source.Error `json:"error,omitzero"`
 }
 
 // PlanSalvage lists the late records that the link has noticed, and changes nothing.
@@ -186,6 +188,8 @@ func (l Link) saveRange(ctx context.Context, s *Salvage) *source.Error {
 			return causeOf(err)
 		case waits != "":
 			return source.Errorf(Behind, "at offset %d: %s", rest.From, waits)
+		case step.Uncertain:
+			s.Uncertain += int64(step.Next - rest.From)
 		case step.Gone:
 			s.Gone += int64(step.Next - rest.From)
 		}

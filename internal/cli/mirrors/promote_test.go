@@ -1,0 +1,31 @@
+package mirrors
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops/cutover"
+	"holdfast/internal/protocol/kafka"
+)
+
+func TestPlan_ShowsEveryRangeAndLoweredOffset(t *testing.T) {
+	plan := cutover.PromotionPlan{Topics: []cutover.Opening{{Topic: "orders"}},
+		Limited: []mirrorcall.Note{{Group: "billing", Topic: "orders", Error: source.Error{Text: "it is lowered"}}}}
+	want := []string{"group billing, orders-0: it is lowered"}
+	for i := range kafka.Offset(150) {
+		plan.Losses = append(plan.Losses, mirrorcall.Loss{Topic: "orders", Cause: mirrorcall.Unchecked, From: 10 * i, To: 10*i + 5})
+		want = append(want, fmt.Sprintf(" %d to %d ", 10*i, 10*i+4))
+	}
+	for _, force := range []bool{false, true} {
+		var p page
+		(&promote{promotion: cutover.Promotion{Force: force}}).writePlan(&p, plan, false)
+		for _, text := range want {
+			if !strings.Contains(p.String(), text) {
+				t.Fatalf("with force %t it lacks %q:\n%s", force, text, p.String())
+			}
+		}
+	}
+}
