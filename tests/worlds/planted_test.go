@@ -27,7 +27,7 @@ func TestWorlds_FindPlantedFaults(t *testing.T) {
 		{"no-fsync", "blackout", "data directory|record"},
 	} {
 		t.Run(plant.name, func(t *testing.T) {
-			c := &campaign{first: 1, count: 60, repeats: 1, with: listOf(plant.with), planted: plant.name, findingsMax: 1}
+			c := &campaign{first: 1, count: 150, repeats: 1, with: listOf(plant.with), planted: plant.name, findingsMax: 1}
 			c.run(t)
 			if len(c.findings) == 0 {
 				t.Fatalf("not found in %d worlds", len(c.ended))

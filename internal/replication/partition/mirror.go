@@ -137,6 +137,9 @@ func (m Mirror) Trim(confirmed permit.Confirmed, before kafka.Offset, released p
 // admitOthersLocked answers whether anybody but a link may take an offset. After a promotion it first fills the log up to
 // where the source had ended.
 func (p *Partition) admitOthersLocked(a *after) (AppendResult, bool) {
+	if p.mu.term.IsMirror && p.mu.suspended { // it may have missed the promotion
+		return AppendResult{Code: kafka.ErrNotLeaderOrFollower}, false
+	}
 	if p.mu.term.IsMirror {
 		return AppendResult{Code: kafka.ErrPolicyViolation, Message: MirrorRefusal}, false
 	}
