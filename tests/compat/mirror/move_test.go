@@ -171,6 +171,8 @@ func (m *move) run(rounds int) {
 	late.consume(t, m.kafka.Addr(), 1500)
 	load.finish(t)
 	m.awaitEnds()
+	// Kafka's cleaner may have removed the copy's last record during a kill. In any other topic, that would stop the promotion.
+	m.here.Do("mirror", "accept", old, "--topics", compacted, "--cause", "unchecked", "--yes")
 	m.here.Do("mirror", "verify", "--link", old)
 	m.here.Do("mirror", "promote", "--link", old, "--yes")
 
