@@ -154,9 +154,10 @@ func (y yard) hire(id string) *hand {
 func (h *hand) beat(epoch int32) (out *kmsg.ShareGroupHeartbeatResponse) {
 	h.yard.t.Helper()
 	h.within(20*time.Second, "a heartbeat succeeds", func() bool {
-		out = request[*kmsg.ShareGroupHeartbeatResponse](h.yard.t, h.admin,
-			&kmsg.ShareGroupHeartbeatRequest{GroupID: "work", MemberID: h.id, MemberEpoch: epoch, SubscribedTopicNames: []string{"jobs"}})
-		return out.ErrorCode == 0
+		q := &kmsg.ShareGroupHeartbeatRequest{GroupID: "work", MemberID: h.id, MemberEpoch: epoch, SubscribedTopicNames: []string{"jobs"}}
+		var err error
+		out, err = q.RequestWith(h.yard.t.Context(), h.admin)
+		return err == nil && out.ErrorCode == 0
 	})
 	return out
 }

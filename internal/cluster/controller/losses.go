@@ -81,6 +81,9 @@ func (x *transition) goOnShort(end kafka.Offset, reason string) {
 		end = min(end, old.Cut)
 	}
 	x.next.Forced = &meta.ForcedRecovery{LeaderEpoch: x.old.LeaderEpoch + 1, Cut: max(end, 0), At: x.d.in.Now, Reason: reason}
+	if x.d.image.FeatureLevel() >= meta.LevelPauses {
+		x.next.Forced.ForkedBefore = x.d.image.ForkedAt(x.old)
+	}
 	x.renew = true
 	x.settle()
 }

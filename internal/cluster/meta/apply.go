@@ -159,6 +159,8 @@ func levelOf(r Record) FeatureLevel {
 		return LevelCutover
 	}
 	switch kind, version := r.Kind(), r.version(); {
+	case (kind == KindPartition || kind == KindPartitionChange) && version > 5:
+		return LevelPauses
 	case kind >= KindLossRanges, (kind == KindLink || kind == KindMirror) && version > 1:
 		return LevelCutover
 	case kind >= KindWalk, kind >= KindArchive && version > 1:

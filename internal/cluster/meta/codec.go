@@ -31,8 +31,8 @@ const frameHead = 3 // kind and version
 
 // versions holds the newest known version of each kind.
 var versions = map[Kind]uint8{
-	KindCluster: 1, KindFeatureLevel: 1, KindBroker: 4, KindTopic: 3, KindPartition: 5,
-	KindPartitionChange: 5, KindRemoveTopic: 1, KindConfig: 1, KindProducerIDs: 1, KindRemoveBroker: 1,
+	KindCluster: 1, KindFeatureLevel: 1, KindBroker: 4, KindTopic: 3, KindPartition: 6,
+	KindPartitionChange: 6, KindRemoveTopic: 1, KindConfig: 1, KindProducerIDs: 1, KindRemoveBroker: 1,
 	KindLeaderEpochs: 1, KindAccessRule: 1, KindRemoveAccessRule: 1, KindCredential: 1, KindRemoveCredential: 1,
 	KindQuota: 1, KindStatedDefaults: 1, KindStoredDefaults: 1,
 

@@ -10,8 +10,8 @@ import (
 
 func (p *PartitionRecord) version() uint8 {
 	switch {
-	case p.Forced != nil && p.Forced.Whole:
-		return 5
+	case p.Forced.leastVersion() > 4:
+		return p.Forced.leastVersion()
 	case p.Move != NoMove || p.Narrowed:
 		return 4
 	case p.Regrow != 0:
@@ -24,8 +24,8 @@ func (p *PartitionRecord) version() uint8 {
 
 func (c *PartitionChange) version() uint8 {
 	switch {
-	case c.Fields&SetForced != 0 && c.Forced != nil && c.Forced.Whole:
-		return 5
+	case c.Fields&SetForced != 0 && c.Forced.leastVersion() > 4:
+		return c.Forced.leastVersion()
 	case c.Fields&^setAllV3 != 0:
 		return 4
 	case c.Fields&^setAllV2 != 0:
@@ -34,6 +34,19 @@ func (c *PartitionChange) version() uint8 {
 		return 2
 	}
 	return 1
+}
+
+// leastVersion is that of a record which has all of the recovery. f may be nil.
+func (f *ForcedRecovery) leastVersion() uint8 {
+	switch {
+	case f == nil:
+		return 1
+	case f.Whole:
+		return 5
+	case f.ForkedBefore > 0:
+		return 6
+	}
+	return 2
 }
 
 // fieldsOf are all fields of a version.
@@ -105,8 +118,12 @@ func (p *PartitionRecord) fields(dst []byte, set PartitionFields) []byte {
 	if set&SetMove != 0 {
 		dst = bin.AppendBool(bin.AppendUvarint(dst, uint32(p.Move)), p.Narrowed)
 	}
-	if set&SetForced != 0 && p.Forced != nil && p.Forced.Whole {
+	switch version := p.Forced.leastVersion(); {
+	case set&SetForced == 0:
+	case version == 5:
 		dst = bin.AppendUvarint(dst, uint32(p.Forced.LostBefore))
+	case version == 6:
+		dst = bin.AppendUvarint(dst, uint32(p.Forced.ForkedBefore))
 	}
 	return dst
 }
@@ -135,7 +152,7 @@ func decodePartition(version uint8, r *bin.Reader) *PartitionRecord {
 	p := new(PartitionRecord)
 	p.decodeHead(r)
 	p.decodeFields(r, fieldsOf(version))
-	p.decodeWhole(r, version)
+	p.decodeEarlier(r, version)
 	return p
 }
 
@@ -144,19 +161,23 @@ func decodePartitionChange(version uint8, r *bin.Reader) *PartitionChange {
 	c.decodeHead(r)
 	c.Fields = PartitionFields(bounded(r, uint32(fieldsOf(version))))
 	c.decodeFields(r, c.Fields)
-	c.decodeWhole(r, version)
+	c.decodeEarlier(r, version)
 	return c
 }
 
-// decodeWhole reads what version 5 adds. Only a recovery without a loss is written in it.
-func (p *PartitionRecord) decodeWhole(r *bin.Reader, version uint8) {
+// decodeEarlier reads what the versions 5 and 6 say of the recoveries before the last one.
+func (p *PartitionRecord) decodeEarlier(r *bin.Reader, version uint8) {
 	switch {
 	case version < 5:
 	case p.Forced == nil:
-		r.Fail(fmt.Errorf("version 5 without a recovery: %w", errValue))
-	default:
+		r.Fail(fmt.Errorf("version %d without a recovery: %w", version, errValue))
+	case version == 5:
 		p.Forced.Whole = true
 		p.Forced.LostBefore = kafka.LeaderEpoch(bounded(r, math.MaxInt32))
+	default:
+		if p.Forced.ForkedBefore = kafka.LeaderEpoch(bounded(r, math.MaxInt32)); p.Forced.ForkedBefore == 0 {
+			r.Fail(fmt.Errorf("version 6 without an earlier recovery: %w", errValue))
+		}
 	}
 }
 

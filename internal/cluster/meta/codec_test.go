@@ -142,7 +142,7 @@ func TestCodec_NewerIsRefusedInPlainWords(t *testing.T) {
 		return append(append(bin.AppendUint16(b, kind), version), body...)
 	}
 	for name, b := range map[string][]byte{"kind": one(500, 1, 1, 2), "version": one(uint16(meta.KindTopic), 4, 1, 2),
-		"version 6": one(uint16(meta.KindPartition), 6, 1, 2)} {
+		"version 7": one(uint16(meta.KindPartition), 7, 1, 2)} {
 		_, err := meta.DecodeRecords(b)
 		var newer *meta.VersionError
 		if !errors.As(err, &newer) || !strings.Contains(err.Error(), "written by a newer version of Holdfast") {

@@ -45,6 +45,7 @@
 //	mirror_return.go    the way back of a promoted topic
 //	omission.go         what the loss window of a standby does not hold for
 //	loss_ranges.go      what a mirror has lost, or may have
+//	forks.go            since when a partition has had one line of logs
 //	partial.go          which copies are not known to be whole
 //	incident.go         the loss ledger: incidents in two rings
 //	codec_incident.go   their bodies

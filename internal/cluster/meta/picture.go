@@ -150,6 +150,9 @@ func (p *PartitionRecord) String() string {
 		if f.Whole {
 			s += fmt.Sprintf(" whole since e%d", f.LostBefore)
 		}
+		if f.ForkedBefore > 0 {
+			s += fmt.Sprintf(" forked in e%d", f.ForkedBefore)
+		}
 	}
 	if p.Regrow > 0 {
 		s += fmt.Sprintf(" regrows to %d", p.Regrow)

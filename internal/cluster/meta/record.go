@@ -112,7 +112,7 @@ const FeatureName = "holdfast.version"
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelCutover
+	FeatureLevelMax FeatureLevel = LevelPauses
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -181,6 +181,9 @@ const LevelSound FeatureLevel = 20
 
 // LevelCutover allows what a mirror has lost to be stored, and promoted topics to go back. An older leader would trim unchecked records.
 const LevelCutover FeatureLevel = 21
+
+// LevelPauses allows share groups to pause between attempts, and to count them. An older leader could not read their state.
+const LevelPauses FeatureLevel = 22
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:
@@ -343,6 +346,8 @@ type ForcedRecovery struct {
 	// Whole says that the chosen replica had every acknowledged record. LostBefore is then the LostAt of the recovery before.
 	Whole      bool
 	LostBefore kafka.LeaderEpoch
+	// ForkedBefore is set where an only copy has gone on by itself: it is the Image.ForkedAt of that time. From LevelPauses on.
+	ForkedBefore kafka.LeaderEpoch
 }
 
 // LostAt is the first leader epoch after the last recovery that may have lost records; 0: there was none. f may be nil.

@@ -81,6 +81,8 @@ func bringsFromUnread(level int) []string {
 			"a standby stores which topics and groups its loss window does not hold for, and since when",
 			"a standby takes --exclude, and a fail-over can skip offsets in some topics only",
 			"promoted topics can go back to their source: `holdfast mirror move-back`"}
+	case 22:
+		return []string{"a group that stays stopped through a recovery and a later power cut goes back to where the log was cut"}
 	}
 	return nil
 }

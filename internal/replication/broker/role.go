@@ -59,18 +59,10 @@ func Leadership(state meta.Partition, image *meta.Image) partition.Leadership {
 		t.IsMirror, t.FirstOwn = topic.Mirror.IsCopying(), topic.Mirror.FirstOwn(state.Index)
 		t.IsClosed = topic.Mirror.IsClosed()
 	}
-	if t.Forced > 0 && !t.IsMirror && !hasOnlyLostItsTail(state, image) {
-		t.MayHaveForked, t.KeptTo = true, state.Forced.Cut
+	if t.Forced > 0 && !t.IsMirror {
+		t.Forked, t.KeptTo = image.ForkedAt(state.PartitionRecord), state.Forced.Cut
 	}
 	return t
-}
-
-// hasOnlyLostItsTail reports whether the last recovery was that of an only copy which went on by itself. No other log has led there.
-// In page-cache mode that happens at every power cut, and Cut is the lowest of them all.
-func hasOnlyLostItsTail(state meta.Partition, image *meta.Image) bool {
-	return len(state.Replicas) == 1 && slices.ContainsFunc(image.Losses(), func(x *meta.Incident) bool {
-		return x.At == state.Forced.At && (x.Cause == meta.RecordsLost || x.Cause == meta.CacheLost)
-	})
 }
 
 // isPaced is false below min ISR: writes wait for this copy.

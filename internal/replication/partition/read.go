@@ -415,7 +415,7 @@ func (p *Partition) EndOfEpoch(epoch, believed kafka.LeaderEpoch) (EpochEnd, kaf
 //   - After an unclean election Kafka answers with the end of the older tail, and consumers skip the records in it.
 func (p *Partition) SharedEnd(epoch kafka.LeaderEpoch, end kafka.Offset) kafka.Offset {
 	p.mu.Lock()
-	mayDiffer, keptTo := p.mu.term.MayHaveForked && epoch < p.mu.term.Forced, p.mu.term.KeptTo
+	mayDiffer, keptTo := p.mu.term.Forked > 0 && epoch < p.mu.term.Forked, p.mu.term.KeptTo
 	p.mu.Unlock()
 	if !mayDiffer {
 		return end

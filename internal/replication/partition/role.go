@@ -38,9 +38,9 @@ type Leadership struct {
 	Unreached []kafka.BrokerID
 	// Forced is the leader epoch that the last forced recovery began; 0: there was none.
 	Forced kafka.LeaderEpoch
-	// MayHaveForked: from KeptTo on, leaders before that recovery may have had other records than this log.
-	MayHaveForked bool
-	KeptTo        kafka.Offset
+	// From KeptTo on, leaders before the epoch Forked may have had other records than this log.
+	Forked kafka.LeaderEpoch
+	KeptTo kafka.Offset
 	// IsMirror: only its link appends. After a promotion, no producer gets an offset below FirstOwn.
 	IsMirror bool
 	FirstOwn kafka.Offset
