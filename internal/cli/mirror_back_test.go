@@ -15,15 +15,7 @@ import (
 
 func TestMirror_TheGuideToMoveBack(t *testing.T) {
 	t.Parallel()
-	s := startSites(t, 1)
-	s.old.run("topic create orders invoices letters -p 1").want(t, 0)
-	work := func(p patient, group, from, to, records string) {
-		p.produce(to, p.run("consume "+from+" -g "+group+" -o start -n "+records+` -f %v\n`).want(t, 0).out).want(t, 0)
-	}
-	s.old.produce("orders", numbered(0, 150)).want(t, 0)
-	work(s.old, "billing", "orders", "invoices", "60")
-	work(s.old, "mailer", "invoices", "letters", "30")
-	s.new.mirror("create old --topics .* -y").want(t, 0)
+	s := startChain(t, 150)
 	s.new.mirror("promote old --topics invoices,letters --groups billing,mailer --idle 0s -y").want(t, 0)
 	work(s.new, "billing", "orders", "invoices --transaction", "20")
 	work(s.new, "billing", "orders", "invoices --transaction", "20")

@@ -132,17 +132,26 @@ func TestMirror_TheGuideToAStandby(t *testing.T) {
 	p.mirror("remove main -y").want(t, 0, "the source has not told its topics", "removed")
 }
 
-func TestMirror_TheGuideToMoveOneApplicationAtATime(t *testing.T) {
-	t.Parallel()
+// work has a group read so many records of one topic, and write them to another.
+func work(p patient, group, from, to, records string) {
+	p.t.Helper()
+	p.produce(to, p.run("consume "+from+" -g "+group+" -o start -n "+records+` -f %v\n`).want(p.t, 0).out).want(p.t, 0)
+}
+
+// startChain mirrors the chain of the guides: orders -> billing -> invoices -> mailer -> letters. Both applications are behind.
+func startChain(t *testing.T, orders int) sites {
 	s := startSites(t, 1)
 	s.old.run("topic create orders invoices letters -p 1").want(t, 0)
-	work := func(p patient, group, from, to, records string) {
-		p.produce(to, p.run("consume "+from+" -g "+group+" -o start -n "+records+` -f %v\n`).want(t, 0).out).want(t, 0)
-	}
-	s.old.produce("orders", numbered(0, 100)).want(t, 0)
+	s.old.produce("orders", numbered(0, orders)).want(t, 0)
 	work(s.old, "billing", "orders", "invoices", "60")
 	work(s.old, "mailer", "invoices", "letters", "30")
 	s.new.mirror("create old --topics .* -y").want(t, 0)
+	return s
+}
+
+func TestMirror_TheGuideToMoveOneApplicationAtATime(t *testing.T) {
+	t.Parallel()
+	s := startChain(t, 100)
 	s.new.mirror("promote old --topics invoices --idle 0s --dry-run").want(t, 0, "have to run here: mailer", "billing  1        1")
 
 	g := readGuide(s.new, "move-one-at-a-time.md")
