@@ -69,8 +69,9 @@ func (p Partition) Send(from Place, l Limits, write func(Batch) error) (Place, e
 		return nil
 	}
 	err := p.Walk(from, func(x Record) error {
-		behind := Place{Here: x.Offset + 1, There: x.There + 1}
+		behind := Place{Here: x.Offset + 1, There: x.There + 1, Epoch: reached.Epoch}
 		if x.IsPresent {
+			behind.Epoch = x.Epoch // an earlier version has used 0
 			reached = behind
 			return nil
 		}
@@ -81,7 +82,7 @@ func (p Partition) Send(from Place, l Limits, write func(Batch) error) (Place, e
 		}
 		if b.Count() == 0 {
 			options := l.optionsFor(x)
-			options.Producer = &record.Producer{ID: p.Producer, BaseSequence: p.sequenceAt(x.There)}
+			options.Producer = &record.Producer{ID: p.Producer, Epoch: reached.Epoch, BaseSequence: p.sequenceAt(x.There)}
 			b.Reset(options)
 		}
 		b.Append(x.Timestamp, x.Key, x.Value, x.Headers...)

@@ -28,16 +28,25 @@ type Partition struct {
 }
 
 // Place is an offset here, and the one at the source that gets the first committed record from there on.
-type Place struct{ Here, There kafka.Offset }
+type Place struct {
+	Here, There kafka.Offset
+	// Epoch is the producer's, in the batch that ends there. Sequence numbers go on only within one epoch.
+	Epoch kafka.ProducerEpoch
+}
+
+// firstEpoch is one that no client has. A source that returns with an older disk can give the producer id to a client, and would
+// acknowledge and drop that client's first batch as a duplicate of ours. With this epoch it refuses the batch.
+const firstEpoch kafka.ProducerEpoch = 30_000
 
 // Beginning is the place of the promotion.
-func (p Partition) Beginning() Place { return Place{p.First, p.Base} }
+func (p Partition) Beginning() Place { return Place{p.First, p.Base, firstEpoch} }
 
 // Record is a committed record since the promotion.
 type Record struct {
 	record.Record
 	There     kafka.Offset
-	IsPresent bool // the source has it
+	IsPresent bool                // the source has it
+	Epoch     kafka.ProducerEpoch // of the source's batch, if it is present
 	Codec     record.Codec
 	Bytes     int // its share of the batch that it is stored in
 }
@@ -120,6 +129,7 @@ type tail struct {
 	proven     kafka.Offset
 	records    []record.Record
 	isRestamps bool // the source has given them its own time
+	epoch      kafka.ProducerEpoch
 }
 
 // compare accepts a record that compaction has removed at the source, if the sequence number of a later batch counts it.
@@ -129,7 +139,7 @@ func (t *tail) compare(x *Record) error {
 			return err
 		}
 	}
-	if !x.IsPresent || len(t.records) == 0 || t.records[0].Offset > x.There {
+	if x.Epoch = t.epoch; !x.IsPresent || len(t.records) == 0 || t.records[0].Offset > x.There {
 		return nil
 	}
 	r := t.records[0]
@@ -154,7 +164,7 @@ func (t *tail) read(wanted kafka.Offset) error {
 	case !t.isReturned(b):
 		return written(max(b.BaseOffset, wanted))
 	}
-	t.proven, t.isRestamps = b.End(), b.Attributes.LogAppendTime()
+	t.proven, t.isRestamps, t.epoch = b.End(), b.Attributes.LogAppendTime(), b.ProducerEpoch
 	t.records, err = recordsOf(b, wanted, t.of.There.End)
 	return err
 }

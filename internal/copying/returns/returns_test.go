@@ -202,6 +202,20 @@ func TestEnd_Judge(t *testing.T) {
 	}
 }
 
+// A source refuses a new epoch that does not begin at sequence number 0.
+func TestSend_KeepsTheEpochOfAnEarlierVersion(t *testing.T) {
+	p := partitionOf(copied(t).write(nil, "abcd"), copied(t).write(&record.Producer{ID: producer}, "ab"))
+	place, err := p.Send(p.Beginning(), returns.Limits{BatchBytes: 1000}, func(b returns.Batch) error {
+		if h := copied(t).header(b.Bytes); h.ProducerEpoch != 0 || h.BaseSequence != 2 {
+			t.Errorf("the batch has epoch %d and sequence number %d", h.ProducerEpoch, h.BaseSequence)
+		}
+		return nil
+	})
+	if err != nil || place.There != 6 {
+		t.Errorf("%+v, %v", place, err)
+	}
+}
+
 // Digests and marks are in the metadata: other ones would report losses, and set groups back, after an upgrade.
 func TestStoredDigests_KeepTheirForm(t *testing.T) {
 	sum := convert.SumOf(record.Record{Timestamp: 5, Key: []byte("k"), Headers: []record.KeyValue{{Key: "h", Value: []byte("v")}}})
