@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/copying/mirrorcall"
@@ -219,6 +220,33 @@ func TestMirror_AnOutageOfACompactedTopicIsStored(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The source has lost the topic, and its only replica here returns last.
+func TestMirror_MissedTombstonesWaitForAnEnd(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startSites(t, 3, 1)
+		s.topic("prices", 1, quickCompaction...)
+		for _, key := range []string{"tea", "oat", "rye"} {
+			s.there.put("prices", key, []byte("1"))
+		}
+		s.call(mirrorcall.Call{Kind: mirrorcall.Create, Topics: []string{"prices"}, Replicas: 1})
+		s.awaitEnd("prices", 3)
+		<-time.After(30 * time.Second)
+		leader := s.here.leader(s.here.admin, "prices", 0)
+		s.here.stopAll()
+		if _, err := kadm.NewClient(s.there.admin).DeleteTopic(t.Context(), "prices"); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(2 * time.Minute)
+		all := s.here.boxes
+		s.here.boxes = slices.DeleteFunc(slices.Clone(all), func(b *box) bool { return b == leader })
+		s.here.startAll()
+		<-time.After(40 * time.Second)
+		s.here.boxes = all
+		s.here.startAll()
+		s.awaitLosses("prices-0 tombstones 0 to 3 open")
+	})
 }
 
 func TestMirror_NamesLateWritesOfEveryPartition(t *testing.T) {

@@ -1,9 +1,9 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"slices"
-	"strconv"
 	"time"
 
 	"holdfast/internal/cluster/controller"
@@ -72,12 +72,6 @@ func (c *copier) away(r *replica, t *meta.Topic) time.Duration {
 	return age(max(c.link().RoundAt, t.Mirror.Since), c.s.o.Broker.Confirmer().Stamp())
 }
 
-// tombstonesKept is the delete.retention.ms of a compacted mirror.
-func tombstonesKept(t *meta.Topic) (millis int64, compacts bool) {
-	millis, err := strconv.ParseInt(t.Configs["delete.retention.ms"], 10, 64)
-	return millis, err == nil && isCompacted(t)
-}
-
 // keptFrom is the first offset that a partition keeps until an operator accepts that it is unchecked.
 func keptFrom(t *meta.Topic, index kafka.PartitionIndex) (_ kafka.Offset, keeps bool) {
 	r, keeps := t.LossRangesOf(index).FirstOpen(meta.RangeUnchecked)
@@ -92,7 +86,7 @@ func (k *keeper) noteTombstones(ctx context.Context, from Source, l meta.Link) e
 		if l.RoundAt == 0 {
 			since = max(since, l.Since)
 		}
-		kept, compacts := tombstonesKept(t)
+		kept, compacts := mirrorcall.TombstonesKept(t.Configs)
 		wasDown := l.RoundAt != 0 && !k.hasNotedTombstones // the leaders may have been, too, and then go by this round
 		isExposed := mirrorcall.OutlastsTombstones(age(since, now), kept) || wasDown && age(since, now).Milliseconds() > kept
 		return since == 0 || !compacts || !isExposed
@@ -106,6 +100,7 @@ func (k *keeper) noteTombstones(ctx context.Context, from Source, l meta.Link) e
 	return nil
 }
 
+// storeTombstones fails if nobody tells the end of a partition. The round then does not end, and the next one asks again.
 func (k *keeper) storeTombstones(ctx context.Context, from Source, l meta.Link, exposed []*meta.Topic) error {
 	counts := map[string]int{}
 	for _, t := range exposed {
@@ -119,17 +114,24 @@ func (k *keeper) storeTombstones(ctx context.Context, from Source, l meta.Link, 
 	}
 	progress, _ := k.s.Progress(ctx, k.s.o.Quorum.Image(), l.Name)
 	var ranges []controller.PartitionRange
+	var untold error
 	for _, t := range exposed {
 		for _, p := range t.Partitions {
 			id := kafka.TopicIDPartition{TopicID: t.ID, Partition: p.Index}
 			end := ends.Of(t.Name, p.Index)
-			if end == kafka.NoOffset { // it has no leader there, or is gone: the next offset stands for those that may come
-				end = progress[id].End + 1
+			switch here, isTold := progress[id]; {
+			case end != kafka.NoOffset:
+			case isTold && here.End != kafka.NoOffset: // it has no leader there, or is gone: the next offset stands for those that may come
+				end = here.End + 1
+			default:
+				untold = source.Errorf(source.NoLeader, "%s may have missed tombstones, and neither the source nor a leader here tells "+
+					"its end", kafka.TopicPartition{Topic: t.Name, Partition: p.Index})
+				continue
 			}
 			ranges = append(ranges, controller.PartitionRange{ID: id, Cause: meta.RangeTombstones, To: end})
 		}
 	}
-	return k.s.storeRanges(ctx, ranges)
+	return cmp.Or(k.s.storeRanges(ctx, ranges), untold)
 }
 
 // lossesOf lists the stored ranges of a topic that are losses, or may be.

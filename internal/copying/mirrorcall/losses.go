@@ -1,6 +1,8 @@
 package mirrorcall
 
 import (
+	"strconv"
+	"strings"
 	"time"
 
 	"holdfast/internal/copying/source"
@@ -44,6 +46,16 @@ type Loss struct {
 
 // IsOpen reports whether it waits for an operator.
 func (x Loss) IsOpen() bool { return x.State == "open" }
+
+// TombstonesKept is the delete.retention.ms in the settings of a mirror, and whether it is compacted. A value that cannot be read
+// counts as 0: the source may remove a tombstone at once.
+func TombstonesKept(settings map[string]string) (millis int64, compacts bool) {
+	millis, err := strconv.ParseInt(settings["delete.retention.ms"], 10, 64)
+	if err != nil {
+		millis = 0
+	}
+	return millis, strings.Contains(settings["cleanup.policy"], "compact")
+}
 
 // OutlastsTombstones reports whether a source with that delete.retention.ms may have removed one while a copy was so long behind.
 func OutlastsTombstones(behind time.Duration, keptMillis int64) bool {

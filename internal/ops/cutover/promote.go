@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"holdfast/internal/cluster/controller"
@@ -341,9 +340,9 @@ func (s scope) covers(first, later sight) bool {
 
 // needsComparison reports whether the source may have removed a tombstone that neither the copy nor a comparison has seen.
 func (r Promotion) needsComparison(t mirrorcall.Topic, now time.Time) bool {
-	kept, err := strconv.ParseInt(t.Settings["delete.retention.ms"], 10, 64)
-	isRecent := err == nil && !r.VerifiedAt.IsZero() && !r.VerifiedAt.After(now) && now.Sub(r.VerifiedAt).Milliseconds() < kept
-	return isCompacted(t) && !isRecent || t.WasCompacted
+	kept, compacts := mirrorcall.TombstonesKept(t.Settings)
+	isRecent := !r.VerifiedAt.IsZero() && !r.VerifiedAt.After(now) && now.Sub(r.VerifiedAt).Milliseconds() < kept
+	return compacts && !isRecent || t.WasCompacted
 }
 
 // compareCompacted begins after the last write. The time to confirm comes on top of VerifiedAt, so Promote asks again.

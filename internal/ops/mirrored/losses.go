@@ -2,7 +2,6 @@ package mirrored
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -108,8 +107,8 @@ func ofTombstones(s mirrorcall.Status) (found []finding) {
 		window = max(window, s.Watch.Widest)
 	}
 	for _, t := range s.Topics {
-		kept, err := strconv.ParseInt(t.Settings["delete.retention.ms"], 10, 64)
-		if s.Pattern != "" && t.IsCopying() && isCompacted(t) && err == nil && mirrorcall.OutlastsTombstones(window, kept) {
+		kept, compacts := mirrorcall.TombstonesKept(t.Settings)
+		if s.Pattern != "" && t.IsCopying() && compacts && mirrorcall.OutlastsTombstones(window, kept) {
 			found = append(found, finding{severity: trouble.Warning, cause: Tombstones, topic: t.Name, place: t.Name,
 				predicate: "deleted keys may still be here",
 				detail:    fmt.Sprintf("the loss window has reached %s, which is more than delete.retention.ms", rounded(window))})

@@ -101,6 +101,9 @@ func TestTroublesHaveTheirSeverity(t *testing.T) {
 		{"", changes{standby(time.Minute, time.Hour), compacted}},
 		{"warning tombstones", changes{standby(3*time.Minute, time.Hour), compacted}},
 		{"warning tombstones", changes{standby(0, time.Hour), compacted, func(s *mirrorcall.Status) { s.Watch.Widest = time.Hour }}},
+		{"warning tombstones", changes{standby(time.Minute, time.Hour), compacted, func(s *mirrorcall.Status) {
+			s.Topics[0].Settings["delete.retention.ms"] = "a day"
+		}}},
 		{"", changes{forced}},
 		{"warning held", changes{forced, func(s *mirrorcall.Status) { s.Crowded = true }}},
 		{"warning late-writes", changes{forced, func(s *mirrorcall.Status) { s.Watch.Late = []mirrorcall.Late{{Topic: "t0", To: 1}} }}},
