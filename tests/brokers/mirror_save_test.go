@@ -267,7 +267,8 @@ func TestSave_WithoutACommonRecord(t *testing.T) {
 		saved   []string
 	}{
 		{7, 0, []string{"orders-0 late 7 to 11 saved", "orders-0 uncertain 0 to 6 open"}, numbers(102, 107)},
-		{10, 30 * time.Second, []string{"orders-0 late 5 to 11 saved", "orders-0 late 5 to 9 rewound"}, numbers(100, 107)},
+		{10, 30 * time.Second, []string{"orders-0 late 5 to 11 saved", "orders-0 late 5 to 9 rewound", "orders-0 uncertain 0 to 4 open"},
+			numbers(100, 107)},
 	} {
 		bubble(t, func(t *testing.T) {
 			s := startSites(t, 1, 1)

@@ -187,6 +187,12 @@ func TestMoveBack_NamesAGroupWhoseInputWasMadeAnew(t *testing.T) {
 // writeAs writes the first batch of a producer at the source.
 func (s sites) writeAs(id kafka.ProducerID, topic string, values []string) {
 	s.t.Helper()
+	s.there.within(time.Minute, "the source takes the batch", func() bool { return s.tryWriteAs(id, topic, values) == 0 })
+}
+
+// tryWriteAs returns the source's error code.
+func (s sites) tryWriteAs(id kafka.ProducerID, topic string, values []string) (code int16) {
+	s.t.Helper()
 	b := record.NewBuilder(record.Options{Producer: &record.Producer{ID: id}})
 	for _, value := range values {
 		b.Append(kafka.Timestamp(time.Now().UnixMilli()), nil, []byte(value))
@@ -196,8 +202,12 @@ func (s sites) writeAs(id kafka.ProducerID, topic string, values []string) {
 		Partitions: []kmsg.ProduceRequestTopicPartition{{Records: batch}}}}}
 	c := s.there.client()
 	defer c.Close()
-	s.there.within(time.Minute, "the source takes the batch", func() bool {
+	s.there.within(time.Minute, "the source answers", func() bool {
 		answer, unsent := q.RequestWith(s.t.Context(), c)
-		return err == nil && unsent == nil && answer.Topics[0].Partitions[0].ErrorCode == 0
+		if unsent == nil {
+			code = answer.Topics[0].Partitions[0].ErrorCode
+		}
+		return err == nil && unsent == nil
 	})
+	return code
 }

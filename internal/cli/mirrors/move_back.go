@@ -178,6 +178,10 @@ func writeLost(p *page, plan moveback.Plan) {
 		p.Line("warning: the source has lost records since these went back, so this cluster may have the only copy: %s",
 			display.SomeNames(plan.Lost))
 	}
+	if len(plan.Unchecked) > 0 {
+		p.Line("Not checked, because the source has removed the last returned record: %s. `%s` warns if the link has a doubt.",
+			display.SomeNames(plan.Unchecked), cutover.StatusCommand(plan.Link))
+	}
 }
 
 func writeWayBack(p *page, plan moveback.Plan, wide bool) {

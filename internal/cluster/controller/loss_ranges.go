@@ -34,6 +34,7 @@ type PartitionRange struct {
 	// Recreated is the id of the source's topic, where a range of meta.RangeRecreated is noted or saved.
 	Recreated kafka.TopicID
 	// IsRewound notes offsets that the source has lost, and Witness is the last record of a late range that is saved.
+	// In NoteRanges, a Witness replaces the stored one.
 	IsRewound bool
 	Witness   meta.Witness
 	Doubted   kafka.Offset // of a range that becomes rewound; see meta.LossRanges
@@ -72,7 +73,8 @@ func (d *decision) changeRanges(ranges []PartitionRange, change func(meta.LossRa
 	}
 	for _, id := range order {
 		before, after := d.image.TopicByID(id.TopicID).LossRangesOf(id.Partition), changed[id]
-		if before.SavingFrom != after.SavingFrom || before.Recreated != after.Recreated || !slices.Equal(before.List, after.List) {
+		if before.SavingFrom != after.SavingFrom || before.Recreated != after.Recreated || before.Witness != after.Witness ||
+			!slices.Equal(before.List, after.List) {
 			d.emit(&after)
 		}
 	}
@@ -81,11 +83,14 @@ func (d *decision) changeRanges(ranges []PartitionRange, change func(meta.LossRa
 
 func (c NoteRanges) decide(d *decision) (Reply, error) {
 	return Reply{}, d.changeRanges(c.Ranges, func(l meta.LossRanges, r PartitionRange) meta.LossRanges {
-		if r.Cause == meta.RangeLate && d.image.TopicByID(r.ID.TopicID).Mirror.IsClosed() { // the look began before it was closed
-			return l
-		}
 		if r.Cause == meta.RangeRecreated {
 			l = l.InTopic(r.Recreated)
+		}
+		if r.Witness.End > 0 && r.Recreated == l.Recreated {
+			l.Witness = r.Witness
+		}
+		if r.Cause == meta.RangeLate && d.image.TopicByID(r.ID.TopicID).Mirror.IsClosed() { // the look began before it was closed
+			return l
 		}
 		if r.IsRewound {
 			return l.With(r.in(meta.RangeRewound, d.in.Now))

@@ -23,6 +23,8 @@ type Tail struct {
 type Course struct {
 	// Patience stands for the constant where it is set, in a world whose time is short.
 	Patience time.Duration
+	// Expected counts while the copy ends below it.
+	Expected Expected
 
 	tail       Tail
 	identified bool         // both sides have a topic id
@@ -34,6 +36,15 @@ type Course struct {
 	skipped    int64
 	shorter    streak
 }
+
+// Expected is the record just below End, which the source had when groups got offsets that the copy had not reached yet.
+// The zero value is none.
+type Expected struct {
+	End kafka.Offset
+	Sum uint64
+}
+
+const lostExpected = "the source has lost records below the offsets that groups here have inherited, so they would skip its new ones"
 
 // Marks are those of the source, as it has told them last.
 type Marks struct{ Start, Stable, End kafka.Offset }
@@ -100,6 +111,8 @@ type Outcome struct {
 	IsFirst bool
 	// Unchecked are records here that may be the only copy: the check has passed without one to compare.
 	Unchecked Span
+	// Unmet are the offsets up to the expected record, if that is gone and the copy was interrupted: they may have other records.
+	Unmet Span
 }
 
 // Span is the offsets [From, To).
@@ -121,12 +134,12 @@ func (c *Course) Take(now time.Time, f source.Fetched, own func() ([]byte, error
 		return c.doubt(now, f.Start, "the source's log starts below where it had started, as that of a new topic does")
 	case f.OutOfRange:
 		return c.skipTo(f.Start, into)
+	case c.tail.End < c.Expected.End && f.End != kafka.NoOffset && f.End < c.Expected.End:
+		return c.doubt(now, c.Expected.End-1, lostExpected)
 	}
 	c.marks = Marks{f.Start, f.Stable, f.End}
 	if !c.IsChecking() {
-		end, err := into.Add(from, f)
-		c.tail.End, c.hasCopied, c.deleted = end, c.hasCopied || end > from, max(c.deleted, f.Start)
-		return Outcome{Pause: err}
+		return c.add(f, into)
 	}
 	if from == c.tail.End {
 		c.shorter = streak{} // the source's log reaches that far, committed or not
@@ -135,6 +148,25 @@ func (c *Course) Take(now time.Time, f source.Fetched, own func() ([]byte, error
 		return Outcome{}
 	}
 	return c.compare(f, own)
+}
+
+// add goes on copying, unless the answer has another record in place of the expected one.
+func (c *Course) add(f source.Fetched, into *Copy) (o Outcome) {
+	from, at := c.tail.End, c.Expected.End-1
+	end, err := into.Add(from, f)
+	if from <= at && at < end {
+		there, _ := SideOf(f, at, at+1, math.MaxInt) // a record that cannot be read is not met
+		switch isThere := len(there.Records) > 0; {
+		case isThere && there.Records[0].Sum != c.Expected.Sum, there.isVoid(at):
+			into.Reset()
+			return Outcome{Diverged: &Difference{at, lostExpected}}
+		case !isThere && c.tail.Last != kafka.NoOffset:
+			o.Unmet = Span{max(0, f.Start), at + 1}
+		}
+	}
+	c.tail.End, c.hasCopied, c.deleted = end, c.hasCopied || end > from, max(c.deleted, f.Start)
+	o.Pause = err
+	return o
 }
 
 // doubt is an answer that means a divergence once it has lasted.

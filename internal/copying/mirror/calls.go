@@ -17,7 +17,7 @@ import (
 
 // atLeader is what a partition's leader is asked for a call.
 var atLeader = map[mirrorcall.Kind]mirrorcall.Kind{mirrorcall.Compare: mirrorcall.DigestHere, mirrorcall.Save: mirrorcall.SaveHere,
-	mirrorcall.CompareCopy: mirrorcall.DigestCopy}
+	mirrorcall.CompareCopy: mirrorcall.DigestCopy, mirrorcall.Expect: mirrorcall.ExpectHere}
 
 // Answer answers a call whose sender has the right to it. submit gives commands in the sender's name.
 func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submit) (a mirrorcall.Answer) {
@@ -49,7 +49,7 @@ func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submi
 		a.Positions, err = s.positionsHere(ctx, call)
 	case mirrorcall.Accept:
 		_, err = submit(ctx, acceptance(call.Losses))
-	case mirrorcall.Compare, mirrorcall.CompareCopy, mirrorcall.Save:
+	case mirrorcall.Compare, mirrorcall.CompareCopy, mirrorcall.Save, mirrorcall.Expect:
 		_, p, missing := compared(s.o.Quorum.Image(), call)
 		if err = missing; err == nil {
 			call.Kind = atLeader[call.Kind]
@@ -111,6 +111,9 @@ func (s *Service) askSource(ctx context.Context, call mirrorcall.Call, submit Su
 	if call.Kind == mirrorcall.SaveHere {
 		a.Saving, err = s.saveHere(ctx, from, call)
 		return a, err
+	}
+	if call.Kind == mirrorcall.ExpectHere {
+		return a, s.expectHere(ctx, from, call)
 	}
 	cluster, err := s.describe(ctx, from, call)
 	if err != nil {

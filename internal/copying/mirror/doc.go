@@ -27,6 +27,8 @@
 //	window.go    what a standby's loss window holds for
 //	deletions.go offsets of a standby that somebody deletes here
 //	ranges.go    storing what is known of a loss
+//	promoted.go  the controller's watch on the source of promoted topics
+//	witness.go   one record that vouches for the source's history
 //	late.go      records that only the source has after a promotion
 //	save.go      appending those here
 //	groups.go    committing offsets of groups here

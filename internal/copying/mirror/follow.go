@@ -129,7 +129,7 @@ func (k *keeper) follow(ctx context.Context, from Source, l meta.Link) (f follow
 			f.topics = append(f.topics, rounds.Topic{Name: t.Name, ID: t.ID, Partitions: len(t.Partitions)})
 		}
 	}
-	return f, k.watchPromoted(ctx, from, l, v.Cluster)
+	return f, k.watchPromoted(ctx, from, l)
 }
 
 // askByName adds the topics of mirrors that a survey lacks. A source leaves a topic that the link's user may not see out of its

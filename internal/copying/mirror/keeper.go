@@ -36,8 +36,7 @@ type keeper struct {
 
 	// These are of its goroutine.
 	renewedAt          time.Time
-	late               lateWatch
-	returned           returnedWatch
+	promoted           promotedWatch
 	hasNotedTombstones bool
 
 	mu        sync.Mutex

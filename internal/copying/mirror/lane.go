@@ -250,6 +250,7 @@ func (l *lane) answer(ctx context.Context, i int, f source.Fetched, until time.T
 	}
 	l.copy.Reset()
 	wasChecking, course := r.course.IsChecking(), r.course
+	course.Expected = l.c.expected(r)
 	outcome := course.Take(l.now(), f, r.lastBatch, &l.copy)
 	if losses := l.c.toStore(r, outcome, &course); len(losses) > 0 {
 		return losses

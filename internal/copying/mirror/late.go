@@ -1,135 +1,57 @@
 package mirror
 
 import (
-	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/convert"
 	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/returns"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/protocol/kafka"
 )
 
-// compareFor is how long one look begins new comparisons. The next goes on where it has stopped.
-const compareFor = 3 * time.Second
-
-// lateWatch is what a keeper remembers of the promoted partitions at the source.
-type lateWatch struct {
-	partitions map[kafka.TopicIDPartition]*promoted
-	dials      int64 // of the source, at its last look
-}
-
-// promoted is one partition of a topic that was promoted.
-type promoted struct {
-	id    kafka.TopicIDPartition
-	topic *meta.Topic
-	cause meta.RangeCause
-	now   sourceEnd
-	// recreated is the id of the source's topic, if that was made anew.
-	recreated kafka.TopicID
-	// compared is the end for which the search has begun.
-	compared  sourceEnd
-	search    convert.Parting
-	witness   witnessState
-	witnessed meta.Witness
-	triedAt   time.Time
-	failure   *source.Error
-}
-
-// witnessState is what is known of meta.LossRanges.Witness at the present end.
-type witnessState uint8
-
-const (
-	witnessStands witnessState = iota // or there is none, or the source has deleted it
-	witnessDue
-	witnessDiffers
-)
-
-type sourceEnd struct {
-	offset kafka.Offset
-	epoch  kafka.LeaderEpoch
-}
-
-// watchPromoted looks for records that only the source has. Kafka has no switch that makes a topic read-only, and a
+// lateSearch finds from where on only the source has records. Kafka has no switch that makes a topic read-only, and a
 // producer that was forgotten goes on writing there.
-func (k *keeper) watchPromoted(ctx context.Context, from Source, l meta.Link, cluster source.Cluster) error {
-	began := k.s.o.Clock.Now()
-	unjudged, unjudgedFor, err := k.watchReturned(ctx, from, l) // first, because a loss moves the offset from which records are late
-	if err != nil {
-		return err
-	}
-	all, err := k.promotedAt(ctx, from, l, cluster)
-	if err != nil {
-		return err
-	}
-	uncompared := k.compareEnds(ctx, l, all)
+type lateSearch struct {
+	// compared is the end for which the search has begun.
+	compared sourceEnd
+	search   convert.Parting
+	// The stored witness is checked after each search. witnessed is what that has left.
+	isWitnessDue bool
+	witnessed    meta.Witness
+}
+
+func (l *lateSearch) isDone() bool { return l.search.IsDone() && !l.isWitnessDue }
+
+func (p *promoted) mayBeLate() bool { return isWatched(p.topic) && p.now != noEnd }
+
+// storeLate stores what the searches have found, and returns the late offsets.
+func (k *keeper) storeLate(ctx context.Context, all []*promoted) (late []mirrorcall.Late, _ error) {
 	var ranges, rewound []controller.PartitionRange
-	var late []mirrorcall.Late
 	for _, p := range all {
 		if from := p.lateFrom(); from != kafka.NoOffset && from < p.now.offset {
 			ranges = append(ranges, controller.PartitionRange{ID: p.id, Cause: p.cause, From: from, To: p.now.offset,
 				Recreated: p.recreated})
 			late = append(late, mirrorcall.Late{Topic: p.topic.Name, Partition: p.id.Partition, From: from, To: p.now.offset})
 		}
-		ranges, rewound = append(ranges, p.doubts()...), append(rewound, p.rewound()...)
+		ranges, rewound = append(ranges, p.doubts()...), append(rewound, p.rewound(p.partsLower())...)
 	}
-	for some := range slices.Chunk(rewound, controller.RangesAtOnce) {
+	if err := k.storeRewound(ctx, rewound); err != nil {
+		return nil, err
+	}
+	return late, k.s.storeRanges(ctx, ranges)
+}
+
+func (k *keeper) storeRewound(ctx context.Context, ranges []controller.PartitionRange) error {
+	for some := range slices.Chunk(ranges, controller.RangesAtOnce) {
 		if _, err := k.s.submit(ctx, controller.SettleRanges{Ranges: some, State: meta.RangeRewound}); err != nil {
 			return err
 		}
 	}
-	if err := k.s.storeRanges(ctx, ranges); err != nil {
-		return err
-	}
-	k.note(func(w *mirrorcall.Watch) {
-		w.SetLate(late)
-		w.Uncompared, w.UncomparedFor, k.watchedAt = len(uncompared)+unjudged, cmp.Or(firstFailure(uncompared), unjudgedFor), began
-	})
 	return nil
-}
-
-// promotedAt lists the promoted partitions whose ends the source tells.
-func (k *keeper) promotedAt(ctx context.Context, from Source, l meta.Link, cluster source.Cluster) (all []*promoted, _ error) {
-	var topics []*meta.Topic
-	counts := map[string]int{}
-	for t := range k.s.o.Quorum.Image().TopicsOf(l.Name) {
-		there, gone := cluster.Find(l.Source, t.Name, t.Mirror.SourceID)
-		if (gone == nil || gone.Cause == source.Recreated) && isWatched(t) { // a producer may have its topic created
-			topics, counts[t.Name] = append(topics, t), len(there.Partitions)
-		}
-	}
-	ctx, cancel := k.s.within(ctx)
-	defer cancel()
-	ends, err := from.Offsets(ctx, source.End, counts)
-	if err != nil {
-		return nil, err
-	}
-	known := k.late.partitions
-	if dials := from.Dials(); dials != k.late.dials { // it may have come back with other records, and the same ends
-		k.late.dials = dials
-		for _, p := range known {
-			p.compared.offset = kafka.NoOffset
-		}
-	}
-	k.late.partitions = map[kafka.TopicIDPartition]*promoted{}
-	for _, t := range topics {
-		there, gone := cluster.Find(l.Source, t.Name, t.Mirror.SourceID)
-		for i, end := range ends[t.Name][:min(len(ends[t.Name]), len(there.Partitions))] {
-			id := kafka.TopicIDPartition{TopicID: t.ID, Partition: kafka.PartitionIndex(i)}
-			p := cmp.Or(known[id], &promoted{id: id, compared: sourceEnd{offset: kafka.NoOffset}, search: convert.NewParting(0)})
-			if p.topic, p.cause, p.now = t, meta.RangeLate, (sourceEnd{end, there.Partitions[i].Epoch}); gone != nil {
-				p.cause, p.recreated = meta.RangeRecreated, there.ID
-			}
-			if end != kafka.NoOffset {
-				k.late.partitions[id], all = p, append(all, p)
-			}
-		}
-	}
-	return all, nil
 }
 
 func isWatched(t *meta.Topic) bool {
@@ -172,12 +94,12 @@ func lower(a, b kafka.Offset) kafka.Offset {
 }
 
 func (p *promoted) lateFrom() kafka.Offset {
-	if !p.search.IsDone() {
+	if !p.late.search.IsDone() {
 		return p.knownFrom()
 	}
-	from := lower(p.knownFrom(), p.search.First())
+	from := lower(p.knownFrom(), p.late.search.First())
 	if shortest := p.shortest(); shortest != kafka.NoOffset { // unless a record shows that the lost ones are back
-		from = lower(from, max(shortest, p.search.Matched()))
+		from = lower(from, max(shortest, p.late.search.Matched()))
 	}
 	return from
 }
@@ -197,96 +119,144 @@ func (p *promoted) doubts() (list []controller.PartitionRange) {
 	if end := lower(p.knownFrom(), p.shortest()); p.now.offset < end {
 		list = append(list, controller.PartitionRange{ID: p.id, Cause: p.cause, From: p.now.offset, To: end, IsRewound: true})
 	}
-	if span := p.search.Uncertain(); p.search.IsDone() && !span.IsEmpty() {
+	if span := p.late.search.Uncertain(); p.late.search.IsDone() && !span.IsEmpty() {
 		list = append(list, controller.PartitionRange{ID: p.id, Cause: meta.RangeUncertain, From: span.From, To: min(span.To,
 			p.lateFrom())})
 	}
 	return list
 }
 
-// rewound are the offsets that an operator has dealt with, and that the source can give to other records now.
-func (p *promoted) rewound() (list []controller.PartitionRange) {
+// partsLower reports whether the search has found a difference that the metadata does not know of.
+func (p *promoted) partsLower() bool {
+	return p.late.search.IsDone() && p.late.search.First() != kafka.NoOffset && p.late.search.First() < p.knownFrom()
+}
+
+// rewound are the offsets that an operator has dealt with, and that the source can give to other records now: those beyond its
+// end, or all if it has another history. Saving finds the records that are here already.
+func (p *promoted) rewound(hasOtherHistory bool) (list []controller.PartitionRange) {
 	ranges, from := p.topic.LossRangesOf(p.id.Partition), p.now.offset
-	doubted := kafka.Offset(0)
-	partsLower := p.search.IsDone() && p.search.First() != kafka.NoOffset && p.search.First() < p.knownFrom()
-	if partsLower || p.witness == witnessDiffers && ranges.Witness == p.witnessed { // saving finds those that are here already
-		from, doubted = 0, max(0, ranges.Witness.End-1)
+	if hasOtherHistory {
+		from = 0
 	}
 	for _, r := range ranges.List {
-		if r.Cause == p.cause && r.IsSettled() && r.To > from {
-			list = append(list, controller.PartitionRange{ID: p.id, Cause: p.cause, From: from, To: r.To, Doubted: doubted})
+		if r.Cause != p.cause || !r.IsSettled() || r.To <= from {
+			continue
+		}
+		x := controller.PartitionRange{ID: p.id, Cause: p.cause, From: from, To: r.To}
+		if hasOtherHistory && r.State == meta.RangeSaved {
+			x.Doubted = min(r.To, p.now.offset)
+		}
+		if w := ranges.Witness; w.End == x.Doubted && isRecord(w) { // that record is another one now
+			x.Doubted--
+		}
+		list = append(list, x)
+	}
+	return list
+}
+
+// beginSearch begins another, if the last one is done and was for another end.
+func (p *promoted) beginSearch() {
+	if !p.mayBeLate() || !p.late.isDone() || p.late.compared == p.now && p.late.witnessed == p.ranges().Witness {
+		return
+	}
+	top := lower(p.knownFrom(), p.topic.Mirror.End(p.id.Partition)) // what a way back has written there has other offsets here
+	if p.isNew() {
+		top = 0
+	}
+	p.late = lateSearch{compared: p.now, search: convert.NewParting(lower(top, p.now.offset)), isWitnessDue: true}
+}
+
+func (k *keeper) searchOn(ctx context.Context, p *promoted) error {
+	call := mirrorcall.Call{Kind: mirrorcall.Compare, Link: k.name, Topics: []string{p.topic.Name}, Partition: p.id.Partition}
+	call.From, call.To = p.late.search.Next()
+	a := k.s.Answer(ctx, call, k.s.submit)
+	switch {
+	case a.Error != nil:
+		return a.Error
+	case !p.late.search.Take(a.Here, a.There):
+		return source.Errorf(source.Failed, "one side has sent no records from offset %d on", call.From)
+	}
+	return nil
+}
+
+// ranges are the stored ones, as they are for the topic that the source has now.
+func (p *promoted) ranges() meta.LossRanges {
+	return p.topic.LossRangesOf(p.id.Partition).InTopic(p.recreated)
+}
+
+// checkWitness stores what the stored witness shows, and then replaces it by the source's last record. It reads that one first:
+// read afterwards, it could be of a history that has begun in between.
+func (k *keeper) checkWitness(ctx context.Context, from Source, p *promoted) error {
+	o, stored := k.originalOf(from, p), p.ranges().Witness
+	if !storesRanges(k.s.o.Quorum.Image()) {
+		p.late.isWitnessDue = false
+		return nil
+	}
+	last, _, err := o.lastRecord(ctx, 0, p.now.offset)
+	verdict := returns.Kept
+	if err == nil && (last != stored || !isRecord(stored)) {
+		verdict, err = o.judgeWitness(ctx, stored, p.now.offset)
+	}
+	if err != nil {
+		return err
+	}
+	if verdict == returns.Lost || p.partsLower() {
+		if err := k.storeRewound(ctx, append(p.rewound(true), p.acceptedDoubts()...)); err != nil {
+			return err
+		}
+	}
+	if verdict == returns.Lost || p.isInterrupted {
+		if err := k.storeUnproven(ctx, o, p.id, p.unproven(verdict)); err != nil {
+			return err
+		}
+	}
+	if err := o.storeWitness(ctx, last); err != nil {
+		return err
+	}
+	if p.isInterrupted, p.late.isWitnessDue, p.late.witnessed = false, false, last; last.End == 0 {
+		p.late.witnessed = stored
+	}
+	return nil
+}
+
+// acceptedDoubts were about a history that the source no longer has.
+func (p *promoted) acceptedDoubts() (list []controller.PartitionRange) {
+	for _, r := range p.ranges().List {
+		if r.Cause == meta.RangeUncertain && r.IsSettled() {
+			list = append(list, controller.PartitionRange{ID: p.id, Cause: r.Cause, From: r.From, To: r.To})
 		}
 	}
 	return list
 }
 
-// compareEnds goes on with the searches, and returns the partitions that are not through.
-func (k *keeper) compareEnds(ctx context.Context, l meta.Link, all []*promoted) []*promoted {
-	var due []*promoted
-	for _, p := range all {
-		if p.isCompared() && p.compared != p.now && !k.s.o.Faults.Plants(k.s.o.Faults.TrustsOldSite) {
-			top := lower(p.knownFrom(), p.topic.Mirror.End(p.id.Partition)) // what a way back has written there has other offsets here
-			if p.isNew() {
-				top = 0
-			}
-			p.compared, p.search = p.now, convert.NewParting(lower(top, p.now.offset))
-			p.witness, p.witnessed = witnessStands, p.topic.LossRangesOf(p.id.Partition).Witness
-			if p.cause == meta.RangeLate && 0 < p.witnessed.End && p.witnessed.End <= p.now.offset {
-				p.witness = witnessDue
-			}
-		}
-		if !p.isCompared() {
-			due = append(due, p)
+// unproven are the offsets that count as copied, saved or accepted, and behind which no record has been found unchanged.
+func (p *promoted) unproven(witness returns.Verdict) convert.Span {
+	if p.late.search.First() != kafka.NoOffset { // the search says what is uncertain
+		return convert.Span{}
+	}
+	ranges, span := p.ranges(), convert.Span{From: p.late.search.Matched(), To: p.lateFrom()}
+	if witness == returns.Kept {
+		span.From = max(span.From, ranges.Witness.End)
+	}
+	if p.back.verdict == returns.Kept {
+		span.From = max(span.From, p.back.of.stored.There)
+	}
+	for _, r := range ranges.List {
+		if r.Cause == p.cause && r.IsSettled() && witness != returns.Lost { // else they are late again
+			span.To = max(span.To, r.To)
 		}
 	}
-	slices.SortStableFunc(due, func(a, b *promoted) int { return a.triedAt.Compare(b.triedAt) })
-	began := k.s.o.Clock.Now()
-	for _, p := range due {
-		for ok := true; ok && !p.isCompared() && k.s.o.Clock.Since(began) < compareFor; ok = p.failure == nil {
-			p.triedAt, p.failure = k.s.o.Clock.Now(), k.searchOn(ctx, l, p)
-		}
-	}
-	return slices.DeleteFunc(due, (*promoted).isCompared)
+	span.To = min(span.To, p.now.offset)
+	return span
 }
 
-func (p *promoted) isCompared() bool { return p.search.IsDone() && p.witness != witnessDue }
-
-// take goes on with both sides of the offsets that are due. It reports false if one of them has told nothing.
-func (p *promoted) take(here, there convert.Side) bool {
-	if p.witness != witnessDue {
-		return p.search.Take(here, there)
+// storeUnproven stores offsets as uncertain if the source has a record in them.
+func (k *keeper) storeUnproven(ctx context.Context, o original, id kafka.TopicIDPartition, span convert.Span) error {
+	last, start, err := o.lastRecord(ctx, span.From, span.To)
+	if err != nil || last.End == 0 {
+		return err
 	}
-	if there.To == there.From && !there.Ended && there.From < p.witnessed.End {
-		return false
-	}
-	if p.witness = witnessStands; len(there.Records) > 0 && there.Records[0].Sum != p.witnessed.Sum {
-		p.witness = witnessDiffers
-	}
-	return true
-}
-
-func (k *keeper) searchOn(ctx context.Context, l meta.Link, p *promoted) *source.Error {
-	call := mirrorcall.Call{Kind: mirrorcall.Compare, Link: l.Name, Topics: []string{p.topic.Name}, Partition: p.id.Partition}
-	if call.From, call.To = p.search.Next(); p.witness == witnessDue {
-		call.From, call.To = p.witnessed.End-1, p.witnessed.End
-	}
-	a := k.s.Answer(ctx, call, k.s.submit)
-	if a.Error == nil && !p.take(a.Here, a.There) {
-		a.Error = source.Errorf(source.Failed, "one side has sent no records from offset %d on", call.From)
-	}
-	if a.Error == nil {
-		return nil
-	}
-	return source.Errorf(a.Error.Cause, "%s: %s", kafka.TopicPartition{Topic: p.topic.Name, Partition: p.id.Partition}, a.Error.Text)
-}
-
-func firstFailure(list []*promoted) *source.Error {
-	for _, p := range list {
-		if p.failure != nil {
-			return p.failure
-		}
-	}
-	return nil
+	return k.s.storeRanges(ctx, []controller.PartitionRange{{ID: id, Cause: meta.RangeUncertain, From: start, To: last.End}})
 }
 
 // storedLate are the records that only the source has, and that nobody has saved or accepted.

@@ -44,7 +44,8 @@ func (s *Service) storeRanges(ctx context.Context, ranges []controller.Partition
 // next is the course after that answer.
 func (c *copier) toStore(r *replica, o convert.Outcome, next *convert.Course) []controller.PartitionRange {
 	resumes := r.course.IsChecking() && !next.IsChecking()
-	if o.Skipped.IsEmpty() && !resumes || meta.IsRestoreLink(c.name) || c.s.o.Faults.Plants(c.s.o.Faults.ForgetsRanges) {
+	isPlain := o.Skipped.IsEmpty() && o.Unmet.IsEmpty() && !resumes
+	if isPlain || meta.IsRestoreLink(c.name) || c.s.o.Faults.Plants(c.s.o.Faults.ForgetsRanges) {
 		return nil
 	}
 	image := c.s.o.Quorum.Image()
@@ -55,8 +56,9 @@ func (c *copier) toStore(r *replica, o convert.Outcome, next *convert.Course) []
 	ranges := []controller.PartitionRange{
 		{ID: r.id, Cause: meta.RangeSkipped, From: o.Skipped.From, To: o.Skipped.To},
 		{ID: r.id, Cause: meta.RangeUnchecked, From: o.Unchecked.From, To: o.Unchecked.To},
+		{ID: r.id, Cause: meta.RangeUncertain, From: o.Unmet.From, To: o.Unmet.To},
 	}
-	kept, compacts := tombstonesKept(t)
+	kept, compacts := mirrorcall.TombstonesKept(t.Configs)
 	if end := next.Marks().End; resumes && compacts && r.tail.Last != kafka.NoOffset && end > r.tail.End && c.away(r,
 		t).Milliseconds() > kept {
 		ranges = append(ranges, controller.PartitionRange{ID: r.id, Cause: meta.RangeTombstones, To: end})

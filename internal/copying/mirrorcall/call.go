@@ -37,6 +37,7 @@ const (
 	Remove     Kind = "remove"
 	Accept     Kind = "accept" // Losses
 	Save       Kind = "save"   // Topics with one, Partition, Losses with one, DryRun: Saving
+	Expect     Kind = "expect" // Topics with one, Partition, To: the highest offset that a group inherits
 )
 
 // Only brokers send these.
@@ -49,6 +50,7 @@ const (
 	DigestHere    Kind = "digest"         // as Compare
 	DigestCopy    Kind = "digest-copy"    // as CompareCopy
 	SaveHere      Kind = "save-here"      // as Save
+	ExpectHere    Kind = "expect-here"    // as Expect
 )
 
 // Call is a question or an order about one link. It is the tag Call of DescribeCluster.

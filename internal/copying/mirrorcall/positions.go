@@ -13,6 +13,7 @@ type Position struct {
 	SourceID kafka.TopicID `json:"source_id"`
 	// Deleted: it lies in a mirror that was deleted, and the group has none in a later copy.
 	Deleted bool `json:"deleted,omitzero"`
-	// Doubted: the copy has unchecked records below the offset, so no comparison of its end proves it.
+	// Doubted: the copy has unchecked records below the offset, or has diverged before it reached the offsets that it had
+	// inherited. So no comparison of its end proves the offset.
 	Doubted bool `json:"doubted,omitzero"`
 }

@@ -19,6 +19,7 @@ var rights = map[Kind]Right{
 	TellWork: Brokers, TellWatch: Brokers, CopyGroups: Brokers, RaiseHere: Brokers, DigestHere: Brokers,
 	Accept: Operators, Save: Administrators, SaveHere: Brokers,
 	CompareCopy: Administrators, DigestCopy: Brokers,
+	Expect: Administrators, ExpectHere: Brokers,
 }
 
 // Right is that of the call's row. A call without a row is not answered.

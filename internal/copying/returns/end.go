@@ -19,7 +19,7 @@ type Verdict uint8
 
 // The verdicts.
 const (
-	Untold Verdict = iota // it has deleted or compacted the last record, which is no loss
+	Untold Verdict = iota // it has deleted or compacted the last record, and may have lost it first
 	Kept
 	Lost
 )

@@ -184,7 +184,7 @@ const inheritWait = 10 * time.Second
 
 // Create makes the mirrors that a plan has shown, and no others, and notes in it what became of them.
 func (l Link) Create(ctx context.Context, c Creation, plan *CopyPlan) error {
-	if err := l.checkInheritance(ctx, plan); err != nil {
+	if err := l.checkInheritance(ctx, plan, "No mirror was created"); err != nil {
 		return err
 	}
 	if err := l.createMirrors(ctx, c, plan); err != nil {
@@ -193,8 +193,15 @@ func (l Link) Create(ctx context.Context, c Creation, plan *CopyPlan) error {
 	if len(plan.Groups) == 0 {
 		return nil
 	}
-	var outcome []Move
 	l.Wait = inheritWait
+	if err := l.expectInherited(ctx, plan.Groups); err != nil {
+		return err
+	}
+	// Only a comparison from after that shows that the copies expect the history in which the offsets count.
+	if err := l.checkInheritance(ctx, plan, "The mirrors exist, and their groups have no offsets yet"); err != nil {
+		return err
+	}
+	var outcome []Move
 	_, err := l.await(ctx, func() (waits string, _ error) {
 		moves := slices.Clone(plan.Groups)
 		err := l.raise(ctx, moves, false)

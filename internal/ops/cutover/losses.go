@@ -98,6 +98,10 @@ func (l Link) PlanSalvage(ctx context.Context, topics Choice) ([]Salvage, error)
 			if x.IsOpen() && x.Cause.IsAtSource() {
 				plan = append(plan, Salvage{Loss: x, Compacted: isCompacted(t)})
 			}
+			if x.IsOpen() && x.Cause == mirrorcall.Uncertain && !t.IsCopying() && !isClosed(t) {
+				l.tell("warning: %s: it is not known whether offsets %s have late records, and they are not saved: %s",
+					mirrored.PlaceOf(x), mirrored.Offsets(x), mirrored.Meaning(x.Cause))
+			}
 		}
 	}
 	if len(plan) == 0 && topics.IsAll() && status.Watch.LateOffsets > 0 {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"holdfast/internal/copying/mirrorcall"
@@ -86,7 +87,7 @@ func (l Link) planInheritance(ctx context.Context, plan *CopyPlan) error {
 }
 
 // checkInheritance refuses a plan whose offsets the source no longer bears out. A person may have taken minutes to confirm.
-func (l Link) checkInheritance(ctx context.Context, plan *CopyPlan) error {
+func (l Link) checkInheritance(ctx context.Context, plan *CopyPlan, done string) error {
 	if len(plan.left) == 0 {
 		return nil
 	}
@@ -98,9 +99,35 @@ func (l Link) checkInheritance(ctx context.Context, plan *CopyPlan) error {
 		return slices.EqualFunc(planned.Offsets, now.Offsets, func(a, b source.Commit) bool { return a.Offset <= b.Offset })
 	}) {
 		return failure.WithFix(errors.New("the source has changed since it was compared with the deleted copies"),
-			"No mirror was created. Run the command again.")
+			"%s. Run the command again.", done)
 	}
 	return nil
+}
+
+// expectInherited has each new copy check, when it gets there, that the source still has the records below the inherited offsets.
+func (l Link) expectInherited(ctx context.Context, moves []Move) error {
+	highest := map[kafka.TopicPartition]kafka.Offset{}
+	for _, m := range moves {
+		for _, x := range m.Offsets {
+			highest[at(x.Topic, x.Partition)] = max(highest[at(x.Topic, x.Partition)], x.Offset)
+		}
+	}
+	waits, err := l.await(ctx, func() (waits string, _ error) {
+		maps.DeleteFunc(highest, func(place kafka.TopicPartition, to kafka.Offset) bool {
+			call := mirrorcall.Call{Kind: mirrorcall.Expect, Topics: []string{place.Topic}, Partition: place.Partition, To: to}
+			_, err := l.call(ctx, call)
+			if err != nil { // its leader may not know the topic yet
+				waits = fmt.Sprintf("%s: %v", place, err)
+			}
+			return err == nil
+		})
+		return waits, nil
+	})
+	if waits != "" {
+		l.tell("warning: if the source loses records during the copy, groups may skip others unnoticed in %d partition(s): %s",
+			len(highest), waits)
+	}
+	return err
 }
 
 // offsetOf is that of a position's group and partition at the source, or NoOffset.

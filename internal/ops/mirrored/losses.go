@@ -41,7 +41,7 @@ func Meaning(cause mirrorcall.LossCause) string {
 	case mirrorcall.Deleted:
 		return "the source took them after the promotion, and deleted their topic before they were saved"
 	case mirrorcall.Uncertain:
-		return "the source may have taken other records there, and this cluster no longer has its own to compare"
+		return "the source may have taken other records there, and no record is left that would tell"
 	case mirrorcall.Recreated:
 		return "the source has made the topic anew, and has records there which this cluster lacks"
 	}
@@ -86,7 +86,8 @@ func ofLosses(s mirrorcall.Status) (found []finding) {
 			case x.Cause == mirrorcall.Skipped, x.Cause == mirrorcall.Deleted:
 				f.cause = SkippedRecords
 			case x.Cause == mirrorcall.Uncertain:
-				f.cause, f.cure = Uncompared, "Look at them at the source with `holdfast consume`, and copy what is new. "+acceptThem
+				f.cause = Uncompared
+				f.predicate, f.cure = doubtIn(t)
 			case x.Cause == mirrorcall.Unchecked:
 				f.cause = UncheckedRecords
 			case x.Cause == mirrorcall.Tombstones && (t.IsCopying() || t.Phase == "forced"): // any other promotion compares the keys
@@ -98,6 +99,20 @@ func ofLosses(s mirrorcall.Status) (found []finding) {
 		}
 	}
 	return found
+}
+
+// doubtIn says what uncertain offsets put at risk in a topic, and what to do.
+func doubtIn(t mirrorcall.Topic) (predicate, cure string) {
+	switch {
+	case t.IsCopying():
+		return "it is not known whether the source has taken other records there since groups inherited their offsets",
+			"If the source has lost records during this copy, set those groups back with `holdfast group seek`. " + acceptThem
+	case t.Back.IsClosed():
+		return "it is not known whether the source had lost these returned records before it removed their offsets",
+			"If it has lost records, this may be the only copy: save them with `holdfast consume` before retention does away with them. " +
+				acceptThem
+	}
+	return Meaning(mirrorcall.Uncertain), "Look at them at the source with `holdfast consume`, and copy what is new. " + acceptThem
 }
 
 // ofTombstones finds the compacted topics whose source may remove a tombstone now that was never copied.

@@ -12,7 +12,7 @@ import (
 )
 
 // lostOf names those of some topics that have gone back, and whose records the source no longer has. It looks for itself, because
-// the link may not have noticed yet.
+// the link may not have noticed yet. It notes in the sight which topics it could not check.
 func (w Way) lostOf(ctx context.Context, s *sight, chosen []mirrorcall.Topic) (lost []string, _ error) {
 	var parts []part
 	counts := map[string]int{}
@@ -48,6 +48,9 @@ func (w Way) lostOf(ctx context.Context, s *sight, chosen []mirrorcall.Topic) (l
 	for i, x := range parts {
 		if verdicts[i] == returns.Lost {
 			lost = append(lost, x.topic.Name)
+		}
+		if verdicts[i] == returns.Untold && !slices.Contains(s.unchecked, x.topic.Name) {
+			s.unchecked = append(s.unchecked, x.topic.Name)
 		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(lost))), cmp.Or(failures...)

@@ -34,8 +34,10 @@ type Plan struct {
 	// Before are the chosen topics that an earlier run has returned.
 	Before []string `json:"returned_before,omitzero"`
 	// Lost had gone back, and the source has lost records of them since.
-	Lost   []string       `json:"lost_at_source,omitzero"`
-	Groups []returns.Move `json:"groups,omitzero"`
+	Lost []string `json:"lost_at_source,omitzero"`
+	// Unchecked had gone back, and the source has deleted or compacted the last record by which that could be checked.
+	Unchecked []string       `json:"unchecked,omitzero"`
+	Groups    []returns.Move `json:"groups,omitzero"`
 	// Staying are groups that keep their offsets in mirrors here: they have members, or others were named.
 	Staying   []string           `json:"staying,omitzero"`
 	Obstacles []returns.Obstacle `json:"obstacles,omitzero"`
@@ -150,7 +152,7 @@ func (w Way) look(ctx context.Context) (p Plan, err error) {
 	p = Plan{Link: w.Link.Name, Topics: []Topic{}, ends: returnedEnds{}}
 	s := &p.sight
 	*s, err = w.see(ctx, true)
-	p.Before, p.Lost, p.Obstacles = s.before, s.lost, s.obstacles
+	p.Before, p.Lost, p.Unchecked, p.Obstacles = s.before, s.lost, s.unchecked, s.obstacles
 	for _, t := range w.Topics.Among(s.status) {
 		p.Closed = p.Closed || t.Back.IsClosed() && !hasReturned(t)
 	}

@@ -25,6 +25,7 @@ type sight struct {
 	before []string
 	// lost had gone back, and the source no longer has all their records. They go back again.
 	lost        []string
+	unchecked   []string // as in Plan
 	here, there view
 	limits      map[string]returns.Limits
 	safe        map[kafka.TopicPartition]kafka.Offset // as in returns.Groups

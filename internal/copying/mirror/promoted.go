@@ -1,0 +1,188 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/convert"
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/returns"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
+)
+
+// compareFor is how long one look begins new comparisons. The next goes on where it has stopped.
+const compareFor = 3 * time.Second
+
+// promotedWatch is what a keeper remembers of the promoted partitions at the source.
+type promotedWatch struct {
+	partitions map[kafka.TopicIDPartition]*promoted
+	dials      int64 // of the source, at its last look
+}
+
+// promoted is one partition of a topic that was promoted, and may have gone back since.
+type promoted struct {
+	id    kafka.TopicIDPartition
+	topic *meta.Topic
+	now   sourceEnd
+	// absent is why the source does not describe the topic that was copied. isGone: it no longer has that, or the partition.
+	absent *source.Error
+	isGone bool
+	// cause is that of late records, and recreated the id of the source's topic, if that was made anew.
+	cause     meta.RangeCause
+	recreated kafka.TopicID
+	// isInterrupted: the source may have started again since the witness was checked, and have other records at the same offsets.
+	isInterrupted bool
+
+	late    lateSearch
+	back    judgement
+	triedAt time.Time
+	failure *source.Error
+}
+
+type sourceEnd struct {
+	offset kafka.Offset
+	epoch  kafka.LeaderEpoch
+}
+
+var noEnd = sourceEnd{offset: kafka.NoOffset}
+
+// watchPromoted looks for records that only the source has, and for returned ones that it has lost.
+func (k *keeper) watchPromoted(ctx context.Context, from Source, l meta.Link) error {
+	began := k.s.o.Clock.Now()
+	all, err := k.promotedAt(ctx, from, l)
+	if err != nil {
+		return err
+	}
+	uncompared := k.compareAll(ctx, from, all)
+	late, err := k.storeLate(ctx, slices.DeleteFunc(all, func(p *promoted) bool { return !p.mayBeLate() }))
+	if err != nil {
+		return err
+	}
+	k.note(func(w *mirrorcall.Watch) {
+		w.SetLate(late)
+		w.Uncompared, w.UncomparedFor, k.watchedAt = len(uncompared), firstFailure(uncompared), began
+	})
+	return nil
+}
+
+// promotedAt lists the promoted partitions, with what the source says of them now.
+func (k *keeper) promotedAt(ctx context.Context, from Source, l meta.Link) (all []*promoted, _ error) {
+	topics := slices.DeleteFunc(slices.Collect(k.s.o.Quorum.Image().TopicsOf(l.Name)), func(t *meta.Topic) bool {
+		return t.Mirror.IsCopying() || t.Deleted != nil
+	})
+	cluster, ends, err := k.endsOf(ctx, from, topics)
+	if err != nil {
+		return nil, err
+	}
+	before := k.promoted
+	k.promoted = promotedWatch{map[kafka.TopicIDPartition]*promoted{}, from.Dials()}
+	for _, t := range topics {
+		there, absent := cluster.Find(l.Source, t.Name, t.Mirror.SourceID)
+		for i := range kafka.PartitionIndex(max(len(there.Partitions), len(t.Partitions))) {
+			id := kafka.TopicIDPartition{TopicID: t.ID, Partition: i}
+			p := cmp.Or(before.partitions[id], &promoted{id: id, now: noEnd})
+			p.see(t, there, absent, ends.Of(t.Name, i), k.promoted.dials != before.dials)
+			k.promoted.partitions[id], all = p, append(all, p)
+		}
+	}
+	return all, nil
+}
+
+// endsOf asks for the topics by name: only then is "missing" the source's own word.
+func (k *keeper) endsOf(ctx context.Context, from Source, topics []*meta.Topic) (source.Cluster, source.Offsets, error) {
+	if len(topics) == 0 {
+		return source.Cluster{}, nil, nil
+	}
+	var names []string
+	for _, t := range topics {
+		names = append(names, t.Name)
+	}
+	ctx, cancel := k.s.within(ctx)
+	defer cancel()
+	cluster, err := from.Describe(ctx, names)
+	if err != nil {
+		return cluster, nil, err
+	}
+	counts := map[string]int{}
+	for name, t := range cluster.Topics {
+		if t.Error == nil {
+			counts[name] = len(t.Partitions)
+		}
+	}
+	ends, err := from.Offsets(ctx, source.End, counts)
+	return cluster, ends, err
+}
+
+// see takes what a look has found. After an interruption every comparison is due again, also at the same end.
+func (p *promoted) see(t *meta.Topic, there source.Topic, absent *source.Error, end kafka.Offset, hasDialled bool) {
+	was, wasIn := p.now, p.recreated
+	isThere := int(p.id.Partition) < len(there.Partitions)
+	p.topic, p.absent, p.isGone = t, absent, returns.IsGone(absent) || absent == nil && !isThere
+	p.now, p.cause, p.recreated = noEnd, meta.RangeLate, kafka.TopicID{}
+	if absent != nil && absent.Cause == source.Recreated { // a producer may have its topic created
+		p.cause, p.recreated = meta.RangeRecreated, there.ID
+	}
+	if isThere && end != kafka.NoOffset && (absent == nil || p.cause == meta.RangeRecreated) {
+		p.now = sourceEnd{end, there.Partitions[p.id.Partition].Epoch}
+	}
+	if was == noEnd || !p.mayBeLate() {
+		p.late = lateSearch{compared: noEnd, search: convert.NewParting(0)}
+	}
+	if hasDialled || was == noEnd || was.epoch != p.now.epoch || wasIn != p.recreated {
+		p.isInterrupted, p.late.compared, p.back = true, noEnd, judgement{}
+	}
+}
+
+// compareAll goes on with the comparisons, the longest untried first. It returns the partitions that are not through.
+func (k *keeper) compareAll(ctx context.Context, from Source, all []*promoted) []*promoted {
+	for _, p := range all {
+		if !k.s.o.Faults.Plants(k.s.o.Faults.TrustsOldSite) {
+			p.beginSearch()
+		}
+	}
+	due := slices.Clone(all)
+	slices.SortStableFunc(due, func(a, b *promoted) int { return a.triedAt.Compare(b.triedAt) })
+	began := k.s.o.Clock.Now()
+	for _, p := range due {
+		for ok := true; ok && (!p.isCompared() || p.isVerdictOld(began)) && k.s.o.Clock.Since(began) < compareFor; ok = p.failure == nil {
+			p.triedAt, p.failure = k.s.o.Clock.Now(), k.compareOn(ctx, from, p)
+		}
+	}
+	return slices.DeleteFunc(due, (*promoted).isCompared)
+}
+
+func (p *promoted) isCompared() bool { return p.isJudged() && p.late.isDone() }
+
+// compareOn makes one step. The verdict on a way back comes first, because a loss moves the offset from which records are late.
+func (k *keeper) compareOn(ctx context.Context, from Source, p *promoted) *source.Error {
+	ctx, cancel := k.s.within(ctx)
+	defer cancel()
+	var err error
+	switch {
+	case !p.isJudged() || p.late.isDone():
+		err = k.judgeReturned(ctx, from, p)
+	case !p.late.search.IsDone():
+		err = k.searchOn(ctx, p)
+	default:
+		err = k.checkWitness(ctx, from, p)
+	}
+	p.topic = cmp.Or(k.s.o.Quorum.Image().TopicByID(p.id.TopicID), p.topic) // with what the step has stored
+	why := source.ErrorOf(err)
+	if why == nil {
+		return nil
+	}
+	return source.Errorf(why.Cause, "%s: %s", kafka.TopicPartition{Topic: p.topic.Name, Partition: p.id.Partition}, why.Text)
+}
+
+func firstFailure(list []*promoted) *source.Error {
+	for _, p := range list {
+		if p.failure != nil {
+			return p.failure
+		}
+	}
+	return nil
+}

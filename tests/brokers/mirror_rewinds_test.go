@@ -1,0 +1,233 @@
+package brokers_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/copying/returns"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/ops/cutover"
+)
+
+// copyAnew deletes the mirror of a topic and makes it again, at so many bytes a second.
+func (s sites) copyAnew(topic string, throttle int64) {
+	s.t.Helper()
+	s.deleteMirror(topic)
+	c := cutover.Creation{Throttle: &throttle}
+	plan, err := s.link().PlanCopy(s.t.Context(), c)
+	if err == nil {
+		err = s.link().Create(s.t.Context(), c, &plan)
+	}
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s sites) unthrottle() {
+	s.t.Helper()
+	s.here.within(time.Minute, "the throttle is lifted", func() bool { return s.link().Throttle(s.t.Context(), 0) == nil })
+}
+
+// unseen changes the source while this cluster is down.
+func (s sites) unseen(change func()) {
+	s.here.stopAll()
+	change()
+	s.here.startAll()
+	s.here.within(time.Minute, "the link has a status", func() bool { return s.status().Watch != nil })
+}
+
+// wantNoDoubt restarts both sides, and demands that the link has nothing to say of it.
+func (s sites) wantNoDoubt(losses ...string) {
+	s.t.Helper()
+	<-time.After(90 * time.Second)
+	s.unseen(func() {
+		s.there.stopAll()
+		s.there.startAll()
+	})
+	<-time.After(90 * time.Second)
+	s.awaitLosses(losses...)
+	s.awaitTroubles()
+}
+
+func TestRewind_ACopyAnewStopsBeforeAnInheritedOffset(t *testing.T) {
+	for _, taken := range []int{3, 20} { // the source stays below the offset, or grows past it
+		bubble(t, func(t *testing.T) {
+			s := startOrders(t, 1)
+			older := s.there.boxes[0].copyDisk()
+			s.write("orders", 10, 20)
+			s.awaitEnd("orders", 20)
+			s.here.seek("billing", "orders", 20)
+			s.copyAnew("orders", 1)
+			s.wantPosition("billing", "orders", 20)
+			s.unseen(func() {
+				s.rewind(older)
+				s.write("orders", 100, 103)
+				s.write("orders", 103, 100+taken)
+			})
+			s.unthrottle()
+			s.awaitTrouble("orders", source.Diverged)
+			<-time.After(5 * time.Second)
+			s.copyAnew("orders", 0)
+			s.wantPosition("billing", "orders", 4) // its offset at the source
+			s.wantEqual("orders", 10+taken)
+		})
+	}
+}
+
+func TestRewind_ACopyAnewOfASoundSource(t *testing.T) {
+	for _, c := range []struct{ isCompacted, isInterrupted bool }{{false, true}, {true, false}, {true, true}} {
+		bubble(t, func(t *testing.T) {
+			s := startSites(t, 1, 1)
+			s.topic("prices", 1, append(slices.Clone(quickCompaction), "delete.retention.ms", "86400000")...)
+			s.there.put("prices", "rye", make([]byte, 1<<10))
+			s.there.put("prices", "tea", []byte("old"))
+			s.mirror("prices")
+			s.awaitEnd("prices", 2)
+			s.here.seek("billing", "prices", 2)
+			s.copyAnew("prices", 1)
+			s.awaitEnd("prices", 1)
+			if c.isCompacted {
+				s.there.put("prices", "tea", []byte("new"))
+				s.there.awaitCompacted("prices", "tea=old")
+			}
+			if c.isInterrupted {
+				s.unseen(func() {})
+			}
+			s.unthrottle()
+			if c.isCompacted && c.isInterrupted {
+				s.awaitLosses("prices-0 uncertain 0 to 1 open")
+				return
+			}
+			s.wantNoDoubt()
+		})
+	}
+}
+
+func TestRewind_AcceptedRecordsHaveAWitness(t *testing.T) {
+	for _, isMarker := range []bool{false, true} { // what takes the offset of the last accepted record
+		bubble(t, func(t *testing.T) {
+			s := startOrders(t, 1)
+			s.wantPromoted(planned)
+			older := s.there.boxes[0].copyDisk()
+			s.write("orders", 10, 12)
+			s.awaitLosses("orders-0 late 10 to 11 open")
+			s.acceptAll()
+			s.wantNoDoubt("orders-0 late 10 to 11 accepted")
+			want := 2
+			s.unseen(func() {
+				if s.rewind(older); isMarker {
+					p := s.there.producer("shop")
+					p.open("new", "orders")
+					p.mustEnd(kgo.TryCommit)
+					want = 1
+				} else {
+					s.write("orders", 50, 52)
+				}
+			})
+			if done := s.save(); len(done) != 1 || done[0].Saved != want {
+				t.Errorf("want %d records saved: %+v", want, done)
+			}
+		})
+	}
+}
+
+func TestRewind_WithoutARecordToCompareIsUncertain(t *testing.T) {
+	for _, isEmptyThere := range []bool{false, true} {
+		bubble(t, func(t *testing.T) {
+			s := startSites(t, 1, 1)
+			s.topic("orders", 1)
+			s.write("orders", 0, 5)
+			older := s.there.boxes[0].copyDisk()
+			if s.write("orders", 5, 10); isEmptyThere {
+				s.there.mustTrim("orders", 10)
+			}
+			s.mirror("orders")
+			s.wantPromoted(planned)
+			<-time.After(30 * time.Second)
+			s.here.mustTrim("orders", 10)
+			s.wantNoDoubt()
+			s.unseen(func() {
+				s.rewind(older)
+				s.write("orders", 100, 105)
+			})
+			s.awaitLosses("orders-0 uncertain 0 to 9 open")
+			s.awaitTroubles("warning uncompared")
+			s.acceptAll()
+			s.wantNoDoubt("orders-0 uncertain 0 to 9 accepted")
+		})
+	}
+}
+
+func TestRewind_ReturnedRecordsThatGoUnseenAreUncertain(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startPromoted(t, 1)
+		older := s.there.boxes[0].copyDisk()
+		s.here.writeKeyed("orders", 10, 15, 15)
+		s.wantBack(s.way("orders"))
+		s.unseen(func() {
+			s.rewind(older)
+			s.write("orders", 100, 110)
+			s.there.mustTrim("orders", 18)
+		})
+		s.awaitLosses("orders-0 uncertain 10 to 14 open")
+		s.awaitTroubles("warning uncompared")
+		if again := s.wantBack(s.way("orders")); !slices.Equal(again.Unchecked, []string{"orders"}) {
+			t.Errorf("another run does not say that it could not check: %+v", again)
+		}
+		s.acceptAll()
+		s.wantNoDoubt("orders-0 uncertain 10 to 14 accepted")
+	})
+}
+
+func TestRewind_ReturnedRecordsThatGoInSightAreNoLoss(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startPromoted(t, 1)
+		s.here.writeKeyed("orders", 10, 15, 15)
+		s.wantBack(s.way("orders"))
+		s.wantNoDoubt()
+		s.there.mustTrim("orders", 15)
+		s.wantNoDoubt()
+	})
+	bubble(t, func(t *testing.T) {
+		s := startPrices(t, append(slices.Clone(quickCompaction), "min.compaction.lag.ms", "0")...)
+		s.here.put("prices", "tea", []byte("old"))
+		s.wantBack(s.way("prices"))
+		<-time.After(30 * time.Second)
+		s.there.put("prices", "tea", []byte("new"))
+		s.there.awaitCompacted("prices", "tea=old")
+		s.wantNoDoubt()
+	})
+}
+
+// The source forgets that it has given out the producer id of an interrupted way back, and a client gets it.
+func TestRewind_AClientWithTheProducerIDOfAWayBack(t *testing.T) {
+	start := func(t *testing.T) sites {
+		s := startPromoted(t, 1)
+		older := s.there.boxes[0].copyDisk()
+		s.here.writeKeyed("orders", 10, 15, 15)
+		s.interrupt(1)
+		s.rewind(older)
+		return s
+	}
+	bubble(t, func(t *testing.T) { // its records are not taken for ours
+		s := start(t)
+		s.writeAs(s.mirrorOf("orders").Back.Producer, "orders", numbers(100, 105))
+		s.wantKept(s.way("orders"), returns.Written, "orders-0")
+		s.giveUp(s.way("orders"), false)
+		if done := s.save(); len(done) != 1 || done[0].Saved != 5 {
+			t.Errorf("%+v", done)
+		}
+	})
+	bubble(t, func(t *testing.T) { // nor does the source take them for duplicates of ours
+		s := start(t)
+		s.wantBack(s.way("orders"))
+		code := s.tryWriteAs(s.mirrorOf("orders").Back.Producer, "orders", numbers(100, 105))
+		if _, end := s.there.ends("orders"); code != kerr.InvalidProducerEpoch.Code {
+			t.Errorf("the source has answered five more records with code %d, and ends at %d", code, end)
+		}
+	})
+}
