@@ -77,6 +77,7 @@ func (o *cat) cat(cmd *cobra.Command, args []string) error {
 		return store.Explain(err)
 	}
 	err = o.printTopic(cmd.Context(), c, c.Topic(args[0]), span, out)
+	err = c.Archive.OrExpired(cmd.Context(), c.ID, err)
 	return display.CmpOr(store.Explain(err), out.Flush())
 }
 

@@ -80,14 +80,16 @@ func (f *following) failure() error {
 	n := f.plan.Number
 	switch f.stage {
 	case restore.Damaged:
+		if why := backups.ExpiryOf(f.seen); why != nil {
+			return failure.WithFix(fmt.Errorf("restore %d cannot end: %s", n, display.Clean(why.Text)), "%s", backups.ExpiryCure(n))
+		}
 		var lines []string
 		for _, e := range restore.Damage(f.seen) {
 			lines = append(lines, display.Clean(e.Text))
 		}
 		return failure.WithFix(fmt.Errorf("restore %d cannot end:\n%s", n, strings.Join(lines[:min(len(lines), display.SomeShown)], "\n")),
 			"The other partitions go on, and its topics take no writes. Choose one:\n"+
-				"- Put the object back, as from an older version in the bucket. The restore goes on by itself. If the point "+
-				"has expired meanwhile, `holdfast archive list` no longer has it.\n"+
+				"- Put the object back, as from an older version in the bucket. The restore goes on by itself.\n"+
 				"- Delete the topics that have stopped, and restore them from another point that `holdfast archive verify --point "+
 				"POINT` passes. The other topics then open.\n"+
 				"- `%s` opens the topics without what is missing.", shell.Holdfast("archive finish", fmt.Sprint(n)))

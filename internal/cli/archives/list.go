@@ -179,6 +179,8 @@ func topicRow(t catalog.Topic, proof *archivecall.Proof) []any {
 	}
 	switch {
 	case proof == nil:
+	case proof.Verdict == archivecall.Outlived:
+		state = "expired"
 	case slices.ContainsFunc(proof.Damage, func(n archivecall.Note) bool { return n.Topic == t.Name }):
 		state = "damaged"
 	case proof.Verdict == archivecall.Doubted || proof.Flaws > len(proof.Damage):

@@ -40,7 +40,7 @@ func rowOf(p archivecall.Listed, ago func(kafka.Timestamp) string) pointRow {
 	switch {
 	case p.Proof != nil && len(p.Proof.Damage) > 0:
 		row.Tone, row.Damage = "bad", backups.DamageText(p.Proof.Damage, p.Proof.Flaws)
-	case !p.IsComplete(), p.Proof != nil && p.Proof.Verdict == archivecall.Doubted:
+	case !p.IsComplete(), p.Proof != nil && (p.Proof.Verdict == archivecall.Doubted || p.Proof.Verdict == archivecall.Outlived):
 		row.Tone = "warn"
 	}
 	return row

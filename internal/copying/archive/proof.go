@@ -17,6 +17,9 @@ func ProofOf(image *meta.Image, archive string, id meta.PointID, notes int) *arc
 	if !ReadsBack(image, archive) {
 		return nil
 	}
+	if image.Archive().HasExpired(id) {
+		return &archivecall.Proof{Verdict: archivecall.Outlived}
+	}
 	p := &archivecall.Proof{Verdict: archivecall.Unread, At: readAt(image, id), Percent: PercentRead(image, id)}
 	if p.At != 0 {
 		p.Verdict = archivecall.Sound

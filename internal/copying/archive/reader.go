@@ -73,6 +73,9 @@ func (r *Reader) verifyOn(ctx context.Context, c *Chosen, call archivecall.Call,
 		if _, err := r.Choose(ctx, call.Choice, own, call.Topics); err != nil {
 			return archivecall.Answer{Error: objects.ErrorOf(err)}
 		}
+		if has, unknown := c.Archive.HasExpired(ctx, c.ID); unknown == nil && has {
+			blameExpiry(c.ID, verified.Damaged)
+		}
 	}
 	return archivecall.Answer{Archive: c.Archive.ID, Point: &c.Head, Verified: verified, Error: objects.ErrorOf(err)}
 }
@@ -137,8 +140,10 @@ func (r *Reader) list(ctx context.Context, named, own string, page archivecall.P
 	}
 	answer.Earlier = max(0, len(ids)-min(cmp.Or(max(page.Most, 0), ListedMax), ListedMax))
 	answer.Archive, answer.Conflict = a.ID, roll.HasConflict()
-	answer.Points, err = r.heads(ctx, a, ids[answer.Earlier:])
-	return answer, err
+	if answer.Points, err = r.heads(ctx, a, ids[answer.Earlier:]); err != nil {
+		return answer, err
+	}
+	return answer, a.markExpired(ctx, roll, answer.Points)
 }
 
 // heads lists points, also those that cannot be read.

@@ -135,6 +135,7 @@ const (
 	Refused    objects.Cause = "refused"    // its text says what to do
 	Incomplete objects.Cause = "incomplete" // a partition of a point
 	Unreadable objects.Cause = "unreadable" // a log here
+	Expired    objects.Cause = "expired"    // a point, while it was read
 	Waits      objects.Cause = "waits"      // for a leader, followers or room here; it is worth asking again
 )
 
@@ -175,7 +176,7 @@ type Answer struct {
 type Listed struct {
 	catalog.Head
 	Error *objects.Error `json:"error,omitzero"`
-	// Proof is nil unless the cluster that answers reads the point back.
+	// Proof is nil unless the cluster that answers reads the point back, or it has expired.
 	Proof *Proof `json:"proof,omitzero"`
 }
 

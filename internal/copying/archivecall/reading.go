@@ -44,6 +44,8 @@ const (
 	Unread  Verdict = "unread"  // not all were read back
 	Doubted Verdict = "doubted" // an object is damaged, and the point may list it
 	Damaged Verdict = "damaged"
+	// Outlived: it has expired and is still listed, but its objects may be gone.
+	Outlived Verdict = "expired"
 )
 
 // Proof says how much of a point was read, and what was found.

@@ -69,9 +69,8 @@ func (s *Service) begin(ctx context.Context, call archivecall.Call, submit mirro
 		return answer, err
 	case call.Beside:
 	case had != nil && !isThere:
-		return answer, objects.Errorf(objects.NoStore, "the store does not have this cluster's archive %s; if it is meant to be "+
-			"another store, `holdfast archive init --beside` begins a new archive there. If it has only lost the archive's claim "+
-			"and points, `holdfast archive claim` goes on with it", had.ID)
+		return answer, objects.Errorf(objects.NoStore, "the store does not have this cluster's archive %s. %s", had.ID,
+			cureOfLoss(ctx, archive.Archive{Store: r.Store, ID: had.ID}))
 	case len(answer.Archives) > 0:
 		return answer, refuse("the store has an archive already: %s. `holdfast archive restore --all` restores it here, `holdfast "+
 			"archive claim` goes on with it, and `holdfast archive init --beside` begins another one", archive.Describe(answer.Archives))

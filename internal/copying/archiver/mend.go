@@ -72,6 +72,15 @@ func (s *Service) mend(ctx context.Context, a archive.Archive) (mended []string,
 	return append(mended, "claim"), nil
 }
 
+// cureOfLoss is for a store that does not list the cluster's claim. A new claim needs the marker, or another claim or point.
+func cureOfLoss(ctx context.Context, a archive.Archive) string {
+	const anew = "`holdfast archive init --beside` begins a new archive there, and uploads every partition anew"
+	if _, err := a.Marker(ctx); objects.CauseOf(err) == objects.NoStore {
+		return "If it was emptied, put its objects back from a copy. Without one, or if it is meant to be another store, " + anew
+	}
+	return "If it is the right store, and has lost the claim, `holdfast archive claim` goes on with it. Otherwise " + anew
+}
+
 // mendMarker needs no operator where there is no doubt: the store has the owner's newest point, or before the first its claim.
 func (s *Service) mendMarker(ctx context.Context, a archive.Archive) error {
 	found, image, err := s.tracesIn(ctx, a)

@@ -75,7 +75,7 @@ func addProofs(image *meta.Image, a *archivecall.Answer) {
 		return archive.ProofOf(image, a.Archive, id, notes)
 	}
 	for i := range a.Points {
-		a.Points[i].Proof = proofOf(&a.Points[i].Head, 1)
+		a.Points[i].Proof = cmp.Or(a.Points[i].Proof, proofOf(&a.Points[i].Head, 1))
 	}
 	if a.Point != nil {
 		a.Proof = proofOf(a.Point, archivecall.NotesMax)

@@ -40,6 +40,11 @@ func (r Roll) HasConflict() bool {
 	return len(r.Conflicts) > 0 && r.Conflicts[len(r.Conflicts)-1].Generation == r.Generation()
 }
 
+// IsContested reports whether two histories have written points in a generation.
+func (r Roll) IsContested(generation int64) bool {
+	return slices.ContainsFunc(r.Conflicts, func(id meta.PointID) bool { return id.Generation == generation })
+}
+
 // Ownership judges a cluster that believes to be the owner. A clone of its machines does, too, and shows only by its points.
 // The image is at least as new as the listing.
 func (r Roll) Ownership(image *meta.Image) meta.Ownership {
@@ -52,8 +57,7 @@ func (r Roll) Ownership(image *meta.Image) meta.Ownership {
 	switch {
 	case r.Generation() > a.Generation:
 		return meta.Displaced
-	case slices.ContainsFunc(r.Points, isForeign), slices.ContainsFunc(r.Claims, isRival),
-		slices.ContainsFunc(r.Conflicts, func(id meta.PointID) bool { return id.Generation == a.Generation }):
+	case slices.ContainsFunc(r.Points, isForeign), slices.ContainsFunc(r.Claims, isRival), r.IsContested(a.Generation):
 		return meta.Conflicted
 	}
 	return meta.Owner

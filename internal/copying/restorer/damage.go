@@ -1,6 +1,7 @@
 package restorer
 
 import (
+	"context"
 	"fmt"
 	"math"
 	"time"
@@ -12,6 +13,29 @@ import (
 
 // damagesSaid is how many damaged objects get a warning each.
 const damagesSaid = 10
+
+// checkExpiry allows an expired point only with all its objects. One that could not be deleted has kept them. One whose put has
+// arrived after its time has not.
+func (p *planning) checkExpiry(ctx context.Context) error {
+	has, err := p.point.Archive.HasExpired(ctx, p.point.ID)
+	if err != nil || !has && !p.hasExpired() {
+		return err
+	}
+	topics := p.point.ByID()
+	for _, t := range p.topics {
+		isThere, err := p.point.HasObjectsOf(ctx, topics[t.SourceID])
+		if err != nil {
+			return err
+		}
+		if !isThere {
+			p.obstruct("point %s has expired, and records of topic %s have left the store; choose a later point of `holdfast archive "+
+				"list` with --point, if one has the topic", p.Point.Point, topics[t.SourceID].Name)
+			return nil
+		}
+	}
+	p.warn("point %s has expired and is no longer scrubbed, but the store still has it", p.Point.Point)
+	return nil
+}
 
 // warnOfDamage tells what the owner of the archive knows. It is no obstacle: the operator may just have put the object back.
 func (p *planning) warnOfDamage() {

@@ -57,6 +57,9 @@ func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirro
 		return nil, err
 	}
 	p.listTopics()
+	if err := p.checkExpiry(ctx); err != nil {
+		return nil, err
+	}
 	p.warnOfDamage()
 	p.warnOfNamesakes(ctx)
 	if err := p.checkCopies(ctx); err != nil {
@@ -141,9 +144,6 @@ func (p *planning) choose(ctx context.Context) error {
 	if passed := p.point.Passed; len(passed) > 0 {
 		p.warn("%d newer point(s) cannot be read, so this takes an older one, which may lack later records. Of point %s: %s",
 			len(passed), passed[0].Point, passed[0].Error.Text)
-	}
-	if p.hasExpired() {
-		p.warn("point %s has expired and is no longer scrubbed, but the store still has it", p.Point.Point)
 	}
 	if p.Point.Silent > 0 {
 		p.warn("%d coordinators were silent when the point was made: their groups get older offsets, or none", p.Point.Silent)

@@ -71,7 +71,17 @@ func (s *Service) point(ctx context.Context, o meta.Origin) (*archive.Chosen, er
 	if err != nil {
 		return nil, err
 	}
-	return r.Read(ctx, archive.Archive{Store: r.Store, ID: o.Archive}, o.Point)
+	a := archive.Archive{Store: r.Store, ID: o.Archive}
+	point, err := r.Read(ctx, a, o.Point)
+	return point, s.orExpired(ctx, a, o, err)
+}
+
+// orExpired leaves a point of the cluster's own archive alone: a restore keeps that from expiring.
+func (s *Service) orExpired(ctx context.Context, a archive.Archive, o meta.Origin, err error) error {
+	if own := s.o.Quorum.Image().Archive(); own.IsOwned() && own.ID == o.Archive && o.Store == "" && !own.HasExpired(o.Point) {
+		return err
+	}
+	return a.OrExpired(ctx, o.Point, err)
 }
 
 // topicsOf are those that a restore copies now.

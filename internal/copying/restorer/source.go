@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/copying/mirror"
 	"holdfast/internal/copying/source"
@@ -98,6 +99,24 @@ type lane struct {
 	step    int // the bytes that one read may have beyond a block
 	cursors map[kafka.TopicIDPartition]*archive.Cursor
 	resting map[kafka.TopicIDPartition]rest
+
+	hasExpired bool // the point, when it last looked
+	lookedAt   time.Time
+}
+
+// orExpired lists the points at most once in fetchFor, however many partitions miss an object.
+func (l *lane) orExpired(ctx context.Context, point *readPoint, err error) error {
+	if objects.CauseOf(err) != objects.Missing {
+		return err
+	}
+	if !l.hasExpired && l.s.o.Clock.Since(l.lookedAt) >= fetchFor {
+		l.hasExpired = objects.CauseOf(l.s.orExpired(ctx, point.archive, l.restore.Origin, err)) == archivecall.Expired
+		l.lookedAt = l.s.o.Clock.Now()
+	}
+	if l.hasExpired {
+		return archive.ExpiredError(l.restore.Point)
+	}
+	return err
 }
 
 // rest is the damage of a partition that took long to show, and until when the store is not asked again. An object that hangs
@@ -161,8 +180,10 @@ func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) 
 			asked := now.Now()
 			piece, err := l.readPiece(ctx, l.cursor(point, w), from, room)
 			if archive.IsDamage(err) {
-				l.noteDamage(w, err, now.Since(asked))
+				took := now.Since(asked)
 				l.s.o.Damaged(ctx, Damage{l.restore.Origin, point.topics[w.ID], w.Partition, err})
+				err = l.orExpired(ctx, point, err)
+				l.noteDamage(w, err, took)
 				if answer.Batches == nil { // else the next fetch says it
 					answer.Error = errorOf(err)
 				}

@@ -78,9 +78,11 @@ func DamageText(notes []archivecall.Note, count int) string {
 	return text
 }
 
-// StateText says what a point is worth. One that is known to be damaged is never called complete. proof may be nil.
+// StateText says what a point is worth. One that is known to be damaged or expired is never called complete. proof may be nil.
 func StateText(h catalog.Head, proof *archivecall.Proof) string {
 	switch {
+	case proof != nil && proof.Verdict == archivecall.Outlived:
+		return "expired"
 	case proof != nil && proof.Verdict == archivecall.Damaged:
 		return "damaged: " + plural(proof.Flaws, "object", "objects")
 	case proof != nil && proof.Verdict == archivecall.Doubted:
@@ -96,7 +98,7 @@ func StateText(h catalog.Head, proof *archivecall.Proof) string {
 // ReadText says how much of a point was read back, and when. ago has the words for an age, such as 5m. proof may be nil.
 func ReadText(proof *archivecall.Proof, ago func(kafka.Timestamp) string) string {
 	switch {
-	case proof == nil:
+	case proof == nil, proof.Verdict == archivecall.Outlived:
 		return "unknown"
 	case proof.At == 0:
 		return fmt.Sprintf("%d%%", proof.Percent)

@@ -50,6 +50,8 @@ var cures = map[objects.Cause]string{
 	objects.Failed:      "`holdfast archive check` tries the store from every broker.",
 	archivecall.Incomplete: "The next point tries again. `holdfast cluster health` names partitions without a leader, " +
 		"and stuck transactions.",
+	archivecall.Expired: "Choose a later point of `holdfast archive list`. If reading takes longer than points are kept, raise " +
+		"archive.history.ms on the archive's owner first.",
 	archivecall.Unreadable: "`holdfast cluster health` says how the replica is repaired.",
 	archivecall.Waits:      "It goes on by itself; `holdfast cluster health` shows what the cluster lacks.",
 }
@@ -176,6 +178,9 @@ func ofRestore(r archivecall.Restoration) Trouble {
 	name := fmt.Sprintf("restore %d", r.Number)
 	giveUp := fmt.Sprintf("Or delete its topics and restore another point, or open them as they are with `holdfast archive finish %d`.",
 		r.Number)
+	if why := ExpiryOf(r); why != nil {
+		return Trouble{Severity: trouble.Problem, Cause: why.Cause, Text: name + " cannot end: " + why.Text, Cure: ExpiryCure(r.Number)}
+	}
 	if i := slices.IndexFunc(r.Troubles, func(n archivecall.Note) bool { return n.Cause.IsDamage() }); i >= 0 {
 		return Trouble{Severity: trouble.Problem, Cause: r.Troubles[i].Cause, Cure: "Put the object back, and it goes on. " + giveUp,
 			Text: name + " has stopped in " + places(r.Troubles[i:i+1], 1)}
@@ -196,6 +201,23 @@ func ofRestore(r archivecall.Restoration) Trouble {
 	}
 	return Trouble{Severity: trouble.Warning, Cause: Restoring, Cure: "`holdfast archive status` shows how far it has come.",
 		Text: fmt.Sprintf("%s has copied %d of %d partitions, and its topics take no writes yet", name, r.Copied, r.Partitions)}
+}
+
+// ExpiryOf is nil unless a restore has stopped because its point has expired.
+func ExpiryOf(r archivecall.Restoration) *objects.Error {
+	if i := slices.IndexFunc(r.Troubles, func(n archivecall.Note) bool { return n.Cause == archivecall.Expired }); i >= 0 {
+		return &r.Troubles[i].Error
+	}
+	if r.Stalled != nil && r.Stalled.Cause == archivecall.Expired {
+		return r.Stalled
+	}
+	return nil
+}
+
+// ExpiryCure says what to do about such a restore.
+func ExpiryCure(restore int64) string {
+	return fmt.Sprintf("Delete its topics, and restore them again. %s Or open them as they are with `holdfast archive finish %d`.",
+		Cure(archivecall.Expired), restore)
 }
 
 // places names the first of so many partitions, with what is wrong there.

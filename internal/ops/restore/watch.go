@@ -81,9 +81,9 @@ func Troubles(r archivecall.Restoration) (list []objects.Error) {
 	return list
 }
 
-// Damage are those troubles that are a missing or corrupt object.
+// Damage are those troubles that are a missing or corrupt object, also one that went with its point.
 func Damage(r archivecall.Restoration) []objects.Error {
-	return slices.DeleteFunc(Troubles(r), func(e objects.Error) bool { return !e.Cause.IsDamage() })
+	return slices.DeleteFunc(Troubles(r), func(e objects.Error) bool { return !e.Cause.IsDamage() && e.Cause != archivecall.Expired })
 }
 
 // NoteText is one line.

@@ -1,0 +1,106 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/objects"
+)
+
+// Horizon is what the store tells of the oldest point that its owner keeps: all that compare lower have expired. It may be one
+// point behind the owner. It is zero where the newest point is damaged, or may be that of a clone.
+func (a Archive) Horizon(ctx context.Context, roll catalog.Roll) (meta.PointID, error) {
+	if len(roll.Points) == 0 {
+		return meta.PointID{}, nil
+	}
+	newest := roll.Points[len(roll.Points)-1]
+	h, err := a.Head(ctx, newest)
+	switch {
+	case err != nil && !IsDamage(err):
+		return meta.PointID{}, err
+	case err != nil, h.Horizon == 0, roll.IsContested(newest.Generation):
+		return meta.PointID{}, nil
+	}
+	return meta.PointID{Generation: newest.Generation, Number: h.Horizon}, nil
+}
+
+// HasExpired goes by the store alone. Points are deleted from the oldest on, so one that is gone with all before it counts, too.
+func (a Archive) HasExpired(ctx context.Context, id meta.PointID) (bool, error) {
+	roll, err := a.Roll(ctx)
+	if err != nil {
+		return false, err
+	}
+	if len(roll.Points) > 0 && id.Compare(roll.Points[0]) < 0 {
+		return true, nil
+	}
+	horizon, err := a.Horizon(ctx, roll)
+	return id.Compare(horizon) < 0, err
+}
+
+// OrExpired tells an object that went with its point from one that the store has lost. In doubt, it returns err as it is.
+func (a Archive) OrExpired(ctx context.Context, id meta.PointID, err error) error {
+	if objects.CauseOf(err) != objects.Missing {
+		return err
+	}
+	if has, unknown := a.HasExpired(ctx, id); unknown != nil || !has {
+		return err
+	}
+	return ExpiredError(id)
+}
+
+// ExpiredError stands for a missing object of a point that has expired.
+func ExpiredError(id meta.PointID) *objects.Error {
+	return objects.Errorf(archivecall.Expired, "point %s has expired meanwhile, and the archive's owner has deleted its objects", id)
+}
+
+func blameExpiry(id meta.PointID, notes []archivecall.Note) {
+	for i := range notes {
+		if notes[i].Cause == objects.Missing {
+			notes[i].Error = *ExpiredError(id)
+		}
+	}
+}
+
+// HasObjectsOf reports whether the store lists all that a topic of the point needs.
+func (c *Chosen) HasObjectsOf(ctx context.Context, t *catalog.Topic) (bool, error) {
+	err := each(len(t.Partitions), func(i int) error {
+		dir := catalog.Dir(partitionOf(t, i))
+		needed, err := c.Archive.listed(ctx, dir, t.Partitions[i].Manifest)
+		if err != nil {
+			return err
+		}
+		names, err := c.Archive.names(ctx, dir)
+		for _, name := range names {
+			delete(needed, name)
+		}
+		if err == nil && len(needed) > 0 {
+			err = objects.Errorf(objects.Missing, "%s is missing in the store", slices.Min(slices.Collect(maps.Keys(needed))))
+		}
+		return err
+	})
+	if err != nil && !IsDamage(err) {
+		return false, fmt.Errorf("look for the objects of topic %s: %w", t.Name, err)
+	}
+	return err == nil, nil
+}
+
+// markExpired gives that verdict to the listed points below the horizon, such as one whose put has arrived after its time.
+func (a Archive) markExpired(ctx context.Context, roll catalog.Roll, points []archivecall.Listed) error {
+	horizon, err := a.Horizon(ctx, roll)
+	for i := range points {
+		if id, _ := catalog.ParsePointID(points[i].Point); id.Compare(horizon) < 0 { // it was listed by that name
+			points[i].Proof = &archivecall.Proof{Verdict: archivecall.Outlived}
+		}
+	}
+	return err
+}
+
+func partitionOf(t *catalog.Topic, index int) kafka.TopicIDPartition {
+	return kafka.TopicIDPartition{TopicID: kafka.TopicID(t.ID), Partition: kafka.PartitionIndex(index)}
+}

@@ -1,0 +1,107 @@
+package brokers_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"holdfast/internal/config"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/restore"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/storage/objects"
+)
+
+// takeAway removes an object from the store.
+func (v vault) takeAway(suffix string) (putBack func()) {
+	name := v.stored(suffix)[0]
+	content, err := vfs.ReadFile(v.store, name, 1<<20)
+	v.must(err)
+	v.must(v.store.Remove(name))
+	return func() { v.must(vfs.WriteFile(v.store, name, content)) }
+}
+
+// expireOrders purges the topic, and waits until the store has none of its records.
+func (v vault) expireOrders() {
+	v.setForAll(config.DeletedKeptForKey, "0")
+	v.deleteTopic("orders")
+	v.setForAll(config.ArchiveIntervalKey, "5000")
+	v.setForAll(config.ArchiveHistoryKey, "0")
+	v.eventually("the records leave the store", func() bool { return len(v.stored(".chunk")) == 0 })
+	v.setForAll(config.ArchiveHistoryKey, "86400000")
+	v.soundPoint()
+}
+
+func TestExpiry_APointThatLandsAfterItsObjectsWereDeleted(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.threeLots()
+		late := v.reading().Sound
+		land := v.takeAway(late + ".point")
+		land()
+		v.expireOrders()
+		land()
+		for who, x := range map[string]vault{"the owner": v, "another cluster": v.another(1)} {
+			points := x.listed()
+			if p := points[0]; p.Point != late || backups.StateText(p.Head, p.Proof) != "expired" {
+				t.Errorf("%s lists %s as %s", who, p.Point, backups.StateText(p.Head, p.Proof))
+			}
+			if p := points[1]; backups.StateText(p.Head, p.Proof) != "complete" {
+				t.Errorf("%s lists the oldest kept point as %s", who, backups.StateText(p.Head, p.Proof))
+			}
+			if plan := x.call(restoreOrders).Plan; !strings.Contains(fmt.Sprint(plan.Obstacles), "has expired") || plan.Number != 0 {
+				t.Errorf("%s restores it: %+v", who, plan)
+			}
+			if notes := x.damage(late); len(notes) != 1 || notes[0].Cause != "expired" {
+				t.Errorf("%s verifies it: %+v", who, notes)
+			}
+		}
+	})
+}
+
+func TestExpiry_UnderTheRestoreOfADrill(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		bubble(t, func(t *testing.T) {
+			v := startVault(t, 1)
+			v.backUpOrders()
+			drill := v.another(1)
+			drill.restoreHalf(restoreOrders)
+			drill.awaitCause(objects.Missing)
+			v.point()
+			v.expireOrders()
+			if restarts { // it has to read the point again
+				drill.stopAll()
+				drill.startAll()
+			}
+			drill.awaitCause("expired")
+			said := fmt.Sprint(backups.Troubles(drill.state()))
+			if !strings.Contains(said, "has expired") || !strings.Contains(said, "a later point") || strings.Contains(said, "Put the") {
+				t.Errorf("health says %s", said)
+			}
+		})
+	}
+}
+
+// awaitCause waits until the only restore has stopped for a cause that ends its command.
+func (v vault) awaitCause(cause objects.Cause) {
+	v.t.Helper()
+	v.eventually(fmt.Sprint("the restore stops as ", cause), func() bool {
+		return slices.ContainsFunc(restore.Damage(v.state().Restores[0]), func(e objects.Error) bool { return e.Cause == cause })
+	})
+}
+
+func TestArchive_AnEmptiedStoreIsNotSentToAClaim(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.point()
+		v.removeAll("")
+		_, err := v.try(initCall)
+		if said := fmt.Sprint(err); strings.Contains(said, "archive claim") || !strings.Contains(said, "emptied") {
+			t.Errorf("it says %s", said)
+		}
+		v.call(archivecall.Call{Kind: archivecall.Init, Beside: true})
+		v.point()
+	})
+}
