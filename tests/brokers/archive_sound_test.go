@@ -416,25 +416,6 @@ func TestSound_AnExpiredPointBetweenOthersIsNotCalledLost(t *testing.T) {
 	})
 }
 
-func TestSound_AClaimOnOlderDisksNamesTheLaterRecords(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
-		v.threeLots()
-		older := v.boxes[0].copyDisk()
-		v.produce(v.admin, "orders", 0, 9, 12)
-		v.point()
-		v.boxes[0].kill(1)
-		v.boxes[0].restore(older)
-		v.startAll()
-		v.call(archivecall.Call{Kind: archivecall.Point})
-		v.eventually("it gives the archive up", func() bool { return v.state().Ownership == "conflict" })
-		lacking := v.call(archivecall.Call{Kind: archivecall.Claim, DryRun: true}).Lacking
-		if len(lacking) != 1 || lacking[0].Text != "offsets 9 to 11" {
-			t.Errorf("%+v", lacking)
-		}
-	})
-}
-
 func TestSound_APointThatLandsLateIsReadBack(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v := startVault(t, 1)
@@ -476,20 +457,5 @@ func TestSound_APointThatExpiresDuringAVerificationIsNotDamaged(t *testing.T) {
 			}
 		})
 		drill.wantFailure(archivecall.Call{Kind: archivecall.Verify}, archivecall.Refused, "has expired")
-	})
-}
-
-func TestSound_AClaimAfterAnEarlierPointNamesTheLaterRecords(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		v := startVault(t, 1)
-		v.threeLots()
-		earlier := v.listed()[1].Point
-		v.stopAll()
-		w := v.another(1)
-		w.awaitRestore(w.beginRestore(restoreAs("orders", "orders", earlier)))
-		lacking := w.call(archivecall.Call{Kind: archivecall.Claim, DryRun: true}).Lacking
-		if len(lacking) != 1 || lacking[0].Topic != "orders" || lacking[0].Text != "offsets 3 to 8" {
-			t.Errorf("%+v", lacking)
-		}
 	})
 }

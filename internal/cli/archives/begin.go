@@ -31,7 +31,8 @@ after "cluster recover", or when two clusters have written to it.
 
 The points in the store are kept, and expire in time. Every partition is uploaded anew. The former
 owner, if it still runs, stops its backups, so never claim the archive of production in a drill.
-A cluster that lacks topics of the archive is refused: restore them first.`
+A cluster that lacks topics or records of the newest point is refused: restore them first.
+On the owner, it only judges points of earlier owners that the store did not show at the first claim.`
 
 const checkLong = `Have every broker and controller store, read, list and delete an object in the store of archive.url.
 A bucket is also asked for lifecycle rules, which could delete what a restore point needs.
@@ -95,7 +96,7 @@ func claimCommand(a *connect.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "claim", Short: "Go on with the backups of an archive, in place of its owner", Long: claimLong,
 		Args: command.Words(0, 0), Example: "  holdfast archive claim --dry-run\n  holdfast archive claim"}
 	cmd.Flags().StringVar(&call.Choice.Archive, "archive", "", "the id of the archive, if the store has several")
-	cmd.Flags().BoolVar(&call.Force, "force", false, "although this cluster lacks topics of the archive, which then expire there")
+	cmd.Flags().BoolVar(&call.Force, "force", false, "although this cluster lacks records of the archive, which then expire there")
 	o.planFlags(cmd)
 	return o.asks(cmd, func(ctx context.Context, c restore.Cluster) error { return o.claim(ctx, c, call) })
 }
@@ -106,8 +107,11 @@ func (r *run) claim(ctx context.Context, c restore.Cluster, call archivecall.Cal
 	if err != nil {
 		return r.refused(plan, err)
 	}
-	agreed, err := r.agree(plan, func(p *page, wide bool) { r.writeClaim(p, plan, wide) },
-		fmt.Sprintf("This makes %s the owner of archive %s.", r.Target, plan.Archive))
+	effect := fmt.Sprintf("This makes %s the owner of archive %s.", r.Target, plan.Archive)
+	if len(plan.Judged) > 0 {
+		effect = fmt.Sprintf("This lets the points of earlier owners expire in archive %s.", plan.Archive)
+	}
+	agreed, err := r.agree(plan, func(p *page, wide bool) { r.writeClaim(p, plan, wide) }, effect)
 	if !agreed {
 		return err
 	}
@@ -117,6 +121,10 @@ func (r *run) claim(ctx context.Context, c restore.Cluster, call archivecall.Cal
 		return r.refused(a, err)
 	}
 	return r.Show(a, func(p *page, _ bool) {
+		if len(a.Judged) > 0 {
+			p.Line("The points of earlier owners expire in time. If they are overdue, that is within an hour.")
+			return
+		}
 		writeWarnings(p, a.Checks)
 		writeMended(p, a)
 		p.Line("This cluster owns archive %s. `holdfast archive point` returns when its first point is complete.", a.Archive)
@@ -124,6 +132,11 @@ func (r *run) claim(ctx context.Context, c restore.Cluster, call archivecall.Cal
 }
 
 func (r *run) writeClaim(p *page, plan archivecall.Answer, wide bool) {
+	if len(plan.Judged) > 0 {
+		p.Line("This cluster owns archive %s already. Its claim has not judged: %s.", plan.Archive, strings.Join(plan.Judged, ", "))
+		writeNotes(p, "only in the backup", plan.Lacking, wide)
+		return
+	}
 	writeChecks(p, plan.Checks)
 	shown := plan.Points
 	if !wide {

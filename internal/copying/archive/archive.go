@@ -86,6 +86,11 @@ func (a Archive) Note(ctx context.Context, kind string, generation int64, random
 	return a.Store.Put(ctx, a.path(name), fmt.Appendf(nil, "by cluster %s\n", cluster))
 }
 
+// NoteJudged says that a point may expire under a later owner. Only the name counts.
+func (a Archive) NoteJudged(ctx context.Context, id meta.PointID, cluster kafka.ClusterID) error {
+	return a.Store.Put(ctx, a.path(catalog.PointName(id, catalog.KindJudged)), fmt.Appendf(nil, "by cluster %s\n", cluster))
+}
+
 // PutPoint stores one, and reads it back.
 func (a Archive) PutPoint(ctx context.Context, id meta.PointID, p *catalog.Point) error {
 	p.Point = id.String()

@@ -21,7 +21,7 @@ const (
 // These need a cluster.
 const (
 	Init    Kind = "init"    // Beside, DryRun: Archive, Archives, Checks
-	Claim   Kind = "claim"   // Choice.Archive, Force, DryRun: Archive, Points, Conflict, Checks
+	Claim   Kind = "claim"   // Choice.Archive, Force, DryRun: Archive, Points, Conflict, Checks, Lacking, Judged
 	Check   Kind = "check"   // Checks
 	Point   Kind = "point"   // After, 0 the first time: After, and Point once one is stored that began later
 	Restore Kind = "restore" // Choice, Topics, Restore, DryRun: Plan
@@ -40,6 +40,7 @@ const (
 	Reach      Kind = "reach"      // Number of the point, Wants
 	CheckHere  Kind = "check-here" // Choice.Archive, Witness: Checks
 	ReadHere   Kind = "read-here"  // Choice with the newest point, Jobs: Outcomes
+	Compare    Kind = "compare"    // Samples: Compared
 	PointHere  Kind = "point-here" // as Point
 )
 
@@ -69,7 +70,7 @@ type Call struct {
 	DryRun bool     `json:"dry_run,omitzero"`
 
 	Beside   bool            `json:"beside,omitzero"` // a new archive may begin where there are others
-	Force    bool            `json:"force,omitzero"`  // a cluster may claim an archive whose topics it lacks
+	Force    bool            `json:"force,omitzero"`  // a cluster may claim an archive whose records it lacks
 	After    kafka.Timestamp `json:"after,omitzero"`
 	Place    Place           `json:"place,omitzero"`
 	Page     Page            `json:"page,omitzero"`
@@ -79,6 +80,7 @@ type Call struct {
 	Witness  string          `json:"witness,omitzero"` // an object that the sender has just stored
 	Wants    []Want          `json:"wants,omitzero"`
 	Jobs     []Job           `json:"jobs,omitzero"`
+	Samples  []Sample        `json:"samples,omitzero"`
 	Ticket   Ticket          `json:"ticket,omitzero"`
 
 	Throttling Throttling `json:"throttling,omitzero"`
@@ -130,6 +132,22 @@ type Mark struct {
 	catalog.Mark
 }
 
+// Sample stands for the batch that a point has at the offsets [From, To). ID is the partition that should have it, too.
+type Sample struct {
+	ID     kafka.TopicIDPartition `json:"id"`
+	From   kafka.Offset           `json:"from"`
+	To     kafka.Offset           `json:"to"`
+	Count  int32                  `json:"count"`
+	Latest kafka.Timestamp        `json:"latest"`
+	Sum    uint32                 `json:"crc32c"` // of its records
+}
+
+// Compared is what a leader says of a Sample.
+type Compared struct {
+	ID     kafka.TopicIDPartition `json:"id"`
+	IsSame bool                   `json:"same"`
+}
+
 // The causes that are not the store's.
 const (
 	Refused    objects.Cause = "refused"    // its text says what to do
@@ -154,6 +172,7 @@ type Answer struct {
 	Topics   []catalog.Topic  `json:"topics,omitzero"`
 	Verified Verified         `json:"verified,omitzero"`
 	Mended   []string         `json:"mended,omitzero"` // what Init or Claim has put back: marker, claim
+	Judged   []string         `json:"judged,omitzero"` // points that the owner's first claim had not seen
 	Checks   []Checked        `json:"checks,omitzero"`
 	After    kafka.Timestamp  `json:"after,omitzero"`
 	Plan     *Plan            `json:"plan,omitzero"`
@@ -168,6 +187,7 @@ type Answer struct {
 	Outcomes []Outcome       `json:"outcomes,omitzero"`
 	Work     Work            `json:"work,omitzero"`
 	Watch    Watch           `json:"watch,omitzero"`
+	Compared []Compared      `json:"compared,omitzero"`
 	Marks    []Mark          `json:"marks,omitzero"`
 	Groups   []catalog.Group `json:"groups,omitzero"`
 }

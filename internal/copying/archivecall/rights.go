@@ -15,7 +15,7 @@ var rights = map[Kind]Right{
 	Init: Administrators, Claim: Administrators, Check: Administrators, Point: Administrators,
 	Restore: Administrators, Finish: Administrators, Throttle: Administrators, Foresee: Configurers,
 	TellWork: Brokers, TellWatch: Brokers, TellMarks: Brokers, TellGroups: Brokers,
-	Reach: Brokers, CheckHere: Brokers, PointHere: Brokers, ReadHere: Brokers,
+	Reach: Brokers, CheckHere: Brokers, PointHere: Brokers, ReadHere: Brokers, Compare: Brokers,
 }
 
 // Right is that of the call's row. A call without a row is not answered.

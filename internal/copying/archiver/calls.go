@@ -69,6 +69,8 @@ func (s *Service) answerBroker(ctx context.Context, call archivecall.Call) (a ar
 		a.Watch, err = s.watch()
 	case archivecall.TellMarks:
 		a.Marks, err = s.marks(ctx, call)
+	case archivecall.Compare:
+		a.Compared = s.compareHere(call.Samples)
 	case archivecall.TellGroups:
 		a.Groups, err = s.groupsHere(ctx, kafka.PartitionIndex(call.Number))
 	case archivecall.Reach:

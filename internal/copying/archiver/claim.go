@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"time"
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
@@ -111,17 +112,19 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 	if had := image.Archive(); had != nil && had.ID == a.ID {
 		generation = max(generation, had.Generation)
 		if had.IsOwned() && roll.Generation() == had.Generation && roll.Ownership(image) == meta.Owner {
-			return answer, refuse("this cluster owns archive %s already; `holdfast archive init` puts a lost marker or claim back", a.ID)
+			return s.claimAgain(ctx, call, a, roll, image)
 		}
 	}
 	if answer = r.Answer(ctx, archivecall.Call{Kind: archivecall.List}, a.ID); answer.Error != nil {
 		return answer, answer.Error
 	}
-	if !call.Force {
-		answer.Lacking, err = s.checkRestored(ctx, a, roll.Points, image)
-	}
-	if err != nil || call.DryRun {
+	judging, cancel := s.within(ctx, judgeLimit(call))
+	defer cancel()
+	if answer.Lacking, err = s.checkRestored(judging, a, roll.Points, image); err != nil && !call.Force {
 		return answer, err
+	}
+	if call.DryRun {
+		return answer, nil
 	}
 	if _, err := a.Marker(ctx); objects.CauseOf(err) == objects.NoMarker {
 		if err := a.PutMarkerBack(ctx, roll, image.ClusterID(), s.stamp()); err != nil {
@@ -132,41 +135,34 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 	if answer.Checks, err = s.check(ctx, image, a.ID); err != nil {
 		return answer, err
 	}
+	judged := roll.Unjudged()
+	if !call.Force { // the others are judged when they are due to expire
+		judged = slices.DeleteFunc(judged, func(id meta.PointID) bool { return id != roll.Points[len(roll.Points)-1] })
+	}
+	if err := noteJudged(ctx, a, judged, image); err != nil {
+		return answer, err
+	}
 	return answer, s.take(ctx, a, generation+1, image, submit)
 }
 
-// checkRestored refuses a cluster that lacks topics of the newest point. The claim would let their only copy expire.
+// judgeLimit leaves a claim by force the time for its work. It judges only to say what it gives up.
+func judgeLimit(call archivecall.Call) time.Duration {
+	if call.Force {
+		return askLimit / 2
+	}
+	return answerLimit
+}
+
+// checkRestored refuses a cluster that lacks records of the newest point, or would keep it for less time.
 // It returns the records of that point which whole copies lack.
 func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points []meta.PointID,
 	image *meta.Image) ([]archivecall.Note, error) {
-	const cure = "Restore them to their end first with `holdfast archive restore`, or give them up with --force"
-	const counted = "A copy that is partial or deleted does not count, nor a mirror that is behind the point"
 	if len(points) == 0 {
 		return nil, nil
 	}
-	id := points[len(points)-1]
-	newest, err := a.Point(ctx, id)
-	if err == nil {
-		err = widenIncomplete(ctx, a, newest, points[:len(points)-1], image)
-	}
+	newest, lacking, err := s.checkHeld(ctx, a, points, image)
 	if err != nil {
-		return nil, refuse("which topics the archive has is not known: %v. Put the point back if you can. Otherwise restore all that the "+
-			"other points have, and give the rest up with --force", err)
-	}
-	lacked, err := s.lackedTopics(ctx, &archive.Chosen{Archive: a, ID: id, Point: newest}, image)
-	if err != nil {
-		return nil, refuse("which topics the archive has is not known: %v. %s", err, cure)
-	}
-	if had := image.Archive(); len(lacked) > 0 && had != nil && had.ID == a.ID && id.Generation > had.Generation {
-		return nil,
-			refuse("point %s is of the cluster that has claimed the archive since, and this one lacks %d of its topics, such as its "+
-				"%.300s. If that was a drill, stop it, and give its copies up with --force. Otherwise restore them here under other "+
-				"names first", id, len(lacked), lacked[0])
-	}
-	if len(lacked) > 0 {
-		return nil,
-			refuse("this cluster lacks %d of the topics in point %s, such as %.300s, and a claim would let their backup expire. %s. %s",
-				len(lacked), id, lacked[0], counted, cure)
+		return lacking, err
 	}
 	key, _ := config.BrokerKey(config.ArchiveHistoryKey)
 	history, err := strconv.ParseInt(cmp.Or(newest.Body.Settings[key.Name], key.Default), 10, 64)
@@ -174,7 +170,55 @@ func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points [
 		return nil, refuse("the archive's points were kept for longer than this cluster would keep them. Run `%s` first, or shorten that "+
 			"with --force", shell.Holdfast("cluster config set", fmt.Sprint(config.ArchiveHistoryKey, "=", history)))
 	}
-	return s.holdingsOf(ctx, image).behind(ctx, newest), nil
+	return nil, nil
+}
+
+// checkHeld refuses a cluster that lacks topics or records of the last of some points. A claim would let their only copy expire.
+func (s *Service) checkHeld(ctx context.Context, a archive.Archive, points []meta.PointID,
+	image *meta.Image) (*catalog.Point, []archivecall.Note, error) {
+	id := points[len(points)-1]
+	point, err := a.Point(ctx, id)
+	if err == nil {
+		err = widenIncomplete(ctx, a, point, points[:len(points)-1], image)
+	}
+	if err != nil {
+		return nil, nil, refuse("which topics the archive has is not known: %v. Put the point back if you can. Otherwise restore all "+
+			"that the other points have, and give the rest up with --force", err)
+	}
+	h, chosen := s.holdingsOf(ctx, image), &archive.Chosen{Archive: a, ID: id, Point: point}
+	if err := h.checkTopics(ctx, chosen); err != nil {
+		return nil, nil, err
+	}
+	lacking := h.behind(ctx, chosen)
+	if len(lacking) == 0 {
+		return point, nil, nil
+	}
+	first, cause := lacking[0], archivecall.Waits
+	if i := slices.IndexFunc(lacking, func(n archivecall.Note) bool { return n.Cause != archivecall.Waits }); i >= 0 {
+		first, cause = lacking[i], archivecall.Refused
+	}
+	return nil, lacking[:min(len(lacking), archivecall.NotesMax)], objects.Errorf(cause, "point %s has records in %d partition(s) that "+
+		"new points would lack, such as %.300s-%d: %s. A claim would let them expire. Restore those topics with `holdfast archive restore "+
+		"--point %[1]s --topic TOPIC --as NAME` first, or give the records up with --force",
+		id, len(lacking), first.Topic, first.Partition, first.Text)
+}
+
+func (h holdings) checkTopics(ctx context.Context, point *archive.Chosen) error {
+	const cure = "Restore them to their end first with `holdfast archive restore`, or give them up with --force"
+	const counted = "A copy that is partial or deleted does not count, nor a mirror that is behind the point"
+	lacked, err := h.lackedTopics(ctx, point)
+	switch had := h.image.Archive(); {
+	case err != nil:
+		return refuse("which topics the archive has is not known: %v. %s", err, cure)
+	case len(lacked) == 0:
+		return nil
+	case had != nil && had.ID == point.Archive.ID && point.ID.Generation > had.Generation:
+		return refuse("point %s is of the cluster that has claimed the archive since, and this one lacks %d of its topics, such as its "+
+			"%.300s. If that was a drill, stop it, and give its copies up with --force. Otherwise restore them here under other "+
+			"names first", point.ID, len(lacked), lacked[0])
+	}
+	return refuse("this cluster lacks %d of the topics in point %s, such as %.300s, and a claim would let their backup expire. %s. %s",
+		len(lacked), point.ID, lacked[0], counted, cure)
 }
 
 // take stores the claim first, so that the former owner has stopped before this one begins.

@@ -75,6 +75,9 @@ func (e *expirer) end(ctx context.Context) error {
 	if _, err := l.ListedPoint(ctx, l.roll, l.image.Point(horizon).ID); err != nil {
 		return err
 	}
+	if err := e.s.checkAdopted(ctx, l); err != nil {
+		return err
+	}
 	return e.s.submit(ctx, controller.ExpirePoints{Claim: e.claim, Horizon: horizon, At: now})
 }
 

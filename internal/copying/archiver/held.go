@@ -38,8 +38,7 @@ func (s *Service) holdingsOf(ctx context.Context, image *meta.Image) holdings {
 }
 
 // lackedTopics are the names of those in the point whose records a claim would let expire.
-func (s *Service) lackedTopics(ctx context.Context, point *archive.Chosen, image *meta.Image) (names []string, _ error) {
-	h := s.holdingsOf(ctx, image)
+func (h holdings) lackedTopics(ctx context.Context, point *archive.Chosen) (names []string, _ error) {
 	var copied []*catalog.Topic
 	for i := range point.Body.Topics {
 		switch t := &point.Body.Topics[i]; {
@@ -51,9 +50,9 @@ func (s *Service) lackedTopics(ctx context.Context, point *archive.Chosen, image
 			copied = append(copied, t)
 		}
 	}
-	hiding, err := point.Hiding(ctx, s.o.Env.Clock, copied)
+	hiding, err := point.Hiding(ctx, h.s.o.Env.Clock, copied)
 	for _, t := range copied {
-		if hiding[t.ID] && !s.o.Faults.Plants(s.o.Faults.HalfCopyCounts) {
+		if hiding[t.ID] && !h.s.o.Faults.Plants(h.s.o.Faults.HalfCopyCounts) {
 			names = append(names, t.Name)
 		}
 	}
@@ -61,17 +60,19 @@ func (s *Service) lackedTopics(ctx context.Context, point *archive.Chosen, image
 }
 
 // widenIncomplete gives each incomplete partition of a point the end that it has in the last earlier point in which it is complete,
-// if that is higher. A partition without a leader has no records in its point, and an empty mirror would have all of it.
+// if that is higher. A partition without a leader has no records in its point, and an empty mirror or an old disk would have
+// all of it.
 func widenIncomplete(ctx context.Context, a archive.Archive, point *catalog.Point, earlier []meta.PointID, image *meta.Image) error {
 	isMirrored, open := map[kafka.TopicID]bool{}, map[kafka.TopicIDPartition]*catalog.Partition{}
 	for t := range image.EachTopic() {
-		if t.Mirror != nil && t.Mirror.Phase != meta.Promoted { // no other copy is judged by its ends
+		if t.Mirror != nil && t.Mirror.Phase != meta.Promoted {
 			isMirrored[t.Mirror.SourceID] = true
 		}
 	}
 	for _, t := range point.Body.Topics {
 		for i, p := range t.Partitions {
-			if p.Lacks != "" && (isMirrored[kafka.TopicID(t.ID)] || isMirrored[kafka.TopicID(t.MirrorOf)]) {
+			isHere := image.TopicByID(kafka.TopicID(t.ID)) != nil
+			if p.Lacks != "" && (isHere || isMirrored[kafka.TopicID(t.ID)] || isMirrored[kafka.TopicID(t.MirrorOf)]) {
 				open[kafka.TopicIDPartition{TopicID: kafka.TopicID(t.ID), Partition: kafka.PartitionIndex(i)}] = &t.Partitions[i]
 			}
 		}
@@ -87,8 +88,8 @@ func widenIncomplete(ctx context.Context, a archive.Archive, point *catalog.Poin
 		topics := before.ByID()
 		for at, p := range open {
 			then := topics[at.TopicID].Partition(at.Partition)
-			if then.From < then.To {
-				p.From, p.To = min(p.From, then.From), max(p.To, then.To)
+			if then.From < then.To && then.To > p.To {
+				p.From, p.To, p.Manifest = then.From, then.To, then.Manifest
 			}
 			if then.Lacks == "" {
 				delete(open, at)
@@ -125,48 +126,72 @@ func (h holdings) reaches(t *meta.Topic, listed *catalog.Topic) bool {
 	return len(t.Mirror.Diverged) == 0
 }
 
-// behind names the first records of a point that no later point would have: after a restore to an earlier time, on older disks,
+// behind names the records of a point that no later point would have: after a restore to an earlier time, on older disks,
 // or in a copy that is not backed up.
-func (h holdings) behind(ctx context.Context, point *catalog.Point) (notes []archivecall.Note) {
-	ends := h.s.ownEnds(ctx, h.image)
-	for _, listed := range point.Body.Topics {
-		copies := slices.Clone(h.copies[kafka.TopicID(listed.ID)])
-		itself := h.image.Served().TopicByID(kafka.TopicID(listed.ID))
-		if listed.Excluded || listed.Deleted || itself == nil && len(copies) == 0 {
+func (h holdings) behind(ctx context.Context, point *archive.Chosen) (notes []archivecall.Note) {
+	marks := (&making{s: h.s}).marks(ctx, h.s.backedUp(h.image))
+	var unproven []*comparison
+	for i := range point.Body.Topics {
+		listed := &point.Body.Topics[i]
+		here := slices.Clone(h.copies[kafka.TopicID(listed.ID)])
+		if itself := h.image.Served().TopicByID(kafka.TopicID(listed.ID)); itself != nil {
+			here = append(here, itself)
+		}
+		if listed.Excluded || listed.Deleted || len(here) == 0 {
 			continue
 		}
-		copies = slices.DeleteFunc(copies, isExcluded)
+		here = slices.DeleteFunc(here, isExcluded)
 		for i, p := range listed.Partitions {
-			index, end, why := kafka.PartitionIndex(i), p.From, ""
-			for _, t := range copies {
-				end = max(end, h.endOf(t, index))
+			c := &comparison{listed: listed, index: kafka.PartitionIndex(i), here: here}
+			if p.From == p.To {
+				continue
 			}
-			switch own, told := ends[kafka.TopicIDPartition{TopicID: kafka.TopicID(listed.ID), Partition: index}]; {
-			case len(copies) == 0 && (itself == nil || isExcluded(itself)):
-				why = ", because it has archive.enable=false here"
-			case itself != nil && !told:
-				why = " at most; no leader here has told its end"
-			default:
-				end = max(end, own)
-			}
-			if end < p.To && len(notes) < archivecall.NotesMax {
-				text := objects.Errorf(archivecall.Incomplete, "offsets %d to %d%s", end, p.To-1, why)
-				notes = append(notes, archivecall.Note{Topic: listed.Name, Partition: index, Error: *text})
+			if why := h.keepReaching(c, marks); why != nil {
+				notes = append(notes, archivecall.Note{Topic: listed.Name, Partition: c.index, Error: *why})
+			} else if !h.isProven(point, c, marks) {
+				unproven = append(unproven, c)
 			}
 		}
 	}
-	return notes
+	return append(notes, h.differing(ctx, point.Archive, unproven)...)
 }
 
-// ownEnds are the high watermarks that the leaders tell.
-func (s *Service) ownEnds(ctx context.Context, image *meta.Image) map[kafka.TopicIDPartition]kafka.Offset {
-	ends := map[kafka.TopicIDPartition]kafka.Offset{}
-	for id, mark := range (&making{s: s}).marks(ctx, s.backedUp(image)) {
-		if mark.High != kafka.NoOffset {
-			ends[id] = mark.High
-		}
+// keepReaching leaves a comparison the topics that reach the end of the point. Without one, it says which offsets are lacking.
+func (h holdings) keepReaching(c *comparison, marks map[kafka.TopicIDPartition]catalog.Mark) *objects.Error {
+	p := c.listed.Partition(c.index)
+	highest, cause, why := p.From, archivecall.Incomplete, ""
+	if len(c.here) == 0 {
+		why = ", because it has archive.enable=false here"
 	}
-	return ends
+	c.here = slices.DeleteFunc(slices.Clone(c.here), func(t *meta.Topic) bool {
+		end := h.endOf(t, c.index)
+		if t.ID == kafka.TopicID(c.listed.ID) {
+			mark, told := marks[kafka.TopicIDPartition{TopicID: t.ID, Partition: c.index}]
+			if end = mark.High; int(c.index) < len(t.Partitions) && (!told || end == kafka.NoOffset) {
+				cause, why = archivecall.Waits, " at most; no leader here has told its end"
+			}
+		}
+		highest = max(highest, end)
+		return end < p.To
+	})
+	if len(c.here) > 0 {
+		return nil
+	}
+	return objects.Errorf(cause, "offsets %d to %d%s", highest, p.To-1, why)
+}
+
+// isProven spares the store a reading: the cluster has restored all of this very point, or has uploaded the partition from the log
+// that it still has.
+func (h holdings) isProven(point *archive.Chosen, c *comparison, marks map[kafka.TopicIDPartition]catalog.Mark) bool {
+	isOfPoint := func(r *meta.Restore) bool { return r.All && r.Archive == point.Archive.ID && r.Point == point.ID }
+	return slices.ContainsFunc(c.here, func(t *meta.Topic) bool {
+		if t.ID != kafka.TopicID(c.listed.ID) {
+			return t.Mirror.Phase == meta.Promoted && slices.ContainsFunc(h.image.Restores(), isOfPoint)
+		}
+		id := kafka.TopicIDPartition{TopicID: t.ID, Partition: c.index}
+		m := h.image.Manifest(id)
+		return m != nil && marks[id].Fits && marks[id].Version == m.Version && catalog.ObjectOf(m) == c.listed.Partition(c.index).Manifest
+	})
 }
 
 // endOf is how far a copy has the records of its source.

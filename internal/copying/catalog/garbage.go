@@ -10,11 +10,13 @@ import (
 // Roll is what lies in PointsDir, the oldest first.
 type Roll struct {
 	Points, Claims, Conflicts []meta.PointID
+	// Judged are the points whose records a claim has found in its cluster, or has given up.
+	Judged []meta.PointID
 }
 
 // RollOf reads the names there, and passes over those that it does not know.
 func RollOf(names []string) (r Roll) {
-	lists := map[string]*[]meta.PointID{KindPoint: &r.Points, KindClaim: &r.Claims, KindConflict: &r.Conflicts}
+	lists := map[string]*[]meta.PointID{KindPoint: &r.Points, KindClaim: &r.Claims, KindConflict: &r.Conflicts, KindJudged: &r.Judged}
 	for _, name := range names {
 		text, kind, _ := strings.Cut(name, ".")
 		if id, ok := ParsePointID(text); ok && lists[kind] != nil {
@@ -43,6 +45,21 @@ func (r Roll) HasConflict() bool {
 // IsContested reports whether two histories have written points in a generation.
 func (r Roll) IsContested(generation int64) bool {
 	return slices.ContainsFunc(r.Conflicts, func(id meta.PointID) bool { return id.Generation == generation })
+}
+
+// Unjudged are the last points of each history that no claim has judged. A generation has one history, unless two points have the
+// same number. Then either of the last such pair may have ended one.
+func (r Roll) Unjudged() (last []meta.PointID) {
+	var pairedIn int64 // the generation
+	for i, id := range slices.Backward(r.Points) {
+		if i == len(r.Points)-1 || r.Points[i+1].Generation != id.Generation {
+			last = append(last, id)
+		}
+		if i > 0 && pairedIn != id.Generation && r.Points[i-1].Generation == id.Generation && r.Points[i-1].Number == id.Number {
+			last, pairedIn = append(last, id, r.Points[i-1]), id.Generation
+		}
+	}
+	return slices.DeleteFunc(slices.Compact(last), func(id meta.PointID) bool { return slices.Contains(r.Judged, id) })
 }
 
 // Ownership judges a cluster that believes to be the owner. A clone of its machines does, too, and shows only by its points.

@@ -102,6 +102,7 @@ const (
 	KindPoint    = "point"
 	KindClaim    = "claim"
 	KindConflict = "conflict"
+	KindJudged   = "judged"
 )
 
 // PointName is the name of such an object in an archive.

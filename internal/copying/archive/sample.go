@@ -1,0 +1,71 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/partition"
+)
+
+// fillersMax is how many batches without records a search for the last one passes, such as the ends of transactions.
+const fillersMax = 8
+
+// LastBatch samples the last records of a partition. Two histories differ from where they part, so that is where they show.
+// It is nil if there are none near the end.
+func (a Archive) LastBatch(ctx context.Context, t *catalog.Topic, index kafka.PartitionIndex) (*archivecall.Sample, error) {
+	part, cursor := t.Partition(index), a.Cursor(t, index)
+	for end, passed := part.To, 0; end > part.From && passed <= fillersMax; passed++ {
+		piece, err := cursor.Read(ctx, end-1, 0)
+		if err != nil {
+			return nil, err
+		}
+		sample, err := sampleOf(piece.Batches)
+		if err != nil || sample.Count > 0 {
+			return &sample, err
+		}
+		end = sample.From
+	}
+	return nil, nil
+}
+
+// sampleOf is that of the first batch. It leaves out what a copy changes: the epoch and the producer.
+func sampleOf(batches []byte) (archivecall.Sample, error) {
+	h, err := record.ParseHeader(batches)
+	if err != nil || h.Size() > len(batches) {
+		return archivecall.Sample{}, fmt.Errorf("%d bytes are no batch", len(batches))
+	}
+	s := archivecall.Sample{From: h.BaseOffset, To: h.End(), Latest: h.MaxTimestamp, Sum: catalog.Sum(batches[record.HeaderSize:h.Size()])}
+	if !h.Attributes.Control() {
+		s.Count = h.Count
+	}
+	return s, nil
+}
+
+// Contradicts reports whether a leader has anything else in the place of a sample. What retention or compaction has taken does not.
+func Contradicts(p *partition.Partition, theirs archivecall.Sample) (bool, error) {
+	if theirs.To <= p.Offsets().LogStart {
+		return false, nil
+	}
+	result := p.Read(partition.ReadRequest{From: theirs.To - 1, MaxBytes: 1, MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch,
+		LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, Mends: true, Archives: true})
+	if result.Code != kafka.ErrNone {
+		return false, result.Code
+	}
+	rng := result.Range
+	if rng.Source == nil {
+		return false, fmt.Errorf("offset %d cannot be read yet", theirs.To-1)
+	}
+	defer rng.Source.Release()
+	batch := make([]byte, rng.Length)
+	if err := rng.Source.ReadConfirmed(batch, rng.Position); err != nil {
+		return false, err
+	}
+	ours, err := sampleOf(batch)
+	ours.ID = theirs.ID
+	isThinned := ours.Count == 0 || ours.From >= theirs.To || ours.From == theirs.From && ours.To == theirs.To && ours.Count != theirs.Count
+	return ours != theirs && (!isThinned || !p.Config().Compact), err
+}

@@ -1,0 +1,24 @@
+package catalog_test
+
+import (
+	"fmt"
+	"os"
+	"testing"
+
+	"holdfast/internal/copying/catalog"
+)
+
+func TestRoll_TheLastPointOfEachHistoryIsToBeJudged(t *testing.T) {
+	stored, err := os.ReadDir("testdata/judged")
+	if err != nil {
+		t.Fatal(err)
+	}
+	names := []string{stored[0].Name()}
+	for _, point := range []string{"1-41-000000000001", "1-42-9f3a1c07b2e4", "2-1-000000000001", "2-2-000000000001", "2-2-000000000002",
+		"2-3-000000000001", "3-1-000000000001"} {
+		names = append(names, point+".point")
+	}
+	if got := fmt.Sprint(catalog.RollOf(names).Unjudged()); got != "[3-1-000000000001 2-3-000000000001 2-2-000000000002 2-2-000000000001]" {
+		t.Errorf("they are %s", got)
+	}
+}

@@ -1,0 +1,151 @@
+package brokers_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/config"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/ops/backups"
+)
+
+var forcedClaim = archivecall.Call{Kind: archivecall.Claim, Force: true}
+
+// wantLacking demands that only force claims the archive, and that both plans name the records.
+func (v vault) wantLacking(text string) {
+	v.t.Helper()
+	v.wantFailure(claimCall, archivecall.Refused, text)
+	if lacking := v.call(forcedClaim).Lacking; len(lacking) != 1 || !strings.Contains(lacking[0].Text, text) {
+		v.t.Errorf("with force, it names %+v", lacking)
+	}
+}
+
+func TestClaim_OnOlderDisks(t *testing.T) {
+	for name, c := range map[string]struct {
+		before, after int // so many records come before the disks are copied, and after they are put back
+		lacks         string
+	}{
+		"fewer records":           {0, 0, "offsets 9 to 11"},
+		"as many other records":   {0, 3, "other records"},
+		"more other records":      {0, 5, "other records"},
+		"all that was backed up":  {3, 0, ""},
+		"more than was backed up": {3, 2, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				v := startVault(t, 1)
+				v.threeLots()
+				v.produce(v.admin, "orders", 0, 9, 9+c.before)
+				older := v.boxes[0].copyDisk()
+				v.produce(v.admin, "orders", 0, 9+c.before, 12)
+				v.point()
+				v.boxes[0].kill(1)
+				v.boxes[0].restore(older)
+				v.startAll()
+				v.call(archivecall.Call{Kind: archivecall.Point})
+				v.eventually("it gives the archive up", func() bool { return v.state().Ownership == "conflict" })
+				v.produce(v.admin, "orders", 0, 20, 20+c.after)
+				if c.lacks == "" {
+					v.call(claimCall)
+					return
+				}
+				v.wantLacking(c.lacks)
+			})
+		})
+	}
+}
+
+func TestClaim_AfterARestoreOfAnEarlierPoint(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.threeLots()
+		earlier := v.listed()[1].Point
+		v.stopAll()
+		w := v.another(1)
+		w.awaitRestore(w.beginRestore(restoreAs("orders", "orders", earlier)))
+		w.wantLacking("offsets 3 to 8")
+		w.setForAll(config.ArchiveIntervalKey, "5000")
+		w.setForAll(config.ArchiveHistoryKey, "0")
+		w.eventually("what was given up expires", func() bool { return strings.HasPrefix(w.listed()[0].Point, "2-") })
+	})
+}
+
+func TestClaim_WhatItHasJudgedExpiresAlthoughATopicIsDeleted(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.threeLots()
+		v.stopAll()
+		w := v.another(1)
+		w.awaitRestore(w.beginRestore(restoreOrders))
+		w.call(claimCall)
+		w.expireOrders()
+	})
+}
+
+func TestClaim_APointThatWasHiddenStaysUntilItIsJudged(t *testing.T) {
+	for name, cure := range map[string]func(w vault, hidden string){
+		"restored": func(w vault, hidden string) { w.awaitRestore(w.beginRestore(restoreAs("orders", "later", hidden))) },
+		"given up": func(w vault, _ string) { w.call(forcedClaim) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				v := startVault(t, 1)
+				v.threeLots()
+				hidden := v.reading().Sound
+				v.stopAll()
+				show := v.takeAway(hidden + ".point")
+				w := v.another(1)
+				w.awaitRestore(w.beginRestore(restoreOrders))
+				w.call(claimCall)
+				show()
+				w.setForAll(config.ArchiveIntervalKey, "5000")
+				w.setForAll(config.ArchiveHistoryKey, "0")
+				<-time.After(2 * time.Minute)
+				if len(w.stored(hidden+".point")) == 0 {
+					t.Fatal("the only point with the offsets 6 to 8 has expired")
+				}
+				if said := fmt.Sprint(backups.Troubles(w.state())); !strings.Contains(said, hidden) ||
+					!strings.Contains(said, "archive claim --force") {
+					t.Errorf("health says %s", said)
+				}
+				w.wantFailure(claimCall, archivecall.Refused, "offsets 6 to 8")
+				cure(w, hidden)
+				w.eventually("it expires", func() bool { return len(w.stored(hidden+".point")) == 0 })
+				if claims := w.stored(".claim"); len(claims) != 2 {
+					t.Errorf("the claims are %q", claims)
+				}
+			})
+		})
+	}
+}
+
+// A copy has no producers and no markers, and yet the same records.
+func TestClaim_FindsTheSameRecordsBehindTransactions(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.topic("orders", 1)
+		v.point()
+		p := v.producer("shop", kgo.ProducerBatchCompression(kgo.ZstdCompression()))
+		p.commit("kept", "orders")
+		p.open("aborted", "orders")
+		p.mustEnd(kgo.TryAbort)
+		<-time.After(time.Second)
+		older := v.boxes[0].copyDisk()
+		v.point()
+		v.boxes[0].kill(1)
+		w := v.another(1)
+		w.awaitRestore(w.beginRestore(restoreOrders))
+		if !w.mayClaim() {
+			t.Error("a restored copy does not count")
+		}
+		v.boxes[0].restore(older)
+		v.startAll()
+		v.call(archivecall.Call{Kind: archivecall.Point})
+		v.eventually("it gives the archive up", func() bool { return v.state().Ownership == "conflict" })
+		v.call(claimCall)
+	})
+}
