@@ -26,6 +26,8 @@
 //	choose.go     which point is meant
 //	others.go     the topics that only other points have
 //	known.go      points that only the owner knows of
+//	expired.go    points that have expired, as the store tells it
+//	sample.go     whether a log has the last batch of a point
 //	originals.go  the topics that copies hide
 //	verify.go     all of a point is read, for a command
 //	readback.go   what is new is read, for the controller

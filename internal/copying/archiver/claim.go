@@ -190,7 +190,7 @@ func (s *Service) checkHeld(ctx context.Context, a archive.Archive, points []met
 		return nil, nil, err
 	}
 	lacking := h.behind(ctx, chosen)
-	if len(lacking) == 0 {
+	if len(lacking) == 0 || s.o.Faults.Plants(s.o.Faults.HalfCopyCounts) {
 		return point, nil, nil
 	}
 	first, cause := lacking[0], archivecall.Waits
@@ -198,9 +198,9 @@ func (s *Service) checkHeld(ctx context.Context, a archive.Archive, points []met
 		first, cause = lacking[i], archivecall.Refused
 	}
 	return nil, lacking[:min(len(lacking), archivecall.NotesMax)], objects.Errorf(cause, "point %s has records in %d partition(s) that "+
-		"new points would lack, such as %.300s-%d: %s. A claim would let them expire. Restore those topics with `holdfast archive restore "+
-		"--point %[1]s --topic TOPIC --as NAME` first, or give the records up with --force",
-		id, len(lacking), first.Topic, first.Partition, first.Text)
+		"new points would lack, such as %.300s-%d: %s. A claim would let them expire. Restore those topics first, as with `%s`, "+
+		"or give the records up with --force", id, len(lacking), first.Topic, first.Partition, first.Text,
+		shell.Holdfast("archive restore").With("--point", id, "--topic", first.Topic, "--as", "NAME"))
 }
 
 func (h holdings) checkTopics(ctx context.Context, point *archive.Chosen) error {

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"sync"
 
-	"golang.org/x/sync/errgroup"
-
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
@@ -35,15 +33,15 @@ type comparison struct {
 func (h holdings) differing(ctx context.Context, a archive.Archive, all []*comparison) (notes []archivecall.Note) {
 	bounded, cancel := h.s.within(ctx, askLimit)
 	defer cancel()
-	var group errgroup.Group
-	group.SetLimit(samplesAtOnce)
-	for _, c := range all {
-		group.Go(func() error {
-			c.sample, c.unread = a.LastBatch(bounded, c.listed, c.index)
-			return nil
-		})
+	lanes := map[int][]*comparison{}
+	for i, c := range all {
+		lanes[i%samplesAtOnce] = append(lanes[i%samplesAtOnce], c)
 	}
-	_ = group.Wait() // each has its own error
+	sideBySide(lanes, func(_ int, lane []*comparison) {
+		for _, c := range lane {
+			c.sample, c.unread = a.LastBatch(bounded, c.listed, c.index)
+		}
+	})
 	isSame := h.askLeaders(ctx, all)
 	for _, c := range all {
 		if why := c.doubt(isSame); why != nil {

@@ -43,6 +43,8 @@
 //	claim.go     archive init, claim and check
 //	mend.go      a lost marker or claim is put back
 //	held.go      which topics of a point a claiming cluster has
+//	compare.go   whether it has the same records at their ends
+//	adopted.go   points that a claim has not seen are judged before they expire
 //	history.go   what a shorter history deletes
 //	calls.go     what commands and other brokers ask
 //	readings.go  those that read a slow store for longer than a request lasts
