@@ -134,6 +134,7 @@ func (r *run) claim(ctx context.Context, c restore.Cluster, call archivecall.Cal
 func (r *run) writeClaim(p *page, plan archivecall.Answer, wide bool) {
 	if len(plan.Judged) > 0 {
 		p.Line("This cluster owns archive %s already. Its claim has not judged: %s.", plan.Archive, strings.Join(plan.Judged, ", "))
+		p.Line("Any records that only those points have are deleted for good when they expire.")
 		writeNotes(p, "only in the backup", plan.Lacking, wide)
 		return
 	}
