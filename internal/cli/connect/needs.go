@@ -46,6 +46,7 @@ var needsOf = map[string][]need{
 	"group describe":       {{"group", "describe", byArguments}, {"topic", "describe", unnamed}},
 	"group delete":         {{"group", "delete", byArguments}, {"topic", "describe", unnamed}},
 	"group seek":           {{"group", "read", byArguments}, {"topic", "read", "topic"}},
+	"group resend":         {{"group", "describe-configs", byArguments}, {"topic", "read,write,create", unnamed}},
 	"group accept":         {{"group", "read", byArguments}, {"topic", "read", "topic"}},
 	"group offset-delete":  {{"group", "delete", byArguments}, {"topic", "read", "topic"}},
 	"cluster config get":   {{"cluster", "describe-configs", unnamed}},

@@ -26,7 +26,7 @@ import (
 func (a *app) groupCommand() *cobra.Command {
 	return command.Parent("group", "List, describe, move and delete consumer groups and share groups", []string{"groups", "g"},
 		a.groupListCommand(), a.groupDescribeCommand(), a.groupSeekCommand(), a.groupOffsetDeleteCommand(), a.groupDeleteCommand(),
-		a.groupConfigCommand(), a.groupAcceptCommand())
+		a.groupConfigCommand(), a.groupAcceptCommand(), a.groupResendCommand())
 }
 
 const groupDescribeLong = `Show members, committed offsets and lag of consumer groups.

@@ -34,24 +34,30 @@ func ProduceOne(ctx context.Context, cl *kgo.Client, r *kgo.Record) error {
 	if r.Partition < 0 && len(topic.Partitions) > 0 {
 		r.Partition = int32(kgo.StickyKeyPartitioner(nil).ForTopic(r.Topic).Partition(r, len(topic.Partitions)))
 	}
-	leader, err := topic.Leader(r.Partition)
+	batch, err := batchOf(r)
 	if err != nil {
-		return fmt.Errorf("partition %d: %w", r.Partition, err)
-	}
-	p := kmsg.NewProduceRequestTopicPartition()
-	p.Partition = r.Partition
-	if p.Records, err = batchOf(r); err != nil {
 		return err
 	}
+	r.Offset, err = ProduceBatch(ctx, cl, topic, r.Partition, batch)
+	return err
+}
+
+// ProduceBatch is ProduceOne for a batch that is made already. It returns its first offset.
+func ProduceBatch(ctx context.Context, cl *kgo.Client, topic *scan.Topic, partition int32, batch []byte) (int64, error) {
+	leader, err := topic.Leader(partition)
+	if err != nil {
+		return -1, fmt.Errorf("partition %d: %w", partition, err)
+	}
+	p := kmsg.NewProduceRequestTopicPartition()
+	p.Partition, p.Records = partition, batch
 	q := kmsg.NewPtrProduceRequest()
 	q.TimeoutMillis = int32(oneAnswerMax.Milliseconds())
-	q.Topics = []kmsg.ProduceRequestTopic{{Topic: r.Topic, TopicID: topic.ID, Partitions: []kmsg.ProduceRequestTopicPartition{p}}}
+	q.Topics = []kmsg.ProduceRequestTopic{{Topic: topic.Topic, TopicID: topic.ID, Partitions: []kmsg.ProduceRequestTopicPartition{p}}}
 	answer, err := q.RequestWith(ctx, cl.Broker(leader))
 	if err != nil {
-		return fmt.Errorf("%w: broker %d has not answered: %w", ErrUnknownFate, leader, err)
+		return -1, fmt.Errorf("%w: broker %d has not answered: %w", ErrUnknownFate, leader, err)
 	}
-	r.Offset, err = offsetOf(answer)
-	return err
+	return offsetOf(answer)
 }
 
 func batchOf(r *kgo.Record) ([]byte, error) {

@@ -62,6 +62,22 @@ func fetchBatches(ctx context.Context, l Leaders, f Fetch) ([]batch, error) {
 	return batches, nil
 }
 
+// Batch is a whole one with the right checksum.
+type Batch struct {
+	record.Header
+	Bytes   []byte
+	Outcome Outcome
+}
+
+// FetchBatches is for readers that need whole records. It returns at least one batch that ends behind f.From.
+func FetchBatches(ctx context.Context, l Leaders, f Fetch) (list []Batch, _ error) {
+	batches, err := fetchBatches(ctx, l, f)
+	for _, b := range batches {
+		list = append(list, Batch{b.Header, b.bytes, b.outcome})
+	}
+	return list, err
+}
+
 // split returns the batches before the first that is corrupt. An answer may end with a part of one.
 func split(b []byte) (batches []batch, err error) {
 	for len(b) >= record.HeaderSize {

@@ -136,6 +136,11 @@ func (t *Topic) List(ctx context.Context, partitions []int32, time int64) map[in
 	return found
 }
 
+// Bounds are the first and the last stable offsets of partitions.
+func (t *Topic) Bounds(ctx context.Context, partitions []int32) (starts, stable map[int32]Listed) {
+	return t.List(ctx, partitions, timeStart), t.List(ctx, partitions, timeStable)
+}
+
 func silent(leader int, err error) error {
 	return fmt.Errorf("its leader, broker %d, does not answer: %w", leader, err)
 }

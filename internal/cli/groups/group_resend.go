@@ -1,0 +1,181 @@
+package groups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/resend"
+)
+
+const groupResendLong = `Send the dead letters of a share group back, each to its own topic and partition, as a new job
+with a new time. Every group that reads the topic gets the job again; the plan names them.
+
+The letters stay in the dead letter topic. Topic DEAD-LETTER-TOPIC.holdfast-resent notes which were
+sent, so the command can be interrupted, repeated, and run by several people at once. A letter that
+was written twice goes once. A job that fails again is a new letter.
+
+TIME is when the letter was written: RFC 3339, a date, milliseconds since 1970, or a duration
+before now, such as -1h.
+
+A letter that cannot go is named and left for a later run, and stops no other. The exit status is
+11 if a letter is left, or a part of the dead letter topic cannot be read.`
+
+func (a *app) groupResendCommand() *cobra.Command {
+	var words resend.Words
+	var yes, dryRun bool
+	cmd := &cobra.Command{Use: "resend GROUP", Short: "Send a share group's dead letters back as new jobs", Long: groupResendLong,
+		Args: command.Words(1, 1), ValidArgsFunction: a.CompleteGroups,
+		Example: "  holdfast group resend workers --dry-run\n  holdfast group resend workers --since -1h --cause exhausted\n" +
+			"  holdfast group resend workers --from dlq.old --topic jobs --yes",
+		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
+			if err := refuseEmpty(cmd, "since", "until", "cause", "topic", "from"); err != nil {
+				return err
+			}
+			order, err := words.Order(args[0], a.Streams.Clock.Now())
+			if err != nil {
+				return err
+			}
+			return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error { return a.resend(ctx, order, yes, dryRun) })
+		})}
+	f := cmd.Flags()
+	f.StringVar(&words.Since, "since", "", "only letters from this TIME on")
+	f.StringVar(&words.Until, "until", "", "only letters before this TIME")
+	f.StringVar(&words.Cause, "cause", "", "only jobs that were rejected, or have exhausted their attempts")
+	f.StringSliceVarP(&words.Topics, "topic", "t", nil, "only jobs of these topics")
+	f.StringVar(&words.From, "from", "", "the dead letter topic, if it is not the one that the group has now")
+	f.BoolVarP(&yes, "yes", "y", false, "do not ask")
+	f.BoolVar(&dryRun, "dry-run", false, "only show the plan")
+	_ = cmd.RegisterFlagCompletionFunc("cause",
+		cobra.FixedCompletions([]string{string(resend.Rejected), string(resend.Exhausted)}, cobra.ShellCompDirectiveNoFileComp))
+	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics)
+	_ = cmd.RegisterFlagCompletionFunc("from", a.CompleteTopics)
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+// refuseEmpty keeps a variable that a script has not set from picking every letter.
+func refuseEmpty(cmd *cobra.Command, flags ...string) error {
+	for _, name := range flags {
+		if f := cmd.Flag(name); f.Changed && strings.Trim(f.Value.String(), "[] ") == "" {
+			return failure.Usagef("--%s is empty: give it a value, or leave it out", name)
+		}
+	}
+	return nil
+}
+
+type resendResult struct {
+	resend.Report
+	Result  string `json:"result"`  // would-send, sent, or stopped
+	Cluster string `json:"cluster"` // its profile and address
+}
+
+func (a *app) resend(ctx context.Context, order resend.Order, yes, dryRun bool) error {
+	a.Silence.Stop() // reading many letters takes long, and each question has a bound of its own
+	p, err := resend.Prepare(ctx, a.Conn, order)
+	if err != nil {
+		return err
+	}
+	planned := func(page *connect.Page, wide bool) { writeResendPlan(page, order, p.Report, wide) }
+	if dryRun || p.Jobs == 0 {
+		result := "sent"
+		if dryRun {
+			result = "would-send"
+			defer a.Talk("nothing was changed on %s", a.Target)
+		}
+		return display.CmpOr(a.Show(resendResult{p.Report, result, a.Target}, planned), statusOf(p.Report))
+	}
+	if err := a.Preview(yes, planned); err != nil {
+		return err
+	}
+	if err := a.Confirm(yes, fmt.Sprintf("This sends %d job(s) to their topics on %s.", p.Jobs, a.Target)); err != nil {
+		return err
+	}
+	a.Silence.Stop()
+	done, stopped := p.Send(ctx)
+	result := resendResult{done, "sent", a.Target}
+	if stopped != nil {
+		result.Result = "stopped"
+	}
+	err = a.Show(result, func(page *connect.Page, wide bool) {
+		page.Line("")
+		page.Line("sent %d job(s) on %s; %d letter(s) were sent by other runs, and %d are left", done.Jobs, a.Target, done.SentBefore, done.Left)
+		if done.Left != p.Left || len(done.Unread) != len(p.Unread) {
+			writeLeft(page, done, wide)
+		}
+	})
+	if errors.Is(stopped, context.Canceled) {
+		stopped = errors.New("interrupted")
+	}
+	if stopped != nil {
+		a.Talk("not all letters were sent: the same command goes on where this one has stopped")
+	}
+	return display.CmpOr(stopped, display.CmpOr(err, statusOf(done)))
+}
+
+func statusOf(r resend.Report) error {
+	if r.IsWhole() {
+		return nil
+	}
+	return command.Exit(command.ExitUnknown)
+}
+
+func writeResendPlan(page *connect.Page, order resend.Order, r resend.Report, wide bool) {
+	page.Line("Group:           %s", r.Group)
+	page.Line("Dead letters in: %s", r.DeadLetterTopic)
+	if !order.Since.IsZero() {
+		page.Line("Since:           %s", order.Since.UTC().Format(time.RFC3339))
+	}
+	if !order.Until.IsZero() {
+		page.Line("Until:           %s", order.Until.UTC().Format(time.RFC3339))
+	}
+	page.Line("To send:         %d", r.Jobs)
+	page.Line("Sent before:     %d", r.SentBefore)
+	page.Line("Duplicates:      %d", r.Duplicates)
+	page.Line("Not picked:      %d", r.NotPicked)
+	page.Line("Left:            %d", r.Left)
+	var rows [][]any
+	for _, t := range r.Topics {
+		rows = append(rows, []any{display.Clean(t.Topic), t.Jobs, display.Clean(display.Dash(strings.Join(t.OtherGroups, ", ")))})
+	}
+	if len(rows) > 0 {
+		page.Line("")
+		page.Grid([]any{"TOPIC", "JOBS", "OTHER GROUPS THAT GET THEM AGAIN"}, rows)
+	}
+	if r.GroupsUnknown != "" {
+		page.Line("More groups may read these topics: %s", r.GroupsUnknown)
+	}
+	writeLeft(page, r, wide)
+}
+
+func writeLeft(page *connect.Page, r resend.Report, wide bool) {
+	shown := r.LeftLetters
+	if most := 20; !wide {
+		shown = shown[:min(most, len(shown))]
+	}
+	var rows [][]any
+	for _, l := range shown {
+		rows = append(rows, []any{l.Partition, l.Offset, display.Clean(l.Topic), string(l.Reason), display.Clean(l.Why)})
+	}
+	if len(rows) > 0 {
+		page.Line("")
+		page.Line("These letters of %s are left:", r.DeadLetterTopic)
+		page.Grid([]any{"PARTITION", "OFFSET", "TOPIC", "REASON", "WHY"}, rows)
+	}
+	if more := r.Left - int64(len(shown)); more > 0 {
+		page.Line("and %d more; -O wide names the first %d", more, len(r.LeftLetters))
+	}
+	for _, u := range r.Unread {
+		page.Line("Partition %d of %s may have more letters: %s", u.Partition, r.DeadLetterTopic, u.Why)
+	}
+}

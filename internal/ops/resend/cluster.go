@@ -1,0 +1,179 @@
+package resend
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/scan"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/record"
+)
+
+const (
+	// insistMax outlasts the election of a leader.
+	insistMax   = 20 * time.Second
+	insistPause = 200 * time.Millisecond
+	fetchBytes  = 1 << 20
+)
+
+// cluster asks the leaders of topics, and finds them again when they change.
+type cluster struct {
+	*ops.Conn
+	mu     sync.Mutex // guards topics; a leaf
+	topics map[string]*scan.Topic
+}
+
+// final marks an error that another attempt would not mend.
+type final struct{ error }
+
+func (f final) Unwrap() error { return f.error }
+
+func isFinal(err error) bool {
+	if _, is := errors.AsType[final](err); is {
+		return true
+	}
+	code, is := errors.AsType[*kerr.Error](err)
+	return is && !code.Retriable
+}
+
+// insist repeats a question for up to insistMax.
+func (c *cluster) insist(ctx context.Context, ask func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, insistMax)
+	defer cancel()
+	for {
+		err := ask(ctx)
+		if err == nil || isFinal(err) || !clock.Wait(ctx, c.Clock, insistPause, nil) {
+			return err
+		}
+	}
+}
+
+// withTopic insists on a question about a topic, unless there is no such topic.
+func (c *cluster) withTopic(ctx context.Context, name string, ask func(context.Context, *scan.Topic) error) error {
+	c.mu.Lock()
+	t := c.topics[name]
+	c.mu.Unlock()
+	return c.insist(ctx, func(ctx context.Context) (err error) {
+		if t == nil {
+			if t, err = c.lookUp(ctx, name); err != nil {
+				return err
+			}
+		}
+		err = ask(ctx, t)
+		t = nil
+		return err
+	})
+}
+
+func (c *cluster) lookUp(ctx context.Context, name string) (*scan.Topic, error) {
+	t, err := scan.OpenTopic(ctx, c.Client, name)
+	if isGone(err) {
+		return nil, final{err}
+	}
+	if err != nil {
+		return nil, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.topics[name] = t
+	return t, nil
+}
+
+func isGone(err error) bool {
+	return errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.InvalidTopicException)
+}
+
+// log is a topic that has to stay the same one.
+type log struct {
+	name string
+	id   [16]byte
+}
+
+func (c *cluster) withLog(ctx context.Context, l log, ask func(context.Context, *scan.Topic) error) error {
+	return c.withTopic(ctx, l.name, func(ctx context.Context, t *scan.Topic) error {
+		if t.ID != l.id {
+			return final{fmt.Errorf("topic %s was made anew meanwhile", l.name)}
+		}
+		return ask(ctx, t)
+	})
+}
+
+// extentOf has no offsets of the partitions whose leaders do not tell them, and says why for each.
+func (c *cluster) extentOf(ctx context.Context, name string) (x extent, silent map[int32]error, err error) {
+	err = c.withTopic(ctx, name, func(ctx context.Context, t *scan.Topic) error {
+		if !t.MayRead() {
+			return fmt.Errorf("topic %s: %w", name, kerr.TopicAuthorizationFailed)
+		}
+		all := slices.Sorted(maps.Keys(t.Partitions))
+		starts, ends := t.Bounds(ctx, all)
+		x, silent = extent{t.ID, make([]int64, len(all)), make([]int64, len(all))}, map[int32]error{}
+		var last error
+		for i, p := range all {
+			if err := errors.Join(starts[p].Err, ends[p].Err); err != nil {
+				silent[p], last = err, err
+				continue
+			}
+			x.starts[i], x.ends[i] = starts[p].Offset, ends[p].Offset
+		}
+		return last
+	})
+	if len(silent) > 0 && len(silent) < len(x.ends) && ctx.Err() == nil {
+		err = nil
+	}
+	return x, silent, err
+}
+
+// unreadError is a failure to fetch, as against one of whoever gets the batches.
+type unreadError struct {
+	from int64
+	err  error
+}
+
+func (e *unreadError) Error() string {
+	return fmt.Sprintf("offset %d cannot be read: %v", e.from, e.err)
+}
+func (e *unreadError) Unwrap() error { return e.err }
+
+// span is offsets of a partition, without the one at end.
+type span struct {
+	partition int32
+	from, end int64
+}
+
+// eachBatch leaves out markers, aborted transactions, and what retention has deleted.
+func (c *cluster) eachBatch(ctx context.Context, l log, s span, take func(record.Header, []byte) error) error {
+	for s.from < s.end {
+		var batches []scan.Batch
+		err := c.withLog(ctx, l, func(ctx context.Context, t *scan.Topic) (err error) {
+			batches, err = scan.FetchBatches(ctx, t, scan.Fetch{Partition: s.partition, From: s.from, Bytes: fetchBytes})
+			if errors.Is(err, kerr.OffsetOutOfRange) {
+				starts, _ := t.Bounds(ctx, []int32{s.partition})
+				if start := starts[s.partition]; start.Err == nil && start.Offset > s.from {
+					s.from, err = start.Offset, nil
+				}
+			}
+			return err
+		})
+		if err != nil {
+			return &unreadError{s.from, err}
+		}
+		for _, b := range batches {
+			s.from = int64(b.End())
+			if int64(b.BaseOffset) >= s.end || b.Attributes.Control() || b.Outcome == scan.Aborted {
+				continue
+			}
+			if err := take(b.Header, b.Bytes); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

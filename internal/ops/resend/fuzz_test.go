@@ -1,0 +1,46 @@
+package resend
+
+import (
+	"bytes"
+	"testing"
+
+	"holdfast/internal/protocol/record"
+)
+
+// FuzzEntry: no entry that parses makes the ledger panic. The seeds are stored forms, which have to stay readable.
+func FuzzEntry(f *testing.F) {
+	claim := []byte(`{"version":1,"claim":{"seen":0,"producer_id":7,"producer_epoch":0,"topic_id":"AAAAAAAAAAAAAAAAAAAAAA==","ends":[1],` +
+		`"partition":0,"parcels":[{"topic":"jobs","partition":0,"offsets":[0],"fingerprints":"AAAAAAAAAAAAAAAAAAAAAA=="}]}}`)
+	outcome := []byte(`{"version":1,"outcome":{"claim":0,"sent":[0]}}`)
+	covering := func(values ...[]byte) *parcel {
+		g := newLedger(extent{starts: []int64{0}, ends: []int64{1}})
+		for at, value := range values {
+			switch e, err := parseEntry(value); {
+			case err != nil:
+			case e.Claim != nil:
+				g.claim(int64(at), e.Claim)
+			default:
+				g.settle(e.Outcome)
+			}
+		}
+		return g.covering(&letter{})
+	}
+	if p := covering(claim, outcome); p == nil || p.state != sent {
+		f.Fatalf("%+v", p)
+	}
+	f.Add(claim, outcome)
+	f.Fuzz(func(_ *testing.T, first, second []byte) { covering(first, second) })
+}
+
+// FuzzLetter: letters of one origin have the same fingerprint only if their jobs are the same.
+func FuzzLetter(f *testing.F) {
+	f.Add([]byte("ab"), []byte("c"), []byte("a"), []byte("bc"), []byte("0"))
+	f.Fuzz(func(t *testing.T, key, value, otherKey, otherValue, partition []byte) {
+		headers := []record.KeyValue{{Key: headerPrefix + "partition", Value: partition}}
+		one, _ := parseLetter(record.Record{Key: key, Value: value, Headers: headers})
+		other, _ := parseLetter(record.Record{Key: otherKey, Value: otherValue, Headers: headers})
+		if one.home.partition < 0 || one.print == other.print && (!bytes.Equal(key, otherKey) || !bytes.Equal(value, otherValue)) {
+			t.Errorf("%+v, %+v", one, other)
+		}
+	})
+}

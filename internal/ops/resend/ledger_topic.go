@@ -1,0 +1,103 @@
+package resend
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/produce"
+	"holdfast/internal/protocol/record"
+)
+
+// LedgerOf names the topic that says which letters of a dead letter topic were sent back.
+func LedgerOf(deadLetterTopic string) string { return deadLetterTopic + ".holdfast-resent" }
+
+// openLedger reads all that the ledger has. One that does not exist has nothing.
+func (r *run) openLedger(ctx context.Context) error {
+	name := LedgerOf(r.letters.name)
+	x, silent, err := r.extentOf(ctx, name)
+	if isGone(err) && len(silent) == 0 {
+		return nil
+	}
+	if err = errors.Join(err, silent[0]); err != nil {
+		return fmt.Errorf("find out which letters were sent before: %w", err)
+	}
+	r.ledgerLog, r.ledger.next = &log{name, x.id}, x.starts[0]
+	return r.readLedger(ctx, x.ends[0])
+}
+
+func (r *run) createLedger(ctx context.Context) error {
+	name := LedgerOf(r.letters.name)
+	settings := map[string]*string{"cleanup.policy": new("delete"), "retention.ms": new("-1"), "retention.bytes": new("-1")}
+	err := r.insist(ctx, func(ctx context.Context) error {
+		answer, err := kadm.NewClient(r.Client).CreateTopic(ctx, 1, -1, settings, name)
+		if err != nil && !errors.Is(err, kerr.TopicAlreadyExists) {
+			return &ops.Answered{Err: err, Message: answer.ErrMessage}
+		}
+		if _, err := r.lookUp(ctx, name); err != nil {
+			return fmt.Errorf("the brokers do not show it yet: %v", err) // not final, as it is otherwise
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("create topic %s, which notes the letters that were sent: %w", name, err)
+	}
+	if err := r.openLedger(ctx); err != nil || r.ledgerLog != nil {
+		return err
+	}
+	return fmt.Errorf("topic %s was deleted meanwhile", name)
+}
+
+func (r *run) readLedger(ctx context.Context, end int64) error {
+	err := r.eachBatch(ctx, *r.ledgerLog, span{0, r.ledger.next, end}, func(_ record.Header, batch []byte) error {
+		return record.Iterate(batch, r.plan.limits.Unpacked, func(x record.Record) error {
+			if at := int64(x.Offset); at < r.ledger.next || at >= end || string(x.Key) != r.plan.Group {
+				return nil
+			}
+			return r.apply(int64(x.Offset), x.Value)
+		})
+	})
+	if err != nil {
+		return fmt.Errorf("read topic %s: %w", r.ledgerLog.name, err)
+	}
+	r.ledger.next = end
+	return nil
+}
+
+func (r *run) apply(at int64, value []byte) error {
+	e, err := parseEntry(value)
+	switch {
+	case err != nil:
+		return failure.WithFix(fmt.Errorf("offset %d is no note of `group resend`: %w", at, err),
+			"Use the newest holdfast. If the topic is deleted, every letter counts as not sent.")
+	case e.Outcome != nil:
+		r.ledger.settle(e.Outcome)
+	case r.ledger.claim(at, e.Claim) && r.claiming != nil && e.Claim.Producer == r.claiming.Producer:
+		r.won = e.Claim
+	}
+	return r.checkMemory()
+}
+
+// note appends an entry, perhaps twice, and reads the ledger up to it.
+func (r *run) note(ctx context.Context, e entry) error {
+	e.Version = entryVersion
+	value, err := json.Marshal(e)
+	if err != nil {
+		return err
+	}
+	written := &kgo.Record{Topic: r.ledgerLog.name, Key: []byte(r.plan.Group), Value: value, Timestamp: r.Clock.Now()}
+	if err := r.insist(ctx, func(ctx context.Context) error { return produce.ProduceOne(ctx, r.Client, written) }); err != nil {
+		return fmt.Errorf("write to topic %s, which notes the letters that were sent: %w", written.Topic, err)
+	}
+	if written.Offset < r.ledger.next {
+		return fmt.Errorf("topic %s has lost records meanwhile, or was made anew", written.Topic)
+	}
+	return r.readLedger(ctx, written.Offset+1)
+}

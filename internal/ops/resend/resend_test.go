@@ -1,0 +1,479 @@
+package resend_test
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/console/consoletest"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/resend"
+	"holdfast/internal/platform/clock"
+)
+
+// office has a topic of jobs with two partitions, and a dead letter topic whose letters the test writes.
+type office struct {
+	*consoletest.Cluster
+	t         *testing.T
+	jobs, dlq string
+	writer    *kgo.Client
+}
+
+const group = "workers"
+
+func newOffice(t *testing.T, c *consoletest.Cluster, name string) office {
+	writer, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ProducerBatchMaxBytes(16<<20), kgo.ProducerBatchCompression(kgo.Lz4Compression()))
+	o := office{c, t, name, "dlq." + name, writer}
+	o.must(err)
+	t.Cleanup(writer.Close)
+	o.create(o.jobs, 2)
+	o.create(o.dlq, 2, "max.message.bytes", "16000000")
+	return o
+}
+
+func (o office) must(err error) {
+	o.t.Helper()
+	if err != nil {
+		o.t.Fatal(err)
+	}
+}
+
+func (o office) create(topic string, partitions int32, settings ...string) {
+	o.t.Helper()
+	set := map[string]*string{}
+	for pair := range slices.Chunk(settings, 2) {
+		set[pair[0]] = &pair[1]
+	}
+	_, err := o.Admin.CreateTopic(o.t.Context(), partitions, -1, set, topic)
+	o.must(err)
+}
+
+func (o office) remove(topic string) {
+	o.t.Helper()
+	_, err := o.Admin.DeleteTopic(o.t.Context(), topic)
+	o.must(err)
+	o.writer.PurgeTopicsFromClient(topic)
+}
+
+// letter is about a rejected job of partition 0, two days ago. told changes that, in pairs of a header and its value.
+func (o office) letter(offset int, value string, told ...string) *kgo.Record {
+	r := &kgo.Record{Topic: o.dlq, Timestamp: time.Now().Add(-48 * time.Hour)}
+	if value != "" {
+		r.Value = []byte(value)
+	}
+	all := []string{"topic", o.jobs, "partition", "0", "offset", strconv.Itoa(offset), "group", group, "delivery.count", "1",
+		"message", "Offset rejected by client."}
+	for pair := range slices.Chunk(told, 2) {
+		all[slices.Index(all, pair[0])+1] = pair[1]
+	}
+	for pair := range slices.Chunk(all, 2) {
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: "__dlq.errors." + pair[0], Value: []byte(pair[1])})
+	}
+	return r
+}
+
+const exhausted = "Offset delivery count exceeded the threshold."
+
+func (o office) post(letters ...*kgo.Record) {
+	o.t.Helper()
+	o.must(o.writer.ProduceSync(o.t.Context(), letters...).FirstErr())
+}
+
+// postMany writes letters for both partitions of the jobs, and returns their values.
+func (o office) postMany(n int) (values []string) {
+	var letters []*kgo.Record
+	for i := range n {
+		values = append(values, fmt.Sprintf("%05d", i))
+		letters = append(letters, o.letter(i, values[i], "partition", strconv.Itoa(i%2)))
+		if i%3 == 0 {
+			letters[i] = o.letter(i, values[i], "partition", strconv.Itoa(i%2), "message", exhausted)
+		}
+	}
+	o.post(letters...)
+	return values
+}
+
+func (o office) connect(dial ops.Dialer) *ops.Conn {
+	conn, err := ops.Through(dial, o.Addresses[0], "test", clock.Real{})
+	o.must(err)
+	o.t.Cleanup(conn.Client.Close)
+	return conn
+}
+
+func dialPlainly(ctx context.Context, address string) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, "tcp", address)
+}
+
+func (o office) prepare(dial ops.Dialer, f resend.Filter) *resend.Plan {
+	o.t.Helper()
+	p, err := resend.Prepare(o.t.Context(), o.connect(dial), resend.Order{Group: group, From: o.dlq, Filter: f})
+	o.must(err)
+	return p
+}
+
+func summary(r resend.Report) string {
+	text := fmt.Sprintf("%d sent, %d before, %d twice, %d unpicked", r.Jobs, r.SentBefore, r.Duplicates, r.NotPicked)
+	for _, l := range r.LeftLetters {
+		text += fmt.Sprintf(", %d %s", l.Offset, l.Reason)
+	}
+	return text
+}
+
+// send wants the same of the plan and of its result.
+func (o office) send(f resend.Filter, want string) {
+	o.t.Helper()
+	p := o.prepare(dialPlainly, f)
+	done, err := p.Send(o.t.Context())
+	if o.must(err); summary(p.Report) != want || summary(done) != want {
+		o.t.Fatalf("planned: %s\ndone:    %s\nwant:    %s", summary(p.Report), summary(done), want)
+	}
+}
+
+// read returns all records of a topic, whether committed or not, as a share group gets them.
+func (o office) read(topic string) (all []*kgo.Record) {
+	o.t.Helper()
+	cl, err := kgo.NewClient(kgo.SeedBrokers(o.Addresses...), kgo.ConsumeTopics(topic))
+	o.must(err)
+	defer cl.Close()
+	ends, err := o.Admin.ListEndOffsets(o.t.Context(), topic)
+	o.must(errors.Join(err, ends.Error()))
+	n := 0
+	for _, end := range ends[topic] {
+		n += int(end.Offset)
+	}
+	for len(all) < n {
+		fetches := cl.PollFetches(o.t.Context())
+		o.must(fetches.Err())
+		all = append(all, fetches.Records()...)
+	}
+	return all
+}
+
+func (o office) wantJobs(topic string, want ...string) {
+	o.t.Helper()
+	var got []string
+	for _, r := range o.read(topic) {
+		got = append(got, string(r.Value))
+	}
+	if slices.Sort(got); !slices.Equal(got, want) {
+		o.t.Fatalf("%d jobs in %s, want %d: %.200s", len(got), topic, len(want), fmt.Sprint(got))
+	}
+}
+
+func TestSend(t *testing.T) {
+	c := consoletest.Start(t, consoletest.Options{Set: []string{"offsets.topic.num.partitions=1"}})
+	for name, test := range map[string]func(office){"new": isANewJob, "shared": sharedTopic, "twins": twinsGoOnce, "anew": madeAnew,
+		"filters": laterRunsSendTheRest, "obstacles": obstaclesStopNoOther, "refusals": refusalsStopNoOther, "killed": killedAtEveryWrite,
+		"race": operatorsAtOnce, "frozen": frozenRunWakesUp, "expired": parcelOfExpiredLetters, "bound": memoryHasABound,
+		"foreign": foreignLedger, "later": laterLettersWait} {
+		t.Run(name, func(t *testing.T) { test(newOffice(t, c, name)) })
+	}
+}
+
+var all = resend.Filter{}
+
+func isANewJob(o office) {
+	l := o.letter(7, "v", "partition", "1")
+	l.Key, l.Headers = []byte("k"), append(l.Headers, kgo.RecordHeader{Key: "trace", Value: []byte("t")})
+	o.post(l)
+	began := time.Now().Truncate(time.Millisecond)
+	o.send(all, "1 sent, 0 before, 0 twice, 0 unpicked")
+	o.send(all, "0 sent, 1 before, 0 twice, 0 unpicked")
+	got := o.read(o.jobs)
+	if r := got[0]; len(got) != 1 || r.Partition != 1 || fmt.Sprintf("%s %s %s", r.Key, r.Value, r.Headers) != "k v [{trace t}]" ||
+		r.Timestamp.Before(began) {
+		o.t.Errorf("%+v", r)
+	}
+}
+
+func sharedTopic(o office) {
+	o.create("shared-too", 1)
+	o.post(o.letter(0, "a"), o.letter(0, "a", "topic", "shared-too", "partition", "5"), o.letter(1, "b", "group", "others"),
+		&kgo.Record{Topic: o.dlq, Value: []byte("no letter")}, o.letter(0, "a", "group", "others"))
+	o.send(all, "2 sent, 0 before, 0 twice, 0 unpicked")
+	o.wantJobs("shared-too", "a")
+	p, err := resend.Prepare(o.t.Context(), o.connect(dialPlainly), resend.Order{Group: "others", From: o.dlq})
+	o.must(err)
+	_, err = p.Send(o.t.Context())
+	o.must(err)
+	o.wantJobs(o.jobs, "a", "a", "b")
+}
+
+func twinsGoOnce(o office) {
+	elsewhere := o.letter(0, "a")
+	elsewhere.Partition = 1
+	o.post(o.letter(0, "a"), o.letter(0, "a", "delivery.count", "5", "message", exhausted), o.letter(0, "a"), elsewhere)
+	o.send(resend.Filter{Cause: resend.Rejected}, "1 sent, 0 before, 2 twice, 1 unpicked")
+	o.send(resend.Filter{Cause: resend.Exhausted}, "0 sent, 1 before, 0 twice, 3 unpicked")
+	o.post(o.letter(0, "a")) // the group was reset, and the job has failed again
+	o.send(all, "1 sent, 4 before, 0 twice, 0 unpicked")
+	o.wantJobs(o.jobs, "a", "a")
+}
+
+func madeAnew(o office) {
+	o.post(o.letter(0, "of the first topic"), o.letter(0, "of the second topic"))
+	o.send(all, "2 sent, 0 before, 0 twice, 0 unpicked")
+	o.remove(o.dlq)
+	o.create(o.dlq, 2)
+	o.post(o.letter(0, "of the first topic"))
+	o.send(all, "1 sent, 0 before, 0 twice, 0 unpicked")
+}
+
+func laterRunsSendTheRest(o office) {
+	o.create("filters-too", 1)
+	recent := o.letter(2, "c")
+	recent.Timestamp = time.Now()
+	o.post(o.letter(0, "a"), o.letter(1, "b", "message", exhausted), recent, o.letter(0, "d", "topic", "filters-too"))
+	o.send(resend.Filter{Since: time.Now().Add(-time.Hour)}, "1 sent, 0 before, 0 twice, 3 unpicked")
+	o.wantJobs(o.jobs, "c")
+	o.send(resend.Filter{Cause: resend.Exhausted}, "1 sent, 0 before, 0 twice, 3 unpicked")
+	o.send(resend.Filter{Until: time.Now().Add(-time.Hour), Topics: []string{o.jobs}}, "1 sent, 1 before, 0 twice, 2 unpicked")
+	o.send(all, "1 sent, 3 before, 0 twice, 0 unpicked")
+	o.wantJobs(o.jobs, "a", "b", "c")
+}
+
+func noise(n int) string {
+	var text strings.Builder
+	for text.Len() < n {
+		text.WriteString(rand.Text())
+	}
+	return text.String()
+}
+
+func obstaclesStopNoOther(o office) {
+	o.create("roomy", 1, "max.message.bytes", "4000000")
+	packs, large := strings.Repeat("z", 8<<20), noise(3<<20)
+	o.post(o.letter(0, ""), o.letter(1, large), o.letter(2, "a", "topic", "late"), o.letter(3, packs), o.letter(4, "b"),
+		o.letter(5, large, "topic", "roomy"), o.letter(6, "c", "topic", o.dlq))
+	o.send(all, "3 sent, 0 before, 0 twice, 0 unpicked, 0 no-body, 1 too-large, 2 topic-gone, 6 refused")
+	o.wantJobs(o.jobs, "b", packs)
+	o.wantJobs("roomy", large)
+	o.create("late", 1)
+	o.send(all, "1 sent, 3 before, 0 twice, 0 unpicked, 0 no-body, 1 too-large, 6 refused")
+}
+
+// Only the leader knows that a compacted topic refuses a job without a key.
+func refusalsStopNoOther(o office) {
+	o.create("keyed", 1, "cleanup.policy", "compact")
+	for i, value := range []string{"a", "b", "c", "d", "e"} {
+		l := o.letter(i, value, "topic", "keyed")
+		if value != "c" {
+			l.Key = l.Value
+		}
+		o.post(l)
+	}
+	for _, want := range []string{"4 sent, 0 before", "0 sent, 4 before"} {
+		done, err := o.prepare(dialPlainly, all).Send(o.t.Context())
+		if o.must(err); summary(done) != want+", 0 twice, 0 unpicked, 2 refused" {
+			o.t.Errorf("%s, want %s", summary(done), want)
+		}
+	}
+	o.wantJobs("keyed", "a", "b", "d", "e")
+}
+
+// tap is the network of a run. It calls onProduce before each such request leaves, and loses the answer if that returns false.
+type tap struct {
+	onProduce func() (isAnswered bool)
+	isDead    atomic.Bool
+	isDeaf    atomic.Bool // it dies of the next answer
+}
+
+// errDead is one that nobody tries again.
+var errDead = fmt.Errorf("the process is dead: %w", kerr.InvalidRequest)
+
+func (t *tap) dial(ctx context.Context, address string) (net.Conn, error) {
+	if t.isDead.Load() {
+		return nil, errDead
+	}
+	conn, err := dialPlainly(ctx, address)
+	return tapped{conn, t}, err
+}
+
+type tapped struct {
+	net.Conn
+	*tap
+}
+
+func (c tapped) Write(p []byte) (int, error) {
+	if kmsg.Key(binary.BigEndian.Uint16(p[4:])) == kmsg.Produce && !c.onProduce() {
+		c.isDeaf.Store(true)
+	}
+	if c.isDead.Load() {
+		return 0, errDead
+	}
+	return c.Conn.Write(p)
+}
+
+func (c tapped) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if c.isDeaf.Load() {
+		c.isDead.Store(true)
+		return 0, errDead
+	}
+	return n, err
+}
+
+// dyingAt dies at the nth write, before it or behind it.
+func dyingAt(n int32, isStored bool) *tap {
+	var writes atomic.Int32
+	t := &tap{}
+	t.onProduce = func() bool {
+		if writes.Add(1) != n {
+			return true
+		}
+		t.isDead.Store(!isStored)
+		return !isStored
+	}
+	return t
+}
+
+// A lot takes four writes here: its claim, two parcels, and the outcome.
+func killedAtEveryWrite(first office) {
+	for step := range int32(12) {
+		o := newOffice(first.t, first.Cluster, fmt.Sprint("killed", step))
+		values := o.postMany(600)
+		if _, err := o.prepare(dyingAt(step/2+1, step%2 == 1).dial, all).Send(o.t.Context()); err == nil {
+			o.t.Fatalf("step %d: it has not died", step)
+		}
+		for _, f := range []resend.Filter{{Cause: resend.Exhausted}, all} {
+			p := o.prepare(dialPlainly, f)
+			done, err := p.Send(o.t.Context())
+			if o.must(err); summary(done) != summary(p.Report) {
+				o.t.Errorf("step %d: %s, and the plan was %s", step, summary(done), summary(p.Report))
+			}
+		}
+		o.wantJobs(o.jobs, values...)
+	}
+}
+
+func operatorsAtOnce(o office) {
+	values := o.postMany(3000)
+	var plans []*resend.Plan
+	for _, f := range []resend.Filter{all, all, {Cause: resend.Rejected}, {Cause: resend.Exhausted}} {
+		plans = append(plans, o.prepare(dialPlainly, f))
+	}
+	var runs sync.WaitGroup
+	for _, p := range plans {
+		runs.Go(func() {
+			if done, err := p.Send(o.t.Context()); err != nil || done.Jobs+done.SentBefore != p.Jobs {
+				o.t.Errorf("%s of %d: %v", summary(done), p.Jobs, err)
+			}
+		})
+	}
+	runs.Wait()
+	o.wantJobs(o.jobs, values...)
+}
+
+// One run stands still before each of its writes in turn, while another does all the work.
+func frozenRunWakesUp(first office) {
+	for step := range int32(3) {
+		o := newOffice(first.t, first.Cluster, fmt.Sprint("frozen", step))
+		o.post(o.letter(0, "a"), o.letter(1, "b"))
+		other := o.prepare(dialPlainly, all)
+		var writes atomic.Int32
+		frozen := &tap{onProduce: func() bool {
+			if writes.Add(1) == step+1 {
+				if _, err := other.Send(o.t.Context()); err != nil {
+					o.t.Error(err)
+				}
+			}
+			return true
+		}}
+		_, err := o.prepare(frozen.dial, all).Send(o.t.Context())
+		o.must(err)
+		o.wantJobs(o.jobs, "a", "b")
+	}
+}
+
+func (o office) trim(offset int64) {
+	o.t.Helper()
+	to := kadm.Offsets{}
+	to.AddOffset(o.dlq, 0, offset, -1)
+	trimmed, err := o.Admin.DeleteRecords(o.t.Context(), to)
+	o.must(errors.Join(err, trimmed.Error()))
+}
+
+func parcelOfExpiredLetters(o office) {
+	o.post(o.letter(0, "a"), o.letter(1, "b"))
+	if _, err := o.prepare(dyingAt(2, false).dial, all).Send(o.t.Context()); err == nil {
+		o.t.Fatal("it has not died")
+	}
+	o.trim(1)
+	o.send(all, "1 sent, 0 before, 0 twice, 0 unpicked")
+	o.wantJobs(o.jobs, "b")
+}
+
+func memoryHasABound(o office) {
+	order := resend.Order{Group: group, From: o.dlq, Limits: resend.Limits{Letters: 5, Unpacked: 1 << 20}}
+	o.postMany(6)
+	for range 2 { // letters that are to go, then letters that have gone
+		if _, err := resend.Prepare(o.t.Context(), o.connect(dialPlainly), order); !errors.Is(err, resend.ErrTooMany) {
+			o.t.Fatal(err)
+		}
+		_, err := o.prepare(dialPlainly, all).Send(o.t.Context())
+		o.must(err)
+	}
+	o.trim(6)
+	o.post(o.letter(6, strings.Repeat("z", 2<<20)))
+	o.post(o.letter(7, "a"))
+	p, err := resend.Prepare(o.t.Context(), o.connect(dialPlainly), order)
+	if o.must(err); p.Jobs != 1 || p.IsWhole() || !strings.Contains(p.Unread[0].Why, "offsets 6 to 6") {
+		o.t.Errorf("%+v", p.Report)
+	}
+}
+
+func foreignLedger(o office) {
+	o.create(resend.LedgerOf(o.dlq), 1)
+	o.post(o.letter(0, "a"), &kgo.Record{Topic: resend.LedgerOf(o.dlq), Key: []byte(group), Value: []byte(`{"version":2}`)})
+	_, err := resend.Prepare(o.t.Context(), o.connect(dialPlainly), resend.Order{Group: group, From: o.dlq})
+	if !strings.Contains(fmt.Sprint(err), "version 2") {
+		o.t.Error(err)
+	}
+}
+
+func laterLettersWait(o office) {
+	o.post(o.letter(0, "a"))
+	p := o.prepare(dialPlainly, all)
+	o.post(o.letter(1, "b"))
+	_, err := p.Send(o.t.Context())
+	o.must(err)
+	o.wantJobs(o.jobs, "a")
+	o.send(all, "1 sent, 1 before, 0 twice, 0 unpicked")
+}
+
+func TestSend_OutlastsABrokerThatStops(t *testing.T) {
+	o := newOffice(t, consoletest.Start(t, consoletest.Options{Brokers: 3, Set: []string{"offsets.topic.num.partitions=1"}}), "jobs")
+	values := o.postMany(2000)
+	topics, err := o.Admin.ListTopics(t.Context(), o.jobs)
+	o.must(err)
+	leader := slices.IndexFunc([]int32{topics[o.jobs].Partitions[0].Leader, topics[o.jobs].Partitions[1].Leader},
+		func(id int32) bool { return id != 1 }) // the first broker is the run's seed
+	var writes atomic.Int32
+	network := &tap{onProduce: func() bool {
+		if writes.Add(1) == 5 {
+			o.Stop(int(topics[o.jobs].Partitions[int32(leader)].Leader) - 1)
+		}
+		return true
+	}}
+	done, err := o.prepare(network.dial, all).Send(t.Context())
+	if o.must(err); done.Jobs != 2000 {
+		t.Error(summary(done))
+	}
+	o.wantJobs(o.jobs, values...)
+}

@@ -1,0 +1,335 @@
+package resend
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/ops/fanout"
+	"holdfast/internal/ops/produce"
+	"holdfast/internal/ops/scan"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+)
+
+// A lot has at most so many letters, bytes beside its last letter, and parcels.
+const lotLetters, lotBytes, lotParcels = 500, 4 << 20, 64
+
+// Send carries the plan out. The report counts only what is acknowledged, also beside an error. When ctx ends, the lot that
+// is under way is finished first.
+func (p *Plan) Send(ctx context.Context) (Report, error) {
+	r := p.newRun()
+	err := r.sendAll(ctx)
+	for i, t := range r.report.Topics {
+		if planned := p.topic(t.Topic); planned != nil {
+			r.report.Topics[i].OtherGroups = planned.OtherGroups
+		}
+	}
+	r.report.GroupsUnknown = p.GroupsUnknown
+	return r.report, err
+}
+
+// topic is nil for one to which the plan sends nothing.
+func (p *Plan) topic(name string) *Topic {
+	if i := slices.IndexFunc(p.Topics, func(t Topic) bool { return t.Topic == name }); i >= 0 {
+		return &p.Topics[i]
+	}
+	return nil
+}
+
+func (r *run) sendAll(ctx context.Context) error {
+	if err := r.openLedger(ctx); err != nil {
+		return err
+	}
+	for _, l := range r.ledger.open {
+		for _, p := range l.Parcels {
+			if p.state == open {
+				p.role = inherited
+			}
+		}
+	}
+	for partition := range r.plan.extent.ends {
+		if err := r.sendPartition(ctx, int32(partition)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *run) sendPartition(ctx context.Context, partition int32) error {
+	var held []*letter
+	size := 0
+	err := r.eachPicked(ctx, partition, func(ctx context.Context, l *letter) error {
+		if isDue, err := r.isDue(ctx, l); !isDue {
+			return err
+		}
+		held, size = append(held, l.detached()), size+l.size()
+		if len(held) < lotLetters && size < lotBytes {
+			return nil
+		}
+		full := held
+		held, size = nil, 0
+		return r.send(ctx, full)
+	})
+	if err != nil {
+		return err
+	}
+	return r.send(ctx, held)
+}
+
+// isDue reports whether a letter has to be claimed. Any other it counts.
+func (r *run) isDue(ctx context.Context, l *letter) (bool, error) {
+	p := r.ledger.covering(l)
+	if p != nil && p.state == sent {
+		r.countCovered(p, l)
+		return false, nil
+	}
+	o := r.obstacleOf(ctx, l)
+	switch {
+	case o != nil:
+		r.report.leave(*o, l)
+	case r.plan.topic(l.home.topic) == nil:
+		r.report.leave(obstacle{Refused, "its topic was not in the plan: try again"}, l)
+	case p == nil:
+		return true, nil
+	case p.err != nil:
+		r.report.leave(obstacle{Unconfirmed, p.err.Error()}, l)
+	default:
+		if err := r.finish(ctx, p); err != nil {
+			return false, err
+		}
+		return r.isDue(ctx, l)
+	}
+	return false, nil
+}
+
+func (r *run) countCovered(p *parcel, l *letter) {
+	switch {
+	case p.role == foreign:
+		r.report.SentBefore++
+	case p.role == inherited && p.has(l):
+		r.report.countJobs(p.Topic, 1)
+	default:
+		r.report.Duplicates++
+	}
+}
+
+// send claims and delivers letters of one partition, in as many lots as that takes.
+func (r *run) send(ctx context.Context, letters []*letter) error {
+	for len(letters) > 0 {
+		if r.ledgerLog == nil {
+			if err := r.createLedger(ctx); err != nil {
+				return err
+			}
+		}
+		// Whatever the ledger is read for below, the claim is good only for what has been checked here.
+		seen := r.ledger.next
+		due, err := r.stillDue(ctx, letters)
+		if err != nil || len(due) == 0 {
+			return err
+		}
+		l, loads, rest := r.pack(due)
+		l.Seen = seen
+		won, err := r.claim(ctx, l)
+		if err != nil {
+			return err
+		}
+		if won == nil {
+			letters = due
+			continue
+		}
+		if err := r.deliverOwn(ctx, won, loads); err != nil {
+			return err
+		}
+		letters = rest
+	}
+	return nil
+}
+
+func (r *run) stillDue(ctx context.Context, letters []*letter) (due []*letter, _ error) {
+	for _, l := range letters {
+		if r.ledger.covering(l) != nil {
+			isDue, err := r.isDue(ctx, l)
+			if err != nil {
+				return nil, err
+			}
+			if !isDue {
+				continue
+			}
+		}
+		t := r.targets[l.home.topic]
+		if why := t.silent[l.home.partition%t.partitions]; why != nil {
+			r.report.leave(obstacle{Refused, why.Error()}, l)
+			continue
+		}
+		due = append(due, l)
+	}
+	return due, ctx.Err()
+}
+
+// pack makes a lot, with the letters of each parcel. A twin stays behind, and is covered by then.
+func (r *run) pack(letters []*letter) (l *lot, loads [][]*letter, rest []*letter) {
+	l = &lot{TopicID: r.letters.id[:], Ends: r.plan.extent.ends, Partition: letters[0].partition}
+	index, packed, room := map[place]int{}, map[fingerprint]bool{}, []int{}
+	for _, x := range letters {
+		t := r.targets[x.home.topic]
+		to := place{x.home.topic, x.home.partition % t.partitions}
+		i, exists := index[to]
+		if packed[x.print] || exists && x.size() > room[i] || !exists && len(l.Parcels) == lotParcels {
+			rest = append(rest, x)
+			if exists && !packed[x.print] {
+				room[i] = 0 // no later job overtakes this one
+			}
+			continue
+		}
+		if !exists {
+			i, index[to] = len(loads), len(loads)
+			l.Parcels = append(l.Parcels, &parcel{Topic: to.topic, Partition: to.partition})
+			loads, room = append(loads, nil), append(room, t.limit-record.HeaderSize)
+		}
+		p := l.Parcels[i]
+		p.Offsets, p.Prints = append(p.Offsets, x.offset), append(p.Prints, x.print[:]...)
+		loads[i], room[i], packed[x.print] = append(loads[i], x), room[i]-x.size(), true
+	}
+	return l, loads, rest
+}
+
+// claim returns the lot as the ledger has it, or nil if another run was quicker.
+func (r *run) claim(ctx context.Context, l *lot) (*lot, error) {
+	err := r.insist(ctx, func(ctx context.Context) error {
+		answer, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(ctx, r.Client)
+		if err != nil {
+			return err
+		}
+		l.Producer, l.Epoch = answer.ProducerID, answer.ProducerEpoch
+		return kerr.ErrorForCode(answer.ErrorCode)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("get a producer id: %w", err)
+	}
+	r.claiming, r.won = l, nil
+	err = r.note(context.WithoutCancel(ctx), entry{Claim: l})
+	return r.won, err
+}
+
+func (r *run) deliverOwn(ctx context.Context, l *lot, loads [][]*letter) error {
+	for _, p := range l.Parcels {
+		p.role = own
+	}
+	failures, err := r.deliver(ctx, l, loads)
+	var suspects [][]*letter
+	for i, why := range failures {
+		switch letters := loads[i]; {
+		case why == nil:
+			r.report.countJobs(l.Parcels[i].Topic, len(letters))
+		case len(letters) > 1 && isAboutRecords(why):
+			suspects = append(suspects, letters[:len(letters)/2], letters[len(letters)/2:])
+		default:
+			r.report.leave(obstacleIn(why), letters...)
+		}
+	}
+	for _, half := range suspects {
+		if err == nil {
+			err = r.send(ctx, half)
+		}
+	}
+	return err
+}
+
+// finish delivers a parcel of another run, which may have died. Afterwards it is not open, or has an err.
+func (r *run) finish(ctx context.Context, p *parcel) error {
+	var letters []*letter
+	var unreadable error
+	where := span{p.lot.Partition, p.Offsets[0], p.Offsets[len(p.Offsets)-1] + 1}
+	err := r.eachLetter(ctx, where, func(l *letter) error {
+		if p.has(l) && len(letters) < lotLetters {
+			letters = append(letters, l.detached())
+		}
+		return nil
+	}, func(why error) { unreadable = why })
+	var prints []byte
+	for _, l := range letters {
+		prints = append(prints, l.print[:]...)
+	}
+	index := slices.Index(p.lot.Parcels, p)
+	if slices.Equal(prints, p.Prints) {
+		loads := make([][]*letter, len(p.lot.Parcels))
+		loads[index] = letters
+		_, err := r.deliver(ctx, p.lot, loads)
+		return err
+	}
+	if p.err = errors.Join(err, unreadable); p.err != nil {
+		return ctx.Err()
+	}
+	// Some of its letters are gone. A leader could not tell what is left from the whole, so that goes under a new claim.
+	return r.note(ctx, entry{Outcome: &outcome{Claim: p.lot.at, Returned: []int{index}}})
+}
+
+// deliver writes the parcels that have a load, and notes what became of them. It returns an error or nil for each.
+func (r *run) deliver(ctx context.Context, l *lot, loads [][]*letter) ([]error, error) {
+	ctx = context.WithoutCancel(ctx)
+	failures := make([]error, len(loads))
+	var writers fanout.Group
+	for i, letters := range loads {
+		if len(letters) > 0 {
+			writers.Go(func() { failures[i] = r.write(ctx, l, l.Parcels[i], letters) })
+		}
+	}
+	writers.Wait()
+	o := &outcome{Claim: l.at}
+	for i, why := range failures {
+		switch p := l.Parcels[i]; {
+		case len(loads[i]) == 0:
+		case why == nil:
+			o.Sent = append(o.Sent, i)
+		case isFinal(why):
+			o.Returned = append(o.Returned, i)
+		default:
+			p.err = why
+			r.targets[p.Topic].silent[p.Partition] = why
+		}
+	}
+	if len(o.Sent)+len(o.Returned) == 0 {
+		return failures, nil
+	}
+	return failures, r.note(ctx, entry{Outcome: o})
+}
+
+// write stores a parcel, once however often it is called by whomever: each has the first sequence numbers of its producer.
+func (r *run) write(ctx context.Context, l *lot, p *parcel, letters []*letter) error {
+	by := record.Producer{ID: kafka.ProducerID(l.Producer), Epoch: kafka.ProducerEpoch(l.Epoch)}
+	batch, err := batchOf(letters, by, r.Clock.Now(), r.targets[p.Topic].limit)
+	if err != nil {
+		return final{err}
+	}
+	return r.withTopic(ctx, p.Topic, func(ctx context.Context, t *scan.Topic) error {
+		if _, exists := t.Partitions[p.Partition]; !exists {
+			return final{fmt.Errorf("its topic was made anew, without partition %d: try again", p.Partition)}
+		}
+		_, err := produce.ProduceBatch(ctx, r.Client, t, p.Partition, batch)
+		return err
+	})
+}
+
+func isTooLarge(err error) bool {
+	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
+}
+
+// isAboutRecords reports a refusal that one letter may have caused for all of its parcel.
+func isAboutRecords(err error) bool { return isTooLarge(err) || errors.Is(err, kerr.InvalidRecord) }
+
+func obstacleIn(err error) obstacle {
+	switch {
+	case !isFinal(err):
+		return obstacle{Unconfirmed, err.Error()}
+	case isTooLarge(err):
+		return obstacle{TooLarge, err.Error()}
+	case isGone(err):
+		return obstacle{TopicGone, err.Error()}
+	}
+	return obstacle{Refused, err.Error()}
+}

@@ -1,0 +1,94 @@
+package resend
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/scan"
+	"holdfast/internal/protocol/record"
+)
+
+const (
+	// usualLimit stands in for a max.message.bytes that the user may not see. The leader then has the last word.
+	usualLimit = 1 << 20
+	// targetsMax bounds the topics that the letters of one run can name.
+	targetsMax = 10_000
+)
+
+// target is a topic that letters name.
+type target struct {
+	partitions   int32
+	limit        int // bytes of a batch
+	isLimitKnown bool
+	obstacle     *obstacle
+	// silent are the partitions that have not acknowledged a parcel. Each further one would be waited for as long.
+	silent map[int32]error
+}
+
+func (r *run) targetOf(ctx context.Context, name string) *target {
+	if t := r.targets[name]; t != nil {
+		return t
+	}
+	if len(r.targets) >= targetsMax {
+		return &target{obstacle: &obstacle{Refused, fmt.Sprintf("one run sends to at most %d topics: pick its topic", targetsMax)}}
+	}
+	t := &target{limit: usualLimit, silent: map[int32]error{}}
+	r.targets[name] = t
+	err := r.withTopic(ctx, name, func(_ context.Context, found *scan.Topic) error {
+		t.partitions = int32(len(found.Partitions))
+		if !slices.Contains(found.AuthorizedOperations, kadm.OpWrite) {
+			return kerr.TopicAuthorizationFailed
+		}
+		return nil
+	})
+	switch {
+	case isGone(err):
+		t.obstacle = &obstacle{TopicGone, "there is no such topic: undelete or create it"}
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		t.obstacle = &obstacle{Refused, "you may not write to its topic"}
+	case err != nil:
+		t.obstacle = &obstacle{Refused, err.Error()}
+	case name == r.letters.name || name == LedgerOf(r.letters.name) || t.partitions == 0:
+		t.obstacle = &obstacle{Refused, "no job can be from that topic"}
+	default:
+		r.findLimit(ctx, name, t)
+	}
+	return t
+}
+
+func (r *run) findLimit(ctx context.Context, name string, t *target) {
+	ctx, cancel := context.WithTimeout(ctx, insistMax)
+	defer cancel()
+	described, err := kadm.NewClient(r.Client).DescribeTopicConfigs(ctx, name)
+	if err != nil || len(described) != 1 {
+		return
+	}
+	if limit, ok := display.NumberOf(described[0], "max.message.bytes"); ok {
+		t.limit, t.isLimitKnown = int(limit), true
+	}
+}
+
+// obstacleOf is nil for a letter that can go, as far as can be told without sending it.
+func (r *run) obstacleOf(ctx context.Context, l *letter) *obstacle {
+	if !l.hasBody() {
+		return &obstacle{NoBody, "it has no key, value or header of the job, as with errors.deadletterqueue.copy.record.enable=false"}
+	}
+	t := r.targetOf(ctx, l.home.topic)
+	if t.obstacle != nil || !t.isLimitKnown || record.HeaderSize+l.size() <= t.limit {
+		return t.obstacle
+	}
+	switch batch, err := batchOf([]*letter{l}, record.Producer{}, r.Clock.Now(), t.limit); {
+	case err != nil:
+		return &obstacle{TooLarge, err.Error()}
+	case len(batch) > t.limit:
+		return &obstacle{TooLarge, fmt.Sprintf("it takes %d bytes when compressed: raise the topic's max.message.bytes from %d",
+			len(batch), t.limit)}
+	}
+	return nil
+}

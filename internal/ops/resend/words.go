@@ -1,0 +1,60 @@
+package resend
+
+import (
+	"cmp"
+	"time"
+
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/position"
+	"holdfast/internal/platform/shell"
+)
+
+// Words are an Order as a person gives it, in flags or in a form. Each may be empty.
+type Words struct {
+	From, Since, Until, Cause string
+	Topics                    []string
+}
+
+// Order reads them.
+func (w Words) Order(group string, now time.Time) (Order, error) {
+	since, sinceErr := timeIn("since", w.Since, now)
+	until, untilErr := timeIn("until", w.Until, now)
+	o := Order{Group: group, From: w.From, Filter: Filter{Since: since, Until: until, Cause: Cause(w.Cause), Topics: w.Topics}}
+	switch err := cmp.Or(sinceErr, untilErr); {
+	case err != nil:
+		return o, err
+	case o.Cause != "" && o.Cause != Rejected && o.Cause != Exhausted:
+		return o, failure.Usagef("cause %q: expected %s or %s", w.Cause, Rejected, Exhausted)
+	case !until.IsZero() && !since.Before(until):
+		return o, failure.Usagef("since %s is not before until %s, so no letter would be picked", w.Since, w.Until)
+	}
+	return o, nil
+}
+
+func timeIn(name, text string, now time.Time) (time.Time, error) {
+	if text == "" {
+		return time.Time{}, nil
+	}
+	if text[0] == '@' { // as consume and seek write a time
+		text = text[1:]
+	}
+	at, err := position.ParseTime(text, now)
+	if err = cmp.Or(err, position.CheckUnit(text)); err != nil {
+		return at, failure.Usagef("%s: %v", name, err)
+	}
+	return at, nil
+}
+
+// Command asks for the same.
+func (w Words) Command(group string) shell.Command {
+	line := shell.Holdfast("group resend", group)
+	for _, flag := range [][2]string{{"--from", w.From}, {"--since", w.Since}, {"--until", w.Until}, {"--cause", w.Cause}} {
+		if flag[1] != "" {
+			line = line.With(flag[0], flag[1])
+		}
+	}
+	for _, topic := range w.Topics {
+		line = line.With("--topic", topic)
+	}
+	return line
+}
