@@ -410,7 +410,8 @@ func (o office) trim(offset int64) {
 }
 
 func parcelOfExpiredLetters(o office) {
-	o.post(o.letter(0, "a"), o.letter(1, "b"))
+	o.post(o.letter(0, "a"))
+	o.post(o.letter(1, "b"))
 	if _, err := o.prepare(dyingAt(2, false).dial, all).Send(o.t.Context()); err == nil {
 		o.t.Fatal("it has not died")
 	}
