@@ -69,6 +69,10 @@ func (b *Broker) bounded(key string) Bounded {
 		return s.DeliveryLimit
 	case ShareInFlightKey:
 		return s.InFlightLimit
+	case ShareBackoffKey:
+		return shareBackoff
+	case ShareBackoffMaxKey:
+		return shareBackoffMax
 	}
 	return Bounded{}
 }

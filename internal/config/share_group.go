@@ -19,6 +19,8 @@ const (
 	ShareIsolationKey     = "share.isolation.level"
 	ShareResetKey         = "share.auto.offset.reset"
 	ShareRenewKey         = "share.renew.acknowledge.enable"
+	ShareBackoffKey       = "share.retry.backoff.ms"
+	ShareBackoffMaxKey    = "share.retry.backoff.max.ms"
 	DeadLetterTopicKey    = "errors.deadletterqueue.topic.name"
 	DeadLetterCopyKey     = "errors.deadletterqueue.copy.record.enable"
 )
@@ -33,6 +35,12 @@ const DeadLetterPrefixKey = "errors.deadletterqueue.topic.name.prefix"
 const (
 	deliveryLimitMin = 2      // the last attempt is made alone, so there is one before it
 	inFlightLimitMax = 10_000 // the state of a partition has to fit into one record
+)
+
+// The bounds of a pause between two attempts. No broker has a say in them.
+var (
+	shareBackoff    = Bounded{Max: 86_400_000}
+	shareBackoffMax = Bounded{Default: 600_000, Max: shareBackoff.Max}
 )
 
 var shareBrokerTable = []Key{
@@ -52,8 +60,8 @@ var shareBrokerTable = []Key{
 		Doc: "How long a member of a share group may hold a record before it goes to another."},
 	{Name: "group.share.min.record.lock.duration.ms", Type: Int, Default: "15000", Rule: between(1000, 30_000), Importance: Medium,
 		Doc: "The shortest share.record.lock.duration.ms that a single group may be given."},
-	{Name: "group.share.max.record.lock.duration.ms", Type: Int, Default: "60000", Rule: between(30_000, 3_600_000), Importance: Medium,
-		Doc: "The longest share.record.lock.duration.ms that a single group may be given."},
+	{Name: "group.share.max.record.lock.duration.ms", Type: Int, Default: "3600000", Rule: between(30_000, 3_600_000),
+		Importance: Medium, Doc: "The longest share.record.lock.duration.ms that a single group may be given."},
 	{Name: "group.share.delivery.count.limit", Type: Int, Default: "5", Rule: between(deliveryLimitMin, 10), Importance: Medium,
 		Doc: "How often a share group is given a record before it goes to the dead letter topic, or is given up."},
 	{Name: "group.share.min.delivery.count.limit", Type: Int, Default: "2", Rule: between(deliveryLimitMin, 5), Importance: Medium,
@@ -94,6 +102,11 @@ var shareGroupTable = []Key{
 		Doc:  "Where a share group begins in a topic that it has not read before. by_duration:PT1H is an hour back."},
 	{Name: ShareRenewKey, Type: Bool, Default: "true", Importance: Medium, Dynamic: true,
 		Doc: "Whether members of a share group may renew their locks."},
+	{Name: ShareBackoffKey, Type: Int, Default: "0", Rule: between(0, shareBackoff.Max), Importance: Medium, Dynamic: true,
+		Doc: "How long a record waits after its first failed attempt in a share group. The pause doubles with each further one. " +
+			"With 0 it is delivered again at once, as in Kafka."},
+	{Name: ShareBackoffMaxKey, Type: Int, Default: "600000", Rule: between(0, shareBackoffMax.Max), Importance: Medium, Dynamic: true,
+		Doc: "Where the doubling of " + ShareBackoffKey + " ends."},
 	{Name: DeadLetterTopicKey, Type: String, Importance: Medium, Dynamic: true,
 		Doc: "The topic for records that a share group rejects, or fails on too often. Without one they are given up, and counted. " +
 			"Changing it needs Alter on the cluster."},
@@ -142,6 +155,7 @@ func shareGroupsOf(v map[string]Value) ShareGroups {
 // ShareGroup holds the settings of one share group.
 type ShareGroup struct {
 	SessionTimeout, HeartbeatInterval, LockDuration time.Duration
+	Backoff, BackoffMax                             time.Duration
 	DeliveryLimit, InFlightLimit                    int
 	ReadCommitted, Renew, CopyRecord                bool
 	Reset                                           ShareReset
@@ -162,6 +176,8 @@ func (b *Broker) ShareGroupInForce(overrides map[string]string) ShareGroup {
 		SessionTimeout:    session,
 		HeartbeatInterval: heartbeatWithin(session, millis(s.HeartbeatMs.of(overrides, ShareHeartbeatKey))),
 		LockDuration:      millis(s.LockMs.of(overrides, ShareLockKey)),
+		Backoff:           millis(shareBackoff.of(overrides, ShareBackoffKey)),
+		BackoffMax:        millis(shareBackoffMax.of(overrides, ShareBackoffMaxKey)),
 		DeliveryLimit:     int(max(s.DeliveryLimit.of(overrides, ShareDeliveryLimitKey), deliveryLimitMin)),
 		InFlightLimit:     int(min(s.InFlightLimit.of(overrides, ShareInFlightKey), inFlightLimitMax)),
 		ReadCommitted:     overrides[ShareIsolationKey] == "read_committed",
@@ -182,6 +198,9 @@ func (b *Broker) ShareGroupInForce(overrides map[string]string) ShareGroup {
 func IsShareGroupKey(name string) bool {
 	return strings.HasPrefix(name, "share.") || strings.HasPrefix(name, "errors.deadletterqueue.")
 }
+
+// IsBackoffKey reports whether a setting of a group is one of its pauses between attempts.
+func IsBackoffKey(name string) bool { return name == ShareBackoffKey || name == ShareBackoffMaxKey }
 
 // isoDuration is what Java's Duration.parse takes, without signs: days, hours, minutes, and seconds with a fraction.
 var isoDuration = regexp.MustCompile(`^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:[.,]\d{0,9})?)S)?)?$`)

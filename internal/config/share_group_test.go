@@ -20,15 +20,17 @@ func TestShareGroupInForce(t *testing.T) {
 		Setting{Key: "group.share.min.session.timeout.ms", Value: "1000"},
 		Setting{Key: "group.share.min.heartbeat.interval.ms", Value: "100"})
 	want := ShareGroup{SessionTimeout: 45 * time.Second, HeartbeatInterval: 5 * time.Second, LockDuration: 30 * time.Second,
-		DeliveryLimit: 5, InFlightLimit: 2000, Renew: true, CopyRecord: true}
+		DeliveryLimit: 5, InFlightLimit: 2000, Renew: true, CopyRecord: true, BackoffMax: 10 * time.Minute}
 	if got := b.ShareGroupInForce(nil); got != want {
 		t.Errorf("the defaults: %+v", got)
 	}
 	stored, err := b.ResolveGroup(nil, map[string]string{ShareSessionKey: "1000", ShareHeartbeatKey: " 200", ShareLockKey: "1000",
 		ShareDeliveryLimitKey: "2", ShareInFlightKey: "100", ShareIsolationKey: "read_committed ", ShareResetKey: "by_duration:PT1H",
-		ShareRenewKey: "FALSE", DeadLetterTopicKey: " dlq.jobs", DeadLetterCopyKey: "False"})
+		ShareRenewKey: "FALSE", DeadLetterTopicKey: " dlq.jobs", DeadLetterCopyKey: "False", ShareBackoffKey: "5000",
+		ShareBackoffMaxKey: "60000"})
 	want = ShareGroup{SessionTimeout: time.Second, HeartbeatInterval: 200 * time.Millisecond, LockDuration: time.Second, DeliveryLimit: 2,
-		InFlightLimit: 100, ReadCommitted: true, Reset: ShareReset{Back: time.Hour}, DeadLetterTopic: "dlq.jobs"}
+		InFlightLimit: 100, ReadCommitted: true, Reset: ShareReset{Back: time.Hour}, DeadLetterTopic: "dlq.jobs",
+		Backoff: 5 * time.Second, BackoffMax: time.Minute}
 	if got := b.ShareGroupInForce(stored); err != nil || got != want {
 		t.Errorf("every setting: %+v, %v", got, err)
 	}
@@ -45,7 +47,8 @@ func TestShareGroupInForce(t *testing.T) {
 func TestResolveGroup_RefusesWhatAShareGroupCannotHave(t *testing.T) {
 	b := brokerWith(t, Setting{Key: "group.share.min.session.timeout.ms", Value: "1000"})
 	for _, c := range []struct{ key, value, says string }{
-		{ShareLockKey, "14999", "expected 15000 to 60000; the brokers' group.share.min.record.lock.duration.ms and"},
+		{ShareLockKey, "14999", "expected 15000 to 3600000; the brokers' group.share.min.record.lock.duration.ms and"},
+		{ShareBackoffKey, "86400001", "86400000"},
 		{ShareDeliveryLimitKey, "11", "group.share.max.delivery.count.limit"},
 		{ShareInFlightKey, "4001", "group.share.max.partition.max.record.locks"},
 		{ShareSessionKey, "5000", "must be shorter than the session timeout"},

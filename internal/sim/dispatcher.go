@@ -70,7 +70,10 @@ func copyOf(request wire.Request) wire.Request {
 		letters.Records = bytes.Clone(q.Records)
 		return &letters
 	}
-	return &wire.StoreQueuesRequest{Queues: slices.Clone(request.(*wire.StoreQueuesRequest).Queues)}
+	if q, ok := request.(*wire.StoreQueuesRequest); ok {
+		return &wire.StoreQueuesRequest{Queues: slices.Clone(q.Queues)}
+	}
+	return request
 }
 
 // respond answers StoreQueues and WriteLetters.

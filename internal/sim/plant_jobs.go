@@ -25,7 +25,7 @@ type jobPlant struct {
 // carry takes a leader's request on its way.
 func (p *jobPlant) carry(from *node, request wire.Request, send func(done func(wire.Message)), answered func(wire.Message)) {
 	switch q, isStore := request.(*wire.StoreQueuesRequest); {
-	case !isStore && p.letterLater:
+	case request.Key() == wire.KeyWriteLetters && p.letterLater:
 		answered(&wire.WriteLettersResponse{})
 		from.after(20*time.Millisecond, func() { send(func(wire.Message) {}) })
 	case isStore && p.joinUnchecked && p.changesNothing(q):

@@ -130,7 +130,11 @@ func (y yard) wantFigures(want string) {
 func (y yard) seek(to int64) kafka.ErrorCode {
 	q := &kmsg.AlterShareGroupOffsetsRequest{GroupID: "work", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: "jobs",
 		Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: to}}}}}
-	return kafka.ErrorCode(request[*kmsg.AlterShareGroupOffsetsResponse](y.t, y.admin, q).ErrorCode)
+	answer := request[*kmsg.AlterShareGroupOffsetsResponse](y.t, y.admin, q)
+	if answer.ErrorCode != 0 {
+		return kafka.ErrorCode(answer.ErrorCode)
+	}
+	return kafka.ErrorCode(answer.Topics[0].Partitions[0].ErrorCode)
 }
 
 // hand is a worker that sends single requests to the leader of one partition of jobs.

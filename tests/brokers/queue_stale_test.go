@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/config"
@@ -48,6 +49,11 @@ func (y staleYard) alterUnheard(kind kmsg.ConfigResourceType, name, key, value s
 	y.t.Helper()
 	y.world.Network.SetLink(y.active.host, y.late.host, vnet.Link{Latency: 400 * time.Millisecond})
 	defer y.world.Network.SetLink(y.active.host, y.late.host, vnet.Link{}) // or it would be fenced
+	y.alterAtActive(kind, name, key, value)
+}
+
+func (y staleYard) alterAtActive(kind kmsg.ConfigResourceType, name, key, value string) {
+	y.t.Helper()
 	l := y.stranger(y.active)
 	defer l.close()
 	q := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{ResourceName: name,
@@ -72,6 +78,25 @@ func (y staleYard) hireAtOnce() *hand {
 	return h
 }
 
+// setCutOff changes a setting that the late broker does not hear of.
+func (y staleYard) setCutOff(key, value string) {
+	y.t.Helper()
+	y.world.Network.Partition([]string{y.late.host}, y.others(y.late), true)
+	y.t.Cleanup(func() { y.world.Network.Partition([]string{y.late.host}, y.others(y.late), false) })
+	y.alterAtActive(kmsg.ConfigResourceTypeGroupConfig, "work", key, value)
+}
+
+// hireForTransactions has a worker that has done the record of one committed transaction.
+func (y staleYard) hireForTransactions() (*hand, *txnProducer) {
+	y.setGroup(config.ShareResetKey, "earliest")
+	p := y.producer("shop")
+	p.commit("a", "jobs")
+	a := y.hireAtOnce()
+	a.gets(10, "0-0x1")
+	a.accepts(0, 0)
+	return a, p
+}
+
 // staleCases have what a leader does when it goes by confirmed settings, and by stale ones.
 var staleCases = map[string]struct {
 	run              func(y staleYard) string
@@ -89,13 +114,42 @@ var staleCases = map[string]struct {
 		<-time.After(time.Second)
 		return a.fetch(10)
 	}},
-	"a new group reads committed": {confirmed: "0-0x1", stale: "0-0x1 2-2x1", run: func(y staleYard) string {
-		y.setGroup(config.ShareResetKey, "earliest")
-		p := y.producer("shop")
-		p.commit("a", "jobs")
+	"a running group turns to read_committed": {confirmed: "", stale: "2-2x1", run: func(y staleYard) string {
+		a, p := y.hireForTransactions()
 		p.open("b", "jobs")
-		y.setUnheard(config.ShareIsolationKey, "read_committed")
-		return y.hireAtOnce().fetch(10)
+		y.setCutOff(config.ShareIsolationKey, "read_committed")
+		return a.fetch(10)
+	}},
+	"the same with an aborted record": {confirmed: "", stale: "2-2x1", run: func(y staleYard) string {
+		a, p := y.hireForTransactions()
+		p.open("b", "jobs")
+		p.mustEnd(kgo.TryAbort)
+		y.setCutOff(config.ShareIsolationKey, "read_committed")
+		return a.fetch(10)
+	}},
+	"the delivery limit is raised": {confirmed: "0-0x3", stale: "", run: func(y staleYard) string {
+		y.setGroup(config.ShareResetKey, "earliest")
+		y.setGroup(config.ShareDeliveryLimitKey, "2")
+		y.fill(1)
+		a := y.hireAtOnce()
+		a.gets(1, "0-0x1")
+		a.says(queue.Release, 0, 0, kafka.ErrNone)
+		a.gets(1, "0-0x2")
+		y.setUnheard(config.ShareDeliveryLimitKey, "5")
+		a.says(queue.Release, 0, 0, kafka.ErrNone)
+		return a.fetch(1)
+	}},
+	"letters get their bodies": {confirmed: "0", stale: "", run: func(y staleYard) string {
+		y.createLetters(int32(y.late.id))
+		y.setGroup(config.ShareResetKey, "earliest")
+		y.setGroup(config.DeadLetterTopicKey, "dlq.work")
+		y.setGroup(config.DeadLetterCopyKey, "false")
+		y.fill(1)
+		a := y.hireAtOnce()
+		a.gets(1, "0-0x1")
+		y.setUnheard(config.DeadLetterCopyKey, "true")
+		a.says(queue.Reject, 0, 0, kafka.ErrNone)
+		return string(y.readAll("dlq.work", 0, 1)[0].Value)
 	}},
 	"a job is rejected": {confirmed: "a letter", stale: "given up", run: func(y staleYard) string {
 		y.createLetters(int32(y.late.id))
@@ -162,5 +216,43 @@ func TestQueue_ARejectWaitsForAControllerAndSaysSo(t *testing.T) {
 		heal()
 		<-time.After(12 * time.Second)
 		y.wantFigures("start 2, waiting 1, accepted 1, given up 1")
+	})
+}
+
+// TestQueue_LatestOutlivesALeaderThatWaitedForAController: jobs come while it waits, and then it is killed.
+func TestQueue_LatestOutlivesALeaderThatWaitedForAController(t *testing.T) {
+	inStaleYard(t, "", func(y staleYard) {
+		y.fill(3)
+		heal := y.withoutControllers()
+		a := y.hireAtOnce()
+		<-time.After(time.Second)
+		y.fill(2)
+		y.late.kill(1)
+		heal()
+		gapShop{flock: y.flock}.must(y.late.start(y.t.Context()))
+		<-time.After(30 * time.Second)
+		y.wantFigures("start 3, waiting 2")
+		a.connect()
+		a.gets(10, "3-4x1")
+	})
+}
+
+func TestQueue_AResetNeedsItsLeader(t *testing.T) {
+	inYard(t, 3, nil, func(y yard) {
+		away := y.boxes[y.coordinatorOfWork().id%3]
+		y.setTopic("jobs", "min.insync.replicas", "1")
+		y.move(y.adm, "jobs", int32(away.id))
+		y.within(time.Minute, "it has one replica", func() bool { return len(y.replicas(y.adm, "jobs")) == 1 })
+		y.fill(5)
+		must := gapShop{flock: y.flock}.must
+		must(away.stop())
+		<-time.After(5 * time.Second)
+		if code := y.seek(20); code != kafka.ErrLeaderNotAvailable {
+			y.t.Errorf("a reset that nobody can hold against the log: %v", code)
+		}
+		must(away.start(y.t.Context()))
+		<-time.After(5 * time.Second)
+		y.fill(5)
+		y.hire("a").gets(10, "0-9x1")
 	})
 }

@@ -79,15 +79,17 @@ func TestQueue_ARecordThatCrashesItsWorkerGoesAlone(t *testing.T) {
 		y.setGroup(config.DeadLetterTopicKey, "dlq.work")
 		y.fill(8)
 		a := y.hire("a")
-		for _, want := range []string{"0-7x1", "0-7x2", "0-7x3", "0-3x4"} {
+		for _, want := range []string{"0-7x1", "0-7x2", "0-3x3"} {
 			a.gets(500, want)
 			a.crash()
 		}
-		a.gets(500, "0-0x5")
-		a.gets(500, "") // nothing joins a last attempt
+		a.gets(500, "0-0x4")
+		a.gets(500, "") // nothing joins it
 		a.accepts(0, 0)
-		a.gets(500, "1-1x5")
-		a.crash()
+		for _, want := range []string{"1-1x4", "1-1x5"} {
+			a.gets(500, want)
+			a.crash()
+		}
 		y.wantFigures("start 2, waiting 6, accepted 1, letters 1")
 		letter := y.readAll("dlq.work", 0, 1)[0]
 		got := string(letter.Key) + " " + string(letter.Value)
@@ -471,24 +473,5 @@ func TestQueue_WhatCompactionRemovesIsFinishedUnseen(t *testing.T) {
 		<-time.After(2 * time.Minute)
 		a.gets(20, "0-0x2 2-2x2 3-3x1 5-8x1")
 		y.wantFigures("start 0, in flight 7")
-	})
-}
-
-func TestQueue_AWorkerGetsWholeBatchesOnceItIsQuick(t *testing.T) {
-	inYard(t, 1, nil, func(y yard) {
-		y.fill(200)
-		a := y.hire("a")
-		for _, step := range []struct {
-			last int64
-			work time.Duration
-		}{{14, 25 * time.Second}, {22, 8 * time.Second}, {36, 0}, {199, 0}} {
-			first, q := y.figures(0).Start, a.fetchRequest(5)
-			q.ShareAcquireMode = 0
-			if got, want := acquired(ask[*kmsg.ShareFetchResponse](a.line, q)), fmt.Sprintf("%d-%dx1", first, step.last); got != want {
-				y.t.Fatalf("it gets %s, want %s", got, want)
-			}
-			<-time.After(step.work)
-			a.accepts(first, step.last)
-		}
 	})
 }

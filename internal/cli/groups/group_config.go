@@ -128,6 +128,7 @@ For members with group.protocol=consumer, from their next heartbeat on:
 For a share group, among others that "group config get" shows:
   errors.deadletterqueue.topic.name   where records go that fail; without it they are given up
   share.delivery.count.limit          how often a record is delivered
+  share.retry.backoff.ms              the pause after a failure; it doubles with each further one
   share.record.lock.duration.ms       how long a worker may hold one
   share.auto.offset.reset             where the group begins: latest or earliest
   share.isolation.level               read_committed leaves out aborted and open transactions

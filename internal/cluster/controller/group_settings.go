@@ -64,6 +64,9 @@ func (g *groupSettings) checkOfShareGroups(set map[string]string) *Error {
 		if err := g.d.needLevel(meta.LevelShareGroups, key); err != nil && config.IsShareGroupKey(key) {
 			return err
 		}
+		if err := g.d.needLevel(meta.LevelPauses, key); err != nil && config.IsBackoffKey(key) {
+			return err
+		}
 	}
 	name := set[config.DeadLetterTopicKey]
 	if name == "" {

@@ -59,5 +59,6 @@ func (p *Peers) pass(ctx context.Context, q *wire.RelayRequest) (wire.Message, e
 
 // isRelayed is true for what coordinators and leaders ask each other. None of that depends on who has connected.
 func isRelayed(key kafka.APIKey) bool {
-	return key == wire.KeyDescribeCluster || key >= wire.KeyWriteMarkers && key < wire.KeyRelay && key != wire.KeyBeginPushes
+	return key == wire.KeyDescribeCluster || key == wire.KeyReserveWorker ||
+		key >= wire.KeyWriteMarkers && key < wire.KeyRelay && key != wire.KeyBeginPushes
 }

@@ -82,7 +82,8 @@ func bringsFromUnread(level int) []string {
 			"a standby takes --exclude, and a fail-over can skip offsets in some topics only",
 			"promoted topics can go back to their source: `holdfast mirror move-back`"}
 	case 22:
-		return []string{"a group that stays stopped through a recovery and a later power cut goes back to where the log was cut"}
+		return []string{"share groups can pause between attempts (share.retry.backoff.ms), and count expired locks and redeliveries",
+			"a group that stays stopped through a recovery and a later power cut goes back to where the log was cut"}
 	}
 	return nil
 }

@@ -30,6 +30,9 @@ func StuckBy(kind wire.QueueTrouble, group, why string) Stuck {
 		return Stuck{Cause: "letters-refused", What: "failed records stay unfinished, because their dead letters are refused", Why: why,
 			Cure: fmt.Sprintf("Create or repair the dead letter topic that `%s` names, and keep a worker running",
 				shell.Holdfast("group config get", group))}
+	case wire.SettingsUnconfirmed:
+		return Stuck{Cause: "settings-unconfirmed", What: "records wait, because the next step cannot be undone", Why: why,
+			Cure: fmt.Sprintf("It goes on when a controller answers: see `%s`", shell.Holdfast("cluster controllers"))}
 	}
 	return Stuck{Cause: "other", What: "the queue does not get on", Why: why, Cure: "A newer version of holdfast can say more"}
 }

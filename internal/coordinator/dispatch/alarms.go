@@ -65,9 +65,7 @@ func (a *alarms) cancel(t *term) {
 func (d *Dispatcher) ring(now kafka.Timestamp) {
 	for len(d.alarms) > 0 && d.alarms[0].alarm.at <= now {
 		t := heap.Pop(&d.alarms).(*term)
-		if q := t.lease.Queue(); q != nil && q.Expire(now, t.limits(), t.blame(now)) {
-			t.crashedAt = now
-		}
+		t.expire(now)
 		t.of.stir()
 	}
 }

@@ -1,32 +1,25 @@
 package dispatch
 
 import (
-	"math"
-
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
+	"holdfast/internal/coordinator/queue"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
 
-// arrival is the moment at which a leader first hears that a queue has no state. "latest" and a time back count from it, or the
-// jobs that come while the settings are being confirmed would be skipped.
-type arrival struct {
-	wall         kafka.Timestamp
-	high, stable kafka.Offset
-}
-
 // arrivals are those of terms that have ended before their queues began. A controller that comes back begins a new leader epoch.
 type arrivals struct {
-	of    map[partitionKey]*arrival
+	of    map[partitionKey]*queue.Arrival
 	until kafka.Timestamp // they are forgotten together
 }
 
 // arrivalsLinger is how long arrivals wait for the next term, in milliseconds.
 const arrivalsLinger = 60_000
 
-func (a *arrivals) keep(now kafka.Timestamp, key partitionKey, x *arrival) {
+func (a *arrivals) keep(now kafka.Timestamp, key partitionKey, x *queue.Arrival) {
 	if now > a.until {
-		a.of = map[partitionKey]*arrival{}
+		a.of = map[partitionKey]*queue.Arrival{}
 	}
 	if len(a.of) < partitionsMax {
 		a.of[key], a.until = x, now+arrivalsLinger
@@ -34,7 +27,7 @@ func (a *arrivals) keep(now kafka.Timestamp, key partitionKey, x *arrival) {
 }
 
 // take returns nil if there is none.
-func (a *arrivals) take(now kafka.Timestamp, key partitionKey) *arrival {
+func (a *arrivals) take(now kafka.Timestamp, key partitionKey) *queue.Arrival {
 	if now > a.until {
 		a.of = nil
 	}
@@ -43,16 +36,38 @@ func (a *arrivals) take(now kafka.Timestamp, key partitionKey) *arrival {
 	return x
 }
 
-// beginQueue has a first offset proposed for a queue that has no state yet.
-func (t *term) beginQueue() {
+// arrive notes the end of the log for a queue that has no state yet. It is stored first, for a leader that may follow.
+func (t *term) arrive() {
 	d := t.of.d
 	if t.arrival == nil {
 		o := t.part.Offsets()
-		t.arrival = &arrival{wall: d.o.Wall(), high: o.HighWatermark, stable: o.LastStable}
-		if o.HighWatermark < o.EpochStart { // a new leader does not know the end yet
-			t.arrival.high, t.arrival.stable = math.MaxInt64, math.MaxInt64
+		t.arrival = &queue.Arrival{Wall: d.o.Wall(), High: o.HighWatermark, Stable: o.LastStable}
+		if o.HighWatermark < o.EpochStart { // a new leader does not know yet that all of its log is committed
+			t.arrival.High, t.arrival.Stable = o.EpochStart, o.EpochStart
 		}
 	}
+	if d.o.Image().FeatureLevel() < meta.LevelPauses {
+		t.beginQueue()
+		return
+	}
+	t.lease.Arrive(*t.arrival)
+	t.store = chore{}
+}
+
+// arrived takes the arrival that is stored.
+func (t *term) arrived(now kafka.Timestamp, stored []byte) {
+	a, err := queue.DecodeArrival(stored)
+	if err != nil {
+		t.store.failed(now, kafka.ErrCorruptMessage, err.Error())
+		return
+	}
+	t.arrival = &a
+	t.beginQueue()
+}
+
+// beginQueue has a first offset proposed.
+func (t *term) beginQueue() {
+	d := t.of.d
 	t.whenConfirmed(&t.store, func(kafka.Timestamp) {
 		d.outbox.proposals = append(d.outbox.proposals, t)
 		d.poke()
@@ -77,13 +92,13 @@ func (t *term) proposal() *Errand {
 }
 
 // beginning is the log start for a group that retention waits for: with "latest" it would release records that it has not read.
-func (t *term) beginning(s *config.ShareGroup, named bool, arrived arrival) (kafka.Offset, error) {
+func (t *term) beginning(s *config.ShareGroup, named bool, arrived queue.Arrival) (kafka.Offset, error) {
 	times := []kafka.Timestamp{kafka.TimestampLatest}
 	switch {
 	case named || s.Reset.Earliest:
 		times[0] = kafka.TimestampEarliest
 	case s.Reset.Back > 0: // the end first: a record may come between the two
-		times = append(times, max(0, arrived.wall-millis(s.Reset.Back)))
+		times = append(times, max(0, arrived.Wall-millis(s.Reset.Back)))
 	}
 	start := kafka.NoOffset
 	for _, ts := range times {
@@ -96,7 +111,7 @@ func (t *term) beginning(s *config.ShareGroup, named bool, arrived arrival) (kaf
 		}
 	}
 	if s.ReadCommitted {
-		return min(start, arrived.stable), nil
+		return min(start, arrived.Stable), nil
 	}
-	return min(start, arrived.high), nil
+	return min(start, arrived.High), nil
 }

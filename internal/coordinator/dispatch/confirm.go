@@ -17,8 +17,8 @@ type Faults struct {
 	Unconfirmed bool
 }
 
-// decision passes records for good: it begins a queue behind them, or gives them up. A change of the group's settings is answered
-// before every broker has it, so the decision waits until a controller has confirmed the settings here.
+// decision passes records for good: it begins a queue behind them, gives them up, or drops their bodies. A change of the group's
+// settings is answered before every broker has it, so the decision waits until a controller has confirmed the settings here.
 type decision struct {
 	term  *term
 	chore *chore // stays busy meanwhile, and shows why it waits
@@ -31,10 +31,14 @@ const codeUnconfirmed = kafka.ErrNotController
 // confirmPause lies between an attempt that has failed and the next.
 const confirmPause = 200 * time.Millisecond
 
+func (d *Dispatcher) confirms() bool {
+	return d.o.Confirm != nil && !d.o.Faults.Plants(d.o.Faults.Unconfirmed)
+}
+
 // whenConfirmed calls decide under the lock, once every setting is in effect that was committed before now.
 func (t *term) whenConfirmed(c *chore, decide func(now kafka.Timestamp)) {
 	d := t.of.d
-	if d.o.Confirm == nil || d.o.Faults.Plants(d.o.Faults.Unconfirmed) {
+	if !d.confirms() {
 		decide(d.now())
 		return
 	}
@@ -50,12 +54,13 @@ func (d *Dispatcher) runConfirmations(ctx context.Context) {
 			clock.Wait(ctx, d.o.Clock, idleWake, d.undecided)
 			continue
 		}
+		asked := d.now()
 		if err := d.o.Confirm(ctx); err != nil {
 			d.postpone(decisions, err)
 			clock.Wait(ctx, d.o.Clock, confirmPause, nil)
 			continue
 		}
-		d.decide(decisions)
+		d.decide(decisions, asked)
 	}
 }
 
@@ -67,9 +72,10 @@ func (d *Dispatcher) takeDecisions() []decision {
 	return slices.DeleteFunc(decisions, func(x decision) bool { return !x.term.isCurrent() })
 }
 
-func (d *Dispatcher) decide(decisions []decision) {
+func (d *Dispatcher) decide(decisions []decision, asked kafka.Timestamp) {
 	d.mu.Lock()
 	defer d.unlock()
+	d.confirmed = asked
 	for _, x := range decisions {
 		if x.term.isCurrent() {
 			x.make(d.now())

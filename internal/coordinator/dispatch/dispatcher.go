@@ -43,6 +43,7 @@ type Options struct {
 type Dispatcher struct {
 	o         Options
 	began     time.Time
+	clock     int64 // names the time that passes since then
 	kick      chan struct{}
 	undecided chan struct{} // decisions has grown
 
@@ -56,16 +57,21 @@ type Dispatcher struct {
 	stopping   bool
 	alarms     alarms
 	outbox     outbox
-	decisions  []decision // that wait for the next confirmation
+	decisions  []decision      // that wait for the next confirmation
+	confirmed  kafka.Timestamp // when the last one that has come was asked for; 0: none has
 	arrivals   arrivals
-	wakes      []func() // are called when mu is released
+	leavers    leavers
+	solos      []*solo
+	reserved   map[sessionKey][]reservation // by other brokers
+	farewells  []*Errand                    // that end this broker's reservations
+	wakes      []func()                     // are called when mu is released
 }
 
 // New makes a dispatcher without sessions.
 func New(o Options) *Dispatcher {
 	return &Dispatcher{o: o, began: o.Clock.Now(), kick: make(chan struct{}, 1), undecided: make(chan struct{}, 1),
 		sessions: map[sessionKey]*session{}, groups: map[string]*group{}, partitions: map[partitionKey]*sharePartition{},
-		outbox: outbox{underWay: map[route]int{}}}
+		outbox: outbox{underWay: map[route]int{}}, reserved: map[sessionKey][]reservation{}, clock: int64(o.Rand.Uint64()>>1) | 1}
 }
 
 // Stopping tells that this broker is about to close its connections. That is no failure of their workers.
@@ -96,6 +102,14 @@ func (d *Dispatcher) poke() { clock.Signal(d.kick) }
 // now is in milliseconds, passes evenly, and is never 0.
 func (d *Dispatcher) now() kafka.Timestamp { return 1 + millis(d.o.Clock.Since(d.began)) }
 
+// moment is now, for a state. It names no clock while a broker may be there that could not read pauses.
+func (d *Dispatcher) moment() queue.Moment {
+	if d.o.Image().FeatureLevel() < meta.LevelPauses {
+		return queue.Moment{Now: d.now()}
+	}
+	return queue.Moment{Clock: d.clock, Now: d.now()}
+}
+
 func millis(d time.Duration) kafka.Timestamp { return kafka.Timestamp(d.Milliseconds()) }
 
 // group is what the share-partitions of one group have in common.
@@ -116,5 +130,6 @@ func (d *Dispatcher) settingsOf(g *group) *config.ShareGroup {
 }
 
 func limitsOf(s *config.ShareGroup) queue.Limits {
-	return queue.Limits{Deliveries: s.DeliveryLimit, InFlight: s.InFlightLimit}
+	return queue.Limits{Deliveries: s.DeliveryLimit, InFlight: s.InFlightLimit, Lock: millis(s.LockDuration),
+		Backoff: queue.Backoff{First: millis(s.Backoff), Most: millis(s.BackoffMax)}}
 }

@@ -13,7 +13,9 @@
 //  3. While a state cannot be stored, nothing more is acquired, and no lock that ends counts as a failed delivery.
 //  4. A session that holds the last attempt of a record gets nothing else.
 //  5. No segment is held between two calls, and all that waits is bounded.
-//  6. A queue begins, and a record is given up, only by settings that a controller has confirmed since that became due.
+//  6. A queue begins, and a record is given up or loses its body, only by settings that a controller has confirmed since that
+//     became due. What is not committed is delivered only under a SettingsLease.
+//  7. The blame Sole needs every other broker's word that the worker has held nothing there, for all of that attempt.
 //
 // # Locks
 //
@@ -25,7 +27,8 @@
 //     record stays unfinished, and its reject gets REQUEST_TIMED_OUT.
 //   - The in-flight limit counts unfinished records, however far apart they are. While several sessions read a partition, one
 //     holds at most half of it.
-//   - A worker gets a batch far beyond its limit of records only once it has shown that it is quick enough.
+//   - A worker gets more than its limit of records only once it has shown that it is quick enough, and less after its locks expire.
+//   - A last attempt that ends without a word counts only if its worker held nothing else.
 //   - A lock is extended by the time for which a quota mutes its connection.
 //
 // # File map
@@ -34,6 +37,11 @@
 //	session.go     sessions, and the partitions in them
 //	exchange.go    one request, from its acknowledgements to its reply
 //	look.go        what a fetch takes
+//	pace.go        how much a worker gets
+//	isolation.go   records of open and aborted transactions
+//	blame.go       locks that end without a word
+//	solo.go        workers that are reserved for suspects
+//	reserved.go    the other end of that
 //	read.go        batches, verified and without their holes
 //	partition.go   a share-partition in memory
 //	alarms.go      when each has something to do

@@ -40,10 +40,12 @@ func (d *Dispatcher) Take() (errands []*Errand, next time.Duration) {
 	errands = d.takeStores(now)
 	errands = d.takeReading(errands, &d.outbox.proposals, (*term).proposal)
 	errands = d.takeReading(errands, &d.outbox.letters, (*term).post)
-	if len(d.alarms) == 0 {
-		return errands, idleWake
+	errands, next = d.takeSolos(errands, now)
+	next = min(next, d.endReservations(now))
+	if len(d.alarms) > 0 {
+		next = min(next, time.Duration(d.alarms[0].alarm.at-now)*time.Millisecond)
 	}
-	return errands, time.Duration(d.alarms[0].alarm.at-now) * time.Millisecond
+	return errands, next
 }
 
 func (d *Dispatcher) takeReading(errands []*Errand, list *[]*term, errandOf func(*term) *Errand) []*Errand {

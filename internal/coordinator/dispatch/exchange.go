@@ -118,7 +118,7 @@ func (d *Dispatcher) Begin(r Request) (*Exchange, *Refusal) {
 			acknowledged += x.acknowledge(x.outcome(named.TopicIDPartition), named.Acks)
 		}
 	}
-	s.pace.acknowledged(d.now(), acknowledged)
+	s.pace.answered(d.now(), acknowledged, millis(x.lock))
 	switch {
 	case r.Epoch == EpochClose:
 		d.endSession(s)
@@ -153,11 +153,12 @@ func (x *Exchange) outcome(id kafka.TopicIDPartition) *Outcome {
 	return o
 }
 
-// acknowledge returns how many offsets it has acknowledged.
-func (x *Exchange) acknowledge(o *Outcome, acks []queue.Ack) (n int) {
+// acknowledge returns how many records the worker is done with.
+func (x *Exchange) acknowledge(o *Outcome, acks []queue.Ack) int {
 	if len(acks) == 0 {
 		return 0
 	}
+	x.session.debt = debt{}
 	if o.AckCode = x.r.Refusal(o.TopicIDPartition); o.AckCode != kafka.ErrNone {
 		return 0
 	}
@@ -173,17 +174,18 @@ func (x *Exchange) acknowledge(o *Outcome, acks []queue.Ack) (n int) {
 	if t == nil {
 		return 0
 	}
-	if o.pledge, o.pending = t.lease.Acknowledge(x.session.holder, acks, t.limits(), x.d.now()+millis(x.lock)); !o.pending {
+	now, released := x.d.now(), queue.Released
+	if x.r.Epoch == EpochClose { // a client releases what it has fetched ahead, and never shown to its program
+		released = max(queue.Shared, t.blame(x.session, now))
+	}
+	if o.pledge, o.pending = t.lease.Acknowledge(x.session.holder, acks, t.limits(), now, released); !o.pending {
 		o.AckCode, o.AckWhy = kafka.ErrInvalidRecordState, notHeld
 		return 0
 	}
 	x.pledges++
 	t.pledges = append(t.pledges, o)
 	t.of.stir()
-	for _, a := range acks {
-		n += int(a.Last - a.First + 1)
-	}
-	return n
+	return queue.Answered(acks)
 }
 
 const notHeld = "the member does not hold all of these records: a lock has expired, or the leader or the session has changed"

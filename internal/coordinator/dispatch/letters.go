@@ -20,12 +20,12 @@ func (t *term) buryDoomed(now kafka.Timestamp) {
 	switch doomed := t.lease.Queue().Doomed(); {
 	case t.letters.busy: // its letters may still be committed
 	case len(doomed) == 0:
-		t.letters, t.posting = chore{}, nil
-	case t.settings().DeadLetterTopic != "":
+		t.letters, t.posting, t.bodiless = chore{}, nil, nil
+	case t.settings().DeadLetterTopic != "" && (t.settings().CopyRecord || len(t.bodiless) > 0 || t.posting != nil):
 		t.begin(&t.letters, &t.of.d.outbox.letters, now)
 	default:
 		t.letters, t.posting = chore{busy: true}, nil
-		t.whenConfirmed(&t.letters, func(now kafka.Timestamp) { t.giveUp(now, doomed) })
+		t.whenConfirmed(&t.letters, func(now kafka.Timestamp) { t.decideOn(now, doomed) })
 	}
 	if g := t.givenUp; g != nil && now < g.due && len(g.ranges) < givenUpMax {
 		t.ringBy(g.due)
@@ -34,16 +34,20 @@ func (t *term) buryDoomed(now kafka.Timestamp) {
 	t.logGivenUp()
 }
 
-// giveUp finishes records without a letter, unless the group has a dead letter topic after all.
-func (t *term) giveUp(now kafka.Timestamp, doomed []queue.Doomed) {
+// decideOn goes by confirmed settings. Without a dead letter topic it gives records up, unless their limit was raised.
+func (t *term) decideOn(now kafka.Timestamp, doomed []queue.Doomed) {
 	t.letters = chore{}
 	if t.settings().DeadLetterTopic != "" {
+		t.bodiless = doomed
 		return
 	}
-	if t.givenUp == nil {
-		t.givenUp = &givenUp{due: now + 1000}
-	}
 	for _, x := range doomed {
+		if t.limits().Spares(x) {
+			continue
+		}
+		if t.givenUp == nil {
+			t.givenUp = &givenUp{due: now + 1000}
+		}
 		t.lease.Queue().Bury(x.Range, queue.GivenUp)
 		t.givenUp.ranges = append(t.givenUp.ranges, x.Range)
 	}
@@ -92,8 +96,11 @@ func (t *term) post() *Errand {
 	}
 	d, settings := t.of.d, *t.settings()
 	p := &posting{topic: settings.DeadLetterTopic, doomed: t.lease.Queue().Doomed()}
+	if !settings.CopyRecord {
+		p.doomed = within(p.doomed, t.bodiless)
+	}
 	if len(p.doomed) == 0 || p.topic == "" {
-		t.letters = chore{}
+		t.letters, t.bodiless = chore{}, nil
 		t.of.settle()
 		return nil
 	}
@@ -121,6 +128,23 @@ func (t *term) post() *Errand {
 		}
 		return nil
 	}}
+}
+
+// within keeps those that lie in one of the others.
+func within(doomed, others []queue.Doomed) (kept []queue.Doomed) {
+	for len(doomed) > 0 && len(others) > 0 {
+		x := doomed[0]
+		if x.Overlaps(others[0].Range) {
+			x.Range = queue.Range{First: max(x.First, others[0].First), End: min(x.End, others[0].End)}
+			kept = append(kept, x)
+		}
+		if doomed[0].End <= others[0].End {
+			doomed = doomed[1:]
+		} else {
+			others = others[1:]
+		}
+	}
+	return kept
 }
 
 // address finds the partition for a term's dead letters, and its leader.

@@ -14,9 +14,6 @@ const (
 	heldMax = 64 << 20
 	// readsMax bounds the reads of one look.
 	readsMax = 64
-	// stagger, in milliseconds, keeps the last attempts of different brokers apart after a crash. Otherwise a worker would get the
-	// record that crashes it from one broker, and in the same moment an innocent one from another.
-	stagger = 700
 )
 
 // looking is one look of a fetch at its session's partitions.
@@ -24,6 +21,7 @@ type looking struct {
 	*Exchange
 	now   kafka.Timestamp
 	worst queue.Attempt // that the session holds
+	had   int           // records, before this look
 	reads int
 	full  bool
 }
@@ -36,16 +34,19 @@ func (x *Exchange) look() {
 		return
 	}
 	l := looking{Exchange: x, now: x.d.now(), full: x.r.Fetch.Records <= 0 || x.pledges > 0 && x.d.held >= heldMax}
-	for _, seat := range s.seats {
-		_, attempt := seat.holding()
-		l.worst = max(l.worst, attempt)
+	l.had, l.worst = s.holding()
+	if s.solo != nil && !s.solo.isNeeded() {
+		s.solo.end(x.d)
 	}
 	s.waiting = x
-	s.turn++
 	news := false
 	for i, first := 0, s.turn; i < len(s.seats) && x.looks != hasLooked; i++ {
-		if seat := s.seats[(first+i)%len(s.seats)]; seat.fetches {
+		place, before := (first+i)%len(s.seats), x.records
+		if seat := s.seats[place]; seat.fetches {
 			news = l.at(seat) || news
+		}
+		if before == 0 && x.records > 0 {
+			s.turn = place + 1
 		}
 	}
 	switch {
@@ -117,13 +118,22 @@ func (l *looking) take(s *seat) kafka.ErrorCode {
 		return kafka.ErrNone
 	}
 	s.seen = p.news
-	if q == nil || l.worst == queue.LastAttempt || !t.lease.IsStored(s.ready) || t.store.isFailing(l.now) {
+	if q == nil || l.full || !t.lease.IsStored(s.ready) || t.store.isFailing(l.now) || l.d.isReserved(l.session) {
 		return kafka.ErrNone
+	}
+	if t.limits().Backoff != t.backoff {
+		p.stir()
+	}
+	if s.told == kafka.ErrNone {
+		t.reserve(l.session, l.now)
 	}
 	for after := kafka.Offset(0); !l.full && l.reads < readsMax; {
 		a := l.appetite(s)
-		wanted := q.Wanted(a, t.limits(), t.visible())
+		wanted := t.wanted(a.Diet)
 		if a.Most <= 0 || wanted.Len() == 0 || wanted.First < after { // the batches of a reply ascend
+			break
+		}
+		if !l.mayGet(a.Diet, job{p.id, wanted.First}) {
 			break
 		}
 		if code := l.r.Refusal(p.id); code != kafka.ErrNone {
@@ -141,9 +151,20 @@ func (l *looking) take(s *seat) kafka.ErrorCode {
 	return kafka.ErrNone
 }
 
+// mayGet is asked again after a read, during which the worker may have been reserved, or freed.
+func (l *looking) mayGet(diet queue.Diet, first job) bool {
+	switch solo := l.session.solo; {
+	case l.d.isReserved(l.session), (solo != nil) != (diet == queue.Solo):
+		return false
+	case solo != nil:
+		return solo.mayGet(first, l.d.now())
+	}
+	return l.worst != queue.LastAttempt
+}
+
 func (l *looking) appetite(s *seat) queue.Appetite {
 	f, session, t := l.r.Fetch, l.session, s.p.term
-	a := queue.Appetite{Records: f.Records - l.records, Most: t.limits().InFlight}
+	a := queue.Appetite{Records: f.Records - l.records, Most: min(t.limits().InFlight, session.pace.room(l.had+l.records))}
 	if f.Exact {
 		a.Most = min(a.Most, a.Records)
 	} else {
@@ -153,11 +174,12 @@ func (l *looking) appetite(s *seat) queue.Appetite {
 		held, _ := s.holding()
 		a.Most = min(a.Most, (t.limits().InFlight+1)/2-held)
 	}
-	pause := kafka.Timestamp(0)
-	if session.brokers > 1 && t.crashedAt != 0 {
-		pause = kafka.Timestamp(l.d.o.Self%5) * stagger
+	switch {
+	case session.solo != nil:
+		a.Diet = queue.Solo
+	case l.records == 0 && l.worst == queue.FirstAttempt:
+		a.Diet = queue.OrLast
 	}
-	a.LastAttempt = l.records == 0 && l.worst == queue.FirstAttempt && l.now >= max(t.crashedAt, session.opened)+pause
 	return a
 }
 
@@ -168,7 +190,7 @@ func (l *looking) acquire(s *seat, a queue.Appetite, wanted queue.Range) (kafka.
 		l.buffer = buffers.Get().(*[]byte)
 	}
 	room := min(l.r.Fetch.Bytes, replyBytesMax) - l.held
-	ask := readAsk{part: t.part, epoch: t.lease.Epoch(), from: wanted.First, committed: t.settings().ReadCommitted,
+	ask := readAsk{part: t.part, epoch: t.lease.Epoch(), from: wanted.First, committed: !t.readsUncommitted(),
 		bytes: min(room, t.reader.sizeOf(min(a.Records, a.Most, wanted.Len())))}
 	t.reader.busy = true
 	l.reads++
@@ -191,8 +213,28 @@ func (l *looking) acquire(s *seat, a queue.Appetite, wanted queue.Range) (kafka.
 		return 0, kafka.ErrNone
 	}
 	t.reader.saw(&got)
-	l.keep(s, &got, t.lease.Queue().Acquire(l.session.holder, a, t.limits(), got.found))
+	t.keepDoubtful(&got)
+	if !ask.committed && !t.readsUncommitted() || !l.offer(s, a, &got) {
+		l.wake()
+		return 0, kafka.ErrNone
+	}
 	return got.found.End, kafka.ErrNone
+}
+
+// offer acquires what the worker may have of a read. It is false if that has changed during the read.
+func (l *looking) offer(s *seat, a queue.Appetite, got *batches) bool {
+	t, solo, first := s.p.term, l.session.solo, job{s.p.id, got.found.First}
+	if !l.mayGet(a.Diet, first) {
+		return false
+	}
+	wasFree := solo != nil && l.session.isFreeFor(first, l.d.now())
+	taken := t.lease.Queue().Acquire(l.session.holder, a, t.limits(), got.found)
+	if solo != nil && taken.Records > 0 {
+		suspect := job{s.p.id, taken.Deliveries[0].First}
+		solo.gets(t, suspect, wasFree && !l.session.debt.hasBeside(suspect, l.d.now()), l.d.now())
+	}
+	l.keep(s, got, taken)
+	return true
 }
 
 // keep adds deliveries to the reply, with the batches that hold them.

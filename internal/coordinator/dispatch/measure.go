@@ -106,7 +106,7 @@ func (d *Dispatcher) figures(key partitionKey, part *partition.Partition, x *wir
 		if err != nil {
 			return out
 		}
-		q = queue.Restore(s, epochEnd(part, s.Epoch))
+		q = queue.Restore(s, epochEnd(part, s.Epoch), d.moment())
 		q.Trim(o.LogStart)
 	}
 	f := q.Figures(o.HighWatermark)
@@ -176,6 +176,11 @@ func (d *Dispatcher) Troubles() (list []Trouble) {
 
 // trouble leaves out a client that fetches without being a member.
 func (t *term) trouble(now kafka.Timestamp) (wire.QueueTrouble, *chore) {
+	for _, c := range []*chore{&t.store, &t.letters, &t.isolation} {
+		if c.code == codeUnconfirmed {
+			return wire.SettingsUnconfirmed, c
+		}
+	}
 	switch {
 	case t.store.isFailing(now) && t.store.code != kafka.ErrGroupIDNotFound:
 		return wire.StateUnstored, &t.store

@@ -36,14 +36,18 @@ type term struct {
 
 	logStart, high, stable kafka.Offset
 
-	arrival   *arrival // nil unless the queue had no state
+	arrival   *queue.Arrival // nil unless the queue had no state
 	pledges   []*Outcome
 	store     chore
 	letters   chore
-	posting   *posting // dead letters that are appended, and not committed yet
+	isolation chore
+	posting   *posting       // dead letters that are appended, and not committed yet
+	bodiless  []queue.Doomed // had failed when the settings were last confirmed, so their letters may lack bodies
 	givenUp   *givenUp
 	alarm     alarm
-	crashedAt kafka.Timestamp // when a lock has last ended without a word
+	backoff   queue.Backoff   // that its pauses keep to
+	storedAt  kafka.Timestamp // of its last call
+	soloAfter kafka.Timestamp // when it may reserve one more worker
 	reader    reader
 }
 
@@ -148,6 +152,11 @@ func (t *term) end() {
 		o.confirm(kafka.ErrNotLeaderOrFollower, "the leader has changed, and the records may be delivered again")
 	}
 	t.pledges = nil
+	for _, s := range p.seats {
+		if q := t.lease.Queue(); q != nil && s.holds {
+			s.session.debt.addUnknown(q, s.session.holder, t.limits(), p.d.now())
+		}
+	}
 	p.callAll()
 }
 
@@ -155,23 +164,8 @@ func (t *term) settings() *config.ShareGroup { return t.of.d.settingsOf(t.of.gro
 
 func (t *term) limits() queue.Limits { return limitsOf(t.settings()) }
 
-// visible is how far the group may read.
-func (t *term) visible() kafka.Offset {
-	if t.settings().ReadCommitted {
-		return t.stable
-	}
-	return t.high
-}
-
 // isSuspended heeds no other refusal of writes: a mirror is read too, and so is a topic whose producers wait for this very group.
 func (t *term) isSuspended() bool { return t.part.Admits() == kafka.ErrNotLeaderOrFollower }
-
-func (t *term) blame(now kafka.Timestamp) queue.Blame {
-	if t.of.d.stopping || t.store.isFailing(now) || t.isSuspended() {
-		return queue.Forgiven
-	}
-	return queue.Counts
-}
 
 // stir is settle after something that may have made records available.
 func (p *sharePartition) stir() {
@@ -204,6 +198,8 @@ func (t *term) settle(now kafka.Timestamp) {
 		if from, n := q.Start(), q.Trim(t.logStart); n > 0 {
 			t.warn("records were deleted before a share group had finished them", "expired", n, "from", from, "below", t.logStart)
 		}
+		t.followSettings(q, now)
+		t.renewPauses(q, now)
 		t.buryDoomed(now)
 		if t.pledges = slices.DeleteFunc(t.pledges, t.answers); len(t.pledges) == 0 {
 			t.pledges = nil
@@ -214,6 +210,31 @@ func (t *term) settle(now kafka.Timestamp) {
 	}
 	if t.lease.IsDue() {
 		t.begin(&t.store, &t.of.d.outbox.stores, now)
+	}
+}
+
+// followSettings applies a lower backoff, and a higher delivery limit, to the records that have failed before.
+func (t *term) followSettings(q *queue.Queue, now kafka.Timestamp) {
+	limits := t.limits()
+	if limits.Backoff != t.backoff {
+		t.backoff = limits.Backoff
+		q.Shorten(limits, now)
+	}
+	if !t.letters.busy && t.posting == nil {
+		q.Reprieve(limits, now)
+	}
+}
+
+// pausesAge is how often what is left of pauses is stored, in milliseconds. A new leader begins that anew.
+const pausesAge = 30_000
+
+func (t *term) renewPauses(q *queue.Queue, now kafka.Timestamp) {
+	switch {
+	case q.Figures(0).Paused == 0 || t.lease.IsDue():
+	case now >= t.storedAt+pausesAge:
+		t.lease.Refresh()
+	default:
+		t.ringBy(t.storedAt + pausesAge)
 	}
 }
 
@@ -244,8 +265,7 @@ func (t *term) isDone(now kafka.Timestamp) bool {
 func (p *sharePartition) callOne(now kafka.Timestamp) {
 	t := p.term
 	q := t.lease.Queue()
-	if p.called || q == nil || t.reader.busy || t.store.isFailing(now) ||
-		q.Wanted(queue.Appetite{LastAttempt: true}, t.limits(), t.visible()).Len() == 0 {
+	if p.called || q == nil || t.reader.busy || t.store.isFailing(now) || !q.Offers(t.limits(), t.visible()) {
 		return
 	}
 	for i := range p.seats {

@@ -46,6 +46,15 @@ type batches struct {
 	found  queue.Found
 	list   []batch
 	buffer []byte // has their bytes at its end
+	// firstAborted is where a read of committed records has first left out aborted ones, or NoOffset.
+	firstAborted kafka.Offset
+}
+
+// endAt forgets what was found from the batch at an offset on.
+func (g *batches) endAt(offset kafka.Offset) {
+	isBeyond := func(r queue.Range) bool { return r.First >= offset }
+	g.found.Records, g.found.Lost = slices.DeleteFunc(g.found.Records, isBeyond), slices.DeleteFunc(g.found.Lost, isBeyond)
+	g.found.End = max(g.found.First, offset)
 }
 
 type batch struct {
@@ -61,6 +70,7 @@ func (a *readAsk) read(buffer []byte) (batches, kafka.ErrorCode) {
 		result := a.part.Read(partition.ReadRequest{From: a.from, MaxBytes: a.bytes, MinOne: true, CurrentEpoch: a.epoch,
 			LastFetchedEpoch: kafka.NoLeaderEpoch, Committed: a.committed, Replica: kafka.NoBroker, Again: again})
 		got, rng := batches{found: queue.Found{Range: queue.Range{First: a.from, End: a.from}}, buffer: buffer}, result.Range
+		got.firstAborted = kafka.NoOffset
 		if rng.Source == nil {
 			return got, result.Code
 		}
@@ -109,7 +119,11 @@ func (g *batches) findRecords(aborted []log.Aborted, inflatedMax int) {
 			g.found.Lost = append(g.found.Lost, b.Range)
 		case h.Attributes.Control():
 			delete(open, h.ProducerID)
-		case h.IsEmpty(), h.Attributes.Transactional() && open[h.ProducerID]:
+		case h.IsEmpty():
+		case h.Attributes.Transactional() && open[h.ProducerID]:
+			if g.firstAborted == kafka.NoOffset {
+				g.firstAborted = b.First
+			}
 		case int(h.Count) == b.Len():
 			g.found.Records = append(g.found.Records, b.Range)
 		default:

@@ -21,8 +21,8 @@ type Response struct {
 	finish func() wire.Message
 }
 
-// Respond begins to answer StoreQueues or WriteLetters. It never waits, and keeps no bytes of the request. wake is called when
-// the response is complete.
+// Respond begins to answer StoreQueues, WriteLetters or ReserveWorker. It never waits, and keeps no bytes of the request.
+// wake is called when the response is complete.
 func (d *Dispatcher) Respond(request wire.Request, wake func()) *Response {
 	r := &Response{}
 	switch q := request.(type) {
@@ -32,6 +32,10 @@ func (d *Dispatcher) Respond(request wire.Request, wake func()) *Response {
 	case *wire.WriteLettersRequest:
 		r.waiter = purgatory.New(2, wake)
 		r.finish = d.writeLetters(r.waiter, q)
+	case *wire.ReserveWorkerRequest:
+		answer := &wire.ReserveWorkerResponse{State: int8(d.reserveWorker(q))}
+		r.waiter = purgatory.New(1, wake)
+		r.finish = func() wire.Message { return answer }
 	}
 	r.waiter.Arrive()
 	return r

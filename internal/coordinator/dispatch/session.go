@@ -39,9 +39,10 @@ type session struct {
 	turn    int       // the seat that the next fetch looks at first
 	waiting *Exchange // its fetch that has looked, and has no records yet
 
-	opened  kafka.Timestamp
 	brokers int // how many lead its topics, about
 	pace    pace
+	debt    debt
+	solo    *solo // nil unless this broker has reserved it
 }
 
 // seat is a partition in a session.
@@ -112,7 +113,7 @@ func (d *Dispatcher) openSession(key sessionKey, c *Connection) (*session, *Refu
 			"this broker has %d share sessions: raise group.share.max.share.sessions, or run fewer workers", most)
 	}
 	d.holders++
-	s := &session{key: key, holder: d.holders, conn: c, epoch: 1, byID: map[kafka.TopicIDPartition]*seat{}, opened: d.now(), brokers: 1}
+	s := &session{key: key, holder: d.holders, conn: c, epoch: 1, byID: map[kafka.TopicIDPartition]*seat{}, brokers: 1}
 	d.sessions[key] = s
 	c.sessions = append(c.sessions, s)
 	return s, nil
@@ -128,18 +129,28 @@ func (d *Dispatcher) endSession(s *session) {
 	s.interrupt()
 	seats, now := s.seats, d.now()
 	s.seats, s.byID = nil, nil
+	d.leavers.add(s.key, now)
 	for _, x := range seats {
-		if t := x.p.term; x.holds && t != nil && t.lease.Queue() != nil && t.lease.Queue().Leave(s.holder, t.limits(), t.blame(now)) {
-			t.crashedAt = now
+		if t := x.p.term; x.holds && t != nil && t.lease.Queue() != nil {
+			t.lease.Queue().Leave(s.holder, t.limits(), now, t.blame(s, now))
+			t.soloAfter = 0
 		}
 		x.leave()
 	}
+	s.solo.end(d)
 }
 
 // interrupt has the fetch that waits answered.
 func (s *session) interrupt() {
 	if x := s.waiting; x != nil {
 		x.stopLooking()
+		x.wake()
+	}
+}
+
+// lookAgain wakes the fetch that waits.
+func (s *session) lookAgain() {
+	if x := s.waiting; x != nil {
 		x.wake()
 	}
 }
@@ -215,27 +226,11 @@ func (s *seat) holding() (records int, worst queue.Attempt) {
 	return records, worst
 }
 
-// pace is how fast a worker is. It fetches from all brokers at once, and takes whole batches, so it could get far more than it
-// can finish: 200 jobs of a second each where it has asked for 5.
-type pace struct {
-	handedAt  kafka.Timestamp
-	perRecord float64 // milliseconds; 0: not known
-}
-
-func (p *pace) acknowledged(now kafka.Timestamp, records int) {
-	if records > 0 && p.handedAt != 0 {
-		p.perRecord = float64(now-p.handedAt+1) / float64(records)
+// holding is the same for all its seats.
+func (s *session) holding() (records int, worst queue.Attempt) {
+	for _, x := range s.seats {
+		n, attempt := x.holding()
+		records, worst = records+n, max(worst, attempt)
 	}
-}
-
-// allowance is the most that one of several brokers gives a worker: its part of what that has asked for, or of what it has shown
-// to finish in half a lock.
-func (p *pace) allowance(asked, brokers int, lock kafka.Timestamp) int {
-	switch {
-	case p.perRecord > 0:
-		asked = max(asked, int(min(float64(lock)/2/p.perRecord, math.MaxInt32)))
-	case brokers == 1: // a small batch stays whole, as in Kafka
-		asked *= 3
-	}
-	return (asked + brokers - 1) / brokers
+	return records, worst
 }

@@ -78,7 +78,9 @@ func (t *term) route() route {
 }
 
 func (s *storing) add(t *term) {
-	p, call := t.of, t.lease.Call()
+	p, m := t.of, t.of.d.moment()
+	call := t.lease.Call(m)
+	t.storedAt = m.Now
 	s.terms = append(s.terms, t)
 	s.bytes += len(p.group.name) + len(call.State)
 	s.request.Queues = append(s.request.Queues, wire.StoreQueuesRequestQueue{Group: p.group.name, TopicID: p.id.TopicID,
@@ -121,7 +123,9 @@ func (t *term) stored(now kafka.Timestamp, answer wire.StoreQueuesResponseQueue)
 		t.lease.Written()
 		t.store = chore{}
 	case len(answer.State) == 0:
-		t.beginQueue()
+		t.arrive()
+	case queue.IsArrival(answer.State):
+		t.arrived(now, answer.State)
 	default:
 		t.loaded(now, answer)
 	}
@@ -163,7 +167,7 @@ func (t *term) loaded(now kafka.Timestamp, answer wire.StoreQueuesResponseQueue)
 	if end < s.Next {
 		t.warn("a share group stood beyond the end of the log, and goes back to it", "stood", s.Next, "end", end)
 	}
-	ready := t.lease.Loaded(answer.Token, s, end)
+	ready := t.lease.Loaded(answer.Token, s, end, t.of.d.moment())
 	for _, seat := range t.of.seats {
 		seat.ready = max(seat.ready, ready)
 	}

@@ -70,8 +70,8 @@ func verdicts(acks []Ack) iter.Seq2[Range, Verdict] {
 }
 
 // acknowledge applies all acknowledgements, or none. It returns the records that are archiving because of them, and whether any
-// has to be stored. Renewed locks last until then.
-func (q *Queue) acknowledge(h Holder, acks []Ack, l Limits, until kafka.Timestamp) (doomed []Range, durable, ok bool) {
+// has to be stored. released is the blame of those that are released.
+func (q *Queue) acknowledge(h Holder, acks []Ack, l Limits, now kafka.Timestamp, released Blame) (doomed []Range, durable, ok bool) {
 	for r, v := range verdicts(acks) {
 		if !q.holds(h, r, v == Gap) {
 			return nil, false, false
@@ -85,9 +85,9 @@ func (q *Queue) acknowledge(h Holder, acks []Ack, l Limits, until kafka.Timestam
 				q.counters.Accepted += int64(r.Len())
 				return false
 			case Renew:
-				r.state, r.until = renewed, max(r.until, until)
+				r.state, r.until = renewed, max(r.until, now+l.Lock)
 			case Release:
-				r.fail(l)
+				r.fail(released, l, now)
 			default: // also a gap: only records are delivered, so the worker has failed to read this one
 				r.fate = fate{state: archiving, count: r.count, cause: Rejected}
 			}
@@ -99,6 +99,16 @@ func (q *Queue) acknowledge(h Holder, acks []Ack, l Limits, until kafka.Timestam
 	}
 	q.changed = q.changed || durable
 	return doomed, durable, true
+}
+
+// Answered counts the offsets of well-formed acknowledgements that a worker is done with.
+func Answered(acks []Ack) (n int) {
+	for r, v := range verdicts(acks) {
+		if v != Renew {
+			n += r.Len()
+		}
+	}
+	return n
 }
 
 // holds reports whether a holder has the lock of every offset in a range; with orFinished, of each that is not finished.
@@ -115,15 +125,3 @@ func (q *Queue) holds(h Holder, within Range, orFinished bool) bool {
 	}
 	return held == within.Len() || orFinished && within.End <= q.next
 }
-
-// fail ends a delivery that counts.
-func (r *run) fail(l Limits) {
-	if int(r.count) >= l.Deliveries {
-		r.fate = fate{state: archiving, count: r.count, cause: Exhausted}
-		return
-	}
-	r.fate = fate{count: r.count}
-}
-
-// forgive ends a delivery as if it had not begun.
-func (r *run) forgive() { r.fate = fate{count: r.count - 1} }

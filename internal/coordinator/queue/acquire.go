@@ -6,8 +6,36 @@ import "holdfast/internal/protocol/kafka"
 type Appetite struct {
 	Records int // it has enough with so many, but takes the rest of a batch
 	Most    int // it takes no more than this
-	// LastAttempt: it may get a record for the last time. It then gets nothing else.
-	LastAttempt bool
+	Diet    Diet
+}
+
+// Diet is which records a fetch may get.
+type Diet uint8
+
+// The diets.
+const (
+	Plain Diet = iota
+	// OrLast may get a record for the last time, too. It then gets nothing else.
+	OrLast
+	// Solo gets one suspect, in one of its last two attempts. Its worker has to hold nothing else, on any broker. With only one
+	// such attempt, a worker that is stopped at a bad moment would take a good record to the dead letters.
+	Solo
+)
+
+// dietFor is the least diet that gets an available record.
+func (l Limits) dietFor(r *run) Diet {
+	switch {
+	case r.isSuspect && l.isLast(r.count+1):
+		return Solo
+	case l.isLast(r.count):
+		return OrLast
+	}
+	return Plain
+}
+
+func (d Diet) takes(r *run, l Limits) bool {
+	needed := l.dietFor(r)
+	return r.state == available && (needed == d || needed == Plain && d == OrLast)
 }
 
 // Found is what a read has found.
@@ -43,17 +71,34 @@ func Append(list []Delivery, d Delivery) []Delivery {
 func (l Limits) isLast(failed int16) bool { return int(failed)+1 >= l.Deliveries }
 
 // Wanted is the first records that a fetch could get from a log that may be read up to end. It is empty if there are none.
-func (q *Queue) Wanted(a Appetite, l Limits, end kafka.Offset) Range {
-	for i := range q.runs {
-		if r := &q.runs[i]; r.state == available && r.First < end && (a.LastAttempt || !l.isLast(r.count)) {
+func (q *Queue) Wanted(d Diet, l Limits, end kafka.Offset) Range {
+	left := q.in[available]
+	if d == Solo && q.suspects == 0 {
+		return Range{}
+	}
+	for i := 0; left > 0; i++ {
+		r := &q.runs[i]
+		if r.state != available {
+			continue
+		}
+		if r.First < end && d.takes(r, l) {
 			return r.Range
 		}
+		left -= int32(r.Len())
+	}
+	if d == Solo {
+		return Range{}
 	}
 	return Range{q.next, max(q.next, min(end, q.next+kafka.Offset(q.room(l))))}
 }
 
+// Offers reports whether a fetch of any diet could get a record.
+func (q *Queue) Offers(l Limits, end kafka.Offset) bool {
+	return q.Wanted(OrLast, l, end).Len() > 0 || q.Wanted(Solo, l, end).Len() > 0
+}
+
 // room is how many more records may be delivered for the first time.
-func (q *Queue) room(l Limits) int { return max(0, min(l.InFlight, InFlightMax)-q.unfinished) }
+func (q *Queue) room(l Limits) int { return max(0, min(l.InFlight, InFlightMax)-q.unfinished()) }
 
 // Acquire offers a holder what it may have of a read that began within Wanted. Hand or Withdraw follows.
 func (q *Queue) Acquire(h Holder, a Appetite, l Limits, found Found) Taken {
@@ -131,27 +176,30 @@ func (x *acquiring) again(batch Range) bool {
 	return false
 }
 
-// lastLot bounds the attempt before the last: each record that fails in it costs a round trip of its own.
+// lastLot bounds the last attempt that a record makes beside others: each one that fails in it costs a round trip of its own.
 const lastLot = 16
 
 // share is how many records of a run the fetch may get. A record that crashes its worker fails with all that came along, so with
-// a limit of 5 a run of 100 is delivered whole three times, then 16 at a time, and then one by one.
+// a limit of 5 a run of 100 is delivered whole twice, then 16 at a time, and then one by one. Released ones get there a step later.
 func (x *acquiring) share(r *run) int {
-	half := (x.limits.Deliveries + 1) / 2
+	half, failed := (x.limits.Deliveries+1)/2, r.count
+	if r.isSuspect {
+		failed++
+	}
 	switch left := x.appetite.Most - x.Records; {
-	case r.state != available:
+	case !x.appetite.Diet.takes(r, x.limits):
 		return 0
-	case x.limits.isLast(r.count):
-		if !x.appetite.LastAttempt || x.Records > 0 {
+	case x.limits.isLast(failed):
+		if x.Records > 0 {
 			return 0
 		}
 		x.Enough = true
 		return 1
-	case int(r.count) >= half:
-		if x.Enough = true; x.limits.isLast(r.count + 1) {
+	case int(failed) >= half:
+		if x.Enough = true; x.limits.isLast(failed + 1) {
 			left = min(left, lastLot)
 		}
-		return min(left, max(1, min(r.Len(), x.appetite.Records)>>(int(r.count)-half+1)))
+		return min(left, max(1, min(r.Len(), x.appetite.Records)>>(int(failed)-half+1)))
 	default:
 		return left
 	}
@@ -159,7 +207,7 @@ func (x *acquiring) share(r *run) int {
 
 func (x *acquiring) offer(part Range, count int16) {
 	x.q.edit(part, func(r *run) bool {
-		r.fate = fate{state: offered, holder: x.holder, count: count}
+		r.fate = fate{state: offered, holder: x.holder, count: count, isSuspect: r.isSuspect}
 		return true
 	})
 	x.Deliveries = Append(x.Deliveries, Delivery{part, count})
@@ -174,13 +222,15 @@ func (x *acquiring) first(batch Range) bool {
 		return true
 	}
 	room := q.room(x.limits)
+	if x.appetite.Diet == Solo {
+		return false
+	}
 	if x.isFull() || q.next < batch.First || room == 0 || room < rest.Len() && x.Records > 0 { // a part costs the whole batch again
 		return false
 	}
 	part := Range{rest.First, rest.First + kafka.Offset(min(rest.Len(), room, x.appetite.Most-x.Records))}
-	q.runs = append(q.runs, run{Range: part})
+	q.add(run{Range: part})
 	q.next = part.End
-	q.unfinished += part.Len()
 	x.offer(part, 1)
 	return part == rest
 }

@@ -2,7 +2,8 @@
 // unfinished, who holds them, and how often they were delivered. It is pure. Package dispatch runs it on the partition's leader.
 //
 //	available -> offered -> acquired -> finished       accepted
-//	                        acquired -> available      released, the lock has expired, the session has ended
+//	                        acquired -> paused         released, the lock has expired, the session has ended
+//	                        paused -> available        its time is up; without a backoff, at once
 //	                        acquired -> archiving      rejected, or failed at the delivery limit
 //	                        archiving -> finished      its dead letter is committed, or it is counted as given up
 //
@@ -17,6 +18,8 @@
 //  3. An unfinished record is stored as available, with the deliveries that have failed. A fail-over can only lower a count.
 //  4. A pledge is kept when the dead letters that it names are committed, and after them a state that has all of it.
 //  5. Nothing is delivered to a session before the coordinator has committed a call that was made after it joined.
+//  6. No pause ends before its time, on whichever leader, unless the group's backoff is lowered.
+//  7. A last attempt that ends without a word counts only with the blame Sole.
 //
 // model_test.go tries them with two leaders, a coordinator, resets and a log that loses its tail.
 package queue

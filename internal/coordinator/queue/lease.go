@@ -51,6 +51,9 @@ func (l *Lease) Join() Revision {
 	return l.revision
 }
 
+// Refresh has the state stored again, although nothing has changed but the time.
+func (l *Lease) Refresh() { l.revision++ }
+
 // IsStored reports whether the coordinator has committed a call that was made at or after a revision.
 func (l *Lease) IsStored(r Revision) bool { return l.stored >= r }
 
@@ -58,13 +61,13 @@ func (l *Lease) IsStored(r Revision) bool { return l.stored >= r }
 func (l *Lease) IsDue() bool { return !l.IsStored(l.mark()) }
 
 // Call is the call that is due.
-func (l *Lease) Call() Call {
+func (l *Lease) Call(m Moment) Call {
 	if l.covers != 0 {
 		return l.call
 	}
 	l.covers = l.mark()
 	if l.queue != nil {
-		s := l.queue.stored(l.epoch)
+		s := l.queue.stored(l.epoch, m)
 		l.call.Number++
 		l.call.State = s.Encode()
 	}
@@ -76,9 +79,12 @@ func (l *Lease) Propose(start kafka.Offset) {
 	l.call.State = (&Stored{Epoch: l.epoch, Next: start}).Encode()
 }
 
+// Arrive adds to the load when a leader has first heard of a queue that has no state yet.
+func (l *Lease) Arrive(a Arrival) { l.call.State = a.Encode() }
+
 // Loaded takes the answer to the load; see Restore. The result is as that of Join, for a queue that the log has changed.
-func (l *Lease) Loaded(token int64, s Stored, epochEnd kafka.Offset) (wait Revision) {
-	l.queue, l.call.Token = Restore(s, epochEnd), token
+func (l *Lease) Loaded(token int64, s Stored, epochEnd kafka.Offset, m Moment) (wait Revision) {
+	l.queue, l.call.Token = Restore(s, epochEnd, m), token
 	l.Written()
 	if l.queue.changed {
 		return l.mark()
@@ -96,11 +102,11 @@ type Pledge struct {
 }
 
 // Acknowledge applies well-formed acknowledgements. It changes nothing, and returns false, unless the holder has all their locks.
-func (l *Lease) Acknowledge(h Holder, acks []Ack, limits Limits, until kafka.Timestamp) (Pledge, bool) {
+func (l *Lease) Acknowledge(h Holder, acks []Ack, limits Limits, now kafka.Timestamp, released Blame) (Pledge, bool) {
 	if l.queue == nil {
 		return Pledge{}, false
 	}
-	doomed, durable, ok := l.queue.acknowledge(h, acks, limits, until)
+	doomed, durable, ok := l.queue.acknowledge(h, acks, limits, now, released)
 	if !durable {
 		return Pledge{}, ok
 	}
@@ -119,7 +125,7 @@ const (
 
 // Progress may be asked at any time.
 func (l *Lease) Progress(p *Pledge) Progress {
-	for len(p.doomed) > 0 && l.queue.isFinished(p.doomed[0]) {
+	for len(p.doomed) > 0 && !l.queue.isArchiving(p.doomed[0]) {
 		p.doomed, p.revision = p.doomed[1:], l.mark()
 	}
 	switch {
@@ -131,7 +137,12 @@ func (l *Lease) Progress(p *Pledge) Progress {
 	return Kept
 }
 
-func (q *Queue) isFinished(r Range) bool {
-	rest := q.from(r.First)
-	return len(rest) == 0 || rest[0].First >= r.End
+// isArchiving reports whether any record of a range is.
+func (q *Queue) isArchiving(within Range) bool {
+	for _, r := range q.from(within.First) {
+		if r.First >= within.End || r.state == archiving {
+			return r.First < within.End
+		}
+	}
+	return false
 }

@@ -4,7 +4,12 @@ import "holdfast/internal/protocol/kafka"
 
 // Hand begins the locks of what was offered, as its reply leaves.
 func (q *Queue) Hand(h Holder, deliveries []Delivery, until kafka.Timestamp) {
-	q.editOffered(h, deliveries, func(r *run) { r.state, r.until = acquired, until })
+	q.editOffered(h, deliveries, func(r *run) {
+		r.state, r.until = acquired, until
+		if r.count > 1 {
+			q.counters.Redeliveries += int64(r.Len())
+		}
+	})
 }
 
 // Withdraw takes back what was offered in a reply that will not leave. No delivery is counted.
@@ -32,51 +37,47 @@ func (q *Queue) Extend(h Holder, by kafka.Timestamp) {
 	}
 }
 
-// Blame is whether a lock that ends without a word counts as a failed delivery.
-type Blame bool
-
-// It does not while the worker could not have acknowledged, or an outage would use up all attempts.
-const (
-	Counts   Blame = true
-	Forgiven Blame = false
-)
-
-// Expire ends the locks whose time is up. It reports whether there were any.
-func (q *Queue) Expire(now kafka.Timestamp, l Limits, b Blame) bool {
-	return q.unlock(l, b, func(r *run) bool { return r.isLocked() && r.until <= now })
-}
-
-// Leave ends all that a holder has. It reports whether there was anything.
-func (q *Queue) Leave(h Holder, l Limits, b Blame) bool {
-	return q.unlock(l, b, func(r *run) bool { return r.holder == h })
-}
-
-func (q *Queue) unlock(l Limits, b Blame, ends func(*run) bool) (ended bool) {
+// Expire ends the locks and the pauses whose time is up. blame is asked for each lock that ends.
+func (q *Queue) Expire(now kafka.Timestamp, l Limits, blame func(Holder, Range) Blame) {
+	if q.due == 0 || q.due > now {
+		return
+	}
+	q.due = 0
 	q.edit(q.all(), func(r *run) bool {
-		if !ends(r) {
-			return true
+		switch {
+		case r.until == 0 || r.until > now:
+		case r.state == paused:
+			r.state, r.until = available, 0
+			q.changed = true // or the next leader would pause it again
+		default:
+			b := blame(r.holder, r.Range)
+			if b != Forgiven {
+				q.counters.ExpiredLocks += int64(r.Len())
+				q.changed = true
+			}
+			r.fail(b, l, now)
 		}
-		ended = true
-		if b == Forgiven || r.state == offered {
-			r.forgive()
-			return true
-		}
-		r.fail(l)
-		q.changed = true
 		return true
 	})
-	return ended
 }
 
-// NextExpiry is when the first lock ends.
-func (q *Queue) NextExpiry() (at kafka.Timestamp, ok bool) {
-	for i := range q.runs {
-		if r := &q.runs[i]; r.isLocked() && (!ok || r.until < at) {
-			at, ok = r.until, true
+// Leave ends all that a holder has.
+func (q *Queue) Leave(h Holder, l Limits, now kafka.Timestamp, b Blame) {
+	q.edit(q.all(), func(r *run) bool {
+		switch {
+		case r.holder != h:
+		case r.state == offered:
+			r.forgive()
+		default:
+			r.fail(b, l, now)
+			q.changed = q.changed || b != Forgiven
 		}
-	}
-	return at, ok
+		return true
+	})
 }
+
+// NextExpiry is a time before which no lock and no pause ends.
+func (q *Queue) NextExpiry() (at kafka.Timestamp, ok bool) { return q.due, q.due != 0 }
 
 // Attempt is how near a delivery is to the limit.
 type Attempt uint8
@@ -91,8 +92,11 @@ const (
 // Holding counts the records that a holder has, and tells the riskiest attempt among them. A record whose lock was renewed
 // has not crashed its worker, and may take an hour, so it counts as a first attempt.
 func (q *Queue) Holding(h Holder, l Limits) (records int, worst Attempt) {
-	for i := range q.runs {
+	for i, left := len(q.runs)-1, q.held(); left > 0; i-- { // paused runs are mostly the older ones
 		r := &q.runs[i]
+		if r.holder != 0 {
+			left -= r.Len()
+		}
 		if r.holder != h {
 			continue
 		}
@@ -106,4 +110,10 @@ func (q *Queue) Holding(h Holder, l Limits) (records int, worst Attempt) {
 		}
 	}
 	return records, worst
+}
+
+// Has reports whether a holder has a record.
+func (q *Queue) Has(h Holder, offset kafka.Offset) bool {
+	rest := q.from(offset)
+	return len(rest) > 0 && rest[0].First <= offset && rest[0].holder == h
 }

@@ -29,11 +29,16 @@ const (
 	stateFirst   mutant = "a record is finished before its dead letter is committed"
 	earlyConfirm mutant = "an acknowledgement is confirmed before it is stored"
 	earlyAnswer  mutant = "the coordinator answers before its commit"
+	anyClock     mutant = "a pause is timed across two clocks"
+	noPauses     mutant = "a pause is not stored"
+	anyCrash     mutant = "a last attempt counts although its worker held other jobs"
+	suspectMixes mutant = "a worker that holds other jobs gets a suspect as if it held none"
+	lastArrival  mutant = "a new leader begins the queue at its own end"
 )
 
 var (
 	topicID = kafka.TopicID{1}
-	limits  = queue.Limits{Deliveries: 3, InFlight: 4}
+	limits  = queue.Limits{Deliveries: 2, InFlight: 4, Lock: 1 << 40, Backoff: queue.Backoff{First: 3, Most: 6}}
 )
 
 // oneTopic is the metadata.
@@ -50,10 +55,15 @@ type job struct {
 	epoch kafka.LeaderEpoch
 	// What has become of it since the last reset.
 	accepted, lettered, skipped, confirmed bool
+	// isGuilty: a worker has rejected it, or in its last attempt has released it or died with nothing else.
+	isGuilty, wasLast bool
+	pausedTo          kafka.Timestamp // after a release that was confirmed
 }
 
 type leader struct {
 	epoch   kafka.LeaderEpoch
+	ahead   kafka.Timestamp // its clock is, of the model's
+	isSolo  bool            // its session has got a suspect, and nothing else
 	log     []*job
 	lease   *queue.Lease
 	session queue.Holder // 0: none
@@ -65,7 +75,8 @@ type leader struct {
 
 type pledge struct {
 	queue.Pledge
-	job *job
+	job      *job
+	pausedTo kafka.Timestamp // of a release
 }
 
 type message struct {
@@ -88,11 +99,15 @@ type model struct {
 	lastToken  int64
 	lastNumber int64
 	sessions   queue.Holder
+	time       kafka.Timestamp
+	wasReset   bool
+	isCrashy   bool // its workers die instead of answering
 	fault      error
 }
 
 func newModel(seed uint64, broken mutant) *model {
-	m := &model{Rand: rand.New(rand.NewPCG(seed, 56)), mutant: broken, table: &share.Table{}, now: &leader{}}
+	m := &model{Rand: rand.New(rand.NewPCG(seed, 56)), mutant: broken, table: &share.Table{}, now: &leader{}, time: 1,
+		isCrashy: seed%4 == 2}
 	m.lease(m.now)
 	m.heartbeat(0)
 	m.commit()
@@ -124,6 +139,17 @@ func (m *model) heartbeat(epoch int32) {
 
 func (m *model) commit() { m.committed = len(m.batches) }
 
+func (m *model) moment(l *leader) queue.Moment {
+	at := queue.Moment{Clock: 1 + int64(l.epoch), Now: m.time + l.ahead}
+	switch m.mutant {
+	case anyClock:
+		at.Clock = 1
+	case noPauses:
+		at.Clock = 0
+	}
+	return at
+}
+
 // replayed is the coordinator's table after a fail-over.
 func (m *model) replayed() *share.Table {
 	table := &share.Table{}
@@ -151,13 +177,14 @@ func (m *model) elect() {
 	if m.IntN(3) == 0 {
 		log = log[:m.IntN(len(log)+1)]
 	}
-	m.old, m.now = m.now, &leader{epoch: m.now.epoch + 1, log: log}
+	m.old, m.now = m.now, &leader{epoch: m.now.epoch + 1, log: log, ahead: kafka.Timestamp(m.IntN(50))}
 	m.lease(m.now)
 }
 
 // reset is an operator's: the workers stop, and start again with new sessions.
 func (m *model) reset() {
 	to := m.IntN(len(m.now.log) + 1)
+	m.wasReset = true
 	m.heartbeat(-1)
 	m.step(func(s *share.Step) {
 		p := share.Position{TopicIDPartition: kafka.TopicIDPartition{TopicID: topicID}, Start: kafka.Offset(to), Epoch: m.now.epoch}
@@ -174,20 +201,28 @@ func (m *model) reset() {
 		}
 	}
 	for i, j := range m.now.log {
-		*j = job{epoch: j.epoch, skipped: i < to}
+		*j = job{epoch: j.epoch, skipped: i < to, isGuilty: j.isGuilty, wasLast: j.wasLast} // a leader may still write the letter
 	}
 }
 
 func (m *model) leave(l *leader) {
 	if q := l.lease.Queue(); q != nil && l.session != 0 {
-		q.Leave(l.session, limits, queue.Counts)
+		blame := queue.Shared
+		if l.isSolo || m.mutant == anyCrash {
+			blame = queue.Sole
+		}
+		q.Leave(l.session, limits, m.moment(l).Now, blame)
 	}
-	l.session, l.held = 0, nil
+	if len(l.held) == 1 {
+		j := l.log[l.held[0]]
+		j.isGuilty = j.isGuilty || j.wasLast
+	}
+	l.session, l.held, l.isSolo = 0, nil, false
 }
 
 func (m *model) send(l *leader) {
 	if l.lease.IsDue() {
-		m.calls = append(m.calls, message{from: l, lease: l.lease, call: l.lease.Call()})
+		m.calls = append(m.calls, message{from: l, lease: l.lease, call: l.lease.Call(m.moment(l))})
 	}
 }
 
@@ -236,7 +271,7 @@ func (m *model) hear(x message) {
 		m.answers = append(m.answers, x)
 		return
 	}
-	if l.lease != x.lease || !l.lease.IsDue() || l.lease.Call().Number != x.call.Number {
+	if l.lease != x.lease || !l.lease.IsDue() || l.lease.Call(m.moment(l)).Number != x.call.Number {
 		return
 	}
 	switch code := kafka.ErrorCode(answer.ErrorCode); {
@@ -246,15 +281,33 @@ func (m *model) hear(x message) {
 	case x.call.Number > 0:
 		l.lease.Written()
 	case len(answer.State) == 0:
-		l.lease.Propose(0)
+		l.lease.Arrive(queue.Arrival{High: kafka.Offset(len(l.log))})
+	case queue.IsArrival(answer.State):
+		m.begin(l, answer.State)
 	default:
 		s, _ := queue.Decode(answer.State)
 		end := l.endOf(s.Epoch)
 		if m.mutant == noCut {
 			end = math.MaxInt64
 		}
-		l.ready = max(l.ready, l.lease.Loaded(answer.Token, s, end))
+		l.ready = max(l.ready, l.lease.Loaded(answer.Token, s, end, m.moment(l)))
 	}
+}
+
+// begin proposes "latest". The jobs below the first arrival are no part of the queue.
+func (m *model) begin(l *leader, stored []byte) {
+	a, err := queue.DecodeArrival(stored)
+	if err != nil {
+		m.failf("the arrival: %v", err)
+	}
+	start := min(int(a.High), len(l.log))
+	for _, j := range l.log[:start] {
+		j.skipped = j.skipped || !m.wasReset
+	}
+	if m.mutant == lastArrival {
+		start = len(l.log)
+	}
+	l.lease.Propose(kafka.Offset(start))
 }
 
 func (m *model) fetch(l *leader) {
@@ -264,20 +317,29 @@ func (m *model) fetch(l *leader) {
 			l.ready = l.lease.Join()
 		}
 	}
-	q, a := l.lease.Queue(), queue.Appetite{Records: 2, Most: 3, LastAttempt: true}
-	if q == nil || !l.lease.IsStored(l.ready) {
+	q, a := l.lease.Queue(), queue.Appetite{Records: 2, Most: 3, Diet: queue.OrLast}
+	if q == nil || !l.lease.IsStored(l.ready) || l.isSolo && len(l.held) > 0 {
 		return
 	}
-	read := q.Wanted(a, limits, kafka.Offset(len(l.log)))
-	if read.End = kafka.Offset(len(l.log)); read.Len() <= 0 {
+	q.Expire(m.moment(l).Now, limits, nil)
+	end := kafka.Offset(len(l.log))
+	if l.isSolo = (len(l.held) == 0 || m.mutant == suspectMixes) && q.Wanted(queue.Solo, limits, end).Len() > 0; l.isSolo {
+		a.Diet = queue.Solo
+	}
+	read := q.Wanted(a.Diet, limits, end)
+	if read.End = end; read.Len() <= 0 {
 		return
 	}
 	taken := q.Acquire(l.session, a, limits, queue.Found{Range: read, Records: []queue.Range{read}})
-	q.Hand(l.session, taken.Deliveries, 1)
+	q.Hand(l.session, taken.Deliveries, limits.Lock)
 	for _, d := range taken.Deliveries {
 		for o := d.First; o < d.End; o++ {
 			if l.held = append(l.held, o); l == m.now && l.log[o].confirmed {
 				m.failf("offset %d is delivered after its acknowledgement was confirmed", o)
+			}
+			l.log[o].wasLast = l.log[o].wasLast || int(d.Count) == limits.Deliveries
+			if l == m.now && m.time < l.log[o].pausedTo {
+				m.failf("offset %d is delivered at %d, in a pause until %d", o, m.time, l.log[o].pausedTo)
 			}
 		}
 	}
@@ -290,14 +352,18 @@ func (m *model) acknowledge(l *leader, verdict queue.Verdict) {
 	i := m.IntN(len(l.held))
 	o := l.held[i]
 	l.held = slices.Delete(l.held, i, i+1)
-	p, ok := l.lease.Acknowledge(l.session, []queue.Ack{{First: o, Last: o, Verdicts: []queue.Verdict{verdict}}}, limits, 1)
+	p, ok := l.lease.Acknowledge(l.session, []queue.Ack{{First: o, Last: o, Verdicts: []queue.Verdict{verdict}}}, limits,
+		m.moment(l).Now, queue.Released)
 	if !ok {
 		m.failf("offset %d is held, and cannot be acknowledged", o)
 	}
 	l.log[o].accepted = l.log[o].accepted || verdict == queue.Accept
-	if verdict != queue.Release {
-		l.pledges = append(l.pledges, pledge{p, l.log[o]})
+	l.log[o].isGuilty = l.log[o].isGuilty || verdict == queue.Reject || verdict == queue.Release && l.log[o].wasLast
+	x := pledge{Pledge: p, job: l.log[o]}
+	if verdict == queue.Release {
+		x.pausedTo = m.time + limits.Backoff.First
 	}
+	l.pledges = append(l.pledges, x)
 }
 
 func (m *model) post(l *leader) {
@@ -315,7 +381,9 @@ func (m *model) post(l *leader) {
 	}
 	for _, r := range arrived {
 		for _, j := range l.log[r.First:r.End] {
-			j.lettered = true
+			if j.lettered = true; !j.isGuilty && l == m.now {
+				m.failf("a job of %v is a dead letter for no fault of its own", r)
+			}
 		}
 	}
 }
@@ -323,7 +391,10 @@ func (m *model) post(l *leader) {
 func (m *model) confirm(l *leader) {
 	l.pledges = slices.DeleteFunc(l.pledges, func(p pledge) bool {
 		kept := l.lease.Progress(&p.Pledge) == queue.Kept || m.mutant == earlyConfirm && p.job.accepted
-		p.job.confirmed = p.job.confirmed || kept
+		if kept && p.pausedTo > 0 {
+			p.job.pausedTo = max(p.job.pausedTo, p.pausedTo)
+		}
+		p.job.confirmed = p.job.confirmed || kept && p.pausedTo == 0
 		return kept
 	})
 }
@@ -335,7 +406,7 @@ func (m *model) check() {
 	for i, j := range m.now.log {
 		at := queue.Range{First: kafka.Offset(i), End: kafka.Offset(i + 1)}
 		finished := found && at.First < min(s.Next, m.now.endOf(s.Epoch)) &&
-			!slices.ContainsFunc(s.Unfinished, func(d queue.Delivery) bool { return d.Overlaps(at) })
+			!slices.ContainsFunc(s.Unfinished, func(d queue.Unfinished) bool { return d.Overlaps(at) })
 		if finished && !j.accepted && !j.lettered && !j.skipped {
 			m.failf("offset %d is finished, and has neither been accepted nor got a dead letter", i)
 		}
@@ -350,6 +421,7 @@ func (m *model) act() {
 	if m.old != nil && m.IntN(4) == 0 {
 		l = m.old
 	}
+	m.time += kafka.Timestamp(m.IntN(20) / 19)
 	switch n := m.IntN(100); {
 	case n < 8:
 		l.log = append(l.log, &job{epoch: l.epoch})
@@ -368,6 +440,11 @@ func (m *model) act() {
 		m.check()
 	case n < 78:
 		m.fetch(l)
+	case n < 87 && m.isCrashy:
+		m.storeAtOnce(l)
+		m.fetch(l)
+	case n < 90 && m.isCrashy:
+		m.leave(l)
 	case n < 90:
 		m.acknowledge(l, []queue.Verdict{queue.Accept, queue.Accept, queue.Release, queue.Reject}[m.IntN(4)])
 	case n < 94:
@@ -385,16 +462,22 @@ func (m *model) act() {
 	m.confirm(l)
 }
 
+// storeAtOnce takes a tick.
+func (m *model) storeAtOnce(l *leader) {
+	m.calls, m.answers = nil, nil
+	m.time++
+	if m.send(l); len(m.calls) > 0 {
+		m.serve(m.calls[0])
+		m.commit()
+		m.hear(m.answers[0])
+	}
+}
+
 // drain ends the faults. Then every job must get done.
 func (m *model) drain() {
 	l := m.now
-	for range 20 + 4*len(l.log) {
-		m.calls, m.answers = nil, nil
-		if m.send(l); len(m.calls) > 0 {
-			m.serve(m.calls[0])
-			m.commit()
-			m.hear(m.answers[0])
-		}
+	for range 30 + 4*len(l.log) {
+		m.storeAtOnce(l)
 		m.fetch(l)
 		m.acknowledge(l, queue.Accept)
 		m.post(l)
@@ -430,7 +513,8 @@ func TestModel_EveryJobIsAccountedFor(t *testing.T) {
 }
 
 func TestModel_MutantsAreCaught(t *testing.T) {
-	for _, broken := range []mutant{anyToken, anyNumber, anyEpoch, noJoinCheck, noCut, stateFirst, earlyConfirm, earlyAnswer} {
+	for _, broken := range []mutant{anyToken, anyNumber, anyEpoch, noJoinCheck, noCut, stateFirst, earlyConfirm, earlyAnswer,
+		anyClock, noPauses, anyCrash, suspectMixes, lastArrival} {
 		err := explore(broken, histories)
 		if t.Logf("%s: %v", broken, err); err == nil {
 			t.Errorf("nothing is noticed if %s", broken)

@@ -23,9 +23,11 @@ type Holder uint64
 type Limits struct {
 	Deliveries int // at least 2
 	InFlight   int // unfinished records, at most InFlightMax
+	Lock       kafka.Timestamp
+	Backoff    Backoff
 }
 
-// InFlightMax keeps the stored form below 140 KB, which any batch of __consumer_offsets takes.
+// InFlightMax keeps the stored form below 170 KB, which any batch of __consumer_offsets takes.
 const InFlightMax = 10_000
 
 type state uint8
@@ -36,6 +38,8 @@ const (
 	acquired
 	renewed // acquired, and its worker has asked for more time
 	archiving
+	paused // it has failed, and waits for its next attempt
+	states
 )
 
 // Cause is why a record is archiving.
@@ -54,26 +58,57 @@ type run struct {
 }
 
 type fate struct {
-	until  kafka.Timestamp // of the lock
+	until  kafka.Timestamp // of the lock or the pause
 	holder Holder
 	count  int16 // deliveries, with the one that is under way
 	state  state
 	cause  Cause
+	// isSuspect: its last failure came without a word, so it may crash or hang its worker.
+	isSuspect bool
 }
 
 func (f *fate) isLocked() bool { return f.state == acquired || f.state == renewed }
 
-// Counters say what has become of the finished records.
-type Counters struct{ Accepted, DeadLetters, GivenUp, Expired int64 }
+// Counters run from the beginning of a queue.
+type Counters struct {
+	Accepted, DeadLetters, GivenUp, Expired int64 // what has become of the finished records
+	// ExpiredLocks counts records, and Redeliveries the deliveries after a failed one.
+	ExpiredLocks, Redeliveries int64
+}
 
 // Queue is one share-partition.
 type Queue struct {
-	runs       []run        // in order
-	next       kafka.Offset // the first offset that was never looked at
-	unfinished int          // offsets in runs
-	counters   Counters
-	changed    bool // since the lease has last asked, in a way that is to be stored
+	runs     []run        // in order
+	next     kafka.Offset // the first offset that was never looked at
+	counters Counters
+	changed  bool // since the lease has last asked, in a way that is to be stored
+
+	// These follow from the runs. They spare a fetch the look at thousands of paused ones.
+	in       [states]int32   // offsets in each state
+	suspects int32           // those that are available
+	due      kafka.Timestamp // no lock or pause ends earlier; 0: there is none
 }
+
+// tally counts a run in with 1, and out with -1.
+func (q *Queue) tally(r *run, sign int32) {
+	n := sign * int32(r.Len())
+	q.in[r.state] += n
+	if r.state == available && r.isSuspect {
+		q.suspects += n
+	}
+	if sign > 0 && r.until != 0 && (q.due == 0 || r.until < q.due) {
+		q.due = r.until
+	}
+}
+
+func (q *Queue) add(r run) {
+	q.runs = append(q.runs, r)
+	q.tally(&r, 1)
+}
+
+func (q *Queue) held() int { return int(q.in[offered] + q.in[acquired] + q.in[renewed]) }
+
+func (q *Queue) unfinished() int { return q.held() + int(q.in[available]+q.in[archiving]+q.in[paused]) }
 
 // Start is the lowest unfinished offset.
 func (q *Queue) Start() kafka.Offset {
@@ -87,22 +122,13 @@ func (q *Queue) Start() kafka.Offset {
 type Figures struct {
 	Counters
 	Waiting, InFlight, Archiving int64
+	Paused                       int64 // of those that wait
 }
 
 // Figures counts the unfinished offsets of a log that ends there.
 func (q *Queue) Figures(end kafka.Offset) Figures {
-	f := Figures{Counters: q.counters, Waiting: int64(max(0, end-q.next))}
-	for i := range q.runs {
-		switch r := &q.runs[i]; r.state {
-		case available:
-			f.Waiting += int64(r.Len())
-		case archiving:
-			f.Archiving += int64(r.Len())
-		default:
-			f.InFlight += int64(r.Len())
-		}
-	}
-	return f
+	return Figures{Counters: q.counters, Waiting: int64(max(0, end-q.next)) + int64(q.in[available]+q.in[paused]),
+		InFlight: int64(q.held()), Archiving: int64(q.in[archiving]), Paused: int64(q.in[paused])}
 }
 
 // Trim counts what the log has lost at its start as expired, and returns how much that is. A worker keeps what it holds.
@@ -133,12 +159,32 @@ type Doomed struct {
 
 // Doomed lists them all, in order.
 func (q *Queue) Doomed() (list []Doomed) {
+	if q.in[archiving] == 0 {
+		return nil
+	}
 	for i := range q.runs {
 		if r := &q.runs[i]; r.state == archiving {
 			list = append(list, Doomed{r.Range, r.count, r.cause})
 		}
 	}
 	return list
+}
+
+// Spares reports whether records are archiving by a delivery limit that has been raised since.
+func (l Limits) Spares(x Doomed) bool { return x.Cause == Exhausted && int(x.Count) < l.Deliveries }
+
+// Reprieve takes those back.
+func (q *Queue) Reprieve(l Limits, now kafka.Timestamp) {
+	for _, x := range q.Doomed() {
+		if !l.Spares(x) {
+			continue
+		}
+		q.edit(x.Range, func(r *run) bool {
+			r.retry(l, now)
+			return true
+		})
+		q.changed = true
+	}
 }
 
 // Ending is how a record that is archiving gets finished.
@@ -198,8 +244,7 @@ func (q *Queue) edit(within Range, change func(*run) (stays bool)) {
 	for i := first; i < min(end+1, len(q.runs)); i++ { // the run behind the range may join the last one
 		r := &q.runs[i]
 		switch {
-		case i < end && !change(r):
-			q.unfinished -= r.Len()
+		case i < end && !q.change(r, change):
 		case kept > 0 && q.runs[kept-1].End == r.First && q.runs[kept-1].fate == r.fate:
 			q.runs[kept-1].End = r.End
 		default:
@@ -211,6 +256,14 @@ func (q *Queue) edit(within Range, change func(*run) (stays bool)) {
 	if len(q.runs) == 0 { // an idle queue takes no room
 		q.runs = nil
 	}
+}
+
+func (q *Queue) change(r *run, change func(*run) bool) (stays bool) {
+	q.tally(r, -1)
+	if stays = change(r); stays {
+		q.tally(r, 1)
+	}
+	return stays
 }
 
 // all is the range of every run.

@@ -15,6 +15,8 @@ type cell struct {
 	hole, finished bool
 	holder         Holder
 	count          int16
+	isSuspect      bool
+	pausedTo       kafka.Timestamp // at least
 }
 
 // twin is a queue beside that copy.
@@ -25,11 +27,13 @@ type twin struct {
 	limits Limits
 	log    []cell
 	start  kafka.Offset
+	now    kafka.Timestamp
+	locks  map[int]kafka.Timestamp
 }
 
 func (w *twin) fetch(h Holder) {
-	a := Appetite{Records: 1 + w.IntN(6), Most: 1 + w.IntN(9), LastAttempt: w.IntN(2) == 0}
-	wanted := w.q.Wanted(a, w.limits, kafka.Offset(len(w.log)))
+	a := Appetite{Records: 1 + w.IntN(6), Most: 1 + w.IntN(9), Diet: Diet(w.IntN(3))}
+	wanted := w.q.Wanted(a.Diet, w.limits, kafka.Offset(len(w.log)))
 	if wanted.Len() == 0 {
 		return
 	}
@@ -51,21 +55,30 @@ func (w *twin) fetch(h Holder) {
 		w.q.Withdraw(h, taken.Deliveries)
 		return
 	}
-	w.q.Hand(h, taken.Deliveries, kafka.Timestamp(h))
+	w.q.Hand(h, taken.Deliveries, w.now+w.limits.Lock)
 	for _, d := range taken.Deliveries {
 		for o := d.First; o < d.End; o++ {
 			c := &w.log[o]
-			isLast := int(d.Count) == w.limits.Deliveries
-			if c.hole || c.finished || c.holder != 0 || o < w.start || d.Count != c.count+1 ||
-				isLast && (taken.Records > 1 || !a.LastAttempt) {
+			isLast, isSolo := int(d.Count) == w.limits.Deliveries, c.isSuspect && int(d.Count) >= w.limits.Deliveries-1
+			if c.hole || c.finished || c.holder != 0 || o < w.start || d.Count != c.count+1 || w.now < c.pausedTo ||
+				(isLast || isSolo) && (taken.Records > 1 || a.Diet == Plain) || isSolo != (a.Diet == Solo) {
 				w.Fatalf("offset %d is %+v, and is in %+v", o, c, taken)
 			}
-			c.holder, c.count = h, d.Count
+			c.holder, c.count, w.locks[int(o)] = h, d.Count, w.now+w.limits.Lock
 		}
 	}
 }
 
-func (w *twin) fail(c *cell) { c.holder, c.finished = 0, int(c.count) >= w.limits.Deliveries }
+func (w *twin) fail(c *cell, b Blame) {
+	c.holder = 0
+	if b == Forgiven || b == Shared && int(c.count) == w.limits.Deliveries {
+		c.count--
+	}
+	if b != Forgiven {
+		c.finished, c.isSuspect = int(c.count) >= w.limits.Deliveries, b != Released
+		c.pausedTo = w.now + min(w.limits.Backoff.First<<(c.count-1), w.limits.Backoff.Most)
+	}
+}
 
 func (w *twin) acknowledge(h Holder) {
 	first := w.q.Start() + kafka.Offset(w.IntN(8))
@@ -74,7 +87,8 @@ func (w *twin) acknowledge(h Holder) {
 		ack.Verdicts = append(ack.Verdicts, Accept+Verdict(w.IntN(4)))
 		held = held && int(o) < len(w.log) && w.log[o].holder == h
 	}
-	if _, _, ok := w.q.acknowledge(h, []Ack{ack}, w.limits, 0); ok != held {
+	released := Shared + Blame(w.IntN(3))
+	if _, _, ok := w.q.acknowledge(h, []Ack{ack}, w.limits, w.now, released); ok != held {
 		w.Fatalf("%+v of %d is taken: %t", ack, h, ok)
 	}
 	for i := 0; held && i < len(ack.Verdicts); i++ {
@@ -82,21 +96,20 @@ func (w *twin) acknowledge(h Holder) {
 		case Accept, Reject:
 			c.holder, c.finished = 0, true
 		case Release:
-			w.fail(c)
+			w.fail(c, released)
+		case Renew:
+			w.locks[int(first)+i] = w.now + w.limits.Lock
 		}
 	}
 }
 
-// expire ends the locks of holders up to h: each one's last until its number.
-func (w *twin) expire(h Holder, b Blame) {
-	w.q.Expire(kafka.Timestamp(h), w.limits, b)
+// tick lets time pass.
+func (w *twin) tick(b Blame) {
+	w.now += kafka.Timestamp(w.IntN(5))
+	w.q.Expire(w.now, w.limits, func(Holder, Range) Blame { return b })
 	for i := range w.log {
-		switch c := &w.log[i]; {
-		case c.holder == 0 || c.holder > h:
-		case b == Counts:
-			w.fail(c)
-		default:
-			c.holder, c.count = 0, c.count-1
+		if c := &w.log[i]; c.holder != 0 && w.locks[i] <= w.now {
+			w.fail(c, b)
 		}
 	}
 }
@@ -104,33 +117,35 @@ func (w *twin) expire(h Holder, b Blame) {
 func (w *twin) compare() {
 	w.q.Bury(w.q.all(), GivenUp)
 	w.q.Trim(w.start)
-	s := w.q.stored(0)
+	s := w.q.stored(0, Moment{Clock: 1, Now: w.now})
 	if again, err := Decode(s.Encode()); err != nil || !reflect.DeepEqual(again, s) {
 		w.Fatalf("%+v comes back as %+v: %v", s, again, err)
 	}
 	unfinished := 0
 	for i, c := range w.log[:w.q.next] {
-		at := slices.IndexFunc(s.Unfinished, func(d Delivery) bool { return d.Overlaps(Range{kafka.Offset(i), kafka.Offset(i + 1)}) })
+		at := slices.IndexFunc(s.Unfinished, func(d Unfinished) bool { return d.Overlaps(Range{kafka.Offset(i), kafka.Offset(i + 1)}) })
 		if c.holder != 0 {
 			c.count--
 		}
 		open := !c.hole && !c.finished && (c.holder != 0 || kafka.Offset(i) >= w.start)
-		if open != (at >= 0) || open && s.Unfinished[at].Count != c.count {
+		if open != (at >= 0) || open && (s.Unfinished[at].Count != c.count || s.Unfinished[at].IsSuspect != c.isSuspect ||
+			s.Unfinished[at].Pause != max(0, c.pausedTo-w.now)) {
 			w.Fatalf("offset %d is %+v, and the state %+v", i, c, s)
 		}
 		if open {
 			unfinished++
 		}
 	}
-	if unfinished != w.q.unfinished || unfinished > w.limits.InFlight {
-		w.Fatalf("%d are unfinished, and %d counted", unfinished, w.q.unfinished)
+	if unfinished != w.q.unfinished() || unfinished > w.limits.InFlight {
+		w.Fatalf("%d are unfinished, and %d counted", unfinished, w.q.unfinished())
 	}
 }
 
 func TestQueue_AgreesWithAPlainCopy(t *testing.T) {
 	for seed := range uint64(300) {
-		w := &twin{T: t, Rand: rand.New(rand.NewPCG(seed, 1)), q: &Queue{}}
-		w.limits = Limits{Deliveries: 2 + w.IntN(5), InFlight: 3 + w.IntN(20)}
+		w := &twin{T: t, Rand: rand.New(rand.NewPCG(seed, 1)), q: &Queue{}, now: 1, locks: map[int]kafka.Timestamp{}}
+		w.limits = Limits{Deliveries: 2 + w.IntN(5), InFlight: 3 + w.IntN(20), Lock: 6,
+			Backoff: Backoff{First: kafka.Timestamp(w.IntN(3)), Most: 7}}
 		for range 400 {
 			switch n, h := w.IntN(20), Holder(1+w.IntN(3)); {
 			case n < 4:
@@ -140,7 +155,7 @@ func TestQueue_AgreesWithAPlainCopy(t *testing.T) {
 			case n < 17:
 				w.acknowledge(h)
 			case n < 19:
-				w.expire(h, w.IntN(3) > 0)
+				w.tick(Blame(w.IntN(3)))
 			case w.IntN(4) == 0:
 				w.start = min(w.start+kafka.Offset(w.IntN(5)), kafka.Offset(len(w.log)))
 			}
@@ -172,9 +187,9 @@ func TestMalformed(t *testing.T) {
 func TestStored_TheLargestFitsIntoAnyBatch(t *testing.T) {
 	s := Stored{Next: 1<<63 - 1}
 	for i := range kafka.Offset(InFlightMax) {
-		s.Unfinished = append(s.Unfinished, Delivery{Range{i << 49, i<<49 + 1}, 30_000})
+		s.Unfinished = append(s.Unfinished, Unfinished{Delivery{Range{i << 49, i<<49 + 1}, 30_000}, pauseMax, true})
 	}
-	if _, err := Decode(s.Encode()); err != nil || len(s.Encode()) > 140_000 {
+	if _, err := Decode(s.Encode()); err != nil || len(s.Encode()) > 170_000 {
 		t.Errorf("%d bytes: %v", len(s.Encode()), err)
 	}
 }
@@ -182,32 +197,72 @@ func TestStored_TheLargestFitsIntoAnyBatch(t *testing.T) {
 func FuzzDecode(f *testing.F) {
 	good := (&Stored{Epoch: -1}).Encode()
 	f.Add(good)
-	f.Add((&Stored{Epoch: 3, Next: 90, Counters: Counters{1, 2, 3, 4},
-		Unfinished: []Delivery{{Range{5, 9}, 2}, {Range{9, 10}, 0}}}).Encode())
+	f.Add((&Stored{Epoch: 3, Next: 90, Counters: Counters{1, 2, 3, 4, 0, 0}, Unfinished: failed(2, Range{5, 9}, Range{10, 11})}).Encode())
+	f.Add((&Stored{Next: 90, Counters: Counters{Redeliveries: 1}, Written: Moment{7, 8},
+		Unfinished: []Unfinished{{Delivery{Range{5, 9}, 2}, 1000, true}}}).Encode())
+	f.Add(Arrival{Wall: 1234567890123, High: 9, Stable: 7}.Encode())
 	if got, err := Decode(good); err != nil || got.Epoch != -1 {
 		f.Fatalf("a good seed is read as %+v: %v", got, err)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s, err := Decode(b)
+		if (Check(b) == nil) != (err == nil) && !IsArrival(b) {
+			t.Fatalf("Check and Decode disagree: %v", err)
+		}
 		if err != nil {
 			return
 		}
-		q := Restore(s, s.Next)
-		kept := q.stored(s.Epoch)
+		q := Restore(s, s.Next, s.Written)
+		kept := q.stored(s.Epoch, s.Written)
 		again, err := Decode(kept.Encode())
-		if err != nil || q.unfinished > InFlightMax || q.Start() != s.Start() || !bytes.Equal(again.Encode(), kept.Encode()) {
+		if err != nil || q.unfinished() > InFlightMax || q.Start() != s.Start() || !bytes.Equal(again.Encode(), kept.Encode()) {
 			t.Fatalf("%+v becomes %+v: %v", s, again, err)
 		}
 	})
 }
 
 func TestQueue_CountsLostRecordsOnce(t *testing.T) {
-	q := Restore(Stored{Next: 12, Unfinished: []Delivery{{Range{5, 8}, 1}, {Range{10, 11}, 1}}}, 100)
+	q := Restore(Stored{Next: 12, Unfinished: failed(1, Range{5, 8}, Range{10, 11})}, 100, Moment{})
 	found := Found{Range: Range{5, 30}, Records: []Range{{5, 6}}, Lost: []Range{{6, 15}, {20, 25}}}
 	for range 2 {
 		q.Acquire(1, Appetite{Records: 100, Most: 100}, Limits{Deliveries: 5, InFlight: 100}, found)
 		if f := q.Figures(30); f != (Figures{Counters: Counters{Expired: 2 + 1 + 3 + 5}, InFlight: 1}) {
 			t.Fatalf("%+v", f)
 		}
+	}
+}
+
+func failed(count int16, ranges ...Range) (list []Unfinished) {
+	for _, r := range ranges {
+		list = append(list, Unfinished{Delivery: Delivery{r, count}})
+	}
+	return list
+}
+
+// TestStored_BelowItsLevelHasVersion0: the previous release has to read what is written until the upgrade is finalised.
+func TestStored_BelowItsLevelHasVersion0(t *testing.T) {
+	limits := Limits{Deliveries: 5, InFlight: 100}
+	q := Restore(Stored{Next: 4, Unfinished: failed(1, Range{0, 4})}, 4, Moment{})
+	q.Hand(1, q.Acquire(1, Appetite{Records: 9, Most: 9}, limits, Found{Range: Range{0, 4}, Records: []Range{{0, 4}}}).Deliveries, 5)
+	q.Expire(5, limits, func(Holder, Range) Blame { return Shared })
+	old, current := q.stored(0, Moment{Now: 5}), q.stored(0, Moment{Clock: 1, Now: 5})
+	if got := old.Encode(); !bytes.Equal(got, []byte{0, 0, 4, 0, 0, 0, 0, 1, 0, 4, 2}) {
+		t.Errorf("below the level: %v", got)
+	}
+	if got := current.Encode(); !bytes.Equal(got, []byte{1, 0, 4, 0, 0, 0, 0, 4, 4, 0, 0, 1, 0, 4, 2<<2 | 2}) {
+		t.Errorf("at the level: %v", got)
+	}
+}
+
+func TestQueue_RecordsThatFailOneByOneStayFewRuns(t *testing.T) {
+	limits := Limits{Deliveries: 5, InFlight: InFlightMax, Backoff: Backoff{First: 10_000}}
+	q, all := &Queue{}, Range{0, InFlightMax}
+	taken := q.Acquire(1, Appetite{Records: InFlightMax, Most: InFlightMax}, limits, Found{Range: all, Records: []Range{all}})
+	q.Hand(1, taken.Deliveries, 1e9)
+	for o := range all.End {
+		q.acknowledge(1, []Ack{{o, o, []Verdict{Release}}}, limits, kafka.Timestamp(1+o), Released)
+	}
+	if len(q.runs) > 2*pauseSteps || q.Figures(all.End).Paused != InFlightMax {
+		t.Errorf("%d runs: %+v", len(q.runs), q.Figures(all.End))
 	}
 }

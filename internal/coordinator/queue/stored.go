@@ -1,13 +1,6 @@
 package queue
 
-import (
-	"errors"
-	"fmt"
-	"math"
-
-	"holdfast/internal/protocol/bin"
-	"holdfast/internal/protocol/kafka"
-)
+import "holdfast/internal/protocol/kafka"
 
 // Stored is the whole state of a share-partition as it outlives its leader.
 type Stored struct {
@@ -15,8 +8,24 @@ type Stored struct {
 	Epoch kafka.LeaderEpoch
 	Next  kafka.Offset
 	Counters
-	// Unfinished are in order, and below Next. Their Count is of the deliveries that have failed.
-	Unfinished []Delivery
+	// Written is when the pauses had what they have left.
+	Written Moment
+	// Unfinished are in order, and below Next.
+	Unfinished []Unfinished
+}
+
+// Unfinished is stored records that follow each other, and fare alike. Their Count is of the deliveries that have failed.
+type Unfinished struct {
+	Delivery
+	Pause     kafka.Timestamp // that is left
+	IsSuspect bool
+}
+
+// Moment is a time on the monotonic clock of one process. No wall clock times a pause: one that is ahead would end it early.
+type Moment struct {
+	// Clock names the process. With 0 a state is written as brokers read it that know no pauses.
+	Clock int64
+	Now   kafka.Timestamp
 }
 
 // Start is the lowest unfinished offset.
@@ -28,79 +37,65 @@ func (s *Stored) Start() kafka.Offset {
 }
 
 // Restore makes the queue of a stored state. epochEnd is where the state's epoch ends in the log now. What lies beyond was lost,
-// and the records that have those offsets today were never delivered.
-func Restore(s Stored, epochEnd kafka.Offset) *Queue {
-	q := &Queue{next: min(s.Next, epochEnd), counters: s.Counters, changed: epochEnd < s.Next}
-	for _, d := range s.Unfinished {
-		if r := (Range{d.First, min(d.End, q.next)}); r.Len() > 0 {
-			q.runs = append(q.runs, run{r, fate{count: d.Count}})
-			q.unfinished += r.Len()
+// and the records that have those offsets today were never delivered. On another clock, what was left of a pause begins anew.
+func Restore(s Stored, epochEnd kafka.Offset, m Moment) *Queue {
+	q := &Queue{next: min(s.Next, epochEnd), counters: s.Counters, changed: epochEnd < s.Next, runs: make([]run, 0, len(s.Unfinished))}
+	since := m.Now
+	if s.Written.Clock == m.Clock {
+		since = s.Written.Now
+	}
+	for _, u := range s.Unfinished {
+		isSuspect := u.IsSuspect || m.Clock == 0 && u.Count > 0 // such a state cannot say it
+		r := run{Range{u.First, min(u.End, q.next)}, fate{count: u.Count, isSuspect: isSuspect}}
+		if r.Len() <= 0 {
+			continue
 		}
+		if u.Pause > 0 && since+u.Pause > m.Now {
+			r.state, r.until = paused, since+u.Pause
+		}
+		q.changed = q.changed || u.Pause > 0
+		q.add(r)
 	}
 	return q
 }
 
-func (q *Queue) stored(epoch kafka.LeaderEpoch) Stored {
-	s := Stored{Epoch: epoch, Next: q.next, Counters: q.counters}
+func (q *Queue) stored(epoch kafka.LeaderEpoch, m Moment) Stored {
+	s := Stored{Epoch: epoch, Next: q.next, Counters: q.counters, Unfinished: make([]Unfinished, 0, len(q.runs))}
+	if m.Clock == 0 {
+		s.ExpiredLocks, s.Redeliveries = 0, 0
+	}
 	for i := range q.runs {
-		r := q.runs[i]
-		if r.state != available {
-			r.forgive()
+		u := q.runs[i].stored(m)
+		if u.Pause > 0 {
+			s.Written = m
 		}
-		s.Unfinished = Append(s.Unfinished, Delivery{r.Range, r.count})
+		if n := len(s.Unfinished); n > 0 && s.Unfinished[n-1].isContinuedBy(&u) {
+			s.Unfinished[n-1].End = u.End
+			continue
+		}
+		s.Unfinished = append(s.Unfinished, u)
 	}
 	return s
 }
 
-const storedVersion = 0
-
-// Encode writes the state as varints. Each run is told by its distance from the end of the one before, its length and its count.
-func (s *Stored) Encode() []byte {
-	dst := append(make([]byte, 0, 32+5*len(s.Unfinished)), storedVersion)
-	dst = bin.AppendVarint(dst, int32(s.Epoch))
-	for _, n := range [...]int64{int64(s.Next), s.Accepted, s.DeadLetters, s.GivenUp, s.Expired, int64(len(s.Unfinished))} {
-		dst = bin.AppendUvarlong(dst, uint64(n))
+func (r *run) stored(m Moment) Unfinished {
+	u := Unfinished{Delivery: Delivery{r.Range, r.count}, IsSuspect: r.isSuspect && m.Clock != 0}
+	switch {
+	case r.state == paused && m.Clock != 0:
+		u.Pause = max(0, r.until-m.Now)
+	case r.state != paused && r.state != available:
+		u.Count--
 	}
-	var at kafka.Offset
-	for _, d := range s.Unfinished {
-		dst = bin.AppendUvarlong(dst, uint64(d.First-at))
-		dst = bin.AppendUvarlong(dst, uint64(d.Len()))
-		dst = bin.AppendUvarlong(dst, uint64(d.Count))
-		at = d.End
-	}
-	return dst
+	return u
 }
 
-var errImpossible = errors.New("it has a number that no state can have")
+func (u *Unfinished) isContinuedBy(next *Unfinished) bool {
+	return u.End == next.First && u.Count == next.Count && u.Pause == next.Pause && u.IsSuspect == next.IsSuspect
+}
 
-// Decode reads what Encode has written. A newer version is an error: to skip it would start the queue anew.
-func Decode(b []byte) (Stored, error) {
-	r := bin.NewReader(b)
-	if version := r.Int8(); r.OK() && version != storedVersion {
-		return Stored{}, fmt.Errorf("the state of a share-partition has version %d, which only a newer broker reads", version)
-	}
-	upTo := func(most int64) int64 {
-		n := r.Uvarlong()
-		if n > uint64(most) {
-			r.Fail(errImpossible)
-			return 0
-		}
-		return int64(n)
-	}
-	s := Stored{Epoch: kafka.LeaderEpoch(r.Varint()), Next: kafka.Offset(upTo(math.MaxInt64))}
-	s.Counters = Counters{upTo(math.MaxInt64), upTo(math.MaxInt64), upTo(math.MaxInt64), upTo(math.MaxInt64)}
-	at, room := kafka.Offset(0), int64(InFlightMax)
-	for n := upTo(InFlightMax); n > 0 && r.OK(); n-- {
-		first := at + kafka.Offset(upTo(int64(s.Next-at)))
-		length := upTo(min(room, int64(s.Next-first)))
-		if length == 0 {
-			r.Fail(errImpossible)
-		}
-		at, room = first+kafka.Offset(length), room-length
-		s.Unfinished = append(s.Unfinished, Delivery{Range{first, at}, int16(upTo(math.MaxInt16 - 1))})
-	}
-	if err := r.Done(); err != nil {
-		return Stored{}, fmt.Errorf("the state of a share-partition is damaged: %w", err)
-	}
-	return s, nil
+// Arrival is the moment at which a leader first hears that a queue has no state. "latest" and a time back count from it, or the
+// jobs that come while the settings are being confirmed would be skipped. It is stored in the place of the state.
+type Arrival struct {
+	Wall         kafka.Timestamp
+	High, Stable kafka.Offset
 }

@@ -81,12 +81,12 @@ func (t *Table) noteTopic(s *Step, name string, p Target) {
 
 func (t *Table) reset(s *Step, key stateKey, to Target) {
 	next, old := queue.Stored{Epoch: to.Epoch, Next: max(to.Start, to.LogStart)}, t.state(key)
-	if old == nil {
+	if !old.hasBegun() {
 		t.write(s, stateEntry{key, &state{fence: kafka.NoLeaderEpoch, stored: next.Encode()}})
 		return
 	}
 	was := old.decoded()
-	trimmed := queue.Restore(was, was.Next)
+	trimmed := queue.Restore(was, was.Next, queue.Moment{})
 	trimmed.Trim(to.LogStart)
 	next.Counters = trimmed.Figures(0).Counters
 	if old.token == 0 && bytes.Equal(old.stored, next.Encode()) {
@@ -142,9 +142,12 @@ func (t *Table) forget(s *Step, g *group, ids []kafka.TopicIDPartition, topics [
 }
 
 func (t *Table) remove(s *Step, key stateKey, cause Cause) {
-	if old := t.state(key); old != nil {
+	old := t.state(key)
+	if old.hasBegun() {
 		was := old.decoded()
 		s.Removed = append(s.Removed, Removed{key.group, key.id, was.Start(), cause})
+	}
+	if old != nil {
 		t.write(s, stateEntry{stateKey: key})
 	}
 }

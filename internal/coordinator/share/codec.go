@@ -177,7 +177,7 @@ func (e stateEntry) value() []byte {
 func readState(r *bin.Reader) *state {
 	x := &state{fence: kafka.LeaderEpoch(r.Int32()), token: r.Int64(), number: r.Int64()}
 	x.stored = bytes.Clone(r.Span(r.Left()))
-	if _, err := queue.Decode(x.stored); err != nil {
+	if err := queue.Check(x.stored); err != nil {
 		r.Fail(err)
 	}
 	return x

@@ -68,7 +68,7 @@ type State struct {
 // State finds one.
 func (t *Table) State(name string, id kafka.TopicIDPartition) (State, bool) {
 	x := t.state(stateKey{name, id})
-	if x == nil {
+	if !x.hasBegun() {
 		return State{}, false
 	}
 	s := x.decoded()
@@ -80,8 +80,9 @@ func (t *Table) State(name string, id kafka.TopicIDPartition) (State, bool) {
 func (t *Table) States(name string) (list []State) {
 	if g := t.groups[name]; g != nil {
 		for _, id := range g.partitions() {
-			x, _ := t.State(name, id)
-			list = append(list, x)
+			if x, found := t.State(name, id); found {
+				list = append(list, x)
+			}
 		}
 	}
 	return list
@@ -102,7 +103,7 @@ func (t *Table) Unbegun(metadata consumer.Metadata) (list []State) {
 		for _, topic := range slices.Sorted(maps.Keys(g.topics)) {
 			id, partitions := metadata.Topic(topic)
 			for p := range kafka.PartitionIndex(partitions) {
-				if at := (kafka.TopicIDPartition{TopicID: id, Partition: p}); g.states[at] == nil {
+				if at := (kafka.TopicIDPartition{TopicID: id, Partition: p}); !g.states[at].hasBegun() {
 					list = append(list, State{Group: g.name, Position: Position{TopicIDPartition: at}})
 				}
 			}

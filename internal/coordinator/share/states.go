@@ -14,7 +14,7 @@ type state struct {
 	fence  kafka.LeaderEpoch // of the last load
 	token  int64             // of that load; 0: nobody may write
 	number int64             // of the last write
-	stored []byte            // a queue.Stored; it is replaced, never changed
+	stored []byte            // a queue.Stored, or a queue.Arrival until it begins; it is replaced, never changed
 
 	nonce int64      // of the last load, until a write follows
 	seq   effect.Seq // of its record
@@ -22,7 +22,10 @@ type state struct {
 
 func (x *state) weight() int64 { return stateWeight + int64(len(x.stored)) }
 
-// decoded cannot fail: whatever comes in is decoded first.
+// hasBegun takes nil.
+func (x *state) hasBegun() bool { return x != nil && !queue.IsArrival(x.stored) }
+
+// decoded is for a state that has begun. It cannot fail: whatever comes in is decoded first.
 func (x *state) decoded() queue.Stored {
 	s, _ := queue.Decode(x.stored)
 	return s
@@ -36,7 +39,7 @@ type Stored = effect.Read[wire.StoreQueuesResponseQueue]
 func (t *Table) Store(s *Step, q *wire.StoreQueuesRequestQueue, fresh int64) Stored {
 	key := stateKey{q.Group, kafka.TopicIDPartition{TopicID: q.TopicID, Partition: kafka.PartitionIndex(q.Partition)}}
 	if q.Number != 0 || len(q.State) > 0 {
-		if _, err := queue.Decode(q.State); err != nil {
+		if queue.Check(q.State) != nil || q.Number != 0 && queue.IsArrival(q.State) {
 			return refusedStore(kafka.ErrInvalidRequest, 0)
 		}
 	}
@@ -48,6 +51,9 @@ func (t *Table) Store(s *Step, q *wire.StoreQueuesRequestQueue, fresh int64) Sto
 		return t.create(s, key, q, fresh)
 	case kafka.LeaderEpoch(q.LeaderEpoch) < old.fence:
 		return refusedStore(kafka.ErrFencedLeaderEpoch, old.seq)
+	case !old.hasBegun() && (len(q.State) == 0 || queue.IsArrival(q.State)): // the first arrival counts
+	case !old.hasBegun():
+		return t.create(s, key, q, fresh)
 	case old.nonce != q.Token || old.token == 0:
 		old = &state{fence: kafka.LeaderEpoch(q.LeaderEpoch), token: fresh, stored: old.stored, nonce: q.Token}
 		t.write(s, stateEntry{key, old})
@@ -97,8 +103,10 @@ func (t *Table) create(s *Step, key stateKey, q *wire.StoreQueuesRequestQueue, f
 	switch {
 	case len(x.stored) == 0:
 		return Stored{}
-	case s.crowds(Weight{States: x.weight()}):
+	case t.state(key) == nil && s.crowds(Weight{States: x.weight()}):
 		return refusedStore(kafka.ErrGroupMaxSizeReached, 0)
+	case !x.hasBegun():
+		x.token = 0
 	}
 	t.write(s, stateEntry{key, x})
 	return x.loaded()

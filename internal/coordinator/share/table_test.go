@@ -140,7 +140,8 @@ func TestStore_TheMemoryLimitRefusesOnlyNewStates(t *testing.T) {
 	token := b.load(at('a', 0)).Token
 	b.around.SpareStates = -1
 	wantCode(t, b.load(at('a', 1)).ErrorCode, kafka.ErrGroupMaxSizeReached)
-	longer := queue.Stored{Next: 60, Unfinished: []queue.Delivery{{Range: queue.Range{First: 52, End: 55}}}}
+	longer := queue.Stored{Next: 60, Unfinished: make([]queue.Unfinished, 1)}
+	longer.Unfinished[0].Range = queue.Range{First: 52, End: 55}
 	b.run(func(s *Step) {
 		q := &wire.StoreQueuesRequestQueue{Group: "g", TopicID: kafka.TopicID{'a'}, Token: token, Number: 1, State: longer.Encode()}
 		wantCode(t, b.Store(s, q, 0).Value.ErrorCode, kafka.ErrNone)

@@ -270,3 +270,5 @@ func FuzzFindCutsRequest(f *testing.F)           { fuzzMessage(f, NewRequest(Key
 func FuzzFindCutsResponse(f *testing.F)          { fuzzMessage(f, NewResponse(KeyFindCuts)) }
 func FuzzRelayRequest(f *testing.F)              { fuzzMessage(f, NewRequest(KeyRelay)) }
 func FuzzRelayResponse(f *testing.F)             { fuzzMessage(f, NewResponse(KeyRelay)) }
+func FuzzReserveWorkerRequest(f *testing.F)      { fuzzMessage(f, NewRequest(KeyReserveWorker)) }
+func FuzzReserveWorkerResponse(f *testing.F)     { fuzzMessage(f, NewResponse(KeyReserveWorker)) }

@@ -303,6 +303,7 @@ const (
 	KeyMeasureQueues     kafka.APIKey = 30021
 	KeyFindCuts          kafka.APIKey = 30022
 	KeyRelay             kafka.APIKey = 30023
+	KeyReserveWorker     kafka.APIKey = 30024
 )
 
 // private is indexed by key minus PrivateFirst.
@@ -331,6 +332,7 @@ var private = [...]API{
 	21: {Key: KeyMeasureQueues, Name: "MeasureQueues", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 4},
 	22: {Key: KeyFindCuts, Name: "FindCuts", MaxVersion: 0, FlexibleSince: 0, FrameCap: 16777216, DecodeFactor: 2},
 	23: {Key: KeyRelay, Name: "Relay", MaxVersion: 0, FlexibleSince: 0, FrameCap: 104857600, DecodeFactor: 2},
+	24: {Key: KeyReserveWorker, Name: "ReserveWorker", MaxVersion: 0, FlexibleSince: 0, FrameCap: 262144, DecodeFactor: 2},
 }
 
 // privateMakers is indexed as private.
@@ -359,4 +361,5 @@ var privateMakers = [...]maker{
 	21: {freshRequest[MeasureQueuesRequest], freshResponse[MeasureQueuesResponse]},
 	22: {freshRequest[FindCutsRequest], freshResponse[FindCutsResponse]},
 	23: {freshRequest[RelayRequest], freshResponse[RelayResponse]},
+	24: {freshRequest[ReserveWorkerRequest], freshResponse[ReserveWorkerResponse]},
 }

@@ -1,7 +1,7 @@
 package api
 
-// StoreQueues, WriteLetters and MeasureQueues, keys 30019 to 30021: what the leaders of share-partitions, the coordinators of their
-// groups and the leaders of dead letter topics ask each other. Package dispatch answers them.
+// StoreQueues, WriteLetters, MeasureQueues and ReserveWorker, keys 30019 to 30021 and 30024: what the leaders of share-partitions,
+// the coordinators of their groups and the leaders of dead letter topics ask each other. Package dispatch answers them.
 
 import (
 	"bytes"

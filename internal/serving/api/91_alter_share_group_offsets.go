@@ -6,11 +6,16 @@ package api
 //
 // Deviations from Apache Kafka:
 //   - A negative offset is INVALID_REQUEST. One outside of the log counts as its start or its end.
+//   - A partition whose leader does not tell these is LEADER_NOT_AVAILABLE, and stays as it is.
 
 import (
+	"context"
+	"time"
+
 	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/coordinator/queue"
 	"holdfast/internal/coordinator/share"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -25,7 +30,8 @@ func alterShareOffsets(a *API, r *Request) (*Reply, Pending) {
 		return respond(r, &wire.AlterShareGroupOffsetsResponse{ErrorCode: int16(no.Code), ErrorMessage: &no.Why}), nil
 	}
 	out, targets := a.resettable(r, &q)
-	a.fitToLogs(targets)
+	targets, unknown := a.fitToLogs(targets)
+	refuseUnknown(out, unknown)
 	g := a.newGrouped(r, 1, groupWait)
 	return g.await(func(parts []coord.Outcome) wire.Message {
 		if code, why := shareChanged(parts[0]); code != kafka.ErrNone {
@@ -35,18 +41,52 @@ func alterShareOffsets(a *API, r *Request) (*Reply, Pending) {
 	}, g.inTime(r, func() *coord.Ticket { return a.o.Coord.ResetShares(g.waiter, q.GroupID, targets) }))
 }
 
+// A leader that is new knows the end of its log after a moment, so it is asked again.
+const (
+	fitRounds = 3
+	fitPause  = 500 * time.Millisecond
+)
+
 // fitToLogs asks the leaders, in the reader of the connection. A start beyond the end would skip whatever is written until a
-// worker comes. A silent leader stops no reset.
-func (a *API) fitToLogs(targets []share.Target) {
+// worker comes, and one below the log start would count as expired.
+func (a *API) fitToLogs(targets []share.Target) (fitted, unknown []share.Target) {
+	ctx, end := inReader()
+	defer end()
+	fitted, unknown = a.fitOnce(ctx, nil, targets)
+	for round := 1; round < fitRounds && len(unknown) > 0 && clock.Wait(ctx, a.o.Clock, fitPause, nil); round++ {
+		fitted, unknown = a.fitOnce(ctx, fitted, unknown)
+	}
+	return fitted, unknown
+}
+
+func (a *API) fitOnce(ctx context.Context, fitted, targets []share.Target) (_, unknown []share.Target) {
 	unread, probes := (&queue.Stored{}).Encode(), make([]share.State, len(targets))
 	for i := range targets {
 		probes[i] = share.State{Position: targets[i].Position, Stored: unread}
 	}
-	ctx, end := inReader()
-	defer end()
 	for i, log := range a.o.Dispatcher.Measure(ctx, probes) {
-		if t := &targets[i]; log.Known {
-			t.LogStart, t.Start = kafka.Offset(log.Start), min(t.Start, kafka.Offset(log.End))
+		t := targets[i]
+		if !log.Known {
+			unknown = append(unknown, t)
+			continue
+		}
+		t.LogStart, t.Start = kafka.Offset(log.Start), min(t.Start, kafka.Offset(log.End))
+		fitted = append(fitted, t)
+	}
+	return fitted, unknown
+}
+
+func refuseUnknown(out *wire.AlterShareGroupOffsetsResponse, unknown []share.Target) {
+	isUnknown := map[kafka.TopicIDPartition]bool{}
+	for _, t := range unknown {
+		isUnknown[t.TopicIDPartition] = true
+	}
+	for _, t := range out.Topics {
+		for i := range t.Partitions {
+			if p := &t.Partitions[i]; isUnknown[kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(p.Partition)}] {
+				p.ErrorCode = int16(kafka.ErrLeaderNotAvailable)
+				p.ErrorMessage = new("no leader says where its log ends, so the group stays where it is: try again when one does")
+			}
 		}
 	}
 }

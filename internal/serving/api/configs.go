@@ -10,6 +10,8 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
+	"holdfast/internal/coordinator/dispatch"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -113,6 +115,15 @@ func (a *API) change(ctx context.Context, r *Request, changes *configChanges) {
 			}
 		}
 	}
+	if err == nil && !changes.command.ValidateOnly && slices.ContainsFunc(changes.command.Resources, setsReadCommitted) {
+		clock.Wait(ctx, a.o.Clock, dispatch.SettingsLease, nil) // no leader goes by the old value after that
+	}
+}
+
+func setsReadCommitted(r controller.ResourceChange) bool {
+	return slices.ContainsFunc(r.Changes, func(c controller.ConfigChange) bool {
+		return c.Key == config.ShareIsolationKey && c.Value != nil && strings.TrimSpace(*c.Value) == "read_committed"
+	})
 }
 
 // configFields are the rows of the table of rights that a change of settings needs.

@@ -612,6 +612,8 @@ func clusterQuestions() []question {
 var differences = append([]difference{
 	{"32_describe_configs", "a group", "Resources[g].Configs[consumer.assignment.", "the coordinator decides when it assigns"},
 	{"32_describe_configs", "a group", "Resources[g].Configs[share.assignment.", "every member gets every partition"},
+	{"32_describe_configs", "a group", "Resources[g].Configs[share.retry.", "ours"},
+	{"32_describe_configs", "this broker", "Resources[1].Configs[group.share.max.record.lock.", "not every client can renew a lock"},
 	{"32_describe_configs", "a group", "Resources[g].Configs[errors.deadletterqueue.", "Kafka has them from 4.4 on"},
 	{"32_describe_configs", "", "Resources[t].Configs[errors.deadletterqueue.", "Kafka has it from 4.4 on"},
 	{"32_describe_configs", "a group", "Resources[g].Configs[streams.", "there are no streams groups"},

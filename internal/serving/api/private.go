@@ -1,6 +1,6 @@
 package api
 
-// The requests of other brokers, keys 30002 to 30023. They come on broker
+// The requests of other brokers, keys 30002 to 30024. They come on broker
 // connections only and are never advertised.
 
 import (
@@ -101,7 +101,7 @@ func (d *Door) private(r *Request) (*Reply, Pending) {
 		return nil, a.aboutReaders(r, q)
 	case *wire.TellRemovalsRequest, *wire.FindRestsRequest:
 		return nil, a.aboutMissed(r, q)
-	case *wire.StoreQueuesRequest, *wire.WriteLettersRequest, *wire.MeasureQueuesRequest:
+	case *wire.StoreQueuesRequest, *wire.WriteLettersRequest, *wire.MeasureQueuesRequest, *wire.ReserveWorkerRequest:
 		return nil, a.aboutQueues(r, q)
 	}
 	return a.privateOfAPI(r, from, q), nil
@@ -148,6 +148,8 @@ func notYet(key kafka.APIKey) wire.Message {
 	case *wire.WriteLettersResponse:
 		out.ErrorCode = notThere
 	case *wire.MeasureQueuesResponse:
+		out.ErrorCode = notThere
+	case *wire.ReserveWorkerResponse:
 		out.ErrorCode = notThere
 	case *wire.RelayResponse:
 		out.ErrorCode = notThere

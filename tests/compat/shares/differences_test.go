@@ -42,6 +42,18 @@ var differences = []struct {
 		"resets: all offsets":                    "p1 start 0 lag 0, start 4 lag 6",
 		"resets: offsets of the other partition": "p1 start 0 lag 0",
 	}},
+	{"a worker gets more than it asks for only when it has shown that it is quick, or its locks would expire", at{
+		"batches: fewer than a batch":             "0-1 #1",
+		"batches: a batch":                        "2-6 #1",
+		"batches: a batch and a half":             "7-13 #1",
+		"batches: one byte":                       "14-14 #1",
+		"batches: bytes for one batch and a half": "15-19 #1",
+	}},
+	{"records that came back without a word are parted a step earlier, so that their last two attempts are made alone", at{
+		"endings: a new session gets the rest": "2-2 #3",
+		"endings: open another":                "3-3 #3",
+	}},
+	{"a lock may last an hour: not every client can renew one", at{"settings: share.record.lock.duration.ms=60001": ok}},
 
 	// Where work goes on sooner.
 	{"a session that is replaced releases its locks at once: clients have dropped its acknowledgements", at{
@@ -88,7 +100,7 @@ var differences = []struct {
 		"epochs: an empty group id":                    "UNKNOWN_TOPIC_OR_PARTITION",
 		"strangers: fetch without a group":             "UNKNOWN_TOPIC_OR_PARTITION",
 		"strangers: a topic that nobody subscribes to": "UNKNOWN_TOPIC_OR_PARTITION",
-		"batches: an unknown mode":                     "6-8 #2, 30-39 #1",
+		"batches: an unknown mode":                     "6-8 #2, 20-39 #1",
 		"resets: offsets of an empty id":               "start -1 lag -1",
 	}},
 	{"both refuse: here, whatever overlaps is malformed, and whatever the member does not hold is INVALID_RECORD_STATE", at{

@@ -1,0 +1,170 @@
+package queue
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"holdfast/internal/protocol/bin"
+	"holdfast/internal/protocol/kafka"
+)
+
+// What the first byte says.
+const (
+	plainState  = 0
+	pausedState = 1 // with pauses, suspects and the counters of attempts
+	noStateYet  = 2 // an Arrival
+)
+
+// What a run of a pausedState has below its count.
+const (
+	hasPause = 1 << iota
+	hasSuspects
+	markBits = iota
+)
+
+// pauseMax bounds a pause that is believed, in milliseconds.
+const pauseMax = 1<<28 - 1
+
+func (s *Stored) version() byte {
+	isMarked := func(u Unfinished) bool { return u.Pause > 0 || u.IsSuspect }
+	if s.ExpiredLocks > 0 || s.Redeliveries > 0 || slices.ContainsFunc(s.Unfinished, isMarked) {
+		return pausedState
+	}
+	return plainState
+}
+
+func appendNumbers(dst []byte, numbers ...int64) []byte {
+	for _, n := range numbers {
+		dst = bin.AppendUvarlong(dst, uint64(n))
+	}
+	return dst
+}
+
+// Encode writes the state as varints, in the oldest version that holds it. Each run is told by its distance from the end of the
+// one before, its length and its count.
+func (s *Stored) Encode() []byte {
+	version := s.version()
+	dst := bin.AppendVarint(append(make([]byte, 0, 64+6*len(s.Unfinished)), version), int32(s.Epoch))
+	dst = appendNumbers(dst, int64(s.Next), s.Accepted, s.DeadLetters, s.GivenUp, s.Expired)
+	if version == pausedState {
+		dst = appendNumbers(dst, s.ExpiredLocks, s.Redeliveries, s.Written.Clock, int64(s.Written.Now))
+	}
+	dst = appendNumbers(dst, int64(len(s.Unfinished)))
+	var at kafka.Offset
+	for i := range s.Unfinished {
+		u := &s.Unfinished[i]
+		dst = u.append(appendNumbers(dst, int64(u.First-at), int64(u.Len())), version)
+		at = u.End
+	}
+	return dst
+}
+
+func (u *Unfinished) append(dst []byte, version byte) []byte {
+	if version == plainState {
+		return appendNumbers(dst, int64(u.Count))
+	}
+	marked := int64(u.Count) << markBits
+	if u.IsSuspect {
+		marked |= hasSuspects
+	}
+	if u.Pause > 0 {
+		return appendNumbers(dst, marked|hasPause, int64(u.Pause))
+	}
+	return appendNumbers(dst, marked)
+}
+
+var errImpossible = errors.New("it has a number that no state can have")
+
+// numbers reads them with their bounds.
+type numbers struct{ *bin.Reader }
+
+func (r numbers) upTo(most int64) int64 {
+	n := r.Uvarlong()
+	if n > uint64(most) {
+		r.Fail(errImpossible)
+		return 0
+	}
+	return int64(n)
+}
+
+func (r numbers) natural() int64 { return r.upTo(math.MaxInt64) }
+
+// Decode reads what Encode has written. A newer version is an error: to skip it would start the queue anew.
+func Decode(b []byte) (Stored, error) {
+	reader := bin.NewReader(b)
+	r := numbers{&reader}
+	version := r.Int8()
+	if r.OK() && version != plainState && version != pausedState {
+		return Stored{}, fmt.Errorf("the state of a share-partition has version %d, which only a newer broker reads", version)
+	}
+	s := Stored{Epoch: kafka.LeaderEpoch(r.Varint()), Next: kafka.Offset(r.natural())}
+	s.Counters = Counters{Accepted: r.natural(), DeadLetters: r.natural(), GivenUp: r.natural(), Expired: r.natural()}
+	if version == pausedState {
+		s.ExpiredLocks, s.Redeliveries = r.natural(), r.natural()
+		s.Written = Moment{Clock: r.natural(), Now: kafka.Timestamp(r.upTo(math.MaxInt64 - pauseMax))}
+	}
+	s.Unfinished = r.runs(version, s.Next)
+	if err := r.Done(); err != nil {
+		return Stored{}, fmt.Errorf("the state of a share-partition is damaged: %w", err)
+	}
+	return s, nil
+}
+
+func (r numbers) runs(version int8, next kafka.Offset) []Unfinished {
+	n, at, room := r.upTo(InFlightMax), kafka.Offset(0), int64(InFlightMax)
+	list := make([]Unfinished, 0, min(n, int64(r.Left())))
+	for ; n > 0 && r.OK(); n-- {
+		first := at + kafka.Offset(r.upTo(int64(next-at)))
+		length := r.upTo(min(room, int64(next-first)))
+		if length == 0 {
+			r.Fail(errImpossible)
+		}
+		at, room = first+kafka.Offset(length), room-length
+		list = append(list, r.run(version, Range{first, at}))
+	}
+	return list
+}
+
+func (r numbers) run(version int8, offsets Range) Unfinished {
+	const countMax = math.MaxInt16 - 2
+	if version == plainState {
+		return Unfinished{Delivery: Delivery{offsets, int16(r.upTo(countMax))}}
+	}
+	marked := r.upTo(countMax<<markBits | hasPause | hasSuspects)
+	u := Unfinished{Delivery: Delivery{offsets, int16(marked >> markBits)}, IsSuspect: marked&hasSuspects != 0}
+	if marked&hasPause != 0 {
+		u.Pause = kafka.Timestamp(r.upTo(pauseMax))
+	}
+	return u
+}
+
+// Encode writes what stands in the place of a state.
+func (a Arrival) Encode() []byte {
+	return appendNumbers([]byte{noStateYet}, int64(max(0, a.Wall)), int64(a.High), int64(a.Stable))
+}
+
+// IsArrival reports whether bytes claim to be an Arrival, and no state.
+func IsArrival(b []byte) bool { return len(b) > 0 && b[0] == noStateYet }
+
+// DecodeArrival reads bytes of which IsArrival is true.
+func DecodeArrival(b []byte) (Arrival, error) {
+	reader := bin.NewReader(b[1:])
+	r := numbers{&reader}
+	a := Arrival{Wall: kafka.Timestamp(r.natural()), High: kafka.Offset(r.natural()), Stable: kafka.Offset(r.natural())}
+	if err := r.Done(); err != nil {
+		return Arrival{}, fmt.Errorf("the beginning of a share-partition is damaged: %w", err)
+	}
+	return a, nil
+}
+
+// Check says what is wrong with a state or an Arrival, if anything.
+func Check(b []byte) (err error) {
+	if IsArrival(b) {
+		_, err = DecodeArrival(b)
+	} else {
+		_, err = Decode(b)
+	}
+	return err
+}
