@@ -2,7 +2,6 @@ package groups
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -219,15 +218,12 @@ func (a *app) setConfig(ctx context.Context, group string, changes []settingChan
 	return nil
 }
 
-// warnOfSetting says when a setting of a share group cannot do its job as things are. It is silent about what it may not see.
+// warnOfSetting says when a setting of a share group cannot do its job as things are.
 func (a *app) warnOfSetting(ctx context.Context, group string, c settingChange) {
 	switch adm, value := kadm.NewClient(a.Client), display.Deref(c.Value); {
 	case value == "":
 	case c.Name == config.DeadLetterTopicKey:
-		if topics, err := adm.ListTopics(ctx, value); err == nil && errors.Is(topics[value].Err, kerr.UnknownTopicOrPartition) {
-			a.Talk("warning: there is no topic %s, so jobs that fail stay unfinished until you run `%s`", display.Clean(value),
-				shell.Holdfast("topic create", value).With("--set", config.DeadLettersKey+"=true"))
-		}
+		a.warnOfLetterTopic(ctx, adm, group, value)
 	case c.Name == config.ShareResetKey:
 		if begun := slices.Sorted(maps.Keys(shares.Committed(shares.Offsets(ctx, adm, group)[group].Offsets))); len(begun) > 0 {
 			a.Talk("warning: that counts only for topics that are new to the group, and it has begun in %s; `%s` shows how to go back",

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"time"
 
-	"holdfast/internal/config"
 	"holdfast/internal/coordinator/coord"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -77,8 +76,8 @@ func (d *Dispatcher) writeLetters(w *purgatory.Waiter, q *wire.WriteLettersReque
 	result := partition.AppendResult{Receipt: partition.Receipt{Epoch: kafka.LeaderEpoch(q.LeaderEpoch), End: kafka.Offset(q.End)}}
 	if part == nil {
 		result.Code = kafka.ErrNotLeaderOrFollower
-	} else if why := unfit(part.Config()); why != "" {
-		result.Code, result.Message = kafka.ErrPolicyViolation, why
+	} else if faults := part.Config().DeadLetterFaults(); len(faults) > 0 {
+		result.Code, result.Message = kafka.ErrPolicyViolation, faults[0].Why+": set its "+faults[0].Setting
 	} else if q.End == 0 {
 		result = part.Append(partition.AppendRequest{Records: q.Records, Own: true, Epoch: result.Receipt.Epoch, Asked: -1,
 			Wait: partition.WaitISR, Waiter: w})
@@ -100,17 +99,4 @@ func (d *Dispatcher) writeLetters(w *purgatory.Waiter, q *wire.WriteLettersReque
 			return &wire.WriteLettersResponse{ErrorCode: int16(code), ErrorMessage: code.Error()}
 		}
 	}
-}
-
-// unfit says why a topic takes no dead letters. A default of the cluster may change that at any time.
-func unfit(c *config.Topic) string {
-	switch {
-	case !c.DeadLetters:
-		return "it does not take them: set its " + config.DeadLettersKey + "=true"
-	case c.Compact:
-		return "it is compacted, so one letter would remove another: set its cleanup.policy=delete"
-	case c.Durability == config.DurabilityPageCache:
-		return "it could lose them in a power cut: set its durability=fsync"
-	}
-	return ""
 }
