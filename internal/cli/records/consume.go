@@ -7,6 +7,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -33,6 +34,7 @@ type consumeOptions struct {
 	committed  bool
 	group      string
 	shareGroup string
+	exec       string
 	hasOffset  bool // -o was given
 	decode     decodeOptions
 }
@@ -65,9 +67,14 @@ Offsets are committed only after the records were written to stdout: killing thi
 program loses nothing, and at most repeats the last records.
 
 --share-group makes it a worker of a queue: each record goes to one worker of the group, and is
-accepted only after it was written to stdout. What lies in a pipe counts as written, so stop with
--n, not with head. A topic that is new to the group begins at -o, which is start or end, unless
--o is left out and the group has a share.auto.offset.reset.`
+accepted only after it was written to stdout. What lies in a pipe counts as written, so use --exec
+to have jobs done. A topic that is new to the group begins at -o, which is start or end, unless
+-o is left out and the group has a share.auto.offset.reset.
+
+--exec runs a line of /bin/sh for each job, one at a time. Exit status 0 accepts the job, and any
+other releases it. Its value is on stdin, or what -f makes of it. The environment has JOB_TOPIC,
+JOB_PARTITION, JOB_OFFSET, JOB_TIMESTAMP, JOB_DELIVERY_COUNT and JOB_KEY. Ctrl-C lets the
+command finish its job; a second one stops it.`
 
 const consumeExample = `  holdfast consume orders                          everything from the start, then new records
   holdfast consume orders -o :end -f '%p %o %k %v\n'
@@ -78,6 +85,7 @@ const consumeExample = `  holdfast consume orders                          every
   holdfast consume orders --proto order.proto --message shop.Order --key-type long
   holdfast consume orders --group billing --read-committed -f '%v\n' >> orders.txt
   holdfast consume jobs --share-group workers -n 1 -f '%v\n'
+  holdfast consume jobs --share-group workers --exec ./resize.sh
   holdfast consume 'order.*' -r -o end --meta-only`
 
 func (a *app) consumeCommand() *cobra.Command {
@@ -91,6 +99,12 @@ func (a *app) consumeCommand() *cobra.Command {
 			if cmd.Flags().Changed("share-group") && o.shareGroup == "" {
 				return failure.Usagef("--share-group: expected the name of a group")
 			}
+			if cmd.Flags().Changed("exec") && (strings.TrimSpace(o.exec) == "" || o.shareGroup == "") {
+				return failure.Usagef("--exec: expected a command, and --share-group")
+			}
+			if o.exec != "" && !cmd.Flags().Changed("format") {
+				o.format = "%v"
+			}
 			return a.consume(ctx, args, o)
 		})}
 	f := cmd.Flags()
@@ -99,6 +113,7 @@ func (a *app) consumeCommand() *cobra.Command {
 	f.Int64VarP(&o.number, "num", "n", 0, "stop after this many records; 0 is no limit")
 	f.StringVarP(&o.group, "group", "g", "", "read as a member of this consumer group; commit only what was written out")
 	f.StringVar(&o.shareGroup, "share-group", "", "work as a member of this share group; accept only what was written out")
+	f.StringVar(&o.exec, "exec", "", "with --share-group: run this shell command for each job; exit status 0 accepts it")
 	cmd.MarkFlagsMutuallyExclusive("group", "share-group")
 	f.BoolVarP(&o.regex, "regex", "r", false, "treat topics as regular expressions")
 	f.BoolVar(&o.committed, "read-committed", false, "do not print records of aborted or open transactions")
@@ -143,6 +158,7 @@ type consuming struct {
 	app      *app
 	o        consumeOptions
 	out      *Printer
+	exec     *executor // nil: records go to stdout
 	left     int64     // records to go; -1: without limit
 	chosen   []string  // the topics, with patterns resolved
 	least    int64     // records before this offset are not printed
@@ -164,7 +180,13 @@ func (a *app) consume(ctx context.Context, topics []string, o consumeOptions) er
 		return failure.Usagef("-o %s: %v", o.offset, err)
 	}
 	o.decode.on = o.decode.on || a.SchemaRegistry != "" // the flag; a variable or a profile does not ask for decoding
-	out, err := o.Printer(a.Streams)
+	printTo := a.Streams
+	var x *executor
+	if o.exec != "" {
+		x = &executor{line: o.exec, streams: a.Streams}
+		printTo.Out = &x.input
+	}
+	out, err := o.Printer(printTo)
 	if err != nil {
 		return err
 	}
@@ -174,7 +196,10 @@ func (a *app) consume(ctx context.Context, topics []string, o consumeOptions) er
 	if err := position.CheckUnits(o.offset); err != nil {
 		a.Talk("warning: -o: %v", err)
 	}
-	c := &consuming{app: a, o: o, out: out, left: o.number}
+	c := &consuming{app: a, o: o, out: out, exec: x, left: o.number}
+	if err := c.checkOutlet(ctx); err != nil {
+		return endOfConsume(ctx, err)
+	}
 	if o.number == 0 {
 		c.left = -1
 	}

@@ -29,6 +29,19 @@ func (o *consumeOptions) checkShare(span position.OffsetRange) error {
 	return nil
 }
 
+// checkOutlet looks at where a worker's jobs would go.
+func (c *consuming) checkOutlet(ctx context.Context) error {
+	if c.exec != nil {
+		catchBrokenPipes()
+		return c.exec.check(ctx)
+	}
+	if c.o.shareGroup != "" && isPipe(c.app.Streams.Out) {
+		c.app.Talk("warning: stdout is a pipe: a job is accepted as soon as it is in there, also if nobody ever reads it. " +
+			"With --exec COMMAND, a job is accepted when the command has done it")
+	}
+	return nil
+}
+
 // planShare checks that the group can be joined, and gives it a start in the topics that are new to it.
 func (c *consuming) planShare(ctx context.Context, adm *kadm.Client, from position.Point) error {
 	s, err := plan.StandingOf(ctx, adm, c.o.shareGroup)

@@ -34,10 +34,17 @@ func (c *consuming) work(ctx context.Context, opts []kgo.Opt) error {
 	if c.left > 0 {
 		most = min(most, c.left)
 	}
+	if c.exec != nil {
+		most = 1
+	}
 	for ; c.left != 0 && ctx.Err() == nil; most = max(1, c.left/2) {
 		w := &worker{consuming: c}
+		own := slices.Clip(opts)
+		if c.exec != nil {
+			own = append(own, kgo.WithHooks(&w.intake))
+		}
 		var err error
-		w.client, err = kgo.NewClient(append(slices.Clip(opts), kgo.ShareGroup(c.o.shareGroup), kgo.ConsumeTopics(c.chosen...),
+		w.client, err = kgo.NewClient(append(own, kgo.ShareGroup(c.o.shareGroup), kgo.ConsumeTopics(c.chosen...),
 			kgo.ShareMaxRecords(int32(most)), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(takeWait),
 			kgo.ShareAckCallback(w.acks.note))...)
 		if err != nil {
@@ -59,6 +66,7 @@ type worker struct {
 	*consuming
 	client *kgo.Client
 	acks   refusals
+	intake intake // only with --exec
 }
 
 // refusals remembers the first acknowledgement that has failed. The client tells from a goroutine of its own.
@@ -82,14 +90,14 @@ func (r *refusals) take() (first error) {
 
 // take polls once. After an error nobody may poll again: the client would accept what was not written.
 func (w *worker) take(ctx context.Context, most int) error {
-	fetches := w.client.PollRecords(ctx, most)
-	if records := fetches.Records(); len(records) > 0 {
-		stopped := w.writeOut(ctx, records)
+	records, faults := w.poll(ctx, most)
+	if len(records) > 0 {
+		stopped := w.handle(ctx, records)
 		if err := display.CmpOr(stopped, w.confirm(ctx)); err != nil {
 			return err
 		}
 	}
-	for _, e := range fetches.Errors() {
+	for _, e := range faults {
 		switch {
 		case ctx.Err() != nil:
 		case isAltered(e.Err):
@@ -101,6 +109,25 @@ func (w *worker) take(ctx context.Context, most int) error {
 	return nil
 }
 
+func (w *worker) poll(ctx context.Context, most int) ([]*kgo.Record, []kgo.FetchError) {
+	if w.exec != nil {
+		return w.intake.next(ctx, w.client)
+	}
+	fetches := w.client.PollRecords(ctx, most)
+	return fetches.Records(), fetches.Errors()
+}
+
+func (w *worker) handle(ctx context.Context, records []*kgo.Record) error {
+	if w.exec != nil {
+		return w.execute(ctx, records[0]) // it has polled for one
+	}
+	return w.writeOut(ctx, records)
+}
+
+func (w *worker) renewalPause(r *kgo.Record) time.Duration {
+	return max(r.AcquisitionDeadline().Sub(w.app.Streams.Clock.Now())/renewalsPerLock, renewalMin)
+}
+
 // writeOut accepts each record when the kernel has it, and keeps the locks of the others while stdout is slow.
 func (w *worker) writeOut(ctx context.Context, records []*kgo.Record) error {
 	writing, stop := context.WithCancel(context.WithoutCancel(ctx))
@@ -109,7 +136,7 @@ func (w *worker) writeOut(ctx context.Context, records []*kgo.Record) error {
 	go w.write(writing, records, written)
 
 	now := w.app.Streams.Clock
-	every := max(records[0].AcquisitionDeadline().Sub(now.Now())/renewalsPerLock, renewalMin)
+	every := w.renewalPause(records[0])
 	renewal := now.NewTimer(every)
 	defer renewal.Stop()
 	interrupted := ctx.Done()
@@ -169,6 +196,8 @@ func (w *worker) confirm(ctx context.Context) error {
 	case errors.Is(err, kerr.GroupAuthorizationFailed), errors.Is(err, kerr.TopicAuthorizationFailed):
 		return fmt.Errorf("accept records that were printed for share group %s (they will be delivered again): %w",
 			display.Clean(w.o.shareGroup), err)
+	case w.exec != nil:
+		w.app.Talk("the answer for a job is not confirmed (%v); it may be delivered again", err)
 	default:
 		w.app.Talk("records were printed, but their acceptance is not confirmed (%v); they may be delivered again", err)
 	}

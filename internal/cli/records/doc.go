@@ -8,12 +8,12 @@
 //     leaves it only after it was acknowledged. A crash at any point leaves too
 //     much in the file, never too little.
 //  3. consume --group commits a record only after it was written to stdout.
-//     With --share-group it accepts one only then.
+//     With --share-group it accepts one only then, or when the command of --exec has succeeded.
 //     It writes none that it could not decode because the registry was unavailable.
 //
 // # Locks
 //
-// producing.mu, waits.mu, refusals.mu and ledger.mu are leaves; no wait happens under them.
+// producing.mu, waits.mu, refusals.mu, intake.mu and ledger.mu are leaves; no wait happens under them.
 //
 // # File map
 //
@@ -34,6 +34,8 @@
 //	consume_group.go   consume: --group
 //	consume_share.go   consume: --share-group, before it joins
 //	consume_worker.go  consume: --share-group, its records and their locks
+//	consume_exec.go    consume: --exec, a command for each job
+//	consume_intake.go  consume: --exec, one job at a time
 //	consume_committed.go  consume: --read-committed, its end and its waits
 //	consume_decode.go  consume: --decode, and where it stops
 //	consume_types.go   consume: the flags of decoding, .proto files and numbers

@@ -1,0 +1,165 @@
+//go:build unix
+
+package cli_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"holdfast/internal/console/consoletest"
+	"holdfast/internal/ops/lag"
+)
+
+func TestExec(t *testing.T) {
+	t.Parallel()
+	addr := consoletest.Start(t, consoletest.Options{Brokers: 3,
+		Set: append([]string{"group.share.min.record.lock.duration.ms=1000"}, quickGroups...)}).Addresses[0]
+	for name, test := range map[string]func(queue){"status": statusAnswers, "data": jobsAreData, "ahead": nothingIsFetchedAhead,
+		"long": longJobKeepsItsLock, "start": commandCannotStart, "finish": ctrlCLetsItFinish, "stop": secondCtrlCStops,
+		"warning": pipeIsWarnedOf, "guide": execOfTheGuide} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(queue{t, addr, name})
+		})
+	}
+}
+
+func (q queue) awaitFigures(want lag.Queue) {
+	q.t.Helper()
+	await(q.t, fmt.Sprintf("the figures are %+v", want), func() bool {
+		got := q.described().Queue
+		return got.Waiting == want.Waiting && got.InFlight == want.InFlight && got.Accepted == want.Accepted
+	})
+}
+
+func statusAnswers(q queue) {
+	q.fill(2)
+	line := `echo $JOB_TOPIC $JOB_PARTITION $JOB_OFFSET $JOB_DELIVERY_COUNT; [ $JOB_OFFSET$JOB_DELIVERY_COUNT != 01 ] || exit 3`
+	q.run(q.worker("-n", "3", "--exec", line)...).want(q.t, 0, "exit status 3", "status 0 0 1\n", "status 0 0 2\n", "status 0 1 1\n")
+	q.awaitFigures(lag.Queue{Accepted: 2})
+}
+
+func jobsAreData(q queue) {
+	q.fill(0)
+	const text = `$(echo) "; 'x' *`
+	hf(q.t, text+"\nb\n", q.args("produce", q.name, "-k", text)...).want(q.t, 0)
+	q.run(q.worker("-n", "1", "--exec", `printf '%s|' "$JOB_KEY"; cat`)...).want(q.t, 0).prints(q.t, text+"|"+text)
+	q.run(q.worker("-n", "1", "--exec", "cat", "-f", "%o=%v")...).want(q.t, 0).prints(q.t, "1=b")
+	// No variable can hold this key, and the command reads nothing of this value.
+	hf(q.t, strings.Repeat("v", 500_000)+"\n", q.args("produce", q.name, "-k", "a\x00b")...).want(q.t, 0)
+	c := newCall("")
+	c.env = []string{"JOB_KEY=of another job"}
+	if code := c.run(q.t, q.args(q.worker("-n", "1", "--exec", `echo ${JOB_KEY-none}`)...)...); code != 0 || c.out.String() != "none\n" {
+		q.t.Errorf("status %d: %s%s", code, c.out, c.err)
+	}
+	q.awaitFigures(lag.Queue{Accepted: 3})
+}
+
+// A job that a worker has fetched and not begun would come to the next one with a second attempt.
+func nothingIsFetchedAhead(q queue) {
+	const jobs = 60
+	q.run("topic", "create", q.name, "-p", "3").want(q.t, 0)
+	for p := range 3 {
+		hf(q.t, strings.Repeat("j\n", jobs/3), q.args("produce", q.name, "-p", fmt.Sprint(p))...).want(q.t, 0)
+	}
+	for range jobs / 2 {
+		q.run(q.worker("-n", "2", "--exec", "sleep 0.02; printf $JOB_DELIVERY_COUNT")...).want(q.t, 0).prints(q.t, "11")
+	}
+}
+
+// begin starts a worker, and returns when its command has said "begun".
+func (q queue) begin(line string, more ...string) (c *call, end func()) {
+	c, done := newCall(""), make(chan int)
+	go func() { done <- c.run(q.t, q.args(q.worker(append(more, "--exec", line)...)...)...) }()
+	c.out.wait(q.t, "begun")
+	return c, func() {
+		if code := <-done; code != 0 {
+			q.t.Errorf("status %d: %s", code, c.err)
+		}
+	}
+}
+
+func longJobKeepsItsLock(q queue) {
+	q.fill(2)
+	q.run("group", "config", "set", q.name, "share.record.lock.duration.ms=3000").want(q.t, 0)
+	_, end := q.begin("echo begun; sleep 4", "-n", "1")
+	end()
+	if got := q.take("1"); got[0] != [2]int{1, 1} {
+		q.t.Errorf("the next offset and its attempt: %v", got)
+	}
+}
+
+func commandCannotStart(q queue) {
+	q.fill(3)
+	plain := filepath.Join(q.t.TempDir(), "plain")
+	if err := os.WriteFile(plain, nil, 0o600); err != nil {
+		q.t.Fatal(err)
+	}
+	for _, line := range []string{"no-such-program --flag", "./no-such-program", plain, "echo 'open", " "} {
+		q.run(q.worker("--exec", line)...).want(q.t, 2, "--exec")
+	}
+	q.run("consume", q.name, "--exec", "cat").want(q.t, 2, "--share-group")
+	q.run(q.worker("--exec", "true && no-such-program")...).want(q.t, 1, "could not be started", "after attempt 1")
+	if got := fmt.Sprint(q.take("1"), q.take("1")); got != "[[0 2]] [[1 1]]" {
+		q.t.Errorf("offsets and attempts: %s", got)
+	}
+}
+
+func ctrlCLetsItFinish(q queue) {
+	q.fill(3)
+	gate := filepath.Join(q.t.TempDir(), "gate")
+	c, end := q.begin("echo begun; until [ -e " + gate + " ]; do sleep 0.05; done")
+	c.interrupts <- os.Interrupt
+	c.err.wait(q.t, "another Ctrl-C")
+	if err := os.WriteFile(gate, nil, 0o600); err != nil {
+		q.t.Error(err)
+	}
+	end()
+	q.awaitFigures(lag.Queue{Waiting: 2, Accepted: 1})
+}
+
+// A command that ends well because it was told to stop has not done its job.
+func secondCtrlCStops(q queue) {
+	q.fill(3)
+	c, end := q.begin("trap 'exit 0' TERM; echo begun; while :; do sleep 0.05; done")
+	c.interrupts <- os.Interrupt
+	c.err.wait(q.t, "another Ctrl-C")
+	c.interrupts <- os.Interrupt
+	end()
+	q.awaitFigures(lag.Queue{Waiting: 3})
+}
+
+func pipeIsWarnedOf(q queue) {
+	q.fill(4)
+	reader, pipe, err := os.Pipe()
+	if err != nil {
+		q.t.Fatal(err)
+	}
+	defer pipe.Close()
+	to := func(out *os.File, args ...string) result {
+		c := newCall("")
+		return result{code: c.runTo(q.t, out, q.args(q.worker(args...)...)...), err: c.err.String()}
+	}
+	to(pipe, "-n", "1").want(q.t, 0, "warning: stdout is a pipe", "--exec")
+	if said := to(pipe, "-n", "1", "--exec", "cat").err + q.run(q.worker("-n", "1")...).err; said != "" {
+		q.t.Error(said)
+	}
+	if err := reader.Close(); err != nil {
+		q.t.Fatal(err)
+	}
+	to(pipe, "--exec", "cat").want(q.t, 1, "closed pipe", "after attempt 1")
+}
+
+func execOfTheGuide(q queue) {
+	const line = `read n; echo $((n * n))`
+	page, err := os.ReadFile("../../docs/guide/queues.md")
+	if err != nil || !strings.Contains(string(page), "--share-group squares -n 1 --exec '"+line+"'\n4\n") {
+		q.t.Fatalf("the guide has another example: %v", err)
+	}
+	q.fill(0)
+	hf(q.t, "2\n", q.args("produce", q.name)...).want(q.t, 0)
+	q.run(q.worker("-n", "1", "--exec", line)...).want(q.t, 0).prints(q.t, "4\n")
+}
