@@ -81,12 +81,14 @@ func showGroup(r *console.Request) error {
 	v.Positions, v.Pager = console.Paginate(r, positions)
 	query := "?name=" + url.QueryEscape(name)
 	template := "group"
+	actions := []console.Link{{Title: "Move offsets", URL: "/change/move-group" + query},
+		{Title: "Delete", URL: "/change/delete-group" + query, Class: "danger"}}
 	if e.IsShare() {
 		template = "queue"
+		actions = slices.Insert(actions, 0, console.Link{Title: "Resend dead letters", URL: "/change/resend-letters" + query})
 	}
 	return r.Render(console.Page{Title: display.Clean(name), Template: template, Data: v, Section: listURL, Live: every,
-		Actions: []console.Link{{Title: "Move offsets", URL: "/change/move-group" + query},
-			{Title: "Delete", URL: "/change/delete-group" + query, Class: "danger"}}})
+		Actions: actions})
 }
 
 func explain(ctx context.Context, s lag.Source, name string) (*explained, error) {

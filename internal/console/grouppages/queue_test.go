@@ -24,7 +24,7 @@ func TestPages_ShowAQueue(t *testing.T) {
 		return err == nil
 	})
 	const page = "/group?name=workers"
-	d.shows(page, "nobody takes 10 records", "Oldest job 10 d", "none: records that fail are given up")
+	d.shows(page, "nobody takes 10 records", "Oldest job 10 d", "none: records that fail are given up", "Resend dead letters")
 
 	cl := d.client(kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"), kgo.ShareMaxRecords(3), kgo.ShareMaxRecordsStrict())
 	// The third record stays in the client. A poll that empties its buffer may start another fetch before it returns.

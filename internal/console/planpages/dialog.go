@@ -1,6 +1,7 @@
 package planpages
 
 import (
+	"cmp"
 	"embed"
 	"net/http"
 	"slices"
@@ -28,6 +29,7 @@ func Pages() console.Family {
 		"/change/undelete-topic": undeleteTopic,
 		"/change/move-group":     moveGroup,
 		"/change/delete-group":   deleteGroup,
+		"/change/resend-letters": resendLetters,
 	} {
 		serve := func(r *console.Request) error {
 			d, err := open(r)
@@ -62,8 +64,9 @@ type proposal struct {
 	loses   bool   // the button is red
 	retype  string // what has to be typed to confirm; empty: nothing
 	make    func() error
-	next    string // where the browser goes afterwards
-	done    string // what it is told there
+	next    string  // where the browser goes afterwards
+	done    string  // what it is told there
+	told    *string // instead of done, where only make knows that
 }
 
 // view is what the templates of a dialog get.
@@ -129,7 +132,7 @@ func (d dialog) serve(r *console.Request) error {
 	if err := p.make(); err != nil {
 		return err
 	}
-	return r.Redirect(p.next, p.done)
+	return r.Redirect(p.next, cmp.Or(display.Deref(p.told), p.done))
 }
 
 func (p proposal) refuses(grown []plan.Kind, typed string) refusal {

@@ -127,7 +127,7 @@ func TestForms(t *testing.T) {
 	all := start(t, consoletest.Options{})
 	for name, test := range map[string]func(desk){"create": creation, "retention": retention, "compaction": compaction,
 		"delete topic": topicDeletion, "move": move, "delete group": groupDeletion, "members": members, "sizes": unevenSizes,
-		"share group": shareGroup} {
+		"share group": shareGroup, "resend": resending} {
 		t.Run(name, func(t *testing.T) { test(desk{all.Cluster, t, all.b}) })
 	}
 }
@@ -299,6 +299,33 @@ func shareGroup(d desk) {
 	d.done(d.get("/change/move-group?name=workers&plan&to=start", "read 2 records again", "upper bounds"), "", "/group")
 	d.done(d.get("/change/delete-group?name=workers", "share group, with 3 unfinished records"), "", "/groups")
 	d.want(d.b.Get("/change/delete-group?name=workers"), http.StatusNotFound)
+}
+
+func resending(d desk) {
+	d.topic("tasks")
+	d.topic("more-tasks")
+	d.topic("dlq.tasks")
+	d.commit("doers", "tasks", 0)
+	d.commit("watchers", "tasks", 0)
+	post := func(topic, offset string, value []byte) {
+		r := &kgo.Record{Topic: "dlq.tasks", Value: value}
+		for name, told := range map[string]string{"group": "doers", "topic": topic, "partition": "0", "offset": offset} {
+			r.Headers = append(r.Headers, kgo.RecordHeader{Key: "__dlq.errors." + name, Value: []byte(told)})
+		}
+		d.must(d.Client.ProduceSync(d.t.Context(), r).FirstErr())
+	}
+	post("tasks", "0", []byte("v"))
+	post("tasks", "1", nil)
+	const form = "/change/resend-letters?name=doers"
+	d.get(form, "Failed since")
+	d.want(d.b.Get(form+"&plan&since=then"), http.StatusUnprocessableEntity, "is not a time")
+	shown := d.get(form+"&plan&from=dlq.tasks", "sends 1 job again", "watchers", "no key, value", "group resend doers --from dlq.tasks")
+	post("more-tasks", "0", []byte("v"))
+	d.done(d.want(d.confirm(shown, ""), http.StatusConflict, grown, "more-tasks"), "", "/group")
+	d.get(form+"&plan&from=dlq.tasks", "There is nothing to send", "Sent before: 2")
+	if ends, err := d.Admin.ListEndOffsets(d.t.Context(), "tasks"); err != nil || ends["tasks"][0].Offset != 1 {
+		d.t.Errorf("%v, %v", ends, err)
+	}
 }
 
 func members(d desk) {

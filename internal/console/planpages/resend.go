@@ -1,0 +1,68 @@
+package planpages
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"holdfast/internal/console"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/resend"
+	"holdfast/internal/ops/scan"
+)
+
+// resendLimits keep a page within some 10 MB of the broker's memory, beside a batch and a lot.
+var resendLimits = resend.Limits{Letters: 100_000, Unpacked: scan.UnpackedMax}
+
+type resendForm struct {
+	resend.Words
+	Escaped, Topic string
+}
+
+type resendPlan struct {
+	resend.Report
+	Named []resend.Left
+	Pager console.Pager
+}
+
+func resendLetters(r *console.Request) (dialog, error) {
+	s, err := standingOf(r)
+	field := func(name string) string { return strings.TrimSpace(r.URL.Query().Get(name)) }
+	f := resendForm{Escaped: url.QueryEscape(s.Group), Topic: field("topic"),
+		Words: resend.Words{From: field("from"), Since: field("since"), Until: field("until"), Cause: field("cause")}}
+	if f.Topic != "" {
+		f.Topics = []string{f.Topic}
+	}
+	return dialog{title: "Resend the dead letters of " + display.Clean(s.Group), section: groupsURL, back: console.GroupURL(s.Group),
+		name: "resend", group: s.Group, form: f, propose: func() (proposal, error) { return proposeResend(r, s.Group, f.Words) }}, err
+}
+
+func proposeResend(r *console.Request, group string, words resend.Words) (proposal, error) {
+	order, err := words.Order(group, r.Conn.Clock.Now())
+	if err != nil {
+		return proposal{}, err
+	}
+	order.Limits = resendLimits
+	line := words.Command(group)
+	p, err := resend.Prepare(r.Context(), r.Conn, order)
+	if errors.Is(err, resend.ErrTooMany) || r.Context().Err() != nil {
+		return proposal{}, failure.WithFix(errors.New("the letters are too many for a page, or take too long to read"), "Use `%s`.", line)
+	}
+	if err != nil {
+		return proposal{}, err
+	}
+	shown := resendPlan{Report: p.Report}
+	shown.Named, shown.Pager = console.Paginate(r, p.LeftLetters)
+	told := new(string)
+	return proposal{plan: shown, kinds: p.Kinds(), command: line, button: "Send the jobs", next: console.GroupURL(group), told: told,
+		make: func() error {
+			done, err := p.Send(r.Context())
+			*told = fmt.Sprintf("%d job(s) were sent, and %d letter(s) are left.", done.Jobs, done.Left)
+			if err == nil && (done.Left > p.Left || len(done.Unread) > len(p.Unread)) {
+				err = errors.New("some letters of the plan could not be sent")
+			}
+			return failure.WithFix(err, "%s Repeat it to go on, or use `%s`, which has no time limit and names each cause.", *told, line)
+		}}, nil
+}
