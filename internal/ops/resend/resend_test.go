@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"holdfast/internal/console/consoletest"
 	"holdfast/internal/ops"
@@ -477,4 +478,41 @@ func TestSend_OutlastsABrokerThatStops(t *testing.T) {
 		t.Error(summary(done))
 	}
 	o.wantJobs(o.jobs, values...)
+}
+
+func TestSend_NeedsTheRightsOfTheReference(t *testing.T) {
+	c := consoletest.Start(t, consoletest.Options{Secure: true, Set: []string{"offsets.topic.num.partitions=1"}})
+	c.AddUser("olga")
+	o := office{c, t, "jobs", "dlq.jobs", c.Client}
+	for _, topic := range []string{o.jobs, o.dlq, "secret"} {
+		o.create(topic, 1)
+	}
+	o.post(o.letter(0, "a", "topic", "secret"), o.letter(0, "b"))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses...), kgo.SASL(plain.Auth{User: "olga", Pass: consoletest.Password}.AsMechanism()))
+	o.must(err)
+	defer cl.Close()
+	send := func() (resend.Report, error) {
+		p, err := resend.Prepare(t.Context(), &ops.Conn{Client: cl, Clock: clock.Real{}}, resend.Order{Group: group, From: o.dlq})
+		if err != nil {
+			return resend.Report{}, err
+		}
+		return p.Send(t.Context())
+	}
+	allow := func(topic string, rights ...kadm.ACLOperation) {
+		_, err := o.Admin.CreateACLs(t.Context(),
+			kadm.NewACLs().Allow("User:olga").AllowHosts().Topics(topic).ResourcePatternType(kadm.ACLPatternLiteral).Operations(rights...))
+		o.must(err)
+	}
+	allow(o.jobs, kadm.OpWrite)
+	allow("secret", kadm.OpRead)
+	allow(o.dlq, kadm.OpRead)
+	for _, right := range []kadm.ACLOperation{kadm.OpRead, kadm.OpCreate, kadm.OpWrite} {
+		if done, err := send(); !errors.Is(err, kerr.TopicAuthorizationFailed) || done.Jobs > 0 {
+			t.Fatalf("without %v: %s, %v", right, summary(done), err)
+		}
+		allow(resend.LedgerOf(o.dlq), right)
+	}
+	if done, err := send(); err != nil || summary(done) != "1 sent, 0 before, 0 twice, 0 unpicked, 0 refused" {
+		t.Errorf("%s, %v", summary(done), err)
+	}
 }

@@ -1,0 +1,113 @@
+//go:build unix
+
+package cli_test
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/console/consoletest"
+	"holdfast/internal/ops/lag"
+	"holdfast/internal/ops/resend"
+)
+
+func TestDeadLetters_TheGuide(t *testing.T) {
+	t.Parallel()
+	p := patient{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
+	p.run("topic create jobs -p 1").want(t, 0)
+	p.run("group seek audit --topic jobs --to start --execute").want(t, 0)
+	p.produce("jobs", "2\nseven\n3\n").want(t, 0)
+	g := readGuide(p, "dead-letters.md")
+	g.here = strings.NewReplacer("127.0.0.1:9092", p.Addresses[0])
+	g.run(2)
+	work := func(line, n string) result {
+		return hf(t, "", "consume", "jobs", "--share-group", "workers", "--exec", line, "-n", n, "-b", p.Addresses[0])
+	}
+	work("grep -q '[0-9]'", "7").want(t, 0, "released after attempt 5")
+	p.awaitSays("group describe workers -O jsonl", `"dead_letters":1`)
+	g.run(3)
+	work("cat", "1").want(t, 0).prints(t, "seven")
+	done := decoded[resend.Report](t, p.run("group resend workers -O json").want(t, 0))
+	if done.Jobs != 0 || done.SentBefore != 1 {
+		t.Errorf("%+v", done)
+	}
+}
+
+// A job that was sent back and fails again goes again, also from a topic that the group no longer has.
+func TestDeadLetters_AgainAndAgain(t *testing.T) {
+	t.Parallel()
+	q := queue{t, broker(t), "again"}
+	q.fill(1)
+	q.run("group", "resend", q.name).want(t, 1, "--from")
+	q.run("topic", "create", "dlq.again", "--set", "errors.deadletterqueue.group.enable=true").want(t, 0)
+	q.run("group", "config", "set", q.name, "errors.deadletterqueue.topic.name=dlq.again").want(t, 0)
+	q.answer(kgo.AckReject).Close()
+	q.run("group", "resend", q.name).want(t, 2, "To send:         1", "--yes")
+	for _, wrong := range []string{"--since=", "--topic=", "--cause=bored", "--until=yesterday", "--since=1700000000"} {
+		q.run("group", "resend", q.name, "-y", wrong).want(t, 2)
+	}
+	q.run("group", "resend", q.name, "-y", "--cause", "exhausted").want(t, 0, "Not picked:      1")
+	q.run("group", "resend", q.name, "-y", "--since", "-2h", "--until", "-1h").want(t, 0, "Not picked:      1")
+	q.run("group", "resend", q.name, "-y", "--topic", "other").want(t, 0, "Not picked:      1")
+	q.run("group", "resend", q.name, "-y", "--topic", q.name, "--cause", "rejected", "--since", "-1h").want(t, 0, "sent 1 job(s)")
+	q.run(q.worker("--exec", "false", "-n", "5")...).want(t, 0)
+	await(t, "the second letter is written", func() bool { return q.described().Queue.DeadLetters == 2 })
+	q.run("group", "config", "set", q.name, "--delete", "errors.deadletterqueue.topic.name").want(t, 0)
+	q.run("group", "resend", q.name, "-y", "--from", "dlq.again", "--cause", "exhausted").want(t, 0, "sent 1 job(s)")
+	q.wantFigures(lag.Queue{Waiting: 1, DeadLetters: 2})
+
+	q.run("group", "config", "set", q.name, "errors.deadletterqueue.topic.name=dlq.again",
+		"errors.deadletterqueue.copy.record.enable=false").want(t, 0)
+	q.run(q.worker("--exec", "false", "-n", "5")...).want(t, 0)
+	await(t, "the third letter is written", func() bool { return q.described().Queue.DeadLetters == 3 })
+	q.run("group", "resend", q.name, "-y").want(t, 11, "Sent before:     2", "no-body")
+}
+
+func TestDeadLetters_ATopicThatRefusesIsNamedWithItsCure(t *testing.T) {
+	t.Parallel()
+	p := patient{consoletest.Start(t, consoletest.Options{Set: quickGroups}), t}
+	p.run("topic create dlq.bad --set cleanup.policy=compact --set durability=page-cache").want(t, 0)
+	const set = "group config set workers errors.deadletterqueue.topic.name=dlq.bad"
+	said := p.run(set+" --dry-run").want(t, 0, "does not take them", "compacted", "power cut").err
+	for _, cure := range regexp.MustCompile("`holdfast (.*)`").FindAllStringSubmatch(said, -1) {
+		p.run(cure[1]).want(t, 0)
+	}
+	if r := p.run(set).want(t, 0); strings.Contains(r.err, "warning") {
+		t.Errorf("after the cures: %s", r.err)
+	}
+	p.run("group seek workers --share --topic dlq.bad --to start --execute").want(t, 0)
+	p.run(set).want(t, 0, "round for ever")
+}
+
+func TestDeadLetters_AMirrorIsNamed(t *testing.T) {
+	t.Parallel()
+	s := startSites(t, 1)
+	s.old.run("topic create dlq.jobs --set errors.deadletterqueue.group.enable=true").want(t, 0)
+	s.new.mirror("create old --topics dlq.jobs --yes").want(t, 0)
+	s.new.Await("the mirror is named", func() bool {
+		return strings.Contains(s.new.run("group config set workers errors.deadletterqueue.topic.name=dlq.jobs").err, "it is a mirror")
+	})
+}
+
+func TestDeadLetters_TheFixInTheDoctorsGuide(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/guide/doctor.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	row := regexp.MustCompile("(?m)^\\| `no-dead-letters` (.*)").FindSubmatch(page)[1]
+	q := queue{t, broker(t), "doctored"}
+	q.fill(1)
+	for _, fix := range regexp.MustCompile("`(.*?)`").FindAllSubmatch(row, -1) {
+		line := strings.NewReplacer("dlq.T", "dlq.doctored", " G ", " doctored ").Replace(string(fix[1]))
+		if r := q.run(strings.Fields(line)...).want(t, 0); strings.Contains(r.err, "will refuse") {
+			t.Fatal(r.err)
+		}
+	}
+	q.answer(kgo.AckReject).Close()
+	q.wantFigures(lag.Queue{DeadLetters: 1})
+}
