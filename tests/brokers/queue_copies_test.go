@@ -1,11 +1,19 @@
 package brokers_test
 
 import (
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/config"
+	"holdfast/internal/coordinator/queue"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
 )
 
 // workSome leaves the jobs 2 and 5 to 9 unfinished.
@@ -76,5 +84,87 @@ func TestQueue_IsRestoredWithItsStartOffset(t *testing.T) {
 		b.gets(20, "2-9x1")
 		b.partition = 1
 		b.gets(20, "0-2x1")
+	})
+}
+
+// wantSettings compares those that a group has of its own.
+func (f *txnFlock) wantSettings(group, want string) {
+	f.t.Helper()
+	q := &kmsg.DescribeConfigsRequest{Resources: []kmsg.DescribeConfigsRequestResource{{ResourceName: group,
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig}}}
+	var own []string
+	for _, c := range request[*kmsg.DescribeConfigsResponse](f.t, f.admin, q).Resources[0].Configs {
+		if c.Source == kmsg.ConfigSourceGroupConfig {
+			own = append(own, c.Name+"="+*c.Value)
+		}
+	}
+	if slices.Sort(own); strings.Join(own, " ") != want {
+		f.t.Errorf("group %s has the settings %q, want %q", group, own, want)
+	}
+}
+
+func TestQueue_AStandbyKeepsDeadLettersAndPauses(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startSites(t, 1, 1)
+		s.topic("jobs", 1)
+		s.topic("other", 1)
+		there, here := yardOf(s.there), yardOf(s.here)
+		there.createLetters(1)
+		there.setGroup(config.DeadLetterTopicKey, "dlq.work")
+		there.setGroup(config.ShareBackoffKey, "1")
+		there.workSome()
+		here.setGroup(config.ShareDeliveryLimitKey, "2")
+		s.there.seek("stranger", "other", 0)
+		for _, group := range []string{"stranger", "unborn"} {
+			there.alter(kmsg.ConfigResourceTypeGroupConfig, group, config.GroupSessionKey, "50000")
+		}
+		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: "jobs"})
+		s.awaitRounds()
+		if status := s.status(); len(status.Unsettled) != 1 || !strings.Contains(status.Unsettled[0].Text, "dlq.work is not here") ||
+			status.Window == mirrorcall.Never {
+			t.Errorf("without the dead letter topic: %+v, and the window is %v", status.Unsettled, status.Window)
+		}
+		there.setGroup(config.ShareBackoffKey, "20000")
+		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: `jobs|dlq\..*`})
+		s.awaitRounds()
+		here.wantSettings("work",
+			"errors.deadletterqueue.topic.name=dlq.work share.auto.offset.reset=earliest share.retry.backoff.ms=20000")
+		here.wantSettings("unborn", "consumer.session.timeout.ms=50000")
+		here.wantSettings("stranger", "")
+		if notes := s.status().Unsettled; len(notes) > 0 {
+			t.Errorf("%+v", notes)
+		}
+		if err := s.promote(mirrorcall.Promotion{All: true, Force: true}); err != nil {
+			t.Fatal(err)
+		}
+		b := here.hire("b")
+		b.gets(2, "2-3x1")
+		b.says(queue.Reject, 2, 2, kafka.ErrNone)
+		b.says(queue.Release, 3, 3, kafka.ErrNone)
+		b.gets(2, "4-5x1")
+		here.wantFigures("start 3, waiting 5, in flight 2, letters 1")
+	})
+}
+
+func TestQueue_MovesWithTheSettingsThatItLacks(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := newSites(t, 1, 1)
+		s.there.extra = append(s.there.extra, setting("group.share.min.record.lock.duration.ms", "1000"))
+		s.there.begin()
+		s.here.begin()
+		s.topic("jobs", 1)
+		there, here := yardOf(s.there), yardOf(s.here)
+		there.setGroup(config.ShareLockKey, "5000")
+		there.setGroup(config.ShareDeliveryLimitKey, "3")
+		there.setGroup(config.ShareBackoffKey, "1000")
+		there.workSome().beat(-1)
+		here.setGroup(config.ShareDeliveryLimitKey, "9")
+		s.mirror("jobs")
+		m := s.moveGroup("work")
+		if said := fmt.Sprint(m.Settings.Left); m.Error != nil || len(m.Settings.Set) != 2 ||
+			!strings.Contains(said, "limit stays 9") || !strings.Contains(said, "lock.duration.ms is not copied") {
+			t.Errorf("%+v: %+v", m, m.Settings)
+		}
+		here.wantSettings("work", "share.auto.offset.reset=earliest share.delivery.count.limit=9 share.retry.backoff.ms=1000")
 	})
 }

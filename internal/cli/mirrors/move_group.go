@@ -3,20 +3,24 @@ package mirrors
 import (
 	"context"
 	"fmt"
+	"maps"
+	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 )
 
-const moveGroupLong = `Copy the offsets of groups from the source, so that consumers can move before the producers do.
-Stop the consumers, run the command, and start them with the address of this cluster. They go on
-in the mirrors, and skip or repeat no record.
+const moveGroupLong = `Copy the offsets and settings of groups from the source, so that consumers can move before the
+producers do. Stop the consumers, run the command, and start them with the address of this cluster.
+They go on in the mirrors, and skip or repeat no record.
 
 A group must have no members in either cluster. Offsets are only raised, so the command cannot
 rewind a group that has moved already. "mirror promote" moves the groups that are left.`
@@ -114,15 +118,33 @@ func writeMoves(p *page, moves []cutover.Move, wide bool) {
 
 // writeChanges has a line for every changed offset, however many they are, unless an earlier plan has shown it.
 func writeChanges(p *page, moves, shown []cutover.Move) {
-	said := map[string][]cutover.Change{}
+	said := map[string]cutover.Move{}
 	for _, m := range shown {
-		said[m.Group] = m.Changes
+		said[m.Group] = m
 	}
 	for _, m := range moves {
 		for _, c := range m.Changes {
-			if m.Error == nil && !slices.Contains(said[m.Group], c) {
+			if m.Error == nil && !slices.Contains(said[m.Group].Changes, c) {
 				p.Line("group %s: %s", m.Group, c)
 			}
+		}
+		if m.Error == nil && m.Settings != nil && !reflect.DeepEqual(m.Settings, said[m.Group].Settings) {
+			writeSettings(p, *m.Settings)
+		}
+	}
+}
+
+func writeSettings(p *page, list ...mirrorcall.Settled) {
+	for _, settled := range list {
+		var set []string
+		for _, key := range slices.Sorted(maps.Keys(settled.Set)) {
+			set = append(set, key+"="+settled.Set[key])
+		}
+		if len(set) > 0 {
+			p.Line("group %s gets the settings %s", settled.Group, strings.Join(set, " "))
+		}
+		for _, why := range settled.Left {
+			p.Line("warning: group %s: %s", settled.Group, why.Text)
 		}
 	}
 }

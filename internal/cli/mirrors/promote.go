@@ -201,6 +201,7 @@ func (o *promote) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 	writeChanges(p, plan.Raised, nil)
 	if !plan.IsDue() {
 		writeMoves(p, plan.Groups, wide)
+		writeSettings(p, plan.Settings...)
 		return
 	}
 	var rows [][]any
@@ -225,6 +226,7 @@ func (o *promote) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 		p.Line("group %s, %s-%d: %s", n.Group, n.Topic, n.Partition, n.Text)
 	}
 	writeMoves(p, plan.Groups, wide)
+	writeSettings(p, plan.Settings...)
 	writeBorder(p, plan.Border, wide)
 	if plan.Unmirrored.Count > 0 {
 		p.Line("warning: %s. %s.", unmirroredText(plan.Unmirrored), cutover.CopyMore(o.name, ""))
@@ -266,6 +268,9 @@ func (o *promote) writeLoss(p *page, plan cutover.PromotionPlan) {
 
 func (o *promote) writeResult(p *page, plan cutover.PromotionPlan, shown []cutover.Move) {
 	writeChanges(p, plan.Raised, shown)
+	for _, settled := range plan.Settings { // workers are about to start
+		writeSettings(p, mirrorcall.Settled{Group: settled.Group, Left: settled.Left})
+	}
 	for _, m := range plan.Raised {
 		if m.Error != nil {
 			p.Line("warning: group %s may stand below the start of a log. Stop its consumers, and run the command again.", m.Group)

@@ -83,6 +83,9 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 			}
 			writeLink(p, l, asked)
 			writeOmitted(p, l, wide)
+			for _, n := range told.Links[i].Unsettled {
+				p.Line("warning: group %s: %s", n.Group, n.Text)
+			}
 			if wide {
 				writePartitions(p, told.Links[i])
 			}

@@ -138,6 +138,8 @@ func (s *Service) askSource(ctx context.Context, call mirrorcall.Call, submit Su
 		a.Writers = from.Writers(ctx, counts)
 	case mirrorcall.AskAccess:
 		a.Access, err = from.Access(ctx)
+	case mirrorcall.Settle:
+		a.Settled, err = s.settleMoved(ctx, from, call, submit)
 	case mirrorcall.Create:
 		a.Results, err = s.create(ctx, from, call, submit)
 	case mirrorcall.Stand:

@@ -32,6 +32,7 @@
 //	late.go      records that only the source has after a promotion
 //	save.go      appending those here
 //	groups.go    committing offsets of groups here
+//	group_settings.go their settings
 //	positions.go reading them, also in mirrors that were deleted
 //	verify.go    digests of both sides, for mirror verify
 //	returns.go   the stored steps of a way back

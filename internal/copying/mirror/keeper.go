@@ -142,9 +142,9 @@ func (k *keeper) round(ctx context.Context, from Source, l meta.Link) (listed []
 			if err = k.readOffsetsAgain(ctx, from, &r); err != nil {
 				break
 			}
-			uncommitted := k.commit(ctx, &r)
+			copied, uncommitted := k.commit(ctx, &r)
 			listed = distinct(slices.Concat(listed, r.Listed(), uncommitted))
-			notes := slices.Concat(listed, r.Limited())
+			notes := slices.Concat(listed, r.Limited(), k.followSettings(ctx, from, r.Groups(), copied))
 			if err = k.storeOmitted(ctx, l, notes); err == nil {
 				err = k.storeCovered(ctx, l, seen, notes)
 			}
@@ -223,8 +223,8 @@ func (k *keeper) await(ctx context.Context, r *rounds.Round, l meta.Link, pause 
 	return nil
 }
 
-// commit copies the offsets that differ here, also downwards, and returns the groups that it could not copy.
-func (k *keeper) commit(ctx context.Context, r *rounds.Round) (listed []mirrorcall.Note) {
+// commit copies the offsets that differ here, also downwards, and returns the groups that it has copied, and the others.
+func (k *keeper) commit(ctx context.Context, r *rounds.Round) (copied []string, listed []mirrorcall.Note) {
 	now := k.s.o.Clock.Now()
 	call := mirrorcall.Call{Kind: mirrorcall.CopyGroups, Link: k.name, Renew: now.Sub(k.renewedAt) >= renewEvery}
 	if call.Renew {
@@ -241,7 +241,9 @@ func (k *keeper) commit(ctx context.Context, r *rounds.Round) (listed []mirrorca
 	for _, moved := range k.s.commit(ctx, call) {
 		if moved.Error != nil {
 			listed = append(listed, mirrorcall.Note{Group: moved.Group, Partition: -1, Error: *moved.Error})
+			continue
 		}
+		copied = append(copied, moved.Group)
 	}
-	return listed
+	return copied, listed
 }

@@ -28,6 +28,10 @@ type Source interface {
 	Offsets(ctx context.Context, mark source.Mark, topics map[string]int) (source.Offsets, error)
 	// Groups have their offsets; none stands for all. Exact ones also have their members, and no offset of an open transaction.
 	Groups(ctx context.Context, names []string, exact bool) ([]source.Group, error)
+	// GroupsWithSettings lists those that have any of their own, whether or not they exist.
+	GroupsWithSettings(ctx context.Context) ([]string, error)
+	// GroupSettings has an entry for each name.
+	GroupSettings(ctx context.Context, names []string) map[string]source.GroupSettings
 	Sizes(ctx context.Context, topics map[string]int) (map[string]int64, error)
 	Writers(ctx context.Context, topics map[string]int) map[string]source.Writers
 	Access(ctx context.Context) (source.Access, error)

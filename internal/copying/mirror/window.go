@@ -25,10 +25,15 @@ func (s *Service) fillWindow(status *mirrorcall.Status, image *meta.Image, l *me
 	for o := range image.Omissions(l.Name) {
 		note := mirrorcall.Note{Topic: o.Topic, Partition: o.Partition, Group: o.Group,
 			Error: source.Error{Cause: source.Cause(o.Cause), Text: o.Text}}
-		if note.Cause == mirrorcall.Limited {
+		switch note.Cause {
+		case mirrorcall.Limited:
 			status.Limited = append(status.Limited, note)
-		} else if stored++; !o.Gone {
-			status.Omitted = append(status.Omitted, mirrorcall.Omitted{For: age(o.Since, now), Note: note})
+		case mirrorcall.Unsettled:
+			status.Unsettled = append(status.Unsettled, note)
+		default:
+			if stored++; !o.Gone {
+				status.Omitted = append(status.Omitted, mirrorcall.Omitted{For: age(o.Since, now), Note: note})
+			}
 		}
 	}
 	status.Window = Window(l, now)
@@ -62,9 +67,10 @@ func (k *keeper) storeOmitted(ctx context.Context, l meta.Link, listed []mirrorc
 	image := k.s.o.Quorum.Image()
 	var news []controller.Omitted
 	for _, n := range listed {
+		isRemark := n.Cause == mirrorcall.Limited || n.Cause == mirrorcall.Unsettled
 		x := controller.Omitted{Subject: subjectOf(n), Cause: string(cmp.Or(n.Cause, source.Failed)), Text: fitted(n.Text),
-			Gone: n.Cause == source.Missing && n.Partition < 0 && n.Group == "" || n.Cause == mirrorcall.Limited}
-		if o := image.Omission(l.Name, x.Subject); o == nil || o.Cause != x.Cause || n.Cause == mirrorcall.Limited && o.Text != x.Text {
+			Gone: n.Cause == source.Missing && n.Partition < 0 && n.Group == "" || isRemark}
+		if o := image.Omission(l.Name, x.Subject); o == nil || o.Cause != x.Cause || isRemark && o.Text != x.Text {
 			news = append(news, x)
 		}
 	}

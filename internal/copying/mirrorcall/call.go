@@ -32,6 +32,7 @@ const (
 	Stand      Kind = "standby"     // Pattern, Throttle
 	Throttle   Kind = "throttle"    // Throttle
 	MoveGroups Kind = "move-groups" // Commits, DryRun: Moved. It only raises offsets
+	Settle     Kind = "settle"      // Groups, All, DryRun: Settled. It gives groups the source's settings that they lack
 	Promote    Kind = "promote"     // Promotion: Results
 	StepBack   Kind = "step-back"   // Step
 	Remove     Kind = "remove"
@@ -75,6 +76,7 @@ type Call struct {
 	Step      *ReturnStep    `json:"step,omitzero"`
 	Losses    []Loss         `json:"losses,omitzero"`
 	Renew     bool           `json:"renew,omitzero"` // commits offsets that are here already, too
+	All       bool           `json:"all,omitzero"`   // also the groups that have settings at the source, and no offset yet
 	DryRun    bool           `json:"dry_run,omitzero"`
 }
 
@@ -115,6 +117,7 @@ type Answer struct {
 	Results   []Result                     `json:"results,omitzero"`
 	Positions []Position                   `json:"positions,omitzero"`
 	Moved     []Moved                      `json:"moved,omitzero"`
+	Settled   []Settled                    `json:"settled,omitzero"`
 	Saving    Saving                       `json:"saving,omitzero"`
 	Work      Work                         `json:"work,omitzero"`
 	Watch     Watch                        `json:"watch,omitzero"`
@@ -138,4 +141,12 @@ type Moved struct {
 	// OtherMetadata are offsets that were here already with other metadata, which stays.
 	OtherMetadata []source.Commit `json:"other_metadata,omitzero"`
 	Error         *source.Error   `json:"error,omitzero"`
+}
+
+// Settled is what has become of the settings of a group, or would.
+type Settled struct {
+	Group string            `json:"group"`
+	Set   map[string]string `json:"set,omitzero"`
+	// Left is what the group does not have here as it has it at the source.
+	Left []source.Error `json:"left,omitzero"`
 }

@@ -108,6 +108,9 @@ const Crowded source.Cause = "crowded"
 // Limited is the cause of a note about an offset of a group that a round has lowered to the end of its partition.
 const Limited source.Cause = "limited"
 
+// Unsettled is the cause of a note about a group whose settings are not those of the source.
+const Unsettled source.Cause = "group-settings"
+
 // Omitted is something that the last round of a standby does not vouch for.
 type Omitted struct {
 	Note
@@ -163,6 +166,8 @@ type Status struct {
 	Omitted []Omitted `json:"omitted,omitzero"`
 	// Limited are the offsets that its last round has lowered. They do not widen the window.
 	Limited []Note `json:"limited,omitzero"`
+	// Unsettled are the groups that would work otherwise here than at the source. Nor do they.
+	Unsettled []Note `json:"unsettled,omitzero"`
 	// Rest is the window of what is not omitted, while Window is Never; 0: there is none.
 	Rest time.Duration `json:"rest_window_ns,omitzero"`
 	// Stale: the broker that answers has not heard whether its metadata is current, so it states no window.

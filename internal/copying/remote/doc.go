@@ -5,6 +5,7 @@
 //	client.go   connections, logins, and the causes of errors
 //	cluster.go  topics, their settings, offsets and sizes
 //	groups.go   groups and their offsets
+//	group_settings.go their settings
 //	access.go   ACLs, users and quotas
 //	reader.go   fetches from one broker, in a session
 //	shares.go   share groups, and their start offsets

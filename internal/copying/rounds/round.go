@@ -111,6 +111,9 @@ func (r *Round) TookOffsets(groups []source.Group) { r.groups, r.step = groups, 
 // Followed ends FollowTopics, with the mirrors whose topics the source has.
 func (r *Round) Followed(topics []Topic) { r.topics, r.step = topics, ReadEnds }
 
+// Groups are those that TookOffsets was told.
+func (r *Round) Groups() []source.Group { return r.groups }
+
 // Topics are those that Followed was told.
 func (r *Round) Topics() []Topic { return r.topics }
 

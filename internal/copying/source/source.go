@@ -115,6 +115,12 @@ type Group struct {
 	Pending []string `json:"pending,omitzero"`
 }
 
+// GroupSettings are those that a group has of its own.
+type GroupSettings struct {
+	Values map[string]string
+	Error  *Error // they are not known
+}
+
 // Writers is what a source remembers of who has written to a topic. It keeps no trace of a producer without idempotence,
 // and does not know to which group a producer belongs.
 type Writers struct {

@@ -282,8 +282,9 @@ func (r *Report) ofGroups(groups []source.Group, topics []string, here map[strin
 	}
 	r.addIfAny(Finding{Level: Problem, About: "groups", Text: "the source does not tell their offsets", Names: hidden,
 		Cure: "Give the link's user DESCRIBE on all groups at the source"})
-	r.addIfAny(Finding{Level: Warning, About: "groups", Text: "of these share groups only the start offsets are copied", Names: sharing,
-		Cure: "Give each its dead letter topic and its other settings here, with `holdfast group config set`, before its workers move"})
+	r.addIfAny(Finding{Level: Warning, About: "groups", Names: sharing,
+		Text: "of these share groups the start offsets and settings are copied, so jobs that were finished out of order come again",
+		Cure: "Copy their dead letter topics too. Those take letters once they are promoted"})
 	r.addIfAny(Finding{Level: Warning, About: "groups", Text: "their offsets have more metadata than the default allows", Names: wordy,
 		Cure: "Give offset.metadata.max.bytes here the value that it has at the source"})
 	r.addIfAny(Finding{Level: Problem, About: "groups", Text: "these are streams groups", Names: streams, Cure: StreamsCure})

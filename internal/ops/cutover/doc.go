@@ -26,6 +26,7 @@
 //	losses.go     stored ranges: accepting them, and saving late records
 //	tally.go      judges the digests of one partition
 //	groups.go     moves the offsets of groups
+//	group_settings.go and their settings
 //	history.go    up to where an offset means the same on both sides
 //	starts.go     raises them to the starts after a promotion by force
 //	positions.go  the offsets in deleted mirrors: for a new copy, or for the source

@@ -30,6 +30,8 @@ type Move struct {
 	Left []string `json:"left,omitzero"`
 	// Changes are all offsets that do not arrive as they are.
 	Changes []Change `json:"changes,omitzero"`
+	// Settings is nil if it has none to copy, and in a promotion, whose plan has them.
+	Settings *mirrorcall.Settled `json:"settings,omitzero"`
 	// Streams: it is a streams group at the source, and a consumer group here.
 	Streams bool          `json:"streams,omitzero"`
 	Error   *source.Error `json:"error,omitzero"`
@@ -261,6 +263,7 @@ func (l Link) PlanMoves(ctx context.Context, names []string) ([]Move, error) {
 		return nil, err
 	}
 	l.keepToHistory(ctx, here, moves)
+	l.settleMoves(ctx, moves, true)
 	return moves, l.raise(ctx, moves, true)
 }
 
@@ -278,6 +281,9 @@ func (l Link) MoveGroups(ctx context.Context, planned []Move) ([]Move, error) {
 		}
 	}
 	err := l.raise(ctx, moves, false)
+	if err == nil {
+		l.settleMoves(ctx, moves, false)
+	}
 	return append(moves, slices.DeleteFunc(slices.Clone(planned), func(m Move) bool { return m.Error == nil })...), err
 }
 

@@ -75,6 +75,8 @@ type PromotionPlan struct {
 	Missing []Obstacle `json:"missing,omitzero"`
 	// Limited are the offsets of groups that a standby has lowered to the ends.
 	Limited []mirrorcall.Note `json:"limited,omitzero"`
+	// Settings are those of groups that are copied, or cannot be. A forced promotion knows what a standby could not copy.
+	Settings []mirrorcall.Settled `json:"group_settings,omitzero"`
 	// Losses are all stored ranges of the topics.
 	Losses []mirrorcall.Loss `json:"losses,omitzero"`
 	// Unmirrored are the source's topics that stay behind. A forced promotion does not know them.
@@ -173,6 +175,7 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 	switch {
 	case r.Force:
 		p.Missing, p.SourceAnswers = p.scope.missing(), p.scope.hearsSource()
+		p.Settings = unsettled(p.scope.status)
 		p.Missing = append(p.Missing, l.uninherited(ctx, p.scope.status, p.scope.topics)...)
 	case !p.scope.needsSource():
 	default:
@@ -269,6 +272,7 @@ func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 		}
 	}
 	p.dropBystanders()
+	p.Settings = l.settleGroups(ctx, p.Groups, mirrorcall.Call{All: len(p.scope.topics) > 0, DryRun: true})
 	p.Obstacles = unmoved(p.Groups)
 	return err
 }
@@ -415,6 +419,7 @@ func (l Link) prepare(ctx context.Context, r Promotion, p *PromotionPlan) (err e
 	if p.Obstacles = unmoved(p.Groups); len(p.Obstacles) > 0 {
 		return nil
 	}
+	p.Settings = l.settleGroups(ctx, p.Groups, mirrorcall.Call{All: len(p.scope.topics) > 0})
 	return l.lookAgain(ctx, r, p)
 }
 

@@ -1,0 +1,204 @@
+package mirror
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/kafka"
+)
+
+// A queue without its settings would skip its backlog, use up its attempts in an outage, and give jobs up.
+
+// ownership is who decides on the settings of a group here.
+type ownership uint8
+
+const (
+	ours   ownership = iota + 1 // it gets only those that it lacks
+	theirs                      // it gets exactly those of the source
+)
+
+// settling gives groups the settings that they have at the source.
+type settling struct {
+	s      *Service
+	from   Source
+	submit Submit
+	link   string
+	dryRun bool
+	owners map[string]ownership
+	shares map[string]bool
+}
+
+func (s *Service) newSettling(from Source, link string, submit Submit, groups []source.Group) *settling {
+	x := &settling{s: s, from: from, submit: submit, link: link, owners: map[string]ownership{}, shares: map[string]bool{}}
+	for i := range groups {
+		x.shares[groups[i].Name] = groups[i].IsShare()
+	}
+	return x
+}
+
+// followSettings is the last part of a standby's round. all are the source's groups, and copied those whose offsets it has.
+func (k *keeper) followSettings(ctx context.Context, from Source, all []source.Group, copied []string) (notes []mirrorcall.Note) {
+	ctx, cancel := k.s.within(ctx)
+	defer cancel()
+	x := k.s.newSettling(from, k.name, k.s.submit, all)
+	for _, name := range copied {
+		x.owners[name] = theirs
+	}
+	for _, settled := range x.settle(ctx, x.choose(ctx, all)) {
+		var texts []string
+		for _, why := range settled.Left {
+			texts = append(texts, why.Text)
+		}
+		// Its partition is 0, so that it replaces no note about the group's offsets. An older broker would count it as one.
+		if len(texts) > 0 && k.s.o.Quorum.Image().FeatureLevel() >= meta.LevelPauses {
+			notes = append(notes, mirrorcall.Note{Group: settled.Group,
+				Error: *source.Errorf(mirrorcall.Unsettled, "%s", strings.Join(texts, "; "))})
+		}
+	}
+	return notes
+}
+
+// settleMoved answers Settle.
+func (s *Service) settleMoved(ctx context.Context, from Source, call mirrorcall.Call, submit Submit) ([]mirrorcall.Settled, error) {
+	all, err := from.Groups(ctx, nil, false)
+	if err != nil {
+		return nil, err
+	}
+	x := s.newSettling(from, call.Link, submit, all)
+	x.dryRun = call.DryRun
+	for _, name := range call.Groups {
+		x.owners[name] = ours
+	}
+	if !call.All {
+		return x.settle(ctx, call.Groups), nil
+	}
+	return x.settle(ctx, x.choose(ctx, all)), nil
+}
+
+// choose returns the groups that are worth a question, and adds those that have settings and no offset yet: nothing tells which
+// topics they will read.
+func (x *settling) choose(ctx context.Context, all []source.Group) (names []string) {
+	listed, unlisted := x.from.GroupsWithSettings(ctx)
+	hasBegun, isListed, image := map[string]bool{}, map[string]bool{}, x.s.o.Quorum.Image()
+	for i := range all {
+		hasBegun[all[i].Name] = len(all[i].Commits) > 0 || all[i].Error != nil
+	}
+	for _, name := range listed {
+		if isListed[name] = true; !hasBegun[name] && x.owners[name] == 0 {
+			x.owners[name] = ours
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(x.owners)) {
+		if isListed[name] || unlisted != nil && x.shares[name] || len(image.Config(meta.GroupResource(name))) > 0 {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// settle leaves out the groups of which there is nothing to say.
+func (x *settling) settle(ctx context.Context, names []string) (list []mirrorcall.Settled) {
+	told := x.from.GroupSettings(ctx, names)
+	for _, name := range names {
+		settled := mirrorcall.Settled{Group: name, Set: map[string]string{}}
+		switch there := told[name]; {
+		case there.Error == nil:
+			x.settleGroup(ctx, &settled, there.Values)
+		case x.shares[name]: // sources before Kafka 4.0 refuse the question, and have neither settings nor share groups
+			settled.Left = append(settled.Left, *there.Error)
+		}
+		if len(settled.Set)+len(settled.Left) > 0 {
+			list = append(list, settled)
+		}
+	}
+	return list
+}
+
+func (x *settling) settleGroup(ctx context.Context, settled *mirrorcall.Settled, there map[string]string) {
+	resource := meta.GroupResource(settled.Group)
+	here := x.s.o.Quorum.Image().Config(resource)
+	var changes []controller.ConfigChange
+	for _, key := range slices.Sorted(maps.Keys(there)) {
+		switch value, has := here[key]; {
+		case has && value == there[key]:
+		case has && x.owners[settled.Group] == ours:
+			settled.Left = append(settled.Left, *source.Errorf(source.Refused, "%s stays %s, and is %s at the source", key, value, there[key]))
+		default:
+			changes = append(changes, controller.ConfigChange{Key: key, Op: controller.ConfigSet, Value: new(there[key])})
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(here)) {
+		if _, has := there[key]; !has && x.owners[settled.Group] == theirs {
+			changes = append(changes, controller.ConfigChange{Key: key, Op: controller.ConfigDelete})
+		}
+	}
+	x.change(ctx, settled, resource, changes)
+	if topic := there[config.DeadLetterTopicKey]; topic != "" {
+		if why := x.openForLetters(ctx, topic); why != nil {
+			settled.Left = append(settled.Left, *why)
+		}
+	}
+}
+
+// change tries them one by one if they are refused together: a value that this cluster does not allow stops no other.
+func (x *settling) change(ctx context.Context, settled *mirrorcall.Settled, of meta.Resource, changes []controller.ConfigChange) {
+	if len(changes) == 0 {
+		return
+	}
+	why := x.alter(ctx, of, changes...)
+	for _, c := range changes {
+		refused := why
+		if why != nil && why.Cause == source.Refused && len(changes) > 1 {
+			refused = x.alter(ctx, of, c)
+		}
+		switch {
+		case refused != nil:
+			settled.Left = append(settled.Left, *source.Errorf(refused.Cause, "%s is not copied: %s", c.Key, refused.Text))
+		case c.Value != nil:
+			settled.Set[c.Key] = *c.Value
+		}
+	}
+}
+
+func (x *settling) alter(ctx context.Context, of meta.Resource, changes ...controller.ConfigChange) *source.Error {
+	reply, err := x.submit(ctx, controller.AlterConfigs{ValidateOnly: x.dryRun,
+		Resources: []controller.ResourceChange{{Resource: of, Changes: changes}}})
+	if err != nil {
+		return source.ErrorOf(err)
+	}
+	if result := reply.Configs[0]; result.Code != kafka.ErrNone {
+		return source.Errorf(source.Refused, "%s", result.Message)
+	}
+	return nil
+}
+
+// openForLetters lets the link's copy of a dead letter topic take letters, if the source's does. It says why the topic will not.
+func (x *settling) openForLetters(ctx context.Context, name string) *source.Error {
+	t := x.s.o.Quorum.Image().Served().TopicByName(name)
+	if t == nil {
+		return source.Errorf(source.Missing, "its dead letter topic %s is not here: copy it too, or create it with %s=true", name,
+			config.DeadLettersKey)
+	}
+	value, isSet := t.Configs[config.DeadLettersKey]
+	if !isSet && t.Mirror != nil && t.Mirror.Link == x.link {
+		there, err := x.from.Settings(ctx, []string{name})
+		if value = there[name][config.DeadLettersKey]; err != nil {
+			return source.ErrorOf(err)
+		}
+		set := controller.ConfigChange{Key: config.DeadLettersKey, Op: controller.ConfigSet, Value: &value}
+		if value == "true" {
+			return x.alter(ctx, meta.TopicResource(name), set)
+		}
+	}
+	if value != "true" {
+		return source.Errorf(source.Refused, "its dead letter topic %s takes no letters: set its %s=true", name, config.DeadLettersKey)
+	}
+	return nil
+}

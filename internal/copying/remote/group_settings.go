@@ -1,0 +1,62 @@
+package remote
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/copying/source"
+)
+
+// GroupsWithSettings implements mirror.Source.
+func (s *Source) GroupsWithSettings(ctx context.Context) (names []string, _ error) {
+	const what = "ask the source which groups have settings"
+	q := kmsg.NewPtrListConfigResourcesRequest()
+	q.ResourceTypes = []int8{int8(kmsg.ConfigResourceTypeGroupConfig)}
+	answer, err := q.RequestWith(ctx, s.client)
+	if err != nil {
+		return nil, failure(what, err)
+	}
+	if refused := refusal(what, answer.ErrorCode); refused != nil {
+		return nil, refused
+	}
+	if answer.Version == 0 { // it has listed something else
+		return nil, source.Errorf(source.Failed, "%s: only Kafka 4.1 and later tell that", what)
+	}
+	for _, r := range answer.ConfigResources {
+		names = append(names, r.Name)
+	}
+	return names, nil
+}
+
+// GroupSettings implements mirror.Source.
+func (s *Source) GroupSettings(ctx context.Context, names []string) map[string]source.GroupSettings {
+	const what = "ask the source for the group's settings"
+	all := map[string]source.GroupSettings{}
+	for some := range slices.Chunk(names, settingsAtOnce) {
+		q := kmsg.NewPtrDescribeConfigsRequest()
+		for _, name := range some {
+			all[name] = source.GroupSettings{Error: source.Errorf(source.Failed, "%s: it has not answered", what)}
+			q.Resources = append(q.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig,
+				ResourceName: name})
+		}
+		answer, err := q.RequestWith(ctx, s.client)
+		for i := 0; err == nil && i < len(answer.Resources); i++ {
+			if r := &answer.Resources[i]; slices.Contains(some, r.ResourceName) {
+				all[r.ResourceName] = source.GroupSettings{Values: ownSettings(r), Error: refusal(what, r.ErrorCode)}
+			}
+		}
+	}
+	return all
+}
+
+func ownSettings(r *kmsg.DescribeConfigsResponseResource) map[string]string {
+	own := map[string]string{}
+	for _, c := range r.Configs {
+		if c.Value != nil && c.Source == kmsg.ConfigSourceGroupConfig {
+			own[c.Name] = *c.Value
+		}
+	}
+	return own
+}

@@ -1,0 +1,48 @@
+package cutover
+
+import (
+	"context"
+	"slices"
+
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/source"
+)
+
+// settleGroups gives the groups that move the settings that they lack here. Where that fails, it stops no move, and says so of
+// each share group.
+func (l Link) settleGroups(ctx context.Context, moves []Move, call mirrorcall.Call) (settled []mirrorcall.Settled) {
+	moves = slices.DeleteFunc(slices.Clone(moves), func(m Move) bool { return m.Error != nil })
+	for _, m := range moves {
+		call.Groups = append(call.Groups, m.Group)
+	}
+	if call.Kind = mirrorcall.Settle; len(moves) == 0 && !call.All {
+		return nil
+	}
+	a, err := l.call(ctx, call)
+	if err == nil {
+		return a.Settled
+	}
+	for _, m := range moves {
+		if len(m.Offsets) > 0 && m.Offsets[0].Share {
+			settled = append(settled, mirrorcall.Settled{Group: m.Group,
+				Left: []source.Error{*source.Errorf(source.Failed, "its settings are not copied: %v", err)}})
+		}
+	}
+	return settled
+}
+
+// settleMoves notes in each move what became of its group's settings.
+func (l Link) settleMoves(ctx context.Context, moves []Move, dryRun bool) {
+	for _, settled := range l.settleGroups(ctx, moves, mirrorcall.Call{DryRun: dryRun}) {
+		if i := slices.IndexFunc(moves, func(m Move) bool { return m.Group == settled.Group }); i >= 0 {
+			moves[i].Settings = &settled
+		}
+	}
+}
+
+func unsettled(status mirrorcall.Status) (list []mirrorcall.Settled) {
+	for _, n := range status.Unsettled {
+		list = append(list, mirrorcall.Settled{Group: n.Group, Left: []source.Error{n.Error}})
+	}
+	return list
+}
