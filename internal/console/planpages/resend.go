@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+	"time"
 
 	"holdfast/internal/console"
 	"holdfast/internal/ops/display"
@@ -13,8 +14,8 @@ import (
 	"holdfast/internal/ops/scan"
 )
 
-// resendLimits keep a page within some 10 MB of the broker's memory, beside a batch and a lot.
-var resendLimits = resend.Limits{Letters: 100_000, Unpacked: scan.UnpackedMax}
+// resendLimits keep a page within some 10 MB of the broker's memory, beside a batch and a lot, and within its time.
+var resendLimits = resend.Limits{Letters: 100_000, Unpacked: scan.UnpackedMax, Patience: 5 * time.Second}
 
 type resendForm struct {
 	resend.Words

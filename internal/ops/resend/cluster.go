@@ -18,8 +18,6 @@ import (
 )
 
 const (
-	// insistMax outlasts the election of a leader.
-	insistMax   = 20 * time.Second
 	insistPause = 200 * time.Millisecond
 	fetchBytes  = 1 << 20
 )
@@ -27,8 +25,9 @@ const (
 // cluster asks the leaders of topics, and finds them again when they change.
 type cluster struct {
 	*ops.Conn
-	mu     sync.Mutex // guards topics; a leaf
-	topics map[string]*scan.Topic
+	patience time.Duration
+	mu       sync.Mutex // guards topics; a leaf
+	topics   map[string]*scan.Topic
 }
 
 // final marks an error that another attempt would not mend.
@@ -44,9 +43,9 @@ func isFinal(err error) bool {
 	return is && !code.Retriable
 }
 
-// insist repeats a question for up to insistMax.
+// insist repeats a question until its patience ends.
 func (c *cluster) insist(ctx context.Context, ask func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, insistMax)
+	ctx, cancel := context.WithTimeout(ctx, c.patience)
 	defer cancel()
 	for {
 		err := ask(ctx)

@@ -1,11 +1,13 @@
 package resend
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -24,16 +26,17 @@ type Order struct {
 	Group string
 	From  string // the dead letter topic; empty: the one that the group has now
 	Filter
-	Limits Limits // zero: those of a command
+	Limits Limits // each that is zero is that of a command
 }
 
-// Limits bound the memory of a run.
+// Limits bound the memory of a run, and its waits.
 type Limits struct {
-	Letters  int // that were sent or are to go; each takes about 100 bytes
-	Unpacked int // bytes of one batch of letters
+	Letters  int           // that were sent or are to go; each takes about 100 bytes
+	Unpacked int           // bytes of one batch of letters
+	Patience time.Duration // for one answer; it should outlast the election of a leader
 }
 
-var commandLimits = Limits{Letters: 10_000_000, Unpacked: 1 << 30}
+var commandLimits = Limits{Letters: 10_000_000, Unpacked: 1 << 30, Patience: 20 * time.Second}
 
 // Plan is about the letters that were there when it was made. Send leaves later ones, so that it ends while jobs fail again.
 type Plan struct {
@@ -48,9 +51,9 @@ type Plan struct {
 // Prepare works a plan out. It changes nothing.
 func Prepare(ctx context.Context, conn *ops.Conn, o Order) (*Plan, error) {
 	p := &Plan{Report: Report{Group: o.Group, DeadLetterTopic: o.From}, conn: conn, filter: o.Filter, limits: o.Limits}
-	if p.limits == (Limits{}) {
-		p.limits = commandLimits
-	}
+	p.limits.Letters = cmp.Or(p.limits.Letters, commandLimits.Letters)
+	p.limits.Unpacked = cmp.Or(p.limits.Unpacked, commandLimits.Unpacked)
+	p.limits.Patience = cmp.Or(p.limits.Patience, commandLimits.Patience)
 	if err := p.findLetters(ctx); err != nil {
 		return nil, err
 	}
@@ -135,7 +138,8 @@ type run struct {
 }
 
 func (p *Plan) newRun() *run {
-	return &run{cluster: &cluster{Conn: p.conn, topics: map[string]*scan.Topic{}}, plan: p, letters: log{p.DeadLetterTopic, p.extent.id},
+	c := &cluster{Conn: p.conn, patience: p.limits.Patience, topics: map[string]*scan.Topic{}}
+	return &run{cluster: c, plan: p, letters: log{p.DeadLetterTopic, p.extent.id},
 		ledger: newLedger(p.extent), targets: map[string]*target{}, foreseen: map[fingerprint]struct{}{},
 		report: Report{Group: p.Group, DeadLetterTopic: p.DeadLetterTopic, Topics: []Topic{}, LeftLetters: []Left{}, Unread: []Unread{}}}
 }

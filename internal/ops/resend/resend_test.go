@@ -1,6 +1,7 @@
 package resend_test
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -182,7 +183,7 @@ func TestSend(t *testing.T) {
 	for name, test := range map[string]func(office){"new": isANewJob, "shared": sharedTopic, "twins": twinsGoOnce, "anew": madeAnew,
 		"filters": laterRunsSendTheRest, "obstacles": obstaclesStopNoOther, "refusals": refusalsStopNoOther, "killed": killedAtEveryWrite,
 		"race": operatorsAtOnce, "frozen": frozenRunWakesUp, "expired": parcelOfExpiredLetters, "bound": memoryHasABound,
-		"foreign": foreignLedger, "later": laterLettersWait} {
+		"foreign": foreignLedger, "later": laterLettersWait, "silent": silentLeader, "forged": forgedClaim} {
 		t.Run(name, func(t *testing.T) { test(newOffice(t, c, name)) })
 	}
 }
@@ -447,6 +448,52 @@ func foreignLedger(o office) {
 	if !strings.Contains(fmt.Sprint(err), "version 2") {
 		o.t.Error(err)
 	}
+}
+
+// A claim that names another topic than its letters do is not carried out.
+func forgedClaim(o office) {
+	o.create("elsewhere", 1)
+	o.post(o.letter(0, "a"))
+	if _, err := o.prepare(dyingAt(2, false).dial, all).Send(o.t.Context()); err == nil {
+		o.t.Fatal("it has not died")
+	}
+	claim := o.read(resend.LedgerOf(o.dlq))[0]
+	claim.Value = []byte(strings.NewReplacer(`"`+o.jobs+`"`, `"elsewhere"`, `"seen":0`, `"seen":9`).Replace(string(claim.Value)))
+	o.post(&kgo.Record{Topic: claim.Topic, Key: claim.Key, Value: claim.Value})
+	o.send(all, "1 sent, 0 before, 0 twice, 0 unpicked")
+	o.wantJobs("elsewhere")
+	o.wantJobs(o.jobs, "a")
+}
+
+// dropping fails every write that has a text.
+type dropping struct {
+	net.Conn
+	text string
+}
+
+func (d dropping) Write(p []byte) (int, error) {
+	if bytes.Contains(p, []byte(d.text)) {
+		return 0, net.ErrClosed
+	}
+	return d.Conn.Write(p)
+}
+
+func silentLeader(o office) {
+	other := o.letter(0, "b", "partition", "1")
+	other.Partition = 1
+	o.post(o.letter(0, "unanswered"), other)
+	conn := o.connect(func(ctx context.Context, address string) (net.Conn, error) {
+		conn, err := dialPlainly(ctx, address)
+		return dropping{conn, "unanswered"}, err
+	})
+	p, err := resend.Prepare(o.t.Context(), conn, resend.Order{Group: group, From: o.dlq, Limits: resend.Limits{Patience: 3 * time.Second}})
+	o.must(err)
+	done, err := p.Send(o.t.Context())
+	if o.must(err); summary(done) != "1 sent, 0 before, 0 twice, 0 unpicked, 0 unconfirmed" {
+		o.t.Error(summary(done))
+	}
+	o.send(all, "1 sent, 1 before, 0 twice, 0 unpicked")
+	o.wantJobs(o.jobs, "b", "unanswered")
 }
 
 func laterLettersWait(o office) {

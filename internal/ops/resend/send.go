@@ -246,7 +246,7 @@ func (r *run) finish(ctx context.Context, p *parcel) error {
 	var unreadable error
 	where := span{p.lot.Partition, p.Offsets[0], p.Offsets[len(p.Offsets)-1] + 1}
 	err := r.eachLetter(ctx, where, func(l *letter) error {
-		if p.has(l) && len(letters) < lotLetters {
+		if p.has(l) && l.home.topic == p.Topic && len(letters) < lotLetters { // no claim leads a job to another topic
 			letters = append(letters, l.detached())
 		}
 		return nil

@@ -63,7 +63,7 @@ func (r *run) targetOf(ctx context.Context, name string) *target {
 }
 
 func (r *run) findLimit(ctx context.Context, name string, t *target) {
-	ctx, cancel := context.WithTimeout(ctx, insistMax)
+	ctx, cancel := context.WithTimeout(ctx, r.patience)
 	defer cancel()
 	described, err := kadm.NewClient(r.Client).DescribeTopicConfigs(ctx, name)
 	if err != nil || len(described) != 1 {
