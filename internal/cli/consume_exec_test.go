@@ -4,10 +4,14 @@ package cli_test
 
 import (
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/console/consoletest"
 	"holdfast/internal/ops/lag"
@@ -17,7 +21,7 @@ func TestExec(t *testing.T) {
 	t.Parallel()
 	addr := consoletest.Start(t, consoletest.Options{Brokers: 3,
 		Set: append([]string{"group.share.min.record.lock.duration.ms=1000"}, quickGroups...)}).Addresses[0]
-	for name, test := range map[string]func(queue){"status": statusAnswers, "data": jobsAreData, "ahead": nothingIsFetchedAhead,
+	for name, test := range map[string]func(queue){"status": statusAnswers, "data": jobsAreData, "brokers": jobsOfAllBrokers,
 		"long": longJobKeepsItsLock, "start": commandCannotStart, "finish": ctrlCLetsItFinish, "stop": secondCtrlCStops,
 		"warning": pipeIsWarnedOf, "guide": execOfTheGuide} {
 		t.Run(name, func(t *testing.T) {
@@ -58,15 +62,38 @@ func jobsAreData(q queue) {
 	q.awaitFigures(lag.Queue{Accepted: 3})
 }
 
-// A job that a worker has fetched and not begun would come to the next one with a second attempt.
-func nothingIsFetchedAhead(q queue) {
-	const jobs = 60
+// With a backlog, every fetch gets a job. The client fetches ahead only in a narrow race, so this takes many.
+func TestExec_FetchesNothingAhead(t *testing.T) {
+	t.Parallel()
+	cluster, addr := fake(t, "ahead")
+	q := queue{t, addr, "ahead"}
+	hf(t, strings.Repeat("j\n", 1000), q.args("produce", q.name, "-p", "0")...).want(t, 0)
+	var fetchesSinceAnswer, ahead atomic.Int32
+	fetchesSinceAnswer.Store(math.MinInt32)
+	cluster.Control(func(r kmsg.Request) (kmsg.Response, error, bool) {
+		switch r.(type) {
+		case *kmsg.ShareAcknowledgeRequest:
+			fetchesSinceAnswer.Store(0)
+		case *kmsg.ShareFetchRequest:
+			if fetchesSinceAnswer.Add(1) > 1 {
+				ahead.Add(1)
+			}
+		}
+		return nil, nil, false
+	})
+	q.run(q.worker("-n", "900", "--exec", ":")...).want(t, 0)
+	if ahead.Load() > 0 || fetchesSinceAnswer.Load() != 0 {
+		t.Errorf("%d fetches while a job was held, and %d behind the last answer", ahead.Load(), fetchesSinceAnswer.Load())
+	}
+}
+
+func jobsOfAllBrokers(q queue) {
 	q.run("topic", "create", q.name, "-p", "3").want(q.t, 0)
 	for p := range 3 {
-		hf(q.t, strings.Repeat("j\n", jobs/3), q.args("produce", q.name, "-p", fmt.Sprint(p))...).want(q.t, 0)
+		hf(q.t, "j\nj\n", q.args("produce", q.name, "-p", fmt.Sprint(p))...).want(q.t, 0)
 	}
-	for range jobs / 2 {
-		q.run(q.worker("-n", "2", "--exec", "sleep 0.02; printf $JOB_DELIVERY_COUNT")...).want(q.t, 0).prints(q.t, "11")
+	for range 3 {
+		q.run(q.worker("-n", "2", "--exec", "printf $JOB_DELIVERY_COUNT")...).want(q.t, 0).prints(q.t, "11")
 	}
 }
 
