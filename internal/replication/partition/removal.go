@@ -34,6 +34,7 @@ func (p *Partition) beforeRemoval(start kafka.Offset, byTrim bool) removing {
 	if start <= from || l == nil || kafka.IsInternalTopic(p.Topic()) || !l.Listens() {
 		return removing{}
 	}
+	p.log.Hollows().BeforeRemoval(start)
 	return removing{Removal{ID: p.id, From: from, To: p.log.RecordsEnd(from, start), ByTrim: byTrim}, start}
 }
 

@@ -108,6 +108,8 @@
 //	grant.go       the permit that every removal of records takes
 //	unread.go     what waits for the groups of retention.groups
 //	records_end.go  where the last record of a range ends
+//	hollow.go      counts of markers and aborted records
+//	census.go      what is remembered of them
 //	retain.go      retention, DeleteRecords
 //	age.go         how old a segment is, here and on the replicas that copy it
 //	appended.go    when the last record was appended, also after a crash

@@ -157,6 +157,7 @@ type Log struct {
 	cleaning atomic.Pointer[cleaning] // nil in a log that knows nothing of compaction
 
 	transactions Transactions
+	hollows      Hollows
 
 	// turn is held by whoever changes what is on disk besides appending:
 	// Checkpoint, SetStart, Retain, Sweep, TruncateSuffix, TruncatePrefix, Close.
@@ -213,6 +214,7 @@ func newLog(o Options) *Log {
 		pieces: o.Pieces, opened: o.Clock.Now(), producerBytes: o.ProducerBytes}
 	l.stamp = o.Stamp
 	l.transactions.l, l.transactions.mutant = l, o.mutant
+	l.hollows.l = l
 	l.SetConfig(o.Config)
 	l.disk.bounds = logfile.Bounds{Cut: kafka.NoOffset}
 	l.mu.changed = true

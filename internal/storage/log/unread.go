@@ -67,14 +67,16 @@ func (l *Log) HasRecords(from, to kafka.Offset) bool {
 		if from >= to {
 			return false
 		}
-		rng, err := l.Read(from, to, lookBytes, true)
-		if err == nil && rng.Source == nil { // to lies inside the batch
-			rng, err = l.Read(from, l.End(), 0, true)
-		}
-		if err != nil || rng.Source == nil {
+		rng, ok := l.readPiece(from, to)
+		if !ok {
 			return true
 		}
-		if found, err := l.holdsRecords(rng); found || err != nil {
+		found := false
+		err := l.eachBatch(rng, true, func(h *record.Header, isAborted bool) bool {
+			found = !h.Attributes.Control() && h.Count != 0 && !isAborted
+			return !found
+		})
+		if found || err != nil {
 			return true
 		}
 		from = rng.End
@@ -82,32 +84,50 @@ func (l *Log) HasRecords(from, to kafka.Offset) bool {
 	return true
 }
 
-// holdsRecords releases the range.
-func (l *Log) holdsRecords(rng Range) (bool, error) {
+// readPiece reads the first batches of [from, to), and one at least.
+func (l *Log) readPiece(from, to kafka.Offset) (_ Range, ok bool) {
+	rng, err := l.Read(from, to, lookBytes, true)
+	if err == nil && rng.Source == nil { // to lies inside the batch
+		rng, err = l.Read(from, l.End(), 0, true)
+	}
+	return rng, err == nil && rng.Source != nil
+}
+
+// headersBytes is how much is read with a header, so that small batches do not cost a system call each.
+const headersBytes = 4 << 10
+
+// eachBatch shows the headers of a range while visit returns true, and releases the range. It finds aborted batches only if the
+// range is said to be decided.
+func (l *Log) eachBatch(rng Range, isDecided bool, visit func(h *record.Header, isAborted bool) bool) (err error) {
 	defer rng.Source.Release()
-	aborted, err := l.Transactions().Aborted(rng)
-	if err != nil {
-		return false, err
+	var aborted []Aborted
+	if isDecided {
+		if aborted, err = l.Transactions().Aborted(rng); err != nil {
+			return err
+		}
 	}
-	aborted = slices.Clone(aborted)
-	var head [record.HeaderSize]byte
-	for at := rng.Position; at < rng.Position+rng.Length; {
-		if _, err := rng.Source.ReadAt(head[:], at); err != nil && !errors.Is(err, io.EOF) {
-			return false, err
+	buffer := make([]byte, min(headersBytes, rng.Length))
+	var rest []byte
+	var h record.Header
+	for at, end := rng.Position, rng.Position+rng.Length; at < end; at += int64(h.Size()) {
+		if len(rest) < record.HeaderSize {
+			n, err := rng.Source.ReadAt(buffer[:min(int64(len(buffer)), end-at)], at)
+			if err != nil && !errors.Is(err, io.EOF) {
+				return err
+			}
+			rest = buffer[:n]
 		}
-		h, err := record.ParseHeader(head[:])
-		if err != nil {
-			return false, err
+		if h, err = record.ParseHeader(rest); err != nil {
+			return err
 		}
+		rest = rest[min(len(rest), h.Size()):]
 		open := slices.IndexFunc(aborted, func(a Aborted) bool { return a.Producer == h.ProducerID && a.First <= h.BaseOffset })
-		switch {
-		case h.Attributes.Control() && open >= 0: // the producer's next transaction may commit
-			aborted = slices.Delete(aborted, open, open+1)
-		case h.Attributes.Control(), h.Count == 0, h.Attributes.Transactional() && open >= 0:
-		default:
-			return true, nil
+		if h.Attributes.Control() && open >= 0 { // the producer's next transaction may commit
+			aborted, open = slices.Delete(aborted, open, open+1), -1
 		}
-		at += int64(h.Size())
+		if !visit(&h, h.Attributes.Transactional() && open >= 0) {
+			break
+		}
 	}
-	return false, nil
+	return nil
 }

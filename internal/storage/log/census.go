@@ -1,0 +1,78 @@
+package log
+
+import (
+	"slices"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// tally is the offsets [first, end), of which so many are markers, and so many aborted records.
+type tally struct {
+	first, end       kafka.Offset
+	markers, aborted int64
+}
+
+func (s tally) hollow(committed bool) int64 {
+	if committed {
+		return s.markers + s.aborted
+	}
+	return s.markers
+}
+
+// within is how many of its hollow offsets lie in [from, to) at least.
+func (s tally) within(from, to kafka.Offset, committed bool) (least int64, isExact bool) {
+	size, inside, n := int64(s.end-s.first), int64(max(0, min(to, s.end)-max(from, s.first))), s.hollow(committed)
+	least = max(0, n-(size-inside))
+	return least, least == min(n, inside)
+}
+
+func (s tally) joined(next tally) tally {
+	return tally{s.first, next.end, s.markers + next.markers, s.aborted + next.aborted}
+}
+
+// census has the hollow offsets of [first, end) in bounded room: with many, it knows less well where the older ones are.
+type census struct {
+	first, end kafka.Offset
+	cuts       int // of the log, before it was read
+	list       []tally
+}
+
+// A census has at most talliesMax tallies, of 32 bytes each. The last talliesKept are never joined.
+const (
+	talliesMax  = 128
+	talliesKept = 32
+)
+
+// add takes a tally behind all others.
+func (c *census) add(s tally) {
+	if n := len(c.list); n > 0 {
+		both := c.list[n-1].joined(s)
+		if size := int64(both.end - both.first); both.markers == size || both.aborted == size {
+			c.list[n-1] = both
+			return
+		}
+	}
+	if len(c.list) == talliesMax {
+		c.coarsen()
+	}
+	c.list = append(c.list, s)
+}
+
+// coarsen joins the older tallies to about half as many, of about one length.
+func (c *census) coarsen() {
+	old, kept := c.list[:len(c.list)-talliesKept], c.list[len(c.list)-talliesKept:]
+	grain, list := (old[len(old)-1].end-old[0].first)/kafka.Offset(len(old)/4)+1, old[:1]
+	for _, s := range old[1:] {
+		if last := &list[len(list)-1]; s.end-last.first <= grain {
+			*last = last.joined(s)
+		} else {
+			list = append(list, s)
+		}
+	}
+	c.list = append(list, kept...)
+}
+
+// forget drops what ends at or below an offset.
+func (c *census) forget(below kafka.Offset) {
+	c.list = slices.DeleteFunc(c.list, func(s tally) bool { return s.end <= below })
+}

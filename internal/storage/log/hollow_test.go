@@ -1,0 +1,128 @@
+package log_test
+
+import (
+	"errors"
+	"math"
+	"testing"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/log"
+)
+
+// hollow counts by the story. Behind the stable offset only markers count.
+func (w *txnWorld) hollow(from, to kafka.Offset, r log.Reader) (n int64) {
+	commits := map[kafka.ProducerID]bool{}
+	for i := len(w.story) - 1; i >= 0; i-- {
+		h := w.story[i]
+		if h.Attributes.Control() {
+			commits[h.ProducerID] = w.ends[h.BaseOffset].Commit
+		}
+		if h.Attributes.Control() || r.Committed && inTransaction(h) && h.BaseOffset < r.Stable && !commits[h.ProducerID] {
+			n += int64(max(0, min(to, h.End())-max(from, h.BaseOffset)))
+		}
+	}
+	return n
+}
+
+// mix has three producers write, commit and abort beside a plain one, and ends their transactions.
+func (w *txnWorld) mix(t *testing.T, steps int) {
+	open := map[kafka.ProducerID]bool{}
+	for range steps {
+		id := kafka.ProducerID(w.dice.IntN(4))
+		if open[id] = id != 0 && (!open[id] || w.dice.IntN(3) == 0); open[id] || id == 0 {
+			must(t, w.write(id))
+		} else {
+			must(t, w.mark(id, w.dice.IntN(2) == 0))
+		}
+	}
+	for id := range kafka.ProducerID(4) {
+		if open[id] {
+			must(t, w.mark(id, false))
+		}
+	}
+	must(t, w.commit(w.l.End()))
+}
+
+func (w *txnWorld) reader(committed bool) log.Reader {
+	return log.Reader{Committed: committed, Stable: w.l.Transactions().LastStable(w.l.End()), High: w.l.End()}
+}
+
+func TestHollows_AheadIsExactWithABudgetAndNeverTooHighWithout(t *testing.T) {
+	w := newTxnWorld(1, 0)
+	for round := range 3 {
+		w.mix(t, 900)
+		if round == 2 { // a marker behind an open transaction
+			must(t, errors.Join(w.write(1), w.write(2), w.mark(2, false)))
+		}
+		for range 40 {
+			r, from := w.reader(w.dice.IntN(2) == 0), kafka.Offset(w.dice.IntN(int(w.l.End())))
+			want, little, plenty := w.hollow(from, r.High, r), log.Budget(w.dice.IntN(50)), log.Budget(math.MaxInt)
+			if got := w.l.Hollows().Ahead(from, r, &little); got > want {
+				t.Fatalf("%+v from %d: %d with a small budget, of %d", r, from, got, want)
+			}
+			if got := w.l.Hollows().Ahead(from, r, &plenty); got != want {
+				t.Fatalf("%+v from %d: %d, want %d", r, from, got, want)
+			}
+			first := w.l.Hollows().Pass(from, r, &plenty)
+			if w.hollow(from, first, r) != int64(first-from) || first < r.Stable && w.hollow(first, first+1, r) > 0 {
+				t.Fatalf("%+v from %d: the first record is said to be at %d", r, from, first)
+			}
+		}
+	}
+}
+
+func TestHollows_ALongBacklogIsReadOnceAndAPlainOneNever(t *testing.T) {
+	w := newTxnWorld(1, 0)
+	for range 600 {
+		must(t, w.write(0))
+	}
+	budget := log.Budget(200)
+	if n := w.l.Hollows().Ahead(0, w.reader(true), &budget); n != 0 || budget != 200 {
+		t.Fatalf("without transactions: %d, and %d of the budget is left", n, budget)
+	}
+	w.mix(t, 2000)
+	r, got := w.reader(true), int64(0)
+	for range 12 {
+		budget = 200
+		got = w.l.Hollows().Ahead(0, r, &budget)
+	}
+	if want := w.hollow(0, r.High, r); got != want || budget != 200 {
+		t.Errorf("%d, want %d; %d of the last budget is left", got, want, budget)
+	}
+}
+
+func TestHollows_OfWhatIsGone(t *testing.T) {
+	w := newTxnWorld(2, 0)
+	w.mix(t, 3000)
+	end := w.l.End()
+	for _, start := range []kafka.Offset{7, 1500, end - 1} {
+		w.l.Hollows().BeforeRemoval(start)
+		w.l.Hollows().BeforeRemoval(start) // the removal has failed, and is repeated
+		must(t, w.l.SetStart(start))
+		for from := range start {
+			r := w.reader(from%2 == 0)
+			got, want := w.l.Hollows().Gone(from, start, r.Committed), w.hollow(from, start, r)
+			if mustBeExact := from < 2 && start < 10 || from == 0 || from > start-30; got > want || mustBeExact && got != want {
+				t.Fatalf("%+v in [%d, %d): %d, want %d", r, from, start, got, want)
+			}
+		}
+	}
+}
+
+func TestHollows_AreForgottenAtACut(t *testing.T) {
+	w := newTxnWorld(3, 0)
+	w.mix(t, 1000)
+	budget := log.Budget(math.MaxInt)
+	w.l.Hollows().BeforeRemoval(100)
+	if w.l.Hollows().Ahead(0, w.reader(true), &budget) == 0 || w.l.Hollows().Gone(0, 100, true) == 0 {
+		t.Fatal("nothing is counted")
+	}
+	must(t, w.l.TruncateSuffix(0))
+	for range 1000 {
+		must(t, w.write(1))
+	}
+	must(t, w.mark(1, true))
+	if ahead, gone := w.l.Hollows().Ahead(0, w.reader(true), &budget), w.l.Hollows().Gone(0, 100, true); ahead != 1 || gone != 0 {
+		t.Errorf("%d ahead, %d gone", ahead, gone)
+	}
+}
