@@ -229,6 +229,14 @@ groups:
         annotations:
           summary: "Records of {{ $labels.topic }} were deleted before share group {{ $labels.consumergroup }} finished them"
 
+      # A worker that hangs once does not fire this: locks have to go on expiring.
+      - alert: HoldfastQueueLocksExpire
+        expr: max by (job, consumergroup, topic) (holdfast_queue_expired_locks_total) > min by (job, consumergroup, topic) (min_over_time(holdfast_queue_expired_locks_total[10m]))
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Locks of share group {{ $labels.consumergroup }} keep expiring in {{ $labels.topic }}, so its jobs run again"
+
       - alert: HoldfastQueueOld
         expr: max by (job, consumergroup, topic) (holdfast_queue_oldest_age_seconds) > 3600
         for: 10m

@@ -176,6 +176,20 @@ tests:
             exp_annotations: {summary: "Records of jobs were deleted before share group workers finished them"}
       - {eval_time: 45m, alertname: HoldfastQueueExpires}
 
+  - name: locks that keep expiring warn, and a worker that hangs once does not
+    interval: 1m
+    input_series:
+      - {series: 'holdfast_queue_expired_locks_total{job="holdfast",instance="a",consumergroup="slow",topic="jobs"}', values: 0+1x40 40x20}
+      - {series: 'holdfast_queue_expired_locks_total{job="holdfast",instance="a",consumergroup="once",topic="jobs"}', values: 0 500x60}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: HoldfastQueueLocksExpire}
+      - eval_time: 35m
+        alertname: HoldfastQueueLocksExpire
+        exp_alerts:
+          - exp_labels: {job: holdfast, consumergroup: slow, topic: jobs, severity: warning}
+            exp_annotations: {summary: "Locks of share group slow keep expiring in jobs, so its jobs run again"}
+      - {eval_time: 55m, alertname: HoldfastQueueLocksExpire}
+
   - name: an old job and a stuck queue warn when they last
     interval: 1m
     input_series:

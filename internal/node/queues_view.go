@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// queuesShown bounds a scrape: so many pairs of share group and topic are listed, with ten series each.
+// queuesShown bounds a scrape: so many pairs of share group and topic are listed, with 13 series each.
 const queuesShown = 2000
 
 // queues is admin.View.Queues. It asks the leaders, so only a scrape calls it.
@@ -23,7 +23,7 @@ func (n *Node) queues() admin.Queues {
 		all := sumQueues(n.dispatcher.Survey(context.Background()), n.o.Env.Clock.Now())
 		all.Sessions = n.dispatcher.Sessions()
 		return all
-	}, func() admin.Queues { return admin.Queues{} })
+	}, func() admin.Queues { return admin.Queues{IsUnknown: true} })
 }
 
 // queueName is a share group in a topic.
@@ -67,6 +67,11 @@ func addFigures(q *admin.Queue, f *wire.QueueFigures, now time.Time) {
 	q.DeadLetters += f.DeadLetters
 	q.GivenUp += f.GivenUp
 	q.Expired += f.Expired
+	q.Paused += f.Paused
+	q.ExpiredLocks += f.ExpiredLocks
+	q.Redeliveries += f.Redeliveries
+	q.LacksAttempts = q.LacksAttempts || !f.HasAttempts
+	q.LacksAge = q.LacksAge || f.Oldest < 0 && f.Lag() > 0
 	if f.Oldest >= 0 {
 		q.Oldest = max(q.Oldest, now.Sub(time.UnixMilli(f.Oldest)))
 	}

@@ -31,6 +31,7 @@ func inYard(t *testing.T, brokers int, settings []string, test func(y yard)) {
 			b.ground.Disk.SetCapacity(4 << 30)
 			b.said = &journal{}
 		}
+		y.doors = true
 		y.begin()
 		y.adm = kadm.NewClient(y.admin)
 		y.createOn(y.admin, "jobs", 1, map[int]string{1: "1", 3: "2"}[brokers], []int32{1, 2, 3}[:brokers]...)

@@ -24,7 +24,7 @@ type staleYard struct {
 func inStaleYard(t *testing.T, faults string, test func(y staleYard)) {
 	bubble(t, func(t *testing.T) {
 		f := newTxnFlock(t, 2, 3, "offsets.topic.replication.factor", "1")
-		f.faults = faults
+		f.faults, f.doors = faults, true
 		f.begin()
 		y := staleYard{yard: yardOf(f)}
 		quorum := &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{{Topic: kafka.MetadataTopic,

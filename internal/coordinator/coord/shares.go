@@ -74,7 +74,7 @@ func (c *Coordinator) DescribeShares(w *purgatory.Waiter, name string) *Ticket {
 	})
 }
 
-// ShareStates has the share-partitions of a group: []share.State.
+// ShareStates has the share-partitions of a group, also those that have not begun: []share.State.
 func (c *Coordinator) ShareStates(w *purgatory.Waiter, name string) *Ticket {
 	return host.Read(c.shardOf(name), w, func(m *groups) group.Read[[]share.State] { return m.Shares().States(name) })
 }
@@ -83,6 +83,14 @@ func (c *Coordinator) ShareStates(w *purgatory.Waiter, name string) *Ticket {
 func (c *Coordinator) AllShareStates() (all []share.State) {
 	for _, s := range c.host.Shards() {
 		s.Look(func(m *groups) { all = append(all, m.Shares().AllStates().Value...) })
+	}
+	return all
+}
+
+// AllQueues is AllShareStates with those that have not begun. It looks at both at once, or one that begins could be in neither.
+func (c *Coordinator) AllQueues() (all []share.State) {
+	for _, s := range c.host.Shards() {
+		s.Look(func(m *groups) { all = append(append(all, m.Shares().AllStates().Value...), m.Shares().Unbegun()...) })
 	}
 	return all
 }

@@ -3,6 +3,7 @@ package dispatch
 import (
 	"math"
 
+	"holdfast/internal/config"
 	"holdfast/internal/coordinator/queue"
 	"holdfast/internal/protocol/kafka"
 )
@@ -42,7 +43,21 @@ func (t *term) expire(now kafka.Timestamp) {
 	for s, records := range lapsed {
 		held, _ := s.holding()
 		s.pace.lapsed(records + held)
+		t.warnOfLapse(records, now)
 	}
+}
+
+// lapsesQuiet is the least time between two lines about the expired locks of a group, in milliseconds.
+const lapsesQuiet = 60_000
+
+func (t *term) warnOfLapse(records int, now kafka.Timestamp) {
+	g := t.of.group
+	if now < g.warnAfter {
+		return
+	}
+	g.warnAfter = now + lapsesQuiet
+	t.warn("locks of a share group have expired before their worker answered; raise its "+config.ShareLockKey+
+		", or have the workers renew their locks or ask for fewer records", "records", records, "lock", t.settings().LockDuration)
 }
 
 // sessionOf finds a holder of locks: its seat stays as long as it has any.

@@ -117,6 +117,8 @@ type group struct {
 	name  string
 	users int // share-partitions
 
+	warnAfter kafka.Timestamp // of locks that expire
+
 	inForce config.ShareGroup
 	image   kafka.Offset // of the metadata that inForce is from
 	broker  *config.Broker

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/log"
 )
 
 // Measured is a share-partition with its figures.
@@ -22,8 +23,9 @@ type Measured struct {
 }
 
 // Survey measures the share-partitions of all groups that this broker coordinates, but for those of deleted topics.
+// Those that have not begun are not Known.
 func (d *Dispatcher) Survey(ctx context.Context) (list []Measured) {
-	image, states := d.o.Image().Served(), d.o.Groups.AllShareStates()
+	image, states := d.o.Image().Served(), d.o.Groups.AllQueues()
 	for i, figures := range d.Measure(ctx, states) {
 		if t := image.TopicByID(states[i].TopicID); t != nil {
 			list = append(list, Measured{states[i].Group, t.Name, states[i].Partition, figures})
@@ -69,29 +71,52 @@ func (m *measuring) take(response wire.Message) {
 	}
 }
 
+// headersMax is how many batch headers are read for one request, to tell jobs from markers and aborted records. Each queue may
+// use its part of what is left.
+const headersMax log.Budget = 500_000
+
 // MeasureHere answers MeasureQueues. It may read the disk.
 func (d *Dispatcher) MeasureHere(ctx context.Context, q *wire.MeasureQueuesRequest) *wire.MeasureQueuesResponse {
 	out := &wire.MeasureQueuesResponse{Queues: make([]wire.QueueFigures, len(q.Queues))}
+	left, began := headersMax, d.now()
 	for i := range q.Queues {
-		x := &q.Queues[i]
-		id := kafka.TopicIDPartition{TopicID: x.TopicID, Partition: kafka.PartitionIndex(x.Partition)}
-		switch part := d.led(id); {
-		case part == nil || ctx.Err() != nil:
-		case len(x.State) == 0:
-			d.begin(partitionKey{x.Group, id})
-		default:
-			out.Queues[i] = d.figures(partitionKey{x.Group, id}, part, x)
-			out.Queues[i].Oldest = int64(oldest(part, &out.Queues[i]))
+		x, f := &q.Queues[i], &out.Queues[i]
+		key := partitionKey{x.Group, kafka.TopicIDPartition{TopicID: x.TopicID, Partition: kafka.PartitionIndex(x.Partition)}}
+		part := d.led(key.id)
+		if part == nil || ctx.Err() != nil {
+			continue
+		}
+		if d.now()-began > millis(measureLimit)/4 { // on a slow disk, a figure that is too high is better than none
+			left = 0
+		}
+		m := d.measureQueue(key, part, x)
+		if *f = m.figures; m.needsLoad {
+			d.begin(key)
+		}
+		if f.Known && x.Group != "" { // without a group, only the ends of the log are asked for
+			allowed := left / log.Budget(len(q.Queues)-i)
+			budget := allowed
+			m.readLog(f, part, &budget)
+			left -= allowed - budget
 		}
 	}
 	return out
 }
 
-// figures go by the queue in memory. While the workers are away there is none, and the stored one is held against the log.
-func (d *Dispatcher) figures(key partitionKey, part *partition.Partition, x *wire.MeasureQueuesRequestQueue) (out wire.QueueFigures) {
+// measurement is what is known of a share-partition without the disk.
+type measurement struct {
+	figures wire.QueueFigures
+	next    kafka.Offset
+	reader  log.Reader
+	// needsLoad: it has no state, or one that does not say yet which of the deleted offsets had no job. No other leader knows that.
+	needsLoad bool
+}
+
+// measureQueue goes by the queue in memory. While the workers are away there is none, and the stored one is held against the log.
+func (d *Dispatcher) measureQueue(key partitionKey, part *partition.Partition, x *wire.MeasureQueuesRequestQueue) (m measurement) {
 	d.mu.Lock()
 	defer d.unlock()
-	o := part.Offsets()
+	o, out := part.Offsets(), &m.figures
 	var q *queue.Queue
 	if p := d.partitions[key]; p != nil && p.term != nil {
 		if p.term.lease.Has(x.Token) {
@@ -101,28 +126,47 @@ func (d *Dispatcher) figures(key partitionKey, part *partition.Partition, x *wir
 			out.Trouble, out.Why = int8(trouble), c.why
 		}
 	}
+	if m.needsLoad = len(x.State) == 0; m.needsLoad {
+		return m
+	}
+	settings := d.settingsOf(cmp.Or(d.groups[key.group], &group{name: key.group}))
 	if q == nil {
 		s, err := queue.Decode(x.State)
 		if err != nil {
-			return out
+			return m
 		}
 		q = queue.Restore(s, epochEnd(part, s.Epoch), d.moment())
-		q.Trim(o.LogStart)
+		m.needsLoad = key.group != "" && part.Log().Hollows().Gone(q.Next(), o.LogStart, settings.ReadCommitted) > 0
+		trim(q, part, o.LogStart, settings)
 	}
+	m.next, m.reader = q.Next(), log.Reader{Committed: settings.ReadCommitted, Stable: o.LastStable, High: o.HighWatermark}
 	f := q.Figures(o.HighWatermark)
 	out.Known, out.Start, out.End = o.Leading && o.HighWatermark >= o.EpochStart, int64(q.Start()), int64(o.HighWatermark)
 	out.Waiting, out.InFlight, out.Archiving = f.Waiting, f.InFlight, f.Archiving
 	out.Accepted, out.DeadLetters, out.GivenUp, out.Expired = f.Accepted, f.DeadLetters, f.GivenUp, f.Expired
-	return out
+	if out.HasAttempts = d.moment().Clock != 0; out.HasAttempts { // below that level, each load begins them anew
+		out.ExpiredLocks, out.Redeliveries, out.Paused = f.ExpiredLocks, f.Redeliveries, f.Paused
+	}
+	return m
 }
 
-// oldest is the time of the first batch with an unfinished record. It reads a few headers at most.
-func oldest(part *partition.Partition, f *wire.QueueFigures) kafka.Timestamp {
-	from := max(kafka.Offset(f.Start), part.Offsets().LogStart)
+// readLog takes the markers and aborted records out of those that wait, and finds the oldest job.
+func (m *measurement) readLog(f *wire.QueueFigures, part *partition.Partition, budget *log.Budget) {
+	hollows, first := part.Log().Hollows(), kafka.Offset(f.Start)
+	if first == m.next {
+		first = hollows.Pass(first, m.reader, budget)
+		f.Waiting -= int64(first - m.next)
+	}
+	f.Waiting -= hollows.Ahead(max(first, m.next), m.reader, budget)
+	if f.Oldest = int64(kafka.NoTimestamp); f.Lag() > 0 {
+		f.Oldest = int64(oldest(part, first))
+	}
+}
+
+// oldest is the time of the first batch with a record from an offset on. It reads a few headers at most.
+func oldest(part *partition.Partition, from kafka.Offset) kafka.Timestamp {
+	from = max(from, part.Offsets().LogStart)
 	for range 8 {
-		if f.Lag() == 0 {
-			break
-		}
 		rng := part.Read(partition.ReadRequest{From: from, MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch,
 			LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker, Archives: true}).Range
 		if rng.Source == nil {

@@ -195,7 +195,7 @@ func (p *sharePartition) settle() {
 
 func (t *term) settle(now kafka.Timestamp) {
 	if q := t.lease.Queue(); q != nil {
-		if from, n := q.Start(), q.Trim(t.logStart); n > 0 {
+		if from, n := q.Start(), trim(q, t.part, t.logStart, t.settings()); n > 0 {
 			t.warn("records were deleted before a share group had finished them", "expired", n, "from", from, "below", t.logStart)
 		}
 		t.followSettings(q, now)
@@ -211,6 +211,11 @@ func (t *term) settle(now kafka.Timestamp) {
 	if t.lease.IsDue() {
 		t.begin(&t.store, &t.of.d.outbox.stores, now)
 	}
+}
+
+// trim counts as expired what the log has lost of a queue, but for the markers and aborted records that the leader has noted.
+func trim(q *queue.Queue, part *partition.Partition, logStart kafka.Offset, s *config.ShareGroup) (expired int64) {
+	return q.Trim(logStart, part.Log().Hollows().Gone(q.Next(), logStart, s.ReadCommitted))
 }
 
 // followSettings applies a lower backoff, and a higher delivery limit, to the records that have failed before.
@@ -257,7 +262,8 @@ const lettersLinger = 60_000
 // isDone reports whether nothing is left to write.
 func (t *term) isDone(now kafka.Timestamp) bool {
 	if t.lease.Queue() == nil { // a load that has failed is asked for again, by the coordinator or a session
-		return t.store.isFailing(now) && t.store.code != codeUnconfirmed // its trouble has to be seen
+		hasToBeSeen := t.store.code == codeUnconfirmed || t.store.code == kafka.ErrGroupMaxSizeReached
+		return t.store.isFailing(now) && !hasToBeSeen
 	}
 	return !t.lease.IsDue() && len(t.pledges) == 0 && (t.letters.isIdle() || t.letters.failedFor(now) > lettersLinger)
 }

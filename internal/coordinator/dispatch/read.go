@@ -19,7 +19,7 @@ type reader struct {
 
 func (r *reader) sizeOf(records int) int { return records*int(r.perRecord) + readSlack }
 
-// readSlack lets a read see the marker behind its last record, which would otherwise count as waiting when the worker has gone.
+// readSlack lets a read see the marker behind its last record, so that the start offset passes it before the worker has gone.
 const readSlack = 1024
 
 func (r *reader) saw(got *batches) {

@@ -165,9 +165,10 @@ func (c *Shares) Describe(name string) Read[wire.ShareGroupDescribeResponseGroup
 	return Read[wire.ShareGroupDescribeResponseGroup]{After: c.m.seq, Value: answer}
 }
 
-// States lists the share-partitions of a group, also those of deleted topics.
+// States lists the share-partitions of a group, also those of deleted topics, and then those that have not begun.
 func (c *Shares) States(name string) Read[[]share.State] {
-	return Read[[]share.State]{After: c.m.seq, Value: c.table.States(name)}
+	unbegun := c.table.UnbegunOf(c.m.settings.Surroundings.Metadata(), name)
+	return Read[[]share.State]{After: c.m.seq, Value: append(c.table.States(name), unbegun...)}
 }
 
 // AllStates lists those of all groups.

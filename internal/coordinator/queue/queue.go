@@ -118,6 +118,9 @@ func (q *Queue) Start() kafka.Offset {
 	return q.next
 }
 
+// Next is the first offset that was never looked at.
+func (q *Queue) Next() kafka.Offset { return q.next }
+
 // Figures are what operators see of a queue.
 type Figures struct {
 	Counters
@@ -125,18 +128,20 @@ type Figures struct {
 	Paused                       int64 // of those that wait
 }
 
-// Figures counts the unfinished offsets of a log that ends there.
+// Figures counts the unfinished offsets of a log that ends there. From Next on, it takes each for a job.
 func (q *Queue) Figures(end kafka.Offset) Figures {
 	return Figures{Counters: q.counters, Waiting: int64(max(0, end-q.next)) + int64(q.in[available]+q.in[paused]),
 		InFlight: int64(q.held()), Archiving: int64(q.in[archiving]), Paused: int64(q.in[paused])}
 }
 
 // Trim counts what the log has lost at its start as expired, and returns how much that is. A worker keeps what it holds.
-func (q *Queue) Trim(logStart kafka.Offset) int64 {
+// hollow is how many offsets from Next to the log start are known to have had no job.
+func (q *Queue) Trim(logStart kafka.Offset, hollow int64) int64 {
 	if q.Start() >= logStart {
 		return 0
 	}
-	gone := int64(max(0, logStart-q.next))
+	gone := max(0, int64(logStart-q.next)-hollow)
+	q.changed = q.changed || logStart > q.next
 	q.next = max(q.next, logStart)
 	q.edit(Range{0, logStart}, func(r *run) bool {
 		if r.holder != 0 {

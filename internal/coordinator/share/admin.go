@@ -23,6 +23,14 @@ type Target struct {
 	LogStart kafka.Offset
 	// Copied: it is another cluster's. A standby sets those every few seconds, so they leave no trace where no worker has been.
 	Copied bool
+	// Measured is what the leader has made of the state. Only the leader knows which of the deleted offsets had no job.
+	Measured Measured
+}
+
+// Measured is how many records have expired by a stored state.
+type Measured struct {
+	Stored  []byte // nil: it is not known
+	Expired int64
 }
 
 // A change that needs more than one batch is done in steps. Clients come again after this code.
@@ -87,8 +95,11 @@ func (t *Table) reset(s *Step, key stateKey, to Target) {
 	}
 	was := old.decoded()
 	trimmed := queue.Restore(was, was.Next, queue.Moment{})
-	trimmed.Trim(to.LogStart)
+	trimmed.Trim(to.LogStart, 0)
 	next.Counters = trimmed.Figures(0).Counters
+	if bytes.Equal(old.stored, to.Measured.Stored) {
+		next.Expired = max(was.Expired, min(next.Expired, to.Measured.Expired))
+	}
 	if old.token == 0 && bytes.Equal(old.stored, next.Encode()) {
 		return
 	}

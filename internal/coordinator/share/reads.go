@@ -65,6 +65,9 @@ type State struct {
 	Stored []byte // a queue.Stored, which must not be changed
 }
 
+// HasBegun is false for what Unbegun lists.
+func (s *State) HasBegun() bool { return len(s.Stored) > 0 }
+
 // State finds one.
 func (t *Table) State(name string, id kafka.TopicIDPartition) (State, bool) {
 	x := t.state(stateKey{name, id})
@@ -100,12 +103,22 @@ func (t *Table) AllStates() (list []State) {
 // would move on, until a worker happened to fetch from them.
 func (t *Table) Unbegun(metadata consumer.Metadata) (list []State) {
 	for _, g := range t.sorted() {
-		for _, topic := range slices.Sorted(maps.Keys(g.topics)) {
-			id, partitions := metadata.Topic(topic)
-			for p := range kafka.PartitionIndex(partitions) {
-				if at := (kafka.TopicIDPartition{TopicID: id, Partition: p}); !g.states[at].hasBegun() {
-					list = append(list, State{Group: g.name, Position: Position{TopicIDPartition: at}})
-				}
+		list = append(list, t.UnbegunOf(metadata, g.name)...)
+	}
+	return list
+}
+
+// UnbegunOf lists those of one group.
+func (t *Table) UnbegunOf(metadata consumer.Metadata, name string) (list []State) {
+	g := t.groups[name]
+	if g == nil {
+		return nil
+	}
+	for _, topic := range slices.Sorted(maps.Keys(g.topics)) {
+		id, partitions := metadata.Topic(topic)
+		for p := range kafka.PartitionIndex(partitions) {
+			if at := (kafka.TopicIDPartition{TopicID: id, Partition: p}); !g.states[at].hasBegun() {
+				list = append(list, State{Group: g.name, Position: Position{TopicIDPartition: at}})
 			}
 		}
 	}

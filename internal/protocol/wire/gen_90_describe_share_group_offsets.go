@@ -390,19 +390,23 @@ func (v *DescribeShareGroupOffsetsResponseGroupTopicPartition) append(dst []byte
 
 // QueueFigures is part of several messages.
 type QueueFigures struct {
-	Start       int64
-	End         int64
-	Waiting     int64
-	InFlight    int64
-	Archiving   int64
-	Accepted    int64
-	DeadLetters int64
-	GivenUp     int64
-	Expired     int64
-	Oldest      int64
-	Why         string
-	Known       bool
-	Trouble     int8
+	Start        int64
+	End          int64
+	Waiting      int64
+	InFlight     int64
+	Archiving    int64
+	Accepted     int64
+	DeadLetters  int64
+	GivenUp      int64
+	Expired      int64
+	Oldest       int64
+	Why          string
+	ExpiredLocks int64 // tag 1
+	Redeliveries int64 // tag 2
+	Paused       int64 // tag 3
+	Known        bool
+	Trouble      int8
+	HasAttempts  bool // tag 0
 }
 
 // NewQueueFigures returns the defaults.
@@ -430,8 +434,29 @@ func (v *QueueFigures) decode(r *bin.Reader, version int16, flex bool) {
 	v.Oldest = r.Int64()
 	v.Trouble = r.Int8()
 	v.Why = r.String(flex)
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 0:
+			v.HasAttempts = r.Bool()
+			r.CloseTag(rest)
+		case 1:
+			v.ExpiredLocks = r.Int64()
+			r.CloseTag(rest)
+		case 2:
+			v.Redeliveries = r.Int64()
+			r.CloseTag(rest)
+		case 3:
+			v.Paused = r.Int64()
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -449,8 +474,50 @@ func (v *QueueFigures) append(dst []byte, version int16, flex bool) []byte {
 	dst = bin.AppendInt64(dst, v.Oldest)
 	dst = bin.AppendInt8(dst, v.Trouble)
 	dst = bin.AppendString(dst, v.Why, flex)
-	if flex {
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasHasAttempts := v.HasAttempts
+	if hasHasAttempts {
+		n++
+	}
+	hasExpiredLocks := v.ExpiredLocks != 0
+	if hasExpiredLocks {
+		n++
+	}
+	hasRedeliveries := v.Redeliveries != 0
+	if hasRedeliveries {
+		n++
+	}
+	hasPaused := v.Paused != 0
+	if hasPaused {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasHasAttempts {
 		dst = append(dst, 0)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.HasAttempts)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasExpiredLocks {
+		dst = append(dst, 1)
+		mark := len(dst)
+		dst = bin.AppendInt64(dst, v.ExpiredLocks)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasRedeliveries {
+		dst = append(dst, 2)
+		mark := len(dst)
+		dst = bin.AppendInt64(dst, v.Redeliveries)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasPaused {
+		dst = append(dst, 3)
+		mark := len(dst)
+		dst = bin.AppendInt64(dst, v.Paused)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }

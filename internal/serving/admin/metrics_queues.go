@@ -10,6 +10,8 @@ type Queues struct {
 	Hidden int
 	// Sessions are those that workers have with this broker.
 	Sessions int
+	// IsUnknown: the broker could not look, so the rest says nothing.
+	IsUnknown bool
 }
 
 // Queue is what one share group has of one topic. The sums are of the partitions whose leaders have answered.
@@ -21,6 +23,9 @@ type Queue struct {
 	Waiting, InFlight, Archiving            int64
 	Accepted, DeadLetters, GivenUp, Expired int64
 	Oldest                                  time.Duration
+	Paused, ExpiredLocks, Redeliveries      int64
+	// LacksAttempts: a leader does not know those three. LacksAge: one has not found the time of its oldest record.
+	LacksAttempts, LacksAge bool
 }
 
 func (e emitter) queues(v *View) {
@@ -28,6 +33,9 @@ func (e emitter) queues(v *View) {
 		return
 	}
 	all := v.Queues()
+	if all.IsUnknown {
+		return
+	}
 	e.gauge("holdfast_queue_sessions", "Share sessions that workers have with this broker.", float64(all.Sessions))
 	e.gauge("holdfast_queues_hidden", "Pairs of share group and topic that are not shown because there are too many.", float64(all.Hidden))
 	for i := range all.List {
@@ -39,8 +47,8 @@ func (e emitter) queue(q *Queue) {
 	l := []string{"consumergroup", q.Group, "topic", q.Topic}
 	e.gauge("holdfast_queue_stuck_partitions", "Partitions in which a share group cannot store its state, or write its dead letters.",
 		float64(q.Stuck), l...)
-	e.gauge("holdfast_queue_unknown_partitions", "Partitions of a share group whose leaders have not answered. "+
-		"While there are any, the metrics of its records are left out.", float64(q.Unknown), l...)
+	e.gauge("holdfast_queue_unknown_partitions", "Partitions of a share group whose leaders have not answered, "+
+		"or in which it has not begun. While there are any, the metrics of its records are left out.", float64(q.Unknown), l...)
 	if q.Unknown > 0 { // no sum that is too small: a counter would seem to have been reset
 		return
 	}
@@ -48,11 +56,22 @@ func (e emitter) queue(q *Queue) {
 	e.gauge("holdfast_queue_in_flight_records", "Records that workers of a share group hold.", float64(q.InFlight), l...)
 	e.gauge("holdfast_queue_archiving_records", "Records that have failed, and whose dead letters are not written yet.",
 		float64(q.Archiving), l...)
-	e.gauge("holdfast_queue_oldest_age_seconds", "Age of a share group's oldest unfinished record, by its timestamp; 0 without one.",
-		q.Oldest.Seconds(), l...)
+	if q.Oldest > 0 || !q.LacksAge {
+		e.gauge("holdfast_queue_oldest_age_seconds", "Age of a share group's oldest unfinished record, by its timestamp; 0 without one.",
+			q.Oldest.Seconds(), l...)
+	}
 	const stored = " The count is stored with the share group, and survives restarts."
 	e.counter("holdfast_queue_accepted_total", "Records that workers have accepted."+stored, float64(q.Accepted), l...)
 	e.counter("holdfast_queue_dead_letters_total", "Records that went to the dead letter topic."+stored, float64(q.DeadLetters), l...)
 	e.counter("holdfast_queue_given_up_total", "Records that failed without a dead letter topic."+stored, float64(q.GivenUp), l...)
 	e.counter("holdfast_queue_expired_total", "Records that were deleted before they were finished."+stored, float64(q.Expired), l...)
+	if q.LacksAttempts {
+		return
+	}
+	const level = " From feature level 22."
+	e.gauge("holdfast_queue_paused_records", "Waiting records that pause before their next attempt."+level, float64(q.Paused), l...)
+	e.counter("holdfast_queue_expired_locks_total", "Records whose lock ended before their worker answered."+stored+level,
+		float64(q.ExpiredLocks), l...)
+	e.counter("holdfast_queue_redeliveries_total", "Deliveries of records that had failed before."+stored+level,
+		float64(q.Redeliveries), l...)
 }

@@ -63,3 +63,18 @@ func TestMetrics_AQueueWithoutAnAnswerHasNoSums(t *testing.T) {
 		}
 	}
 }
+
+func TestMetrics_WhatIsNotKnownOfQueuesIsLeftOut(t *testing.T) {
+	for name, queues := range map[string]Queues{
+		"holdfast_queue_sessions":           {IsUnknown: true},
+		"holdfast_queue_oldest_age_seconds": {List: []Queue{{Waiting: 1, LacksAge: true}}},
+	} {
+		look := func() View { return View{Queues: func() Queues { return queues }} }
+		w := httptest.NewRecorder()
+		New(Options{Look: look, Summary: look, Log: slog.New(slog.DiscardHandler)}).http.Handler.
+			ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+		if w.Code != http.StatusOK || strings.Contains(w.Body.String(), name) {
+			t.Errorf("status %d, with %s", w.Code, name)
+		}
+	}
+}

@@ -9,6 +9,7 @@ package api
 // Deviations from Apache Kafka:
 //   - The start offset is that of this moment, and never below the log start. Kafka tells the one before its last write.
 //   - Where a leader does not answer within 2 s, the stored start offset comes with the lag -1.
+//   - A partition of the group's topics in which it has not begun is listed, with the start offset -1.
 
 import (
 	"context"
@@ -48,8 +49,11 @@ func describeShareOffsets(a *API, r *Request) (*Reply, Pending) {
 			one.Topics = d.describe(a, r.Conn, groups[i].Topics, states)
 		}
 		for i, f := range a.o.Dispatcher.Measure(ctx, d.states) {
-			if p := d.places[i]; f.Known {
+			switch p := d.places[i]; {
+			case f.Known:
 				p.StartOffset, p.Lag, p.Queue = f.Start, f.Lag(), f
+			case wire.QueueTrouble(f.Trouble) != wire.NoTrouble:
+				p.Queue = wire.QueueFigures{Trouble: f.Trouble, Why: f.Why}
 			}
 		}
 		return out
@@ -60,6 +64,11 @@ func (a *API) shareStates(ctx context.Context, r *Request, group string) ([]shar
 	if no := a.shareRefusal(r, "Groups", group); no != nil {
 		return nil, no
 	}
+	return a.storedShareStates(ctx, group)
+}
+
+// storedShareStates checks no right.
+func (a *API) storedShareStates(ctx context.Context, group string) ([]share.State, *share.Refusal) {
 	o := coord.Await(ctx, func(w *purgatory.Waiter) *coord.Ticket { return a.o.Coord.ShareStates(w, group) })
 	if o.Code == kafka.ErrRequestTimedOut { // the client looks for the coordinator, and asks again
 		o.Code = kafka.ErrNotCoordinator
@@ -82,16 +91,19 @@ func (d *shareOffsets) describe(a *API, c *Conn, asked []wire.DescribeShareGroup
 	const key = wire.KeyDescribeShareGroupOffsets
 	image, all := a.o.Quorum.Image().Served(), asked == nil
 	stored := make(map[kafka.TopicIDPartition]share.State, len(states))
+	places := map[kafka.TopicID]int{} // in asked
 	for _, x := range states {
 		stored[x.TopicIDPartition] = x
 		t := image.TopicByID(x.TopicID)
 		if !all || t == nil || !a.sees(c, key, "Topics", t.Name) {
 			continue
 		}
-		if n := len(asked); n == 0 || asked[n-1].Topic != t.Name {
+		at, isListed := places[t.ID]
+		if !isListed {
+			at, places[t.ID] = len(asked), len(asked)
 			asked = append(asked, wire.DescribeShareGroupOffsetsRequestGroupTopic{Topic: t.Name})
 		}
-		asked[len(asked)-1].Partitions = append(asked[len(asked)-1].Partitions, int32(x.Partition))
+		asked[at].Partitions = append(asked[at].Partitions, int32(x.Partition))
 	}
 	for _, in := range firsts(asked, func(t *wire.DescribeShareGroupOffsetsRequestGroupTopic) string { return t.Topic }) {
 		numbers := slices.Compact(slices.Sorted(slices.Values(in.Partitions)))
@@ -104,7 +116,9 @@ func (d *shareOffsets) describe(a *API, c *Conn, asked []wire.DescribeShareGroup
 			p := &out.Partitions[i]
 			*p = shareOffsetsPartition{Partition: n, StartOffset: -1, LeaderEpoch: -1, Lag: -1, ErrorCode: int16(code)}
 			if x, found := stored[kafka.TopicIDPartition{TopicID: out.TopicID, Partition: kafka.PartitionIndex(n)}]; found {
-				p.StartOffset, p.LeaderEpoch = int64(x.Start), int32(x.Epoch)
+				if x.HasBegun() {
+					p.StartOffset, p.LeaderEpoch = int64(x.Start), int32(x.Epoch)
+				}
 				d.states, d.places = append(d.states, x), append(d.places, p)
 			}
 		}

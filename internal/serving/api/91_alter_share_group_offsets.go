@@ -10,6 +10,7 @@ package api
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"holdfast/internal/coordinator/coord"
@@ -30,7 +31,7 @@ func alterShareOffsets(a *API, r *Request) (*Reply, Pending) {
 		return respond(r, &wire.AlterShareGroupOffsetsResponse{ErrorCode: int16(no.Code), ErrorMessage: &no.Why}), nil
 	}
 	out, targets := a.resettable(r, &q)
-	targets, unknown := a.fitToLogs(targets)
+	targets, unknown := a.fitToLogs(q.GroupID, targets)
 	refuseUnknown(out, unknown)
 	g := a.newGrouped(r, 1, groupWait)
 	return g.await(func(parts []coord.Outcome) wire.Message {
@@ -49,15 +50,46 @@ const (
 
 // fitToLogs asks the leaders, in the reader of the connection. A start beyond the end would skip whatever is written until a
 // worker comes, and one below the log start would count as expired.
-func (a *API) fitToLogs(targets []share.Target) (fitted, unknown []share.Target) {
+func (a *API) fitToLogs(group string, targets []share.Target) (fitted, unknown []share.Target) {
 	ctx, end := inReader()
 	defer end()
 	fitted, unknown = a.fitOnce(ctx, nil, targets)
 	for round := 1; round < fitRounds && len(unknown) > 0 && clock.Wait(ctx, a.o.Clock, fitPause, nil); round++ {
 		fitted, unknown = a.fitOnce(ctx, fitted, unknown)
 	}
+	a.addExpired(ctx, group, fitted)
 	return fitted, unknown
 }
+
+// addExpired asks the leaders what has expired where the log start has passed the group. Without an answer, every offset has.
+func (a *API) addExpired(ctx context.Context, group string, targets []share.Target) {
+	byID := map[kafka.TopicIDPartition]*share.Target{}
+	for i := range targets {
+		if targets[i].LogStart > 0 {
+			byID[targets[i].TopicIDPartition] = &targets[i]
+		}
+	}
+	if len(byID) == 0 {
+		return
+	}
+	ctx, cancel := clock.Within(ctx, a.o.Clock, expiredWait)
+	defer cancel()
+	states, no := a.storedShareStates(ctx, group)
+	if no != nil {
+		return
+	}
+	states = slices.DeleteFunc(states, func(x share.State) bool {
+		t := byID[x.TopicIDPartition]
+		return t == nil || !x.HasBegun() || x.Start >= t.LogStart
+	})
+	for i, f := range a.o.Dispatcher.Measure(ctx, states) {
+		if f.Known && f.InFlight == 0 {
+			byID[states[i].TopicIDPartition].Measured = share.Measured{Stored: states[i].Stored, Expired: f.Expired}
+		}
+	}
+}
+
+const expiredWait = 2 * time.Second
 
 func (a *API) fitOnce(ctx context.Context, fitted, targets []share.Target) (_, unknown []share.Target) {
 	unread, probes := (&queue.Stored{}).Encode(), make([]share.State, len(targets))

@@ -1,0 +1,145 @@
+package brokers_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/config"
+	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// wantMetrics compares the first series of some holdfast_queue_* at a broker. -1: there is none.
+func (y yard) wantMetrics(b *box, want map[string]float64) {
+	y.t.Helper()
+	all := (&rig{t: y.t, world: y.world}).familiesAt(b.door())
+	for name, value := range want {
+		got := -1.0
+		if series := all["holdfast_queue_"+name].GetMetric(); len(series) > 0 {
+			got = valueOf(series[0])
+		}
+		if got != value {
+			y.t.Errorf("%s is %v, want %v", name, got, value)
+		}
+	}
+}
+
+func TestFigures_ExpiredLocksAreCountedAndLoggedOnceAMinute(t *testing.T) {
+	inYard(t, 1, nil, func(y yard) {
+		y.setGroup(config.ShareLockKey, "15000")
+		y.fill(2)
+		a := y.hire("a")
+		a.gets(1, "0-0x1")
+		<-time.After(16 * time.Second)
+		a.gets(1, "0-0x2")
+		y.setGroup(config.ShareBackoffKey, "60000")
+		<-time.After(16 * time.Second)
+		y.wantMetrics(y.boxes[0], map[string]float64{"expired_locks_total": 2, "redeliveries_total": 1, "paused_records": 1})
+		if said := y.boxes[0].said.String(); strings.Count(said, "have expired before their worker answered") != 1 {
+			y.t.Errorf("the log has not one line about them:\n%s", said)
+		}
+		a.close()
+		<-time.After(time.Second)
+		if f := y.figures(0); !f.HasAttempts || f.ExpiredLocks != 2 || f.Redeliveries != 1 || f.Paused != 1 {
+			y.t.Errorf("without a worker the queue has %+v", f)
+		}
+	})
+}
+
+func TestFigures_AttemptsAreUnknownBelowTheirLevel(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newTxnFlock(t, 2, 1)
+		f.boxes[0].level, f.doors = meta.LevelPauses-1, true
+		f.begin()
+		y := yardOf(f)
+		y.createOn(y.admin, "jobs", 1, "1", 1)
+		y.setGroup(config.ShareResetKey, "earliest")
+		y.fill(1)
+		a := y.hire("a")
+		a.gets(1, "0-0x1")
+		a.says(queue.Release, 0, 0, kafka.ErrNone)
+		y.wantMetrics(y.boxes[0], map[string]float64{"waiting_records": 1, "expired_locks_total": -1, "paused_records": -1})
+	})
+}
+
+// withTransactions has a group without workers before: an aborted record at 0, a job at 2, an aborted record at 4, and markers.
+func withTransactions(t *testing.T, level string, test func(y yard, jobWritten time.Time)) {
+	inYard(t, 1, nil, func(y yard) {
+		y.setGroup(config.ShareIsolationKey, level)
+		if code := y.seek(0); code != kafka.ErrNone {
+			y.t.Fatal(code)
+		}
+		p := y.producer("shop")
+		p.open("a", "jobs")
+		p.mustEnd(kgo.TryAbort)
+		<-time.After(time.Minute)
+		written := time.Now()
+		p.commit("b", "jobs")
+		p.open("c", "jobs")
+		p.mustEnd(kgo.TryAbort)
+		<-time.After(time.Second)
+		test(y, written)
+	})
+}
+
+func (y yard) mustTrim(before int64) { gapShop{flock: y.flock}.must(y.trim(before)) }
+
+func TestFigures_MarkersAndAbortedRecordsNeitherWaitNorExpire(t *testing.T) {
+	withTransactions(t, "read_committed", func(y yard, written time.Time) {
+		y.wantFigures("start 0, waiting 1")
+		if f := y.figures(0); f.Oldest < written.UnixMilli() {
+			y.t.Errorf("the oldest job is from %d, before %d", f.Oldest, written.UnixMilli())
+		}
+		y.mustTrim(2)
+		y.wantFigures("start 2, waiting 1")
+		y.mustTrim(6)
+		y.wantFigures("start 6, expired 1")
+		<-time.After(time.Second)
+		y.boxes[0].kill(1)
+		gapShop{flock: y.flock}.must(y.boxes[0].start(y.t.Context()))
+		<-time.After(10 * time.Second)
+		y.wantFigures("start 6, expired 1")
+	})
+	withTransactions(t, "read_uncommitted", func(y yard, _ time.Time) {
+		y.wantFigures("start 0, waiting 3")
+		y.mustTrim(4)
+		y.hire("a").gets(5, "4-4x1")
+		y.wantFigures("start 4, in flight 1, expired 2")
+	})
+}
+
+func TestFigures_ASeekCountsNoMarkerAsExpired(t *testing.T) {
+	withTransactions(t, "read_committed", func(y yard, _ time.Time) {
+		y.mustTrim(6)
+		if code := y.seek(6); code != kafka.ErrNone {
+			y.t.Fatal(code)
+		}
+		y.wantFigures("start 6, expired 1")
+	})
+}
+
+func TestFigures_APartitionThatHasNotBegunIsNamedWithItsCause(t *testing.T) {
+	inStaleYard(t, "", func(y staleYard) {
+		y.fill(3)
+		defer y.withoutControllers()()
+		a := y.hireAtOnce()
+		<-time.After(15 * time.Second)
+		answer := ask[*kmsg.DescribeShareGroupOffsetsResponse](a.line, &kmsg.DescribeShareGroupOffsetsRequest{Version: 1,
+			Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: "work"}}})
+		var ours wire.DescribeShareGroupOffsetsResponse
+		if err := ours.Decode(answer.AppendTo(nil), 1); err != nil || len(ours.Groups[0].Topics) != 1 {
+			y.t.Fatalf("%+v: %v", ours, err)
+		}
+		p := ours.Groups[0].Topics[0].Partitions[0]
+		if p.StartOffset != -1 || p.Lag != -1 || p.Queue.Known || wire.QueueTrouble(p.Queue.Trouble) != wire.SettingsUnconfirmed {
+			y.t.Errorf("%+v", p)
+		}
+		y.wantMetrics(y.late, map[string]float64{"unknown_partitions": 1, "stuck_partitions": 1, "waiting_records": -1})
+	})
+}
