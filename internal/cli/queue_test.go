@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -224,6 +225,7 @@ func stuckLetters(q queue) {
 	q.answer(kgo.AckReject)
 	await(q.t, "the queue is stuck", func() bool { return q.described().Offsets[0].Stuck != nil })
 	q.run("group", "describe", q.name).want(q.t, 0, "Archiving:       1", "letters-0", "does not exist", "Create or repair")
+	q.run("doctor", "-t", q.name).want(q.t, 10, `share group "letters" is stuck`, "does not exist", "Create or repair")
 	q.run("topic", "create", "dlq.letters", "--set", "errors.deadletterqueue.group.enable=true").want(q.t, 0)
 	await(q.t, "the letter is written", func() bool { return *q.described().Queue == lag.Queue{DeadLetters: 1} })
 }
@@ -239,6 +241,34 @@ func givenUp(q queue) {
 	q.run("group", "config", "set", q.name, "errors.deadletterqueue.topic.name=dlq.lost").want(q.t, 0)
 	if r := q.run("doctor", "-t", q.name); strings.Contains(r.out, finding) {
 		q.t.Errorf("%+v", r)
+	}
+}
+
+func TestQueue_ExpiredLocksAndALackOfPausesAreNamedWithTheirCure(t *testing.T) {
+	t.Parallel()
+	cmd, addr := brokerProcess(t, filepath.Join(t.TempDir(), "data"), "127.0.0.1:0",
+		"--set", "group.share.min.record.lock.duration.ms=1000")
+	t.Cleanup(func() { end(t, cmd) })
+	q := queue{t, addr, "long"}
+	q.fill(1)
+	q.run("group", "config", "set", q.name, "share.record.lock.duration.ms=1000").want(t, 0)
+	q.run("group", "seek", q.name, "--share", "--topic", q.name, "--to", "start", "--execute").want(t, 0)
+	cl, err := kgo.NewClient(kgo.SeedBrokers(q.addr), kgo.ShareGroup(q.name), kgo.ConsumeTopics(q.name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	cl.PollFetches(t.Context())
+	await(t, "a lock expires", func() bool { return q.described().Queue.ExpiredLocks > 0 })
+	q.run("group", "describe", q.name).want(t, 0, "Redeliveries:", "Expired locks:", "share.record.lock.duration.ms")
+	const pause = "config set long share.retry.backoff.ms=10000"
+	if r := q.run("doctor", "-t", q.name); strings.Count(r.out, "ADVICE: topic long") != 2 || !strings.Contains(r.out, pause) ||
+		!strings.Contains(r.out, "config set long share.record.lock.duration.ms=4000") {
+		t.Errorf("%+v", r)
+	}
+	q.run("group", "config", "set", q.name, "share.retry.backoff.ms=0").want(t, 0)
+	if r := q.run("doctor", "-t", q.name); strings.Contains(r.out, pause) {
+		t.Errorf("%+v", r)
 	}
 }
 
@@ -280,7 +310,8 @@ func TestQueue_WithoutAnAnswerIsUnknown(t *testing.T) {
 				Partitions: []kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{{Lag: -1}}}}}}
 		return answer, nil, true
 	})
-	q.run("group", "describe", q.name).want(t, 11, "Lag:             unknown", "Given up:        unknown", "has not answered")
+	q.run("group", "describe", q.name).want(t, 11, "Lag:             unknown", "Given up:        unknown", "Expired locks:   unknown",
+		"has not answered")
 	q.run("group", "list", "-O", "jsonl").want(t, 0, `"lag":-1`, `"given_up":-1`)
 	q.run("group", "delete", q.name, "--dry-run").want(t, 0, "unfinished: unknown")
 }

@@ -32,7 +32,7 @@ func text(r *risk.Report, whole bool) string {
 	case len(topics) > 0:
 		writeTable(&out, topics)
 	}
-	findings := r.Summary()
+	findings := append(r.Summary(), r.AllAdvice()...)
 	for i, f := range findings {
 		if i == findingsShown && !whole {
 			fmt.Fprintf(&out, "\nand %d more findings; -O wide shows all\n", len(findings)-i)
@@ -106,7 +106,11 @@ func writeFinding(out *strings.Builder, f risk.Shared, whole bool) {
 	case len(f.Topics) == 1:
 		about = "topic " + f.Topics[0]
 	}
-	fmt.Fprintf(out, "\n%s: %s\n  what: %s\n  why:  %s\n", strings.ToUpper(f.Level.String()), about, f.What, f.Why)
+	heading := strings.ToUpper(f.Level.String())
+	if f.Level == risk.Safe {
+		heading = "ADVICE"
+	}
+	fmt.Fprintf(out, "\n%s: %s\n  what: %s\n  why:  %s\n", heading, about, f.What, f.Why)
 	label := "  fix:  "
 	say := func(line string) {
 		out.WriteString(label + line + "\n")

@@ -36,15 +36,8 @@ func queueCells(q *lag.Queue, behindMs int64) []any {
 func queueText(g lag.Group) string {
 	var b strings.Builder
 	line := func(name, text string) { fmt.Fprintf(&b, "%-17s%s\n", name+":", text) }
-	figure := func(least int64) string {
-		switch {
-		case g.Queue.IsKnown():
-			return fmt.Sprint(least)
-		case least > 0:
-			return fmt.Sprintf("unknown, at least %d", least)
-		}
-		return "unknown"
-	}
+	figure := func(least int64) string { return sumText(least, g.Queue.IsKnown()) }
+	attempts := func(least int64) string { return sumText(least, g.Queue.HasAttempts()) }
 	line("Group", display.Clean(g.Group))
 	line("State", g.State)
 	line("Protocol", fmt.Sprintf("share (KIP-932), group epoch %d", g.Epoch))
@@ -52,6 +45,9 @@ func queueText(g lag.Group) string {
 	line("Members", fmt.Sprint(len(g.Members)))
 	line("Lag", lagText(g))
 	line("Waiting", figure(g.LeastQueue.Waiting))
+	if g.LeastQueue.Paused > 0 {
+		line("  Paused", attempts(g.LeastQueue.Paused)+", until their next attempts")
+	}
 	line("In flight", figure(g.LeastQueue.InFlight))
 	if g.LeastQueue.Archiving > 0 {
 		line("Archiving", figure(g.LeastQueue.Archiving)+", whose dead letters are not written yet")
@@ -60,6 +56,14 @@ func queueText(g lag.Group) string {
 	line("Dead letters", figure(g.LeastQueue.DeadLetters)+lettersText(g))
 	line("Given up", figure(g.LeastQueue.GivenUp))
 	line("Expired", figure(g.LeastQueue.Expired))
+	line("Redeliveries", attempts(g.LeastQueue.Redeliveries))
+	line("Expired locks", attempts(g.LeastQueue.ExpiredLocks))
+	if g.LeastQueue.LocksExpire() {
+		line("  What to do", lag.LocksCure)
+	}
+	if places := g.Unbegun(); len(places) > 0 {
+		line("Not begun", placesText(places)+": the jobs there are in no figure")
+	}
 	b.WriteString(heldText(g))
 	for _, j := range g.Jams() {
 		line("Stuck", placesText(j.Places)+": "+j.What)
@@ -67,6 +71,16 @@ func queueText(g lag.Group) string {
 		line("  What to do", display.Clean(j.Cure))
 	}
 	return b.String()
+}
+
+func sumText(least int64, isWhole bool) string {
+	switch {
+	case isWhole:
+		return fmt.Sprint(least)
+	case least > 0:
+		return fmt.Sprintf("unknown, at least %d", least)
+	}
+	return "unknown"
 }
 
 func lettersText(g lag.Group) string {
@@ -84,8 +98,11 @@ func (a *app) printQueue(g lag.Group, wide bool) error {
 	var grid [][]any
 	for _, p := range g.Offsets {
 		start, cells := command.Offset(p.Committed), queueCells(p.Queue, p.BehindMs)
-		if p.Queue == nil { // no worker has fetched here
-			start, cells = "-", signs("-")
+		if p.Queue == nil { // the group has not begun here
+			start = "-"
+		}
+		if p.Queue == nil && p.IsIdle() && p.End != lag.Unknown {
+			cells = signs("-")
 		}
 		row := append([]any{display.Clean(p.Topic), p.Partition, start, command.Offset(p.End)}, cells...)
 		if p.Error != "" {

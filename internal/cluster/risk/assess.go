@@ -210,6 +210,7 @@ func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
 	if slices.ContainsFunc(t.Partitions, needsController) {
 		r.Findings = append(r.Findings, a.ofVoters...)
 	}
+	r.Advice = adviceOnQueues(t)
 	slices.SortStableFunc(r.Findings, func(x, y Finding) int { return cmp.Compare(y.Level, x.Level) })
 	slices.SortStableFunc(r.Loses, mildestFirst)
 	slices.SortStableFunc(r.Stops, mildestFirst)

@@ -4,29 +4,84 @@ import (
 	"fmt"
 	"strconv"
 
+	"holdfast/internal/config"
 	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
 )
 
-// Queue is a share group that reads a topic, and has no dead letter topic.
+// Queue is what is amiss with a share group in a topic.
 type Queue struct {
-	Group   string
-	GivenUp int64 // records of the topic, at least
+	Group string
+	// GivenUp counts records, at least. It is 0 for a group that has a dead letter topic now.
+	GivenUp int64
+	// ExpiredLocks is 0 unless they are more than a mishap. LockMs is how long one lasts; 0: that is not known.
+	ExpiredLocks, LockMs int64
+	LacksPause           bool
+	Jams                 []Jam
 }
 
-// ofQueues names only the groups that have given records up: for others, failures may never come.
+// Jam is the partitions in which a share group is stuck for one reason.
+type Jam struct {
+	What, Why, Cure string
+	Partitions      []kafka.PartitionIndex
+}
+
+func (q *Queue) name() string { return "share group " + strconv.QuoteToGraphic(q.Group) }
+
 func ofQueues(t *Topic) (list []Finding) {
 	for _, q := range t.Queues {
-		if q.GivenUp == 0 {
-			continue
+		for _, j := range q.Jams {
+			list = append(list, Finding{Level: Warning, Cause: StuckQueue, What: q.name() + " is stuck: " + j.What, Why: j.Why,
+				Advice: j.Cure, Partitions: j.Partitions})
 		}
-		letters := "dlq." + t.Name
-		list = append(list, Finding{Level: Warning, Cause: NoDeadLetters,
-			What:   "share group " + strconv.QuoteToGraphic(q.Group) + " gives up the records that fail",
-			Why:    fmt.Sprintf("it has no dead letter topic, and %s given up", counted(int(q.GivenUp), "record was", "records were")),
-			Advice: "the leaders' logs have their offsets; give the group a dead letter topic for the next ones",
-			Commands: []string{
-				shell.Holdfast("topic create", letters).With("--set", "errors.deadletterqueue.group.enable=true").String(),
-				shell.Holdfast("group config set", q.Group, "errors.deadletterqueue.topic.name="+letters).String()}})
+		if q.GivenUp > 0 { // for other groups, failures may never come
+			list = append(list, q.withoutLetters("dlq."+t.Name))
+		}
 	}
 	return list
+}
+
+func (q *Queue) withoutLetters(letters string) Finding {
+	return Finding{Level: Warning, Cause: NoDeadLetters, What: q.name() + " gives up the records that fail",
+		Why:    fmt.Sprintf("it has no dead letter topic, and %s given up", counted(int(q.GivenUp), "record was", "records were")),
+		Advice: "the leaders' logs have their offsets; give the group a dead letter topic for the next ones",
+		Commands: []string{
+			shell.Holdfast("topic create", letters).With("--set", "errors.deadletterqueue.group.enable=true").String(),
+			q.set(config.DeadLetterTopicKey, letters)}}
+}
+
+func (q *Queue) set(key string, value any) string {
+	return shell.Holdfast("group config set", q.Group, fmt.Sprint(key, "=", value)).String()
+}
+
+// What the advice proposes, in milliseconds.
+const (
+	advisedPause = 10_000
+	longestLock  = 3_600_000
+)
+
+// adviceOnQueues changes no verdict: no pause is Kafka's default, and the count of expired locks never falls.
+func adviceOnQueues(t *Topic) (list []Finding) {
+	for _, q := range t.Queues {
+		if q.ExpiredLocks > 0 {
+			list = append(list, q.withExpiredLocks())
+		}
+		if q.LacksPause {
+			list = append(list, Finding{Cause: NoPause, What: q.name() + " can use up the attempts of all its jobs in a short outage",
+				Why:      "a job that fails comes again at once",
+				Advice:   "give it a pause between attempts, or set 0 if it is to have none",
+				Commands: []string{q.set(config.ShareBackoffKey, advisedPause)}})
+		}
+	}
+	return list
+}
+
+func (q *Queue) withExpiredLocks() Finding {
+	f := Finding{Cause: LocksExpire, What: q.name() + " runs jobs again, and uses up their attempts",
+		Why:    counted(int(q.ExpiredLocks), "lock has", "locks have") + " expired before the worker answered, since the group began",
+		Advice: "if that goes on, have the workers renew their locks or ask for fewer records, or raise " + config.ShareLockKey}
+	if q.LockMs > 0 && q.LockMs < longestLock {
+		f.Commands = []string{q.set(config.ShareLockKey, min(4*q.LockMs, longestLock))}
+	}
+	return f
 }

@@ -52,6 +52,9 @@ const (
 	BehindRetention Cause = "behind-retention"
 	MissedRecords   Cause = "missed-records"
 	NoDeadLetters   Cause = "no-dead-letters"
+	StuckQueue      Cause = "stuck-queue"
+	LocksExpire     Cause = "locks-expire"
+	NoPause         Cause = "no-pause"
 	FewVoters       Cause = "few-voters"
 	VotersTogether  Cause = "voters-together"
 	VotersDown      Cause = "voters-down"
@@ -128,6 +131,8 @@ type TopicReport struct {
 	// Findings come worst first, and include those of the cluster that touch the topic.
 	Findings []Finding `json:"findings,omitempty"`
 	Unknown  []string  `json:"unknown,omitempty"`
+	// Advice is what would be better. Its Level is Safe, and it counts for no verdict.
+	Advice []Finding `json:"advice,omitempty"`
 }
 
 // OneEvent is what makes a topic CanLose although Loses begins with a failure of several brokers, such as "host a is
@@ -183,7 +188,16 @@ type Shared struct {
 }
 
 // Summary has each finding once, the worst first.
-func (r *Report) Summary() (list []Shared) {
+func (r *Report) Summary() []Shared {
+	return r.gather(r.Findings, func(t *TopicReport) []Finding { return t.Findings })
+}
+
+// AllAdvice has each piece of advice once.
+func (r *Report) AllAdvice() []Shared {
+	return r.gather(nil, func(t *TopicReport) []Finding { return t.Advice })
+}
+
+func (r *Report) gather(ofCluster []Finding, of func(*TopicReport) []Finding) (list []Shared) {
 	type text struct{ what, why, advice string }
 	places := map[text]int{}
 	placeOf := func(f Finding) int {
@@ -194,12 +208,12 @@ func (r *Report) Summary() (list []Shared) {
 		}
 		return at
 	}
-	for _, f := range r.Findings {
+	for _, f := range ofCluster {
 		at := placeOf(f)
 		list[at].OfCluster = true
 	}
 	for i := range r.Topics {
-		for _, f := range r.Topics[i].Findings {
+		for _, f := range of(&r.Topics[i]) {
 			at := placeOf(f)
 			list[at].Topics = append(list[at].Topics, r.Topics[i].Name)
 			list[at].Fixes = append(list[at].Fixes, f.Commands)

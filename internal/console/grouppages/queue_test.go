@@ -40,7 +40,7 @@ func TestPages_ShowAQueue(t *testing.T) {
 	d.shows("/groups", "stuck")
 	_, err := d.Admin.CreateTopic(t.Context(), 1, 1, map[string]*string{config.DeadLettersKey: new("true")}, "dlq.missing")
 	d.must(err)
-	d.shows(page, "Dead letters 1")
+	d.shows(page, "Dead letters 1", "Redeliveries 0", "Expired locks 0")
 }
 
 func setLetters(d desk, group, topic string) error {

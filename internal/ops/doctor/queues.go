@@ -5,15 +5,17 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/risk"
+	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/lag"
 	"holdfast/internal/ops/shares"
+	"holdfast/internal/protocol/kafka"
 )
 
 // addQueues adds share groups as readers that stand at their first unfinished record. It returns those that are not wholly known.
 func (r *readers) addQueues(ctx context.Context, source lag.Source, names []string) (silent []string) {
 	for piece := range source.Pieces(ctx, names) {
 		for _, g := range piece {
-			if lags, _ := g.Unanswered(); lags > 0 || g.Err != nil && !g.IsNotFound() {
+			if lags, _ := g.Unanswered(); lags+len(g.Unbegun()) > 0 || g.Err != nil && !g.IsNotFound() {
 				silent = append(silent, g.Group)
 			}
 			for _, p := range g.Offsets {
@@ -22,32 +24,45 @@ func (r *readers) addQueues(ctx context.Context, source lag.Source, names []stri
 				}
 			}
 		}
-		r.addGivenUp(ctx, slices.DeleteFunc(piece, func(g lag.Group) bool { return g.LeastQueue.GivenUp == 0 }))
+		r.addFlaws(ctx, slices.DeleteFunc(piece, func(g lag.Group) bool { return !slices.ContainsFunc(g.Topics(), r.assesses) }))
 	}
 	return silent
 }
 
-// addGivenUp adds the groups that still have no dead letter topic.
-func (r *readers) addGivenUp(ctx context.Context, groups []lag.Group) {
+func (r *readers) assesses(topic string) bool { return r.topics[topic] != nil }
+
+// addFlaws adds what is amiss with share groups. Settings that cannot be read are a doubt only where a finding depends on them.
+func (r *readers) addFlaws(ctx context.Context, groups []lag.Group) {
 	all := shares.SettingsOf(ctx, r.cl, lag.Names(groups)...)
 	for _, g := range groups {
 		settings := all[g.Group]
-		if settings.Err != nil {
+		if settings.Err != nil && g.LeastQueue.GivenUp > 0 {
 			r.unknown("share group %q has given records up, and whether it has a dead letter topic is not known: %v", g.Group, settings.Err)
 		}
-		if settings.Err != nil || settings.DeadLetterTopic != "" {
-			continue
-		}
-		byTopic := map[string]int64{}
-		for _, p := range g.Offsets {
-			if p.Queue.IsKnown() {
-				byTopic[p.Topic] += p.Queue.GivenUp
-			}
-		}
-		for topic, records := range byTopic {
+		for topic, part := range g.ByTopic {
 			if t := r.topics[topic]; t != nil {
-				t.Queues = append(t.Queues, risk.Queue{Group: g.Group, GivenUp: records})
+				t.Queues = append(t.Queues, flawsOf(&part, settings))
 			}
 		}
 	}
+}
+
+// flawsOf takes a group in one topic.
+func flawsOf(g *lag.Group, settings shares.Settings) risk.Queue {
+	// A cluster that does not count attempts has no pauses yet.
+	q := risk.Queue{Group: g.Group, LockMs: settings.LockMs, LacksPause: settings.LacksPause && g.Queue.HasAttempts()}
+	if settings.Err == nil && settings.DeadLetterTopic == "" {
+		q.GivenUp = g.LeastQueue.GivenUp
+	}
+	if g.LeastQueue.LocksExpire() {
+		q.ExpiredLocks = g.LeastQueue.ExpiredLocks
+	}
+	for _, j := range g.Jams() {
+		jam := risk.Jam{What: j.What, Why: display.Clean(j.Why), Cure: display.Clean(j.Cure)}
+		for _, p := range j.Places {
+			jam.Partitions = append(jam.Partitions, kafka.PartitionIndex(p.Partition))
+		}
+		q.Jams = append(q.Jams, jam)
+	}
+	return q
 }

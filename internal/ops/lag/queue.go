@@ -1,13 +1,14 @@
 package lag
 
 import (
+	"cmp"
 	"slices"
 
 	"holdfast/internal/cluster/verdict"
 )
 
 // Queue is what has become of the records of a share group. Waiting, InFlight and Archiving add up to the lag; the others
-// count since the group began. All of them are Unknown, or none is.
+// count since the group began. All of them are Unknown, or only the Attempts, or none.
 type Queue struct {
 	Waiting     int64 `json:"waiting"`
 	InFlight    int64 `json:"in_flight"`
@@ -16,10 +17,32 @@ type Queue struct {
 	DeadLetters int64 `json:"dead_letters"`
 	GivenUp     int64 `json:"given_up"` // failed, without a dead letter topic
 	Expired     int64 `json:"expired"`  // deleted before they were finished
+	Attempts
+}
+
+// Attempts is how the deliveries of a share group go. An older leader, or one below feature level 22, does not know it.
+type Attempts struct {
+	Paused       int64 `json:"paused"`        // of those that wait
+	ExpiredLocks int64 `json:"expired_locks"` // deliveries whose worker has not answered in time
+	Redeliveries int64 `json:"redeliveries"`  // deliveries after one that has failed
+}
+
+var unknownAttempts = Attempts{Unknown, Unknown, Unknown}
+
+// HasAttempts is false for nil, too.
+func (q *Queue) HasAttempts() bool { return q != nil && q.ExpiredLocks != Unknown }
+
+// LocksCure is what to do about locks that expire.
+const LocksCure = "Raise the group's share.record.lock.duration.ms (up to an hour, without a restart), " +
+	"or have the workers renew their locks, or ask for fewer records at a time"
+
+// LocksExpire reports whether that is more than a mishap: at least one lock for each hundred finished records.
+func (q *Queue) LocksExpire() bool {
+	return q != nil && q.ExpiredLocks > 0 && q.ExpiredLocks >= (q.Accepted+q.DeadLetters+q.GivenUp)/100
 }
 
 func unknownQueue() *Queue {
-	return &Queue{Unknown, Unknown, Unknown, Unknown, Unknown, Unknown, Unknown}
+	return &Queue{Unknown, Unknown, Unknown, Unknown, Unknown, Unknown, Unknown, unknownAttempts}
 }
 
 // IsKnown is false for nil, too.
@@ -33,12 +56,25 @@ func (q *Queue) add(other *Queue) {
 	q.DeadLetters += other.DeadLetters
 	q.GivenUp += other.GivenUp
 	q.Expired += other.Expired
+	if other.HasAttempts() {
+		q.Paused += other.Paused
+		q.ExpiredLocks += other.ExpiredLocks
+		q.Redeliveries += other.Redeliveries
+	}
 }
 
 // IsShare reports whether it is a share group.
 func (g Group) IsShare() bool { return g.Type == Share }
 
-// sumQueues leaves out the partitions in which the group has not begun.
+// isUncounted reports whether a partition may have jobs that are in no figure. Without a queue, only one that is empty has none.
+func (p Position) isUncounted() bool {
+	if p.Queue == nil {
+		return p.End == Unknown || !p.IsIdle()
+	}
+	return !p.Queue.IsKnown()
+}
+
+// sumQueues calls no sum known that lacks a partition.
 func (g *Group) sumQueues() {
 	g.LeastQueue = Queue{}
 	for _, p := range g.Offsets {
@@ -47,8 +83,40 @@ func (g *Group) sumQueues() {
 		}
 	}
 	g.Queue = new(g.LeastQueue)
-	if g.has(func(p Position) bool { return p.Queue != nil && !p.Queue.IsKnown() }) {
-		g.Queue = unknownQueue()
+	if g.has(func(p Position) bool { return p.Queue != nil && !p.Queue.HasAttempts() }) {
+		g.Queue.Attempts = unknownAttempts
+	}
+	if g.has(Position.isUncounted) {
+		g.Queue, g.Unread = unknownQueue(), cmp.Or(g.Unread, Unknown)
+	}
+	if g.has(func(p Position) bool { return p.Queue == nil && p.isUncounted() }) {
+		g.Lag, g.StableLag, g.BehindMs = Unknown, Unknown, Unknown
+	}
+}
+
+// Unbegun lists the partitions that may have jobs, and in which a share group has no queue yet.
+func (g *Group) Unbegun() (list []Place) {
+	for _, p := range g.Offsets {
+		if p.Queue == nil && p.isUncounted() {
+			list = append(list, p.Place)
+		}
+	}
+	return list
+}
+
+// ByTopic yields a share group as if it had only one of its topics, for each of them.
+func (g *Group) ByTopic(yield func(topic string, part Group) bool) {
+	for rest := g.Offsets; len(rest) > 0; {
+		n := slices.IndexFunc(rest, func(p Position) bool { return p.Topic != rest[0].Topic })
+		if n < 0 {
+			n = len(rest)
+		}
+		part := Group{Group: g.Group, Type: Share, Offsets: rest[:n]}
+		part.sumQueues()
+		if !yield(rest[0].Topic, part) {
+			return
+		}
+		rest = rest[n:]
 	}
 }
 
@@ -87,7 +155,7 @@ func (c *causes) ofQueue(g *Group, p Position) {
 	switch {
 	case p.hasFailed():
 		c.add(p, Cause{Reason: NoAnswer})
-	case p.isUnstarted():
+	case p.Queue == nil && p.isUncounted():
 		c.add(p, Cause{Reason: NotBegun})
 	case p.Lag <= 0:
 	case len(g.Members) == 0:

@@ -152,7 +152,7 @@ func (s Source) measure(ctx context.Context, groups []*Group) map[string]wire.De
 	return told
 }
 
-// learnQueues gives the group a position for each partition in which it has begun, or that a member subscribes to.
+// learnQueues gives the group a position for each partition that its coordinator names, or that a member subscribes to.
 func (g *Group) learnQueues(topics []wire.DescribeShareGroupOffsetsResponseGroupTopic, m *marks, asOf time.Time) {
 	all := map[Place]Position{}
 	for _, member := range g.Members {
@@ -205,7 +205,10 @@ func (p *Position) learnQueue(group string, told wire.DescribeShareGroupOffsetsR
 		p.Committed, p.Lag = f.Start, f.Lag()
 		p.End = max(p.End, f.End)
 		p.Queue = &Queue{Waiting: f.Waiting, InFlight: f.InFlight, Archiving: f.Archiving, Accepted: f.Accepted,
-			DeadLetters: f.DeadLetters, GivenUp: f.GivenUp, Expired: f.Expired}
+			DeadLetters: f.DeadLetters, GivenUp: f.GivenUp, Expired: f.Expired, Attempts: unknownAttempts}
+		if f.HasAttempts {
+			p.Queue.Attempts = Attempts{Paused: f.Paused, ExpiredLocks: f.ExpiredLocks, Redeliveries: f.Redeliveries}
+		}
 		if f.Oldest >= 0 {
 			p.BehindMs = max(0, asOf.UnixMilli()-f.Oldest)
 		}

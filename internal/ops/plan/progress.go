@@ -36,10 +36,10 @@ func (p Progress) unread(topic string, partition int32, some span, at int64) int
 // unfinished is the lag of a share group, or -1.
 func (p Progress) unfinished() (records int64) {
 	for _, q := range p.queues.Sorted() {
-		if q.Err != nil || q.StartOffset >= 0 && q.Lag < 0 {
+		if q.Err != nil || q.Lag < 0 { // also where it has not begun
 			return -1
 		}
-		records += max(0, q.Lag)
+		records += q.Lag
 	}
 	return records
 }

@@ -2,6 +2,7 @@ package shares
 
 import (
 	"context"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,7 +18,11 @@ type Settings struct {
 	ReadsCommitted  bool   `json:"read_committed"`
 	// OwnStart is share.auto.offset.reset if the group has one of its own.
 	OwnStart string `json:"-"`
-	Err      error  `json:"-"` // why they are not known
+	// LacksPause: a job that fails comes again at once, and nobody has chosen that.
+	LacksPause bool `json:"-"`
+	// LockMs is 0 if it is not known.
+	LockMs int64 `json:"-"`
+	Err    error `json:"-"` // why they are not known
 }
 
 // SettingsOf has an entry for each name. The groups need not exist.
@@ -54,6 +59,12 @@ func settingsIn(r kmsg.DescribeConfigsResponseResource) Settings {
 			s.ReadsCommitted = value == "read_committed"
 		case c.Name == config.ShareResetKey && config.Source(c.Source) == config.SourceGroup:
 			s.OwnStart = value
+		case c.Name == config.ShareBackoffKey:
+			s.LacksPause = value == "0" && config.Source(c.Source) != config.SourceGroup
+		case c.Name == config.ShareLockKey:
+			if ms, err := strconv.ParseInt(value, 10, 64); err == nil {
+				s.LockMs = ms
+			}
 		}
 	}
 	return s

@@ -36,7 +36,7 @@ func Describe(ctx context.Context, adm *kadm.Client, name string) (kadm.Describe
 	return g, g.Err
 }
 
-// Offsets has an entry for each name, with the partitions in which it has begun. One that is no share group has none.
+// Offsets has an entry for each name, with the start offset -1 where it has not begun. One that is no share group has none.
 func Offsets(ctx context.Context, adm *kadm.Client, names ...string) kadm.DescribedShareGroupsOffsets {
 	all := kadm.DescribedShareGroupsOffsets{}
 	if len(names) == 0 {

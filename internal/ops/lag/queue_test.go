@@ -1,0 +1,34 @@
+package lag
+
+import (
+	"testing"
+	"time"
+
+	"holdfast/internal/protocol/wire"
+)
+
+func TestQueue_ASumThatLacksAPartitionIsUnknown(t *testing.T) {
+	type answer = wire.DescribeShareGroupOffsetsResponseGroupTopicPartition
+	counted := wire.QueueFigures{Known: true, End: 9, Waiting: 2, Oldest: -1, HasAttempts: true, ExpiredLocks: 3}
+	unbegun, whole := answer{StartOffset: -1, Lag: -1}, Queue{Waiting: 2, Attempts: Attempts{ExpiredLocks: 3}}
+	for name, c := range map[string]struct {
+		second answer
+		end    int64
+		want   Queue
+		lag    int64
+	}{
+		"not begun, and empty":     {unbegun, 0, whole, 2},
+		"not begun, with jobs":     {unbegun, 10, *unknownQueue(), Unknown},
+		"not begun, and no leader": {unbegun, Unknown, *unknownQueue(), Unknown},
+		"of Kafka":                 {answer{Lag: 4}, 4, *unknownQueue(), 6},
+		"of an older leader": {answer{Queue: wire.QueueFigures{Known: true, Waiting: 1}}, 1,
+			Queue{Waiting: 3, Attempts: unknownAttempts}, 3},
+	} {
+		g := Group{Type: Share, Offsets: []Position{{}, {Place: Place{Partition: 1}, Lag: Unknown, End: c.end}}}
+		g.Offsets[0].learnQueue("g", answer{Queue: counted}, time.Time{})
+		g.Offsets[1].learnQueue("g", c.second, time.Time{})
+		if g.sumUp(); *g.Queue != c.want || g.Lag != c.lag || (g.Unread == Unknown) == g.Queue.IsKnown() || g.LeastQueue.ExpiredLocks != 3 {
+			t.Errorf("%s: lag %d, expired %d, %+v", name, g.Lag, g.Unread, *g.Queue)
+		}
+	}
+}
