@@ -129,7 +129,8 @@ func (x *settling) settleGroup(ctx context.Context, settled *mirrorcall.Settled,
 		switch value, has := here[key]; {
 		case has && value == there[key]:
 		case has && x.owners[settled.Group] == ours:
-			settled.Left = append(settled.Left, *source.Errorf(source.Refused, "%s stays %s, and is %s at the source", key, value, there[key]))
+			why := source.Errorf(source.Refused, "%s stays %s, and is %s at the source", key, value, there[key])
+			settled.Left = append(settled.Left, *why)
 		default:
 			changes = append(changes, controller.ConfigChange{Key: key, Op: controller.ConfigSet, Value: new(there[key])})
 		}

@@ -20,9 +20,11 @@ import (
 // crew is the workers of one group. Each is a client of its own, and accepts the jobs of a poll with the next poll.
 type crew struct {
 	*system
+	name    string // in the figures
 	group   string
 	workers []*kgo.Client
-	each    time.Duration // that a job takes
+	each    time.Duration           // that a job takes
+	fails   func(offset int64) bool // nil: no job does
 
 	jobs     atomic.Int64 // first deliveries
 	repeated atomic.Int64 // later ones
@@ -30,7 +32,7 @@ type crew struct {
 }
 
 func (s *system) hire(b *testing.B, group string, workers int, opts ...kgo.Opt) *crew {
-	c := &crew{system: s, group: group}
+	c := &crew{system: s, name: s.name, group: group}
 	for range workers {
 		cl, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(strings.Split(s.Addr(), ",")...), kgo.DisableClientMetrics(),
 			kgo.ShareGroup(group), kgo.ConsumeTopics(topic), kgo.FetchMaxWait(500 * time.Millisecond), // as in Java
@@ -77,6 +79,9 @@ func (c *crew) work(limit time.Duration, most int64) {
 			for ctx.Err() == nil {
 				var first, later int64
 				cl.PollRecords(ctx, 500).EachRecord(func(r *kgo.Record) {
+					if c.fails != nil && c.fails(r.Offset) {
+						r.Ack(kgo.AckRelease)
+					}
 					if r.DeliveryCount() == 1 {
 						first++
 					} else {

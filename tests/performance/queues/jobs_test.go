@@ -40,7 +40,7 @@ func BenchmarkJobs(b *testing.B) {
 	for _, s := range systems {
 		s.fill(b, partitions, backlog)
 	}
-	for left := *warming; left > 0 && !*withoutKafka; left -= warmingTurn {
+	for left := *warming; left > 0 && !*withoutKafka && *against == ""; left -= warmingTurn {
 		warm(b, systems[1])
 	}
 	for _, a := range appetites {
@@ -64,7 +64,6 @@ func warm(b *testing.B, s *system) {
 	all.Wait()
 }
 
-// measureRate lets the systems take turns, so that whatever else the machine does falls on both.
 func measureRate(b *testing.B, systems []*system, workers int, opts []kgo.Opt) {
 	var crews []*crew
 	for _, s := range systems {
@@ -73,6 +72,11 @@ func measureRate(b *testing.B, systems []*system, workers int, opts []kgo.Opt) {
 		crews = append(crews, c)
 	}
 	awaitAssignments(b, crews)
+	takeTurns(b, crews, turns, backlog)
+}
+
+// takeTurns measures the rates so that whatever else the machine does falls on all crews.
+func takeTurns(b *testing.B, crews []*crew, turns int, backlog int64) {
 	share := backlog / int64(turns+1)
 	sums := make([]struct{ jobs, seconds, serving, compiling float64 }, len(crews))
 	for round := range turns + 1 {

@@ -23,7 +23,10 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
 
-var withoutKafka = flag.Bool("without-kafka", false, "measure only Holdfast")
+var (
+	withoutKafka = flag.Bool("without-kafka", false, "measure only Holdfast")
+	against      = flag.String("against", "", "a commit whose Holdfast takes the place of Kafka")
+)
 
 const (
 	topic      = "jobs"
@@ -63,6 +66,13 @@ func startSystems(b *testing.B) []*system {
 	if *withoutKafka {
 		return all
 	}
+	if *against != "" {
+		earlier := sites.NewHoldfast(b, 3, shortLocks)
+		for i := range earlier.Places {
+			earlier.Places[i].Binary = rig.BinaryOf(b, *against)
+		}
+		return append(all, newSystem(b, *against, earlier.Cluster))
+	}
 	return append(all, newSystem(b, "kafka", sites.NewKafka(b, sites.Kafka{Release: sites.Kafka44, Brokers: 3,
 		JVM: append([]string{"-XX:-UseDynamicNumberOfCompilerThreads"}, sites.Measured...), // an ended thread tells no time
 		Set: []string{shortLocks, "min.insync.replicas=2", "broker.heartbeat.interval.ms=2000", "broker.session.timeout.ms=60000"}})))
@@ -73,6 +83,10 @@ func (s *system) fill(b *testing.B, partitions int32, jobs int64) {
 	adm := kadm.NewClient(s.client)
 	adm.SetTimeoutMillis(120_000)
 	must(b, rig.CreateTopic(b.Context(), adm, rig.Topic{Name: topic, Partitions: partitions, Replicas: int16(len(s.Places))}))
+	s.add(b, jobs)
+}
+
+func (s *system) add(b *testing.B, jobs int64) {
 	value, first := make([]byte, jobBytes), kgo.AbortingFirstErrPromise(s.client)
 	_, err := rand.Read(value)
 	for range jobs {
