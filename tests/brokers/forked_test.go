@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -100,4 +102,66 @@ func (y yard) appendUncommitted(leader *box, n int) {
 		y.t.Fatal("a leader without followers has acknowledged records")
 	}
 	leader.kill(1)
+}
+
+// inCutQueue has a share group that has finished the offsets 0 to 39, and is stopped when the log is cut at 20 and grows to 50.
+func inCutQueue(t *testing.T, test func(y cutYard)) {
+	inCutYard(t, func(y cutYard) {
+		h := y.hire("worker")
+		h.gets(100, "0-39x1")
+		h.accepts(0, 39)
+		h.close()
+		h.beat(-1)
+		y.cut()
+		test(y)
+	})
+}
+
+// TestForked_AStoppedQueueGoesBackInItsStoredState: backups take that, and the log forgets the cut when its start passes it.
+func TestForked_AStoppedQueueGoesBackInItsStoredState(t *testing.T) {
+	inCutQueue(t, func(y cutYard) {
+		<-time.After(5 * time.Second)
+		y.gaps.must(y.boxes[1].stop())
+		answer := ask[*kmsg.DescribeShareGroupOffsetsResponse](y.lineToGroups(), &kmsg.DescribeShareGroupOffsetsRequest{
+			Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: "work"}}})
+		if start := answer.Groups[0].Topics[0].Partitions[0].StartOffset; start != 20 {
+			y.t.Errorf("without a leader to ask, the queue starts at %d", start)
+		}
+	})
+}
+
+func TestForked_ATrimBeyondTheCutCountsAsExpired(t *testing.T) {
+	inCutQueue(t, func(y cutYard) {
+		y.trimJobs(30)
+		if f := y.figures(0); f.Start != 30 || f.Expired < 10 {
+			y.t.Errorf("10 new jobs are gone, and the queue has %+v", f)
+		}
+	})
+}
+
+// TestForked_AForcedPromotionSetsAnInheritedOffsetBack: the group has read an earlier copy, and the new one ends before its offset.
+func TestForked_AForcedPromotionSetsAnInheritedOffsetBack(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startSites(t, 1, 1)
+		s.topic("orders", 1)
+		s.there.produce(s.there.admin, "orders", 0, 0, 2)
+		s.mirror("orders")
+		s.wantValues("orders", numbers(0, 2))
+		s.here.seek("g", "orders", 60)
+		if err := s.promote(mirrorcall.Promotion{All: true, Force: true}); err != nil {
+			t.Fatal(err)
+		}
+		s.here.produce(s.here.admin, "orders", 0, 0, 100)
+		<-time.After(5 * time.Second)
+		if at := s.here.position("g", "orders"); at != 2 {
+			t.Errorf("the group stands at %d, and the new records begin at 2", at)
+		}
+		s.here.seek("g", "orders", 60)
+		s.here.stopAll()
+		s.here.startAll()
+		<-time.After(5 * time.Second)
+		if at := s.here.position("g", "orders"); at != 60 {
+			t.Errorf("an offset of the new records has become %d", at)
+		}
+	})
 }

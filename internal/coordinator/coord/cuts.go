@@ -74,6 +74,9 @@ func (l *logs) logOf(t *meta.Topic, p meta.Partition) group.Log {
 	if t.Mirror.IsCopying() { // it copies the same records to the same offsets again
 		return x
 	}
+	if m := t.Mirror; m != nil && m.Phase == meta.Forced && m.End(p.Index) != kafka.NoOffset {
+		x.OpenedAt, x.OpenedEnd = m.Since, m.End(p.Index)
+	}
 	if p.Forced != nil {
 		x.RecoveredIn, x.RecoveredAt, x.LostBefore = p.Forced.LeaderEpoch, p.Forced.At, p.Forced.LostAt()
 		x.KeptTo = max(p.Forced.Cut, 0)

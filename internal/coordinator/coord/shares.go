@@ -103,7 +103,15 @@ func (c *Coordinator) Unbegun() (all []share.State) {
 	return all
 }
 
-// MayBeUnbegun signals that Unbegun may have grown.
+// DoubtedShares lists the share-partitions whose logs may have been cut since they were stored, without their states.
+func (c *Coordinator) DoubtedShares() (all []share.State) {
+	for _, s := range c.host.Shards() {
+		s.Look(func(m *groups) { all = append(all, m.Shares().Doubted()...) })
+	}
+	return all
+}
+
+// MayBeUnbegun signals that Unbegun or DoubtedShares may have grown.
 func (c *Coordinator) MayBeUnbegun() <-chan struct{} { return c.unbegun }
 
 func (c *Coordinator) signalUnbegun() { clock.Signal(c.unbegun) }

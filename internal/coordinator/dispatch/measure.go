@@ -135,7 +135,7 @@ func (d *Dispatcher) measureQueue(key partitionKey, part *partition.Partition, x
 		if err != nil {
 			return m
 		}
-		q = queue.Restore(s, epochEnd(part, s.Epoch), d.moment())
+		q = queue.Restore(s, part.CutFor(s.Epoch, s.Next), d.moment())
 		m.needsLoad = key.group != "" && part.Log().Hollows().Gone(q.Next(), o.LogStart, settings.ReadCommitted) > 0
 		trim(q, part, o.LogStart, settings)
 	}

@@ -50,10 +50,11 @@ const (
 	beginLast  = 2 * time.Second
 )
 
-// runBeginnings has the leaders create the states that the groups coordinated here lack.
+// runBeginnings has the leaders create the states that the groups coordinated here lack, and hold those against their logs
+// that may have been cut. Backups go by what is stored, and a log forgets a cut when its start passes it.
 func (d *Dispatcher) runBeginnings(ctx context.Context) {
 	for pause := beginFirst; clock.Wait(ctx, d.o.Clock, pause, d.o.Groups.MayBeUnbegun()); {
-		unbegun := d.o.Groups.Unbegun()
+		unbegun := append(d.o.Groups.Unbegun(), d.o.Groups.DoubtedShares()...)
 		switch d.Measure(ctx, unbegun); {
 		case len(unbegun) == 0:
 			pause = idleWake

@@ -9,7 +9,6 @@ import (
 	"holdfast/internal/coordinator/queue"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/replication/partition"
 )
 
 // route is a connection. What was answered "not yet" takes another one, so that a stalled coordinator holds up only its own groups.
@@ -160,7 +159,7 @@ func (t *term) loaded(now kafka.Timestamp, answer wire.StoreQueuesResponseQueue)
 		t.store.failed(now, kafka.ErrCorruptMessage, err.Error())
 		return
 	}
-	end := epochEnd(t.part, s.Epoch)
+	end := t.part.CutFor(s.Epoch, s.Next)
 	if t.refresh(); !t.isCurrent() { // the log may have been cut as a follower's
 		return
 	}
@@ -172,10 +171,4 @@ func (t *term) loaded(now kafka.Timestamp, answer wire.StoreQueuesResponseQueue)
 		seat.ready = max(seat.ready, ready)
 	}
 	t.store = chore{}
-}
-
-// epochEnd is where a leader epoch ends in the log. EpochEnd would have no answer if the log has lost its last epoch.
-func epochEnd(part *partition.Partition, epoch kafka.LeaderEpoch) kafka.Offset {
-	_, end := part.Log().EpochFloor(epoch)
-	return part.SharedEnd(epoch, end)
 }

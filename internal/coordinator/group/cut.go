@@ -35,10 +35,35 @@ type Log struct {
 	IsCopy bool
 	// IsUndeleted: groups may have offsets from before it got its name.
 	IsUndeleted bool
+	// OpenedAt is when it was promoted by force, and ended at OpenedEnd; 0: it was not. Groups may have read further in an earlier copy.
+	OpenedAt  kafka.Timestamp
+	OpenedEnd kafka.Offset
 }
 
 // MayBeCut reports whether any offset can be in doubt.
-func (l Log) MayBeCut() bool { return l.RecoveredIn > 0 || l.IsVolatile && l.Epoch > 0 }
+func (l Log) MayBeCut() bool {
+	return l.RecoveredIn > 0 || (l.IsVolatile || l.OpenedAt > 0) && l.Epoch > 0
+}
+
+// openedSlack allows for the clocks of two brokers, in milliseconds. A commit that is doubted without cause stays as it is.
+const openedSlack = 3_600_000
+
+func (l Log) mayBeInherited(c committed) bool {
+	return l.OpenedAt > 0 && c.offset > l.OpenedEnd && c.at <= l.OpenedAt+openedSlack
+}
+
+// doubtsQueue reports whether the log may have been cut since a leader stored the state of a share-partition in an epoch.
+func (l Log) doubtsQueue(stored kafka.LeaderEpoch) bool {
+	return stored < l.RecoveredIn || (l.IsVolatile || l.OpenedAt > 0) && stored < l.readable()
+}
+
+// surely lowers an offset of an epoch that nobody has checked since a loss to where no record was lost.
+func (l Log) surely(offset kafka.Offset, meant kafka.LeaderEpoch) kafka.Offset {
+	if meant < l.LostBefore {
+		return min(offset, l.KeptTo)
+	}
+	return offset
+}
 
 // readable is the newest epoch whose records a consumer can have read.
 func (l Log) readable() kafka.LeaderEpoch {
@@ -61,7 +86,7 @@ func (l Log) doubts(c committed) (meant kafka.LeaderEpoch, doubted bool) {
 	case c.leaderEpoch <= l.Epoch: // the client may have heard of a new leader before the coordinator did
 		meant = max(meant, c.leaderEpoch)
 	}
-	return meant, l.IsVolatile && meant < l.readable()
+	return meant, (l.IsVolatile || l.mayBeInherited(c)) && meant < l.readable()
 }
 
 // Doubt is a question to the leader of a partition in the epoch Current: where does the epoch Meant end?

@@ -295,3 +295,17 @@ func TestCut_ACopyThatTakesTheNameOfADeletedTopicIsMadeAnew(t *testing.T) {
 		}
 	}
 }
+
+func TestCut_ABackupTakesAnOffsetInDoubtAsLowAsItMayTurnOut(t *testing.T) {
+	r := newCutRig(t)
+	r.store(100)
+	r.recover()
+	r.oneLog.log.KeptTo = 80
+	if got := r.m.Committed().Value[0].Offset; got != 80 {
+		t.Errorf("in doubt it is %d", got)
+	}
+	r.answerAll(90)
+	if got := r.m.Committed().Value[0].Offset; got != 90 {
+		t.Errorf("after the leader's answer it is %d", got)
+	}
+}

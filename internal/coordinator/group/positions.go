@@ -58,6 +58,7 @@ type Committed struct {
 }
 
 // Committed lists all of them, group by group, also those of deleted topics. None of an open transaction is among them.
+// They go into other logs, where no doubt about them could be settled, so one that is in doubt is given as low as it may turn out.
 func (m *Machine) Committed() Read[[]Committed] {
 	var all []Committed
 	catalog := m.catalog()
@@ -69,11 +70,17 @@ func (m *Machine) Committed() Read[[]Committed] {
 			if id.TopicID.IsZero() && catalog != nil {
 				id.TopicID = catalog.ID(tp.Topic)
 			}
+			log, _ := m.logOf(id)
+			if meant, doubted := log.doubts(c); doubted {
+				c.offset = log.surely(c.offset, meant)
+			}
 			all = append(all, Committed{Group: name, TopicIDPartition: id, Offset: c.offset, Metadata: c.metadata})
 		}
 	}
 	for _, x := range m.shares.table.AllStates() {
-		all = append(all, Committed{Group: x.Group, TopicIDPartition: x.TopicIDPartition, Offset: x.Start, Share: true})
+		log, _ := m.logOf(x.TopicIDPartition)
+		start := log.surely(x.Start, x.Epoch)
+		all = append(all, Committed{Group: x.Group, TopicIDPartition: x.TopicIDPartition, Offset: start, Share: true})
 	}
 	return Read[[]Committed]{After: m.seq, Value: all}
 }

@@ -181,5 +181,21 @@ func (c *Shares) Unbegun() []share.State {
 	return c.table.Unbegun(c.m.settings.Surroundings.Metadata())
 }
 
+// Doubted lists the share-partitions whose logs may have been cut since they were stored. Only a load by the leader settles that.
+func (c *Shares) Doubted() (list []share.State) {
+	logs := c.m.logs()
+	if logs == nil {
+		return nil
+	}
+	for name, id := range c.table.Partitions() {
+		if log, _ := logs.Log(id); log.MayBeCut() && log.IsLed {
+			if x, found := c.table.State(name, id); found && log.doubtsQueue(x.Epoch) {
+				list = append(list, share.State{Group: name, Position: share.Position{TopicIDPartition: id}})
+			}
+		}
+	}
+	return list
+}
+
 // TakeGrown reports whether a group has got a topic since the last call.
 func (c *Shares) TakeGrown() bool { return c.table.TakeGrown() }

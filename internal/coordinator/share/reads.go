@@ -1,6 +1,7 @@
 package share
 
 import (
+	"iter"
 	"maps"
 	"slices"
 
@@ -89,6 +90,19 @@ func (t *Table) States(name string) (list []State) {
 		}
 	}
 	return list
+}
+
+// Partitions goes over the share-partitions of all groups, and decodes none.
+func (t *Table) Partitions() iter.Seq2[string, kafka.TopicIDPartition] {
+	return func(yield func(string, kafka.TopicIDPartition) bool) {
+		for name, g := range t.groups {
+			for id := range g.states {
+				if !yield(name, id) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // AllStates lists those of all groups.

@@ -197,14 +197,17 @@ func (s *Service) checkHeld(ctx context.Context, a archive.Archive, points []met
 	if i := slices.IndexFunc(lacking, func(n archivecall.Note) bool { return n.Cause != archivecall.Waits }); i >= 0 {
 		first, cause = lacking[i], archivecall.Refused
 	}
+	restore := shell.Holdfast("archive restore").With("--point", id, "--topic", first.Topic, "--as", "NAME")
+	if !point.IsComplete() {
+		restore = restore.With("--allow-incomplete")
+	}
 	return nil, lacking[:min(len(lacking), archivecall.NotesMax)], objects.Errorf(cause, "point %s has records in %d partition(s) that "+
 		"new points would lack, such as %.300s-%d: %s. A claim would let them expire. Restore those topics first, as with `%s`, "+
-		"or give the records up with --force", id, len(lacking), first.Topic, first.Partition, first.Text,
-		shell.Holdfast("archive restore").With("--point", id, "--topic", first.Topic, "--as", "NAME"))
+		"or give the records up with --force", id, len(lacking), first.Topic, first.Partition, first.Text, restore)
 }
 
 func (h holdings) checkTopics(ctx context.Context, point *archive.Chosen) error {
-	const cure = "Restore them to their end first with `holdfast archive restore`, or give them up with --force"
+	const cure = "Restore them from a complete point and to their end, with `holdfast archive restore`, or give them up with --force"
 	const counted = "A copy that is partial or deleted does not count, nor a mirror that is behind the point"
 	lacked, err := h.lackedTopics(ctx, point)
 	switch had := h.image.Archive(); {

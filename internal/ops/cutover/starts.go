@@ -56,6 +56,10 @@ func toStarts(positions []mirrorcall.Position, topics []mirrorcall.Topic, all le
 	here := copiesOf(topics)
 	for _, p := range positions {
 		start := all[at(p.Topic, p.Partition)].LogStart
+		if end := here.end(p.Commit); !p.Deleted && here[p.Topic].IsCopying() && 0 <= end && end < p.Offset { // its coordinator does that
+			m := moveFor(&moves, p.Group)
+			m.Changes = append(m.Changes, changeOf(Limited, p.Commit, end))
+		}
 		if p.Deleted || p.Share || here[p.Topic].Name == "" || p.Offset < 0 || p.Offset >= start {
 			continue
 		}

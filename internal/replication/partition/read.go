@@ -408,6 +408,20 @@ func (p *Partition) EndOfEpoch(epoch, believed kafka.LeaderEpoch) (EpochEnd, kaf
 	return EpochEnd{Epoch: e, End: p.SharedEnd(epoch, end)}, kafka.ErrNone
 }
 
+// CutFor is up to where this log has the records of a reader that had come to an offset in an epoch. Where the log's start has
+// passed the cut, it is below that start: new records may have gone there.
+func (p *Partition) CutFor(epoch kafka.LeaderEpoch, at kafka.Offset) kafka.Offset {
+	_, end := p.log.EpochFloor(epoch) // EpochEnd would have no answer if the log has lost its last epoch
+	end = p.SharedEnd(epoch, end)
+	p.mu.Lock()
+	mayBeCut, keptTo := epoch < p.mu.term.Forced && !p.mu.term.IsMirror, p.mu.term.KeptTo
+	p.mu.Unlock()
+	if mayBeCut && end < at && end <= p.log.Start() {
+		return min(end, keptTo)
+	}
+	return end
+}
+
 // SharedEnd lowers the end of an epoch to where this log is known to have the records that the epoch's leader had. A log that was
 // forced to lead may lack the whole epoch, and have an older tail that this leader had replaced.
 //
