@@ -96,8 +96,8 @@ func TestQueue_ARecordThatCrashesItsWorkerGoesAlone(t *testing.T) {
 		for _, h := range letter.Headers {
 			got += fmt.Sprintf(", %s=%s", strings.TrimPrefix(h.Key, "__dlq.errors."), h.Value)
 		}
-		const want = "k1 1, trace=t, topic=jobs, partition=0, offset=1, group=work, delivery.count=5, " +
-			"message=Offset delivery count exceeded the threshold."
+		want := "k1 1, trace=t, topic=jobs, partition=0, offset=1, group=work, delivery.count=5, " +
+			"message=Offset delivery count exceeded the threshold., topic.id=" + kafka.TopicID(a.topic).String()
 		if got != want {
 			y.t.Errorf("the dead letter is %q", got)
 		}

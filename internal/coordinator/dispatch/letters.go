@@ -283,7 +283,8 @@ func (w *letterWriter) add(r record.Record) error {
 	}
 	w.builder.Append(w.of.d.o.Wall(), r.Key, r.Value, append(r.Headers, header("topic", w.source),
 		header("partition", int32(w.of.id.Partition)), header("offset", int64(r.Offset)), header("group", w.of.group.name),
-		header("delivery.count", w.rest[0].Count), header("message", causes[w.rest[0].Cause]))...)
+		header("delivery.count", w.rest[0].Count), header("message", causes[w.rest[0].Cause]),
+		header("topic.id", w.of.id.TopicID))...)
 	if w.letters = extended(w.letters, r.Offset); w.builder.Size() < w.most {
 		return nil
 	}

@@ -176,6 +176,9 @@ func (s *stage) letters(topic string, n int) (texts []string) {
 		cl.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
 			var headers []string
 			for _, h := range r.Headers {
+				if h.Key == "__dlq.errors.topic.id" { // it is ours, and differs from run to run
+					continue
+				}
 				headers = append(headers, fmt.Sprintf("%s=%s", strings.TrimPrefix(h.Key, "__dlq.errors"), h.Value))
 			}
 			slices.Sort(headers)
