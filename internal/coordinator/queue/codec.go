@@ -46,33 +46,38 @@ func appendNumbers(dst []byte, numbers ...int64) []byte {
 // one before, its length and its count.
 func (s *Stored) Encode() []byte {
 	version := s.version()
-	dst := bin.AppendVarint(append(make([]byte, 0, 64+6*len(s.Unfinished)), version), int32(s.Epoch))
+	dst := bin.AppendVarint(append(make([]byte, 0, 64+4*len(s.Unfinished)), version), int32(s.Epoch))
 	dst = appendNumbers(dst, int64(s.Next), s.Accepted, s.DeadLetters, s.GivenUp, s.Expired)
 	if version == pausedState {
 		dst = appendNumbers(dst, s.ExpiredLocks, s.Redeliveries, s.Written.Clock, int64(s.Written.Now))
 	}
 	dst = appendNumbers(dst, int64(len(s.Unfinished)))
 	var at kafka.Offset
+	var pause kafka.Timestamp
 	for i := range s.Unfinished {
 		u := &s.Unfinished[i]
-		dst = u.append(appendNumbers(dst, int64(u.First-at), int64(u.Len())), version)
-		at = u.End
+		dst = bin.AppendUvarlong(bin.AppendUvarlong(dst, uint64(u.First-at)), uint64(u.Len()))
+		dst = bin.AppendUvarlong(dst, u.marked(version))
+		if at = u.End; u.Pause > 0 {
+			dst, pause = bin.AppendVarlong(dst, int64(u.Pause-pause)), u.Pause
+		}
 	}
 	return dst
 }
 
-func (u *Unfinished) append(dst []byte, version byte) []byte {
+// marked is the count, with what the version has below it.
+func (u *Unfinished) marked(version byte) uint64 {
 	if version == plainState {
-		return appendNumbers(dst, int64(u.Count))
+		return uint64(u.Count)
 	}
-	marked := int64(u.Count) << markBits
+	marked := uint64(u.Count) << markBits
 	if u.IsSuspect {
 		marked |= hasSuspects
 	}
 	if u.Pause > 0 {
-		return appendNumbers(dst, marked|hasPause, int64(u.Pause))
+		marked |= hasPause
 	}
-	return appendNumbers(dst, marked)
+	return marked
 }
 
 var errImpossible = errors.New("it has a number that no state can have")
@@ -93,6 +98,18 @@ func (r numbers) natural() int64 { return r.upTo(math.MaxInt64) }
 
 // Decode reads what Encode has written. A newer version is an error: to skip it would start the queue anew.
 func Decode(b []byte) (Stored, error) {
+	list := make([]Unfinished, 0, min(len(b)/runBytesMin, InFlightMax))
+	s, err := decode(b, func(u Unfinished) { list = append(list, u) })
+	if err == nil {
+		s.Unfinished = list
+	}
+	return s, err
+}
+
+const runBytesMin = 3
+
+// decode hands the runs over, and keeps none.
+func decode(b []byte, each func(Unfinished)) (Stored, error) {
 	reader := bin.NewReader(b)
 	r := numbers{&reader}
 	version := r.Int8()
@@ -105,39 +122,36 @@ func Decode(b []byte) (Stored, error) {
 		s.ExpiredLocks, s.Redeliveries = r.natural(), r.natural()
 		s.Written = Moment{Clock: r.natural(), Now: kafka.Timestamp(r.upTo(math.MaxInt64 - pauseMax))}
 	}
-	s.Unfinished = r.runs(version, s.Next)
+	r.runs(version, s.Next, each)
 	if err := r.Done(); err != nil {
 		return Stored{}, fmt.Errorf("the state of a share-partition is damaged: %w", err)
 	}
 	return s, nil
 }
 
-func (r numbers) runs(version int8, next kafka.Offset) []Unfinished {
-	n, at, room := r.upTo(InFlightMax), kafka.Offset(0), int64(InFlightMax)
-	list := make([]Unfinished, 0, min(n, int64(r.Left())))
-	for ; n > 0 && r.OK(); n-- {
+func (r numbers) runs(version int8, next kafka.Offset, each func(Unfinished)) {
+	const countMax = math.MaxInt16 - 2
+	at, room, pause := kafka.Offset(0), int64(InFlightMax), int64(0)
+	for n := r.upTo(InFlightMax); n > 0 && r.OK(); n-- {
 		first := at + kafka.Offset(r.upTo(int64(next-at)))
 		length := r.upTo(min(room, int64(next-first)))
-		if length == 0 {
+		at, room = first+kafka.Offset(length), room-length
+		var marked int64
+		if version == plainState {
+			marked = r.upTo(countMax) << markBits
+		} else {
+			marked = r.upTo(countMax<<markBits | hasPause | hasSuspects)
+		}
+		u := Unfinished{Delivery: Delivery{Range{first, at}, int16(marked >> markBits)}, IsSuspect: marked&hasSuspects != 0}
+		if marked&hasPause != 0 {
+			pause += r.Varlong()
+			u.Pause = kafka.Timestamp(pause)
+		}
+		if length == 0 || pause < 0 || pause > pauseMax {
 			r.Fail(errImpossible)
 		}
-		at, room = first+kafka.Offset(length), room-length
-		list = append(list, r.run(version, Range{first, at}))
+		each(u)
 	}
-	return list
-}
-
-func (r numbers) run(version int8, offsets Range) Unfinished {
-	const countMax = math.MaxInt16 - 2
-	if version == plainState {
-		return Unfinished{Delivery: Delivery{offsets, int16(r.upTo(countMax))}}
-	}
-	marked := r.upTo(countMax<<markBits | hasPause | hasSuspects)
-	u := Unfinished{Delivery: Delivery{offsets, int16(marked >> markBits)}, IsSuspect: marked&hasSuspects != 0}
-	if marked&hasPause != 0 {
-		u.Pause = kafka.Timestamp(r.upTo(pauseMax))
-	}
-	return u
 }
 
 // Encode writes what stands in the place of a state.
@@ -164,7 +178,7 @@ func Check(b []byte) (err error) {
 	if IsArrival(b) {
 		_, err = DecodeArrival(b)
 	} else {
-		_, err = Decode(b)
+		_, err = decode(b, func(Unfinished) {})
 	}
 	return err
 }

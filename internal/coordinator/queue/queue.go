@@ -27,7 +27,7 @@ type Limits struct {
 	Backoff    Backoff
 }
 
-// InFlightMax keeps the stored form below 170 KB, which any batch of __consumer_offsets takes.
+// InFlightMax keeps the stored form below 180 KB, which any batch of __consumer_offsets takes.
 const InFlightMax = 10_000
 
 type state uint8

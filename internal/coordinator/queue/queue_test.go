@@ -187,9 +187,9 @@ func TestMalformed(t *testing.T) {
 func TestStored_TheLargestFitsIntoAnyBatch(t *testing.T) {
 	s := Stored{Next: 1<<63 - 1}
 	for i := range kafka.Offset(InFlightMax) {
-		s.Unfinished = append(s.Unfinished, Unfinished{Delivery{Range{i << 49, i<<49 + 1}, 30_000}, pauseMax, true})
+		s.Unfinished = append(s.Unfinished, Unfinished{Delivery{Range{i << 49, i<<49 + 1}, 30_000}, pauseMax >> (i % 2 * 27), true})
 	}
-	if _, err := Decode(s.Encode()); err != nil || len(s.Encode()) > 170_000 {
+	if _, err := Decode(s.Encode()); err != nil || len(s.Encode()) > 180_000 {
 		t.Errorf("%d bytes: %v", len(s.Encode()), err)
 	}
 }
