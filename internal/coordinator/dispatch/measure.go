@@ -73,12 +73,14 @@ func (m *measuring) take(response wire.Message) {
 
 // headersMax is how many batch headers are read for one request, to tell jobs from markers and aborted records. Each queue may
 // use its part of what is left.
-const headersMax log.Budget = 500_000
+const headersMax = 500_000
 
 // MeasureHere answers MeasureQueues. It may read the disk.
 func (d *Dispatcher) MeasureHere(ctx context.Context, q *wire.MeasureQueuesRequest) *wire.MeasureQueuesResponse {
 	out := &wire.MeasureQueuesResponse{Queues: make([]wire.QueueFigures, len(q.Queues))}
 	left, began := headersMax, d.now()
+	// On a slow disk, a figure that is too high is better than none.
+	isLate := func() bool { return d.now()-began > millis(measureLimit)/4 }
 	for i := range q.Queues {
 		x, f := &q.Queues[i], &out.Queues[i]
 		key := partitionKey{x.Group, kafka.TopicIDPartition{TopicID: x.TopicID, Partition: kafka.PartitionIndex(x.Partition)}}
@@ -86,18 +88,15 @@ func (d *Dispatcher) MeasureHere(ctx context.Context, q *wire.MeasureQueuesReque
 		if part == nil || ctx.Err() != nil {
 			continue
 		}
-		if d.now()-began > millis(measureLimit)/4 { // on a slow disk, a figure that is too high is better than none
-			left = 0
-		}
 		m := d.measureQueue(key, part, x)
 		if *f = m.figures; m.needsLoad {
 			d.begin(key)
 		}
 		if f.Known && x.Group != "" { // without a group, only the ends of the log are asked for
-			allowed := left / log.Budget(len(q.Queues)-i)
-			budget := allowed
+			allowed := left / (len(q.Queues) - i)
+			budget := log.Budget{Headers: allowed, IsLate: isLate}
 			m.readLog(f, part, &budget)
-			left -= allowed - budget
+			left -= allowed - budget.Headers
 		}
 	}
 	return out

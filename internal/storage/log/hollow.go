@@ -23,12 +23,19 @@ type Hollows struct {
 // Hollows returns those of a log.
 func (l *Log) Hollows() *Hollows { return &l.hollows }
 
-// Budget is how many more batch headers may be read.
-type Budget int
+// Budget is how much more may be read.
+type Budget struct {
+	Headers int
+	IsLate  func() bool // is asked before each read; nil: never
+}
+
+func (b *Budget) isSpent() bool { return b.Headers <= 0 || b.IsLate != nil && b.IsLate() }
 
 const (
-	// removalBudget is that of one removal.
-	removalBudget Budget = 20_000
+	// removalHeaders is the budget of one removal.
+	removalHeaders = 20_000
+	// readHeaders is what each read costs beside its headers. Large batches take a seek each.
+	readHeaders = 16
 	// shortRange is up to how many offsets nothing is remembered of a count.
 	shortRange = 1024
 )
@@ -97,10 +104,10 @@ func (h *Hollows) BeforeRemoval(start kafka.Offset) {
 	}
 	h.noting.Lock()
 	defer h.noting.Unlock()
-	c, budget := h.removed(), removalBudget
+	c, budget := h.removed(), Budget{Headers: removalHeaders}
 	from = max(from, c.end)
 	var found []tally
-	for to, step := start, kafka.Offset(shortRange); to > from && budget > 0; to, step = to-step, 2*step {
+	for to, step := start, kafka.Offset(shortRange); to > from && !budget.isSpent(); to, step = to-step, 2*step {
 		var part []tally
 		h.walk(max(from, to-step), to, true, &budget, func(s tally) { part = append(part, s) })
 		found = append(part, found...)
@@ -139,11 +146,12 @@ func (h *Hollows) Gone(from, to kafka.Offset, committed bool) (n int64) {
 
 // walk tells of each marker in [from, to), and with aborted of each aborted batch. It returns how far it has come.
 func (h *Hollows) walk(from, to kafka.Offset, aborted bool, b *Budget, tell func(tally)) kafka.Offset {
-	for from = h.l.nextTransactional(from, to); from < to && *b > 0; from = h.l.nextTransactional(from, to) {
+	for from = h.l.nextTransactional(from, to); from < to && !b.isSpent(); from = h.l.nextTransactional(from, to) {
 		rng, ok := h.l.readPiece(from, to)
 		if !ok {
 			break
 		}
+		b.Headers -= readHeaders
 		err := h.l.eachBatch(rng, aborted, func(head *record.Header, isAborted bool) bool {
 			s := tally{first: max(from, head.BaseOffset), end: min(to, head.End())}
 			switch size := int64(s.end - s.first); {
@@ -157,7 +165,7 @@ func (h *Hollows) walk(from, to kafka.Offset, aborted bool, b *Budget, tell func
 				tell(s)
 			}
 			from = max(from, s.end)
-			*b--
+			b.Headers--
 			return true
 		})
 		if err != nil || from < min(to, rng.End) {

@@ -56,7 +56,7 @@ func TestHollows_AheadIsExactWithABudgetAndNeverTooHighWithout(t *testing.T) {
 		}
 		for range 40 {
 			r, from := w.reader(w.dice.IntN(2) == 0), kafka.Offset(w.dice.IntN(int(w.l.End())))
-			want, little, plenty := w.hollow(from, r.High, r), log.Budget(w.dice.IntN(50)), log.Budget(math.MaxInt)
+			want, little, plenty := w.hollow(from, r.High, r), log.Budget{Headers: w.dice.IntN(200)}, log.Budget{Headers: math.MaxInt}
 			if got := w.l.Hollows().Ahead(from, r, &little); got > want {
 				t.Fatalf("%+v from %d: %d with a small budget, of %d", r, from, got, want)
 			}
@@ -76,18 +76,21 @@ func TestHollows_ALongBacklogIsReadOnceAndAPlainOneNever(t *testing.T) {
 	for range 600 {
 		must(t, w.write(0))
 	}
-	budget := log.Budget(200)
-	if n := w.l.Hollows().Ahead(0, w.reader(true), &budget); n != 0 || budget != 200 {
-		t.Fatalf("without transactions: %d, and %d of the budget is left", n, budget)
+	budget := log.Budget{Headers: 600}
+	if n := w.l.Hollows().Ahead(0, w.reader(true), &budget); n != 0 || budget.Headers != 600 {
+		t.Fatalf("without transactions: %d, and %d of the budget is left", n, budget.Headers)
 	}
 	w.mix(t, 2000)
 	r, got := w.reader(true), int64(0)
-	for range 12 {
-		budget = 200
+	if n := w.l.Hollows().Ahead(0, r, &log.Budget{Headers: math.MaxInt, IsLate: func() bool { return true }}); n != 0 {
+		t.Fatalf("%d were counted too late", n)
+	}
+	for range 15 {
+		budget.Headers = 600
 		got = w.l.Hollows().Ahead(0, r, &budget)
 	}
-	if want := w.hollow(0, r.High, r); got != want || budget != 200 {
-		t.Errorf("%d, want %d; %d of the last budget is left", got, want, budget)
+	if want := w.hollow(0, r.High, r); got != want || budget.Headers != 600 {
+		t.Errorf("%d, want %d; %d of the last budget is left", got, want, budget.Headers)
 	}
 }
 
@@ -112,7 +115,7 @@ func TestHollows_OfWhatIsGone(t *testing.T) {
 func TestHollows_AreForgottenAtACut(t *testing.T) {
 	w := newTxnWorld(3, 0)
 	w.mix(t, 1000)
-	budget := log.Budget(math.MaxInt)
+	budget := log.Budget{Headers: math.MaxInt}
 	w.l.Hollows().BeforeRemoval(100)
 	if w.l.Hollows().Ahead(0, w.reader(true), &budget) == 0 || w.l.Hollows().Gone(0, 100, true) == 0 {
 		t.Fatal("nothing is counted")
