@@ -405,6 +405,13 @@ var promises = []promise{
 		core:    true,
 	},
 	{
+		text: "The guide's workers in Java, Python and Go do every good job through an outage of two minutes, poison and kills. " +
+			"The dead letters are exactly the poison, and after a fix one command has them done",
+		suites:  "outage",
+		tests:   "TestGuideWorkersDoTheirJobs TestQueueOutlastsOutage",
+		figures: true,
+	},
+	{
 		text:   "The share consumers of Java, librdkafka and franz-go lose no job while brokers are killed, and Kafka's share tools work",
 		suites: "compat",
 		tests:  "TestWorkers TestShareTools",
