@@ -1,6 +1,7 @@
 package brokers_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -316,4 +317,31 @@ func TestAttempts_AWorkerThatHasBegunToCloseGetsNoSuspect(t *testing.T) {
 		w.there.closes(0, 0)
 		w.here.gets(1, "")
 	})
+}
+
+// TestAttempts_ASuspectOutlastsAnOutage: a good job has lain beside poison, and then its database is away.
+func TestAttempts_ASuspectOutlastsAnOutage(t *testing.T) {
+	for crashes, seconds := range []time.Duration{150, 150, 140, 120, 80} {
+		inYard(t, 1, nil, func(y yard) {
+			y.setGroup(config.ShareBackoffKey, "10000")
+			y.fill(1)
+			a := y.hire("a")
+			for i := range crashes {
+				a.waitsFor(fmt.Sprint("0-0x", i+1))
+				a.crash()
+			}
+			a.waitsFor(fmt.Sprint("0-0x", crashes+1))
+			began := time.Now()
+			for got := "it"; time.Since(began) < seconds*time.Second || got == ""; got = a.fetch(1) {
+				if got != "" {
+					a.says(queue.Release, 0, 0, kafka.ErrNone)
+				}
+				if time.Since(began) > 5*time.Minute {
+					y.t.Fatalf("after %d crashes the job has not outlasted the outage", crashes)
+				}
+			}
+			a.says(queue.Release, 0, 0, kafka.ErrNone) // its attempts still end
+			y.wantFigures("start 1, given up 1")
+		})
+	}
 }

@@ -44,6 +44,11 @@ func (r *run) fail(b Blame, l Limits, now kafka.Timestamp) {
 		r.forgive()
 		return
 	}
+	// A suspect that is released has crashed nothing, so it may have lost its attempts to the job beside it. It gets one back, and
+	// with it a pause: after three such crashes, its last attempt would otherwise come in an outage that the others outlast.
+	if b == Released && r.isSuspect && l.Backoff.First > 0 {
+		r.count--
+	}
 	r.isSuspect = b != Released
 	switch {
 	case int(r.count) < l.Deliveries:

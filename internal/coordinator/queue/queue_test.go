@@ -71,7 +71,8 @@ func (w *twin) fetch(h Holder) {
 
 func (w *twin) fail(c *cell, b Blame) {
 	c.holder = 0
-	if b == Forgiven || b == Shared && int(c.count) == w.limits.Deliveries {
+	isCleared := b == Released && c.isSuspect && w.limits.Backoff.First > 0
+	if b == Forgiven || b == Shared && int(c.count) == w.limits.Deliveries || isCleared {
 		c.count--
 	}
 	if b != Forgiven {
