@@ -27,6 +27,8 @@ import (
 //	clean-moves-nothing drop old records of consumer groups without a copy
 //	clean-raises-early  drop them before the copies are committed
 //	queue-begins-unconfirmed  begin a queue, and give jobs up, by settings that may be stale
+//	any-crash-counts    let a job's last attempt count although its worker has held others
+//	pauses-forgotten    end the pauses of a queue when it is loaded
 //	forget-reaped       let a replica go on that has missed tombstones
 //	clean-drops-latest  compact as if different keys were one, without a receipt
 //	empty-answer-counts take a source that sends nothing for one that has nothing
@@ -79,7 +81,8 @@ func (p planted) lifecycle() lifecycle.Faults {
 }
 
 func (p planted) dispatch() dispatch.Faults {
-	return dispatch.Faults{Unconfirmed: p.has("queue-begins-unconfirmed")}
+	return dispatch.Faults{Unconfirmed: p.has("queue-begins-unconfirmed"), AnyCrashCounts: p.has("any-crash-counts"),
+		PausesForgotten: p.has("pauses-forgotten")}
 }
 
 func (p planted) cleaner() cleaner.Faults {

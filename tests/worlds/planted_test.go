@@ -12,6 +12,8 @@ import (
 func TestWorlds_FindPlantedFaults(t *testing.T) {
 	for _, plant := range []struct{ name, with, finding string }{
 		{"queue-begins-unconfirmed", "queues,late-metadata", "finishes its jobs"},
+		{"any-crash-counts", "retries", "for no reason of its own"},
+		{"pauses-forgotten", "retries,kill", "in its pause"},
 		{"empty-answer-counts", "empty-answers", "lacks record|verify finds differences"},
 		{"window-covers-all", "upheavals", "loss window.*(no stored range has it|has group)"},
 		{"ranges-forgotten", "upheavals", "no stored range has it"},

@@ -18,7 +18,7 @@ func (t *term) blame(s *session, now kafka.Timestamp) queue.Blame {
 	switch {
 	case t.isExcused(now):
 		return queue.Forgiven
-	case s.solo.proves(t, now):
+	case s.solo.proves(t, now), t.of.d.o.Faults.Plants(t.of.d.o.Faults.AnyCrashCounts):
 		return queue.Sole
 	}
 	return queue.Shared

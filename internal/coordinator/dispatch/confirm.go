@@ -15,6 +15,10 @@ type Faults struct {
 	plant.None[bool]
 	// Unconfirmed lets a leader pass records by whatever settings it has.
 	Unconfirmed bool
+	// AnyCrashCounts lets a last attempt count although its worker has held other records.
+	AnyCrashCounts bool
+	// PausesForgotten lets a leader that loads a queue end its pauses.
+	PausesForgotten bool
 }
 
 // decision passes records for good: it begins a queue behind them, gives them up, or drops their bodies. A change of the group's

@@ -52,6 +52,6 @@
 //	letters.go     dead letters, and records that are given up
 //	respond.go     the other end of both
 //	measure.go     figures and troubles, for operators
-//	faults_on.go   a planted fault, with the tag "faults"
+//	faults_on.go   planted faults, with the tag "faults"
 //	run.go         the goroutines
 package dispatch

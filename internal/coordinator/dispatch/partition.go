@@ -221,6 +221,9 @@ func trim(q *queue.Queue, part *partition.Partition, logStart kafka.Offset, s *c
 // followSettings applies a lower backoff, and a higher delivery limit, to the records that have failed before.
 func (t *term) followSettings(q *queue.Queue, now kafka.Timestamp) {
 	limits := t.limits()
+	if faults := t.of.d.o.Faults; faults.Plants(faults.PausesForgotten) && t.backoff == (queue.Backoff{}) {
+		q.Shorten(queue.Limits{}, now)
+	}
 	if limits.Backoff != t.backoff {
 		t.backoff = limits.Backoff
 		q.Shorten(limits, now)

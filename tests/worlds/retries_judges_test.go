@@ -1,0 +1,248 @@
+package worlds_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/resend"
+)
+
+// judgeIsolation knows of a delivery only that it was made after the job was sent, and after its worker was born.
+func (x *retries) judgeIsolation(r *kgo.Record, j job, born time.Time) {
+	since := slices.MaxFunc([]time.Time{j.sent, born}, time.Time.Compare)
+	if !r.Attrs.IsTransactional() || x.isolation.couldBe("read_uncommitted", since, time.Now()) {
+		return
+	}
+	if j.committing.IsZero() {
+		x.w.fail("%v is delivered under read_committed, and is not committed", placeOf(r))
+	}
+	x.w.tried("read committed")
+}
+
+// judgePauses goes by the attempts whose answers were confirmed. A deposed leader may deliver early, but can confirm nothing.
+func (x *retries) judgePauses() {
+	for p, all := range x.attempts {
+		confirmed := slices.DeleteFunc(slices.Clone(all), func(a *attempt) bool { return !a.isConfirmed })
+		for i := 1; i < len(confirmed); i++ {
+			before, next := confirmed[i-1], confirmed[i]
+			if before.answer != kgo.AckRelease {
+				x.w.fail("%v comes again at %s, after its answer %d was confirmed", p, x.w.stamp(next.at), before.answer)
+			}
+			first := time.Duration(x.backoff.lowest(before.at, next.at)) * time.Millisecond
+			pause := min(first<<max(0, min(before.count, next.count-1)-1), pauseMost)
+			if next.at.Sub(before.at) < pause {
+				x.w.fail("%v was released at %s, and comes again at %s, in its pause of %v",
+					p, x.w.stamp(before.at), x.w.stamp(next.at), pause)
+			}
+			if pause > 0 {
+				x.w.tried("pause")
+			}
+		}
+	}
+}
+
+// letter is a dead letter.
+type letter struct {
+	of      place
+	value   string
+	count   int
+	written time.Time
+}
+
+func (x *retries) readLetters(ctx context.Context, topic string) (letters []letter, _ error) {
+	c, err := x.w.main.readOnce(ctx, topic, 0)
+	for _, r := range c.records {
+		told := map[string]string{}
+		for _, h := range r.Headers {
+			told[h.Key] = string(h.Value)
+		}
+		number := func(name string) int {
+			n, err := strconv.Atoi(told["__dlq.errors."+name])
+			if err != nil {
+				x.w.fail("the letter at %v lacks its %s", placeOf(r), name)
+			}
+			return n
+		}
+		letters = append(letters, letter{of: place{told["__dlq.errors.topic"], int32(number("partition")), int64(number("offset"))},
+			value: string(r.Value), count: number("delivery.count"), written: r.Timestamp})
+	}
+	return letters, err
+}
+
+// queueContent is the committed jobs, and the letters that were there afterwards.
+type queueContent struct {
+	jobs    []*kgo.Record
+	letters map[string][]letter // by their topic
+}
+
+func (x *retries) read(ctx context.Context) (c queueContent, err error) {
+	for _, topic := range []string{tasksTopic, bookingsTopic} {
+		for partition := range partitionsOf[topic] {
+			got, err := x.w.main.readOnce(ctx, topic, partition)
+			if err != nil {
+				return c, err
+			}
+			c.jobs = append(c.jobs, got.records...)
+		}
+	}
+	c.letters = map[string][]letter{}
+	for _, topic := range letterTopics {
+		if c.letters[topic], err = x.readLetters(ctx, topic); err != nil {
+			return c, err
+		}
+	}
+	return c, nil
+}
+
+// judgeEnds demands a reason that the manual allows for each dead letter, and for each job that is given up.
+func (x *retries) judgeEnds(finished time.Time) {
+	var c queueContent
+	x.w.insist("read the jobs and their letters", func(ctx context.Context) (err error) {
+		c, err = x.read(ctx)
+		return err
+	})
+	if err := x.checkSentBack(c, nil); err != nil {
+		x.w.fail("%v", err)
+	}
+	letters := map[place][]letter{}
+	for _, topic := range letterTopics {
+		for _, l := range c.letters[topic] {
+			letters[l.of] = append(letters[l.of], l)
+		}
+	}
+	for _, r := range c.jobs {
+		p := placeOf(r)
+		for _, l := range letters[p] {
+			if _, isAllowed := x.doomedAt(r, l.written); !isAllowed || l.value != string(r.Value) {
+				x.w.fail("%v is a dead letter at %s for no reason of its own: job %s, delivery %d",
+					p, x.w.stamp(l.written), l.value, l.count)
+			}
+			x.w.tried("dead letter")
+		}
+		if len(letters[p]) > 0 || slices.ContainsFunc(x.attempts[p], func(a *attempt) bool { return a.answer == kgo.AckAccept }) {
+			continue
+		}
+		switch at, isAllowed := x.doomedAt(r, finished); {
+		case !isAllowed:
+			x.w.fail("%v is given up for no reason of its own", p)
+		case !x.letterTopicName.couldBe("", at, finished):
+			x.w.fail("%v is given up, although the group has had a dead letter topic since it failed at %s", p, x.w.stamp(at))
+		}
+		x.w.tried("given up")
+	}
+}
+
+// doomedAt is the first time, up to a limit, at which a job may have failed for good.
+func (x *retries) doomedAt(r *kgo.Record, limit time.Time) (_ time.Time, isAllowed bool) {
+	var times []time.Time
+	since := r.Timestamp // its last attempt has not begun before
+	for _, a := range x.attempts[placeOf(r)] {
+		switch isLast := a.count >= x.limit.lowest(a.at, a.at.Add(lockMost)); {
+		case a.answer == kgo.AckReject, isLast && a.answer != kgo.AckAccept:
+			times = append(times, a.at)
+		case a.isConfirmed && a.at.Before(limit) && len(times) == 0:
+			since = a.at
+		}
+	}
+	for _, at := range x.mishaps {
+		if !at.Before(since) {
+			times = append(times, at.Add(-headStart))
+		}
+	}
+	if len(times) == 0 {
+		return time.Time{}, false
+	}
+	first := slices.MinFunc(times, time.Time.Compare)
+	return first, !first.After(limit.Add(time.Millisecond)) // the time of a letter is rounded down
+}
+
+// resend sends the letters of a topic back, beside a run that is killed, and demands what the command says that it has sent.
+func (x *retries) resend(topic string, dice *rand.Rand) {
+	var report resend.Report
+	send := func(ctx context.Context, c *ops.Conn) (resend.Report, error) {
+		plan, err := resend.Prepare(ctx, c, resend.Order{Group: retriesGroup, From: topic})
+		if err != nil {
+			return resend.Report{}, err
+		}
+		return plan.Send(ctx)
+	}
+	var rival sync.WaitGroup
+	lives, rivalDice := between(dice, 10*time.Millisecond, 150*time.Millisecond), diceOf(dice.Uint64(), "rival")
+	rival.Go(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), lives)
+		defer cancel()
+		err := x.w.main.runOnce(ctx, rivalDice, func(ctx context.Context, c *ops.Conn) error {
+			defer context.AfterFunc(ctx, c.Client.Close)() // after Ctrl-C it would finish its lot
+			_, err := send(ctx, c)
+			return err
+		})
+		x.w.note("operator: a resend from %s, to be killed after %v, has ended: %v", topic, lives, err)
+	})
+	<-time.After(between(dice, 0, 2*lives))
+	x.w.main.operate("resend from "+topic, dice, func(ctx context.Context, c *ops.Conn) (err error) {
+		if report, err = send(ctx, c); err == nil && !report.IsWhole() {
+			err = fmt.Errorf("it has left %+v, and not read %+v", report.LeftLetters, report.Unread)
+		}
+		return err
+	})
+	rival.Wait()
+	x.w.note("operator: the resend says %+v", report)
+	called := int(report.Jobs + report.SentBefore + report.Duplicates)
+	if called == 0 {
+		return
+	}
+	x.w.insist("the letters that are called sent are in their topics once", func(ctx context.Context) error { // a leader may be deposed
+		c, err := x.read(ctx)
+		if err != nil {
+			return err
+		}
+		if len(c.letters[topic]) < called {
+			return fmt.Errorf("%s has %d letters, and %d are called sent", topic, len(c.letters[topic]), called)
+		}
+		return x.checkSentBack(c, c.letters[topic][:called])
+	})
+	x.w.tried("sent back")
+}
+
+// checkSentBack demands a new job for each of the sent letters, and allows one for every other. Letters of one origin may go as one.
+func (x *retries) checkSentBack(c queueContent, sent []letter) error {
+	copies, least, most := map[string]int{}, map[string]int{}, map[string]int{}
+	for _, r := range c.jobs {
+		if !r.Attrs.IsTransactional() {
+			copies[string(r.Value)]++
+		}
+	}
+	seen := map[place]bool{}
+	for _, l := range sent {
+		if !seen[l.of] {
+			least[l.value]++
+		}
+		seen[l.of] = true
+	}
+	for _, letters := range c.letters {
+		for _, l := range letters {
+			most[l.value]++
+		}
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for value, j := range x.jobs {
+		back := copies[value]
+		if j.topic == tasksTopic {
+			back = max(0, back-1) // the first is the job itself
+		}
+		if back < least[value] || back > most[value] {
+			return fmt.Errorf("job %s was sent back %d times; it has %d letters, and %d are called sent",
+				value, back, most[value], least[value])
+		}
+	}
+	return nil
+}
