@@ -22,7 +22,7 @@ func TestDeadLetters_TheGuide(t *testing.T) {
 	p.run("group seek audit --topic jobs --to start --execute").want(t, 0)
 	p.produce("jobs", "2\nseven\n3\n").want(t, 0)
 	g := readGuide(p, "dead-letters.md")
-	g.here = strings.NewReplacer("127.0.0.1:9092", p.Addresses[0])
+	g.here = strings.NewReplacer("127.0.0.1:9092", p.Addresses[0], "factor 3", "factor 1") // dev has three brokers
 	g.run(2)
 	work := func(line, n string) result {
 		return hf(t, "", "consume", "jobs", "--share-group", "workers", "--exec", line, "-n", n, "-b", p.Addresses[0])

@@ -109,8 +109,8 @@ func (a *app) resend(ctx context.Context, order resend.Order, yes, dryRun bool) 
 	}
 	err = a.Show(result, func(page *connect.Page, wide bool) {
 		page.Line("")
-		page.Line("sent %d job(s) on %s; %d letter(s) were sent by other runs, and %d are left",
-			done.Jobs, a.Target, done.SentBefore, done.Left)
+		page.Line("sent %d job(s) on %s; %d letter(s) were sent by other runs, %d not picked, and %d cannot go",
+			done.Jobs, a.Target, done.SentBefore, done.NotPicked, done.Left)
 		if done.Left != p.Left || len(done.Unread) != len(p.Unread) {
 			writeLeft(page, done, wide)
 		}

@@ -116,7 +116,7 @@ func (w *worker) execute(ctx context.Context, r *kgo.Record) error {
 		return nil
 	}
 	r.Ack(kgo.AckRelease)
-	w.app.Talk("job %s/%d at offset %d is released after attempt %d: %v",
+	w.app.Talk("job %s/%d at offset %d is released after attempt %d, and comes again unless that was its last: %v",
 		r.Topic, r.Partition, r.Offset, r.DeliveryCount(), cmd.ProcessState)
 	const spared = "The worker has stopped, so that the other jobs keep their attempts."
 	switch {

@@ -77,9 +77,12 @@ func adviceOnQueues(t *Topic) (list []Finding) {
 }
 
 func (q *Queue) withExpiredLocks() Finding {
-	f := Finding{Cause: LocksExpire, What: q.name() + " runs jobs again, and uses up their attempts",
+	f := Finding{Cause: LocksExpire, What: q.name() + " has run jobs again, which used up attempts",
 		Why:    counted(int(q.ExpiredLocks), "lock has", "locks have") + " expired before the worker answered, since the group began",
-		Advice: "if that goes on, have the workers renew their locks or ask for fewer records, or raise " + config.ShareLockKey}
+		Advice: "if that number still rises, have the workers renew their locks or ask for fewer records, or raise " + config.ShareLockKey}
+	if q.LockMs > 0 {
+		f.Why += fmt.Sprintf("; a lock lasts %d ms now", q.LockMs)
+	}
 	if q.LockMs > 0 && q.LockMs < longestLock {
 		f.Commands = []string{q.set(config.ShareLockKey, min(4*q.LockMs, longestLock))}
 	}

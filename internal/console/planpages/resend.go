@@ -60,7 +60,7 @@ func proposeResend(r *console.Request, group string, words resend.Words) (propos
 	return proposal{plan: shown, kinds: p.Kinds(), command: line, button: "Send the jobs", next: console.GroupURL(group), told: told,
 		make: func() error {
 			done, err := p.Send(r.Context())
-			*told = fmt.Sprintf("%d job(s) were sent, and %d letter(s) are left.", done.Jobs, done.Left)
+			*told = fmt.Sprintf("%d job(s) were sent, and %d letter(s) cannot go.", done.Jobs, done.Left)
 			if err == nil && (done.Left > p.Left || len(done.Unread) > len(p.Unread)) {
 				err = errors.New("some letters of the plan could not be sent")
 			}

@@ -33,7 +33,7 @@ var unknownAttempts = Attempts{Unknown, Unknown, Unknown}
 func (q *Queue) HasAttempts() bool { return q != nil && q.ExpiredLocks != Unknown }
 
 // LocksCure is what to do about locks that expire.
-const LocksCure = "Raise the group's share.record.lock.duration.ms (up to an hour, without a restart), " +
+const LocksCure = "If that number still rises, raise the group's share.record.lock.duration.ms (up to an hour, without a restart), " +
 	"or have the workers renew their locks, or ask for fewer records at a time"
 
 // LocksExpire reports whether that is more than a mishap: at least one lock for each hundred finished records.
