@@ -40,6 +40,8 @@ var (
 type retries struct {
 	w                                          *world
 	backoff, limit, isolation, letterTopicName *groupSetting
+	// isMended ends the poison. Two workers need a second for each crash, and a backlog of those would outlast the patience.
+	isMended atomic.Bool
 
 	mu       sync.Mutex
 	jobs     map[string]*job // by value
@@ -98,8 +100,13 @@ func beginRetries(w *world) func() {
 	w.tasks.Go(x.sendTasks)
 	w.repeat("bookings", time.Second, x.sendBookings)
 	w.tasks.Go(func() { x.employ(w.loading) })
-	w.repeat("resend", 5*time.Second, func(dice *rand.Rand) { x.resend(oneOf(dice, letterTopics...), dice) })
+	w.repeat("resend", 4*time.Second, func(dice *rand.Rand) {
+		x.resend(oneOf(dice, letterTopics...), dice)
+		w.rest(10 * w.pace(dice))
+	})
 	return func() {
+		x.backoff.change("0")
+		time.AfterFunc(5*time.Second, func() { x.isMended.Store(true) })
 		var finished time.Time
 		w.during(x.employ, func() {
 			x.awaitFinished()
@@ -127,7 +134,7 @@ func (x *retries) newJob(topic string, partition int32) (*job, *kgo.Record) {
 func (x *retries) sendTasks() {
 	c, dice := x.w.main.producer(), x.w.dice("tasks")
 	defer c.Close()
-	for x.w.rest(3 * x.w.pace(dice)) {
+	for x.w.rest(7 * x.w.pace(dice)) {
 		for range 1 + dice.IntN(6) {
 			_, r := x.newJob(tasksTopic, dice.Int32N(partitionsOf[tasksTopic]))
 			c.Produce(context.Background(), r, func(r *kgo.Record, err error) {
@@ -144,7 +151,7 @@ func (x *retries) sendTasks() {
 func (x *retries) sendBookings(dice *rand.Rand) {
 	c := x.w.main.producer(kgo.TransactionalID("booker"), kgo.TransactionTimeout(10*time.Second))
 	defer c.Close()
-	for x.w.rest(3 * x.w.pace(dice)) {
+	for x.w.rest(7 * x.w.pace(dice)) {
 		if err := x.book(c, dice); err != nil {
 			x.w.record("%s: the producer ends: %v", bookingsTopic, err)
 			return
@@ -206,7 +213,7 @@ func (x *retries) live(ctx context.Context, dice *rand.Rand) {
 	var refusals atomic.Int64
 	seeds := flock.Seeds(mortalNet{x.w.ground.Network.Host(clientHost), life, x}, x.w.main.addresses)
 	c := x.w.main.client(append(seeds, kgo.WithContext(life), kgo.ShareGroup(retriesGroup),
-		kgo.ConsumeTopics(tasksTopic, bookingsTopic), kgo.FetchMaxWait(500*time.Millisecond),
+		kgo.ConsumeTopics(tasksTopic, bookingsTopic), kgo.FetchMaxWait(time.Second),
 		kgo.ShareAckCallback(func(_ *kgo.Client, results kgo.ShareAckResults) {
 			if err := results.Error(); err != nil {
 				refusals.Add(1)
@@ -271,7 +278,7 @@ func (x *retries) work(records []*kgo.Record, born time.Time, dice *rand.Rand) (
 // answerTo goes by the place, so a job that is sent back may succeed, or fail again.
 func (x *retries) answerTo(p place, dice *rand.Rand) kgo.AckStatus {
 	switch kind := x.w.dice(p.String()).IntN(16); {
-	case kind == 0:
+	case kind == 0 && !x.isMended.Load():
 		return dies
 	case kind == 1:
 		return kgo.AckReject
