@@ -11,6 +11,7 @@ import (
 
 	"holdfast/internal/coordinator/queue"
 	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/source"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -163,5 +164,54 @@ func TestForked_AForcedPromotionSetsAnInheritedOffsetBack(t *testing.T) {
 		if at := s.here.position("g", "orders"); at != 60 {
 			t.Errorf("an offset of the new records has become %d", at)
 		}
+	})
+}
+
+// TestForked_ASilentCoordinatorsOffsetsGoBackInAPoint: they are those of the point before the recovery.
+func TestForked_ASilentCoordinatorsOffsetsGoBackInAPoint(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 5, "offsets.topic.replication.factor", "1")
+		y := yardOf(v.txnFlock)
+		y.createOn(y.admin, "orders", 1, "1", 3, 2)
+		y.flock.coordinator(y.admin, "billing")
+		y.move(y.adm, kafka.OffsetsTopic, 4)
+		y.produce(y.admin, "orders", 0, 0, 5)
+		<-time.After(5 * time.Second)
+		y.boxes[1].kill(1)
+		y.awaitISR(y.admin, "orders", 0, 1)
+		y.produce(y.admin, "orders", 0, 5, 15)
+		v.seek("billing", "orders", 15)
+		v.point()
+		v.must(y.boxes[2].stop())
+		v.must(y.boxes[1].start(t.Context()))
+		y.boxes[3].kill(1)
+		y.force("orders", 2)
+		c := y.client()
+		defer c.Close()
+		y.produce(c, "orders", 0, 100, 120)
+		h := v.anyPoint()
+		v.must(y.boxes[3].start(t.Context()))
+		v.wantRestored("orders", h.Point, v.records("orders"))
+		if at := v.position("billing", "restored0"); h.Silent != 1 || at < 0 || at > 5 {
+			t.Errorf("the group is at %d, and the new records begin at 5: %+v", at, h)
+		}
+	})
+}
+
+// TestForked_AMirrorThatIsBehindSetsNoQueueBack: it gets the same records at the same offsets, in whichever leader epoch.
+func TestForked_AMirrorThatIsBehindSetsNoQueueBack(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startSites(t, 1, 1)
+		s.topic("jobs", 1)
+		s.there.produce(s.there.admin, "jobs", 0, 0, 2)
+		s.mirror("jobs")
+		s.wantValues("jobs", numbers(0, 2))
+		s.call(mirrorcall.Call{Kind: mirrorcall.MoveGroups,
+			Commits: []source.Group{{Name: "work", Commits: []source.Commit{{Topic: "jobs", Offset: 60, Share: true}}}}})
+		s.here.stopAll()
+		s.here.startAll()
+		s.there.produce(s.there.admin, "jobs", 0, 2, 62)
+		s.wantValues("jobs", numbers(0, 62))
+		yardOf(s.here).hire("a").gets(100, "60-61x1")
 	})
 }

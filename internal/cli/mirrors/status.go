@@ -109,7 +109,8 @@ func writeLink(p *page, l mirrored.Link, asked time.Time) {
 		p.Line("Standby of %s. Loss window: %s", cutover.Quoted(l.Pattern), windowText(l.Window))
 	}
 	if l.Pattern != "" && l.Window != mirrorcall.Never {
-		p.Line("It has everything up to %s, unless a line below says otherwise.", asked.Add(-l.Window).UTC().Format(time.RFC3339))
+		p.Line("It has everything up to %s that the source has kept, unless a line below says otherwise.",
+			asked.Add(-l.Window).UTC().Format(time.RFC3339))
 	}
 	if l.Rest > 0 && len(l.Omitted) > 0 {
 		p.Line("For what has a complete copy, it is %s.", windowText(l.Rest))

@@ -22,3 +22,20 @@ func (i *Image) hasOnlyLostItsTail(p *PartitionRecord) bool {
 		return x.At == p.Forced.At && (x.Cause == RecordsLost || x.Cause == CacheLost)
 	})
 }
+
+// CutSince is the lowest offset from which a forced recovery or a forced promotion since a time may have given a partition other
+// records than groups had read.
+func (i *Image) CutSince(id kafka.TopicIDPartition, since kafka.Timestamp) (cut kafka.Offset, isCut bool) {
+	p, exists := i.Partition(id)
+	if !exists {
+		return 0, false
+	}
+	m := i.TopicByID(id.TopicID).Mirror
+	if m != nil && m.Phase == Forced && m.Since >= since && m.End(id.Partition) != kafka.NoOffset {
+		cut, isCut = m.End(id.Partition), true
+	}
+	if f := p.Forced; f.LostAt() > 0 && f.At >= since && !m.IsCopying() && (!isCut || f.Cut < cut) {
+		cut, isCut = max(0, f.Cut), true
+	}
+	return cut, isCut
+}

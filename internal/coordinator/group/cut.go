@@ -57,7 +57,7 @@ func (l Log) doubtsQueue(stored kafka.LeaderEpoch) bool {
 	return stored < l.RecoveredIn || (l.IsVolatile || l.OpenedAt > 0) && stored < l.readable()
 }
 
-// surely lowers an offset of an epoch that nobody has checked since a loss to where no record was lost.
+// surely lowers an offset of an epoch that nobody has checked to where the log cannot have been cut.
 func (l Log) surely(offset kafka.Offset, meant kafka.LeaderEpoch) kafka.Offset {
 	if meant < l.LostBefore {
 		return min(offset, l.KeptTo)

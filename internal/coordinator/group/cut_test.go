@@ -309,3 +309,12 @@ func TestCut_ABackupTakesAnOffsetInDoubtAsLowAsItMayTurnOut(t *testing.T) {
 		t.Errorf("after the leader's answer it is %d", got)
 	}
 }
+
+func TestCut_ABackupTakesNoOffsetBeyondAForcedPromotion(t *testing.T) {
+	r := newCutRig(t)
+	r.store(60)
+	r.oneLog.log = Log{Epoch: 4, IsLed: true, OpenedAt: r.now + 1, OpenedEnd: 2}
+	if got := r.m.Committed().Value[0].Offset; got != 2 {
+		t.Errorf("it takes %d", got)
+	}
+}

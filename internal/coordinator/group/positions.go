@@ -72,6 +72,9 @@ func (m *Machine) Committed() Read[[]Committed] {
 			}
 			log, _ := m.logOf(id)
 			if meant, doubted := log.doubts(c); doubted {
+				if log.mayBeInherited(c) {
+					c.offset = log.OpenedEnd
+				}
 				c.offset = log.surely(c.offset, meant)
 			}
 			all = append(all, Committed{Group: name, TopicIDPartition: id, Offset: c.offset, Metadata: c.metadata})

@@ -158,6 +158,17 @@ func (m *member) after(s *Step, who consumer.Caller, q *wire.ShareGroupHeartbeat
 	return &next
 }
 
+// firstExtent is what a topic has when the group first subscribes to it. The rest is read from its start, and so is a topic of this
+// cluster's own for the first member of a group that was copied: the group may have waited for that topic at its source.
+func (g *group) firstExtent(s *Step, name string) *extent {
+	id, partitions := s.Metadata.Topic(name)
+	isCopied := g.epoch == 0 && slices.Contains(slices.Collect(maps.Values(g.topics)), extent{})
+	if isCopied && s.IsCopy != nil && !s.IsCopy(id) {
+		return &extent{}
+	}
+	return &extent{id, partitions}
+}
+
 // save stores a member that has changed, with the topics that are new to its group.
 func (t *Table) save(s *Step, key memberKey, old, m *member) *Refusal {
 	g, more := t.groups[key.group], Weight{Members: m.weight()}
@@ -175,8 +186,7 @@ func (t *Table) save(s *Step, key memberKey, old, m *member) *Refusal {
 	size := len(entries[0].value()) + 2*(len(key.group)+recordWeight)
 	for _, name := range m.topics {
 		if _, known := g.topics[name]; !known {
-			id, n := s.Metadata.Topic(name)
-			entries = append(entries, topicEntry{key.group, name, &extent{id, n}})
+			entries = append(entries, topicEntry{key.group, name, g.firstExtent(s, name)})
 			more.States += topicWeight + int64(len(name))
 			size += len(key.group) + len(name) + recordWeight
 		}

@@ -72,7 +72,7 @@ func (s *Service) answerBroker(ctx context.Context, call archivecall.Call) (a ar
 	case archivecall.Compare:
 		a.Compared = s.compareHere(call.Samples)
 	case archivecall.TellGroups:
-		a.Groups, err = s.groupsHere(ctx, kafka.PartitionIndex(call.Number))
+		a.Groups, err = s.groupsHere(ctx, call)
 	case archivecall.Reach:
 		s.uploader.noteMaking(call.Number)
 		s.uploader.want(call.Wants)

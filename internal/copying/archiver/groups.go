@@ -1,6 +1,7 @@
 package archiver
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -22,13 +23,14 @@ import (
 const groupsWait = 20 * time.Second
 
 // groups asks every coordinator. The groups of one that stays silent keep the offsets of the last point: those are behind,
-// so that work is repeated and none is skipped.
-func (s *Service) groups(ctx context.Context, a archive.Archive) (all []catalog.Group, silent int, _ error) {
+// so that work is repeated and none is skipped. since is when the last point began, for each of those groups.
+func (s *Service) groups(ctx context.Context, a archive.Archive) (all []catalog.Group, silent int, since map[string]kafka.Timestamp,
+	_ error) {
 	offsets := s.o.Quorum.Image().TopicByName(kafka.OffsetsTopic)
 	if offsets == nil {
-		return nil, 0, nil
+		return nil, 0, nil, nil
 	}
-	untold := map[kafka.PartitionIndex]bool{}
+	untold, since := map[kafka.PartitionIndex]bool{}, map[string]kafka.Timestamp{}
 	for _, p := range offsets.Partitions {
 		untold[p.Index] = true
 	}
@@ -41,22 +43,43 @@ func (s *Service) groups(ctx context.Context, a archive.Archive) (all []catalog.
 	if newest := newestStored(s.o.Quorum.Image()); len(untold) > 0 && newest != nil {
 		last, err := a.Point(ctx, newest.ID)
 		if err != nil && !archive.IsDamage(err) { // else the new point has none, and says so
-			return nil, 0, fmt.Errorf("read the offsets of the last point: %w", err)
+			return nil, 0, nil, fmt.Errorf("read the offsets of the last point: %w", err)
 		}
 		for i := 0; last != nil && i < len(last.Body.Groups); i++ {
 			if g := last.Body.Groups[i]; untold[coord.PartitionOf(g.Name, len(offsets.Partitions))] {
-				all = append(all, g)
+				all, since[g.Name] = append(all, g), last.Began
 			}
 		}
 	}
 	slices.SortFunc(all, func(x, y catalog.Group) int { return strings.Compare(x.Name, y.Name) })
-	return all, len(untold), nil
+	return all, len(untold), since, nil
+}
+
+// queuesSettle is how long after a cut a leader may still have to hold a share group against its log, in milliseconds.
+const queuesSettle = 5000
+
+// keepBelowCuts lowers the offsets in logs that were cut after these were read, which was when the point began unless since says
+// otherwise. The point has the records that have taken their place.
+func keepBelowCuts(point *catalog.Point, since map[string]kafka.Timestamp, image *meta.Image) {
+	for _, g := range point.Body.Groups {
+		for i := range g.Commits {
+			c := &g.Commits[i]
+			id := kafka.TopicIDPartition{TopicID: kafka.TopicID(c.Topic), Partition: c.Partition}
+			readAt := cmp.Or(since[g.Name], point.Began)
+			if c.Share {
+				readAt -= queuesSettle
+			}
+			if cut, isCut := image.CutSince(id, readAt); isCut {
+				c.Offset = min(c.Offset, cut)
+			}
+		}
+	}
 }
 
 // askCoordinators takes those out of untold that have answered.
 func (s *Service) askCoordinators(ctx context.Context, untold map[kafka.PartitionIndex]bool) (all []catalog.Group) {
-	byLeader := map[kafka.BrokerID][]meta.Partition{}
-	for _, p := range s.o.Quorum.Image().TopicByName(kafka.OffsetsTopic).Partitions {
+	byLeader, image := map[kafka.BrokerID][]meta.Partition{}, s.o.Quorum.Image()
+	for _, p := range image.TopicByName(kafka.OffsetsTopic).Partitions {
 		if untold[p.Index] {
 			byLeader[p.Leader] = append(byLeader[p.Leader], p)
 		}
@@ -66,7 +89,7 @@ func (s *Service) askCoordinators(ctx context.Context, untold map[kafka.Partitio
 	defer cancel()
 	sideBySide(byLeader, func(to kafka.BrokerID, shards []meta.Partition) {
 		for _, p := range shards {
-			answer := s.call(ctx, to, archivecall.Call{Kind: archivecall.TellGroups, Number: int64(p.Index)})
+			answer := s.call(ctx, to, archivecall.Call{Kind: archivecall.TellGroups, Number: int64(p.Index), Metadata: image.Offset()})
 			mu.Lock()
 			if answer.Error == nil {
 				all = append(all, answer.Groups...)
@@ -78,10 +101,14 @@ func (s *Service) askCoordinators(ctx context.Context, untold map[kafka.Partitio
 	return all
 }
 
-// groupsHere are those of one partition of __consumer_offsets.
-func (s *Service) groupsHere(ctx context.Context, index kafka.PartitionIndex) (all []catalog.Group, _ error) {
+// groupsHere are those of one partition of __consumer_offsets, by a coordinator that knows of every cut that the asker does.
+func (s *Service) groupsHere(ctx context.Context, call archivecall.Call) (all []catalog.Group, _ error) {
 	ctx, cancel := s.within(ctx, groupsWait/10)
 	defer cancel()
+	if err := s.o.Broker.AwaitApplied(ctx, call.Metadata); err != nil {
+		return nil, err
+	}
+	index := kafka.PartitionIndex(call.Number)
 	outcome := coord.Await(ctx, func(w *purgatory.Waiter) *coord.Ticket { return s.o.Groups.Committed(w, index) })
 	if outcome.Code != kafka.ErrNone {
 		return nil, outcome.Code

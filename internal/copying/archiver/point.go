@@ -65,7 +65,8 @@ func (k *keeper) makePoint(ctx context.Context, a archive.Archive) (*catalog.Poi
 	}
 	m := making{k: k, s: k.s, number: first.Archive().NextPoint, settled: map[kafka.TopicIDPartition]catalog.Partition{}}
 	starts := m.noteStarts(ctx, first)
-	if point.Body.Groups, point.Silent, err = k.s.groups(ctx, a); err != nil {
+	var carried map[string]kafka.Timestamp
+	if point.Body.Groups, point.Silent, carried, err = k.s.groups(ctx, a); err != nil {
 		return nil, err
 	}
 	listed, err := k.s.current(ctx) // it has the topics that the groups have written their results to
@@ -87,6 +88,7 @@ func (k *keeper) makePoint(ctx context.Context, a archive.Archive) (*catalog.Poi
 		return nil, err
 	}
 	point.Cluster, point.Finished = last.ClusterID().String(), k.s.stamp()
+	keepBelowCuts(point, carried, last)
 	k.s.fillBody(&point.Body, listed, last, m.settled)
 	return point, m.store(ctx, a, point)
 }

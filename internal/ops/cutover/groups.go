@@ -47,6 +47,7 @@ const (
 	NoPartition ChangeKind = "left-out"         // this cluster lacks the partition, or does not know where the source's records end
 	NoMetadata  ChangeKind = "metadata-dropped" // the group has the same offset here, with other metadata
 	Parted      ChangeKind = "diverged"         // to where both sides are known to have one history
+	Unproven    ChangeKind = "unproven"         // it is from an earlier copy, and the new one ends too early to vouch for it
 )
 
 // Change is one such offset.
@@ -64,6 +65,8 @@ var changeTexts = map[ChangeKind]string{
 	NoPartition: "offset %[1]d is left out, because the partition is not copied; auto.offset.reset decides there",
 	NoMetadata:  "offset %[1]d is here already, and keeps the metadata that it has here; that of the source is dropped",
 	Parted:      "offset %d becomes %d, because the two sides may have different records between them",
+	Unproven: "offset %d is from an earlier copy, and the group goes on at %d. If the source has lost records since, the group " +
+		"skips those that took their place: to be sure, `group seek` it to the start",
 }
 
 // String is one line.

@@ -54,11 +54,17 @@ func (l Link) belowStarts(ctx context.Context, topics []mirrorcall.Topic, all le
 // toStarts takes positions that are sorted by group. A share group finds the start by itself.
 func toStarts(positions []mirrorcall.Position, topics []mirrorcall.Topic, all leaders) (moves []Move) {
 	here := copiesOf(topics)
+	isUnproven := map[kafka.TopicPartition]bool{} // a new copy checks its source when it reaches the highest offset of a group
+	for _, p := range positions {
+		if end := here.end(p.Commit); !p.Deleted && here[p.Topic].IsCopying() && 0 <= end && end < p.Offset {
+			isUnproven[at(p.Topic, p.Partition)] = true
+		}
+	}
 	for _, p := range positions {
 		start := all[at(p.Topic, p.Partition)].LogStart
-		if end := here.end(p.Commit); !p.Deleted && here[p.Topic].IsCopying() && 0 <= end && end < p.Offset { // its coordinator does that
+		if !p.Deleted && isUnproven[at(p.Topic, p.Partition)] && p.Offset > start { // its coordinator lowers it
 			m := moveFor(&moves, p.Group)
-			m.Changes = append(m.Changes, changeOf(Limited, p.Commit, end))
+			m.Changes = append(m.Changes, changeOf(Unproven, p.Commit, min(p.Offset, here.end(p.Commit))))
 		}
 		if p.Deleted || p.Share || here[p.Topic].Name == "" || p.Offset < 0 || p.Offset >= start {
 			continue

@@ -411,11 +411,14 @@ func (p *Partition) EndOfEpoch(epoch, believed kafka.LeaderEpoch) (EpochEnd, kaf
 // CutFor is up to where this log has the records of a reader that had come to an offset in an epoch. Where the log's start has
 // passed the cut, it is below that start: new records may have gone there.
 func (p *Partition) CutFor(epoch kafka.LeaderEpoch, at kafka.Offset) kafka.Offset {
+	p.mu.Lock()
+	isMirror, mayBeCut, keptTo := p.mu.term.IsMirror, epoch < p.mu.term.Forced, p.mu.term.KeptTo
+	p.mu.Unlock()
+	if isMirror { // it gets the same records at the same offsets, also those that it does not have yet
+		return at
+	}
 	_, end := p.log.EpochFloor(epoch) // EpochEnd would have no answer if the log has lost its last epoch
 	end = p.SharedEnd(epoch, end)
-	p.mu.Lock()
-	mayBeCut, keptTo := epoch < p.mu.term.Forced && !p.mu.term.IsMirror, p.mu.term.KeptTo
-	p.mu.Unlock()
 	if mayBeCut && end < at && end <= p.log.Start() {
 		return min(end, keptTo)
 	}
