@@ -31,7 +31,7 @@ func features() []feature {
 		{name: "groups", prepare: groupSettings, begin: beginGroups},
 		{name: "transactions", begin: beginTransactions},
 		{name: "queues", prepare: queueSettings, begin: beginQueues},
-		{name: "retries", prepare: queueSettings, begin: beginRetries},
+		{name: "retries", prepare: retriesSettings, begin: beginRetries},
 		{name: "mirror", prepare: linkTo(mirrorLink), begin: beginMirror},
 		{name: "standby", prepare: linkTo(standbyLink), begin: beginStandby},
 		{name: "way-back", prepare: linkTo(homeLink), begin: beginWayBack},
