@@ -2,6 +2,7 @@ package records
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/ops"
 	"holdfast/internal/platform/clock"
 )
 
@@ -22,6 +24,10 @@ type presence struct {
 	mu    sync.Mutex
 	since time.Time // when it stopped answering; zero while it answers
 	why   waits     // in words
+	// silent is the broker that has failed last, and cause how.
+	silent, cause string
+	// named has the brokers that were said to be away: true for one that has answered since.
+	named map[string]bool
 
 	refused     string // what the last refused fetch was told
 	refusedFrom time.Time
@@ -63,24 +69,56 @@ const refusalLasts = 6 * time.Second
 // OnBrokerConnect is called by the client after every attempt to connect.
 func (p *presence) OnBrokerConnect(meta kgo.BrokerMetadata, took time.Duration, conn net.Conn, err error) {
 	p.why.OnBrokerConnect(meta, took, conn, err)
-	p.note(err)
+	if err != nil { // the kernel accepts connections for a frozen broker, too
+		p.note(meta, err)
+	}
 }
 
 // OnBrokerE2E is called by the client after every request.
 func (p *presence) OnBrokerE2E(meta kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
 	p.why.OnBrokerE2E(meta, key, e2e)
-	p.note(e2e.Err())
+	p.note(meta, e2e.Err())
 }
 
-func (p *presence) note(err error) {
+func (p *presence) note(meta kgo.BrokerMetadata, err error) {
+	if errors.Is(err, context.Canceled) || errors.Is(err, kgo.ErrClientClosed) {
+		return // that is not the broker's doing
+	}
+	broker := ops.Address(meta.Host, meta.Port)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	switch {
-	case err == nil:
+	if err == nil {
 		p.since = time.Time{}
-	case p.since.IsZero():
+		if _, isNamed := p.named[broker]; isNamed {
+			p.named[broker] = true
+		}
+		return
+	}
+	p.silent, p.cause = broker, causeOf(err)
+	if p.since.IsZero() {
 		p.since = p.clock.Now()
 	}
+}
+
+// news says once of a broker that it is away, and that it is back only when that very broker has answered.
+func (p *presence) news() (lines []string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for broker, isBack := range p.named {
+		if isBack {
+			delete(p.named, broker)
+			lines = append(lines, broker+" is back")
+		}
+	}
+	if _, isNamed := p.named[p.silent]; isNamed || p.since.IsZero() || p.clock.Since(p.since) < awayAfter {
+		return lines
+	}
+	if p.named == nil {
+		p.named = map[string]bool{}
+	}
+	p.named[p.silent] = false
+	return append(lines, fmt.Sprintf("waiting for %s: %s; reading continues when it is back, or another broker has taken over",
+		p.silent, p.cause))
 }
 
 // away reports for how long nobody has answered.
@@ -98,7 +136,7 @@ func (p *presence) away() time.Duration {
 func (p *presence) watch(ctx context.Context, a *app) {
 	timer := p.clock.NewTimer(tick)
 	defer timer.Stop()
-	said, refusal := false, ""
+	refusal := ""
 	for {
 		select {
 		case <-ctx.Done():
@@ -106,14 +144,11 @@ func (p *presence) watch(ctx context.Context, a *app) {
 		case <-timer.C():
 		}
 		timer.Reset(tick)
-		switch gone := p.away(); {
-		case !said && gone >= awayAfter:
-			said = true
-			a.Talk("waiting for %s: %s; reading continues when it is back", p.why.where(), p.why.why())
-		case said && gone == 0:
-			said = false
-			a.Talk("%s is back", p.why.where())
-		case gone > 0 || refusal == p.refusal():
+		for _, line := range p.news() {
+			a.Talk("%s", line)
+		}
+		switch {
+		case p.away() > 0 || refusal == p.refusal():
 		case refusal == "":
 			refusal = p.refusal()
 			if strings.HasPrefix(refusal, kerr.KafkaStorageError.Message) {

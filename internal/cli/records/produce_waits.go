@@ -38,6 +38,11 @@ func (w *waits) note(err error) {
 	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, kgo.ErrClientClosed) {
 		return
 	}
+	w.noteText(causeOf(err))
+}
+
+// causeOf puts the failure of a connection or a request into words.
+func causeOf(err error) string {
 	text := err.Error()
 	switch {
 	case vnet.IsRefused(err):
@@ -47,7 +52,7 @@ func (w *waits) note(err error) {
 	case errors.Is(err, context.DeadlineExceeded):
 		text = "no answer in time"
 	}
-	w.noteText(text)
+	return text
 }
 
 func (w *waits) noteText(text string) {
