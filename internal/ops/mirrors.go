@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/mirrored"
+	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/admin"
 )
@@ -58,4 +59,28 @@ func (s *survey) Mirrors(ctx context.Context, a *Conn) ([]mirrored.Link, error) 
 		return nil, fmt.Errorf("the cluster has not said how its mirrors are: %w", err)
 	}
 	return mirrored.All(all), nil
+}
+
+// UnwritableCopies says for each topic of a link that takes no writes why that is. It is empty, too, where the cluster does not
+// tell its mirrors.
+func UnwritableCopies(ctx context.Context, a *Conn) map[string]string {
+	ctx, cancel := context.WithTimeout(ctx, SilenceMax)
+	defer cancel()
+	all, err := Mirrors(ctx, a, "")
+	if err != nil {
+		return nil
+	}
+	why := map[string]string{}
+	for _, l := range all.Links {
+		for _, t := range l.Topics {
+			switch {
+			case t.IsCopying():
+				why[t.Name] = fmt.Sprintf("it is a mirror, and takes no writes until `%s`",
+					shell.Holdfast("mirror promote").With("--link", l.Name))
+			case t.Back.IsClosed():
+				why[t.Name] = "it has moved back to its source, and takes no writes here"
+			}
+		}
+	}
+	return why
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -36,7 +35,10 @@ func (a *app) warnOfLetterTopic(ctx context.Context, adm *kadm.Client, group, to
 			break
 		}
 	}
-	for _, fault := range slices.Concat(faults, a.faultsOfMirror(ctx, topic)) {
+	if why := ops.UnwritableCopies(ctx, a.Conn)[topic]; why != "" {
+		faults = append(faults, why)
+	}
+	for _, fault := range faults {
 		a.Talk("warning: topic %s will refuse dead letters, so jobs that fail stay unfinished: %s", display.Clean(topic), fault)
 	}
 	if unknown = display.CmpOr(err, unknown); unknown != nil {
@@ -64,27 +66,4 @@ func faultsOfSettings(ctx context.Context, adm *kadm.Client, topic string) (faul
 		faults = append(faults, fmt.Sprintf("%s: run `%s`", f.Why, shell.Holdfast("topic alter", topic).With("--set", f.Setting)))
 	}
 	return faults, nil
-}
-
-// faultsOfMirror is empty, too, where the cluster does not tell its mirrors.
-func (a *app) faultsOfMirror(ctx context.Context, topic string) []string {
-	ctx, cancel := context.WithTimeout(ctx, ops.SilenceMax)
-	defer cancel()
-	all, err := ops.Mirrors(ctx, a.Conn, "")
-	if err != nil {
-		return nil
-	}
-	for _, l := range all.Links {
-		for _, t := range l.Topics {
-			switch {
-			case t.Name != topic:
-			case t.IsCopying():
-				return []string{fmt.Sprintf("it is a mirror, and takes no writes until `%s`",
-					shell.Holdfast("mirror promote").With("--link", l.Name))}
-			case t.Back.IsClosed():
-				return []string{"it has moved back to its source, and takes no writes here: choose another one"}
-			}
-		}
-	}
-	return nil
 }

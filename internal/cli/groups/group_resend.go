@@ -156,6 +156,9 @@ func writeResendPlan(page *connect.Page, order resend.Order, r resend.Report, wi
 	if r.GroupsUnknown != "" {
 		page.Line("More groups may read these topics: %s", r.GroupsUnknown)
 	}
+	if r.StartUnknown != "" {
+		page.Line("Whether the group gets the jobs is not known: %s", r.StartUnknown)
+	}
 	writeLeft(page, r, wide)
 }
 

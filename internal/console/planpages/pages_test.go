@@ -305,7 +305,13 @@ func resending(d desk) {
 	d.topic("tasks")
 	d.topic("more-tasks")
 	d.topic("dlq.tasks")
-	d.commit("doers", "tasks", 0)
+	starts := kadm.Offsets{}
+	starts.AddOffset("tasks", 0, 0, -1)
+	starts.AddOffset("more-tasks", 0, 0, -1)
+	d.Await("the group is created", func() bool {
+		_, err := d.Admin.AlterShareGroupOffsets(d.t.Context(), "doers", starts)
+		return err == nil
+	})
 	d.commit("watchers", "tasks", 0)
 	post := func(topic, offset string, value []byte) {
 		r := &kgo.Record{Topic: "dlq.tasks", Value: value}

@@ -46,6 +46,7 @@ type Plan struct {
 	limits Limits
 	extent extent
 	silent map[int32]error
+	copies map[string]string // why each of these topics takes no writes
 }
 
 // Prepare works a plan out. It changes nothing.
@@ -86,6 +87,11 @@ func (p *Plan) findLetters(ctx context.Context) (err error) {
 	if p.DeadLetterTopic == "" {
 		return failure.WithFix(fmt.Errorf("group %s has no %s", display.Clean(p.Group), config.DeadLetterTopicKey),
 			"Check its name with `holdfast group list`. If it had a dead letter topic before, name that with --from.")
+	}
+	p.copies = ops.UnwritableCopies(ctx, p.conn)
+	if why := p.copies[p.DeadLetterTopic]; why != "" { // a ledger here would take the name of the source's
+		return failure.WithFix(fmt.Errorf("no letter of topic %s is sent from here: %s", display.Clean(p.DeadLetterTopic), why),
+			"Run this against the cluster where the workers run.")
 	}
 	if p.extent, p.silent, err = c.extentOf(ctx, p.DeadLetterTopic); err != nil {
 		return fmt.Errorf("read the dead letters: %w", err)
@@ -131,6 +137,7 @@ type run struct {
 	ledger    *ledger
 	ledgerLog *log // nil: it does not exist
 	targets   map[string]*target
+	outset    *outset // nil: not asked yet
 	report    Report
 
 	foreseen      map[fingerprint]struct{} // of a run that plans

@@ -20,6 +20,8 @@ type Report struct {
 	Unread []Unread `json:"unread"`
 	// GroupsUnknown is why Topics may lack groups.
 	GroupsUnknown string `json:"groups_unknown,omitempty"`
+	// StartUnknown is why nobody has checked that the group will get the jobs.
+	StartUnknown string `json:"start_unknown,omitempty"`
 }
 
 const namedMax = 1000
@@ -39,6 +41,8 @@ const (
 	NoBody      Reason = "no-body"
 	TooLarge    Reason = "too-large"
 	TopicGone   Reason = "topic-gone"
+	Mirror      Reason = "mirror"
+	WouldSkip   Reason = "would-skip" // the group would begin behind its job
 	Refused     Reason = "refused"
 	Unconfirmed Reason = "unconfirmed" // its job may be stored
 )

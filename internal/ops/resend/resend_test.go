@@ -44,9 +44,23 @@ func newOffice(t *testing.T, c *consoletest.Cluster, name string) office {
 	o := office{c, t, name, "dlq." + name, writer}
 	o.must(err)
 	t.Cleanup(writer.Close)
+	o.beginAt("earliest", group, "others")
 	o.create(o.jobs, 2)
 	o.create(o.dlq, 2, "max.message.bytes", "16000000")
 	return o
+}
+
+func (o office) beginAt(reset string, groups ...string) {
+	o.t.Helper()
+	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	for _, name := range groups {
+		set := []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: &reset}}
+		q.Resources = append(q.Resources, kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig,
+			ResourceName: name, Configs: set})
+	}
+	answer, err := q.RequestWith(o.t.Context(), o.Client)
+	o.must(err)
+	o.must(kerr.ErrorForCode(answer.Resources[0].ErrorCode))
 }
 
 func (o office) must(err error) {
@@ -183,7 +197,8 @@ func TestSend(t *testing.T) {
 	for name, test := range map[string]func(office){"new": isANewJob, "shared": sharedTopic, "twins": twinsGoOnce, "anew": madeAnew,
 		"filters": laterRunsSendTheRest, "obstacles": obstaclesStopNoOther, "refusals": refusalsStopNoOther, "killed": killedAtEveryWrite,
 		"race": operatorsAtOnce, "frozen": frozenRunWakesUp, "expired": parcelOfExpiredLetters, "bound": memoryHasABound,
-		"foreign": foreignLedger, "later": laterLettersWait, "silent": silentLeader, "forged": forgedClaim} {
+		"foreign": foreignLedger, "later": laterLettersWait, "silent": silentLeader, "forged": forgedClaim,
+		"skipped": skippedJobsAreLeft} {
 		t.Run(name, func(t *testing.T) { test(newOffice(t, c, name)) })
 	}
 }
@@ -496,6 +511,25 @@ func silentLeader(o office) {
 	o.wantJobs(o.jobs, "b", "unanswered")
 }
 
+func skippedJobsAreLeft(o office) {
+	o.beginAt("by_duration:PT1H", group)
+	o.create("skipped-too", 1)
+	begin := func(topic string) {
+		to := kadm.Offsets{}
+		to.AddOffset(topic, 0, 0, -1)
+		o.Await("the group is moved", func() bool {
+			_, err := o.Admin.AlterShareGroupOffsets(o.t.Context(), group, to)
+			return err == nil
+		})
+	}
+	o.post(o.letter(0, "a"), o.letter(0, "b", "topic", "skipped-too"))
+	o.send(all, "0 sent, 0 before, 0 twice, 0 unpicked, 0 would-skip, 1 would-skip")
+	begin("skipped-too")
+	o.send(all, "1 sent, 0 before, 0 twice, 0 unpicked, 0 would-skip")
+	begin(o.jobs)
+	o.send(all, "1 sent, 1 before, 0 twice, 0 unpicked")
+}
+
 func laterLettersWait(o office) {
 	o.post(o.letter(0, "a"))
 	p := o.prepare(dialPlainly, all)
@@ -561,5 +595,7 @@ func TestSend_NeedsTheRightsOfTheReference(t *testing.T) {
 	}
 	if done, err := send(); err != nil || summary(done) != "1 sent, 0 before, 0 twice, 0 unpicked, 0 refused" {
 		t.Errorf("%s, %v", summary(done), err)
+	} else if done.StartUnknown == "" {
+		t.Error("it does not say that the group was not looked at")
 	}
 }

@@ -29,6 +29,8 @@ type target struct {
 	obstacle     *obstacle
 	// silent are the partitions that have not acknowledged a parcel. Each further one would be waited for as long.
 	silent map[int32]error
+	// skipped are the partitions in which the group would not get a new job.
+	skipped map[int32]*obstacle
 }
 
 func (r *run) targetOf(ctx context.Context, name string) *target {
@@ -56,8 +58,11 @@ func (r *run) targetOf(ctx context.Context, name string) *target {
 		t.obstacle = &obstacle{Refused, err.Error()}
 	case name == r.letters.name || name == LedgerOf(r.letters.name) || t.partitions == 0:
 		t.obstacle = &obstacle{Refused, "no job can be from that topic"}
+	case r.plan.copies[name] != "":
+		t.obstacle = &obstacle{Mirror, "its topic is a copy: " + r.plan.copies[name]}
 	default:
 		r.findLimit(ctx, name, t)
+		t.skipped, t.obstacle = r.findSkipped(ctx, name, t.partitions)
 	}
 	return t
 }
@@ -80,8 +85,14 @@ func (r *run) obstacleOf(ctx context.Context, l *letter) *obstacle {
 		return &obstacle{NoBody, "it has no key, value or header of the job, as with errors.deadletterqueue.copy.record.enable=false"}
 	}
 	t := r.targetOf(ctx, l.home.topic)
-	if t.obstacle != nil || !t.isLimitKnown || record.HeaderSize+l.size() <= t.limit {
+	if t.obstacle != nil {
 		return t.obstacle
+	}
+	if o := t.skipped[l.home.partition%t.partitions]; o != nil {
+		return o
+	}
+	if !t.isLimitKnown || record.HeaderSize+l.size() <= t.limit {
+		return nil
 	}
 	switch batch, err := batchOf([]*letter{l}, record.Producer{}, r.Clock.Now(), t.limit); {
 	case err != nil:
