@@ -111,3 +111,55 @@ func TestDeadLetters_TheFixInTheDoctorsGuide(t *testing.T) {
 	q.answer(kgo.AckReject).Close()
 	q.wantFigures(lag.Queue{DeadLetters: 1})
 }
+
+func TestDeadLetters_NoneIsSentThatTheGroupWouldSkip(t *testing.T) {
+	t.Parallel()
+	q := queue{t, broker(t), "skipping"}
+	q.rejectOne()
+	q.run("group", "delete", q.name, "--yes").want(t, 0)
+	q.run("group", "config", "set", q.name, "errors.deadletterqueue.topic.name=dlq.skipping").want(t, 0)
+	said := q.run("group", "resend", q.name, "-y").want(t, 11, "To send:         0", "would-skip").out
+	q.run("group", "config", "set", q.name, "share.auto.offset.reset=earliest").want(t, 0)
+	q.run("group", "resend", q.name, "--dry-run").want(t, 0, "To send:         1")
+	q.run("group", "config", "set", q.name, "share.auto.offset.reset=latest").want(t, 0)
+	q.run(strings.Fields(regexp.MustCompile("`holdfast (.*)`").FindStringSubmatch(said)[1])...).want(t, 0)
+	q.run("group", "resend", q.name, "-y").want(t, 0, "sent 1 job(s)")
+	if got := q.take("1"); got[0][0] != 1 {
+		t.Errorf("the worker gets %v", got)
+	}
+}
+
+// rejectOne leaves a group without members, whose only job is a dead letter.
+func (q queue) rejectOne() {
+	q.t.Helper()
+	q.fill(1)
+	q.run("topic", "create", "dlq."+q.name, "--set", "errors.deadletterqueue.group.enable=true").want(q.t, 0)
+	q.run("group", "config", "set", q.name, "errors.deadletterqueue.topic.name=dlq."+q.name).want(q.t, 0)
+	q.answer(kgo.AckReject).Close()
+	await(q.t, "the letter is written", func() bool { return q.described().Queue.DeadLetters == 1 })
+}
+
+func TestDeadLetters_AResendCreatesNothingBesideMirrors(t *testing.T) {
+	t.Parallel()
+	s := startSites(t, 1)
+	queue{t, s.old.Addresses[0], "jobs"}.rejectOne()
+	s.new.mirror("create old --topics jobs,dlq.jobs --yes").want(t, 0)
+	s.new.run("group config set jobs share.auto.offset.reset=earliest").want(t, 0)
+	s.new.awaitSays("consume dlq.jobs -o :end -f %o=%v", "0=")
+	s.new.run("group resend jobs --from dlq.jobs --yes").want(t, 1, "it is a mirror")
+
+	s.new.run("topic create dlq.own").want(t, 0)
+	s.new.produce("dlq.own -H __dlq.errors.topic=jobs -H __dlq.errors.partition=0 -H __dlq.errors.offset=0 -H __dlq.errors.group=jobs",
+		"job\n").want(t, 0)
+	s.new.run("group resend jobs --from dlq.own --yes").want(t, 11, "To send:         0", "it is a mirror")
+	if topics := s.new.run("topic list").want(t, 0).out; strings.Contains(topics, "holdfast-resent") {
+		t.Error(topics)
+	}
+}
+
+func TestDeadLetters_TheDeletionOfTheirTopicNamesTheGroups(t *testing.T) {
+	t.Parallel()
+	q := queue{t, broker(t), "bereft"}
+	q.rejectOne()
+	q.run("topic", "delete", "dlq.bereft", "--dry-run").want(t, 0, "dead letter topic of", "stay unfinished")
+}

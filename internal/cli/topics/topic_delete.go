@@ -64,6 +64,9 @@ func (o *topicDelete) run(ctx context.Context, adm *kadm.Client, names []string)
 	limited, cancel := context.WithTimeout(ctx, keepingMax)
 	keeping, unknown := ops.Keeping(limited, o.Conn)
 	cancel()
+	for i := range deletions {
+		deletions[i].FindLetterGroups(ctx, o.Client)
+	}
 	planned, total := recordsIn(deletions)
 	outlook, note := outlookOf(keeping, unknown, o.now, deletions)
 	if err := o.guardMovedGroups(ctx, names, outlook != final && outlook != doubtful); err != nil {
@@ -154,6 +157,12 @@ func recordsIn(deletions []plan.TopicDeletion) (list []topicResult, total int64)
 		}
 		if len(d.Named) > 0 {
 			detail += "; also those that wait for " + groupsText(d.Named)
+		}
+		if len(d.LettersOf) > 0 {
+			detail += "; it is the dead letter topic of " + groupsText(d.LettersOf) + ", whose failed jobs will stay unfinished"
+		}
+		if d.LettersUnknown != nil {
+			detail += fmt.Sprintf("; not all groups that write dead letters to it are known (%v)", d.LettersUnknown)
 		}
 		list = append(list, topicResult{Topic: d.Topic, Result: "would-delete", Detail: detail})
 	}

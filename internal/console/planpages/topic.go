@@ -255,6 +255,8 @@ func deleteTopic(r *console.Request) (dialog, error) {
 			return proposal{}, err
 		}
 		d := list[0]
+		d.FindLetterGroups(r.Context(), r.Conn.Client)
+		d.Unknown = cmp.Or(d.Unknown, d.LettersUnknown)
 		if d.Records > 0 {
 			d.FindUnread(r.Context(), r.Admin)
 			d.Unknown = cmp.Or(d.Unknown, missingGroups(r))

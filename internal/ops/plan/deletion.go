@@ -9,8 +9,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/config"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/position"
+	"holdfast/internal/ops/shares"
 )
 
 // TopicDeletion is what goes with a topic.
@@ -25,8 +29,12 @@ type TopicDeletion struct {
 	Named      []string // the groups that its retention waits for
 	Unread     []Unread // only after FindUnread
 	Unknown    error
+	// LettersOf are the groups whose dead letter topic it is, and LettersUnknown why there may be more; only after FindLetterGroups.
+	LettersOf      []string
+	LettersUnknown error
 
-	spans map[int32]span
+	takesLetters bool
+	spans        map[int32]span
 }
 
 // DeleteTopics counts what the topics hold.
@@ -44,11 +52,12 @@ func DeleteTopics(ctx context.Context, adm *kadm.Client, topics ...string) (list
 	if err != nil {
 		return nil, err
 	}
-	settings, _ := SettingsOf(ctx, adm, topics...) // only for AtMost and Named
+	settings, _ := SettingsOf(ctx, adm, topics...) // only for AtMost, Named and LettersOf
 	for _, topic := range topics {
 		t := details[topic]
 		d := TopicDeletion{Topic: topic, ID: t.ID, Partitions: len(t.Partitions), AtMost: settings[topic].IsCompacted()}
 		d.Named = settings[topic].Waiting().Groups
+		d.takesLetters = settings[topic].Values[config.DeadLettersKey] == "true"
 		for _, p := range t.Partitions {
 			d.Brokers = append(d.Brokers, p.Replicas...)
 		}
@@ -72,6 +81,26 @@ func (d *TopicDeletion) FindUnread(ctx context.Context, adm *kadm.Client) {
 	}
 	unread, unknown := unreadIn(ctx, adm, d.Topic, lost, d.Named)
 	d.Unread, d.Unknown = unread, cmp.Or(d.Unknown, unknown)
+}
+
+// FindLetterGroups adds the share groups that write their dead letters to the topic, of those that the user may see.
+func (d *TopicDeletion) FindLetterGroups(ctx context.Context, cl *kgo.Client) {
+	if !d.takesLetters {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, position.OffsetsMax)
+	defer cancel()
+	groups, err := kadm.NewClient(cl).ListGroups(ctx) // some may be known
+	d.LettersUnknown = err
+	maps.DeleteFunc(groups, func(_ string, g kadm.ListedGroup) bool { return g.ProtocolType != shares.Type })
+	for some := range slices.Chunk(groups.Groups(), groupsAtOnce) {
+		for group, s := range shares.SettingsOf(ctx, cl, some...) {
+			if d.LettersUnknown = cmp.Or(d.LettersUnknown, s.Err); s.DeadLetterTopic == d.Topic {
+				d.LettersOf = append(d.LettersOf, group)
+			}
+		}
+	}
+	slices.Sort(d.LettersOf)
 }
 
 // Kinds are those of the plan.
