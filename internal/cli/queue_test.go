@@ -342,3 +342,37 @@ func TestQueue_OfAClusterWithoutShareGroups(t *testing.T) {
 type hurried struct{ unhurried }
 
 func (h hurried) NewTimer(d time.Duration) clock.Timer { return h.Real.NewTimer(d / 100) }
+
+func TestQueue_AGroupThatForbidsRenewalsIsNamed(t *testing.T) {
+	t.Parallel()
+	cmd, addr := brokerProcess(t, filepath.Join(t.TempDir(), "data"), "127.0.0.1:0",
+		"--set", "group.share.min.record.lock.duration.ms=1000")
+	t.Cleanup(func() { end(t, cmd) })
+	q := queue{t, addr, "strict"}
+	q.fill(1)
+	q.run("group", "config", "set", q.name, "share.record.lock.duration.ms=1000", "share.renew.acknowledge.enable=false").want(t, 0)
+	if r := q.run(q.worker("-n", "1", "--exec", "sleep 2")...); !strings.Contains(r.err, "share.renew.acknowledge.enable=false") {
+		t.Errorf("%+v", r)
+	}
+	await(t, "a lock expires", func() bool { return q.described().Queue.ExpiredLocks > 0 })
+	for _, r := range []result{q.run("group", "describe", q.name), q.run("doctor", "-t", q.name)} {
+		if !strings.Contains(r.out, "fewer records") || strings.Contains(r.out, "renew their") {
+			t.Errorf("%+v", r)
+		}
+	}
+}
+
+func TestQueue_JobsBehindTheLimitOfLocksAreNamed(t *testing.T) {
+	t.Parallel()
+	q := queue{t, broker(t), "crowded"}
+	q.fill(100)
+	const limit = "share.partition.max.record.locks"
+	q.run("group", "config", "set", q.name, limit+"=100", "share.retry.backoff.ms=600000").want(t, 0)
+	q.answer(slices.Repeat([]kgo.AckStatus{kgo.AckRelease}, 100)...).Close()
+	await(t, "all are paused", func() bool { return q.described().Queue.Paused == 100 })
+	if r := q.run("group", "describe", q.name); strings.Contains(r.out, limit) {
+		t.Errorf("no job waits behind them: %s", r.out)
+	}
+	hf(t, "new\n", q.args("produce", q.name)...).want(t, 0)
+	q.run("group", "describe", q.name).want(t, 0, "At the limit:", limit)
+}

@@ -59,7 +59,11 @@ func queueText(g lag.Group) string {
 	line("Redeliveries", attempts(g.LeastQueue.Redeliveries))
 	line("Expired locks", attempts(g.LeastQueue.ExpiredLocks))
 	if g.LeastQueue.LocksExpire() {
-		line("  What to do", lag.LocksCure)
+		line("  What to do", g.LocksCure())
+	}
+	if places := g.AtLimit(); len(places) > 0 {
+		line("At the limit", fmt.Sprintf("%s: new jobs wait behind %d unfinished ones", placesText(places), g.Settings.LocksMax))
+		line("  What to do", lag.LimitCure)
 	}
 	if places := g.Unbegun(); len(places) > 0 {
 		line("Not begun", placesText(places)+": the jobs there are in no figure")

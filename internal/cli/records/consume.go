@@ -163,6 +163,8 @@ type consuming struct {
 	chosen   []string  // the topics, with patterns resolved
 	least    int64     // records before this offset are not printed
 	decoding *decoding // nil: keys and values are printed as they are
+	// forbidsRenewal: the share group refuses to renew locks.
+	forbidsRenewal bool
 	// altered: it was said that records came with a wrong checksum.
 	altered bool
 	// uncommitted: it was said that records of transactions are printed, however those end.

@@ -52,6 +52,7 @@ func (c *consuming) planShare(ctx context.Context, adm *kadm.Client, from positi
 		return err
 	}
 	settings := shares.SettingsOf(ctx, c.app.Client, s.Group)[s.Group]
+	c.forbidsRenewal = settings.ForbidsRenewal
 	if err := c.checkIsolation(settings); err != nil {
 		return err
 	}

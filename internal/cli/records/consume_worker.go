@@ -13,6 +13,8 @@ import (
 
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/shares"
+	"holdfast/internal/platform/shell"
 )
 
 const (
@@ -180,6 +182,9 @@ func (w *worker) write(ctx context.Context, records []*kgo.Record, written chan<
 
 // renew waits for the answer: an acceptance that overtook it would be sent twice, and refused.
 func (w *worker) renew(ctx context.Context, records []*kgo.Record) {
+	if w.forbidsRenewal {
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, commitMax)
 	defer cancel()
 	w.client.MarkAcks(kgo.AckRenew, records...)
@@ -197,11 +202,29 @@ func (w *worker) confirm(ctx context.Context) error {
 		return fmt.Errorf("accept records that were printed for share group %s (they will be delivered again): %w",
 			display.Clean(w.o.shareGroup), err)
 	case w.exec != nil:
-		w.app.Talk("the answer for a job is not confirmed (%v); it may be delivered again", err)
+		w.app.Talk("the answer for a job is not confirmed (%v); it may be delivered again%s", err, w.lockAdvice(ctx, err))
 	default:
-		w.app.Talk("records were printed, but their acceptance is not confirmed (%v); they may be delivered again", err)
+		w.app.Talk("records were printed, but their acceptance is not confirmed (%v); they may be delivered again%s",
+			err, w.lockAdvice(ctx, err))
 	}
 	return nil
+}
+
+// lockAdvice is empty unless a lock was lost in a group that forbids renewals. It asks anew, as that may have been set meanwhile.
+func (w *worker) lockAdvice(ctx context.Context, refusal error) string {
+	if !errors.Is(refusal, kerr.InvalidRecordState) {
+		return ""
+	}
+	group := w.o.shareGroup
+	if s := shares.SettingsOf(ctx, w.client, group)[group]; s.Err == nil {
+		w.forbidsRenewal = s.ForbidsRenewal
+	}
+	if !w.forbidsRenewal {
+		return ""
+	}
+	return fmt.Sprintf(". The group has share.renew.acknowledge.enable=false, so a job has to end within one lock: "+
+		"raise its share.record.lock.duration.ms, or run `%s`",
+		shell.Holdfast("group config set", group, "share.renew.acknowledge.enable=true"))
 }
 
 // leave releases what the worker still holds.

@@ -17,6 +17,7 @@ type Queue struct {
 	// ExpiredLocks is 0 unless they are more than a mishap. LockMs is how long one lasts; 0: that is not known.
 	ExpiredLocks, LockMs int64
 	LacksPause           bool
+	ForbidsRenewal       bool
 	Jams                 []Jam
 }
 
@@ -77,9 +78,13 @@ func adviceOnQueues(t *Topic) (list []Finding) {
 }
 
 func (q *Queue) withExpiredLocks() Finding {
+	remedy := "renew their locks or ask for fewer records"
+	if q.ForbidsRenewal {
+		remedy = "ask for fewer records"
+	}
 	f := Finding{Cause: LocksExpire, What: q.name() + " has run jobs again, which used up attempts",
 		Why:    counted(int(q.ExpiredLocks), "lock has", "locks have") + " expired before the worker answered, since the group began",
-		Advice: "if that number still rises, have the workers renew their locks or ask for fewer records, or raise " + config.ShareLockKey}
+		Advice: "if that number still rises, have the workers " + remedy + ", or raise " + config.ShareLockKey}
 	if q.LockMs > 0 {
 		f.Why += fmt.Sprintf("; a lock lasts %d ms now", q.LockMs)
 	}

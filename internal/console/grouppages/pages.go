@@ -37,7 +37,7 @@ func Pages() console.Family {
 			"label":     func(r lag.Reason) label { return labels[r] },
 			"host":      func(host string) string { return display.Clean(strings.TrimPrefix(host, "/")) },
 			"names":     func(names []string) string { return display.Clean(display.SomeNames(names)) },
-			"locksCure": func() string { return lag.LocksCure },
+			"limitCure": func() string { return lag.LimitCure },
 			"places":    placesText,
 			"recordURL": recordURL,
 			"holderURL": holderURL,

@@ -43,10 +43,28 @@ func TestPages_ShowAQueue(t *testing.T) {
 	d.shows(page, "Dead letters 1", "Redeliveries 0", "Expired locks 0")
 }
 
+func TestPages_NameTheLimitThatJobsWaitBehind(t *testing.T) {
+	t.Parallel()
+	d := start(t, consoletest.Options{})
+	d.topic("jobs")
+	d.must(setOnGroup(d, "workers", config.ShareInFlightKey, "100"))
+	d.must(setOnGroup(d, "workers", config.ShareResetKey, "earliest"))
+	for range 100 {
+		d.must(d.Client.ProduceSync(t.Context(), &kgo.Record{Topic: "jobs"}).FirstErr())
+	}
+	d.client(kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"), kgo.ShareMaxRecords(100), kgo.ShareMaxRecordsStrict()).
+		PollRecords(t.Context(), 1)
+	d.shows("/group?name=workers", "New jobs wait behind", config.ShareInFlightKey)
+}
+
 func setLetters(d desk, group, topic string) error {
+	return setOnGroup(d, group, config.DeadLetterTopicKey, topic)
+}
+
+func setOnGroup(d desk, group, key, value string) error {
 	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	q.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group,
-		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: config.DeadLetterTopicKey, Value: &topic}}}}
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: key, Value: &value}}}}
 	answer, err := q.RequestWith(d.t.Context(), d.Client)
 	if err != nil {
 		return err

@@ -56,8 +56,12 @@ func (t *term) warnOfLapse(records int, now kafka.Timestamp) {
 		return
 	}
 	g.warnAfter = now + lapsesQuiet
+	remedy := "ask for fewer records"
+	if t.settings().Renew {
+		remedy = "renew their locks or " + remedy
+	}
 	t.warn("locks of a share group have expired before their worker answered; raise its "+config.ShareLockKey+
-		", or have the workers renew their locks or ask for fewer records", "records", records, "lock", t.settings().LockDuration)
+		", or have the workers "+remedy, "records", records, "lock", t.settings().LockDuration)
 }
 
 // sessionOf finds a holder of locks: its seat stays as long as it has any.

@@ -50,7 +50,8 @@ func (r *readers) addFlaws(ctx context.Context, groups []lag.Group) {
 // flawsOf takes a group in one topic.
 func flawsOf(g *lag.Group, settings shares.Settings) risk.Queue {
 	// A cluster that does not count attempts has no pauses yet.
-	q := risk.Queue{Group: g.Group, LockMs: settings.LockMs, LacksPause: settings.LacksPause && g.Queue.HasAttempts()}
+	q := risk.Queue{Group: g.Group, LockMs: settings.LockMs, LacksPause: settings.LacksPause && g.Queue.HasAttempts(),
+		ForbidsRenewal: settings.ForbidsRenewal}
 	if settings.Err == nil && settings.DeadLetterTopic == "" {
 		q.GivenUp = g.LeastQueue.GivenUp
 	}

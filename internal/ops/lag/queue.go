@@ -33,8 +33,33 @@ var unknownAttempts = Attempts{Unknown, Unknown, Unknown}
 func (q *Queue) HasAttempts() bool { return q != nil && q.ExpiredLocks != Unknown }
 
 // LocksCure is what to do about locks that expire.
-const LocksCure = "If that number still rises, raise the group's share.record.lock.duration.ms (up to an hour, without a restart), " +
-	"or have the workers renew their locks, or ask for fewer records at a time"
+func (g Group) LocksCure() string {
+	renewal := "or have the workers renew their locks, "
+	if g.Settings != nil && g.Settings.ForbidsRenewal {
+		renewal = ""
+	}
+	return "If that number still rises, raise the group's share.record.lock.duration.ms (up to an hour, without a restart), " +
+		renewal + "or ask for fewer records at a time"
+}
+
+// AtLimit lists the partitions in which new jobs wait because the most are unfinished that the group allows.
+func (g Group) AtLimit() (list []Place) {
+	if g.Settings == nil || g.Settings.LocksMax == 0 {
+		return nil
+	}
+	for _, p := range g.Offsets {
+		if q := p.Queue; q.IsKnown() {
+			if paused := max(0, q.Paused); q.InFlight+q.Archiving+paused >= g.Settings.LocksMax && q.Waiting > paused {
+				list = append(list, p.Place)
+			}
+		}
+	}
+	return list
+}
+
+// LimitCure is what to do about the partitions of AtLimit.
+const LimitCure = "New jobs go on as the unfinished ones end. If those are paused, mend what makes them fail; " +
+	"or raise the group's share.partition.max.record.locks"
 
 // LocksExpire reports whether that is more than a mishap: at least one lock for each hundred finished records.
 func (q *Queue) LocksExpire() bool {

@@ -20,6 +20,10 @@ type Settings struct {
 	OwnStart string `json:"-"`
 	// LacksPause: a job that fails comes again at once, and nobody has chosen that.
 	LacksPause bool `json:"-"`
+	// ForbidsRenewal: a job has to end within one lock.
+	ForbidsRenewal bool `json:"-"`
+	// LocksMax is how many records of a partition may be unfinished; 0: that is not known.
+	LocksMax int64 `json:"-"`
 	// LockMs is 0 if it is not known.
 	LockMs int64 `json:"-"`
 	Err    error `json:"-"` // why they are not known
@@ -61,6 +65,12 @@ func settingsIn(r kmsg.DescribeConfigsResponseResource) Settings {
 			s.OwnStart = value
 		case c.Name == config.ShareBackoffKey:
 			s.LacksPause = value == "0" && config.Source(c.Source) != config.SourceGroup
+		case c.Name == config.ShareRenewKey:
+			s.ForbidsRenewal = value == "false"
+		case c.Name == config.ShareInFlightKey:
+			if n, err := strconv.ParseInt(value, 10, 64); err == nil {
+				s.LocksMax = n
+			}
 		case c.Name == config.ShareLockKey:
 			if ms, err := strconv.ParseInt(value, 10, 64); err == nil {
 				s.LockMs = ms
