@@ -200,6 +200,11 @@ func TestForked_ASilentCoordinatorsOffsetsGoBackInAPoint(t *testing.T) {
 
 // TestForked_AMirrorThatIsBehindSetsNoQueueBack: it gets the same records at the same offsets, in whichever leader epoch.
 func TestForked_AMirrorThatIsBehindSetsNoQueueBack(t *testing.T) {
+	restartBehind(t, false)
+	restartBehind(t, true)
+}
+
+func restartBehind(t *testing.T, isPromoted bool) {
 	bubble(t, func(t *testing.T) {
 		s := startSites(t, 1, 1)
 		s.topic("jobs", 1)
@@ -208,10 +213,20 @@ func TestForked_AMirrorThatIsBehindSetsNoQueueBack(t *testing.T) {
 		s.wantValues("jobs", numbers(0, 2))
 		s.call(mirrorcall.Call{Kind: mirrorcall.MoveGroups,
 			Commits: []source.Group{{Name: "work", Commits: []source.Commit{{Topic: "jobs", Offset: 60, Share: true}}}}})
+		s.here.seek("g", "jobs", 70)
 		s.here.stopAll()
 		s.here.startAll()
 		s.there.produce(s.there.admin, "jobs", 0, 2, 62)
 		s.wantValues("jobs", numbers(0, 62))
+		if isPromoted {
+			if err := s.promote(mirrorcall.Promotion{All: true, Force: true}); err != nil {
+				t.Fatal(err)
+			}
+			<-time.After(5 * time.Second)
+			if at := s.here.position("g", "jobs"); at != 62 {
+				t.Errorf("the group that was further than the copy stands at %d", at)
+			}
+		}
 		yardOf(s.here).hire("a").gets(100, "60-61x1")
 	})
 }

@@ -194,3 +194,27 @@ func TestQueue_AfterAFailOverANewTopicIsReadWhole(t *testing.T) {
 		}
 	})
 }
+
+// TestMove_RetentionWaitsForANamedGroupFromItsMoveOn: a forced promotion, or a restore, cannot ask the source for its names.
+func TestMove_RetentionWaitsForANamedGroupFromItsMoveOn(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startSites(t, 1, 1)
+		s.topic("orders", 1, config.GroupsKey, "billing,other")
+		s.there.produce(s.there.admin, "orders", 0, 0, 10)
+		s.there.seek("billing", "orders", 5)
+		s.there.seek("unnamed", "orders", 5)
+		s.mirror("orders")
+		for group, want := range map[string]int{"billing": 1, "unnamed": 0} {
+			if m := s.moveGroup(group); m.Error != nil || (m.Settings != nil) != (want > 0) || want > 0 && len(m.Settings.Named) != want {
+				t.Errorf("%+v: %+v", m, m.Settings)
+			}
+		}
+		if err := s.promote(mirrorcall.Promotion{All: true, Force: true}); err != nil {
+			t.Fatal(err)
+		}
+		if s.here.trim("orders", 8) == nil {
+			t.Error("the records that the group has not read can be deleted")
+		}
+		s.here.mustTrim("orders", 5)
+	})
+}

@@ -143,6 +143,9 @@ func writeSettings(p *page, list ...mirrorcall.Settled) {
 		if len(set) > 0 {
 			p.Line("group %s gets the settings %s", settled.Group, strings.Join(set, " "))
 		}
+		if len(settled.Named) > 0 {
+			p.Line("group %s is named in retention.groups of %s, as at the source", settled.Group, display.SomeNames(settled.Named))
+		}
 		for _, why := range settled.Left {
 			p.Line("warning: group %s: %s", settled.Group, why.Text)
 		}

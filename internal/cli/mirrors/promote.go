@@ -250,6 +250,7 @@ func (o *promote) writeLoss(p *page, plan cutover.PromotionPlan) {
 		p.Line("Loss window: %s. What the source took in that time may be missing, and groups may repeat work.", windowText(plan.Window))
 	} else {
 		p.Line("What the source took since its last answer is missing, and no group is moved: this link is no standby.")
+		p.Line("Of the source's retention.groups, these topics have only groups that were moved. Name the others with `topic alter` first.")
 	}
 	if len(plan.Missing) > 0 {
 		p.Line("Known to be missing:")

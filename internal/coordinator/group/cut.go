@@ -301,6 +301,9 @@ func (s *settling) settleOffset(key kafka.TopicPartition, c *committed, cut Cut)
 		return false
 	}
 	c.logEpoch = some(cut.Current)
+	if log.mayBeInherited(*c) && cut.Meant >= log.RecoveredIn { // the mirror has got the same records in its later epochs
+		cut.End = max(cut.End, log.OpenedEnd)
+	}
 	// After a loss, a consumer may have read beyond the cut although its last commit lies below.
 	hasLost := cut.Meant < log.LostBefore || log.OpenLossAt > 0 && c.at <= log.OpenLossAt
 	if c.offset <= cut.End && !hasLost {

@@ -76,10 +76,55 @@ func (s *Service) settleMoved(ctx context.Context, from Source, call mirrorcall.
 	for _, name := range call.Groups {
 		x.owners[name] = ours
 	}
-	if !call.All {
-		return x.settle(ctx, call.Groups), nil
+	names := call.Groups
+	if call.All {
+		names = x.choose(ctx, all)
 	}
-	return x.settle(ctx, x.choose(ctx, all)), nil
+	return x.nameMoved(ctx, x.settle(ctx, names), all, call.Groups)
+}
+
+// nameMoved has the retention of mirrors wait for the moved groups that it waits for at the source. A promotion brings all names
+// along, but not one by force, nor a restore.
+func (x *settling) nameMoved(ctx context.Context, list []mirrorcall.Settled, all []source.Group, moved []string) (
+	[]mirrorcall.Settled, error) {
+	readers, image := map[string][]string{}, x.s.o.Quorum.Image()
+	for i := range all {
+		for _, c := range all[i].Commits {
+			t := image.Served().TopicByName(c.Topic)
+			isMirror := isCopiedBy(t, meta.Link{Name: x.link}) && !t.Mirror.IsStandby()
+			if isMirror && slices.Contains(moved, all[i].Name) && !slices.Contains(readers[c.Topic], all[i].Name) {
+				readers[c.Topic] = append(readers[c.Topic], all[i].Name)
+			}
+		}
+	}
+	topics := slices.Sorted(maps.Keys(readers))
+	there, err := x.from.Settings(ctx, topics)
+	for _, topic := range topics {
+		here := image.Served().TopicByName(topic).Configs
+		for _, name := range readers[topic] {
+			if !config.GroupList(there[topic][config.GroupsKey]).Has(name) || config.GroupList(here[config.GroupsKey]).Has(name) {
+				continue
+			}
+			i := slices.IndexFunc(list, func(s mirrorcall.Settled) bool { return s.Group == name })
+			if i < 0 {
+				i, list = len(list), append(list, mirrorcall.Settled{Group: name})
+			}
+			x.name(ctx, &list[i], topic, there[topic][config.GroupsMaxKey])
+		}
+	}
+	return list, err
+}
+
+func (x *settling) name(ctx context.Context, settled *mirrorcall.Settled, topic, longest string) {
+	changes := []controller.ConfigChange{{Key: config.GroupsKey, Op: controller.ConfigAppend, Value: &settled.Group}}
+	if longest != "" {
+		changes = append(changes, controller.ConfigChange{Key: config.GroupsMaxKey, Op: controller.ConfigSet, Value: &longest})
+	}
+	if why := x.alter(ctx, meta.TopicResource(topic), changes...); why != nil {
+		settled.Left = append(settled.Left, *source.Errorf(why.Cause, "the retention of %s does not wait for it: %s", topic, why.Text))
+		return
+	}
+	settled.Named = append(settled.Named, topic)
 }
 
 // choose returns the groups that are worth a question, and adds those that have settings and no offset yet: nothing tells which

@@ -147,6 +147,8 @@ type Moved struct {
 type Settled struct {
 	Group string            `json:"group"`
 	Set   map[string]string `json:"set,omitzero"`
+	// Named are mirrors whose retention waits for the group from now on, as at the source.
+	Named []string `json:"named_in,omitzero"`
 	// Left is what the group does not have here as it has it at the source.
 	Left []source.Error `json:"left,omitzero"`
 }

@@ -412,14 +412,18 @@ func (p *Partition) EndOfEpoch(epoch, believed kafka.LeaderEpoch) (EpochEnd, kaf
 // passed the cut, it is below that start: new records may have gone there.
 func (p *Partition) CutFor(epoch kafka.LeaderEpoch, at kafka.Offset) kafka.Offset {
 	p.mu.Lock()
-	isMirror, mayBeCut, keptTo := p.mu.term.IsMirror, epoch < p.mu.term.Forced, p.mu.term.KeptTo
+	isMirror, copiedTo := p.mu.term.IsMirror, p.mu.term.FirstOwn
+	mayBeCut, keptTo := epoch < p.mu.term.Forced, p.mu.term.KeptTo
 	p.mu.Unlock()
 	if isMirror { // it gets the same records at the same offsets, also those that it does not have yet
 		return at
 	}
 	_, end := p.log.EpochFloor(epoch) // EpochEnd would have no answer if the log has lost its last epoch
 	end = p.SharedEnd(epoch, end)
-	if mayBeCut && end < at && end <= p.log.Start() {
+	switch {
+	case !mayBeCut: // a reader may have been ahead of the mirror in that epoch
+		return max(end, min(at, copiedTo))
+	case end < at && end <= p.log.Start():
 		return min(end, keptTo)
 	}
 	return end
