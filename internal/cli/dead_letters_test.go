@@ -122,7 +122,10 @@ func TestDeadLetters_NoneIsSentThatTheGroupWouldSkip(t *testing.T) {
 	q.run("group", "config", "set", q.name, "share.auto.offset.reset=earliest").want(t, 0)
 	q.run("group", "resend", q.name, "--dry-run").want(t, 0, "To send:         1")
 	q.run("group", "config", "set", q.name, "share.auto.offset.reset=latest").want(t, 0)
-	q.run(strings.Fields(regexp.MustCompile("`holdfast (.*)`").FindStringSubmatch(said)[1])...).want(t, 0)
+	if strings.Contains(said, "group seek") {
+		t.Errorf("it advises a seek, which could skip jobs that wait: %s", said)
+	}
+	q.run("group", "seek", q.name, "--share", "--topic", q.name, "--to", "end", "--execute").want(t, 0) // as a worker would begin
 	q.run("group", "resend", q.name, "-y").want(t, 0, "sent 1 job(s)")
 	if got := q.take("1"); got[0][0] != 1 {
 		t.Errorf("the worker gets %v", got)

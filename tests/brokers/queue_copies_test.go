@@ -169,30 +169,25 @@ func TestQueue_MovesWithTheSettingsThatItLacks(t *testing.T) {
 	})
 }
 
-// TestQueue_AfterAFailOverANewTopicIsReadWhole: its workers may have subscribed at the source, which does not tell.
-func TestQueue_AfterAFailOverANewTopicIsReadWhole(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		s := startSites(t, 1, 1)
-		s.topic("other", 1)
-		s.topic("unread", 1)
-		s.there.produce(s.there.admin, "unread", 0, 0, 3)
-		s.mirror("other", "unread")
-		s.wantValues("unread", numbers(0, 3))
-		s.call(mirrorcall.Call{Kind: mirrorcall.MoveGroups,
-			Commits: []source.Group{{Name: "work", Commits: []source.Commit{{Topic: "other", Share: true}}}}})
-		here := yardOf(s.here)
-		here.createTopic(here.admin, "jobs", 1, 1)
-		here.fill(2)
-		request[*kmsg.ShareGroupHeartbeatResponse](t, here.admin,
-			&kmsg.ShareGroupHeartbeatRequest{GroupID: "work", MemberID: "first", SubscribedTopicNames: []string{"jobs", "unread"}})
-		here.hire("a").gets(10, "0-1x1")
-		answer := request[*kmsg.DescribeShareGroupOffsetsResponse](t, here.admin, &kmsg.DescribeShareGroupOffsetsRequest{
-			Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: "work",
-				Topics: []kmsg.DescribeShareGroupOffsetsRequestGroupTopic{{Topic: "unread", Partitions: []int32{0}}}}}})
-		if start := answer.Groups[0].Topics[0].Partitions[0].StartOffset; start == 0 {
-			t.Error("it begins at the start of a copied topic that it has not read at the source")
-		}
-	})
+// TestQueue_AfterAMoveANewTopicIsReadWhole: its workers may have subscribed at the source, which does not tell.
+func TestQueue_AfterAMoveANewTopicIsReadWhole(t *testing.T) {
+	for _, isMirrored := range []bool{false, true} {
+		bubble(t, func(t *testing.T) {
+			s := startSites(t, 1, 1)
+			s.topic("other", 1)
+			s.mirror("other")
+			s.call(mirrorcall.Call{Kind: mirrorcall.MoveGroups,
+				Commits: []source.Group{{Name: "work", Commits: []source.Commit{{Topic: "other", Share: true}}}}})
+			home := map[bool]*txnFlock{false: s.here, true: s.there}[isMirrored]
+			home.createTopic(home.admin, "jobs", 1, 1)
+			home.produce(home.admin, "jobs", 0, 0, 2)
+			if isMirrored {
+				s.mirror("jobs")
+			}
+			s.wantValues("jobs", numbers(0, 2))
+			yardOf(s.here).hire("a").gets(10, "0-1x1")
+		})
+	}
 }
 
 // TestMove_RetentionWaitsForANamedGroupFromItsMoveOn: a forced promotion, or a restore, cannot ask the source for its names.

@@ -37,7 +37,9 @@ var (
 )
 
 // retriesSettings has a factor, or the ledger of a resend just after a recovery from one broker would have one replica.
-func retriesSettings(w *world) []string { return append(queueSettings(w), "default.replication.factor", "3") }
+func retriesSettings(w *world) []string {
+	return append(queueSettings(w), "default.replication.factor", "3")
+}
 
 // retries is a share group whose jobs fail, whose settings change while its workers run, and whose dead letters are sent back.
 type retries struct {

@@ -158,14 +158,13 @@ func (m *member) after(s *Step, who consumer.Caller, q *wire.ShareGroupHeartbeat
 	return &next
 }
 
-// firstExtent is what a topic has when the group first subscribes to it. The rest is read from its start, and so is a topic of this
-// cluster's own for the first member of a group that was copied: the group may have waited for that topic at its source.
+// firstExtent is what a topic has when the group first subscribes to it. The rest is read from its start, and so is all of it for
+// the first member of a group that was copied: the group may have waited for that topic at its source.
 func (g *group) firstExtent(s *Step, name string) *extent {
-	id, partitions := s.Metadata.Topic(name)
-	isCopied := g.epoch == 0 && slices.Contains(slices.Collect(maps.Values(g.topics)), extent{})
-	if isCopied && s.IsCopy != nil && !s.IsCopy(id) {
+	if g.epoch == 0 && slices.Contains(slices.Collect(maps.Values(g.topics)), extent{}) {
 		return &extent{}
 	}
+	id, partitions := s.Metadata.Topic(name)
 	return &extent{id, partitions}
 }
 

@@ -50,8 +50,6 @@ type Step struct {
 	consumer.Step
 	SpareStates int64
 	Removed     []Removed
-	// IsCopy reports whether a topic may be a mirror, or restored. Nil: all may be.
-	IsCopy func(kafka.TopicID) bool
 }
 
 // Removed is a state that is replaced or deleted.

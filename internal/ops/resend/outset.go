@@ -66,10 +66,8 @@ func (o *outset) obstacleAt(at place, ends kadm.ListedOffsets) *obstacle {
 	case start.Err != nil:
 		return unknownStart(start.Err)
 	case !hasBegun && o.isFromEarliest:
-	case !hasBegun && len(shares.Committed(o.starts)[at.topic]) > 0: // a seek of the topic would skip the jobs of the others
-		return &obstacle{WouldSkip, "the group has not begun in its partition yet: start a worker, and try again"}
-	case !hasBegun:
-		return &obstacle{WouldSkip, fmt.Sprintf("the group has not begun there: start a worker first, or run `%s`", o.seekToEnd(at.topic))}
+	case !hasBegun: // a seek to the end would skip jobs that a worker may still get, by retention.groups or by_duration
+		return &obstacle{WouldSkip, "the group has not begun there, and may begin behind the job: start a worker, and try again"}
 	case !hasEnd || end.Err != nil:
 		return &obstacle{Refused, "the leader of its partition has not told where that ends: try again"}
 	case start.StartOffset > end.Offset:
