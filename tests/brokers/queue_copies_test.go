@@ -183,6 +183,8 @@ func TestQueue_AfterAMoveANewTopicIsReadWhole(t *testing.T) {
 			home.produce(home.admin, "jobs", 0, 0, 2)
 			if isMirrored {
 				s.mirror("jobs")
+				request[*kmsg.ShareGroupHeartbeatResponse](t, s.here.admin, // a mirror is read whole by later workers, too
+					&kmsg.ShareGroupHeartbeatRequest{GroupID: "work", MemberID: "first", SubscribedTopicNames: []string{"other"}})
 			}
 			s.wantValues("jobs", numbers(0, 2))
 			yardOf(s.here).hire("a").gets(10, "0-1x1")

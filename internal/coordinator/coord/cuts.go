@@ -71,7 +71,7 @@ func (l *logs) Log(id kafka.TopicIDPartition) (group.Log, bool) {
 
 func (l *logs) logOf(t *meta.Topic, p meta.Partition) group.Log {
 	x := group.Log{Epoch: p.LeaderEpoch, IsLed: p.Leader != kafka.NoBroker, IsCopy: t.Mirror != nil, IsUndeleted: t.Restored}
-	if t.Mirror.IsCopying() { // it copies the same records to the same offsets again
+	if x.IsCopying = t.Mirror.IsCopying(); x.IsCopying { // it copies the same records to the same offsets again
 		return x
 	}
 	if m := t.Mirror; m != nil && m.Phase == meta.Forced && m.End(p.Index) != kafka.NoOffset {

@@ -31,8 +31,8 @@ type Log struct {
 	OpenLossAt kafka.Timestamp
 	// IsVolatile: every new leader may lack records, as in page-cache mode.
 	IsVolatile bool
-	// IsCopy: it is a mirror, or was restored.
-	IsCopy bool
+	// IsCopy: it is a mirror, or was restored. IsCopying: only its link writes to it.
+	IsCopy, IsCopying bool
 	// IsUndeleted: groups may have offsets from before it got its name.
 	IsUndeleted bool
 	// OpenedAt is when it was promoted by force, and ended at OpenedEnd; 0: it was not. Groups may have read further in an earlier copy.

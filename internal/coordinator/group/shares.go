@@ -26,9 +26,15 @@ type Shares struct {
 // Shares returns that part of the machine.
 func (m *Machine) Shares() *Shares { return &m.shares }
 
+func (c *Shares) isMirror(id kafka.TopicID) bool {
+	log, _ := c.m.logOf(kafka.TopicIDPartition{TopicID: id})
+	return log.IsCopying
+}
+
 // run makes one call of package share within an operation.
 func (c *Shares) run(o *operation, call func(s *share.Step)) {
 	s := &share.Step{Step: *o.consumers.step("", o.now), SpareStates: o.limit.Offsets - o.weight.Offsets}
+	s.IsMirror = c.isMirror
 	s.Room = o.settings.MaxBatchBytes - o.bytes
 	before := c.table.Weight()
 	call(s)

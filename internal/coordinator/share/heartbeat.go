@@ -158,13 +158,14 @@ func (m *member) after(s *Step, who consumer.Caller, q *wire.ShareGroupHeartbeat
 	return &next
 }
 
-// firstExtent is what a topic has when the group first subscribes to it. The rest is read from its start, and so is all of it for
-// the first member of a group that was copied: the group may have waited for that topic at its source.
+// firstExtent is what a topic has when the group first subscribes to it. The rest is read from its start. A group that was copied may
+// have waited for the topic at its source, so it reads all of it if this is its first member here, or the topic still a mirror.
 func (g *group) firstExtent(s *Step, name string) *extent {
-	if g.epoch == 0 && slices.Contains(slices.Collect(maps.Values(g.topics)), extent{}) {
+	id, partitions := s.Metadata.Topic(name)
+	mayBeCopied := slices.Contains(slices.Collect(maps.Values(g.topics)), extent{})
+	if mayBeCopied && (g.epoch == 0 || s.IsMirror != nil && s.IsMirror(id)) {
 		return &extent{}
 	}
-	id, partitions := s.Metadata.Topic(name)
 	return &extent{id, partitions}
 }
 

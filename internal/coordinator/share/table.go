@@ -50,6 +50,8 @@ type Step struct {
 	consumer.Step
 	SpareStates int64
 	Removed     []Removed
+	// IsMirror reports whether a link still copies a topic. Nil: none does.
+	IsMirror func(kafka.TopicID) bool
 }
 
 // Removed is a state that is replaced or deleted.
