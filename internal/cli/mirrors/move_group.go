@@ -106,6 +106,9 @@ func writeMoves(p *page, moves []cutover.Move, wide bool) {
 			p.Line("group %s is further here, and stays there: %s", m.Group, display.SomeNames(higher))
 			p.Line("  That is right if its consumers have moved. If it was set back at the source, do the same here with `group seek`.")
 		}
+		if len(higher) > 0 && len(m.Offsets) > 0 && m.Offsets[0].Share {
+			p.Line("  If its workers began here without the source's offset, at \"latest\", they have skipped the jobs in between.")
+		}
 		if len(m.Left) > 0 {
 			p.Line("warning: group %s also has offsets in what is not copied: %s", m.Group, display.SomeNames(m.Left))
 		}

@@ -172,7 +172,8 @@ func TestRoot_NoAddressEscapes(t *testing.T) {
 			const records = "/topics/orders/records"
 			search, tail := "/scan?cursor="+scan.Cursor{{To: 2}}.String(), "?live=1&cursor="+scan.Cursor{{}}.String()
 			for _, unlinked := range []string{"/nothing", "/rules/refused", records + search, records + tail,
-				records + "/0/0", "/change/create-topic?plan&topic=new", "/change/move-group?name=readers&plan&to=start"} {
+				records + "/0/0", "/change/create-topic?plan&topic=new", "/change/move-group?name=readers&plan&to=start",
+				"/change/resend-letters?name=readers"} {
 				crawl.visit(root + unlinked)
 			}
 			for _, pattern := range routes() {
