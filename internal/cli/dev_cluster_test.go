@@ -177,7 +177,7 @@ func TestDev_GrowsFromOneBroker(t *testing.T) {
 	t.Parallel()
 	home := t.TempDir()
 	partitions := sizetest.Pick(6, 50)
-	one := startDev(t, home, "--brokers", "1", "--listeners", "PLAINTEXT://127.0.0.1:0", "--admin-listen", "127.0.0.1:0",
+	one := startDev(t, home, "--brokers", "1", "--listeners", "PLAINTEXT://127.0.0.1:0",
 		"--set", fmt.Sprint("offsets.topic.num.partitions=", partitions))
 	at := one.next("ready").Brokers[0].Listener
 	hf(t, "", "topic", "create", "old", "-b", at).want(t, 0, "replication factor 1")
