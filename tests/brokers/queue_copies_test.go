@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/config"
@@ -143,6 +144,28 @@ func TestQueue_AStandbyKeepsDeadLettersAndPauses(t *testing.T) {
 		b.says(queue.Release, 3, 3, kafka.ErrNone)
 		b.gets(2, "4-5x1")
 		here.wantFigures("start 3, waiting 5, in flight 2, letters 1")
+	})
+}
+
+func TestQueue_AStandbyNamesSettingsThatItMayNotRead(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := newSites(t, 1, 1)
+		s.there.boxes[0].extra = []config.Setting{setting("super.users", "User:ANONYMOUS")}
+		s.there.begin()
+		s.here.begin()
+		s.topic("jobs", 1)
+		yardOf(s.there).setGroup(config.ShareBackoffKey, "1000") // it has had no worker, so it is not listed as a share group
+		rights := kadm.NewACLs().Allow("User:ANONYMOUS").Topics("*").Clusters().Operations(kadm.OpAll).
+			ResourcePatternType(kadm.ACLPatternLiteral)
+		s.mustAdmin(kadm.NewClient(s.there.admin).CreateACLs(t.Context(), rights))
+		s.there.setMode(s.there.admin, "enforce")
+		s.there.boxes[0].kill(1)
+		s.there.boxes[0].extra = nil
+		s.there.startAll()
+		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: "jobs"})
+		if notes := s.awaitRounds().Unsettled; len(notes) != 1 || notes[0].Group != "work" {
+			t.Errorf("%+v", notes)
+		}
 	})
 }
 

@@ -248,8 +248,10 @@ func (o *promote) writeLoss(p *page, plan cutover.PromotionPlan) {
 		}
 	} else if plan.Standby != "" {
 		p.Line("Loss window: %s. What the source took in that time may be missing, and groups may repeat work.", windowText(plan.Window))
+		p.Line(`A group that only began to read a topic in that time skips its copied records if it resets to "latest": seek it first.`)
 	} else {
 		p.Line("What the source took since its last answer is missing, and no group is moved: this link is no standby.")
+		p.Line("A group that was not moved before has no offsets here. With \"latest\" it skips what was copied: seek it first.")
 		p.Line("Of the source's retention.groups, these topics have only groups that were moved. Name the others with `topic alter` first.")
 	}
 	if len(plan.Missing) > 0 {

@@ -60,6 +60,13 @@ func (c *Coordinator) ResetShares(w *purgatory.Waiter, name string, to []share.T
 	}, withEpochs)
 }
 
+// InheritShares stores the subscriptions that a share group has in another cluster: kafka.ErrorCode.
+func (c *Coordinator) InheritShares(w *purgatory.Waiter, name string, topics []string) *Ticket {
+	return c.shardOf(name).CallWrite(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
+		return m.Shares().Inherit(now, id, name, topics)
+	})
+}
+
 // DeleteShares handles DeleteShareGroupOffsets for topics, with their names: kafka.ErrorCode.
 func (c *Coordinator) DeleteShares(w *purgatory.Waiter, name string, topics map[kafka.TopicID]string) *Ticket {
 	return c.shardOf(name).CallWrite(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
@@ -77,6 +84,11 @@ func (c *Coordinator) DescribeShares(w *purgatory.Waiter, name string) *Ticket {
 // ShareStates has the share-partitions of a group, also those that have not begun: []share.State.
 func (c *Coordinator) ShareStates(w *purgatory.Waiter, name string) *Ticket {
 	return host.Read(c.shardOf(name), w, func(m *groups) group.Read[[]share.State] { return m.Shares().States(name) })
+}
+
+// ShareSubscriptions has the topics that a group reads, whether or not they exist: []string.
+func (c *Coordinator) ShareSubscriptions(w *purgatory.Waiter, name string) *Ticket {
+	return host.Read(c.shardOf(name), w, func(m *groups) group.Read[[]string] { return m.Shares().Subscriptions(name) })
 }
 
 // AllShareStates lists those of the groups that are coordinated here and loaded. They may not be committed yet.

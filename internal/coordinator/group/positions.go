@@ -1,6 +1,8 @@
 package group
 
 import (
+	"slices"
+
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -55,6 +57,8 @@ type Committed struct {
 	Offset   kafka.Offset
 	Metadata string
 	Share    bool // it is the start offset of a share group
+	// Awaited are the topics that a share group reads, and has no offset in. Such an entry has no partition, and NoOffset.
+	Awaited []string
 }
 
 // Committed lists all of them, group by group, also those of deleted topics. None of an open transaction is among them.
@@ -80,10 +84,21 @@ func (m *Machine) Committed() Read[[]Committed] {
 			all = append(all, Committed{Group: name, TopicIDPartition: id, Offset: c.offset, Metadata: c.metadata})
 		}
 	}
-	for _, x := range m.shares.table.AllStates() {
-		log, _ := m.logOf(x.TopicIDPartition)
-		start := log.surely(x.Start, x.Epoch)
-		all = append(all, Committed{Group: x.Group, TopicIDPartition: x.TopicIDPartition, Offset: start, Share: true})
+	for _, g := range m.shares.table.Summaries() {
+		all = append(all, m.shares.committed(g.Group)...)
 	}
 	return Read[[]Committed]{After: m.seq, Value: all}
+}
+
+func (c *Shares) committed(name string) (all []Committed) {
+	metadata, begun := c.m.settings.Surroundings.Metadata(), map[string]bool{}
+	for _, x := range c.table.States(name) {
+		log, _ := c.m.logOf(x.TopicIDPartition)
+		all = append(all, Committed{Group: name, TopicIDPartition: x.TopicIDPartition, Offset: log.surely(x.Start, x.Epoch), Share: true})
+		begun[metadata.Name(x.TopicID)] = true
+	}
+	if awaited := slices.DeleteFunc(c.table.Subscriptions(name), func(topic string) bool { return begun[topic] }); len(awaited) > 0 {
+		all = append(all, Committed{Group: name, Offset: kafka.NoOffset, Share: true, Awaited: awaited})
+	}
+	return all
 }

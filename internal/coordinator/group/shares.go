@@ -131,6 +131,11 @@ func (c *Shares) Reset(now kafka.Timestamp, call CallID, name string, to []share
 	return c.change(now, call, name, func(s *share.Step) kafka.ErrorCode { return c.table.Reset(s, name, to) })
 }
 
+// Inherit stores the subscriptions that a group has in another cluster: kafka.ErrorCode.
+func (c *Shares) Inherit(now kafka.Timestamp, call CallID, name string, topics []string) Effects {
+	return c.change(now, call, name, func(s *share.Step) kafka.ErrorCode { return c.table.Inherit(s, name, topics) })
+}
+
 // DeleteStates handles DeleteShareGroupOffsets: kafka.ErrorCode.
 func (c *Shares) DeleteStates(now kafka.Timestamp, call CallID, name string, topics map[kafka.TopicID]string) Effects {
 	return c.change(now, call, name, func(s *share.Step) kafka.ErrorCode { return c.table.DeleteStates(s, name, topics) })
@@ -173,8 +178,13 @@ func (c *Shares) Describe(name string) Read[wire.ShareGroupDescribeResponseGroup
 
 // States lists the share-partitions of a group, also those of deleted topics, and then those that have not begun.
 func (c *Shares) States(name string) Read[[]share.State] {
-	unbegun := c.table.UnbegunOf(c.m.settings.Surroundings.Metadata(), name)
+	unbegun := c.table.UnbegunOf(c.m.settings.Surroundings.Metadata(), c.isMirror, name)
 	return Read[[]share.State]{After: c.m.seq, Value: append(c.table.States(name), unbegun...)}
+}
+
+// Subscriptions are the topics that a group reads, whether or not they exist.
+func (c *Shares) Subscriptions(name string) Read[[]string] {
+	return Read[[]string]{After: c.m.seq, Value: c.table.Subscriptions(name)}
 }
 
 // AllStates lists those of all groups.
@@ -184,7 +194,7 @@ func (c *Shares) AllStates() Read[[]share.State] {
 
 // Unbegun lists the partitions of the groups' topics that have no state yet.
 func (c *Shares) Unbegun() []share.State {
-	return c.table.Unbegun(c.m.settings.Surroundings.Metadata())
+	return c.table.Unbegun(c.m.settings.Surroundings.Metadata(), c.isMirror)
 }
 
 // Doubted lists the share-partitions whose logs may have been cut since they were stored. Only a load by the leader settles that.

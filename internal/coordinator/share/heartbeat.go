@@ -158,17 +158,6 @@ func (m *member) after(s *Step, who consumer.Caller, q *wire.ShareGroupHeartbeat
 	return &next
 }
 
-// firstExtent is what a topic has when the group first subscribes to it. The rest is read from its start. A group that was copied may
-// have waited for the topic at its source, so it reads all of it if this is its first member here, or the topic still a mirror.
-func (g *group) firstExtent(s *Step, name string) *extent {
-	id, partitions := s.Metadata.Topic(name)
-	mayBeCopied := slices.Contains(slices.Collect(maps.Values(g.topics)), extent{})
-	if mayBeCopied && (g.epoch == 0 || s.IsMirror != nil && s.IsMirror(id)) {
-		return &extent{}
-	}
-	return &extent{id, partitions}
-}
-
 // save stores a member that has changed, with the topics that are new to its group.
 func (t *Table) save(s *Step, key memberKey, old, m *member) *Refusal {
 	g, more := t.groups[key.group], Weight{Members: m.weight()}
@@ -184,9 +173,10 @@ func (t *Table) save(s *Step, key memberKey, old, m *member) *Refusal {
 		entries = append(entries, groupEntry{key.group, m.epoch})
 	}
 	size := len(entries[0].value()) + 2*(len(key.group)+recordWeight)
+	mayBeCopied := g.mayBeCopied()
 	for _, name := range m.topics {
-		if _, known := g.topics[name]; !known {
-			entries = append(entries, topicEntry{key.group, name, g.firstExtent(s, name)})
+		if !g.reads(name) {
+			entries = append(entries, topicEntry{key.group, name, g.firstExtent(s, name, mayBeCopied)})
 			more.States += topicWeight + int64(len(name))
 			size += len(key.group) + len(name) + recordWeight
 		}

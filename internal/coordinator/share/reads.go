@@ -114,22 +114,26 @@ func (t *Table) AllStates() (list []State) {
 }
 
 // Unbegun lists the partitions of the groups' topics that have no state yet. Nothing would count their records, and "latest"
-// would move on, until a worker happened to fetch from them.
-func (t *Table) Unbegun(metadata consumer.Metadata) (list []State) {
+// would move on, until a worker happened to fetch from them. A group that has had no worker here does not begin in a mirror: its
+// offsets are still to come, and what the source has deleted would count as its expired jobs.
+func (t *Table) Unbegun(metadata consumer.Metadata, isMirror func(kafka.TopicID) bool) (list []State) {
 	for _, g := range t.sorted() {
-		list = append(list, t.UnbegunOf(metadata, g.name)...)
+		list = append(list, t.UnbegunOf(metadata, isMirror, g.name)...)
 	}
 	return list
 }
 
 // UnbegunOf lists those of one group.
-func (t *Table) UnbegunOf(metadata consumer.Metadata, name string) (list []State) {
+func (t *Table) UnbegunOf(metadata consumer.Metadata, isMirror func(kafka.TopicID) bool, name string) (list []State) {
 	g := t.groups[name]
 	if g == nil {
 		return nil
 	}
 	for _, topic := range slices.Sorted(maps.Keys(g.topics)) {
 		id, partitions := metadata.Topic(topic)
+		if g.epoch == 0 && isMirror(id) {
+			continue
+		}
 		for p := range kafka.PartitionIndex(partitions) {
 			if at := (kafka.TopicIDPartition{TopicID: id, Partition: p}); !g.states[at].hasBegun() {
 				list = append(list, State{Group: g.name, Position: Position{TopicIDPartition: at}})

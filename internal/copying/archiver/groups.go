@@ -115,9 +115,13 @@ func (s *Service) groupsHere(ctx context.Context, call archivecall.Call) (all []
 	}
 	for _, x := range outcome.Value.([]group.Committed) {
 		if len(all) == 0 || all[len(all)-1].Name != x.Group {
-			all = append(all, catalog.Group{Name: x.Group})
+			all = append(all, catalog.Group{Name: x.Group, Commits: []catalog.Commit{}})
 		}
 		g := &all[len(all)-1]
+		if len(x.Awaited) > 0 {
+			g.Awaited = x.Awaited
+			continue
+		}
 		g.Commits = append(g.Commits, catalog.Commit{Topic: catalog.TopicID(x.TopicID), Partition: x.Partition, Offset: x.Offset,
 			Metadata: x.Metadata, Share: x.Share})
 	}

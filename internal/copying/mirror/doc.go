@@ -33,6 +33,7 @@
 //	save.go      appending those here
 //	groups.go    committing offsets of groups here
 //	group_settings.go their settings
+//	subscriptions.go the topics that share groups read
 //	positions.go reading them, also in mirrors that were deleted
 //	verify.go    digests of both sides, for mirror verify
 //	returns.go   the stored steps of a way back

@@ -33,10 +33,19 @@ type settling struct {
 	dryRun bool
 	owners map[string]ownership
 	shares map[string]bool
+	// listed are the groups that have settings at the source, unless unlisted says why they are not known.
+	listed   map[string]bool
+	unlisted error
 }
 
-func (s *Service) newSettling(from Source, link string, submit Submit, groups []source.Group) *settling {
-	x := &settling{s: s, from: from, submit: submit, link: link, owners: map[string]ownership{}, shares: map[string]bool{}}
+func (s *Service) newSettling(ctx context.Context, from Source, link string, submit Submit, groups []source.Group) *settling {
+	x := &settling{s: s, from: from, submit: submit, link: link, owners: map[string]ownership{}, shares: map[string]bool{},
+		listed: map[string]bool{}}
+	var listed []string
+	listed, x.unlisted = from.GroupsWithSettings(ctx)
+	for _, name := range listed {
+		x.listed[name] = true
+	}
 	for i := range groups {
 		x.shares[groups[i].Name] = groups[i].IsShare()
 	}
@@ -47,11 +56,11 @@ func (s *Service) newSettling(from Source, link string, submit Submit, groups []
 func (k *keeper) followSettings(ctx context.Context, from Source, all []source.Group, copied []string) (notes []mirrorcall.Note) {
 	ctx, cancel := k.s.within(ctx)
 	defer cancel()
-	x := k.s.newSettling(from, k.name, k.s.submit, all)
+	x := k.s.newSettling(ctx, from, k.name, k.s.submit, all)
 	for _, name := range copied {
 		x.owners[name] = theirs
 	}
-	for _, settled := range x.settle(ctx, x.choose(ctx, all)) {
+	for _, settled := range x.settle(ctx, x.choose(all)) {
 		var texts []string
 		for _, why := range settled.Left {
 			texts = append(texts, why.Text)
@@ -71,16 +80,26 @@ func (s *Service) settleMoved(ctx context.Context, from Source, call mirrorcall.
 	if err != nil {
 		return nil, err
 	}
-	x := s.newSettling(from, call.Link, submit, all)
+	x := s.newSettling(ctx, from, call.Link, submit, all)
 	x.dryRun = call.DryRun
 	for _, name := range call.Groups {
 		x.owners[name] = ours
 	}
 	names := call.Groups
 	if call.All {
-		names = x.choose(ctx, all)
+		names = x.choose(all)
 	}
-	return x.nameMoved(ctx, x.settle(ctx, names), all, call.Groups)
+	list := x.subscribe(ctx, x.settle(ctx, names), all, call.Groups, call.All)
+	return x.nameMoved(ctx, list, all, call.Groups)
+}
+
+// settledIn finds the entry of a group, which it adds if there is none.
+func settledIn(list []mirrorcall.Settled, group string) ([]mirrorcall.Settled, *mirrorcall.Settled) {
+	i := slices.IndexFunc(list, func(s mirrorcall.Settled) bool { return s.Group == group })
+	if i < 0 {
+		i, list = len(list), append(list, mirrorcall.Settled{Group: group})
+	}
+	return list, &list[i]
 }
 
 // nameMoved has the retention of mirrors wait for the moved groups that it waits for at the source. A promotion brings all names
@@ -105,11 +124,9 @@ func (x *settling) nameMoved(ctx context.Context, list []mirrorcall.Settled, all
 			if !config.GroupList(there[topic][config.GroupsKey]).Has(name) || config.GroupList(here[config.GroupsKey]).Has(name) {
 				continue
 			}
-			i := slices.IndexFunc(list, func(s mirrorcall.Settled) bool { return s.Group == name })
-			if i < 0 {
-				i, list = len(list), append(list, mirrorcall.Settled{Group: name})
-			}
-			x.name(ctx, &list[i], topic, there[topic][config.GroupsMaxKey])
+			var settled *mirrorcall.Settled
+			list, settled = settledIn(list, name)
+			x.name(ctx, settled, topic, there[topic][config.GroupsMaxKey])
 		}
 	}
 	return list, err
@@ -129,19 +146,18 @@ func (x *settling) name(ctx context.Context, settled *mirrorcall.Settled, topic,
 
 // choose returns the groups that are worth a question, and adds those that have settings and no offset yet: nothing tells which
 // topics they will read.
-func (x *settling) choose(ctx context.Context, all []source.Group) (names []string) {
-	listed, unlisted := x.from.GroupsWithSettings(ctx)
-	hasBegun, isListed, image := map[string]bool{}, map[string]bool{}, x.s.o.Quorum.Image()
+func (x *settling) choose(all []source.Group) (names []string) {
+	hasBegun, image := map[string]bool{}, x.s.o.Quorum.Image()
 	for i := range all {
 		hasBegun[all[i].Name] = len(all[i].Commits) > 0 || all[i].Error != nil
 	}
-	for _, name := range listed {
-		if isListed[name] = true; !hasBegun[name] && x.owners[name] == 0 {
+	for name := range x.listed {
+		if !hasBegun[name] && x.owners[name] == 0 {
 			x.owners[name] = ours
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(x.owners)) {
-		if isListed[name] || unlisted != nil && x.shares[name] || len(image.Config(meta.GroupResource(name))) > 0 {
+		if x.listed[name] || x.unlisted != nil && x.shares[name] || len(image.Config(meta.GroupResource(name))) > 0 {
 			names = append(names, name)
 		}
 	}
@@ -156,7 +172,7 @@ func (x *settling) settle(ctx context.Context, names []string) (list []mirrorcal
 		switch there := told[name]; {
 		case there.Error == nil:
 			x.settleGroup(ctx, &settled, there.Values)
-		case x.shares[name]: // sources before Kafka 4.0 refuse the question, and have neither settings nor share groups
+		case x.shares[name], x.listed[name]: // sources before Kafka 4.0 refuse the question, and have neither settings nor share groups
 			settled.Left = append(settled.Left, *there.Error)
 		}
 		if len(settled.Set)+len(settled.Left) > 0 {

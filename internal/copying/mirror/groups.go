@@ -97,6 +97,9 @@ func (s *Service) commitHere(ctx context.Context, call mirrorcall.Call) []mirror
 				return
 			}
 		}
+		if len(g.Queues) > 0 && !call.DryRun {
+			moved[i].Error = s.inherit(ctx, g.Name, g.Queues)
+		}
 	})
 	return moved
 }
@@ -122,17 +125,23 @@ func (s *Service) commitSome(ctx context.Context, call mirrorcall.Call, commits 
 			into.OtherMetadata = append(into.OtherMetadata, d.otherMetadata...)
 			return nil
 		case kafka.ErrGroupIDNotFound:
-			return source.Errorf(source.Refused, "a group of another kind has that name here; delete it, or choose another name")
+			return errOtherKind()
 		case kafka.ErrUnknownMemberID, kafka.ErrNonEmptyGroup:
 			return source.Errorf(source.HasMembers, "the group has members here, so its offsets are theirs")
-		case kafka.ErrCoordinatorLoadInProgress, kafka.ErrNotCoordinator, kafka.ErrCoordinatorNotAvailable:
-			if clock.Wait(ctx, s.o.Clock, retryFirst, nil) {
-				continue
-			}
 		}
-		break
+		if !isLoading(code) || !clock.Wait(ctx, s.o.Clock, retryFirst, nil) {
+			break
+		}
 	}
 	return source.Errorf(source.Failed, "commit its offsets here: %v", code)
+}
+
+func isLoading(code kafka.ErrorCode) bool {
+	return code == kafka.ErrCoordinatorLoadInProgress || code == kafka.ErrNotCoordinator || code == kafka.ErrCoordinatorNotAvailable
+}
+
+func errOtherKind() *source.Error {
+	return source.Errorf(source.Refused, "a group of another kind has that name here; delete it, or choose another name")
 }
 
 // committable finds the topics of the commits, if the link may commit for them. Only rounds do for a standby.

@@ -127,10 +127,13 @@ func (k *keeper) round(ctx context.Context, from Source, l meta.Link) (listed []
 	began := k.s.o.Broker.Confirmer().Stamp()
 	var r rounds.Round
 	var seen *meta.Image
+	var unsubscribed []mirrorcall.Note
 	for pause := awaitFirst; err == nil && r.Step() != rounds.Ended; {
 		switch r.Step() {
 		case rounds.ReadOffsets:
-			err = k.readOffsets(ctx, from, &r)
+			if err = k.readOffsets(ctx, from, &r); err == nil {
+				unsubscribed, err = k.subscribe(ctx, l, r.Groups())
+			}
 		case rounds.FollowTopics:
 			seen, listed, err = k.followTopics(ctx, from, l, &r)
 		case rounds.ReadEnds:
@@ -143,7 +146,7 @@ func (k *keeper) round(ctx context.Context, from Source, l meta.Link) (listed []
 				break
 			}
 			copied, uncommitted := k.commit(ctx, &r)
-			listed = distinct(slices.Concat(listed, r.Listed(), uncommitted))
+			listed = distinct(slices.Concat(listed, r.Listed(), uncommitted, unsubscribed))
 			notes := slices.Concat(listed, r.Limited(), k.followSettings(ctx, from, r.Groups(), copied))
 			if err = k.storeOmitted(ctx, l, notes); err == nil {
 				err = k.storeCovered(ctx, l, seen, notes)

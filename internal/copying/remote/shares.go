@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -11,9 +12,11 @@ import (
 
 	"holdfast/internal/copying/source"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
 )
 
-// shareGroups has the start offsets of share groups. With exact it has their members too, who are asked for first.
+// shareGroups has the start offsets of share groups, and their members, who are asked for first. Only with exact it fails without
+// those. Otherwise each group says that it is not known whole.
 func (s *Source) shareGroups(ctx context.Context, names []string, exact bool) (list []source.Group, _ error) {
 	groups := map[string]*source.Group{}
 	q := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
@@ -21,26 +24,39 @@ func (s *Source) shareGroups(ctx context.Context, names []string, exact bool) (l
 		groups[name] = &source.Group{Name: name, Error: source.Errorf(source.Failed, "the source has not told its start offsets")}
 		q.Groups = append(q.Groups, kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: name})
 	}
-	if exact {
-		if err := s.findWorkers(ctx, groups); err != nil {
-			return nil, err
-		}
+	untold := s.findWorkers(ctx, groups)
+	if exact && untold != nil {
+		return nil, untold
 	}
 	for _, shard := range s.client.RequestSharded(ctx, q) { // a group without an answer keeps its error: Kafka 4.0 lacks the request
-		answer, ok := shard.Resp.(*kmsg.DescribeShareGroupOffsetsResponse)
-		for i := 0; ok && i < len(answer.Groups); i++ {
-			if into := groups[answer.Groups[i].GroupID]; into != nil {
-				into.Commits, into.Error = startsOf(&answer.Groups[i])
+		var answer wire.DescribeShareGroupOffsetsResponse // the client does not know our tag
+		if shard.Resp == nil || answer.Decode(shard.Resp.AppendTo(nil), shard.Resp.GetVersion()) != nil {
+			continue
+		}
+		for i := range answer.Groups {
+			if told, into := &answer.Groups[i], groups[answer.Groups[i].GroupID]; into != nil {
+				into.Commits, into.Error = startsOf(told)
+				into.Queues = queuesOf(told, into.Shares)
 			}
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
+		groups[name].Error = cmp.Or(groups[name].Error, source.ErrorOf(untold))
 		list = append(list, *groups[name])
 	}
 	return list, nil
 }
 
-func startsOf(g *kmsg.DescribeShareGroupOffsetsResponseGroup) (commits []source.Commit, _ *source.Error) {
+// queuesOf needs the topics that the members read: Kafka tells no others in which a group has not begun.
+func queuesOf(g *wire.DescribeShareGroupOffsetsResponseGroup, ofMembers []string) []string {
+	names := slices.Concat(g.Subscriptions, ofMembers)
+	for _, t := range g.Topics {
+		names = append(names, t.Topic)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
+func startsOf(g *wire.DescribeShareGroupOffsetsResponseGroup) (commits []source.Commit, _ *source.Error) {
 	what := "ask the source for the start offsets of share group " + g.GroupID
 	if g.ErrorCode != 0 && g.ErrorCode != kerr.GroupIDNotFound.Code {
 		return nil, refusal(what, g.ErrorCode)

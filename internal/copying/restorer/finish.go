@@ -1,6 +1,7 @@
 package restorer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -162,7 +163,8 @@ func (s *Service) end(ctx context.Context, point *archive.Chosen, x standing, co
 		if err := s.markInherited(ctx, point, x, &command); err != nil {
 			return err
 		}
-		if err := s.commit(ctx, r, groupsOf(point, x), &command); err != nil {
+		isElsewhere := point.Cluster != s.o.Quorum.Image().ClusterID().String()
+		if err := s.commit(ctx, r, groupsOf(point, x, isElsewhere), &command); err != nil {
 			return err
 		}
 	}
@@ -176,7 +178,7 @@ func (s *Service) end(ctx context.Context, point *archive.Chosen, x standing, co
 
 // groupsOf limits the offsets to the starts and ends: one outside of them resets the consumer. A partition that lacks records
 // ends, for now, where they begin.
-func groupsOf(point *archive.Chosen, x standing) (groups []source.Group) {
+func groupsOf(point *archive.Chosen, x standing, isElsewhere bool) (groups []source.Group) {
 	if x.restore.NoGroups {
 		return nil
 	}
@@ -184,6 +186,7 @@ func groupsOf(point *archive.Chosen, x standing) (groups []source.Group) {
 	for _, r := range x.lacking {
 		ends[kafka.TopicPartition{Topic: r.Topic, Partition: r.Partition}] = r.From
 	}
+	awaits := awaitedHere(point, x, isElsewhere)
 	for _, g := range point.Body.Groups {
 		group := source.Group{Name: g.Name}
 		for _, c := range g.Commits {
@@ -198,11 +201,30 @@ func groupsOf(point *archive.Chosen, x standing) (groups []source.Group) {
 			group.Commits = append(group.Commits, source.Commit{Topic: name, Partition: c.Partition,
 				Offset: min(max(c.Offset, p.From), p.To), Metadata: c.Metadata, Share: c.Share})
 		}
-		if len(group.Commits) > 0 {
+		if group.Queues = awaits(g, len(group.Commits) > 0); len(group.Commits)+len(group.Queues) > 0 {
 			groups = append(groups, group)
 		}
 	}
 	return groups
+}
+
+// awaitedHere finds the topics in which a share group has to be given its subscription, since it has no offset. A restore of some
+// topics into the point's own cluster brings back no group that has nothing to do with them.
+func awaitedHere(point *archive.Chosen, x standing, isElsewhere bool) func(g catalog.Group, hasOffsets bool) []string {
+	restored := map[string]string{}
+	for id, t := range point.ByID() {
+		if name := x.here[id]; name != "" {
+			restored[t.Name] = name
+		}
+	}
+	return func(g catalog.Group, hasOffsets bool) (names []string) {
+		for _, name := range g.Awaited {
+			if restored[name] != "" || x.restore.All || isElsewhere && (hasOffsets || len(g.Commits) == 0) {
+				names = append(names, cmp.Or(restored[name], name))
+			}
+		}
+		return names
+	}
 }
 
 // commit notes the groups that can never take their offsets, and fails for one that may later.
@@ -229,6 +251,9 @@ func (s *Service) commit(ctx context.Context, r *meta.Restore, groups []source.G
 // offsetsText has the first of them, for `group seek`.
 func offsetsText(commits []source.Commit) string {
 	const shown = 6
+	if len(commits) == 0 {
+		return "the start of its topics"
+	}
 	var parts []string
 	for _, c := range commits[:min(len(commits), shown)] {
 		parts = append(parts, fmt.Sprintf("%d in %s-%d", c.Offset, c.Topic, c.Partition))

@@ -3,6 +3,8 @@
 package source
 
 import (
+	"slices"
+
 	"holdfast/internal/platform/caused"
 	"holdfast/internal/protocol/kafka"
 )
@@ -106,6 +108,8 @@ type Group struct {
 	Commits []Commit `json:"commits,omitzero"`
 	// Shares are the topics that the members of a share group read.
 	Shares []string `json:"shares,omitzero"`
+	// Queues are all that a share group is known to read, sorted. They need not exist, and it need not have offsets in them.
+	Queues []string `json:"queues,omitzero"`
 	// Subscribed are the topics that the members of a consumer group read; empty: it has none, or they do not all tell.
 	Subscribed []string `json:"subscribed,omitzero"`
 	// Streams: it uses the protocol of streams groups.
@@ -141,7 +145,18 @@ type Commit struct {
 }
 
 // IsShare reports whether it is a share group, as far as that shows.
-func (g *Group) IsShare() bool { return len(g.Shares) > 0 || len(g.Commits) > 0 && g.Commits[0].Share }
+func (g *Group) IsShare() bool {
+	return len(g.Shares)+len(g.Queues) > 0 || len(g.Commits) > 0 && g.Commits[0].Share
+}
+
+// Awaited are the Queues in which it has no offset.
+func (g *Group) Awaited() []string {
+	begun := map[string]bool{}
+	for _, c := range g.Commits {
+		begun[c.Topic] = true
+	}
+	return slices.DeleteFunc(slices.Clone(g.Queues), func(topic string) bool { return begun[topic] })
+}
 
 // Want is one partition of a fetch.
 type Want struct {

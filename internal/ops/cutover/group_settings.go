@@ -23,9 +23,9 @@ func (l Link) settleGroups(ctx context.Context, moves []Move, call mirrorcall.Ca
 		return a.Settled
 	}
 	for _, m := range moves {
-		if len(m.Offsets) > 0 && m.Offsets[0].Share {
+		if m.Share {
 			settled = append(settled, mirrorcall.Settled{Group: m.Group,
-				Left: []source.Error{*source.Errorf(source.Failed, "its settings are not copied: %v", err)}})
+				Left: []source.Error{*source.Errorf(source.Failed, "its settings and subscriptions are not copied: %v", err)}})
 		}
 	}
 	return settled

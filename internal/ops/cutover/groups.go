@@ -34,6 +34,7 @@ type Move struct {
 	Settings *mirrorcall.Settled `json:"settings,omitzero"`
 	// Streams: it is a streams group at the source, and a consumer group here.
 	Streams bool          `json:"streams,omitzero"`
+	Share   bool          `json:"share,omitzero"`
 	Error   *source.Error `json:"error,omitzero"`
 }
 
@@ -152,7 +153,7 @@ func (c copies) end(x source.Commit) kafka.Offset {
 
 // moveOf limits the offsets of a group to our ends: one beyond would reset its consumer.
 func (c copies) moveOf(g source.Group) Move {
-	m := Move{Group: g.Name, Offsets: []source.Commit{}, Streams: g.Streams}
+	m := Move{Group: g.Name, Offsets: []source.Commit{}, Streams: g.Streams, Share: g.IsShare()}
 	for _, x := range c.of(g) {
 		switch end := c.end(x); {
 		case end == kafka.NoOffset:
@@ -202,7 +203,7 @@ func (c copies) unmovable(g source.Group, membersHere bool) *source.Error {
 		return c.unknown(g)
 	case g.Members > 0:
 		return source.Errorf(source.HasMembers, "it has members at the source; stop them first")
-	case len(commits) == 0:
+	case len(commits) == 0 && (len(g.Commits) > 0 || len(g.Queues) == 0): // a share group may only wait for its topics
 		return source.Errorf(source.Missing, "the source has no offsets of this group in the topics of the link")
 	case standby >= 0:
 		return source.Errorf(source.Refused, "topic %s belongs to a standby, which copies the offsets of groups by itself",

@@ -86,6 +86,7 @@ var ownMembers = map[string]ownMember{
 	"ConsumerGroupDescribeResponseGroupMember.HoldingMillis": {100, -1},
 
 	"DescribeShareGroupOffsetsResponseGroupTopicPartition.Queue": {QueueTag, 0},
+	"DescribeShareGroupOffsetsResponseGroup.Subscriptions":       {100, 0},
 
 	"DescribeClusterRequest.Route":   {100, 0},
 	"DescribeClusterRequest.Member":  {101, -1},

@@ -176,7 +176,7 @@ func (v *DescribeShareGroupOffsetsResponse) SetThrottle(millis int32) { v.Thrott
 
 // Decode replaces v with the message in body, see Message.
 func (v *DescribeShareGroupOffsetsResponse) Decode(body []byte, version int16) error {
-	r, err := begin(KeyDescribeShareGroupOffsets, version, body, 15)
+	r, err := begin(KeyDescribeShareGroupOffsets, version, body, 20)
 	if err != nil {
 		return err
 	}
@@ -219,10 +219,11 @@ func (v *DescribeShareGroupOffsetsResponse) append(dst []byte, version int16, fl
 
 // DescribeShareGroupOffsetsResponseGroup is one element of DescribeShareGroupOffsetsResponse.Groups.
 type DescribeShareGroupOffsetsResponseGroup struct {
-	GroupID      string
-	Topics       []DescribeShareGroupOffsetsResponseGroupTopic
-	ErrorMessage *string // nil is null
-	ErrorCode    int16
+	GroupID       string
+	Topics        []DescribeShareGroupOffsetsResponseGroupTopic
+	ErrorMessage  *string  // nil is null
+	Subscriptions []string // tag 100
+	ErrorCode     int16
 }
 
 // NewDescribeShareGroupOffsetsResponseGroup returns the defaults.
@@ -247,8 +248,20 @@ func (v *DescribeShareGroupOffsetsResponseGroup) decode(r *bin.Reader, version i
 	}
 	v.ErrorCode = r.Int16()
 	v.ErrorMessage = r.NullableString(flex)
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 100:
+			v.Subscriptions = stringList(r, flex, r.Count(flex, 1))
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -260,8 +273,23 @@ func (v *DescribeShareGroupOffsetsResponseGroup) append(dst []byte, version int1
 	}
 	dst = bin.AppendInt16(dst, v.ErrorCode)
 	dst = bin.AppendNullableString(dst, v.ErrorMessage, flex)
-	if flex {
-		dst = append(dst, 0)
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasSubscriptions := len(v.Subscriptions) > 0
+	if hasSubscriptions {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasSubscriptions {
+		dst = append(dst, 100)
+		mark := len(dst)
+		dst = bin.AppendCount(dst, len(v.Subscriptions), flex)
+		for i := range v.Subscriptions {
+			dst = bin.AppendString(dst, v.Subscriptions[i], flex)
+		}
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }

@@ -5,6 +5,7 @@ package api
 //	1 the lag (KIP-1226)
 //
 // Behaviours: the coordinator asks the leaders of the partitions. Tagged field 100 has all their figures, for our own tools.
+// That of a group has the topics that it reads and that have no entry, since they need not exist.
 //
 // Deviations from Apache Kafka:
 //   - The start offset is that of this moment, and never below the log start. Kafka tells the one before its last write.
@@ -41,12 +42,17 @@ func describeShareOffsets(a *API, r *Request) (*Reply, Pending) {
 			one := &out.Groups[i]
 			one.GroupID = groups[i].GroupID
 			states, no := a.shareStates(ctx, kept, one.GroupID)
+			var subscriptions []string
+			if no == nil && groups[i].Topics == nil {
+				subscriptions, no = askOfShareGroup[[]string](ctx, a.o.Coord.ShareSubscriptions, one.GroupID)
+			}
 			if no != nil {
 				a.fail(kept)
 				one.ErrorCode, one.ErrorMessage = int16(no.Code), messageOf(no.Why)
 				continue
 			}
 			one.Topics = d.describe(a, r.Conn, groups[i].Topics, states)
+			one.Subscriptions = a.unlisted(r.Conn, subscriptions, one.Topics)
 		}
 		for i, f := range a.o.Dispatcher.Measure(ctx, d.states) {
 			switch p := d.places[i]; {
@@ -69,14 +75,30 @@ func (a *API) shareStates(ctx context.Context, r *Request, group string) ([]shar
 
 // storedShareStates checks no right.
 func (a *API) storedShareStates(ctx context.Context, group string) ([]share.State, *share.Refusal) {
-	o := coord.Await(ctx, func(w *purgatory.Waiter) *coord.Ticket { return a.o.Coord.ShareStates(w, group) })
+	return askOfShareGroup[[]share.State](ctx, a.o.Coord.ShareStates, group)
+}
+
+func askOfShareGroup[T any](ctx context.Context, ask func(*purgatory.Waiter, string) *coord.Ticket,
+	group string) (none T, _ *share.Refusal) {
+	o := coord.Await(ctx, func(w *purgatory.Waiter) *coord.Ticket { return ask(w, group) })
 	if o.Code == kafka.ErrRequestTimedOut { // the client looks for the coordinator, and asks again
 		o.Code = kafka.ErrNotCoordinator
 	}
 	if o.Code != kafka.ErrNone {
-		return nil, &share.Refusal{Code: o.Code}
+		return none, &share.Refusal{Code: o.Code}
 	}
-	return o.Value.([]share.State), nil
+	return o.Value.(T), nil
+}
+
+// unlisted are the subscriptions that the client may see, and that a reply has no entry for.
+func (a *API) unlisted(c *Conn, subscriptions []string, topics []shareOffsetsTopic) []string {
+	listed := map[string]bool{}
+	for _, t := range topics {
+		listed[t.Topic] = true
+	}
+	return slices.DeleteFunc(subscriptions, func(name string) bool {
+		return listed[name] || !a.sees(c, wire.KeyDescribeShareGroupOffsets, "Topics", name)
+	})
 }
 
 // shareOffsets are the states that a reply tells of, and where.

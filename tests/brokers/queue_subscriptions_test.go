@@ -1,0 +1,105 @@
+package brokers_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/mirrorcall"
+)
+
+// visit has a worker of the group "work" subscribe to topics, and leave.
+func (f *txnFlock) visit(topics ...string) {
+	f.t.Helper()
+	for _, epoch := range []int32{0, -1} {
+		f.within(20*time.Second, "a heartbeat succeeds", func() bool {
+			q := &kmsg.ShareGroupHeartbeatRequest{GroupID: "work", MemberID: "visitor", MemberEpoch: epoch, SubscribedTopicNames: topics}
+			out, err := q.RequestWith(f.t.Context(), f.admin)
+			return err == nil && out.ErrorCode == 0
+		})
+	}
+}
+
+// wantsWholeQueue has the two jobs counted before their worker comes, although another kind of worker was first.
+func (f *txnFlock) wantsWholeQueue() {
+	f.t.Helper()
+	f.visit("other")
+	<-time.After(5 * time.Second)
+	yardOf(f).wantFigures("start 0, waiting 2")
+	yardOf(f).hire("a").gets(10, "0-1x1")
+}
+
+func TestQueue_AStandbyKeepsSubscriptionsWithoutOffsets(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startSites(t, 1, 1)
+		s.there.visit("jobs", "secret")
+		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: "jobs|other"})
+		s.awaitRounds()
+		s.topic("jobs", 1)
+		s.there.produce(s.there.admin, "jobs", 0, 0, 2)
+		s.there.createTopic(s.there.admin, "other", 1, 1)
+		s.there.producer("stuck").open("x", "other") // no round ends any more, so no offset is copied
+		s.awaitEnd("jobs", 2)
+		if err := s.promote(mirrorcall.Promotion{All: true, Force: true}); err != nil {
+			t.Fatal(err)
+		}
+		s.here.wantsWholeQueue()
+	})
+}
+
+func TestQueue_MovesWithSubscriptionsWithoutOffsets(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startSites(t, 1, 1)
+		s.topic("orders", 1)
+		s.mirror("orders")
+		s.there.visit("jobs")
+		if m := s.moveGroup("work"); m.Error != nil || m.Settings == nil || !slices.Equal(m.Settings.Awaited, []string{"jobs"}) {
+			t.Fatalf("%+v: %+v", m, m.Settings)
+		}
+		s.here.createTopic(s.here.admin, "jobs", 1, 1)
+		s.here.produce(s.here.admin, "jobs", 0, 0, 2)
+		s.here.wantsWholeQueue()
+	})
+}
+
+func TestQueue_IsRestoredWithSubscriptionsWithoutOffsets(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.topic("orders", 1)
+		v.visit("jobs")
+		v.point()
+		v.stopAll()
+
+		w := v.another(1)
+		w.awaitRestore(w.beginRestore(archivecall.Call{Restore: archivecall.Wish{All: true}}))
+		w.createTopic(w.admin, "jobs", 1, 1)
+		w.produce(w.admin, "jobs", 0, 0, 2)
+		w.wantsWholeQueue()
+	})
+}
+
+// TestQueue_AStandbyCountsNoLossBeforeItsOffsetsCome: what the source has deleted is no expired job of a group that was beyond it.
+func TestQueue_AStandbyCountsNoLossBeforeItsOffsetsCome(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startSites(t, 1, 1)
+		s.topic("jobs", 1)
+		s.topic("other", 1)
+		s.there.produce(s.there.admin, "jobs", 0, 0, 10)
+		s.there.seekShare("work", "jobs", 8)
+		stuck := s.there.producer("stuck")
+		stuck.open("x", "other")
+		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: "jobs|other"})
+		s.awaitEnd("jobs", 10)
+		<-time.After(10 * time.Second)
+		told, err := yardOf(s.here).adm.DescribeShareGroupOffsets(t.Context(), "work")
+		if err != nil || len(told["work"].Offsets) > 0 {
+			t.Errorf("before its offset has come, the group has %+v (%v)", told, err)
+		}
+		stuck.mustEnd(true)
+		s.awaitRounds()
+		yardOf(s.here).wantFigures("start 8, waiting 2")
+	})
+}
