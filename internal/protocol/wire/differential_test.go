@@ -122,6 +122,11 @@ func setPrivate(dst, src reflect.Value, own ownMember) {
 			dst.SetString(string(value[n:]))
 		case dst.Kind() == reflect.Slice && dst.Type().Elem().Kind() == reflect.Struct:
 			setStructs(dst, value)
+		case dst.Type() == reflect.TypeFor[[]string]():
+			r := bin.NewReader(value)
+			for n := r.Count(true, 1); n > 0; n-- {
+				dst.Set(reflect.Append(dst, reflect.ValueOf(r.String(true))))
+			}
 		case dst.Kind() == reflect.Slice:
 			count, n := binary.Uvarint(value)
 			dst.Set(reflect.MakeSlice(dst.Type(), int(count)-1, int(count)-1))
