@@ -1,6 +1,7 @@
 package mirrorcall
 
 import (
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -47,11 +48,12 @@ type Loss struct {
 // IsOpen reports whether it waits for an operator.
 func (x Loss) IsOpen() bool { return x.State == "open" }
 
-// TombstonesKept is the delete.retention.ms in the settings of a mirror, and whether it is compacted. A value that cannot be read
-// counts as 0: the source may remove a tombstone at once.
+// TombstonesKept is the delete.retention.ms in the settings of a mirror, and whether it is compacted. An unknown value
+// counts as 0: the source may remove a tombstone at once. The highest value is unknown, too, because a mirror also has that one if
+// its source states none.
 func TombstonesKept(settings map[string]string) (millis int64, compacts bool) {
 	millis, err := strconv.ParseInt(settings["delete.retention.ms"], 10, 64)
-	if err != nil {
+	if err != nil || millis == math.MaxInt64 {
 		millis = 0
 	}
 	return millis, strings.Contains(settings["cleanup.policy"], "compact")

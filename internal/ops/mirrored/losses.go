@@ -126,7 +126,7 @@ func ofTombstones(s mirrorcall.Status) (found []finding) {
 		if s.Pattern != "" && t.IsCopying() && compacts && mirrorcall.OutlastsTombstones(window, kept) {
 			found = append(found, finding{severity: trouble.Warning, cause: Tombstones, topic: t.Name, place: t.Name,
 				predicate: "deleted keys may still be here",
-				detail:    fmt.Sprintf("the loss window has reached %s, which is more than delete.retention.ms", rounded(window))})
+				detail:    fmt.Sprintf("the loss window has reached %s, and delete.retention.ms is less or unknown", rounded(window))})
 		}
 	}
 	return found
