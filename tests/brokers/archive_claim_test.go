@@ -149,3 +149,39 @@ func TestClaim_FindsTheSameRecordsBehindTransactions(t *testing.T) {
 		v.call(claimCall)
 	})
 }
+
+// Each point adds a chunk without a record.
+func TestClaim_ComparesRecordsFarFromTheEnd(t *testing.T) {
+	for _, hasOthers := range []bool{true, false} {
+		bubble(t, func(t *testing.T) {
+			v := startVault(t, 1)
+			v.threeLots()
+			v.topic("void", 1)
+			older := v.boxes[0].copyDisk()
+			v.produce(v.admin, "orders", 0, 9, 12)
+			p := v.producer("shop")
+			for range 12 {
+				p.open("aborted", "orders")
+				if !hasOthers {
+					v.must(p.send("aborted", "void"))
+				}
+				p.mustEnd(kgo.TryAbort)
+				if <-time.After(time.Second); !hasOthers {
+					older = v.boxes[0].copyDisk()
+				}
+				v.point()
+			}
+			v.boxes[0].kill(1)
+			v.boxes[0].restore(older)
+			v.startAll()
+			v.call(archivecall.Call{Kind: archivecall.Point})
+			v.eventually("it gives the archive up", func() bool { return v.state().Ownership == "conflict" })
+			if !hasOthers {
+				v.call(claimCall)
+				return
+			}
+			v.produce(v.admin, "orders", 0, 100, 140)
+			v.wantLacking("offset 11 and perhaps earlier ones, where this cluster has other records")
+		})
+	}
+}

@@ -46,13 +46,36 @@ func (c *Cursor) Read(ctx context.Context, from kafka.Offset, maxBytes int) (Pie
 	return piece, about(e, err)
 }
 
+// readBlock returns all that the partition has of the block with an offset, and where that begins.
+func (c *Cursor) readBlock(ctx context.Context, offset kafka.Offset) (_ Piece, from kafka.Offset, _ error) {
+	e, err := c.find(ctx, offset)
+	if err != nil {
+		return Piece{}, 0, err
+	}
+	whole, err := c.open(ctx, c.dir+"/"+e.Name, e)
+	if err != nil {
+		return Piece{}, 0, about(e, err)
+	}
+	from = max(c.blocks[c.blockWith(offset)].From, c.part.From)
+	piece, err := c.readOpened(ctx, whole, from, 0)
+	return piece, from, about(e, err)
+}
+
 func (c *Cursor) readChunk(ctx context.Context, e catalog.Entry, from kafka.Offset, maxBytes int) (Piece, error) {
-	name := c.dir + "/" + e.Name
-	whole, err := c.open(ctx, name, e)
+	whole, err := c.open(ctx, c.dir+"/"+e.Name, e)
 	if err != nil {
 		return Piece{}, err
 	}
-	first := sort.Search(len(c.blocks), func(i int) bool { return c.blocks[i].From > from }) - 1
+	return c.readOpened(ctx, whole, from, maxBytes)
+}
+
+func (c *Cursor) blockWith(offset kafka.Offset) int {
+	return sort.Search(len(c.blocks), func(i int) bool { return c.blocks[i].From > offset }) - 1
+}
+
+// readOpened takes what open has returned.
+func (c *Cursor) readOpened(ctx context.Context, whole []byte, from kafka.Offset, maxBytes int) (_ Piece, err error) {
+	name, first := c.dir+"/"+c.chunk.Name, c.blockWith(from)
 	at, next := c.blocks[first].Position, first+1
 	for next < len(c.blocks) && c.blocks[next].Position+c.blocks[next].Size-at <= maxBytes {
 		next++
@@ -64,7 +87,7 @@ func (c *Cursor) readChunk(ctx context.Context, e catalog.Entry, from kafka.Offs
 			return Piece{}, err
 		}
 	}
-	end := e.To
+	end := c.chunk.To
 	if next < len(c.blocks) {
 		end = c.blocks[next].From
 	}

@@ -11,25 +11,34 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// fillersMax is how many batches without records a search for the last one passes, such as the ends of transactions.
-const fillersMax = 8
-
 // LastBatch samples the last records of a partition. Two histories differ from where they part, so that is where they show.
-// It is nil if there are none near the end.
+// It goes back as far as it must, so it is nil only if the point has no record of the partition.
 func (a Archive) LastBatch(ctx context.Context, t *catalog.Topic, index kafka.PartitionIndex) (*archivecall.Sample, error) {
 	part, cursor := t.Partition(index), a.Cursor(t, index)
-	for end, passed := part.To, 0; end > part.From && passed <= fillersMax; passed++ {
-		piece, err := cursor.Read(ctx, end-1, 0)
+	for end := part.To; end > part.From; {
+		piece, from, err := cursor.readBlock(ctx, end-1)
 		if err != nil {
 			return nil, err
 		}
-		sample, err := sampleOf(piece.Batches)
-		if err != nil || sample.Count > 0 {
+		if last := lastWithRecords(piece.Batches); last != nil {
+			sample, err := sampleOf(last)
 			return &sample, err
 		}
-		end = sample.From
+		end = from
 	}
 	return nil, nil
+}
+
+// lastWithRecords is nil if a piece has only fillers, as for aborted transactions.
+func lastWithRecords(batches []byte) (last []byte) {
+	for len(batches) > 0 {
+		h, _ := record.ParseHeader(batches) // pieceOf has checked it
+		if h.Count > 0 && !h.Attributes.Control() {
+			last = batches[:h.Size()]
+		}
+		batches = batches[h.Size():]
+	}
+	return last
 }
 
 // sampleOf is that of the first batch. It leaves out what a copy changes: the epoch and the producer.

@@ -55,7 +55,7 @@ func (c *comparison) doubt(isSame map[kafka.TopicIDPartition]bool) *objects.Erro
 	switch {
 	case c.unread != nil:
 		return objects.Errorf(archivecall.Incomplete, "its last records may be others than here, and cannot be read: %v", c.unread)
-	case c.sample == nil:
+	case c.sample == nil: // all of it was read, and it has no record to lose
 		return nil
 	}
 	why := objects.Errorf(archivecall.Incomplete, "offset %d and perhaps earlier ones, where this cluster has other records", c.sample.To-1)
