@@ -53,10 +53,14 @@ func startVault(t *testing.T, brokers int, settings ...string) vault {
 
 // another starts a new cluster that has only the same archive.url.
 func (v vault) another(brokers int, settings ...string) vault {
+	return v.anotherOn("new", brokers, settings...)
+}
+
+func (v vault) anotherOn(hosts string, brokers int, settings ...string) vault {
 	w := mounting(v.t, v.store, brokers, settings...)
 	w.world, w.secret = v.world, auth.NewSecret(v.world.Rand)
 	for i, b := range w.boxes {
-		b.host = fmt.Sprint("new", b.id)
+		b.host = fmt.Sprint(hosts, b.id)
 		b.ground = v.world.Host(b.host, uint64(5500+i))
 	}
 	w.begin()

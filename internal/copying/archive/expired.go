@@ -13,21 +13,24 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// Horizon is what the store tells of the oldest point that its owner keeps: all that compare lower have expired. It may be one
-// point behind the owner. It is zero where the newest point is damaged, or may be that of a clone.
+// Horizon is what the store tells of the oldest point that an owner has kept: all that compare lower have expired. It may be one
+// point behind the owner. The newest point of a generation tells it, unless that is damaged or may be of a clone. A claim does not
+// undo an expiry, so earlier generations count, too.
 func (a Archive) Horizon(ctx context.Context, roll catalog.Roll) (meta.PointID, error) {
-	if len(roll.Points) == 0 {
-		return meta.PointID{}, nil
+	cleared := roll.Cleared()
+	for points := roll.Points; len(points) > 0 && points[len(points)-1].Compare(cleared) >= 0; {
+		newest := points[len(points)-1]
+		h, err := a.Head(ctx, newest)
+		if err != nil && !IsDamage(err) {
+			return meta.PointID{}, err
+		}
+		if err == nil && h.Horizon != 0 && !roll.IsContested(newest.Generation) {
+			return meta.PointID{Generation: newest.Generation, Number: h.Horizon}, nil
+		}
+		n, _ := slices.BinarySearchFunc(points, meta.PointID{Generation: newest.Generation}, meta.PointID.Compare)
+		points = points[:n]
 	}
-	newest := roll.Points[len(roll.Points)-1]
-	h, err := a.Head(ctx, newest)
-	switch {
-	case err != nil && !IsDamage(err):
-		return meta.PointID{}, err
-	case err != nil, h.Horizon == 0, roll.IsContested(newest.Generation):
-		return meta.PointID{}, nil
-	}
-	return meta.PointID{Generation: newest.Generation, Number: h.Horizon}, nil
+	return cleared, nil
 }
 
 // HasExpired goes by the store alone. Points are deleted from the oldest on, so one that is gone with all before it counts, too.

@@ -26,9 +26,10 @@ func (a Archive) Kept(ctx context.Context, roll catalog.Roll, oldest meta.PointI
 		return nil, err
 	}
 	k := &Kept{oldestID: oldest, oldest: point.ByID(), lingering: map[meta.PointID]map[kafka.TopicID]*catalog.Topic{}}
+	unjudged := roll.UnjudgedBefore(oldest.Generation)
 	for _, id := range lingering {
 		switch point, err := a.Point(ctx, id); {
-		case objects.CauseOf(err) == objects.Missing: // the controller has just deleted it
+		case objects.CauseOf(err) == objects.Missing && !slices.Contains(unjudged, id): // the controller has just deleted it
 			k.lingering[id] = nil
 		case err != nil:
 			return nil, fmt.Errorf("read the expired point %s, which is still in the store: %w", id, err)

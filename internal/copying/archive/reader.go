@@ -56,6 +56,13 @@ func (r *Reader) Answer(ctx context.Context, call archivecall.Call, own string) 
 		a.Passed = c.Passed
 		return a
 	}
+	has, err := c.Archive.HasExpired(ctx, c.ID)
+	if err != nil {
+		return archivecall.Answer{Error: objects.ErrorOf(err)}
+	}
+	if has {
+		a.Proof = &archivecall.Proof{Verdict: archivecall.Outlived}
+	}
 	a.Topics, a.Groups = c.Named(call.Topics), c.Body.Groups
 	return a
 }

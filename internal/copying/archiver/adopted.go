@@ -11,29 +11,12 @@ import (
 	"holdfast/internal/copying/catalog"
 )
 
-// unjudged are the last points of earlier owners that no claim has judged, as when the store has hidden them from its listing.
-// Those that have expired do not count.
-func unjudged(ctx context.Context, a archive.Archive, roll catalog.Roll, of *meta.Archive) ([]meta.PointID, error) {
-	if of.Horizon != 0 {
-		return nil, nil
-	}
-	i := slices.IndexFunc(roll.Points, func(id meta.PointID) bool { return id.Generation >= of.Generation })
-	if i >= 0 {
-		roll.Points = roll.Points[:i]
-	}
-	horizon, err := a.Horizon(ctx, roll)
-	return slices.DeleteFunc(roll.Unjudged(), func(id meta.PointID) bool { return id.Compare(horizon) < 0 }), err
-}
-
-// checkAdopted comes before the adopted points expire. It applies the rule of a claim to those that the claim has not seen.
+// checkAdopted comes before the adopted points expire, and before any is deleted: the store may show one only in between.
+// It applies the rule of a claim to those that no claim has seen.
 func (s *Service) checkAdopted(ctx context.Context, l leave) error {
 	ctx, cancel := s.within(ctx, answerLimit)
 	defer cancel()
-	ids, err := unjudged(ctx, l.Archive, l.roll, l.Of)
-	if err != nil {
-		return err
-	}
-	_, err = s.judgeAdopted(ctx, l.Archive, l.roll, ids, l.image)
+	_, err := s.judgeAdopted(ctx, l.Archive, l.roll, l.roll.UnjudgedBefore(l.Of.Generation), l.image)
 	return err
 }
 
@@ -41,21 +24,43 @@ func (s *Service) checkAdopted(ctx context.Context, l leave) error {
 func (s *Service) judgeAdopted(ctx context.Context, a archive.Archive, roll catalog.Roll, ids []meta.PointID,
 	image *meta.Image) ([]archivecall.Note, error) {
 	for _, id := range ids {
-		if _, lacking, err := s.checkHeld(ctx, a, roll.Points[:slices.Index(roll.Points, id)+1], image); err != nil {
-			return lacking, refuse("point %s of an earlier owner was not judged when the archive was claimed, so nothing expires until "+
-				"this cluster has its records, or `holdfast archive claim --force` gives them up: %v", id, err)
+		_, lacking, err := s.checkHeld(ctx, a, roll.Points[:slices.Index(roll.Points, id)+1], image)
+		if err == nil {
+			continue
 		}
+		if topic, unknown := sweptTopic(ctx, a, id, image); topic != "" && unknown == nil {
+			return lacking, refuse("point %s of an earlier owner was not judged when the archive was claimed, and has expired while "+
+				"the store hid it. Its records of topic %.300s have left the store, and this cluster may lack some. Put the objects "+
+				"back if the store has old versions, or give the point up with `holdfast archive claim --force`: %v", id, topic, err)
+		}
+		return lacking, refuse("point %s of an earlier owner was not judged when the archive was claimed, so it stays until "+
+			"this cluster has its records, or `holdfast archive claim --force` gives them up: %v", id, err)
 	}
 	return nil, nil
 }
 
+// sweptTopic names the first topic of an expired point whose objects are not all there. It is empty without one.
+func sweptTopic(ctx context.Context, a archive.Archive, id meta.PointID, image *meta.Image) (string, error) {
+	if has, err := a.HasExpired(ctx, id); err != nil || !has && !image.Archive().HasExpired(id) {
+		return "", err
+	}
+	point, err := a.Point(ctx, id)
+	if err != nil {
+		return "", err
+	}
+	chosen := &archive.Chosen{Archive: a, ID: id, Point: point}
+	for i := range point.Body.Topics {
+		if isThere, err := chosen.HasObjectsOf(ctx, &point.Body.Topics[i]); err != nil || !isThere {
+			return point.Body.Topics[i].Name, err
+		}
+	}
+	return "", nil
+}
+
 // claimAgain is the claim of the owner. It only judges the points that its first one has not seen.
 func (s *Service) claimAgain(ctx context.Context, call archivecall.Call, a archive.Archive, roll catalog.Roll,
-	image *meta.Image) (answer archivecall.Answer, _ error) {
-	ids, err := unjudged(ctx, a, roll, image.Archive())
-	if err != nil {
-		return answer, err
-	}
+	image *meta.Image) (answer archivecall.Answer, err error) {
+	ids := roll.UnjudgedBefore(image.Archive().Generation)
 	if len(ids) == 0 {
 		return answer, refuse("this cluster owns archive %s already; `holdfast archive init` puts a lost marker or claim back", a.ID)
 	}

@@ -1,11 +1,14 @@
 package archiver
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archivecall"
 )
 
@@ -19,6 +22,7 @@ type expirer struct {
 	claim     controller.Claim
 	lookedAt  time.Time
 	clearedTo int64 // the horizon below which no point is in the store
+	clearedAt time.Time
 }
 
 func newExpirer(s *Service) *expirer {
@@ -43,6 +47,9 @@ func (e *expirer) look(ctx context.Context) {
 		e.ending.forget()
 	case e.ending.isDue():
 		e.try(ctx, e.ending, e.end)
+	}
+	if e.claim.Generation > 1 && e.s.now().Sub(e.clearedAt) >= e.s.sweepEvery() { // the store may show an adopted point at any time
+		e.clearedTo = 0
 	}
 	image = e.s.o.Quorum.Image()
 	if isOf(image, e.claim) && image.Archive().Horizon > e.clearedTo && !e.s.keepsObjects(image) && e.deleting.isDue() {
@@ -75,8 +82,10 @@ func (e *expirer) end(ctx context.Context) error {
 	if _, err := l.ListedPoint(ctx, l.roll, l.image.Point(horizon).ID); err != nil {
 		return err
 	}
-	if err := e.s.checkAdopted(ctx, l); err != nil {
-		return err
+	if l.Of.Horizon == 0 { // only the first move ends adopted points
+		if err := e.s.checkAdopted(ctx, l); err != nil {
+			return err
+		}
 	}
 	return e.s.submit(ctx, controller.ExpirePoints{Claim: e.claim, Horizon: horizon, At: now})
 }
@@ -88,11 +97,15 @@ func (e *expirer) delete(ctx context.Context) error {
 	}
 	expired := len(l.roll.Expired(l.Of))
 	e.deleting.noteLeft(expired)
-	err = l.Points(ctx, l.roll)
+	held := e.s.checkAdopted(ctx, l)
+	if held != nil { // an incomplete point needs those before it. Sweeps spare the objects of all that stay
+		l.roll.Points = slices.DeleteFunc(l.roll.Points, func(id meta.PointID) bool { return id.Generation < l.Of.Generation })
+	}
+	err = cmp.Or(l.Points(ctx, l.roll), held)
 	e.s.deleted.Add(l.Deleted)
 	e.deleting.noteLeft(expired - int(l.Deleted))
 	if err == nil {
-		e.clearedTo = l.Of.Horizon
+		e.clearedTo, e.clearedAt = l.Of.Horizon, e.s.now()
 	}
 	return err
 }

@@ -78,7 +78,7 @@ func addProofs(image *meta.Image, a *archivecall.Answer) {
 		a.Points[i].Proof = cmp.Or(a.Points[i].Proof, proofOf(&a.Points[i].Head, 1))
 	}
 	if a.Point != nil {
-		a.Proof = proofOf(a.Point, archivecall.NotesMax)
+		a.Proof = cmp.Or(a.Proof, proofOf(a.Point, archivecall.NotesMax))
 	}
 }
 

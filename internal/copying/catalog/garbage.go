@@ -49,17 +49,42 @@ func (r Roll) IsContested(generation int64) bool {
 
 // Unjudged are the last points of each history that no claim has judged. A generation has one history, unless two points have the
 // same number. Then either of the last such pair may have ended one.
+// A judged point counts also when it has been deleted, unless its generation is contested.
 func (r Roll) Unjudged() (last []meta.PointID) {
+	all := slices.DeleteFunc(slices.Clone(r.Judged), func(id meta.PointID) bool { return r.IsContested(id.Generation) })
+	all = append(all, r.Points...)
+	slices.SortFunc(all, meta.PointID.Compare)
+	all = slices.Compact(all)
 	var pairedIn int64 // the generation
-	for i, id := range slices.Backward(r.Points) {
-		if i == len(r.Points)-1 || r.Points[i+1].Generation != id.Generation {
+	for i, id := range slices.Backward(all) {
+		if i == len(all)-1 || all[i+1].Generation != id.Generation {
 			last = append(last, id)
 		}
-		if i > 0 && pairedIn != id.Generation && r.Points[i-1].Generation == id.Generation && r.Points[i-1].Number == id.Number {
-			last, pairedIn = append(last, id, r.Points[i-1]), id.Generation
+		if i > 0 && pairedIn != id.Generation && all[i-1].Generation == id.Generation && all[i-1].Number == id.Number {
+			last, pairedIn = append(last, id, all[i-1]), id.Generation
 		}
 	}
 	return slices.DeleteFunc(slices.Compact(last), func(id meta.PointID) bool { return slices.Contains(r.Judged, id) })
+}
+
+// UnjudgedBefore are those of them that the owner of a generation has adopted, as when the store has hidden them from its claim.
+func (r Roll) UnjudgedBefore(generation int64) []meta.PointID {
+	return slices.DeleteFunc(r.Unjudged(), func(id meta.PointID) bool { return id.Generation >= generation })
+}
+
+// Cleared is a horizon that the names alone show, or zero. A later owner has deleted the point that it had judged, with all before.
+// So the rest of that generation has expired, too: the store has hidden it.
+func (r Roll) Cleared() meta.PointID {
+	if len(r.Points) == 0 || r.Points[0].Generation == r.Generation() {
+		return meta.PointID{}
+	}
+	oldest := r.Points[0]
+	next := meta.PointID{Generation: oldest.Generation + 1}
+	n, _ := slices.BinarySearchFunc(r.Judged, next, meta.PointID.Compare)
+	if n == 0 || r.Judged[n-1].Generation != oldest.Generation || r.Judged[n-1].Compare(oldest) >= 0 {
+		return meta.PointID{}
+	}
+	return next
 }
 
 // Ownership judges a cluster that believes to be the owner. A clone of its machines does, too, and shows only by its points.

@@ -3,6 +3,7 @@ package catalog_test
 import (
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 
 	"holdfast/internal/copying/catalog"
@@ -20,5 +21,18 @@ func TestRoll_TheLastPointOfEachHistoryIsToBeJudged(t *testing.T) {
 	}
 	if got := fmt.Sprint(catalog.RollOf(names).Unjudged()); got != "[3-1-000000000001 2-3-000000000001 2-2-000000000002 2-2-000000000001]" {
 		t.Errorf("they are %s", got)
+	}
+}
+
+func TestRoll_AJudgedPointStandsForTheEarlierOnesAlsoWhenItIsGone(t *testing.T) {
+	for names, want := range map[string]string{
+		"1-3-000000000001.point 1-4-000000000001.judged":                           "[]",
+		"1-5-000000000001.point 1-4-000000000001.judged":                           "[1-5-000000000001]",
+		"1-4-000000000002.point 1-4-000000000001.judged":                           "[1-4-000000000002]",
+		"1-3-000000000002.point 1-4-000000000001.judged 1-0-000000000009.conflict": "[1-3-000000000002]",
+	} {
+		if got := fmt.Sprint(catalog.RollOf(strings.Fields(names)).Unjudged()); got != want {
+			t.Errorf("of %s, they are %s", names, got)
+		}
 	}
 }

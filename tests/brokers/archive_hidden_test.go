@@ -1,0 +1,152 @@
+package brokers_test
+
+import (
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/internal/config"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/ops/backups"
+	"holdfast/internal/platform/vfs"
+)
+
+// heir has claimed an archive whose store hides the only point with the offsets 6 to 8 of orders.
+type heir struct {
+	vault
+	hidden string
+	want   []string // the records of that point
+	show   func()
+}
+
+func newHeir(t *testing.T) (h heir) {
+	v := startVault(t, 1)
+	v.threeLots()
+	h.hidden, h.want = v.reading().Sound, v.records("orders")
+	v.stopAll()
+	h.show = v.takeAway(h.hidden + ".point")
+	h.vault = v.another(1)
+	h.awaitRestore(h.beginRestore(restoreOrders))
+	h.call(claimCall)
+	h.soundPoint()
+	return h
+}
+
+// expireAdopted returns when the points that the claim has seen are deleted.
+func (h heir) expireAdopted() {
+	h.setForAll(config.ArchiveHistoryKey, "0")
+	h.eventually("the adopted points go", func() bool { return strings.HasPrefix(h.listed()[0].Point, "2-") })
+}
+
+func (v vault) awaitSaid(texts ...string) {
+	v.t.Helper()
+	v.eventually(fmt.Sprintf("health says %q", texts), func() bool {
+		return slices.ContainsFunc(backups.Troubles(v.state()), func(t backups.Trouble) bool {
+			return !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(t.Text+t.Cure, text) })
+		})
+	})
+}
+
+func (v vault) wantExpired(who, point string) {
+	v.t.Helper()
+	if p := v.listed()[0]; p.Point != point || backups.StateText(p.Head, p.Proof) != "expired" {
+		v.t.Errorf("%s lists %s as %s", who, p.Point, backups.StateText(p.Head, p.Proof))
+	}
+	shown := v.call(archivecall.Call{Kind: archivecall.Show, Choice: archivecall.Choice{Point: point}})
+	if state := backups.StateText(*shown.Point, shown.Proof); state != "expired" {
+		v.t.Errorf("%s shows %s as %s", who, point, state)
+	}
+}
+
+func TestHidden_APointThatAppearsAfterTheFirstExpiryStaysUntilItIsJudged(t *testing.T) {
+	for name, cure := range map[string]func(h heir){
+		"restored": func(h heir) { h.wantRestored("orders", h.hidden, h.want) },
+		"given up": func(h heir) { h.call(forcedClaim) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				h := newHeir(t)
+				h.expireAdopted()
+				h.show()
+				h.setForAll(config.ArchiveIntervalKey, "5000")
+				<-time.After(2 * time.Minute)
+				if len(h.stored(h.hidden+".point")) == 0 {
+					t.Fatal("the only point with the offsets 6 to 8 is deleted")
+				}
+				if notes := h.damage(h.hidden); len(notes) > 0 {
+					t.Errorf("its objects are deleted: %+v", notes)
+				}
+				if points := h.stored(".point"); len(points) > 6 {
+					t.Errorf("the owner's own points stay, too: %q", points)
+				}
+				h.awaitSaid(h.hidden, "offsets 6 to 8", "archive claim --force")
+				h.wantFailure(claimCall, archivecall.Refused, "offsets 6 to 8")
+				cure(h)
+				h.eventually("it is deleted", func() bool { return len(h.stored(h.hidden+".point")) == 0 })
+				h.awaitNoTrouble()
+			})
+		})
+	}
+}
+
+func TestHidden_APointThatIsListedAndCannotBeReadKeepsItsObjects(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		h := newHeir(t)
+		h.expireAdopted()
+		h.show()
+		heal := h.store.Inject(vfs.Fault{Op: vfs.OpOpen, Path: h.hidden + ".point", Err: fs.ErrNotExist})
+		h.setForAll(config.ArchiveIntervalKey, "5000")
+		<-time.After(2 * time.Minute)
+		heal()
+		h.wantRestored("orders", h.hidden, h.want)
+	})
+}
+
+func TestHidden_APointWhoseObjectsWentMeanwhileIsNamedAndNeverComplete(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		h := newHeir(t)
+		old := h.stored(".chunk")
+		h.expireAdopted()
+		h.setForAll(config.ArchiveIntervalKey, "5000")
+		h.eventually("the adopted chunks go", func() bool { return len(h.stored(".chunk")) == len(old)-3 })
+		h.show()
+		other := h.anotherOn("third", 1)
+		h.wantExpired("the owner", h.hidden)
+		other.wantExpired("another cluster", h.hidden)
+		h.awaitSaid(h.hidden, "have left the store", "archive claim --force")
+		h.stopAll()
+		other.awaitRestore(other.beginRestore(restoreOrders))
+		other.call(claimCall)
+		other.soundPoint()
+		other.wantExpired("the next owner", h.hidden)
+		other.setForAll(config.ArchiveIntervalKey, "5000")
+		other.setForAll(config.ArchiveHistoryKey, "0")
+		other.awaitSaid(h.hidden, "have left the store", "archive claim --force")
+		other.call(forcedClaim)
+		other.eventually("it is deleted", func() bool { return len(h.stored(h.hidden+".point")) == 0 })
+	})
+}
+
+// The owner may sweep before its next point tells others of the expiry.
+func TestHidden_OtherClustersKnowAtOnceThatItHasExpired(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		h := newHeir(t)
+		h.expireAdopted()
+		h.show()
+		h.anotherOn("third", 1).wantExpired("another cluster", h.hidden)
+	})
+}
+
+func TestHidden_APointIsNamedAlsoWhileNoOtherExpires(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		h := newHeir(t)
+		h.expireAdopted()
+		h.setForAll(config.ArchiveHistoryKey, "600000")
+		h.setForAll(config.ArchiveIntervalKey, "60000")
+		h.show()
+		h.awaitSaid(h.hidden, "archive claim --force")
+	})
+}
