@@ -39,7 +39,7 @@ const (
 	TellGroups Kind = "groups"     // Number, a partition of __consumer_offsets: Groups
 	Reach      Kind = "reach"      // Number of the point, Wants
 	CheckHere  Kind = "check-here" // Choice.Archive, Witness: Checks
-	ReadHere   Kind = "read-here"  // Choice with the newest point, Jobs: Outcomes
+	ReadHere   Kind = "read-here"  // Choice with the newest point, Jobs, NextRestore: Outcomes
 	Compare    Kind = "compare"    // Samples: Compared
 	PointHere  Kind = "point-here" // as Point
 )
@@ -82,6 +82,8 @@ type Call struct {
 	Jobs     []Job           `json:"jobs,omitzero"`
 	Samples  []Sample        `json:"samples,omitzero"`
 	Ticket   Ticket          `json:"ticket,omitzero"`
+	// NextRestore is the number of the first restore that the sender does not know. The Jobs pause when that begins; 0: never.
+	NextRestore int64 `json:"next_restore,omitzero"`
 
 	Throttling Throttling `json:"throttling,omitzero"`
 	Shorter    Shorter    `json:"shorter,omitzero"`

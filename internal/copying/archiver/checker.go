@@ -55,6 +55,7 @@ type checking struct {
 	looked          looked  // zero: no point was looked at
 	unanswered      []int64 // points that were tried before they counted as stored
 	rounds          int
+	yielding        yielding
 
 	// rechecked is the flaw that was tried last, and recheckAt when the next are.
 	rechecked meta.FlawKey

@@ -111,8 +111,7 @@ func (c *checking) readers(image *meta.Image) (ids []kafka.BrokerID) {
 }
 
 // round fails only if no job gets on. What one broker cannot read goes to another in the next.
-func (c *checking) round(ctx context.Context, w *walker) error {
-	image := c.image()
+func (c *checking) round(ctx context.Context, image *meta.Image, w *walker) error {
 	readers := c.readers(image)
 	w.handOut(min(jobsEach*len(readers), meta.PlacesMax))
 	outcomes := c.spread(ctx, image, readers, w)
@@ -167,7 +166,8 @@ func (c *checking) spread(ctx context.Context, image *meta.Image, readers []kafk
 	witness, err := c.witness(ctx, image, w.Point)
 	outcomes := make([]archivecall.Outcome, len(w.step.open))
 	sideBySide(shares, func(to kafka.BrokerID, share []int) {
-		call := archivecall.Call{Kind: archivecall.ReadHere, Choice: archivecall.Choice{Archive: c.a.ID, Point: witness.String()}}
+		call := archivecall.Call{Kind: archivecall.ReadHere, Choice: archivecall.Choice{Archive: c.a.ID, Point: witness.String()},
+			NextRestore: nextRestore(image)}
 		for _, i := range share {
 			call.Jobs = append(call.Jobs, withFlawed(image, w.step.open[i].Job))
 		}

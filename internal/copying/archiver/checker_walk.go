@@ -38,7 +38,7 @@ func (c *checking) readNew(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	c.s.checkers.isReadingBack.Store(true)
-	return true, c.goOn(ctx, &c.readBack)
+	return c.goOn(ctx, &c.readBack)
 }
 
 // readOld has one round scrubbed, unless a new point waits.
@@ -48,7 +48,7 @@ func (c *checking) readOld(ctx context.Context) (bool, error) {
 	}
 	image := c.image()
 	if c.aimScrub(image); c.scrub.Stage != meta.Rests {
-		return true, c.goOn(ctx, &c.scrub)
+		return c.goOn(ctx, &c.scrub)
 	}
 	if noted := image.Walk(meta.Scrub); noted.Proven < c.scrub.Proven {
 		return false, c.note(ctx, &c.scrub, meta.PointID{})
@@ -221,18 +221,25 @@ func (c *checking) neighbour(image *meta.Image, w *walker) (meta.PointID, bool) 
 	return c.later(image, w.Point)
 }
 
-func (c *checking) goOn(ctx context.Context, w *walker) error {
-	if w.step == nil {
+// goOn reports whether it has done anything, which it has unless it waits for a restore.
+func (c *checking) goOn(ctx context.Context, w *walker) (bool, error) {
+	image := c.image()
+	switch {
+	case w.step == nil:
 		w.notedAt = c.s.now()
-		return c.makeStep(ctx, w)
+		return true, c.makeStep(ctx, w)
+	case len(w.step.open)+len(w.step.waiting) == 0:
+		return true, c.endStep(ctx, w)
+	case !c.yielding.mayRead(image, c.s.now(), c.s.o.Broker.Settings().Archive.Interval):
+		return false, nil
 	}
-	if len(w.step.open)+len(w.step.waiting) > 0 {
-		err := c.round(ctx, w)
-		if err != nil || c.s.now().Sub(w.notedAt) < noteWalkEvery {
-			return err
-		}
-		return c.note(ctx, w, meta.PointID{})
+	if err := c.round(ctx, image, w); err != nil || c.s.now().Sub(w.notedAt) < noteWalkEvery {
+		return true, err
 	}
+	return true, c.note(ctx, w, meta.PointID{})
+}
+
+func (c *checking) endStep(ctx context.Context, w *walker) error {
 	through := *w
 	if w.Of == meta.Scrub {
 		c.passScrubbed(c.image())

@@ -35,6 +35,7 @@
 //	readback.go  its manifests are in the controller's store
 //	checker*.go  the controller has the objects of all points read: walks, their steps, and what becomes of flaws
 //	reader.go    a broker reads them, within its budget
+//	yield.go     the reading takes turns with restores
 //	audit.go     a leader compares its manifests with a listing
 //	flaws.go     damage is recorded
 //	proof.go     what was read and found, for people
@@ -44,7 +45,7 @@
 //	mend.go      a lost marker or claim is put back
 //	held.go      which topics of a point a claiming cluster has
 //	compare.go   whether it has the same records at their ends
-//	adopted.go   points that a claim has not seen are judged before they expire
+//	adopted.go   points that a claim has not seen are judged before they expire or are deleted
 //	history.go   what a shorter history deletes
 //	calls.go     what commands and other brokers ask
 //	readings.go  those that read a slow store for longer than a request lasts

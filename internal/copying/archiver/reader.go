@@ -2,6 +2,7 @@ package archiver
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,6 +20,8 @@ const (
 	// of a broker that is gone.
 	errandWait = 4 * time.Second
 )
+
+var errYielded = errors.New("a restore has begun")
 
 // reader reads objects back for the controller, within this broker's budget.
 type reader struct {
@@ -43,8 +46,16 @@ func (r *reader) run(ctx context.Context, call archivecall.Call) ([]archivecall.
 	} else if err != nil {
 		return nil, err
 	}
+	ctx, cancel := r.untilRestore(ctx, call.NextRestore)
+	defer cancel()
 	began := r.s.now()
-	return a.ReadBack(ctx, call.Jobs, func() bool { return r.s.now().Sub(began) < errandFor }), nil
+	outcomes := a.ReadBack(ctx, call.Jobs, func() bool { return r.s.now().Sub(began) < errandFor })
+	if errors.Is(context.Cause(ctx), errYielded) { // each job goes on later, where it has stopped
+		for i := range outcomes {
+			outcomes[i].Error = nil
+		}
+	}
+	return outcomes, nil
 }
 
 // archive is one whose reads keep to the budget.

@@ -79,6 +79,20 @@ func (all *readings) start(ctx context.Context, call archivecall.Call) *reading 
 	return r
 }
 
+// untilRestore ends with errYielded once the restore with a number has begun. On a thin link, the reads that are under way would
+// take minutes from it. An older controller sends 0: it would ask again at once.
+func (r *reader) untilRestore(ctx context.Context, number int64) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	go func() {
+		for number != 0 && r.s.wait(ctx, yieldWithin, nil) {
+			if nextRestore(r.s.o.Quorum.Image()) > number {
+				cancel(errYielded)
+			}
+		}
+	}()
+	return ctx, func() { cancel(nil) }
+}
+
 // sideBySide calls do for each key, and returns when all are through.
 func sideBySide[K comparable, V any](all map[K]V, do func(K, V)) {
 	var group sync.WaitGroup

@@ -12,6 +12,9 @@ import (
 const readFaster = "If the store works, raise archive.read.bytes.per.second or archive.read.requests.per.second with " +
 	"`holdfast cluster config set`."
 
+const endRestore = "While a restore runs, backups are read for only a fifth of the time. If `holdfast archive status` shows that " +
+	"the restore is stuck, mend or cancel it."
+
 // ofReading has what reading back and scrubbing have found, and whether they keep up.
 func ofReading(s archivecall.Status) (all []Trouble) {
 	r := s.Reading
@@ -21,17 +24,23 @@ func ofReading(s archivecall.Status) (all []Trouble) {
 	if r.Flaws > 0 || r.Uncounted {
 		all = append(all, ofDamage(r))
 	}
+	cure := readFaster
+	if s.Restoring > 0 && (r.Unread > 0 || r.Scrubs != "") {
+		cure = endRestore
+		all = append(all, Trouble{Severity: trouble.Passing, Cause: Yielding, Cure: "They go on in full when it has ended.",
+			Text: "reading back and scrubbing take turns with a restore"})
+	}
 	if age := s.SoundExposure(); age > s.SoundAgeMax() && r.Unread > 0 {
 		text := fmt.Sprintf("the newest sound restore point began %s ago", ageText(age))
 		if r.Sound == "" {
 			text = "no restore point is sound"
 		}
-		all = append(all, Trouble{Severity: trouble.Warning, Cause: Unread, Cure: readFaster,
+		all = append(all, Trouble{Severity: trouble.Warning, Cause: Unread, Cure: cure,
 			Text: fmt.Sprintf("%s: %s not read back, and %d%% of %s are", text, plural(r.Unread, "point is", "points are"),
 				r.NextPercent, r.Next)})
 	}
 	if r.ProvenAge > r.ProvenAgeMax() {
-		all = append(all, Trouble{Severity: trouble.Warning, Cause: Unscrubbed, Cure: readFaster,
+		all = append(all, Trouble{Severity: trouble.Warning, Cause: Unscrubbed, Cure: cure,
 			Text: fmt.Sprintf("some objects of the archive have not been read for %s", ageText(r.ProvenAge))})
 	}
 	if w := s.Watch; w != nil && w.ReadTrouble != nil {

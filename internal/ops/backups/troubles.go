@@ -25,6 +25,7 @@ const (
 	Restoring   objects.Cause = "restoring"
 	Unread      objects.Cause = "unread"
 	Unscrubbed  objects.Cause = "unscrubbed"
+	Yielding    objects.Cause = "yielding"
 	Damaged     objects.Cause = "damaged"
 )
 

@@ -1,0 +1,94 @@
+package brokers_test
+
+import (
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"holdfast/internal/config"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/ops/backups"
+	"holdfast/internal/ops/trouble"
+	"holdfast/internal/platform/vfs"
+)
+
+// beginLongRestore starts one that its throttle keeps running.
+func (v vault) beginLongRestore() int64 {
+	call := restoreAs("orders", "copy", "")
+	call.Restore.Throttle = new(int64(1))
+	return v.beginRestore(call)
+}
+
+func (v vault) readRequests() (n int64) {
+	for _, w := range v.state().Brokers {
+		n += w.ReadRequests
+	}
+	return n
+}
+
+func TestYield_ReadingBackWaitsForARestoreButNotForEver(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 3)
+		h := v.backUpOrders()
+		v.beginRestore(restoreAs("orders", "copy", h.point)) // it is stuck
+		v.topic("other", 3)
+		for lot := range 2 {
+			v.produce(v.admin, "other", 0, lot, lot+1)
+			v.anyPoint()
+			if <-time.After(time.Minute); v.reading().Unread == 0 {
+				t.Fatal("a point is read back beside the restore")
+			}
+			v.awaitTrouble(backups.Yielding, trouble.Passing)
+			v.eventually("the point is read back", func() bool { return v.reading().Unread == 0 })
+			<-time.After(time.Minute)
+		}
+		if v.state().Restoring != 1 {
+			t.Error("the restore has ended")
+		}
+	})
+}
+
+func TestYield_AScrubWaitsUntilTheRestoreEnds(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1, config.ArchiveScrubKey, "5000")
+		v.threeLots()
+		number := v.beginLongRestore()
+		<-time.After(20 * time.Second)
+		before := v.readRequests()
+		if <-time.After(time.Minute); v.readRequests() != before || v.state().Restoring != 1 {
+			t.Fatalf("%d requests beside %d restore(s)", v.readRequests()-before, v.state().Restoring)
+		}
+		v.awaitSaid("have not been read", "restore")
+		v.call(archivecall.Call{Kind: archivecall.Finish, Number: number})
+		if <-time.After(5 * time.Second); v.readRequests() == before {
+			t.Error("the scrub still waits")
+		}
+	})
+}
+
+// On a thin link, the reads that are under way take minutes.
+func TestYield_ARestoreEndsTheReadsThatAreUnderWay(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.threeLots()
+		var isReading atomic.Bool
+		v.store.SetLatency(v.world.Clock, func(op vfs.Op, name string, _ int) time.Duration {
+			if op == vfs.OpRead && strings.Contains(name, ".chunk") && !isReading.Swap(true) {
+				return 10 * time.Second
+			}
+			return 0
+		})
+		v.produce(v.admin, "orders", 0, 9, 12)
+		point := v.point().Point
+		v.eventually("its chunk is being read", isReading.Load)
+		number := v.beginLongRestore()
+		for range 20 {
+			if <-time.After(time.Second); v.reading().Sound == point || v.reading().Flaws > 0 || v.state().Watch.ReadTrouble != nil {
+				t.Fatalf("the read has gone on, or has failed: %+v, %v", v.reading(), v.state().Watch.ReadTrouble)
+			}
+		}
+		v.call(archivecall.Call{Kind: archivecall.Finish, Number: number})
+		v.eventually("the point is sound", func() bool { return v.reading().Sound == point })
+	})
+}
