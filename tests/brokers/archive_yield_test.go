@@ -92,3 +92,20 @@ func TestYield_ARestoreEndsTheReadsThatAreUnderWay(t *testing.T) {
 		v.eventually("the point is sound", func() bool { return v.reading().Sound == point })
 	})
 }
+
+func TestRestore_ReadsEachChunkOnce(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.threeLots()
+		var reads atomic.Int64
+		v.store.SetLatency(v.world.Clock, func(op vfs.Op, name string, _ int) time.Duration {
+			if op == vfs.OpRead && strings.Contains(name, ".chunk") {
+				reads.Add(1)
+			}
+			return 0
+		})
+		if v.wantRestored("orders", "", v.records("orders")); reads.Load() != 3 {
+			t.Errorf("3 chunks took %d reads", reads.Load())
+		}
+	})
+}

@@ -99,9 +99,16 @@ type lane struct {
 	step    int // the bytes that one read may have beyond a block
 	cursors map[kafka.TopicIDPartition]*archive.Cursor
 	resting map[kafka.TopicIDPartition]rest
+	// spare is what the last fetch has read, if that was a whole one. A mirror only checks its end by that, and asks for the same again.
+	spare map[place]archive.Piece
 
 	hasExpired bool // the point, when it last looked
 	lookedAt   time.Time
+}
+
+type place struct {
+	id   kafka.TopicIDPartition
+	from kafka.Offset
 }
 
 // orExpired lists the points at most once in fetchFor, however many partitions miss an object.
@@ -168,6 +175,8 @@ func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) 
 	if f.Scope != mirror.Aside { // that has only one of the partitions
 		l.endRests(point, f.Wants)
 	}
+	spare := l.spare
+	l.spare = map[place]archive.Piece{}
 	room, began, first, isIdle := f.MaxBytes, now.Now(), l.turn, f.Scope == mirror.Changes
 	for n := range f.Wants {
 		i := (first + n) % len(f.Wants)
@@ -178,7 +187,11 @@ func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) 
 		answer.Error = l.resting[idOf(w)].why
 		for from := w.From; answer.Error == nil && !answer.OutOfRange && from < part.To && room > 0 && now.Since(began) < fetchFor; {
 			asked := now.Now()
-			piece, err := l.readPiece(ctx, l.cursor(point, w), from, room)
+			var err error
+			piece, isRead := spare[place{idOf(w), from}]
+			if !isRead {
+				piece, err = l.readPiece(ctx, l.cursor(point, w), from, room)
+			}
 			if archive.IsDamage(err) {
 				took := now.Since(asked)
 				l.s.o.Damaged(ctx, Damage{l.restore.Origin, point.topics[w.ID], w.Partition, err})
@@ -191,6 +204,9 @@ func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) 
 			}
 			if err != nil {
 				return mirror.Reply{}, errorOf(err)
+			}
+			if f.Scope == mirror.Whole {
+				l.spare[place{idOf(w), from}] = piece
 			}
 			answer.Batches = join(answer.Batches, piece.Batches)
 			from, room, l.turn = piece.End, room-max(len(piece.Batches), catalog.BlockBytes/16), i+1
