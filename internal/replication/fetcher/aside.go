@@ -36,7 +36,8 @@ func (s *aside) next(now time.Time) (*Ask, time.Duration) {
 	if wait, ok := s.compose(now); !ok {
 		return nil, wait
 	}
-	s.ask = Ask{Call: peer.Call{Key: wire.KeyFetch, Version: fetchVersion, Request: &s.request, Response: &s.response}, Limit: callMax}
+	s.ask = Ask{Call: peer.Call{Key: wire.KeyFetch, Version: fetchVersion, Request: &s.request, Response: &s.response}, Limit: callMax,
+		Bytes: int(s.request.MaxBytes)}
 	return &s.ask, 0
 }
 
@@ -70,7 +71,7 @@ func (s *aside) compose(now time.Time) (wait time.Duration, ok bool) {
 	s.request.Default() // no session, and no wait
 	s.request.ReplicaState = wire.FetchRequestReplicaState{ID: int32(l.f.o.Self), Epoch: int64(broker)}
 	l.f.o.tellDisk(&s.request)
-	s.request.MaxBytes = asideResponseBytes
+	s.request.MaxBytes = int32(min(asideResponseBytes, l.f.budget.own()))
 	s.request.Topics = appendTopics(topics, s.list, min(asidePartitionBytes, l.f.o.PartitionBytes))
 	return 0, true
 }
@@ -94,6 +95,7 @@ func (s *aside) take(err error) time.Duration {
 	l.noteAside(s.answers)
 	s.giveBack()
 	clear(s.answers)
+	dropRecords(&s.response)
 	l.session.wake()
 	return 0
 }

@@ -1,6 +1,10 @@
 package fetcher
 
-import "context"
+import (
+	"context"
+
+	"holdfast/internal/protocol/wire"
+)
 
 // buffer is where answers are read into, again and again.
 type buffer struct {
@@ -14,6 +18,8 @@ const (
 	// it at most.
 	bufferKeep = 1 << 20
 	bufferIdle = 256
+	// bufferHeads is room for all of an answer but its records.
+	bufferHeads = 64 << 10
 )
 
 // call sends a request, whose answer is read into the buffer, and waits for it.
@@ -21,10 +27,27 @@ func (u *buffer) call(ctx context.Context, to Client, ask *Ask) error {
 	ctx, cancel := context.WithTimeout(ctx, ask.Limit)
 	defer cancel()
 	q := ask.Call
+	u.fit(ask.Bytes + bufferHeads)
 	q.Buffer = u.take()
 	err := to.Call(ctx, &q)
 	u.give(q.Buffer)
 	return err
+}
+
+// fit lets a buffer go that is larger than its lane may use now.
+func (u *buffer) fit(most int) {
+	if cap(u.b) > most {
+		u.b = nil
+	}
+}
+
+// dropRecords ends the references to the buffer of a response that is used again. They would keep one that has gone.
+func dropRecords(r *wire.FetchResponse) {
+	for _, t := range r.Topics {
+		for i := range t.Partitions {
+			t.Partitions[i].RecordBatches = nil
+		}
+	}
 }
 
 func (u *buffer) take() []byte {

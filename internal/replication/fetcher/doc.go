@@ -22,6 +22,7 @@
 //     (decisions/0008). After a loss of a connection everything is told again.
 //  5. The first answer in an epoch is always one that the leader has spelled out: a
 //     partition that enters an epoch, or was cut, is new to its session.
+//  6. The answers of all leaders share one budget of memory (budget.go).
 //
 // # Lanes
 //
@@ -33,7 +34,7 @@
 //
 // # Lock order
 //
-// Fetcher.mu, then leader.mu, then the partitions' own. None is held across a wait.
+// Fetcher.mu, then leader.mu, then budget.mu or the partitions' own. None is held across a wait.
 //
 // session.go has the fetch that is always at work, and aside.go those beside it. copy.go gets a piece of a partition from any replica.
 // touch.go tells partitions that their leader is not heard any more.

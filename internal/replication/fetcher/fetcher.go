@@ -57,7 +57,7 @@ type Options struct {
 	// Wait is how long a leader may hold a fetch that has nothing to tell.
 	Wait time.Duration
 	// PartitionBytes and ResponseBytes bound what is asked of one partition, and of
-	// all, at once. A larger batch comes whole.
+	// all, at once. Each of many leaders is asked for less. A larger batch comes whole.
 	PartitionBytes, ResponseBytes int
 }
 
@@ -86,6 +86,7 @@ type Fetcher struct {
 	driver Driver
 	group  sync.WaitGroup // of the goroutines, where it has some
 	stats  Stats
+	budget budget
 
 	mu struct {
 		sync.Mutex
@@ -132,6 +133,7 @@ func (f *Fetcher) Follow(p *partition.Partition, from kafka.BrokerID) {
 			lane.wake = f.driver.Drive(lane)
 		}
 		f.mu.leaders[from] = l
+		f.budget.countLeaders(len(f.mu.leaders))
 	}
 	n := &follower{p: p, id: p.ID(), leader: l, place: waiting}
 	f.mu.followers[n.id] = n
@@ -153,6 +155,8 @@ func (f *Fetcher) dropLocked(old *follower) {
 	if old.leader.remove(old) == 0 {
 		delete(f.mu.leaders, old.leader.id)
 		old.leader.cancel()
+		f.budget.countLeaders(len(f.mu.leaders))
+		old.leader.repay()
 	}
 }
 

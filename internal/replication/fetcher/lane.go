@@ -34,6 +34,8 @@ type Ask struct {
 	// Parks says that the leader may hold the request back, and with it whatever comes
 	// after it on the same connection.
 	Parks bool
+	// Bytes is how many bytes of records it asks for at most.
+	Bytes int
 }
 
 // Driver runs lanes. The real one has a goroutine for each; the seeded world has none.

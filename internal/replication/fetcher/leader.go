@@ -91,6 +91,7 @@ type leader struct {
 		cuts      []cut
 		cutters   int
 		touch     touch
+		loan      loan
 		err       error // of the last fetch
 	}
 }
@@ -108,6 +109,13 @@ func newLeader(f *Fetcher, id kafka.BrokerID) *leader {
 }
 
 func (l *leader) clock() clock.Clock { return l.f.o.Clock }
+
+// repay ends the loan of a session that asks nothing.
+func (l *leader) repay() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.f.budget.repay(&l.mu.loan)
+}
 
 // pokeLanes wakes who fetches: somebody waits to be fetched.
 func (l *leader) pokeLanes() {

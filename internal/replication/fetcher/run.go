@@ -19,7 +19,7 @@ func New(o Options) *Fetcher {
 	if o.ResponseBytes <= 0 {
 		o.ResponseBytes = responseBytesDefault
 	}
-	f := &Fetcher{o: o}
+	f := &Fetcher{o: o, budget: budget{total: budgetDefault}}
 	if f.driver = o.Driver; f.driver == nil {
 		f.driver = &goroutines{o: &f.o, group: &f.group}
 	}
@@ -75,6 +75,7 @@ func (d *goroutines) run(a *Lane, woken chan struct{}) {
 	for !a.Over() {
 		ask, rest := a.Next()
 		if ask == nil {
+			u.fit(bufferFirst)
 			_ = clock.Wait(ctx, d.o.Clock, rest, woken) // the loop looks whether it is over
 			continue
 		}

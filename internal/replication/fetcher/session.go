@@ -55,11 +55,13 @@ type session struct {
 // next implements steps.
 func (s *session) next(now time.Time) (*Ask, time.Duration) {
 	if wait, ok := s.compose(now); !ok {
+		s.read = 0
+		s.l.repay()
 		return nil, wait
 	}
 	s.began, s.read = now, 0
 	s.ask = Ask{Call: peer.Call{Key: wire.KeyFetch, Version: fetchVersion, Request: &s.request, Response: &s.response, Here: true},
-		Limit: s.l.f.o.Wait + callMax, Parks: true}
+		Limit: s.l.f.o.Wait + callMax, Parks: true, Bytes: int(s.request.MaxBytes)}
 	return &s.ask, 0
 }
 
@@ -246,7 +248,7 @@ func (s *session) encodeLocked(whole bool, broker kafka.BrokerEpoch) {
 	topics, forgotten := q.Topics[:0], q.ForgottenTopics[:0]
 	q.Default()
 	q.ReplicaState = wire.FetchRequestReplicaState{ID: int32(o.Self), Epoch: int64(broker)}
-	q.MinBytes, q.MaxBytes = 1, int32(o.ResponseBytes)
+	q.MinBytes, q.MaxBytes = 1, int32(s.l.f.budget.renew(&s.l.mu.loan, s.read, o.ResponseBytes))
 	q.SessionID, q.SessionEpoch, q.TakesPushes = s.id, s.epoch, o.TakesPushes
 	o.tellDisk(q)
 	slices.SortFunc(s.list, byID)
@@ -350,6 +352,7 @@ func (s *session) settle(code kafka.ErrorCode, err error) bool {
 	l.reportLater(early)
 	l.noteSession(s.answers)
 	clear(s.answers)
+	dropRecords(&s.response)
 	s.flush()
 	return true
 }

@@ -208,12 +208,22 @@ type incoming struct {
 	out      []byte        // the turn's
 }
 
+// A stream's buffer grows when a read fills it: most of many leaders push little.
+const (
+	inFirst = 16 << 10
+	inMost  = pieceHead + recordsMax
+)
+
 func (l *incoming) listen() error {
-	in, have := make([]byte, pieceHead+recordsMax), 0
+	in, have := make([]byte, inFirst), 0
 	for {
 		n, unread := l.nc.Read(in[have:])
 		used, taken, err := l.receiver.Take(in[:have+n])
-		have = copy(in, in[used:have+n])
+		rest := in[used : have+n]
+		if have+n == len(in) && len(in) < inMost {
+			in = make([]byte, min(4*len(in), inMost))
+		}
+		have = copy(in, rest)
 		l.s.taken.Add(int64(taken))
 		switch {
 		case taken > 0 && have == 0:
