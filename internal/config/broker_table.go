@@ -196,9 +196,10 @@ var brokerClusterTable = []Key{
 	{Name: "ready.in.sync.wait.ms", Type: Long, Default: "600000", Rule: between(0, 86_400_000), Importance: Medium,
 		Doc: "How long after its start a broker stays not ready (/readyz) while its replicas are not in sync, so that a rolling restart never stops the second copy. After that it is ready anyway, and says what is missing. 0 disables this."},
 	{Name: "auto.leader.rebalance.enable", Type: Bool, Default: "true", Importance: Medium,
-		Doc: "Whether leaders move back to the preferred replicas once every broker and replica is healthy again."},
+		Doc: "Whether leaders move back to the preferred replicas once all replicas of their partitions are in sync."},
 	{Name: "leader.imbalance.check.interval.seconds", Type: Long, Default: "300", Rule: atLeast(1), Most: 86_400, Importance: Medium,
-		Doc: "How often leaders move back to the preferred replicas, a few at a time. Partitions of __consumer_offsets do so when no group in them is rebalancing."},
+		Doc: "How often all leaders move back to the preferred replicas. They also do 30 s after a broker has come back, once in an " +
+			"interval for each broker. Partitions of __consumer_offsets wait until no group in them is rebalancing."},
 }
 
 // PartitionsMax is the largest number of partitions of one topic.

@@ -107,7 +107,8 @@ type EnsureReplication struct {
 // sync in a partition whose ISR holds every replica, and only while every
 // registered broker is live and every partition has a leader. At most Max move;
 // 0 means MovesDefault. Asking again continues. Internal topics stay: only who leads them
-// knows when that disturbs nobody, and asks with ElectLeaders.
+// knows when that disturbs nobody, and asks with ElectLeaders. Only brokers of earlier
+// builds send it: these choose the partitions beside the quorum's loop, and name them in ElectLeaders.
 type BalanceLeaders struct {
 	Max int
 }

@@ -62,6 +62,13 @@ func inSyncOrELR(p meta.Partition) []kafka.BrokerID {
 	return append(slices.Clone(p.ISR), p.ELR...)
 }
 
+// CanReturn reports whether the leadership of a partition may move back to its preferred replica unasked.
+func CanReturn(image *meta.Image, p meta.Partition) bool {
+	preferred := image.Broker(p.Replicas[0])
+	return p.Leader != p.Replicas[0] && !p.IsReassigning() && len(p.ISR) == len(p.Replicas) && preferred != nil && preferred.IsLive() &&
+		!image.IsDemoted(preferred.ID)
+}
+
 func (c BalanceLeaders) decide(d *decision) (Reply, error) {
 	most := movesMax(c.Max)
 	for _, b := range d.image.Hosts() {
@@ -77,8 +84,7 @@ func (c BalanceLeaders) decide(d *decision) (Reply, error) {
 		if t.Name == offsetsTopic { // its leader chooses the moment
 			continue
 		}
-		if p.Leader == p.Replicas[0] || p.IsReassigning() || len(p.ISR) < len(p.Replicas) || len(away) == most ||
-			d.image.IsDemoted(p.Replicas[0]) {
+		if !CanReturn(d.image, p) || len(away) == most {
 			continue
 		}
 		away = append(away, func() {

@@ -59,10 +59,11 @@
 //	contacts.go   who was heard when, and whose session is over: a value
 //	death.go      proof of death, on both sides
 //	witness.go    what one broker has seen of the ends of others: a value
-//	upkeep.go     what the controller starts by itself: leaders, replication
+//	upkeep.go     what the controller starts by itself: relief of leaders, replication
 //	voters.go     the controller chooses who votes on metadata
 //	regrow.go     copies that are made again after a founding anew
-//	groups.go     partitions of groups go back to their preferred leaders
+//	balance.go    leaders move back to the preferred replicas
+//	homecoming.go when to look for those: a value
 //	recovery.go   partitions without a leader
 //	marks.go      high watermarks of partitions that others hold
 //	found.go      founding or joining a cluster

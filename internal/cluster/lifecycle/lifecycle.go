@@ -97,6 +97,7 @@ type Lifecycle struct {
 	Delays  Delays
 	Links   Links
 	Detours Detours
+	Balance Balance
 
 	o        Options
 	self     kafka.BrokerID
@@ -123,6 +124,7 @@ func New(o Options) *Lifecycle {
 	l.clocks.o = &l.o
 	l.Delays.l, l.Detours.l = l, l
 	l.Links.o, l.Links.kick, l.Links.mu.tracker = &l.o, signal(), reach.NewTracker(l.self)
+	l.Balance.l, l.Balance.changed = l, signal()
 	l.sessions.init()
 	l.deaths.init(signal)
 	l.marks.wanted = make(map[kafka.TopicIDPartition]time.Time)
@@ -160,6 +162,7 @@ func (l *Lifecycle) fail(err error) {
 
 // Changed tells that the metadata has moved on. It never waits.
 func (l *Lifecycle) Changed(delta meta.Delta, image *meta.Image) {
+	clock.Signal(l.Balance.changed)
 	if len(delta.Brokers()) == 0 {
 		return
 	}

@@ -45,7 +45,6 @@ type team struct {
 	fenced       map[kafka.BrokerID]time.Time // when
 	lie          func(seer, about kafka.BrokerID) (refused bool, ok bool)
 	cutOff, full map[kafka.BrokerID]bool
-	balanced     int // how often leaders were balanced
 	relieved     int // and moved away from full disks
 }
 
@@ -176,9 +175,6 @@ func (v view) Submit(ctx context.Context, c controller.Command) (controller.Repl
 	}
 	if m.leader == kafka.NoBroker {
 		return controller.Reply{}, &quorum.NotLeaderError{Leader: kafka.NoBroker}
-	}
-	if _, ok := c.(controller.BalanceLeaders); ok {
-		m.balanced++
 	}
 	if _, ok := c.(controller.RelieveLeaders); ok {
 		m.relieved++
@@ -355,39 +351,6 @@ func TestSessions_NewLeader(t *testing.T) {
 		}
 		if len(m.fencedAt()) != 1 {
 			t.Errorf("fenced: %v", m.fencedAt())
-		}
-	})
-}
-
-// TestUpkeep_AFullBrokerThatDied: leaders are not balanced while a disk is full. One
-// whose broker is gone keeps nobody from it.
-func TestUpkeep_AFullBrokerThatDied(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		m := newTeam(t, 1, 2, 3)
-		defer m.close()
-		balanced := func() int {
-			m.mu.Lock()
-			defer m.mu.Unlock()
-			before := m.balanced
-			m.mu.Unlock()
-			<-time.After(2 * config.Default().BalanceInterval)
-			m.mu.Lock()
-			return m.balanced - before
-		}
-		if balanced() == 0 {
-			t.Error("not balanced while all is well")
-		}
-		m.mu.Lock()
-		m.full[3] = true
-		m.mu.Unlock()
-		<-time.After(time.Second) // its next heartbeat
-		if n := balanced(); n > 0 {
-			t.Errorf("balanced %d times beside a full disk", n)
-		}
-		m.end(3)
-		<-time.After(5 * time.Second)
-		if balanced() == 0 {
-			t.Error("not balanced any more since the full broker died")
 		}
 	})
 }

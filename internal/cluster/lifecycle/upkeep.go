@@ -28,10 +28,9 @@ type relief struct {
 }
 
 // runUpkeep does what nobody asks for: replication of internal topics,
-// leaders that can move back or have no space, and partitions without a leader.
+// leaders that have no space, and partitions without a leader.
 func (l *Lifecycle) runUpkeep(ctx context.Context) {
-	balanced := l.o.Env.Clock.Now()
-	replicated := balanced
+	replicated := l.o.Env.Clock.Now()
 	var relieved relief
 	for l.pause(ctx, upkeepEvery, nil) {
 		image := l.o.Quorum.Image()
@@ -56,12 +55,6 @@ func (l *Lifecycle) runUpkeep(ctx context.Context) {
 		if now.Sub(replicated) >= min(replicateEvery, settings.BalanceInterval) {
 			replicated = now
 			l.try(ctx, "replication of the internal topics", controller.EnsureReplication{})
-		}
-		if now.Sub(balanced) >= settings.BalanceInterval {
-			balanced = now
-			if settings.BalanceLeaders && len(full) == 0 {
-				l.try(ctx, "balance of leaders", controller.BalanceLeaders{})
-			}
 		}
 	}
 }

@@ -1,0 +1,44 @@
+package lifecycle_test
+
+import (
+	"testing"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/lifecycle"
+	"holdfast/internal/protocol/kafka"
+)
+
+// TestHomecoming_ABrokerThatComesAndGoesWaits: each return of its leaders is followed by a fail-over.
+func TestHomecoming_ABrokerThatComesAndGoesWaits(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		m := newTeam(t, 1, 2, 3)
+		defer m.close()
+		const interval = 5 * time.Minute
+		var h lifecycle.Homecoming
+		here, now := view{m, 1}, time.Now()
+		present := here.Image()
+		m.end(3)
+		if _, err := here.Submit(t.Context(), controller.FenceBroker{Broker: 3, Epoch: m.broker(kafka.BrokerID(3)).Epoch}); err != nil {
+			t.Fatal(err)
+		}
+		absent := here.Image()
+		look := func(want time.Duration) {
+			t.Helper()
+			due := h.See(present, now, interval)
+			if due.Sub(now) != want {
+				t.Fatalf("the next look is due after %v, want %v", due.Sub(now), want)
+			}
+			now = due
+			h.Looked(present, now)
+		}
+		look(30 * time.Second) // any of them may have come back just before
+		h.See(absent, now, interval)
+		look(30 * time.Second)
+		h.See(absent, now, interval)
+		look(interval)
+		h.See(absent, now, interval)
+		look(30 * time.Second)
+		look(interval)
+	})
+}

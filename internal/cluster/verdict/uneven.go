@@ -1,0 +1,23 @@
+package verdict
+
+import (
+	"fmt"
+	"time"
+
+	"holdfast/internal/platform/shell"
+)
+
+// UnevenLeaders warns of a broker for which others have led lent of the partitions that prefer it, for so long.
+func UnevenLeaders(lent, preferred int, topic string, lasted time.Duration, isAutomatic bool) Check {
+	c := Check{Name: "uneven leaders", OK: true}
+	if lent == 0 {
+		return c
+	}
+	why := "They move back once all their replicas are in sync, and this broker has room and reaches them"
+	if !isAutomatic {
+		why = "auto.leader.rebalance.enable is false"
+	}
+	c.Reason = fmt.Sprintf("for %s, others have led %d of the %d partitions that prefer this broker. %s; `%s` moves those of a topic",
+		lasted.Round(time.Minute), lent, preferred, why, shell.Holdfast("topic elect", topic))
+	return c
+}
