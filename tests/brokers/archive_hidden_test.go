@@ -150,3 +150,25 @@ func TestHidden_APointIsNamedAlsoWhileNoOtherExpires(t *testing.T) {
 		h.awaitSaid(h.hidden, "archive claim --force")
 	})
 }
+
+func TestHidden_APointIsSoundOnlyIfAScrubHasSeenIt(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		h := newHeir(t)
+		verdictOf := func(point string) archivecall.Verdict {
+			return h.call(archivecall.Call{Kind: archivecall.Show, Choice: archivecall.Choice{Point: point}}).Proof.Verdict
+		}
+		oldest := h.listed()[0].Point
+		h.setForAll(config.ArchiveScrubKey, "60000")
+		<-time.After(time.Minute)
+		h.eventually("the adopted points are sound", func() bool { return verdictOf(oldest) == archivecall.Sound })
+		h.show()
+		if verdict := verdictOf(h.hidden); verdict != archivecall.Unread {
+			t.Errorf("nobody has read it, and it is %s", verdict)
+		}
+		<-time.After(time.Minute)
+		h.eventually("the next scrub reads it", func() bool { return verdictOf(h.hidden) == archivecall.Sound })
+		h.call(forcedClaim)
+		h.expireAdopted()
+		h.eventually("the notes go with the points", func() bool { return len(h.stored(".scrubbed")) == 0 })
+	})
+}

@@ -13,7 +13,8 @@ func ReadsBack(image *meta.Image, id string) bool {
 }
 
 // ProofOf is what a cluster knows of a point of an archive, with so many notes at most. It is nil where it reads none back.
-func ProofOf(image *meta.Image, archive string, id meta.PointID, notes int) *archivecall.Proof {
+// wasScrubbed is asked about an adopted point: the store may have hidden that from the scrub.
+func ProofOf(image *meta.Image, archive string, id meta.PointID, notes int, wasScrubbed func(meta.PointID) bool) *archivecall.Proof {
 	if !ReadsBack(image, archive) {
 		return nil
 	}
@@ -21,11 +22,14 @@ func ProofOf(image *meta.Image, archive string, id meta.PointID, notes int) *arc
 		return &archivecall.Proof{Verdict: archivecall.Outlived}
 	}
 	p := &archivecall.Proof{Verdict: archivecall.Unread, At: readAt(image, id), Percent: PercentRead(image, id)}
+	isAdopted := id.Generation != image.Archive().Generation
+	if p.At != 0 && isAdopted && !wasScrubbed(id) {
+		p.At, p.Percent = 0, 0
+	}
 	if p.At != 0 {
 		p.Verdict = archivecall.Sound
 	}
 	for f := range image.Flaws() {
-		isAdopted := id.Generation != image.Archive().Generation
 		if p.Verdict == archivecall.Sound && (f.MaySpoil(id) || isAdopted && f.FlawKey == meta.FurtherFlaws) {
 			p.Verdict = archivecall.Doubted
 		}

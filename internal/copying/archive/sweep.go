@@ -55,6 +55,9 @@ func (s *Sweep) Points(ctx context.Context, roll catalog.Roll) error {
 	var names []string
 	for _, id := range roll.Expired(s.Of) {
 		names = append(names, id.String()+"."+catalog.KindPoint)
+		if _, has := slices.BinarySearchFunc(roll.Scrubbed, id, meta.PointID.Compare); has {
+			names = append(names, id.String()+"."+catalog.KindScrubbed)
+		}
 	}
 	return s.delete(ctx, catalog.PointsDir, names)
 }

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/peer"
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/copying/mirror"
@@ -107,7 +108,7 @@ func (s *Service) read(ctx context.Context, call archivecall.Call) archivecall.A
 	if err := s.reportFound(ctx, controller.ClaimOf(image.Archive()), &a); err != nil && call.Kind == archivecall.Verify {
 		a.Error = cmp.Or(a.Error, objects.Errorf(archivecall.Waits, "%v", err))
 	}
-	addProofs(s.o.Quorum.Image(), &a)
+	addProofs(ctx, s.o.Quorum.Image(), archive.Archive{Store: r.Store, ID: own}, &a)
 	return a
 }
 

@@ -3,6 +3,7 @@ package archiver
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -48,8 +49,8 @@ type checking struct {
 	s     *Service
 	claim controller.Claim
 	a     archive.Archive
-	// adopted are the points from before the claim, the oldest first.
-	adopted []meta.PointID
+	// adopted are the points from before the claim, the oldest first. Of scrubbed, the store has a note that they were read.
+	adopted, scrubbed []meta.PointID
 
 	readBack, scrub walker
 	looked          looked  // zero: no point was looked at
@@ -95,19 +96,26 @@ func (s *Service) beginChecking(ctx context.Context, image *meta.Image) (*checki
 	}
 	c := &checking{s: s, claim: controller.ClaimOf(of), a: a, readBack: walker{Walk: image.Walk(meta.ReadBack)},
 		scrub: walker{Walk: image.Walk(meta.Scrub)}}
-	if of.Generation == 1 || of.Horizon > 0 {
-		return c, nil
-	}
-	roll, err := s.rollOf(ctx, a, c.claim)
-	if err != nil {
+	if err := c.listAdopted(ctx); err != nil {
 		return nil, err
 	}
-	for _, id := range roll.Points {
-		if id.Generation < of.Generation {
-			c.adopted = append(c.adopted, id)
-		}
-	}
 	return c, nil
+}
+
+// listAdopted is repeated for each scrub: the store may have hidden a point.
+func (c *checking) listAdopted(ctx context.Context) error {
+	if c.claim.Generation == 1 || c.image().Archive().Horizon > 0 {
+		return nil
+	}
+	roll, err := c.s.rollOf(ctx, c.a, c.claim)
+	if err != nil {
+		return err
+	}
+	listed := slices.DeleteFunc(roll.Points, func(id meta.PointID) bool { return id.Generation >= c.claim.Generation })
+	c.adopted = append(c.adopted, listed...)
+	slices.SortFunc(c.adopted, meta.PointID.Compare)
+	c.adopted, c.scrubbed = slices.Compact(c.adopted), roll.Scrubbed
+	return nil
 }
 
 func (c *checking) image() *meta.Image { return c.s.o.Quorum.Image() }

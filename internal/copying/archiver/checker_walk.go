@@ -47,7 +47,14 @@ func (c *checking) readOld(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	image := c.image()
-	if c.aimScrub(image); c.scrub.Stage != meta.Rests {
+	was := c.scrub
+	if c.aimScrub(image); was.Stage == meta.Rests && c.scrub.Stage != meta.Rests {
+		if err := c.listAdopted(ctx); err != nil {
+			c.scrub = was
+			return false, err
+		}
+	}
+	if c.scrub.Stage != meta.Rests {
 		return c.goOn(ctx, &c.scrub)
 	}
 	if noted := image.Walk(meta.Scrub); noted.Proven < c.scrub.Proven {
@@ -242,6 +249,7 @@ func (c *checking) goOn(ctx context.Context, w *walker) (bool, error) {
 func (c *checking) endStep(ctx context.Context, w *walker) error {
 	through := *w
 	if w.Of == meta.Scrub {
+		c.noteScrubbed(ctx, w.Point)
 		c.passScrubbed(c.image())
 	} else {
 		w.moveTo(meta.Rests, meta.PointID{})
@@ -251,6 +259,18 @@ func (c *checking) endStep(ctx context.Context, w *walker) error {
 		*w = through
 	}
 	return err
+}
+
+// noteScrubbed tells which adopted points a scrub has seen. Without the note a point stays unread, so a full store stops no scrub.
+func (c *checking) noteScrubbed(ctx context.Context, id meta.PointID) {
+	if _, isNoted := slices.BinarySearchFunc(c.scrubbed, id, meta.PointID.Compare); isNoted || id.Generation == c.claim.Generation {
+		return
+	}
+	ctx, cancel := c.s.within(ctx, errandFor)
+	defer cancel()
+	if err := c.a.NoteScrubbed(ctx, id); err != nil {
+		c.s.o.Log.Warn("an adopted point is listed as unread until the next scrub", "point", id.String(), "error", err)
+	}
 }
 
 func (c *checking) note(ctx context.Context, w *walker, read meta.PointID) error {

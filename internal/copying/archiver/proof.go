@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"holdfast/internal/cluster/controller"
@@ -69,10 +70,18 @@ func whyUnsoundPointsKeep(image *meta.Image, settings *config.Broker, by kafka.T
 }
 
 // addProofs says what the owner knows of the points in an answer.
-func addProofs(image *meta.Image, a *archivecall.Answer) {
+func addProofs(ctx context.Context, image *meta.Image, from archive.Archive, a *archivecall.Answer) {
+	scrubbed := sync.OnceValue(func() []meta.PointID {
+		roll, _ := from.Roll(ctx) // without it, no adopted point is known to be read
+		return roll.Scrubbed
+	})
+	wasScrubbed := func(id meta.PointID) bool {
+		_, was := slices.BinarySearchFunc(scrubbed(), id, meta.PointID.Compare)
+		return was
+	}
 	proofOf := func(h *catalog.Head, notes int) *archivecall.Proof {
 		id, _ := catalog.ParsePointID(h.Point) // it was listed by that name
-		return archive.ProofOf(image, a.Archive, id, notes)
+		return archive.ProofOf(image, a.Archive, id, notes, wasScrubbed)
 	}
 	for i := range a.Points {
 		a.Points[i].Proof = cmp.Or(a.Points[i].Proof, proofOf(&a.Points[i].Head, 1))

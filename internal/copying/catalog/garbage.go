@@ -12,11 +12,14 @@ type Roll struct {
 	Points, Claims, Conflicts []meta.PointID
 	// Judged are the points whose records a claim has found in its cluster, or has given up.
 	Judged []meta.PointID
+	// Scrubbed are the points that a later owner has read.
+	Scrubbed []meta.PointID
 }
 
 // RollOf reads the names there, and passes over those that it does not know.
 func RollOf(names []string) (r Roll) {
-	lists := map[string]*[]meta.PointID{KindPoint: &r.Points, KindClaim: &r.Claims, KindConflict: &r.Conflicts, KindJudged: &r.Judged}
+	lists := map[string]*[]meta.PointID{KindPoint: &r.Points, KindClaim: &r.Claims, KindConflict: &r.Conflicts, KindJudged: &r.Judged,
+		KindScrubbed: &r.Scrubbed}
 	for _, name := range names {
 		text, kind, _ := strings.Cut(name, ".")
 		if id, ok := ParsePointID(text); ok && lists[kind] != nil {

@@ -103,6 +103,7 @@ const (
 	KindClaim    = "claim"
 	KindConflict = "conflict"
 	KindJudged   = "judged"
+	KindScrubbed = "scrubbed"
 )
 
 // PointName is the name of such an object in an archive.
