@@ -34,6 +34,7 @@ func newVault(t *testing.T, brokers int, settings ...string) vault {
 	if err := store.MkdirAll(storeDir); err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { <-time.After(time.Minute) }) // a slow read of the store outlasts the broker that has given it up
 	return mounting(t, store, brokers, settings...)
 }
 

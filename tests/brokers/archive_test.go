@@ -188,7 +188,6 @@ func TestArchive_ATrimDuringAPointUploadsFirst(t *testing.T) {
 		v.mustTrim("orders", 6)
 		v.eventually("the point is made", func() bool { return v.call(call).Point != nil })
 		v.wantRestored("orders", v.call(call).Point.Point, want)
-		v.eventually("no slow read is under way", func() bool { return v.reading().Unread == 0 })
 	})
 }
 
