@@ -120,6 +120,7 @@ type group struct {
 	warnAfter kafka.Timestamp // of locks that expire
 
 	inForce config.ShareGroup
+	limits  queue.Limits // of inForce
 	image   kafka.Offset // of the metadata that inForce is from
 	broker  *config.Broker
 }
@@ -127,6 +128,7 @@ type group struct {
 func (d *Dispatcher) settingsOf(g *group) *config.ShareGroup {
 	if image, b := d.o.Image(), d.o.Settings(); image.Offset() != g.image || b != g.broker {
 		g.inForce, g.image, g.broker = b.ShareGroupInForce(image.Config(meta.GroupResource(g.name))), image.Offset(), b
+		g.limits = limitsOf(&g.inForce)
 	}
 	return &g.inForce
 }

@@ -162,7 +162,10 @@ func (t *term) end() {
 
 func (t *term) settings() *config.ShareGroup { return t.of.d.settingsOf(t.of.group) }
 
-func (t *term) limits() queue.Limits { return limitsOf(t.settings()) }
+func (t *term) limits() queue.Limits {
+	t.settings() // follows a change
+	return t.of.group.limits
+}
 
 // isSuspended heeds no other refusal of writes: a mirror is read too, and so is a topic whose producers wait for this very group.
 func (t *term) isSuspended() bool { return t.part.Admits() == kafka.ErrNotLeaderOrFollower }
