@@ -10,11 +10,13 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/internal/console/consoletest"
 	"holdfast/internal/ops/lag"
+	"holdfast/internal/platform/clock"
 )
 
 func TestExec(t *testing.T) {
@@ -23,7 +25,7 @@ func TestExec(t *testing.T) {
 		Set: append([]string{"group.share.min.record.lock.duration.ms=1000"}, quickGroups...)}).Addresses[0]
 	for name, test := range map[string]func(queue){"status": statusAnswers, "data": jobsAreData, "brokers": jobsOfAllBrokers,
 		"long": longJobKeepsItsLock, "start": commandCannotStart, "finish": ctrlCLetsItFinish, "stop": secondCtrlCStops,
-		"warning": pipeIsWarnedOf, "guide": execOfTheGuide} {
+		"warning": pipeIsWarnedOf, "guide": execOfTheGuide, "limit": hungCommandIsStopped, "slow": longCommandIsToldOf} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(queue{t, addr, name})
@@ -157,6 +159,50 @@ func secondCtrlCStops(q queue) {
 	c.interrupts <- os.Interrupt
 	end()
 	q.awaitFigures(lag.Queue{Waiting: 3})
+}
+
+func hungCommandIsStopped(q queue) {
+	q.fill(1)
+	for i, line := range []string{"trap 'exit 0' TERM; sleep 600", "trap '' TERM; sleep 600", "trap 'exit 127' TERM; sleep 600"} {
+		q.run(q.worker("-n", "1", "--exec", line, "--exec-timeout", "300ms")...).
+			want(q.t, 0, "has reached --exec-timeout 300ms", fmt.Sprint("released after attempt ", i+1))
+	}
+	q.run(q.worker("-n", "1", "--exec", ":", "--exec-timeout", "1h")...).want(q.t, 0)
+	q.awaitFigures(lag.Queue{Accepted: 1})
+	q.run(q.worker("--exec", ":", "--exec-timeout", "-1s")...).want(q.t, 2, "--exec-timeout")
+	q.run(q.worker("-n", "1", "--exec-timeout", "1s")...).want(q.t, 2, "--exec-timeout")
+}
+
+// minuteless is a clock on which a timer of exactly one minute rings at once.
+type minuteless struct{ clock.Clock }
+
+type minutelessTimer struct{ clock.Timer }
+
+func (c minuteless) NewTimer(d time.Duration) clock.Timer {
+	if d == time.Minute {
+		return minutelessTimer{c.Clock.NewTimer(time.Millisecond)}
+	}
+	return c.Clock.NewTimer(d)
+}
+
+func (t minutelessTimer) Reset(time.Duration) bool { return t.Timer.Reset(10 * time.Millisecond) }
+
+func longCommandIsToldOf(q queue) {
+	q.fill(1)
+	gate := filepath.Join(q.t.TempDir(), "gate")
+	c, done := newCall(""), make(chan int)
+	c.clock = minuteless{c.clock}
+	go func() {
+		done <- c.run(q.t, q.args(q.worker("-n", "1", "--exec", "until [ -e "+gate+" ]; do sleep 0.05; done")...)...)
+	}()
+	c.err.wait(q.t, "warning: job slow/0 at offset 0 has been running for 2m0s")
+	if err := os.WriteFile(gate, nil, 0o600); err != nil {
+		q.t.Error(err)
+	}
+	if code := <-done; code != 0 || !strings.Contains(c.err.String(), "--exec-timeout") {
+		q.t.Errorf("status %d: %s", code, c.err)
+	}
+	q.awaitFigures(lag.Queue{Accepted: 1})
 }
 
 func pipeIsWarnedOf(q queue) {

@@ -35,6 +35,7 @@ type consumeOptions struct {
 	group      string
 	shareGroup string
 	exec       string
+	execLimit  time.Duration
 	hasOffset  bool // -o was given
 	decode     decodeOptions
 }
@@ -74,7 +75,8 @@ to have jobs done. A topic that is new to the group begins at -o, which is start
 --exec runs a line of /bin/sh for each job, one at a time. Exit status 0 accepts the job, and any
 other releases it. Its value is on stdin, or what -f makes of it. The environment has JOB_TOPIC,
 JOB_PARTITION, JOB_OFFSET, JOB_TIMESTAMP, JOB_DELIVERY_COUNT and JOB_KEY. Ctrl-C lets the
-command finish its job; a second one stops it.`
+command finish its job; a second one stops it. A command may run for any time, with a warning
+each minute, unless --exec-timeout stops it and releases its job.`
 
 const consumeExample = `  holdfast consume orders                          everything from the start, then new records
   holdfast consume orders -o :end -f '%p %o %k %v\n'
@@ -102,6 +104,9 @@ func (a *app) consumeCommand() *cobra.Command {
 			if cmd.Flags().Changed("exec") && (strings.TrimSpace(o.exec) == "" || o.shareGroup == "") {
 				return failure.Usagef("--exec: expected a command, and --share-group")
 			}
+			if cmd.Flags().Changed("exec-timeout") && (o.execLimit < 0 || o.exec == "") {
+				return failure.Usagef("--exec-timeout: expected a duration such as 10m, or 0 for no limit, and --exec")
+			}
 			if o.exec != "" && !cmd.Flags().Changed("format") {
 				o.format = "%v"
 			}
@@ -114,6 +119,7 @@ func (a *app) consumeCommand() *cobra.Command {
 	f.StringVarP(&o.group, "group", "g", "", "read as a member of this consumer group; commit only what was written out")
 	f.StringVar(&o.shareGroup, "share-group", "", "work as a member of this share group; accept only what was written out")
 	f.StringVar(&o.exec, "exec", "", "with --share-group: run this shell command for each job; exit status 0 accepts it")
+	f.DurationVar(&o.execLimit, "exec-timeout", 0, "with --exec: stop a command after this long, and release its job; 0 is no limit")
 	cmd.MarkFlagsMutuallyExclusive("group", "share-group")
 	f.BoolVarP(&o.regex, "regex", "r", false, "treat topics as regular expressions")
 	f.BoolVar(&o.committed, "read-committed", false, "do not print records of aborted or open transactions")
@@ -185,7 +191,7 @@ func (a *app) consume(ctx context.Context, topics []string, o consumeOptions) er
 	printTo := a.Streams
 	var x *executor
 	if o.exec != "" {
-		x = &executor{line: o.exec, streams: a.Streams}
+		x = &executor{line: o.exec, limit: o.execLimit, streams: a.Streams}
 		printTo.Out = &x.input
 	}
 	out, err := o.Printer(printTo)

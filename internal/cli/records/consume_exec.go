@@ -28,11 +28,14 @@ const (
 	statusNotExecutable, statusNotFound, statusBrokenPipe = 126, 127, 128 + int(syscall.SIGPIPE)
 	// keyInEnvMax keeps a job's key from making the environment too large for any command.
 	keyInEnvMax = 32 << 10
+	// longJob is how often the worker says that a command is still running.
+	longJob = time.Minute
 )
 
 // executor is --exec.
 type executor struct {
 	line    string
+	limit   time.Duration // for one job; 0: none
 	streams command.Streams
 	input   bytes.Buffer // the job, as the printer has formatted it
 }
@@ -116,10 +119,11 @@ func (w *worker) execute(ctx context.Context, r *kgo.Record) error {
 		return nil
 	}
 	r.Ack(kgo.AckRelease)
-	w.app.Talk("job %s/%d at offset %d is released after attempt %d, and comes again unless that was its last: %v",
-		r.Topic, r.Partition, r.Offset, r.DeliveryCount(), cmd.ProcessState)
+	w.app.Talk("%s is released after attempt %d, and comes again unless that was its last: %v",
+		jobName(r), r.DeliveryCount(), cmd.ProcessState)
 	const spared = "The worker has stopped, so that the other jobs keep their attempts."
 	switch {
+	case isStopped: // its status is an answer to the signal
 	case status == statusNotExecutable, status == statusNotFound:
 		return failure.WithFix(fmt.Errorf("--exec: status %d says that a program could not be started", status), spared)
 	case status == statusBrokenPipe && isPipe(w.exec.streams.Out):
@@ -128,8 +132,8 @@ func (w *worker) execute(ctx context.Context, r *kgo.Record) error {
 	return nil
 }
 
-// await renews the job's lock until the command has ended. It stops the command only at the second Ctrl-C: its status then
-// does not say that the job is done.
+// await renews the job's lock until the command has ended. It stops the command at its time limit, and at the second Ctrl-C:
+// its status then does not say that the job is done.
 func (w *worker) await(ctx context.Context, cmd *exec.Cmd, r *kgo.Record) (status int, isStopped bool) {
 	ended := make(chan struct{})
 	go func() {
@@ -140,9 +144,20 @@ func (w *worker) await(ctx context.Context, cmd *exec.Cmd, r *kgo.Record) (statu
 	now, every := w.app.Streams.Clock, w.renewalPause(r)
 	renewal := now.NewTimer(every)
 	defer renewal.Stop()
+	reminder, ran := now.NewTimer(longJob), time.Duration(0)
+	defer reminder.Stop()
 	interrupted := ctx.Done()
 	var again <-chan os.Signal
-	var tooLate <-chan time.Time
+	var timeUp, tooLate <-chan time.Time
+	if w.exec.limit > 0 {
+		limit := now.NewTimer(w.exec.limit)
+		defer limit.Stop()
+		timeUp = limit.C()
+	}
+	stop := func() {
+		signalAll(syscall.SIGTERM)
+		isStopped, interrupted, again, timeUp, tooLate = true, nil, nil, nil, now.NewTimer(finishMax).C()
+	}
 	for {
 		select {
 		case <-ended:
@@ -157,12 +172,29 @@ func (w *worker) await(ctx context.Context, cmd *exec.Cmd, r *kgo.Record) (statu
 			w.app.Talk("waiting for the command to finish its job; another Ctrl-C stops it")
 			interrupted, again = nil, w.app.Streams.Interrupts()
 		case <-again:
-			signalAll(syscall.SIGTERM)
-			isStopped, again, tooLate = true, nil, now.NewTimer(finishMax).C()
+			stop()
+		case <-timeUp:
+			w.app.Talk("%s has reached --exec-timeout %v, so its command is stopped", jobName(r), w.exec.limit)
+			stop()
+		case <-reminder.C():
+			ran += longJob
+			w.app.Talk("warning: %s has been running for %v, as process group %d; %s", jobName(r), ran, cmd.Process.Pid, w.exec.limitText())
+			reminder.Reset(longJob)
 		case <-tooLate:
 			signalAll(syscall.SIGKILL)
 		}
 	}
+}
+
+func jobName(r *kgo.Record) string {
+	return fmt.Sprintf("job %s/%d at offset %d", r.Topic, r.Partition, r.Offset)
+}
+
+func (x *executor) limitText() string {
+	if x.limit == 0 {
+		return "without --exec-timeout it may run for ever"
+	}
+	return fmt.Sprintf("--exec-timeout stops it after %v", x.limit)
 }
 
 // statusOf is what a shell would say.
