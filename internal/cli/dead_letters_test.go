@@ -93,6 +93,30 @@ func TestDeadLetters_AMirrorIsNamed(t *testing.T) {
 	})
 }
 
+func TestDeadLetters_TheDoctorNamesADeletedTopic(t *testing.T) {
+	t.Parallel()
+	q := queue{t, broker(t), "bereft"}
+	q.fill(1)
+	const cure = "topic create dlq.bereft --set errors.deadletterqueue.group.enable=true"
+	isNamed := func() bool {
+		return strings.Contains(q.run("doctor", "--topic", q.name, "-O", "json").out, "dead-letters-missing")
+	}
+	q.run(strings.Fields(cure)...).want(t, 0)
+	q.run("group", "config", "set", q.name, "errors.deadletterqueue.topic.name=dlq.bereft").want(t, 0)
+	q.take("1")
+	if isNamed() {
+		t.Error("a topic that exists is said to be missing")
+	}
+	q.run("topic", "delete", "dlq.bereft", "--yes").want(t, 0)
+	if out := q.run("doctor", "--topic", q.name).out; !isNamed() || !strings.Contains(out, cure) || !strings.Contains(out, "topic undelete") {
+		t.Fatal(out)
+	}
+	q.run(strings.Fields(cure)...).want(t, 0)
+	if isNamed() {
+		t.Error("the cure has not helped")
+	}
+}
+
 func TestDeadLetters_TheFixInTheDoctorsGuide(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/guide/doctor.md")

@@ -14,6 +14,8 @@ type Queue struct {
 	Group string
 	// GivenUp counts records, at least. It is 0 for a group that has a dead letter topic now.
 	GivenUp int64
+	// MissingTopic is its dead letter topic, if that does not exist.
+	MissingTopic string
 	// ExpiredLocks is 0 unless they are more than a mishap. LockMs is how long one lasts; 0: that is not known.
 	ExpiredLocks, LockMs int64
 	LacksPause           bool
@@ -35,6 +37,9 @@ func ofQueues(t *Topic) (list []Finding) {
 			list = append(list, Finding{Level: Warning, Cause: StuckQueue, What: q.name() + " is stuck: " + j.What, Why: j.Why,
 				Advice: j.Cure, Partitions: j.Partitions})
 		}
+		if q.MissingTopic != "" {
+			list = append(list, q.withMissingTopic())
+		}
 		if q.GivenUp > 0 { // for other groups, failures may never come
 			list = append(list, q.withoutLetters("dlq."+t.Name))
 		}
@@ -44,11 +49,21 @@ func ofQueues(t *Topic) (list []Finding) {
 
 func (q *Queue) withoutLetters(letters string) Finding {
 	return Finding{Level: Warning, Cause: NoDeadLetters, What: q.name() + " gives up the records that fail",
-		Why:    fmt.Sprintf("it has no dead letter topic, and %s given up", counted(int(q.GivenUp), "record was", "records were")),
-		Advice: "the leaders' logs have their offsets; give the group a dead letter topic for the next ones",
-		Commands: []string{
-			shell.Holdfast("topic create", letters).With("--set", "errors.deadletterqueue.group.enable=true").String(),
-			q.set(config.DeadLetterTopicKey, letters)}}
+		Why:      fmt.Sprintf("it has no dead letter topic, and %s given up", counted(int(q.GivenUp), "record was", "records were")),
+		Advice:   "the leaders' logs have their offsets; give the group a dead letter topic for the next ones",
+		Commands: []string{createForLetters(letters), q.set(config.DeadLetterTopicKey, letters)}}
+}
+
+func (q *Queue) withMissingTopic() Finding {
+	return Finding{Level: Warning, Cause: LettersMissing, What: q.name() + " cannot finish the records that fail",
+		Why: "its dead letter topic " + strconv.QuoteToGraphic(q.MissingTopic) + " does not exist",
+		Advice: fmt.Sprintf("if the topic was deleted and is still kept, `%s` brings it back with its letters; otherwise create it",
+			shell.Holdfast("topic undelete", q.MissingTopic)),
+		Commands: []string{createForLetters(q.MissingTopic)}}
+}
+
+func createForLetters(topic string) string {
+	return shell.Holdfast("topic create", topic).With("--set", config.DeadLettersKey+"=true").String()
 }
 
 func (q *Queue) set(key string, value any) string {

@@ -52,6 +52,7 @@ const (
 	BehindRetention Cause = "behind-retention"
 	MissedRecords   Cause = "missed-records"
 	NoDeadLetters   Cause = "no-dead-letters"
+	LettersMissing  Cause = "dead-letters-missing"
 	StuckQueue      Cause = "stuck-queue"
 	LocksExpire     Cause = "locks-expire"
 	NoPause         Cause = "no-pause"

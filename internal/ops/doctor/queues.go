@@ -2,7 +2,11 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"holdfast/internal/cluster/risk"
 	"holdfast/internal/ops/display"
@@ -34,6 +38,7 @@ func (r *readers) assesses(topic string) bool { return r.topics[topic] != nil }
 // addFlaws adds what is amiss with share groups. Settings that cannot be read are a doubt only where a finding depends on them.
 func (r *readers) addFlaws(ctx context.Context, groups []lag.Group) {
 	all := shares.SettingsOf(ctx, r.cl, lag.Names(groups)...)
+	missing := r.missingLetterTopics(ctx, groups, all)
 	for _, g := range groups {
 		settings := all[g.Group]
 		if settings.Err != nil && g.LeastQueue.GivenUp > 0 {
@@ -41,10 +46,38 @@ func (r *readers) addFlaws(ctx context.Context, groups []lag.Group) {
 		}
 		for topic, part := range g.ByTopic {
 			if t := r.topics[topic]; t != nil {
-				t.Queues = append(t.Queues, flawsOf(&part, settings))
+				q := flawsOf(&part, settings)
+				q.MissingTopic = missing[g.Group]
+				t.Queues = append(t.Queues, q)
 			}
 		}
 	}
+}
+
+// missingLetterTopics has, by group, the dead letter topics that do not exist. They need not be among the topics that are assessed.
+func (r *readers) missingLetterTopics(ctx context.Context, groups []lag.Group, all map[string]shares.Settings) map[string]string {
+	var names []string
+	for _, s := range all {
+		if s.DeadLetterTopic != "" {
+			names = append(names, s.DeadLetterTopic)
+		}
+	}
+	if slices.Sort(names); len(names) == 0 {
+		return nil
+	}
+	missing := map[string]string{}
+	topics, err := kadm.NewClient(r.cl).ListTopics(ctx, slices.Compact(names)...)
+	for _, g := range groups {
+		name := all[g.Group].DeadLetterTopic
+		switch why := display.CmpOr(err, topics[name].Err); {
+		case name == "":
+		case errors.Is(why, kerr.UnknownTopicOrPartition):
+			missing[g.Group] = name
+		case why != nil:
+			r.unknown("whether the dead letter topic of share group %q exists is not known: %v", g.Group, why)
+		}
+	}
+	return missing
 }
 
 // flawsOf takes a group in one topic.
