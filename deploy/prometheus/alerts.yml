@@ -227,7 +227,7 @@ groups:
         expr: max by (job, consumergroup, topic) (holdfast_queue_expired_total) > min by (job, consumergroup, topic) (min_over_time(holdfast_queue_expired_total[30m]))
         labels: {severity: warning}
         annotations:
-          summary: "Records of {{ $labels.topic }} were deleted before share group {{ $labels.consumergroup }} finished them"
+          summary: "Records of {{ $labels.topic }} were deleted before share group {{ $labels.consumergroup }} finished them; with holdfast_queue_upper_bound at 1, they may have been no jobs"
 
       # A worker that hangs once does not fire this: locks have to go on expiring.
       - alert: HoldfastQueueLocksExpire

@@ -173,7 +173,7 @@ tests:
         alertname: HoldfastQueueExpires
         exp_alerts:
           - exp_labels: {job: holdfast, consumergroup: workers, topic: jobs, severity: warning}
-            exp_annotations: {summary: "Records of jobs were deleted before share group workers finished them"}
+            exp_annotations: {summary: "Records of jobs were deleted before share group workers finished them; with holdfast_queue_upper_bound at 1, they may have been no jobs"}
       - {eval_time: 45m, alertname: HoldfastQueueExpires}
 
   - name: locks that keep expiring warn, and a worker that hangs once does not

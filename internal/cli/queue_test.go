@@ -5,6 +5,7 @@ package cli_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -71,6 +73,31 @@ func (q queue) described() lag.Group {
 		q.t.Fatalf("%+v", r)
 	}
 	return list[0]
+}
+
+func TestQueue_AnUpperBoundIsCalledThat(t *testing.T) {
+	t.Parallel()
+	q := queue{t, broker(t), "bounded"}
+	q.fill(2)
+	q.run("group", "config", "set", q.name, "share.isolation.level=read_committed").want(t, 0)
+	q.take("1")
+	cl, err := kgo.NewClient(kgo.SeedBrokers(q.addr), kgo.TransactionalID(q.name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	if err := errors.Join(cl.BeginTransaction(), cl.ProduceSync(t.Context(), &kgo.Record{Topic: q.name}).FirstErr()); err != nil {
+		t.Fatal(err)
+	}
+	q.run("group", "describe", q.name).want(t, 0, "Lag:             at most 2 record", "Waiting:         at most 2", "<=2")
+	if err := cl.EndTransaction(t.Context(), kgo.TryAbort); err != nil {
+		t.Fatal(err)
+	}
+	await(t, "the figure is exact", func() bool { return *q.described().Queue == lag.Queue{Waiting: 1, Accepted: 1} })
+	if _, err := kadm.NewClient(cl).DeleteRecords(t.Context(), kadm.Offsets{q.name: {0: {Topic: q.name, At: 4}}}); err != nil {
+		t.Fatal(err)
+	}
+	q.run("group", "describe", q.name).want(t, 0, "Waiting:         0\n", "Expired:         at most 1", "<=1")
 }
 
 func (q queue) wantFigures(want lag.Queue) {

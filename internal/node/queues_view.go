@@ -14,7 +14,7 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// queuesShown bounds a scrape: so many pairs of share group and topic are listed, with 13 series each.
+// queuesShown bounds a scrape: so many pairs of share group and topic are listed, with 15 series each.
 const queuesShown = 2000
 
 // queues is admin.View.Queues. It asks the leaders, so only a scrape calls it.
@@ -70,6 +70,8 @@ func addFigures(q *admin.Queue, f *wire.QueueFigures, now time.Time) {
 	q.Paused += f.Paused
 	q.ExpiredLocks += f.ExpiredLocks
 	q.Redeliveries += f.Redeliveries
+	q.WaitingAtMost = q.WaitingAtMost || f.Waiting > 0 && !f.IsWaitingExact
+	q.ExpiredAtMost = q.ExpiredAtMost || f.Expired > 0 && !f.IsExpiredExact
 	q.LacksAttempts = q.LacksAttempts || !f.HasAttempts
 	q.LacksAge = q.LacksAge || f.Oldest < 0 && f.Lag() > 0
 	if f.Oldest >= 0 {

@@ -11,6 +11,8 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/config"
 	"holdfast/internal/coordinator/queue"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -70,22 +72,33 @@ func TestFigures_AttemptsAreUnknownBelowTheirLevel(t *testing.T) {
 
 // withTransactions has a group without workers before: an aborted record at 0, a job at 2, an aborted record at 4, and markers.
 func withTransactions(t *testing.T, level string, test func(y yard, jobWritten time.Time)) {
-	inYard(t, 1, nil, func(y yard) {
-		y.setGroup(config.ShareIsolationKey, level)
-		if code := y.seek(0); code != kafka.ErrNone {
-			y.t.Fatal(code)
-		}
-		p := y.producer("shop")
-		p.open("a", "jobs")
-		p.mustEnd(kgo.TryAbort)
-		<-time.After(time.Minute)
-		written := time.Now()
-		p.commit("b", "jobs")
-		p.open("c", "jobs")
-		p.mustEnd(kgo.TryAbort)
-		<-time.After(time.Second)
-		test(y, written)
-	})
+	inYard(t, 1, nil, func(y yard) { test(y, y.transact(level)) })
+}
+
+func (y yard) transact(level string) (jobWritten time.Time) {
+	y.setGroup(config.ShareIsolationKey, level)
+	y.mustSeek(0)
+	p := y.producer("shop")
+	p.open("a", "jobs")
+	p.mustEnd(kgo.TryAbort)
+	<-time.After(time.Minute)
+	jobWritten = time.Now()
+	p.commit("b", "jobs")
+	p.open("c", "jobs")
+	p.mustEnd(kgo.TryAbort)
+	<-time.After(time.Second)
+	return jobWritten
+}
+
+func (y yard) mustSeek(to int64) {
+	y.t.Helper()
+	y.within(20*time.Second, "the seek succeeds", func() bool { return y.seek(to) == kafka.ErrNone })
+}
+
+func (y yard) restartOnly() {
+	y.boxes[0].kill(1)
+	gapShop{flock: y.flock}.must(y.boxes[0].start(y.t.Context()))
+	<-time.After(10 * time.Second)
 }
 
 func (y yard) mustTrim(before int64) { gapShop{flock: y.flock}.must(y.trim(before)) }
@@ -101,9 +114,7 @@ func TestFigures_MarkersAndAbortedRecordsNeitherWaitNorExpire(t *testing.T) {
 		y.mustTrim(6)
 		y.wantFigures("start 6, expired 1")
 		<-time.After(time.Second)
-		y.boxes[0].kill(1)
-		gapShop{flock: y.flock}.must(y.boxes[0].start(y.t.Context()))
-		<-time.After(10 * time.Second)
+		y.restartOnly()
 		y.wantFigures("start 6, expired 1")
 	})
 	withTransactions(t, "read_uncommitted", func(y yard, _ time.Time) {
@@ -111,6 +122,109 @@ func TestFigures_MarkersAndAbortedRecordsNeitherWaitNorExpire(t *testing.T) {
 		y.mustTrim(4)
 		y.hire("a").gets(5, "4-4x1")
 		y.wantFigures("start 4, in flight 1, expired 2")
+	})
+}
+
+func TestFigures_ANewLeaderCountsNoMarkerAsExpired(t *testing.T) {
+	inYard(t, 3, nil, func(y yard) {
+		y.transact("read_committed")
+		y.mustTrim(6)
+		y.move(y.adm, "jobs", 2, 3)
+		<-time.After(3 * time.Second)
+		y.wantFigures("start 6, expired 1")
+	})
+}
+
+func TestFigures_UnusedOffsetsOfAMirrorDoNotWait(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := startSites(t, 1, 1)
+		s.topic("jobs", 1)
+		yardOf(s.there).transact("read_committed")
+		s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: "jobs"})
+		s.awaitRounds()
+		here := yardOf(s.here)
+		here.wantFigures("start 0, waiting 1")
+		if err := s.promote(mirrorcall.Promotion{All: true, Force: true}); err != nil {
+			t.Fatal(err)
+		}
+		here.restartOnly()
+		here.wantFigures("start 0, waiting 1")
+		here.wantBounds(0, 0)
+		here.mustTrim(6)
+		here.wantFigures("start 6, expired 6") // an unused offset may also stand for a job that the source deleted too early
+		here.wantBounds(0, 1)
+	})
+}
+
+// wantBounds has 1 for a figure that is said to be an upper bound.
+func (y yard) wantBounds(waiting, expired float64) {
+	y.t.Helper()
+	f, bit := y.figures(0), map[bool]float64{false: 1}
+	if bit[f.IsWaitingExact] != waiting || bit[f.IsExpiredExact] != expired {
+		y.t.Fatalf("%+v", f)
+	}
+}
+
+func TestFigures_WhatNoBrokerCanKnowIsAnUpperBound(t *testing.T) {
+	withTransactions(t, "read_committed", func(y yard, _ time.Time) {
+		y.mustTrim(6)
+		y.restartOnly()
+		y.wantFigures("start 6, expired 6")
+		y.wantBounds(0, 1)
+		y.producer("late").open("d", "jobs")
+		y.wantFigures("start 6, waiting 1, expired 6")
+		y.wantBounds(1, 1)
+		y.wantMetrics(y.boxes[0], map[string]float64{"upper_bound": 1})
+	})
+}
+
+func TestFigures_ALossOfPlainRecordsIsExact(t *testing.T) {
+	for _, hasTransactions := range []bool{false, true} {
+		inYard(t, 1, nil, func(y yard) {
+			y.mustSeek(0)
+			y.fill(5)
+			if hasTransactions {
+				y.createOn(y.admin, "other", 1, "1", 1)
+				y.producer("shop").commit("a", "other")
+			}
+			y.mustTrim(3)
+			y.wantFigures("start 3, waiting 2, expired 3")
+			y.wantBounds(0, 0)
+			y.restartOnly()
+			y.wantBounds(0, map[bool]float64{true: 1}[hasTransactions])
+		})
+	}
+}
+
+func TestFigures_UnusedOffsetsOfARestoredTopicDoNotWait(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.topic("jobs", 1)
+		yardOf(v.txnFlock).transact("read_committed")
+		v.point()
+		v.stopAll()
+		w := v.another(1)
+		w.awaitRestore(w.beginRestore(archivecall.Call{Restore: archivecall.Wish{All: true}}))
+		yardOf(w.txnFlock).wantFigures("start 0, waiting 1")
+		yardOf(w.txnFlock).wantBounds(0, 0)
+	})
+}
+
+func TestFigures_WhatCompactionHasRemovedDoesNotWait(t *testing.T) {
+	inYard(t, 1, nil, func(y yard) {
+		y.setTopic("jobs", "segment.ms", "1000")
+		y.mustSeek(0)
+		for _, n := range []int{6, 3, 1} {
+			y.fill(n)
+			<-time.After(2 * time.Second)
+		}
+		y.setTopic("jobs", "cleanup.policy", "compact")
+		<-time.After(2 * time.Minute)
+		y.wantFigures("start 0, waiting 6")
+		y.wantBounds(0, 0)
+		y.mustSeek(1) // inside a batch that has lost its first three records
+		y.wantFigures("start 1, waiting 6")
+		y.wantBounds(1, 0)
 	})
 }
 

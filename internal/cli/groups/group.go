@@ -167,9 +167,11 @@ func recordsText(n int64) string {
 
 func lagText(g lag.Group) string {
 	switch {
+	case g.Lag != lag.Unknown && g.IsLagAtMost():
+		return fmt.Sprintf("at most %s, %s behind", recordsText(g.Lag), spell(g.BehindMs))
 	case g.Lag != lag.Unknown:
 		return fmt.Sprintf("%s, %s behind", recordsText(g.Lag), spell(g.BehindMs))
-	case g.LeastLag > 0:
+	case g.LeastLag > 0 && !g.IsLagAtMost():
 		return "unknown, at least " + recordsText(g.LeastLag)
 	}
 	return "unknown"

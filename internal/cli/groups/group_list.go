@@ -88,6 +88,9 @@ func (a *app) listGroups(ctx context.Context, states []string) error {
 		var grid [][]any
 		for _, g := range list {
 			row := []any{display.Clean(g.Group), g.State, command.Offset(g.Lag)}
+			if g.Lag > 0 && g.Queue != nil && g.Queue.WaitingAtMost {
+				row[2] = boundCell(g.Lag, true)
+			}
 			if wide {
 				row = append(row, g.Protocol, g.Coordinator, g.Type)
 			}

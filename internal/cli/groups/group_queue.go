@@ -29,7 +29,14 @@ func queueCells(q *lag.Queue, behindMs int64) []any {
 	if q.Waiting+q.InFlight+q.Archiving == 0 {
 		oldest = "-"
 	}
-	return []any{q.Waiting, q.InFlight, oldest, q.DeadLetters, q.GivenUp, q.Expired}
+	return []any{boundCell(q.Waiting, q.WaitingAtMost), q.InFlight, oldest, q.DeadLetters, q.GivenUp, boundCell(q.Expired, q.ExpiredAtMost)}
+}
+
+func boundCell(n int64, isAtMost bool) any {
+	if isAtMost {
+		return fmt.Sprint("<=", n)
+	}
+	return n
 }
 
 // queueText is the head of group describe.
@@ -38,13 +45,22 @@ func queueText(g lag.Group) string {
 	line := func(name, text string) { fmt.Fprintf(&b, "%-17s%s\n", name+":", text) }
 	figure := func(least int64) string { return sumText(least, g.Queue.IsKnown()) }
 	attempts := func(least int64) string { return sumText(least, g.Queue.HasAttempts()) }
+	bound := func(n int64, isAtMost bool, why string) string {
+		switch {
+		case !isAtMost:
+			return figure(n)
+		case g.Queue.IsKnown():
+			return fmt.Sprintf("at most %d (%s)", n, why)
+		}
+		return fmt.Sprintf("unknown, at most %d in the partitions that are known", n)
+	}
 	line("Group", display.Clean(g.Group))
 	line("State", g.State)
 	line("Protocol", fmt.Sprintf("share (KIP-932), group epoch %d", g.Epoch))
 	line("Coordinator", fmt.Sprint(g.Coordinator))
 	line("Members", fmt.Sprint(len(g.Members)))
 	line("Lag", lagText(g))
-	line("Waiting", figure(g.LeastQueue.Waiting))
+	line("Waiting", bound(g.LeastQueue.Waiting, g.LeastQueue.WaitingAtMost, "some offsets may have no job"))
 	if g.LeastQueue.Paused > 0 {
 		line("  Paused", attempts(g.LeastQueue.Paused)+", until their next attempts")
 	}
@@ -55,7 +71,7 @@ func queueText(g lag.Group) string {
 	line("Accepted", figure(g.LeastQueue.Accepted))
 	line("Dead letters", figure(g.LeastQueue.DeadLetters)+lettersText(g))
 	line("Given up", figure(g.LeastQueue.GivenUp))
-	line("Expired", figure(g.LeastQueue.Expired))
+	line("Expired", bound(g.LeastQueue.Expired, g.LeastQueue.ExpiredAtMost, "some of the deleted offsets, or all, may have had no job"))
 	line("Redeliveries", attempts(g.LeastQueue.Redeliveries))
 	line("Expired locks", attempts(g.LeastQueue.ExpiredLocks))
 	if g.LeastQueue.LocksExpire() {

@@ -42,10 +42,11 @@ type groupView struct {
 
 type cause struct {
 	lag.Cause
-	Next    *lag.Position // the one of its partitions with the oldest record
-	Members int           // of the group
-	IsAlone bool          // no other member is slow
-	IsPart  bool          // the lag of some partition of the group is unknown
+	Next     *lag.Position // the one of its partitions with the oldest record
+	Members  int           // of the group
+	IsAlone  bool          // no other member is slow
+	IsPart   bool          // the lag of some partition of the group is unknown
+	IsAtMost bool          // the lag of some partition is an upper bound
 }
 
 type member struct {
@@ -118,7 +119,7 @@ func causesOf(g *lag.Group) (list []cause, more int) {
 		if len(list) >= causesShown && c.Reason == all[i-1].Reason {
 			continue
 		}
-		shown := cause{Cause: c, Members: len(g.Members), IsAlone: counts[c.Reason] == 1, IsPart: !g.IsLagWhole()}
+		shown := cause{Cause: c, Members: len(g.Members), IsAlone: counts[c.Reason] == 1, IsPart: !g.IsLagWhole(), IsAtMost: g.IsLagAtMost()}
 		for _, place := range c.Places {
 			if p := positions[place]; p != nil && (shown.Next == nil || p.BehindMs > shown.Next.BehindMs) {
 				shown.Next = p

@@ -66,6 +66,7 @@ var labels = map[lag.Reason]label{
 	lag.Unassigned:      {"not assigned", "warn"},
 	lag.SlowMember:      {"slow member", "warn"},
 	lag.ExpiredUnread:   {"expired unread", "bad"},
+	lag.MayHaveExpired:  {"may have expired", "bad"},
 	lag.BeyondEnd:       {"beyond the end", "bad"},
 	lag.NoCommit:        {"nothing committed", "info"},
 	lag.NoAnswer:        {"no answer", "bad"},

@@ -43,6 +43,27 @@ func TestPages_ShowAQueue(t *testing.T) {
 	d.shows(page, "Dead letters 1", "Redeliveries 0", "Expired locks 0")
 }
 
+func TestPages_CallAnUpperBoundThat(t *testing.T) {
+	t.Parallel()
+	d := start(t, consoletest.Options{})
+	d.topic("jobs")
+	offsets := kadm.Offsets{}
+	offsets.AddOffset("jobs", 0, 0, -1)
+	d.Await("the group is created", func() bool {
+		_, err := d.Admin.AlterShareGroupOffsets(t.Context(), "workers", offsets)
+		return err == nil
+	})
+	d.must(setOnGroup(d, "workers", config.ShareIsolationKey, "read_committed"))
+	cl := d.client(kgo.TransactionalID("shop"))
+	d.must(cl.BeginTransaction())
+	d.must(cl.ProduceSync(t.Context(), &kgo.Record{Topic: "jobs"}).FirstErr())
+	offsets.AddOffset("jobs", 0, 3, -1)
+	_, err := d.Admin.DeleteRecords(t.Context(), offsets)
+	d.must(err)
+	d.shows("/group?name=workers", "Waiting at most 8", "Expired at most 3", "At most 3 records deleted", "up to 8 records")
+	d.shows("/groups", "at most 8", "may have expired")
+}
+
 func TestPages_NameTheLimitThatJobsWaitBehind(t *testing.T) {
 	t.Parallel()
 	d := start(t, consoletest.Options{})

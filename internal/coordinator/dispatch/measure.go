@@ -71,7 +71,7 @@ func (m *measuring) take(response wire.Message) {
 	}
 }
 
-// headersMax is how many batch headers are read for one request, to tell jobs from markers and aborted records. Each queue may
+// headersMax is how many batch headers are read for one request, to tell jobs from offsets that have none. Each queue may
 // use its part of what is left.
 const headersMax = 500_000
 
@@ -143,20 +143,33 @@ func (d *Dispatcher) measureQueue(key partitionKey, part *partition.Partition, x
 	out.Known, out.Start, out.End = o.Leading && o.HighWatermark >= o.EpochStart, int64(q.Start()), int64(o.HighWatermark)
 	out.Waiting, out.InFlight, out.Archiving = f.Waiting, f.InFlight, f.Archiving
 	out.Accepted, out.DeadLetters, out.GivenUp, out.Expired = f.Accepted, f.DeadLetters, f.GivenUp, f.Expired
+	out.IsExpiredExact = f.Expired == 0 || d.hadOnlyJobs(part)
 	if out.HasAttempts = d.moment().Clock != 0; out.HasAttempts { // below that level, each load begins them anew
 		out.ExpiredLocks, out.Redeliveries, out.Paused = f.ExpiredLocks, f.Redeliveries, f.Paused
 	}
 	return m
 }
 
-// readLog takes the markers and aborted records out of those that wait, and finds the oldest job.
+// hadOnlyJobs reports whether every offset that a partition ever had is known to have been a job. A stored count does not say
+// whether the leader that raised it could tell jobs from other offsets, so only this makes it exact.
+func (d *Dispatcher) hadOnlyJobs(part *partition.Partition) bool {
+	if part.Config().Mirrored || part.Log().Told().Used > 0 {
+		return false
+	}
+	return d.o.Image().TopicByName(kafka.TransactionsTopic) == nil || part.Log().Hollows().HadNoTransactions()
+}
+
+// readLog takes the offsets without a job out of those that wait, and finds the oldest job.
 func (m *measurement) readLog(f *wire.QueueFigures, part *partition.Partition, budget *log.Budget) {
 	hollows, first := part.Log().Hollows(), kafka.Offset(f.Start)
 	if first == m.next {
 		first = hollows.Pass(first, m.reader, budget)
 		f.Waiting -= int64(first - m.next)
 	}
-	f.Waiting -= hollows.Ahead(max(first, m.next), m.reader, budget)
+	hollow, isExact := hollows.Ahead(max(first, m.next), m.reader, budget)
+	f.Waiting -= hollow
+	mayBeCompacted := first < min(m.next, part.Log().Told().Used) // a job that has been delivered before
+	f.IsWaitingExact = f.Waiting == 0 || isExact && !mayBeCompacted
 	if f.Oldest = int64(kafka.NoTimestamp); f.Lag() > 0 {
 		f.Oldest = int64(oldest(part, first))
 	}

@@ -199,7 +199,7 @@ func (p *sharePartition) settle() {
 func (t *term) settle(now kafka.Timestamp) {
 	if q := t.lease.Queue(); q != nil {
 		if from, n := q.Start(), trim(q, t.part, t.logStart, t.settings()); n > 0 {
-			t.warn("records were deleted before a share group had finished them", "expired", n, "from", from, "below", t.logStart)
+			t.warnOfExpired(from, n)
 		}
 		t.followSettings(q, now)
 		t.renewPauses(q, now)
@@ -216,7 +216,16 @@ func (t *term) settle(now kafka.Timestamp) {
 	}
 }
 
-// trim counts as expired what the log has lost of a queue, but for the markers and aborted records that the leader has noted.
+func (t *term) warnOfExpired(from kafka.Offset, n int64) {
+	if t.of.d.hadOnlyJobs(t.part) {
+		t.warn("records were deleted before a share group had finished them", "expired", n, "from", from, "below", t.logStart)
+		return
+	}
+	t.warn("offsets that may have had records were deleted before a share group had finished them",
+		"expired_at_most", n, "from", from, "below", t.logStart)
+}
+
+// trim counts as expired what the log has lost of a queue, but for the offsets of which this broker has noted that they had no job.
 func trim(q *queue.Queue, part *partition.Partition, logStart kafka.Offset, s *config.ShareGroup) (expired int64) {
 	return q.Trim(logStart, part.Log().Hollows().Gone(q.Next(), logStart, s.ReadCommitted))
 }

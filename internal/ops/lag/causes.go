@@ -20,6 +20,7 @@ const (
 	Unassigned                    // Records: the group has members, and none has the partitions
 	SlowMember                    // Member, Records, BehindMs: it commits slowly, or not at all
 	ExpiredUnread                 // Records: deleted before the group read them
+	MayHaveExpired                // Records: the most that were deleted before a share group finished them
 	GivenUp                       // Records of a share group: they have failed, and got no dead letter
 	OldJobs                       // Records, BehindMs: a share group has members, and they do not keep up
 	NotBegun                      // the partitions hold records, and a share group has no state in them

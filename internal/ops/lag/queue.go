@@ -18,6 +18,13 @@ type Queue struct {
 	GivenUp     int64 `json:"given_up"` // failed, without a dead letter topic
 	Expired     int64 `json:"expired"`  // deleted before they were finished
 	Attempts
+	Bounds
+}
+
+// Bounds says which figures may count offsets that had no job, such as transaction markers. None is ever too low.
+type Bounds struct {
+	WaitingAtMost bool `json:"waiting_at_most,omitempty"` // and so is the lag
+	ExpiredAtMost bool `json:"expired_at_most,omitempty"`
 }
 
 // Attempts is how the deliveries of a share group go. An older leader, or one below feature level 22, does not know it.
@@ -67,7 +74,7 @@ func (q *Queue) LocksExpire() bool {
 }
 
 func unknownQueue() *Queue {
-	return &Queue{Unknown, Unknown, Unknown, Unknown, Unknown, Unknown, Unknown, unknownAttempts}
+	return &Queue{Unknown, Unknown, Unknown, Unknown, Unknown, Unknown, Unknown, unknownAttempts, Bounds{}}
 }
 
 // IsKnown is false for nil, too.
@@ -81,12 +88,17 @@ func (q *Queue) add(other *Queue) {
 	q.DeadLetters += other.DeadLetters
 	q.GivenUp += other.GivenUp
 	q.Expired += other.Expired
+	q.WaitingAtMost = q.WaitingAtMost || other.WaitingAtMost
+	q.ExpiredAtMost = q.ExpiredAtMost || other.ExpiredAtMost
 	if other.HasAttempts() {
 		q.Paused += other.Paused
 		q.ExpiredLocks += other.ExpiredLocks
 		q.Redeliveries += other.Redeliveries
 	}
 }
+
+// IsLagAtMost reports whether the lag of a share group is an upper bound.
+func (g Group) IsLagAtMost() bool { return g.LeastQueue.WaitingAtMost }
 
 // IsShare reports whether it is a share group.
 func (g Group) IsShare() bool { return g.Type == Share }
@@ -175,7 +187,11 @@ func (c *causes) ofQueue(g *Group, p Position) {
 		c.add(p, Cause{Reason: GivenUp, Records: p.Queue.GivenUp})
 	}
 	if p.Expired() > 0 {
-		c.add(p, Cause{Reason: ExpiredUnread, Records: p.Expired()})
+		reason := ExpiredUnread
+		if p.Queue != nil && p.Queue.ExpiredAtMost {
+			reason = MayHaveExpired
+		}
+		c.add(p, Cause{Reason: reason, Records: p.Expired()})
 	}
 	switch {
 	case p.hasFailed():

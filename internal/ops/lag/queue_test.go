@@ -9,7 +9,7 @@ import (
 
 func TestQueue_ASumThatLacksAPartitionIsUnknown(t *testing.T) {
 	type answer = wire.DescribeShareGroupOffsetsResponseGroupTopicPartition
-	counted := wire.QueueFigures{Known: true, End: 9, Waiting: 2, Oldest: -1, HasAttempts: true, ExpiredLocks: 3}
+	counted := wire.QueueFigures{Known: true, End: 9, Waiting: 2, Oldest: -1, HasAttempts: true, ExpiredLocks: 3, IsWaitingExact: true}
 	unbegun, whole := answer{StartOffset: -1, Lag: -1}, Queue{Waiting: 2, Attempts: Attempts{ExpiredLocks: 3}}
 	for name, c := range map[string]struct {
 		second answer
@@ -22,7 +22,7 @@ func TestQueue_ASumThatLacksAPartitionIsUnknown(t *testing.T) {
 		"not begun, and no leader": {unbegun, Unknown, *unknownQueue(), Unknown},
 		"of Kafka":                 {answer{Lag: 4}, 4, *unknownQueue(), 6},
 		"of an older leader": {answer{Queue: wire.QueueFigures{Known: true, Waiting: 1}}, 1,
-			Queue{Waiting: 3, Attempts: unknownAttempts}, 3},
+			Queue{Waiting: 3, Attempts: unknownAttempts, Bounds: Bounds{WaitingAtMost: true}}, 3},
 	} {
 		g := Group{Type: Share, Offsets: []Position{{}, {Place: Place{Partition: 1}, Lag: Unknown, End: c.end}}}
 		g.Offsets[0].learnQueue("g", answer{Queue: counted}, time.Time{})

@@ -206,6 +206,7 @@ func (p *Position) learnQueue(group string, told wire.DescribeShareGroupOffsetsR
 		p.End = max(p.End, f.End)
 		p.Queue = &Queue{Waiting: f.Waiting, InFlight: f.InFlight, Archiving: f.Archiving, Accepted: f.Accepted,
 			DeadLetters: f.DeadLetters, GivenUp: f.GivenUp, Expired: f.Expired, Attempts: unknownAttempts}
+		p.Queue.Bounds = Bounds{WaitingAtMost: f.Waiting > 0 && !f.IsWaitingExact, ExpiredAtMost: f.Expired > 0 && !f.IsExpiredExact}
 		if f.HasAttempts {
 			p.Queue.Attempts = Attempts{Paused: f.Paused, ExpiredLocks: f.ExpiredLocks, Redeliveries: f.Redeliveries}
 		}

@@ -418,23 +418,25 @@ func (v *DescribeShareGroupOffsetsResponseGroupTopicPartition) append(dst []byte
 
 // QueueFigures is part of several messages.
 type QueueFigures struct {
-	Start        int64
-	End          int64
-	Waiting      int64
-	InFlight     int64
-	Archiving    int64
-	Accepted     int64
-	DeadLetters  int64
-	GivenUp      int64
-	Expired      int64
-	Oldest       int64
-	Why          string
-	ExpiredLocks int64 // tag 1
-	Redeliveries int64 // tag 2
-	Paused       int64 // tag 3
-	Known        bool
-	Trouble      int8
-	HasAttempts  bool // tag 0
+	Start          int64
+	End            int64
+	Waiting        int64
+	InFlight       int64
+	Archiving      int64
+	Accepted       int64
+	DeadLetters    int64
+	GivenUp        int64
+	Expired        int64
+	Oldest         int64
+	Why            string
+	ExpiredLocks   int64 // tag 1
+	Redeliveries   int64 // tag 2
+	Paused         int64 // tag 3
+	Known          bool
+	Trouble        int8
+	HasAttempts    bool // tag 0
+	IsWaitingExact bool // tag 4
+	IsExpiredExact bool // tag 5
 }
 
 // NewQueueFigures returns the defaults.
@@ -482,6 +484,12 @@ func (v *QueueFigures) decode(r *bin.Reader, version int16, flex bool) {
 		case 3:
 			v.Paused = r.Int64()
 			r.CloseTag(rest)
+		case 4:
+			v.IsWaitingExact = r.Bool()
+			r.CloseTag(rest)
+		case 5:
+			v.IsExpiredExact = r.Bool()
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -522,6 +530,14 @@ func (v *QueueFigures) append(dst []byte, version int16, flex bool) []byte {
 	if hasPaused {
 		n++
 	}
+	hasIsWaitingExact := v.IsWaitingExact
+	if hasIsWaitingExact {
+		n++
+	}
+	hasIsExpiredExact := v.IsExpiredExact
+	if hasIsExpiredExact {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasHasAttempts {
 		dst = append(dst, 0)
@@ -545,6 +561,18 @@ func (v *QueueFigures) append(dst []byte, version int16, flex bool) []byte {
 		dst = append(dst, 3)
 		mark := len(dst)
 		dst = bin.AppendInt64(dst, v.Paused)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasIsWaitingExact {
+		dst = append(dst, 4)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.IsWaitingExact)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasIsExpiredExact {
+		dst = append(dst, 5)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.IsExpiredExact)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst

@@ -30,12 +30,17 @@ type removing struct {
 
 // beforeRemoval comes before the log start is raised to start. It waits for the disk.
 func (p *Partition) beforeRemoval(start kafka.Offset, byTrim bool) removing {
-	from, l := p.log.Start(), p.outward.listener
-	if start <= from || l == nil || kafka.IsInternalTopic(p.Topic()) || !l.Listens() {
+	from := p.log.Start()
+	if start <= from || !p.isListenedTo() {
 		return removing{}
 	}
 	p.log.Hollows().BeforeRemoval(start)
 	return removing{Removal{ID: p.id, From: from, To: p.log.RecordsEnd(from, start), ByTrim: byTrim}, start}
+}
+
+func (p *Partition) isListenedTo() bool {
+	l := p.outward.listener
+	return l != nil && !kafka.IsInternalTopic(p.Topic()) && l.Listens()
 }
 
 // beforeRetention is beforeRemoval for what RetainReleased will take.

@@ -82,5 +82,8 @@ func (p *Partition) followStart(r Replicated) error {
 	if start <= p.log.Start() {
 		return nil
 	}
+	if p.isListenedTo() { // it may be the leader when a share group next looks
+		p.log.Hollows().BeforeRemoval(start)
+	}
 	return p.log.SetStart(start)
 }

@@ -26,6 +26,8 @@ type Queue struct {
 	Paused, ExpiredLocks, Redeliveries      int64
 	// LacksAttempts: a leader does not know those three. LacksAge: one has not found the time of its oldest record.
 	LacksAttempts, LacksAge bool
+	// These two figures may count offsets that had no job.
+	WaitingAtMost, ExpiredAtMost bool
 }
 
 func (e emitter) queues(v *View) {
@@ -41,6 +43,15 @@ func (e emitter) queues(v *View) {
 	for i := range all.List {
 		e.queue(&all.List[i])
 	}
+}
+
+func (e emitter) upperBound(q *Queue, figure string, isAtMost bool) {
+	value := 0.0
+	if isAtMost {
+		value = 1
+	}
+	e.gauge("holdfast_queue_upper_bound", "1 while the count of waiting or of expired records may include offsets without a job, "+
+		"such as transaction markers.", value, "consumergroup", q.Group, "topic", q.Topic, "figure", figure)
 }
 
 func (e emitter) queue(q *Queue) {
@@ -65,6 +76,8 @@ func (e emitter) queue(q *Queue) {
 	e.counter("holdfast_queue_dead_letters_total", "Records that went to the dead letter topic."+stored, float64(q.DeadLetters), l...)
 	e.counter("holdfast_queue_given_up_total", "Records that failed without a dead letter topic."+stored, float64(q.GivenUp), l...)
 	e.counter("holdfast_queue_expired_total", "Records that were deleted before they were finished."+stored, float64(q.Expired), l...)
+	e.upperBound(q, "waiting", q.WaitingAtMost)
+	e.upperBound(q, "expired", q.ExpiredAtMost)
 	if q.LacksAttempts {
 		return
 	}

@@ -4,30 +4,49 @@ import (
 	"slices"
 
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
 )
 
-// tally is the offsets [first, end), of which so many are markers, and so many aborted records.
+// tally is the offsets [first, end), of which so many have no record for any reader, and so many are aborted records.
 type tally struct {
-	first, end       kafka.Offset
-	markers, aborted int64
+	first, end      kafka.Offset
+	unused, aborted int64
+	isVague         bool // it has part of a compacted batch, so more may be unused
+	isFiller        bool // it is one filler
 }
 
 func (s tally) hollow(committed bool) int64 {
 	if committed {
-		return s.markers + s.aborted
+		return s.unused + s.aborted
 	}
-	return s.markers
+	return s.unused
+}
+
+// tallyOf takes what a batch has in [from, to).
+func tallyOf(h *record.Header, isAborted bool, from, to kafka.Offset) tally {
+	s := tally{first: max(from, h.BaseOffset), end: min(to, h.End())}
+	switch size, whole := int64(s.end-s.first), int64(h.End()-h.BaseOffset); {
+	case size <= 0, h.IsGap():
+	case h.Attributes.Control(), h.IsEmpty():
+		s.unused, s.isFiller = size, h.IsFiller()
+	default:
+		s.unused, s.isVague = max(0, size-int64(h.Count)), size < whole && int64(h.Count) < whole
+		if isAborted {
+			s.aborted = size - s.unused
+		}
+	}
+	return s
 }
 
 // within is how many of its hollow offsets lie in [from, to) at least.
 func (s tally) within(from, to kafka.Offset, committed bool) (least int64, isExact bool) {
 	size, inside, n := int64(s.end-s.first), int64(max(0, min(to, s.end)-max(from, s.first))), s.hollow(committed)
 	least = max(0, n-(size-inside))
-	return least, least == min(n, inside)
+	return least, inside == 0 || least == min(n, inside) && !s.isVague
 }
 
 func (s tally) joined(next tally) tally {
-	return tally{s.first, next.end, s.markers + next.markers, s.aborted + next.aborted}
+	return tally{s.first, next.end, s.unused + next.unused, s.aborted + next.aborted, s.isVague || next.isVague, false}
 }
 
 // census has the hollow offsets of [first, end) in bounded room: with many, it knows less well where the older ones are.
@@ -37,7 +56,7 @@ type census struct {
 	list       []tally
 }
 
-// A census has at most talliesMax tallies, of 32 bytes each. The last talliesKept are never joined.
+// A census has at most talliesMax tallies, of 40 bytes each. The last talliesKept are never joined.
 const (
 	talliesMax  = 128
 	talliesKept = 32
@@ -47,7 +66,7 @@ const (
 func (c *census) add(s tally) {
 	if n := len(c.list); n > 0 {
 		both := c.list[n-1].joined(s)
-		if size := int64(both.end - both.first); both.markers == size || both.aborted == size {
+		if size := int64(both.end - both.first); both.unused == size || both.aborted == size {
 			c.list[n-1] = both
 			return
 		}

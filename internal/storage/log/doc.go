@@ -108,7 +108,7 @@
 //	grant.go       the permit that every removal of records takes
 //	unread.go     what waits for the groups of retention.groups
 //	records_end.go  where the last record of a range ends
-//	hollow.go      counts of markers and aborted records
+//	hollow.go      counts of offsets without a record for a reader
 //	census.go      what is remembered of them
 //	retain.go      retention, DeleteRecords
 //	age.go         how old a segment is, here and on the replicas that copy it

@@ -57,10 +57,11 @@ func TestHollows_AheadIsExactWithABudgetAndNeverTooHighWithout(t *testing.T) {
 		for range 40 {
 			r, from := w.reader(w.dice.IntN(2) == 0), kafka.Offset(w.dice.IntN(int(w.l.End())))
 			want, little, plenty := w.hollow(from, r.High, r), log.Budget{Headers: w.dice.IntN(200)}, log.Budget{Headers: math.MaxInt}
-			if got := w.l.Hollows().Ahead(from, r, &little); got > want {
+			if got, isExact := w.l.Hollows().Ahead(from, r, &little); got > want || isExact && got != want {
 				t.Fatalf("%+v from %d: %d with a small budget, of %d", r, from, got, want)
 			}
-			if got := w.l.Hollows().Ahead(from, r, &plenty); got != want {
+			isUndecided := r.Committed && r.Stable < r.High
+			if got, isExact := w.l.Hollows().Ahead(from, r, &plenty); got != want || isExact == isUndecided {
 				t.Fatalf("%+v from %d: %d, want %d", r, from, got, want)
 			}
 			first := w.l.Hollows().Pass(from, r, &plenty)
@@ -77,17 +78,17 @@ func TestHollows_ALongBacklogIsReadOnceAndAPlainOneNever(t *testing.T) {
 		must(t, w.write(0))
 	}
 	budget := log.Budget{Headers: 600}
-	if n := w.l.Hollows().Ahead(0, w.reader(true), &budget); n != 0 || budget.Headers != 600 {
+	if n, _ := w.l.Hollows().Ahead(0, w.reader(true), &budget); n != 0 || budget.Headers != 600 {
 		t.Fatalf("without transactions: %d, and %d of the budget is left", n, budget.Headers)
 	}
 	w.mix(t, 2000)
 	r, got := w.reader(true), int64(0)
-	if n := w.l.Hollows().Ahead(0, r, &log.Budget{Headers: math.MaxInt, IsLate: func() bool { return true }}); n != 0 {
+	if n, _ := w.l.Hollows().Ahead(0, r, &log.Budget{Headers: math.MaxInt, IsLate: func() bool { return true }}); n != 0 {
 		t.Fatalf("%d were counted too late", n)
 	}
 	for range 15 {
 		budget.Headers = 600
-		got = w.l.Hollows().Ahead(0, r, &budget)
+		got, _ = w.l.Hollows().Ahead(0, r, &budget)
 	}
 	if want := w.hollow(0, r.High, r); got != want || budget.Headers != 600 {
 		t.Errorf("%d, want %d; %d of the last budget is left", got, want, budget.Headers)
@@ -112,12 +113,25 @@ func TestHollows_OfWhatIsGone(t *testing.T) {
 	}
 }
 
+func TestHollows_OfWhatIsGoneOutliveACutBehindThem(t *testing.T) {
+	w := newTxnWorld(3, 0)
+	w.mix(t, 1000)
+	end := w.l.End()
+	must(t, w.write(0))
+	w.l.Hollows().BeforeRemoval(100)
+	want := w.hollow(0, 100, w.reader(true))
+	must(t, w.l.TruncateSuffix(end))
+	if got := w.l.Hollows().Gone(0, 100, true); got != want {
+		t.Errorf("%d, want %d", got, want)
+	}
+}
+
 func TestHollows_AreForgottenAtACut(t *testing.T) {
 	w := newTxnWorld(3, 0)
 	w.mix(t, 1000)
 	budget := log.Budget{Headers: math.MaxInt}
 	w.l.Hollows().BeforeRemoval(100)
-	if w.l.Hollows().Ahead(0, w.reader(true), &budget) == 0 || w.l.Hollows().Gone(0, 100, true) == 0 {
+	if n, _ := w.l.Hollows().Ahead(0, w.reader(true), &budget); n == 0 || w.l.Hollows().Gone(0, 100, true) == 0 {
 		t.Fatal("nothing is counted")
 	}
 	must(t, w.l.TruncateSuffix(0))
@@ -125,7 +139,8 @@ func TestHollows_AreForgottenAtACut(t *testing.T) {
 		must(t, w.write(1))
 	}
 	must(t, w.mark(1, true))
-	if ahead, gone := w.l.Hollows().Ahead(0, w.reader(true), &budget), w.l.Hollows().Gone(0, 100, true); ahead != 1 || gone != 0 {
+	ahead, _ := w.l.Hollows().Ahead(0, w.reader(true), &budget)
+	if gone := w.l.Hollows().Gone(0, 100, true); ahead != 1 || gone != 0 {
 		t.Errorf("%d ahead, %d gone", ahead, gone)
 	}
 }

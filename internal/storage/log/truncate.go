@@ -205,6 +205,7 @@ func (l *Log) publishCut(allowed permit.Permit, s *Segment, position int64) (gon
 	l.mu.epochs = l.mu.epochs.CutSuffix(end)
 	l.mu.given = l.mu.given.CutSuffix(end)
 	l.forgetPlacesLocked()
+	l.hollows.cutLocked(end)
 	l.mu.windows = nil
 	s.cutLocked(position, end)
 	s.cutWoundsLocked(position)
