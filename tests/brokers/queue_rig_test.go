@@ -131,7 +131,11 @@ func (y yard) wantFigures(want string) {
 func (y yard) seek(to int64) kafka.ErrorCode {
 	q := &kmsg.AlterShareGroupOffsetsRequest{GroupID: "work", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: "jobs",
 		Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: to}}}}}
-	answer := request[*kmsg.AlterShareGroupOffsetsResponse](y.t, y.admin, q)
+	var answer *kmsg.AlterShareGroupOffsetsResponse
+	y.within(20*time.Second, "the group has a coordinator", func() bool {
+		answer = request[*kmsg.AlterShareGroupOffsetsResponse](y.t, y.admin, q)
+		return kafka.ErrorCode(answer.ErrorCode) != kafka.ErrNotCoordinator
+	})
 	if answer.ErrorCode != 0 {
 		return kafka.ErrorCode(answer.ErrorCode)
 	}
