@@ -83,15 +83,16 @@ func (d *Delays) hear(q *wire.ReportHeartbeatRequest) {
 
 func (d *Delays) run(ctx context.Context) {
 	for look := 0; d.l.pause(ctx, time.Second/judgementsPerSecond, nil); look++ {
-		leads := d.l.sessions.leads()
-		d.l.Detours.act(ctx, leads)
+		if !d.l.sessions.leads() {
+			d.forget()
+			d.l.pauseAsController(ctx, 0)
+			d.forget() // heartbeats come to others than the controller, too
+			continue
+		}
+		d.l.Detours.act(ctx)
 		cutOff := d.l.Detours.cutOff()
 		var next controller.Command
 		d.with(func(j *slow.Judge, m slow.Moment) {
-			if !leads {
-				*j = slow.Judge{}
-				return
-			}
 			if look%judgementsPerSecond == 0 {
 				m.CutOff = cutOff
 				j.Second(m)
@@ -102,6 +103,11 @@ func (d *Delays) run(ctx context.Context) {
 			d.order(ctx, next)
 		}
 	}
+}
+
+func (d *Delays) forget() {
+	d.l.Detours.forget()
+	d.with(func(j *slow.Judge, _ slow.Moment) { *j = slow.Judge{} })
 }
 
 func (d *Delays) order(ctx context.Context, command controller.Command) {

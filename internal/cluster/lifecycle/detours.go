@@ -111,14 +111,14 @@ func (d *Detours) answer(asked []wire.Leadership) {
 	}
 }
 
-// act does what is due. It is called several times a second.
-func (d *Detours) act(ctx context.Context, leads bool) {
-	if !leads {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		d.mu.judge = detour.Judge{}
-		return
-	}
+func (d *Detours) forget() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.mu.judge = detour.Judge{}
+}
+
+// act does what is due. The controller calls it several times a second.
+func (d *Detours) act(ctx context.Context) {
 	var heirs []kafka.BrokerID
 	voters := d.voters()
 	var note, move controller.Command

@@ -87,7 +87,7 @@ func (l hang) catchUp(ctx context.Context) bool {
 // runResignation hands the metadata quorum over while this node is unfit to lead it. If the member here waits for the disk,
 // it sends nothing, and the others elect without its help.
 func (l *Lifecycle) runResignation(ctx context.Context) {
-	for l.pause(ctx, stall.Tick, nil) {
+	for l.pauseAsController(ctx, stall.Tick) {
 		if unfit := l.hangs() || l.o.Quorum.Image().IsDemoted(l.self) && !l.Detours.isNeeded(); !unfit || !l.sessions.leads() {
 			continue
 		}

@@ -187,6 +187,22 @@ func (l *Lifecycle) Led(leading bool, _ kafka.LeaderEpoch) {
 	clock.Signal(l.wake)
 	clock.Signal(l.kick)
 	clock.Signal(l.deaths.report)
+	l.sessions.announce()
+}
+
+// pauseAsController is pause for work that only the active controller does. On any other node it lasts until that is elected.
+func (l *Lifecycle) pauseAsController(ctx context.Context, d time.Duration) bool {
+	for {
+		leads, changed := l.sessions.leadership()
+		if leads {
+			return l.pause(ctx, d, nil)
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return false
+		}
+	}
 }
 
 // pause waits for a while, or until something is signalled; false: ctx has ended.

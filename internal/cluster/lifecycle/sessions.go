@@ -3,11 +3,13 @@ package lifecycle
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -18,11 +20,25 @@ import (
 type sessions struct {
 	mu struct {
 		sync.Mutex
-		of Sessions
+		of      Sessions
+		changed chan struct{} // closed and replaced when this node begins to lead, or ends
 	}
 }
 
-func (s *sessions) init() { s.mu.of = NewSessions() }
+func (s *sessions) init() { s.mu.of, s.mu.changed = NewSessions(), make(chan struct{}) }
+
+func (s *sessions) announce() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	close(s.mu.changed)
+	s.mu.changed = make(chan struct{})
+}
+
+func (s *sessions) leadership() (leads bool, changed <-chan struct{}) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.mu.of.Leads(), s.mu.changed
+}
 
 // with calls f, which does not wait, under the lock.
 func (s *sessions) with(f func(*Sessions)) {
@@ -89,9 +105,16 @@ const fenceWait = time.Second
 // runSessions ends the sessions of silent brokers, where this node leads.
 func (l *Lifecycle) runSessions(ctx context.Context) {
 	l.sessions.with(func(s *Sessions) { s.Looked(l.o.Env.Clock.Now()) })
-	for l.pause(ctx, sessionLook, l.wake) {
+	for pause := sessionLook; l.pause(ctx, pause, l.wake); {
 		l.endSessions(ctx)
+		if pause = sessionLook; !l.sessions.leads() && !l.votes() { // a voter notes who leads, for its own election
+			pause = watchPause
+		}
 	}
+}
+
+func (l *Lifecycle) votes() bool {
+	return slices.ContainsFunc(l.o.Quorum.Describe().Voters, func(v quorum.Replica) bool { return v.Node == l.self })
 }
 
 func (l *Lifecycle) endSessions(ctx context.Context) {

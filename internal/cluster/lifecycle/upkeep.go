@@ -32,7 +32,7 @@ type relief struct {
 func (l *Lifecycle) runUpkeep(ctx context.Context) {
 	replicated := l.o.Env.Clock.Now()
 	var relieved relief
-	for l.pause(ctx, upkeepEvery, nil) {
+	for l.pauseAsController(ctx, upkeepEvery) {
 		image := l.o.Quorum.Image()
 		if !l.leadsSeveral(image) {
 			continue

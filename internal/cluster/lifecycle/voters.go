@@ -26,7 +26,7 @@ const (
 // runVoters looks after the voters of the quorum. It may wait for a newcomer, which the
 // rest of the upkeep must not.
 func (l *Lifecycle) runVoters(ctx context.Context) {
-	for l.pause(ctx, upkeepEvery, nil) {
+	for l.pauseAsController(ctx, upkeepEvery) {
 		image := l.o.Quorum.Image()
 		if l.leadsSeveral(image) {
 			l.changeVoters(ctx, image)

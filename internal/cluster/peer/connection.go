@@ -32,6 +32,7 @@ type connection struct {
 	other  auth.Identity
 	epoch  atomic.Int64 // see Loss.Epoch
 	gone   chan struct{}
+	silent chan struct{} // has its link end it
 	ticks  clock.Ticks
 	// heard is when bytes last came.
 	heard atomic.Int64
@@ -52,6 +53,7 @@ const readBytes = 32 << 10
 
 func newConnection(l *link, nc net.Conn) *connection {
 	c := &connection{l: l, nc: nc, stream: nc, ticks: clock.NewTicks(l.p.o.Env.Clock), in: bufio.NewReaderSize(nc, readBytes), gone: make(chan struct{})}
+	c.silent = make(chan struct{}, 1)
 	c.epoch.Store(-1)
 	c.mu.waiting = make(map[int32]*exchange)
 	return c
@@ -289,12 +291,12 @@ func (c *connection) failure() error {
 	return c.mu.err
 }
 
-// checkSilence ends a connection on which nothing comes although something should
+// isSilent reports whether nothing comes on a connection although something should
 // have come long ago. It does not take long where the broker has made a new connection, or
 // taken one, since anything came on this one: its machine had vanished and told nobody, and
 // the kernel here tries less and less often to reach it. A broker that is only slow loses no
 // more than one connection by that: the next one has to have answered first, or to be old.
-func (c *connection) checkSilence() {
+func (c *connection) isSilent() bool {
 	now, heard := c.now(), c.heard.Load()
 	limit, prompt := silenceMax(c.l.key.purpose), int64(promptMax(c.l.key.purpose))
 	reached := c.l.reached.Load()
@@ -308,9 +310,7 @@ func (c *connection) checkSilence() {
 		silent = silent || late && heard <= sent || replaced && c.ticks.At(now)-sent > prompt
 	}
 	c.mu.Unlock()
-	if silent {
-		c.fail(errSilent)
-	}
+	return silent
 }
 
 // readAll hands out answers until the connection ends.

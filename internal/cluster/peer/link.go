@@ -241,16 +241,11 @@ func (l *link) open(address string, guessed bool) (*connection, error) {
 	return c, nil
 }
 
-// silenceLook is how often a connection is looked at that may be dead.
-const silenceLook = 500 * time.Millisecond
-
 // serve sends what comes until the connection ends.
 func (l *link) serve(ctx context.Context, c *connection, first *exchange) {
 	l.ready.Store(c)
 	defer l.ready.Store(nil)
 	var batch [batchMax]*exchange
-	t := l.p.o.Env.Clock.NewTimer(silenceLook)
-	defer t.Stop()
 	for {
 		next := first
 		first = nil
@@ -261,9 +256,10 @@ func (l *link) serve(ctx context.Context, c *connection, first *exchange) {
 				return
 			case <-c.gone:
 				return
-			case <-t.C():
-				t.Reset(silenceLook)
-				c.checkSilence()
+			case <-c.silent:
+				if c.isSilent() {
+					c.fail(errSilent)
+				}
 				continue
 			case next = <-l.queue:
 			}

@@ -107,6 +107,8 @@ type Peers struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	group  sync.WaitGroup
+	// watching starts watchSilence with the first link.
+	watching sync.Once
 
 	mu struct {
 		sync.Mutex

@@ -4,6 +4,9 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
+
+	"holdfast/internal/platform/clock"
 )
 
 // New makes no connection yet. Close ends them all.
@@ -27,8 +30,27 @@ func (p *Peers) start(l *link) error {
 	}
 	if l.started.CompareAndSwap(false, true) {
 		p.group.Go(func() { l.run(p.ctx) })
+		p.watching.Do(func() { p.group.Go(p.watchSilence) })
 	}
 	return nil
+}
+
+// silenceLook is how often the connections are looked at, which may be dead.
+const silenceLook = 500 * time.Millisecond
+
+// watchSilence has one timer for all links: a broker has hundreds, and most of them are idle.
+func (p *Peers) watchSilence() {
+	var links []*link
+	for clock.Wait(p.ctx, p.o.Env.Clock, silenceLook, nil) {
+		p.mu.Lock()
+		links = slices.AppendSeq(links[:0], maps.Values(p.mu.links))
+		p.mu.Unlock()
+		for _, l := range links {
+			if c := l.ready.Load(); c != nil && c.isSilent() {
+				clock.Signal(c.silent)
+			}
+		}
+	}
 }
 
 // read gives a connection its reader.

@@ -3,20 +3,26 @@ package mirror
 import (
 	"context"
 	"sync"
+	"time"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/clock"
 )
 
-// Run copies until ctx ends. Without links it costs a look every second.
+// unlinkedPause stands for no look at all: a link comes with a change of the metadata.
+const unlinkedPause = time.Minute
+
+// Run copies until ctx ends.
 func (s *Service) Run(ctx context.Context) {
 	var group sync.WaitGroup
 	defer s.closeSources()
 	defer group.Wait()
-	for ok := true; ok; ok = clock.Wait(ctx, s.o.Clock, lookEvery, s.changed) {
+	for pause := time.Duration(0); clock.Wait(ctx, s.o.Clock, pause, s.changed); {
 		image := s.o.Quorum.Image()
+		pause = unlinkedPause
 		for _, c := range s.follow(ctx, &group, image) {
 			c.follow(image)
+			pause = lookEvery
 		}
 	}
 }

@@ -43,19 +43,19 @@ func TestFollow_WritesAreAcknowledged(t *testing.T) {
 	})
 }
 
-// Without news the fetch is parked: two a second, and they name no partition.
+// Without news the fetch is parked, soon for a second and a half, and they name no partition.
 func TestFollow_IdleFetchesAreParked(t *testing.T) {
 	inBubble(t, 20, func(r *rig) {
 		for i := range 20 {
 			r.follow(i)
 		}
-		<-time.After(time.Second)
+		<-time.After(3 * time.Second)
 		r.door.asked()
-		<-time.After(10 * time.Second)
+		<-time.After(15 * time.Second)
 		synctest.Wait()
 		list := r.door.asked()
-		if len(list) < 19 || len(list) > 21 {
-			t.Errorf("%d fetches in 10 s, want one every 500 ms", len(list))
+		if len(list) < 9 || len(list) > 11 {
+			t.Errorf("%d fetches in 15 s, want one every 1.5 s", len(list))
 		}
 		for _, f := range list {
 			if f.id == 0 || len(f.partitions) > 0 {

@@ -49,6 +49,7 @@ type session struct {
 	began    time.Time // of the last request
 	read     int       // bytes of records in the last answer
 	poor     int       // answers in a row without a record, which came at once
+	quiet    int       // answers in a row that had nothing to tell
 	missed   int       // requests in a row that were made while some were fetched beside
 }
 
@@ -61,7 +62,7 @@ func (s *session) next(now time.Time) (*Ask, time.Duration) {
 	}
 	s.began, s.read = now, 0
 	s.ask = Ask{Call: peer.Call{Key: wire.KeyFetch, Version: fetchVersion, Request: &s.request, Response: &s.response, Here: true},
-		Limit: s.l.f.o.Wait + callMax, Parks: true, Bytes: int(s.request.MaxBytes)}
+		Limit: time.Duration(s.request.MaxWaitMillis)*time.Millisecond + callMax, Parks: true, Bytes: int(s.request.MaxBytes)}
 	return &s.ask, 0
 }
 
@@ -199,12 +200,22 @@ func (s *session) continueLocked(now time.Time) (whole, held bool) {
 // because they were being fetched beside; each one after it waits twice as long.
 const missedWait = time.Millisecond
 
+// After idleAfter answers without news, a fetch waits idleWaits times as long. News ends the wait at once. It stays below
+// partition.InTouchWithin.
+const (
+	idleAfter = 4
+	idleWaits = 3
+)
+
 // waitLocked is how long the leader may hold the next request. It is short while
 // others are fetched beside: a whole wait later they could be under way again, and so
 // for ever, since both lanes keep time.
 func (s *session) waitLocked() time.Duration {
 	if !s.l.mu.beside {
 		s.missed = 0
+		if s.quiet >= idleAfter && len(s.list)+len(s.l.mu.waiting) == 0 {
+			return idleWaits * s.l.f.o.Wait
+		}
 		return s.l.f.o.Wait
 	}
 	s.missed++
@@ -325,7 +336,7 @@ func (s *session) settle(code kafka.ErrorCode, err error) bool {
 		err = code
 	}
 	if err != nil {
-		s.id = 0
+		s.id, s.quiet = 0, 0
 		if isSessionError(code) {
 			l.reportAll() // the request may have carried progress
 		} else {
@@ -341,6 +352,9 @@ func (s *session) settle(code kafka.ErrorCode, err error) bool {
 	}
 	l.f.stats.Fetches.Add(1)
 	s.answers = l.resolve(s.answers[:0], &s.response, nil)
+	if s.quiet++; len(s.answers) > 0 {
+		s.quiet = 0
+	}
 	var early []*follower
 	for i := range s.answers {
 		l.apply(&s.request, &s.answers[i], true)
