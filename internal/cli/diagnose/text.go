@@ -23,6 +23,9 @@ const (
 func text(r *risk.Report, whole bool) string {
 	var out strings.Builder
 	fmt.Fprintf(&out, "%s\n%s.\n%s.\n", headline(r), r.LossText(), r.StopText())
+	if r.ThreeDisks != nil {
+		fmt.Fprintf(&out, "%s.\n", r.ThreeDisks)
+	}
 	topics := slices.SortedStableFunc(slices.Values(r.Topics), func(a, b risk.TopicReport) int { return cmp.Compare(b.Level, a.Level) })
 	switch {
 	case whole:

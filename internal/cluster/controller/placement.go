@@ -6,13 +6,14 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/reach"
+	"holdfast/internal/cluster/ring"
 	"holdfast/internal/protocol/kafka"
 )
 
 // load counts what each registered broker has, the partitions of this decision
 // included.
 type load struct {
-	// brokers are in a ring in which the racks take turns.
+	// brokers are in an order in which the racks take turns.
 	brokers []brokerLoad
 	at      map[kafka.BrokerID]int
 	racks   int           // 1 unless every broker has one
@@ -23,6 +24,7 @@ type load struct {
 type brokerLoad struct {
 	id         kafka.BrokerID
 	rack       string
+	place      ring.Place
 	live       bool
 	draining   bool
 	demoted    bool
@@ -55,11 +57,12 @@ func (d *decision) placement() *load {
 func newLoad(image *meta.Image) *load {
 	l, hosts := &load{at: map[kafka.BrokerID]int{}, broken: image.BrokenLinks()}, image.Hosts()
 	hasRacks := !slices.ContainsFunc(hosts, func(b *meta.Broker) bool { return b.Rack == "" })
+	partners := ring.Of(image)
 	sizes, turn := map[string]int{}, map[kafka.BrokerID]int{}
 	for _, b := range hosts {
 		has := image.ShareOf(b.ID)
 		x := brokerLoad{id: b.ID, live: b.IsLive(), draining: image.DepartureOf(b.ID).Stage != meta.Staying,
-			demoted: image.IsDemoted(b.ID), all: share{leaders: has.Preferred, replicas: has.Replicas}}
+			demoted: image.IsDemoted(b.ID), place: partners.PlaceOf(b.ID), all: share{leaders: has.Preferred, replicas: has.Replicas}}
 		if hasRacks {
 			x.rack = b.Rack
 		}
@@ -223,17 +226,26 @@ func (b *brokerLoad) rank(leads bool) int {
 }
 
 // candidates are the brokers that suit a partition's next replica equally well: by rank, then by the copies that their rack has,
-// then by its broken links to the replicas so far, and a demoted one last. They are in the order of the ring, from the first replica on.
+// then by its broken links to the replicas so far, a demoted one last, and partners of those replicas first. They are in the order
+// of load.brokers, from the first replica on.
 func (l *load) candidates(taken []kafka.BrokerID) []*brokerLoad {
 	racks, from := l.racksOf(taken), 0
 	if len(taken) > 0 {
 		from = l.at[taken[0]]
 	}
-	var lowest [4]int
+	places := make([]ring.Place, len(taken))
+	for n, id := range taken {
+		places[n] = l.broker(id).place
+	}
+	var lowest [5]int
 	list := make([]*brokerLoad, 0, len(l.brokers))
 	for i := range l.brokers {
 		b := &l.brokers[(from+i)%len(l.brokers)]
-		switch cost := [...]int{b.rank(len(taken) == 0), racks[b.rack], len(l.broken.Unreached(b.id, taken)), btoi(b.demoted)}; {
+		beyond := 0
+		for _, other := range places {
+			beyond = max(beyond, b.place.Beyond(other))
+		}
+		switch cost := [...]int{b.rank(len(taken) == 0), racks[b.rack], len(l.broken.Unreached(b.id, taken)), btoi(b.demoted), beyond}; {
 		case slices.Contains(taken, b.id):
 		case len(list) == 0 || slices.Compare(cost[:], lowest[:]) < 0:
 			list, lowest = append(list[:0], b), cost

@@ -21,6 +21,9 @@ type Course struct {
 	fenced  map[kafka.BrokerID]time.Time // since when
 	arrived map[planner.Replica]bool
 	watch   planner.Watch
+	// plan is what is left of the last one, and serves until planEnds; nil: there is none.
+	plan     *planner.Plan
+	planEnds time.Time
 	// purged is the metadata offset of the last purge, and purgedAt its time.
 	purged   kafka.Offset
 	purgedAt time.Time
@@ -68,11 +71,32 @@ func planOf(in planner.Input) *planner.Plan {
 
 func (c *Course) commands(s Sight, plan *planner.Plan) (list []controller.Command) {
 	c.watch = c.watch.After(plan, s.Now)
+	c.plan, c.planEnds = plan, s.Now.Add(planLife(s.Image))
 	var cramped map[kafka.BrokerID]int64
 	if plan != nil {
 		list, cramped = moves(s.Image, plan), plan.Cramped
 	}
 	return slices.Concat(list, removals(s), c.purges(s, cramped), endsOfHolds(s))
+}
+
+// planLife grows with what a plan costs. It is how late sizes and stalls are noticed.
+func planLife(image *meta.Image) time.Duration {
+	return min(max(time.Duration(image.PartitionCount())*time.Millisecond, lookEvery), time.Minute)
+}
+
+func (c *Course) hasPlan(now time.Time) bool { return c.plan != nil && now.Before(c.planEnds) }
+
+// resume returns the next step of the last plan, or nil if a new one is needed. The sight needs no sizes of replicas.
+func (c *Course) resume(s Sight) (*planner.Plan, []controller.Command) {
+	for _, d := range s.Disks {
+		if s.Image.DeletedVolume().Topics > 0 && d.MayPurge(s.Settings) {
+			return nil, nil
+		}
+	}
+	if c.plan = c.plan.Resume(s.Input); c.plan == nil {
+		return nil, nil
+	}
+	return c.plan, moves(s.Image, c.plan)
 }
 
 func moves(image *meta.Image, plan *planner.Plan) []controller.Command {

@@ -133,7 +133,9 @@ func (m *Mover) look(ctx context.Context) {
 	if in.Image.FeatureLevel() < meta.LevelMoves {
 		return
 	}
-	m.moving.Store(planner.HasWork(in))
+	if m.moving.Store(planner.HasWork(in)); m.moving.Load() && m.goOn(ctx, in.Image) {
+		return
+	}
 	disks := m.wantedDisks(ctx, in.Image)
 	s := Sight{Input: m.input(), Now: m.o.Clock.Now()} // the reports have taken time
 	s.Disks = disks
@@ -155,6 +157,32 @@ func (m *Mover) look(ctx context.Context) {
 	for _, command := range commands {
 		m.submit(ctx, s, command)
 	}
+}
+
+// goOn begins the next moves of the last plan. It is false where that does not serve any more.
+func (m *Mover) goOn(ctx context.Context, image *meta.Image) bool {
+	m.mu.Lock()
+	hasPlan := m.course.hasPlan(m.o.Clock.Now())
+	m.mu.Unlock()
+	if !hasPlan {
+		return false
+	}
+	disks := m.disks(ctx, image, false)
+	s := Sight{Input: m.input(), Now: m.o.Clock.Now()}
+	s.Disks = disks
+	m.mu.Lock()
+	plan, commands := m.course.resume(s)
+	m.mu.Unlock()
+	if plan == nil {
+		return false
+	}
+	outlook := *m.outlook.Load()
+	outlook.Running, outlook.Planned = len(plan.Running), len(plan.Moves)
+	m.outlook.Store(&outlook)
+	for _, command := range commands {
+		m.submit(ctx, s, command)
+	}
+	return true
 }
 
 // wantedDisks asks for as little as this look needs.

@@ -33,22 +33,17 @@ func outlookOf(in planner.Input, plan *planner.Plan) *Outlook {
 			o.Warnings = append(o.Warnings, "the balance waits: "+s.Waits)
 		}
 	}
-	hosts, down := in.Image.Hosts(), 0
-	for id := range in.Down {
-		if in.Image.ShareOf(id).Replicas > 0 {
-			down++
-		}
-	}
+	hosts := in.Image.Hosts()
 	for _, b := range hosts {
-		if text := adviceOn(in, b, len(hosts), down); text != "" {
+		if text := adviceOn(in, b, len(hosts)); text != "" {
 			o.Warnings = append(o.Warnings, text)
 		}
 	}
 	return o
 }
 
-// adviceOn is empty for most brokers. down counts those that are down and hold replicas.
-func adviceOn(in planner.Input, b *meta.Broker, hosts, down int) string {
+// adviceOn is empty for most brokers.
+func adviceOn(in planner.Input, b *meta.Broker, hosts int) string {
 	stage, empty := in.Image.DepartureOf(b.ID).Stage, in.Image.ShareOf(b.ID).Replicas == 0
 	overdue := b.Fenced && in.Settings.ReplaceAfter >= 0 && in.Down[b.ID] >= max(in.Settings.ReplaceAfter, time.Second)
 	switch {
@@ -61,7 +56,7 @@ func adviceOn(in planner.Input, b *meta.Broker, hosts, down int) string {
 		return ""
 	case overdue && empty:
 		return fmt.Sprintf("broker %d is down, and holds no replicas: if it is gone for good, run `%s`", b.ID, on("decommission", b.ID))
-	case overdue && down > 1:
+	case overdue && planner.MayBeCutOff(in.Image, b):
 		return fmt.Sprintf("the replicas of broker %d are not replaced while several brokers are down: if it is gone for good, run `%s`",
 			b.ID, on("decommission", b.ID))
 	case b.IsLive() && empty && !in.Image.IsBalancing() && in.Image.ReplicaCount()-in.Image.DeletedVolume().Replicas >= shareMin*hosts:

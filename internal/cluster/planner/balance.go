@@ -34,6 +34,7 @@ func (l *layout) balance() {
 		return
 	}
 	racks := byRack(open)
+	l.diffuses = l.isMostlyAmongPartners()
 	for c := range deleted {
 		offers := l.offers(c, len(racks))
 		if c == heavy {
@@ -149,6 +150,9 @@ const (
 )
 
 func (s *scale) even() {
+	if s.diffuses {
+		s.diffuse()
+	}
 	s.pass(striding)
 	for s.pass(filling) {
 	}
@@ -217,7 +221,7 @@ func (s *scale) shift(p *part, from *host, wants func(*host) bool) bool {
 	if n < 0 {
 		return false
 	}
-	crowd, barred := neighbours(p.to, from), -1
+	barred := -1
 	for _, to := range s.open {
 		if to.rack == barred {
 			continue
@@ -225,10 +229,10 @@ func (s *scale) shift(p *part, from *host, wants func(*host) bool) bool {
 		if !wants(to) {
 			return false
 		}
-		if to.rack != from.rack && neighbours(p.to, to) > crowd {
-			barred = to.rack
-		}
-		if to.rack == barred || slices.Contains(p.to, to) || p.HasReplica(to.id) || !to.fits(p.size, s.in.Settings.MoveFill) {
+		if !s.mayReplace(p, from, to) {
+			if crowds(p, from, to) {
+				barred = to.rack
+			}
 			continue
 		}
 		s.exchange(p, n, to, meta.MoveBalance)
@@ -236,6 +240,15 @@ func (s *scale) shift(p *part, from *host, wants func(*host) bool) bool {
 		return true
 	}
 	return false
+}
+
+func (s *scale) mayReplace(p *part, from, to *host) bool {
+	return !crowds(p, from, to) && !slices.Contains(p.to, to) && !p.HasReplica(to.id) && to.fits(p.size, s.in.Settings.MoveFill)
+}
+
+// crowds reports whether more replicas would share a rack after a move.
+func crowds(p *part, from, to *host) bool {
+	return to.rack != from.rack && neighbours(p.to, to) > neighbours(p.to, from)
 }
 
 // resort is an insertion sort: only two brokers are out of place.

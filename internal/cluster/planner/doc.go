@@ -13,8 +13,10 @@
 //     A broker that is asked about its disk, and does not answer, gets nothing.
 //  5. A cancel or a new target never drops a complete copy if fewer than min ISR would be left.
 //  6. A balance ends: it moves no replica twice, and no deleted topic. It waits while a broker is away.
-//  7. Each broker sends or receives at most movesPerBroker copies at once, not counting those that wait or stand still.
+//  7. Each broker sends or receives at most movesPerBroker large copies at once, or more small ones,
+//     not counting those that wait or stand still.
 //     As many more may begin for partitions below min ISR.
 //  8. Equal inputs give equal plans.
 //  9. A move under way, an operator's too, makes progress or is listed as stuck.
+//  10. Replicas go to partners of the others (package ring) where racks and room allow it.
 package planner

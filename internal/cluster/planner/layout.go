@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/ring"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -38,6 +39,7 @@ type host struct {
 	id       kafka.BrokerID
 	rack     int // the same for all, unless every broker has one
 	standing standing
+	place    ring.Place
 	disk     *Disk // nil: it has not answered
 	silent   bool  // it was asked, and has not: nobody knows whether it has room
 	demoted  bool  // it gets only what nobody else can take
@@ -46,6 +48,7 @@ type host struct {
 	// used is the disk once all that is on its way has come, and freed what leaves it then.
 	used, freed int64
 	incoming    int64 // bytes left to copy
+	lacking     int64 // of replicas that are behind, and are no moves
 	load        [classes]int64
 	leaders     [classes]int
 	replicas    int
@@ -104,23 +107,21 @@ func (p *part) id() kafka.TopicIDPartition {
 // layout is the cluster once the moves under way, and those planned so far, are done.
 type layout struct {
 	in    Input
+	ring  ring.Ring
 	hosts []*host // in the order of ids
 	byID  map[kafka.BrokerID]*host
 	parts []part
 	// sizes are those of the replicas of partitions that are not calm.
 	sizes map[Replica]int64
+	// diffuses: a balance keeps replicas among partners as far as it can.
+	diffuses bool
 }
 
 func newHosts(in Input) (hosts []*host) {
-	brokers, down := in.Image.Hosts(), 0
+	brokers := in.Image.Hosts()
 	racks := !slices.ContainsFunc(brokers, func(b *meta.Broker) bool { return b.Rack == "" })
 	for _, b := range brokers {
-		if b.Fenced && in.Image.ShareOf(b.ID).Replicas > 0 { // one that was replaced a month ago does not count
-			down++
-		}
-	}
-	for _, b := range brokers {
-		h := &host{id: b.ID, disk: in.Disks[b.ID], standing: standingOf(in, b, down), demoted: in.Image.IsDemoted(b.ID)}
+		h := &host{id: b.ID, disk: in.Disks[b.ID], standing: standingOf(in, b), demoted: in.Image.IsDemoted(b.ID)}
 		h.unreached = in.Image.BrokenLinks().Of(b.ID)
 		h.silent = h.disk == nil && in.Disks != nil
 		if racks {
@@ -134,14 +135,28 @@ func newHosts(in Input) (hosts []*host) {
 	return hosts
 }
 
-// standingOf calls no broker dead by itself while several are down: a rack may be cut off, and its copies would fill the
-// other disks.
-func standingOf(in Input, b *meta.Broker, down int) standing {
+// brokersForOneDown is for how many brokers one more may be down and be replaced.
+const brokersForOneDown = 20
+
+// MayBeCutOff reports whether a broker that is down is not replaced by itself. With many others, or with all of its rack, it may
+// only be cut off, and their copies would fill the other disks.
+func MayBeCutOff(image *meta.Image, of *meta.Broker) bool {
+	hosts, down := image.Hosts(), 0
+	for _, b := range hosts {
+		if b.Fenced && image.ShareOf(b.ID).Replicas > 0 { // one that was replaced a month ago does not count
+			down++
+		}
+	}
+	rackRuns := slices.ContainsFunc(hosts, func(b *meta.Broker) bool { return b.Rack == of.Rack && !b.Fenced })
+	return down > 1 && (down > len(hosts)/brokersForOneDown || !rackRuns)
+}
+
+func standingOf(in Input, b *meta.Broker) standing {
 	stage, after := in.Image.DepartureOf(b.ID).Stage, in.Settings.ReplaceAfter
 	since, known := in.Down[b.ID]
 	overdue := b.Fenced && known && after >= 0 && since >= after
 	switch {
-	case overdue && (down <= 1 || stage != meta.Staying), b.Fenced && stage == meta.Leaving:
+	case overdue && (stage != meta.Staying || !MayBeCutOff(in.Image, b)), b.Fenced && stage == meta.Leaving:
 		return dead
 	case stage != meta.Staying:
 		return draining
@@ -178,6 +193,10 @@ func (l *layout) hostsOf(ids []kafka.BrokerID) []*host {
 
 func newLayout(in Input) *layout {
 	l := emptyLayout(in)
+	l.ring = ring.Of(in.Image)
+	for _, h := range l.hosts {
+		h.place = l.ring.PlaceOf(h.id)
+	}
 	l.parts = make([]part, 0, in.Image.PartitionCount())
 	topics := make(map[kafka.TopicID][]part, in.Image.TopicCount())
 	for t := range in.Image.EachTopic() {
@@ -249,6 +268,8 @@ func (l *layout) settle(p *part, id kafka.BrokerID, behind map[Replica]int64) *h
 		if adding && !p.InSync(id) {
 			h.incoming += left
 			p.left += left
+		} else {
+			h.lacking += left
 		}
 	}
 	if slices.Contains(p.Removing, id) { // until then it copies like any other
@@ -322,7 +343,7 @@ func (l *layout) moves() (list []Move) {
 		if p.cause == meta.NoMove || p.isBack() {
 			continue
 		}
-		m := Move{Topic: p.topic, Partition: p.Partition, Cause: p.cause, Narrowed: p.narrowed}
+		m := Move{Topic: p.topic, Partition: p.Partition, Cause: p.cause, Narrowed: p.narrowed, size: p.size}
 		if !p.cancelled {
 			m.Narrowed = p.narrowed && racksOf(p.to) < len(p.to)
 			m.To = make([]kafka.BrokerID, len(p.to))

@@ -8,16 +8,28 @@ import (
 )
 
 const (
-	// movesPerBroker is how many copies a broker sends or receives at once.
+	// movesPerBroker is how many large copies a broker sends or receives at once. One that takes less than half a second counts by
+	// its bytes, as at least one of the fullWeight parts of a large one.
 	movesPerBroker = 4
+	fullWeight     = 16
+	weightMax      = movesPerBroker * fullWeight
+	// jump is a prime above the number of partitions.
+	jump = 1_000_003
 	// electionsAtOnce bounds the changes of leaders in one step.
 	electionsAtOnce = 100
 )
 
 // Next are the moves that begin now. Leaders change last, when it is known where the replicas are.
-func (p *Plan) Next() (next []Move) {
+func (p *Plan) Next() []Move {
+	if p.next == nil {
+		p.next = new(p.chooseNext())
+	}
+	return *p.next
+}
+
+func (p *Plan) chooseNext() (next []Move) {
 	busy, halted := map[kafka.BrokerID]int{}, map[kafka.BrokerID]int{}
-	isDown := func(id kafka.BrokerID) bool { return !p.layout.in.Image.Broker(id).IsLive() }
+	isDown := func(id kafka.BrokerID) bool { return !p.image.Broker(id).IsLive() }
 	copying := false
 	for _, m := range p.Running {
 		if m.holdUp != nil && m.holdUp.Why != TooSlow { // it copies nothing
@@ -25,9 +37,9 @@ func (p *Plan) Next() (next []Move) {
 		}
 		copying = copying || m.Cause != meta.NoMove
 		if m.Cause != meta.NoMove && !slices.ContainsFunc(m.To, isDown) && m.Partition.Leader != kafka.NoBroker {
-			count(busy, m.busies())
+			count(busy, m.busies(), p.weightOf(m))
 			if m.endsHalt() {
-				count(halted, m.busies())
+				count(halted, m.busies(), p.weightOf(m))
 			}
 		}
 	}
@@ -40,11 +52,11 @@ func (p *Plan) Next() (next []Move) {
 			!slices.ContainsFunc(m.To, func(id kafka.BrokerID) bool { return !m.Partition.HasReplica(id) }):
 			elections = append(elections, m)
 		case m.endsHalt():
-			if occupy(halted, m.busies()) {
+			if occupy(halted, m.busies(), p.weightOf(m)) {
 				next = append(next, m)
-				count(busy, m.busies())
+				count(busy, m.busies(), p.weightOf(m))
 			}
-		case busy[m.Partition.Leader] < movesPerBroker && occupy(busy, m.busies()):
+		case busy[m.Partition.Leader] < weightMax && occupy(busy, m.busies(), p.weightOf(m)):
 			next = append(next, m)
 		}
 	}
@@ -57,12 +69,11 @@ func (p *Plan) Next() (next []Move) {
 // inTurn goes over the moves by their urgency, and jumps about among those of a balance. Only the first few begin before the next
 // plan: in the order of names, the first topics would end on the new brokers with all their replicas.
 func (p *Plan) inTurn(yield func(Move) bool) {
-	const jump = 1_000_003 // a prime above the number of partitions
 	urgent := len(p.Moves)
 	for urgent > 0 && p.Moves[urgent-1].rank() == 2*int(meta.MoveBalance) {
 		urgent--
 	}
-	rest, start := int64(len(p.Moves)-urgent), int64(p.layout.in.Image.Offset())%jump*7919
+	rest, start := int64(len(p.Moves)-urgent), int64(p.image.Offset())%jump*7919
 	for n := range p.Moves {
 		if n >= urgent {
 			n = urgent + int((start+int64(n)*jump)%rest)
@@ -71,6 +82,14 @@ func (p *Plan) inTurn(yield func(Move) bool) {
 			return
 		}
 	}
+}
+
+// weightOf takes a partition for a large one unless its leader has told its size.
+func (p *Plan) weightOf(m Move) int {
+	if p.layout.host(m.Partition.Leader).disk == nil {
+		return fullWeight
+	}
+	return int(min(fullWeight, 1+m.size/max(1, p.layout.in.Settings.MoveRate/2/fullWeight)))
 }
 
 // busies are the brokers that have work with a move.
@@ -82,17 +101,17 @@ func (m Move) busies() []kafka.BrokerID {
 }
 
 // occupy counts one more move for each of the brokers, if all of them can take it.
-func occupy(busy map[kafka.BrokerID]int, brokers []kafka.BrokerID) bool {
-	if slices.ContainsFunc(brokers, func(id kafka.BrokerID) bool { return busy[id] >= movesPerBroker }) {
+func occupy(busy map[kafka.BrokerID]int, brokers []kafka.BrokerID, weight int) bool {
+	if slices.ContainsFunc(brokers, func(id kafka.BrokerID) bool { return busy[id]+weight > weightMax }) {
 		return false
 	}
-	count(busy, brokers)
+	count(busy, brokers, weight)
 	return true
 }
 
-func count(busy map[kafka.BrokerID]int, brokers []kafka.BrokerID) {
+func count(busy map[kafka.BrokerID]int, brokers []kafka.BrokerID, weight int) {
 	for _, id := range brokers {
-		busy[id]++
+		busy[id] += weight
 	}
 }
 

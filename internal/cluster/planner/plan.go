@@ -65,6 +65,7 @@ type Move struct {
 	Bytes    int64 // left to copy
 
 	holdUp *Stuck // see part
+	size   int64  // of the partition
 }
 
 // ID names the partition.
@@ -119,17 +120,19 @@ type Plan struct {
 	Cramped map[kafka.BrokerID]int64
 
 	layout *layout
+	image  *meta.Image // newer than that of the layout, if the plan was resumed
+	next   *[]Move     // nil: not chosen yet
 }
 
 // Make plans.
 func Make(in Input) *Plan {
 	l := newLayout(in)
-	plan := &Plan{WaitsFor: kafka.NoBroker, layout: l}
+	plan := &Plan{WaitsFor: kafka.NoBroker, layout: l, image: in.Image}
 	for i := range l.parts {
 		if p := &l.parts[i]; p.IsReassigning() {
 			p.holdUp = l.whyStalled(p)
 			plan.Running = append(plan.Running, Move{Topic: p.topic, Partition: p.Partition, To: p.Target(), Cause: p.Move, Bytes: p.left,
-				holdUp: p.holdUp})
+				holdUp: p.holdUp, size: p.size})
 			l.reconsider(p)
 		}
 	}

@@ -156,8 +156,8 @@ func TestProperty_EveryStepKeepsTheRulesAndPlansEnd(t *testing.T) {
 		t.Fatal(found)
 	}
 	t.Log(seen)
-	if want := int(planner.TooFewCopies) + int(meta.MoveBalance) + 1; len(seen) < want {
-		t.Errorf("not every obstacle, cause and cancel has occurred: %v", seen)
+	if want := int(planner.TooFewCopies) + int(meta.MoveBalance) + 2; len(seen) < want {
+		t.Errorf("not every obstacle, cause, cancel and resumption has occurred: %v", seen)
 	}
 }
 

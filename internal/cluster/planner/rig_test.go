@@ -54,6 +54,7 @@ type cluster struct {
 	copied   int64
 	seen     map[string]int // what has happened
 	mutant   mutant
+	kept     *planner.Plan // the last one, while nothing but copying has happened
 }
 
 type disk struct {
@@ -212,6 +213,13 @@ func (c *cluster) look() bool {
 	for _, s := range plan.Stuck {
 		c.seen[fmt.Sprint("obstacle ", s.Why)]++
 	}
+	if c.kept != nil && c.r.IntN(4) > 0 {
+		if rest := c.kept.Resume(in); rest != nil && len(rest.Next()) > 0 { // the mover plans anew soon
+			plan = rest
+			c.seen["resumed"]++
+		}
+	}
+	c.kept = plan
 	next := plan.Next()
 	if c.mutant.next != nil {
 		next = c.mutant.next(plan, next)

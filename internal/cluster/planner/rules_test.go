@@ -93,18 +93,19 @@ func (c *cluster) checkInSync(old meta.Partition) {
 	}
 }
 
-// checkBusy counts the copies of those who get one more.
+// checkBusy counts the copies of those who get one more, by their bytes: each as 1 MiB at least, and as 16 MiB at most.
 func (c *cluster) checkBusy(moves []planner.Move) {
-	busy, halted := map[kafka.BrokerID]int{}, map[kafka.BrokerID]int{}
+	busy, halted := map[kafka.BrokerID]int64{}, map[kafka.BrokerID]int64{}
 	count := func(p meta.Partition, to ids) (brokers ids) {
 		brokers = outside(to, outside(p.Replicas, p.Adding))
 		if len(brokers) > 0 && !slices.Contains(brokers, p.Leader) {
 			brokers = append(brokers, p.Leader)
 		}
 		for _, id := range brokers {
-			busy[id]++
+			bytes := min(max(c.knownSize(p), mib), 16*mib)
+			busy[id] += bytes
 			if c.isHalted(p) {
-				halted[id]++
+				halted[id] += bytes
 			}
 		}
 		return brokers
@@ -116,8 +117,8 @@ func (c *cluster) checkBusy(moves []planner.Move) {
 	}
 	for _, m := range moves {
 		for _, id := range count(m.Partition, m.To) {
-			if halted[id] > 4 && c.isHalted(m.Partition) || busy[id] > 4 && !c.isHalted(m.Partition) {
-				failf("broker %d has %d moves at once", id, busy[id])
+			if halted[id] > 64*mib && c.isHalted(m.Partition) || busy[id] > 64*mib && !c.isHalted(m.Partition) {
+				failf("broker %d has moves of %d MiB at once", id, busy[id]/mib)
 			}
 		}
 	}

@@ -64,7 +64,7 @@ func TestStalls_AreListedAndGiveTheirPlace(t *testing.T) {
 	} {
 		c := newCluster(1)
 		c.add(ample, "", "", "", "")
-		c.place(6, mib, 1, 2, 3)
+		c.place(6, 16*mib, 1, 2, 3)
 		c.mark(meta.Draining, 3)
 		c.look()
 		plan := c.watchFor(6*time.Minute, x.each)

@@ -123,7 +123,7 @@ func (l *layout) best(p *part, chosen []*host, fill int) (best *host) {
 }
 
 // prefers goes by the rack with the fewest of the chosen brokers, then by who reaches them, then by who has a copy,
-// then by who has the least.
+// then by who is their partner, then by who has the least.
 func (p *part) prefers(a, b *host, chosen []*host) bool {
 	if a.rack != b.rack {
 		if x, y := neighbours(chosen, a), neighbours(chosen, b); x != y {
@@ -138,6 +138,9 @@ func (p *part) prefers(a, b *host, chosen []*host) bool {
 	}
 	if len(p.Removing) > 0 && p.HasReplica(a.id) != p.HasReplica(b.id) {
 		return p.HasReplica(a.id)
+	}
+	if x, y := a.beyond(chosen, nil), b.beyond(chosen, nil); x != y {
+		return x < y
 	}
 	return a.compare(b, p.class) < 0
 }

@@ -22,6 +22,7 @@
 //	report.go    what comes out
 //	assess.go    Assess
 //	failure.go   the failures that lose a record of one partition, or stop its writes
+//	chance.go    how likely three lost disks lose records
 //	place.go     hosts and racks, and which of them are one failure too many
 //	copies.go    findings about the number, the places and the state of replicas
 //	absence.go   why a broker is down or behind, and what brings it back

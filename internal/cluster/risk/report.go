@@ -155,10 +155,12 @@ type Report struct {
 	Level Level `json:"level"`
 	Margin
 	// Findings and Unknown are of the cluster as a whole.
-	Findings []Finding     `json:"findings,omitempty"`
-	Unknown  []string      `json:"unknown,omitempty"`
-	Assumed  []string      `json:"assumed"` // what no broker can tell
-	Topics   []TopicReport `json:"topics"`  // in the order in which they were given
+	Findings []Finding `json:"findings,omitempty"`
+	Unknown  []string  `json:"unknown,omitempty"`
+	// ThreeDisks is nil unless the caller has asked ChanceOfThree.
+	ThreeDisks *Chance       `json:"three_lost_disks,omitempty"`
+	Assumed    []string      `json:"assumed"` // what no broker can tell
+	Topics     []TopicReport `json:"topics"`  // in the order in which they were given
 }
 
 // Topic is the report of one topic; nil if there is none.

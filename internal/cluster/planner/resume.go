@@ -1,0 +1,78 @@
+package planner
+
+import (
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+// Resume is what is left of a plan now. It costs what the plan's moves do, and needs no sizes of replicas in the disks' reports.
+// It is nil where the plan has to be made anew: a broker has changed, somebody else moves a partition, a disk may get too full,
+// or it has nothing left to do. Only a new plan tells that a balance has ended.
+func (p *Plan) Resume(in Input) *Plan {
+	if !p.layout.holdsFor(in) {
+		return nil
+	}
+	rest := &Plan{Stuck: p.Stuck, WaitsFor: p.WaitsFor, Cramped: p.Cramped, layout: p.layout, image: in.Image}
+	rest.Moves = make([]Move, 0, len(p.Moves))
+	for n, list := range [][]Move{p.Running, p.Moves} {
+		for _, m := range list {
+			switch now, exists := in.Image.Partition(m.ID()); {
+			case !exists:
+				return nil
+			case n == 1 && now.PartitionEpoch == m.Partition.PartitionEpoch:
+				rest.Moves = append(rest.Moves, m)
+			case now.IsReassigning() && slices.Equal(now.Target(), m.To):
+				m.Partition = now
+				rest.Running = append(rest.Running, m)
+			}
+		}
+	}
+	isThrough := rest.IsBalanced() && (len(rest.Stuck) == 0 || in.Image.IsBalancing())
+	if isThrough || len(rest.Running) != countMoving(in.Image) || !rest.hasRoom(in) {
+		return nil
+	}
+	return rest
+}
+
+func countMoving(image *meta.Image) (n int) {
+	for _, p := range image.Unsettled() {
+		if p.IsReassigning() {
+			n++
+		}
+	}
+	return n
+}
+
+// holdsFor reports whether the brokers, the topics and what operators want are still as they were.
+func (l *layout) holdsFor(in Input) bool {
+	was, is := l.in.Image, in.Image
+	isSame := func(a, b *host) bool {
+		return a.id == b.id && a.rack == b.rack && a.standing == b.standing && a.silent == b.silent && a.demoted == b.demoted &&
+			a.isFull() == b.isFull() && slices.Equal(a.unreached, b.unreached) && was.Broker(a.id).IsLive() == is.Broker(b.id).IsLive()
+	}
+	return l.in.Settings == in.Settings && was.IsBalancing() == is.IsBalancing() && was.PartitionCount() == is.PartitionCount() &&
+		was.DeletedVolume() == is.DeletedVolume() && slices.EqualFunc(l.hosts, newHosts(in), isSame)
+}
+
+// hasRoom reports whether the moves under way and the next ones fit into the space that is free now. What has arrived of them
+// counts twice, and so does what a broker lacked of its own replicas when the plan was made.
+func (p *Plan) hasRoom(in Input) bool {
+	coming := map[kafka.BrokerID]int64{}
+	for _, m := range slices.Concat(p.Running, p.Next()) {
+		for _, id := range m.Arrivals() {
+			coming[id] += m.size
+		}
+	}
+	for id, bytes := range coming {
+		h := host{disk: in.Disks[id]}
+		if h.disk != nil {
+			h.used = h.disk.Used() + p.layout.host(id).lacking
+		}
+		if !h.fits(bytes, in.Settings.MoveFill) {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,71 @@
+package risk
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast/internal/protocol/kafka"
+)
+
+// Chance is how likely three brokers, any three, hold all copies of some partition.
+type Chance struct {
+	Losing int `json:"losing_sets"`
+	Sets   int `json:"sets"` // of three brokers
+}
+
+// ChanceOfThree is nil for up to three brokers, which lose everything, and while anything about brokers or partitions is unknown.
+func ChanceOfThree(c Cluster) *Chance {
+	var hosts []kafka.BrokerID
+	for _, m := range c.Members {
+		if !m.OnlyController {
+			hosts = append(hosts, m.ID)
+		}
+	}
+	if len(hosts) <= 3 || len(c.Unknown) > 0 || len(c.Topics) == 0 {
+		return nil
+	}
+	losing := map[brokerSet]bool{}
+	for i := range c.Topics {
+		if len(c.Topics[i].Partitions) == 0 {
+			return nil
+		}
+		for _, p := range c.Topics[i].Partitions {
+			addWithSupersets(losing, holders(p), hosts)
+		}
+	}
+	chance := &Chance{Sets: len(hosts) * (len(hosts) - 1) * (len(hosts) - 2) / 6}
+	for set := range losing {
+		if set.size == 3 {
+			chance.Losing++
+		}
+	}
+	return chance
+}
+
+// brokerSet has up to three, sorted.
+type brokerSet struct {
+	ids  [3]kafka.BrokerID
+	size int
+}
+
+func addWithSupersets(sets map[brokerSet]bool, ids, hosts []kafka.BrokerID) {
+	var set brokerSet
+	if set.size = copy(set.ids[:], ids); len(ids) == 0 || len(ids) > 3 || sets[set] {
+		return
+	}
+	sets[set] = true
+	for i := 0; len(ids) < 3 && i < len(hosts); i++ {
+		if !slices.Contains(ids, hosts[i]) {
+			addWithSupersets(sets, sorted(append(slices.Clone(ids), hosts[i])), hosts)
+		}
+	}
+}
+
+// String is a sentence.
+func (c *Chance) String() string {
+	if c.Losing == 0 {
+		return "No three brokers hold all copies of a partition"
+	}
+	return fmt.Sprintf("If three brokers lose their disks at once, the chance that records are lost is %.3g %% (%d of %d sets of three)",
+		100*float64(c.Losing)/float64(c.Sets), c.Losing, c.Sets)
+}
