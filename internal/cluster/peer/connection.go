@@ -48,12 +48,17 @@ type connection struct {
 	}
 }
 
-// readBytes is how much is read at once; what is longer goes to its place directly.
-const readBytes = 32 << 10
+// readBytes is how much is read at once; what is longer goes to its place directly. Most answers but those to fetches are short.
+func readBytes(of Purpose) int {
+	if of == Data {
+		return 32 << 10
+	}
+	return 2 << 10
+}
 
 func newConnection(l *link, nc net.Conn) *connection {
-	c := &connection{l: l, nc: nc, stream: nc, ticks: clock.NewTicks(l.p.o.Env.Clock), in: bufio.NewReaderSize(nc, readBytes), gone: make(chan struct{})}
-	c.silent = make(chan struct{}, 1)
+	c := &connection{l: l, nc: nc, stream: nc, ticks: clock.NewTicks(l.p.o.Env.Clock), gone: make(chan struct{})}
+	c.in, c.silent = bufio.NewReaderSize(nc, readBytes(l.key.purpose)), make(chan struct{}, 1)
 	c.epoch.Store(-1)
 	c.mu.waiting = make(map[int32]*exchange)
 	return c

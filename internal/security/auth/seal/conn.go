@@ -7,7 +7,8 @@
 // Invariants
 //
 //  1. Nothing is written or read on the connection below from the first use on.
-//  2. Memory is two chunks for each connection, whatever is announced.
+//  2. Memory is two chunks for each connection at most, whatever is announced. It grows with what is said: most connections
+//     between brokers say little.
 package seal
 
 import (
@@ -22,7 +23,7 @@ import (
 type Conn struct {
 	net.Conn // below; deadlines and closing are its own
 	channel  *auth.Channel
-	out      []byte // room for one chunk
+	out      []byte // room for the largest chunk so far
 	// in[start:end] has come and is not opened; plain is opened and not read, and
 	// stands before it.
 	in         []byte
@@ -32,7 +33,27 @@ type Conn struct {
 
 // New seals everything that is said on nc from now on.
 func New(nc net.Conn, channel *auth.Channel) *Conn {
-	return &Conn{Conn: nc, channel: channel, out: make([]byte, auth.SealedMax), in: make([]byte, auth.SealedMax)}
+	return &Conn{Conn: nc, channel: channel, out: make([]byte, bufferFirst), in: make([]byte, bufferFirst)}
+}
+
+const bufferFirst = 1 << 10
+
+// grown is a buffer with the same bytes that has room for more, up to a whole chunk.
+func grown(b []byte) []byte {
+	larger := make([]byte, min(4*len(b), auth.SealedMax))
+	copy(larger, b)
+	return larger
+}
+
+// roomFor is where the plain bytes of a chunk are gathered. It takes all of the list, or as much as a chunk does.
+func (c *Conn) roomFor(list [][]byte) []byte {
+	const overhead = auth.SealedMax - auth.ChunkMax
+	for size, i := overhead, 0; i < len(list) && len(c.out) < auth.SealedMax; i++ {
+		for size += len(list[i]); len(c.out) < min(size, auth.SealedMax); {
+			c.out = grown(c.out)
+		}
+	}
+	return c.out[auth.ChunkHead : auth.ChunkHead+len(c.out)-overhead]
 }
 
 // Write implements net.Conn.
@@ -55,7 +76,7 @@ func WriteAll(nc net.Conn, b net.Buffers) error {
 // writeAll fills chunks with the bytes of list, one after the other. What fills one by
 // itself is not copied before.
 func (c *Conn) writeAll(list [][]byte) (written int64, err error) {
-	room := c.out[auth.ChunkHead : auth.ChunkHead+auth.ChunkMax]
+	room := c.roomFor(list)
 	n := 0
 	send := func(plain []byte) error {
 		_, err := c.Conn.Write(c.channel.Seal(c.out[:0], plain))
@@ -100,6 +121,9 @@ func (c *Conn) Read(p []byte) (int, error) {
 		c.start += used
 		if c.plain = plain; used > 0 {
 			break
+		}
+		if c.end == len(c.in) && len(c.in) < auth.SealedMax { // the last read has filled it
+			c.in = grown(c.in)
 		}
 		c.end = copy(c.in, c.in[c.start:c.end])
 		c.start = 0

@@ -6,6 +6,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -149,5 +150,20 @@ func TestConn_Ends(t *testing.T) {
 				t.Errorf("%s: %q, %v, want %q, %v", what, got, err, want, test.want)
 			}
 		})
+	}
+}
+
+// TestConn_OneThatSaysLittleNeedsLittle: a broker has some for each of the others.
+func TestConn_OneThatSaysLittleNeedsLittle(t *testing.T) {
+	channel, _ := channels(t)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	all := make([]*seal.Conn, 100)
+	for i := range all {
+		all[i] = seal.New(nil, channel)
+	}
+	runtime.ReadMemStats(&after)
+	if each := (after.TotalAlloc - before.TotalAlloc) / uint64(len(all)); each > 16<<10 {
+		t.Errorf("a new connection takes %d bytes", each)
 	}
 }

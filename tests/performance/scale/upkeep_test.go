@@ -1,0 +1,152 @@
+//go:build rig
+
+package scale_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/tests/faults/cluster"
+	"holdfast/tests/harness/rig"
+	"holdfast/tests/harness/sizetest"
+)
+
+// awaitEvenLeaders returns how long that has taken.
+func awaitEvenLeaders(tb testing.TB, c *cluster.Cluster, limit time.Duration) time.Duration {
+	tb.Helper()
+	began, admin := time.Now(), kadm.NewClient(rig.NewClient(tb, c.Addr()))
+	for {
+		told, err := admin.Metadata(tb.Context())
+		lent := 0
+		told.Topics.EachPartition(func(p kadm.PartitionDetail) {
+			if p.Leader != p.Replicas[0] {
+				lent++
+			}
+		})
+		if err == nil && lent == 0 {
+			return time.Since(began)
+		}
+		if time.Since(began) > limit {
+			tb.Fatalf("after %v, %d partitions have another leader than the preferred one (%v)", limit, lent, err)
+		}
+		<-time.After(time.Second)
+	}
+}
+
+// TestRollingRestartLeavesLeadersEven, with default settings and under load.
+func TestRollingRestartLeavesLeadersEven(t *testing.T) {
+	c := cluster.Run(t, cluster.Options{Dir: rig.TempDir(t)})
+	topics := []rig.Topic{{Name: "wide", Partitions: sizetest.Pick[int32](300, 3000), Replicas: 3}}
+	if err := c.CreateTopics(topics...); err != nil {
+		t.Fatal(err)
+	}
+	ledger := rig.NewLedger()
+	load := rig.StartLoad(t, c.Addr(), ledger, rig.Seed(t),
+		[]rig.WriterSpec{{Name: "steady", Topics: topics, SizeMin: 100, SizeMax: 200, Window: 256, Rate: 200}})
+	defer load.Stop()
+	if err := errors.Join(load.WaitAcks(1000, rig.Limit(time.Minute)), cluster.RestartInTurn(c, nil)); err != nil {
+		t.Fatal(err)
+	}
+	took := awaitEvenLeaders(t, c, rig.Limit(2*time.Minute))
+	err := errors.Join(load.WaitAcks(1000, rig.Limit(time.Minute)), load.Pause(rig.Limit(time.Minute)))
+	if err = errors.Join(err, rig.Audit(c.Addr(), ledger, topics, rig.Limit(2*time.Minute))); err != nil {
+		t.Fatal(err)
+	}
+	report := ledger.Report()
+	if complaints := load.Complaints(); !report.OK() || len(complaints) > 0 {
+		t.Errorf("%s; %q", report, complaints)
+	}
+	t.Logf("%d partitions: the leaders are even %v after the last start. %s", topics[0].Partitions, took.Round(time.Second), report)
+}
+
+// memoryOf reads a figure of a broker's Go runtime after a collection, such as HeapAlloc.
+func memoryOf(tb testing.TB, n *cluster.Node, figure string) (bytes int64) {
+	tb.Helper()
+	var profile []byte
+	for range 2 { // pools are emptied by the second
+		r, err := (&http.Client{Timeout: time.Minute}).Get("http://" + n.Place.Admin + "/debug/pprof/heap?gc=1&debug=1")
+		if err == nil {
+			profile, err = io.ReadAll(r.Body)
+			err = errors.Join(err, r.Body.Close())
+		}
+		if err != nil {
+			tb.Fatal(err)
+		}
+	}
+	_, rest, _ := strings.Cut(string(profile), "# "+figure+" = ")
+	if _, err := fmt.Sscan(rest, &bytes); err != nil {
+		tb.Fatal(err)
+	}
+	return bytes
+}
+
+func must(tb testing.TB, err error) {
+	tb.Helper()
+	if err != nil {
+		tb.Fatal(err)
+	}
+}
+
+// createOn makes a topic whose partitions have these replicas.
+func createOn(b *testing.B, c *cluster.Cluster, name string, partitions int, replicasOf func(partition int) string) {
+	lists := make([]string, partitions)
+	for p := range lists {
+		lists[p] = replicasOf(p)
+	}
+	run(b, c, "topic", "create", name, "--assignment", strings.Join(lists, ","), "--set", "min.insync.replicas=1")
+	must(b, c.WaitISR(2*time.Minute, name))
+}
+
+func run(b *testing.B, c *cluster.Cluster, args ...string) {
+	b.Helper()
+	ctx, cancel := context.WithTimeout(b.Context(), 5*time.Minute)
+	defer cancel()
+	if out, err := c.Nodes[0].Place.Tool(ctx, rig.Binary(b), args...).CombinedOutput(); err != nil {
+		b.Fatalf("%v: %v: %s", args, err, out)
+	}
+}
+
+// BenchmarkCatchUp is the heap of a broker that has copied the same 150 MB from one leader, and from ten.
+func BenchmarkCatchUp(b *testing.B) {
+	const partitions, records = 100, 1500
+	for _, leaders := range []int{1, 10} {
+		c := cluster.Run(b, cluster.Options{Dir: b.TempDir(), Brokers: max(3, leaders+1)})
+		last := c.Nodes[len(c.Nodes)-1]
+		createOn(b, c, "behind", partitions, func(p int) string { return fmt.Sprintf("%d:%d", 1+p%leaders, last.ID) })
+		must(b, last.Stop(time.Minute))
+		client, value := rig.NewClient(b, c.Addr(), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+			kgo.ProducerBatchCompression(kgo.NoCompression())), make([]byte, 100_000)
+		all := make([]*kgo.Record, records)
+		for i := range all {
+			all[i] = &kgo.Record{Topic: "behind", Partition: int32(i % partitions), Value: value}
+		}
+		must(b, client.ProduceSync(b.Context(), all...).FirstErr())
+		must(b, errors.Join(last.Start(), c.WaitISR(2*time.Minute, "behind")))
+		b.ReportMetric(float64(memoryOf(b, last, "HeapAlloc"))/1e6, fmt.Sprintf("MB-from-%d", leaders))
+		c.End()
+	}
+}
+
+// BenchmarkDrain is what the controller allocates for the same 100 moves, beside 1,000 other partitions and beside 10,000.
+func BenchmarkDrain(b *testing.B) {
+	for _, others := range []int{1000, 10_000} {
+		c := cluster.Run(b, cluster.Options{Dir: b.TempDir(), Brokers: 4})
+		createOn(b, c, "resting", others, func(p int) string { return fmt.Sprint(1 + p%3) })
+		createOn(b, c, "moving", 100, func(int) string { return "4" })
+		id, err := c.Controller(b.Context())
+		must(b, err)
+		before := memoryOf(b, c.Node(id), "TotalAlloc")
+		run(b, c, "cluster", "drain", "4", "--yes")
+		b.ReportMetric(float64(memoryOf(b, c.Node(id), "TotalAlloc")-before)/1e6, fmt.Sprintf("MB-beside-%d", others))
+		c.End()
+	}
+}
