@@ -172,3 +172,39 @@ func TestHidden_APointIsSoundOnlyIfAScrubHasSeenIt(t *testing.T) {
 		h.eventually("the notes go with the points", func() bool { return len(h.stored(".scrubbed")) == 0 })
 	})
 }
+
+func TestHidden_APointThatWasRefusedKeepsItsObjectsWhenItIsHiddenAgain(t *testing.T) {
+	for name, prepare := range map[string]func(h heir){"before the first expiry": func(heir) {}, "after it": heir.expireAdopted} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				h := newHeir(t)
+				prepare(h)
+				h.show()
+				h.setForAll(config.ArchiveHistoryKey, "0")
+				h.setForAll(config.ArchiveIntervalKey, "5000")
+				h.awaitSaid(h.hidden, "offsets 6 to 8")
+				show := h.takeAway(h.hidden + ".point")
+				<-time.After(5 * time.Minute)
+				h.awaitSaid(h.hidden, "no longer lists")
+				show()
+				h.wantRestored("orders", h.hidden, h.want)
+				h.takeAway(h.hidden + ".point")
+				_, _ = h.try(forcedClaim) // it may have passed already
+				h.eventually("the adopted points go", func() bool { return strings.HasPrefix(h.listed()[0].Point, "2-") })
+				h.awaitNoTrouble()
+			})
+		})
+	}
+}
+
+func TestHidden_TheLastAdoptedPointIsListedWhenItIsLost(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		h := newHeir(t)
+		adopted := slices.DeleteFunc(h.listed(), func(l archivecall.Listed) bool { return strings.HasPrefix(l.Point, "2-") })
+		last := adopted[len(adopted)-1].Point
+		h.takeAway(last + ".point")
+		if !slices.ContainsFunc(h.listed(), func(l archivecall.Listed) bool { return l.Point == last && l.Error != nil }) {
+			t.Errorf("%s is not listed as missing", last)
+		}
+	})
+}

@@ -91,6 +91,11 @@ func (a Archive) NoteJudged(ctx context.Context, id meta.PointID, cluster kafka.
 	return a.Store.Put(ctx, a.path(catalog.PointName(id, catalog.KindJudged)), fmt.Appendf(nil, "by cluster %s\n", cluster))
 }
 
+// NoteHeld says that a point may not expire until it is judged. Only the name counts.
+func (a Archive) NoteHeld(ctx context.Context, id meta.PointID) error {
+	return a.Store.Put(ctx, a.path(catalog.PointName(id, catalog.KindHeld)), []byte("held\n"))
+}
+
 // NoteScrubbed says that a later owner has read a point. Only the name counts.
 func (a Archive) NoteScrubbed(ctx context.Context, id meta.PointID) error {
 	return a.Store.Put(ctx, a.path(catalog.PointName(id, catalog.KindScrubbed)), []byte("read\n"))

@@ -105,5 +105,10 @@ func unlisted(image *meta.Image, archive string, roll catalog.Roll) (ids []meta.
 			ids = append(ids, f.In)
 		}
 	}
+	for _, id := range slices.Concat(roll.Judged, roll.StillHeld()) { // the last ones of the owner before, which no later point names
+		if id.Generation == image.Archive().Generation-1 && image.Archive().Keeps(id) && !roll.Lists(id) && !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
 	return ids
 }

@@ -2,6 +2,7 @@ package archiver
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -14,15 +15,48 @@ import (
 // checkAdopted comes before the adopted points expire, and before any is deleted: the store may show one only in between.
 // It applies the rule of a claim to those that no claim has seen.
 func (s *Service) checkAdopted(ctx context.Context, l leave) error {
-	ctx, cancel := s.within(ctx, answerLimit)
+	ids := l.roll.UnjudgedBefore(l.Of.Generation)
+	judging, cancel := s.within(ctx, answerLimit)
 	defer cancel()
-	_, err := s.judgeAdopted(ctx, l.Archive, l.roll, l.roll.UnjudgedBefore(l.Of.Generation), l.image)
-	return err
+	if _, err := s.judgeAdopted(judging, l.Archive, l.roll, ids, l.image); err != nil {
+		return errors.Join(err, hold(ctx, l.Archive, l.roll, ids))
+	}
+	if len(l.roll.StillHeld()) == 0 {
+		return nil
+	}
+	return noteJudged(ctx, l.Archive, ids, l.image)
+}
+
+// hold keeps the objects of points that have not passed, also if the store hides the points again.
+func hold(ctx context.Context, a archive.Archive, roll catalog.Roll, ids []meta.PointID) error {
+	for _, id := range ids {
+		if slices.Contains(roll.Held, id) {
+			continue
+		}
+		if err := a.NoteHeld(ctx, id); err != nil {
+			return fmt.Errorf("note that point %s is held: %w", id, err)
+		}
+	}
+	return nil
+}
+
+// unlessHeldIsHidden: without such a point, nobody knows which objects to spare.
+func unlessHeldIsHidden(roll catalog.Roll) error {
+	for _, id := range roll.StillHeld() {
+		if !roll.Lists(id) {
+			return refuse("point %s of an earlier owner may have records that this cluster lacks, and the store no longer lists it, so "+
+				"nothing is deleted. Put it back, or give it up with `holdfast archive claim --force`", id)
+		}
+	}
+	return nil
 }
 
 // judgeAdopted returns what the cluster lacks of the first point that does not pass.
 func (s *Service) judgeAdopted(ctx context.Context, a archive.Archive, roll catalog.Roll, ids []meta.PointID,
 	image *meta.Image) ([]archivecall.Note, error) {
+	if err := unlessHeldIsHidden(roll); err != nil {
+		return nil, err
+	}
 	for _, id := range ids {
 		_, lacking, err := s.checkHeld(ctx, a, roll.Points[:slices.Index(roll.Points, id)+1], image)
 		if err == nil {
@@ -71,6 +105,9 @@ func (s *Service) claimAgain(ctx context.Context, call archivecall.Call, a archi
 	judging, cancel := s.within(ctx, judgeLimit(call))
 	defer cancel()
 	if answer.Lacking, err = s.judgeAdopted(judging, a, roll, ids, image); err != nil && !call.Force {
+		if !call.DryRun {
+			err = errors.Join(err, hold(ctx, a, roll, ids))
+		}
 		return answer, err
 	}
 	if call.DryRun {

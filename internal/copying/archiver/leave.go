@@ -1,6 +1,7 @@
 package archiver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -84,7 +85,7 @@ func (s *Service) leave(ctx context.Context, claim controller.Claim) (leave, err
 func (s *Service) leaveForObjects(ctx context.Context, claim controller.Claim) (leave, error) {
 	l, err := s.leave(ctx, claim)
 	if err == nil && l.Of.Horizon != 0 {
-		err = s.unlessPassed(l, l.FindListed(ctx, l.roll, l.oldest()))
+		err = cmp.Or(unlessHeldIsHidden(l.roll), s.unlessPassed(l, l.FindListed(ctx, l.roll, l.oldest())))
 	}
 	return l, err
 }

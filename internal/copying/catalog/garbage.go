@@ -12,6 +12,8 @@ type Roll struct {
 	Points, Claims, Conflicts []meta.PointID
 	// Judged are the points whose records a claim has found in its cluster, or has given up.
 	Judged []meta.PointID
+	// Held are points that a later owner has refused to expire. They count also while the store hides them.
+	Held []meta.PointID
 	// Scrubbed are the points that a later owner has read.
 	Scrubbed []meta.PointID
 }
@@ -19,7 +21,7 @@ type Roll struct {
 // RollOf reads the names there, and passes over those that it does not know.
 func RollOf(names []string) (r Roll) {
 	lists := map[string]*[]meta.PointID{KindPoint: &r.Points, KindClaim: &r.Claims, KindConflict: &r.Conflicts, KindJudged: &r.Judged,
-		KindScrubbed: &r.Scrubbed}
+		KindHeld: &r.Held, KindScrubbed: &r.Scrubbed}
 	for _, name := range names {
 		text, kind, _ := strings.Cut(name, ".")
 		if id, ok := ParsePointID(text); ok && lists[kind] != nil {
@@ -70,9 +72,23 @@ func (r Roll) Unjudged() (last []meta.PointID) {
 	return slices.DeleteFunc(slices.Compact(last), func(id meta.PointID) bool { return slices.Contains(r.Judged, id) })
 }
 
-// UnjudgedBefore are those of them that the owner of a generation has adopted, as when the store has hidden them from its claim.
+// UnjudgedBefore are those of them that the owner of a generation has adopted, as when the store has hidden them from its claim,
+// and those that are still held.
 func (r Roll) UnjudgedBefore(generation int64) []meta.PointID {
-	return slices.DeleteFunc(r.Unjudged(), func(id meta.PointID) bool { return id.Generation >= generation })
+	all := slices.SortedFunc(slices.Values(append(r.Unjudged(), r.StillHeld()...)), meta.PointID.Compare)
+	slices.Reverse(all)
+	return slices.DeleteFunc(slices.Compact(all), func(id meta.PointID) bool { return id.Generation >= generation })
+}
+
+// StillHeld are the held points that nobody has judged since.
+func (r Roll) StillHeld() []meta.PointID {
+	return slices.DeleteFunc(slices.Clone(r.Held), func(id meta.PointID) bool { return slices.Contains(r.Judged, id) })
+}
+
+// Lists reports whether the store shows a point.
+func (r Roll) Lists(id meta.PointID) bool {
+	_, has := slices.BinarySearchFunc(r.Points, id, meta.PointID.Compare)
+	return has
 }
 
 // Cleared is a horizon that the names alone show, or zero. A later owner has deleted the point that it had judged, with all before.

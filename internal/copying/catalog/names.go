@@ -103,6 +103,7 @@ const (
 	KindClaim    = "claim"
 	KindConflict = "conflict"
 	KindJudged   = "judged"
+	KindHeld     = "held"
 	KindScrubbed = "scrubbed"
 )
 
