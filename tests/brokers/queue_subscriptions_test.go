@@ -103,3 +103,79 @@ func TestQueue_AStandbyCountsNoLossBeforeItsOffsetsCome(t *testing.T) {
 		yardOf(s.here).wantFigures("start 8, waiting 2")
 	})
 }
+
+// TestQueue_KeepsItsSubscriptionToATopicThatIsNotCopied, and that is made anew here.
+func TestQueue_KeepsItsSubscriptionToATopicThatIsNotCopied(t *testing.T) {
+	subscribe := func(f *txnFlock) {
+		f.seekShare("work", "orders", 0)
+		f.seekShare("work", "jobs", 0)
+	}
+	linked := func(t *testing.T, carry func(s sites)) *txnFlock {
+		s := startSites(t, 1, 1)
+		s.topic("orders", 1)
+		s.topic("jobs", 1)
+		subscribe(s.there)
+		carry(s)
+		return s.here
+	}
+	for name, copyTo := range map[string]func(*testing.T) *txnFlock{
+		"standby": func(t *testing.T) *txnFlock {
+			return linked(t, func(s sites) {
+				s.call(mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: "orders"})
+				s.awaitRounds()
+				if err := s.promote(mirrorcall.Promotion{All: true, Force: true}); err != nil {
+					t.Fatal(err)
+				}
+			})
+		},
+		"move": func(t *testing.T) *txnFlock {
+			return linked(t, func(s sites) {
+				s.mirror("orders")
+				s.moveGroup("work")
+			})
+		},
+		"restore": func(t *testing.T) *txnFlock {
+			v := startVault(t, 1)
+			v.topic("orders", 1)
+			v.topic("jobs", 1, "archive.enable", "false")
+			subscribe(v.txnFlock)
+			v.point()
+			v.stopAll()
+			w := v.another(1)
+			w.awaitRestore(w.beginRestore(archivecall.Call{Restore: archivecall.Wish{All: true}}))
+			return w.txnFlock
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			busyBubble(t, func(t *testing.T) {
+				here := copyTo(t)
+				here.visit("orders")
+				here.createTopic(here.admin, "jobs", 1, 1)
+				here.produce(here.admin, "jobs", 0, 0, 2)
+				here.wantsWholeQueue()
+			})
+		})
+	}
+}
+
+func TestQueue_GetsTheOffsetsOfASecondRestoreWhileOtherWorkersRun(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
+		v := startVault(t, 1)
+		v.topic("orders", 1)
+		v.topic("jobs", 1)
+		v.produce(v.admin, "jobs", 0, 0, 5)
+		v.seekShare("work", "orders", 0)
+		v.seekShare("work", "jobs", 3)
+		v.point()
+		v.stopAll()
+
+		w := v.another(1)
+		w.awaitRestore(w.beginRestore(restoreOrders))
+		first := &kmsg.ShareGroupHeartbeatRequest{GroupID: "work", MemberID: "first", SubscribedTopicNames: []string{"orders"}}
+		if answer := request[*kmsg.ShareGroupHeartbeatResponse](t, w.admin, first); answer.ErrorCode != 0 {
+			t.Fatal(answer)
+		}
+		w.awaitRestore(w.beginRestore(archivecall.Call{Restore: archivecall.Wish{All: true, SkipExisting: true}}))
+		yardOf(w.txnFlock).hire("a").gets(10, "3-4x1")
+	})
+}

@@ -1,8 +1,6 @@
 package group
 
 import (
-	"slices"
-
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 )
@@ -57,8 +55,8 @@ type Committed struct {
 	Offset   kafka.Offset
 	Metadata string
 	Share    bool // it is the start offset of a share group
-	// Awaited are the topics that a share group reads, and has no offset in. Such an entry has no partition, and NoOffset.
-	Awaited []string
+	// Queues are all topics that a share group reads. Such an entry has no partition, and NoOffset.
+	Queues []string
 }
 
 // Committed lists all of them, group by group, also those of deleted topics. None of an open transaction is among them.
@@ -91,14 +89,12 @@ func (m *Machine) Committed() Read[[]Committed] {
 }
 
 func (c *Shares) committed(name string) (all []Committed) {
-	metadata, begun := c.m.settings.Surroundings.Metadata(), map[string]bool{}
 	for _, x := range c.table.States(name) {
 		log, _ := c.m.logOf(x.TopicIDPartition)
 		all = append(all, Committed{Group: name, TopicIDPartition: x.TopicIDPartition, Offset: log.surely(x.Start, x.Epoch), Share: true})
-		begun[metadata.Name(x.TopicID)] = true
 	}
-	if awaited := slices.DeleteFunc(c.table.Subscriptions(name), func(topic string) bool { return begun[topic] }); len(awaited) > 0 {
-		all = append(all, Committed{Group: name, Offset: kafka.NoOffset, Share: true, Awaited: awaited})
+	if queues := c.table.Subscriptions(name); len(queues) > 0 {
+		all = append(all, Committed{Group: name, Offset: kafka.NoOffset, Share: true, Queues: queues})
 	}
 	return all
 }

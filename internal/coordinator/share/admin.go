@@ -49,9 +49,10 @@ func (t *Table) idle(name string) (*group, kafka.ErrorCode) {
 }
 
 // Reset makes every record from a position on unfinished, and all before it finished. The counters stay. It creates the
-// group and the states that do not exist.
+// group and the states that do not exist. Beside members it only takes copied offsets, in partitions that have no state yet.
 func (t *Table) Reset(s *Step, name string, to []Target) kafka.ErrorCode {
-	if _, code := t.idle(name); code == kafka.ErrNonEmptyGroup {
+	disturbs := func(p Target) bool { return !p.Copied || t.state(stateKey{name, p.TopicIDPartition}) != nil }
+	if _, code := t.idle(name); code == kafka.ErrNonEmptyGroup && (len(to) == 0 || slices.ContainsFunc(to, disturbs)) {
 		return code
 	}
 	more := Weight{}

@@ -191,6 +191,7 @@ func (t *Table) save(s *Step, key memberKey, old, m *member) *Refusal {
 	for _, e := range entries {
 		t.write(s, e)
 	}
+	t.grown = t.grown || !slices.Equal(m.topics, old.topics) // a mirror may have waited for this member
 	t.renew(s, m)
 	return nil
 }

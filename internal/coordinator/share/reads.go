@@ -114,8 +114,8 @@ func (t *Table) AllStates() (list []State) {
 }
 
 // Unbegun lists the partitions of the groups' topics that have no state yet. Nothing would count their records, and "latest"
-// would move on, until a worker happened to fetch from them. A group that has had no worker here does not begin in a mirror: its
-// offsets are still to come, and what the source has deleted would count as its expired jobs.
+// would move on, until a worker happened to fetch from them. A group does not begin at the start of a mirror that no member
+// reads: its offsets are still to come, and what the source has deleted would count as its expired jobs.
 func (t *Table) Unbegun(metadata consumer.Metadata, isMirror func(kafka.TopicID) bool) (list []State) {
 	for _, g := range t.sorted() {
 		list = append(list, t.UnbegunOf(metadata, isMirror, g.name)...)
@@ -131,7 +131,7 @@ func (t *Table) UnbegunOf(metadata consumer.Metadata, isMirror func(kafka.TopicI
 	}
 	for _, topic := range slices.Sorted(maps.Keys(g.topics)) {
 		id, partitions := metadata.Topic(topic)
-		if g.epoch == 0 && isMirror(id) {
+		if g.topics[topic].id != id && isMirror(id) && !g.hasTakenUp(topic, extent{id, partitions}) {
 			continue
 		}
 		for p := range kafka.PartitionIndex(partitions) {

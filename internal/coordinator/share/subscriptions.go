@@ -51,3 +51,18 @@ func (g *group) firstExtent(s *Step, name string, mayBeCopied bool) *extent {
 	}
 	return &extent{id, partitions}
 }
+
+// hasTakenUp reports whether a member subscribes to a topic, or the group has begun in any of its partitions.
+func (g *group) hasTakenUp(name string, topic extent) bool {
+	for p := range kafka.PartitionIndex(topic.partitions) {
+		if g.states[kafka.TopicIDPartition{TopicID: topic.id, Partition: p}] != nil {
+			return true
+		}
+	}
+	for _, m := range g.members {
+		if slices.Contains(m.topics, name) {
+			return true
+		}
+	}
+	return false
+}

@@ -102,8 +102,8 @@ type Partition struct {
 type Group struct {
 	Name    string   `json:"name"`
 	Commits []Commit `json:"commits"`
-	// Awaited are the topics that a share group reads, and has no offset in. They need not exist.
-	Awaited []string `json:"awaited,omitzero"`
+	// Queues are all topics that a share group reads. They need not exist, or be in the point.
+	Queues []string `json:"queues,omitzero"`
 }
 
 // Commit is one committed offset.

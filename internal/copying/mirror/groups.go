@@ -92,13 +92,15 @@ func (s *Service) commitHere(ctx context.Context, call mirrorcall.Call) []mirror
 	}
 	sideBySide(groups, func(i int, g source.Group) {
 		moved[i].Group = g.Name
+		if len(g.Queues) > 0 && !call.DryRun { // first: then a group that is refused its offsets repeats jobs, and skips none
+			if moved[i].Error = s.inherit(ctx, g.Name, g.Queues); moved[i].Error != nil {
+				return
+			}
+		}
 		for commits := range slices.Chunk(g.Commits, commitsAtOnce) {
 			if moved[i].Error = s.commitSome(ctx, call, commits, &moved[i]); moved[i].Error != nil {
 				return
 			}
-		}
-		if len(g.Queues) > 0 && !call.DryRun {
-			moved[i].Error = s.inherit(ctx, g.Name, g.Queues)
 		}
 	})
 	return moved

@@ -16,22 +16,22 @@ import (
 
 // A share group that lacks a subscription here would begin at "latest" when its worker comes, and skip the jobs before that.
 
-// subscribe copies the subscriptions to a standby's topics, also to those that do not exist yet. It comes first in a round: jobs
-// are copied at once, and offsets only at its end. It returns the groups that have not taken them.
+// subscribe copies all subscriptions of the groups that read any of a standby's topics, also one that does not exist yet. It comes
+// first in a round: jobs are copied at once, and offsets only at its end. It returns the groups that have not taken them.
 func (k *keeper) subscribe(ctx context.Context, l meta.Link, groups []source.Group) (listed []mirrorcall.Note, _ error) {
 	pattern, err := mirrorcall.ParsePattern(l.Pattern)
 	if err != nil {
 		return nil, err
 	}
 	image := k.s.o.Quorum.Image().Served()
-	isForeign := func(name string) bool {
+	isCopied := func(name string) bool {
 		t := image.TopicByName(name)
-		return !pattern.Chooses(name, source.Topic{}) || t != nil && (!t.Mirror.IsStandby() || t.Mirror.Link != l.Name)
+		return pattern.Chooses(name, source.Topic{}) && (t == nil || t.Mirror.IsStandby() && t.Mirror.Link == l.Name)
 	}
 	call := mirrorcall.Call{Kind: mirrorcall.CopyGroups, Link: l.Name}
 	for _, g := range groups {
-		if queues := slices.DeleteFunc(slices.Clone(g.Queues), isForeign); len(queues) > 0 {
-			call.Commits = append(call.Commits, source.Group{Name: g.Name, Queues: queues})
+		if slices.ContainsFunc(g.Queues, isCopied) {
+			call.Commits = append(call.Commits, source.Group{Name: g.Name, Queues: g.Queues})
 		}
 	}
 	for _, moved := range k.s.commit(ctx, call) {
@@ -42,13 +42,13 @@ func (k *keeper) subscribe(ctx context.Context, l meta.Link, groups []source.Gro
 	return listed, nil
 }
 
-// subscribe gives groups that move the topics in which they have no offset yet. With unbegun, groups that have none at all move too.
+// subscribe gives groups that move the topics in which they get no offset. With unbegun, groups that have none at all move too.
 func (x *settling) subscribe(ctx context.Context, list []mirrorcall.Settled, all []source.Group, moved []string,
 	unbegun bool) []mirrorcall.Settled {
 	call := mirrorcall.Call{Kind: mirrorcall.RaiseHere, Link: x.link, DryRun: x.dryRun}
 	for i := range all {
 		g := &all[i]
-		if awaited := g.Awaited(); len(awaited) > 0 && (slices.Contains(moved, g.Name) || unbegun && len(g.Commits) == 0) {
+		if awaited := x.awaited(g); len(awaited) > 0 && (slices.Contains(moved, g.Name) || unbegun && len(g.Commits) == 0) {
 			call.Commits = append(call.Commits, source.Group{Name: g.Name, Queues: awaited})
 		}
 	}
@@ -62,6 +62,16 @@ func (x *settling) subscribe(ctx context.Context, list []mirrorcall.Settled, all
 		settled.Awaited = call.Commits[i].Queues
 	}
 	return list
+}
+
+// awaited are the topics that a share group reads, but for the link's own in which it has offsets.
+func (x *settling) awaited(g *source.Group) []string {
+	image, arrives := x.s.o.Quorum.Image().Served(), map[string]bool{}
+	for _, c := range g.Commits {
+		t := image.TopicByName(c.Topic)
+		arrives[c.Topic] = t != nil && t.Mirror != nil && t.Mirror.Link == x.link
+	}
+	return slices.DeleteFunc(slices.Clone(g.Queues), func(topic string) bool { return arrives[topic] })
 }
 
 // inherit is at the coordinator.

@@ -149,7 +149,7 @@ type Settled struct {
 	Set   map[string]string `json:"set,omitzero"`
 	// Named are mirrors whose retention waits for the group from now on, as at the source.
 	Named []string `json:"named_in,omitzero"`
-	// Awaited are topics that the share group reads, and has no offset in. It reads them from their starts here.
+	// Awaited are topics that the share group reads, and gets no offset in. It reads them from their starts here.
 	Awaited []string `json:"awaited,omitzero"`
 	// Left is what the group does not have here as it has it at the source.
 	Left []source.Error `json:"left,omitzero"`

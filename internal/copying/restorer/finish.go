@@ -186,7 +186,7 @@ func groupsOf(point *archive.Chosen, x standing, isElsewhere bool) (groups []sou
 	for _, r := range x.lacking {
 		ends[kafka.TopicPartition{Topic: r.Topic, Partition: r.Partition}] = r.From
 	}
-	awaits := awaitedHere(point, x, isElsewhere)
+	queuesOf := queuesHere(point, x, isElsewhere)
 	for _, g := range point.Body.Groups {
 		group := source.Group{Name: g.Name}
 		for _, c := range g.Commits {
@@ -201,16 +201,16 @@ func groupsOf(point *archive.Chosen, x standing, isElsewhere bool) (groups []sou
 			group.Commits = append(group.Commits, source.Commit{Topic: name, Partition: c.Partition,
 				Offset: min(max(c.Offset, p.From), p.To), Metadata: c.Metadata, Share: c.Share})
 		}
-		if group.Queues = awaits(g, len(group.Commits) > 0); len(group.Commits)+len(group.Queues) > 0 {
+		if group.Queues = queuesOf(g, len(group.Commits) > 0); len(group.Commits)+len(group.Queues) > 0 {
 			groups = append(groups, group)
 		}
 	}
 	return groups
 }
 
-// awaitedHere finds the topics in which a share group has to be given its subscription, since it has no offset. A restore of some
-// topics into the point's own cluster brings back no group that has nothing to do with them.
-func awaitedHere(point *archive.Chosen, x standing, isElsewhere bool) func(g catalog.Group, hasOffsets bool) []string {
+// queuesHere finds the subscriptions that a share group is given. A restore of some topics brings back no group that has offsets
+// only in others, and in the point's own cluster no subscription to others.
+func queuesHere(point *archive.Chosen, x standing, isElsewhere bool) func(g catalog.Group, hasOffsets bool) []string {
 	restored := map[string]string{}
 	for id, t := range point.ByID() {
 		if name := x.here[id]; name != "" {
@@ -218,7 +218,7 @@ func awaitedHere(point *archive.Chosen, x standing, isElsewhere bool) func(g cat
 		}
 	}
 	return func(g catalog.Group, hasOffsets bool) (names []string) {
-		for _, name := range g.Awaited {
+		for _, name := range g.Queues {
 			if restored[name] != "" || x.restore.All || isElsewhere && (hasOffsets || len(g.Commits) == 0) {
 				names = append(names, cmp.Or(restored[name], name))
 			}

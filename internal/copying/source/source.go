@@ -3,8 +3,6 @@
 package source
 
 import (
-	"slices"
-
 	"holdfast/internal/platform/caused"
 	"holdfast/internal/protocol/kafka"
 )
@@ -147,15 +145,6 @@ type Commit struct {
 // IsShare reports whether it is a share group, as far as that shows.
 func (g *Group) IsShare() bool {
 	return len(g.Shares)+len(g.Queues) > 0 || len(g.Commits) > 0 && g.Commits[0].Share
-}
-
-// Awaited are the Queues in which it has no offset.
-func (g *Group) Awaited() []string {
-	begun := map[string]bool{}
-	for _, c := range g.Commits {
-		begun[c.Topic] = true
-	}
-	return slices.DeleteFunc(slices.Clone(g.Queues), func(topic string) bool { return begun[topic] })
 }
 
 // Want is one partition of a fetch.
