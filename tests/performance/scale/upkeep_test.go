@@ -13,7 +13,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"holdfast/tests/faults/cluster"
 	"holdfast/tests/harness/rig"
@@ -97,22 +99,17 @@ func must(tb testing.TB, err error) {
 }
 
 // createOn makes a topic whose partitions have these replicas.
-func createOn(b *testing.B, c *cluster.Cluster, name string, partitions int, replicasOf func(partition int) string) {
-	lists := make([]string, partitions)
-	for p := range lists {
-		lists[p] = replicasOf(p)
+func createOn(b *testing.B, c *cluster.Cluster, name string, partitions int32, replicasOf func(partition int32) []int32) {
+	t := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1,
+		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: new("1")}}}
+	for p := range partitions {
+		t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: replicasOf(p)})
 	}
-	run(b, c, "topic", "create", name, "--assignment", strings.Join(lists, ","), "--set", "min.insync.replicas=1")
+	q := &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{t}, TimeoutMillis: 120_000}
+	answer, err := q.RequestWith(b.Context(), rig.NewClient(b, c.Addr()))
+	must(b, err)
+	must(b, kerr.ErrorForCode(answer.Topics[0].ErrorCode))
 	must(b, c.WaitISR(2*time.Minute, name))
-}
-
-func run(b *testing.B, c *cluster.Cluster, args ...string) {
-	b.Helper()
-	ctx, cancel := context.WithTimeout(b.Context(), 5*time.Minute)
-	defer cancel()
-	if out, err := c.Nodes[0].Place.Tool(ctx, rig.Binary(b), args...).CombinedOutput(); err != nil {
-		b.Fatalf("%v: %v: %s", args, err, out)
-	}
 }
 
 // BenchmarkCatchUp is the heap of a broker that has copied the same 150 MB from one leader, and from ten.
@@ -121,7 +118,7 @@ func BenchmarkCatchUp(b *testing.B) {
 	for _, leaders := range []int{1, 10} {
 		c := cluster.Run(b, cluster.Options{Dir: b.TempDir(), Brokers: max(3, leaders+1)})
 		last := c.Nodes[len(c.Nodes)-1]
-		createOn(b, c, "behind", partitions, func(p int) string { return fmt.Sprintf("%d:%d", 1+p%leaders, last.ID) })
+		createOn(b, c, "behind", partitions, func(p int32) []int32 { return []int32{1 + p%int32(leaders), int32(last.ID)} })
 		must(b, last.Stop(time.Minute))
 		client, value := rig.NewClient(b, c.Addr(), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 			kgo.ProducerBatchCompression(kgo.NoCompression())), make([]byte, 100_000)
@@ -138,14 +135,23 @@ func BenchmarkCatchUp(b *testing.B) {
 
 // BenchmarkDrain is what the controller allocates for the same 100 moves, beside 1,000 other partitions and beside 10,000.
 func BenchmarkDrain(b *testing.B) {
-	for _, others := range []int{1000, 10_000} {
+	for _, others := range []int32{1000, 10_000} {
 		c := cluster.Run(b, cluster.Options{Dir: b.TempDir(), Brokers: 4})
-		createOn(b, c, "resting", others, func(p int) string { return fmt.Sprint(1 + p%3) })
-		createOn(b, c, "moving", 100, func(int) string { return "4" })
+		createOn(b, c, "resting", others, func(p int32) []int32 { return []int32{1 + p%3} })
+		createOn(b, c, "moving", 100, func(int32) []int32 { return []int32{4} })
 		id, err := c.Controller(b.Context())
 		must(b, err)
 		before := memoryOf(b, c.Node(id), "TotalAlloc")
-		run(b, c, "cluster", "drain", "4", "--yes")
+		drain := c.Nodes[0].Place.Tool(b.Context(), rig.Binary(b), "cluster", "drain", "4", "--yes", "--detach")
+		if out, err := drain.CombinedOutput(); err != nil {
+			b.Fatalf("%v: %s", err, out)
+		}
+		must(b, c.Await(5*time.Minute, func(ctx context.Context) error {
+			if held, err := c.Node(4).Holds(ctx, "moving"); err != nil || len(held) > 0 {
+				return fmt.Errorf("%d replicas are left: %w", len(held), err)
+			}
+			return nil
+		}))
 		b.ReportMetric(float64(memoryOf(b, c.Node(id), "TotalAlloc")-before)/1e6, fmt.Sprintf("MB-beside-%d", others))
 		c.End()
 	}
