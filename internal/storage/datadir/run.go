@@ -99,6 +99,7 @@ func (d *Dir) runCheckpoint() {
 			continue
 		case <-t.C():
 			all = true
+			d.forLogs.Cache.Age()
 		}
 		next := checkpointEvery
 		if !d.upkeep(all) {

@@ -81,6 +81,7 @@ func (l *Log) append(data []byte, headers []record.Header, now kafka.Timestamp, 
 	last := &headers[len(headers)-1]
 	l.mu.Lock()
 	s.dateLocked(now, from)
+	s.position.sums.handOver(&s.parked)
 	if l.noteLocked(s, at, data, headers, now) {
 		l.mu.given = l.mu.given.Gaps(data)
 	}
@@ -180,8 +181,8 @@ func (l *Log) checkAppend(want int64, headers []record.Header, end kafka.Offset,
 // next segment.
 func (s *Segment) fullLocked(c *Config, size int64, end kafka.Offset) bool {
 	return s.size+size > c.SegmentBytes ||
-		(len(s.index)+1)*logfile.IndexEntrySize > c.SegmentIndexBytes ||
-		(len(s.times)+2)*logfile.TimeIndexEntrySize > c.SegmentIndexBytes ||
+		(s.index.offsets.len()+1)*logfile.IndexEntrySize > c.SegmentIndexBytes ||
+		(s.index.times.len()+2)*logfile.TimeIndexEntrySize > c.SegmentIndexBytes ||
 		s.transactions.isFull(c) ||
 		end-1-s.base > math.MaxInt32
 }
@@ -279,8 +280,8 @@ func (s *segmentState) noteBatch(h *record.Header, at, interval int64) {
 	if !h.IsEmpty() && h.MaxTimestamp > s.maxTimestamp {
 		s.maxTimestamp, s.maxLast = h.MaxTimestamp, h.End()-1
 	}
-	if at-lastPosition(s.index) > interval {
-		s.index = append(s.index, logfile.IndexEntry{Last: int32(h.End() - 1 - s.origin), Position: int32(at)})
+	if offsets := &s.index.offsets; at-int64(offsets.newest().Position) > interval {
+		offsets.tail = append(offsets.tail, logfile.IndexEntry{Last: int32(h.End() - 1 - s.origin), Position: int32(at)})
 		s.noteTime()
 	}
 	s.size = at + int64(h.Size())
@@ -290,14 +291,13 @@ func (s *segmentState) noteBatch(h *record.Header, at, interval int64) {
 // noteTime adds the largest timestamp so far to the time index, unless an entry
 // says so already.
 func (s *segmentState) noteTime() {
-	if s.maxLast == kafka.NoOffset || (len(s.times) > 0 && s.maxTimestamp <= s.times[len(s.times)-1].Timestamp) {
+	if s.maxLast == kafka.NoOffset {
 		return
 	}
-	e := logfile.TimeEntry{Timestamp: s.maxTimestamp, Last: int32(s.maxLast - s.origin)}
-	if len(s.times) > 0 && e.Last <= s.times[len(s.times)-1].Last {
-		return
+	times, e := &s.index.times, logfile.TimeEntry{Timestamp: s.maxTimestamp, Last: int32(s.maxLast - s.origin)}
+	if before := times.newest(); times.len() == 0 || e.Timestamp > before.Timestamp && e.Last > before.Last {
+		times.tail = append(times.tail, e)
 	}
-	s.times = append(s.times, e)
 }
 
 // WriteOut writes what of the log is in memory only to its files. It waits for no disk.

@@ -194,6 +194,9 @@ func (l *Log) store(p snapshot, closing bool) error {
 	if err := l.writeIndexes(p.active, &p.known, false); err != nil {
 		return err
 	}
+	if err := l.parkSums(p.active); err != nil {
+		return err
+	}
 	if err := l.transactions.write(p.active, &p.known, p.transactions, false); err != nil {
 		return err
 	}
@@ -262,29 +265,6 @@ func (l *Log) storeBounds(b logfile.Bounds) error {
 	return nil
 }
 
-// writeIndexes brings the index files of s up to the entries of k and notes their
-// checksums. Those of a closed segment have to be synced: nobody writes them again.
-func (l *Log) writeIndexes(s *Segment, k *segmentState, durable bool) error {
-	index, times := k.index, k.times
-	l.mu.Lock()
-	indexAt, timesAt := s.indexWritten, s.timesWritten
-	how := extension{durable: durable, trim: !s.indexTrimmed}
-	l.mu.Unlock()
-	indexBytes, timesBytes := logfile.AppendIndex(nil, index[indexAt:]), logfile.AppendTimeIndex(nil, times[timesAt:])
-	if err := l.extend(s, logfile.SuffixIndex, indexBytes, int64(indexAt)*logfile.IndexEntrySize, how); err != nil {
-		return err
-	}
-	if err := l.extend(s, logfile.SuffixTimeIndex, timesBytes, int64(timesAt)*logfile.TimeIndexEntrySize, how); err != nil {
-		return err
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	s.indexWritten, s.timesWritten, s.indexTrimmed = len(index), len(times), true
-	s.indexCRC = bin.UpdateCRC32C(s.indexCRC, indexBytes)
-	s.timesCRC = bin.UpdateCRC32C(s.timesCRC, timesBytes)
-	return nil
-}
-
 // extension says how a file of a segment is extended.
 type extension struct {
 	durable bool // and synced
@@ -327,10 +307,11 @@ func (l *Log) extend(s *Segment, suffix string, p []byte, at int64, how extensio
 func (l *Log) saveState(p snapshot) error {
 	s := p.active
 	l.mu.Lock()
+	offsets, times := &s.index.offsets, &s.index.times
 	note := logfile.State{Point: p.end, Base: s.base, Position: p.known.size,
 		FirstAppend: p.known.firstAppend, LastAppend: p.known.lastAppend,
 		MaxTimestamp: p.known.maxTimestamp, MaxLast: p.known.maxLast, Transactional: p.known.transactions != nil,
-		Index: int32(s.indexWritten), Times: int32(s.timesWritten), IndexCRC: s.indexCRC, TimesCRC: s.timesCRC}
+		Index: int32(offsets.stored), Times: int32(times.stored), IndexCRC: offsets.crc, TimesCRC: times.crc}
 	l.mu.Unlock()
 	if !l.hasEpochs(p.epochs) {
 		// On a full disk the note may go ahead of the leader epochs. Index files
@@ -346,13 +327,6 @@ func (l *Log) saveState(p snapshot) error {
 	}
 	l.disk.pointSaved, l.disk.notedSize, l.disk.lagsSince = true, p.known.size, 0
 	return nil
-}
-
-func lastPosition(index []logfile.IndexEntry) int64 {
-	if len(index) == 0 {
-		return 0
-	}
-	return int64(index[len(index)-1].Position)
 }
 
 // missingSums computes the checksums of the blocks that were written before this
@@ -388,7 +362,6 @@ func (l *Log) rest() error {
 	var idle []*Segment
 	for _, s := range l.mu.segments {
 		if s.sealed && !s.used.Load() {
-			s.index, s.times, s.side, s.indexLoaded = nil, nil, nil, false
 			s.transactions.drop()
 			idle = append(idle, s)
 		} else if s.sealed {

@@ -63,6 +63,8 @@
 //  10. A read_committed reader gets the complete list of aborted transactions of its Range, or an error.
 //  11. Retention never passes an open transaction, and a gap never takes a marker away.
 //  12. What this process brings back from the disk is verified before a Range holds it, each time.
+//  13. Stored bytes cost no memory but a Segment for each file, and the transaction index of the open one. What a
+//     checkpoint has written is read through the Cache.
 //
 // # Locks
 //
@@ -76,8 +78,8 @@
 // Deviations from Apache Kafka:
 //   - Retention by time goes by the append time where the timestamps of records are
 //     far from it.
-//   - Index files of the open segment are kept in memory and written when it
-//     closes, at checkpoints and at the end.
+//   - Index files of the open segment are written when it closes, at checkpoints
+//     and at the end, and are not mapped into memory.
 //   - Each closed segment has one file more, with checksums. Kafka's tools ignore
 //     it.
 //   - There is no .txnindex, but an index of our own. An aborted transaction that began in an
@@ -93,6 +95,10 @@
 //	createall.go   many new logs with two syncs
 //	append.go      Append, rolling
 //	sums.go        the checksums of a segment that is being written
+//	parked.go      where they wait for the sidecar
+//	index.go       the indexes of a segment: unwritten entries, and searching
+//	index_file.go  reading index files page by page
+//	cache.go       Cache: what readers have read of indexes and sidecars
 //	pieces.go      large syncs, piece by piece
 //	lazy.go        small appends, gathered in memory before they go to the file
 //	read.go        Read: positions, whole batches, bounds
@@ -129,7 +135,7 @@
 //	transactions.go  the last stable offset, and the aborted transactions of what was read
 //	txnindex.go    the transaction index of a segment: loading, rebuilding, cutting
 //	hole.go        a producer table that has skipped damage among transactions
-//	cold.go        what is loaded and verified when a segment is read
+//	cold.go        what is verified when a segment is read
 //	scrub.go       comparing closed segments with their sidecars, a little at a time
 //	vanished.go    files that somebody has deleted under a running broker
 //	wounds.go      wrong bytes that are known, and read by nobody

@@ -34,7 +34,6 @@ func (l *Log) exchangeLocked(from, to int, by ...*Segment) (gone []*Segment) {
 // openNew makes the file of a new segment that is appended to.
 func (l *Log) openNew(base kafka.Offset) (*Segment, error) {
 	next := newSegment(l, base)
-	next.indexLoaded = true
 	return next, next.openForWriting(true)
 }
 
@@ -75,6 +74,7 @@ func (l *Log) buryAll(allowed permit.Permit, gone []*Segment, due kafka.Timestam
 			l.mu.dying = append(l.mu.dying, dyingFile{name, due, allowed})
 			l.mu.Unlock()
 		}
+		l.removeParked(s)
 		s.retire()
 	}
 	return failed

@@ -86,3 +86,21 @@ func (l *Log) Segments() int {
 	defer l.mu.Unlock()
 	return len(l.mu.segments)
 }
+
+// SumsInMemory is how many checksums of blocks the segments hold.
+func (l *Log) SumsInMemory() (n int) {
+	for _, s := range l.mu.segments {
+		n += len(s.position.sums.full) + len(s.parked.tail)
+	}
+	return n
+}
+
+// SealedTransactionIndexes is how many sealed segments hold their transaction index.
+func (l *Log) SealedTransactionIndexes() (n int) {
+	for _, s := range l.mu.segments {
+		if s.sealed && s.transactions.loaded() != nil {
+			n++
+		}
+	}
+	return n
+}

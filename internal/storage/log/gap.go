@@ -67,15 +67,15 @@ func (l *Log) forgetShape(s *Segment) error {
 // with the next checkpoint. The caller has the turn.
 func (l *Log) learnShape(s *Segment) error {
 	l.mu.Lock()
-	size := s.size
+	size, end := s.size, s.end
 	l.mu.Unlock()
 	if err := s.reopenForWriting(); err != nil {
 		return err
 	}
 	s.complete.Store(false)
 	s.position.size, s.position.allocated, s.position.reserved = size, size, false
-	s.position.sums.skip(size)
-	fresh, whole, err := l.reindex(s, size)
+	l.forgetSums(s, size)
+	fresh, whole, err := l.reindex(s, size, end)
 	if _, rot := errors.AsType[*CorruptionError](err); rot {
 		err = nil // there is more to be mended: readers find their way without
 	}
@@ -87,11 +87,10 @@ func (l *Log) learnShape(s *Segment) error {
 	l.mu.recent.clear()
 	l.mu.cursors.clear()
 	s.revokeAll()
-	s.sealed, s.side = false, nil
-	s.index, s.times, s.indexLoaded = fresh.index, fresh.times, true
+	s.sealed = false
+	s.index = l.unstored(entries{fresh.index.offsets.tail, fresh.index.times.tail})
 	if whole && len(s.known()) == 0 { // otherwise a repair may bring back a newer record, which retention has to count
 		s.maxTimestamp, s.maxLast = fresh.maxTimestamp, fresh.maxLast
 	}
-	s.indexWritten, s.timesWritten, s.indexCRC, s.timesCRC, s.indexTrimmed = 0, 0, 0, 0, false
 	return nil
 }

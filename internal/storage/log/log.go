@@ -94,6 +94,8 @@ type Options struct {
 	MayReserve func(bytes int64) bool
 	// Files, when set, bounds the open files of closed segments.
 	Files *Files
+	// Cache, when set, is shared with other logs. Otherwise the log has its own.
+	Cache *Cache
 	// Pieces, when set, counts the parts of large syncs that the disk has finished.
 	Pieces *atomic.Int64
 	// ProducerBytes, when set, is the memory of the producer tables of all open logs that share it.
@@ -140,6 +142,7 @@ type Log struct {
 	mayReplace func() bool      // likewise
 	mayReserve func(int64) bool // likewise
 	files      *Files
+	cache      *Cache
 	pieces     *atomic.Int64
 	told       func(*Log) // Options.Changed
 	erased     func()     // see Options
@@ -213,6 +216,9 @@ func newLog(o Options) *Log {
 		dir: o.Dir, key: o.Key, erased: o.Erased, believed: o.Believed, mayReserve: o.MayReserve, files: o.Files, topic: o.Topic,
 		pieces: o.Pieces, opened: o.Clock.Now(), producerBytes: o.ProducerBytes}
 	l.stamp = o.Stamp
+	if l.cache = o.Cache; l.cache == nil {
+		l.cache = &Cache{}
+	}
 	l.transactions.l, l.transactions.mutant = l, o.mutant
 	l.hollows.l = l
 	l.SetConfig(o.Config)

@@ -104,29 +104,19 @@ func (l *Log) tryEachSegment(upTo kafka.Offset, fn func(lookup) (bool, error)) (
 	return false, err
 }
 
-// needIndexes loads the indexes of a sealed segment into k.
-func (k *lookup) needIndexes() error {
-	if k.known.indexLoaded {
-		return nil
-	}
-	if err := k.l.needIndex(k.s, &k.known.index); err != nil {
-		return err
-	}
-	k.l.mu.Lock()
-	k.known.times = k.s.times
-	k.l.mu.Unlock()
-	return nil
-}
-
 // firstFrom finds the first record with a time of at least ts.
 func (k *lookup) firstFrom(ts kafka.Timestamp) (TimestampOffset, bool, error) {
-	if err := k.needIndexes(); err != nil {
+	older, ok, err := k.known.index.floorTime(k.s, func(e logfile.TimeEntry) bool { return e.Timestamp < ts })
+	if err != nil {
 		return TimestampOffset{}, false, err
 	}
-	position, from := logfile.FloorLast(k.known.index, int64(k.from-k.s.base)), k.from
-	if e, ok := logfile.FloorTime(k.known.times, ts); ok {
-		position = max(position, logfile.FloorLast(k.known.index, int64(e.Last)))
-		from = max(from, k.s.base.Add(int64(e.Last)+1)) // what is before is older
+	begin, from := k.from, k.from
+	if last := k.s.base.Add(int64(older.Last)); ok {
+		begin, from = max(begin, last), max(from, last+1) // what is before is older
+	}
+	position, err := k.known.index.floorOffset(k.s, begin)
+	if err != nil {
+		return TimestampOffset{}, false, err
 	}
 	w := logfile.NewWalk(k.s, k.s.name, k.s.behindWounds(max(position, k.known.skip), from), k.known.size)
 	defer w.Close()
@@ -199,18 +189,22 @@ func (k *lookup) highest() (kafka.Timestamp, bool, error) {
 	if k.known.end <= k.upTo && k.s.base >= k.from {
 		return k.known.maxTimestamp, k.known.size > 0, nil
 	}
-	if err := k.needIndexes(); err != nil {
-		return 0, false, err
-	}
 	// Part of the segment is out of bounds: what the indexes say of all of it
 	// does not count. Start at the time entry that is in bounds, if from is not
 	// what cuts the segment.
-	best, found, position := kafka.NoTimestamp, false, logfile.FloorLast(k.known.index, int64(k.from-k.s.base))
+	best, found, begin := kafka.NoTimestamp, false, k.from
 	if k.s.base >= k.from {
-		if times := logfile.CutTimeIndex(k.known.times, int64(k.upTo-k.s.base)); len(times) > 0 {
-			e := times[len(times)-1]
-			position = logfile.FloorLast(k.known.index, int64(e.Last))
+		e, ok, err := k.known.index.floorTime(k.s, func(e logfile.TimeEntry) bool { return k.s.base.Add(int64(e.Last)) < k.upTo })
+		if err != nil {
+			return 0, false, err
 		}
+		if ok {
+			begin = k.s.base.Add(int64(e.Last))
+		}
+	}
+	position, err := k.known.index.floorOffset(k.s, begin)
+	if err != nil {
+		return 0, false, err
 	}
 	w := logfile.NewWalk(k.s, k.s.name, max(position, k.known.skip), k.known.size)
 	defer w.Close()

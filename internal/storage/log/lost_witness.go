@@ -47,14 +47,22 @@ func (t *Transactions) searchWounds(wounds []Wound, chosen Outcome) ([]loss, err
 		m.losses = append(m.losses, loss{Lost: Lost{From: w.From, To: w.To}, size: w.Size})
 	}
 	var parts []segmentPart
+	var searched []lookup
 	l.mu.Lock()
 	for _, s := range segments {
 		m.witnesses = append(m.witnesses, witness{s.base, s.end, sync.OnceValue(func() *logfile.TransactionList { return t.testimony(s) })})
 		if s.transactions != nil && s.end > table.End() {
-			parts = append(parts, segmentPart{s, s.name, logfile.FloorLast(s.index, int64(table.End()-s.base)), s.size})
+			searched = append(searched, lookup{s: s, known: s.segmentState})
 		}
 	}
 	l.mu.Unlock()
+	for _, k := range searched {
+		from, err := k.known.index.floorOffset(k.s, table.End())
+		if err != nil {
+			return nil, err
+		}
+		parts = append(parts, segmentPart{k.s, k.s.name, from, k.known.size})
+	}
 	return m.losses, m.run(parts)
 }
 

@@ -100,8 +100,8 @@ type examination struct {
 }
 
 func (l *Log) examine(s *Segment) (*examination, error) {
-	x := &examination{s: s}
-	err := l.needIndex(s, &x.index)
+	all, err := l.wholeIndex(s)
+	x := &examination{s: s, index: all.offsets}
 	if _, rot := errors.AsType[*CorruptionError](err); err != nil && !rot {
 		return nil, err
 	}
@@ -332,9 +332,7 @@ func (l *Log) Heal(w *Wound, batches []byte) error {
 		l.mu.given = l.mu.given.Gaps(healed)
 		s.transactions.giveUpLocked()
 	}
-	if s.sealed { // the index may be made of headers that were wrong
-		s.index, s.times, s.indexLoaded = nil, nil, false
-	}
+	s.index.edition = l.cache.newEdition() // a cached index may be made of headers that were wrong
 	l.changedLocked()
 	l.mu.Unlock()
 	if gap {

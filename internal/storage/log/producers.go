@@ -75,11 +75,11 @@ func (t *rebuild) catchUp() error {
 		if t.through = max(t.through, end); end <= from {
 			continue
 		}
-		var index []logfile.IndexEntry
-		if err := l.needIndex(s, &index); err != nil {
+		index := l.indexOf(s)
+		e, inside, err := index.floorEntry(s, endsBy(s, from))
+		if err != nil {
 			return err
 		}
-		e, inside := logfile.FloorEntry(index, int64(from-s.base))
 		first := kafka.NoOffset
 		if inside {
 			first = s.base.Add(int64(e.Last) + 1)

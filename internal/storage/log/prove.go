@@ -28,14 +28,14 @@ type proof struct {
 // what lies behind them is left to whoever reads that.
 func (l *Log) proveStretch(s *Segment, from, to int64) error {
 	revocations := s.trust.revocations()
-	var index []logfile.IndexEntry
-	if err := l.needIndex(s, &index); err != nil {
+	index := l.indexOf(s)
+	indexed, err := index.floorPosition(s, max(from-record.HeaderSize, 0)) // one before, for the chain
+	if err != nil {
 		return err
 	}
 	l.mu.Lock()
-	p := proof{begin: s.skip, next: kafka.NoOffset, from: from, to: min(to, s.size), size: s.size, end: s.end}
+	p := proof{begin: max(s.skip, indexed), next: kafka.NoOffset, from: from, to: min(to, s.size), size: s.size, end: s.end}
 	l.mu.Unlock()
-	p.begin = max(p.begin, logfile.FloorPosition(index, max(from-record.HeaderSize, 0))) // one before, for the chain
 	for _, w := range s.known() {
 		if w.end() <= from && w.end() >= p.begin {
 			p.begin, p.next = w.end(), w.To

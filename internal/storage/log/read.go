@@ -35,7 +35,7 @@ type reading struct {
 	bound         kafka.Offset
 	size, skip    int64        // of the segment
 	end           kafka.Offset // of the segment
-	index         []logfile.IndexEntry
+	index         indexes
 	cuts          int // of the log, when it began
 	sparse        bool
 	transactional bool
@@ -176,9 +176,6 @@ func floorSegment(segments []*Segment, offset kafka.Offset) *Segment {
 }
 
 func (r *reading) read(maxBytes int64, minOne bool) (Range, error) {
-	if err := r.l.needIndex(r.s, &r.index); err != nil {
-		return Range{}, err
-	}
 	rng := Range{Base: r.from, End: r.from}
 	start, base, err := r.first()
 	if err != nil {
@@ -219,7 +216,11 @@ func (r *reading) first() (int64, kafka.Offset, error) {
 		r.walked = at
 		return at, r.from, nil
 	}
-	r.walked = max(logfile.FloorLast(r.index, int64(r.from-r.s.base)), r.skip)
+	indexed, err := r.index.floorOffset(r.s, r.from)
+	if err != nil {
+		return 0, 0, err
+	}
+	r.walked = max(indexed, r.skip)
 	w := logfile.NewWalk(r.s, r.s.name, r.walked, r.size)
 	defer w.Close()
 	for {
@@ -272,8 +273,12 @@ func (r *reading) last() (stop int64, end kafka.Offset, known bool) {
 func (r *reading) cut(start int64, base kafka.Offset, stop, maxBytes int64, minOne bool) (Range, error) {
 	rng := Range{Position: start, Base: base, End: base}
 	limit := min(stop, start+maxBytes)
-	from := min(logfile.FloorPosition(r.index, min(limit, stop)-1), logfile.FloorLast(r.index, int64(r.bound-1-r.s.base)))
-	from = max(from, start)
+	below := int64(r.bound - r.s.base)
+	e, _, err := r.index.floorEntry(r.s, func(e logfile.IndexEntry) bool { return int64(e.Position) < limit && int64(e.Last) < below })
+	if err != nil {
+		return rng, err
+	}
+	from := max(int64(e.Position), start)
 	w := logfile.NewWalk(r.s, r.s.name, from, r.size)
 	defer w.Close()
 	if from > start {

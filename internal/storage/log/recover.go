@@ -467,8 +467,11 @@ func (l *Log) recoverTable(v *survey, r *Report) error {
 		l.mu.sinceWindow = 0
 		for _, s := range l.mu.segments {
 			if s.end > from {
-				e, _ := logfile.FloorEntry(s.index, int64(from-s.base))
-				l.mu.sinceWindow += s.size - int64(e.Position)
+				position, err := s.index.floorOffset(s, from)
+				if err != nil {
+					return fmt.Errorf("rebuild producer table: %w", err)
+				}
+				l.mu.sinceWindow += s.size - position
 			}
 		}
 	}

@@ -30,12 +30,12 @@ func (l *Log) cutFile(allowed permit.Permit, s *Segment, size int64) error {
 		err = s.readFull(rest, size-int64(len(rest)))
 	}
 	s.position.size, s.position.allocated, s.position.reserved = size, size, false
-	if _, rot := errors.AsType[*CorruptionError](err); rot { // it is mended when somebody reads it, and gets no checksum until then
-		s.position.sums.skip(size)
-	} else if err != nil {
+	_, rot := errors.AsType[*CorruptionError](err) // it is mended when somebody reads it, and gets no checksum until then
+	if err != nil && !rot {
 		return err
-	} else {
-		s.position.sums.cut(size, rest)
+	}
+	if rot || !s.position.sums.cut(size, rest) {
+		l.forgetSums(s, size)
 	}
 	return l.recountTimestamp(s)
 }
@@ -43,10 +43,11 @@ func (l *Log) cutFile(allowed permit.Permit, s *Segment, size int64) error {
 // proveEnd verifies the batches from a position on, and the one that reaches over it.
 func (l *Log) proveEnd(s *Segment, position int64) error {
 	l.mu.Lock()
-	size, from := s.size, max(logfile.FloorPosition(s.index, max(position-1, 0)), s.skip)
+	size, skip, index := s.size, s.skip, s.index
 	l.mu.Unlock()
-	if from >= size {
-		return nil
+	from, err := index.floorPosition(s, max(position-1, 0))
+	if from = max(from, skip); err != nil || from >= size {
+		return err
 	}
 	return l.proveBatches(s, from, size)
 }
@@ -57,10 +58,13 @@ func (l *Log) recountTimestamp(s *Segment) error {
 	l.mu.Lock()
 	known := s.segmentState
 	l.mu.Unlock()
-	highest, last, from := kafka.NoTimestamp, kafka.NoOffset, int64(0)
-	if n := len(known.times); n > 0 {
-		highest, last = known.times[n-1].Timestamp, known.origin.Add(int64(known.times[n-1].Last))
-		from = logfile.FloorLast(known.index, int64(known.times[n-1].Last))
+	highest, last := kafka.NoTimestamp, kafka.NoOffset
+	if times := &known.index.times; times.len() > 0 {
+		highest, last = times.newest().Timestamp, known.origin.Add(int64(times.newest().Last))
+	}
+	from, err := known.index.floorOffset(s, last)
+	if err != nil {
+		return err
 	}
 	w := logfile.NewWalk(s, s.name, from, known.size)
 	defer w.Close()

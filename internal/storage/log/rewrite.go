@@ -172,7 +172,6 @@ func (r *Rewrite) begin() error {
 	r.l.mu.lastID++
 	s := newNamed(r.l, logfile.SegmentName{Base: r.next, ID: r.l.mu.lastID})
 	r.l.mu.Unlock()
-	s.indexLoaded = true
 	if err := s.openForWriting(true); err != nil {
 		return r.l.broken(err)
 	}

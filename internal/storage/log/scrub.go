@@ -124,7 +124,6 @@ func (l *Log) endScrub(s *Segment) error {
 	l.takeTurn()
 	defer l.endTurn()
 	l.mu.Lock()
-	s.side = nil
 	sealed := s.sealed
 	l.mu.Unlock()
 	if !sealed {

@@ -50,16 +50,19 @@ func (x *sealing) write(all logfile.Epochs, durable bool) ([]byte, error) {
 	if err := l.transactions.write(s, &known, transactions, durable); err != nil {
 		return nil, err
 	}
+	parked := l.parkedSums(s)
 	missing, rot, err := l.missingSums(s)
 	if err != nil {
 		return nil, err
 	}
 	x.rot = rot
 	l.mu.Lock()
+	offsets, times := &s.index.offsets, &s.index.times
 	side := logfile.Sidecar{Key: l.key, Base: s.base, End: s.end, Size: s.size,
 		FirstAppend: s.firstAppend, LastAppend: s.lastAppend, MaxTimestamp: s.maxTimestamp, MaxLast: s.maxLast,
-		Index: int32(len(s.index)), Times: int32(len(s.times)), IndexCRC: s.indexCRC, TimesCRC: s.timesCRC,
-		Epochs: all.CutSuffix(s.end).Within(s.base), Blocks: s.position.sums.all(missing), Transactional: s.transactions != nil}
+		Index: int32(offsets.stored), Times: int32(times.stored), IndexCRC: offsets.crc, TimesCRC: times.crc,
+		Epochs: all.CutSuffix(s.end).Within(s.base), Blocks: s.position.sums.all(append(missing, parked...)),
+		Transactional: s.transactions != nil}
 	l.mu.Unlock()
 	return side.Encode(), nil
 }
@@ -67,8 +70,10 @@ func (x *sealing) write(all logfile.Epochs, durable bool) ([]byte, error) {
 // end notes that the sidecar is durable.
 func (x *sealing) end() {
 	s := x.s
+	x.l.forgetSums(s, s.position.size)
 	x.l.mu.Lock()
-	s.sealed, s.side, s.sidecarLost = true, nil, false
+	s.sealed, s.sidecarLost = true, false
+	s.transactions.drop()
 	if x.rot != nil { // the scrub says so now, and whoever reads there looks again
 		s.unsaid = x.rot
 		s.revokeAll()

@@ -76,16 +76,9 @@ type segmentState struct {
 	// changes counts how often stored bytes were cut off or mended.
 	changes int
 
-	// index and times mirror the index files. Of a sealed segment they are loaded
-	// when needed and dropped when idle.
-	indexLoaded  bool
-	index        []logfile.IndexEntry
-	times        []logfile.TimeEntry
-	indexWritten int  // entries that are in the files
-	indexTrimmed bool // the files were seen to end with these entries
-	timesWritten int
-	indexCRC     uint32 // of the written entries
-	timesCRC     uint32
+	index indexes
+	// parked are the checksums of blocks that the writer has handed over; see parked.go.
+	parked column[uint32]
 
 	transactions *segmentTransactions // nil: it has no transactional batch
 
@@ -101,7 +94,6 @@ type segmentState struct {
 	// half is a wound of which nobody knows how much is written: what is read there now may
 	// never reach the disk.
 	half *Wound
-	side *logfile.Sidecar // with blocks; loaded when one is compared, and dropped when idle
 	// sidecarLost: the sidecar of this sealed segment cannot be read, so its batches verify themselves.
 	sidecarLost bool
 }
@@ -115,7 +107,7 @@ func newNamed(l *Log, of logfile.SegmentName) *Segment {
 	s := &Segment{base: base, id: of.ID, dir: l.dir, name: of.Path(l.dir, logfile.SuffixLog), fsys: l.fsys, files: l.files, failed: l.fail}
 	s.log, s.pieces = l, l.pieces
 	s.segmentState = segmentState{origin: base, end: base, firstAppend: kafka.NoTimestamp, lastAppend: kafka.NoTimestamp,
-		maxTimestamp: kafka.NoTimestamp, maxLast: kafka.NoOffset}
+		maxTimestamp: kafka.NoTimestamp, maxLast: kafka.NoOffset, index: l.unstored(entries{})}
 	return s
 }
 

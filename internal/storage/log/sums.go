@@ -10,7 +10,8 @@ import (
 type blockSums struct {
 	missing int      // so many leading blocks are not known
 	ignore  int64    // bytes still to come that belong to the last of them
-	full    []uint32 // of the blocks after them
+	parked  int      // of so many blocks after them, Segment.parked has the checksums
+	full    []uint32 // of the blocks after those
 	partial uint32
 	filled  int // bytes in partial
 }
@@ -22,16 +23,16 @@ func (b *blockSums) skip(size int64) {
 }
 
 // cut makes b describe the first size bytes; rest are those after the last full
-// block.
-func (b *blockSums) cut(size int64, rest []byte) {
-	blocks := int(size / logfile.BlockSize)
-	if blocks < b.missing {
-		b.skip(size)
-		return
+// block. It is false, and changes nothing, where b lacks the checksums for that.
+func (b *blockSums) cut(size int64, rest []byte) bool {
+	full := int(size/logfile.BlockSize) - b.missing - b.parked
+	if full < 0 {
+		return false
 	}
-	b.full = b.full[:blocks-b.missing]
+	b.full = b.full[:full]
 	b.ignore = 0
 	b.partial, b.filled = bin.CRC32C(rest), len(rest)
+	return true
 }
 
 func (b *blockSums) add(p []byte) {
@@ -104,9 +105,9 @@ func (b *blockSums) addSummed(batch []byte, crc uint32, s Sums) bool {
 	return true
 }
 
-// all returns the checksums of every block, given those that are missing.
-func (b *blockSums) all(missing []uint32) []uint32 {
-	out := append(append(make([]uint32, 0, len(missing)+len(b.full)+1), missing...), b.full...)
+// all returns the checksums of every block, given those that are missing or parked.
+func (b *blockSums) all(before []uint32) []uint32 {
+	out := append(append(make([]uint32, 0, len(before)+len(b.full)+1), before...), b.full...)
 	if b.filled > 0 {
 		out = append(out, b.partial)
 	}

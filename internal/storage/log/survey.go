@@ -300,7 +300,9 @@ func (v *survey) adopt(p *piece) (whole bool, err error) {
 	k.size, k.end, k.closed, k.sealed, k.sparse = side.Size, side.End, true, true, true
 	k.firstAppend, k.lastAppend = side.FirstAppend, side.LastAppend
 	k.maxTimestamp, k.maxLast = side.MaxTimestamp, side.MaxLast
-	k.indexWritten, k.timesWritten, k.indexCRC, k.timesCRC = int(side.Index), int(side.Times), side.IndexCRC, side.TimesCRC
+	k.index.offsets.stored, k.index.offsets.crc = int(side.Index), side.IndexCRC
+	k.index.times.stored, k.index.times.crc = int(side.Times), side.TimesCRC
+	k.index.storedSize, k.index.storedEnd = side.Size, side.End
 	if side.Transactional {
 		k.transactions = &segmentTransactions{}
 	}
@@ -364,7 +366,6 @@ func (v *survey) stopped(err error) (bool, error) {
 // and the index files can be used, at the beginning otherwise.
 func (v *survey) begin(p *piece) {
 	k := &p.seg.segmentState
-	k.indexLoaded = true
 	if p.exists {
 		p.seg.entered.Store(false)
 	}
@@ -401,31 +402,20 @@ func (v *survey) passedEpochs(p *piece) (passed logfile.Epochs, known bool) {
 	return stored.CutSuffix(v.note.Point).Within(p.Base), ok
 }
 
-// useIndexes loads the index files that the note speaks of.
+// useIndexes verifies the index files that the note speaks of, and has the segment go on from them.
 func (v *survey) useIndexes(p *piece) bool {
-	index, err1 := v.readIndex(p.seg.file(logfile.SuffixIndex), v.note.Index)
-	times, err2 := v.readIndex(p.seg.file(logfile.SuffixTimeIndex), v.note.Times)
-	if err1 != nil || err2 != nil || !v.note.Matches(index, times) {
+	x := v.l.unstored(entries{})
+	x.offsets.stored, x.offsets.crc = int(v.note.Index), v.note.IndexCRC
+	x.times.stored, x.times.crc = int(v.note.Times), v.note.TimesCRC
+	x.storedSize, x.storedEnd = v.note.Position, v.note.Point
+	if v.files.lacks(p.seg.file(logfile.SuffixIndex)) || v.files.lacks(p.seg.file(logfile.SuffixTimeIndex)) {
 		return false
 	}
-	entries, err1 := logfile.DecodeIndex(index[:int(v.note.Index)*logfile.IndexEntrySize], v.note.Position)
-	stamps, err2 := logfile.DecodeTimeIndex(times[:int(v.note.Times)*logfile.TimeIndexEntrySize])
-	if err1 != nil || err2 != nil {
+	if offsetFile.resume(p.seg, &x, &x.offsets) != nil || timeFile.resume(p.seg, &x, &x.times) != nil {
 		return false
 	}
-	k := &p.seg.segmentState
-	k.index, k.times = entries, stamps
-	k.indexWritten, k.timesWritten = len(entries), len(stamps)
-	k.indexCRC, k.timesCRC = v.note.IndexCRC, v.note.TimesCRC
+	p.seg.index = x
 	return true
-}
-
-// readIndex reads an index file of which so many entries count.
-func (v *survey) readIndex(name string, entries int32) ([]byte, error) {
-	if entries == 0 && !v.files.lacks(name) {
-		return nil, nil
-	}
-	return v.files.read(name, logfile.SegmentBytesMax)
 }
 
 // isKept reports whether everything in the log is durable without a sync, and stays so: nothing

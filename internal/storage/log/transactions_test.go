@@ -213,6 +213,18 @@ func TestTransactions_LookupOpensNoLaterIndex(t *testing.T) {
 	}
 }
 
+// TestTransactions_ReadersLeaveNoIndexBehind: those of sealed segments are in the cache, or nowhere.
+func TestTransactions_ReadersLeaveNoIndexBehind(t *testing.T) {
+	w := newTxnWorld(1, 0)
+	for range 5 {
+		must(t, errors.Join(w.write(1), w.mark(1, false), w.seal()))
+	}
+	must(t, w.verify())
+	if n := w.l.SealedTransactionIndexes(); n > 0 {
+		t.Errorf("%d sealed segments hold their index", n)
+	}
+}
+
 func TestTransactions_IndexIsBounded(t *testing.T) {
 	w := newTxnWorld(1, 0)
 	w.o.Config.SegmentBytes, w.o.Config.IndexIntervalBytes, w.o.Config.SegmentIndexBytes = 1<<20, 1<<20, 500

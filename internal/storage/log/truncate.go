@@ -75,6 +75,11 @@ func (l *Log) truncateSuffix(cause permit.Cause, segments []*Segment, to kafka.O
 	if err != nil {
 		return err
 	}
+	all, err := l.wholeIndex(s)
+	if err != nil {
+		return err
+	}
+	kept := entries{logfile.CutIndex(all.offsets, position), logfile.CutTimeIndex(all.times, int64(end-s.base))}
 	allowed, err := l.grant(cause, end, l.End())
 	if err != nil {
 		return err
@@ -86,19 +91,19 @@ func (l *Log) truncateSuffix(cause permit.Cause, segments []*Segment, to kafka.O
 	if err := l.storeBounds(logfile.Bounds{Start: min(l.disk.bounds.Start, end), Cut: end, Cutting: true}); err != nil {
 		return l.broken(err)
 	}
-	if err := l.finishSuffix(allowed, s, position, end); err != nil {
+	if err := l.finishSuffix(allowed, s, position, end, kept); err != nil {
 		l.fail(err) // whatever it is: memory and disk differ now
 		return err
 	}
 	return nil
 }
 
-// finishSuffix does what the bounds on disk promise.
-func (l *Log) finishSuffix(allowed permit.Permit, s *Segment, position int64, end kafka.Offset) error {
+// finishSuffix does what the bounds on disk promise. kept is what stays of the indexes of s.
+func (l *Log) finishSuffix(allowed permit.Permit, s *Segment, position int64, end kafka.Offset, kept entries) error {
 	s.complete.Store(false)
 	l.disk.cutAge, l.disk.pointSaved = 0, false
 	l.transactions.read(s) // while its file fits; else it is rebuilt
-	gone, ends := l.publishCut(allowed, s, position)
+	gone, ends := l.publishCut(allowed, s, position, kept)
 	if err := l.removeSuffixFiles(allowed, gone, s, end); err != nil {
 		return err
 	}
@@ -144,14 +149,13 @@ func (l *Log) boundary(s *Segment, to kafka.Offset) (int64, kafka.Offset, error)
 
 func (l *Log) tryBoundary(s *Segment, to kafka.Offset) (int64, kafka.Offset, error) {
 	l.mu.Lock()
-	size := s.size
+	size, index := s.size, s.index
 	l.mu.Unlock()
-	var index []logfile.IndexEntry
-	if err := l.needIndex(s, &index); err != nil {
+	from, err := index.floorOffset(s, to-1)
+	if err != nil {
 		return 0, 0, err
 	}
 	l.mu.Lock()
-	from := logfile.FloorLast(index, int64(to-1-s.base))
 	if to >= l.mu.start { // RestartBelow cuts before skip
 		from = max(from, s.skip)
 	}
@@ -194,7 +198,7 @@ func (l *Log) tryBoundary(s *Segment, to kafka.Offset) (int64, kafka.Offset, err
 // publishCut makes the cut visible. It returns the segments after s, and whether s ends with
 // the cut: somebody holds bytes of it, or it has taken the place of others, and those are
 // never appended to.
-func (l *Log) publishCut(allowed permit.Permit, s *Segment, position int64) (gone []*Segment, ends bool) {
+func (l *Log) publishCut(allowed permit.Permit, s *Segment, position int64, kept entries) (gone []*Segment, ends bool) {
 	end := allowed.From
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -207,7 +211,7 @@ func (l *Log) publishCut(allowed permit.Permit, s *Segment, position int64) (gon
 	l.forgetPlacesLocked()
 	l.hollows.cutLocked(end)
 	l.mu.windows = nil
-	s.cutLocked(position, end)
+	s.cutLocked(position, end, l.unstored(kept))
 	s.cutWoundsLocked(position)
 	s.revokePages(position, logfile.SegmentBytesMax)
 	return gone, s.holders.Load() > 0 || s.id != 0
@@ -221,18 +225,15 @@ func (l *Log) forgetPlacesLocked() {
 	l.mu.cuts++
 }
 
-// cutLocked makes s an open segment that ends at position. Its indexes are
-// loaded. The largest timestamp becomes that of the time index, which may be
+// cutLocked makes s an open segment that ends at position.
+// The largest timestamp becomes that of the time index, which may be
 // lower than what the batches after its last entry have: the entry that a later
 // batch makes is then correct again, and look-ups walk from there.
-func (s *segmentState) cutLocked(position int64, end kafka.Offset) {
+func (s *segmentState) cutLocked(position int64, end kafka.Offset, index indexes) {
 	s.size, s.end, s.closed, s.sealed = position, end, false, false
 	s.changes++
 	s.skip, s.excused = min(s.skip, position), min(s.excused, position)
-	s.side, s.unsaid, s.half = nil, nil, nil
-	s.index = logfile.CutIndex(s.index, position)
-	s.times = logfile.CutTimeIndex(s.times, int64(end-s.origin))
-	s.indexWritten, s.timesWritten, s.indexCRC, s.timesCRC = 0, 0, 0, 0
+	s.unsaid, s.half, s.index = nil, nil, index
 	if position == 0 {
 		s.firstAppend, s.lastAppend, s.transactions = kafka.NoTimestamp, kafka.NoTimestamp, nil
 	}

@@ -16,7 +16,8 @@ import (
 // segmentTransactions is the transaction index of a segment. A segment without a transactional batch has none, and no file for it.
 // Sidecar and note say which of the two it is, so that a lost file is not taken for an empty one.
 type segmentTransactions struct {
-	// index is guarded by Log.mu. It is nil while it has to be read from its file, or rebuilt from the batches.
+	// index is guarded by Log.mu. It is nil while it has to be read from its file, or rebuilt from the batches. Readers of a
+	// sealed segment leave it nil, and have it from the cache.
 	index   *logfile.TransactionIndex
 	loading turn.Turn // a hundred readers rebuild it once
 	// former is what the index said before the segment got a gap. It is guarded by Log.mu.
@@ -66,7 +67,7 @@ func (t *Transactions) consult(s *Segment, look func(*logfile.TransactionIndex))
 		return nil
 	}
 	s.used.Store(true)
-	index := held.index
+	index := t.heldLocked(s)
 	if index == nil {
 		s.Retain()
 		t.l.mu.Unlock()
@@ -97,7 +98,7 @@ func (t *Transactions) check(s *Segment) error {
 func (t *Transactions) load(s *Segment, held *segmentTransactions) (*logfile.TransactionIndex, error) {
 	held.loading.Take()
 	defer held.loading.End()
-	if index := t.read(s); index != nil {
+	if index := t.fetch(s, t.keepLocked); index != nil {
 		return index, nil
 	}
 	if t.Plants(trustLostIndex) {
@@ -119,15 +120,42 @@ func (t *Transactions) load(s *Segment, held *segmentTransactions) (*logfile.Tra
 	return index, nil
 }
 
-// read returns the index of s if it is in memory, or if its file can be read and covers exactly the batches that are there.
+// heldLocked returns the index of s if it is in memory.
+func (t *Transactions) heldLocked(s *Segment) *logfile.TransactionIndex {
+	if index := s.transactions.loaded(); index != nil || s.transactions == nil || !s.sealed {
+		return index
+	}
+	index, _ := t.l.cache.get(cacheKey{of: s.index.edition, kind: transactionIndex}).(*logfile.TransactionIndex)
+	return index
+}
+
+// keepLocked keeps an index for readers: in the cache, unless appends or a checkpoint need it.
+func (t *Transactions) keepLocked(s *Segment, index *logfile.TransactionIndex) {
+	switch {
+	case !s.sealed:
+		s.transactions.index = index
+	case s.transactions.index == nil:
+		t.l.cache.put(cacheKey{of: s.index.edition, kind: transactionIndex}, index, index.Memory())
+	}
+}
+
+// read is fetch for a caller who is about to change the segment or its files: the index stays in memory until a checkpoint.
 func (t *Transactions) read(s *Segment) *logfile.TransactionIndex {
+	return t.fetch(s, func(s *Segment, index *logfile.TransactionIndex) { s.transactions.index = index })
+}
+
+// fetch returns the index of s if it is in memory, or if its file can be read and covers exactly the batches that are there.
+// Then it calls keep, under Log.mu.
+func (t *Transactions) fetch(s *Segment, keep func(*Segment, *logfile.TransactionIndex)) *logfile.TransactionIndex {
 	t.l.mu.Lock()
-	k := s.segmentState
-	if k.transactions == nil || k.transactions.index != nil {
-		defer t.l.mu.Unlock()
-		return k.transactions.loaded()
+	k, held := s.segmentState, t.heldLocked(s)
+	if held != nil {
+		keep(s, held)
 	}
 	t.l.mu.Unlock()
+	if held != nil || k.transactions == nil {
+		return held
+	}
 	list, of, err := logfile.ReadTransactions(t.l.fsys, s.file(logfile.SuffixTransactions))
 	if err != nil || of != t.covered(&k) {
 		return nil
@@ -138,7 +166,7 @@ func (t *Transactions) read(s *Segment) *logfile.TransactionIndex {
 	if s.changes != k.changes || s.size != k.size {
 		return nil
 	}
-	s.transactions.index = index
+	keep(s, index)
 	return index
 }
 

@@ -115,9 +115,6 @@ func (l *Log) proveNext(from, upTo kafka.Offset) error {
 		return err
 	}
 	defer r.s.Release()
-	if err := l.needIndex(r.s, &r.index); err != nil {
-		return err
-	}
 	at, _, err := r.first()
 	if err == nil {
 		err = l.proveBatches(r.s, at, at+1)

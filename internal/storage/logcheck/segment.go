@@ -223,7 +223,7 @@ func (s *segmentCheck) compareSidecar() error {
 		if err := vfs.ReadFull(s.file, p, at); err != nil {
 			return fmt.Errorf("check log: %w", err)
 		}
-		if err := side.VerifyBlock(i, p); err != nil {
+		if err := logfile.VerifyBlock(i, side.Blocks[i], p); err != nil {
 			s.add(KindSidecar, Fault, s.SegmentName.File(logfile.SuffixLog), at, err)
 		}
 	}

@@ -85,42 +85,6 @@ func DecodeTimeIndex(b []byte) ([]TimeEntry, error) {
 	return entries, nil
 }
 
-// FloorLast returns the position of the last entry whose offset is at or below
-// last, 0 without one: the batch that holds last begins there or later.
-func FloorLast(entries []IndexEntry, last int64) int64 {
-	e, _ := FloorEntry(entries, last)
-	return int64(e.Position)
-}
-
-// FloorEntry returns the last entry whose offset is at or below last, if there is one.
-func FloorEntry(entries []IndexEntry, last int64) (e IndexEntry, ok bool) {
-	i := sort.Search(len(entries), func(i int) bool { return int64(entries[i].Last) > last })
-	if i == 0 {
-		return IndexEntry{}, false
-	}
-	return entries[i-1], true
-}
-
-// FloorPosition returns the last indexed position at or below limit, 0 without
-// one. A batch begins there.
-func FloorPosition(entries []IndexEntry, limit int64) int64 {
-	i := sort.Search(len(entries), func(i int) bool { return int64(entries[i].Position) > limit })
-	if i == 0 {
-		return 0
-	}
-	return int64(entries[i-1].Position)
-}
-
-// FloorTime returns the last entry with a timestamp below ts. Every record up to
-// that entry's offset is older than ts.
-func FloorTime(entries []TimeEntry, ts kafka.Timestamp) (TimeEntry, bool) {
-	i := sort.Search(len(entries), func(i int) bool { return entries[i].Timestamp >= ts })
-	if i == 0 {
-		return TimeEntry{}, false
-	}
-	return entries[i-1], true
-}
-
 // CutIndex drops the entries of batches that do not begin below position.
 func CutIndex(entries []IndexEntry, position int64) []IndexEntry {
 	n := sort.Search(len(entries), func(i int) bool { return int64(entries[i].Position) >= position })

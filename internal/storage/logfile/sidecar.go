@@ -158,10 +158,10 @@ func ReadSidecar(fsys vfs.FS, name string) (*Sidecar, error) {
 	return s, InFile(name, err)
 }
 
-// VerifyBlock checks the bytes of one block, where it has a checksum.
-func (s *Sidecar) VerifyBlock(i int, p []byte) error {
-	if sum := crc32.Checksum(p, castagnoli); sum != s.Blocks[i] && s.Blocks[i] != NoSum {
-		return fmt.Errorf("block %d: stored %08x, computed %08x: %w", i, s.Blocks[i], sum, ErrChecksum)
+// VerifyBlock checks the bytes of block i against what a sidecar has stored for it, unless that is NoSum.
+func VerifyBlock(i int, stored uint32, p []byte) error {
+	if sum := crc32.Checksum(p, castagnoli); sum != stored && stored != NoSum {
+		return fmt.Errorf("block %d: stored %08x, computed %08x: %w", i, stored, sum, ErrChecksum)
 	}
 	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"path"
 
 	"holdfast/internal/platform/vfs"
@@ -105,12 +104,4 @@ func WriteState(fsys vfs.FS, dir string, content []byte, durable bool) error {
 		return fmt.Errorf("write log state: %w", err)
 	}
 	return nil
-}
-
-// Matches reports whether the first entries of the arrays are those that the
-// checkpoint wrote.
-func (s State) Matches(index []byte, times []byte) bool {
-	n, m := int(s.Index)*IndexEntrySize, int(s.Times)*TimeIndexEntrySize
-	return len(index) >= n && len(times) >= m &&
-		crc32.Checksum(index[:n], castagnoli) == s.IndexCRC && crc32.Checksum(times[:m], castagnoli) == s.TimesCRC
 }

@@ -121,6 +121,12 @@ func (x *TransactionIndex) Size() int {
 	return sealSize + transactionsHeadSize + (len(x.list.Ended)+len(x.list.Open))*transactionSize
 }
 
+// Memory is about how many bytes of heap the index takes.
+func (x *TransactionIndex) Memory() int {
+	const entryBytes, keyBytes = 32, 40
+	return (cap(x.list.Ended)+cap(x.list.Open))*entryBytes + (len(x.leading)+len(x.open))*keyBytes
+}
+
 // Within returns the transactions that reach into [from, to) and are not known to be committed: those that a marker here
 // aborts, and those that a later segment decides.
 func (x *TransactionIndex) Within(from, to kafka.Offset) (found []Transaction) {
