@@ -101,6 +101,7 @@ var suites = []suite{
 	{name: "verify", pkg: "./tests/faults/verify", tags: "rig", full: time.Hour, parallel: 3,
 		ci: "TestVerifyKilledLeavesItsFile TestVerifyCatchesPlantedFaults"},
 	{name: "idle", pkg: "./tests/performance/idle", tags: "rig", full: 10 * time.Minute},
+	{name: "scale", pkg: "./tests/performance/scale", tags: "rig", full: 30 * time.Minute},
 	{name: "visits", pkg: "./tests/performance/visits", tags: "rig", full: 10 * time.Minute},
 	{name: "badinput", pkg: "./tests/input/badinput", tags: "rig", full: 20 * time.Minute,
 		ci: "TestBadBatches TestBadFrames TestRequestsForUnknownThings TestSecondProcess TestNewerDirectory"},
