@@ -46,6 +46,7 @@
 //	access.go       what access rules would refuse
 //	access_settings.go  what its file says on access, for comparison
 //	losses.go       the loss ledger, for the admin listener
+//	scrub.go        what health says of the scrub
 //	last_run.go     what this process leaves for the next one
 //	risks.go        the failures that the cluster survives, for metrics
 //	compaction.go what the admin listener says of the cleaner

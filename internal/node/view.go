@@ -289,6 +289,7 @@ func (n *Node) fillStorage(v *admin.View) {
 		JournalUsed: u.Used, JournalSize: u.Size, DirectSyncs: s.DirectSyncs.Load(), Checkpoints: s.Checkpoints.Load(),
 		CheckpointsFailed: s.CheckpointFailures.Load(), NoDescriptor: s.NoDescriptor.Load(), Strays: n.broker.Strays(),
 		ScrubbedBytes: n.broker.Scrubbed(), CorruptSegments: len(n.broker.Corrupt())}
+	v.Storage.Unchecked = n.unchecked()
 	disk := n.probe.Reading()
 	v.Storage.Delay, v.Storage.Rate = disk.Delay, disk.Rate
 }

@@ -267,6 +267,9 @@ func (s *survey) idleMembers() (idle int) {
 func OfItself(s admin.BrokerStatus) verdict.Broker {
 	b := verdict.Broker{ID: s.Broker, NoController: s.Quorum.Leader == kafka.NoBroker, Voters: len(s.Quorum.Voters), Access: s.Access}
 	b.LeftOut, b.Links = s.LeftOut, s.BrokerLinks
+	if s.Disk != nil {
+		b.ScrubAgeSeconds = s.Disk.ScrubAgeSeconds
+	}
 	for _, c := range s.Checks {
 		c.Reason = display.Clean(c.Reason)
 		b.Checks = append(b.Checks, verdict.Check(c))

@@ -1,7 +1,9 @@
 package brokers_test
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -10,6 +12,7 @@ import (
 
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/datadir"
 )
 
 // TestScrub_ReportsRotInAClosedSegment: a bit flips on the disk in a segment that
@@ -60,36 +63,118 @@ func TestScrub_ReportsRotInAClosedSegment(t *testing.T) {
 	})
 }
 
-// TestScrub_StandsBackUnderLoad: while records are written the scrub takes a
-// sixteenth of its pace, and with 0 nothing.
+// TestScrub_StandsBackUnderLoad: while records are written the scrub takes what its interval
+// needs, here less than a sixteenth of its pace, and with 0 nothing.
 func TestScrub_StandsBackUnderLoad(t *testing.T) {
-	for _, pace := range []string{"4000000", "0"} {
+	for pace, most := range map[string]float64{"4000000": 400_000, "0": 0} {
 		bubble(t, func(t *testing.T) {
-			r := newRig(t, 2, "admin.listen", adminAddress, "scrub.bytes.per.second", pace, "scrub.interval.ms", "1000")
-			r.mustStart()
+			r := scrubbedRig(t, "scrub.bytes.per.second", pace, "scrub.interval.ms", "600000")
 			defer func() { _ = r.stop() }()
-			c := r.client()
-			defer c.Close()
-			r.createTopic(c, "t", 1, "segment.bytes", "1048576")
-			for range 12 {
-				if err := produceOne(c, "t", string(make([]byte, 300<<10))); err != nil {
-					t.Fatal(err)
-				}
-			}
-			<-time.After(40 * time.Second)
-			from := r.metrics()["holdfast_scrubbed_bytes_total"]
-			for end := time.Now().Add(10 * time.Second); time.Now().Before(end); {
-				if err := produceOne(c, "t", string(make([]byte, 300<<10))); err != nil {
-					t.Fatal(err)
-				}
-				<-time.After(100 * time.Millisecond)
-			}
-			rate := (r.metrics()["holdfast_scrubbed_bytes_total"] - from) / 10
-			if rate > 800_000 || pace == "0" && rate > 0 {
+			<-time.After(555 * time.Second)
+			if rate := r.scrubRateUnderLoad(10 * time.Second); rate > most || rate < most/2 {
 				t.Errorf("pace %s: %.0f bytes a second under load", pace, rate)
 			}
 		})
 	}
+}
+
+// TestScrub_KeepsItsIntervalUnderLoad: with more than a sixteenth of its pace, where that is needed.
+func TestScrub_KeepsItsIntervalUnderLoad(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := scrubbedRig(t, "scrub.bytes.per.second", "1000000", "scrub.interval.ms", "10000")
+		defer func() { _ = r.stop() }()
+		if rate := r.scrubRateUnderLoad(40 * time.Second); rate < scrubbedBytes/10*0.8 {
+			t.Errorf("%.0f bytes a second under load", rate)
+		}
+	})
+}
+
+// scrubbedBytes is about what scrubbedRig has in closed segments.
+const scrubbedBytes = 15 * 300 << 10
+
+// scrubbedRig is a broker that has run for 45 s, with five closed segments of topic t.
+func scrubbedRig(t *testing.T, settings ...string) *rig {
+	r := newRig(t, 2, append(settings, "admin.listen", adminAddress)...)
+	r.mustStart()
+	c := r.client()
+	defer c.Close()
+	r.createTopic(c, "t", 1, "segment.bytes", "1048576")
+	r.createTopic(c, "load", 1)
+	for range 16 {
+		if err := produceOne(c, "t", string(make([]byte, 300<<10))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	<-time.After(45 * time.Second)
+	return r
+}
+
+func (r *rig) scrubRateUnderLoad(d time.Duration) float64 {
+	c := r.client()
+	defer c.Close()
+	from := r.metrics()["holdfast_scrubbed_bytes_total"]
+	for end := time.Now().Add(d); time.Now().Before(end); <-time.After(200 * time.Millisecond) {
+		if err := produceOne(c, "load", string(make([]byte, 300<<10))); err != nil {
+			r.t.Fatal(err)
+		}
+	}
+	return (r.metrics()["holdfast_scrubbed_bytes_total"] - from) / d.Seconds()
+}
+
+func (r *rig) restartInOrder() {
+	if err := r.stop(); err != nil {
+		r.t.Fatal(err)
+	}
+	r.mustStart()
+}
+
+// TestScrub_GoesOnAfterARestart: a broker that restarts more often than a pass takes still finds rot in its last segment, and has
+// not forgotten that after the next restart.
+func TestScrub_GoesOnAfterARestart(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := scrubbedRig(t, "scrub.bytes.per.second", "200000", "scrub.interval.ms", "600000")
+		defer func() { _ = r.stop() }()
+		if err := r.ground.Disk.FlipBit(path.Join(dataDir, "t-0", fmt.Sprintf("%020d.log", 12)), 500<<10); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(555 * time.Second)
+		for round := range 6 {
+			r.restartInOrder()
+			<-time.After(8 * time.Second)
+			if n := r.metrics()["holdfast_corrupt_segments"]; round >= 3 && n != 1 {
+				t.Errorf("start %d: %v corrupt segments", round, n)
+			}
+		}
+	})
+}
+
+// TestScrub_SaysWhenItIsOverdue: a pass that has left a segment out does not count, and neither does a record that is lost.
+func TestScrub_SaysWhenItIsOverdue(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := scrubbedRig(t, "scrub.interval.ms", "60000")
+		defer func() { _ = r.stop() }()
+		want := func(least, most time.Duration, warning string) {
+			t.Helper()
+			age, told := r.metrics()["holdfast_scrub_age_seconds"]
+			_, body := r.get("/healthz")
+			if !told || age < least.Seconds() || age > most.Seconds() || strings.Contains(body, "scrub: ") != (warning != "") ||
+				!strings.Contains(body, warning) {
+				t.Errorf("an age of %v s (%v), and health: %s", age, told, body)
+			}
+		}
+		<-time.After(15 * time.Minute)
+		want(0, 2*time.Minute, "")
+		r.restartInOrder()
+		want(0, 2*time.Minute, "")
+		r.ground.Disk.Inject(vfs.Fault{Op: vfs.OpRead, Path: path.Join(dataDir, "t-0", fmt.Sprintf("%020d.log", 3)), Err: fs.ErrPermission})
+		<-time.After(15*time.Minute + 30*time.Second)
+		want(15*time.Minute, 18*time.Minute, "[!] scrub: some closed segments may not have been checked")
+		if err := errors.Join(r.stop(), r.ground.Disk.Remove(path.Join(dataDir, datadir.ScrubName))); err != nil {
+			t.Fatal(err)
+		}
+		r.mustStart()
+		want(30*time.Minute, time.Hour, "[!] scrub: it is unknown when closed segments were last checked")
+	})
 }
 
 // TestScrub_GoesOnBehindWhatCannotBeRead: a segment that the disk does not give

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
@@ -72,6 +73,7 @@ func oneOfEverything() admin.View {
 		Groups:       []admin.Group{{Name: "billing", Positions: []admin.Position{{Topic: "orders"}}}},
 		Queues:       func() admin.Queues { return admin.Queues{List: []admin.Queue{{}}} },
 		Moves:        &admin.Moves{},
+		Storage:      admin.Storage{Unchecked: new(time.Duration)},
 		Unread:       admin.Unread{Kept: []admin.GroupAmount{{}}, Missed: []admin.GroupAmount{{}}},
 		Links: []admin.Link{{Status: mirrorcall.Status{Pattern: "orders", Watch: &mirrorcall.Watch{}},
 			Names: map[kafka.TopicID]string{{}: "orders"},

@@ -81,6 +81,8 @@ type Broker struct {
 	LeftOut LeftOut // in the partitions that it leads
 	// Links are its own that are not sound, and those to fenced members.
 	Links []reach.Link
+	// ScrubAgeSeconds is the longest time for which one of its closed segments may not have been checked; nil: it does not tell.
+	ScrubAgeSeconds *float64
 	// NoController: it knows nobody who leads the metadata quorum, which has so many voters.
 	NoController bool
 	Voters       int

@@ -25,6 +25,8 @@ type Health struct {
 	Leaderless      int `json:"leaderless_partitions"`
 	Refusing        int `json:"refusing_partitions"`
 	UnderReplicated int `json:"under_replicated_partitions"`
+	// ScrubAgeSeconds is the longest time for which a closed segment may not have been checked; null: not every broker tells.
+	ScrubAgeSeconds *float64 `json:"scrub_age_seconds"`
 	// Seen and Metadata are what the verdict goes by.
 	Seen     *verdict.Cluster `json:"-"`
 	Metadata kadm.Metadata    `json:"-"`
@@ -67,7 +69,21 @@ func JudgeOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client) (Health, erro
 	return Health{Healthy: v.Well(), Reasons: v.Of(verdict.Problem, verdict.Unknown), Warnings: v.Of(verdict.Warning),
 		Brokers: s.LiveBrokers(), Topics: max(len(m.Topics), s.Topics()), Partitions: len(s.Partitions),
 		Leaderless: v.Leaderless, Refusing: v.Refusing, UnderReplicated: v.UnderReplicated, Seen: &s.Cluster, Metadata: m,
+		ScrubAgeSeconds: scrubAge(s.Brokers),
 		mayPass: v.Refusing > 0 || s.HasNewcomer() || s.Shifted || linksMayPass || archiveMayPass ||
 			slices.ContainsFunc(s.Partitions, func(p verdict.Partition) bool { return p.MinISR == 0 && !s.Foreign }),
 	}, nil
+}
+
+// scrubAge is the largest that the brokers tell, nil unless all do.
+func scrubAge(brokers []verdict.Broker) (oldest *float64) {
+	for _, b := range brokers {
+		if b.ScrubAgeSeconds == nil {
+			return nil
+		}
+		if oldest == nil || *b.ScrubAgeSeconds > *oldest {
+			oldest = b.ScrubAgeSeconds
+		}
+	}
+	return oldest
 }

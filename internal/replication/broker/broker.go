@@ -144,13 +144,17 @@ type Broker struct {
 	yields    partition.Yields
 	yielding  sync.Mutex   // held by who adds to yields, and taken before the lock of a partition
 	scrubbed  atomic.Int64 // bytes
-	shed      atomic.Int64 // see ProducerMemory.Forgotten
-	compacts  atomic.Bool  // see Compacts
-	missed    atomic.Bool  // a reader did not find a file
-	strays    atomic.Int64 // directories of no known topic
-	kick      chan struct{}
-	mend      struct{ kick chan struct{} } // somebody waits for records that are corrupt here
-	isolated  atomic.Bool                  // see Isolate
+	// scrubMark is where the run before has left the scrub, and scrubStock what this one has counted last.
+	scrubMark  datadir.ScrubMark
+	scrubStock atomic.Pointer[scrubStock]
+
+	shed     atomic.Int64 // see ProducerMemory.Forgotten
+	compacts atomic.Bool  // see Compacts
+	missed   atomic.Bool  // a reader did not find a file
+	strays   atomic.Int64 // directories of no known topic
+	kick     chan struct{}
+	mend     struct{ kick chan struct{} } // somebody waits for records that are corrupt here
+	isolated atomic.Bool                  // see Isolate
 	// listStays: forgetCached has failed, and said so. It is of the goroutine that reconciles.
 	listStays bool
 	// sending and copying bound what replicas copy that are not in sync.
@@ -206,6 +210,7 @@ func New(o Options) *Broker {
 	b.mend.kick = make(chan struct{}, 1)
 	b.proposals.mu.of = Proposals{}
 	b.settings.Store(o.Config)
+	b.scrubMark = b.readScrubMark()
 	b.stater.o, b.stater.kick = &b.o, make(chan struct{}, 1)
 	b.sending = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().LeaderThrottle })
 	b.copying = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().FollowerThrottle })

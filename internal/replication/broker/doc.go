@@ -63,6 +63,8 @@
 //	confirm.go    when settings may be deleted by: the time, and the word of the controller
 //	vanished.go   files that somebody has deleted
 //	scrub.go      closed segments compared with their checksums
+//	scrub_pace.go how fast that goes
+//	scrub_age.go  how old its oldest check is
 //	directory.go  the data directory, described
 //	isolated.go   cut off from the controller
 //	run.go        the goroutines

@@ -289,18 +289,3 @@ func (b *Broker) stateOf(id kafka.TopicIDPartition) (*meta.Image, meta.Partition
 	state, ok := image.Partition(id)
 	return image, state, ok
 }
-
-// again has the scrub look at a segment once more, from a place on: there may be more that
-// is wrong.
-func (s *scrub) again(p *partition.Partition, place log.ScrubPlace) {
-	switch {
-	case len(s.queue) == 0:
-		s.queue, s.place = []*partition.Partition{p}, place
-	case s.queue[0] != p:
-		if !slices.Contains(s.queue, p) {
-			s.queue = append(s.queue, p)
-		}
-	case place.Before(s.place):
-		s.place = place
-	}
-}

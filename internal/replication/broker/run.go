@@ -59,6 +59,7 @@ func (b *Broker) runScrub(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
+			s.store()
 			return
 		case <-t.C():
 			s.tick(ctx)

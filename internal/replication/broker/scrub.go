@@ -1,27 +1,28 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
+	"math"
+	"slices"
 	"time"
 
+	"holdfast/internal/platform/ordered"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/datadir"
 	"holdfast/internal/storage/log"
 	"holdfast/internal/storage/logfile"
 )
 
-// How the scrub is paced: every scrubEvery as many bytes as that time is worth,
-// in steps of scrubStep, after each of which a stop is noticed. While more than
-// busyBytes or busyRounds are flushed in the same time, a busyPart of it: a broker
-// that is never idle must not go without for ever.
 const (
+	// Every scrubEvery the scrub reads as many bytes as that time is worth, in steps of scrubStep, after each of which a stop is noticed.
 	scrubEvery = time.Second
 	scrubStep  = 1 << 20
-	busyBytes  = 1 << 20
-	busyRounds = 50
-	busyPart   = 16
+	// stockEvery it counts what is left, and stores how far it has come.
+	stockEvery = time.Minute
 )
 
 // corruptBlock names a piece of a segment in which rot was found.
@@ -34,66 +35,127 @@ type corruptBlock struct {
 // scrub goes through the closed segments of every partition, one after the other.
 // Its goroutine owns it.
 type scrub struct {
-	b       *Broker
-	queue   []*partition.Partition // of this pass, still to be looked at
-	place   log.ScrubPlace         // in the first of them
-	next    time.Time              // the next pass begins
-	bytes   int64                  // flushed, at the last tick
-	rounds  int64
-	started bool
+	b *Broker
+	// stock has the mark that the scrub goes by, and is taken anew at restock. stored is the mark on the disk.
+	stock   scrubStock
+	restock time.Time
+	stored  datadir.ScrubMark
+	// until is where the log at the mark ended when the pass came to it; 0: it has not yet. A pass that went on into what is
+	// written meanwhile would never leave a busy log.
+	until kafka.Offset
+	// rechecks are read before the pass goes on, each to the end of its segment.
+	rechecks []datadir.ScrubSpot
+
+	disk    diskWatch
+	ticked  time.Time
+	before  datadir.Activity // at the last tick
+	flushed int64            // bytes, likewise
+	pressed bool             // it has read more than its least since then
 	// looked is the next partition whose files are looked for, and lookAgain when the next
 	// pass of that begins.
 	looked    kafka.TopicPartition
 	lookAgain time.Time
 }
 
-func newScrub(b *Broker) *scrub { return &scrub{b: b} }
+func newScrub(b *Broker) *scrub {
+	mark := b.scrubMark
+	return &scrub{b: b, stock: scrubStock{mark: mark}, stored: mark, rechecks: slices.Clone(mark.Rot), ticked: b.o.Env.Clock.Now()}
+}
 
 // tick reads what one tick is worth.
 func (s *scrub) tick(ctx context.Context) {
 	s.lookForFiles()
 	s.mendAll(ctx)
 	s.b.findLeaders(ctx)
-	settings, now := s.b.Settings(), s.b.o.Env.Clock.Now()
-	budget := settings.ScrubBytesPerSecond * int64(scrubEvery) / int64(time.Second)
-	if s.busy() {
-		budget /= busyPart
+	now, load, mark := s.b.o.Env.Clock.Now(), s.load(), &s.stock.mark
+	worth := min(now.Sub(s.ticked), 2*scrubEvery)
+	s.ticked, s.pressed = now, false
+	if !now.Before(s.restock) && !s.takeStock() {
+		return
 	}
-	if len(s.queue) == 0 && (!s.started || !now.Before(s.next)) {
-		s.queue, s.place = s.b.Partitions(), log.ScrubPlace{}
-		s.started, s.next = true, now.Add(settings.ScrubInterval)
+	pace := s.b.scrubPace(s.stock.stored)
+	lasted := now.Sub(time.UnixMilli(int64(mark.Began)))
+	if mark.Stage == datadir.ScrubRests && pace.limit > 0 && (mark.Began == 0 || lasted >= pace.interval || lasted < 0) {
+		mark.Stage, mark.Began, lasted = datadir.ScrubReads, kafka.Timestamp(now.UnixMilli()), 0
+		s.takeStock()
+		pace.stored = s.stock.stored
 	}
-	for budget > 0 && len(s.queue) > 0 && ctx.Err() == nil {
-		budget -= s.step(min(budget, scrubStep))
-	}
+	const budgetMost = 1 << 50 // whatever the setting
+	budget := int64(min(math.Ceil(pace.rate(s.stock.left, lasted, load)*worth.Seconds()), budgetMost))
+	s.pressed = float64(s.read(ctx, budget)) > pace.least()*worth.Seconds()+logfile.BlockSize
 }
 
-// busy reports whether much was written since the last tick.
-func (s *scrub) busy() bool {
-	stats := s.b.o.Dir.Stats()
-	bytes, rounds := stats.Bytes.Load(), stats.Rounds.Load()
-	busy := bytes-s.bytes > busyBytes || rounds-s.rounds > busyRounds
-	s.bytes, s.rounds = bytes, rounds
-	return busy
+// load judges what was written since the last tick.
+func (s *scrub) load() diskLoad {
+	now, bytes := s.b.o.Dir.Activity(), s.b.o.Dir.Stats().Bytes.Load()
+	f := flushed{bytes: bytes - s.flushed, rounds: now.Round.Count - s.before.Round.Count, took: now.InRounds - s.before.InRounds,
+		underWay: now.Round.Busy}
+	s.before, s.flushed = now, bytes
+	return s.disk.judge(f, s.pressed)
 }
 
-// step reads a little and returns how much, or goes on to the next partition.
+// takeStock counts anew, shows that to health, and stores the mark. It is false while the logs are not open.
+func (s *scrub) takeStock() bool {
+	stock, opened := s.b.takeStock(s.stock.mark)
+	if !opened {
+		return false
+	}
+	s.stock, s.restock = stock, s.b.o.Env.Clock.Now().Add(stockEvery)
+	s.b.scrubStock.Store(&stock)
+	s.store()
+	return true
+}
+
+// store writes the mark if it has changed. A broker without closed segments needs none.
+func (s *scrub) store() {
+	mark := s.stock.mark
+	if mark.Rot = s.rotSpots(); s.stock.stored == 0 || mark.Equal(s.stored) {
+		return
+	}
+	if err := s.b.o.Dir.Runs().NoteScrub(mark); err != nil {
+		s.b.o.Log.Warn("cannot store how far the scrub has come; after a restart it reads some segments again", "error", err)
+		return
+	}
+	s.stored = mark
+}
+
+// read reads about so many bytes, if there is that much to do, and returns how many.
+func (s *scrub) read(ctx context.Context, budget int64) (read int64) {
+	for read < budget && ctx.Err() == nil {
+		switch most := min(budget-read, scrubStep); {
+		case len(s.rechecks) > 0:
+			read += s.recheck(most)
+		case s.stock.mark.Stage != datadir.ScrubRests:
+			read += s.step(most)
+		default:
+			return read
+		}
+	}
+	return read
+}
+
+// step reads a little of the pass and returns how much, or goes on to the next partition.
 func (s *scrub) step(maxBytes int64) int64 {
-	p := s.queue[0]
-	if here, _ := s.b.ByID(p.ID().TopicID, p.ID().Partition); here != p { // deleted meanwhile
+	at := &s.stock.mark.At
+	name, p, found := s.b.nextHosted(at.TopicPartition)
+	if !found {
+		s.endPass()
+		return 0
+	}
+	if name != at.TopicPartition {
+		*at, s.until = datadir.ScrubSpot{TopicPartition: name}, 0
+	}
+	if p == nil {
+		s.stock.mark.Stage = datadir.ScrubMissed
 		s.leave()
 		return 0
 	}
-	next, read, err := p.Log().Scrub(s.place, maxBytes)
-	s.b.scrubbed.Add(read)
-	s.place = next
-	rot, bad := errors.AsType[*log.CorruptionError](err)
-	switch {
-	case bad:
-		s.b.noteCorrupt(p, rot)
-	case err != nil:
-		s.b.o.Log.Warn("cannot compare a segment with its checksums; the next pass tries again", "topic", p.Topic(), "partition", p.ID().Partition, "error", err)
-	case read == 0:
+	if s.until == 0 {
+		s.until = p.Log().End()
+	}
+	read, ended := s.compare(p, &at.ScrubPlace, maxBytes)
+	s.stock.left = max(s.stock.left-read, 0)
+	if ended || at.Segment >= s.until {
 		s.leave()
 	}
 	return read
@@ -101,8 +163,86 @@ func (s *scrub) step(maxBytes int64) int64 {
 
 // leave goes on to the next partition.
 func (s *scrub) leave() {
-	s.queue[0] = nil
-	s.queue, s.place = s.queue[1:], log.ScrubPlace{}
+	at := &s.stock.mark.At
+	at.Partition, at.ScrubPlace, s.until = at.Partition+1, log.ScrubPlace{}, 0
+}
+
+// nextHosted finds the first partition from a place on that has a replica here. p is nil where its log is not open.
+func (b *Broker) nextHosted(at kafka.TopicPartition) (name kafka.TopicPartition, p *partition.Partition, found bool) {
+	for topic, t := range ordered.From(b.table.Load().byName, at.Topic) {
+		first := 0
+		if topic == at.Topic {
+			first = int(at.Partition)
+		}
+		for i := first; i < len(t.partitions); i++ {
+			if t.partitions[i] != nil || t.hosted[i] {
+				return kafka.TopicPartition{Topic: topic, Partition: kafka.PartitionIndex(i)}, t.partitions[i], true
+			}
+		}
+	}
+	return name, nil, false
+}
+
+// endPass lets the pass count, unless it has left something out.
+func (s *scrub) endPass() {
+	mark := &s.stock.mark
+	if mark.Stage == datadir.ScrubReads {
+		mark.Proven = mark.Began
+	}
+	mark.Stage, mark.At, s.until = datadir.ScrubRests, datadir.ScrubSpot{}, 0
+	s.takeStock()
+}
+
+// again has the scrub look at a segment once more, from a place on: there may be more that is wrong.
+func (s *scrub) again(p *partition.Partition, place log.ScrubPlace) {
+	if spot := (datadir.ScrubSpot{TopicPartition: topicPartition(p), ScrubPlace: place}); !slices.Contains(s.rechecks, spot) {
+		s.rechecks = append(s.rechecks, spot)
+	}
+}
+
+// recheck reads a little of the first of the rechecks, and returns how much.
+func (s *scrub) recheck(maxBytes int64) (read int64) {
+	at := &s.rechecks[0]
+	segment, ended := at.Segment, true
+	if name, p, _ := s.b.nextHosted(at.TopicPartition); p != nil && name == at.TopicPartition {
+		read, ended = s.compare(p, &at.ScrubPlace, maxBytes)
+	}
+	if ended || at.Segment != segment {
+		s.rechecks = s.rechecks[1:]
+	}
+	return read
+}
+
+// compare reads from a place on, and moves that. ended says that the log has nothing more.
+func (s *scrub) compare(p *partition.Partition, place *log.ScrubPlace, maxBytes int64) (read int64, ended bool) {
+	next, read, err := p.Log().Scrub(*place, maxBytes)
+	s.b.scrubbed.Add(read)
+	*place = next
+	rot, bad := errors.AsType[*log.CorruptionError](err)
+	switch here, _ := s.b.ByID(p.ID().TopicID, p.ID().Partition); {
+	case err == nil:
+		return read, read == 0
+	case here != p: // deleted meanwhile
+		return read, true
+	case bad:
+		s.b.noteCorrupt(p, rot)
+	default:
+		s.b.o.Log.Warn("cannot compare a segment with its checksums; the next pass tries again",
+			"topic", p.Topic(), "partition", p.ID().Partition, "error", err)
+		if mark := &s.stock.mark; mark.Stage == datadir.ScrubReads {
+			mark.Stage = datadir.ScrubMissed
+		}
+	}
+	return read, false
+}
+
+func topicPartition(p *partition.Partition) kafka.TopicPartition {
+	return kafka.TopicPartition{Topic: p.Topic(), Partition: p.ID().Partition}
+}
+
+func compareSpots(a, b datadir.ScrubSpot) int {
+	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Segment, b.Segment),
+		cmp.Compare(a.Block, b.Block))
 }
 
 func blockOf(p *partition.Partition, rot *log.CorruptionError) corruptBlock {

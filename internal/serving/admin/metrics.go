@@ -150,6 +150,10 @@ func (e emitter) storage(s *Storage) {
 	e.counter("holdfast_checkpoint_failures_total", "Log checkpoints that failed and were retried.", float64(s.CheckpointsFailed))
 	e.counter("holdfast_no_descriptor_total", "Times that a group commit waited for a file descriptor.", float64(s.NoDescriptor))
 	e.counter("holdfast_scrubbed_bytes_total", "Bytes of closed segments that were compared with their checksums.", float64(s.ScrubbedBytes))
+	if s.Unchecked != nil {
+		e.gauge("holdfast_scrub_age_seconds", "The longest time for which a closed segment may not have been compared with its checksums. "+
+			"Absent while that is not known.", s.Unchecked.Seconds())
+	}
 	e.gauge("holdfast_corrupt_segments", "Segments with corrupt data that is not repaired yet.", float64(s.CorruptSegments))
 	e.gauge("holdfast_stray_directories", "Partition directories of topics that the metadata does not know; they are kept.", float64(s.Strays))
 	e.gauge("holdfast_journal_used_bytes", "Bytes of the journal that are not covered by a checkpoint yet.", float64(s.JournalUsed))

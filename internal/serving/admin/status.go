@@ -80,6 +80,8 @@ type DiskStatus struct {
 	FlushSeconds    float64 `json:"flush_seconds"`
 	ScrubbedBytes   int64   `json:"scrubbed_bytes"`
 	CorruptSegments int     `json:"corrupt_segments"`
+	// ScrubAgeSeconds is the longest time for which a closed segment may not have been checked; absent: it is not known.
+	ScrubAgeSeconds *float64 `json:"scrub_age_seconds,omitempty"`
 	// ProbeSeconds is how long a write of 4 KiB takes to reach stable storage.
 	ProbeSeconds   float64 `json:"probe_seconds"`
 	BytesPerSecond int64   `json:"bytes_per_second"`
@@ -249,6 +251,9 @@ func status(look func() View) http.HandlerFunc {
 				JournalUsed: d.JournalUsed, JournalSize: d.JournalSize, FlushRounds: d.FlushRounds, FlushedBytes: d.FlushedBytes,
 				FlushSeconds: d.FlushSeconds, ScrubbedBytes: d.ScrubbedBytes, CorruptSegments: d.CorruptSegments,
 				ProbeSeconds: d.Delay.Seconds(), BytesPerSecond: d.Rate, Hangs: d.Hangs}
+			if d.Unchecked != nil {
+				s.Disk.ScrubAgeSeconds = new(d.Unchecked.Seconds())
+			}
 			s.Network = &NetworkStatus{Connections: v.Network.Open, BytesIn: v.Network.BytesIn, BytesOut: v.Network.BytesOut,
 				RoundTripSeconds: v.Network.RoundTrip.Seconds()}
 		}

@@ -252,9 +252,12 @@ type Storage struct {
 	Checkpoints       int64
 	CheckpointsFailed int64 // and tried again: a full disk, no file descriptor
 	ScrubbedBytes     int64 // of closed segments, compared with their checksums
-	CorruptSegments   int   // found by that, and not repaired yet
-	Strays            int   // directories of topics that the metadata does not know
-	NoDescriptor      int64 // times that a group commit waited for a file descriptor
+	// Unchecked is the longest time for which one of those may not have been; nil: it is not known.
+	Unchecked *time.Duration
+
+	CorruptSegments int   // found by that, and not repaired yet
+	Strays          int   // directories of topics that the metadata does not know
+	NoDescriptor    int64 // times that a group commit waited for a file descriptor
 
 	Delay time.Duration // of the disk's probe
 	Rate  int64         // bytes a second that the disk reads and writes

@@ -56,6 +56,7 @@
 //	tails.go      what followers have set aside, until the loss ledger has it
 //	last_run.go   what one process leaves for the next
 //	peers.go      which other processes ran beside it
+//	scrub_mark.go how far the scrub has come
 //	lower.go      high watermarks of logs that go on after a loss
 //	renew.go      the old copy of a replica that has missed tombstones
 //	create.go     many new logs together

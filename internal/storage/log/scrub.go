@@ -1,6 +1,8 @@
 package log
 
 import (
+	"math"
+
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/logfile"
 )
@@ -20,7 +22,7 @@ func (p ScrubPlace) Before(q ScrubPlace) bool {
 // Scrub compares up to maxBytes of closed segments, at least a block of one, with
 // their sidecars, and returns where to go on and how many bytes it has read; 0
 // bytes without an error mean that there is nothing left. What it reads may come
-// from the page cache. *CorruptionError: rot was found, here or when a segment was
+// from the page cache, and does not stay there unless the whole segment was. *CorruptionError: rot was found, here or when a segment was
 // closed; it is not served. After any error the next segment is where to go on. A paced caller calls it.
 func (l *Log) Scrub(from ScrubPlace, maxBytes int64) (next ScrubPlace, read int64, err error) {
 	if rot := l.takeUnsaid(); rot != nil {
@@ -75,7 +77,7 @@ func (l *Log) beginScrub(from *ScrubPlace) *Segment {
 		if !s.sealed || s.base < from.Segment {
 			continue
 		}
-		if s.base != from.Segment || from.Block == 0 || s.sidecarLost {
+		if s.base != from.Segment || from.Block == 0 {
 			*from = ScrubPlace{Segment: s.base}
 			s.sidecarLost = false // it may be readable again
 		}
@@ -85,36 +87,87 @@ func (l *Log) beginScrub(from *ScrubPlace) *Segment {
 	return nil
 }
 
-// scrubSegment compares blocks from block on.
-func (l *Log) scrubSegment(s *Segment, block int, maxBytes int64) (read int64, done bool, err error) {
+// Sealed returns how many bytes a scrub has before it at a place, and the earliest time at which a segment among them was last
+// appended to. That is the largest of all times where there is none.
+func (l *Log) Sealed(from ScrubPlace) (bytes int64, oldest kafka.Timestamp) {
 	l.mu.Lock()
-	size := s.size
-	l.mu.Unlock()
-	for at := int64(block) * logfile.BlockSize; at < size; at += logfile.BlockSize {
-		if read >= maxBytes {
-			return read, false, nil
+	defer l.mu.Unlock()
+	oldest = math.MaxInt64
+	for _, s := range l.mu.segments {
+		if !s.sealed || s.base < from.Segment || s.size == 0 {
+			continue
 		}
-		read += min(logfile.BlockSize, size-at)
-		err := l.checkBlock(s, at, min(at+logfile.BlockSize, size))
+		bytes, oldest = bytes+s.size, min(oldest, s.lastAppend)
+		if s.base == from.Segment {
+			bytes -= min(int64(from.Block)*logfile.BlockSize, s.size)
+		}
+	}
+	return bytes, oldest
+}
+
+// scrubSegment compares blocks from block on. Without a sidecar the batches verify themselves.
+func (l *Log) scrubSegment(s *Segment, block int, maxBytes int64) (read int64, done bool, err error) {
+	if block == 0 {
+		l.noteResident(s)
+	}
+	from := int64(block) * logfile.BlockSize
+	defer func() { l.dropScrubbed(s, from, from+read, done) }()
+	for {
+		l.mu.Lock()
+		size, sealed, lost := s.size, s.sealed, s.sidecarLost
+		l.mu.Unlock()
+		at := from + read
+		if done = at >= size || !sealed; done || read >= maxBytes {
+			return read, done, nil
+		}
+		n, check := int64(logfile.BlockSize), l.checkBlock
+		if lost { // in one walk: a batch may span many blocks
+			n, check = max(n, (maxBytes-read)/n*n), l.proveStretch
+		}
+		n = min(n, size-at)
+		read += n
+		err := check(s, at, at+n)
 		if s.gone.Load() {
 			return read, true, nil
 		}
 		if err != nil {
 			return read, true, err
 		}
-		if !l.comparable(s) {
-			return read, true, nil
-		}
 	}
-	return read, true, nil
 }
 
-// comparable reports whether there is a sidecar to compare s with. Where there is
-// none that can be used, no later block can be compared either.
-func (l *Log) comparable(s *Segment) bool {
+// noteResident looks whether all of s is in the page cache. Later the scrub's own read-ahead would make it seem so.
+func (l *Log) noteResident(s *Segment) {
+	f, err := s.open()
+	if err != nil { // the read says why
+		return
+	}
+	defer s.done()
+	l.mu.Lock()
+	size := s.size
+	l.mu.Unlock()
+	resident := f.Resident(0, size)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return s.sealed && !s.sidecarLost
+	s.wasResident = resident
+}
+
+// dropScrubbed takes [from, to) out of the page cache, where it would push out what readers want. The tail of the log stays.
+func (l *Log) dropScrubbed(s *Segment, from, to int64, done bool) {
+	from, to = from-from%dropUnit, to-to%dropUnit
+	if done {
+		to = math.MaxInt64
+	}
+	l.mu.Lock()
+	if s.wasResident || !s.sealed || floorSegment(l.mu.segments, s.base) != s {
+		to = 0
+	} else {
+		to = min(to, l.historyLocked(s))
+	}
+	l.mu.Unlock()
+	if from < to {
+		s.drop(from, to-from)
+	}
 }
 
 // endScrub gives back what the scrub has opened: most segments are read by

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"holdfast/internal/platform/vfs"
 	"holdfast/internal/storage/log"
 	"holdfast/internal/storage/logfile"
 )
@@ -42,5 +43,67 @@ func TestScrub_GoesOnBehindARottenSidecar(t *testing.T) {
 	}
 	if !found {
 		t.Error("the rot in a later segment was not found")
+	}
+}
+
+// TestScrub_ReadsAllOfASegmentWithoutASidecar: its batches verify themselves.
+func TestScrub_ReadsAllOfASegmentWithoutASidecar(t *testing.T) {
+	m := newMem(4)
+	o := testOptions(m)
+	o.Config.SegmentBytes = 1 << 30
+	l, err := log.Create(o)
+	must(t, err)
+	defer l.Close()
+	for range 30 {
+		appendBatch(t, l, 1, 100<<10, 1000)
+	}
+	must(t, l.Roll())
+	_, err = l.Checkpoint()
+	must(t, errors.Join(err, m.Remove(segmentFile(0, ".sidecar"))))
+	if n := len(scrubAll(t, l)); n != 0 {
+		t.Fatalf("rot in %d places of a sound segment", n)
+	}
+	must(t, m.FlipBit(segmentFile(0, ".log"), 2500<<10))
+	if n := len(scrubAll(t, l)); n != 1 {
+		t.Errorf("rot in %d places", n)
+	}
+}
+
+// droppingFS counts the bytes that are taken out of the page cache.
+type droppingFS struct {
+	vfs.FS
+	dropped *int64
+}
+
+type droppingFile struct {
+	vfs.File
+	dropped *int64
+}
+
+func (d droppingFS) OpenFile(name string, flag vfs.Flag) (vfs.File, error) {
+	f, err := d.FS.OpenFile(name, flag)
+	return droppingFile{f, d.dropped}, err
+}
+
+func (d droppingFile) DropCache(_, n int64) { *d.dropped += n }
+
+// TestScrub_LeavesThePageCacheAsItWas: what it has brought in goes, and what was there stays.
+func TestScrub_LeavesThePageCacheAsItWas(t *testing.T) {
+	m, dropped := newMem(4), int64(0)
+	o := testOptions(droppingFS{m, &dropped})
+	o.Config.SegmentBytes = 10 << 20
+	l := mustCreate(t, o)
+	for range 80 {
+		appendBatch(t, l, 1, 1<<20, 1000)
+	}
+	_, err := l.Checkpoint()
+	must(t, err)
+	if scrubAll(t, l); dropped > 0 {
+		t.Errorf("%d bytes are dropped that were in memory before", dropped)
+	}
+	first, err := m.Stat(segmentFile(0, ".log"))
+	must(t, errors.Join(err, m.Evict(segmentFile(0, ".log"))))
+	if scrubAll(t, l); dropped != first.Size {
+		t.Errorf("%d bytes are dropped, and %d were brought in", dropped, first.Size)
 	}
 }

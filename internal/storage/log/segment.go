@@ -96,6 +96,8 @@ type segmentState struct {
 	half *Wound
 	// sidecarLost: the sidecar of this sealed segment cannot be read, so its batches verify themselves.
 	sidecarLost bool
+	// wasResident: all of it was in the page cache when the scrub came to it.
+	wasResident bool
 }
 
 func newSegment(l *Log, base kafka.Offset) *Segment {

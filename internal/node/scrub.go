@@ -1,0 +1,35 @@
+package node
+
+import (
+	"fmt"
+	"time"
+
+	"holdfast/internal/storage/datadir"
+)
+
+// lateScrub says for how long closed segments have gone unchecked, where that is too long.
+func (n *Node) lateScrub() string {
+	a, known := n.broker.ScrubAge()
+	if !known || !a.IsOverdue() { // a broker that does not know is not ready
+		return ""
+	}
+	age := fmt.Sprintf("some closed segments may not have been checked for %.1f hours, and %.1f are allowed", a.Age.Hours(), a.AgeMost.Hours())
+	if a.Mark.Proven == 0 {
+		age = fmt.Sprintf("it is unknown when closed segments were last checked, and the oldest was written %.1f hours ago", a.Age.Hours())
+	}
+	switch {
+	case a.Off:
+		return age + "; set scrub.bytes.per.second above 0"
+	case a.Mark.Stage == datadir.ScrubReads:
+		return fmt.Sprintf("%s; the pass under way has %d of %d MiB left", age, a.Left>>20, a.Stored>>20)
+	}
+	return age + "; the last pass could not read them all: see the broker's log"
+}
+
+// unchecked is the age of the oldest check of a closed segment; nil: it is not known.
+func (n *Node) unchecked() *time.Duration {
+	if a, known := n.broker.ScrubAge(); known {
+		return &a.Age
+	}
+	return nil
+}

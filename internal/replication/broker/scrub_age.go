@@ -1,0 +1,108 @@
+package broker
+
+import (
+	"math"
+	"path"
+	"slices"
+	"time"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/datadir"
+	"holdfast/internal/storage/log"
+	"holdfast/internal/storage/logfile"
+)
+
+// ScrubAge says for how long rot in a closed segment may have gone unseen.
+type ScrubAge struct {
+	// Age is the longest time for which one may not have been compared with its checksums, or written. AgeMost is what it may be.
+	Age, AgeMost time.Duration
+	// Stored are the bytes of closed segments, and Left those that the pass under way has before it.
+	Stored, Left int64
+	// Mark is how the scrub stands.
+	Mark datadir.ScrubMark
+	Off  bool
+}
+
+// IsOverdue reports whether the scrub does not keep up.
+func (a ScrubAge) IsOverdue() bool { return a.Age > a.AgeMost }
+
+// scrubStock is what the logs have for a scrub that has come to a mark.
+type scrubStock struct {
+	mark         datadir.ScrubMark
+	stored, left int64
+	oldest       kafka.Timestamp // when the oldest closed segment was last appended to
+}
+
+// takeStock looks at every log. It is false while they are not open yet.
+func (b *Broker) takeStock(mark datadir.ScrubMark) (scrubStock, bool) {
+	b.mu.Lock()
+	opened := b.mu.last != nil
+	b.mu.Unlock()
+	stock := scrubStock{mark: mark, oldest: math.MaxInt64}
+	ahead, _ := b.from(mark.At.TopicPartition, math.MaxInt)
+	for _, p := range ahead {
+		var from log.ScrubPlace
+		if topicPartition(p) == mark.At.TopicPartition {
+			from = mark.At.ScrubPlace
+		}
+		left, _ := p.Log().Sealed(from)
+		stock.left += left
+	}
+	for _, p := range b.Partitions() {
+		stored, oldest := p.Log().Sealed(log.ScrubPlace{})
+		stock.stored, stock.oldest = stock.stored+stored, min(stock.oldest, oldest)
+	}
+	return stock, opened
+}
+
+func (b *Broker) scrubPace(stored int64) scrubPace {
+	settings := b.Settings()
+	return scrubPace{limit: settings.ScrubBytesPerSecond, interval: settings.ScrubInterval, stored: stored}
+}
+
+// ScrubAge is false while the logs are not open, and so nothing is known. It does not wait for the disk, and the age grows while
+// the scrub does.
+func (b *Broker) ScrubAge() (ScrubAge, bool) {
+	stock := b.scrubStock.Load()
+	if stock == nil {
+		first, opened := b.takeStock(b.scrubMark)
+		if !opened {
+			return ScrubAge{}, false
+		}
+		stock = &first
+	}
+	pace, now := b.scrubPace(stock.stored), b.o.Env.Clock.Now()
+	a := ScrubAge{AgeMost: pace.ageMost(), Stored: stock.stored, Left: stock.left, Mark: stock.mark, Off: pace.limit == 0}
+	if stock.stored > 0 {
+		a.Age = max(0, now.Sub(time.UnixMilli(int64(max(stock.mark.Proven, stock.oldest)))))
+	}
+	return a, true
+}
+
+// readScrubMark is where the run before has stopped. Times that lie ahead were a wrong clock's, and prove nothing.
+func (b *Broker) readScrubMark() datadir.ScrubMark {
+	mark, err := b.o.Dir.Runs().Scrub()
+	if err != nil {
+		b.o.Log.Warn("cannot read how far the scrub has come; it begins anew", "error", err)
+	}
+	if err != nil || time.UnixMilli(int64(mark.Began)).After(b.o.Env.Clock.Now()) {
+		return datadir.ScrubMark{}
+	}
+	return mark
+}
+
+// rotSpots are the places of the rot that is known, and of what is still to be looked at again.
+func (s *scrub) rotSpots() []datadir.ScrubSpot {
+	spots := slices.Clone(s.rechecks)
+	s.b.mu.Lock()
+	for key := range s.b.mu.corrupt {
+		name, _, ok := logfile.ParseName(path.Base(key.file))
+		if p, _ := s.b.ByID(key.id.TopicID, key.id.Partition); p != nil && ok {
+			spots = append(spots, datadir.ScrubSpot{TopicPartition: topicPartition(p), ScrubPlace: log.ScrubPlace{Segment: name.Base}})
+		}
+	}
+	s.b.mu.Unlock()
+	slices.SortFunc(spots, compareSpots)
+	spots = slices.Compact(spots)
+	return spots[:min(len(spots), datadir.ScrubSpotsMax)]
+}

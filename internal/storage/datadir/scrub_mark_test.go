@@ -1,0 +1,38 @@
+package datadir
+
+import (
+	"bytes"
+	"reflect"
+	"testing"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/log"
+)
+
+// storedScrubMark is the file as its first version has it.
+const storedScrubMark = "version=1\nstage=1\nbegan=2000\nproven=1000\n\"orders\" 3 4096 17\n\"a.b\" 0 0 2\nchecksum=da4e49c4\n"
+
+func TestScrubMark_IsReadWholeOrNotAtAll(t *testing.T) {
+	want := ScrubMark{Stage: ScrubReads, Began: 2000, Proven: 1000,
+		At:  ScrubSpot{kafka.TopicPartition{Topic: "orders", Partition: 3}, log.ScrubPlace{Segment: 4096, Block: 17}},
+		Rot: []ScrubSpot{{kafka.TopicPartition{Topic: "a.b"}, log.ScrubPlace{Block: 2}}}}
+	if got := decodeScrubMark([]byte(storedScrubMark)); !reflect.DeepEqual(got, want) {
+		t.Fatalf("read %+v; written is %q", got, want.encode())
+	}
+	for i := range len(storedScrubMark) {
+		b := []byte(storedScrubMark)
+		b[i] ^= 1
+		if got := decodeScrubMark(b); !got.Equal(ScrubMark{}) {
+			t.Errorf("%q is read as %+v", b, got)
+		}
+	}
+}
+
+func FuzzScrubMark(f *testing.F) {
+	f.Add([]byte(storedScrubMark))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if m := decodeScrubMark(b); !m.Equal(ScrubMark{}) && !bytes.Equal(m.encode(), b) {
+			t.Errorf("%q is read as %+v", b, m)
+		}
+	})
+}
