@@ -76,9 +76,8 @@ func (s *scrub) tick(ctx context.Context) {
 	pace := s.b.scrubPace(s.stock.stored)
 	lasted := now.Sub(time.UnixMilli(int64(mark.Began)))
 	if mark.Stage == datadir.ScrubRests && pace.limit > 0 && (mark.Began == 0 || lasted >= pace.interval || lasted < 0) {
-		mark.Stage, mark.Began, lasted = datadir.ScrubReads, kafka.Timestamp(now.UnixMilli()), 0
-		s.takeStock()
-		pace.stored = s.stock.stored
+		s.beginPass(now)
+		pace.stored, lasted = s.stock.stored, 0
 	}
 	const budgetMost = 1 << 50 // whatever the setting
 	budget := int64(min(math.Ceil(pace.rate(s.stock.left, lasted, load)*worth.Seconds()), budgetMost))
@@ -181,6 +180,15 @@ func (b *Broker) nextHosted(at kafka.TopicPartition) (name kafka.TopicPartition,
 		}
 	}
 	return name, nil, false
+}
+
+func (s *scrub) beginPass(now time.Time) {
+	mark := &s.stock.mark
+	mark.Stage, mark.Began = datadir.ScrubReads, kafka.Timestamp(now.UnixMilli())
+	if mark.Proven > mark.Began { // by a clock that was ahead
+		mark.Proven = 0
+	}
+	s.takeStock()
 }
 
 // endPass lets the pass count, unless it has left something out.
