@@ -4,15 +4,21 @@ import (
 	"fmt"
 	"time"
 
+	"holdfast/internal/replication/broker"
+	"holdfast/internal/serving/admin"
 	"holdfast/internal/storage/datadir"
 )
 
 // lateScrub says for how long closed segments have gone unchecked, where that is too long.
-func (n *Node) lateScrub() string {
+func (n *Node) lateScrub() []admin.Check {
 	a, known := n.broker.ScrubAge()
 	if !known || !a.IsOverdue() { // a broker that does not know is not ready
-		return ""
+		return nil
 	}
+	return []admin.Check{{Name: "scrub", OK: true, Reason: whyScrubIsLate(a)}}
+}
+
+func whyScrubIsLate(a broker.ScrubAge) string {
 	age := fmt.Sprintf("some closed segments may not have been checked for %.1f hours, and %.1f are allowed", a.Age.Hours(), a.AgeMost.Hours())
 	if a.Mark.Proven == 0 {
 		age = fmt.Sprintf("it is unknown when closed segments were last checked, and the oldest was written %.1f hours ago", a.Age.Hours())

@@ -205,6 +205,7 @@ func (n *Node) checks() []admin.Check {
 	out = append(out, diverged(served(n.broker.Partitions()))...)
 	out = append(out, n.usable()...)
 	out = append(out, n.warnings()...)
+	out = append(out, n.lateScrub()...)
 	if missing := n.missingFounders(); missing != "" {
 		out = append(out, admin.Check{Name: "founding", OK: true, Damage: true, Reason: missing})
 	}

@@ -72,7 +72,6 @@ func (n *Node) warnings() (list []admin.Check) {
 	producers := n.broker.ProducerMemory()
 	say("producer memory", n.manyProducers(producers), producers.IsFull())
 	say("compaction", n.lateCompaction(), false)
-	say("scrub", n.lateScrub(), false)
 	say("clock", n.time.Warning(), false)
 	say("last run", n.runs.warning(), false)
 	for _, c := range slices.Concat(n.unreadChecks(), n.missedChecks(), queueChecks(n.dispatcher.Troubles())) {

@@ -50,9 +50,14 @@ var timeFile = indexFile[logfile.TimeEntry]{
 
 // outline is of the first entries of an index file. It never changes.
 type outline[E any] struct {
-	pages   []pageMark[E]
+	prefix
+	pages []pageMark[E]
+}
+
+// prefix is so many entries at the beginning of a file, and their checksum.
+type prefix struct {
 	entries int
-	crc     uint32 // of all entries
+	crc     uint32
 }
 
 type pageMark[E any] struct {
@@ -70,17 +75,17 @@ func (f *indexFile[E]) pageWith(s *Segment, x *indexes, c *column[E], wanted fun
 	if i < 0 {
 		return nil, nil
 	}
-	from, to, crc := i*pageEntries, o.entries, o.crc
+	from, to := prefix{i * pageEntries, o.pages[i].before}, o.prefix
 	if i+1 < len(o.pages) {
-		to, crc = from+pageEntries, o.pages[i+1].before
+		to = prefix{from.entries + pageEntries, o.pages[i+1].before}
 	}
-	key := cacheKey{x.edition, f.page, int64(to)}
+	key := cacheKey{x.edition, f.page, int64(to.entries)}
 	page, ok := s.log.cache.get(key).([]E)
 	if ok {
 		return page, nil
 	}
 	// The outline may be of a later checkpoint than x, and have entries beyond x.storedSize.
-	err = f.scan(s, from, to, o.pages[i].before, crc, logfile.SegmentBytesMax, func(p []E, _ uint32) { page = p })
+	err = f.scan(s, from, to, logfile.SegmentBytesMax, func(p []E, _ uint32) { page = p })
 	if err != nil {
 		return nil, err
 	}
@@ -98,12 +103,12 @@ func (f *indexFile[E]) outlineOf(s *Segment, x *indexes, c *column[E]) (*outline
 	if cache.get(cacheKey{x.edition, rebuiltIndex, x.storedSize}) != nil {
 		return nil, errIndexLost
 	}
-	o, before := &outline[E]{entries: c.stored, crc: c.crc}, uint32(0)
+	o, known := &outline[E]{prefix: prefix{c.stored, c.crc}}, prefix{}
 	if old != nil {
 		whole := len(old.pages) - 1
-		o.pages, before = slices.Clone(old.pages[:whole]), old.pages[whole].before
+		o.pages, known = slices.Clone(old.pages[:whole]), prefix{whole * pageEntries, old.pages[whole].before}
 	}
-	if err := f.scan(s, len(o.pages)*pageEntries, c.stored, before, c.crc, x.storedSize, o.add); err != nil {
+	if err := f.scan(s, known, o.prefix, x.storedSize, o.add); err != nil {
 		return nil, err
 	}
 	f.keep(cache, x.edition, o)
@@ -120,8 +125,8 @@ func (f *indexFile[E]) keep(cache *Cache, of edition, o *outline[E]) {
 
 // resume verifies the stored entries of c, and learns the last of them, so that appends can go on.
 func (f *indexFile[E]) resume(s *Segment, x *indexes, c *column[E]) error {
-	o := &outline[E]{entries: c.stored, crc: c.crc}
-	err := f.scan(s, 0, c.stored, 0, c.crc, x.storedSize, func(page []E, before uint32) {
+	o := &outline[E]{prefix: prefix{c.stored, c.crc}}
+	err := f.scan(s, prefix{}, o.prefix, x.storedSize, func(page []E, before uint32) {
 		o.add(page, before)
 		c.last = page[len(page)-1]
 	})
@@ -134,17 +139,19 @@ func (f *indexFile[E]) resume(s *Segment, x *indexes, c *column[E]) error {
 // whole returns all entries of c.
 func (f *indexFile[E]) whole(s *Segment, x *indexes, c *column[E]) ([]E, error) {
 	var all []E
-	if err := f.scan(s, 0, c.stored, 0, c.crc, x.storedSize, func(page []E, _ uint32) { all = append(all, page...) }); err != nil {
+	add := func(page []E, _ uint32) { all = append(all, page...) }
+	if err := f.scan(s, prefix{}, prefix{c.stored, c.crc}, x.storedSize, add); err != nil {
 		return nil, err
 	}
 	return append(all, c.tail...), nil
 }
 
-// scan passes the entries [from, to) of the file to each, page by page, with the checksum of all before the page. They must
-// ascend, lie in size bytes, and take the checksum from crc to want. Nothing that each has got counts after an error.
-func (f *indexFile[E]) scan(s *Segment, from, to int, crc, want uint32, size int64, each func(page []E, before uint32)) error {
+// scan passes the entries between two prefixes to each, page by page, with the checksum of all before the page. They must
+// ascend, lie in size bytes, and lead from one checksum to the other. Nothing that each has got counts after an error.
+func (f *indexFile[E]) scan(s *Segment, from, to prefix, size int64, each func(page []E, before uint32)) error {
 	var last []E
-	err := readPages(s, f.suffix, from*f.diskSize, to*f.diskSize, pageEntries*f.diskSize, func(b []byte) error {
+	crc, part := from.crc, filePart{f.suffix, from.entries * f.diskSize, to.entries * f.diskSize}
+	err := readPages(s, part, pageEntries*f.diskSize, func(b []byte) error {
 		page, err := f.decode(b, size)
 		if err == nil && last != nil {
 			_, err = f.decode(f.encode(f.encode(nil, last), page[:1]), size)
@@ -156,7 +163,7 @@ func (f *indexFile[E]) scan(s *Segment, from, to int, crc, want uint32, size int
 		crc, last = bin.UpdateCRC32C(crc, b), page[len(page)-1:]
 		return nil
 	})
-	if err == nil && crc != want {
+	if err == nil && crc != to.crc {
 		return errIndexLost
 	}
 	return err
@@ -164,12 +171,19 @@ func (f *indexFile[E]) scan(s *Segment, from, to int, crc, want uint32, size int
 
 var pageBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// readPages passes the bytes [from, to) of a file beside s to each, pageBytes at a time.
-func readPages(s *Segment, suffix string, from, to, pageBytes int, each func([]byte) error) error {
+// filePart is the bytes [from, to) of a file beside a segment.
+type filePart struct {
+	suffix   string
+	from, to int
+}
+
+// readPages passes a part to each, pageBytes at a time.
+func readPages(s *Segment, part filePart, pageBytes int, each func([]byte) error) error {
+	from, to := part.from, part.to
 	if from >= to {
 		return nil
 	}
-	file, err := s.fsys.OpenFile(s.file(suffix), 0)
+	file, err := s.fsys.OpenFile(s.file(part.suffix), 0)
 	if err != nil {
 		return unreadIndex(err)
 	}

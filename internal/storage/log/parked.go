@@ -53,7 +53,7 @@ func (l *Log) parkedSums(s *Segment) (sums []uint32) {
 	c := s.parked
 	l.mu.Unlock()
 	crc := uint32(0)
-	err := readPages(s, parkedSuffix, 0, c.stored*sumSize, sumsPerPage*sumSize, func(p []byte) error {
+	err := readPages(s, filePart{parkedSuffix, 0, c.stored * sumSize}, sumsPerPage*sumSize, func(p []byte) error {
 		for crc = bin.UpdateCRC32C(crc, p); len(p) > 0; p = p[sumSize:] {
 			sums = append(sums, binary.BigEndian.Uint32(p))
 		}
