@@ -19,7 +19,8 @@ func (n *Node) lateScrub() []admin.Check {
 }
 
 func whyScrubIsLate(a broker.ScrubAge) string {
-	age := fmt.Sprintf("some closed segments may not have been checked for %.1f hours, and %.1f are allowed", a.Age.Hours(), a.AgeMost.Hours())
+	age := fmt.Sprintf("some closed segments may not have been checked for %.1f hours, and %.1f are allowed",
+		a.Age.Hours(), a.AgeMost.Hours())
 	if a.Mark.Proven == 0 {
 		age = fmt.Sprintf("it is unknown when closed segments were last checked, and the oldest was written %.1f hours ago", a.Age.Hours())
 	}

@@ -196,7 +196,8 @@ func (l *Log) reindex(s *Segment, size int64, end kafka.Offset) (fresh segmentSt
 func (l *Log) writeIndexes(s *Segment, k *segmentState, durable bool) error {
 	offsets, times := &k.index.offsets, &k.index.times
 	now := l.indexOf(s)
-	invariant.Check(now.offsets.stored == offsets.stored && now.times.stored == times.stored, "the index of %s was written meanwhile", s.name)
+	invariant.Check(now.offsets.stored == offsets.stored && now.times.stored == times.stored,
+		"the index of %s was written meanwhile", s.name)
 	how := extension{durable: durable, trim: !now.trimmed}
 	offsetBytes, timeBytes := logfile.AppendIndex(nil, offsets.tail), logfile.AppendTimeIndex(nil, times.tail)
 	if err := l.extend(s, logfile.SuffixIndex, offsetBytes, int64(offsets.stored)*logfile.IndexEntrySize, how); err != nil {

@@ -59,7 +59,8 @@ func TestStoredBytesCostNoHeap(t *testing.T) {
 		costs, figures = append(costs, c), append(figures, fmt.Sprintf("%v: %v", shape, c))
 		t.Log(figures[len(figures)-1])
 		if c.resident > storedResidentMax || float64(c.left) > storedGrowthMax*float64(c.started) {
-			t.Errorf("%s: want at most %d MiB resident, and %v times the heap after a reader", shape.name, storedResidentMax>>20, storedGrowthMax)
+			t.Errorf("%s: want at most %d MiB resident, and %v times the heap after a reader",
+				shape.name, storedResidentMax>>20, storedGrowthMax)
 		}
 	}
 	growth := float64(costs[1].started) / float64(costs[0].started)
