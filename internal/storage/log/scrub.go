@@ -22,7 +22,7 @@ func (p ScrubPlace) Before(q ScrubPlace) bool {
 // Scrub compares up to maxBytes of closed segments, at least a block of one, with
 // their sidecars, and returns where to go on and how many bytes it has read; 0
 // bytes without an error mean that there is nothing left. What it reads may come
-// from the page cache, and does not stay there unless the whole segment was. *CorruptionError: rot was found, here or when a segment was
+// from the page cache, and does not stay there unless it was before. *CorruptionError: rot was found, here or when a segment was
 // closed; it is not served. After any error the next segment is where to go on. A paced caller calls it.
 func (l *Log) Scrub(from ScrubPlace, maxBytes int64) (next ScrubPlace, read int64, err error) {
 	if rot := l.takeUnsaid(); rot != nil {
@@ -136,7 +136,8 @@ func (l *Log) scrubSegment(s *Segment, block int, maxBytes int64) (read int64, d
 	}
 }
 
-// noteResident looks whether all of s is in the page cache. Later the scrub's own read-ahead would make it seem so.
+// noteResident looks whether all of s is in the page cache, or else its part of the log's tail. Later the scrub's own read-ahead
+// would make it seem so.
 func (l *Log) noteResident(s *Segment) {
 	f, err := s.open()
 	if err != nil { // the read says why
@@ -144,28 +145,32 @@ func (l *Log) noteResident(s *Segment) {
 	}
 	defer s.done()
 	l.mu.Lock()
-	size := s.size
+	size, tail := s.size, s.size
+	if floorSegment(l.mu.segments, s.base) == s {
+		tail = l.historyLocked(s)
+	}
 	l.mu.Unlock()
-	resident := f.Resident(0, size)
+	resident := int64(0)
+	if f.Resident(0, size) {
+		resident = size
+	} else if f.Resident(tail, size-tail) {
+		resident = size - tail
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s.wasResident = resident
 }
 
-// dropScrubbed takes [from, to) out of the page cache, where it would push out what readers want. The tail of the log stays.
+// dropScrubbed takes [from, to) out of the page cache, where it would push out what readers want, unless it was there before.
 func (l *Log) dropScrubbed(s *Segment, from, to int64, done bool) {
 	from, to = from-from%dropUnit, to-to%dropUnit
 	if done {
 		to = math.MaxInt64
 	}
 	l.mu.Lock()
-	if s.wasResident || !s.sealed || floorSegment(l.mu.segments, s.base) != s {
-		to = 0
-	} else {
-		to = min(to, l.historyLocked(s))
-	}
+	to, sealed := min(to, s.size-s.wasResident), s.sealed
 	l.mu.Unlock()
-	if from < to {
+	if sealed && from < to {
 		s.drop(from, to-from)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/log"
 	"holdfast/internal/storage/logfile"
 )
@@ -101,9 +102,12 @@ func TestScrub_LeavesThePageCacheAsItWas(t *testing.T) {
 	if scrubAll(t, l); dropped > 0 {
 		t.Errorf("%d bytes are dropped that were in memory before", dropped)
 	}
-	first, err := m.Stat(segmentFile(0, ".log"))
-	must(t, errors.Join(err, m.Evict(segmentFile(0, ".log"))))
-	if scrubAll(t, l); dropped != first.Size {
-		t.Errorf("%d bytes are dropped, and %d were brought in", dropped, first.Size)
+	for _, base := range []kafka.Offset{0, 63} { // in the log's history, and in its tail
+		file, err := m.Stat(segmentFile(base, ".log"))
+		must(t, errors.Join(err, m.Evict(segmentFile(base, ".log"))))
+		dropped = 0
+		if scrubAll(t, l); dropped != file.Size {
+			t.Errorf("segment %d: %d bytes are dropped, and %d were brought in", base, dropped, file.Size)
+		}
 	}
 }

@@ -96,8 +96,8 @@ type segmentState struct {
 	half *Wound
 	// sidecarLost: the sidecar of this sealed segment cannot be read, so its batches verify themselves.
 	sidecarLost bool
-	// wasResident: all of it was in the page cache when the scrub came to it.
-	wasResident bool
+	// wasResident is how many bytes at its end were in the page cache when the scrub came to it.
+	wasResident int64
 }
 
 func newSegment(l *Log, base kafka.Offset) *Segment {
