@@ -234,3 +234,11 @@ func (o others) Reached(broker kafka.BrokerID) { o.Heard(broker) }
 func (n *Node) forward(ctx context.Context, to kafka.BrokerID, version int16, request, response wire.Message) error {
 	return n.peers.For(to, peer.Command).Do(ctx, request.Key(), version, request, response)
 }
+
+// memberCount is how many brokers and controllers the cluster has; 0 before that is known.
+func (n *Node) memberCount() int {
+	if p := n.present.Load(); p != nil {
+		return len(p.quorum.Image().Brokers())
+	}
+	return 0
+}

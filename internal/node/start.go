@@ -460,7 +460,8 @@ func (n *Node) open() {
 		return
 	}
 	n.server = server.New(server.Options{Handler: n.door, Clock: n.o.Env.Clock, Limits: n.limits(), Log: n.o.Log,
-		Connections: n.connectionLimits, Admits: n.door.Admits, Appended: n.dir.Appended, Accepted: &n.accepted})
+		Connections: n.connectionLimits, Admits: n.door.Admits, Appended: n.dir.Appended, Accepted: &n.accepted,
+		Members: n.memberCount})
 	for _, l := range n.doors {
 		n.server.Serve(l)
 	}

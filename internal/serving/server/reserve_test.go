@@ -78,3 +78,27 @@ func TestServer_ASilentOneMakesRoomWhileOthersSitInTheReserve(t *testing.T) {
 		correlations(t, c, 1)
 	})
 }
+
+func TestServer_TheReserveGrowsWithTheCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{net: vnet.NewMem(&clock.Wall{}, 1), echo: &echo{}, wall: &clock.Wall{}}
+		w.server = server.New(server.Options{Handler: w.echo, Clock: w.wall, Limits: server.DefaultLimits(), Log: slog.New(slog.DiscardHandler),
+			Connections: func() (int, int) { return 1, 1000 }, Members: func() int { return 100 }})
+		defer w.stop()
+		l, err := w.net.Listen("broker:9092")
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.server.Serve(server.Listener{Name: "PLAINTEXT", Listener: l})
+		for n := range 402 {
+			c := w.dial(t)
+			t.Cleanup(func() { _ = c.Close() })
+			f := request(0, 1, 1)
+			binary.BigEndian.PutUint16(f[4:], uint16(wire.KeyBrokerHello))
+			_, _ = c.Write(f) // the read shows a refusal
+			if _, err := io.ReadFull(c, make([]byte, 8)); (err == nil) != (n <= 400) {
+				t.Fatalf("connection %d: %v", n, err)
+			}
+		}
+	})
+}

@@ -53,9 +53,19 @@ type Limits struct {
 	Write            time.Duration // a reply that makes no progress
 }
 
-// BrokerReserve is the BrokerReserve of a broker: each of the others makes a few
+// BrokerReserve is the least reserve of a broker: each of the others makes a few
 // connections, and its old ones may still be there when it comes back.
 const BrokerReserve = 64
+
+// reserveForEach is how many connections another broker makes, about.
+const reserveForEach = 4
+
+func (s *Server) reserveSize() int {
+	if s.o.Members == nil {
+		return s.o.Limits.BrokerReserve
+	}
+	return max(s.o.Limits.BrokerReserve, reserveForEach*s.o.Members())
+}
 
 // DefaultLimits are the limits of a broker that was told nothing else.
 func DefaultLimits() Limits {
@@ -103,6 +113,8 @@ type Options struct {
 	// address, where a running broker can be told otherwise; nil: as in Limits. It
 	// never waits.
 	Connections func() (open, perIP int)
+	// Members is how many brokers the cluster has, with which the reserve grows; nil: it does not. It never waits.
+	Members func() int
 	// Admits reports whether another connection may come from an address now, and counts it;
 	// nil: always. It never waits.
 	Admits func(ip string) bool
@@ -260,9 +272,9 @@ func (s *Server) admit(nc net.Conn, listener *Listener) *conn {
 	switch {
 	case s.mu.stopping:
 		refused = "stopping"
-	case full && min(len(s.mu.conns)-open, s.mu.reserve.taken) >= s.o.Limits.BrokerReserve:
+	case full && min(len(s.mu.conns)-open, s.mu.reserve.taken) >= s.reserveSize():
 		refused = fmt.Sprintf("max.connections is %d", open)
-	case fullForIP && min(s.mu.perIP[ip]-perIP, s.mu.reserve.perIP[ip]) >= s.o.Limits.BrokerReserve:
+	case fullForIP && min(s.mu.perIP[ip]-perIP, s.mu.reserve.perIP[ip]) >= s.reserveSize():
 		refused = fmt.Sprintf("max.connections.per.ip is %d", perIP)
 	default:
 		c.reserved = full || fullForIP || many
