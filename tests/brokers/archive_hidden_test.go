@@ -208,3 +208,27 @@ func TestHidden_TheLastAdoptedPointIsListedWhenItIsLost(t *testing.T) {
 		}
 	})
 }
+
+func TestHidden_APointThatTheOwnerHasSeenOnceKeepsItsObjects(t *testing.T) {
+	for name, see := range map[string]func(h heir){
+		"in a list":      func(h heir) { h.listed() },
+		"in a new point": func(h heir) { h.point() },
+		"in a dry claim": func(h heir) {
+			h.wantFailure(archivecall.Call{Kind: claimCall.Kind, DryRun: true}, archivecall.Refused, "6 to 8")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				h := newHeir(t)
+				h.show()
+				see(h)
+				show := h.takeAway(h.hidden + ".point")
+				h.setForAll(config.ArchiveHistoryKey, "0")
+				h.setForAll(config.ArchiveIntervalKey, "5000")
+				h.awaitSaid(h.hidden, "no longer lists")
+				show()
+				h.wantRestored("orders", h.hidden, h.want)
+			})
+		})
+	}
+}

@@ -179,3 +179,19 @@ func TestQueue_GetsTheOffsetsOfASecondRestoreWhileOtherWorkersRun(t *testing.T) 
 		yardOf(w.txnFlock).hire("a").gets(10, "3-4x1")
 	})
 }
+
+func TestQueue_MovesBackWithItsSubscriptions(t *testing.T) {
+	for _, topics := range [][]string{{"orders", "jobs"}, {"jobs"}} {
+		bubble(t, func(t *testing.T) {
+			s := startPromoted(t, 1)
+			s.here.visit(topics...)
+			<-time.After(5 * time.Second)
+			w := s.way("orders")
+			w.Groups = []string{"work"}
+			s.wantBack(w)
+			s.topic("jobs", 1)
+			s.there.produce(s.there.admin, "jobs", 0, 0, 2)
+			s.there.wantsWholeQueue()
+		})
+	}
+}

@@ -276,6 +276,10 @@ func writeReturningGroups(p *page, plan moveback.Plan, wide bool) {
 			p.Line("warning: group %s gets no offsets in these topics, where the source has other records now: %s", m.Group,
 				display.SomeNames(m.Unmatched))
 		}
+		if len(m.Awaited) > 0 {
+			p.Line("group %s gets no offset in %s, and is subscribed to that at the source", m.Group, display.SomeNames(m.Awaited))
+			p.Line("  Kafka forgets that for a topic that does not exist: there, start its workers before the first job comes.")
+		}
 		if len(m.Left) > 0 {
 			p.Line("warning: group %s also has offsets in what stays here: %s", m.Group, display.SomeNames(m.Left))
 		}

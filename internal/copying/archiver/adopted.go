@@ -2,7 +2,6 @@ package archiver
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -19,25 +18,23 @@ func (s *Service) checkAdopted(ctx context.Context, l leave) error {
 	judging, cancel := s.within(ctx, answerLimit)
 	defer cancel()
 	if _, err := s.judgeAdopted(judging, l.Archive, l.roll, ids, l.image); err != nil {
-		return errors.Join(err, hold(ctx, l.Archive, l.roll, ids))
-	}
-	if len(l.roll.StillHeld()) == 0 {
-		return nil
+		return err
 	}
 	return noteJudged(ctx, l.Archive, ids, l.image)
 }
 
-// hold keeps the objects of points that have not passed, also if the store hides the points again.
-func hold(ctx context.Context, a archive.Archive, roll catalog.Roll, ids []meta.PointID) error {
-	for _, id := range ids {
+// holdUnjudged comes with each of the owner's listings. It keeps the objects of the points that no claim has seen, also if the
+// store hides the points again. A store that takes no note must still be read, and the next listing tries again.
+func (s *Service) holdUnjudged(ctx context.Context, a archive.Archive, roll catalog.Roll, generation int64) {
+	for _, id := range roll.UnjudgedBefore(generation) {
 		if slices.Contains(roll.Held, id) {
 			continue
 		}
 		if err := a.NoteHeld(ctx, id); err != nil {
-			return fmt.Errorf("note that point %s is held: %w", id, err)
+			s.o.Log.Warn("an adopted point that no claim has judged keeps its objects only while the store lists it", "point", id.String(),
+				"error", err)
 		}
 	}
-	return nil
 }
 
 // unlessHeldIsHidden: without such a point, nobody knows which objects to spare.
@@ -99,15 +96,13 @@ func (s *Service) claimAgain(ctx context.Context, call archivecall.Call, a archi
 		return answer, refuse("this cluster owns archive %s already; `holdfast archive init` puts a lost marker or claim back", a.ID)
 	}
 	answer.Archive = a.ID
+	s.holdUnjudged(ctx, a, roll, image.Archive().Generation)
 	for _, id := range ids {
 		answer.Judged = append(answer.Judged, id.String())
 	}
 	judging, cancel := s.within(ctx, judgeLimit(call))
 	defer cancel()
 	if answer.Lacking, err = s.judgeAdopted(judging, a, roll, ids, image); err != nil && !call.Force {
-		if !call.DryRun {
-			err = errors.Join(err, hold(ctx, a, roll, ids))
-		}
 		return answer, err
 	}
 	if call.DryRun {

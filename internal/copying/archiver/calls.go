@@ -108,7 +108,11 @@ func (s *Service) read(ctx context.Context, call archivecall.Call) archivecall.A
 	if err := s.reportFound(ctx, controller.ClaimOf(image.Archive()), &a); err != nil && call.Kind == archivecall.Verify {
 		a.Error = cmp.Or(a.Error, objects.Errorf(archivecall.Waits, "%v", err))
 	}
-	addProofs(ctx, s.o.Quorum.Image(), archive.Archive{Store: r.Store, ID: own}, &a)
+	owned := archive.Archive{Store: r.Store, ID: own}
+	if of := image.Archive(); of.Generation > 1 && call.Place == (archivecall.Place{}) {
+		_, _ = s.rollOf(ctx, owned, controller.ClaimOf(of)) // it holds the adopted points that the answer may have shown
+	}
+	addProofs(ctx, s.o.Quorum.Image(), owned, &a)
 	return a
 }
 

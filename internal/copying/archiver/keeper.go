@@ -193,5 +193,8 @@ func (s *Service) rollOf(ctx context.Context, a archive.Archive, claim controlle
 	if err == nil && roll.Generation() < claim.Generation && !s.o.Faults.Plants(s.o.Faults.AnyListing) {
 		err = objects.Errorf(objects.NoStore, "the store does not list this cluster's claim of archive %s. %s", a.ID, cureOfLoss(ctx, a))
 	}
+	if err == nil && roll.Generation() == claim.Generation {
+		s.holdUnjudged(ctx, a, roll, claim.Generation)
+	}
 	return roll, err
 }

@@ -12,7 +12,7 @@ type Roll struct {
 	Points, Claims, Conflicts []meta.PointID
 	// Judged are the points whose records a claim has found in its cluster, or has given up.
 	Judged []meta.PointID
-	// Held are points that a later owner has refused to expire. They count also while the store hides them.
+	// Held are points that a later owner has seen, and its claim has not. They count also while the store hides them.
 	Held []meta.PointID
 	// Scrubbed are the points that a later owner has read.
 	Scrubbed []meta.PointID

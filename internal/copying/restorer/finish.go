@@ -234,7 +234,8 @@ func (s *Service) commit(ctx context.Context, r *meta.Restore, groups []source.G
 		case m.Error == nil && len(m.Higher) > 0:
 			h := m.Higher[0]
 			command.Notes = append(command.Notes, fmt.Sprintf("group %.300q keeps %d offsets that are higher here, such as %d in %s-%d",
-				m.Group, len(m.Higher), h.Offset, h.Topic, h.Partition))
+				m.Group, len(m.Higher), h.Offset, h.Topic, h.Partition)+
+				". If its consumers began during the restore, at \"latest\", they have skipped the records in between")
 			fallthrough
 		case m.Error == nil:
 			command.Groups++

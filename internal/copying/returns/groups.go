@@ -51,6 +51,8 @@ type Move struct {
 	Left []string `json:"left,omitzero"`
 	// Unmatched are topics that it has offsets in, and gets none for, because the source has other records.
 	Unmatched []string `json:"unmatched,omitzero"`
+	// Awaited are topics that a share group reads here and not at the source, and gets no offset in. It is subscribed to them there.
+	Awaited []string `json:"awaited,omitzero"`
 }
 
 // Offset is one of a group.
@@ -111,14 +113,14 @@ func (g Groups) Choose() (c Choice) {
 			refuse(source.HasMembers, "it has members at the source")
 		case isPending: // also of a writer that was just stopped
 			refuse(Undecided, "an open transaction has offsets of it")
-		case isNamed && len(h.Commits) == 0:
+		case isNamed && len(h.Commits)+len(h.Queues) == 0:
 			refuse(GroupUnfit, "it has no offsets in this cluster; check its name")
 		case isNamed && len(m.Unmatched) > 0 && !slices.ContainsFunc(h.Commits, g.isMatched):
 			refuse(GroupUnfit, "it reads only "+strings.Join(m.Unmatched, ", ")+", where the source has other records now; "+
 				"set its offsets there with `holdfast group seek`, and leave it out of --groups")
-		case len(m.Offsets) > 0 && len(t.Commits) > 0 && h.IsShare() != t.IsShare():
+		case len(m.Offsets)+len(m.Awaited) > 0 && len(t.Commits) > 0 && h.IsShare() != t.IsShare():
 			refuse(GroupUnfit, "a group of another kind has that name at the source; delete that one")
-		case len(m.Offsets)+len(m.Further)+len(m.Doubted)+len(m.Unmatched) > 0, isNamed:
+		case len(m.Offsets)+len(m.Further)+len(m.Doubted)+len(m.Unmatched)+len(m.Awaited) > 0, isNamed:
 			c.Moves = append(c.Moves, m)
 		}
 	}
@@ -222,7 +224,23 @@ func (g Groups) moveOf(name string, here, there source.Group, isBound bool) Move
 		}
 	}
 	m.Left, m.Unmatched = slices.Compact(m.Left), slices.Compact(m.Unmatched)
+	if isBound || len(m.Offsets) > 0 {
+		m.Awaited = awaited(here, there, m.Offsets)
+	}
 	return m
+}
+
+func awaited(here, there source.Group, given []Offset) (topics []string) {
+	has := map[string]bool{}
+	for _, x := range given {
+		has[x.Topic] = true
+	}
+	for _, topic := range here.Queues {
+		if !has[topic] && !slices.Contains(there.Queues, topic) {
+			topics = append(topics, topic)
+		}
+	}
+	return topics
 }
 
 func (g Groups) raise(m *Move, x Offset) {

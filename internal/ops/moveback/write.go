@@ -85,11 +85,11 @@ func (s side) produce(ctx context.Context, at target, b returns.Batch) error {
 	return nil
 }
 
-// commit gives a group without members the offsets that it lacks.
+// commit gives a group without members the offsets and subscriptions that it lacks.
 func (s side) commit(ctx context.Context, m returns.Move) error {
 	const what = "commit its offsets"
 	due := m.Due()
-	if len(due) == 0 {
+	if len(due)+len(m.Awaited) == 0 {
 		return nil
 	}
 	ctx, cancel := clock.Within(ctx, s.clock, ops.AnswerMax)
@@ -98,7 +98,13 @@ func (s side) commit(ctx context.Context, m returns.Move) error {
 	if m.Share {
 		commit = s.commitStarts
 	}
-	err := commit(ctx, m.Group, due)
+	var err error
+	if len(due) > 0 {
+		err = commit(ctx, m.Group, due)
+	}
+	if err == nil && len(m.Awaited) > 0 {
+		err = s.subscribe(ctx, m.Group, m.Awaited)
+	}
 	switch code, isCode := errors.AsType[*kerr.Error](err); {
 	case err == nil:
 		return nil
@@ -144,6 +150,23 @@ func (s side) commitStarts(ctx context.Context, group string, due []returns.Offs
 		return fmt.Errorf("the answer has %d of %d partitions", answered, len(due))
 	}
 	return kerr.ErrorForCode(code)
+}
+
+// subscribe joins a share group and leaves it, without a fetch: no other request tells a group of a topic that does not exist.
+func (s side) subscribe(ctx context.Context, group string, topics []string) error {
+	const join, leave = 0, -1
+	for _, epoch := range []int32{join, leave} {
+		q := kmsg.NewPtrShareGroupHeartbeatRequest()
+		q.GroupID, q.MemberID, q.MemberEpoch, q.SubscribedTopicNames = group, "holdfast-move-back", epoch, topics
+		answer, err := q.RequestWith(ctx, s.client)
+		if err == nil {
+			err = kerr.ErrorForCode(answer.ErrorCode)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // takesStarts reports whether it has the request that sets the start offsets of a share group.
