@@ -6,20 +6,30 @@ import (
 	"sort"
 )
 
-// chunkMax is the largest chunk of a map. A change copies one chunk and
-// the list of chunks: with 10,000 entries about 64 and 250 elements.
-const chunkMax = 64
+const (
+	// nodeMax is the most entries or children of a node. A change copies one node of each level: four with a million keys.
+	nodeMax = 64
+	// nodeFill is how full a split leaves the nodes at most, so that a few more keys do not split every one of them.
+	nodeFill = nodeMax * 3 / 4
+)
 
 // Map is a sorted map that never changes: Set and Delete return another one
-// and share what they did not touch. It is a list of sorted chunks, none empty.
-// The zero value is not usable.
+// and share what they did not touch. It is a B+ tree. Nodes that have shrunk are not joined, but none is empty.
+// The zero value can only be read.
 //
 // Its operations are functions. Go compiles the methods of a generic type anew in every package
 // that can reach the type, and most packages reach fifteen maps through the image of the metadata.
 type Map[K, V any] struct {
 	compare func(a, b K) int
-	chunks  [][]entry[K, V]
+	root    *node[K, V] // nil: the map is empty
 	size    int
+}
+
+// node has either entries or children.
+type node[K, V any] struct {
+	first    K // its smallest key
+	entries  []entry[K, V]
+	children []node[K, V]
 }
 
 type entry[K, V any] struct {
@@ -32,15 +42,14 @@ func New[K, V any](compare func(a, b K) int) Map[K, V] {
 	return Map[K, V]{compare: compare}
 }
 
-// find returns the chunk that holds key, or would hold it, and the place in it.
-func find[K, V any](o Map[K, V], key K) (chunk, at int, found bool) {
-	// The last chunk whose first key is at or below key.
-	chunk = sort.Search(len(o.chunks), func(i int) bool { return o.compare(o.chunks[i][0].key, key) > 0 }) - 1
-	if chunk < 0 {
-		return 0, 0, false
-	}
-	at, found = slices.BinarySearchFunc(o.chunks[chunk], key, func(e entry[K, V], k K) int { return o.compare(e.key, k) })
-	return chunk, at, found
+// childFor is the last child that begins at or below key, or the first.
+func childFor[K, V any](o Map[K, V], n *node[K, V], key K) int {
+	return sort.Search(len(n.children)-1, func(i int) bool { return o.compare(n.children[i+1].first, key) > 0 })
+}
+
+// place is where the entries have key, or would have it.
+func place[K, V any](o Map[K, V], entries []entry[K, V], key K) (at int, found bool) {
+	return slices.BinarySearchFunc(entries, key, func(e entry[K, V], k K) int { return o.compare(e.key, k) })
 }
 
 // Len is the number of keys.
@@ -48,55 +57,31 @@ func (o Map[K, V]) Len() int { return o.size }
 
 // Get returns the value of a key.
 func Get[K, V any](o Map[K, V], key K) (v V, ok bool) {
-	chunk, at, found := find(o, key)
+	n := o.root
+	if n == nil {
+		return v, false
+	}
+	for n.children != nil {
+		n = &n.children[childFor(o, n, key)]
+	}
+	at, found := place(o, n.entries, key)
 	if !found {
 		return v, false
 	}
-	return o.chunks[chunk][at].value, true
+	return n.entries[at].value, true
 }
 
 // Set returns the map with another value for key.
 func Set[K, V any](o Map[K, V], key K, value V) Map[K, V] {
-	chunk, at, found := find(o, key)
-	e := entry[K, V]{key, value}
-	if len(o.chunks) == 0 {
-		return Map[K, V]{o.compare, [][]entry[K, V]{{e}}, 1}
-	}
-	old := o.chunks[chunk]
-	if found {
-		c := slices.Clone(old)
-		c[at] = e
-		chunks := slices.Clone(o.chunks)
-		chunks[chunk] = c
-		return Map[K, V]{o.compare, chunks, o.size}
-	}
-	c := make([]entry[K, V], 0, len(old)+1)
-	c = append(append(append(c, old[:at]...), e), old[at:]...)
-	chunks := make([][]entry[K, V], 0, len(o.chunks)+1)
-	chunks = append(chunks, o.chunks[:chunk]...)
-	if len(c) > chunkMax {
-		half := len(c) / 2
-		chunks = append(chunks, c[:half:half], c[half:])
-	} else {
-		chunks = append(chunks, c)
-	}
-	chunks = append(chunks, o.chunks[chunk+1:]...)
-	return Map[K, V]{o.compare, chunks, o.size + 1}
+	return With(o, []Change[K, V]{{Key: key, Value: value}})
 }
 
 // Delete returns the map without key.
 func Delete[K, V any](o Map[K, V], key K) Map[K, V] {
-	chunk, at, found := find(o, key)
-	if !found {
+	if _, found := Get(o, key); !found {
 		return o
 	}
-	chunks := make([][]entry[K, V], 0, len(o.chunks))
-	chunks = append(chunks, o.chunks[:chunk]...)
-	if len(o.chunks[chunk]) > 1 {
-		chunks = append(chunks, slices.Delete(slices.Clone(o.chunks[chunk]), at, at+1))
-	}
-	chunks = append(chunks, o.chunks[chunk+1:]...)
-	return Map[K, V]{o.compare, chunks, o.size - 1}
+	return With(o, []Change[K, V]{{Key: key, Gone: true}})
 }
 
 // Change sets a key, or deletes it where Gone is true.
@@ -106,91 +91,146 @@ type Change[K, V any] struct {
 	Gone  bool
 }
 
-// chunkFill is how full a merge leaves the chunks, so that a few more keys do not
-// split every one of them.
-const chunkFill = chunkMax * 3 / 4
-
-// With returns the map after the changes, each to another key. It sorts changes.
-// A few are made one by one; many, as when a snapshot is loaded or a broker with
-// thousands of partitions restarts, in one pass over everything: one by one they
-// would copy the list of chunks each time.
+// With returns the map after the changes, each to another key. It sorts changes, and copies each node that they touch once.
 func With[K, V any](o Map[K, V], changes []Change[K, V]) Map[K, V] {
-	if len(changes) <= 1+len(o.chunks)/8 {
-		for _, c := range changes {
-			if c.Gone {
-				o = Delete(o, c.Key)
-			} else {
-				o = Set(o, c.Key, c.Value)
-			}
-		}
+	if len(changes) == 0 {
 		return o
 	}
 	slices.SortFunc(changes, func(a, b Change[K, V]) int { return o.compare(a.Key, b.Key) })
-	out := Map[K, V]{compare: o.compare}
-	for _, chunk := range o.chunks {
-		for _, e := range chunk {
-			for len(changes) > 0 && o.compare(changes[0].Key, e.key) < 0 {
-				pushChange(&out, changes[0])
-				changes = changes[1:]
-			}
-			if len(changes) > 0 && o.compare(changes[0].Key, e.key) == 0 {
-				pushChange(&out, changes[0])
-				changes = changes[1:]
-				continue
-			}
-			push(&out, e)
+	var root node[K, V]
+	if o.root != nil {
+		root = *o.root
+	}
+	level := merge(&o, nil, root, changes)
+	for len(level) > 1 {
+		level = appendParents(nil, level)
+	}
+	for len(level) == 1 && len(level[0].children) == 1 {
+		level = level[0].children
+	}
+	o.root = nil
+	if len(level) == 1 {
+		o.root = &level[0]
+	}
+	return o
+}
+
+// merge appends the nodes that take the place of n after the sorted changes, and counts the keys in o.
+func merge[K, V any](o *Map[K, V], out []node[K, V], n node[K, V], changes []Change[K, V]) []node[K, V] {
+	if n.children == nil {
+		entries := mergeEntries(*o, n.entries, changes)
+		o.size += len(entries) - len(n.entries)
+		for _, part := range split(entries) {
+			out = append(out, node[K, V]{first: part[0].key, entries: part})
+		}
+		return out
+	}
+	children, done := make([]node[K, V], 0, len(n.children)), 0
+	for len(changes) > 0 {
+		at, own := childFor(*o, &n, changes[0].Key), len(changes)
+		if at+1 < len(n.children) {
+			own = sort.Search(own, func(i int) bool { return o.compare(changes[i].Key, n.children[at+1].first) >= 0 })
+		}
+		children = append(children, n.children[done:at]...)
+		children = merge(o, children, n.children[at], changes[:own])
+		changes, done = changes[own:], at+1
+	}
+	return appendParents(out, append(children, n.children[done:]...))
+}
+
+func mergeEntries[K, V any](o Map[K, V], old []entry[K, V], changes []Change[K, V]) []entry[K, V] {
+	out := make([]entry[K, V], 0, len(old)+len(changes))
+	for _, c := range changes {
+		at, found := place(o, old, c.Key)
+		out, old = append(out, old[:at]...), old[at:]
+		if found {
+			old = old[1:]
+		}
+		if !c.Gone {
+			out = append(out, entry[K, V]{c.Key, c.Value})
 		}
 	}
-	for _, c := range changes {
-		pushChange(&out, c)
+	return append(out, old...)
+}
+
+func appendParents[K, V any](out, children []node[K, V]) []node[K, V] {
+	for _, part := range split(children) {
+		out = append(out, node[K, V]{first: part[0].first, children: part})
 	}
 	return out
 }
 
-func pushChange[K, V any](o *Map[K, V], c Change[K, V]) {
-	if !c.Gone {
-		push(o, entry[K, V]{c.Key, c.Value})
+// split cuts a list into equal parts that fit a node. They are copies: a part of the list would keep all of it from being freed.
+func split[E any](list []E) (parts [][]E) {
+	if len(list) > 0 && len(list) <= nodeMax {
+		return [][]E{list}
 	}
-}
-
-// push adds the largest key to a map that nobody else has yet.
-func push[K, V any](o *Map[K, V], e entry[K, V]) {
-	last := len(o.chunks) - 1
-	if last < 0 || len(o.chunks[last]) == chunkFill {
-		o.chunks = append(o.chunks, make([]entry[K, V], 0, chunkFill))
-		last++
+	for left := (len(list) + nodeFill - 1) / nodeFill; left > 0; left-- {
+		n := len(list) / left
+		parts, list = append(parts, slices.Clone(list[:n])), list[n:]
 	}
-	o.chunks[last] = append(o.chunks[last], e)
-	o.size++
+	return parts
 }
 
 // All goes over the map in the order of its keys.
-func All[K, V any](o Map[K, V]) iter.Seq2[K, V] { return Cursor[K, V]{chunks: o.chunks}.rest }
+func All[K, V any](o Map[K, V]) iter.Seq2[K, V] {
+	return Cursor[K, V]{of: o, entries: firstEntries(o.root)}.rest
+}
 
 // From goes over the keys at and above first, in their order.
 func From[K, V any](o Map[K, V], first K) iter.Seq2[K, V] { return Seek(o, first).rest }
 
 // Cursor is a place in a map. It is From for those who cannot afford its allocations.
 type Cursor[K, V any] struct {
-	chunks [][]entry[K, V]
-	at     int // in the first chunk
+	of      Map[K, V]
+	entries []entry[K, V] // of one node; nil: the end of the map
+	at      int
 }
 
 // Seek returns the place of the first key at or above the given one.
 func Seek[K, V any](o Map[K, V], key K) Cursor[K, V] {
-	chunk, at, _ := find(o, key)
-	return Cursor[K, V]{chunks: o.chunks[chunk:], at: at}
+	entries, _ := descend(o, key)
+	at, _ := place(o, entries, key)
+	return Cursor[K, V]{of: o, entries: entries, at: at}
+}
+
+// descend returns the entries where key belongs, and the node whose keys follow theirs; nil: none does.
+func descend[K, V any](o Map[K, V], key K) (entries []entry[K, V], next *node[K, V]) {
+	n := o.root
+	if n == nil {
+		return nil, nil
+	}
+	for n.children != nil {
+		at := childFor(o, n, key)
+		if at+1 < len(n.children) {
+			next = &n.children[at+1]
+		}
+		n = &n.children[at]
+	}
+	return n.entries, next
+}
+
+// firstEntries are those with the smallest keys below n, which may be nil.
+func firstEntries[K, V any](n *node[K, V]) []entry[K, V] {
+	if n == nil {
+		return nil
+	}
+	for n.children != nil {
+		n = &n.children[0]
+	}
+	return n.entries
 }
 
 // Next returns the key at the place and goes on; ok is false at the end of the map.
 func (c *Cursor[K, V]) Next() (key K, value V, ok bool) {
-	if len(c.chunks) > 0 && c.at == len(c.chunks[0]) {
-		c.chunks, c.at = c.chunks[1:], 0
+	if c.entries != nil && c.at == len(c.entries) {
+		_, next := descend(c.of, c.entries[0].key)
+		c.entries, c.at = firstEntries(next), 0
 	}
-	if len(c.chunks) == 0 {
+	if c.entries == nil {
 		return key, value, false
 	}
-	e := &c.chunks[0][c.at]
+	e := &c.entries[c.at]
 	c.at++
 	return e.key, e.value, true
 }
@@ -202,26 +242,40 @@ func (c Cursor[K, V]) rest(yield func(K, V) bool) {
 
 // Below returns the last key below the given one; ok is false when there is none.
 func Below[K, V any](o Map[K, V], key K) (last K, ok bool) {
-	chunk, at, _ := find(o, key)
-	if at == 0 {
-		if chunk == 0 {
-			return last, false
-		}
-		chunk--
-		at = len(o.chunks[chunk])
+	n := o.root
+	if n == nil || o.compare(n.first, key) >= 0 {
+		return last, false
 	}
-	return o.chunks[chunk][at-1].key, true
+	for n.children != nil {
+		at := childFor(o, n, key)
+		if o.compare(n.children[at].first, key) == 0 {
+			at--
+		}
+		n = &n.children[at]
+	}
+	at, _ := place(o, n.entries, key)
+	return n.entries[at-1].key, true
 }
 
 // Values goes over the values in the order of their keys.
 func Values[K, V any](o Map[K, V]) iter.Seq[V] {
 	return func(yield func(V) bool) {
-		for _, c := range o.chunks {
-			for _, e := range c {
-				if !yield(e.value) {
-					return
-				}
-			}
+		if o.root != nil {
+			yieldValues(o.root, yield)
 		}
 	}
+}
+
+func yieldValues[K, V any](n *node[K, V], yield func(V) bool) bool {
+	for i := range n.children {
+		if !yieldValues(&n.children[i], yield) {
+			return false
+		}
+	}
+	for _, e := range n.entries {
+		if !yield(e.value) {
+			return false
+		}
+	}
+	return true
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math/rand/v2"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -64,14 +66,17 @@ func manyChanges(t *rapid.T, want map[int]int, value int) (out []Change[int, int
 }
 
 func (o Map[K, V]) check(want map[int]int) error {
-	var keys []int
-	for _, c := range o.chunks {
-		if len(c) == 0 || len(c) > chunkMax {
-			return fmt.Errorf("a chunk of %d", len(c))
+	if o.root != nil {
+		if err := o.root.check(); err != nil {
+			return err
 		}
-		for _, e := range c {
-			keys = append(keys, any(e.key).(int))
-		}
+	}
+	var keys, values []int
+	for k, v := range All(o) {
+		keys, values = append(keys, any(k).(int)), append(values, any(v).(int))
+	}
+	if !slices.EqualFunc(slices.Collect(Values(o)), values, func(v V, want int) bool { return any(v).(int) == want }) {
+		return fmt.Errorf("other values than %v", values)
 	}
 	if o.size != len(want) || !slices.Equal(keys, slices.Sorted(maps.Keys(want))) {
 		return fmt.Errorf("keys %v of %d, want %v", keys, o.size, slices.Sorted(maps.Keys(want)))
@@ -93,4 +98,70 @@ func (o Map[K, V]) check(want map[int]int) error {
 		}
 	}
 	return nil
+}
+
+func (n node[K, V]) check() error {
+	if size := len(n.entries) + len(n.children); size == 0 || size > nodeMax {
+		return fmt.Errorf("a node of %d", size)
+	}
+	if first := firstEntries(&n)[0].key; any(first) != any(n.first) {
+		return fmt.Errorf("a node begins with %v, and says %v", first, n.first)
+	}
+	for _, child := range n.children {
+		if err := child.check(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// TestMap_GrowsAndShrinksByLevels sets and deletes runs of keys, so that inner nodes split and vanish.
+func TestMap_GrowsAndShrinksByLevels(t *testing.T) {
+	const keys = 20_000
+	random := rand.New(rand.NewPCG(1, 2))
+	o, want := New[int, int](cmp.Compare[int]), map[int]int{}
+	for round := range 40 {
+		from, step, gone := random.IntN(keys)-keys/2, 1+random.IntN(2), round%3 == 2
+		if round == 39 {
+			from, step, gone = -keys/2, 1, true
+		}
+		var changes []Change[int, int]
+		for key := from; key < from+keys; key += step {
+			changes = append(changes, Change[int, int]{key, round, gone})
+			if want[key] = round; gone {
+				delete(want, key)
+			}
+		}
+		o = With(o, changes)
+		if err := o.check(want); err != nil {
+			t.Fatalf("round %d: %.200s", round, err)
+		}
+		sorted := slices.Sorted(maps.Keys(want))
+		for i := 1; i < len(sorted); i++ {
+			if last, _ := Below(o, sorted[i]); last != sorted[i-1] {
+				t.Fatalf("round %d: below %d is %d", round, sorted[i], last)
+			}
+		}
+	}
+}
+
+// TestMap_ChangeCostsWhatItChanges compares the bytes that the same changes allocate in two maps.
+func TestMap_ChangeCostsWhatItChanges(t *testing.T) {
+	cost := func(size int) uint64 {
+		changes := make([]Change[int, int], size)
+		for n := range changes {
+			changes[n].Key = n
+		}
+		o := With(New[int, int](cmp.Compare[int]), changes)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		for n := range 50 {
+			o = With(o, []Change[int, int]{{Key: n * size / 50, Gone: true}})
+		}
+		runtime.ReadMemStats(&after)
+		return after.TotalAlloc - before.TotalAlloc
+	}
+	if small, large := cost(2_000), cost(200_000); large > 4*small {
+		t.Errorf("%d bytes in a small map, and %d in one of a hundred times its size", small, large)
+	}
 }
