@@ -64,29 +64,27 @@ type unsynced struct {
 // were, and nobody brings back an only copy. Under the leaders in near, a replica counts as in sync.
 func (n *Node) notInSync(image *meta.Image, led bool, near ...kafka.BrokerID) (u unsynced) {
 	self, failed, unexplained, damaged := n.dir.Identity().NodeID, n.broker.Failed(), n.unexplained(), n.broker.Damaged()
-	for _, t := range image.Served().Topics() {
-		for _, p := range t.Partitions {
-			if !slices.Contains(p.Replicas, self) {
-				continue
-			}
-			u.all++
-			id := kafka.TopicIDPartition{TopicID: t.ID, Partition: p.Index}
-			_, closed := failed[id]
-			_, mayOpen := unexplained[id]
-			_, lacks := damaged[id]
-			if closed && !mayOpen { // until somebody changes a setting or a name
-				continue
-			}
-			inSync := p.InSync(self) || slices.Contains(near, p.Leader)
-			if inSync && !closed && !lacks || slices.Contains(p.Adding, self) || len(p.Replicas) < 2 ||
-				led && (p.Leader == kafka.NoBroker || p.Leader == self) {
-				continue
-			}
-			if u.replicas == 0 {
-				u.first, u.leader, u.closed = fmt.Sprintf("%s-%d", t.Name, p.Index), p.Leader, closed
-			}
-			u.replicas++
+	for t, p := range image.Hosted(self) {
+		if t.Deleted != nil {
+			continue
 		}
+		u.all++
+		id := kafka.TopicIDPartition{TopicID: t.ID, Partition: p.Index}
+		_, closed := failed[id]
+		_, mayOpen := unexplained[id]
+		_, lacks := damaged[id]
+		if closed && !mayOpen { // until somebody changes a setting or a name
+			continue
+		}
+		inSync := p.InSync(self) || slices.Contains(near, p.Leader)
+		if inSync && !closed && !lacks || slices.Contains(p.Adding, self) || len(p.Replicas) < 2 ||
+			led && (p.Leader == kafka.NoBroker || p.Leader == self) {
+			continue
+		}
+		if u.replicas == 0 {
+			u.first, u.leader, u.closed = fmt.Sprintf("%s-%d", t.Name, p.Index), p.Leader, closed
+		}
+		u.replicas++
 	}
 	return u
 }

@@ -45,6 +45,9 @@ func (c AlterConfigs) decide(d *decision) (Reply, error) {
 
 // warnOf is what the operator should know about a change that was made.
 func (d *decision) warnOf(r ResourceChange) string {
+	if r.Resource.IsCluster() && d.unfinished != "" {
+		return d.unfinished
+	}
 	if r.Resource.Type != meta.ResourceTopic {
 		return warnOfOneBroker(r)
 	}
@@ -297,20 +300,12 @@ func (d *decision) checkVoters(r meta.Resource, settings map[string]string) *Err
 func (d *decision) alterClusterMinISR(r meta.Resource, before, after map[string]string) *Error {
 	// Of all settings of a topic only min ISR counts here, and the topics that are
 	// looked at have none of their own: one resolution serves them all.
-	settings, err := obeyed(d.settingsWith(after), nil)
-	if err != nil {
+	settings := d.settingsWith(after)
+	if _, err := obeyed(settings, nil); err != nil {
 		return refusedSetting(err)
 	}
-	var topics []*meta.Topic
-	for _, t := range d.image.Topics() {
-		if _, own := t.Configs[minISRKey]; !own {
-			topics = append(topics, t)
-		}
-	}
 	d.emitDifference(r, before, after)
-	for _, t := range topics {
-		d.emitMinISR(t, settings)
-	}
+	d.followMinISR(settings, kafka.NoBroker)
 	return nil
 }
 

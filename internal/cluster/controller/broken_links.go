@@ -47,7 +47,7 @@ func (c NoteBrokenLinks) decide(d *decision) (Reply, error) {
 	}
 	d.noted = &meta.BrokenLinks{Pairs: pairs}
 	d.emit(d.noted)
-	for t, p := range d.image.Unsettled() {
+	for t, p := range d.image.Reshaping() {
 		if p.IsReassigning() { // it may have waited for a link
 			d.transition(t, p).settle()
 		}

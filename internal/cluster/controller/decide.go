@@ -9,14 +9,15 @@ import (
 )
 
 // Limits of one command and of the cluster. They keep an entry of the metadata
-// log, and a registration that touches every partition, small.
+// log, and a registration that touches every partition of a broker, small.
 const (
-	NewPartitionsMax     = 10_000   // of one command
-	ClusterPartitionsMax = 200_000  // of all topics
-	ReplicasMax          = 100      // of one partition
-	ValueBytesMax        = 32 << 10 // of one setting
-	SettingsMax          = 1_000    // of one resource
-	RegistrationTextMax  = 1_000    // bytes of a rack, a host or a listener's name
+	NewPartitionsMax     = 10_000    // of one command
+	ClusterPartitionsMax = 1_000_000 // of all topics, see partitionsMax
+	BrokerReplicasMax    = 200_000   // of one broker: it is fenced in one entry
+	ReplicasMax          = 100       // of one partition
+	ValueBytesMax        = 32 << 10  // of one setting
+	SettingsMax          = 1_000     // of one resource
+	RegistrationTextMax  = 1_000     // bytes of a rack, a host or a listener's name
 )
 
 // Inputs is what a decision depends on besides the image and the command.
@@ -43,6 +44,9 @@ func Decide(image *meta.Image, in Inputs, command Command) ([]meta.Record, Reply
 	d := &decision{image: image, in: in}
 	reply, err := command.decide(d)
 	if err != nil {
+		return nil, Reply{}, err
+	}
+	if err := d.checkShares(); err != nil {
 		return nil, Reply{}, err
 	}
 	if err := d.keepPoliciesOfDeleted(); err != nil {
@@ -92,6 +96,7 @@ type decision struct {
 	defaults    *config.Topic
 	defaultsErr error
 	purgedFor   string // why records remove deleted topics, for the ledger
+	unfinished  string // tells the operator what is left to FollowUp
 }
 
 func (d *decision) emit(records ...meta.Record) { d.records = append(d.records, records...) }
@@ -110,18 +115,6 @@ func (d *decision) settingsWith(cluster map[string]string) *config.Broker {
 	defaults := policy.Read(d.image)
 	defaults.Cluster = config.PolicyIn(cluster)
 	return defaults.Over(d.in.Config.InForce(cluster, own))
-}
-
-// checkCount refuses more partitions than one command may add.
-func (d *decision) checkCount(partitions int) *Error {
-	have := d.image.PartitionCount() - yielding(d.image).Partitions + d.added
-	switch {
-	case partitions > NewPartitionsMax-d.added:
-		return refuse(kafka.ErrPolicyViolation, "one request may add at most %d partitions", NewPartitionsMax)
-	case have+partitions > ClusterPartitionsMax:
-		return refuse(kafka.ErrPolicyViolation, "the cluster has %d partitions and may have at most %d", have, ClusterPartitionsMax)
-	}
-	return nil
 }
 
 // newTopicID draws an id that is free and does not look like an option of a

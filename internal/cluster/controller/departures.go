@@ -79,8 +79,8 @@ func (c MarkBrokers) checkStaying(image *meta.Image) *Error {
 	if staying == 0 {
 		return refuse(kafka.ErrPolicyViolation, "no broker would stay: start another one first")
 	}
-	for t := range image.EachTopic() {
-		for _, p := range t.Partitions {
+	for _, b := range slices.DeleteFunc(image.Hosts(), func(b *meta.Broker) bool { return !goes(b.ID) }) {
+		for t, p := range image.Hosted(b.ID) {
 			if target := p.Target(); len(target) > staying && slices.ContainsFunc(target, goes) {
 				return refuse(kafka.ErrPolicyViolation, "%s has %d replicas, and only %d broker(s) would stay: keep more brokers, "+
 					"or add one first%s", topicWords(t), len(target), staying, c.otherWay(image, t, staying))

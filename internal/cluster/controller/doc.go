@@ -85,6 +85,8 @@
 //	group_settings.go    AlterConfigs of single groups
 //	alter_quotas.go      AlterQuotas
 //	min_isr.go           what a change of min ISR means for partitions
+//	default_min_isr.go   partitions follow the default of min ISR in steps: FollowUp
+//	limits.go            how many partitions a cluster and a broker may have
 //	transition.go        one partition on its way to its next state: elections, ELR
 //	register_broker.go   RegisterBroker
 //	succession.go        when a new incarnation may replace one that is not fenced

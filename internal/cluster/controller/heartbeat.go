@@ -64,8 +64,8 @@ func (d *decision) unfence(b *meta.Broker) {
 	next := *b
 	next.Fenced = false
 	d.putBroker(&next)
-	for t, p := range d.image.Unsettled() {
-		if (p.Leader == kafka.NoBroker || p.IsExchanged()) && p.HasReplica(b.ID) {
+	for t, p := range d.image.Hosted(b.ID) {
+		if p.Leader == kafka.NoBroker || p.IsExchanged() {
 			d.transition(t, p).settle()
 		}
 	}
@@ -85,6 +85,9 @@ func (d *decision) shutDown(b *meta.Broker) (done bool) {
 	}
 	done = true
 	d.hosted(b.ID, func(t *meta.Topic, p meta.Partition) {
+		if !p.InSync(b.ID) { // it has left with an earlier heartbeat
+			return
+		}
 		x := d.transition(t, p)
 		if p.Leader != b.ID || x.hasOtherLive(p.ISR) {
 			x.leave(b.ID)

@@ -130,12 +130,8 @@ func (d *decision) purgedTopics() []meta.Incident {
 func replacedDirectory(image *meta.Image, old, next *meta.Broker) meta.Incident {
 	x := meta.Incident{Cause: meta.DirectoryReplaced}
 	x.Reason = fmt.Sprintf("broker %d has data directory %s in place of %s", next.ID, next.Directories[0], old.Directories[0])
-	for t := range image.EachTopic() {
-		for _, p := range t.Partitions {
-			if p.HasReplica(next.ID) {
-				x.Add(meta.Range{Topic: t.Name, Partition: p.Index, From: kafka.NoOffset, To: kafka.NoOffset})
-			}
-		}
+	for t, p := range image.Hosted(next.ID) {
+		x.Add(meta.Range{Topic: t.Name, Partition: p.Index, From: kafka.NoOffset, To: kafka.NoOffset})
 	}
 	return x
 }

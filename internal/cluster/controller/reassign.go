@@ -166,7 +166,7 @@ func (c EnsureReplication) decide(d *decision) (Reply, error) {
 			}
 		}
 	}
-	for t, p := range d.image.Unsettled() {
+	for t, p := range d.image.Reshaping() {
 		if !kafka.IsInternalTopic(t.Name) {
 			look(t, p)
 		}

@@ -75,9 +75,7 @@ func (c RegisterBroker) checkRole(d *decision, level meta.FeatureLevel) error {
 	case c.Role.HoldsPartitions():
 		return nil
 	}
-	held := 0
-	d.hosted(c.ID, func(*meta.Topic, meta.Partition) { held++ })
-	if held > 0 {
+	if held := d.image.ShareOf(c.ID).Replicas; held > 0 {
 		return refuse(kafka.ErrInvalidRegistration, "broker %d holds replicas of %d partition(s) and registers with process.roles=controller: move them to others first, with process.roles=broker,controller",
 			c.ID, held)
 	}
@@ -181,22 +179,27 @@ const (
 	stopInOrder             // everything was closed
 )
 
-// restartPartitions gives every partition what the new incarnation means for it.
+// restartPartitions gives the broker's partitions what the new incarnation means for them. The others follow the default of min ISR,
+// which may have come with the controller's file.
 func (d *decision) restartPartitions(b *meta.Broker, how stop) {
-	for _, t := range d.image.Topics() {
-		settings, err := d.topicSettings(t)
-		for _, p := range t.Partitions {
-			x := d.transition(t, p)
-			if err == nil { // otherwise min ISR stays as it was
-				x.applySettings(settings)
-			}
-			if p.HasReplica(b.ID) {
-				cached := err != nil || settings.Durability == config.DurabilityPageCache
-				x.restart(b, how, cached)
-			}
-			x.settle()
+	var (
+		of       *meta.Topic
+		settings config.Topic
+		err      error
+	)
+	for t, p := range d.image.Hosted(b.ID) {
+		if t != of {
+			of = t
+			settings, err = d.topicSettings(t)
 		}
+		x := d.transition(t, p)
+		if err == nil { // otherwise min ISR stays as it was
+			x.applySettings(settings)
+		}
+		x.restart(b, how, err != nil || settings.Durability == config.DurabilityPageCache)
+		x.settle()
 	}
+	d.followMinISR(d.settings(), b.ID)
 }
 
 // restart is what the new incarnation means for its replica. A replica in another

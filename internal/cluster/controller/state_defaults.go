@@ -38,7 +38,7 @@ func (c StateDefaults) decide(d *decision) (Reply, error) {
 	}
 	next := policy.Read(d.image).WithFile(c.Broker, file).Settled(d.in.Config.Stated()[minISRKey])
 	if d.store(next) {
-		d.followMinISR(next.Over(d.settings()))
+		d.followMinISR(next.Over(d.settings()), kafka.NoBroker)
 	}
 	return Reply{}, nil
 }
@@ -56,26 +56,6 @@ func (d *decision) store(next policy.Defaults) bool {
 func (d *decision) keepDefaultsOf(id kafka.BrokerID) {
 	for _, r := range policy.Leaving(d.image, id) {
 		d.emit(r)
-	}
-}
-
-// followMinISR gives the default min ISR of these settings to the partitions that have another.
-func (d *decision) followMinISR(b *config.Broker) {
-	settings, err := obeyed(b, nil)
-	if err != nil { // min ISR stays as it was
-		return
-	}
-	for t := range d.image.EachTopic() {
-		if _, own := t.Configs[minISRKey]; own {
-			continue
-		}
-		for _, p := range t.Partitions {
-			if p.Regrow == 0 && p.MinISR != settings.EffectiveMinISR(p.TargetReplicas) {
-				x := d.transition(t, p)
-				x.applySettings(settings)
-				x.settle()
-			}
-		}
 	}
 }
 

@@ -372,11 +372,7 @@ func (d *decision) topicSettings(t *meta.Topic) (config.Topic, error) {
 // hosted calls do for every partition that has a replica on the broker, in the
 // order of topic names and indexes.
 func (d *decision) hosted(id kafka.BrokerID, do func(*meta.Topic, meta.Partition)) {
-	for t := range d.image.EachTopic() {
-		for _, p := range t.Partitions {
-			if p.HasReplica(id) {
-				do(t, p)
-			}
-		}
+	for t, p := range d.image.Hosted(id) {
+		do(t, p)
 	}
 }

@@ -168,7 +168,7 @@ func (d *decision) giveWay() {
 	if d.added == 0 || kept.Topics == 0 {
 		return
 	}
-	partitions, replicas := d.image.PartitionCount()+d.added-ClusterPartitionsMax, 0
+	partitions, replicas := d.image.PartitionCount()+d.added-partitionsMax(d.image), 0
 	if most := config.LogsMax(d.in.OpenFiles) * len(d.image.Hosts()); most > 0 {
 		replicas = max(d.replicas, d.image.ReplicaCount()) + d.internalReserve() - most
 	}

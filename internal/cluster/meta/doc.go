@@ -50,7 +50,8 @@
 //	incident.go         the loss ledger: incidents in two rings
 //	codec_incident.go   their bodies
 //	image.go            Image and look-ups; an image as records
-//	index.go            what an image keeps ready: partitions that are not settled
+//	index.go            what an image keeps ready about topics
+//	index_partitions.go the same about partitions: by broker, by min ISR, and those that are not settled
 //	apply.go            records into an image
 //	delta.go            what an entry changed, and what that means for a broker
 //	picture.go          images as text

@@ -42,8 +42,10 @@ func checkFates(t *rapid.T, image *meta.Image) {
 	for _, x := range image.Topics() {
 		is := x.Deleted != nil
 		if is {
-			volume = meta.Volume{Topics: volume.Topics + 1, Partitions: volume.Partitions + len(x.Partitions),
-				Replicas: volume.Replicas + 2*len(x.Partitions)}
+			volume.Topics++
+			for _, p := range x.Partitions {
+				volume.Partitions, volume.Replicas = volume.Partitions+1, volume.Replicas+len(p.Replicas)
+			}
 		}
 		if slices.Contains(held, x) != x.IsHeld() || slices.Contains(deleted, x) != is || (image.Served().TopicByID(x.ID) == nil) != is ||
 			slices.Contains(slices.Collect(image.DeletedAs(x.PlainName())), x) != is {

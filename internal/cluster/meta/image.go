@@ -23,11 +23,14 @@ type Image struct {
 	topics     ordered.Map[string, *Topic]
 	topicsByID ordered.Map[kafka.TopicID, *Topic]
 	partitions int
-	unsettled  ordered.Map[kafka.TopicPartition, struct{}] // see Unsettled
-	factors    []int                                       // topics by replication factor, see TopicsBelow
-	shares     map[kafka.BrokerID]Share                    // see ShareOf
-	dotted     ordered.Map[string, string]                 // names with a dot, by their Folded form
-	tight      ordered.Map[string, struct{}]               // see WithoutSpareCopy
+	unsettled  partitionSet                    // see Unsettled
+	reshaping  partitionSet                    // see Reshaping
+	hosted     map[kafka.BrokerID]partitionSet // see Hosted
+	minISRs    ordered.Map[minISRGroup, int]   // how many partitions each has, see OffDefaultMinISR
+	factors    []int                           // topics by replication factor, see TopicsBelow
+	shares     map[kafka.BrokerID]Share        // see ShareOf
+	dotted     ordered.Map[string, string]     // names with a dot, by their Folded form
+	tight      ordered.Map[string, struct{}]   // see WithoutSpareCopy
 	brokers    ordered.Map[kafka.BrokerID, *Broker]
 	configs    map[string]map[string]string           // of brokers, by resource name; "" is the cluster
 	groups     ordered.Map[string, map[string]string] // their settings, by name
@@ -94,7 +97,9 @@ func Empty() *Image {
 		brokers:    ordered.New[kafka.BrokerID, *Broker](cmp.Compare[kafka.BrokerID]),
 		producers:  ProducerIDs{Broker: kafka.NoBroker, Epoch: EpochOfEntry},
 		rules:      access.None(),
-		unsettled:  ordered.New[kafka.TopicPartition, struct{}](compareNames),
+		unsettled:  newPartitionSet(),
+		reshaping:  newPartitionSet(),
+		minISRs:    ordered.New[minISRGroup, int](minISRGroup.compare),
 		tight:      ordered.New[string, struct{}](cmp.Compare[string]),
 		dotted:     ordered.New[string, string](cmp.Compare[string]),
 		groups:     ordered.New[string, map[string]string](cmp.Compare[string]),
@@ -242,7 +247,7 @@ func (i *Image) appendMembers(out []Record) []Record {
 // Records is the image as records: applying them to Empty as one entry at Offset
 // gives an equal image. Equal images give equal records.
 func (i *Image) Records() []Record {
-	var out []Record
+	out := make([]Record, 0, 2*i.topics.Len()+i.partitions+i.backups.manifests.Len()+4*i.brokers.Len())
 	if !i.cluster.ID.IsZero() {
 		c := i.cluster
 		out = append(out, &c)

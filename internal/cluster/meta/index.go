@@ -1,9 +1,7 @@
 package meta
 
 import (
-	"cmp"
 	"iter"
-	"maps"
 	"slices"
 	"strings"
 
@@ -14,27 +12,6 @@ import (
 
 // MinISRKey is the setting of a topic that says how many replicas a write needs.
 const MinISRKey = "min.insync.replicas"
-
-// isSettled reports whether a partition is as it is meant to be: every replica is in sync, the
-// preferred one leads, and none comes or goes.
-func (p *PartitionRecord) isSettled() bool {
-	return len(p.ISR) == len(p.Replicas) && p.Leader == p.Replicas[0] && !p.IsReassigning() && p.Regrow == 0 && !p.Narrowed
-}
-
-// Unsettled goes over the partitions of which something is not as it is meant to be, in the
-// order of topic names and indexes: a replica is not in sync, comes or goes, another than the
-// preferred one leads, or none, or there are fewer copies or racks than before a loss.
-// It costs nothing for the others.
-func (i *Image) Unsettled() iter.Seq2[*Topic, Partition] {
-	return func(yield func(*Topic, Partition) bool) {
-		for at := range ordered.All(i.unsettled) {
-			t := i.TopicByName(at.Topic)
-			if !yield(t, t.Partitions[at.Partition]) {
-				return
-			}
-		}
-	}
-}
 
 // TopicsBelow is how many topics have a replication factor below the given one, and no
 // min.insync.replicas of their own.
@@ -86,48 +63,13 @@ func (i *Image) TopicLike(name string) *Topic {
 	return i.TopicByName(Folded(name))
 }
 
-func compareNames(a, b kafka.TopicPartition) int {
-	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-}
-
 // index brings what the methods above say up to date with the changed topics.
 func (a *applier) index() {
 	for id, indexes := range a.changed { // each partition counts once
 		slices.Sort(indexes)
 		a.changed[id] = slices.Compact(indexes)
 	}
-	a.next.shares = map[kafka.BrokerID]Share{}
-	maps.Copy(a.next.shares, a.old.shares)
-	gone := map[kafka.TopicPartition]bool{} // false: it is there, and not settled
-	each := func(topic func(kafka.TopicID) *Topic, do func(*Topic, kafka.TopicPartition, *PartitionRecord)) {
-		for id, indexes := range a.changed {
-			t := topic(id)
-			for _, n := range indexes {
-				if t != nil && int(n) < len(t.Partitions) {
-					do(t, kafka.TopicPartition{Topic: t.Name, Partition: n}, t.Partitions[n].PartitionRecord)
-				}
-			}
-		}
-	}
-	each(a.old.TopicByID, func(t *Topic, at kafka.TopicPartition, p *PartitionRecord) {
-		a.share(t, p, -1)
-		if !p.isSettled() {
-			gone[at] = true
-		}
-	})
-	each(func(id kafka.TopicID) *Topic { return a.topics[id] }, func(t *Topic, at kafka.TopicPartition, p *PartitionRecord) {
-		a.share(t, p, 1)
-		if !p.isSettled() {
-			gone[at] = false
-		}
-	})
-	if len(gone) > 0 {
-		changes := make([]ordered.Change[kafka.TopicPartition, struct{}], 0, len(gone))
-		for at, is := range gone {
-			changes = append(changes, ordered.Change[kafka.TopicPartition, struct{}]{Key: at, Gone: is})
-		}
-		a.next.unsettled = ordered.With(a.next.unsettled, changes)
-	}
+	a.indexPartitions()
 	a.next.factors = slices.Clone(a.next.factors)
 	for id, t := range a.topics {
 		a.count(a.old.TopicByID(id), -1)
@@ -136,21 +78,6 @@ func (a *applier) index() {
 	a.indexNames()
 	a.indexTight()
 	a.indexFates()
-}
-
-// share counts the replicas of a partition, or counts them no more.
-func (a *applier) share(t *Topic, p *PartitionRecord, n int) {
-	if t.Deleted != nil {
-		a.next.deleted.Partitions += n
-		a.next.deleted.Replicas += n * len(p.Replicas)
-	}
-	for at, id := range p.Replicas {
-		s := a.next.shares[id]
-		if s.Replicas += n; at == 0 && t.Deleted == nil {
-			s.Preferred += n
-		}
-		a.next.shares[id] = s
-	}
 }
 
 // indexNames is for TopicLike. One entry may remove a topic and make one with a like name.
@@ -186,10 +113,7 @@ func (a *applier) indexTight() {
 
 // count counts a topic, or counts it no more.
 func (a *applier) count(t *Topic, n int) {
-	if t == nil || t.Deleted != nil {
-		return
-	}
-	if _, own := t.Configs[MinISRKey]; own {
+	if t == nil || t.Deleted != nil || t.hasOwnMinISR() {
 		return
 	}
 	factor := max(0, t.Partitions[0].TargetReplicas)

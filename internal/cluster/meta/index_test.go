@@ -2,6 +2,7 @@ package meta_test
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 	"testing"
 
@@ -53,6 +54,7 @@ func TestIndex_SaysWhatAWalkSays(t *testing.T) {
 				}
 			}
 			checkFates(t, h.image)
+			checkPartitionIndexes(t, h.image)
 			tight += checkSpareCopies(t, h.image)
 			unsettled += len(want)
 			for factor, sum := -1, 0; factor < 6; factor++ {
@@ -66,6 +68,34 @@ func TestIndex_SaysWhatAWalkSays(t *testing.T) {
 	})
 	if unsettled == 0 || below == 0 || tight == 0 {
 		t.Errorf("%d partitions were not settled, %d topics had a low factor, %d no spare copy", unsettled, below, tight)
+	}
+}
+
+func checkPartitionIndexes(t *rapid.T, image *meta.Image) {
+	check := func(what string, index iter.Seq2[*meta.Topic, meta.Partition], belongs func(*meta.Topic, meta.Partition) bool) {
+		var got, want []string
+		for topic, p := range index {
+			got = append(got, fmt.Sprintf("%s %d %s", topic.Name, p.Index, p))
+		}
+		for topic := range image.EachTopic() {
+			for _, p := range topic.Partitions {
+				if belongs(topic, p) {
+					want = append(want, fmt.Sprintf("%s %d %s", topic.Name, p.Index, p))
+				}
+			}
+		}
+		if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
+			t.Fatalf("%s are\n%q\nthe image says\n%q", what, want, got)
+		}
+	}
+	check("reshaping", image.Reshaping(), func(_ *meta.Topic, p meta.Partition) bool { return p.IsReassigning() || p.Regrow > 0 })
+	for n := range 5 {
+		id, byDefault := kafka.BrokerID(n), func(factor int) int { return min(n, factor) }
+		check(fmt.Sprint("on broker ", id), image.Hosted(id), func(_ *meta.Topic, p meta.Partition) bool { return p.HasReplica(id) })
+		check(fmt.Sprint("off a default of ", n), image.OffDefaultMinISR(byDefault), func(topic *meta.Topic, p meta.Partition) bool {
+			_, own := topic.Configs[meta.MinISRKey]
+			return !own && p.Regrow == 0 && p.MinISR != byDefault(p.TargetReplicas)
+		})
 	}
 }
 

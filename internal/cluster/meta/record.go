@@ -112,7 +112,7 @@ const FeatureName = "holdfast.version"
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelPauses
+	FeatureLevelMax FeatureLevel = LevelScale
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -184,6 +184,10 @@ const LevelCutover FeatureLevel = 21
 
 // LevelPauses allows share groups to pause between attempts, and to count them. An older leader could not read their state.
 const LevelPauses FeatureLevel = 22
+
+// LevelScale allows a million partitions. An older voter could not take a snapshot in pieces, and an older controller would not
+// finish a change of the default min ISR that was begun in steps.
+const LevelScale FeatureLevel = 23
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:

@@ -83,7 +83,16 @@ func newPartition(id kafka.TopicID, n int) *meta.PartitionRecord {
 }
 
 func (h *history) change(t *meta.Topic) []meta.Record {
-	switch rapid.IntRange(0, 6).Draw(h.t, "how") {
+	switch rapid.IntRange(0, 8).Draw(h.t, "how") {
+	case 7:
+		return h.reshape(t)
+	case 8: // another topic takes the name in the same entry
+		h.serial++
+		id := topicID(int(h.serial))
+		if t.Deleted != nil {
+			return nil
+		}
+		return []meta.Record{&meta.RemoveTopic{ID: t.ID}, &meta.TopicRecord{ID: id, Name: t.Name}, newPartition(id, 0)}
 	case 4, 5:
 		return h.fate(t)
 	case 6:
@@ -102,6 +111,23 @@ func (h *history) change(t *meta.Topic) []meta.Record {
 	c.TopicID, c.Index, c.PartitionEpoch = t.ID, p.Index, p.PartitionEpoch+1
 	c.Leader, c.LeaderEpoch = kafka.BrokerID(rapid.IntRange(1, 2).Draw(h.t, "leader")), p.LeaderEpoch+1
 	c.ISR = []kafka.BrokerID{c.Leader}
+	return []meta.Record{c}
+}
+
+// reshape gives a partition another third replica, and another min ISR.
+func (h *history) reshape(t *meta.Topic) []meta.Record {
+	p := t.Partitions[rapid.IntRange(0, len(t.Partitions)-1).Draw(h.t, "partition")]
+	c := &meta.PartitionChange{Fields: meta.SetReplicas | meta.SetDirectories | meta.SetMinISR | meta.SetReassignment | meta.SetRegrow}
+	c.TopicID, c.Index, c.PartitionEpoch = t.ID, p.Index, p.PartitionEpoch+1
+	c.Replicas = []kafka.BrokerID{1, 2, kafka.BrokerID(rapid.IntRange(3, 4).Draw(h.t, "third"))}
+	c.Directories = []kafka.DirectoryID{{1}, {2}, {3}}
+	c.MinISR, c.LowestMinISR = rapid.IntRange(1, 2).Draw(h.t, "min ISR"), 1
+	switch rapid.IntRange(0, 2).Draw(h.t, "why") {
+	case 0:
+		c.Adding = c.Replicas[2:]
+	case 1:
+		c.Regrow = 4
+	}
 	return []meta.Record{c}
 }
 

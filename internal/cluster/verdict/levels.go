@@ -84,6 +84,8 @@ func bringsFromUnread(level int) []string {
 	case 22:
 		return []string{"share groups can pause between attempts (share.retry.backoff.ms), and count expired locks and redeliveries",
 			"a group that stays stopped through a recovery and a later power cut goes back to where the log was cut"}
+	case 23:
+		return []string{"a cluster may have a million partitions"}
 	}
 	return nil
 }

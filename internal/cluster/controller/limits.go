@@ -1,0 +1,70 @@
+package controller
+
+import (
+	"maps"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/kafka"
+)
+
+// partitionsMax is how many partitions the cluster may have.
+func partitionsMax(image *meta.Image) int {
+	if image.FeatureLevel() < meta.LevelScale {
+		return BrokerReplicasMax
+	}
+	return ClusterPartitionsMax
+}
+
+// checkCount refuses more partitions than one command may add.
+func (d *decision) checkCount(partitions int) *Error {
+	have := d.image.PartitionCount() - yielding(d.image).Partitions + d.added
+	switch most := partitionsMax(d.image); {
+	case partitions > NewPartitionsMax-d.added:
+		return refuse(kafka.ErrPolicyViolation, "one request may add at most %d partitions", NewPartitionsMax)
+	case have+partitions <= most:
+		return nil
+	case most < ClusterPartitionsMax:
+		return refuse(kafka.ErrPolicyViolation, "the cluster has %d partitions and may have at most %d, or %d after "+
+			"`holdfast cluster upgrade`", have, most, ClusterPartitionsMax)
+	}
+	return refuse(kafka.ErrPolicyViolation, "the cluster has %d partitions and may have at most %d", have, ClusterPartitionsMax)
+}
+
+// checkShares refuses records that give a broker more replicas than one entry can fence.
+func (d *decision) checkShares() error {
+	if d.image.PartitionCount()+len(d.records) <= BrokerReplicasMax {
+		return nil
+	}
+	more := map[kafka.BrokerID]int{}
+	count := func(replicas []kafka.BrokerID, n int) {
+		for _, id := range replicas {
+			more[id] += n
+		}
+	}
+	for _, r := range d.records {
+		switch r := r.(type) {
+		case *meta.PartitionRecord:
+			count(r.Replicas, 1)
+		case *meta.PartitionChange:
+			if r.Fields&meta.SetReplicas == 0 {
+				continue
+			}
+			count(r.Replicas, 1)
+			if old, ok := d.image.Partition(kafka.TopicIDPartition{TopicID: r.TopicID, Partition: r.Index}); ok {
+				count(old.Replicas, -1)
+			}
+		case *meta.RemoveTopic:
+			for _, p := range d.image.TopicByID(r.ID).Partitions {
+				count(p.Replicas, -1)
+			}
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(more)) {
+		if will := d.image.ShareOf(id).Replicas + more[id]; more[id] > 0 && will > BrokerReplicasMax {
+			return refuse(kafka.ErrPolicyViolation, "broker %d would have %d replicas and may have at most %d: add brokers, "+
+				"or purge deleted topics", id, will, BrokerReplicasMax)
+		}
+	}
+	return nil
+}
