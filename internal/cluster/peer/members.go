@@ -31,7 +31,7 @@ func (p *Peers) Members(arrived func(m quorum.Message, arrived bool)) *Members {
 	return &Members{p: p, arrived: arrived}
 }
 
-// snapshotWait bounds the carrying of a snapshot.
+// snapshotWait bounds the carrying of one piece of a snapshot.
 const snapshotWait = time.Minute
 
 // Send implements quorum.Transport. What does not fit, or finds no connection, is
@@ -62,24 +62,33 @@ func (m *Members) request() *wire.RaftMessagesRequest {
 // sendSnapshot goes beside the other messages, so that heartbeats do not wait for
 // it.
 func (m *Members) sendSnapshot(ctx context.Context, x quorum.Message) {
-	ctx, cancel := context.WithTimeout(ctx, snapshotWait)
-	defer cancel()
-	err := errTooLarge
-	if len(x.Bytes) < frameMax-1024 {
-		q := m.request()
-		q.Messages = []wire.RaftMessagesRequestMessage{{Bytes: x.Bytes}}
-		out := wire.NewRaftMessagesResponse()
-		if err = m.p.For(x.To, Pull).Do(ctx, wire.KeyRaftMessages, 0, q, &out); err == nil {
-			err = refusal(out.ErrorCode, out.ErrorMessage)
+	var err error
+	sent := 0
+	for piece := range x.Pieces() {
+		if err = m.sendPiece(ctx, x.To, piece); err != nil {
+			m.p.o.Log.Warn("a metadata snapshot did not reach another controller", "broker", x.To, "bytes_sent", sent, "error", err)
+			break
 		}
-	}
-	if err != nil {
-		m.p.o.Log.Warn("a metadata snapshot did not reach another controller", "broker", x.To, "bytes", len(x.Bytes), "error", err)
+		sent += len(piece)
 	}
 	m.arrived(x, err == nil)
 }
 
-var errTooLarge = errors.New("larger than one frame")
+func (m *Members) sendPiece(ctx context.Context, to kafka.BrokerID, piece []byte) error {
+	if len(piece) >= frameMax-1024 {
+		return errTooLarge
+	}
+	ctx, cancel := context.WithTimeout(ctx, snapshotWait)
+	defer cancel()
+	q, out := m.request(), wire.NewRaftMessagesResponse()
+	q.Messages = []wire.RaftMessagesRequestMessage{{Bytes: piece}}
+	if err := m.p.For(to, Pull).Do(ctx, wire.KeyRaftMessages, 0, q, &out); err != nil {
+		return err
+	}
+	return refusal(out.ErrorCode, out.ErrorMessage)
+}
+
+var errTooLarge = errors.New("larger than one frame: after `holdfast cluster upgrade` it is sent in pieces")
 
 // Submit implements quorum.Forwarder.
 func (m *Members) Submit(ctx context.Context, leader kafka.BrokerID, command []byte) ([]byte, error) {
@@ -121,11 +130,11 @@ const submitMax = 30 * time.Second
 const pullMax = 10 * time.Second
 
 // Pull implements quorum.Puller.
-func (m *Members) Pull(ctx context.Context, node kafka.BrokerID, from kafka.Offset) (quorum.Pulled, error) {
+func (m *Members) Pull(ctx context.Context, node kafka.BrokerID, from kafka.Offset, at int) (quorum.Pulled, error) {
 	ctx, cancel := context.WithTimeout(ctx, pullMax)
 	defer cancel()
 	q := wire.PullMetadataRequest{BrokerID: int32(m.p.o.Self().Broker), From: int64(from), MaxBytes: quorum.PullBytesMax,
-		MaxWaitMillis: int32(pullMax.Milliseconds())}
+		MaxWaitMillis: int32(pullMax.Milliseconds()), TakesPieces: true, SnapshotAt: int32(at)}
 	out := wire.NewPullMetadataResponse()
 	if err := m.p.For(node, Pull).Do(ctx, wire.KeyPullMetadata, 0, &q, &out); err != nil {
 		return quorum.Pulled{}, err
@@ -133,5 +142,6 @@ func (m *Members) Pull(ctx context.Context, node kafka.BrokerID, from kafka.Offs
 	if err := refusal(out.ErrorCode, out.ErrorMessage); err != nil {
 		return quorum.Pulled{}, err
 	}
-	return quorum.Pulled{Snapshot: out.Snapshot, Entries: out.Entries, Committed: kafka.Offset(out.Committed), Start: out.Start}, nil
+	return quorum.Pulled{Snapshot: out.Snapshot, SnapshotSize: int(out.SnapshotSize), SnapshotSum: uint32(out.SnapshotSum),
+		Entries: out.Entries, Committed: kafka.Offset(out.Committed), Start: out.Start}, nil
 }

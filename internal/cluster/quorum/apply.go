@@ -11,7 +11,6 @@ import (
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/platform/invariant"
-	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -131,51 +130,6 @@ func (c *core) applyMembership(x *pb.Entry) error {
 	return nil
 }
 
-// snapshotEveryBytes is how much entries may hold, or snapshotEveryEntries how
-// many there may be, before a snapshot is taken. A snapshot costs as much as it is
-// large: with a large image it waits for as many bytes of entries.
-const (
-	snapshotEveryBytes   = 4 << 20
-	snapshotEveryEntries = 10_000
-	snapshotTicks        = 50 // after one that was prevented
-)
-
-func (c *core) maybeSnapshot() error {
-	applied := uint64(c.image.Offset())
-	behind := applied - c.store.snapIndex
-	large := c.remember || c.store.bytes >= max(snapshotEveryBytes, len(c.store.snapBytes))
-	if behind == 0 || !large && behind < snapshotEveryEntries || c.ticks < c.snapshotAt {
-		return nil
-	}
-	return c.trySnapshot()
-}
-
-// trySnapshot is takeSnapshot, and without disk space or file descriptors
-// nothing: the entries stay.
-func (c *core) trySnapshot() error {
-	err := c.takeSnapshot()
-	if errors.Is(err, vfs.ErrNoSpace) || vfs.NoDescriptor(err) {
-		c.snapshotAt = c.ticks + snapshotTicks
-		c.o.Log.Warn("cannot write a metadata snapshot; keeping the entries", "error", err)
-		return nil
-	}
-	return err
-}
-
-// takeSnapshot makes the present image durable and lets go of what it covers.
-func (c *core) takeSnapshot() error {
-	applied := uint64(c.image.Offset())
-	term, err := c.store.Term(applied)
-	if err != nil {
-		return fmt.Errorf("snapshot at %d: %w", applied, err)
-	}
-	if err := c.store.saveSnapshot(snapshot{index: applied, term: term, membership: c.store.membership, image: c.image}); err != nil {
-		return err
-	}
-	c.remember = false
-	return nil
-}
-
 // install takes the snapshot of a leader that is too far ahead for entries.
 func (c *core) install(s *pb.Snapshot) error {
 	snap, err := decodeSnapshot(s.GetData())
@@ -193,6 +147,9 @@ func (c *core) install(s *pb.Snapshot) error {
 
 // adopt makes a snapshot of another member what is known here.
 func (c *core) adopt(snap snapshot, encoded []byte) error {
+	if err := c.unlessPrevented(c.awaitSnapshot()); err != nil {
+		return err
+	}
 	if err := c.store.install(snap, encoded); err != nil {
 		return err
 	}

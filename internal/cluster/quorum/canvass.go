@@ -88,12 +88,12 @@ func (c *core) observersOfSelf() (list []kafka.BrokerID) {
 
 // askObserver pulls from opened, or from the other's last entry if that is earlier. It reports whether that settles it.
 func (q *Quorum) askObserver(ctx context.Context, node kafka.BrokerID, opened kafka.Offset, began time.Time) (settled bool) {
-	// Every member has the first entry only in its snapshot, so this answer comes at once.
+	// Every member has the first entry only in its snapshot, so this answer comes at once. Its first piece is enough.
 	from := kafka.Offset(foundingIndex)
-	p, err := q.o.Puller.Pull(ctx, node, from)
+	p, err := q.o.Puller.Pull(ctx, node, from, 0)
 	if err == nil && p.Committed > from {
 		from = min(opened, p.Committed-1)
-		p, err = q.o.Puller.Pull(ctx, node, from)
+		p, err = q.pullWhole(ctx, node, from, pullPatienceMax)
 	}
 	early := q.o.Env.Clock.Since(began) < canvassStops
 	callErr := q.call(ctx, func(c *core) {

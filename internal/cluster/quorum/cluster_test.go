@@ -301,7 +301,7 @@ func (c *cluster) propose(s *seat) error {
 		c.open = append(c.open, &attempt{name, batch[i]})
 	}
 	err := c.act(s, func() error {
-		s.core.propose(batch)
+		s.core.propose(slices.Values(batch))
 		return nil
 	})
 	return errors.Join(err, c.harvest())

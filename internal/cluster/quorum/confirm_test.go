@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -96,7 +97,7 @@ func TestConfirm_TheOnlyVoterAnswersOnAFullDisk(t *testing.T) {
 	r.must(register(1))
 	must(t, r.store.reserve.release())
 	for n := range 3 {
-		r.propose([]*submission{newSubmission(create(fmt.Sprint("wide", n), 1000))})
+		r.propose(slices.Values([]*submission{newSubmission(create(fmt.Sprint("wide", n), 1000))}))
 	}
 	fill(t, g)
 	must(t, r.drain())

@@ -27,15 +27,17 @@ type core struct {
 	image *meta.Image
 	tip   *meta.Image
 
-	leading bool
-	leader  uint64         // raft.None: not known
-	hint    kafka.BrokerID // who leads by the word of another node, where leader is not known
-	hintAt  uint64         // the tick of that word
-	pace    pace
-	standIn standIn
-	memory  memory
-	lineage lineage
-	canvass canvass
+	leading  bool
+	leader   uint64         // raft.None: not known
+	hint     kafka.BrokerID // who leads by the word of another node, where leader is not known
+	hintAt   uint64         // the tick of that word
+	pace     pace
+	standIn  standIn
+	memory   memory
+	lineage  lineage
+	canvass  canvass
+	assembly assembly
+	followUp followUp
 	// beside runs f without waiting for it; nil: it is run at once. For simulations.
 	beside func(f func())
 	// announced: Options.Led has heard that this member decides.
@@ -124,6 +126,7 @@ func (c *core) tick() error {
 	c.ask()
 	c.tell()
 	c.elect()
+	c.assembly.expire(c.ticks)
 	if c.ticks%reserveTicks == 0 {
 		// Tried again until there is space. Whoever cannot say so yet is told by
 		// the refusal of a command.
@@ -202,6 +205,9 @@ func (c *core) settle() error {
 		err = c.advanceChange()
 	}
 	if err == nil {
+		err = c.advanceFollowUp()
+	}
+	if err == nil {
 		err = c.answerPulls()
 	}
 	return err
@@ -256,7 +262,7 @@ func (c *core) handle(rd *raft.Ready) error {
 		for _, m := range rd.Messages {
 			c.signHistory(m)
 		}
-		messages, err := c.store.membership.outgoing(rd.Messages)
+		messages, err := c.store.membership.outgoing(rd.Messages, c.image.FeatureLevel())
 		if err != nil {
 			return err
 		}
@@ -285,7 +291,7 @@ func (c *core) noteRole(s *raft.SoftState) {
 	if was == c.leading {
 		return
 	}
-	c.tip, c.proposed, c.confAt = nil, nil, 0
+	c.tip, c.proposed, c.confAt, c.followUp = nil, nil, 0, followUp{}
 	if c.leading {
 		c.o.Log.Info("leading the metadata quorum", "node", c.o.Self)
 		return
@@ -322,19 +328,12 @@ func (c *core) leaderNode() kafka.BrokerID {
 	return c.hint
 }
 
-// closingSnapshotBytes is how much a start would have to read of entries before a
-// stop in order takes a snapshot.
-const closingSnapshotBytes = 64 << 10
-
 // close ends the core. A failed one writes nothing more.
 func (c *core) close(failed bool) error {
 	c.standIn.dismiss()
 	c.announce(false)
 	c.failWaiting(ErrClosed)
-	var err error
-	if !failed && c.store.bytes >= closingSnapshotBytes && uint64(c.image.Offset()) > c.store.snapIndex {
-		err = c.trySnapshot()
-	}
+	err := c.closeSnapshot(failed)
 	if r := c.closeMemory(failed || err != nil); !failed && err == nil {
 		err = r
 	}

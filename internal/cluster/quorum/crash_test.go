@@ -6,6 +6,7 @@ import (
 	"maps"
 	"path"
 	"strings"
+	"slices"
 	"testing"
 
 	"holdfast/internal/cluster/controller"
@@ -131,7 +132,7 @@ func submit(c *core, commands ...controller.Command) ([]*submission, error) {
 	for _, x := range commands {
 		batch = append(batch, newSubmission(x))
 	}
-	c.propose(batch)
+	c.propose(slices.Values(batch))
 	err := c.drain()
 	return batch, err
 }

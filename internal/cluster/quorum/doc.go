@@ -22,7 +22,8 @@
 //     a torn tail.
 //  6. One goroutine owns the core. No lock is held while it waits for the disk,
 //     and callbacks run without any lock.
-//  7. A snapshot is whole and durable before the entries that it covers go.
+//  7. A snapshot is whole and durable before the entries that it covers go. It is written beside the
+//     loop, which lets the entries go afterwards.
 //  8. The first failed write or sync stops the quorum; only a restart, which reads
 //     everything again, goes on.
 //  9. A command is tried again only where nothing was done for certain or where it
@@ -50,7 +51,7 @@
 //	run.go        the loop; the observer's loop
 //	step.go       the same without a goroutine, for simulations
 //	core.go       one step at a time: tick, message, proposals, Ready
-//	propose.go    commands to entries; who waits for which entry
+//	propose.go    commands to entries; who waits for which entry; changes in steps
 //	confirm.go    what is committed, by the word of a leader that a majority has just acknowledged
 //	apply.go      committed entries to images
 //	secrets.go    which entries nobody should see
@@ -58,6 +59,8 @@
 //	entrylog.go   entries as record batches in internal/storage/log
 //	vote.go       term, vote and the durable end in an A/B file
 //	snapshot.go   snapshot files
+//	checkpoint.go when a snapshot is taken; writing it beside the loop
+//	pieces.go     large snapshots on their way to voters and observers
 //	founding.go   an empty directory that founds; opening one that is not empty
 //	joining.go    an empty directory that joins
 //	reclaim.go    a metadata log that was moved away for a topic with its name

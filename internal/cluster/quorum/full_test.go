@@ -109,7 +109,7 @@ func TestFullDisk_AnEntryWaitsForSpace(t *testing.T) {
 		for n := 0; ; n++ { // until the next entry needs a block of its own
 			must(t, r.store.reserve.release())
 			waits := newSubmission(create(fmt.Sprintf("wide%d", n), 1000))
-			r.propose([]*submission{waits})
+			r.propose(slices.Values([]*submission{waits}))
 			fill(t, g)
 			must(t, r.drain())
 			if r.stalled != nil {
@@ -127,7 +127,7 @@ func TestFullDisk_AnEntryWaitsForSpace(t *testing.T) {
 		}
 		must(t, g.FS.Remove("data/filler"))
 		early := newSubmission(create("early", 1)) // there is space, and the one before still waits
-		r.propose([]*submission{early})
+		r.propose(slices.Values([]*submission{early}))
 		if !errors.Is(early.err, ErrNoSpace) {
 			t.Errorf("an entry overtakes the one that waits: %v", early.err)
 		}
@@ -183,7 +183,7 @@ func TestFullDisk_TheReportOfASnapshotCounts(t *testing.T) {
 	pump(100)
 	leader := c.members[slices.IndexFunc(c.members, func(s *seat) bool { return s.core.leading })]
 	r := &rig{t: t, g: leader.g, core: leader.core}
-	r.propose([]*submission{newSubmission(register(1))})
+	r.propose(slices.Values([]*submission{newSubmission(register(1))}))
 	pump(5)
 	late := c.members[(leader.id+1)%3]
 	c.cut = late
@@ -192,7 +192,7 @@ func TestFullDisk_TheReportOfASnapshotCounts(t *testing.T) {
 		for range 50 {
 			batch = append(batch, newSubmission(controller.AllocateProducerIDs{Broker: 1, Epoch: r.image.Broker(1).Epoch}))
 		}
-		r.propose(batch)
+		r.propose(slices.Values(batch))
 		pump(5)
 	}
 	must(t, r.takeSnapshot())
@@ -205,7 +205,7 @@ func TestFullDisk_TheReportOfASnapshotCounts(t *testing.T) {
 	}
 	for n := 0; r.stalled == nil; n++ {
 		must(t, r.store.reserve.release())
-		r.propose([]*submission{newSubmission(create(fmt.Sprint("wide", n), 1000))})
+		r.propose(slices.Values([]*submission{newSubmission(create(fmt.Sprint("wide", n), 1000))}))
 		fill(t, leader.g)
 		must(t, r.drain())
 		if r.stalled == nil {

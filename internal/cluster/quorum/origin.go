@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"holdfast/internal/protocol/kafka"
 )
@@ -19,14 +20,16 @@ var errOtherStart = errors.New("the node has started again since its log was com
 
 // pullFrom pulls once, and takes the answer. trusted is the origin whose log is known to hold what is committed here; so is
 // the result. After an error there is none: of an older version, a broken connection is all that shows a new start.
-func (q *Quorum) pullFrom(ctx context.Context, node kafka.BrokerID, s sight, trusted origin) (origin, pullResult, error) {
+func (q *Quorum) pullFrom(ctx context.Context, node kafka.BrokerID, s sight, trusted origin, patience time.Duration) (
+	origin, pullResult, error,
+) {
 	if !s.empty && (!trusted.known || trusted.node != node) {
 		var err error
-		if trusted, err = q.checkOrigin(ctx, node); err != nil {
+		if trusted, err = q.checkOrigin(ctx, node, patience); err != nil {
 			return origin{}, pullFailed, err
 		}
 	}
-	p, err := q.o.Puller.Pull(ctx, node, s.from)
+	p, err := q.pullWhole(ctx, node, s.from, patience)
 	if err != nil {
 		return origin{}, pullFailed, err
 	}
@@ -51,7 +54,7 @@ func (q *Quorum) holdings(ctx context.Context) (h holdings, err error) {
 }
 
 // checkOrigin finds out whether the node's log holds what is committed here, and tells the loop.
-func (q *Quorum) checkOrigin(ctx context.Context, node kafka.BrokerID) (origin, error) {
+func (q *Quorum) checkOrigin(ctx context.Context, node kafka.BrokerID, patience time.Duration) (origin, error) {
 	h, err := q.holdings(ctx)
 	if err != nil {
 		return origin{}, err
@@ -59,7 +62,7 @@ func (q *Quorum) checkOrigin(ctx context.Context, node kafka.BrokerID) (origin, 
 	var s origin
 	byEntries := false
 	for _, from := range h.places() {
-		p, err := q.o.Puller.Pull(ctx, node, from)
+		p, err := q.pullWhole(ctx, node, from, patience)
 		if err != nil {
 			return origin{}, err
 		}

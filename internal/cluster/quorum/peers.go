@@ -27,15 +27,18 @@ type Forwarder interface {
 var ErrNotSent = errors.New("the command was not sent")
 
 // Puller asks a voter for committed metadata from an offset on; it answers with
-// what Pull returned there.
+// what Pull returned there, cut to Piece(at). An older version answers with the whole snapshot.
 type Puller interface {
-	Pull(ctx context.Context, node kafka.BrokerID, from kafka.Offset) (Pulled, error)
+	Pull(ctx context.Context, node kafka.BrokerID, from kafka.Offset, at int) (Pulled, error)
 }
 
 // Pulled is committed metadata, a snapshot or entries. Both are this package's own
 // encoding; checksums are in it.
 type Pulled struct {
 	Snapshot []byte // nil: Entries are the answer
+	// SnapshotSize and SnapshotSum are those of the snapshot that Snapshot is a piece of; 0: it is whole.
+	SnapshotSize int
+	SnapshotSum  uint32
 	// Entries begins with a head that names the leader and its term; the entries
 	// behind it begin where it was asked. There may be none.
 	Entries   []byte
@@ -44,6 +47,5 @@ type Pulled struct {
 	Start int64
 }
 
-// PullBytesMax is how much an observer asks for at once. A single entry, or a
-// snapshot, may be larger.
+// PullBytesMax is how much an observer asks for at once. A single entry may be larger.
 const PullBytesMax = 4 << 20

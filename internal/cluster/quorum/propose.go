@@ -3,6 +3,7 @@ package quorum
 import (
 	"context"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 
@@ -40,9 +41,9 @@ func (c *core) accepts() bool {
 // propose decides on commands, one after the other, each on what the ones before
 // leave. Their entries go to the disk together with the next drain. The library
 // has nothing left to do when it is called.
-func (c *core) propose(batch []*submission) {
+func (c *core) propose(batch iter.Seq[*submission]) {
 	room := c.store.reserve.room()
-	for _, s := range batch {
+	for s := range batch {
 		switch {
 		case s.ctx != nil && s.ctx.Err() != nil: // nobody waits: what was given up is not done late
 			s.answer(controller.Reply{}, context.Cause(s.ctx))
@@ -109,6 +110,33 @@ func (c *core) proposeOne(s *submission, room int64) (taken int64) {
 	s.reply = reply.At(kafka.Offset(index))
 	c.waitFor(index, s)
 	return taken
+}
+
+// followUp is how far this leader has come with changes that take several entries.
+type followUp struct {
+	tick     uint64       // of its last look
+	step     kafka.Offset // of the last one that it has proposed
+	finished kafka.Offset // of the last tip that needed none
+}
+
+// advanceFollowUp proposes at most one step a tick, when the one before is committed: other commands get their turn. The image
+// says what is left to do, so the next leader goes on where this one has ended.
+func (c *core) advanceFollowUp() error {
+	f := &c.followUp
+	isFree := c.tip != nil && !c.holding && c.stalled == nil && !c.node.HasReady()
+	if !isFree || f.tick == c.ticks || f.step > c.image.Offset() || f.finished == c.tip.Offset() {
+		return nil
+	}
+	f.tick = c.ticks
+	s := newSubmission(controller.FollowUp{})
+	if c.proposeOne(s, c.store.reserve.room()) > 0 {
+		f.step = c.tip.Offset()
+		return c.drain()
+	}
+	if s.err == nil { // otherwise the disk is full, or the leadership is being handed over
+		f.finished = c.tip.Offset()
+	}
+	return nil
 }
 
 // outcome is what an entry makes of the image before it.

@@ -99,12 +99,17 @@ func decodeRecall(b []byte) (*recall, error) {
 type mail struct {
 	raft   *pb.Message
 	recall *recall
+	piece  *piece
 }
 
 func decodeMail(b []byte) (mail, error) {
 	if len(b) > 0 && b[0] == recallMark {
 		r, err := decodeRecall(b)
 		return mail{recall: r}, err
+	}
+	if len(b) > 0 && b[0] == pieceMark {
+		p, err := decodePiece(b)
+		return mail{piece: p}, err
 	}
 	m, err := decodeMessage(b)
 	return mail{raft: m}, err
@@ -115,6 +120,10 @@ func (c *core) take(m mail) {
 	switch {
 	case m.raft != nil:
 		c.step(m.raft)
+	case m.piece != nil:
+		if whole := c.assembly.add(m.piece, c.ticks); whole != nil {
+			c.step(whole)
+		}
 	case m.recall.to != c.id:
 	case m.recall.kind == recallAsk:
 		c.answerRecall(m.recall)

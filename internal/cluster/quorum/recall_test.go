@@ -195,6 +195,7 @@ func FuzzDecodeMail(f *testing.F) {
 	f.Add(recall{kind: recallAsk, to: RaftID(testDirectory), from: 7, node: 3}.encode())
 	f.Add(recall{kind: recallAnswer, to: RaftID(testDirectory), from: 7, node: 3}.encode())
 	f.Add([]byte{recallMark})
+	f.Add(samplePieces(f, 7)[2])
 	f.Add([]byte{0x08, 0x08})
 	g := env.NewTest(1)
 	if err := g.FS.MkdirAll("data"); err != nil {
@@ -216,6 +217,11 @@ func FuzzDecodeMail(f *testing.F) {
 		m, err := decodeMail(b)
 		if err != nil {
 			return
+		}
+		if p := m.piece; p != nil {
+			if whole := new(assembly).add(p, 0); whole != nil && len(whole.GetSnapshot().GetData()) != p.size {
+				t.Errorf("%x became a snapshot of another size", b)
+			}
 		}
 		if r := m.recall; r != nil {
 			if string(r.encode()) != string(b) {

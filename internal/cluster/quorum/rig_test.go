@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"testing"
 
 	"holdfast/internal/cluster/controller"
@@ -59,7 +60,7 @@ func (r *rig) submit(commands ...controller.Command) ([]controller.Reply, []erro
 	for _, c := range commands {
 		batch = append(batch, newSubmission(c))
 	}
-	r.propose(batch)
+	r.propose(slices.Values(batch))
 	err := r.drain()
 	replies, errs := make([]controller.Reply, len(batch)), make([]error, len(batch))
 	for i, s := range batch {

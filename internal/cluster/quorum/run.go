@@ -3,6 +3,7 @@ package quorum
 import (
 	"context"
 	"errors"
+	"iter"
 	"log/slog"
 	"slices"
 	"sync"
@@ -75,6 +76,10 @@ func (q *Quorum) loop() error {
 		case m := <-q.messages:
 			q.read(m)
 			q.readAll() // one sync for all entries that have come during the last one
+		case <-c.snapshotWritten():
+			if err := c.unlessPrevented(c.endSnapshot()); err != nil {
+				return err
+			}
 		case f := <-q.calls:
 			f(c)
 		case s := <-submits:
@@ -117,9 +122,7 @@ func (q *Quorum) observe(ctx context.Context, scout *scout) {
 		}
 		node, patience := asked.next(s)
 		began := q.o.Env.Clock.Now()
-		bounded, cancel := clock.Within(ctx, q.o.Env.Clock, patience)
-		proven, result, err := q.pullFrom(bounded, node, s, trusted)
-		cancel()
+		proven, result, err := q.pullFrom(ctx, node, s, trusted, patience)
 		trusted = proven
 		asked.told(node, result, began, q.o.Env.Clock.Now())
 		scout.unserved.Store(result != pullServed)
@@ -133,9 +136,9 @@ func (q *Quorum) observe(ctx context.Context, scout *scout) {
 	}
 }
 
-// take hands the loop what was pulled, however little patience is left: it has arrived.
+// take hands the loop what was pulled.
 func (q *Quorum) take(ctx context.Context, from kafka.Offset, p Pulled) (err error) {
-	if callErr := q.call(context.WithoutCancel(ctx), func(c *core) {
+	if callErr := q.call(ctx, func(c *core) {
 		if err = c.takePulled(from, p); err != nil && !errors.Is(err, errPulled) {
 			c.failed = err
 		}
@@ -192,16 +195,20 @@ func (q *Quorum) read(m mail) {
 	q.core.take(m)
 }
 
+// batchTime is how long the loop goes on deciding before it sends heartbeats again. When a rack dies or returns, dozens of commands
+// wait that each change all partitions of a broker.
+const batchTime = 50 * time.Millisecond
+
 // batch takes what waits beside the first submission: one sync serves them all.
-func (q *Quorum) batch(first *submission) []*submission {
-	list := []*submission{first}
-	for len(list) < submissionsMax {
-		select {
-		case s := <-q.submits:
-			list = append(list, s)
-		default:
-			return list
+func (q *Quorum) batch(first *submission) iter.Seq[*submission] {
+	return func(yield func(*submission) bool) {
+		began := q.o.Env.Clock.Now()
+		for s, n := first, 1; yield(s) && n < submissionsMax && q.o.Env.Clock.Since(began) < batchTime; n++ {
+			select {
+			case s = <-q.submits:
+			default:
+				return
+			}
 		}
 	}
-	return list
 }

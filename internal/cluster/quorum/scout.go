@@ -44,12 +44,10 @@ func (x *scout) search(ctx context.Context) {
 // ask takes metadata from a node only if that follows a leader who has no vote here. Otherwise two observers of one restored
 // voter would vouch for it to each other (lineage.go).
 func (x *scout) ask(ctx context.Context, node kafka.BrokerID, s sight) error {
-	ctx, cancel := clock.Within(ctx, x.q.o.Env.Clock, pullPatienceMax)
-	defer cancel()
-	head, err := x.q.o.Puller.Pull(ctx, node, math.MaxInt64) // a snapshot would not name the leader
+	head, err := x.q.pullWhole(ctx, node, math.MaxInt64, pullPatienceMax) // a snapshot would not name the leader
 	if err != nil || head.Leader() == kafka.NoBroker || slices.Contains(s.voters, head.Leader()) || head.Committed <= s.from {
 		return err
 	}
-	_, _, err = x.q.pullFrom(ctx, node, s, origin{})
+	_, _, err = x.q.pullFrom(ctx, node, s, origin{}, pullPatienceMax)
 	return err
 }

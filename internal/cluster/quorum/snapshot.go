@@ -40,8 +40,11 @@ type snapshot struct {
 	image       *meta.Image
 }
 
-func (s snapshot) encode() []byte {
-	dst := binary.BigEndian.AppendUint32(nil, snapshotMagic)
+func (s snapshot) encode() []byte { return s.encodeInto(nil) }
+
+// encodeInto uses the capacity of buffer.
+func (s snapshot) encodeInto(buffer []byte) []byte {
+	dst := binary.BigEndian.AppendUint32(buffer[:0], snapshotMagic)
 	dst = binary.BigEndian.AppendUint32(dst, snapshotVersion)
 	dst = binary.BigEndian.AppendUint64(dst, s.index)
 	dst = binary.BigEndian.AppendUint64(dst, s.term)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -123,7 +124,7 @@ func (s *Stepped) Submit(command controller.Command, done func(controller.Reply,
 	}
 	x := &call{s: newSubmission(command), done: done}
 	s.calls = append(s.calls, x)
-	s.c.propose([]*submission{x.s})
+	s.c.propose(slices.Values([]*submission{x.s}))
 	return s.settle()
 }
 

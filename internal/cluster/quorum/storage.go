@@ -33,8 +33,9 @@ type storage struct {
 	ignoresCase bool
 
 	snapIndex, snapTerm uint64
-	snapBytes           []byte     // the snapshot's encoding
-	snapMembers         membership // at its index
+	snapBytes           []byte      // the snapshot's encoding
+	snapMembers         membership  // at its index
+	checkpoint          *checkpoint // the next snapshot; nil: none is being written
 
 	// entries are those of [first, first+len), the term before is prevTerm.
 	first    uint64
@@ -93,8 +94,11 @@ func (s *storage) LastIndex() (uint64, error) { return s.last(), nil }
 // FirstIndex implements raft.Storage.
 func (s *storage) FirstIndex() (uint64, error) { return s.first, nil }
 
-// Snapshot implements raft.Storage.
+// Snapshot implements raft.Storage. While the next one is written, this one may lack the member that it is for.
 func (s *storage) Snapshot() (*pb.Snapshot, error) {
+	if s.checkpoint != nil {
+		return nil, raft.ErrSnapshotTemporarilyUnavailable
+	}
 	return &pb.Snapshot{Data: s.snapBytes, Metadata: &pb.SnapshotMetadata{
 		Index: proto.Uint64(s.snapIndex), Term: proto.Uint64(s.snapTerm), ConfState: s.snapMembers.confState()}}, nil
 }
@@ -198,18 +202,8 @@ func (s *storage) cut(from uint64) error {
 // little behind.
 const entriesKept = 1000
 
-// saveSnapshot makes the image of an applied index durable and lets go of the
-// entries before it.
-func (s *storage) saveSnapshot(snap snapshot) error {
-	// The vote file never names an end below a snapshot of our own: that is how
-	// remake tells one of another member.
-	if err := s.saveWitness(); err != nil {
-		return err
-	}
-	encoded := snap.encode()
-	if err := s.writeSnapshot(snap, encoded); err != nil {
-		return err
-	}
+// goOnFrom takes a durable snapshot of an applied index, and lets go of the entries before it.
+func (s *storage) goOnFrom(snap snapshot, encoded []byte) error {
 	s.snapIndex, s.snapTerm, s.snapBytes, s.snapMembers = snap.index, snap.term, encoded, snap.membership
 	keep := s.first
 	if snap.index > entriesKept {
@@ -245,13 +239,16 @@ func (s *storage) trim(keep uint64) error {
 
 func (s *storage) writeSnapshot(snap snapshot, encoded []byte) error {
 	err := writeSnapshot(s.fsys, s.dir, snap, encoded)
-	// The reserve is for entries first: it is not given away for a snapshot that
-	// does not fit even so.
-	fits := s.reserve.room() >= int64(len(encoded))
-	if errors.Is(err, vfs.ErrNoSpace) && fits && s.reserve.release() == nil {
+	if s.makeRoom(err, len(encoded)) {
 		err = writeSnapshot(s.fsys, s.dir, snap, encoded)
 	}
 	return err
+}
+
+// makeRoom releases the reserve for a snapshot that has failed for want of space, and reports whether it did. The reserve is for
+// entries first: it is not given away for a snapshot that does not fit even so.
+func (s *storage) makeRoom(failure error, size int) bool {
+	return errors.Is(failure, vfs.ErrNoSpace) && s.reserve.room() >= int64(size) && s.reserve.release() == nil
 }
 
 // install takes a snapshot of another member in the place of everything here. The

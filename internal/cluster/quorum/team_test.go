@@ -185,8 +185,14 @@ func (m *mate) carry(x Message) {
 	if arrived {
 		wait := m.team.delay(m.id, x.To)
 		m.clock.AfterFunc(wait, func() {
-			if to.alive.Load() {
-				if err := to.Receive(x.Bytes); err != nil {
+			if !to.alive.Load() {
+				return
+			}
+			for piece := range x.Pieces() {
+				if len(piece) > pieceBytes+1<<10 && x.Snapshot {
+					m.team.t.Errorf("a snapshot of %d bytes in one message", len(piece))
+				}
+				if err := to.Receive(piece); err != nil {
 					m.team.t.Error(err)
 				}
 			}
@@ -213,13 +219,14 @@ func (m *mate) Submit(ctx context.Context, leader kafka.BrokerID, command []byte
 }
 
 // Pull implements Puller.
-func (m *mate) Pull(ctx context.Context, node kafka.BrokerID, from kafka.Offset) (Pulled, error) {
+func (m *mate) Pull(ctx context.Context, node kafka.BrokerID, from kafka.Offset, at int) (Pulled, error) {
 	m.clock.Sleep(m.team.delay(m.id, node))
 	to := m.team.reach(m.id, node)
 	if to == nil {
 		return Pulled{}, ErrNotSent
 	}
-	return to.Quorum.Pull(ctx, from, PullBytesMax)
+	p, err := to.Quorum.Pull(ctx, from, PullBytesMax)
+	return p.Piece(at), err
 }
 
 // ask submits with a time limit.

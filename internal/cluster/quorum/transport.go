@@ -7,6 +7,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -16,9 +17,10 @@ type Message struct {
 	To    kafka.BrokerID
 	Bytes []byte
 	// Snapshot: the message is large, and the member gets nothing else until
-	// ReportSnapshot tells how it went. Whoever drops it says so too.
+	// ReportSnapshot tells how it went. Whoever drops it says so too. It is carried as its Pieces.
 	Snapshot bool
 	raftID   uint64 // of To
+	data     []byte // of a snapshot that goes in pieces, and is not in Bytes; it never changes
 }
 
 // Transport carries messages to other members. Send never waits; it may drop.
@@ -34,18 +36,22 @@ func (NoTransport) Send([]Message) {}
 
 // outgoing encodes messages. Those to members that are not known any more are
 // dropped, as a network would.
-func (m membership) outgoing(messages []*pb.Message) ([]Message, error) {
+func (m membership) outgoing(messages []*pb.Message, level meta.FeatureLevel) ([]Message, error) {
 	var out []Message
 	for _, x := range messages {
 		to := m.node(x.GetTo())
 		if to == kafka.NoBroker {
 			continue
 		}
+		var data []byte
+		if s := x.GetSnapshot(); len(s.GetData()) > pieceBytes && level >= meta.LevelScale {
+			data, x.Snapshot = s.GetData(), &pb.Snapshot{Metadata: s.GetMetadata()}
+		}
 		b, err := proto.Marshal(x)
 		if err != nil {
 			return nil, fmt.Errorf("encode raft message: %w", err)
 		}
-		out = append(out, Message{To: to, Bytes: b, Snapshot: x.GetType() == pb.MsgSnap, raftID: x.GetTo()})
+		out = append(out, Message{To: to, Bytes: b, Snapshot: x.GetType() == pb.MsgSnap, raftID: x.GetTo(), data: data})
 	}
 	return out, nil
 }

@@ -13,7 +13,9 @@ type PullMetadataRequest struct {
 	BrokerID      int32 // default -1
 	MaxBytes      int32
 	MaxWaitMillis int32
+	SnapshotAt    int32 // tag 1
 	DirectoryID   [16]byte
+	TakesPieces   bool // tag 0
 }
 
 // NewPullMetadataRequest returns the defaults.
@@ -55,8 +57,23 @@ func (v *PullMetadataRequest) decode(r *bin.Reader, version int16, flex bool) {
 	v.From = r.Int64()
 	v.MaxBytes = r.Int32()
 	v.MaxWaitMillis = r.Int32()
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 0:
+			v.TakesPieces = r.Bool()
+			r.CloseTag(rest)
+		case 1:
+			v.SnapshotAt = r.Int32()
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -66,8 +83,30 @@ func (v *PullMetadataRequest) append(dst []byte, version int16, flex bool) []byt
 	dst = bin.AppendInt64(dst, v.From)
 	dst = bin.AppendInt32(dst, v.MaxBytes)
 	dst = bin.AppendInt32(dst, v.MaxWaitMillis)
-	if flex {
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasTakesPieces := v.TakesPieces
+	if hasTakesPieces {
+		n++
+	}
+	hasSnapshotAt := v.SnapshotAt != 0
+	if hasSnapshotAt {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasTakesPieces {
 		dst = append(dst, 0)
+		mark := len(dst)
+		dst = bin.AppendBool(dst, v.TakesPieces)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasSnapshotAt {
+		dst = append(dst, 1)
+		mark := len(dst)
+		dst = bin.AppendInt32(dst, v.SnapshotAt)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }
@@ -80,6 +119,8 @@ type PullMetadataResponse struct {
 	Snapshot     []byte  // nil is null
 	Entries      []byte  // nil is null
 	LeaderID     int32   // default -1
+	SnapshotSize int32   // tag 0
+	SnapshotSum  int32   // tag 1
 	ErrorCode    int16
 }
 
@@ -124,8 +165,23 @@ func (v *PullMetadataResponse) decode(r *bin.Reader, version int16, flex bool) {
 	v.Start = r.Int64()
 	v.Snapshot = r.NullableBytes(flex)
 	v.Entries = r.NullableBytes(flex)
-	if flex {
-		r.SkipTags()
+	if !flex {
+		return
+	}
+	last := int64(-1)
+	for n := r.TagCount(); n > 0 && r.OK(); n-- {
+		tag, rest := r.OpenTag(last)
+		last = tag
+		switch tag {
+		case 0:
+			v.SnapshotSize = r.Int32()
+			r.CloseTag(rest)
+		case 1:
+			v.SnapshotSum = r.Int32()
+			r.CloseTag(rest)
+		default:
+			r.SkipTag(rest)
+		}
 	}
 }
 
@@ -137,8 +193,30 @@ func (v *PullMetadataResponse) append(dst []byte, version int16, flex bool) []by
 	dst = bin.AppendInt64(dst, v.Start)
 	dst = bin.AppendNullableBytes(dst, v.Snapshot, flex)
 	dst = bin.AppendNullableBytes(dst, v.Entries, flex)
-	if flex {
+	if !flex {
+		return dst
+	}
+	var n uint32
+	hasSnapshotSize := v.SnapshotSize != 0
+	if hasSnapshotSize {
+		n++
+	}
+	hasSnapshotSum := v.SnapshotSum != 0
+	if hasSnapshotSum {
+		n++
+	}
+	dst = bin.AppendUvarint(dst, n)
+	if hasSnapshotSize {
 		dst = append(dst, 0)
+		mark := len(dst)
+		dst = bin.AppendInt32(dst, v.SnapshotSize)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasSnapshotSum {
+		dst = append(dst, 1)
+		mark := len(dst)
+		dst = bin.AppendInt32(dst, v.SnapshotSum)
+		dst = bin.CloseTag(dst, mark)
 	}
 	return dst
 }

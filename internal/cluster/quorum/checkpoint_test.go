@@ -1,0 +1,150 @@
+package quorum
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+)
+
+// slowSnapshots makes the sync of a snapshot take a minute, and has the member begin one.
+func (m *mate) slowSnapshots() {
+	m.ground.Disk.SetLatency(m.clock, func(op vfs.Op, name string, _ int) time.Duration {
+		if op == vfs.OpSync && strings.Contains(name, snapshotSuffix) {
+			return time.Minute
+		}
+		return 0
+	})
+	must(m.team.t, m.call(m.team.t.Context(), func(c *core) { c.remember = true }))
+}
+
+// TestCheckpoint_IsWrittenBesideTheLoop: commands are decided meanwhile, and a power cut at any time loses none of them.
+func TestCheckpoint_IsWrittenBesideTheLoop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newTeam(t, 1).open(1, func(o *Options) { o.DirectoryID = testDirectory })
+		m.must(register(1))
+		for n := range entriesKept + 10 {
+			m.must(create(fmt.Sprint("t", n), 1))
+		}
+		at := m.Image().Offset()
+		m.slowSnapshots()
+		for n := range 10 {
+			m.must(create(fmt.Sprint("meanwhile", n), 1))
+			if isDone := m.Describe().Snapshot == at; isDone != (n > 6) {
+				t.Fatalf("after %d s the snapshot is at %d, and was begun at %d", 9*n, m.Describe().Snapshot, at)
+			}
+			after := env.NewTest(2)
+			after.Disk = m.ground.Disk.CrashClone(vfs.CrashOptions{Kind: vfs.CrashDrop})
+			after.FS = after.Disk
+			after.Disk.SetLatency(after.Clock, nil)
+			r, err := openRig(t, after)
+			must(t, err)
+			if got, want := r.image.TopicCount(), m.Image().TopicCount(); got != want {
+				t.Fatalf("%d of %d topics after a power cut", got, want)
+			}
+			must(t, r.close(false))
+			m.clock.Sleep(9 * time.Second)
+		}
+	})
+}
+
+// TestCheckpoint_EndsBeforeAnotherSnapshotIsTaken: a voter that is writing its own gets a newer one from its leader.
+func TestCheckpoint_EndsBeforeAnotherSnapshotIsTaken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newTeam(t, 1)
+		w.found(1, 2, 3)
+		leader := w.leader(time.Minute)
+		leader.must(register(1))
+		w.agree(1, 2, 3)
+		slow := w.seats[leader.id%3+1]
+		w.isolate(slow.id)
+		slow.slowSnapshots()
+		leader.outrun()
+		w.heal()
+		slow.clock.Sleep(3 * time.Minute)
+		w.agree(1, 2, 3)
+		if got, want := slow.Describe().Snapshot, leader.Describe().Snapshot; got != want || slow.Err() != nil {
+			t.Errorf("its snapshot is at %d, and the leader's at %d: %v", got, want, slow.Err())
+		}
+	})
+}
+
+// outrun leaves only a snapshot for members that are away.
+func (m *mate) outrun(last ...controller.Command) {
+	t := m.team.t
+	for range entriesKept + 10 {
+		m.must(controller.AllocateProducerIDs{Broker: 1, Epoch: m.Image().Broker(1).Epoch})
+	}
+	for _, command := range last {
+		m.must(command)
+	}
+	must(t, m.call(t.Context(), func(c *core) { must(t, c.takeSnapshot()) }))
+}
+
+// TestLoop_SlowDecisionsDeposeNobody: together they take longer than the voters wait for a heartbeat.
+func TestLoop_SlowDecisionsDeposeNobody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newTeam(t, 1)
+		slowly := func(i *meta.Image, in controller.Inputs, c controller.Command) ([]meta.Record, controller.Reply, error) {
+			if _, is := c.(controller.CreateTopics); is {
+				<-time.After(200 * time.Millisecond)
+			}
+			return controller.Decide(i, in, c)
+		}
+		for id := range kafka.BrokerID(3) {
+			w.open(id+1, func(o *Options) { o.Voters, o.decide = w.voters(1, 2, 3), slowly })
+		}
+		leader := w.leader(time.Minute)
+		leader.must(register(1))
+		term := leader.Describe().Term
+		var all sync.WaitGroup
+		for n := range 34 {
+			all.Go(func() {
+				if _, err := leader.ask(time.Minute, create(fmt.Sprint("t", n), 1)); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		all.Wait()
+		if now := leader.Describe().Term; now != term {
+			t.Errorf("the term has gone from %d to %d", term, now)
+		}
+	})
+}
+
+// TestFollowUp_IsFinishedByTheNextLeader: the one that has begun to change the default min ISR dies.
+func TestFollowUp_IsFinishedByTheNextLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newTeam(t, 1)
+		w.found(1, 2, 3)
+		leader := w.leader(time.Minute)
+		leader.must(register(1))
+		second := register(1)
+		second.ID, second.Directories = 2, []kafka.DirectoryID{{2}}
+		leader.must(second)
+		for n := range 3 {
+			wide := create(fmt.Sprint("t", n), controller.MinISRStep*3/4)
+			wide.Topics[0].ReplicationFactor = 2
+			leader.must(wide)
+		}
+		leader.must(controller.AlterConfigs{Resources: []controller.ResourceChange{{Resource: meta.ClusterResource(),
+			Changes: []controller.ConfigChange{{Key: meta.MinISRKey, Op: controller.ConfigSet, Value: new("1")}}}}})
+		isDone := func(m *mate) bool {
+			last := m.Image().TopicByName("t2").Partitions
+			return last[len(last)-1].MinISR == 1
+		}
+		if isDone(leader) {
+			t.Fatal("one entry has changed all partitions")
+		}
+		w.kill(leader.id)
+		w.until(time.Minute, "partitions lack the new min ISR", isDone, 1, 2, 3)
+	})
+}
