@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/peer"
+	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/platform/env"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -37,6 +38,8 @@ type node struct {
 	trusted bool
 	server  *server.Server
 	peers   *peer.Peers
+	// snapshot answers every pull.
+	snapshot []byte
 
 	mu      sync.Mutex
 	lost    []peer.Loss
@@ -116,6 +119,9 @@ func (n *node) listen() {
 				n.raft = append(n.raft, fmt.Sprintf("%d:%s", from.Broker, m))
 				n.mu.Unlock()
 				return nil
+			},
+			Pull: func(context.Context, kafka.Offset, int) (quorum.Pulled, error) {
+				return quorum.Pulled{Snapshot: n.snapshot}, nil
 			},
 			Submit: func(ctx context.Context, command []byte) ([]byte, error) {
 				n.mu.Lock()

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"strings"
 	"slices"
+	"strings"
 	"testing"
 
 	"holdfast/internal/cluster/controller"
