@@ -39,8 +39,8 @@ func (d *decision) followMinISR(b *config.Broker, decided kafka.BrokerID) {
 			continue
 		}
 		if left == 0 {
-			d.unfinished = fmt.Sprintf("%d partitions have the new %s, and the others follow within seconds: "+
-				"`holdfast topic describe` shows the value in force", MinISRStep, minISRKey)
+			d.unfinished = fmt.Sprintf("%d partitions have the new %s, and the others follow in steps of as many, several times a second",
+				MinISRStep, minISRKey)
 			return
 		}
 		left--

@@ -246,7 +246,7 @@ func (x *transition) settleDirectories() {
 
 // emit emits the fields that differ.
 func (x *transition) emit() {
-	c := changeOf(x.old)
+	c := *changeOf(x.old)
 	set := func(differs bool, field meta.PartitionFields, copied func()) {
 		if differs {
 			c.Fields |= field
@@ -268,7 +268,7 @@ func (x *transition) emit() {
 	set(old.Forced != next.Forced, meta.SetForced, func() { c.Forced = next.Forced })
 	set(old.Move != next.Move || old.Narrowed != next.Narrowed, meta.SetMove, func() { c.Move, c.Narrowed = next.Move, next.Narrowed })
 	if c.Fields != 0 {
-		x.d.emit(c)
+		x.d.emit(new(c)) // a partition that stays as it is costs no memory
 	}
 }
 

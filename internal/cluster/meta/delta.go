@@ -124,7 +124,7 @@ func (d *Delta) addTopic(from, to *Topic) {
 	}
 	for index := range max(partitionsOf(from), partitionsOf(to)) {
 		tp := kafka.TopicIDPartition{TopicID: one.ID, Partition: kafka.PartitionIndex(index)}
-		x, y := d.from.partition(tp), d.to.partition(tp)
+		x, y := recordOf(from, tp.Partition), recordOf(to, tp.Partition)
 		if x != y && (x == nil || y == nil || x.PartitionEpoch != y.PartitionEpoch) {
 			d.partitions = append(d.partitions, tp)
 			count++

@@ -184,33 +184,35 @@ func (c *paperCluster) evenOut() {
 	}
 }
 
-// archive gives every partition its next manifest.
-func (c *paperCluster) archive() {
+// offers claim an archive if there is none, and are the commands that give every partition its next manifest.
+func (c *paperCluster) offers() (commands []controller.OfferManifests) {
 	if c.image().Archive() == nil {
 		c.must("claim", controller.TakeArchive{Claim: controller.Claim{Archive: "paper", Generation: 1}})
 	}
 	image := c.image()
-	batches := make([][]meta.Manifest, paperBrokers)
-	offer := func(leader int) {
-		c.must("manifests", controller.OfferManifests{Claim: controller.ClaimOf(image.Archive()), Manifests: batches[leader]})
-		batches[leader] = nil
-	}
+	manifests := make([][]meta.Manifest, paperBrokers)
 	for t := range image.EachTopic() {
 		for _, p := range t.Partitions {
 			id := kafka.TopicIDPartition{TopicID: t.ID, Partition: p.Index}
 			version := image.Archive().NextVersion(image.Manifest(id))
-			batches[p.Leader] = append(batches[p.Leader], meta.Manifest{ID: id, Version: version, Random: 1 << 47, Size: 900, Sum: 1 << 31,
+			manifests[p.Leader] = append(manifests[p.Leader], meta.Manifest{ID: id, Version: version, Random: 1 << 47, Size: 900, Sum: 1 << 31,
 				State: meta.Following, End: 1 << 30, Bytes: 1 << 36, Epoch: p.LeaderEpoch, Whole: version, WholeAt: 1 << 40})
-			if len(batches[p.Leader]) == paperBatch {
-				offer(int(p.Leader))
-			}
 		}
 	}
-	for leader := range batches {
-		offer(leader)
+	for _, ofLeader := range manifests {
+		for batch := range slices.Chunk(ofLeader, paperBatch) {
+			commands = append(commands, controller.OfferManifests{Claim: controller.ClaimOf(image.Archive()), Manifests: batch})
+		}
 	}
-	if last := image.Topics()[image.TopicCount()-1]; c.image().Manifest(kafka.TopicIDPartition{TopicID: last.ID}) == nil {
-		c.t.Fatal("the manifests were not accepted")
+	return commands
+}
+
+func (c *paperCluster) archive() {
+	for _, command := range c.offers() {
+		c.must("manifests", command)
+		if id := command.Manifests[0].ID; c.image().Manifest(id) == nil {
+			c.t.Fatalf("the manifest of %v was not accepted", id)
+		}
 	}
 }
 

@@ -86,9 +86,19 @@ func BenchmarkMetadata_Apply(b *testing.B) {
 		b.Run(fmt.Sprint("topics of ", width), func(b *testing.B) {
 			bare := newBareController(b)
 			c := newPaperCluster(b, bare, width)
-			c.archive()
-			clear(c.times)
-			c.archive()
+			var manifests []meta.Record
+			for _, command := range c.offers() {
+				for n := range command.Manifests {
+					manifests = append(manifests, &command.Manifests[n])
+				}
+			}
+			var err error
+			if bare.now, _, err = bare.now.Apply(bare.now.Offset()+1, manifests); err != nil {
+				b.Fatal(err)
+			}
+			for _, command := range c.offers()[:9] {
+				c.must("manifests", command)
+			}
 			c.loseRack()
 			c.startRack()
 			commands := c.rejoins()
