@@ -60,6 +60,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"FenceBroker":         decodeBody[FenceBroker],
 	"FinalizeLevel":       decodeBody[FinalizeLevel],
 	"FollowSource":        decodeBody[FollowSource],
+	"FollowUp":            decodeBody[FollowUp],
 	"ForceRecovery":       decodeBody[ForceRecovery],
 	"GiveUpArchive":       decodeBody[GiveUpArchive],
 	"GiveUpRecords":       decodeBody[GiveUpRecords],

@@ -13,7 +13,7 @@ import (
 const MinISRStep = 10_000
 
 // FollowUp is the next step of a change that is too large for one entry: that of the default min ISR. Whoever decides gives it
-// after changes of the image, until it makes no records. It never leaves the controller, and needs no state but the image.
+// after changes of the image, until it makes no records. It needs no state but the image.
 type FollowUp struct{}
 
 func (FollowUp) decide(d *decision) (Reply, error) {

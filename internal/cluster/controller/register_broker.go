@@ -199,7 +199,9 @@ func (d *decision) restartPartitions(b *meta.Broker, how stop) {
 		x.restart(b, how, err != nil || settings.Durability == config.DurabilityPageCache)
 		x.settle()
 	}
-	d.followMinISR(d.settings(), b.ID)
+	if d.image.PartitionCount() > d.image.ShareOf(b.ID).Replicas {
+		d.followMinISR(d.settings(), b.ID)
+	}
 }
 
 // restart is what the new incarnation means for its replica. A replica in another
