@@ -16,14 +16,14 @@ import (
 )
 
 // slowSnapshots makes the sync of a snapshot take a minute, and has the member begin one.
-func (m *mate) slowSnapshots() {
+func (m *mate) slowSnapshots(begin func(*core)) {
 	m.ground.Disk.SetLatency(m.clock, func(op vfs.Op, name string, _ int) time.Duration {
 		if op == vfs.OpSync && strings.Contains(name, snapshotSuffix) {
 			return time.Minute
 		}
 		return 0
 	})
-	must(m.team.t, m.call(m.team.t.Context(), func(c *core) { c.remember = true }))
+	must(m.team.t, m.call(m.team.t.Context(), begin))
 }
 
 // TestCheckpoint_IsWrittenBesideTheLoop: commands are decided meanwhile, and a power cut at any time loses none of them.
@@ -35,7 +35,7 @@ func TestCheckpoint_IsWrittenBesideTheLoop(t *testing.T) {
 			m.must(create(fmt.Sprint("t", n), 1))
 		}
 		at := m.Image().Offset()
-		m.slowSnapshots()
+		m.slowSnapshots(func(c *core) { c.remember = true })
 		for n := range 10 {
 			m.must(create(fmt.Sprint("meanwhile", n), 1))
 			if isDone := m.Describe().Snapshot == at; isDone != (n > 6) {
@@ -66,7 +66,7 @@ func TestCheckpoint_EndsBeforeAnotherSnapshotIsTaken(t *testing.T) {
 		w.agree(1, 2, 3)
 		slow := w.seats[leader.id%3+1]
 		w.isolate(slow.id)
-		slow.slowSnapshots()
+		slow.slowSnapshots(func(c *core) { c.remember = true })
 		leader.outrun()
 		w.heal()
 		slow.clock.Sleep(3 * time.Minute)
@@ -74,6 +74,24 @@ func TestCheckpoint_EndsBeforeAnotherSnapshotIsTaken(t *testing.T) {
 		if got, want := slow.Describe().Snapshot, leader.Describe().Snapshot; got != want || slow.Err() != nil {
 			t.Errorf("its snapshot is at %d, and the leader's at %d: %v", got, want, slow.Err())
 		}
+	})
+}
+
+// TestCheckpoint_KeepsNoVoterWaiting: a busy leader may be writing one all the time.
+func TestCheckpoint_KeepsNoVoterWaiting(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newTeam(t, 1)
+		w.found(1, 2, 3)
+		leader := w.leader(time.Minute)
+		leader.must(register(1))
+		w.agree(1, 2, 3)
+		away := leader.id%3 + 1
+		w.kill(away)
+		leader.outrun()
+		leader.must(create("later", 1))
+		leader.slowSnapshots(func(c *core) { must(t, c.beginSnapshot()) })
+		w.open(away, func(o *Options) { o.Puller = nil })
+		w.until(30*time.Second, "the voter is behind", func(m *mate) bool { return m.Image().TopicCount() == 1 }, away)
 	})
 }
 

@@ -94,9 +94,9 @@ func (s *storage) LastIndex() (uint64, error) { return s.last(), nil }
 // FirstIndex implements raft.Storage.
 func (s *storage) FirstIndex() (uint64, error) { return s.first, nil }
 
-// Snapshot implements raft.Storage. While the next one is written, this one may lack the member that it is for.
+// Snapshot implements raft.Storage. After a change of members it waits for the next one, which has the newcomers.
 func (s *storage) Snapshot() (*pb.Snapshot, error) {
-	if s.checkpoint != nil {
+	if s.checkpoint != nil && s.checkpoint.remember {
 		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
 	return &pb.Snapshot{Data: s.snapBytes, Metadata: &pb.SnapshotMetadata{

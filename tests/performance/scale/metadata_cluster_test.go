@@ -195,8 +195,8 @@ func (c *paperCluster) offers() (commands []controller.OfferManifests) {
 		for _, p := range t.Partitions {
 			id := kafka.TopicIDPartition{TopicID: t.ID, Partition: p.Index}
 			version := image.Archive().NextVersion(image.Manifest(id))
-			manifests[p.Leader] = append(manifests[p.Leader], meta.Manifest{ID: id, Version: version, Random: 1 << 47, Size: 900, Sum: 1 << 31,
-				State: meta.Following, End: 1 << 30, Bytes: 1 << 36, Epoch: p.LeaderEpoch, Whole: version, WholeAt: 1 << 40})
+			manifests[p.Leader] = append(manifests[p.Leader], meta.Manifest{ID: id, Version: version, Random: 1 << 47, Size: 900,
+				Sum: 1 << 31, State: meta.Following, End: 1 << 30, Bytes: 1 << 36, Epoch: p.LeaderEpoch, Whole: version, WholeAt: 1 << 40})
 		}
 	}
 	for _, ofLeader := range manifests {

@@ -51,7 +51,8 @@ func (w *paperQuorum) open(n int) {
 	settings := config.Default()
 	settings.Role = kafka.RoleController // a broker would take its own limit of open files for that of all
 	q, err := quorum.Open(quorum.Options{Env: env.NewReal(), Dir: w.dirs[n], Self: w.voters[n].Node, DirectoryID: w.voters[n].Directory,
-		ClusterID: kafka.ClusterID{1}, Voters: w.voters, Transport: paperTransport{w, n}, Config: settings, Log: slog.New(slog.DiscardHandler)})
+		ClusterID: kafka.ClusterID{1}, Voters: w.voters, Transport: paperTransport{w, n}, Config: settings,
+		Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		w.t.Fatal(err)
 	}
