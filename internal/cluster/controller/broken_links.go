@@ -110,12 +110,17 @@ func Stranded(image *meta.Image) map[kafka.BrokerID][]Leadership {
 		return nil
 	}
 	d, all := &decision{image: image}, map[kafka.BrokerID][]Leadership{}
-	d.everyPartition(func(t *meta.Topic, p meta.Partition) {
-		if d.transition(t, p).successor() != kafka.NoBroker {
-			id := kafka.TopicIDPartition{TopicID: t.ID, Partition: p.Index}
-			all[p.Leader] = append(all[p.Leader], Leadership{ID: id, Epoch: p.LeaderEpoch})
+	for _, b := range image.Hosts() {
+		if len(image.BrokenLinks().Of(b.ID)) == 0 && !image.IsDemoted(b.ID) {
+			continue
 		}
-	})
+		for t, p := range image.Hosted(b.ID) {
+			if p.Leader == b.ID && d.transition(t, p).successor() != kafka.NoBroker {
+				id := kafka.TopicIDPartition{TopicID: t.ID, Partition: p.Index}
+				all[p.Leader] = append(all[p.Leader], Leadership{ID: id, Epoch: p.LeaderEpoch})
+			}
+		}
+	}
 	return all
 }
 

@@ -13,14 +13,14 @@ func (c ElectLeaders) decide(d *decision) (Reply, error) {
 	}
 	var reply Reply
 	if c.Partitions == nil {
-		d.everyPartition(func(t *meta.Topic, p meta.Partition) {
+		for t, p := range d.image.Unsettled() { // the others need none
 			if t.Deleted != nil {
-				return
+				continue
 			}
 			if err := d.electLeader(t, p, c.Kind); err == nil || err.Code != kafka.ErrElectionNotNeeded {
 				reply.Partitions = append(reply.Partitions, resultOf(t, p, err))
 			}
-		})
+		}
 		return reply, nil
 	}
 	seen := map[kafka.TopicPartition]bool{}
@@ -42,6 +42,8 @@ func (d *decision) electLeader(t *meta.Topic, p meta.Partition, kind ElectionKin
 	case kind == ElectUnclean:
 		return refuse(kafka.ErrEligibleLeadersNotAvailable,
 			"no replica with every acknowledged record is running: bring back one of %v, or force a recovery", inSyncOrELR(p))
+	case len(d.records) >= BrokerReplicasMax: // as many as one entry takes
+		return refuse(kafka.ErrPreferredLeaderNotAvailable, "one request moves at most %d leaders: ask again", BrokerReplicasMax)
 	case d.image.IsDemoted(preferred):
 		return refuse(kafka.ErrPreferredLeaderNotAvailable,
 			"the preferred leader, broker %[1]d, is demoted: `holdfast cluster promote %[1]d` ends that", preferred)
@@ -102,21 +104,31 @@ func (c BalanceLeaders) decide(d *decision) (Reply, error) {
 
 func (c RelieveLeaders) decide(d *decision) (Reply, error) {
 	var reply Reply
-	d.everyPartition(func(t *meta.Topic, p meta.Partition) {
+	for _, b := range d.image.Hosts() {
 		// One that is demoted for its links is asked first, see MoveLeaders.
-		demoted := d.image.IsDemoted(p.Leader) && d.image.Demoted().Rank != meta.DemotedAsCutOff
-		if !slices.Contains(c.Full, p.Leader) && !demoted {
-			return
+		demoted := d.image.IsDemoted(b.ID) && d.image.Demoted().Rank != meta.DemotedAsCutOff
+		if slices.Contains(c.Full, b.ID) || demoted {
+			reply.Partitions = append(reply.Partitions, c.relieve(d, b.ID)...)
+		}
+	}
+	return reply, nil
+}
+
+// relieve leaves to the next command what does not fit into the entry.
+func (c RelieveLeaders) relieve(d *decision, leader kafka.BrokerID) (moved []PartitionResult) {
+	for t, p := range d.image.Hosted(leader) {
+		if p.Leader != leader || len(d.records) >= BrokerReplicasMax {
+			continue
 		}
 		x := d.transition(t, p)
 		next := x.firstLive(func(id kafka.BrokerID) bool { return p.InSync(id) && !slices.Contains(c.Full, id) && !x.isCutOff(id) })
 		if next != kafka.NoBroker && next != p.Leader {
 			x.lead(next)
 			x.settle()
-			reply.Partitions = append(reply.Partitions, resultOf(t, p, nil))
+			moved = append(moved, resultOf(t, p, nil))
 		}
-	})
-	return reply, nil
+	}
+	return moved
 }
 
 func movesMax(asked int) int {
@@ -124,16 +136,6 @@ func movesMax(asked int) int {
 		return MovesDefault
 	}
 	return asked
-}
-
-// everyPartition calls do for every partition, in the order of topic names and
-// indexes.
-func (d *decision) everyPartition(do func(*meta.Topic, meta.Partition)) {
-	for t := range d.image.EachTopic() {
-		for _, p := range t.Partitions {
-			do(t, p)
-		}
-	}
 }
 
 // named finds the partition of a command. Without a topic, the result says why.

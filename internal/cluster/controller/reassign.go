@@ -34,11 +34,11 @@ func (c AlterReassignments) decide(d *decision) (Reply, error) {
 func (c CancelReassignments) decide(d *decision) (Reply, error) {
 	var reply Reply
 	if c.Partitions == nil {
-		d.everyPartition(func(t *meta.Topic, p meta.Partition) {
+		for t, p := range d.image.Reshaping() {
 			if p.IsReassigning() && t.Deleted == nil {
 				reply.Partitions = append(reply.Partitions, resultOf(t, p, d.cancelReassignment(t, p)))
 			}
-		})
+		}
 		return reply, nil
 	}
 	seen := map[kafka.TopicPartition]bool{}

@@ -14,7 +14,7 @@ func canRegrow(image *meta.Image) bool {
 			live++
 		}
 	}
-	for _, p := range image.Unsettled() {
+	for _, p := range image.Reshaping() {
 		if p.Regrow > 0 && p.Leader != kafka.NoBroker && !p.IsReassigning() && len(p.Replicas) < min(p.Regrow, live) {
 			return true
 		}

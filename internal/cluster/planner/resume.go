@@ -37,7 +37,7 @@ func (p *Plan) Resume(in Input) *Plan {
 }
 
 func countMoving(image *meta.Image) (n int) {
-	for _, p := range image.Unsettled() {
+	for _, p := range image.Reshaping() {
 		if p.IsReassigning() {
 			n++
 		}

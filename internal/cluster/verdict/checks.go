@@ -16,7 +16,7 @@ import (
 func FewerCopies(image *meta.Image) Check {
 	c := Check{Name: "copies", OK: true}
 	short := 0
-	for _, p := range image.Unsettled() {
+	for _, p := range image.Reshaping() {
 		if p.Regrow > len(p.Replicas)-len(p.Adding) {
 			short++
 		}
