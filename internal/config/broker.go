@@ -74,6 +74,7 @@ type Limits struct {
 	ConnectionIdle      time.Duration
 	FetchBytesMax       int
 	FetchSessions       int
+	MetricsPartitions   int           // replicas up to which each has its own series; 0: any number
 	ControlledStopLimit time.Duration // how long a stop waits for requests under way
 }
 
@@ -305,6 +306,7 @@ func (b *Broker) fill(v map[string]Value) {
 		ConnectionIdle:      connectionIdle(v["connections.max.idle.ms"].Int),
 		FetchBytesMax:       int(v["fetch.max.bytes"].Int),
 		FetchSessions:       int(v["max.incremental.fetch.session.cache.slots"].Int),
+		MetricsPartitions:   int(v["admin.metrics.partitions.max"].Int),
 		ControlledStopLimit: millis(v["controlled.shutdown.max.wait.ms"].Int),
 	}
 	b.TopicDefaults = TopicDefaults{

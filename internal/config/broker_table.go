@@ -85,6 +85,9 @@ var brokerTable = []Key{
 			"and the names in advertised.listeners and admin.listen always work."},
 	{Name: "admin.console.path", Type: String, Rule: consolePathRule, Importance: Low,
 		Doc: "The path under which a proxy serves the console, such as /holdfast. The proxy may strip it or pass it on."},
+	{Name: "admin.metrics.partitions.max", Type: Int, Default: "0", Rule: atLeast(0), Importance: Low,
+		Doc: "A broker with more replicas than this reports sums by topic in its metrics, and single partitions only where " +
+			"something is wrong. 0 means no limit."},
 	{Name: "admin.profiles", Type: String, Default: "loopback", Rule: oneOf("loopback", "all", "off"), Importance: Low,
 		Doc: "Who may read the profiles under /debug/pprof/ of admin.listen: programs on this machine, everybody or nobody."},
 	{Name: "num.partitions", Type: Int, Default: "1", Rule: between(1, PartitionsMax), Importance: Medium, Dynamic: true,

@@ -95,6 +95,7 @@ type Node struct {
 	cleaner    *cleaner.Cleaner
 	time       *walltime.Clock
 	runs       *runNotes
+	assessed   assessed
 	readers    *readers.Asker
 	dispatcher *dispatch.Dispatcher
 	notices    *notice.Courier

@@ -73,7 +73,9 @@ func (n *Node) view() admin.View {
 		return v
 	}
 	image := n.quorum.Image()
-	for _, p := range served(n.broker.Partitions()) {
+	replicas := served(n.broker.Partitions())
+	v.Partitions, v.PartitionSeriesMax = make([]admin.Partition, 0, len(replicas)), n.o.Config.MetricsPartitions
+	for _, p := range replicas {
 		t := image.Served().TopicByID(p.ID().TopicID)
 		if t == nil || int(p.ID().Partition) >= len(t.Partitions) {
 			continue

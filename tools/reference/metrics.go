@@ -79,7 +79,7 @@ func oneOfEverything() admin.View {
 			Names: map[kafka.TopicID]string{{}: "orders"},
 			Work:  mirrorcall.Work{Partitions: []mirrorcall.Progress{{Trouble: &source.Error{}}}}}},
 		Archive:      &archivecall.Outline{Archive: "0123456789abcdef", Reading: &archivecall.Reading{}},
-		Risks:        func() risk.Report { return risk.Report{} },
+		Risks:        func() risk.Tally { return risk.Tally{} },
 		Transactions: &verdict.Transactions{},
 		Losses:       func() admin.LossLedger { return admin.LossLedger{Entries: []admin.Incident{{Cause: "records-lost"}}} },
 	}

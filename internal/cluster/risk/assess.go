@@ -17,21 +17,40 @@ func Assess(c Cluster) Report {
 	r := Report{Findings: slices.Concat(a.ofAll, a.ofVoters), Unknown: slices.Concat(a.unknown, c.UnknownOfClients),
 		Assumed: a.assumed(), Topics: make([]TopicReport, len(c.Topics))}
 	r.Level = levelOf(r.Findings, r.Unknown)
-	r.Margin = Margin{ToLoss: math.MaxInt, ToStop: math.MaxInt}
-	doubtful := len(a.unknown) > 0
+	sum := newMargins()
 	for i := range c.Topics {
 		t, least := a.topic(&c.Topics[i])
 		t.Level = max(t.Level, levelOf(nil, r.Unknown))
 		r.Topics[i], r.Level = t, max(r.Level, t.Level)
-		r.ToLoss, r.ToStop = min(r.ToLoss, least.ToLoss), min(r.ToStop, least.ToStop)
-		doubtful = doubtful || len(t.Unknown) > 0
+		sum.add(least, len(t.Unknown) > 0)
 	}
-	if len(c.Topics) == 0 && a.majority != nil {
-		r.ToStop = a.majority.Count
-	}
-	r.Margin = r.settled(doubtful)
-	r.noTopic = len(c.Topics) == 0 && !doubtful
+	r.Margin = sum.of(a)
 	return r
+}
+
+// margins sums those of topics up to that of their cluster.
+type margins struct {
+	least    Margin
+	topics   int
+	doubtful bool
+}
+
+func newMargins() margins { return margins{least: Margin{ToLoss: math.MaxInt, ToStop: math.MaxInt}} }
+
+func (m *margins) add(least Margin, doubtful bool) {
+	m.least.ToLoss, m.least.ToStop = min(m.least.ToLoss, least.ToLoss), min(m.least.ToStop, least.ToStop)
+	m.topics++
+	m.doubtful = m.doubtful || doubtful
+}
+
+func (m *margins) of(a *assessment) Margin {
+	least, doubtful := m.least, m.doubtful || len(a.unknown) > 0
+	if m.topics == 0 && a.majority != nil {
+		least.ToStop = a.majority.Count
+	}
+	all := least.settled(doubtful)
+	all.noTopic = m.topics == 0 && !doubtful
+	return all
 }
 
 // settled takes back what a doubt could make smaller. The failure of one broker is known to be enough all the same.
@@ -185,12 +204,14 @@ func (a *assessment) judge(p Partition, how acking) *shape {
 // topic also returns its Margin before doubts count.
 func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
 	how, unknown := ackingOf(t)
-	r = TopicReport{Name: t.Name, Unknown: slices.Concat(t.Unknown, unknown), Loses: []Failure{}, Stops: []Failure{}}
+	r = TopicReport{Name: t.Name, Unknown: slices.Concat(t.Unknown, unknown)}
+	loses, stops := failures{list: []Failure{}}, failures{list: []Failure{}}
 	least = Margin{ToLoss: math.MaxInt, ToStop: math.MaxInt}
 	var found []flawed
 	for _, p := range t.Partitions {
 		s := a.shapeOf(p, how)
-		r.Loses, r.Stops = withFailures(r.Loses, s.loses, p.Index), withFailures(r.Stops, s.stops, p.Index)
+		loses.add(s.loses, p.Index)
+		stops.add(s.stops, p.Index)
 		least.ToLoss, least.ToStop = min(least.ToLoss, s.least.ToLoss), min(least.ToStop, s.least.ToStop)
 		found = withFlaws(found, s.flaws, p)
 		for _, text := range s.unknown {
@@ -199,6 +220,7 @@ func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
 			}
 		}
 	}
+	r.Loses, r.Stops = loses.list, stops.list
 	if len(t.Partitions) == 0 && len(r.Unknown) == 0 {
 		r.Unknown = []string{"its partitions are not known"}
 	}
@@ -239,16 +261,39 @@ func mildestFirst(f, g Failure) int {
 	return -1
 }
 
-// withFailures adds those of a partition to those of its topic.
-func withFailures(list, more []Failure, index kafka.PartitionIndex) []Failure {
+// failures are those of a topic, each once.
+type failures struct {
+	list  []Failure
+	index map[string]int // of those behind the first few, which are searched
+}
+
+const failuresSearched = 16
+
+// add takes those of a partition.
+func (all *failures) add(more []Failure, partition kafka.PartitionIndex) {
 	for _, f := range more {
-		at := slices.IndexFunc(list, f.equals)
-		if at < 0 {
-			at, list = len(list), append(list, f)
-		}
-		if known := list[at].Partitions; len(known) == 0 || known[len(known)-1] != index {
-			list[at].Partitions = append(known, index)
+		at := all.placeOf(f)
+		if known := all.list[at].Partitions; len(known) == 0 || known[len(known)-1] != partition {
+			all.list[at].Partitions = append(known, partition)
 		}
 	}
-	return list
+}
+
+// placeOf appends f unless it is there.
+func (all *failures) placeOf(f Failure) int {
+	if at := slices.IndexFunc(all.list[:min(len(all.list), failuresSearched)], f.equals); at >= 0 {
+		return at
+	}
+	if len(all.list) >= failuresSearched {
+		key := f.key()
+		if at, known := all.index[key]; known {
+			return at
+		}
+		if all.index == nil {
+			all.index = map[string]int{}
+		}
+		all.index[key] = len(all.list)
+	}
+	all.list = append(all.list, f)
+	return len(all.list) - 1
 }

@@ -1,6 +1,6 @@
 // Package risk says which failures would lose an acknowledged record or stop writes, why, and what fixes it.
 //
-// It is pure. holdfast doctor, the console and the metrics say the same because they all call Assess.
+// It is pure. holdfast doctor, the console and the metrics say the same because Assess and TallyOf judge by the same code.
 //
 // What it is not: it asks nobody, and it does not say what is wrong with a broker now; verdict does that.
 //
@@ -21,6 +21,7 @@
 //	image.go     the same from a broker's metadata
 //	report.go    what comes out
 //	assess.go    Assess
+//	tally.go     only the numbers of an assessment, for metrics
 //	failure.go   the failures that lose a record of one partition, or stop its writes
 //	chance.go    how likely three lost disks lose records
 //	place.go     hosts and racks, and which of them are one failure too many

@@ -1,8 +1,10 @@
 package risk
 
 import (
+	"encoding/binary"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"holdfast/internal/protocol/kafka"
 )
@@ -66,6 +68,16 @@ func (f Failure) happensTo(failing []kafka.BrokerID) bool {
 
 func (f Failure) equals(g Failure) bool {
 	return f.Kind == g.Kind && f.Count == g.Count && f.Later == g.Later && slices.Equal(f.Of, g.Of)
+}
+
+// key is the same for failures that are equal.
+func (f Failure) key() string {
+	key := strconv.AppendBool([]byte{byte(f.Kind)}, f.Later)
+	key = binary.AppendVarint(key, int64(f.Count))
+	for _, id := range f.Of {
+		key = binary.AppendVarint(key, int64(id))
+	}
+	return string(key)
 }
 
 // acking is what an acknowledgement of a topic waits for.

@@ -1,6 +1,7 @@
 package risk
 
 import (
+	"iter"
 	"slices"
 
 	"holdfast/internal/cluster/meta"
@@ -11,9 +12,9 @@ import (
 // settingKeys are the settings of a topic that failures depend on.
 var settingKeys = [...]string{"durability", "acks.policy", meta.MinISRKey}
 
-// FromImage is the cluster as a broker's metadata has it: without writers and groups, and without what other brokers
-// find in themselves. addressOf is where the broker reaches another.
-func FromImage(image *meta.Image, settings *config.Broker, voters []kafka.BrokerID, addressOf func(*meta.Broker) string) (c Cluster) {
+// MembersOf is the cluster as a broker's metadata has it, without its topics, and without what other brokers find in themselves.
+// addressOf is where the broker reaches another.
+func MembersOf(image *meta.Image, voters []kafka.BrokerID, addressOf func(*meta.Broker) string) (c Cluster) {
 	c.Broken = image.BrokenLinks()
 	for _, b := range image.Brokers() {
 		c.Members = append(c.Members, Member{ID: b.ID, Host: HostOf(addressOf(b)), Rack: b.Rack, OnlyController: !b.Role.HoldsPartitions(),
@@ -24,25 +25,34 @@ func FromImage(image *meta.Image, settings *config.Broker, voters []kafka.Broker
 			c.Members = append(c.Members, Member{ID: id, OnlyController: true, Votes: true, Down: true})
 		}
 	}
-	resolved := map[[len(settingKeys)]string]Topic{} // most topics agree in these few
-	c.Topics = make([]Topic, 0, image.TopicCount())
-	for _, t := range image.Served().Topics() {
-		var own [len(settingKeys)]string
-		for i, key := range settingKeys {
-			own[i] = t.Configs[key]
-		}
-		x, known := resolved[own]
-		if !known {
-			inForce, _ := settings.TopicInForce(t.Configs) // an invalid value is not in force, and cluster health names it
-			x = Topic{Durability: inForce.Durability.String(), AcksPolicy: inForce.AcksPolicy.String(), MinISRSet: inForce.MinISR > 0}
-			resolved[own] = x
-		}
-		x.Name = t.Name
-		for _, p := range t.Partitions {
-			x.Partitions = append(x.Partitions, Partition{Index: p.Index, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, ELR: p.ELR,
-				MinISR: p.MinISR})
-		}
-		c.Topics = append(c.Topics, x)
-	}
 	return c
+}
+
+// TopicsOf goes over topics of the metadata, which has no writers and groups. Each is valid until the next one.
+func TopicsOf(topics []*meta.Topic, settings *config.Broker) iter.Seq[*Topic] {
+	return func(yield func(*Topic) bool) {
+		resolved := map[[len(settingKeys)]string]Topic{} // most topics agree in these few
+		var partitions []Partition
+		for _, t := range topics {
+			var own [len(settingKeys)]string
+			for i, key := range settingKeys {
+				own[i] = t.Configs[key]
+			}
+			x, known := resolved[own]
+			if !known {
+				inForce, _ := settings.TopicInForce(t.Configs) // an invalid value is not in force, and cluster health names it
+				x = Topic{Durability: inForce.Durability.String(), AcksPolicy: inForce.AcksPolicy.String(), MinISRSet: inForce.MinISR > 0}
+				resolved[own] = x
+			}
+			partitions = slices.Grow(partitions[:0], len(t.Partitions))
+			for _, p := range t.Partitions {
+				partitions = append(partitions, Partition{Index: p.Index, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, ELR: p.ELR,
+					MinISR: p.MinISR})
+			}
+			x.Name, x.Partitions = t.Name, partitions
+			if !yield(&x) {
+				return
+			}
+		}
+	}
 }

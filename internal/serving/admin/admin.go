@@ -10,10 +10,6 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
-
 	"holdfast/internal/security/auth"
 )
 
@@ -98,16 +94,8 @@ func New(o Options) *Server {
 }
 
 func (s *Server) routes(o Options) http.Handler {
-	look, summary := o.Look, o.Summary
-	registry := prometheus.NewRegistry()
-	registry.MustRegister(
-		&collector{look: look},
-		diskCollector{},
-		collectors.NewGoCollector(),
-		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-	)
-	mux := reportRoutes(o)
-	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: scrapesInFlight}))
+	summary, mux := o.Summary, reportRoutes(o)
+	mux.Handle("GET /metrics", newScraper(o.Look))
 	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) { ready(w, summary(), false) })
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { ready(w, summary(), true) })

@@ -43,7 +43,9 @@
 //	losses.go   the loss ledger, and its metrics
 //	risks.go    metrics of the failures that the cluster survives
 //	transactions.go  transactions, and their metrics
+//	scrape.go   GET /metrics: formats, and series that are streamed
 //	metrics.go  the View as Prometheus metrics, metrics_groups.go its consumer groups
+//	metrics_partitions.go  those of each partition and topic
 //	metrics_cleaner.go  those of compaction
 //	metrics_delays.go  those of slow disks and links
 //	disk.go     what the system counts of the process's disk traffic

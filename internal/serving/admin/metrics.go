@@ -5,53 +5,36 @@ import (
 	"unicode/utf8"
 
 	"github.com/prometheus/client_golang/prometheus"
-
-	"holdfast/internal/protocol/kafka"
 )
 
-// collector turns a View into metrics at each scrape. It is "unchecked": what
-// there is depends on the partitions of the moment, and a partition that leaves
-// takes its series along.
-type collector struct{ look func() View }
+// collector turns a View into the metrics that have few series. It is "unchecked": what there is depends on the moment.
+type collector struct{ v *View }
 
 // Describe implements prometheus.Collector.
-func (*collector) Describe(chan<- *prometheus.Desc) {}
+func (collector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
-func (c *collector) Collect(ch chan<- prometheus.Metric) {
-	v := c.look()
-	e := emitter{ch: ch}
-	e.broker(&v)
+func (c collector) Collect(ch chan<- prometheus.Metric) {
+	v, e := c.v, emitter{ch: ch}
+	e.broker(v)
 	e.storage(&v.Storage)
-	e.delays(&v)
+	e.delays(v)
 	e.cleaner(&v.Cleaner)
-	e.network(&v)
-	e.quorum(&v)
-	e.losses(&v)
+	e.network(v)
+	e.quorum(v)
+	e.losses(v)
 	e.moves(v.Moves)
-	e.risks(&v)
-	e.transactions(&v)
-	for i := range v.Partitions {
-		e.replica(&v.Partitions[i])
-		// One that has just got a leader may still be among those without: a name that came
-		// twice would cost the whole scrape.
-		if v.Partitions[i].Leading && v.Partitions[i].Leader != kafka.NoBroker {
-			e.partition(&v.Partitions[i])
-		}
-	}
-	for i := range v.Leaderless {
-		e.partition(&v.Leaderless[i])
-	}
-	e.topics(&v)
-	e.groups(&v)
+	e.risks(v)
+	e.transactions(v)
+	e.omissions(v)
 	e.unread(&v.Unread)
 	e.producers(&v.Producers)
-	e.queues(&v)
+	e.queues(v)
 	for i := range v.Links {
 		e.link(&v.Links[i])
 	}
 	e.archive(v.Archive, &v.ArchiveWork)
-	e.replicaManager(&v)
+	e.replicaManager(v)
 }
 
 // emitter writes single values. Help texts are constant per name.
@@ -198,76 +181,11 @@ func (e emitter) quorum(v *View) {
 	e.gauge("kafka_server_raftmetrics_current_state", "State in the metadata quorum.", 1, "current_state", state)
 }
 
-// replica gives what each broker says of its own replica.
-func (e emitter) replica(p *Partition) {
-	l := []string{"topic", p.Topic, "partition", strconv.Itoa(int(p.Index))}
-	e.gauge("holdfast_partition_durable_offset", "End of what is on stable storage here.", float64(p.Durable), l...)
-	e.gauge("holdfast_partition_leader_epoch", "Leader epoch.", float64(p.LeaderEpoch), l...)
-	e.gauge("holdfast_partition_page_cache", "1 when acknowledged before it is on stable storage (durability=page-cache).", number(p.PageCache), l...)
-	e.gauge("kafka_log_log_size", "Bytes of the log.", float64(p.Bytes), l...)
-	// Followers say 0, as in Kafka: dashboards sum over the brokers.
-	leads := number(p.Leading)
-	e.gauge("kafka_cluster_partition_replicascount", "Replicas; 0 on a broker that does not lead the partition.", leads*float64(p.Replicas), l...)
-	e.gauge("kafka_cluster_partition_insyncreplicascount", "In-sync replicas; 0 on a broker that does not lead the partition.", leads*float64(p.InSync), l...)
-	e.gauge("kafka_cluster_partition_underminisr", "1 when writes are refused; 0 on a broker that does not lead the partition.", leads*number(p.InSync < p.MinISR), l...)
-	e.gauge("kafka_cluster_partition_atminisr", "1 when one more loss would refuse writes; 0 on a broker that does not lead the partition.", leads*number(p.InSync == p.MinISR), l...)
-	e.counter("holdfast_partition_weak_acks_total", "Produce requests that asked for less than acks=all.", float64(p.WeakZero), append(l, "acks", "0")...)
-	e.counter("holdfast_partition_weak_acks_total", "Produce requests that asked for less than acks=all.", float64(p.WeakOne), append(l, "acks", "1")...)
-	e.counter("holdfast_partition_unknown_producers_total", "Batches of unknown idempotent producers that started above sequence 0.", float64(p.UnknownProducers), l...)
-}
-
-// partition gives the names of kafka_exporter. That is one process for a whole
-// cluster, and dashboards sum what it says: so one broker speaks for a partition,
-// its leader, or the active controller where there is none.
-func (e emitter) partition(p *Partition) {
-	l := []string{"topic", p.Topic, "partition", strconv.Itoa(int(p.Index))}
-	if p.Index == 0 {
-		e.gauge("kafka_topic_partitions", "Partitions of the topic, reported by the leader of the first one.", float64(p.Siblings), "topic", p.Topic)
-	}
-	if p.Leading {
-		e.gauge("kafka_topic_partition_current_offset", "High watermark.", float64(p.HighWatermark), l...)
-		e.gauge("kafka_topic_partition_oldest_offset", "Log start offset.", float64(p.LogStart), l...)
-		e.gauge("kafka_cluster_partition_laststableoffsetlag",
-			"Offsets that open transactions keep from readers of committed records. Their lag is that of the group minus this.",
-			float64(p.HighWatermark-p.LastStable), l...)
-	}
-	e.gauge("kafka_topic_partition_in_sync_replica", "In-sync replicas.", float64(p.InSync), l...)
-	e.gauge("kafka_topic_partition_leader", "Node id of the leader; -1: none.", float64(p.Leader), l...)
-	e.gauge("kafka_topic_partition_leader_is_preferred", "1 when the preferred replica leads.", number(len(p.Assigned) > 0 && p.Leader == p.Assigned[0]), l...)
-	e.gauge("kafka_topic_partition_replicas", "Replicas.", float64(p.Replicas), l...)
-	e.gauge("kafka_topic_partition_under_replicated_partition", "1 when a replica is not in sync, other than the target of a move.",
-		number(p.isUnderReplicated()), l...)
-}
-
-// topics sums partitions to the per-topic names of Kafka's dashboards.
-func (e emitter) topics(v *View) {
-	type sum struct {
-		records, in, out float64
-		appends, reads   Tally
-	}
-	sums := make(map[string]*sum)
-	for i := range v.Partitions {
-		p := &v.Partitions[i]
-		s := sums[p.Topic]
-		if s == nil {
-			s = &sum{}
-			sums[p.Topic] = s
-		}
-		s.records += float64(p.In.Records)
-		s.in += float64(p.In.Bytes)
-		s.out += float64(p.Out)
-		s.appends.Total, s.appends.Failed = s.appends.Total+p.Appends.Total, s.appends.Failed+p.Appends.Failed
-		s.reads.Total, s.reads.Failed = s.reads.Total+p.Reads.Total, s.reads.Failed+p.Reads.Failed
-	}
-	for topic, s := range sums {
-		e.counter("kafka_server_brokertopicmetrics_messagesin_total", "Records appended.", s.records, "topic", topic)
-		e.counter("kafka_server_brokertopicmetrics_bytesin_total", "Bytes appended.", s.in, "topic", topic)
-		e.counter("kafka_server_brokertopicmetrics_bytesout_total", "Bytes read by consumers.", s.out, "topic", topic)
-		e.counter("kafka_server_brokertopicmetrics_totalproducerequests_total", "Batches received.", float64(s.appends.Total), "topic", topic)
-		e.counter("kafka_server_brokertopicmetrics_failedproducerequests_total", "Batches refused.", float64(s.appends.Failed), "topic", topic)
-		e.counter("kafka_server_brokertopicmetrics_totalfetchrequests_total", "Reads of a partition.", float64(s.reads.Total), "topic", topic)
-		e.counter("kafka_server_brokertopicmetrics_failedfetchrequests_total", "Refused reads of a partition.", float64(s.reads.Failed), "topic", topic)
-	}
+// omissions say that series are left out.
+func (e emitter) omissions(v *View) {
+	e.gauge("holdfast_group_positions_hidden", "Committed offsets that are not shown because there are too many.", float64(v.GroupsHidden))
+	e.gauge("holdfast_partitions_summed", "Replicas whose series are summed by topic or left out, because there are more than "+
+		"admin.metrics.partitions.max; otherwise 0.", number(v.isCondensed())*float64(len(v.Partitions)))
 }
 
 func (e emitter) replicaManager(v *View) {

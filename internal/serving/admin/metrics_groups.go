@@ -1,41 +1,57 @@
 package admin
 
-import "strconv"
+import (
+	"maps"
+	"slices"
+	"strconv"
+)
 
-// groups gives the names of kafka_exporter: what it would have to ask for, and
-// therefore shows late, is known here.
-func (e emitter) groups(v *View) {
-	e.gauge("holdfast_group_positions_hidden", "Committed offsets that are not shown because there are too many.", float64(v.GroupsHidden))
-	for i := range v.Groups {
-		g := &v.Groups[i]
-		e.gauge("kafka_consumergroup_members", "Members of the group.", float64(g.Members), "consumergroup", g.Name)
-		type sum struct {
-			offset, lag float64
-			partly      bool // a lag is missing
+// groupStreams give the names of kafka_exporter: what it would have to ask for, and therefore shows late, is known here.
+func groupStreams(v *View) []stream {
+	each := func(put func(e *exposition, group string, g *Group)) func(*exposition) {
+		return func(e *exposition) {
+			for i := range v.Groups {
+				put(e, label(v.Groups[i].Name), &v.Groups[i])
+			}
 		}
-		sums := map[string]*sum{}
-		for _, p := range g.Positions {
-			l := []string{"consumergroup", g.Name, "topic", p.Topic, "partition", strconv.Itoa(int(p.Index))}
-			e.gauge("kafka_consumergroup_current_offset", "Committed position.", float64(p.Committed), l...)
-			if sums[p.Topic] == nil {
-				sums[p.Topic] = &sum{}
-			}
-			sums[p.Topic].offset += float64(p.Committed)
-			if p.HighWatermark < 0 {
-				// No replica here: no lag, and no sum that is too small.
-				sums[p.Topic].partly = true
-				continue
-			}
-			lag := float64(max(p.HighWatermark-p.Committed, 0))
-			e.gauge("kafka_consumergroup_lag", "Records between the committed offset and the high watermark.", lag, l...)
-			sums[p.Topic].lag += lag
+	}
+	members := func(e *exposition, group string, g *Group) { e.put(float64(g.Members), "consumergroup", group) }
+	return []stream{
+		{gauge, "kafka_consumergroup_members", "Members of the group.", each(members)},
+		{gauge, "kafka_consumergroup_current_offset", "Committed position.", each(positionValue(committed).putEach)},
+		{gauge, "kafka_consumergroup_lag", "Records between the committed offset and the high watermark.", each(positionValue(lag).putEach)},
+		{gauge, "kafka_consumergroup_current_offset_sum", "Committed offsets, summed over the topic.", each(positionValue(committed).putSums)},
+		{gauge, "kafka_consumergroup_lag_sum", "Lag, summed over the topic.", each(positionValue(lag).putSums)},
+	}
+}
+
+type positionValue func(Position) (value float64, known bool)
+
+func committed(p Position) (float64, bool) { return float64(p.Committed), true }
+
+func lag(p Position) (float64, bool) {
+	return float64(max(p.HighWatermark-p.Committed, 0)), p.HighWatermark >= 0
+}
+
+func (of positionValue) putEach(e *exposition, group string, g *Group) {
+	for _, p := range g.Positions {
+		if value, known := of(p); known {
+			e.put(value, "consumergroup", group, "partition", strconv.Itoa(int(p.Index)), "topic", label(p.Topic))
 		}
-		for topic, s := range sums {
-			l := []string{"consumergroup", g.Name, "topic", topic}
-			e.gauge("kafka_consumergroup_current_offset_sum", "Committed offsets, summed over the topic.", s.offset, l...)
-			if !s.partly {
-				e.gauge("kafka_consumergroup_lag_sum", "Lag, summed over the topic.", s.lag, l...)
-			}
+	}
+}
+
+// putSums leaves out the topics of which a value is not known: their sums would be too small.
+func (of positionValue) putSums(e *exposition, group string, g *Group) {
+	sums, partly := map[string]float64{}, map[string]bool{}
+	for _, p := range g.Positions {
+		value, known := of(p)
+		sums[p.Topic] += value
+		partly[p.Topic] = partly[p.Topic] || !known
+	}
+	for _, topic := range slices.Sorted(maps.Keys(sums)) {
+		if !partly[topic] {
+			e.put(sums[topic], "consumergroup", group, "topic", label(topic))
 		}
 	}
 }

@@ -17,7 +17,7 @@ func (e emitter) risks(v *View) {
 		if level != risk.Warning { // which takes the clients of all brokers
 			e.gauge("holdfast_topics_by_risk",
 				"Topics of the cluster by the verdict of holdfast doctor, apart from its warnings about clients.",
-				float64(r.Count(level)), "level", level.String())
+				float64(r.Topics[level]), "level", level.String())
 		}
 	}
 }

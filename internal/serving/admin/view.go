@@ -26,6 +26,8 @@ type View struct {
 	BrokerLinks []reach.Link
 	LeftOut     verdict.LeftOut // in the partitions that are led here
 	Partitions  []Partition
+	// PartitionSeriesMax is admin.metrics.partitions.max.
+	PartitionSeriesMax int
 	// Leaderless are the cluster's partitions without a leader, hosted here or not:
 	// the active controller lists them. Of their logs nothing is said.
 	Leaderless []Partition
@@ -71,7 +73,7 @@ type View struct {
 	// Moves is nil except on the active controller.
 	Moves *Moves
 	// Risks tells which failures the cluster survives; nil while the broker starts.
-	Risks func() risk.Report
+	Risks func() risk.Tally
 }
 
 // Member is a broker or a controller that is registered.
