@@ -255,7 +255,8 @@ func (n *Node) build(background context.Context) {
 			return n.life.ReplicaLogs(ctx, id)
 		}})
 	n.coord = coord.New(coord.Options{Broker: n.broker, Image: n.quorum.Image, Clock: n.o.Env.Clock, Rand: n.o.Env.Rand, Log: n.o.Log,
-		Faults: n.plant.coord(), Submit: n.quorum.Submit, Accepted: n.accepted.Load, OffsetsGone: n.notices.OffsetsGone, AsksLeaders: true})
+		Faults: n.plant.coord(), Submit: n.quorum.Submit, Accepted: n.accepted.Load, OffsetsGone: n.notices.OffsetsGone, AsksLeaders: true,
+		Memory: n.o.Memory})
 	n.notices.Groups, n.notices.Partitions = n.coord, n.broker
 	n.readers.Groups, n.readers.Partitions = n.coord, n.broker
 	n.transactions = newTransactions(n)

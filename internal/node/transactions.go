@@ -12,7 +12,8 @@ import (
 // newTransactions makes the coordinator of transactions, after the broker and the coordinator of groups.
 func newTransactions(n *Node) *txncoord.Coordinator {
 	return txncoord.New(txncoord.Options{Self: n.dir.Identity().NodeID, Broker: n.broker, Groups: n.coord, Image: n.quorum.Image,
-		Submit: n.quorum.Submit, Send: n.send, Flush: n.dir.Flush, Accepted: n.accepted.Load, Clock: n.o.Env.Clock, Log: n.o.Log})
+		Submit: n.quorum.Submit, Send: n.send, Flush: n.dir.Flush, Accepted: n.accepted.Load, Clock: n.o.Env.Clock, Log: n.o.Log,
+		Memory: n.o.Memory})
 }
 
 // send is a request to another broker.

@@ -16,5 +16,6 @@ type State struct {
 
 // State tells how the groups of this broker, self, are.
 func (c *Coordinator) State(self kafka.BrokerID) State {
-	return State{Unloaded: c.host.Unloaded(self), Held: group.Weight{Members: c.members.Load(), Offsets: c.offsets.Load()}, Most: most}
+	return State{Unloaded: c.host.Unloaded(self), Held: group.Weight{Members: c.members.Load(), Offsets: c.offsets.Load()},
+		Most: forNewGroups(c.o.Memory)}
 }

@@ -8,6 +8,14 @@ import "holdfast/internal/coordinator/group"
 // the latest; offsets with their retention, their topic or their group.
 var most = group.Weight{Members: 128 << 20, Offsets: 1 << 30}
 
+// forNewGroups is what all groups may hold before new ones are refused, in a process with so much memory; 0 is no limit.
+func forNewGroups(memory int64) group.Weight {
+	if memory == 0 {
+		return most
+	}
+	return group.Weight{Members: min(most.Members, memory/8), Offsets: min(most.Offsets, memory/4)}
+}
+
 // warnEvery is how often the log says that somebody is turned away, in
 // milliseconds.
 const warnEvery = 60_000
@@ -15,8 +23,12 @@ const warnEvery = 60_000
 // limit tells the machine how much room all the others leave. Calls of
 // several shards at the same time may go above by what they bring.
 func (m *groups) limit() {
-	c, w := m.c, m.weight
-	m.Limit(group.Weight{Members: w.Members + most.Members - c.members.Load(), Offsets: w.Offsets + most.Offsets - c.offsets.Load()})
+	others := group.Weight{Members: m.c.members.Load() - m.weight.Members, Offsets: m.c.offsets.Load() - m.weight.Offsets}
+	left := func(of group.Weight) group.Weight {
+		return group.Weight{Members: of.Members - others.Members, Offsets: of.Offsets - others.Offsets}
+	}
+	m.Limit(left(most))
+	m.LimitNewGroups(left(forNewGroups(m.c.o.Memory)))
 }
 
 // count has the coordinator count w for this machine.
@@ -32,8 +44,10 @@ func (m *groups) warn() {
 	if n == m.crowded || now < last+warnEvery || !c.warned.CompareAndSwap(last, now) {
 		return
 	}
+	forNew := forNewGroups(c.o.Memory)
 	c.o.Log.Warn("consumer groups have reached their memory limit: requests that need more are refused",
 		"partition", m.shard.Index(), "turned_away", n-m.crowded,
-		"members_bytes", c.members.Load(), "members_max", most.Members, "offsets_bytes", c.offsets.Load(), "offsets_max", most.Offsets)
+		"members_bytes", c.members.Load(), "members_max", most.Members, "offsets_bytes", c.offsets.Load(), "offsets_max", most.Offsets,
+		"members_max_for_new_groups", forNew.Members, "offsets_max_for_new_groups", forNew.Offsets)
 	m.crowded = n
 }

@@ -54,6 +54,7 @@ type Machine struct {
 	loaded    bool
 	weight    Weight
 	limit     Weight
+	newLimit  Weight // see LimitNewGroups
 	crowded   int
 	wall      kafka.Timestamp // see SetWall; 0: it says what the calls say
 	believed  kafka.Timestamp // see SetWall
@@ -77,7 +78,7 @@ func New(settings Settings) *Machine {
 	if settings.NewMemberTimeout <= 0 {
 		settings.NewMemberTimeout = 5 * time.Minute
 	}
-	m := &Machine{settings: settings, groups: map[string]*group{}, places: places{}, limit: NoLimit,
+	m := &Machine{settings: settings, groups: map[string]*group{}, places: places{}, limit: NoLimit, newLimit: NoLimit,
 		transactions: transactions{}, senders: map[kafka.ProducerID]sender{}, missed: newMissed(), amended: newAmended()}
 	m.consumers.m, m.shares.m = m, m
 	return m

@@ -43,7 +43,7 @@ func (o *operation) sync(call CallID, r *wire.SyncGroupRequest) kafka.ErrorCode 
 		return kafka.ErrInconsistentGroupProtocol
 	case g.phase == preparing:
 		return kafka.ErrRebalanceInProgress
-	case g.phase == completing && g.isLeader(m) && o.crowds(g.syncWeight(r)):
+	case g.phase == completing && g.isLeader(m) && o.crowds(g.name, g.syncWeight(r)):
 		return kafka.ErrCoordinatorLoadInProgress
 	}
 	g.setOwesSync(m, false)

@@ -19,7 +19,7 @@ const commitNamesMissing = 9
 func (m *Machine) Commit(now kafka.Timestamp, call CallID, r CommitRequest) Effects {
 	o := m.begin(now)
 	g, code := o.checkCommit(&r)
-	if code == kafka.ErrNone && o.crowds(o.commitWeight(g, &r)) {
+	if code == kafka.ErrNone && o.crowds(r.Group, o.commitWeight(g, &r)) {
 		code = kafka.ErrInvalidCommitOffsetSize
 	}
 	if code == kafka.ErrNone && o.restartInRemade(g, &r) {
@@ -278,7 +278,7 @@ func (m *Machine) DeleteGroup(now kafka.Timestamp, call CallID, name string) Eff
 	if g := m.groups[name]; g != nil {
 		code = o.deleteGroup(g)
 	} else if m.shares.owns(name) {
-		m.shares.run(o, func(s *share.Step) { code = m.shares.table.Delete(s, name) })
+		m.shares.run(o, o.limit, func(s *share.Step) { code = m.shares.table.Delete(s, name) })
 	}
 	code = o.deleteMissed(name, code)
 	response := wire.NewDeleteGroupsResponse()

@@ -32,8 +32,9 @@ func (c *Shares) isMirror(id kafka.TopicID) bool {
 }
 
 // run makes one call of package share within an operation.
-func (c *Shares) run(o *operation, call func(s *share.Step)) {
-	s := &share.Step{Step: *o.consumers.step("", o.now), SpareStates: o.limit.Offsets - o.weight.Offsets}
+func (c *Shares) run(o *operation, limit Weight, call func(s *share.Step)) {
+	s := &share.Step{Step: *o.consumers.step("", o.now), SpareStates: limit.Offsets - o.weight.Offsets}
+	s.Spare = limit.Members - o.weight.Members
 	s.IsMirror = c.isMirror
 	s.Room = o.settings.MaxBatchBytes - o.bytes
 	before := c.table.Weight()
@@ -74,7 +75,7 @@ func (c *Shares) load(now kafka.Timestamp) {
 
 func (c *Shares) tick(o *operation) {
 	if due, ok := c.table.Next(); ok && due <= o.now {
-		c.run(o, c.table.Tick)
+		c.run(o, o.limit, c.table.Tick)
 	}
 }
 
@@ -103,7 +104,7 @@ func (c *Shares) Heartbeat(now kafka.Timestamp, call CallID, who consumer.Caller
 		no       = &share.Refusal{Code: kafka.ErrGroupIDNotFound, Why: notShare(q.GroupID)}
 	)
 	if !c.isForeign(q.GroupID) {
-		c.run(o, func(s *share.Step) {
+		c.run(o, o.limitFor(q.GroupID), func(s *share.Step) {
 			settings := o.settings.Share(q.GroupID)
 			s.Session, s.Interval, s.MaxSize = settings.Session, settings.Interval, settings.MaxSize
 			response, after, no = c.table.Heartbeat(s, who, q)
@@ -122,7 +123,7 @@ func (c *Shares) Heartbeat(now kafka.Timestamp, call CallID, who consumer.Caller
 func (c *Shares) Store(now kafka.Timestamp, call CallID, q *wire.StoreQueuesRequestQueue, fresh int64) Effects {
 	o := c.m.begin(now)
 	var stored share.Stored
-	c.run(o, func(s *share.Step) { stored = c.table.Store(s, q, fresh) })
+	c.run(o, o.limit, func(s *share.Step) { stored = c.table.Store(s, q, fresh) })
 	return o.replyAfter(stored.After, call, stored.Value)
 }
 
@@ -150,7 +151,7 @@ func (c *Shares) change(now kafka.Timestamp, call CallID, name string, do func(*
 	case c.isForeign(name):
 		code = kafka.ErrGroupIDNotFound
 	default:
-		c.run(o, func(s *share.Step) { code = do(s) })
+		c.run(o, o.limitFor(name), func(s *share.Step) { code = do(s) })
 	}
 	o.reply(call, code)
 	return o.finish()

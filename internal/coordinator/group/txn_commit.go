@@ -111,7 +111,7 @@ func (o *operation) hasRoomFor(g *group, r *TxnCommitRequest) bool {
 			}
 		}
 	}
-	return !o.crowds(Weight{Offsets: int64(more)})
+	return !o.crowds(g.name, Weight{Offsets: int64(more)})
 }
 
 // sender is the last accepted TxnOffsetCommit of a producer in transaction version 1.

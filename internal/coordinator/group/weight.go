@@ -41,10 +41,24 @@ func (m *Machine) Limit(w Weight) { m.limit = w }
 // Crowded counts the calls that were turned away because of the limit.
 func (m *Machine) Crowded() int { return m.crowded }
 
-// crowds reports whether so much more, when there is more, is above the limit.
-func (m *Machine) crowds(more Weight) bool {
-	over := more.Members > 0 && m.weight.Members > m.limit.Members-more.Members ||
-		more.Offsets > 0 && m.weight.Offsets > m.limit.Offsets-more.Offsets
+// LimitNewGroups sets a lower limit, for groups that do not exist yet. While the machine holds as much of either kind, they are
+// refused as if it were at its Limit. The groups that it has go on, and may grow.
+func (m *Machine) LimitNewGroups(w Weight) { m.newLimit = w }
+
+// limitFor is what the machine may hold after a call about that group.
+func (m *Machine) limitFor(name string) Weight {
+	hasRoom := m.weight.Members < m.newLimit.Members && m.weight.Offsets < m.newLimit.Offsets
+	if hasRoom || m.groups[name] != nil || m.shares.table.Has(name) {
+		return m.limit
+	}
+	return m.weight
+}
+
+// crowds reports whether so much more for a group, when there is more, is above the limit.
+func (m *Machine) crowds(name string, more Weight) bool {
+	limit := m.limitFor(name)
+	over := more.Members > 0 && m.weight.Members > limit.Members-more.Members ||
+		more.Offsets > 0 && m.weight.Offsets > limit.Offsets-more.Offsets
 	if over {
 		m.crowded++
 	}
@@ -103,7 +117,7 @@ func (o *operation) weighJoin(g *group, r *JoinRequest) kafka.ErrorCode {
 	more := o.joinWeight(r)
 	tooLarge := slices.ContainsFunc(r.Protocols, func(p wire.JoinGroupRequestProtocol) bool { return int64(len(p.Metadata)) > most })
 	switch {
-	case tooLarge, more.Members > 0 && held+more.Members > groupShare*most, o.crowds(more):
+	case tooLarge, more.Members > 0 && held+more.Members > groupShare*most, o.crowds(r.Group, more):
 		return kafka.ErrGroupMaxSizeReached
 	}
 	return kafka.ErrNone

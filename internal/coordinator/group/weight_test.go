@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/coordinator/consumer"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
 	"holdfast/tests/harness/sizetest"
@@ -305,4 +306,42 @@ func TestList_TakesLongFilters(t *testing.T) {
 	if took := sizetest.Work(t, func() { listed = len(r.m.List(&q).Value) }); listed != 0 || took > 5*time.Second {
 		t.Errorf("%d groups after %v", listed, took)
 	}
+}
+
+// TestWeight_TheLimitOfNewGroupsSparesThoseThatExist, also when more was loaded than it allows.
+func TestWeight_TheLimitOfNewGroupsSparesThoseThatExist(t *testing.T) {
+	for _, limit := range []Weight{{Members: NoLimit.Members, Offsets: 1}, {Members: 1, Offsets: NoLimit.Offsets}} {
+		s, _ := consumerSettings()
+		r := stableOf(t, s, "a")
+		r.commit(commitRequest("a", 1, 7))
+		r.reload()
+		r.m.LimitNewGroups(limit)
+		more := commitRequest("a", 1, 8)
+		more.Topics[0].Partitions[0].Partition = 1
+		r.want("another partition", commitCode(r, r.commit(more)), kafka.ErrNone)
+		for name, want := range map[string]kafka.ErrorCode{"g": kafka.ErrMemberIDRequired, "new": kafka.ErrGroupMaxSizeReached} {
+			q := joinRequest("")
+			q.Version, q.Group, q.NewMemberID = 9, name, "b"
+			r.want("a new member of "+name, refusal(r.answers[r.join(q)]), want)
+		}
+		fresh := commitRequest("", -1, 1)
+		fresh.Group = "new"
+		r.want("offsets of a new group", commitCode(r, r.commit(fresh)), kafka.ErrInvalidCommitOffsetSize)
+	}
+}
+
+func TestWeight_TheLimitOfNewGroupsHoldsForEveryProtocol(t *testing.T) {
+	s, _ := consumerSettings()
+	s.Share = func(string) ShareSettings { return ShareSettings{Session: 60_000, Interval: 1000, MaxSize: 10} }
+	r := newRig(t, s)
+	work := func(name, member string) kafka.ErrorCode {
+		q, call := wire.ShareGroupHeartbeatRequest{GroupID: name, MemberID: member, SubscribedTopicNames: []string{"t"}}, r.call()
+		r.take(r.m.Shares().Heartbeat(r.now, call, consumer.Caller{}, &q))
+		return kafka.ErrorCode(answer[*wire.ShareGroupHeartbeatResponse](r, call).ErrorCode)
+	}
+	r.want("the first worker", work("old", "a"), kafka.ErrNone)
+	r.m.LimitNewGroups(Weight{})
+	r.want("a worker of that group", work("old", "b"), kafka.ErrNone)
+	r.want("a worker of a new group", work("new", "c"), kafka.ErrGroupMaxSizeReached)
+	r.want("a consumer of a new group", kafka.ErrorCode(r.beat("d", 0).ErrorCode), kafka.ErrGroupMaxSizeReached)
 }

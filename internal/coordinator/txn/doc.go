@@ -30,7 +30,8 @@
 //     (Settings.TruncatedAt, or a gap behind the id's last record), a transaction whose end may be lost is in doubt: only
 //     Resolve ends it, and never against a stored decision.
 //  9. Ids take at most Settings.MaxBytes of the heap, and with their partitions a quarter more. Nothing that ends a
-//     transaction is refused for its size, and a batch never exceeds Settings.MaxBatchBytes.
+//     transaction is refused for its size, and a batch never exceeds Settings.MaxBatchBytes. Settings.NewIDBytes refuses
+//     only new ids.
 //  10. Nothing is written that the log has no room for (At). On a full disk transactions end, and none begins.
 //
 // The model of model_test.go tries 1 to 6 and 8 on random histories, and mutants_test.go shows that it notices when one of

@@ -72,7 +72,7 @@ func (e *entry) mayResume(p Producer) bool {
 
 func (q initRequest) create(o *operation) kafka.ErrorCode {
 	switch {
-	case o.weight+weigh(q.id, nil) > o.settings.MaxBytes:
+	case o.weight+weigh(q.id, nil) > o.settings.NewIDBytes:
 		return kafka.ErrPolicyViolation
 	case q.NoNewProducers:
 		return kafka.ErrCoordinatorLoadInProgress

@@ -18,6 +18,8 @@ type Settings struct {
 	MaxBatchBytes int
 	// MaxBytes bounds the heap that clients can make this machine hold. 0 means DefaultMaxBytes.
 	MaxBytes int
+	// NewIDBytes is a smaller limit, above which only new ids are refused. 0 means MaxBytes.
+	NewIDBytes int
 
 	Epoch kafka.LeaderEpoch // the shard's leader epoch, which is the coordinator epoch of its markers
 	// TruncatedAt is the first leader epoch after the last recovery that may have cut the shard's log. 0: there was none.
@@ -57,6 +59,9 @@ func New(settings Settings) *Machine {
 	settings.MaxBatchBytes = max(settings.MaxBatchBytes, LeastBatchBytes)
 	if settings.MaxBytes <= 0 {
 		settings.MaxBytes = DefaultMaxBytes
+	}
+	if settings.NewIDBytes <= 0 || settings.NewIDBytes > settings.MaxBytes {
+		settings.NewIDBytes = settings.MaxBytes
 	}
 	return &Machine{
 		settings: settings, entries: map[string]*entry{}, byProducer: map[kafka.ProducerID]*entry{}, busy: map[*entry]struct{}{},

@@ -439,3 +439,15 @@ func TestTroubled_IsBounded(t *testing.T) {
 		t.Errorf("%v allocations to list nothing", n)
 	}
 }
+
+func TestLessMemoryThanIsStored_RefusesOnlyNewIDs(t *testing.T) {
+	d := newDesk(t)
+	p := d.start("a")
+	d.settings.NewIDBytes = 1
+	d.load()
+	d.want("a new id", second(d.initWith(5, initOf("b", nobody, minute))), kafka.ErrPolicyViolation)
+	d.must(d.add("a", p, part(0), part(1)))
+	d.want("commit", second(d.end(5, "a", p, true)), ok)
+	d.deliver()
+	d.start("a")
+}

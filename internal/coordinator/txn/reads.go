@@ -181,7 +181,7 @@ func (m *Machine) Troubled(t *Trouble) Summary {
 
 func (m *Machine) summarize(listed func(*entry) bool) Summary {
 	wall := m.moment.Wall
-	s := Summary{IDs: len(m.entries), Bytes: m.weight, MaxBytes: m.settings.MaxBytes}
+	s := Summary{IDs: len(m.entries), Bytes: m.weight, MaxBytes: m.settings.NewIDBytes}
 	for e := range m.busy {
 		if e.state == Ongoing {
 			s.Open++

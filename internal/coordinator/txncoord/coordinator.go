@@ -27,6 +27,8 @@ const (
 	askLimit = time.Second
 	// heapMax is what the machines of all partitions may hold together, which is about a million ids.
 	heapMax = 512 << 20
+	// memoryShare is the part of a limited memory, one in so many, above which they take no new ids.
+	memoryShare = 8
 )
 
 // Options are what a coordinator is made of. All fields are set.
@@ -45,6 +47,8 @@ type Options struct {
 	Accepted func() uint64
 	Clock    clock.Clock
 	Log      *slog.Logger
+	// Memory is the most that the process may use, in bytes; 0: as much as there is.
+	Memory int64
 }
 
 type shard = host.Shard[*txn.Machine, txn.Marker]
@@ -93,7 +97,8 @@ func (c *Coordinator) newMachine(s *shard) *txn.Machine {
 	}
 	return txn.New(txn.Settings{MaxTimeout: settings.MaxTimeout, IDExpiration: settings.IDExpiration,
 		MaxBatchBytes: int(min(int64(topic.MaxMessageBytes), topic.SegmentBytes)), MaxBytes: heapMax / shards,
-		Epoch: s.Epoch(), TruncatedAt: s.Forced().LostAt(), RecoveredAt: s.Forced().RecoveredAt(), FirstConnection: c.o.Accepted() + 1})
+		NewIDBytes: int(c.o.Memory / memoryShare / int64(shards)),
+		Epoch:      s.Epoch(), TruncatedAt: s.Forced().LostAt(), RecoveredAt: s.Forced().RecoveredAt(), FirstConnection: c.o.Accepted() + 1})
 }
 
 // act sends the markers of decisions that are committed.
