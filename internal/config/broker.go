@@ -65,6 +65,8 @@ type Doors struct {
 	AdminProfiles       string     // who gets profiles: loopback, all or off
 }
 
+const fetchSessionsKey = "max.incremental.fetch.session.cache.slots"
+
 // Limits bound what clients can cost.
 type Limits struct {
 	RequestBytesMax     int
@@ -298,6 +300,10 @@ func assemble(l layers) (*Broker, []*ValueError) {
 }
 
 func (b *Broker) fill(v map[string]Value) {
+	slots, set := v[fetchSessionsKey]
+	if !set {
+		slots = v["max.connections"]
+	}
 	b.Limits = Limits{
 		RequestBytesMax:     int(v["socket.request.max.bytes"].Int),
 		QueuedRequestBytes:  v["queued.max.request.bytes"].Int,
@@ -305,7 +311,7 @@ func (b *Broker) fill(v map[string]Value) {
 		ConnectionsPerIP:    int(v["max.connections.per.ip"].Int),
 		ConnectionIdle:      connectionIdle(v["connections.max.idle.ms"].Int),
 		FetchBytesMax:       int(v["fetch.max.bytes"].Int),
-		FetchSessions:       int(v["max.incremental.fetch.session.cache.slots"].Int),
+		FetchSessions:       int(slots.Int),
 		MetricsPartitions:   int(v["admin.metrics.partitions.max"].Int),
 		ControlledStopLimit: millis(v["controlled.shutdown.max.wait.ms"].Int),
 	}

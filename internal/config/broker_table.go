@@ -111,8 +111,9 @@ var brokerTable = []Key{
 		Doc: "How long a connection may be silent before it is closed, at least a second; -1: for ever."},
 	{Name: "fetch.max.bytes", Type: Int, Default: "57671680", Rule: atLeast(1024), Importance: Medium,
 		Doc: "The maximum size of the answer to one fetch."},
-	{Name: "max.incremental.fetch.session.cache.slots", Type: Int, Default: "1000", Rule: atLeast(0), Importance: Medium,
-		Doc: "How many fetch sessions are kept."},
+	{Name: "max.incremental.fetch.session.cache.slots", Type: Int, Derived: "max.connections", Rule: atLeast(0), Importance: Medium,
+		Doc: "How many fetch sessions of consumers are kept. Together they hold at most 500,000 partitions, or as many as fit " +
+			"into an eighth of the container's memory limit."},
 	{Name: "log.retention.check.interval.ms", Type: Long, Default: "300000", Rule: atLeast(1), Importance: Medium,
 		Doc: "How often retention checks for segments to delete."},
 	{Name: "producer.id.expiration.ms", Type: Int, Default: "86400000", Rule: atLeast(1), Importance: Low, Dynamic: true,

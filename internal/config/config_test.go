@@ -569,3 +569,13 @@ func TestCleaner(t *testing.T) {
 		t.Errorf("%+v, %v", b.Cleaner, err)
 	}
 }
+
+func TestFetchSessions_FollowTheConnectionsUntilTheyAreSet(t *testing.T) {
+	connections := config.Setting{Key: "max.connections", Value: "77"}
+	for want, flags := range map[int][]config.Setting{10_000: nil, 77: {connections},
+		0: {connections, {Key: "max.incremental.fetch.session.cache.slots", Value: "0"}}} {
+		if b, _, err := config.Load(config.Sources{Flags: flags, Hostname: "h"}); err != nil || b.FetchSessions != want {
+			t.Errorf("%v: want %d sessions: %v", flags, want, err)
+		}
+	}
+}

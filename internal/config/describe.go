@@ -99,6 +99,7 @@ func withoutDefault(list []Competing) []Competing {
 func (b *Broker) DescribeBroker(brokers int) []Described {
 	factor := TopicDefaults{}.EffectiveReplicationFactor(brokers)
 	derived := map[string]string{"default.replication.factor": fmt.Sprint(factor), "min.insync.replicas": fmt.Sprint(Topic{}.EffectiveMinISR(factor))}
+	derived[fetchSessionsKey] = fmt.Sprint(b.Connections)
 	if b.NodeID >= 0 {
 		derived["node.id"], derived["broker.id"] = fmt.Sprint(b.NodeID), fmt.Sprint(b.NodeID)
 	}

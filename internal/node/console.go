@@ -39,8 +39,8 @@ func (h consoleHost) Entry() admin.Entry {
 	}
 	return admin.Entry{Broker: n.dir.Identity().NodeID, Address: h.address(), Revision: h.revision(), Hangs: n.turnedAway(),
 		Enforced: n.broker.Settings().Access.Mode == config.SecurityEnforce, Passwords: passwordListener(c) != "",
-		Cluster: n.identity().Cluster.String(),
-		Open:    slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return !l.Proves() })}
+		Cluster: n.identity().Cluster.String(), Large: n.isLarge(n.quorum.Image()),
+		Open: slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return !l.Proves() })}
 }
 
 // link answers admin.ConsoleLinkRoute.

@@ -48,6 +48,7 @@
 //	losses.go       the loss ledger, for the admin listener
 //	scrub.go        what health says of the scrub
 //	last_run.go     what this process leaves for the next one
+//	unsettled.go    the partitions that lack something, for the health of a large cluster
 //	risks.go        the failures that the cluster survives, for metrics
 //	compaction.go what the admin listener says of the cleaner
 //	rules.go      access rules that do not count

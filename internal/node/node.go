@@ -68,6 +68,8 @@ type Options struct {
 	// Level is the newest metadata feature level that the broker says it knows, which lets a
 	// test play an older version; 0: meta.FeatureLevelMax.
 	Level meta.FeatureLevel
+	// ManyPartitions lets a test have a large cluster with few; 0: manyPartitions.
+	ManyPartitions int
 	// Console makes the web console of the admin listener. Nil: there is none.
 	Console func(admin.Host) admin.Console
 	// Faults names planted faults; only a build with the tag "faults" has any.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
@@ -16,14 +17,17 @@ func (n *Node) reportOptions() admin.Options {
 		Recheck: n.recheckLinks, Mirrors: n.mirrorStatus, Archive: n.archiveStatus}
 }
 
-// briefView has who this broker is, the members and the loss ledger.
+// briefView has who this broker is, the members, the loss ledger and the unsettled partitions.
 func (n *Node) briefView() admin.View {
 	if !n.built.Load() {
 		return n.viewOfStart()
 	}
 	image, id := n.quorum.Image(), n.dir.Identity()
 	return admin.View{Broker: id.NodeID, ClusterID: id.ClusterID.String(), Members: n.members(image),
-		Losses: func() admin.LossLedger { return lossLedger(image) }}
+		Losses: func() admin.LossLedger { return lossLedger(image) }, Large: n.isLarge(image),
+		Unsettled: func(absent verdict.Absent) admin.Unsettled {
+			return unsettledOf(image.Served().Topics(), absent, admin.UnsettledMax)
+		}}
 }
 
 // transactionsView has all that the broker knows of them.

@@ -225,6 +225,7 @@ func (n *Node) fillRequests(v *admin.View) {
 			v.QuotaWaits = append(v.QuotaWaits, admin.QuotaWait{Quota: k.String(), Waited: time.Duration(waited)})
 		}
 	}
+	v.FetchSessions, v.FetchSessionsRefused = n.api.FetchSessions()
 	v.UnheardChanges, v.PushedBytes = s.Unheard.Load(), n.pushes.Taken()
 	for _, k := range wire.APIs() {
 		if total, failed := s.Requests(k.Key); total > 0 {

@@ -48,13 +48,13 @@ func (m *margins) of(a *assessment) Margin {
 	if m.topics == 0 && a.majority != nil {
 		least.ToStop = a.majority.Count
 	}
-	all := least.settled(doubtful)
+	all := least.Settled(doubtful)
 	all.noTopic = m.topics == 0 && !doubtful
 	return all
 }
 
-// settled takes back what a doubt could make smaller. The failure of one broker is known to be enough all the same.
-func (m Margin) settled(doubtful bool) Margin {
+// Settled takes back what a doubt could make smaller. The failure of one broker is known to be enough all the same.
+func (m Margin) Settled(doubtful bool) Margin {
 	settle := func(n int) int {
 		if n == math.MaxInt || doubtful && n > 1 {
 			return NotKnown
@@ -236,7 +236,7 @@ func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
 	slices.SortStableFunc(r.Findings, func(x, y Finding) int { return cmp.Compare(y.Level, x.Level) })
 	slices.SortStableFunc(r.Loses, mildestFirst)
 	slices.SortStableFunc(r.Stops, mildestFirst)
-	r.Level, r.Margin = levelOf(r.Findings, r.Unknown), least.settled(len(r.Unknown)+len(a.unknown) > 0)
+	r.Level, r.Margin = levelOf(r.Findings, r.Unknown), least.Settled(len(r.Unknown)+len(a.unknown) > 0)
 	return r, least
 }
 

@@ -59,7 +59,7 @@ type Options struct {
 	// Summary returns the same without partitions and groups, for those who ask whether all is
 	// well. They ask often.
 	Summary func() View
-	// Brief returns who this broker is, the Members and the Losses, without a look at any partition. Nil: Summary does.
+	// Brief returns who this broker is, the Members and what it has from the metadata, without a look at a replica. Nil: Summary does.
 	Brief func() View
 	// Transactions returns the Transactions, and no partitions or groups. Nil: Look does.
 	Transactions func() View

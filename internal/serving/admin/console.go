@@ -74,6 +74,8 @@ type Entry struct {
 	Enforced bool   // access rules are
 	// Revision grows with every change of the metadata here: of topics, leaders, rules and settings.
 	Revision int64
+	// Large: the cluster has too many partitions to ask for all at once.
+	Large bool
 	// Open: some listener takes clients that do not say who they are. Passwords: some listener takes those.
 	Open, Passwords bool
 	// Hangs says that its disk does, so that pages would get no answers; empty: it does not.

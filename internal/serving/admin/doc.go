@@ -12,6 +12,8 @@
 //	GET /healthz        the same as /readyz with one line per check
 //	GET /v1/status      this broker and the cluster as it sees it, in JSON; with ?brief only the ids and the members
 //	GET /v1/partitions  its replicas, and what leaders know of followers, in JSON; ?topic=~: those of deleted topics
+//	GET /v1/unsettled   the cluster's partitions that lack a leader or a replica, in JSON
+//	GET /v1/risks       how many failures lose a record or stop writes, in JSON
 //	GET /v1/access      whether access rules count, and what they would refuse, in JSON
 //	GET /v1/traffic     counters of what was written and read, and of how long that took, in JSON; with ?past, of ten minutes
 //	GET /v1/moves       moves under way and planned, or a preview, in JSON
@@ -37,6 +39,7 @@
 //	operator.go the login of whoever can read the broker's secret
 //	status.go   the View as JSON
 //	selection.go reports on some topics, or some partitions of one
+//	unsettled.go reports for the health of a large cluster
 //	access.go   what access rules would refuse
 //	weak_acks.go who writes with less than acks=all
 //	moves.go    the routes that the active controller answers, and its metrics of moves

@@ -105,6 +105,9 @@ func (e emitter) broker(v *View) {
 	e.counter("holdfast_fetch_unheard_changes_total",
 		"Changes of partitions that a fetch session found late, because it was not told of them. Any is a fault in the broker.",
 		float64(v.UnheardChanges))
+	e.gauge("holdfast_fetch_sessions", "Fetch sessions that consumers have with this broker.", float64(v.FetchSessions))
+	e.counter("holdfast_fetch_sessions_refused_total", "Fetches of consumers that found no room for their session. "+
+		"Without one, each fetch names all its partitions and costs more CPU.", float64(v.FetchSessionsRefused))
 	e.counter("holdfast_replica_pushed_bytes_total", "Bytes of records that leaders have pushed to this broker. It has fetched the others.",
 		float64(v.PushedBytes))
 	e.counter("holdfast_weak_acks_total", "Produce requests that asked for less than acks=all.", float64(v.WeakAcks.Zero), "acks", "0")

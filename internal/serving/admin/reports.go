@@ -36,7 +36,9 @@ func reportRoutes(o Options) *http.ServeMux {
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /v1/status", orIntroduction(o.Brief, afterRecheck(o.Recheck, status(o.Summary))))
-	mux.HandleFunc("GET "+PartitionsRoute, selected(o, partitionStatuses))
+	mux.HandleFunc("GET "+PartitionsRoute, orRefusing(o, selected(o, partitionStatuses)))
+	mux.HandleFunc("GET "+UnsettledRoute, unsettled(o.Brief))
+	mux.HandleFunc("GET "+RisksRoute, margin(o.Summary))
 	mux.HandleFunc("GET "+WeakAcksRoute, selected(o, weakAckStatus))
 	mux.HandleFunc("GET "+TrafficRoute, traffic(o))
 	mux.HandleFunc("GET /v1/access", accessStatus(o.Summary))

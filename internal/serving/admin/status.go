@@ -61,6 +61,8 @@ type Introduction struct {
 	Broker    kafka.BrokerID `json:"broker"`
 	ClusterID string         `json:"cluster_id"`
 	Members   []Member       `json:"members,omitempty"` // none while it starts
+	// Large: the cluster has too many partitions to ask for all at once. UnsettledRoute says how they are.
+	Large bool `json:"large,omitempty"`
 }
 
 // DiskStatus is the data directory. Sizes are bytes, and counts begin with the broker's start.
@@ -216,7 +218,7 @@ func orIntroduction(brief func() View, whole http.HandlerFunc) http.HandlerFunc 
 			return
 		}
 		v := brief()
-		answer(w, Introduction{Broker: v.Broker, ClusterID: v.ClusterID, Members: v.Members})
+		answer(w, Introduction{Broker: v.Broker, ClusterID: v.ClusterID, Members: v.Members, Large: v.Large})
 	}
 }
 

@@ -41,6 +41,9 @@ type View struct {
 	QuotaWaits   []QuotaWait
 	// UnheardChanges are those of partitions that fetch sessions were not told of.
 	UnheardChanges int64
+	// FetchSessions are those of consumers. FetchSessionsRefused counts the times that there was no room for one.
+	FetchSessions        int
+	FetchSessionsRefused int64
 	// PushedBytes are those of records that leaders have pushed to this broker.
 	PushedBytes int64
 	Storage     Storage
@@ -72,6 +75,9 @@ type View struct {
 	Losses func() LossLedger
 	// Moves is nil except on the active controller.
 	Moves *Moves
+	// Large: the cluster has too many partitions to ask for all at once. Unsettled is nil while the broker starts.
+	Large     bool
+	Unsettled func(verdict.Absent) Unsettled
 	// Risks tells which failures the cluster survives; nil while the broker starts.
 	Risks func() risk.Tally
 }

@@ -16,6 +16,7 @@ package api
 //   - The answer to a client that has a topic created waits for it, and has it.
 //   - Authorised operations on the cluster do not include ClusterAction, which only
 //     brokers perform.
+//   - A client that leaves a large answer unread loses its connection when others need the memory (metadata_shared.go).
 
 import (
 	"context"
@@ -44,19 +45,31 @@ func (a *API) metadata(r *Request) (*Reply, Pending) {
 	if missing := a.missingTopics(r.Conn, &q, v); len(missing) > 0 {
 		return nil, a.later(r, commandWait, func(ctx context.Context) wire.Message {
 			a.autoCreate(ctx, r, missing)
-			return a.metadataResponse(r.Conn, &q, v)
+			return a.describeNamed(r.Conn, &q, v)
 		})
 	}
-	answer := a.metadataResponse(r.Conn, &q, v)
-	if i := slices.IndexFunc(answer.Topics, isUnknownName); i >= 0 && wantsCreation(&q, v) && !a.settings().AutoCreateTopics {
-		a.complain(r, kafka.ErrUnknownTopicOrPartition, *answer.Topics[i].Topic, "the topic does not exist: create it, or set "+
+	if allTopics(&q, v) {
+		return a.respondWithAll(r, &q), nil
+	}
+	answer := a.describeNamed(r.Conn, &q, v)
+	if i := slices.IndexFunc(answer.topics.topics, listed.isUnknownName); i >= 0 && wantsCreation(&q, v) && !a.settings().AutoCreateTopics {
+		a.complain(r, kafka.ErrUnknownTopicOrPartition, *answer.topics.topics[i].name(), "the topic does not exist: create it, or set "+
 			"auto.create.topics.enable=true (KAFKA_AUTO_CREATE_TOPICS_ENABLE), which is Kafka's default")
 	}
-	return respond(r, answer), nil
+	if answer.topics.partitions <= ownPartitionsMax {
+		return respond(r, answer), nil
+	}
+	return a.listings.respond(r, func() metadataAnswer { return answer }), nil
 }
 
-func isUnknownName(t wire.MetadataResponseTopic) bool {
-	return t.ErrorCode == int16(kafka.ErrUnknownTopicOrPartition) && t.Topic != nil
+func (a *API) respondWithAll(r *Request, q *wire.MetadataRequest) *Reply {
+	since := a.o.Quorum.Image()
+	if since.PartitionCount() <= ownPartitionsMax {
+		return respond(r, a.describeAll(r.Conn, q, r.Header.Version, since))
+	}
+	return a.listings.respond(r, func() metadataAnswer {
+		return a.describeAll(r.Conn, q, r.Header.Version, a.listings.imageFor(since, a.o.Quorum.Image()))
+	})
 }
 
 func wantsCreation(q *wire.MetadataRequest, version int16) bool {
@@ -124,8 +137,8 @@ func (a *API) autoCreate(ctx context.Context, r *Request, names []string) {
 	}
 }
 
-func (a *API) metadataResponse(c *Conn, q *wire.MetadataRequest, version int16) *wire.MetadataResponse {
-	image := a.o.Quorum.Image()
+// describeBrokers is an answer that lists no topic yet.
+func (a *API) describeBrokers(c *Conn, q *wire.MetadataRequest, version int16, image *meta.Image) metadataAnswer {
 	out := wire.NewMetadataResponse()
 	id := image.ClusterID().String()
 	out.ClusterID = &id
@@ -138,14 +151,22 @@ func (a *API) metadataResponse(c *Conn, q *wire.MetadataRequest, version int16) 
 	if q.IncludeClusterAuthorizedOperations {
 		out.AuthorizedOperations = a.clusterOperations(c, wire.KeyMetadata, "IncludeClusterAuthorizedOperations")
 	}
-	if allTopics(q, version) {
-		for _, t := range image.Served().Topics() {
-			if a.sees(c, wire.KeyMetadata, "Topics", t.Name) {
-				out.Topics = append(out.Topics, a.withOperations(c, q, describeTopic(c, image, t)))
-			}
+	return metadataAnswer{&out, newListing(c, image, version)}
+}
+
+func (a *API) describeAll(c *Conn, q *wire.MetadataRequest, version int16, image *meta.Image) metadataAnswer {
+	out := a.describeBrokers(c, q, version, image)
+	for _, t := range image.Served().Topics() {
+		if a.sees(c, wire.KeyMetadata, "Topics", t.Name) {
+			out.topics.add(a.withOperations(c, q, listed{topic: t}))
 		}
-		return &out
 	}
+	return out
+}
+
+func (a *API) describeNamed(c *Conn, q *wire.MetadataRequest, version int16) metadataAnswer {
+	image := a.o.Quorum.Image()
+	out := a.describeBrokers(c, q, version, image)
 	type topic struct {
 		name string
 		id   [16]byte
@@ -157,15 +178,16 @@ func (a *API) metadataResponse(c *Conn, q *wire.MetadataRequest, version int16) 
 		return topic{id: t.TopicID}
 	})
 	for i := range q.Topics {
-		out.Topics = append(out.Topics, a.withOperations(c, q, a.metadataTopic(c, image, &q.Topics[i], a.autoCreates(q, version))))
+		out.topics.add(a.withOperations(c, q, a.metadataTopic(c, image, &q.Topics[i], a.autoCreates(q, version))))
 	}
-	return &out
+	return out
 }
 
 // withOperations adds what may be done to a topic, where that was asked (KIP-430).
-func (a *API) withOperations(c *Conn, q *wire.MetadataRequest, t wire.MetadataResponseTopic) wire.MetadataResponseTopic {
-	if q.IncludeTopicAuthorizedOperations && (t.ErrorCode == int16(kafka.ErrNone) || isUnknownName(t)) {
-		t.AuthorizedOperations = a.operationsOn(c, access.Topic, *t.Topic)
+func (a *API) withOperations(c *Conn, q *wire.MetadataRequest, t listed) listed {
+	t.operations = wire.NewMetadataResponseTopic().AuthorizedOperations
+	if q.IncludeTopicAuthorizedOperations && (t.code == kafka.ErrNone || t.isUnknownName()) {
+		t.operations = a.operationsOn(c, access.Topic, *t.name())
 	}
 	return t
 }
@@ -177,65 +199,54 @@ func rack(b *meta.Broker) *string {
 	return &b.Rack
 }
 
-func (a *API) metadataTopic(c *Conn, image *meta.Image, q *wire.MetadataRequestTopic, create bool) wire.MetadataResponseTopic {
-	out := wire.NewMetadataResponseTopic()
-	out.Topic, out.TopicID = q.Topic, q.TopicID
+func (a *API) metadataTopic(c *Conn, image *meta.Image, q *wire.MetadataRequestTopic, create bool) listed {
+	out := listed{asked: q}
 	var t *meta.Topic
 	if q.Topic != nil {
 		t = image.Served().TopicByName(*q.Topic)
-		out.ErrorCode = int16(kafka.ErrUnknownTopicOrPartition)
+		out.code = kafka.ErrUnknownTopicOrPartition
 	} else {
 		t = image.Served().TopicByID(q.TopicID)
-		out.ErrorCode = int16(kafka.ErrUnknownTopicID)
+		out.code = kafka.ErrUnknownTopicID
 	}
 	name := q.Topic
 	if t != nil {
 		name = &t.Name
 	}
 	if name != nil && !a.may(c, wire.KeyMetadata, "Topics", *name) {
-		out.ErrorCode = int16(kafka.ErrTopicAuthorizationFailed)
+		out.code = kafka.ErrTopicAuthorizationFailed
 		return out
 	}
 	if t == nil {
 		switch {
 		case q.Topic == nil:
 		case controller.ValidateNewTopicName(*q.Topic) != nil:
-			out.ErrorCode = int16(kafka.ErrInvalidTopicException)
+			out.code = kafka.ErrInvalidTopicException
 		case create && !a.may(c, wire.KeyMetadata, "AllowAutoTopicCreation", *q.Topic):
-			out.ErrorCode = int16(kafka.ErrTopicAuthorizationFailed)
+			out.code = kafka.ErrTopicAuthorizationFailed
 		}
 		return out
 	}
-	return describeTopic(c, image, t)
-}
-
-func describeTopic(c *Conn, image *meta.Image, t *meta.Topic) wire.MetadataResponseTopic {
-	out := wire.NewMetadataResponseTopic()
-	out.Topic, out.TopicID = &t.Name, t.ID
-	out.IsInternal = kafka.IsInternalTopic(t.Name)
-	out.Partitions = make([]wire.MetadataResponseTopicPartition, len(t.Partitions))
-	for i := range t.Partitions {
-		p := t.Partitions[i]
-		w := wire.NewMetadataResponseTopicPartition()
-		leader, code := leaderFor(c, image, p)
-		w.Partition, w.Leader, w.LeaderEpoch, w.ErrorCode = int32(p.Index), int32(leader), int32(p.LeaderEpoch), int16(code)
-		w.Replicas, w.ISR = brokerIDs(p.Replicas), brokerIDs(p.ISR)
-		w.OfflineReplicas = offlineReplicas(image, p)
-		out.Partitions[i] = w
-	}
-	return out
+	return listed{topic: t}
 }
 
 // leaderFor is the leader as a client of this listener can reach it.
 func leaderFor(c *Conn, image *meta.Image, p meta.Partition) (kafka.BrokerID, kafka.ErrorCode) {
-	b := image.Broker(p.Leader)
-	if b == nil || b.Fenced {
-		return kafka.NoBroker, kafka.ErrLeaderNotAvailable
-	}
-	if _, ok := b.Endpoint(c.Listener); !ok {
-		return kafka.NoBroker, kafka.ErrListenerNotFound
+	if code := leaderCode(c, image.Broker(p.Leader)); code != kafka.ErrNone {
+		return kafka.NoBroker, code
 	}
 	return p.Leader, kafka.ErrNone
+}
+
+// leaderCode is what a client is told of the partitions that b leads. b may be nil.
+func leaderCode(c *Conn, b *meta.Broker) kafka.ErrorCode {
+	if b == nil || b.Fenced {
+		return kafka.ErrLeaderNotAvailable
+	}
+	if _, ok := b.Endpoint(c.Listener); !ok {
+		return kafka.ErrListenerNotFound
+	}
+	return kafka.ErrNone
 }
 
 // controllerFor is the broker that clients shall send their commands to: the leader

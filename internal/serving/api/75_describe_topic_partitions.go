@@ -8,6 +8,7 @@ package api
 // is for in Kafka, an election by guess, does not happen here.
 
 import (
+	"iter"
 	"slices"
 	"strings"
 
@@ -28,12 +29,11 @@ func (a *API) describeTopicPartitions(r *Request) (*Reply, Pending) {
 		return a.malformed(r, err), nil
 	}
 	image := a.o.Quorum.Image()
-	names := describedNames(image, &q)
-	if c := q.Cursor; c != nil && (c.Partition < 0 || len(q.Topics) > 0 && (len(names) == 0 || !asksFor(&q, c.Topic))) {
+	if c := q.Cursor; c != nil && (c.Partition < 0 || len(q.Topics) > 0 && !asksFor(&q, c.Topic)) {
 		return respond(r, cursorRefused(&q)), nil
 	}
 	page := partitionPage{api: a, conn: r.Conn, image: image, room: pageSize(q.ResponsePartitionLimit), out: wire.NewDescribeTopicPartitionsResponse()}
-	for _, name := range names {
+	for name := range describedNames(image, &q) {
 		from := int32(0)
 		if q.Cursor != nil && q.Cursor.Topic == name {
 			from = q.Cursor.Partition
@@ -46,22 +46,28 @@ func (a *API) describeTopicPartitions(r *Request) (*Reply, Pending) {
 }
 
 // describedNames are the topics that are asked for, from the cursor's on.
-func describedNames(image *meta.Image, q *wire.DescribeTopicPartitionsRequest) (names []string) {
-	if len(q.Topics) == 0 {
-		for _, t := range image.Served().Topics() {
-			names = append(names, t.Name)
+func describedNames(image *meta.Image, q *wire.DescribeTopicPartitionsRequest) iter.Seq[string] {
+	from := ""
+	if q.Cursor != nil {
+		from = q.Cursor.Topic
+	}
+	if len(q.Topics) == 0 { // a page must not cost a list of all topics
+		return func(yield func(string) bool) {
+			for t := range image.EachTopic() {
+				if t.Deleted == nil && t.Name >= from && !yield(t.Name) {
+					return
+				}
+			}
 		}
 	}
+	var names []string
 	for _, t := range q.Topics {
-		names = append(names, t.Topic)
+		if t.Topic >= from {
+			names = append(names, t.Topic)
+		}
 	}
 	slices.Sort(names)
-	names = slices.Compact(names)
-	if q.Cursor == nil {
-		return names
-	}
-	at, _ := slices.BinarySearch(names, q.Cursor.Topic)
-	return names[at:]
+	return slices.Values(slices.Compact(names))
 }
 
 func asksFor(q *wire.DescribeTopicPartitionsRequest, name string) bool {

@@ -252,6 +252,8 @@ type Options struct {
 	Quorum   *quorum.Quorum
 	Clock    clock.Clock
 	Log      *slog.Logger
+	// Memory is the most that the process may use, in bytes; 0: as much as there is.
+	Memory int64
 	// Login is what logins are made of.
 	Login logins.Options
 	Self  kafka.BrokerID
@@ -282,6 +284,7 @@ type API struct {
 	o        Options
 	sessions *sessions // of consumers
 	replicas *sessions // of brokers
+	listings *sharedListings
 	stats    Stats
 	weak     weakClients
 	// complaints are what clients were refused for.
@@ -332,9 +335,10 @@ func New(o Options) *API {
 	if o.Audit == nil {
 		o.Audit = audit.Nobody{}
 	}
-	a := &API{o: o, sessions: newSessions(o.Broker.Settings().FetchSessions, sessionRest, o.Clock),
-		replicas: newSessions(replicaSessions, 0, o.Clock), served: served(),
-		logins: logins.New(o.Login, o.Clock, o.Quorum.Image)}
+	slots := func() int { return o.Broker.Settings().FetchSessions }
+	a := &API{o: o, sessions: newSessions(slots, sessionPartitionsIn(o.Memory), sessionRest, o.Clock),
+		replicas: newSessions(func() int { return replicaSessions }, sessionPartitionsMax, 0, o.Clock), served: served(),
+		listings: newSharedListings(o.Clock, sharedBytesMax), logins: logins.New(o.Login, o.Clock, o.Quorum.Image)}
 	a.meter = throttle.Meter{Book: usage.NewBook(), Clock: o.Clock, Waits: &a.stats.Waits}
 	a.handlers = make(map[kafka.APIKey]*handler, len(a.served))
 	for i := range a.served {
@@ -344,10 +348,15 @@ func New(o Options) *API {
 }
 
 // replicaSessions is how many fetch sessions brokers may have, a few for each.
-const replicaSessions = 256
+const replicaSessions = 1024
 
 // Stats returns the API's counters.
 func (a *API) Stats() *Stats { return &a.stats }
+
+// FetchSessions counts those of consumers: how many are open, and how often there was no room for one.
+func (a *API) FetchSessions() (open int, refused int64) {
+	return a.sessions.len(), a.sessions.refused.Load()
+}
 
 // Limits implements server.Handler. A key that is not served costs nothing: its
 // frames are refused.

@@ -77,6 +77,8 @@
 //	session.go        fetch sessions (KIP-227)
 //	mailbox.go        how they hear of what has changed
 //	fetch_nearest.go  which replica a consumer with a rack reads from
+//	metadata_listing.go  the topics of a reply to Metadata, encoded by hand
+//	metadata_shared.go   the memory of large ones, which clients share
 //	fetch_reply.go    replies of Fetch, encoded by hand
 //	hints.go          who leads what somebody asked us for (KIP-951)
 //	NN_*.go           one API each

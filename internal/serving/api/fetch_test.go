@@ -118,7 +118,7 @@ func flatten(r *wire.FetchResponse, version int16) (out []string) {
 }
 
 func TestSessions_AreBoundedTogether(t *testing.T) {
-	s := newSessions(3, 0, clock.NewSim(time.Unix(0, 0)))
+	s := newSessions(func() int { return 3 }, sessionPartitionsMax, 0, clock.NewSim(time.Unix(0, 0)))
 	list := func(n int) (out []session.Want) {
 		for i := range n {
 			out = append(out, session.Want{Key: session.Key{Name: "t", ID: kafka.TopicIDPartition{Partition: kafka.PartitionIndex(i)}}})

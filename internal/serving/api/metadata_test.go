@@ -1,6 +1,7 @@
 package api_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -80,6 +81,45 @@ func TestMetadata_NoAutoCreation(t *testing.T) {
 		}
 		if codes, _ := c.wants(12, true, "a"); codes[0] != 0 {
 			t.Errorf("on: code %d", codes[0])
+		}
+	})
+}
+
+// TestMetadata_SharedListsFollowRightsAndChanges: each list here is large enough to be shared.
+func TestMetadata_SharedListsFollowRightsAndChanges(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		l := startRuled(t)
+		defer l.stop()
+		boss, ann := l.as("boss"), l.as("ann")
+		defer boss.c.Close()
+		defer ann.c.Close()
+		sees := func(c *conn, want string) {
+			t.Helper()
+			q, got := kmsg.NewPtrMetadataRequest(), ""
+			q.Version = 12
+			for _, topic := range ask[*kmsg.MetadataResponse](c, q).Topics {
+				got += fmt.Sprint(*topic.Topic, ":", len(topic.Partitions), " ")
+			}
+			if got != want {
+				t.Errorf("%q, want %q", got, want)
+			}
+		}
+		allow := func(topic string) {
+			ask[*kmsg.CreateACLsResponse](boss, &kmsg.CreateACLsRequest{Version: 3, Creations: []kmsg.CreateACLsRequestCreation{{
+				ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: topic, ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+				Principal: "User:ann", Host: "*", Operation: kmsg.ACLOperationDescribe, PermissionType: kmsg.ACLPermissionTypeAllow}}})
+		}
+		ask[*kmsg.IncrementalAlterConfigsResponse](boss, incremental(brokerResource, "", 0, "security.mode", text("enforce")))
+		boss.createTopic("large", 1001)
+		sees(boss, "large:1001 ")
+		sees(ann, "")
+		boss.createTopic("secret", 1)
+		sees(boss, "large:1001 secret:1 ")
+		allow("large")
+		sees(ann, "large:1001 ")
+		sees(boss, "large:1001 secret:1 ")
+		if codes, partitions := ann.wants(12, false, "secret", "large"); fmt.Sprint(codes, partitions) != "[29 0] [0 1001]" {
+			t.Errorf("by name: %v %v", codes, partitions)
 		}
 	})
 }

@@ -34,8 +34,8 @@ func codeFor(key kafka.APIKey, version int16, code kafka.ErrorCode) kafka.ErrorC
 	return code
 }
 
-// translate gives a response the codes of its version. Replies of Fetch are not encoded
-// from a message: they call codeFor themselves.
+// translate gives a response the codes of its version. Replies of Fetch and Metadata are not
+// encoded from a message: they call codeFor themselves.
 func translate(m wire.Message, version int16) {
 	tell := func(code *int16) { *code = int16(codeFor(m.Key(), version, kafka.ErrorCode(*code))) }
 	switch m := m.(type) {
@@ -46,12 +46,6 @@ func translate(m wire.Message, version int16) {
 			}
 		}
 	case *wire.ListOffsetsResponse:
-		for i := range m.Topics {
-			for j := range m.Topics[i].Partitions {
-				tell(&m.Topics[i].Partitions[j].ErrorCode)
-			}
-		}
-	case *wire.MetadataResponse:
 		for i := range m.Topics {
 			for j := range m.Topics[i].Partitions {
 				tell(&m.Topics[i].Partitions[j].ErrorCode)

@@ -13,14 +13,17 @@ import (
 // Reply is one response: bytes, with ranges of log segments between them. The
 // server writes it once and releases it.
 type Reply struct {
-	buf     []byte // four bytes of size, the response header, the body
-	files   []placedFile
-	silent  bool   // nothing is sent (acks=0)
-	dropped bool   // nothing is sent and the connection is closed
-	reset   bool   // the client learns that as a reset, not as an end
-	last    bool   // the connection is closed behind it
-	why     string // the connection is closed
-	details []any  // of why, for the log
+	buf   []byte // four bytes of size, the response header, the body
+	files []placedFile
+	// shared has bytes that other replies send too. They follow the first sharedAt of buf. Such a reply has no files.
+	shared   *hold
+	sharedAt int
+	silent   bool   // nothing is sent (acks=0)
+	dropped  bool   // nothing is sent and the connection is closed
+	reset    bool   // the client learns that as a reset, not as an end
+	last     bool   // the connection is closed behind it
+	why      string // the connection is closed
+	details  []any  // of why, for the log
 }
 
 // FilePart is a run of bytes of a segment. Its source is retained until the
@@ -116,14 +119,17 @@ func (r *Reply) Why() (why string, details []any) {
 	return cmp.Or(r.why, "its request is refused"), r.details
 }
 
-// Plain reports whether the reply is bytes only.
-func (r *Reply) Plain() bool { return len(r.files) == 0 }
+// Plain reports whether the reply is its own bytes only.
+func (r *Reply) Plain() bool { return len(r.files) == 0 && r.shared == nil }
 
 // Seal writes the size into the reply and returns the bytes on the wire.
 func (r *Reply) Seal() int64 {
 	total := int64(len(r.buf))
 	for _, f := range r.files {
 		total += f.part.Length
+	}
+	if r.shared != nil {
+		total += int64(len(r.shared.on.bytes))
 	}
 	invariant.Check(total-4 <= 1<<31-1, "reply of %d bytes", total)
 	binary.BigEndian.PutUint32(r.buf, uint32(total-4))
@@ -136,6 +142,9 @@ func (r *Reply) Bytes() []byte { return r.buf }
 // Each walks the reply in order: more for bytes that something follows, file for
 // ranges, last for the bytes at the end.
 func (r *Reply) Each(more func([]byte) error, file func(FilePart) error, last func([]byte) error) error {
+	if r.shared != nil {
+		return r.eachShared(more, last)
+	}
 	from := 0
 	for _, f := range r.files {
 		if f.at > from {
@@ -154,11 +163,35 @@ func (r *Reply) Each(more func([]byte) error, file func(FilePart) error, last fu
 	return last(r.buf[from:])
 }
 
+// sharedStep is how many shared bytes are written at once, so that the server sees a slow client's progress.
+const sharedStep = 256 << 10
+
+func (r *Reply) eachShared(more, last func([]byte) error) error {
+	piece := r.buf[:r.sharedAt]
+	for next := range slices.Chunk(r.shared.on.bytes, sharedStep) {
+		if err := more(piece); err != nil {
+			return err
+		}
+		piece = next
+	}
+	if r.sharedAt == len(r.buf) {
+		return last(piece)
+	}
+	if err := more(piece); err != nil {
+		return err
+	}
+	return last(r.buf[r.sharedAt:])
+}
+
 // Release returns buffers and segment handles. The reply must not be used
 // afterwards.
 func (r *Reply) Release() {
 	for _, f := range r.files {
 		f.part.Source.Release()
+	}
+	if r.shared != nil {
+		r.shared.release()
+		r.shared = nil
 	}
 	clear(r.files)
 	r.files = r.files[:0]

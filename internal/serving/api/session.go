@@ -11,8 +11,20 @@ import (
 	"holdfast/internal/serving/session"
 )
 
-// sessionPartitionsMax bounds what all sessions together may remember.
-const sessionPartitionsMax = 200_000
+const (
+	// sessionPartitionsMax bounds what all sessions together may remember.
+	sessionPartitionsMax = 500_000
+	// sessionPartitionBytes is about what a session takes for one.
+	sessionPartitionBytes = 350
+)
+
+// sessionPartitionsIn is that bound for a process with so much memory, of which sessions get an eighth. 0 is no limit.
+func sessionPartitionsIn(memory int64) int {
+	if memory == 0 {
+		return sessionPartitionsMax
+	}
+	return int(min(sessionPartitionsMax, memory/8/sessionPartitionBytes))
+}
 
 // openSession is a session among others.
 type openSession struct {
@@ -37,10 +49,12 @@ const sessionRest = 2 * time.Minute
 
 // sessions keeps the most recently used sessions.
 type sessions struct {
-	max   int
-	rest  time.Duration // see sessionRest
-	clock clock.Clock
-	mu    struct {
+	max           func() int // it may change while the broker runs
+	partitionsMax int
+	refused       atomic.Int64
+	rest          time.Duration // see sessionRest
+	clock         clock.Clock
+	mu            struct {
 		sync.Mutex
 		next  int32
 		byID  map[int32]*list.Element // of *openSession
@@ -49,8 +63,8 @@ type sessions struct {
 	}
 }
 
-func newSessions(limit int, rest time.Duration, c clock.Clock) *sessions {
-	s := &sessions{max: limit, rest: rest, clock: c}
+func newSessions(limit func() int, partitions int, rest time.Duration, c clock.Clock) *sessions {
+	s := &sessions{max: limit, partitionsMax: partitions, rest: rest, clock: c}
 	s.mu.byID = make(map[int32]*list.Element)
 	s.mu.order = list.New()
 	return s
@@ -61,7 +75,9 @@ func newSessions(limit int, rest time.Duration, c clock.Clock) *sessions {
 // have, and where all are in use: the fetch is then answered without one.
 func (s *sessions) open(owner kafka.Principal, version int16, wanted []session.Want) *openSession {
 	n := &openSession{owner: owner, in: s, of: session.New(version, wanted)}
-	if n.of.Len() > sessionPartitionsMax || s.max == 0 {
+	slots := s.max()
+	if n.of.Len() > s.partitionsMax || slots == 0 {
+		s.refused.Add(1)
 		return nil
 	}
 	n.used = s.clock.Now()
@@ -73,9 +89,10 @@ func (s *sessions) open(owner kafka.Principal, version int16, wanted []session.W
 	}()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for len(s.mu.byID) >= s.max || s.mu.total+n.of.Len() > sessionPartitionsMax {
+	for len(s.mu.byID) >= slots || s.mu.total+n.of.Len() > s.partitionsMax {
 		last := s.mu.order.Back()
 		if n.used.Sub(last.Value.(*openSession).used) < s.rest {
+			s.refused.Add(1)
 			return nil
 		}
 		pushedOut = append(pushedOut, s.removeLocked(last))
@@ -155,7 +172,8 @@ func (s *sessions) recount(n *openSession) bool {
 	}
 	s.mu.total += n.of.Len() - n.counted
 	n.counted = n.of.Len()
-	if s.mu.total > sessionPartitionsMax {
+	if s.mu.total > s.partitionsMax {
+		s.refused.Add(1)
 		s.removeLocked(e)
 		return false
 	}

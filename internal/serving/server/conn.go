@@ -178,7 +178,7 @@ func (c *conn) serve() {
 			c.release(&f)
 			break
 		}
-		if !c.isBroker() && !c.s.unread.await(c.gone) {
+		if !c.isBroker() && !c.passesUnread(&f) && !c.s.unread.await(c.gone) {
 			c.release(&f)
 			return
 		}

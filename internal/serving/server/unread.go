@@ -2,15 +2,19 @@ package server
 
 import (
 	"cmp"
+	"encoding/binary"
 	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
 )
 
 // unread bounds the replies of all connections that are ready and have not left, in
-// bytes. While there are too many, clients' requests wait, and the watch closes the
-// connections that hold the most.
+// bytes. While there are too many, clients' requests wait, except for writes, and the watch
+// closes the connections that hold the most.
 type unread struct {
 	max   int64
 	bytes atomic.Int64
@@ -54,6 +58,15 @@ func (u *unread) await(gone <-chan struct{}) bool {
 		}
 	}
 	return true
+}
+
+// A write of at most passingBytesMax does not wait for the replies of others, if its own connection holds less than
+// passingUnreadMax of them.
+const passingBytesMax, passingUnreadMax = 2 << 20, 256 << 10
+
+func (c *conn) passesUnread(f *frame) bool {
+	return c.s.unread.bytes.Load() >= c.s.unread.max && len(f.bytes) >= 2 && len(f.bytes) <= passingBytesMax &&
+		kafka.APIKey(binary.BigEndian.Uint16(f.bytes)) == wire.KeyProduce && c.unread.Load() < passingUnreadMax
 }
 
 // owes counts replies of this connection that are ready, or with a negative number

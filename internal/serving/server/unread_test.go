@@ -1,11 +1,13 @@
 package server_test
 
 import (
+	"encoding/binary"
 	"net"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"holdfast/internal/protocol/wire"
 	"holdfast/internal/serving/api"
 	"holdfast/internal/serving/server"
 )
@@ -90,6 +92,27 @@ func TestServer_RepliesThatAHandlerKeepsCount(t *testing.T) {
 		<-time.After(2 * time.Second)
 		if w.server.Stats().ClosedSlow.Load() == 0 {
 			t.Error("the connection stays open")
+		}
+	})
+}
+
+func TestServer_WritesDoNotWaitForTheUnreadRepliesOfOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t, func(l *server.Limits) { l.ReplyMemory = longReply })
+		defer w.stop()
+		deaf, producer := w.dial(t), w.dial(t)
+		defer deaf.Close()
+		defer producer.Close()
+		for i := range 6 {
+			deaf.Write(request(3, int32(i), 0))
+		}
+		<-time.After(10 * time.Millisecond)
+		write := request(0, 7, 0)
+		binary.BigEndian.PutUint16(write[4:], uint16(wire.KeyProduce))
+		binary.BigEndian.PutUint16(write[6:], 4)
+		producer.Write(write)
+		if correlations(t, producer, 1); w.server.Stats().ClosedSlow.Load() > 0 {
+			t.Error("the write has waited until the other connection was closed")
 		}
 	})
 }

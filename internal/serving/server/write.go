@@ -120,14 +120,14 @@ func (c *conn) writePlain(b net.Buffers) (err error) {
 	return err
 }
 
-// writeParts sends a reply that holds file ranges. Only this goroutine chooses
+// writeParts sends a reply that holds file ranges or shared bytes. Only this goroutine chooses
 // between sendfile and a bounded copy, which an encrypted stream needs.
 func (c *conn) writeParts(r *api.Reply) error {
 	if !vnet.CanSendFile(c.stream) {
 		return c.pack(func(p *packer) error { return r.Each(p.write, c.inPieces(p.writeFile), p.write) })
 	}
 	return r.Each(
-		func(b []byte) error { return vnet.WriteMore(c.stream, b) },
+		func(b []byte) error { c.progress(0); return vnet.WriteMore(c.stream, b) },
 		c.inPieces(c.writeFile),
 		func(b []byte) error { _, err := c.stream.Write(b); return err },
 	)

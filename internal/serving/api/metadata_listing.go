@@ -1,0 +1,208 @@
+package api
+
+import (
+	"maps"
+	"slices"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/protocol/bin"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/wire"
+)
+
+// listing is the topics of a reply to Metadata. It has everything that their bytes depend on, so clients with equal listings can
+// be sent the same bytes. They are encoded by hand, straight from the image: a message would take five times the memory.
+type listing struct {
+	version int16
+	// leaders has the brokers that are not fenced, and what a partition that one of them leads is answered.
+	leaders    map[kafka.BrokerID]kafka.ErrorCode
+	topics     []listed
+	partitions int
+}
+
+// listed is a topic, or why there is none.
+type listed struct {
+	topic      *meta.Topic                // it never changes; nil: see asked and code
+	asked      *wire.MetadataRequestTopic // nil beside a topic
+	code       kafka.ErrorCode
+	operations int32
+}
+
+// name is nil for an id that no topic has, or that the client may not know.
+func (t *listed) name() *string {
+	if t.topic != nil {
+		return &t.topic.Name
+	}
+	return t.asked.Topic
+}
+
+func (t listed) isUnknownName() bool {
+	return t.code == kafka.ErrUnknownTopicOrPartition && t.asked.Topic != nil
+}
+
+func newListing(c *Conn, image *meta.Image, version int16) *listing {
+	l := &listing{version: version, leaders: map[kafka.BrokerID]kafka.ErrorCode{}}
+	for _, b := range image.Brokers() {
+		if !b.Fenced {
+			l.leaders[b.ID] = codeFor(wire.KeyMetadata, version, leaderCode(c, b))
+		}
+	}
+	return l
+}
+
+func (l *listing) add(t listed) {
+	l.topics = append(l.topics, t)
+	if t.topic != nil {
+		l.partitions += len(t.topic.Partitions)
+	}
+}
+
+func (l *listing) equals(other *listing) bool {
+	return l.version == other.version && maps.Equal(l.leaders, other.leaders) && slices.Equal(l.topics, other.topics)
+}
+
+func (l *listing) isFlexible() bool { return l.version >= 9 }
+
+// bytesMost is never less than what append adds.
+func (l *listing) bytesMost() int {
+	const count, ofTopic, ofPartition, id = 5, 36, 26, 4
+	n := count
+	for i := range l.topics {
+		t := &l.topics[i]
+		n += ofTopic
+		if name := t.name(); name != nil {
+			n += len(*name)
+		}
+		if t.topic == nil {
+			continue
+		}
+		for _, p := range t.topic.Partitions {
+			n += ofPartition + id*(len(p.Replicas)+len(p.ISR)+l.countOffline(p))
+		}
+	}
+	return n
+}
+
+func (l *listing) isOffline(id kafka.BrokerID) bool {
+	_, there := l.leaders[id]
+	return !there
+}
+
+func (l *listing) countOffline(p meta.Partition) (n int) {
+	for _, id := range p.Replicas {
+		if l.isOffline(id) {
+			n++
+		}
+	}
+	return n
+}
+
+// append adds the field Topics of the response.
+func (l *listing) append(dst []byte) []byte {
+	dst = bin.AppendCount(dst, len(l.topics), l.isFlexible())
+	for i := range l.topics {
+		dst = l.appendTopic(dst, &l.topics[i])
+	}
+	return dst
+}
+
+func (l *listing) appendTopic(dst []byte, t *listed) []byte {
+	flex, of := l.isFlexible(), t.topic
+	if of == nil {
+		of = &meta.Topic{ID: t.asked.TopicID}
+	}
+	dst = bin.AppendInt16(dst, int16(t.code))
+	if l.version >= 12 {
+		dst = bin.AppendNullableString(dst, t.name(), flex)
+	} else {
+		dst = bin.AppendStringOrEmpty(dst, t.name(), flex)
+	}
+	if l.version >= 10 {
+		dst = bin.AppendUUID(dst, of.ID)
+	}
+	if l.version >= 1 {
+		dst = bin.AppendBool(dst, kafka.IsInternalTopic(of.Name))
+	}
+	dst = bin.AppendCount(dst, len(of.Partitions), flex)
+	for _, p := range of.Partitions {
+		dst = l.appendPartition(dst, p)
+	}
+	if l.version >= 8 {
+		dst = bin.AppendInt32(dst, t.operations)
+	}
+	return l.appendTags(dst)
+}
+
+func (l *listing) appendPartition(dst []byte, p meta.Partition) []byte {
+	leader := p.Leader
+	code, there := l.leaders[leader]
+	if !there {
+		code = kafka.ErrLeaderNotAvailable
+	}
+	if code != kafka.ErrNone {
+		leader = kafka.NoBroker
+	}
+	dst = bin.AppendInt16(dst, int16(code))
+	dst = bin.AppendInt32(dst, int32(p.Index))
+	dst = bin.AppendInt32(dst, int32(leader))
+	if l.version >= 7 {
+		dst = bin.AppendInt32(dst, int32(p.LeaderEpoch))
+	}
+	dst = l.appendIDs(dst, p.Replicas)
+	dst = l.appendIDs(dst, p.ISR)
+	if l.version >= 5 {
+		offline := make([]kafka.BrokerID, 0, 8)
+		for _, id := range p.Replicas {
+			if l.isOffline(id) {
+				offline = append(offline, id)
+			}
+		}
+		dst = l.appendIDs(dst, offline)
+	}
+	return l.appendTags(dst)
+}
+
+func (l *listing) appendIDs(dst []byte, ids []kafka.BrokerID) []byte {
+	dst = bin.AppendCount(dst, len(ids), l.isFlexible())
+	for _, id := range ids {
+		dst = bin.AppendInt32(dst, int32(id))
+	}
+	return dst
+}
+
+func (l *listing) appendTags(dst []byte) []byte {
+	if l.isFlexible() {
+		return append(dst, 0)
+	}
+	return dst
+}
+
+// afterTopics is how many bytes of the response follow its topics.
+func (l *listing) afterTopics() (n int) {
+	if l.version >= 8 && l.version <= 10 {
+		n += 4 // the operations on the cluster
+	}
+	if l.version >= 13 {
+		n += 2 // the error
+	}
+	return n + len(l.appendTags(nil))
+}
+
+// metadataAnswer is a response whose topics are a listing. Without one, it is encoded with a gap in their place.
+type metadataAnswer struct {
+	*wire.MetadataResponse // without topics
+	topics                 *listing
+}
+
+// Append implements wire.Message.
+func (m metadataAnswer) Append(dst []byte, version int16) []byte {
+	dst = m.MetadataResponse.Append(dst, version)
+	l := &listing{version: version}
+	end := len(dst) - l.afterTopics()
+	rest := slices.Clone(dst[end:])
+	dst = dst[:end-len(l.append(nil))]
+	if m.topics != nil {
+		dst = m.topics.append(dst)
+	}
+	return append(dst, rest...)
+}
