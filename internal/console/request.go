@@ -154,9 +154,15 @@ const (
 	openDoorsEvery = 15 * time.Second
 )
 
-// Metadata has the live brokers, and every topic that the user may see. It is cached.
-func (r *Request) Metadata() (kadm.Metadata, error) {
-	return Cached(r, "metadata", pictureEvery, func(ctx context.Context) (kadm.Metadata, error) { return r.Admin.Metadata(ctx) })
+// IsLarge reports whether the cluster has too many partitions to ask for all at once.
+func (r *Request) IsLarge() bool { return r.entry.Large }
+
+// TopicCount is how many topics the user may see. It is cached.
+func (r *Request) TopicCount() (int, error) {
+	return CachedWhileUnchanged(r, "topic count", pictureEvery, func(ctx context.Context) (n int, err error) {
+		err = ops.EachTopic(ctx, r.Conn.Client.SeedBrokers()[0], func(*kmsg.MetadataResponseTopic) { n++ })
+		return n, err
+	})
 }
 
 // SeesCluster reports whether the user may describe the cluster. Asking this is no refusal in the audit log.

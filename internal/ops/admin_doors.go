@@ -313,8 +313,11 @@ func statusOf(member int32, body []byte) (s admin.BrokerStatus, why string) {
 
 // ReplicaStatuses asks each broker for its replicas of the topics.
 func ReplicaStatuses(ctx context.Context, list []Door, topics []string) (all map[int32][]admin.PartitionStatus, silent map[int32]string) {
+	return replicasAt(ctx, list, admin.PartitionsRoute+admin.TopicsQuery(topics))
+}
+
+func replicasAt(ctx context.Context, list []Door, path string) (all map[int32][]admin.PartitionStatus, silent map[int32]string) {
 	all, silent = map[int32][]admin.PartitionStatus{}, map[int32]string{}
-	path := admin.PartitionsRoute + admin.TopicsQuery(topics)
 	AskDoors(ctx, list, path, func(d Door, body []byte, why string) {
 		var s admin.PartitionStatuses
 		if why == "" && json.Unmarshal(body, &s) != nil {

@@ -75,6 +75,8 @@ type survey struct {
 	Statuses map[int32]admin.BrokerStatus
 	given    ClientConfig // zero: the command has named no broker
 	Shifted  bool         // a move has begun or ended between two answers
+	// Unsettled is set for a large cluster.
+	Unsettled admin.Unsettled
 }
 
 // Members asks the brokers and the controllers how they are.
@@ -297,13 +299,9 @@ func (a *Conn) Survey(ctx context.Context, adm *kadm.Client, topics ...string) (
 	if err != nil {
 		return nil, m, err
 	}
-	s := a.Members(ctx, adm, m, silent)
-	if a.Config != nil {
-		s.given = *a.Config
-	}
-	if slices.ContainsFunc(s.doors, func(d Door) bool { return d.why == notAllowed }) {
-		return nil, m, failure.WithFix(&Answered{kerr.ClusterAuthorizationFailed, "this login may not see how the cluster is"},
-			"Log in as an administrator, with --command-config FILE or --profile NAME.")
+	s, err := a.surveyMembers(ctx, adm, m, silent)
+	if err != nil {
+		return nil, m, err
 	}
 	if s.mayDiffer(m) {
 		s.awaitNewest(ctx, a.Clock, m.Brokers.NodeIDs())
@@ -313,12 +311,7 @@ func (a *Conn) Survey(ctx context.Context, adm *kadm.Client, topics ...string) (
 		}
 		m.Topics = anew.Topics
 	}
-	if len(m.Brokers) == 0 {
-		s.Unanswered = append(s.Unanswered, "the cluster names no broker to its clients")
-	}
-	if several := a.severalClusters(ctx); several != "" {
-		s.Unanswered = append(s.Unanswered, several)
-	}
+	s.doubtBrokers(ctx, a, m)
 	for _, t := range m.Topics.Sorted() {
 		if t.Err != nil {
 			s.Unanswered = append(s.Unanswered, fmt.Sprintf("topic %s has not been described: %v", display.Clean(t.Topic), t.Err))
@@ -327,9 +320,32 @@ func (a *Conn) Survey(ctx context.Context, adm *kadm.Client, topics ...string) (
 	s.Partitions = a.partitions(ctx, m)
 	hidden := len(topics) == 0 && s.Topics() > len(m.Topics) // this login may not see them, or they are new
 	if v := s.Judge(); hidden || !v.Well() {
-		s.leadersSay(ctx, topics, hidden)
+		s.leadersSay(ctx, admin.PartitionsRoute+admin.TopicsQuery(topics), hidden)
 	}
 	return s, m, ctx.Err() // who has not answered may not even have been asked
+}
+
+// surveyMembers is Members for a login that has to be allowed to ask them.
+func (a *Conn) surveyMembers(ctx context.Context, adm *kadm.Client, m kadm.Metadata, silent []string) (*survey, error) {
+	s := a.Members(ctx, adm, m, silent)
+	if a.Config != nil {
+		s.given = *a.Config
+	}
+	if slices.ContainsFunc(s.doors, func(d Door) bool { return d.why == notAllowed }) {
+		return nil, failure.WithFix(&Answered{kerr.ClusterAuthorizationFailed, "this login may not see how the cluster is"},
+			"Log in as an administrator, with --command-config FILE or --profile NAME.")
+	}
+	return s, nil
+}
+
+// doubtBrokers says so if those that were asked may not be the cluster.
+func (s *survey) doubtBrokers(ctx context.Context, a *Conn, m kadm.Metadata) {
+	if len(m.Brokers) == 0 {
+		s.Unanswered = append(s.Unanswered, "the cluster names no broker to its clients")
+	}
+	if several := a.severalClusters(ctx); several != "" {
+		s.Unanswered = append(s.Unanswered, several)
+	}
 }
 
 // Topics is how many the brokers say there are; 0: they do not say.
@@ -343,9 +359,9 @@ func (s *survey) Topics() (most int) {
 // leadersSay adds what only the leaders know: which partitions take no writes, which replicas arrive, and the min ISR
 // in force. It is lower than the setting while partitions are getting more copies. With hidden
 // it also adds the partitions that the metadata has left out.
-func (s *survey) leadersSay(ctx context.Context, topics []string, hidden bool) {
+func (s *survey) leadersSay(ctx context.Context, route string, hidden bool) {
 	said := map[kafka.TopicPartition]admin.PartitionStatus{}
-	statuses, silent := ReplicaStatuses(ctx, s.doors, topics)
+	statuses, silent := replicasAt(ctx, s.doors, route)
 	faulty := map[kafka.TopicPartition][]verdict.Replica{}
 	for id, list := range statuses {
 		for _, p := range list {

@@ -18,6 +18,7 @@
 //	client_links.go       connections of a client: who owes an answer
 //	client_probe.go       who speaks at an address
 //	cluster_seen.go       what cluster health and upgrade-check ask for their verdicts
+//	cluster_large.go      the same without a list of all partitions
 //	cluster_newest.go     waits until the brokers know the same, before a verdict
 //	cluster_replicas.go   what can-stop and upgrade-check also ask: how each replica is
 //	cluster_strangers.go  addresses that lead to different clusters

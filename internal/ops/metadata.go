@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/ops/display"
 	"holdfast/internal/platform/vnet"
 )
 
@@ -33,18 +34,23 @@ func (a *Conn) Metadata(ctx context.Context, adm *kadm.Client, topics ...string)
 
 // ListBrokers asks which brokers run, sorted by id. That of kadm has every topic described for it.
 func ListBrokers(ctx context.Context, cl *kgo.Client) (kadm.BrokerDetails, error) {
+	m, err := withoutTopics(ctx, cl)
+	return m.Brokers, err
+}
+
+func withoutTopics(ctx context.Context, cl *kgo.Client) (kadm.Metadata, error) {
 	q := kmsg.NewPtrMetadataRequest()
 	q.Topics = []kmsg.MetadataRequestTopic{}
 	answer, err := q.RequestWith(ctx, cl)
 	if err != nil {
-		return nil, err
+		return kadm.Metadata{}, err
 	}
 	list := make(kadm.BrokerDetails, len(answer.Brokers))
 	for i, b := range answer.Brokers {
 		list[i] = kadm.BrokerDetail{NodeID: b.NodeID, Host: b.Host, Port: b.Port, Rack: b.Rack}
 	}
 	slices.SortFunc(list, func(x, y kadm.BrokerDetail) int { return cmp.Compare(x.NodeID, y.NodeID) })
-	return list, nil
+	return kadm.Metadata{Cluster: display.Deref(answer.ClusterID), Controller: answer.ControllerID, Brokers: list}, nil
 }
 
 // metadataAnew is Metadata without the client's cache, which it fills first.

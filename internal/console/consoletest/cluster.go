@@ -42,6 +42,8 @@ type Options struct {
 	Set     []string // settings of every broker, as KEY=VALUE
 	// Level is the newest feature level that the brokers know; 0: that of this version.
 	Level meta.FeatureLevel
+	// Large: with more than one partition, the cluster counts as one that has too many to ask for all at once.
+	Large bool
 	// Host stands between each console and its broker; nil: nothing does.
 	Host func(admin.Host) admin.Host
 }
@@ -180,7 +182,12 @@ func (c *Cluster) start(i int, o Options, families []console.Family) (*node.Node
 	ground := env.NewReal()
 	c.networks[i].Net = ground.Net
 	ground.FS, ground.Net = &c.disks[i], &c.networks[i]
+	many := 0
+	if o.Large {
+		many = 1
+	}
 	return node.Start(ctx, node.Options{Env: ground, Config: settings, DataDir: c.Dir(i), Version: "test", Log: log, Level: o.Level,
+		ManyPartitions: many,
 		Console: func(host admin.Host) admin.Console {
 			if o.Host != nil {
 				host = o.Host(host)

@@ -83,10 +83,14 @@ func (p *pages) overview(r *console.Request) error {
 
 // restricted is the overview of a user who may not describe the cluster.
 func restricted(r *console.Request) error {
-	m, err := r.Metadata()
+	brokers, err := r.Brokers()
+	if err != nil {
+		return err
+	}
+	topics, err := r.TopicCount()
 	if err != nil {
 		return err
 	}
 	return r.Render(console.Page{Title: "Overview", Template: "restricted",
-		Data: map[string]any{"User": r.User, "Brokers": len(m.Brokers), "Topics": len(m.Topics)}})
+		Data: map[string]any{"User": r.User, "Brokers": len(brokers), "Topics": topics}})
 }

@@ -17,7 +17,12 @@ import (
 
 func TestOverview_FollowsTheCluster(t *testing.T) {
 	t.Parallel()
-	c := consoletest.Start(t, consoletest.Options{Brokers: 3, Secure: true}, Pages())
+	t.Run("small", func(t *testing.T) { followsTheCluster(t, false) })
+	t.Run("large", func(t *testing.T) { followsTheCluster(t, true) })
+}
+
+func followsTheCluster(t *testing.T, large bool) {
+	c := consoletest.Start(t, consoletest.Options{Brokers: 3, Secure: true, Large: large}, Pages())
 	b := c.Login("admin")
 	b.Await("/", "No loss is on record")
 	if _, err := c.Admin.CreateTopics(t.Context(), 3, 3, nil, "orders", "old"); err != nil {
@@ -40,6 +45,9 @@ func TestOverview_FollowsTheCluster(t *testing.T) {
 	}
 	awaitAll(`Overview Cluster \S+ Live Healthy`, "checked", "Brokers up 3 of 3 Topics 1 Partitions 3", "2 without losing a record",
 		"1 without stopping writes", `Records Written [1-9]\d*/s`, `Median [\d.,]+ ms`, "topic-deleted")
+	if large {
+		b.Await("/", "this page does not list the risks")
+	}
 	b.Await("/ledger", "User:admin")
 
 	c.AddUser("alice")
@@ -54,6 +62,7 @@ func TestOverview_FollowsTheCluster(t *testing.T) {
 	c.Stop(2)
 	b.Await("/", "Brokers up 2 of 3")
 	b.Await("/", "Not healthy")
+	b.Await("/", "a replica is not in sync; writes go on")
 	b.Await("/", "0 without stopping writes")
 	b.Await("/", "Not counted: broker 3")
 }

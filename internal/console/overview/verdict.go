@@ -15,6 +15,7 @@ import (
 	"holdfast/internal/ops/doctor"
 	"holdfast/internal/ops/health"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/serving/admin"
 )
 
 const (
@@ -34,7 +35,6 @@ type verdict struct {
 	At         time.Time
 	Registered int // brokers, also those that are down
 	Answering  int
-	Internal   int // topics
 	More       int // reasons and warnings that are left out
 	Loss, Stop margin
 	Findings   []finding
@@ -104,27 +104,42 @@ func (p *pages) verdict(r *console.Request) (verdict, error) {
 		leave := p.turn.take(r.Conn.Clock)
 		defer leave()
 		at := r.Conn.Clock.Now()
-		h, err := health.Judge(ctx, r.Surveyor, kadm.NewClient(r.Surveyor.Client))
+		h, err := health.JudgeBySize(ctx, r.Surveyor, kadm.NewClient(r.Surveyor.Client), r.IsLarge())
 		if err != nil {
 			return verdict{}, fmt.Errorf("check the cluster: %w", err)
+		}
+		if r.IsLarge() {
+			p.topics.Store(0) // the verdict costs nothing for each
+			return summarise(at, h, risksOfLarge(ctx, r, h)), nil
 		}
 		p.topics.Store(int64(h.Topics))
 		return summarise(at, h, risk.Assess(doctor.Gather(ctx, r.Surveyor.Client, h.Seen, h.Metadata))), nil
 	})
 }
 
+// risksOfLarge has only the margins, which this broker works out from its metadata.
+func risksOfLarge(ctx context.Context, r *console.Request, h health.Health) risk.Report {
+	report := risk.Report{Unknown: []string{"with so many partitions, this page does not list the risks: `holdfast doctor` does"}}
+	m, err := console.Planned[risk.Margin](ctx, r, admin.RisksRoute)
+	if err != nil {
+		m = risk.Margin{ToLoss: risk.NotKnown, ToStop: risk.NotKnown}
+	}
+	doubtful := len(h.Seen.Unanswered) > 0 // the metadata does not know what brokers find in themselves
+	for _, b := range h.Seen.Brokers {
+		doubtful = doubtful || !b.Fenced && b.Doubt() != ""
+	}
+	report.Margin = m.Settled(doubtful)
+	return report
+}
+
 // summarise keeps what the page shows, and lets go of what grows with the cluster.
 func summarise(at time.Time, h health.Health, report risk.Report) verdict {
 	v := verdict{At: at, Unknown: first(report.Unknown, reasonsShown),
 		Health: health.Health{Healthy: h.Healthy, Reasons: first(h.Reasons, reasonsShown), Warnings: first(h.Warnings, reasonsShown),
-			Topics: h.Topics, Partitions: h.Partitions, Leaderless: h.Leaderless, Refusing: h.Refusing, UnderReplicated: h.UnderReplicated},
+			Topics: h.Topics, Partitions: h.Partitions, Leaderless: h.Leaderless, Refusing: h.Refusing, UnderReplicated: h.UnderReplicated,
+			Internal: h.Internal},
 		Loss: marginOf(report.ToLoss, report.LossText(), "bad"), Stop: marginOf(report.ToStop, report.StopText(), "warn")}
 	v.More = len(h.Reasons) + len(h.Warnings) - len(v.Reasons) - len(v.Warnings)
-	for _, t := range h.Metadata.Topics {
-		if t.IsInternal {
-			v.Internal++
-		}
-	}
 	for _, b := range h.Seen.Brokers {
 		if b.OnlyController {
 			continue

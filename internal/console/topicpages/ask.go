@@ -62,6 +62,7 @@ func allTopics(r *console.Request) (*kmsg.MetadataResponse, error) {
 // topic is the metadata of one topic.
 type topic struct {
 	name       string
+	internal   bool
 	partitions []kmsg.MetadataResponseTopicPartition
 	operations int32 // what the user may do to it, a bit each
 	arrivals   func() ops.Arrivals

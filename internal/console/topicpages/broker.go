@@ -57,22 +57,25 @@ func showBroker(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	all, err := allTopics(r)
+	all, err := foldTopics(r, m.ID, presenceOf([]member{m}), func(all *[]hosted, t topic) {
+		h := hosted{Name: t.name, Bytes: unknown}
+		h.add(m.ID, t)
+		if h.Replicas > 0 {
+			*all = append(*all, h)
+		}
+	})
 	if err != nil {
 		return err
 	}
 	page := brokerPage{brokerRow: brokerRow{member: m}, Allowed: r.SeesCluster()}
 	var list []hosted
-	sizes, arrivals, now := sizesOn(r, m), arrivalsFor(r), presenceOf([]member{m})
-	for i := range all.Topics {
-		t := topic{name: *all.Topics[i].Topic, partitions: all.Topics[i].Partitions, arrivals: arrivals, presence: now}
-		page.add(m.ID, t)
-		h := hosted{Name: t.name, Bytes: unknown}
-		h.add(m.ID, t)
+	sizes := sizesOn(r, m)
+	for _, h := range all {
+		page.share = page.plus(h.share)
 		if size, known := sizes[h.Name]; known {
 			h.Bytes = size
 		}
-		if h.Replicas > 0 && r.Matches(h.Name) {
+		if r.Matches(h.Name) {
 			list = append(list, h)
 		}
 	}

@@ -221,20 +221,40 @@ func (m member) RoundTrip() string {
 // share is what a broker has of some partitions.
 type share struct{ Replicas, Leads, Behind int }
 
+func (s share) plus(more share) share {
+	return share{Replicas: s.Replicas + more.Replicas, Leads: s.Leads + more.Leads, Behind: s.Behind + more.Behind}
+}
+
 func (s *share) add(broker int32, t topic) {
 	for i := range t.partitions {
-		p := &t.partitions[i]
-		if !slices.Contains(p.Replicas, broker) {
-			continue
-		}
-		s.Replicas++
-		if p.Leader == broker {
-			s.Leads++
-		}
-		if !slices.Contains(t.presence.inSync(*p), broker) && !slices.Contains(t.arriving(*p), broker) {
-			s.Behind++
+		if p := &t.partitions[i]; slices.Contains(p.Replicas, broker) {
+			*s = s.plus(t.shareOf(broker, p))
 		}
 	}
+}
+
+// addShares counts a topic for all its brokers.
+func addShares(all *map[int32]share, t topic) {
+	if *all == nil {
+		*all = map[int32]share{}
+	}
+	for i := range t.partitions {
+		for _, broker := range t.partitions[i].Replicas {
+			(*all)[broker] = (*all)[broker].plus(t.shareOf(broker, &t.partitions[i]))
+		}
+	}
+}
+
+// shareOf is that of one replica.
+func (t topic) shareOf(broker int32, p *kmsg.MetadataResponseTopicPartition) share {
+	s := share{Replicas: 1}
+	if p.Leader == broker {
+		s.Leads = 1
+	}
+	if !slices.Contains(t.presence.inSync(*p), broker) && !slices.Contains(t.arriving(*p), broker) {
+		s.Behind = 1
+	}
+	return s
 }
 
 type brokersPage struct {
@@ -252,17 +272,13 @@ func showBrokers(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	all, err := allTopics(r)
+	shares, err := foldTopics(r, "", presenceOf(members), addShares)
 	if err != nil {
 		return err
 	}
-	page, arrivals, now := brokersPage{Allowed: r.SeesCluster()}, arrivalsFor(r), presenceOf(members)
+	page := brokersPage{Allowed: r.SeesCluster()}
 	for _, m := range members {
-		row := brokerRow{member: m}
-		for i := range all.Topics {
-			row.add(m.ID, topic{name: *all.Topics[i].Topic, partitions: all.Topics[i].Partitions, arrivals: arrivals, presence: now})
-		}
-		page.Rows = append(page.Rows, row)
+		page.Rows = append(page.Rows, brokerRow{member: m, share: shares[m.ID]})
 	}
 	return r.Render(console.Page{Title: "Brokers", Template: "brokers", Data: page, Live: membersEvery})
 }

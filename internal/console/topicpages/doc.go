@@ -13,6 +13,7 @@
 // # File map
 //
 //	pages.go       the routes
+//	fold.go        sums over all topics, also where they are too many to keep
 //	ask.go         metadata; questions to several brokers
 //	extent.go      offsets and sizes
 //	presence.go    who is in sync by its own answer

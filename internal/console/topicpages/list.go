@@ -39,38 +39,50 @@ type listRow struct {
 	State                remark
 }
 
+// entry is what the list knows of every topic, also of those on other pages.
+type entry struct {
+	name               string
+	internal, troubled bool
+}
+
 func showList(r *console.Request) error {
-	m, err := allTopics(r)
-	if err != nil {
-		return err
-	}
 	members, err := membersOf(r)
 	if err != nil {
 		return err
 	}
 	now := presenceOf(members)
-	kinds, arrivals := map[string][]*kmsg.MetadataResponseTopic{}, arrivalsFor(r)
-	for i := range m.Topics {
-		t, kind := &m.Topics[i], ""
-		if !r.Matches(*t.Topic) {
+	all, err := foldTopics(r, "", now, func(all *[]entry, t topic) {
+		*all = append(*all, entry{t.name, t.internal, slices.ContainsFunc(t.partitions, t.isTroubled)})
+	})
+	if err != nil {
+		return err
+	}
+	kinds := map[string][]string{}
+	for _, t := range all {
+		if !r.Matches(t.name) {
 			continue
 		}
-		if t.IsInternal {
+		kind := ""
+		if t.internal {
 			kind = showInternal
 		}
-		kinds[kind] = append(kinds[kind], t)
-		if slices.ContainsFunc(t.Partitions, topic{name: *t.Topic, arrivals: arrivals, presence: now}.isTroubled) {
-			kinds[showTrouble] = append(kinds[showTrouble], t)
+		kinds[kind] = append(kinds[kind], t.name)
+		if t.troubled {
+			kinds[showTrouble] = append(kinds[showTrouble], t.name)
 		}
 	}
-	shown, pager := console.Paginate(r, kinds[r.FormValue("show")])
+	names, pager := console.Paginate(r, kinds[r.FormValue("show")])
+	shown, live, err := someTopics(r, names)
+	if err != nil {
+		return err
+	}
 	page := listPage{Pager: pager, Filtered: r.FormValue("q") != "" || r.FormValue("show") != "", Sizes: r.SeesCluster(),
 		Segments: []segment{
 			newSegment(r, "Topics", "", len(kinds[""])),
 			newSegment(r, "Not in sync", showTrouble, len(kinds[showTrouble])),
 			newSegment(r, "Internal", showInternal, len(kinds[showInternal])),
 		}}
-	page.Rows = listRows(r, shown, m.Brokers, arrivals, now)
+	page.Rows = listRows(r, shown, live, arrivalsFor(r), now)
 	actions := []console.Link{{Title: "Deleted topics", URL: "/deleted"},
 		{Title: "Create topic", URL: "/change/create-topic", Class: "primary"}}
 	if !r.SeesCluster() {

@@ -61,6 +61,12 @@ func shows(t *testing.T, c *consoletest.Cluster, b *consoletest.Browser, path st
 	return got
 }
 
+func inBothSizes(t *testing.T, test func(t *testing.T, large bool)) {
+	t.Parallel()
+	t.Run("small", func(t *testing.T) { test(t, false) })
+	t.Run("large", func(t *testing.T) { test(t, true) })
+}
+
 func TestOneBroker(t *testing.T) {
 	t.Parallel()
 	c := consoletest.Start(t, consoletest.Options{}, topicpages.Pages())
@@ -107,9 +113,10 @@ func TestOneBroker(t *testing.T) {
 	}
 }
 
-func TestAUserSeesWhatTheRulesAllow(t *testing.T) {
-	t.Parallel()
-	c := consoletest.Start(t, consoletest.Options{Secure: true}, topicpages.Pages())
+func TestAUserSeesWhatTheRulesAllow(t *testing.T) { inBothSizes(t, aUserSeesWhatTheRulesAllow) }
+
+func aUserSeesWhatTheRulesAllow(t *testing.T, large bool) {
+	c := consoletest.Start(t, consoletest.Options{Secure: true, Large: large}, topicpages.Pages())
 	create(t, c, 1, nil, "orders", "salaries")
 	write(t, c.Client, "orders", 7)
 	allow := func(user string, rule *kadm.ACLBuilder) *consoletest.Browser {
@@ -143,9 +150,10 @@ func TestAUserSeesWhatTheRulesAllow(t *testing.T) {
 	shows(t, c, ann, "/topics", "No topics yet")
 }
 
-func TestABrokerThatIsGoneFailsNoPage(t *testing.T) {
-	t.Parallel()
-	c := consoletest.Start(t, consoletest.Options{Brokers: 3}, topicpages.Pages())
+func TestABrokerThatIsGoneFailsNoPage(t *testing.T) { inBothSizes(t, aBrokerThatIsGoneFailsNoPage) }
+
+func aBrokerThatIsGoneFailsNoPage(t *testing.T, large bool) {
+	c := consoletest.Start(t, consoletest.Options{Brokers: 3, Large: large}, topicpages.Pages())
 	create(t, c, 3, map[string]*string{"cleanup.policy": new("compact")}, "orders")
 	write(t, c.Client, "orders", 2)
 	b := c.Browser()

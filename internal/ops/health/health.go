@@ -27,7 +27,9 @@ type Health struct {
 	UnderReplicated int `json:"under_replicated_partitions"`
 	// ScrubAgeSeconds is the longest time for which a closed segment may not have been checked; null: not every broker tells.
 	ScrubAgeSeconds *float64 `json:"scrub_age_seconds"`
-	// Seen and Metadata are what the verdict goes by.
+	// Internal is how many of the topics are.
+	Internal int `json:"-"`
+	// Seen and Metadata are what the verdict goes by. Of a large cluster they have no topics, and only some partitions.
 	Seen     *verdict.Cluster `json:"-"`
 	Metadata kadm.Metadata    `json:"-"`
 	// mayPass: what was found may come from answers of different moments.
@@ -39,17 +41,22 @@ const refusalLooks = 3
 
 // Judge is the verdict of cluster health, without its warning about feature levels.
 func Judge(ctx context.Context, a *ops.Conn, adm *kadm.Client) (Health, error) {
-	h, err := JudgeOnce(ctx, a, adm)
+	return JudgeBySize(ctx, a, adm, a.IsLarge(ctx))
+}
+
+// JudgeBySize is Judge for a caller that knows whether the cluster is large.
+func JudgeBySize(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (Health, error) {
+	h, err := JudgeOnce(ctx, a, adm, large)
 	for look := 0; look < refusalLooks && err == nil && h.mayPass && clock.Wait(ctx, a.Clock, ops.HealthEvery, nil); look++ {
 		// The in-sync sets are older than the settings, or of a broker that learns later, or a topic has just been deleted.
-		h, err = JudgeOnce(ctx, a, adm)
+		h, err = JudgeOnce(ctx, a, adm, large)
 	}
 	return h, err
 }
 
 // JudgeOnce asks everybody once.
-func JudgeOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client) (Health, error) {
-	s, m, err := a.Survey(ctx, adm)
+func JudgeOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (Health, error) {
+	s, m, err := a.SurveyAll(ctx, adm, large)
 	if err != nil {
 		return Health{}, err
 	}
@@ -66,10 +73,17 @@ func JudgeOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client) (Health, erro
 	ofArchive, archiveMayPass := ofBackups(s.Backups(ctx, a))
 	archiveMayPass = archiveMayPass && v.Well()
 	v.Reasons = slices.Concat(v.Reasons, ofLinks, ofArchive)
+	rest, internal := s.Unsettled.Unlisted, s.Unsettled.Internal
+	for _, t := range m.Topics {
+		if t.IsInternal {
+			internal++
+		}
+	}
 	return Health{Healthy: v.Well(), Reasons: v.Of(verdict.Problem, verdict.Unknown), Warnings: v.Of(verdict.Warning),
-		Brokers: s.LiveBrokers(), Topics: max(len(m.Topics), s.Topics()), Partitions: len(s.Partitions),
-		Leaderless: v.Leaderless, Refusing: v.Refusing, UnderReplicated: v.UnderReplicated, Seen: &s.Cluster, Metadata: m,
 		ScrubAgeSeconds: scrubAge(s.Brokers),
+		Brokers:         s.LiveBrokers(), Topics: max(len(m.Topics), s.Topics()), Partitions: max(len(s.Partitions), s.Unsettled.Partitions),
+		Leaderless: v.Leaderless + rest.Leaderless, Refusing: v.Refusing + rest.Refusing,
+		UnderReplicated: v.UnderReplicated + rest.UnderReplicated, Internal: internal, Seen: &s.Cluster, Metadata: m,
 		mayPass: v.Refusing > 0 || s.HasNewcomer() || s.Shifted || linksMayPass || archiveMayPass ||
 			slices.ContainsFunc(s.Partitions, func(p verdict.Partition) bool { return p.MinISR == 0 && !s.Foreign }),
 	}, nil

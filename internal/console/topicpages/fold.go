@@ -1,0 +1,70 @@
+package topicpages
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/console"
+	"holdfast/internal/ops"
+)
+
+// foldTopics adds up the topics that the user may see, in the order of their names. Nobody may change the result.
+//
+// The metadata of a large cluster is too much to keep: there the topics pass by one at a time, and the result is cached. So add
+// uses nothing of the request, and key names whatever else it goes by.
+func foldTopics[T any](r *console.Request, key any, now presence, add func(sum *T, t topic)) (sum T, err error) {
+	of := func(t *kmsg.MetadataResponseTopic, arrivals func() ops.Arrivals) topic {
+		return topic{name: *t.Topic, internal: t.IsInternal, partitions: t.Partitions, arrivals: arrivals, presence: now}
+	}
+	if !r.IsLarge() {
+		all, err := allTopics(r)
+		if err != nil {
+			return sum, err
+		}
+		arrivals := arrivalsFor(r)
+		for i := range all.Topics {
+			add(&sum, of(&all.Topics[i], arrivals))
+		}
+		return sum, nil
+	}
+	sees := r.SeesCluster()
+	return console.CachedWhileUnchanged(r, fmt.Sprint(key, now.absent), keptFor, func(ctx context.Context) (sum T, err error) {
+		var arrivals func() ops.Arrivals
+		if sees {
+			arrivals = sync.OnceValue(func() ops.Arrivals { return ops.AskArrivals(ctx, here(r)) })
+		}
+		if err := ops.EachTopic(ctx, here(r), func(t *kmsg.MetadataResponseTopic) { add(&sum, of(t, arrivals)) }); err != nil {
+			return sum, fmt.Errorf("list the topics: %w", err)
+		}
+		return sum, nil
+	})
+}
+
+// someTopics is the metadata of the brokers, and of those of the topics that are still there.
+func someTopics(r *console.Request, names []string) ([]*kmsg.MetadataResponseTopic, []kmsg.MetadataResponseBroker, error) {
+	var m *kmsg.MetadataResponse
+	var err error
+	if r.IsLarge() {
+		q := &kmsg.MetadataRequest{Topics: make([]kmsg.MetadataRequestTopic, len(names))}
+		for i := range names {
+			q.Topics[i].Topic = &names[i]
+		}
+		m, err = q.RequestWith(r.Context(), here(r))
+	} else {
+		m, err = allTopics(r)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	var found []*kmsg.MetadataResponseTopic
+	for i := range m.Topics {
+		if t := &m.Topics[i]; t.ErrorCode == 0 && slices.Contains(names, *t.Topic) {
+			found = append(found, t)
+		}
+	}
+	return found, m.Brokers, nil
+}

@@ -1,0 +1,128 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+)
+
+// IsLarge reports whether a broker says that the cluster has too many partitions to ask for all at once. Older ones never do.
+func (a *Conn) IsLarge(ctx context.Context) bool {
+	if a.Client == nil {
+		return false
+	}
+	for _, seed := range a.Client.SeedBrokers() {
+		var said admin.Introduction
+		asking, cancel := context.WithTimeout(ctx, DoorAnswerMax)
+		err := AskAt(asking, a, seed, admin.IntroductionRoute, &said)
+		cancel()
+		if err == nil {
+			return said.Large
+		}
+	}
+	return false
+}
+
+// SurveyAll is Survey for all topics. Of a large cluster it has only the partitions that Unsettled lists, and those that refuse writes.
+func (a *Conn) SurveyAll(ctx context.Context, adm *kadm.Client, large bool) (*survey, kadm.Metadata, error) {
+	if !large {
+		return a.Survey(ctx, adm)
+	}
+	silent := a.LeaveSilent(ctx)
+	m, err := PastDown(a, func() (kadm.Metadata, error) { return withoutTopics(ctx, a.Client) })
+	if err != nil {
+		return nil, m, err
+	}
+	s, err := a.surveyMembers(ctx, adm, m, silent)
+	if err != nil {
+		return nil, m, err
+	}
+	if s.mayDiffer(m) {
+		s.awaitNewest(ctx, a.Clock, m.Brokers.NodeIDs())
+	}
+	s.doubtBrokers(ctx, a, m)
+	if why := s.askNewest(ctx, admin.UnsettledRoute+admin.UnsettledQuery(verdict.AbsentOf(s.Brokers)), &s.Unsettled); why != "" {
+		s.Unanswered = append(s.Unanswered, "no broker has said how the partitions are: "+why)
+	}
+	for _, p := range s.Unsettled.Listed {
+		s.Partitions = append(s.Partitions, verdict.Partition{TopicPartition: kafka.TopicPartition{Topic: display.Clean(p.Topic),
+			Partition: p.Index}, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, MinISR: p.MinISR, Arriving: p.Arriving})
+	}
+	if n := s.Unsettled.Unlisted.Partitions; n > 0 {
+		s.Unanswered = append(s.Unanswered, fmt.Sprintf("%d more partitions lack a leader or a replica, and are only counted", n))
+	}
+	if v := s.Judge(); !v.Well() {
+		s.leadersSay(ctx, admin.RefusingRoute, true)
+	}
+	return s, m, ctx.Err()
+}
+
+// askedMost is how many members askNewest tries.
+const askedMost = 3
+
+// askNewest reads a route from the member with the newest metadata, or else from one of the next. It says why none has answered.
+func (s *survey) askNewest(ctx context.Context, route string, into any) (why string) {
+	doors := slices.DeleteFunc(slices.Clone(s.doors), func(d Door) bool { return s.Statuses[d.Broker].Topics == 0 })
+	slices.SortStableFunc(doors, func(x, y Door) int {
+		return cmp.Compare(appliedBy(s.Statuses[y.Broker]), appliedBy(s.Statuses[x.Broker]))
+	})
+	why = "none answers"
+	for _, d := range doors[:min(len(doors), askedMost)] {
+		var body []byte
+		if body, why = askDoor(ctx, d, route); why != "" {
+			continue
+		}
+		if json.Unmarshal(body, into) == nil {
+			return ""
+		}
+		why = "its admin listener answers something else"
+	}
+	return why
+}
+
+// EachTopic calls do for the topics that the login may see, in the order of their names. It asks page by page, so it holds one
+// topic at a time, and the topics are of different moments.
+func EachTopic(ctx context.Context, broker kmsg.Requestor, do func(*kmsg.MetadataResponseTopic)) error {
+	q, open := kmsg.NewPtrDescribeTopicPartitionsRequest(), (*kmsg.MetadataResponseTopic)(nil)
+	for {
+		page, err := q.RequestWith(ctx, broker)
+		if err != nil {
+			return err
+		}
+		for _, t := range page.Topics {
+			if err := kerr.ErrorForCode(t.ErrorCode); err != nil || t.Topic == nil {
+				return fmt.Errorf("topic %s has not been described: %w", display.Clean(display.Deref(t.Topic)), err)
+			}
+			if open != nil && *open.Topic != *t.Topic {
+				do(open)
+				open = nil
+			}
+			if open == nil {
+				open = &kmsg.MetadataResponseTopic{Topic: t.Topic, TopicID: t.TopicID, IsInternal: t.IsInternal}
+			}
+			for _, p := range t.Partitions {
+				open.Partitions = append(open.Partitions, kmsg.MetadataResponseTopicPartition{ErrorCode: p.ErrorCode, Partition: p.Partition,
+					Leader: p.LeaderID, LeaderEpoch: p.LeaderEpoch, Replicas: p.Replicas, ISR: p.ISR, OfflineReplicas: p.OfflineReplicas})
+			}
+		}
+		if page.NextCursor == nil {
+			break
+		}
+		q.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: page.NextCursor.Topic, Partition: page.NextCursor.Partition}
+	}
+	if open != nil {
+		do(open)
+	}
+	return nil
+}
