@@ -34,7 +34,7 @@ func probe() console.Family {
 	return console.Family{Templates: fstest.MapFS{"probe.html": {Data: []byte(`{{define "text"}}<p>{{.}}</p>{{end}}`)}},
 		Routes: map[string]func(*console.Request) error{
 			"GET /{$}": func(r *console.Request) error {
-				m, err := r.Metadata()
+				m, err := r.Admin.Metadata(r.Context())
 				if err != nil {
 					return err
 				}

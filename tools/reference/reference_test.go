@@ -52,7 +52,7 @@ func TestMetrics_PageHasAllThatTheCodeNames(t *testing.T) {
 	check(t, err)
 	page, named := read(t, "docs/reference/metrics.md"), 0
 	for _, file := range files {
-		for _, name := range found(`\.(?:gauge|counter)\(\s*"(\w+)"`, read(t, file[len(root):])) {
+		for _, name := range found(`(?:\.gauge\(|\.counter\(|\{gauge,|\{counter,|\{name:|\bsum\()\s*"(\w+)"`, read(t, file[len(root):])) {
 			named++
 			if !strings.Contains(page, "| `"+name+"` |") {
 				t.Errorf("the page lacks %s: give it a value in oneOfEverything, and run `make gen`", name)
