@@ -58,7 +58,7 @@ func (l *Lifecycle) runTellings(ctx context.Context) {
 		for _, id := range back {
 			_ = l.o.Quorum.LeaderAlive(ctx, id)
 		}
-		if !l.pause(ctx, Pause(len(gone)), l.deaths.tell) { // another member may still name it
+		if !l.pause(ctx, l.toNext(Pause(len(gone))), l.deaths.tell) { // another member may still name it
 			return
 		}
 	}
@@ -70,7 +70,7 @@ func (l *Lifecycle) runQuestions(ctx context.Context) {
 		var questions []Question
 		l.deaths.with(func(w *Witness) { questions = w.Questions() })
 		eachQuestion(questions, func(q Question) { l.question(ctx, q) })
-		if !l.pause(ctx, Pause(len(questions)), l.deaths.ask) {
+		if !l.pause(ctx, l.toNext(Pause(len(questions))), l.deaths.ask) {
 			return
 		}
 	}
@@ -99,7 +99,7 @@ func (l *Lifecycle) runDeaths(ctx context.Context) {
 			watched = now
 		}
 		l.watch(known)
-		if !l.pause(ctx, Pause(l.reportAll(ctx)), l.deaths.report) {
+		if !l.pause(ctx, l.toNext(Pause(l.reportAll(ctx))), l.deaths.report) {
 			return
 		}
 	}

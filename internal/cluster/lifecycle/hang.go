@@ -19,7 +19,7 @@ type hang struct{ *Lifecycle }
 // others have taken over: so clients are turned away, until the disk works and the metadata is fresh. Where most voters hang
 // nobody is fenced, and clients can go on reading.
 func (l hang) run(ctx context.Context) {
-	for l.pause(ctx, stall.Tick, nil) {
+	for l.pause(ctx, l.toNext(stall.Tick), nil) {
 		if !l.awaitFencing(ctx) {
 			continue
 		}

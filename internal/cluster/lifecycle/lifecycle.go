@@ -209,3 +209,7 @@ func (l *Lifecycle) pauseAsController(ctx context.Context, d time.Duration) bool
 func (l *Lifecycle) pause(ctx context.Context, d time.Duration, signal <-chan struct{}) bool {
 	return clock.Wait(ctx, l.o.Env.Clock, d, signal)
 }
+
+func (l *Lifecycle) toNext(period time.Duration) time.Duration {
+	return clock.ToNext(l.o.Env.Clock, period)
+}

@@ -108,7 +108,7 @@ func (l *Lifecycle) runSessions(ctx context.Context) {
 	for pause := sessionLook; l.pause(ctx, pause, l.wake); {
 		l.endSessions(ctx)
 		if pause = sessionLook; !l.sessions.leads() && !l.votes() { // a voter notes who leads, for its own election
-			pause = watchPause
+			pause = l.toNext(watchPause)
 		}
 	}
 }

@@ -81,7 +81,7 @@ func (m *Mover) Changed(delta meta.Delta) {
 
 // Run looks again and again until ctx ends.
 func (m *Mover) Run(ctx context.Context) {
-	for clock.Wait(ctx, m.o.Clock, lookEvery, m.changed) {
+	for clock.Wait(ctx, m.o.Clock, clock.ToNext(m.o.Clock, lookEvery), m.changed) {
 		if !m.Leads() {
 			m.forget()
 			continue

@@ -41,7 +41,7 @@ const silenceLook = 500 * time.Millisecond
 // watchSilence has one timer for all links: a broker has hundreds, and most of them are idle.
 func (p *Peers) watchSilence() {
 	var links []*link
-	for clock.Wait(p.ctx, p.o.Env.Clock, silenceLook, nil) {
+	for clock.Wait(p.ctx, p.o.Env.Clock, clock.ToNext(p.o.Env.Clock, silenceLook), nil) {
 		p.mu.Lock()
 		links = slices.AppendSeq(links[:0], maps.Values(p.mu.links))
 		p.mu.Unlock()

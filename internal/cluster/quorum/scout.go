@@ -25,7 +25,7 @@ type scout struct {
 // search asks the other brokers in turn, until ctx ends.
 func (x *scout) search(ctx context.Context) {
 	o := x.q.o
-	for turn := 0; o.Others != nil && clock.Wait(ctx, o.Env.Clock, scoutPause, nil); turn++ {
+	for turn := 0; o.Others != nil && clock.Wait(ctx, o.Env.Clock, clock.ToNext(o.Env.Clock, scoutPause), nil); turn++ {
 		var s sight
 		if !x.unserved.Load() || x.q.call(ctx, func(c *core) { s = c.sight() }) != nil || !s.needed {
 			continue

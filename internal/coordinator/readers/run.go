@@ -147,7 +147,7 @@ const checkEvery = time.Second
 
 // Run checks the offsets that are in doubt, until ctx ends. Retention, backups and metrics go by them while no consumer asks.
 func (a *Asker) Run(ctx context.Context) {
-	for clock.Wait(ctx, a.Clock, checkEvery, nil) {
+	for clock.Wait(ctx, a.Clock, clock.ToNext(a.Clock, checkEvery), nil) {
 		bounded, cancel := clock.Within(ctx, a.Clock, positionsLimit)
 		a.Check(bounded, a.Groups.AllDoubts())
 		cancel()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -20,7 +21,7 @@ const restEach = 100 * time.Microsecond
 func (s *Service) Run(ctx context.Context) {
 	defer s.readings.cancelParked()
 	for s.o.Quorum.Image().Archive() == nil { // a cluster without backups has one look a second, and not five
-		if !s.wait(ctx, lookEvery, nil) {
+		if !s.wait(ctx, clock.ToNext(s.o.Env.Clock, lookEvery), nil) {
 			return
 		}
 	}

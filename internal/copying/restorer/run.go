@@ -17,7 +17,7 @@ const (
 
 // Run ends the restores that are through, while this is the active controller, until ctx ends.
 func (s *Service) Run(ctx context.Context) {
-	for rest := time.Second; clock.Wait(ctx, s.o.Clock, rest, nil); {
+	for rest := time.Second; clock.Wait(ctx, s.o.Clock, clock.ToNext(s.o.Clock, rest), nil); {
 		partitions := 0
 		endings, stalled := map[int64]*ending{}, map[int64]*objects.Error{}
 		for _, r := range s.o.Quorum.Image().Restores() {

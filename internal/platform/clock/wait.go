@@ -37,3 +37,10 @@ func Signal(c chan<- struct{}) {
 	default:
 	}
 }
+
+// ToNext is the time until the next multiple of a period. Loops that look at something once in a period wait for that, so that a
+// process at rest wakes once for all of them: waking costs more than most looks.
+func ToNext(c Clock, period time.Duration) time.Duration {
+	now := c.Now()
+	return period - now.Sub(now.Truncate(period))
+}

@@ -41,3 +41,18 @@ func TestWithin_LetGo(t *testing.T) {
 		t.Errorf("ended: %v, a timer is armed: %v", ctx.Err(), armed)
 	}
 }
+
+func TestToNext_LoopsThatBeganApartWakeTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		for _, x := range []struct{ after, period, wakes time.Duration }{
+			{0, time.Second, time.Second}, {300 * time.Millisecond, time.Second, 2 * time.Second},
+			{999 * time.Millisecond, 250 * time.Millisecond, 3 * time.Second},
+		} {
+			<-time.After(x.after)
+			if <-time.After(clock.ToNext(clock.Real{}, x.period)); time.Since(began) != x.wakes {
+				t.Errorf("it wakes after %v, want %v", time.Since(began), x.wakes)
+			}
+		}
+	})
+}

@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/walltime"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/isr"
 	"holdfast/internal/storage/datadir"
@@ -46,7 +47,7 @@ const (
 
 // keepReportingTails tells the controller of the tails that were set aside here.
 func (b *Broker) keepReportingTails(ctx context.Context) {
-	for b.pause(ctx, tailsEvery) {
+	for b.pause(ctx, clock.ToNext(b.o.Env.Clock, tailsEvery)) {
 		if err := b.reportTails(ctx); err != nil && ctx.Err() == nil {
 			b.o.Log.Warn("cannot put records that were set aside into the loss ledger; trying again", "error", err)
 		}

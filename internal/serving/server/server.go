@@ -341,7 +341,7 @@ func (s *Server) watch() {
 			return
 		case <-t.C():
 		}
-		t.Reset(watchEvery)
+		t.Reset(clock.ToNext(s.o.Clock, watchEvery))
 		now, all := s.ticks.Now(), s.connections()
 		for _, c := range all {
 			c.expire(now)

@@ -1,6 +1,10 @@
 package datadir
 
-import "time"
+import (
+	"time"
+
+	"holdfast/internal/platform/clock"
+)
 
 func (d *Dir) start() {
 	if d.o.Stepped {
@@ -123,7 +127,7 @@ func (d *Dir) runSpace() {
 			return
 		case <-d.doubt:
 		case <-t.C():
-			t.Reset(spaceEvery)
+			t.Reset(clock.ToNext(d.o.Env.Clock, spaceEvery))
 		}
 		if err := d.look(); err != nil {
 			d.o.Log.Warn("cannot determine the free disk space", "error", err)

@@ -17,7 +17,7 @@ func (p *Probe) Run(ctx context.Context) {
 		defer ended()
 		p.runWrites(ctx)
 	}()
-	for clock.Wait(writing, p.o.Env.Clock, stall.Tick, nil) {
+	for clock.Wait(writing, p.o.Env.Clock, clock.ToNext(p.o.Env.Clock, stall.Tick), nil) {
 		switch was, is := p.sample(); {
 		case was.Hangs == 0 && is.Hangs > 0:
 			p.o.Log.Error("the disk hangs: other brokers take over what they can until it answers again",
