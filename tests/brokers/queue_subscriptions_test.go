@@ -195,3 +195,24 @@ func TestQueue_MovesBackWithItsSubscriptions(t *testing.T) {
 		})
 	}
 }
+
+func TestQueue_MovesBackToTheStartOfWhatOnlyTheSourceHas(t *testing.T) {
+	for name, isMirrored := range map[string]bool{"a topic": false, "a partition": true} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				s := startPromoted(t, 1)
+				s.topic("jobs", 1)
+				if isMirrored {
+					s.mirror("jobs")
+				}
+				s.here.visit("orders", "jobs")
+				<-time.After(5 * time.Second)
+				yardOf(s.there).addPartition(3)
+				s.wantBack(s.way("orders"))
+				worker := yardOf(s.there).hire("a")
+				worker.partition = 1
+				worker.gets(10, "0-2x1")
+			})
+		})
+	}
+}

@@ -276,9 +276,17 @@ func writeReturningGroups(p *page, plan moveback.Plan, wide bool) {
 			p.Line("warning: group %s gets no offsets in these topics, where the source has other records now: %s", m.Group,
 				display.SomeNames(m.Unmatched))
 		}
+		if len(m.Starts) > 0 {
+			var places []string
+			for _, x := range m.Starts {
+				places = append(places, fmt.Sprintf("%s-%d", x.Topic, x.Partition))
+			}
+			p.Line("group %s has no offset here for %s, and gets every job that the source has there", m.Group, display.SomeNames(places))
+		}
 		if len(m.Awaited) > 0 {
-			p.Line("group %s gets no offset in %s, and is subscribed to that at the source", m.Group, display.SomeNames(m.Awaited))
-			p.Line("  Kafka forgets that for a topic that does not exist: there, start its workers before the first job comes.")
+			p.Line("group %s waits for %s, which the source does not have, and is subscribed to that there", m.Group,
+				display.SomeNames(m.Awaited))
+			p.Line("  Kafka forgets such a subscription: there, start the workers before the first job comes.")
 		}
 		if len(m.Left) > 0 {
 			p.Line("warning: group %s also has offsets in what stays here: %s", m.Group, display.SomeNames(m.Left))

@@ -51,7 +51,9 @@ type Move struct {
 	Left []string `json:"left,omitzero"`
 	// Unmatched are topics that it has offsets in, and gets none for, because the source has other records.
 	Unmatched []string `json:"unmatched,omitzero"`
-	// Awaited are topics that a share group reads here and not at the source, and gets no offset in. It is subscribed to them there.
+	// Starts are the source's log starts, where a share group would have no offset there.
+	Starts []Offset `json:"starts,omitzero"`
+	// Awaited are topics that a share group reads, and that the source does not have. It is subscribed to them there.
 	Awaited []string `json:"awaited,omitzero"`
 }
 
@@ -228,19 +230,6 @@ func (g Groups) moveOf(name string, here, there source.Group, isBound bool) Move
 		m.Awaited = awaited(here, there, m.Offsets)
 	}
 	return m
-}
-
-func awaited(here, there source.Group, given []Offset) (topics []string) {
-	has := map[string]bool{}
-	for _, x := range given {
-		has[x.Topic] = true
-	}
-	for _, topic := range here.Queues {
-		if !has[topic] && !slices.Contains(there.Queues, topic) {
-			topics = append(topics, topic)
-		}
-	}
-	return topics
 }
 
 func (g Groups) raise(m *Move, x Offset) {

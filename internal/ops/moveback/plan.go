@@ -204,7 +204,31 @@ func (w Way) chooseGroups(ctx context.Context, p *Plan) (err error) {
 	if err := w.checkGroupRights(ctx, p); err != nil {
 		return err
 	}
+	if err := w.addStarts(ctx, groups, p.Groups); err != nil {
+		return err
+	}
 	return w.checkShares(ctx, p)
+}
+
+func (w Way) addStarts(ctx context.Context, groups returns.Groups, moves []returns.Move) error {
+	topics := groups.Queues(moves)
+	if len(topics) == 0 {
+		return nil
+	}
+	cluster, err := w.there().cluster(ctx, topics)
+	if err != nil {
+		return err
+	}
+	counts := map[string]int{}
+	for name, t := range cluster.Topics {
+		if t.Error != nil {
+			return fmt.Errorf("topic %s, which a share group reads: %w", name, w.there().reworded(t.Error))
+		}
+		counts[name] = len(t.Partitions)
+	}
+	starts, err := w.there().offsets(ctx, source.Start, counts)
+	groups.AddStarts(moves, starts)
+	return err
 }
 
 // checkGroupRights refuses early what the commits would, with the topics closed and all records written.

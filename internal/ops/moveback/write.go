@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -88,7 +89,8 @@ func (s side) produce(ctx context.Context, at target, b returns.Batch) error {
 // commit gives a group without members the offsets and subscriptions that it lacks.
 func (s side) commit(ctx context.Context, m returns.Move) error {
 	const what = "commit its offsets"
-	due := m.Due()
+	due := append(m.Due(), m.Starts...)
+	slices.SortStableFunc(due, func(a, b returns.Offset) int { return cmp.Compare(a.Topic, b.Topic) }) // a request names each once
 	if len(due)+len(m.Awaited) == 0 {
 		return nil
 	}
