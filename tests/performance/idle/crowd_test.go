@@ -22,11 +22,11 @@ var beside = flag.String("beside", "", "another build of Holdfast, which takes t
 const (
 	crowd   = 30
 	turns   = 3
-	settles = 8 * time.Second
+	settles = 15 * time.Second
 	watched = 12 * time.Second
 )
 
-// BenchmarkThirtyBrokersAtRest has a topic of 90 partitions that nobody uses.
+// BenchmarkThirtyBrokersAtRest has a topic of 3,000 partitions that nobody uses.
 func BenchmarkThirtyBrokersAtRest(b *testing.B) {
 	own, err := rig.Build("./cmd/holdfast", "")
 	if err != nil {
@@ -73,7 +73,7 @@ func coresAtRest(b *testing.B, binary string) float64 {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	err = rig.CreateTopic(ctx, kadm.NewClient(cl), rig.Topic{Name: "unused", Partitions: 3 * crowd, Replicas: 3})
+	err = rig.CreateTopic(ctx, kadm.NewClient(cl), rig.Topic{Name: "unused", Partitions: 100 * crowd, Replicas: 3})
 	cl.Close()
 	if err != nil {
 		b.Fatal(err)
