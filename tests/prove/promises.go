@@ -185,7 +185,7 @@ var promises = []promise{
 		text:   "No write fails or is lost while the released version is replaced by this one, broker by broker, and back",
 		suites: "cluster",
 		tests: "TestUpgradeNothingIsLost TestUpgradeToPushesNothingIsLost TestUpgradeToMovesNothingIsLost " +
-			"TestUpgradeToDemotionNothingIsLost TestUpgradeToDatesNothingIsLost",
+			"TestUpgradeToDemotionNothingIsLost TestUpgradeToDatesNothingIsLost TestUpgradeToScaleNothingIsLost",
 		core: true,
 	},
 	{

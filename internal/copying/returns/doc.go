@@ -17,4 +17,5 @@
 //	limits.go     what the source's topic accepts and keeps
 //	pack.go       the batches that are sent
 //	groups.go     which groups go back, and to which offsets
+//	shares.go     where share groups begin that have no offset
 package returns

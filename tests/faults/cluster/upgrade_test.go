@@ -37,6 +37,12 @@ func TestUpgradeToMovesNothingIsLost(t *testing.T) {
 	upgrade(t, rig.BinaryOf(t, rig.BeforeMoves), switchedOff)
 }
 
+// TestUpgradeToScaleNothingIsLost is the same from a version that keeps indexes in memory, and sends snapshots whole.
+func TestUpgradeToScaleNothingIsLost(t *testing.T) {
+	t.Parallel()
+	upgrade(t, rig.BinaryOf(t, rig.BeforeLinks), func(*cluster.Cluster) error { return nil })
+}
+
 // TestUpgradeToDemotionNothingIsLost is the same from a version that cannot demote a broker. Afterwards the cluster can.
 func TestUpgradeToDemotionNothingIsLost(t *testing.T) {
 	t.Parallel()

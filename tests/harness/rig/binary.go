@@ -102,6 +102,9 @@ const BeforeDates = "25bccde0f247fdcdf37fc86ade3bf30f33f73c7e"
 // releases lets one test of this process build a release, while the others wait for it.
 var releases sync.Mutex
 
+// BeforeLinks is the last version whose newest feature level is 18.
+const BeforeLinks = "cd066f16d2ded83f7775fbd79e466134b64e8ffe"
+
 // BinaryOf is the broker of a commit. It is built once for each user, not for each process:
 // its source never changes.
 func BinaryOf(tb testing.TB, commit string) string {
