@@ -108,7 +108,8 @@ func TestDeadLetters_TheDoctorNamesADeletedTopic(t *testing.T) {
 		t.Error("a topic that exists is said to be missing")
 	}
 	q.run("topic", "delete", "dlq.bereft", "--yes").want(t, 0)
-	if out := q.run("doctor", "--topic", q.name).out; !isNamed() || !strings.Contains(out, cure) || !strings.Contains(out, "topic undelete") {
+	out := q.run("doctor", "--topic", q.name).out
+	if !isNamed() || !strings.Contains(out, cure) || !strings.Contains(out, "topic undelete") {
 		t.Fatal(out)
 	}
 	q.run(strings.Fields(cure)...).want(t, 0)

@@ -125,8 +125,8 @@ var brokerTable = []Key{
 			"are forgotten. Above it, new producers wait for their ids."},
 	{Name: "scrub.bytes.per.second", Type: Long, Default: "8388608", Rule: atLeast(0), Importance: Low, Dynamic: true,
 		Doc: "How fast closed segments are read in the background and compared with their checksums while the broker is mostly idle. " +
-			"Under load they are read as fast as scrub.interval.ms needs, between a sixteenth of this and all of it. The rate is exceeded " +
-			"only where a check of all would take more than 7 days and more than the interval. 0 disables it."},
+			"Under load they are read as fast as scrub.interval.ms needs, between a sixteenth of this and all of it. The rate is " +
+			"exceeded only where a check of all would take more than 7 days and more than the interval. 0 disables it."},
 	{Name: "scrub.interval.ms", Type: Long, Default: "86400000", Rule: atLeast(1000), Importance: Low, Dynamic: true,
 		Doc: "The time between the starts of two checks of all closed segments. A check goes on after a restart."},
 	{Name: "controlled.shutdown.max.wait.ms", Type: Long, Default: "30000", Rule: atLeast(1), Importance: Medium,

@@ -112,8 +112,9 @@ func EachTopic(ctx context.Context, broker kmsg.Requestor, do func(*kmsg.Metadat
 				open = &kmsg.MetadataResponseTopic{Topic: t.Topic, TopicID: t.TopicID, IsInternal: t.IsInternal}
 			}
 			for _, p := range t.Partitions {
-				open.Partitions = append(open.Partitions, kmsg.MetadataResponseTopicPartition{ErrorCode: p.ErrorCode, Partition: p.Partition,
-					Leader: p.LeaderID, LeaderEpoch: p.LeaderEpoch, Replicas: p.Replicas, ISR: p.ISR, OfflineReplicas: p.OfflineReplicas})
+				open.Partitions = append(open.Partitions, kmsg.MetadataResponseTopicPartition{ErrorCode: p.ErrorCode,
+					Partition: p.Partition, Leader: p.LeaderID, LeaderEpoch: p.LeaderEpoch,
+					Replicas: p.Replicas, ISR: p.ISR, OfflineReplicas: p.OfflineReplicas})
 			}
 		}
 		if page.NextCursor == nil {

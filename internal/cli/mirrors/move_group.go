@@ -150,7 +150,8 @@ func writeSettings(p *page, list ...mirrorcall.Settled) {
 			p.Line("group %s is named in retention.groups of %s, as at the source", settled.Group, display.SomeNames(settled.Named))
 		}
 		if len(settled.Awaited) > 0 {
-			p.Line("group %s gets no offset in %s, and will read that from its start here", settled.Group, display.SomeNames(settled.Awaited))
+			p.Line("group %s gets no offset in %s, and will read that from its start here", settled.Group,
+				display.SomeNames(settled.Awaited))
 		}
 		for _, why := range settled.Left {
 			p.Line("warning: group %s: %s", settled.Group, why.Text)

@@ -51,7 +51,8 @@ func anyCluster(dice *rand.Rand) risk.Cluster {
 			for _, i := range dice.Perm(len(places))[:3] {
 				p.Replicas = append(p.Replicas, kafka.BrokerID(i+1))
 			}
-			p.Leader, p.ISR = p.Replicas[dice.IntN(3)], slices.DeleteFunc(slices.Clone(p.Replicas), func(kafka.BrokerID) bool { return rarely() })
+			p.Leader, p.ISR = p.Replicas[dice.IntN(3)], slices.DeleteFunc(slices.Clone(p.Replicas),
+				func(kafka.BrokerID) bool { return rarely() })
 			if rarely() {
 				p.MinISR, p.ELR = 1+dice.IntN(3), p.Replicas[:1]
 			}

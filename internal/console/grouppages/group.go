@@ -119,7 +119,8 @@ func causesOf(g *lag.Group) (list []cause, more int) {
 		if len(list) >= causesShown && c.Reason == all[i-1].Reason {
 			continue
 		}
-		shown := cause{Cause: c, Members: len(g.Members), IsAlone: counts[c.Reason] == 1, IsPart: !g.IsLagWhole(), IsAtMost: g.IsLagAtMost()}
+		shown := cause{Cause: c, Members: len(g.Members), IsAlone: counts[c.Reason] == 1, IsPart: !g.IsLagWhole(),
+			IsAtMost: g.IsLagAtMost()}
 		for _, place := range c.Places {
 			if p := positions[place]; p != nil && (shown.Next == nil || p.BehindMs > shown.Next.BehindMs) {
 				shown.Next = p

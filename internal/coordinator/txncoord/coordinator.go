@@ -98,7 +98,8 @@ func (c *Coordinator) newMachine(s *shard) *txn.Machine {
 	return txn.New(txn.Settings{MaxTimeout: settings.MaxTimeout, IDExpiration: settings.IDExpiration,
 		MaxBatchBytes: int(min(int64(topic.MaxMessageBytes), topic.SegmentBytes)), MaxBytes: heapMax / shards,
 		NewIDBytes: int(c.o.Memory / memoryShare / int64(shards)),
-		Epoch:      s.Epoch(), TruncatedAt: s.Forced().LostAt(), RecoveredAt: s.Forced().RecoveredAt(), FirstConnection: c.o.Accepted() + 1})
+		Epoch:      s.Epoch(), TruncatedAt: s.Forced().LostAt(), RecoveredAt: s.Forced().RecoveredAt(),
+		FirstConnection: c.o.Accepted() + 1})
 }
 
 // act sends the markers of decisions that are committed.

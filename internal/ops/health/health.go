@@ -81,7 +81,8 @@ func JudgeOnce(ctx context.Context, a *ops.Conn, adm *kadm.Client, large bool) (
 	}
 	return Health{Healthy: v.Well(), Reasons: v.Of(verdict.Problem, verdict.Unknown), Warnings: v.Of(verdict.Warning),
 		ScrubAgeSeconds: scrubAge(s.Brokers),
-		Brokers:         s.LiveBrokers(), Topics: max(len(m.Topics), s.Topics()), Partitions: max(len(s.Partitions), s.Unsettled.Partitions),
+		Brokers:         s.LiveBrokers(), Topics: max(len(m.Topics), s.Topics()),
+		Partitions: max(len(s.Partitions), s.Unsettled.Partitions),
 		Leaderless: v.Leaderless + rest.Leaderless, Refusing: v.Refusing + rest.Refusing,
 		UnderReplicated: v.UnderReplicated + rest.UnderReplicated, Internal: internal, Seen: &s.Cluster, Metadata: m,
 		mayPass: v.Refusing > 0 || s.HasNewcomer() || s.Shifted || linksMayPass || archiveMayPass ||

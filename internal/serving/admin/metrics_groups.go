@@ -19,8 +19,10 @@ func groupStreams(v *View) []stream {
 	return []stream{
 		{gauge, "kafka_consumergroup_members", "Members of the group.", each(members)},
 		{gauge, "kafka_consumergroup_current_offset", "Committed position.", each(positionValue(committed).putEach)},
-		{gauge, "kafka_consumergroup_lag", "Records between the committed offset and the high watermark.", each(positionValue(lag).putEach)},
-		{gauge, "kafka_consumergroup_current_offset_sum", "Committed offsets, summed over the topic.", each(positionValue(committed).putSums)},
+		{gauge, "kafka_consumergroup_lag", "Records between the committed offset and the high watermark.",
+			each(positionValue(lag).putEach)},
+		{gauge, "kafka_consumergroup_current_offset_sum", "Committed offsets, summed over the topic.",
+			each(positionValue(committed).putSums)},
 		{gauge, "kafka_consumergroup_lag_sum", "Lag, summed over the topic.", each(positionValue(lag).putSums)},
 	}
 }

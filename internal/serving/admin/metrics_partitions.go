@@ -75,7 +75,8 @@ func partitionMetrics() []partitionMetric {
 			summed: true, value: func(p *Partition) float64 { return number(len(p.Assigned) > 0 && p.Leader == p.Assigned[0]) }},
 		{name: "kafka_topic_partition_replicas", help: "Replicas.", kind: gauge, by: oneBroker,
 			value: func(p *Partition) float64 { return float64(p.Replicas) }},
-		{name: "kafka_topic_partition_under_replicated_partition", help: "1 when a replica is not in sync, other than the target of a move.",
+		{name: "kafka_topic_partition_under_replicated_partition",
+			help: "1 when a replica is not in sync, other than the target of a move.",
 			kind: gauge, by: oneBroker, value: func(p *Partition) float64 { return number(p.isUnderReplicated()) }},
 	}
 }

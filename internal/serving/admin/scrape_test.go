@@ -37,7 +37,8 @@ func scraped(v View, target string, header http.Header) *httptest.ResponseRecord
 func TestScrape_EachMetricStandsOnceInEveryFormat(t *testing.T) {
 	const partitions = 2*pieceSeries + 1
 	for _, format := range []expfmt.FormatType{expfmt.TypeTextPlain, expfmt.TypeProtoDelim} {
-		w := scraped(leading(partitions), "/metrics", http.Header{"Accept": {string(expfmt.NewFormat(format))}, "Accept-Encoding": {"gzip"}})
+		w := scraped(leading(partitions), "/metrics", http.Header{"Accept": {string(expfmt.NewFormat(format))},
+			"Accept-Encoding": {"gzip"}})
 		body, err := gzip.NewReader(w.Body)
 		if err != nil || expfmt.ResponseFormat(w.Header()).FormatType() != format {
 			t.Fatalf("%v: %v", w.Header(), err)

@@ -75,7 +75,8 @@ func unsettled(look func() View) http.HandlerFunc {
 		for _, text := range strings.FieldsFunc(r.URL.Query().Get("absent"), func(c rune) bool { return c == ',' }) {
 			id, err := strconv.ParseUint(text, 10, 31)
 			if err != nil || len(absent) == absentMax {
-				http.Error(w, fmt.Sprintf("absent: expected at most %d ids of brokers, with commas between them", absentMax), http.StatusBadRequest)
+				http.Error(w, fmt.Sprintf("absent: expected at most %d ids of brokers, with commas between them", absentMax),
+					http.StatusBadRequest)
 				return
 			}
 			absent = append(absent, kafka.BrokerID(id))

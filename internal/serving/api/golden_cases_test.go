@@ -659,7 +659,9 @@ func brokerDifferences() (out []difference) {
 		{"a change over the wire names no file, class, address or secret", `listeners] listener.security.protocol.map] config.providers] cordoned.log.dirs] metric.reporters] principal.builder.class] num.recovery.threads.per.data.dir] remote.log.index.file.cache.total.size.bytes] sasl. ssl.`},
 		{"may be changed while the broker runs", `auto.create.topics.enable] default.replication.factor] delete.topic.enable] num.partitions]`},
 		{"what the recorded broker was told", `advertised.listeners] broker.id] node.id] controller.listener.names] controller.quorum.voters] log.dir] log.dirs] process.roles] offsets.topic.replication.factor] transaction.state.log.min.isr] transaction.state.log.replication.factor]`},
-		{"another default", `broker.heartbeat.interval.ms] broker.session.timeout.ms] replica.lag.time.max.ms] share.coordinator.state.topic. log.flush.interval.m max.connections] max.incremental.fetch.session.cache.slots] min.insync.replicas] security.providers]`},
+		{"another default", `broker.heartbeat.interval.ms] broker.session.timeout.ms] replica.lag.time.max.ms] ` +
+			`share.coordinator.state.topic. log.flush.interval.m max.connections] ` +
+			`max.incremental.fetch.session.cache.slots] min.insync.replicas] security.providers]`},
 		{"no Java class is a default", `remote.log.metadata.manager.class.name]`},
 		{"unset rather than empty", `kafka.metrics.reporters] max.connections.per.ip.overrides]`},
 		{"a class by its meaning", `authorizer.class.name] replica.selector.class]`},

@@ -82,7 +82,8 @@ func TestServer_ASilentOneMakesRoomWhileOthersSitInTheReserve(t *testing.T) {
 func TestServer_TheReserveGrowsWithTheCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{net: vnet.NewMem(&clock.Wall{}, 1), echo: &echo{}, wall: &clock.Wall{}}
-		w.server = server.New(server.Options{Handler: w.echo, Clock: w.wall, Limits: server.DefaultLimits(), Log: slog.New(slog.DiscardHandler),
+		w.server = server.New(server.Options{Handler: w.echo, Clock: w.wall, Limits: server.DefaultLimits(),
+			Log:         slog.New(slog.DiscardHandler),
 			Connections: func() (int, int) { return 1, 1000 }, Members: func() int { return 100 }})
 		defer w.stop()
 		l, err := w.net.Listen("broker:9092")

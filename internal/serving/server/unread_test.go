@@ -104,13 +104,17 @@ func TestServer_WritesDoNotWaitForTheUnreadRepliesOfOthers(t *testing.T) {
 		defer deaf.Close()
 		defer producer.Close()
 		for i := range 6 {
-			deaf.Write(request(3, int32(i), 0))
+			if _, err := deaf.Write(request(3, int32(i), 0)); err != nil {
+				t.Fatal(err)
+			}
 		}
 		<-time.After(10 * time.Millisecond)
 		write := request(0, 7, 0)
 		binary.BigEndian.PutUint16(write[4:], uint16(wire.KeyProduce))
 		binary.BigEndian.PutUint16(write[6:], 4)
-		producer.Write(write)
+		if _, err := producer.Write(write); err != nil {
+			t.Fatal(err)
+		}
 		if correlations(t, producer, 1); w.server.Stats().ClosedSlow.Load() > 0 {
 			t.Error("the write has waited until the other connection was closed")
 		}

@@ -100,9 +100,10 @@ func startHundred(t *testing.T) *hundred {
 	for n := 1; n <= hundredBrokers; n++ {
 		host := fmt.Sprint("broker", n)
 		sources := config.Sources{Hostname: host}
-		for key, value := range map[string]string{"node.id": fmt.Sprint(n), "listeners": "PLAINTEXT://" + host + ":9092", "admin.listen": "",
-			"broker.rack": fmt.Sprint("rack", n%hundredRacks),
-			"bootstrap":   strings.Join(slices.Compact(slices.Sorted(slices.Values(append(slices.Clone(seeds), host+":9092")))), ",")} {
+		for key, value := range map[string]string{"node.id": fmt.Sprint(n), "listeners": "PLAINTEXT://" + host + ":9092",
+			"admin.listen": "",
+			"broker.rack":  fmt.Sprint("rack", n%hundredRacks),
+			"bootstrap":    strings.Join(slices.Compact(slices.Sorted(slices.Values(append(slices.Clone(seeds), host+":9092")))), ",")} {
 			sources.Flags = append(sources.Flags, config.Setting{Key: key, Value: value})
 		}
 		settings, _, err := config.Load(sources)

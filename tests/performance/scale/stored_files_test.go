@@ -57,7 +57,8 @@ func (s storedShape) generate(t *testing.T, dataDir string) {
 	now := kafka.Timestamp(time.Now().UnixMilli())
 	var logs []*log.Log
 	for p := range storedPartitions {
-		o := log.Options{FS: vfs.OS{}, Clock: clock.Real{}, Dir: filepath.Join(dataDir, fmt.Sprint(storedTopic, "-", p)), Topic: storedTopic,
+		o := log.Options{FS: vfs.OS{}, Clock: clock.Real{}, Dir: filepath.Join(dataDir, fmt.Sprint(storedTopic, "-", p)),
+			Topic:  storedTopic,
 			Config: log.DefaultConfig()}
 		id, err := logfile.ReadIdentity(o.FS, o.Dir)
 		storedMust(t, err)

@@ -103,7 +103,8 @@ func createOn(b *testing.B, c *cluster.Cluster, name string, partitions int32, r
 	t := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1,
 		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: new("1")}}}
 	for p := range partitions {
-		t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: replicasOf(p)})
+		t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p,
+			Replicas: replicasOf(p)})
 	}
 	q := &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{t}, TimeoutMillis: 120_000}
 	answer, err := q.RequestWith(b.Context(), rig.NewClient(b, c.Addr()))
