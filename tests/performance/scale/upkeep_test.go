@@ -137,7 +137,7 @@ func BenchmarkCatchUp(b *testing.B) {
 // BenchmarkDrain is what the controller allocates for the same 100 moves, beside 1,000 other partitions and beside 10,000.
 func BenchmarkDrain(b *testing.B) {
 	for _, others := range []int32{1000, 10_000} {
-		c := cluster.Run(b, cluster.Options{Dir: b.TempDir(), Brokers: 4})
+		c := cluster.Run(b, cluster.Options{Dir: b.TempDir(), Brokers: 4, Set: []string{"move.disk.max.percent=98"}})
 		createOn(b, c, "resting", others, func(p int32) []int32 { return []int32{1 + p%3} })
 		createOn(b, c, "moving", 100, func(int32) []int32 { return []int32{4} })
 		id, err := c.Controller(b.Context())
