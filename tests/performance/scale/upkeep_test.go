@@ -55,8 +55,11 @@ func TestRollingRestartLeavesLeadersEven(t *testing.T) {
 	load := rig.StartLoad(t, c.Addr(), ledger, rig.Seed(t),
 		[]rig.WriterSpec{{Name: "steady", Topics: topics, SizeMin: 100, SizeMax: 200, Window: 256, Rate: 200}})
 	defer load.Stop()
-	if err := errors.Join(load.WaitAcks(1000, rig.Limit(time.Minute)), cluster.RestartInTurn(c, nil)); err != nil {
-		t.Fatal(err)
+	must(t, load.WaitAcks(1000, rig.Limit(time.Minute)))
+	for _, n := range c.Nodes {
+		must(t, n.Stop(rig.Limit(30*time.Second)))
+		must(t, c.Start())
+		must(t, c.WaitISR(rig.Limit(time.Minute), "wide"))
 	}
 	took := awaitEvenLeaders(t, c, rig.Limit(2*time.Minute))
 	err := errors.Join(load.WaitAcks(1000, rig.Limit(time.Minute)), load.Pause(rig.Limit(time.Minute)))
