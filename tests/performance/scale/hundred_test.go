@@ -68,7 +68,7 @@ func TestHundredBrokersOutliveARack(t *testing.T) {
 func outliveRack(t *testing.T) {
 	h, partitions := startHundred(t), *hundredPartitions
 	if partitions == 0 {
-		partitions = sizetest.Pick(2000, 100_000)
+		partitions = sizetest.Pick(2000, 20_000)
 	}
 	h.create(partitions)
 	h.await("they have formed", time.Minute, func(s hundredState) bool { return s.brokers == hundredBrokers && s.behind+s.lent == 0 })

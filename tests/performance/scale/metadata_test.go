@@ -4,6 +4,7 @@ package scale_test
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
 	"sync"
 	"testing"
@@ -16,7 +17,13 @@ import (
 
 // TestMetadata_ControllerAlone prints the CPU time in which each kind of command is decided and applied.
 func TestMetadata_ControllerAlone(t *testing.T) {
-	newPaperCluster(t, newBareController(t), 1000).outliveRack()
+	c := newPaperCluster(t, newBareController(t), 1000)
+	c.outliveRack()
+	var memory runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&memory)
+	t.Logf("%d partitions take %d MiB of heap", paperPartitions(), memory.HeapAlloc>>20)
+	runtime.KeepAlive(c)
 }
 
 // TestMetadata_ThreeVoters: the same, and no leader is deposed by its own work. Then a voter misses the manifests of all partitions,
