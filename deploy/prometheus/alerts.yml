@@ -53,6 +53,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has stopped writing after an error of its disk"
 
+      - alert: HoldfastPartitionsUnopened
+        expr: holdfast_unopened_partitions > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot open the logs of {{ $value }} partitions"
+
       - alert: HoldfastDiskHangs
         expr: holdfast_disk_probe_seconds and holdfast_disk_hanging == 1
         labels: {severity: critical}

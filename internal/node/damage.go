@@ -49,5 +49,15 @@ func (n *Node) corrupt(segments int) string {
 		}
 		places = append(places, text)
 	}
+	for _, s := range n.broker.Suspect() {
+		places = append(places, fmt.Sprintf("%s-%d from offset %d (found before the restart, and being read again)",
+			s.Topic, s.Partition, s.Segment))
+	}
 	return fmt.Sprintf("%d segments contain corrupt records, which are not served: %s", segments, verdict.Some(places))
+}
+
+// corruptSegments counts the suspect ones first, so that none is missed while it turns out corrupt.
+func (n *Node) corruptSegments() int {
+	suspect := len(n.broker.Suspect())
+	return suspect + len(n.broker.Corrupt())
 }

@@ -196,8 +196,8 @@ func (n *Node) checks() []admin.Check {
 	} else {
 		add("logs", true, "")
 	}
-	if rot := n.broker.Corrupt(); len(rot) > 0 {
-		out = append(out, admin.Check{Name: "data", OK: true, Damage: true, Reason: n.corrupt(len(rot))})
+	if segments := n.corruptSegments(); segments > 0 {
+		out = append(out, admin.Check{Name: "data", OK: true, Damage: true, Reason: n.corrupt(segments)})
 	}
 	if k := n.broker.Strays(); k > 0 {
 		out = append(out, admin.Check{Name: "directories", OK: true, Reason: fmt.Sprintf(
@@ -292,7 +292,7 @@ func (n *Node) fillStorage(v *admin.View) {
 		FlushRounds: s.Rounds.Load(), FlushedBytes: s.Bytes.Load(), FlushSeconds: float64(s.Nanoseconds.Load()) / 1e9,
 		JournalUsed: u.Used, JournalSize: u.Size, DirectSyncs: s.DirectSyncs.Load(), Checkpoints: s.Checkpoints.Load(),
 		CheckpointsFailed: s.CheckpointFailures.Load(), NoDescriptor: s.NoDescriptor.Load(), Strays: n.broker.Strays(),
-		ScrubbedBytes: n.broker.Scrubbed(), CorruptSegments: len(n.broker.Corrupt())}
+		ScrubbedBytes: n.broker.Scrubbed(), CorruptSegments: n.corruptSegments(), Unopened: len(n.failedServed())}
 	v.Storage.Unchecked = n.unchecked()
 	disk := n.probe.Reading()
 	v.Storage.Delay, v.Storage.Rate = disk.Delay, disk.Rate

@@ -66,6 +66,9 @@ func TestMissingSegments(t *testing.T) {
 				if _, body := r.get("/healthz"); !strings.Contains(body, "[!] logs: 1 partitions could not be opened: orders-0") || !strings.Contains(body, "`holdfast topic recover orders -p 0`") {
 					t.Errorf("health: %s", body)
 				}
+				if n := r.metrics()["holdfast_unopened_partitions"]; n != 1 {
+					t.Errorf("the metrics count %v partitions that cannot be opened", n)
+				}
 				if text := goOn(t, client, 1, "", false); text != "0 "+c.missing {
 					t.Fatalf("missing: %s, want %s", text, c.missing)
 				}

@@ -148,6 +148,44 @@ func TestScrub_GoesOnAfterARestart(t *testing.T) {
 	})
 }
 
+// TestScrub_KnownRotOutlivesARestart, also a sudden one, and also while the scrub is off. It ends when the segment is seen sound.
+func TestScrub_KnownRotOutlivesARestart(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := scrubbedRig(t, "scrub.interval.ms", "60000")
+		defer func() { _ = r.stop() }()
+		flip := func() {
+			if err := r.ground.Disk.FlipBit(path.Join(dataDir, "t-0", fmt.Sprintf("%020d.log", 12)), 500<<10); err != nil {
+				t.Fatal(err)
+			}
+		}
+		want := func(when string, segments float64) {
+			t.Helper()
+			_, body := r.get("/healthz")
+			if n := r.metrics()["holdfast_corrupt_segments"]; n != segments || strings.Contains(body, "[!] data: ") != (n > 0) {
+				t.Errorf("%s: %v corrupt segments, and health: %s", when, n, body)
+			}
+		}
+		flip()
+		for end := time.Now().Add(5 * time.Minute); r.metrics()["holdfast_corrupt_segments"] == 0 && time.Now().Before(end); {
+			<-time.After(time.Second)
+		}
+		<-time.After(2 * time.Second)
+		r.kill(3)
+		r.flags = append(r.flags, setting("scrub.bytes.per.second", "0"))
+		r.mustStart()
+		want("at the start", 1)
+		<-time.After(10 * time.Second)
+		want("when it is read again", 1)
+		if err := r.stop(); err != nil {
+			t.Fatal(err)
+		}
+		flip()
+		r.mustStart()
+		<-time.After(10 * time.Second)
+		want("with a sound file", 0)
+	})
+}
+
 // TestScrub_SaysWhenItIsOverdue: a pass that has left a segment out does not count, and neither does a record that is lost.
 func TestScrub_SaysWhenItIsOverdue(t *testing.T) {
 	bubble(t, func(t *testing.T) {

@@ -147,6 +147,7 @@ type Broker struct {
 	// scrubMark is where the run before has left the scrub, and scrubStock what this one has counted last.
 	scrubMark  datadir.ScrubMark
 	scrubStock atomic.Pointer[scrubStock]
+	rechecked  atomic.Int64 // segments that the scrub has read again, to their end or to rot
 
 	shed     atomic.Int64 // see ProducerMemory.Forgotten
 	compacts atomic.Bool  // see Compacts

@@ -40,6 +40,7 @@ type scrub struct {
 	stock   scrubStock
 	restock time.Time
 	stored  datadir.ScrubMark
+	offered []datadir.ScrubSpot // the rot of the last write, even if that failed: it is tried again with the next stock
 	// until is where the log at the mark ended when the pass came to it; 0: it has not yet. A pass that went on into what is
 	// written meanwhile would never leave a busy log.
 	until kafka.Offset
@@ -59,7 +60,8 @@ type scrub struct {
 
 func newScrub(b *Broker) *scrub {
 	mark := b.scrubMark
-	return &scrub{b: b, stock: scrubStock{mark: mark}, stored: mark, rechecks: slices.Clone(mark.Rot), ticked: b.o.Env.Clock.Now()}
+	return &scrub{b: b, stock: scrubStock{mark: mark}, stored: mark, offered: mark.Rot, rechecks: slices.Clone(mark.Rot),
+		ticked: b.o.Env.Clock.Now()}
 }
 
 // tick reads what one tick is worth.
@@ -73,6 +75,8 @@ func (s *scrub) tick(ctx context.Context) {
 	if !now.Before(s.restock) && !s.takeStock() {
 		return
 	}
+	s.recheckFormerRot(ctx)
+	s.storeNewRot()
 	pace := s.b.scrubPace(s.stock.stored)
 	lasted := now.Sub(time.UnixMilli(int64(mark.Began)))
 	if mark.Stage == datadir.ScrubRests && pace.limit > 0 && (mark.Began == 0 || lasted >= pace.interval || lasted < 0) {
@@ -111,6 +115,7 @@ func (s *scrub) store() {
 	if mark.Rot = s.rotSpots(); s.stock.stored == 0 || mark.Equal(s.stored) {
 		return
 	}
+	s.offered = mark.Rot
 	if err := s.b.o.Dir.Runs().NoteScrub(mark); err != nil {
 		s.b.o.Log.Warn("cannot store how far the scrub has come; after a restart it reads some segments again", "error", err)
 		return
@@ -199,26 +204,6 @@ func (s *scrub) endPass() {
 	}
 	mark.Stage, mark.At, s.until = datadir.ScrubRests, datadir.ScrubSpot{}, 0
 	s.takeStock()
-}
-
-// again has the scrub look at a segment once more, from a place on: there may be more that is wrong.
-func (s *scrub) again(p *partition.Partition, place log.ScrubPlace) {
-	if spot := (datadir.ScrubSpot{TopicPartition: topicPartition(p), ScrubPlace: place}); !slices.Contains(s.rechecks, spot) {
-		s.rechecks = append(s.rechecks, spot)
-	}
-}
-
-// recheck reads a little of the first of the rechecks, and returns how much.
-func (s *scrub) recheck(maxBytes int64) (read int64) {
-	at := &s.rechecks[0]
-	segment, ended := at.Segment, true
-	if name, p, _ := s.b.nextHosted(at.TopicPartition); p != nil && name == at.TopicPartition {
-		read, ended = s.compare(p, &at.ScrubPlace, maxBytes)
-	}
-	if ended || at.Segment != segment {
-		s.rechecks = s.rechecks[1:]
-	}
-	return read
 }
 
 // compare reads from a place on, and moves that. ended says that the log has nothing more.

@@ -2,14 +2,11 @@ package broker
 
 import (
 	"math"
-	"path"
-	"slices"
 	"time"
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/datadir"
 	"holdfast/internal/storage/log"
-	"holdfast/internal/storage/logfile"
 )
 
 // ScrubAge says for how long rot in a closed segment may have gone unseen.
@@ -89,20 +86,4 @@ func (b *Broker) readScrubMark() datadir.ScrubMark {
 		return datadir.ScrubMark{}
 	}
 	return mark
-}
-
-// rotSpots are the places of the rot that is known, and of what is still to be looked at again.
-func (s *scrub) rotSpots() []datadir.ScrubSpot {
-	spots := slices.Clone(s.rechecks)
-	s.b.mu.Lock()
-	for key := range s.b.mu.corrupt {
-		name, _, ok := logfile.ParseName(path.Base(key.file))
-		if p, _ := s.b.ByID(key.id.TopicID, key.id.Partition); p != nil && ok {
-			spots = append(spots, datadir.ScrubSpot{TopicPartition: topicPartition(p), ScrubPlace: log.ScrubPlace{Segment: name.Base}})
-		}
-	}
-	s.b.mu.Unlock()
-	slices.SortFunc(spots, compareSpots)
-	spots = slices.Compact(spots)
-	return spots[:min(len(spots), datadir.ScrubSpotsMax)]
 }

@@ -141,6 +141,7 @@ func (e emitter) storage(s *Storage) {
 			"Absent while that is not known.", s.Unchecked.Seconds())
 	}
 	e.gauge("holdfast_corrupt_segments", "Segments with corrupt data that is not repaired yet.", float64(s.CorruptSegments))
+	e.gauge("holdfast_unopened_partitions", "Replicas whose logs cannot be opened. They have no series of their own.", float64(s.Unopened))
 	e.gauge("holdfast_stray_directories", "Partition directories of topics that the metadata does not know; they are kept.", float64(s.Strays))
 	e.gauge("holdfast_journal_used_bytes", "Bytes of the journal that are not covered by a checkpoint yet.", float64(s.JournalUsed))
 	e.gauge("holdfast_journal_size_bytes", "Size of the journal.", float64(s.JournalSize))

@@ -264,6 +264,7 @@ type Storage struct {
 	Unchecked *time.Duration
 
 	CorruptSegments int   // found by that, and not repaired yet
+	Unopened        int   // replicas whose logs cannot be opened
 	Strays          int   // directories of topics that the metadata does not know
 	NoDescriptor    int64 // times that a group commit waited for a file descriptor
 

@@ -1,0 +1,96 @@
+package broker
+
+import (
+	"context"
+	"path"
+	"slices"
+
+	"holdfast/internal/replication/partition"
+	"holdfast/internal/storage/datadir"
+	"holdfast/internal/storage/log"
+	"holdfast/internal/storage/logfile"
+)
+
+// formerRotPerTick is read however slow the scrub is, and while it is off: health reports such a segment until it is read.
+const formerRotPerTick = 8 << 20
+
+// again has the scrub look at a segment once more, from a place on: there may be more that is wrong.
+func (s *scrub) again(p *partition.Partition, place log.ScrubPlace) {
+	if spot := (datadir.ScrubSpot{TopicPartition: topicPartition(p), ScrubPlace: place}); !slices.Contains(s.rechecks, spot) {
+		s.rechecks = append(s.rechecks, spot)
+	}
+}
+
+// recheck reads a little of the first of the rechecks, and returns how much.
+func (s *scrub) recheck(maxBytes int64) (read int64) {
+	at := &s.rechecks[0]
+	segment, ended := at.Segment, true
+	if name, p, _ := s.b.nextHosted(at.TopicPartition); p != nil && name == at.TopicPartition {
+		read, ended = s.compare(p, &at.ScrubPlace, maxBytes)
+	}
+	if ended || at.Segment != segment {
+		s.rechecks = s.rechecks[1:]
+		s.b.rechecked.Add(1)
+	}
+	return read
+}
+
+// formerRot is what the run before knew of, and this one has not read again. The rechecks begin with it.
+func (b *Broker) formerRot() []datadir.ScrubSpot {
+	return b.scrubMark.Rot[min(int(b.rechecked.Load()), len(b.scrubMark.Rot)):]
+}
+
+func (s *scrub) recheckFormerRot(ctx context.Context) {
+	for read := int64(0); read < formerRotPerTick && len(s.b.formerRot()) > 0 && ctx.Err() == nil; {
+		read += s.recheck(scrubStep)
+	}
+}
+
+// Suspect lists the segments that were corrupt before the start and are not read again yet, except those that Corrupt has.
+func (b *Broker) Suspect() (spots []datadir.ScrubSpot) {
+	former := b.formerRot() // first: a recheck notes what it finds before it counts
+	if len(former) == 0 {
+		return nil
+	}
+	counted := b.knownRot()
+	for _, spot := range former {
+		spot.Block = 0
+		name, p, _ := b.nextHosted(spot.TopicPartition)
+		if p == nil || name != spot.TopicPartition || slices.Contains(counted, spot) {
+			continue
+		}
+		if served, _ := b.ServedByID(p.ID().TopicID, p.ID().Partition); served != nil {
+			spots, counted = append(spots, spot), append(counted, spot)
+		}
+	}
+	return spots
+}
+
+// knownRot are the segments in which this run has found rot that is not mended.
+func (b *Broker) knownRot() (spots []datadir.ScrubSpot) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for key := range b.mu.corrupt {
+		name, _, ok := logfile.ParseName(path.Base(key.file))
+		if p, _ := b.ByID(key.id.TopicID, key.id.Partition); p != nil && ok {
+			spots = append(spots, datadir.ScrubSpot{TopicPartition: topicPartition(p), ScrubPlace: log.ScrubPlace{Segment: name.Base}})
+		}
+	}
+	return spots
+}
+
+// rotSpots are the places of the rot that is known, and of what is still to be looked at again.
+func (s *scrub) rotSpots() []datadir.ScrubSpot {
+	spots := append(s.b.knownRot(), s.rechecks...)
+	slices.SortFunc(spots, compareSpots)
+	spots = slices.Compact(spots)
+	return spots[:min(len(spots), datadir.ScrubSpotsMax)]
+}
+
+// storeNewRot does not wait for the next stock: a crash would forget the rot.
+func (s *scrub) storeNewRot() {
+	isNew := func(spot datadir.ScrubSpot) bool { return !slices.Contains(s.offered, spot) }
+	if len(s.offered) < datadir.ScrubSpotsMax && slices.ContainsFunc(s.b.knownRot(), isNew) {
+		s.store()
+	}
+}
