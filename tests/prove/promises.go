@@ -127,6 +127,11 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
+		text:   "Stored bytes cost no heap, and leaders come back after a restart or a lost rack, also among 100 brokers",
+		suites: "scale",
+		plain:  true,
+	},
+	{
 		text:   "After `kill -9`, no record is missing that a client reported as written; clients in five programming languages are tested",
 		suites: "compat,compat3",
 		tests:  "TestSurvive",
