@@ -79,3 +79,31 @@ func TestLeaders_HealthTellsOfThoseThatStayUneven(t *testing.T) {
 		}
 	})
 }
+
+// TestLeaders_DoNotReturnToAFullDisk, from which they would be moved again at once.
+func TestLeaders_DoNotReturnToAFullDisk(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newTxnFlock(t, 2, 3, "leader.imbalance.check.interval.seconds", "20")
+		f.begin()
+		f.createOn(f.admin, "t", 1, "2", 1, 2, 3)
+		epoch := func() int32 {
+			told, err := kadm.NewClient(f.admin).Metadata(t.Context(), "t")
+			if err != nil {
+				t.Fatal(err)
+			}
+			return told.Topics["t"].Partitions[0].LeaderEpoch
+		}
+		f.boxes[0].ground.Disk.SetCapacity(1)
+		<-time.After(10 * time.Second)
+		relieved := epoch()
+		<-time.After(time.Minute)
+		if now := epoch(); now != relieved || f.lent(f.admin, "t") != 1 {
+			t.Errorf("the leader's epoch has gone from %d to %d, or the full broker leads", relieved, now)
+		}
+		f.boxes[0].ground.Disk.SetCapacity(1 << 30)
+		<-time.After(time.Minute)
+		if f.lent(f.admin, "t") > 0 {
+			t.Error("the leader has not returned to the broker that has space again")
+		}
+	})
+}
