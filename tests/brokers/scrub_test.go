@@ -186,6 +186,31 @@ func TestScrub_KnownRotOutlivesARestart(t *testing.T) {
 	})
 }
 
+// TestScrub_KnownRotStaysWithItsTopic, which a deletion renames.
+func TestScrub_KnownRotStaysWithItsTopic(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := scrubbedRig(t, "scrub.interval.ms", "60000")
+		defer func() { _ = r.stop() }()
+		if err := r.ground.Disk.FlipBit(path.Join(dataDir, "t-0", fmt.Sprintf("%020d.log", 12)), 500<<10); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(3 * time.Minute)
+		r.flags = append(r.flags, setting("scrub.bytes.per.second", "0"))
+		r.restartInOrder()
+		r.deleteTopic("t")
+		c := r.client()
+		defer c.Close()
+		r.createTopic(c, "t", 1)
+		if n := r.metrics()["holdfast_corrupt_segments"]; n != 0 {
+			t.Errorf("the new topic has %v corrupt segments", n)
+		}
+		<-time.After(10 * time.Second)
+		if _, body := r.get("/healthz"); !strings.Contains(body, "damaged") {
+			t.Errorf("health has forgotten the deleted topic's: %s", body)
+		}
+	})
+}
+
 // TestScrub_SaysWhenItIsOverdue: a pass that has left a segment out does not count, and neither does a record that is lost.
 func TestScrub_SaysWhenItIsOverdue(t *testing.T) {
 	bubble(t, func(t *testing.T) {

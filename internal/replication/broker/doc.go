@@ -65,6 +65,7 @@
 //	scrub.go      closed segments compared with their checksums
 //	scrub_pace.go how fast that goes
 //	scrub_age.go  how old its oldest check is
+//	scrub_recheck.go segments that are read again: after a repair, and after a start
 //	directory.go  the data directory, described
 //	isolated.go   cut off from the controller
 //	run.go        the goroutines

@@ -5,6 +5,7 @@ import (
 	"path"
 	"slices"
 
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/datadir"
 	"holdfast/internal/storage/log"
@@ -14,9 +15,25 @@ import (
 // formerRotPerTick is read however slow the scrub is, and while it is off: health reports such a segment until it is read.
 const formerRotPerTick = 8 << 20
 
+// rotSpot has the topic's id in the place of its name, which changes when it is deleted and may then be another topic's.
+func rotSpot(p *partition.Partition, place log.ScrubPlace) datadir.ScrubSpot {
+	id := kafka.TopicPartition{Topic: p.ID().TopicID.String(), Partition: p.ID().Partition}
+	return datadir.ScrubSpot{TopicPartition: id, ScrubPlace: place}
+}
+
+// partitionOf finds that of a rotSpot; nil: it is not open here.
+func (b *Broker) partitionOf(spot datadir.ScrubSpot) *partition.Partition {
+	id, err := kafka.ParseUUID(spot.Topic)
+	if err != nil {
+		return nil
+	}
+	p, _ := b.ByID(kafka.TopicID(id), spot.Partition)
+	return p
+}
+
 // again has the scrub look at a segment once more, from a place on: there may be more that is wrong.
 func (s *scrub) again(p *partition.Partition, place log.ScrubPlace) {
-	if spot := (datadir.ScrubSpot{TopicPartition: topicPartition(p), ScrubPlace: place}); !slices.Contains(s.rechecks, spot) {
+	if spot := rotSpot(p, place); !slices.Contains(s.rechecks, spot) {
 		s.rechecks = append(s.rechecks, spot)
 	}
 }
@@ -25,7 +42,7 @@ func (s *scrub) again(p *partition.Partition, place log.ScrubPlace) {
 func (s *scrub) recheck(maxBytes int64) (read int64) {
 	at := &s.rechecks[0]
 	segment, ended := at.Segment, true
-	if name, p, _ := s.b.nextHosted(at.TopicPartition); p != nil && name == at.TopicPartition {
+	if p := s.b.partitionOf(*at); p != nil {
 		read, ended = s.compare(p, &at.ScrubPlace, maxBytes)
 	}
 	if ended || at.Segment != segment {
@@ -55,12 +72,13 @@ func (b *Broker) Suspect() (spots []datadir.ScrubSpot) {
 	counted := b.knownRot()
 	for _, spot := range former {
 		spot.Block = 0
-		name, p, _ := b.nextHosted(spot.TopicPartition)
-		if p == nil || name != spot.TopicPartition || slices.Contains(counted, spot) {
+		p := b.partitionOf(spot)
+		if p == nil || slices.Contains(counted, spot) {
 			continue
 		}
 		if served, _ := b.ServedByID(p.ID().TopicID, p.ID().Partition); served != nil {
-			spots, counted = append(spots, spot), append(counted, spot)
+			counted = append(counted, spot)
+			spots = append(spots, datadir.ScrubSpot{TopicPartition: topicPartition(p), ScrubPlace: spot.ScrubPlace})
 		}
 	}
 	return spots
@@ -73,7 +91,7 @@ func (b *Broker) knownRot() (spots []datadir.ScrubSpot) {
 	for key := range b.mu.corrupt {
 		name, _, ok := logfile.ParseName(path.Base(key.file))
 		if p, _ := b.ByID(key.id.TopicID, key.id.Partition); p != nil && ok {
-			spots = append(spots, datadir.ScrubSpot{TopicPartition: topicPartition(p), ScrubPlace: log.ScrubPlace{Segment: name.Base}})
+			spots = append(spots, rotSpot(p, log.ScrubPlace{Segment: name.Base}))
 		}
 	}
 	return spots

@@ -44,6 +44,7 @@ type ScrubMark struct {
 	Began, Proven kafka.Timestamp
 	At            ScrubSpot
 	// Rot is where rot was found that is not mended. A start looks there first: it would otherwise be unknown until the next pass.
+	// These have the id of the topic in the place of its name.
 	Rot []ScrubSpot
 }
 
