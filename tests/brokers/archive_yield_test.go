@@ -109,3 +109,28 @@ func TestRestore_ReadsEachChunkOnce(t *testing.T) {
 		}
 	})
 }
+
+// The scrub waits for new points only while they are read, and reads each old one once.
+func TestYield_AScrubHasTheTimeThatNewPointsLeave(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := startVault(t, 1, config.ArchiveIntervalKey, "1000")
+		v.threeLots()
+		const points, read = 300, 10 * time.Millisecond
+		<-time.After(points * time.Second)
+		v.store.SetLatency(v.world.Clock, func(op vfs.Op, _ string, _ int) time.Duration {
+			if op == vfs.OpRead {
+				return read
+			}
+			return 0
+		})
+		began := time.Now()
+		v.setForAll(config.ArchiveScrubKey, "60000")
+		for v.reading().ProvenAge > time.Since(began) && time.Since(began) < time.Hour {
+			<-time.After(time.Second)
+		}
+		// A point is two reads.
+		if took, most := time.Since(began), 2*points*2*read; took > most {
+			t.Errorf("the scrub has taken %v, and its reads %v", took, most/2)
+		}
+	})
+}

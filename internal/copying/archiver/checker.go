@@ -21,13 +21,15 @@ type checkers struct {
 	ofNew, ofOld *checker
 	// isReadingBack has the scrub wait, so that new points get the whole budget.
 	isReadingBack atomic.Bool
+	// readBackEnded ends that wait. At its next look the scrub would meet the next point, where those are frequent.
+	readBackEnded chan struct{}
 	// healedLists go from the checker of old objects to the other one, see checking.takeHealed.
 	healedLists chan meta.FlawKey
 }
 
 func newCheckers(s *Service) *checkers {
 	type work = func(*checking, context.Context) (bool, error)
-	return &checkers{healedLists: make(chan meta.FlawKey, flawsAtOnce),
+	return &checkers{healedLists: make(chan meta.FlawKey, flawsAtOnce), readBackEnded: make(chan struct{}, 1),
 		ofNew: &checker{s: s, works: []work{(*checking).trace, (*checking).takeHealed, (*checking).readNew}},
 		ofOld: &checker{s: s, works: []work{(*checking).recheck, (*checking).callRoll, (*checking).readOld}}}
 }

@@ -10,6 +10,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/catalog"
+	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
@@ -22,19 +23,27 @@ type walker struct {
 	meta.Walk
 	step    *step // nil: that of its point is not made yet
 	notedAt time.Time
+	// latest is the point of the last step, which is the neighbour of the next. It is kept until the walk rests.
+	latest   *catalog.Point
+	latestID meta.PointID
 }
 
 // moveTo begins a point.
 func (w *walker) moveTo(stage meta.WalkStage, id meta.PointID) {
 	w.Stage, w.Point, w.step = stage, id, nil
 	w.Next, w.Open, w.Bytes, w.Total = kafka.TopicIDPartition{}, nil, 0, 0
+	if stage == meta.Rests {
+		w.latest, w.latestID = nil, meta.PointID{}
+	}
 }
 
 // readNew has one round read back.
 func (c *checking) readNew(ctx context.Context) (bool, error) {
 	c.aimReadBack(c.image())
 	if c.readBack.Stage == meta.Rests {
-		c.s.checkers.isReadingBack.Store(false)
+		if c.s.checkers.isReadingBack.Swap(false) {
+			clock.Signal(c.s.checkers.readBackEnded)
+		}
 		return false, nil
 	}
 	c.s.checkers.isReadingBack.Store(true)
@@ -286,7 +295,9 @@ func (c *checking) makeStep(ctx context.Context, w *walker) error {
 	}
 	id, exists := c.neighbour(c.image(), w)
 	beside := &catalog.Point{}
-	if exists {
+	if exists && id == w.latestID {
+		beside = w.latest
+	} else if exists {
 		if beside, err = c.point(ctx, id); beside == nil {
 			return err
 		}
@@ -294,7 +305,7 @@ func (c *checking) makeStep(ctx context.Context, w *walker) error {
 	if c.s.o.Faults.Plants(c.s.o.Faults.ChunksUnread) {
 		beside = point
 	}
-	w.step = newStep(point, beside, id, w.Walk)
+	w.step, w.latest, w.latestID = newStep(point, beside, id, w.Walk), point, w.Point
 	return nil
 }
 

@@ -40,7 +40,7 @@ func (s *Service) Run(ctx context.Context) {
 	every(s.sweeper.look, nil)
 	every(s.tidier.look, nil)
 	every(s.checkers.ofNew.look, nil)
-	every(s.checkers.ofOld.look, nil)
+	every(s.checkers.ofOld.look, s.checkers.readBackEnded)
 	every(s.expirer.look, nil)
 	every(s.emptier.look, nil)
 	every(s.keeper.look, s.keeper.kick)

@@ -24,8 +24,9 @@ func ofReading(s archivecall.Status) (all []Trouble) {
 	if r.Flaws > 0 || r.Uncounted {
 		all = append(all, ofDamage(r))
 	}
-	cure := readFaster
-	if s.Restoring > 0 && (r.Unread > 0 || r.Scrubs != "") {
+	cure, isOverdue := readFaster, r.ProvenAge > r.ProvenAgeMax()
+	// A scrub that had to wait from its start is not in the metadata yet.
+	if s.Restoring > 0 && (r.Unread > 0 || r.Scrubs != "" || isOverdue) {
 		cure = endRestore
 		all = append(all, Trouble{Severity: trouble.Passing, Cause: Yielding, Cure: "They go on in full when it has ended.",
 			Text: "reading back and scrubbing take turns with a restore"})
@@ -39,7 +40,7 @@ func ofReading(s archivecall.Status) (all []Trouble) {
 			Text: fmt.Sprintf("%s: %s not read back, and %d%% of %s are", text, plural(r.Unread, "point is", "points are"),
 				r.NextPercent, r.Next)})
 	}
-	if r.ProvenAge > r.ProvenAgeMax() {
+	if isOverdue {
 		all = append(all, Trouble{Severity: trouble.Warning, Cause: Unscrubbed, Cure: cure,
 			Text: fmt.Sprintf("some objects of the archive have not been read for %s", ageText(r.ProvenAge))})
 	}
