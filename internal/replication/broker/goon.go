@@ -135,6 +135,9 @@ func (*OlderBrokersError) Unwrap() error { return kafka.ErrUnsupportedVersion }
 // giveUp puts gaps in the place of corrupt records that no replica has. One that does not
 // answer may have them.
 func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.Partition, g *givingUp, do bool) (string, error) {
+	if err := b.recheckNow(ctx, p); err != nil {
+		return "", err
+	}
 	b.mendNow(ctx, p)
 	lost, reason := woundsOf(p), g.Reason
 	if len(lost) == 0 {

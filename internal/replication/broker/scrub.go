@@ -76,7 +76,7 @@ func (s *scrub) tick(ctx context.Context) {
 		return
 	}
 	s.recheckFormerRot(ctx)
-	s.storeNewRot()
+	s.storeChangedRot()
 	pace := s.b.scrubPace(s.stock.stored)
 	lasted := now.Sub(time.UnixMilli(int64(mark.Began)))
 	if mark.Stage == datadir.ScrubRests && pace.limit > 0 && (mark.Began == 0 || lasted >= pace.interval || lasted < 0) {
@@ -109,13 +109,14 @@ func (s *scrub) takeStock() bool {
 	return true
 }
 
-// store writes the mark if it has changed. A broker without closed segments needs none.
+// store writes the mark if it has changed. A broker without closed segments and without rot needs none.
 func (s *scrub) store() {
 	mark := s.stock.mark
-	if mark.Rot = s.rotSpots(); s.stock.stored == 0 || mark.Equal(s.stored) {
+	mark.Rot = s.rotSpots()
+	s.offered = mark.Rot
+	if s.stock.stored == 0 && len(mark.Rot)+len(s.stored.Rot) == 0 || mark.Equal(s.stored) {
 		return
 	}
-	s.offered = mark.Rot
 	if err := s.b.o.Dir.Runs().NoteScrub(mark); err != nil {
 		s.b.o.Log.Warn("cannot store how far the scrub has come; after a restart it reads some segments again", "error", err)
 		return
@@ -157,7 +158,7 @@ func (s *scrub) step(maxBytes int64) int64 {
 	if s.until == 0 {
 		s.until = p.Log().End()
 	}
-	read, ended := s.compare(p, &at.ScrubPlace, maxBytes)
+	read, ended := s.compare(p, p.Log().Scrub, &at.ScrubPlace, maxBytes)
 	s.stock.left = max(s.stock.left-read, 0)
 	if ended || at.Segment >= s.until {
 		s.leave()
@@ -206,9 +207,12 @@ func (s *scrub) endPass() {
 	s.takeStock()
 }
 
+// comparison is Scrub or Recheck of a log.
+type comparison func(from log.ScrubPlace, maxBytes int64) (next log.ScrubPlace, read int64, err error)
+
 // compare reads from a place on, and moves that. ended says that the log has nothing more.
-func (s *scrub) compare(p *partition.Partition, place *log.ScrubPlace, maxBytes int64) (read int64, ended bool) {
-	next, read, err := p.Log().Scrub(*place, maxBytes)
+func (s *scrub) compare(p *partition.Partition, with comparison, place *log.ScrubPlace, maxBytes int64) (read int64, ended bool) {
+	next, read, err := with(*place, maxBytes)
 	s.b.scrubbed.Add(read)
 	*place = next
 	rot, bad := errors.AsType[*log.CorruptionError](err)

@@ -1,7 +1,10 @@
 package broker
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"path"
 	"slices"
 
@@ -41,11 +44,11 @@ func (s *scrub) again(p *partition.Partition, place log.ScrubPlace) {
 // recheck reads a little of the first of the rechecks, and returns how much.
 func (s *scrub) recheck(maxBytes int64) (read int64) {
 	at := &s.rechecks[0]
-	segment, ended := at.Segment, true
-	if p := s.b.partitionOf(*at); p != nil {
-		read, ended = s.compare(p, &at.ScrubPlace, maxBytes)
+	p, segment := s.b.partitionOf(*at), at.Segment
+	if p != nil {
+		read, _ = s.compare(p, p.Log().Recheck, &at.ScrubPlace, maxBytes)
 	}
-	if ended || at.Segment != segment {
+	if p == nil || at.Segment != segment {
 		s.rechecks = s.rechecks[1:]
 		s.b.rechecked.Add(1)
 	}
@@ -61,6 +64,22 @@ func (s *scrub) recheckFormerRot(ctx context.Context) {
 	for read := int64(0); read < formerRotPerTick && len(s.b.formerRot()) > 0 && ctx.Err() == nil; {
 		read += s.recheck(scrubStep)
 	}
+}
+
+// recheckNow reads the former rot of a partition for somebody who has to know what that lacks.
+func (b *Broker) recheckNow(ctx context.Context, p *partition.Partition) error {
+	for _, spot := range b.formerRot() {
+		for at := spot.ScrubPlace; at.Segment == spot.Segment && b.partitionOf(spot) == p; {
+			var err error
+			at, _, err = p.Log().Recheck(at, scrubStep)
+			if rot, is := errors.AsType[*log.CorruptionError](err); is {
+				b.noteCorrupt(p, rot)
+			} else if err = cmp.Or(err, ctx.Err()); err != nil {
+				return fmt.Errorf("segment %d was corrupt before the restart, and is not read again yet; ask again later: %w", spot.Segment, err)
+			}
+		}
+	}
+	return nil
 }
 
 // Suspect lists the segments that were corrupt before the start and are not read again yet, except those that Corrupt has.
@@ -105,10 +124,10 @@ func (s *scrub) rotSpots() []datadir.ScrubSpot {
 	return spots[:min(len(spots), datadir.ScrubSpotsMax)]
 }
 
-// storeNewRot does not wait for the next stock: a crash would forget the rot.
-func (s *scrub) storeNewRot() {
-	isNew := func(spot datadir.ScrubSpot) bool { return !slices.Contains(s.offered, spot) }
-	if len(s.offered) < datadir.ScrubSpotsMax && slices.ContainsFunc(s.b.knownRot(), isNew) {
+// storeChangedRot does not wait for the next stock: a crash would forget new rot, and bring back what has ended.
+func (s *scrub) storeChangedRot() {
+	isSameSegment := func(a, b datadir.ScrubSpot) bool { return a.TopicPartition == b.TopicPartition && a.Segment == b.Segment }
+	if !slices.EqualFunc(s.rotSpots(), s.offered, isSameSegment) {
 		s.store()
 	}
 }

@@ -56,6 +56,31 @@ func (l *Log) Scrub(from ScrubPlace, maxBytes int64) (next ScrubPlace, read int6
 	return from, read, nil
 }
 
+// Recheck is Scrub for the one segment at a place, which may be open. It is through when next is in another one.
+func (l *Log) Recheck(from ScrubPlace, maxBytes int64) (next ScrubPlace, read int64, err error) {
+	behind := ScrubPlace{Segment: from.Segment + 1}
+	l.mu.Lock()
+	s := floorSegment(l.mu.segments, from.Segment)
+	isThere, isSealed, size := s.base == from.Segment, s.sealed, s.size
+	s.Retain()
+	l.mu.Unlock()
+	defer s.Release()
+	at := int64(from.Block) * logfile.BlockSize
+	switch {
+	case !isThere || at >= size:
+		return behind, 0, nil
+	case isSealed:
+		return l.Scrub(from, min(maxBytes, size-at))
+	}
+	blocks := max(maxBytes/logfile.BlockSize, 1)
+	read = min(blocks*logfile.BlockSize, size-at)
+	if err := l.proveStretch(s, at, at+read); err != nil && !s.gone.Load() {
+		l.takeDown(err)
+		return behind, read, err
+	}
+	return ScrubPlace{Segment: from.Segment, Block: from.Block + int(blocks)}, read, nil
+}
+
 // takeUnsaid returns rot that was found while a segment was being sealed, once.
 func (l *Log) takeUnsaid() *CorruptionError {
 	l.mu.Lock()
