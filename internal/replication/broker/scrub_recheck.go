@@ -126,7 +126,9 @@ func (s *scrub) rotSpots() []datadir.ScrubSpot {
 
 // storeChangedRot does not wait for the next stock: a crash would forget new rot, and bring back what has ended.
 func (s *scrub) storeChangedRot() {
-	isSameSegment := func(a, b datadir.ScrubSpot) bool { return a.TopicPartition == b.TopicPartition && a.Segment == b.Segment }
+	isSameSegment := func(a, b datadir.ScrubSpot) bool {
+		return a.TopicPartition == b.TopicPartition && a.Segment == b.Segment
+	}
 	if !slices.EqualFunc(s.rotSpots(), s.offered, isSameSegment) {
 		s.store()
 	}

@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -111,10 +112,12 @@ func startHundred(t *testing.T) *hundred {
 		h.machines = append(h.machines, &flock.Machine{Host: host, Ground: world.Host(host, uint64(n)),
 			Options: node.Options{Config: settings, DataDir: "/data", Version: "test", Secret: secret, Log: slog.New(slog.DiscardHandler)}})
 	}
-	t.Cleanup(func() {
+	t.Cleanup(func() { // all at once: the last ones would use the processors up in search of the first
+		var kills sync.WaitGroup
 		for _, m := range h.machines {
-			m.Kill(1)
+			kills.Go(func() { m.Kill(1) })
 		}
+		kills.Wait()
 	})
 	for _, some := range [][]*flock.Machine{h.machines[:len(seeds)], h.machines[len(seeds):]} {
 		for _, m := range some {
@@ -126,7 +129,8 @@ func startHundred(t *testing.T) *hundred {
 	}
 	var err error
 	h.client, err = kgo.NewClient(append(flock.Seeds(world.Host("client", 0).Net, seeds), kgo.DisableClientMetrics(), kgo.ConsumeTopics(),
-		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(time.Second), kgo.RequestTimeoutOverhead(time.Minute))...)
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(time.Second), kgo.RequestTimeoutOverhead(time.Minute),
+		kgo.UnknownTopicRetries(-1))...) // on the real clock, the last broker knows of a topic seconds after the first
 	h.must(err)
 	t.Cleanup(h.client.Close)
 	return h
@@ -147,16 +151,14 @@ func (h *hundred) awaitStart(m *flock.Machine) {
 	h.must(err)
 }
 
+// create makes one topic at a time: all brokers open their logs with the processors of one machine.
 func (h *hundred) create(partitions int) {
-	for n := range partitions / hundredWidth {
-		h.topics = append(h.topics, fmt.Sprint("topic-", n))
-	}
 	admin := kadm.NewClient(h.client)
 	admin.SetTimeoutMillis(120_000)
-	for some := range slices.Chunk(h.topics, 10) {
-		created, err := admin.CreateTopics(h.t.Context(), hundredWidth, 3, nil, some...)
+	for n := range partitions / hundredWidth {
+		h.topics = append(h.topics, fmt.Sprint("topic-", n))
+		_, err := admin.CreateTopic(h.t.Context(), hundredWidth, 3, nil, h.topics[n])
 		h.must(err)
-		h.must(created.Error())
 	}
 }
 
@@ -170,7 +172,9 @@ func (h *hundred) state() (s hundredState, _ error) {
 	if err != nil {
 		return s, err
 	}
-	s.brokers = len(told.Brokers)
+	if s.brokers = len(told.Brokers); len(told.Topics) < len(h.topics) {
+		return s, fmt.Errorf("a broker knows %d of %d topics", len(told.Topics), len(h.topics))
+	}
 	for _, topic := range told.Topics {
 		for _, p := range topic.Partitions {
 			switch {
