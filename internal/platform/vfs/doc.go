@@ -35,6 +35,7 @@
 //	withheld.go    space that only root may use
 //	meter.go       the bytes that a device moves
 //	meter_linux.go, meter_other.go  where it counts them
+//	memory.go      how much memory is free for the page cache
 //	open_files.go  how many files a process may have open
 //	cache_life.go  how long the page cache has kept everything
 //	os.go          OS: what is the same on every system

@@ -103,6 +103,7 @@
 //	lazy.go        small appends, gathered in memory before they go to the file
 //	read.go        Read: positions, whole batches, bounds
 //	history.go     readers of what is not in memory, and what they leave there
+//	history_kept.go what of that stays while memory is free
 //	empty.go       what consumers get of batches without records
 //	trust.go       which bytes this process has written or verified, and when
 //	resident.go    whether those have stayed in memory since

@@ -4,8 +4,8 @@ import "holdfast/internal/protocol/kafka"
 
 // Who reads what is no longer in memory would fill the page cache with bytes that nobody asks for
 // again, and push out those that everybody does. So what a reader has brought in from the disk is
-// dropped when it asks for what follows: by then the bytes have left the socket. All of this is
-// advice to the system. It changes no answer, and a wrong guess costs a read from the disk.
+// dropped when it asks for what follows, unless memory is free (KeptHistory): by then the bytes have left
+// the socket. All of this is advice to the system. It changes no answer, and a wrong guess costs a read from the disk.
 
 const (
 	// tailBytes at the end of a log are never history.
@@ -118,17 +118,9 @@ func (r *reading) enter(position, maxBytes int64) {
 	}
 	r.l.mu.Lock()
 	w, drop := r.l.mu.cursors.sweeps.resume(r.from, r.s.base, position)
-	var behind *Segment
-	if drop.from < drop.to && !r.l.mu.closed {
-		if s := floorSegment(r.l.mu.segments, drop.base); s.base == drop.base {
-			behind = s
-			behind.Retain()
-		}
-	}
 	r.l.mu.Unlock()
-	if behind != nil {
-		behind.drop(drop.from, drop.to-drop.from)
-		behind.Release()
+	if drop.from < drop.to {
+		r.l.kept.leave(r.l, drop)
 	}
 	if position >= r.history {
 		return

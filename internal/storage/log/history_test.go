@@ -1,6 +1,8 @@
 package log_test
 
 import (
+	"errors"
+	"fmt"
 	"testing"
 
 	"holdfast/internal/platform/vfs"
@@ -12,6 +14,8 @@ const (
 	mib = 1 << 20
 	// The log of these tests has a batch of a little less than 1 MiB at each offset.
 	historyBatches, tailBatches = 160, 64
+	// headroom is what history leaves free of a small memory.
+	headroom = 64
 )
 
 // cacheFS knows which MiB of which file is in the page cache, and counts calls.
@@ -19,6 +23,8 @@ type cacheFS struct {
 	vfs.FS
 	held                   map[piece]bool
 	probes, drops, fetched int
+	// memory is the machine's in MiB, and others what is used besides held. 0: it is not told.
+	memory, others int
 }
 
 type piece struct {
@@ -32,6 +38,12 @@ type cacheFile struct {
 }
 
 func (c *cacheFS) OpenFile(name string, flag vfs.Flag) (vfs.File, error) {
+	if name == "/proc/meminfo" && c.memory > 0 {
+		text := fmt.Appendf(nil, "MemTotal: %d kB\nMemFree: %d kB\n", c.memory<<10, max(c.memory-c.others-len(c.held), 0)<<10)
+		if err := errors.Join(c.MkdirAll("/proc"), vfs.WritePrivateFile(c.FS, name, text)); err != nil {
+			return nil, err
+		}
+	}
 	f, err := c.FS.OpenFile(name, flag)
 	if err != nil {
 		return nil, err
@@ -71,6 +83,7 @@ func TestHistory(t *testing.T) {
 	c := &cacheFS{FS: newMem(1)}
 	o := testOptions(c)
 	o.Config.SegmentBytes = 100 * mib
+	o.Kept = log.NewKeptHistory(c)
 	l, err := log.Create(o)
 	must(t, err)
 	defer l.Close()
@@ -140,6 +153,38 @@ func TestHistory(t *testing.T) {
 		c.read(t, l, new(kafka.Offset))
 		if pass(t, 0); len(c.held) > 2*tailBatches+edges {
 			t.Errorf("%d MiB are in memory", len(c.held))
+		}
+	})
+	run("history stays while memory is free, and is the first to go", func(t *testing.T) {
+		c.memory = 400
+		pass(t, 0)
+		if fetched := c.fetched; pass(t, 0) > 0 || c.fetched > fetched {
+			t.Errorf("a second reader costs %d MiB", c.fetched-fetched)
+		}
+		if o.Kept.GiveBack(); c.drops > 0 {
+			t.Errorf("%d drops with free memory", c.drops)
+		}
+		c.others = c.memory - headroom - len(c.held) + 50
+		before := len(c.held)
+		if o.Kept.GiveBack(); before-len(c.held) < 50 || before-len(c.held) > 54 {
+			t.Errorf("%d MiB were given back, and 50 were needed", before-len(c.held))
+		}
+		c.others = c.memory
+		o.Kept.GiveBack()
+		if fetched := c.fetched; len(c.held) > tailBatches+edges || pass(t, historyBatches+1) > 0 || c.fetched > fetched {
+			t.Errorf("%d MiB are in a full memory, and the tail costs %d", len(c.held), c.fetched-fetched)
+		}
+	})
+	run("of more than fits, the beginning stays", func(t *testing.T) {
+		const room = 80
+		c.memory = headroom + room
+		pass(t, 0)
+		if len(c.held) > room+tailBatches+edges {
+			t.Errorf("%d MiB are in memory", len(c.held))
+		}
+		fetched := c.fetched
+		if pass(t, 0); c.fetched-fetched > historyBatches-room+2*edges {
+			t.Errorf("a second reader costs %d MiB", c.fetched-fetched)
 		}
 	})
 	run("readers are remembered up to a limit", func(t *testing.T) {

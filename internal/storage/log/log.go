@@ -96,6 +96,8 @@ type Options struct {
 	Files *Files
 	// Cache, when set, is shared with other logs. Otherwise the log has its own.
 	Cache *Cache
+	// Kept, when set, lets history stay in the page cache while memory is free.
+	Kept *KeptHistory
 	// Pieces, when set, counts the parts of large syncs that the disk has finished.
 	Pieces *atomic.Int64
 	// ProducerBytes, when set, is the memory of the producer tables of all open logs that share it.
@@ -143,6 +145,7 @@ type Log struct {
 	mayReserve func(int64) bool // likewise
 	files      *Files
 	cache      *Cache
+	kept       *KeptHistory
 	pieces     *atomic.Int64
 	told       func(*Log) // Options.Changed
 	erased     func()     // see Options
@@ -215,7 +218,7 @@ func newLog(o Options) *Log {
 	l := &Log{fsys: permit.NewScope(o.FS, o.Log), failed: o.Failed, mayReplace: o.MayReplace, told: o.Changed, clock: o.Clock,
 		dir: o.Dir, key: o.Key, erased: o.Erased, believed: o.Believed, mayReserve: o.MayReserve, files: o.Files, topic: o.Topic,
 		pieces: o.Pieces, opened: o.Clock.Now(), producerBytes: o.ProducerBytes}
-	l.stamp = o.Stamp
+	l.stamp, l.kept = o.Stamp, o.Kept
 	if l.cache = o.Cache; l.cache == nil {
 		l.cache = &Cache{}
 	}
