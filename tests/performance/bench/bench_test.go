@@ -266,7 +266,8 @@ func TestAFullPageFits(t *testing.T) {
 			t.Errorf("%d brokers: %d bytes, %v", brokers, len(b), err)
 		}
 		_, rest, _ := strings.Cut(string(b), "limit broker (journal) |")
-		if line := "(`prod16k1`) | records/s" + strings.Repeat(" | 123,000", 4) + " |\n"; !strings.Contains(rest, line) ||
+		line := "(`prod16k1`) | records/s" + strings.Repeat(" | 123,000", len(columns(brokers, defaultClients))) + " |\n"
+		if !strings.Contains(rest, line) ||
 			strings.Index(rest, line) > strings.Index(rest, "limit broker (fsync) |") {
 			t.Errorf("%d brokers: the first table lacks %q", brokers, line)
 		}

@@ -69,7 +69,7 @@ func (c *client) row(partitions int, first ...floor) row {
 	figures := slices.Clone(c.figures)
 	figures[0].floors = floors{3: first}
 	return row{name: fmt.Sprint(c.name, partitions), title: c.title + ", " + partitionWords(partitions), client: c, leads: true,
-		partitions: partitions, systems: []string{"holdfast", "kafka", "kafkaf"}, figures: figures}
+		partitions: partitions, systems: []string{"holdfast", "cached", "kafka", "kafkaf"}, figures: figures}
 }
 
 func partitionWords(n int) string {

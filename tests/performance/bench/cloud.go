@@ -35,7 +35,11 @@ func cloudRows() []row {
 	for i := range rows {
 		rows[i].cloud, rows[i].brokers, rows[i].systems = true, []int{3}, []string{"holdfast", "kafka", "kafkaf"}
 	}
-	return rows
+	young := latency("cloudyoung", "10,000", 100)
+	young.title += ", a new cluster"
+	young.cloud, young.young, young.brokers, young.systems = true, true, []int{3}, []string{"holdfast"}
+	young.figures = []figure{{"produce p99", "produce.p99", "ms", floors{3: {most("", 100)}}}, {"that of the worst second", "worst", "ms", nil}}
+	return append(rows, young)
 }
 
 // volumes has one for each broker of a system, or none. The systems share them, since one runs at a time.

@@ -200,7 +200,7 @@ func columns(brokers int, h heading) []*system {
 		case cloudVolumes:
 			return s.name == "cached" || s.maker == limitBroker
 		case defaultClients:
-			return s.name == "cached" || s.maker == limitBroker && s.mode != "journal"
+			return s.maker == limitBroker && s.mode != "journal"
 		}
 		return s.maker == limitBroker && s.mode != "fsync"
 	})

@@ -38,6 +38,7 @@ type row struct {
 	lasting    bool // its load runs for -last after -lead, with retention
 	idle       bool // compares brokers that have idle partitions with some that have none
 	cold       bool // compares its load beside a reader of history with the load alone
+	rereads    bool // measures the second reader of a history
 	compacts   bool // has a log compacted, alone and beside its load
 	rests      bool // measures a broker with compacted partitions that nobody uses
 	moves      bool // compares its load during a drain with the load alone
@@ -121,14 +122,14 @@ var (
 //
 //lint:table
 func table() []row {
-	return append([]row{
+	return slices.Concat([]row{
 		javaProducer.row(1, least("kafka", 1)), javaProducer.row(6, least("kafka", 1.5)), javaProducer.row(100, least("kafka", 1)),
 		javaConsumer.row(1), javaConsumer.row(6), javaConsumer.row(100),
 		javaLatency.row(1), javaLatency.row(6), javaLatency.row(100),
 		kcatProducer.row(1), kcatProducer.row(6), kcatProducer.row(100),
 		smallBatches(1), smallBatches(6),
-		{name: "prod16k100", title: "batches of 16 KB, 100 partitions", leads: true, partitions: 100, systems: defaults,
-			args: likeJava, figures: rateAndCost},
+		{name: "prod16k100", title: "batches of 16 KB, 100 partitions", leads: true, partitions: 100, systems: withLimit, args: likeJava,
+			figures: []figure{{"records/s", "msgs/s", "", floors{3: {least("kafka", 1)}}}, rateAndCost[1]}},
 		{name: "young", title: "batches of 16 KB, a new cluster", leads: true, young: true, partitions: 1, systems: []string{"holdfast"},
 			args:    likeJava,
 			figures: []figure{{"rate of the first 3 s to that later", "ratio", "", floors{1: {least("", 0.9)}, 3: {least("", 0.9)}}}}},
@@ -242,7 +243,7 @@ func table() []row {
 			commit: 1000, systems: []string{"holdfast"}, once: true, figures: commitFigures(15, 40)},
 		{name: "commit10000", title: "10,000 partitions, a record to each, then wait for all", brokers: []int{1},
 			commit: 10000, systems: []string{"holdfast"}, once: true, figures: commitFigures(0, 0)},
-	}, cloudRows()...)
+	}, everydayRows(), cloudRows())
 }
 
 // smallBatches is the load of the Java client without the cost of that client, beside the limit broker with a journal.
@@ -317,7 +318,7 @@ func (r row) alone() bool {
 func (r row) timed(o options) []string {
 	dur := []string{"-dur", o.dur.String()}
 	switch {
-	case r.fill != nil: // until it has read everything
+	case r.fill != nil || r.rereads: // until it has read everything, or as its arguments say
 		dur = nil
 	case r.lasts:
 		dur[1] = o.sustain.String()
@@ -379,6 +380,9 @@ func (r row) measure(ctx context.Context, f *field, s *system, topic string) (me
 	if r.starts {
 		return r.start(ctx, f, s)
 	}
+	if r.young && r.cloud {
+		return r.firstLatencies(ctx, f, s)
+	}
 	if r.young {
 		return r.firstSeconds(ctx, f, s)
 	}
@@ -399,6 +403,9 @@ func (r row) measure(ctx context.Context, f *field, s *system, topic string) (me
 	}
 	if r.cold {
 		return r.coldReads(ctx, f, s, topic)
+	}
+	if r.rereads {
+		return r.secondReader(ctx, f, s, topic)
 	}
 	if r.coordinated != nil {
 		return r.coordinated(ctx, s, topic, f.o.dur)

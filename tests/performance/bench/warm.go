@@ -31,7 +31,9 @@ func (r row) warmUps() []warmUp {
 		return []warmUp{{args: strings.Join(r.args, " "), tls: r.tls}}
 	case r.args[0] == "sync":
 		return []warmUp{{args: "sync -clients 32 -size 1024"}}
-	case r.args[0] == "lat" && !r.cold && !r.compacts:
+	case slices.Contains(r.args, "-groups"):
+		return []warmUp{{args: strings.Join(r.args, " ")}}
+	case r.args[0] == "lat" && !r.cold && !r.compacts && r.fill == nil:
 		return []warmUp{reading}
 	default: // it fills a topic first
 		return []warmUp{{args: "prod -size 1024 -linger 5ms", tls: r.tls}, reading}

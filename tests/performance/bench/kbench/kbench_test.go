@@ -69,7 +69,7 @@ func TestLoadsOnLimitBrokers(t *testing.T) {
 					{"cons", consume, []string{"-total", fmt.Sprint(total)}, "CONS clients=1 msgs/s="},
 					{"sync", produceInTurn, []string{"-clients", "3"}, "SYNC clients=3 size=100 req/s="},
 					{"lat", openLoop, []string{"-rate", "1000"}, " errs=0 produce[p50="},
-					{"lat", openLoop, []string{"-rate", "1000", "-readers", "4", "-conns", "20"}, " errs=0 produce[p50="},
+					{"lat", openLoop, []string{"-rate", "1000", "-readers", "4", "-conns", "20", "-clients", "3"}, " errs=0 produce[p50="},
 				} {
 					o, err := parseOptions(load.name, slices.Concat(common, load.args))
 					if err != nil {

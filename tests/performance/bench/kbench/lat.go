@@ -83,9 +83,12 @@ func follow(ctx context.Context, cl *kgo.Client, measured *atomic.Int64, took *h
 	}
 }
 
-// tails are the consumers of an open loop: one of all partitions, or -readers of one partition each.
+// tails are the consumers of an open loop: one of all partitions, -readers of one partition each, or -groups.
 // The caller closes them, also after an error.
-func (o options) tails() (all []*kgo.Client, err error) {
+func (o options) tails(ctx context.Context) (all []*kgo.Client, err error) {
+	if o.groups > 0 {
+		return o.members(ctx)
+	}
 	for k := range max(o.readers, 1) {
 		ends := map[int32]kgo.Offset{}
 		for p := range o.partitions {
@@ -95,6 +98,22 @@ func (o options) tails() (all []*kgo.Client, err error) {
 		}
 		from := kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{o.topic: ends})
 		cl, err := kgo.NewClient(o.with(from, kgo.FetchMaxWait(fetchWait))...)
+		if err != nil {
+			return all, err
+		}
+		all = append(all, cl)
+	}
+	return all, nil
+}
+
+// senders are the producers of an open loop, which take turns. The caller closes them, also after an error.
+func (o options) senders() (all []*kgo.Client, err error) {
+	opts := o.producer()
+	if o.readers > 0 { // each has something to read
+		opts = append(opts, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+	}
+	for range o.clients {
+		cl, err := kgo.NewClient(opts...)
 		if err != nil {
 			return all, err
 		}
@@ -123,20 +142,16 @@ func openLoop(ctx context.Context, o options) (string, error) {
 		return "", err
 	}
 	defer others.close()
-	tails, err := o.tails()
+	tails, err := o.tails(ctx)
 	defer closeAll(tails)
 	if err != nil {
 		return "", err
 	}
-	opts := o.producer()
-	if o.readers > 0 { // each has something to read
-		opts = append(opts, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
-	}
-	cl, err := kgo.NewClient(opts...)
+	senders, err := o.senders()
+	defer closeAll(senders)
 	if err != nil {
 		return "", err
 	}
-	defer cl.Close()
 	written, read, seconds := newHistogram(), newHistogram(), &timeline{}
 	var measured, acked, failed atomic.Int64
 	reading, stop := context.WithCancel(ctx)
@@ -152,6 +167,7 @@ func openLoop(ctx context.Context, o options) (string, error) {
 	measured.Store(s.measured.UnixNano())
 	text := texts(o.size, 1)[0]
 	send := func(due time.Time) {
+		cl := senders[int(due.Sub(s.start)/s.every)%len(senders)]
 		value := append(binary.LittleEndian.AppendUint64(make([]byte, 0, o.size), uint64(due.UnixNano())), text[stampBytes:]...)
 		cl.Produce(ctx, &kgo.Record{Value: value}, func(_ *kgo.Record, err error) {
 			if err != nil {
@@ -167,7 +183,9 @@ func openLoop(ctx context.Context, o options) (string, error) {
 	}
 	used, err := m.during(func() {}, func() {
 		s.each(ctx, send)
-		_ = cl.Flush(ctx) // each record has its own error
+		for _, cl := range senders {
+			_ = cl.Flush(ctx) // each record has its own error
+		}
 	})
 	wait(ctx, fetchWait) // the readers get the last ones
 	stop()

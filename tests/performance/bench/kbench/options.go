@@ -27,6 +27,7 @@ type options struct {
 	partitions        int
 	clients           int
 	readers, conns    int
+	groups            int
 	size              int
 	batch             int
 	linger            time.Duration
@@ -47,6 +48,7 @@ func parseOptions(name string, args []string) (o options, err error) {
 	f.StringVar(&o.pids, "pids", "", "processes whose time and memory are measured, separated by commas")
 	f.IntVar(&o.clients, "clients", 1, "clients, each with connections of its own")
 	f.IntVar(&o.readers, "readers", 0, "consumers of lat, each of one partition; 0: one of all partitions")
+	f.IntVar(&o.groups, "groups", 0, "consumer groups that follow prod or lat, each with one member")
 	f.IntVar(&o.conns, "conns", 0, "further connections of lat, each with a request every ten seconds")
 	f.IntVar(&o.size, "size", 100, "bytes of a record's value")
 	f.IntVar(&o.batch, "batch", 1<<20, "largest batch in bytes")

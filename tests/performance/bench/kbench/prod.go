@@ -52,11 +52,23 @@ func produce(ctx context.Context, o options) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	members, err := o.members(ctx)
+	defer closeAll(members)
+	if err != nil {
+		return "", err
+	}
 	writing, stop := context.WithCancel(ctx)
 	var clients sync.WaitGroup
 	defer clients.Wait()
 	defer stop()
-	var acked, failed atomic.Int64
+	var acked, failed, read atomic.Int64
+	for _, cl := range members {
+		clients.Go(func() {
+			for writing.Err() == nil {
+				read.Add(int64(cl.PollFetches(writing).NumRecords()))
+			}
+		})
+	}
 	values := texts(o.size, 1024)
 	for range o.clients {
 		cl, err := kgo.NewClient(o.producer()...)
@@ -69,17 +81,17 @@ func produce(ctx context.Context, o options) (string, error) {
 	each := make(chan series, 1)
 	go func() { each <- rates(writing, &acked, float64(o.size)/1e6) }()
 	wait(ctx, o.warm)
-	var before int64
-	used, err := m.during(func() { before = acked.Load() }, func() { o.last(ctx, &acked, o.total*int64(o.clients)) })
-	n := acked.Load() - before
+	var before, readBefore int64
+	used, err := m.during(func() { before, readBefore = acked.Load(), read.Load() }, func() { o.last(ctx, &acked, o.total*int64(o.clients)) })
+	n, readBytes := acked.Load()-before, float64(read.Load()-readBefore)*float64(o.size)
 	if err == nil && o.total > 0 && acked.Load() < o.total*int64(o.clients) {
 		err = fmt.Errorf("only %d of %d records were acknowledged within %v", acked.Load(), o.total*int64(o.clients), totalMax)
 	}
 	errs := failed.Load()
 	stop()
 	bytes := float64(n) * float64(o.size)
-	return fmt.Sprintf("PROD size=%d clients=%d msgs/s=%.0f MB/s=%.1f brokerCPUs/GB=%.3f brokerRSS=%.0fMB errs=%d %v %v",
-		o.size, o.clients, float64(n)/used.seconds, bytes/1e6/used.seconds, used.brokers/(bytes/1e9),
+	return fmt.Sprintf("PROD size=%d clients=%d msgs/s=%.0f MB/s=%.1f read=%.1f brokerCPUs/GB=%.3f brokerRSS=%.0fMB errs=%d %v %v",
+		o.size, o.clients, float64(n)/used.seconds, bytes/1e6/used.seconds, readBytes/1e6/used.seconds, used.brokers/(bytes/1e9),
 		float64(used.memory)/(1<<20), errs, used, <-each), err
 }
 

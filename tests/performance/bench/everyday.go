@@ -1,0 +1,101 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/tests/harness/rig"
+)
+
+// withLimit are the systems of a row that has Holdfast without fsync as its limit.
+var withLimit = []string{"holdfast", "cached", "kafka"}
+
+// everydayRows are loads that clusters in use have: several at once, or one after another.
+func everydayRows() []row {
+	noHigher, noLower := floors{3: {most("kafka", 1)}}, floors{3: {least("kafka", 1)}}
+	latency := []figure{{"produce p99", "produce.p99", "ms", noHigher}, {"produce p50", "produce.p50", "ms", nil},
+		{"end to end p99", "e2e.p99", "ms", nil}}
+	rows := []row{
+		{name: "second", title: "a second reader of 2 GB from the disk", rereads: true, args: strings.Fields("cons -total " + rereadRecords),
+			figures: []figure{{"MB/s", "MB/s", "", floors{3: {least("kafka", 0.95)}}}, {"the first, MB/s", "first", "", nil}}},
+		{name: "latafter", title: "10,000/s of 1 KiB just after a heavy load", figures: latency,
+			fill: strings.Fields("prod -size 1024 -linger 5ms -warm 0s -dur 5s"), args: strings.Fields("lat -rate 10000 -size 1024 -dur 5s")},
+		{name: "groups50", title: "200 producers and 50 groups, 1,000/s of 1 KiB", figures: latency,
+			args: strings.Fields("lat -rate 1000 -size 1024 -clients 200 -groups 50 -warm 3s")},
+		{name: "groups3", title: "produce 1 KiB while three groups follow", args: strings.Fields("prod -size 1024 -linger 5ms -groups 3"),
+			figures: []figure{{"MB/s", "MB/s", "", noLower}, {"read by all, MB/s", "read", "", noLower}}},
+	}
+	for i := range rows {
+		rows[i].brokers, rows[i].partitions, rows[i].systems = []int{3}, 6, withLimit
+	}
+	return rows
+}
+
+// rereadRecords of 1 KiB fit into memory.
+const rereadRecords = "2000000"
+
+// secondReader has a history read twice that was not in memory.
+func (r row) secondReader(ctx context.Context, f *field, s *system, topic string) (measurement, error) {
+	remove, err := s.makeTopic(ctx, rig.Topic{Name: topic, Partitions: int32(r.partitions), Replicas: 1, Configs: s.configs})
+	if err != nil {
+		return measurement{}, err
+	}
+	defer func() { f.freed = time.Now() }()
+	defer remove()
+	fill := strings.Fields("prod -size 1024 -linger 5ms -warm 0s -total " + rereadRecords)
+	if _, err := f.kbenchOn(ctx, s, topic, r.partitions, fill); err != nil {
+		return measurement{}, err
+	}
+	if _, err := evict(s.dir, topic); err != nil {
+		return measurement{}, err
+	}
+	first, err := f.kbenchOn(ctx, s, topic, r.partitions, r.args)
+	if err != nil {
+		return measurement{}, err
+	}
+	second, err := f.kbenchOn(ctx, s, topic, r.partitions, r.args)
+	m := parse(second)
+	m.values["first"] = parse(first).values["MB/s"]
+	return m, err
+}
+
+// firstLatencies starts a cluster on cloud volumes that are slow from the beginning, and loads it at once.
+func (r row) firstLatencies(ctx context.Context, f *field, s *system) (m measurement, err error) {
+	ctx, cancel := context.WithTimeout(ctx, clientMax)
+	defer cancel()
+	pause(ctx, time.Until(f.freed.Add(freedRest)))
+	if err := f.volumes.limit(); err != nil {
+		return m, err
+	}
+	defer func() { err = errors.Join(err, f.volumes.release()) }()
+	dir := s.name + "-young"
+	c, err := f.launch(s, filepath.Join(f.dir, dir))
+	if err != nil {
+		return m, err
+	}
+	defer func() {
+		f.end(c)
+		f.freed = time.Now()
+		for _, v := range f.volumes {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(v.Path(), dir)))
+		}
+	}()
+	own := *s
+	own.cluster = c
+	remove, err := own.makeTopic(ctx, rig.Topic{Name: r.name, Partitions: int32(r.partitions), Replicas: int16(f.brokers), Configs: s.configs})
+	if err != nil {
+		return m, err
+	}
+	defer remove()
+	line, err := f.kbenchOn(ctx, &own, r.name, r.partitions, r.timed(f.o))
+	if m = parse(line); err != nil || len(m.series) == 0 || m.values["errs"] > 0 {
+		return m, errors.Join(err, errors.New("the load has failed: "+line))
+	}
+	m.values["worst"], m.values["worst.second"] = slices.Max(m.series), float64(slices.Index(m.series, slices.Max(m.series)))
+	return m, nil
+}
