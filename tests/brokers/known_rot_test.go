@@ -79,6 +79,9 @@ func TestKnownRot_RecoverKnowsItAtOnceAfterARestart(t *testing.T) {
 		if text := goOnWith(t, c, "t", 1, "", false); text != "0 offset 13" {
 			t.Errorf("the leader says: %s", text)
 		}
+		if body := r.wantCorrupt("before any repair was tried", 1); !strings.Contains(body, "no replica has a good copy") {
+			t.Errorf("health expects a copy of the only replica: %s", body)
+		}
 	})
 }
 

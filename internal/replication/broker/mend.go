@@ -237,6 +237,9 @@ func (b *Broker) Unmended() (list []Unmended) {
 		if !known {
 			continue
 		}
+		if _, state, ok := b.stateOf(p.ID()); ok && len(state.Replicas) == 1 { // no attempt is needed to know that
+			lost = true
+		}
 		u := Unmended{Topic: p.Topic(), ID: p.ID(), From: kafka.NoOffset, To: kafka.NoOffset, Nowhere: lost}
 		wounds := p.Log().Wounds()
 		for i := range wounds {
