@@ -75,7 +75,8 @@ func (b *Broker) recheckNow(ctx context.Context, p *partition.Partition) error {
 			if rot, is := errors.AsType[*log.CorruptionError](err); is {
 				b.noteCorrupt(p, rot)
 			} else if err = cmp.Or(err, ctx.Err()); err != nil {
-				return fmt.Errorf("segment %d was corrupt before the restart, and is not read again yet; ask again later: %w", spot.Segment, err)
+				return fmt.Errorf("segment %d was corrupt before the restart, and is not read again yet; ask again later: %w",
+					spot.Segment, err)
 			}
 		}
 	}

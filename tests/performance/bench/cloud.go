@@ -38,7 +38,8 @@ func cloudRows() []row {
 	young := latency("cloudyoung", "10,000", 100)
 	young.title += ", a new cluster"
 	young.cloud, young.young, young.brokers, young.systems = true, true, []int{3}, []string{"holdfast"}
-	young.figures = []figure{{"produce p99", "produce.p99", "ms", floors{3: {most("", 100)}}}, {"that of the worst second", "worst", "ms", nil}}
+	young.figures = []figure{{"produce p99", "produce.p99", "ms", floors{3: {most("", 100)}}},
+		{"that of the worst second", "worst", "ms", nil}}
 	return append(rows, young)
 }
 

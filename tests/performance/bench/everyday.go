@@ -21,10 +21,12 @@ func everydayRows() []row {
 	latency := []figure{{"produce p99", "produce.p99", "ms", noHigher}, {"produce p50", "produce.p50", "ms", nil},
 		{"end to end p99", "e2e.p99", "ms", nil}}
 	rows := []row{
-		{name: "second", title: "a second reader of 2 GB from the disk", rereads: true, args: strings.Fields("cons -total " + rereadRecords),
+		{name: "second", title: "a second reader of 2 GB from the disk", rereads: true,
+			args:    strings.Fields("cons -total " + rereadRecords),
 			figures: []figure{{"MB/s", "MB/s", "", floors{3: {least("kafka", 0.95)}}}, {"the first, MB/s", "first", "", nil}}},
 		{name: "latafter", title: "10,000/s of 1 KiB just after a heavy load", figures: latency,
-			fill: strings.Fields("prod -size 1024 -linger 5ms -warm 0s -dur 5s"), args: strings.Fields("lat -rate 10000 -size 1024 -dur 5s")},
+			fill: strings.Fields("prod -size 1024 -linger 5ms -warm 0s -dur 5s"),
+			args: strings.Fields("lat -rate 10000 -size 1024 -dur 5s")},
 		{name: "groups50", title: "200 producers and 50 groups, 1,000/s of 1 KiB", figures: latency,
 			args: strings.Fields("lat -rate 1000 -size 1024 -clients 200 -groups 50 -warm 3s")},
 		{name: "groups3", title: "produce 1 KiB while three groups follow", args: strings.Fields("prod -size 1024 -linger 5ms -groups 3"),
@@ -87,7 +89,7 @@ func (r row) firstLatencies(ctx context.Context, f *field, s *system) (m measure
 	}()
 	own := *s
 	own.cluster = c
-	remove, err := own.makeTopic(ctx, rig.Topic{Name: r.name, Partitions: int32(r.partitions), Replicas: int16(f.brokers), Configs: s.configs})
+	remove, err := own.makeTopic(ctx, rig.Topic{Name: r.name, Partitions: int32(r.partitions), Replicas: int16(f.brokers)})
 	if err != nil {
 		return m, err
 	}
