@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"holdfast/internal/cluster/verdict"
@@ -60,4 +61,15 @@ func (n *Node) corrupt(segments int) string {
 func (n *Node) corruptSegments() int {
 	suspect := len(n.broker.Suspect())
 	return suspect + len(n.broker.Corrupt())
+}
+
+// doubted is planner.Disk.Doubted.
+func (n *Node) doubted() []kafka.TopicIDPartition {
+	ids := slices.Collect(maps.Keys(n.broker.Failed()))
+	for _, s := range n.broker.Suspect() {
+		if t := n.quorum.Image().TopicByName(s.Topic); t != nil {
+			ids = append(ids, kafka.TopicIDPartition{TopicID: t.ID, Partition: s.Partition})
+		}
+	}
+	return ids
 }

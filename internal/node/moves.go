@@ -67,6 +67,7 @@ func (n *Node) ownDisk(sizes bool) (*planner.Disk, error) {
 	if !sizes {
 		return d, nil
 	}
+	d.Doubted = n.doubted() // first, so that none is missed while it turns out corrupt
 	for _, u := range n.broker.Unmended() {
 		d.Corrupt = append(d.Corrupt, u.ID)
 	}
@@ -160,6 +161,11 @@ func previewIn(query url.Values) (controller.Command, error) {
 		return controller.SetBalancing{On: true}, nil
 	}
 	return nil, nil
+}
+
+// dropRefusals is api.Options.DropRefusals.
+func (n *Node) dropRefusals(ctx context.Context, list []controller.Reassignment) map[int]*controller.Error {
+	return n.mover.DropRefusals(ctx, list)
 }
 
 // drainRefusal is api.Options.Refusal.

@@ -11,6 +11,7 @@
 // # File map
 //
 //	conn.go               Conn
+//	give_up.go            replicas whose disks are lost are removed
 //	through.go            a Conn for the console, whose broker makes the connections
 //	client.go             time limits, and the options of every client
 //	client_config.go      how a client connects

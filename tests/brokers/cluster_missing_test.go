@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -102,7 +101,8 @@ func TestCluster_MissingEverywhere(t *testing.T) {
 			defer f.stopAll()
 			defer c.Close()
 			if givenUp {
-				f.move(kadm.NewClient(c), "orders", int32(leader.id))
+				f.wantKept(c, int32(leader.id))
+				f.giveUpReplicas(c, leader, int32(leader.id))
 			} else {
 				other.ground = f.world.Host(other.host, 99)
 				if err := other.start(t.Context()); err != nil {

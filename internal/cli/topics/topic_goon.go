@@ -38,6 +38,9 @@ func (a *App) goOnWithout(ctx context.Context, adm *kadm.Client, t kadm.TopicDet
 	if o.from >= 0 && o.from != leader {
 		return fmt.Errorf("partition %d of %s is led by broker %d: --from is only for a partition without a leader", o.partition, topic, leader)
 	}
+	if err := a.giveUpReplicas(ctx, t, o, leader); err != nil {
+		return err
+	}
 	q := kmsg.NewPtrElectLeadersRequest()
 	q.ElectionType, q.TimeoutMillis = wire.ElectionGoOn, int32(ops.AnswerMax/time.Millisecond)
 	q.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: topic, Partitions: []int32{o.partition}}}
@@ -77,6 +80,23 @@ func (a *App) goOnWithout(ctx context.Context, adm *kadm.Client, t kadm.TopicDet
 		_, err := fmt.Fprint(a.Streams.Out, text)
 		return err
 	}})
+}
+
+// giveUpReplicas carries --without out. The leader is asked, so that it knows of it when the next request comes.
+func (a *App) giveUpReplicas(ctx context.Context, t kadm.TopicDetail, o topicRecover, leader int32) error {
+	p := t.Partitions[o.partition]
+	if inSync := without(o.without, without(o.without, p.ISR)); len(inSync) > 0 {
+		return fmt.Errorf("--without %d: that replica is in sync, and is asked for its copy; nothing was changed", inSync[0])
+	}
+	staying := without(p.Replicas, o.without)
+	if !o.execute || len(staying) == len(p.Replicas) {
+		return nil
+	}
+	if err := ops.GiveUpReplicas(ctx, a.Client.Broker(int(leader)), t.Topic, o.partition, staying); err != nil {
+		return fmt.Errorf("remove the replicas on brokers %v: %w", o.without, err)
+	}
+	a.Talk("Partition %d of %s has its replicas on brokers %v now.", o.partition, display.Clean(t.Topic), staying)
+	return nil
 }
 
 func (r missingRecords) text() string {

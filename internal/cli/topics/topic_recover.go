@@ -29,6 +29,7 @@ type topicRecover struct {
 	reason    string
 	execute   bool
 	undecided string
+	without   []int32
 }
 
 const topicRecoverLong = `Continue with a partition after records were permanently lost.
@@ -77,6 +78,7 @@ func (a *App) topicRecoverCommand() *cobra.Command {
 	f.Int32Var(&o.from, "from", -1, "the broker whose replica becomes the leader")
 	f.StringVar(&o.reason, "reason", "", "who decided this, and why; it is stored with the partition")
 	f.StringVar(&o.undecided, "undecided", "", "commit or abort the transactions whose markers may be lost, where no index knows them")
+	f.Int32SliceVar(&o.without, "without", nil, "brokers whose copies are permanently lost: --execute removes their replicas first")
 	f.BoolVar(&o.execute, "execute", false, "do it")
 	_ = cmd.MarkFlagRequired("partition")
 	a.OutputFlag(cmd)

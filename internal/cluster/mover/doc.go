@@ -12,4 +12,5 @@
 //  4. A plan serves many steps, for a minute at most. Each step has the free space of its own moment.
 //
 // Course, which turns what is seen into commands, does no I/O. status.go is for people, outlook.go for health and metrics.
+// drops.go checks the reassignments of operators.
 package mover

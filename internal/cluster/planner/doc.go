@@ -19,4 +19,21 @@
 //  8. Equal inputs give equal plans.
 //  9. A move under way, an operator's too, makes progress or is listed as stuck.
 //  10. Replicas go to partners of the others (package ring) where racks and room allow it.
+//
+// # File map
+//
+//	plan.go     what goes in and comes out
+//	layout.go   the cluster as a plan sees it
+//	vacate.go   brokers that are emptied or replaced
+//	relieve.go  full disks
+//	racks.go    partitions in too few racks
+//	balance.go  a balance
+//	diffuse.go  a balance among partners
+//	leaders.go  preferred leaders
+//	next.go     which moves begin now
+//	resume.go   a plan serves further steps
+//	stalls.go   why a move stands still
+//	drops.go    whether an operator's reassignment may remove the last good copy
+//	purge.go    deleted topics
+//	status.go   the plan for people
 package planner

@@ -39,6 +39,8 @@ type Disk struct {
 	Topics      []TopicSizes // only where they were asked for
 	// Corrupt are the partitions with records that it cannot read and has not repaired; only beside Topics.
 	Corrupt []kafka.TopicIDPartition
+	// Doubted are those whose logs do not open, or were corrupt before the start and are not read again yet; likewise.
+	Doubted []kafka.TopicIDPartition `json:",omitempty"`
 }
 
 // TopicSizes are the bytes of a topic's replicas on one broker.

@@ -264,11 +264,12 @@ func halt(p Partition, left []kafka.BrokerID) string {
 func (j *stopJudge) lastCopies(p Partition, left []kafka.BrokerID) {
 	isSound := func(id kafka.BrokerID) bool { return !j.members[id].Has(CorruptData) }
 	switch {
-	case !slices.ContainsFunc(p.ISR, j.stops):
-	case !slices.ContainsFunc(left, isSound):
-		j.find(p, kind{severity: Problem, advice: "let them be repaired (--wait); `holdfast cluster health` says more"},
-			"its last safe copy may be there: the other brokers that are in sync have found damaged records")
-	case len(left) == 1:
+	case !slices.ContainsFunc(p.Replicas, j.stops):
+	case !slices.ContainsFunc(left, isSound): // one that is behind may have those records, too
+		const advice = "`holdfast cluster health` names the damaged partitions: let them be repaired (--wait), or do what it says"
+		j.find(p, kind{severity: Problem, advice: advice},
+			"its last safe copy may be there: the other brokers that are in sync have found damaged records, of this partition or another")
+	case len(left) == 1 && slices.ContainsFunc(p.ISR, j.stops):
 		j.find(p, kind{severity: Warning}, "one copy would acknowledge writes alone (min.insync.replicas is 1)")
 	}
 }

@@ -66,6 +66,8 @@ func TestCanStop(t *testing.T) {
 		{"one copy goes on", "45", "45", 1, nil, "4", yes, "one copy would acknowledge writes alone"},
 		{"the other copy is damaged", "45", "45", 1, check(5, verdict.Check{Name: "data", OK: true, Damage: true}),
 			"4", no, "last safe copy"},
+		{"the only copy in sync is damaged", "45", "5", 1, check(5, verdict.Check{Name: "data", OK: true, Damage: true}),
+			"4", no, "last safe copy"},
 		{"no leader", "345", "", 2, nil, "4", no, "no leader"},
 		{"no leader elsewhere", "345", "", 2, nil, "1", yes, "takes no writes now"},
 		{"a leader that is cut off", "345", "345", 2, func(c cluster) { c.Partitions[0].Suspended = true }, "4", no, "no contact"},

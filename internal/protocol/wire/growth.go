@@ -10,6 +10,8 @@ const (
 	IntentStopBalance int8 = 5
 	IntentDemote      int8 = 6 // one of Brokers
 	IntentPromote     int8 = 7
+	// IntentGiveUp is the one that comes with topics. Their reassignments may remove the last good copy of some records.
+	IntentGiveUp int8 = 8
 )
 
 // What the tag Removal of a DeleteTopics request asks for. Without it, the topics are kept for topic.delete.retention.ms.

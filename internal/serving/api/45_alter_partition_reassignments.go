@@ -11,11 +11,14 @@ package api
 // Deviations from Apache Kafka:
 //   - A reassignment is not cancelled, or given another target, while no in-sync
 //     replica would remain, or fewer complete copies than min.insync.replicas.
+//   - No replica is removed without a new copy while one that stays is damaged, but with IntentGiveUp.
 //   - A target that is less safe than it could be has a warning as its error
 //     message, with error code 0.
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/protocol/kafka"
@@ -42,7 +45,7 @@ func (a *API) alterReassignments(r *Request) (*Reply, Pending) {
 		}
 		return respond(r, &out), nil
 	}
-	if q.Intent != 0 {
+	if q.Intent != 0 && q.Intent != wire.IntentGiveUp {
 		return nil, a.intend(r, &q)
 	}
 	if len(q.Topics) == 0 {
@@ -60,7 +63,7 @@ func (a *API) alterReassignments(r *Request) (*Reply, Pending) {
 		}
 	}
 	return nil, a.later(r, millis(q.TimeoutMillis), func(ctx context.Context) wire.Message {
-		reply, err := a.submitFor(ctx, r, command)
+		reply, err := a.reassign(ctx, r, command, q.Intent)
 		next := 0
 		for _, t := range q.Topics {
 			w := wire.AlterPartitionAssignmentsResponseTopic{Topic: t.Topic}
@@ -82,4 +85,27 @@ func (a *API) alterReassignments(r *Request) (*Reply, Pending) {
 		}
 		return &out
 	})
+}
+
+// reassign submits those reassignments that remove no last good copy. The reply has a result for each of the command's.
+func (a *API) reassign(ctx context.Context, r *Request, command controller.AlterReassignments, intent int8) (controller.Reply, error) {
+	all, refusals := command.Reassignments, map[int]*controller.Error(nil)
+	if a.o.DropRefusals != nil && intent != wire.IntentGiveUp {
+		refusals = a.o.DropRefusals(ctx, all)
+	}
+	command.Reassignments = nil
+	for i, one := range all {
+		if refusals[i] == nil {
+			command.Reassignments = append(command.Reassignments, one)
+		}
+	}
+	reply, err := a.submitFor(ctx, r, command)
+	if err != nil {
+		return reply, err
+	}
+	for _, i := range slices.Sorted(maps.Keys(refusals)) {
+		reply.Partitions = slices.Insert(reply.Partitions, i, controller.PartitionResult{Topic: all[i].Topic, Partition: all[i].Partition,
+			Code: refusals[i].Code, Message: refusals[i].Message})
+	}
+	return reply, nil
 }

@@ -277,6 +277,8 @@ type Options struct {
 	Archiver Archiver
 	// Refusal says why brokers cannot be emptied as the cluster is; empty: they can. Nil: only the controller checks.
 	Refusal func(context.Context, controller.MarkBrokers) (string, error)
+	// DropRefusals has, by their places, the reassignments that may remove the last good copy. Nil: only the controller checks.
+	DropRefusals func(context.Context, []controller.Reassignment) map[int]*controller.Error
 }
 
 // API answers requests. It is safe for concurrent use.

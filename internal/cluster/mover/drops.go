@@ -1,0 +1,42 @@
+package mover
+
+import (
+	"context"
+	"fmt"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/planner"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+)
+
+// DropRefusals has, by their places in the list, the reassignments that may remove the last good copy of some records. The
+// controller cannot tell: the metadata knows of no rot. Any member may ask.
+func (m *Mover) DropRefusals(ctx context.Context, list []controller.Reassignment) map[int]*controller.Error {
+	image, drops := m.o.Quorum.Image(), map[int]planner.Drop{}
+	for i, r := range list {
+		if t := image.TopicByName(r.Topic); t != nil && r.Partition >= 0 && int(r.Partition) < len(t.Partitions) {
+			if d, is := planner.DropOf(t.Partitions[r.Partition], r.Replicas); is {
+				drops[i] = d
+			}
+		}
+	}
+	if len(drops) == 0 || image.FeatureLevel() < meta.LevelMoves { // older brokers do not tell of their disks
+		return nil
+	}
+	disks, refusals := m.disks(ctx, image, true), map[int]*controller.Error{}
+	for i, d := range drops {
+		switch damaged, isKnown := d.Damaged(disks); {
+		case !isKnown:
+			refusals[i] = &controller.Error{Code: kafka.ErrRequestTimedOut, Message: fmt.Sprintf("nothing was changed: none of the "+
+				"in-sync replicas %v has said whether its copy is sound; try again", d.Staying)}
+		case len(damaged) > 0:
+			giveUp := shell.Holdfast("topic recover", list[i].Topic).With("-p", list[i].Partition).With("--without", d.Going[0])
+			refusals[i] = &controller.Error{Code: kafka.ErrPolicyViolation, Message: fmt.Sprintf("nothing was changed: the replicas %v "+
+				"are damaged, and %v may have the only good copy. Let those run until the damage is repaired; if their disks are "+
+				"permanently lost, see `%s`", damaged, d.Going, giveUp)}
+		}
+	}
+	return refusals
+}

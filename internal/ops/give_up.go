@@ -1,0 +1,34 @@
+package ops
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/ops/display"
+	"holdfast/internal/protocol/wire"
+)
+
+// GiveUpReplicas leaves a partition only the replicas that stay, even if the others may have its last good copy.
+func GiveUpReplicas(ctx context.Context, via kmsg.Requestor, topic string, partition int32, staying []int32) error {
+	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	q.TimeoutMillis = int32(AnswerMax / time.Millisecond)
+	q.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic,
+		Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: partition, Replicas: staying}}}}
+	q.UnknownTags.Set(wire.IntentTag, []byte{byte(wire.IntentGiveUp)})
+	answer, err := q.RequestWith(ctx, via)
+	if err != nil {
+		return err
+	}
+	code, message := answer.ErrorCode, answer.ErrorMessage
+	if code == 0 && len(answer.Topics) == 1 && len(answer.Topics[0].Partitions) == 1 {
+		code, message = answer.Topics[0].Partitions[0].ErrorCode, answer.Topics[0].Partitions[0].ErrorMessage
+	}
+	if err = kerr.ErrorForCode(code); err != nil && message != nil {
+		return fmt.Errorf("%w: %s", err, display.Clean(*message))
+	}
+	return err
+}
