@@ -41,30 +41,8 @@ func (a *App) goOnWithout(ctx context.Context, adm *kadm.Client, t kadm.TopicDet
 	if err := a.giveUpReplicas(ctx, t, o, leader); err != nil {
 		return err
 	}
-	q := kmsg.NewPtrElectLeadersRequest()
-	q.ElectionType, q.TimeoutMillis = wire.ElectionGoOn, int32(ops.AnswerMax/time.Millisecond)
-	q.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: topic, Partitions: []int32{o.partition}}}
-	q.UnknownTags.Set(wire.ForcedElectionTag, wire.ForcedElection{Broker: leader, ValidateOnly: !o.execute, Reason: o.reason}.Append(nil))
-	if choice, ok := undecidedChoices[o.undecided]; ok {
-		q.UnknownTags.Set(wire.UndecidedTag, []byte{byte(choice)})
-	}
-	reply, err := a.Client.Broker(int(leader)).Request(ctx, q)
+	r, err := a.askLeader(ctx, topic, o, leader)
 	if err != nil {
-		return fmt.Errorf("ask broker %d what is missing: %w", leader, err)
-	}
-	code, message := reply.(*kmsg.ElectLeadersResponse).ErrorCode, ""
-	for _, t := range reply.(*kmsg.ElectLeadersResponse).Topics {
-		for _, p := range t.Partitions {
-			if code = p.ErrorCode; p.ErrorMessage != nil {
-				message = display.Clean(*p.ErrorMessage)
-			}
-		}
-	}
-	if code == 0 && message == "" { // a broker that says nothing
-		code = kerr.ElectionNotNeeded.Code
-	}
-	r := missingRecords{Topic: topic, Partition: o.partition, Leader: leader, Missing: message, Executed: o.execute, Cluster: a.Target}
-	if err := goOnRefused(r, kerr.ErrorForCode(code)); err != nil {
 		return err
 	}
 	r.Transactions = lossOfTransactions(ctx, adm, topic)
@@ -82,6 +60,34 @@ func (a *App) goOnWithout(ctx context.Context, adm *kadm.Client, t kadm.TopicDet
 	}})
 }
 
+// askLeader has it say what is missing, and with --execute go on without that.
+func (a *App) askLeader(ctx context.Context, topic string, o topicRecover, leader int32) (missingRecords, error) {
+	q := kmsg.NewPtrElectLeadersRequest()
+	q.ElectionType, q.TimeoutMillis = wire.ElectionGoOn, int32(ops.AnswerMax/time.Millisecond)
+	q.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: topic, Partitions: []int32{o.partition}}}
+	q.UnknownTags.Set(wire.ForcedElectionTag, wire.ForcedElection{Broker: leader, ValidateOnly: !o.execute, Reason: o.reason}.Append(nil))
+	if choice, ok := undecidedChoices[o.undecided]; ok {
+		q.UnknownTags.Set(wire.UndecidedTag, []byte{byte(choice)})
+	}
+	reply, err := a.Client.Broker(int(leader)).Request(ctx, q)
+	if err != nil {
+		return missingRecords{}, fmt.Errorf("ask broker %d what is missing: %w", leader, err)
+	}
+	code, message := reply.(*kmsg.ElectLeadersResponse).ErrorCode, ""
+	for _, t := range reply.(*kmsg.ElectLeadersResponse).Topics {
+		for _, p := range t.Partitions {
+			if code = p.ErrorCode; p.ErrorMessage != nil {
+				message = display.Clean(*p.ErrorMessage)
+			}
+		}
+	}
+	if code == 0 && message == "" { // a broker that says nothing
+		code = kerr.ElectionNotNeeded.Code
+	}
+	r := missingRecords{Topic: topic, Partition: o.partition, Leader: leader, Missing: message, Executed: o.execute, Cluster: a.Target}
+	return r, goOnRefused(r, kerr.ErrorForCode(code))
+}
+
 // giveUpReplicas carries --without out. The leader is asked, so that it knows of it when the next request comes.
 func (a *App) giveUpReplicas(ctx context.Context, t kadm.TopicDetail, o topicRecover, leader int32) error {
 	p := t.Partitions[o.partition]
@@ -91,6 +97,10 @@ func (a *App) giveUpReplicas(ctx context.Context, t kadm.TopicDetail, o topicRec
 	staying := without(p.Replicas, o.without)
 	if !o.execute || len(staying) == len(p.Replicas) {
 		return nil
+	}
+	o.execute = false // a partition that lacks nothing keeps its replicas
+	if _, err := a.askLeader(ctx, t.Topic, o, leader); err != nil {
+		return err
 	}
 	if err := ops.GiveUpReplicas(ctx, a.Client.Broker(int(leader)), t.Topic, o.partition, staying); err != nil {
 		return fmt.Errorf("remove the replicas on brokers %v: %w", o.without, err)

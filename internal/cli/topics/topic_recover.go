@@ -78,7 +78,7 @@ func (a *App) topicRecoverCommand() *cobra.Command {
 	f.Int32Var(&o.from, "from", -1, "the broker whose replica becomes the leader")
 	f.StringVar(&o.reason, "reason", "", "who decided this, and why; it is stored with the partition")
 	f.StringVar(&o.undecided, "undecided", "", "commit or abort the transactions whose markers may be lost, where no index knows them")
-	f.Int32SliceVar(&o.without, "without", nil, "brokers whose copies are permanently lost: --execute removes their replicas first")
+	f.Int32SliceVar(&o.without, "without", nil, "with a leader: brokers whose disks are lost for good; --execute removes their replicas")
 	f.BoolVar(&o.execute, "execute", false, "do it")
 	_ = cmd.MarkFlagRequired("partition")
 	a.OutputFlag(cmd)
@@ -133,6 +133,8 @@ func (a *App) recoverPartition(ctx context.Context, adm *kadm.Client, topic stri
 		return failure.Usagef("-p %d: topic %s has %d partitions", o.partition, topic, len(details[topic].Partitions))
 	case d.Leader >= 0:
 		return a.goOnWithout(ctx, adm, details[topic], o, d.Leader)
+	case len(o.without) > 0:
+		return failure.Usagef("partition %d of %s has no leader: use --from in the place of --without", o.partition, topic)
 	case o.execute && o.from < 0:
 		return failure.Usagef("partition %d of %s has no leader: --execute needs --from BROKER as well", o.partition, topic)
 	}
