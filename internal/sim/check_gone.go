@@ -67,7 +67,9 @@ func (g gone) overLimit(r *replica) string {
 		end = closed[0].End
 	}
 	demand = g.w.check.unread.demands(demand, r.id, end)
-	if len(closed) > 0 && r.l.Size()-closed[0].Size >= demand.Bytes {
+	// In a compacted topic retention.bytes waits for the cleaner, which runs only in compacted worlds.
+	waitsInVain := r.p.Config().Compact && !g.w.plan.compacted
+	if len(closed) > 0 && !waitsInVain && r.l.Size()-closed[0].Size >= demand.Bytes {
 		return fmt.Sprintf("has %d bytes, and retention.bytes is %d", r.l.Size(), demand.Bytes)
 	}
 	if age := g.at - g.w.check.historyOf(r.id).committedAt(end-1); age.Milliseconds() > demand.Age && !g.w.check.datedAhead {
