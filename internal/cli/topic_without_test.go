@@ -12,7 +12,9 @@ import (
 func TestRecover_WithoutGivesUpALostReplicaOnlyWhereRecordsAreMissing(t *testing.T) {
 	line := config.Setting{Key: "min.insync.replicas", Value: "1"}
 	c := startTrio(t, 0, line, line, line)
-	run := func(input string, words ...string) result { return hf(t, input, append(words, "-b", c.addresses[0])...) }
+	run := func(input string, words ...string) result {
+		return hf(t, input, append(words, "-b", c.addresses[0])...)
+	}
 	recoverWithout := func(broker string) result {
 		return run("", "topic", "recover", "orders", "-p", "0", "--without", broker, "--reason", "fire", "--execute")
 	}

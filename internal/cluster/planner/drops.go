@@ -19,7 +19,9 @@ type Drop struct {
 // stays in sync, the controller has the reassignment wait or refuses it.
 func DropOf(p meta.Partition, target []kafka.BrokerID) (d Drop, is bool) {
 	d.ID = kafka.TopicIDPartition{TopicID: p.TopicID, Partition: p.Index}
-	isWhole := func(id kafka.BrokerID) bool { return p.InSync(id) || p.HasReplica(id) && !slices.Contains(p.Adding, id) }
+	isWhole := func(id kafka.BrokerID) bool {
+		return p.InSync(id) || p.HasReplica(id) && !slices.Contains(p.Adding, id)
+	}
 	if target == nil {
 		target = slices.DeleteFunc(slices.Clone(p.Replicas), func(id kafka.BrokerID) bool { return slices.Contains(p.Adding, id) })
 	}
