@@ -49,7 +49,8 @@ func FuzzParseProperties(f *testing.F) {
 		}
 		var text strings.Builder
 		for _, s := range list {
-			text.WriteString(escape(s.Key) + "=" + escape(s.Value) + "\n")
+			line := escape(s.Key) + "=" + escape(s.Value) + "\n"
+			text.WriteString(strings.ReplaceAll(line, "\x00", `\u0000`)) // a file with a zero byte is no text
 		}
 		again, err := config.ParseProperties([]byte(text.String()))
 		if err != nil || len(again) != len(list) {
