@@ -57,6 +57,7 @@
 //	founders.go     brokers of the first start that have not come yet
 //	throttled.go    replicas that a throttle keeps out of sync
 //	damage.go       partitions that do not open, records that are corrupt
+//	spares.go       removed replicas that are kept
 //	hidden.go       deleted topics: left out, and warned of
 //	links.go        broken links to other brokers
 //	dispatch.go  the leader's side of share groups

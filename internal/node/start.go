@@ -251,8 +251,8 @@ func (n *Node) build(background context.Context) {
 	n.broker = broker.New(broker.Options{Self: id.NodeID, Env: n.o.Env, Dir: n.dir, Config: n.o.Config, Log: n.o.Log, Faults: n.plant.partition(),
 		Controller: n.quorum, Epoch: n.brokerEpoch, Followers: n.fetcher, Reconciled: n.reconciled, Configured: n.cleaner.Watch,
 		Time: n.time, LastRun: n.runs.last, LastPeers: n.runs.peers, Readers: n.readers, Listener: n.notices, Stalled: n.suspectLink,
-		Logs: func(ctx context.Context, id kafka.TopicIDPartition) []controller.LogReport {
-			return n.life.ReplicaLogs(ctx, id)
+		Logs: func(ctx context.Context, id kafka.TopicIDPartition) []controller.StartedLog {
+			return n.life.StartedLogs(ctx, id)
 		}})
 	n.coord = coord.New(coord.Options{Broker: n.broker, Image: n.quorum.Image, Clock: n.o.Env.Clock, Rand: n.o.Env.Rand, Log: n.o.Log,
 		Faults: n.plant.coord(), Submit: n.quorum.Submit, Accepted: n.accepted.Load, OffsetsGone: n.notices.OffsetsGone, AsksLeaders: true,

@@ -204,6 +204,7 @@ func (n *Node) checks() []admin.Check {
 			"%d partition directories do not belong to any known topic; see the log. If other brokers were restored from backups, "+
 				"these may have the only copy of acknowledged records", k)})
 	}
+	out = append(out, n.keptSpares()...)
 	out = append(out, diverged(served(n.broker.Partitions()))...)
 	out = append(out, n.usable()...)
 	out = append(out, n.warnings()...)

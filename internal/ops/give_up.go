@@ -2,6 +2,7 @@ package ops
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -24,7 +25,10 @@ func GiveUpReplicas(ctx context.Context, via kmsg.Requestor, topic string, parti
 		return err
 	}
 	code, message := answer.ErrorCode, answer.ErrorMessage
-	if code == 0 && len(answer.Topics) == 1 && len(answer.Topics[0].Partitions) == 1 {
+	if code == 0 {
+		if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
+			return errors.New("the answer does not say what became of the partition; look with `holdfast topic describe`")
+		}
 		code, message = answer.Topics[0].Partitions[0].ErrorCode, answer.Topics[0].Partitions[0].ErrorMessage
 	}
 	if err = kerr.ErrorForCode(code); err != nil && message != nil {

@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -311,5 +312,37 @@ func TestRead_ReportsRotInTheOpenSegment(t *testing.T) {
 		if code, body := r.get("/healthz"); code != 200 || !strings.Contains(body, "[!] data: 1 segments contain corrupt records") {
 			t.Errorf("health %d: %s", code, body)
 		}
+	})
+}
+
+// TestScrub_KnownRotOutlivesReadsThatFail: a segment that could not be read again was not seen sound.
+func TestScrub_KnownRotOutlivesReadsThatFail(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := scrubbedRig(t, "scrub.interval.ms", "60000")
+		defer func() { _ = r.stop() }()
+		file := path.Join(dataDir, "t-0", fmt.Sprintf("%020d.log", 6))
+		flip := func() {
+			if err := r.ground.Disk.FlipBit(file, 500<<10); err != nil {
+				t.Fatal(err)
+			}
+		}
+		want := func(when string, segments float64) {
+			t.Helper()
+			<-time.After(30 * time.Second)
+			if n := r.metrics()["holdfast_corrupt_segments"]; n != segments {
+				t.Errorf("%s: %v corrupt segments", when, n)
+			}
+		}
+		flip()
+		<-time.After(3 * time.Minute)
+		r.flags = append(r.flags, setting("scrub.bytes.per.second", "0"))
+		heal := r.ground.Disk.Inject(vfs.Fault{Op: vfs.OpRead, Path: file, From: 400 << 10, To: 600 << 10, Err: syscall.ENOMEM})
+		r.restartInOrder()
+		want("while reads fail", 1)
+		r.restartInOrder()
+		want("after another restart", 1)
+		flip()
+		heal()
+		want("when it is read sound", 0)
 	})
 }

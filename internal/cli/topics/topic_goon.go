@@ -38,10 +38,15 @@ func (a *App) goOnWithout(ctx context.Context, adm *kadm.Client, t kadm.TopicDet
 	if o.from >= 0 && o.from != leader {
 		return fmt.Errorf("partition %d of %s is led by broker %d: --from is only for a partition without a leader", o.partition, topic, leader)
 	}
-	if err := a.giveUpReplicas(ctx, t, o, leader); err != nil {
+	removed, err := a.giveUpReplicas(ctx, t, o, leader)
+	if err != nil {
 		return err
 	}
 	r, err := a.askLeader(ctx, topic, o, leader)
+	if err != nil && removed {
+		return fmt.Errorf("the replicas on brokers %v are removed, but no record was given up, and such a broker keeps its copy "+
+			"if it returns; the second step has failed: %w", o.without, err)
+	}
 	if err != nil {
 		return err
 	}
@@ -89,24 +94,24 @@ func (a *App) askLeader(ctx context.Context, topic string, o topicRecover, leade
 }
 
 // giveUpReplicas carries --without out. The leader is asked, so that it knows of it when the next request comes.
-func (a *App) giveUpReplicas(ctx context.Context, t kadm.TopicDetail, o topicRecover, leader int32) error {
+func (a *App) giveUpReplicas(ctx context.Context, t kadm.TopicDetail, o topicRecover, leader int32) (removed bool, err error) {
 	p := t.Partitions[o.partition]
 	if inSync := without(o.without, without(o.without, p.ISR)); len(inSync) > 0 {
-		return fmt.Errorf("--without %d: that replica is in sync, and is asked for its copy; nothing was changed", inSync[0])
+		return false, fmt.Errorf("--without %d: that replica is in sync, and is asked for its copy; nothing was changed", inSync[0])
 	}
 	staying := without(p.Replicas, o.without)
 	if !o.execute || len(staying) == len(p.Replicas) {
-		return nil
+		return false, nil
 	}
 	o.execute = false // a partition that lacks nothing keeps its replicas
 	if _, err := a.askLeader(ctx, t.Topic, o, leader); err != nil {
-		return err
+		return false, err
 	}
 	if err := ops.GiveUpReplicas(ctx, a.Client.Broker(int(leader)), t.Topic, o.partition, staying); err != nil {
-		return fmt.Errorf("remove the replicas on brokers %v: %w", o.without, err)
+		return false, fmt.Errorf("remove the replicas on brokers %v: %w", o.without, err)
 	}
 	a.Talk("Partition %d of %s has its replicas on brokers %v now.", o.partition, display.Clean(t.Topic), staying)
-	return nil
+	return true, nil
 }
 
 func (r missingRecords) text() string {

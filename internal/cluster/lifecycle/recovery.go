@@ -47,7 +47,7 @@ func (l *Lifecycle) recoverAll(ctx context.Context, image *meta.Image) {
 	if n == 0 {
 		return
 	}
-	if reports := l.askAll(ctx, ask); len(reports) > 0 {
+	if reports := controller.LaterStartsFirst(l.askAll(ctx, ask)); len(reports) > 0 {
 		l.try(ctx, "recovery of a partition without a leader", controller.RecoverPartitions{Reports: reports})
 	}
 }
@@ -55,6 +55,11 @@ func (l *Lifecycle) recoverAll(ctx context.Context, image *meta.Image) {
 // ReplicaLogs asks the live replicas of one partition what they hold, whether it has a
 // leader or not.
 func (l *Lifecycle) ReplicaLogs(ctx context.Context, id kafka.TopicIDPartition) []controller.LogReport {
+	return controller.LaterStartsFirst(l.StartedLogs(ctx, id))
+}
+
+// StartedLogs is ReplicaLogs with the starts of the logs.
+func (l *Lifecycle) StartedLogs(ctx context.Context, id kafka.TopicIDPartition) []controller.StartedLog {
 	image := l.o.Quorum.Image()
 	p, ok := image.Partition(id)
 	if !ok {
@@ -70,7 +75,7 @@ func (l *Lifecycle) ReplicaLogs(ctx context.Context, id kafka.TopicIDPartition) 
 }
 
 // askAll asks brokers side by side what their replicas hold.
-func (l *Lifecycle) askAll(ctx context.Context, ask questions) []controller.LogReport {
+func (l *Lifecycle) askAll(ctx context.Context, ask questions) []controller.StartedLog {
 	var reports []controller.StartedLog
 	ctx, cancel := clock.Within(ctx, l.o.Env.Clock, upkeepWait)
 	defer cancel()
@@ -91,7 +96,7 @@ func (l *Lifecycle) askAll(ctx context.Context, ask questions) []controller.LogR
 		defer mu.Unlock()
 		reports = append(reports, reportsOf(id, &response)...)
 	})
-	return controller.LaterStartsFirst(reports)
+	return reports
 }
 
 // reportsOf are the replicas that could tell.

@@ -3,6 +3,7 @@ package mover
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
@@ -14,18 +15,22 @@ import (
 // DropRefusals has, by their places in the list, the reassignments that may remove the last good copy of some records. The
 // controller cannot tell: the metadata knows of no rot. Any member may ask.
 func (m *Mover) DropRefusals(ctx context.Context, list []controller.Reassignment) map[int]*controller.Error {
-	image, drops := m.o.Quorum.Image(), map[int]planner.Drop{}
+	image, drops, stays := m.o.Quorum.Image(), map[int]planner.Drop{}, map[kafka.BrokerID]bool{}
 	for i, r := range list {
 		if t := image.TopicByName(r.Topic); t != nil && r.Partition >= 0 && int(r.Partition) < len(t.Partitions) {
 			if d, is := planner.DropOf(t.Partitions[r.Partition], r.Replicas); is {
 				drops[i] = d
+				for _, id := range d.Staying {
+					stays[id] = true
+				}
 			}
 		}
 	}
 	if len(drops) == 0 || image.FeatureLevel() < meta.LevelMoves { // older brokers do not tell of their disks
 		return nil
 	}
-	disks, refusals := m.disks(ctx, image, true), map[int]*controller.Error{}
+	staying := slices.DeleteFunc(slices.Clone(image.Hosts()), func(b *meta.Broker) bool { return !stays[b.ID] })
+	disks, refusals := m.disksOf(ctx, staying, true), map[int]*controller.Error{}
 	for i, d := range drops {
 		switch damaged, isKnown := d.Damaged(disks); {
 		case !isKnown:

@@ -16,9 +16,12 @@ const diskWait = 1200 * time.Millisecond
 
 // disks asks all brokers that run, side by side. Those that do not answer in time are left out.
 func (m *Mover) disks(ctx context.Context, image *meta.Image, sizes bool) map[kafka.BrokerID]*planner.Disk {
+	return m.disksOf(ctx, image.Hosts(), sizes)
+}
+
+func (m *Mover) disksOf(ctx context.Context, hosts []*meta.Broker, sizes bool) map[kafka.BrokerID]*planner.Disk {
 	ctx, cancel := clock.Within(ctx, m.o.Clock, diskWait)
 	defer cancel()
-	hosts := image.Hosts()
 	answers := make([]*planner.Disk, len(hosts))
 	var group sync.WaitGroup
 	for i, b := range hosts {

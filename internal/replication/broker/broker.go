@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -48,7 +49,7 @@ type Options struct {
 	// Followers fetches for the partitions that follow; nil: nobody does.
 	Followers Followers
 	// Logs asks the live replicas of a partition what they hold; nil: there are no others.
-	Logs   func(ctx context.Context, id kafka.TopicIDPartition) []controller.LogReport
+	Logs   func(ctx context.Context, id kafka.TopicIDPartition) []controller.StartedLog
 	Faults partition.Faults
 	// Reconciled, when set, hears of every image that the partitions here have
 	// become. It must not wait.
@@ -126,6 +127,10 @@ type Broker struct {
 		dropped map[kafka.TopicIDPartition]string
 		// witnesses say which of them are set aside instead.
 		witnesses witnesses
+		// spares are those that stay until the other replicas have been read.
+		spares map[kafka.TopicIDPartition]*spare
+		// suspect are the segments that were corrupt before the start, and are not read again yet.
+		suspect []datadir.ScrubSpot
 		// candidates: a broker's registration changed, and with it who may be in sync.
 		candidates bool
 		// corrupt are the segments in which the scrub or a reader has found rot.
@@ -147,7 +152,9 @@ type Broker struct {
 	// scrubMark is where the run before has left the scrub, and scrubStock what this one has counted last.
 	scrubMark  datadir.ScrubMark
 	scrubStock atomic.Pointer[scrubStock]
-	rechecked  atomic.Int64 // segments that the scrub has read again, to their end or to rot
+	// parked are the spares whose logs are open. They are of the goroutine that reconciles.
+	parked    map[kafka.TopicIDPartition]*partition.Partition
+	spareKick chan struct{}
 
 	shed     atomic.Int64 // see ProducerMemory.Forgotten
 	compacts atomic.Bool  // see Compacts
@@ -212,6 +219,9 @@ func New(o Options) *Broker {
 	b.proposals.mu.of = Proposals{}
 	b.settings.Store(o.Config)
 	b.scrubMark = b.readScrubMark()
+	b.mu.suspect = slices.Clone(b.scrubMark.Rot)
+	b.parked, b.spareKick = make(map[kafka.TopicIDPartition]*partition.Partition), make(chan struct{}, 1)
+	b.mu.spares = make(map[kafka.TopicIDPartition]*spare)
 	b.stater.o, b.stater.kick = &b.o, make(chan struct{}, 1)
 	b.sending = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().LeaderThrottle })
 	b.copying = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().FollowerThrottle })

@@ -28,7 +28,7 @@ func (b *Broker) noteDroppedLocked(delta meta.Delta, image *meta.Image) {
 			continue
 		}
 		if !after.HasReplica(b.o.Self) {
-			b.mu.dropped[id] = image.TopicByID(id.TopicID).Dir()
+			b.noteRemovedLocked(id, before, after, image)
 		}
 		if b.mu.last == nil {
 			b.mu.witnesses.note(id, before, after, image)
@@ -128,25 +128,19 @@ func (b *Broker) dropAll(ctx context.Context, next *table, image *meta.Image, dr
 			b.mu.Lock()
 			delete(b.mu.witnesses.lacking, id)
 			b.mu.Unlock()
+			delete(b.parked, id)
 			continue // deleted as a whole, or back
 		}
-		r := datadir.Removal{Topic: dir, ID: id}
-		if t := next.topic(id.TopicID); t != nil && int(id.Partition) < len(t.partitions) && t.partitions[id.Partition] != nil {
-			p := t.partitions[id.Partition]
-			b.retire(p)
-			r.Log = p.Log()
-			next.set(t, id.Partition, nil)
+		if r, goes := b.takeOut(next, id, dir); goes {
+			list = append(list, r)
 		}
-		b.forgetFailure(id)
-		b.mu.Lock()
-		r.Stray = r.Log == nil && b.mu.witnesses.lacking[id]
-		b.mu.Unlock()
-		list = append(list, r)
+	}
+	if len(dropped) > 0 {
+		b.table.Store(next)
 	}
 	if len(list) == 0 {
 		return
 	}
-	b.table.Store(next)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), removeLimit)
 	defer cancel()
 	if err := b.o.Dir.Remove(ctx, list); err != nil {
@@ -164,6 +158,29 @@ func (b *Broker) dropAll(ctx context.Context, next *table, image *meta.Image, dr
 	}
 	b.mu.Unlock()
 	b.o.Log.Info("deleted replicas that were moved away", "replicas", len(list))
+}
+
+// takeOut ends the work of a removed replica, and returns its removal unless it stays as a spare.
+func (b *Broker) takeOut(next *table, id kafka.TopicIDPartition, dir string) (r datadir.Removal, goes bool) {
+	if t := next.topic(id.TopicID); t != nil && int(id.Partition) < len(t.partitions) && t.partitions[id.Partition] != nil {
+		b.parked[id] = t.partitions[id.Partition]
+		b.retire(b.parked[id])
+		next.set(t, id.Partition, nil)
+	}
+	b.forgetFailure(id)
+	r = datadir.Removal{Topic: dir, ID: id}
+	if p := b.parked[id]; p != nil {
+		r.Log = p.Log()
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	r.Stray = r.Log == nil && b.mu.witnesses.lacking[id]
+	if b.mu.spares[id] != nil && !r.Stray {
+		return r, false
+	}
+	delete(b.mu.spares, id)
+	delete(b.parked, id)
+	return r, true
 }
 
 // reportStrays looks for directories of partitions that the metadata does not
@@ -198,7 +215,12 @@ func (b *Broker) reportStrays() {
 }
 
 func (b *Broker) known(t *meta.Topic, index kafka.PartitionIndex) bool {
-	return t != nil && int(index) < len(t.Partitions) && t.Partitions[index].HasReplica(b.o.Self)
+	if t == nil || int(index) >= len(t.Partitions) {
+		return false
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return t.Partitions[index].HasReplica(b.o.Self) || b.mu.spares[kafka.TopicIDPartition{TopicID: t.ID, Partition: index}] != nil
 }
 
 // Strays is how many directories of unknown topics the start has found.

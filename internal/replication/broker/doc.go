@@ -15,7 +15,7 @@
 //     moved aside, so that no replay brings dead bytes back.
 //  4. Only what an entry of the metadata log has deleted is deleted. A directory
 //     of a topic that the metadata does not know is reported and stays. The same
-//     goes for a replica that was moved away.
+//     goes for a replica that was moved away, and that goes only when a new copy or this broker has read all records elsewhere.
 //  5. A change of the ISR counts when the metadata that shows it is applied; the
 //     answer to the proposal only ends the asking. A proposal whose outcome nobody
 //     knows is sent again until the metadata has moved on, and a refusal is believed
@@ -51,6 +51,7 @@
 //	goon.go       going on without records that nobody has
 //	losses.go     what goes into the loss ledger before a leader goes on
 //	witnesses.go  whether a replica that was replaced meanwhile may be deleted
+//	spares.go     removed replicas that stay until the others have been read
 //	tails.go      what followers have set aside, on its way into the loss ledger
 //	elsewhere.go  who else may have what a closed log lacks
 //	deleted.go    directories of deleted topics and replicas, and of unknown ones

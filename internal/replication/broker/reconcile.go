@@ -287,7 +287,10 @@ func (b *Broker) beginTopic(image *meta.Image, t *meta.Topic, all bool) *opening
 		old.mirror != e.mirror
 	for i, p := range old.partitions {
 		switch {
-		case p == nil || i >= n:
+		case i >= n:
+		case p == nil && e.hosted[i]:
+			e.partitions[i] = b.unpark(o.id(i), t)
+		case p == nil:
 		case e.hosted[i]:
 			e.partitions[i], e.states[i] = p, old.states[i]
 		default:
@@ -531,6 +534,9 @@ func (b *Broker) finishReconcile(image *meta.Image) {
 		}
 	}
 	b.mu.waiting = rest
+	if len(b.mu.spares) > 0 {
+		clock.Signal(b.spareKick)
+	}
 	b.mu.Unlock()
 	if b.o.Reconciled != nil {
 		b.o.Reconciled()

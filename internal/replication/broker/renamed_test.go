@@ -1,6 +1,7 @@
 package broker_test
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"testing"
@@ -86,11 +87,18 @@ func TestRenamed_KeepsItsDirectory(t *testing.T) {
 
 // A replica that is moved away takes its own directory along, and not the one that has its topic's name.
 func TestRenamed_MovedAway(t *testing.T) {
-	inBubble(t, func(r *rig) {
+	synctest.Test(t, func(t *testing.T) {
+		r := closedRig(t)
+		r.logs = func(context.Context, kafka.TopicIDPartition) []controller.StartedLog {
+			return []controller.StartedLog{{LogReport: controller.LogReport{Broker: 2}}}
+		}
+		r.open()
+		defer r.close()
 		old := r.create("t", "1", 1)
 		r.must(deleting(old))
 		r.create("t", "1", 2, 1)
 		r.must(controller.AlterReassignments{Reassignments: []controller.Reassignment{{Topic: "t", Replicas: []kafka.BrokerID{2}}}})
+		synctest.Wait()
 		r.wantDirs("t-0")
 	})
 }

@@ -38,6 +38,7 @@ type rig struct {
 	controller *memController
 	followers  *followers
 	readers    broker.Readers
+	logs       func(context.Context, kafka.TopicIDPartition) []controller.StartedLog
 	stop       context.CancelFunc
 	done       chan struct{}
 }
@@ -96,7 +97,7 @@ func (r *rig) open() {
 		Changes: []controller.ConfigChange{{Key: "scrub.interval.ms", Value: &interval}}}}})
 	r.Broker = broker.New(broker.Options{Self: self, Env: r.ground.Env, Dir: d, Config: config.Default(), Log: slog.New(slog.DiscardHandler),
 		Controller: r.controller, Epoch: func() kafka.BrokerEpoch { return r.controller.epochOf(self) }, Followers: r.followers,
-		Readers: r.readers})
+		Readers: r.readers, Logs: r.logs})
 	ctx, cancel := context.WithCancel(context.Background())
 	r.stop, r.done = cancel, make(chan struct{})
 	r.controller.subscribe(r.Broker.Changed)

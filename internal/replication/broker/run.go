@@ -24,6 +24,7 @@ func (b *Broker) Run(ctx context.Context) {
 	group.Go(func() { b.runUpkeep(ctx) })
 	group.Go(func() { b.runTicks(ctx) })
 	group.Go(func() { b.runShedding(ctx) })
+	group.Go(func() { b.runSpares(ctx) })
 	if b.o.Controller != nil {
 		group.Go(func() { b.runProposals(ctx) })
 		group.Go(func() { b.stater.run(ctx) })

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"maps"
 	"math"
-	"slices"
 	"time"
 
 	"holdfast/internal/platform/ordered"
@@ -46,6 +45,9 @@ type scrub struct {
 	until kafka.Offset
 	// rechecks are read before the pass goes on, each to the end of its segment.
 	rechecks []datadir.ScrubSpot
+	// suspectsDue is when the suspect segments are read on; later than now after each of them has failed.
+	suspectsDue time.Time
+	failures    int // of those, since the last pause
 
 	disk    diskWatch
 	ticked  time.Time
@@ -60,8 +62,7 @@ type scrub struct {
 
 func newScrub(b *Broker) *scrub {
 	mark := b.scrubMark
-	return &scrub{b: b, stock: scrubStock{mark: mark}, stored: mark, offered: mark.Rot, rechecks: slices.Clone(mark.Rot),
-		ticked: b.o.Env.Clock.Now()}
+	return &scrub{b: b, stock: scrubStock{mark: mark}, stored: mark, offered: mark.Rot, ticked: b.o.Env.Clock.Now()}
 }
 
 // tick reads what one tick is worth.
@@ -75,7 +76,7 @@ func (s *scrub) tick(ctx context.Context) {
 	if !now.Before(s.restock) && !s.takeStock() {
 		return
 	}
-	s.recheckFormerRot(ctx)
+	s.recheckSuspects(ctx)
 	s.storeChangedRot()
 	pace := s.b.scrubPace(s.stock.stored)
 	lasted := now.Sub(time.UnixMilli(int64(mark.Began)))
@@ -142,8 +143,8 @@ func (s *scrub) read(ctx context.Context, budget int64) (read int64) {
 // step reads a little of the pass and returns how much, or goes on to the next partition.
 func (s *scrub) step(maxBytes int64) int64 {
 	at := &s.stock.mark.At
-	name, p, found := s.b.nextHosted(at.TopicPartition)
-	if !found {
+	name, p, isLeft := s.b.nextHosted(at.TopicPartition)
+	if !isLeft {
 		s.endPass()
 		return 0
 	}
@@ -158,9 +159,9 @@ func (s *scrub) step(maxBytes int64) int64 {
 	if s.until == 0 {
 		s.until = p.Log().End()
 	}
-	read, ended := s.compare(p, p.Log().Scrub, &at.ScrubPlace, maxBytes)
+	read, found := s.compare(p, p.Log().Scrub, &at.ScrubPlace, maxBytes)
 	s.stock.left = max(s.stock.left-read, 0)
-	if ended || at.Segment >= s.until {
+	if found == logEnded || at.Segment >= s.until {
 		s.leave()
 	}
 	return read
@@ -210,17 +211,25 @@ func (s *scrub) endPass() {
 // comparison is Scrub or Recheck of a log.
 type comparison func(from log.ScrubPlace, maxBytes int64) (next log.ScrubPlace, read int64, err error)
 
-// compare reads from a place on, and moves that. ended says that the log has nothing more.
-func (s *scrub) compare(p *partition.Partition, with comparison, place *log.ScrubPlace, maxBytes int64) (read int64, ended bool) {
+// finding is how a comparison has ended.
+type finding int
+
+const (
+	compared finding = iota // and what is corrupt is noted
+	logEnded
+	readFailed
+)
+
+// compare reads from a place on, and moves that.
+func (s *scrub) compare(p *partition.Partition, with comparison, place *log.ScrubPlace, maxBytes int64) (read int64, found finding) {
 	next, read, err := with(*place, maxBytes)
 	s.b.scrubbed.Add(read)
 	*place = next
 	rot, bad := errors.AsType[*log.CorruptionError](err)
 	switch here, _ := s.b.ByID(p.ID().TopicID, p.ID().Partition); {
-	case err == nil:
-		return read, read == 0
-	case here != p: // deleted meanwhile
-		return read, true
+	case err == nil && read > 0:
+	case err == nil, here != p: // deleted meanwhile
+		return read, logEnded
 	case bad:
 		s.b.noteCorrupt(p, rot)
 	default:
@@ -229,8 +238,9 @@ func (s *scrub) compare(p *partition.Partition, with comparison, place *log.Scru
 		if mark := &s.stock.mark; mark.Stage == datadir.ScrubReads {
 			mark.Stage = datadir.ScrubMissed
 		}
+		return read, readFailed
 	}
-	return read, false
+	return read, compared
 }
 
 func topicPartition(p *partition.Partition) kafka.TopicPartition {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"time"
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
@@ -15,8 +16,12 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// formerRotPerTick is read however slow the scrub is, and while it is off: health reports such a segment until it is read.
-const formerRotPerTick = 8 << 20
+const (
+	// suspectsPerTick is read however slow the scrub is, and while it is off: health reports such a segment until it is read.
+	suspectsPerTick = 8 << 20
+	// suspectsRetry is the pause when none of them can be read.
+	suspectsRetry = 10 * time.Second
+)
 
 // rotSpot has the topic's id in the place of its name, which changes when it is deleted and may then be another topic's.
 func rotSpot(p *partition.Partition, place log.ScrubPlace) datadir.ScrubSpot {
@@ -25,13 +30,12 @@ func rotSpot(p *partition.Partition, place log.ScrubPlace) datadir.ScrubSpot {
 }
 
 // partitionOf finds that of a rotSpot; nil: it is not open here.
-func (b *Broker) partitionOf(spot datadir.ScrubSpot) *partition.Partition {
+func (b *Broker) partitionOf(spot datadir.ScrubSpot) (*partition.Partition, kafka.ErrorCode) {
 	id, err := kafka.ParseUUID(spot.Topic)
 	if err != nil {
-		return nil
+		return nil, kafka.ErrUnknownTopicID
 	}
-	p, _ := b.ByID(kafka.TopicID(id), spot.Partition)
-	return p
+	return b.ByID(kafka.TopicID(id), spot.Partition)
 }
 
 // again has the scrub look at a segment once more, from a place on: there may be more that is wrong.
@@ -44,32 +48,73 @@ func (s *scrub) again(p *partition.Partition, place log.ScrubPlace) {
 // recheck reads a little of the first of the rechecks, and returns how much.
 func (s *scrub) recheck(maxBytes int64) (read int64) {
 	at := &s.rechecks[0]
-	p, segment := s.b.partitionOf(*at), at.Segment
+	p, _ := s.b.partitionOf(*at)
+	segment := at.Segment
 	if p != nil {
 		read, _ = s.compare(p, p.Log().Recheck, &at.ScrubPlace, maxBytes)
 	}
 	if p == nil || at.Segment != segment {
 		s.rechecks = s.rechecks[1:]
-		s.b.rechecked.Add(1)
 	}
 	return read
 }
 
-// formerRot is what the run before knew of, and this one has not read again. The rechecks begin with it.
-func (b *Broker) formerRot() []datadir.ScrubSpot {
-	return b.scrubMark.Rot[min(int(b.rechecked.Load()), len(b.scrubMark.Rot)):]
+// suspects are what the run before knew to be corrupt, and this one has not read again.
+func (b *Broker) suspects() []datadir.ScrubSpot {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.mu.suspect
 }
 
-func (s *scrub) recheckFormerRot(ctx context.Context) {
-	for read := int64(0); read < formerRotPerTick && len(s.b.formerRot()) > 0 && ctx.Err() == nil; {
-		read += s.recheck(scrubStep)
+// setSuspects takes a list that nobody changes.
+func (b *Broker) setSuspects(list []datadir.ScrubSpot) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.mu.suspect = list
+}
+
+// recheckSuspects reads on in them. One that cannot be read stays, behind the others.
+func (s *scrub) recheckSuspects(ctx context.Context) {
+	now := s.b.o.Env.Clock.Now()
+	for read := int64(0); read < suspectsPerTick && ctx.Err() == nil && !now.Before(s.suspectsDue); {
+		list := s.b.suspects()
+		if len(list) == 0 {
+			return
+		}
+		at, rest := list[0], list[1:]
+		n, found := s.recheckSuspect(&at)
+		read += n
+		switch {
+		case found == readFailed:
+			s.b.setSuspects(slices.Concat(rest, list[:1]))
+			s.failures++
+		case found == compared && at.Segment == list[0].Segment:
+			s.b.setSuspects(slices.Concat([]datadir.ScrubSpot{at}, rest))
+		default:
+			s.b.setSuspects(rest)
+		}
+		if s.failures >= len(list) {
+			s.failures, s.suspectsDue = 0, now.Add(suspectsRetry)
+		}
 	}
 }
 
-// recheckNow reads the former rot of a partition for somebody who has to know what that lacks.
+// recheckSuspect reads a step of one. A log that belongs here and is not open has not been read.
+func (s *scrub) recheckSuspect(at *datadir.ScrubSpot) (read int64, found finding) {
+	switch p, code := s.b.partitionOf(*at); {
+	case p != nil:
+		return s.compare(p, p.Log().Recheck, &at.ScrubPlace, scrubStep)
+	case code == kafka.ErrKafkaStorageError:
+		return 0, readFailed
+	}
+	return 0, logEnded
+}
+
+// recheckNow reads the suspect segments of a partition for somebody who has to know what that lacks.
 func (b *Broker) recheckNow(ctx context.Context, p *partition.Partition) error {
-	for _, spot := range b.formerRot() {
-		for at := spot.ScrubPlace; at.Segment == spot.Segment && b.partitionOf(spot) == p; {
+	for _, spot := range b.suspects() {
+		of, _ := b.partitionOf(spot)
+		for at := spot.ScrubPlace; at.Segment == spot.Segment && of == p; {
 			var err error
 			at, _, err = p.Log().Recheck(at, scrubStep)
 			if rot, is := errors.AsType[*log.CorruptionError](err); is {
@@ -85,14 +130,14 @@ func (b *Broker) recheckNow(ctx context.Context, p *partition.Partition) error {
 
 // Suspect lists the segments that were corrupt before the start and are not read again yet, except those that Corrupt has.
 func (b *Broker) Suspect() (spots []datadir.ScrubSpot) {
-	former := b.formerRot() // first: a recheck notes what it finds before it counts
+	former := b.suspects() // first: a recheck notes what it finds before it counts
 	if len(former) == 0 {
 		return nil
 	}
 	counted := b.knownRot()
 	for _, spot := range former {
 		spot.Block = 0
-		p := b.partitionOf(spot)
+		p, _ := b.partitionOf(spot)
 		if p == nil || slices.Contains(counted, spot) {
 			continue
 		}
@@ -119,7 +164,7 @@ func (b *Broker) knownRot() (spots []datadir.ScrubSpot) {
 
 // rotSpots are the places of the rot that is known, and of what is still to be looked at again.
 func (s *scrub) rotSpots() []datadir.ScrubSpot {
-	spots := append(s.b.knownRot(), s.rechecks...)
+	spots := slices.Concat(s.b.knownRot(), s.b.suspects(), s.rechecks)
 	slices.SortFunc(spots, compareSpots)
 	spots = slices.Compact(spots)
 	return spots[:min(len(spots), datadir.ScrubSpotsMax)]

@@ -1,0 +1,61 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/replication/broker"
+	"holdfast/internal/serving/admin"
+)
+
+// sparesQuietFor is how long a removed replica may stay without a word in health.
+const sparesQuietFor = 30 * time.Second
+
+// keptSpares says which removed replicas are still here, and why. Those that others need come first.
+func (n *Node) keptSpares() []admin.Check {
+	var needed, others []string
+	image := n.quorum.Image()
+	for _, s := range n.broker.Spares() {
+		t := image.TopicByID(s.ID.TopicID)
+		switch {
+		case t == nil || t.Deleted != nil || t.Partitions[s.ID.Partition].HasReplica(n.dir.Identity().NodeID):
+		case s.IsNeeded():
+			needed = append(needed, neededSpare(s, t, n.dir.Identity().NodeID))
+		case n.o.Env.Clock.Since(s.Since) >= sparesQuietFor:
+			others = append(others, waitingSpare(s, t))
+		}
+	}
+	if len(needed)+len(others) == 0 {
+		return nil
+	}
+	return []admin.Check{{Name: "removed replicas", OK: true, Reason: fmt.Sprintf(
+		"%d stay on this broker until it has read their records from the other replicas: %s",
+		len(needed)+len(others), verdict.Some(slices.Concat(needed, others)))}}
+}
+
+func neededSpare(s broker.Spare, t *meta.Topic, self kafka.BrokerID) string {
+	var ids []string
+	for _, id := range append(slices.Clone(t.Partitions[s.ID.Partition].Replicas), self) {
+		ids = append(ids, fmt.Sprint(id))
+	}
+	back := shell.Holdfast("topic move", t.Name).With("-p", s.ID.Partition).With("--to", strings.Join(ids, ","))
+	return fmt.Sprintf("%s-%d (none can read offset %d, so this may be the only good copy: `%s` lets it repair them)",
+		t.Name, s.ID.Partition, s.Next, back)
+}
+
+func waitingSpare(s broker.Spare, t *meta.Topic) string {
+	state := fmt.Sprintf("at offset %d of %d", s.Next, s.End)
+	switch {
+	case s.Err != nil:
+		state = strings.ReplaceAll(s.Err.Error(), "\n", "; ")
+	case s.End == kafka.NoOffset:
+		state = "not begun"
+	}
+	return fmt.Sprintf("%s-%d (%s)", t.Name, s.ID.Partition, state)
+}

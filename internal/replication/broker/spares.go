@@ -1,0 +1,216 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"holdfast/internal/cluster/controller"
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/replication/partition"
+)
+
+// A replica that is removed without a new copy in its place may be the only good one: nobody knows of rot before it is read. It
+// stays here as a spare until this broker has read every record from the replicas that remain, as a new copy would have. Its
+// directory keeps its place meanwhile, so a spare that is assigned here again repairs the others.
+
+// spareRetry is the pause of a spare whose reading has failed.
+const spareRetry = 5 * time.Second
+
+var (
+	errNoLeaderTells = errors.New("no leader tells what the partition holds")
+	errUncommitted   = errors.New("the records are not committed")
+)
+
+// Spare is a removed replica that is kept.
+type Spare struct {
+	ID    kafka.TopicIDPartition
+	Since time.Time
+	// Next is the first offset that no other replica has sent, and End where the partition ended; NoOffset: not known yet.
+	Next, End kafka.Offset
+	Err       error // why the last attempt has failed
+}
+
+// IsNeeded reports whether another replica has answered that it cannot read its copy, and none has sent one.
+func (s Spare) IsNeeded() bool { return errors.Is(s.Err, kafka.ErrKafkaStorageError) }
+
+// spare is changed by runSpares alone, under Broker.mu.
+type spare struct {
+	Spare
+	dir     string
+	removed kafka.Offset // of the metadata that says so
+	due     time.Time
+}
+
+// becomesSpare decides for a replica that a change of its partition removes.
+func becomesSpare(self kafka.BrokerID, before, after meta.Partition) bool {
+	isUnfinished := slices.Contains(before.Adding, self) && !before.InSync(self)
+	isReplaced := slices.ContainsFunc(before.Adding, after.InSync)
+	return !isUnfinished && !isReplaced
+}
+
+// noteRemovedLocked takes a change that has removed the replica here.
+func (b *Broker) noteRemovedLocked(id kafka.TopicIDPartition, before, after meta.Partition, image *meta.Image) {
+	dir := image.TopicByID(id.TopicID).Dir()
+	b.mu.dropped[id] = dir
+	delete(b.mu.spares, id)
+	if becomesSpare(b.o.Self, before, after) {
+		begun := Spare{ID: id, Since: b.o.Env.Clock.Now(), Next: kafka.NoOffset, End: kafka.NoOffset}
+		b.mu.spares[id] = &spare{Spare: begun, dir: dir, removed: image.Offset()}
+	}
+}
+
+// unpark returns the open log of a spare that is assigned here again; nil: there is none.
+func (b *Broker) unpark(id kafka.TopicIDPartition, t *meta.Topic) *partition.Partition {
+	p := b.parked[id]
+	if p != nil {
+		delete(b.parked, id)
+		p.SetName(nameOf(t)) // it may have been undeleted under another one
+	}
+	return p
+}
+
+// Spares lists them in order.
+func (b *Broker) Spares() (list []Spare) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, s := range b.mu.spares {
+		list = append(list, s.Spare)
+	}
+	slices.SortFunc(list, func(x, y Spare) int { return compareIDs(x.ID, y.ID) })
+	return list
+}
+
+// runSpares is the goroutine that reads for the spares, a little for each in turn.
+func (b *Broker) runSpares(ctx context.Context) {
+	for ctx.Err() == nil {
+		switch due, waiting := b.dueSpares(); {
+		case len(due) > 0:
+			for _, s := range due {
+				b.paceSpares(ctx, b.advanceSpare(ctx, s))
+			}
+		case waiting > 0:
+			clock.Wait(ctx, b.o.Env.Clock, time.Second, b.spareKick)
+		default:
+			select {
+			case <-b.spareKick:
+			case <-ctx.Done():
+			}
+		}
+	}
+}
+
+// dueSpares leaves out those whose removal is not reconciled yet.
+func (b *Broker) dueSpares() (due []*spare, waiting int) {
+	now := b.o.Env.Clock.Now()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, id := range slices.SortedFunc(maps.Keys(b.mu.spares), compareIDs) {
+		if s := b.mu.spares[id]; s.removed <= b.mu.done && !s.due.After(now) {
+			due = append(due, s)
+		}
+	}
+	return due, len(b.mu.spares) - len(due)
+}
+
+// paceSpares keeps to the rate of moves, unless the disk is full and waits for the space.
+func (b *Broker) paceSpares(ctx context.Context, read int) {
+	if read > 0 && !b.o.Dir.Full() {
+		b.pause(ctx, time.Duration(read)*time.Second/time.Duration(b.Settings().Growth.MoveRate))
+	}
+}
+
+// advanceSpare takes one step, and returns how many bytes it has read.
+func (b *Broker) advanceSpare(ctx context.Context, s *spare) (read int) {
+	_, state, exists := b.stateOf(s.ID)
+	if !exists || state.HasReplica(b.o.Self) {
+		b.endSpare(s)
+		return 0
+	}
+	progress := s.Spare
+	if progress.End != kafka.NoOffset {
+		read, progress.Err = b.readOthers(ctx, &progress)
+	}
+	if read == 0 {
+		b.askLeaderForSpare(ctx, &progress, state.Leader)
+	}
+	if progress.End != kafka.NoOffset && progress.Next >= progress.End {
+		b.endSpare(s)
+		return read
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	s.Next, s.End, s.Err = progress.Next, progress.End, progress.Err
+	if s.Err != nil {
+		s.due = b.o.Env.Clock.Now().Add(spareRetry)
+	}
+	return read
+}
+
+// askLeaderForSpare finds what is left to read: retention and trims move the start, and the end may have been cut.
+func (b *Broker) askLeaderForSpare(ctx context.Context, s *Spare, leader kafka.BrokerID) {
+	var logs []controller.StartedLog
+	if b.o.Logs != nil {
+		logs = b.o.Logs(ctx, s.ID)
+	}
+	at := slices.IndexFunc(logs, func(l controller.StartedLog) bool { return l.Broker == leader })
+	switch {
+	case at < 0:
+		s.Err = errors.Join(errNoLeaderTells, s.Err)
+	case s.End == kafka.NoOffset:
+		s.Next, s.End, s.Err = logs[at].Start, logs[at].End, nil
+	case logs[at].Start > s.Next:
+		s.Next, s.Err = logs[at].Start, nil
+	default:
+		s.End = min(s.End, logs[at].End)
+	}
+}
+
+// readOthers asks one replica after the other for the next records.
+func (b *Broker) readOthers(ctx context.Context, s *Spare) (read int, err error) {
+	var failed []error
+	for _, from := range b.donors(s.ID) {
+		batches, _, err := b.o.Followers.Copy(ctx, from, s.ID, s.Next, mendBytes)
+		if end := soundEnd(batches); err == nil && end > s.Next {
+			s.Next = end
+			return len(batches), nil
+		}
+		if err == nil {
+			err = fmt.Errorf("broker %d: %w", from, errUncommitted)
+		}
+		failed = append(failed, err)
+	}
+	if len(failed) == 0 {
+		return 0, errNoReplica
+	}
+	return 0, errors.Join(failed...)
+}
+
+// soundEnd is the offset behind the leading batches that are whole and match their checksums; NoOffset: there is none.
+func soundEnd(batches []byte) kafka.Offset {
+	for end := kafka.NoOffset; ; {
+		h, err := record.ParseHeader(batches)
+		if err != nil || h.Size() > len(batches) || record.Verify(batches[:h.Size()]) != nil {
+			return end
+		}
+		end, batches = h.End(), batches[h.Size():]
+	}
+}
+
+// endSpare leaves it to dropAll, which keeps a replica that is assigned here again.
+func (b *Broker) endSpare(s *spare) {
+	b.mu.Lock()
+	if b.mu.spares[s.ID] == s { // otherwise it was removed once more
+		delete(b.mu.spares, s.ID)
+		b.mu.dropped[s.ID] = s.dir
+		b.onceMoreLocked()
+	}
+	b.mu.Unlock()
+	b.poke()
+}
