@@ -26,6 +26,7 @@
 //	read_test.go          reads a partition whole
 //	faults_test.go        faults of machines, disks and the network
 //	recovery_test.go      faults that take copies for good: a new disk, a forced recovery
+//	removed_test.go       fault: replicas are removed, and given back
 //	verdicts_test.go      health and can-stop are tried
 //	topics_test.go        features: plain writes, trims, retention, compaction, elections, undeletion
 //	groups_test.go        feature: consumer groups

@@ -92,6 +92,7 @@ func faults() []fault {
 		{name: "new-disk", reach: whileWhole, strike: replaceDisk},
 		{name: "recovery", reach: whileWhole, strike: recoverFromOne},
 		{name: "altered-record", reach: whileWhole, strike: alterRecord},
+		{name: "removed-replicas", reach: whileWhole, strike: removeReplicas},
 		{name: "failing-store", needs: "backups", strike: failStore},
 		{name: "full-store", needs: "backups", strike: fillStore},
 		{name: "slow-store", needs: "backups", strike: slowStore},
