@@ -87,6 +87,7 @@ type Fetcher struct {
 	group  sync.WaitGroup // of the goroutines, where it has some
 	stats  Stats
 	budget budget
+	hands  int // goroutines that take one answer over
 
 	mu struct {
 		sync.Mutex

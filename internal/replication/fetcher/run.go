@@ -19,9 +19,9 @@ func New(o Options) *Fetcher {
 	if o.ResponseBytes <= 0 {
 		o.ResponseBytes = responseBytesDefault
 	}
-	f := &Fetcher{o: o, budget: budget{total: budgetDefault}}
+	f := &Fetcher{o: o, budget: budget{total: budgetDefault}, hands: 1}
 	if f.driver = o.Driver; f.driver == nil {
-		f.driver = &goroutines{o: &f.o, group: &f.group}
+		f.driver, f.hands = &goroutines{o: &f.o, group: &f.group}, handsOfMachine()
 	}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	f.mu.leaders = make(map[kafka.BrokerID]*leader)

@@ -356,8 +356,8 @@ func (s *session) settle(code kafka.ErrorCode, err error) bool {
 		s.quiet = 0
 	}
 	var early []*follower
+	l.applyAll(&s.request, s.answers)
 	for i := range s.answers {
-		l.apply(&s.request, &s.answers[i], true)
 		s.read += s.answers[i].read
 		if code := kafka.ErrorCode(s.answers[i].part.ProgressCode); isEarly(code) {
 			early = append(early, s.answers[i].n)
