@@ -2,6 +2,7 @@ package brokers_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/platform/vfs"
 	"holdfast/tests/harness/sizetest"
 )
 
@@ -188,4 +190,31 @@ func TestCluster_AlteredWhereTheGoodCopyIsAway(t *testing.T) {
 // get asks the admin listener of a broker.
 func (f *flock) get(b *box, path string) (code int, body string) {
 	return (&rig{t: f.t, world: f.world}).getFromAt("operator", b.door(), path)
+}
+
+// TestCluster_ASegmentThatWasCutShortIsRepaired, though its broker runs.
+func TestCluster_ASegmentThatWasCutShortIsRepaired(t *testing.T) {
+	busyBubble(t, func(t *testing.T) {
+		f := newFlock(t, 69, 3, "log.segment.bytes", "1048576")
+		f.startAll()
+		defer f.stopAll()
+		c := f.client(kgo.ProducerBatchCompression(kgo.NoCompression()))
+		defer c.Close()
+		f.createTopic(c, "orders", 1, 3)
+		for i := range 20 {
+			r := &kgo.Record{Topic: "orders", Key: make([]byte, 100_000), Value: fmt.Append(nil, i)}
+			if err := c.ProduceSync(t.Context(), r).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		<-time.After(5 * time.Minute) // a checkpoint seals the segment
+		file, err := f.leader(c, "orders", 0).ground.Disk.OpenFile(path.Join(dataDir, "orders-0", fmt.Sprintf("%020d.log", 0)), vfs.Write)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(file.Truncate(550_000), file.Close()); err != nil {
+			t.Fatal(err)
+		}
+		wantValues(t, f.readAll("orders", 0, 20), numbers(0, 20))
+	})
 }

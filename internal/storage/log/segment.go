@@ -361,7 +361,7 @@ func readFull(from io.ReaderAt, name string, p []byte, off int64) error {
 	switch {
 	case err == nil:
 		return nil
-	case vfs.BadSector(err):
+	case vfs.BadSector(err), errors.Is(err, io.ErrUnexpectedEOF):
 		return &CorruptionError{File: name, Position: off, Offset: kafka.NoOffset, Cause: err}
 	}
 	return fmt.Errorf("read segment %s at %d: %w", name, off, err)
