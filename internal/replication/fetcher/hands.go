@@ -2,7 +2,6 @@ package fetcher
 
 import (
 	"runtime"
-	"sync"
 	"sync/atomic"
 
 	"holdfast/internal/protocol/wire"
@@ -33,15 +32,9 @@ func (l *leader) applyAll(q *wire.FetchRequest, answers []answer) {
 		return
 	}
 	var taken atomic.Int64
-	work := func() {
+	sideBySide(hands, func() {
 		for i := taken.Add(1) - 1; i < int64(len(answers)); i = taken.Add(1) - 1 {
 			l.apply(q, &answers[i], true)
 		}
-	}
-	var others sync.WaitGroup
-	for range hands - 1 {
-		others.Go(work)
-	}
-	work()
-	others.Wait()
+	})
 }
