@@ -55,7 +55,7 @@ func (n *Node) diskOf(ctx context.Context, id kafka.BrokerID, sizes bool) (*plan
 
 // ownDisk asks the file system itself: what the directory has seen last may be from before a purge.
 func (n *Node) ownDisk(sizes bool) (*planner.Disk, error) {
-	d := &planner.Disk{Applied: n.broker.Applied(), LacksFiles: n.tooManyLogs() != ""}
+	d := &planner.Disk{Applied: n.broker.Applied(), LacksFiles: n.tooManyLogs() != "", Spares: n.broker.Kept()}
 	free, total, err := n.o.Env.FS.Space(n.dir.Path())
 	withheld, failed := vfs.Withheld(n.o.Env.FS, n.dir.Path())
 	if err = errors.Join(err, failed); err != nil {
@@ -166,6 +166,11 @@ func previewIn(query url.Values) (controller.Command, error) {
 // dropRefusals is api.Options.DropRefusals.
 func (n *Node) dropRefusals(ctx context.Context, list []controller.Reassignment) map[int]*controller.Error {
 	return n.mover.DropRefusals(ctx, list)
+}
+
+// giveUpRefusal is api.Options.GiveUpRefusal.
+func (n *Node) giveUpRefusal(ctx context.Context, id kafka.TopicIDPartition) string {
+	return n.mover.GiveUpRefusal(ctx, id)
 }
 
 // drainRefusal is api.Options.Refusal.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/mover"
 	"holdfast/internal/cluster/verdict"
-	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/broker"
 	"holdfast/internal/serving/admin"
@@ -40,13 +40,8 @@ func (n *Node) keptSpares() []admin.Check {
 }
 
 func neededSpare(s broker.Spare, t *meta.Topic, self kafka.BrokerID) string {
-	var ids []string
-	for _, id := range append(slices.Clone(t.Partitions[s.ID.Partition].Replicas), self) {
-		ids = append(ids, fmt.Sprint(id))
-	}
-	back := shell.Holdfast("topic move", t.Name).With("-p", s.ID.Partition).With("--to", strings.Join(ids, ","))
 	return fmt.Sprintf("%s-%d (none can read offset %d, so this may be the only good copy: `%s` lets it repair them)",
-		t.Name, s.ID.Partition, s.Next, back)
+		t.Name, s.ID.Partition, s.Next, mover.MoveBack(t, s.ID.Partition, self))
 }
 
 func waitingSpare(s broker.Spare, t *meta.Topic) string {

@@ -403,8 +403,8 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 		Self: id.NodeID, BrokerEpoch: epoch, Logs: n.life.ReplicaLogs, Forward: n.forward, Operator: n.operator, Login: login,
 		Audit: n.auditLog(), Cleaner: n.cleaner, Transactions: n.transactions, Verifier: n.transactions, Readers: n.readers,
 		Reporter: reports, Pushes: n.apiPushes(), Refusal: n.drainRefusal, Notices: n.notices, Links: n.mirrors, Archiver: n.archiver,
-		DropRefusals: n.dropRefusals,
-		Dispatcher:   n.dispatcher, Memory: n.o.Memory})
+		DropRefusals: n.dropRefusals, GiveUpRefusal: n.giveUpRefusal,
+		Dispatcher: n.dispatcher, Memory: n.o.Memory})
 	n.built.Store(true)
 	for _, reason := range n.openListeners() {
 		n.o.Log.Warn("open listener: " + reason)

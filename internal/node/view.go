@@ -201,8 +201,8 @@ func (n *Node) checks() []admin.Check {
 	}
 	if k := n.broker.Strays(); k > 0 {
 		out = append(out, admin.Check{Name: "directories", OK: true, Reason: fmt.Sprintf(
-			"%d partition directories do not belong to any known topic; see the log. If other brokers were restored from backups, "+
-				"these may have the only copy of acknowledged records", k)})
+			"%d partition directories do not belong to any replica; see the log. If other brokers were restored from backups or "+
+				"have lost records, these may have the only copy of acknowledged records", k)})
 	}
 	out = append(out, n.keptSpares()...)
 	out = append(out, diverged(served(n.broker.Partitions()))...)

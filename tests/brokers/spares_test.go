@@ -2,6 +2,7 @@ package brokers_test
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -9,8 +10,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"holdfast/internal/cluster/planner"
 	"holdfast/internal/config"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/wire"
 )
 
 // oneGoodCopy has record 5 of orders-0 rotten on two brokers, which nobody knows yet.
@@ -87,12 +92,13 @@ func TestSpare_GoesWhenEachRecordIsSoundOnSomeReplica(t *testing.T) {
 	})
 }
 
-func (f *flock) keepNoDeletedTopics(c *kgo.Client) {
+func (f *flock) setForAll(c *kgo.Client, key, value string) {
 	f.t.Helper()
-	change := []kadm.AlterConfig{{Name: config.DeletedKeptForKey, Value: new("0")}}
+	change := []kadm.AlterConfig{{Name: key, Value: &value}}
 	if answers, err := kadm.NewClient(c).AlterBrokerConfigs(f.t.Context(), change); err != nil || answers[0].Err != nil {
 		f.t.Fatal(answers, err)
 	}
+	<-time.After(time.Second)
 }
 
 func TestSpare_GoesWithItsTopic(t *testing.T) {
@@ -103,7 +109,7 @@ func TestSpare_GoesWithItsTopic(t *testing.T) {
 		f.move(kadm.NewClient(c), "orders", rotten...)
 		<-time.After(time.Minute)
 		good.wantSpare(t, "orders-0")
-		f.keepNoDeletedTopics(c)
+		f.setForAll(c, config.DeletedKeptForKey, "0")
 		if _, err := kadm.NewClient(c).DeleteTopic(t.Context(), "orders"); err != nil {
 			t.Fatal(err)
 		}
@@ -111,5 +117,107 @@ func TestSpare_GoesWithItsTopic(t *testing.T) {
 		if reason := good.check("removed replicas").Reason; good.hasOrders() || reason != "" {
 			t.Errorf("the copy stays: %v; health says %q", good.hasOrders(), reason)
 		}
+	})
+}
+
+func TestSpare_NoRecordIsGivenUpThatItMayHave(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f, c, good, rotten := oneGoodCopy(t)
+		defer f.stopAll()
+		defer c.Close()
+		f.move(kadm.NewClient(c), "orders", rotten...)
+		<-time.After(time.Minute)
+		leader, back := int32(f.leader(c, "orders", 0).id), fmt.Sprintf("--to %d,%d,%d", rotten[0], rotten[1], good.id)
+		for _, do := range []bool{false, true} {
+			if text := goOn(t, c, leader, "two disks", do); !strings.HasPrefix(text, "44 ") || !strings.Contains(text, back) {
+				t.Fatalf("the answer is %s", text)
+			}
+		}
+		_ = good.stop() // nobody can tell any more
+		if text := goOn(t, c, leader, "two disks", true); text != "0 offset 5" {
+			t.Fatalf("it does not go on: %s", text)
+		}
+		f.startAll()
+		good.wantSetAside(t)
+	})
+}
+
+func (b *box) wantSetAside(t *testing.T) {
+	t.Helper()
+	<-time.After(time.Minute)
+	dirs := b.files("", "-stray")
+	if len(dirs) != 1 || b.check("directories").Reason == "" {
+		t.Fatalf("broker %d has set %v aside, and health says %q", b.id, dirs, b.check("directories").Reason)
+	}
+	if kept, err := b.ground.Disk.Stat(path.Join(dataDir, b.files(dirs[0], ".log")[0])); err != nil || kept.Size < 20*100_000 {
+		t.Fatalf("it has kept %+v: %v", kept, err)
+	}
+	if err := b.ground.Disk.RemoveAll(path.Join(dataDir, dirs[0])); err != nil {
+		t.Fatal(err)
+	}
+	if <-time.After(time.Minute); b.check("directories").Reason != "" {
+		t.Errorf("it is deleted, and health says %q", b.check("directories").Reason)
+	}
+}
+
+func TestSpare_OutlivesAForcedRecovery(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f, c, leader := altered(t, 67, func(*box, []int32) []int32 { return nil })
+		defer f.stopAll()
+		defer c.Close()
+		keeper, other := f.boxes[leader.id%3], f.boxes[(leader.id+1)%3]
+		f.move(kadm.NewClient(c), "orders", int32(leader.id), int32(keeper.id))
+		<-time.After(10 * time.Second)
+		f.setForAll(c, config.MoveRateKey, "1024")
+		f.move(kadm.NewClient(c), "orders", int32(leader.id))
+		<-time.After(5 * time.Second)
+		leader.kill(1)
+		leader.restore(vfs.NewMem(1))
+		f.startAll()
+		<-time.After(time.Minute)
+		if text := forceOrders(t, c, leader); other.hasOrders() || !strings.Contains(text, fmt.Sprintf("--to %d,%d`", leader.id, keeper.id)) {
+			t.Fatalf("the answer is %s", text)
+		}
+		f.world.Network.Partition([]string{keeper.host}, f.others(keeper), true)
+		<-time.After(time.Minute)
+		if text := forceOrders(t, c, leader); !strings.HasPrefix(text, "0 ") {
+			t.Fatalf("the answer is %s", text)
+		}
+		f.world.Network.Partition([]string{keeper.host}, f.others(keeper), false)
+		f.setForAll(c, config.MoveRateKey, "100000000")
+		keeper.wantSetAside(t)
+	})
+}
+
+func forceOrders(t *testing.T, c *kgo.Client, to *box) string {
+	q := kmsg.NewPtrElectLeadersRequest()
+	q.ElectionType, q.TimeoutMillis = wire.ElectionForced, 10_000
+	q.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: "orders", Partitions: []int32{0}}}
+	q.UnknownTags.Set(wire.ForcedElectionTag, wire.ForcedElection{Broker: int32(to.id), Reason: "the disk is gone"}.Append(nil))
+	answer, err := q.RequestWith(t.Context(), c.Broker(int(to.id)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := answer.Topics[0].Partitions[0]
+	return fmt.Sprintf("%d %s", p.ErrorCode, *p.ErrorMessage)
+}
+
+func TestSpare_ItsBrokerIsNotCalledEmpty(t *testing.T) {
+	growing(t, 68, 4, func(g grower) {
+		g.createOn(g.c, "orders", 1, "1", 1, 2, 4)
+		g.produce(g.c, "orders", 0, 0, 10)
+		g.setForAll(g.c, config.MoveRateKey, "1024")
+		for range 3 {
+			if err := g.c.ProduceSync(g.t.Context(), &kgo.Record{Topic: "orders", Value: make([]byte, 900_000)}).FirstErr(); err != nil {
+				g.t.Fatal(err)
+			}
+		}
+		g.move(kadm.NewClient(g.c), "orders", 1, 2)
+		g.mustIntend(wire.IntentLeave, 4)
+		g.awaitPlan("the spare", func(s planner.Status) bool { return s.Brokers[3].Now.Replicas == 0 && s.Brokers[3].Spares == 1 })
+		g.wantWarning("broker 4 is decommissioned, but keeps")
+		g.setForAll(g.c, config.MoveRateKey, "100000000")
+		g.awaitPlan("its end", func(s planner.Status) bool { return s.Brokers[3].Spares == 0 })
+		g.wantWarning("broker 4 is decommissioned and empty")
 	})
 }

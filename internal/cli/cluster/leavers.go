@@ -69,7 +69,7 @@ func (l leavers) progress(ids []int32, remove bool) connect.Progress {
 	}
 	for _, id := range ids {
 		var waits string
-		switch m := l.member(id); {
+		switch m, b := l.member(id), brokerIn(l.status, id); {
 		case slices.Contains(l.named, id):
 			waits = votersSetting + " still names broker %d"
 		case slices.Contains(l.voters, id):
@@ -78,6 +78,10 @@ func (l leavers) progress(ids []int32, remove bool) connect.Progress {
 			continue
 		case m == nil || m.Fenced:
 			waits = "broker %d is down and empty: the controller is about to remove it"
+		case b != nil && b.DiskPercent < 0:
+			waits = "broker %d has not said whether its disk is empty"
+		case b != nil && b.Spares > 0:
+			waits = "broker %d keeps the files of removed replicas, which may be the only good copies: `holdfast cluster health` says why"
 		case remove:
 			waits = "broker %d is running: stop it"
 		default:

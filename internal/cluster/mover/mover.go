@@ -191,7 +191,7 @@ func (m *Mover) wantedDisks(ctx context.Context, image *meta.Image) map[kafka.Br
 		return m.disks(ctx, image, true)
 	}
 	if image.DeletedVolume().Topics == 0 {
-		return nil
+		return m.disksOfLeavers(ctx, image)
 	}
 	disks := m.disks(ctx, image, false)
 	for _, d := range disks {
@@ -200,6 +200,20 @@ func (m *Mover) wantedDisks(ctx context.Context, image *meta.Image) map[kafka.Br
 		}
 	}
 	return disks
+}
+
+// disksOfLeavers is nil where nobody leaves.
+func (m *Mover) disksOfLeavers(ctx context.Context, image *meta.Image) map[kafka.BrokerID]*planner.Disk {
+	var leavers []*meta.Broker
+	for d := range image.Departures() {
+		if b := image.Broker(d.Broker); b != nil && d.Stage == meta.Leaving {
+			leavers = append(leavers, b)
+		}
+	}
+	if len(leavers) == 0 {
+		return nil
+	}
+	return m.disksOf(ctx, leavers, false)
 }
 
 // submit carries a command out. What fails is planned again at the next look.

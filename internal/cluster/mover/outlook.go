@@ -42,13 +42,24 @@ func outlookOf(in planner.Input, plan *planner.Plan) *Outlook {
 	return o
 }
 
+// adviceOnEmptied is for a decommissioned broker that runs and has no replicas.
+func adviceOnEmptied(id kafka.BrokerID, disk *planner.Disk) string {
+	switch {
+	case disk == nil:
+		return fmt.Sprintf("broker %d is decommissioned, but has not said whether its disk is empty", id)
+	case len(disk.Spares) > 0:
+		return fmt.Sprintf("broker %d is decommissioned, but keeps the files of %d removed replicas: let it run", id, len(disk.Spares))
+	}
+	return fmt.Sprintf("broker %d is decommissioned and empty: stop it, or keep it with `%s --cancel`", id, on("decommission", id))
+}
+
 // adviceOn is empty for most brokers.
 func adviceOn(in planner.Input, b *meta.Broker, hosts int) string {
 	stage, empty := in.Image.DepartureOf(b.ID).Stage, in.Image.ShareOf(b.ID).Replicas == 0
 	overdue := b.Fenced && in.Settings.ReplaceAfter >= 0 && in.Down[b.ID] >= max(in.Settings.ReplaceAfter, time.Second)
 	switch {
 	case stage == meta.Leaving && empty && !b.Fenced:
-		return fmt.Sprintf("broker %d is decommissioned and empty: stop it, or keep it with `%s --cancel`", b.ID, on("decommission", b.ID))
+		return adviceOnEmptied(b.ID, in.Disks[b.ID])
 	case stage == meta.Draining && empty:
 		return fmt.Sprintf("broker %d is drained, and gets no replicas: remove it with `%s`, or use it again with `%s --cancel`",
 			b.ID, on("decommission", b.ID), on("drain", b.ID))

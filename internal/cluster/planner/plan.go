@@ -41,6 +41,8 @@ type Disk struct {
 	Corrupt []kafka.TopicIDPartition
 	// Doubted are those whose logs do not open, or were corrupt before the start and are not read again yet; likewise.
 	Doubted []kafka.TopicIDPartition `json:",omitempty"`
+	// Spares are the partitions without a replica there whose files it keeps.
+	Spares []kafka.TopicIDPartition `json:",omitempty"`
 }
 
 // TopicSizes are the bytes of a topic's replicas on one broker.

@@ -55,9 +55,11 @@ type BrokerStatus struct {
 	DownMs      int64 `json:"down_ms,omitempty"`
 	DiskPercent int   `json:"disk_percent"` // -1: not known
 	// Crowded: its disk is too full to take replicas.
-	Crowded bool  `json:"crowded,omitempty"`
-	Now     Share `json:"now"`
-	After   Share `json:"after"`
+	Crowded bool `json:"crowded,omitempty"`
+	// Spares are removed replicas whose files it still keeps.
+	Spares int   `json:"spares,omitempty"`
+	Now    Share `json:"now"`
+	After  Share `json:"after"`
 }
 
 // Share is what a broker holds. Leaders are the preferred ones.
@@ -174,6 +176,9 @@ func (l *layout) brokerStatuses() []BrokerStatus {
 		}
 		if d := h.disk; d != nil && d.Total > 0 {
 			list[i].DiskPercent, list[i].Crowded = d.Percent(), d.Full || d.Used() > d.share(l.in.Settings.MoveFill)
+		}
+		if d := l.in.Disks[h.id]; d != nil {
+			list[i].Spares = len(d.Spares)
 		}
 		at[h.id] = &list[i]
 	}

@@ -159,12 +159,14 @@ type Broker struct {
 	shed     atomic.Int64 // see ProducerMemory.Forgotten
 	compacts atomic.Bool  // see Compacts
 	missed   atomic.Bool  // a reader did not find a file
-	strays   atomic.Int64 // directories of no known topic
+	strays   atomic.Pointer[strays]
 	kick     chan struct{}
 	mend     struct{ kick chan struct{} } // somebody waits for records that are corrupt here
 	isolated atomic.Bool                  // see Isolate
 	// listStays: forgetCached has failed, and said so. It is of the goroutine that reconciles.
 	listStays bool
+	// setAsideSince: a directory was set aside after the last look for strays. Likewise.
+	setAsideSince bool
 	// sending and copying bound what replicas copy that are not in sync.
 	sending, copying *partition.Throttle
 	// forPartitions is what the options of all partitions have in common: ten thousand of them
@@ -218,6 +220,7 @@ func New(o Options) *Broker {
 	b.mend.kick = make(chan struct{}, 1)
 	b.proposals.mu.of = Proposals{}
 	b.settings.Store(o.Config)
+	b.strays.Store(&strays{})
 	b.scrubMark = b.readScrubMark()
 	b.mu.suspect = slices.Clone(b.scrubMark.Rot)
 	b.parked, b.spareKick = make(map[kafka.TopicIDPartition]*partition.Partition), make(chan struct{}, 1)

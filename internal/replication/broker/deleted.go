@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/datadir"
@@ -28,7 +27,7 @@ func (b *Broker) noteDroppedLocked(delta meta.Delta, image *meta.Image) {
 			continue
 		}
 		if !after.HasReplica(b.o.Self) {
-			b.noteRemovedLocked(id, before, after, image)
+			b.noteRemovedLocked(id, delta.From(), image)
 		}
 		if b.mu.last == nil {
 			b.mu.witnesses.note(id, before, after, image)
@@ -127,6 +126,9 @@ func (b *Broker) dropAll(ctx context.Context, next *table, image *meta.Image, dr
 		if !known || state.HasReplica(b.o.Self) {
 			b.mu.Lock()
 			delete(b.mu.witnesses.lacking, id)
+			if s := b.mu.spares[id]; s != nil && s.fate != stays {
+				delete(b.mu.spares, id)
+			}
 			b.mu.Unlock()
 			delete(b.parked, id)
 			continue // deleted as a whole, or back
@@ -155,6 +157,9 @@ func (b *Broker) dropAll(ctx context.Context, next *table, image *meta.Image, dr
 	b.mu.Lock()
 	for _, r := range list {
 		delete(b.mu.witnesses.lacking, r.ID)
+		if s := b.mu.spares[r.ID]; s != nil && (s.fate != stays || r.Stray) {
+			delete(b.mu.spares, r.ID)
+		}
 	}
 	b.mu.Unlock()
 	b.o.Log.Info("deleted replicas that were moved away", "replicas", len(list))
@@ -167,6 +172,9 @@ func (b *Broker) takeOut(next *table, id kafka.TopicIDPartition, dir string) (r 
 		b.retire(b.parked[id])
 		next.set(t, id.Partition, nil)
 	}
+	b.mu.Lock()
+	_, isUnreadable := b.mu.failed[id]
+	b.mu.Unlock()
 	b.forgetFailure(id)
 	r = datadir.Removal{Topic: dir, ID: id}
 	if p := b.parked[id]; p != nil {
@@ -174,54 +182,13 @@ func (b *Broker) takeOut(next *table, id kafka.TopicIDPartition, dir string) (r 
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	r.Stray = r.Log == nil && b.mu.witnesses.lacking[id]
-	if b.mu.spares[id] != nil && !r.Stray {
+	s := b.mu.spares[id]
+	r.Stray = r.Log == nil && b.mu.witnesses.lacking[id] || s != nil && s.fate == isSetAside
+	if s != nil && s.fate == stays && !r.Stray {
+		s.isUnreadable = s.isUnreadable || isUnreadable
 		return r, false
 	}
-	delete(b.mu.spares, id)
+	b.setAsideSince = b.setAsideSince || r.Stray
 	delete(b.parked, id)
 	return r, true
 }
-
-// reportStrays looks for directories of partitions that the metadata does not
-// know, or that were set aside: nothing says that they may go, so they stay, and
-// somebody has to look.
-func (b *Broker) reportStrays() {
-	b.mu.Lock()
-	image := b.mu.last
-	b.mu.Unlock()
-	dirs, err := b.o.Dir.PartitionDirs()
-	if err != nil {
-		b.o.Log.Error("cannot look for directories of unknown topics", "error", err)
-		return
-	}
-	strays, byDir := int64(0), make(map[string]*meta.Topic, image.TopicCount())
-	for t := range image.EachTopic() {
-		byDir[t.Dir()] = t
-	}
-	for _, x := range dirs {
-		if x.Dir == quorum.LogDirectory || !x.Aside && b.known(byDir[x.Name.Topic], x.Name.Partition) {
-			continue
-		}
-		if x.Aside && x.Name.Topic == kafka.MetadataTopic {
-			b.o.Log.Warn("the metadata of an older copy of this directory is still kept; remove it by hand", "dir", x.Dir)
-			continue
-		}
-		strays++
-		b.o.Log.Warn("a partition directory does not belong to any replica of this broker; it is kept: check it with 'holdfast log dump' and remove it by hand",
-			"dir", x.Dir, "topic", x.Name.Topic, "partition", x.Name.Partition, "set_aside", x.Aside)
-	}
-	b.strays.Store(strays)
-}
-
-func (b *Broker) known(t *meta.Topic, index kafka.PartitionIndex) bool {
-	if t == nil || int(index) >= len(t.Partitions) {
-		return false
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return t.Partitions[index].HasReplica(b.o.Self) || b.mu.spares[kafka.TopicIDPartition{TopicID: t.ID, Partition: index}] != nil
-}
-
-// Strays is how many directories of unknown topics the start has found.
-func (b *Broker) Strays() int { return int(b.strays.Load()) }

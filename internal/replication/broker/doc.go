@@ -54,7 +54,8 @@
 //	spares.go     removed replicas that stay until the others have been read
 //	tails.go      what followers have set aside, on its way into the loss ledger
 //	elsewhere.go  who else may have what a closed log lacks
-//	deleted.go    directories of deleted topics and replicas, and of unknown ones
+//	deleted.go    directories of deleted topics and replicas
+//	strays.go     directories that belong to no replica
 //	renamed.go    topics that are deleted and kept, or undeleted
 //	applied.go    how far the partitions are
 //	unread.go     retention asks the groups that topics name

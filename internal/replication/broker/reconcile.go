@@ -81,7 +81,7 @@ func (b *Broker) Start(ctx context.Context, image *meta.Image) {
 	b.mu.all = true
 	b.mu.Unlock()
 	b.reconcile(ctx)
-	b.reportStrays()
+	b.lookForStrays()
 }
 
 // AwaitApplied waits until the partitions here are what the metadata at offset
@@ -234,6 +234,7 @@ func (b *Broker) retryOpens(ctx context.Context) {
 	b.mu.Unlock()
 	b.reconcile(ctx)
 	b.forgetCached()
+	b.lookForStraysAgain()
 }
 
 // opening is a topic whose partitions here are being opened.

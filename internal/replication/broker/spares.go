@@ -40,12 +40,40 @@ type Spare struct {
 // IsNeeded reports whether another replica has answered that it cannot read its copy, and none has sent one.
 func (s Spare) IsNeeded() bool { return errors.Is(s.Err, kafka.ErrKafkaStorageError) }
 
-// spare is changed by runSpares alone, under Broker.mu.
+// fate is what becomes of a spare's directory.
+type fate int
+
+const (
+	stays fate = iota
+	isDeleted
+	isSetAside // the others have gone on without records, so reading them proves nothing
+)
+
+// spare is changed under Broker.mu; Spare by runSpares alone.
 type spare struct {
 	Spare
 	dir     string
 	removed kafka.Offset // of the metadata that says so
-	due     time.Time
+	// incident and epoch were the newest ones before that.
+	incident int64
+	epoch    kafka.LeaderEpoch
+	due      time.Time
+	fate     fate
+	// isUnreadable: its log did not open, so that it would repair nobody.
+	isUnreadable bool
+}
+
+// isOutlived reports whether the partition may have lost records since the removal.
+func (s *spare) isOutlived(image *meta.Image, state meta.Partition) bool {
+	topic := image.TopicByID(s.ID.TopicID)
+	isOurs := func(r meta.Range) bool {
+		other := image.TopicByName(r.Topic) // nil: it was renamed, as this one may have been
+		return (other == nil || other == topic) && (r.Partition == s.ID.Partition || r.Partition == meta.EveryPartition)
+	}
+	return state.Forced != nil && state.Forced.LeaderEpoch > s.epoch || slices.ContainsFunc(image.Losses(), func(x *meta.Incident) bool {
+		namesAll := len(x.Ranges) > 0 && len(x.Ranges) >= x.Partitions
+		return x.Number > s.incident && x.Cause < meta.MirrorSkipped && (!namesAll || slices.ContainsFunc(x.Ranges, isOurs))
+	})
 }
 
 // becomesSpare decides for a replica that a change of its partition removes.
@@ -56,13 +84,15 @@ func becomesSpare(self kafka.BrokerID, before, after meta.Partition) bool {
 }
 
 // noteRemovedLocked takes a change that has removed the replica here.
-func (b *Broker) noteRemovedLocked(id kafka.TopicIDPartition, before, after meta.Partition, image *meta.Image) {
+func (b *Broker) noteRemovedLocked(id kafka.TopicIDPartition, from, image *meta.Image) {
+	before, _ := from.Partition(id)
+	after, _ := image.Partition(id)
 	dir := image.TopicByID(id.TopicID).Dir()
 	b.mu.dropped[id] = dir
 	delete(b.mu.spares, id)
 	if becomesSpare(b.o.Self, before, after) {
 		begun := Spare{ID: id, Since: b.o.Env.Clock.Now(), Next: kafka.NoOffset, End: kafka.NoOffset}
-		b.mu.spares[id] = &spare{Spare: begun, dir: dir, removed: image.Offset()}
+		b.mu.spares[id] = &spare{Spare: begun, dir: dir, removed: image.Offset(), incident: from.LastIncident(), epoch: before.LeaderEpoch}
 	}
 }
 
@@ -85,6 +115,20 @@ func (b *Broker) Spares() (list []Spare) {
 	}
 	slices.SortFunc(list, func(x, y Spare) int { return compareIDs(x.ID, y.ID) })
 	return list
+}
+
+// Kept lists the partitions without a replica here whose files are in place, and might repair the others.
+func (b *Broker) Kept() []kafka.TopicIDPartition {
+	ids := slices.Clone(b.strays.Load().inPlace)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for id, s := range b.mu.spares {
+		if s.fate == stays && !s.isUnreadable {
+			ids = append(ids, id)
+		}
+	}
+	slices.SortFunc(ids, compareIDs)
+	return ids
 }
 
 // runSpares is the goroutine that reads for the spares, a little for each in turn.
@@ -112,43 +156,77 @@ func (b *Broker) dueSpares() (due []*spare, waiting int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, id := range slices.SortedFunc(maps.Keys(b.mu.spares), compareIDs) {
-		if s := b.mu.spares[id]; s.removed <= b.mu.done && !s.due.After(now) {
+		if s := b.mu.spares[id]; s.fate == stays && s.removed <= b.mu.done && !s.due.After(now) {
 			due = append(due, s)
 		}
 	}
 	return due, len(b.mu.spares) - len(due)
 }
 
-// paceSpares keeps to the rate of moves, unless the disk is full and waits for the space.
+// paceSpares keeps to the rate of moves, which may be raised meanwhile, unless the disk is full and waits for the space.
 func (b *Broker) paceSpares(ctx context.Context, read int) {
-	if read > 0 && !b.o.Dir.Full() {
-		b.pause(ctx, time.Duration(read)*time.Second/time.Duration(b.Settings().Growth.MoveRate))
+	for owed := int64(read); owed > 0 && !b.o.Dir.Full() && ctx.Err() == nil; {
+		rate := b.Settings().Growth.MoveRate
+		part := min(owed, rate)
+		b.pause(ctx, time.Duration(part)*time.Second/time.Duration(rate))
+		owed -= part
 	}
 }
 
 // advanceSpare takes one step, and returns how many bytes it has read.
 func (b *Broker) advanceSpare(ctx context.Context, s *spare) (read int) {
-	_, state, exists := b.stateOf(s.ID)
-	if !exists || state.HasReplica(b.o.Self) {
-		b.endSpare(s)
-		return 0
-	}
 	progress := s.Spare
-	if progress.End != kafka.NoOffset {
-		read, progress.Err = b.readOthers(ctx, &progress)
+	fate := b.fateOf(s, stays)
+	if fate == stays {
+		read = b.readForSpare(ctx, &progress)
 	}
-	if read == 0 {
-		b.askLeaderForSpare(ctx, &progress, state.Leader)
+	if fate == stays && progress.End != kafka.NoOffset && progress.Next >= progress.End {
+		// What was read may stand in the place of records that were given up a moment ago.
+		if progress.Err = b.Confirmer().AwaitCommitted(ctx); progress.Err == nil {
+			fate = b.fateOf(s, isDeleted)
+		}
 	}
-	if progress.End != kafka.NoOffset && progress.Next >= progress.End {
-		b.endSpare(s)
-		return read
+	if fate == isSetAside { // the log may have records that are only in the journal
+		if progress.Err = b.o.Dir.Checkpoint(ctx); progress.Err != nil {
+			fate = stays
+		}
 	}
+	b.noteSpare(s, progress, fate)
+	return read
+}
+
+// fateOf is what the metadata has decided, if anything. dropAll keeps a replica that is assigned here again.
+func (b *Broker) fateOf(s *spare, otherwise fate) fate {
+	switch image, state, exists := b.stateOf(s.ID); {
+	case !exists || state.HasReplica(b.o.Self):
+		return isDeleted
+	case s.isOutlived(image, state):
+		return isSetAside
+	}
+	return otherwise
+}
+
+func (b *Broker) noteSpare(s *spare, progress Spare, fate fate) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	s.Next, s.End, s.Err = progress.Next, progress.End, progress.Err
+	s.Spare, s.fate = progress, fate
 	if s.Err != nil {
 		s.due = b.o.Env.Clock.Now().Add(spareRetry)
+	}
+	if fate != stays && b.mu.spares[s.ID] == s { // otherwise it was removed once more
+		b.mu.dropped[s.ID] = s.dir
+		b.onceMoreLocked()
+		b.poke()
+	}
+}
+
+func (b *Broker) readForSpare(ctx context.Context, s *Spare) (read int) {
+	s.Err = nil
+	if s.Next < s.End {
+		read, s.Err = b.readOthers(ctx, s)
+	}
+	if _, state, exists := b.stateOf(s.ID); exists && read == 0 && (s.End == kafka.NoOffset || s.Err != nil) {
+		b.askLeaderForSpare(ctx, s, state.Leader)
 	}
 	return read
 }
@@ -201,16 +279,4 @@ func soundEnd(batches []byte) kafka.Offset {
 		}
 		end, batches = h.End(), batches[h.Size():]
 	}
-}
-
-// endSpare leaves it to dropAll, which keeps a replica that is assigned here again.
-func (b *Broker) endSpare(s *spare) {
-	b.mu.Lock()
-	if b.mu.spares[s.ID] == s { // otherwise it was removed once more
-		delete(b.mu.spares, s.ID)
-		b.mu.dropped[s.ID] = s.dir
-		b.onceMoreLocked()
-	}
-	b.mu.Unlock()
-	b.poke()
 }

@@ -81,7 +81,13 @@ func (a *API) forceLeaders(r *Request, q *wire.ElectLeadersRequest) (*Reply, Pen
 		if t == nil {
 			return electionRefused(q, kafka.ErrUnknownTopicOrPartition, "no such topic")
 		}
-		reports := a.o.Logs(ctx, kafka.TopicIDPartition{TopicID: t.ID, Partition: tp.Partition})
+		id := kafka.TopicIDPartition{TopicID: t.ID, Partition: tp.Partition}
+		if state, exists := a.o.Quorum.Image().Partition(id); exists && state.Leader == kafka.NoBroker {
+			if why := a.giveUpRefusal(ctx, id); why != "" {
+				return electionRefused(q, kafka.ErrPolicyViolation, why)
+			}
+		}
+		reports := a.o.Logs(ctx, id)
 		reply, err := a.submitFor(ctx, r, controller.ForceRecovery{TopicID: t.ID, Partition: tp.Partition, Broker: kafka.BrokerID(f.Broker),
 			Reports: reports, Reason: f.Reason, ValidateOnly: f.ValidateOnly})
 		if err != nil {

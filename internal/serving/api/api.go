@@ -279,6 +279,8 @@ type Options struct {
 	Refusal func(context.Context, controller.MarkBrokers) (string, error)
 	// DropRefusals has, by their places, the reassignments that may remove the last good copy. Nil: only the controller checks.
 	DropRefusals func(context.Context, []controller.Reassignment) map[int]*controller.Error
+	// GiveUpRefusal says why no record of a partition may be given up yet; empty: nothing is known against it. It may be nil.
+	GiveUpRefusal func(context.Context, kafka.TopicIDPartition) string
 }
 
 // API answers requests. It is safe for concurrent use.

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
@@ -34,7 +35,7 @@ func (a *API) goOn(r *Request, q *wire.ElectLeadersRequest) (*Reply, Pending) {
 		case wire.UndecidedCommit:
 			decision.Undecided, detail = log.Commit, "undecided=commit "+detail
 		}
-		what, err := a.o.Broker.GoOn(ctx, id, decision, !f.ValidateOnly)
+		what, err := a.goOnUnlessKept(ctx, id, decision, !f.ValidateOnly)
 		code := kafka.ErrNone
 		switch {
 		case errors.Is(err, broker.ErrNothingMissing):
@@ -52,4 +53,21 @@ func (a *API) goOn(r *Request, q *wire.ElectLeadersRequest) (*Reply, Pending) {
 		answer.ErrorCode = int16(kafka.ErrNone)
 		return answer
 	})
+}
+
+// goOnUnlessKept is Broker.GoOn, which knows only of replicas. A partition that lacks nothing is told so first.
+func (a *API) goOnUnlessKept(ctx context.Context, id kafka.TopicIDPartition, decision broker.Decision, do bool) (string, error) {
+	why := a.giveUpRefusal(ctx, id)
+	what, err := a.o.Broker.GoOn(ctx, id, decision, do && why == "")
+	if err == nil && why != "" {
+		return "", fmt.Errorf("%s (missing: %s): %w", why, what, kafka.ErrPolicyViolation)
+	}
+	return what, err
+}
+
+func (a *API) giveUpRefusal(ctx context.Context, id kafka.TopicIDPartition) string {
+	if a.o.GiveUpRefusal == nil {
+		return ""
+	}
+	return a.o.GiveUpRefusal(ctx, id)
 }

@@ -103,7 +103,7 @@ func (d *Dir) settle(dir string, id log.Identity) {
 		d.o.Log.Error("cannot clean up a log without a topic", "dir", dir, "error", err)
 		return
 	}
-	d.o.Log.Warn("a partition directory does not belong to any topic; it is kept", "dir", dir, "topic", id.Topic, "topic_id", id.Key.TopicID)
+	d.o.Log.Warn("a partition directory has no open log; it is kept", "dir", dir, "topic", id.Topic, "topic_id", id.Key.TopicID)
 }
 
 // putAside saves every entry that no log has taken, and reports whether it could.

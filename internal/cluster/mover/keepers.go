@@ -1,0 +1,42 @@
+package mover
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
+)
+
+// MoveBack is the command that gives a partition replicas on some more brokers, which keep the files of former ones.
+func MoveBack(t *meta.Topic, index kafka.PartitionIndex, keepers ...kafka.BrokerID) shell.Command {
+	var ids []string
+	for _, id := range slices.Concat(t.Partitions[index].Replicas, keepers) {
+		ids = append(ids, fmt.Sprint(id))
+	}
+	return shell.Holdfast("topic move", t.Name).With("-p", index).With("--to", strings.Join(ids, ","))
+}
+
+// GiveUpRefusal says why no record of a partition may be given up yet; empty: no broker says that it keeps a removed replica.
+// One that is silent sets its files aside when it hears of the loss. Any member may ask.
+func (m *Mover) GiveUpRefusal(ctx context.Context, id kafka.TopicIDPartition) string {
+	image := m.o.Quorum.Image()
+	state, exists := image.Partition(id)
+	if !exists || image.FeatureLevel() < meta.LevelMoves { // older brokers do not tell of their disks
+		return ""
+	}
+	disks := m.disks(ctx, image, false)
+	keepers := slices.DeleteFunc(slices.Sorted(maps.Keys(disks)), func(b kafka.BrokerID) bool {
+		return state.HasReplica(b) || !slices.Contains(disks[b].Spares, id)
+	})
+	if len(keepers) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("nothing was changed: the brokers %v keep the files of removed replicas, which may have the records. "+
+		"Bring them back with `%s`, and ask again if records are still missing", keepers,
+		MoveBack(image.TopicByID(id.TopicID), id.Partition, keepers...))
+}
