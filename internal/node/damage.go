@@ -43,7 +43,7 @@ func (n *Node) corrupt(segments int) string {
 			text += " " + log.Lost{From: u.From, To: u.To}.String()
 		}
 		if u.Nowhere {
-			text += fmt.Sprintf(" (no replica has a good copy: `%s` can continue without them)",
+			text += fmt.Sprintf(" (no replica has a good copy: `%s` looks for a removed one, and can continue without them)",
 				shell.Holdfast("topic recover", u.Topic).With("-p", u.ID.Partition))
 		} else {
 			text += " (another replica's copy is being fetched)"

@@ -55,7 +55,8 @@ func (n *Node) diskOf(ctx context.Context, id kafka.BrokerID, sizes bool) (*plan
 
 // ownDisk asks the file system itself: what the directory has seen last may be from before a purge.
 func (n *Node) ownDisk(sizes bool) (*planner.Disk, error) {
-	d := &planner.Disk{Applied: n.broker.Applied(), LacksFiles: n.tooManyLogs() != "", Spares: n.broker.Kept()}
+	d := &planner.Disk{Applied: n.broker.Applied(), LacksFiles: n.tooManyLogs() != "", Spares: n.broker.Kept(),
+		Strays: n.broker.Strays()}
 	free, total, err := n.o.Env.FS.Space(n.dir.Path())
 	withheld, failed := vfs.Withheld(n.o.Env.FS, n.dir.Path())
 	if err = errors.Join(err, failed); err != nil {

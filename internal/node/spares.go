@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/mover"
 	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/broker"
 	"holdfast/internal/serving/admin"
@@ -27,6 +28,8 @@ func (n *Node) keptSpares() []admin.Check {
 		case t == nil || t.Deleted != nil || t.Partitions[s.ID.Partition].HasReplica(n.dir.Identity().NodeID):
 		case s.IsNeeded():
 			needed = append(needed, neededSpare(s, t, n.dir.Identity().NodeID))
+		case t.Partitions[s.ID.Partition].Leader == kafka.NoBroker && s.Err != nil:
+			needed = append(needed, leaderlessSpare(s, t, n.dir.Identity().NodeID))
 		case n.o.Env.Clock.Since(s.Since) >= sparesQuietFor:
 			others = append(others, waitingSpare(s, t))
 		}
@@ -42,6 +45,11 @@ func (n *Node) keptSpares() []admin.Check {
 func neededSpare(s broker.Spare, t *meta.Topic, self kafka.BrokerID) string {
 	return fmt.Sprintf("%s-%d (none can read offset %d, so this may be the only good copy: `%s` lets it repair them)",
 		t.Name, s.ID.Partition, s.Next, mover.MoveBack(t, s.ID.Partition, self))
+}
+
+func leaderlessSpare(s broker.Spare, t *meta.Topic, self kafka.BrokerID) string {
+	return fmt.Sprintf("%s-%d (it has no leader: if its replicas are lost, run `%s`, and then `%s`)", t.Name, s.ID.Partition,
+		mover.MoveBack(t, s.ID.Partition, self), shell.Holdfast("topic recover", t.Name).With("-p", s.ID.Partition).With("--from", self))
 }
 
 func waitingSpare(s broker.Spare, t *meta.Topic) string {

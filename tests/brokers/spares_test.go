@@ -161,6 +161,21 @@ func (b *box) wantSetAside(t *testing.T) {
 }
 
 func TestSpare_OutlivesAForcedRecovery(t *testing.T) {
+	t.Run("cut off", func(t *testing.T) {
+		outliveForcedRecovery(t, func(f *flock, keeper *box) func() {
+			f.world.Network.Partition([]string{keeper.host}, f.others(keeper), true)
+			return func() { f.world.Network.Partition([]string{keeper.host}, f.others(keeper), false) }
+		})
+	})
+	t.Run("stopped, with the removal in its snapshot", func(t *testing.T) { // a voter was replaced
+		outliveForcedRecovery(t, func(f *flock, keeper *box) func() {
+			_ = keeper.stop()
+			return f.startAll
+		})
+	})
+}
+
+func outliveForcedRecovery(t *testing.T, silence func(*flock, *box) (back func())) {
 	bubble(t, func(t *testing.T) {
 		f, c, leader := altered(t, 67, func(*box, []int32) []int32 { return nil })
 		defer f.stopAll()
@@ -178,12 +193,12 @@ func TestSpare_OutlivesAForcedRecovery(t *testing.T) {
 		if text := forceOrders(t, c, leader); other.hasOrders() || !strings.Contains(text, fmt.Sprintf("--to %d,%d`", leader.id, keeper.id)) {
 			t.Fatalf("the answer is %s", text)
 		}
-		f.world.Network.Partition([]string{keeper.host}, f.others(keeper), true)
+		back := silence(f, keeper)
 		<-time.After(time.Minute)
 		if text := forceOrders(t, c, leader); !strings.HasPrefix(text, "0 ") {
 			t.Fatalf("the answer is %s", text)
 		}
-		f.world.Network.Partition([]string{keeper.host}, f.others(keeper), false)
+		back()
 		f.setForAll(c, config.MoveRateKey, "100000000")
 		keeper.wantSetAside(t)
 	})
@@ -220,4 +235,37 @@ func TestSpare_ItsBrokerIsNotCalledEmpty(t *testing.T) {
 		g.awaitPlan("its end", func(s planner.Status) bool { return s.Brokers[3].Spares == 0 })
 		g.wantWarning("broker 4 is decommissioned and empty")
 	})
+}
+
+func TestSpare_OfACancelledMove(t *testing.T) {
+	for _, isNeeded := range []bool{false, true} {
+		growing(t, 70, 4, func(g grower) {
+			const size = 100_000
+			g.createOn(g.c, "orders", 1, "1", 1, 2, 3)
+			for range 40 {
+				if err := g.c.ProduceSync(g.t.Context(), &kgo.Record{Topic: "orders", Value: make([]byte, size)}).FirstErr(); err != nil {
+					g.t.Fatal(err)
+				}
+			}
+			spoil := func(record int64) {
+				for _, b := range g.boxes[:3] {
+					if err := b.ground.Disk.FlipBit(path.Join(dataDir, b.files("orders-0", ".log")[0]), record*size+size/2); err != nil {
+						g.t.Fatal(err)
+					}
+				}
+			}
+			spoil(30) // the move gets no further
+			g.move(kadm.NewClient(g.c), "orders", 1, 2, 4)
+			<-time.After(time.Minute)
+			if isNeeded {
+				spoil(2)
+			}
+			g.move(kadm.NewClient(g.c), "orders")
+			<-time.After(time.Minute)
+			said := fmt.Sprint(statusOf(g.t, g.c, 4).Checks)
+			if g.boxes[3].hasOrders() != isNeeded || strings.Contains(said, "none can read offset 2,") != isNeeded {
+				g.t.Errorf("needed: %v; the files stay: %v; health says %s", isNeeded, g.boxes[3].hasOrders(), said)
+			}
+		})
+	}
 }

@@ -182,6 +182,10 @@ func (o *decommission) look(ctx context.Context, adm *kadm.Client) (connect.Prog
 		default:
 			o.Talk("broker %d: no replicas and no votes are left, safe to stop. The cluster removes it then", id)
 		}
+		if b := brokerIn(l.status, id); b != nil && b.Strays > 0 {
+			o.Talk("warning: keep the disk of broker %d for now: %d directories that its log names may have the only copy of lost records",
+				id, b.Strays)
+		}
 	}
 	return connect.Progress{}, nil
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/cluster/planner"
 	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/kafka"
 )
@@ -22,7 +23,7 @@ func MoveBack(t *meta.Topic, index kafka.PartitionIndex, keepers ...kafka.Broker
 }
 
 // GiveUpRefusal says why no record of a partition may be given up yet; empty: no broker says that it keeps a removed replica.
-// One that is silent sets its files aside when it hears of the loss. Any member may ask.
+// One that is down sets its files aside when it hears of the loss. Any member may ask.
 func (m *Mover) GiveUpRefusal(ctx context.Context, id kafka.TopicIDPartition) string {
 	image := m.o.Quorum.Image()
 	state, exists := image.Partition(id)
@@ -34,9 +35,20 @@ func (m *Mover) GiveUpRefusal(ctx context.Context, id kafka.TopicIDPartition) st
 		return state.HasReplica(b) || !slices.Contains(disks[b].Spares, id)
 	})
 	if len(keepers) == 0 {
-		return ""
+		return silenceOf(image, state, disks)
 	}
 	return fmt.Sprintf("nothing was changed: the brokers %v keep the files of removed replicas, which may have the records. "+
-		"Bring them back with `%s`, and ask again if records are still missing", keepers,
+		"Bring them back with `%s`, without --wait, and run `holdfast topic recover` again", keepers,
 		MoveBack(image.TopicByID(id.TopicID), id.Partition, keepers...))
+}
+
+// silenceOf is the refusal for a broker that seems to run and has not answered; empty: there is none.
+func silenceOf(image *meta.Image, state meta.Partition, disks map[kafka.BrokerID]*planner.Disk) string {
+	for _, b := range image.Hosts() {
+		if !b.Fenced && !state.HasReplica(b.ID) && disks[b.ID] == nil {
+			return fmt.Sprintf("nothing was changed: broker %d has not said whether it keeps the files of a removed replica; "+
+				"try again, or stop it", b.ID)
+		}
+	}
+	return ""
 }

@@ -43,6 +43,7 @@ type Disk struct {
 	Doubted []kafka.TopicIDPartition `json:",omitempty"`
 	// Spares are the partitions without a replica there whose files it keeps.
 	Spares []kafka.TopicIDPartition `json:",omitempty"`
+	Strays int                      `json:",omitempty"` // directories that wait for an operator
 }
 
 // TopicSizes are the bytes of a topic's replicas on one broker.

@@ -57,7 +57,9 @@ type BrokerStatus struct {
 	// Crowded: its disk is too full to take replicas.
 	Crowded bool `json:"crowded,omitempty"`
 	// Spares are removed replicas whose files it still keeps.
-	Spares int   `json:"spares,omitempty"`
+	Spares int `json:"spares,omitempty"`
+	// Strays are directories that wait for an operator, and may have the only copy of lost records.
+	Strays int   `json:"strays,omitempty"`
 	Now    Share `json:"now"`
 	After  Share `json:"after"`
 }
@@ -178,7 +180,7 @@ func (l *layout) brokerStatuses() []BrokerStatus {
 			list[i].DiskPercent, list[i].Crowded = d.Percent(), d.Full || d.Used() > d.share(l.in.Settings.MoveFill)
 		}
 		if d := l.in.Disks[h.id]; d != nil {
-			list[i].Spares = len(d.Spares)
+			list[i].Spares, list[i].Strays = len(d.Spares), d.Strays
 		}
 		at[h.id] = &list[i]
 	}

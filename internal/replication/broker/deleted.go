@@ -184,8 +184,15 @@ func (b *Broker) takeOut(next *table, id kafka.TopicIDPartition, dir string) (r 
 	defer b.mu.Unlock()
 	s := b.mu.spares[id]
 	r.Stray = r.Log == nil && b.mu.witnesses.lacking[id] || s != nil && s.fate == isSetAside
+	isEmpty := r.Log != nil && r.Log.Start() == r.Log.End()
+	if s != nil && s.fate == stays && isEmpty {
+		s.fate = isDeleted
+	}
 	if s != nil && s.fate == stays && !r.Stray {
 		s.isUnreadable = s.isUnreadable || isUnreadable
+		if r.Log != nil && s.removed > b.mu.done { // runSpares has not begun with it
+			s.ownEnd = r.Log.End()
+		}
 		return r, false
 	}
 	b.setAsideSince = b.setAsideSince || r.Stray

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -25,7 +26,7 @@ const spareRetry = 5 * time.Second
 
 var (
 	errNoLeaderTells = errors.New("no leader tells what the partition holds")
-	errUncommitted   = errors.New("the records are not committed")
+	errNothingSound  = errors.New("it has sent no sound batch; the records may not be committed yet")
 )
 
 // Spare is a removed replica that is kept.
@@ -57,6 +58,7 @@ type spare struct {
 	// incident and epoch were the newest ones before that.
 	incident int64
 	epoch    kafka.LeaderEpoch
+	ownEnd   kafka.Offset // of its log, if that is open
 	due      time.Time
 	fate     fate
 	// isUnreadable: its log did not open, so that it would repair nobody.
@@ -76,11 +78,9 @@ func (s *spare) isOutlived(image *meta.Image, state meta.Partition) bool {
 	})
 }
 
-// becomesSpare decides for a replica that a change of its partition removes.
-func becomesSpare(self kafka.BrokerID, before, after meta.Partition) bool {
-	isUnfinished := slices.Contains(before.Adding, self) && !before.InSync(self)
-	isReplaced := slices.ContainsFunc(before.Adding, after.InSync)
-	return !isUnfinished && !isReplaced
+// isReplaced reports whether a change has ended a new copy, which has read every record.
+func isReplaced(before, after meta.Partition) bool {
+	return !after.IsReassigning() && slices.ContainsFunc(before.Adding, after.InSync)
 }
 
 // noteRemovedLocked takes a change that has removed the replica here.
@@ -90,10 +90,25 @@ func (b *Broker) noteRemovedLocked(id kafka.TopicIDPartition, from, image *meta.
 	dir := image.TopicByID(id.TopicID).Dir()
 	b.mu.dropped[id] = dir
 	delete(b.mu.spares, id)
-	if becomesSpare(b.o.Self, before, after) {
+	if !isReplaced(before, after) {
 		begun := Spare{ID: id, Since: b.o.Env.Clock.Now(), Next: kafka.NoOffset, End: kafka.NoOffset}
-		b.mu.spares[id] = &spare{Spare: begun, dir: dir, removed: image.Offset(), incident: from.LastIncident(), epoch: before.LeaderEpoch}
+		b.mu.spares[id] = &spare{Spare: begun, dir: dir, removed: image.Offset(), incident: from.LastIncident(), epoch: before.LeaderEpoch,
+			ownEnd: math.MaxInt64}
 	}
+}
+
+// setAsideIfOutlived is for a stray in place. Nobody knows when its replica was removed, so every loss of the partition counts:
+// assigned here again, it would have records that the others have given up.
+func (b *Broker) setAsideIfOutlived(id kafka.TopicIDPartition, image *meta.Image) {
+	state, _ := image.Partition(id)
+	s := &spare{Spare: Spare{ID: id}, dir: image.TopicByID(id.TopicID).Dir(), epoch: kafka.NoLeaderEpoch}
+	if !s.isOutlived(image, state) {
+		return
+	}
+	b.mu.Lock()
+	b.mu.spares[id] = s
+	b.mu.Unlock()
+	b.noteSpare(s, s.Spare, isSetAside)
 }
 
 // unpark returns the open log of a spare that is assigned here again; nil: there is none.
@@ -179,6 +194,7 @@ func (b *Broker) advanceSpare(ctx context.Context, s *spare) (read int) {
 	fate := b.fateOf(s, stays)
 	if fate == stays {
 		read = b.readForSpare(ctx, &progress)
+		progress.End = min(progress.End, s.ownEnd)
 	}
 	if fate == stays && progress.End != kafka.NoOffset && progress.Next >= progress.End {
 		// What was read may stand in the place of records that were given up a moment ago.
@@ -260,7 +276,7 @@ func (b *Broker) readOthers(ctx context.Context, s *Spare) (read int, err error)
 			return len(batches), nil
 		}
 		if err == nil {
-			err = fmt.Errorf("broker %d: %w", from, errUncommitted)
+			err = fmt.Errorf("broker %d: %w", from, errNothingSound)
 		}
 		failed = append(failed, err)
 	}

@@ -53,6 +53,7 @@ func (b *Broker) lookForStrays() {
 		}
 		if isInPlace {
 			found.inPlace = append(found.inPlace, id)
+			b.setAsideIfOutlived(id, image)
 		}
 	}
 	b.strays.Store(found)
@@ -94,8 +95,8 @@ func (b *Broker) logStray(x datadir.Stray, isInPlace bool) {
 			"uses it again; remove it by hand only when the whole partition can be read", "dir", x.Dir, "topic", x.Name.Topic,
 			"partition", x.Name.Partition, "set_aside", false)
 	default:
-		b.o.Log.Warn(stray+"check it with 'holdfast log dump' and remove it by hand", "dir", x.Dir, "topic", x.Name.Topic,
-			"partition", x.Name.Partition, "set_aside", x.Aside)
+		b.o.Log.Warn(stray+"it may have the only copy of records that the partition has lost. Read it with 'holdfast log dump', "+
+			"and then remove it by hand", "dir", x.Dir, "topic", x.Name.Topic, "partition", x.Name.Partition, "set_aside", x.Aside)
 	}
 }
 
