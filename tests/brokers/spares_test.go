@@ -121,12 +121,29 @@ func TestSpare_GoesWithItsTopic(t *testing.T) {
 }
 
 func TestSpare_NoRecordIsGivenUpThatItMayHave(t *testing.T) {
+	t.Run("the removal is told again", func(t *testing.T) { giveUpBesideSpare(t, 0) })
+	t.Run("the removal is in a snapshot", func(t *testing.T) { giveUpBesideSpare(t, 100) })
+}
+
+// giveUpBesideSpare adds so many kilobytes to the metadata. A broker that stops takes a snapshot of more than a few.
+func giveUpBesideSpare(t *testing.T, kilobytes int) {
 	bubble(t, func(t *testing.T) {
 		f, c, good, rotten := oneGoodCopy(t)
 		defer f.stopAll()
 		defer c.Close()
 		f.move(kadm.NewClient(c), "orders", rotten...)
+		for n := range kilobytes {
+			quota := kadm.AlterClientQuotaEntry{Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1000}},
+				Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: new(fmt.Sprint(n, strings.Repeat("x", 990)))}}}
+			if _, err := kadm.NewClient(c).AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{quota}); err != nil {
+				t.Fatal(err)
+			}
+		}
 		<-time.After(time.Minute)
+		if _ = good.stop(); good.start(t.Context()) != nil || (good.check("directories").Reason != "") != (kilobytes > 0) {
+			t.Fatalf("after a restart, health says %q", good.check("directories").Reason)
+		}
+		<-time.After(10 * time.Second)
 		leader, back := int32(f.leader(c, "orders", 0).id), fmt.Sprintf("--to %d,%d,%d", rotten[0], rotten[1], good.id)
 		for _, do := range []bool{false, true} {
 			if text := goOn(t, c, leader, "two disks", do); !strings.HasPrefix(text, "44 ") || !strings.Contains(text, back) {
@@ -161,21 +178,6 @@ func (b *box) wantSetAside(t *testing.T) {
 }
 
 func TestSpare_OutlivesAForcedRecovery(t *testing.T) {
-	t.Run("cut off", func(t *testing.T) {
-		outliveForcedRecovery(t, func(f *flock, keeper *box) func() {
-			f.world.Network.Partition([]string{keeper.host}, f.others(keeper), true)
-			return func() { f.world.Network.Partition([]string{keeper.host}, f.others(keeper), false) }
-		})
-	})
-	t.Run("stopped, with the removal in its snapshot", func(t *testing.T) { // a voter was replaced
-		outliveForcedRecovery(t, func(f *flock, keeper *box) func() {
-			_ = keeper.stop()
-			return f.startAll
-		})
-	})
-}
-
-func outliveForcedRecovery(t *testing.T, silence func(*flock, *box) (back func())) {
 	bubble(t, func(t *testing.T) {
 		f, c, leader := altered(t, 67, func(*box, []int32) []int32 { return nil })
 		defer f.stopAll()
@@ -193,12 +195,12 @@ func outliveForcedRecovery(t *testing.T, silence func(*flock, *box) (back func()
 		if text := forceOrders(t, c, leader); other.hasOrders() || !strings.Contains(text, fmt.Sprintf("--to %d,%d`", leader.id, keeper.id)) {
 			t.Fatalf("the answer is %s", text)
 		}
-		back := silence(f, keeper)
+		f.world.Network.Partition([]string{keeper.host}, f.others(keeper), true)
 		<-time.After(time.Minute)
 		if text := forceOrders(t, c, leader); !strings.HasPrefix(text, "0 ") {
 			t.Fatalf("the answer is %s", text)
 		}
-		back()
+		f.world.Network.Partition([]string{keeper.host}, f.others(keeper), false)
 		f.setForAll(c, config.MoveRateKey, "100000000")
 		keeper.wantSetAside(t)
 	})

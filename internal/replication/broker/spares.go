@@ -67,14 +67,20 @@ type spare struct {
 
 // isOutlived reports whether the partition may have lost records since the removal.
 func (s *spare) isOutlived(image *meta.Image, state meta.Partition) bool {
-	topic := image.TopicByID(s.ID.TopicID)
+	isLater := func(x *meta.Incident) bool { return x.Number > s.incident && x.Cause < meta.MirrorSkipped }
+	return state.Forced != nil && state.Forced.LeaderEpoch > s.epoch || hasLoss(image, s.ID, isLater)
+}
+
+// hasLoss reports whether one of some incidents may concern a partition.
+func hasLoss(image *meta.Image, id kafka.TopicIDPartition, counts func(*meta.Incident) bool) bool {
+	topic := image.TopicByID(id.TopicID)
 	isOurs := func(r meta.Range) bool {
 		other := image.TopicByName(r.Topic) // nil: it was renamed, as this one may have been
-		return (other == nil || other == topic) && (r.Partition == s.ID.Partition || r.Partition == meta.EveryPartition)
+		return (other == nil || other == topic) && (r.Partition == id.Partition || r.Partition == meta.EveryPartition)
 	}
-	return state.Forced != nil && state.Forced.LeaderEpoch > s.epoch || slices.ContainsFunc(image.Losses(), func(x *meta.Incident) bool {
+	return slices.ContainsFunc(image.Losses(), func(x *meta.Incident) bool {
 		namesAll := len(x.Ranges) > 0 && len(x.Ranges) >= x.Partitions
-		return x.Number > s.incident && x.Cause < meta.MirrorSkipped && (!namesAll || slices.ContainsFunc(x.Ranges, isOurs))
+		return counts(x) && (!namesAll || slices.ContainsFunc(x.Ranges, isOurs))
 	})
 }
 
@@ -97,14 +103,13 @@ func (b *Broker) noteRemovedLocked(id kafka.TopicIDPartition, from, image *meta.
 	}
 }
 
-// setAsideIfOutlived is for a stray in place. Nobody knows when its replica was removed, so every loss of the partition counts:
-// assigned here again, it would have records that the others have given up.
+// setAsideIfOutlived is for a stray in place. Nobody knows when its replica was removed, so all records that were ever given up
+// count: assigned here again, it would serve them. After a forced recovery it would cut its tail and keep that, as any replica does.
 func (b *Broker) setAsideIfOutlived(id kafka.TopicIDPartition, image *meta.Image) {
-	state, _ := image.Partition(id)
-	s := &spare{Spare: Spare{ID: id}, dir: image.TopicByID(id.TopicID).Dir(), epoch: kafka.NoLeaderEpoch}
-	if !s.isOutlived(image, state) {
+	if !hasLoss(image, id, func(x *meta.Incident) bool { return x.Cause == meta.RecordsGivenUp }) {
 		return
 	}
+	s := &spare{Spare: Spare{ID: id}, dir: image.TopicByID(id.TopicID).Dir()}
 	b.mu.Lock()
 	b.mu.spares[id] = s
 	b.mu.Unlock()
