@@ -37,9 +37,12 @@ func (n *Node) keptSpares() []admin.Check {
 	if len(needed)+len(others) == 0 {
 		return nil
 	}
-	return []admin.Check{{Name: "removed replicas", OK: true, Reason: fmt.Sprintf(
-		"%d stay on this broker until it has read their records from the other replicas: %s",
-		len(needed)+len(others), verdict.Some(slices.Concat(needed, others)))}}
+	reason := fmt.Sprintf("%d stay on this broker until it has read their records from the other replicas: %s",
+		len(needed)+len(others), verdict.Some(slices.Concat(needed, others)))
+	if len(needed) > 0 && image.DepartureOf(n.dir.Identity().NodeID).Stage != meta.Staying {
+		reason += ". Cancel this broker's drain or decommission first"
+	}
+	return []admin.Check{{Name: "removed replicas", OK: true, Reason: reason}}
 }
 
 func neededSpare(s broker.Spare, t *meta.Topic, self kafka.BrokerID) string {

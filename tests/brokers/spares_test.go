@@ -271,3 +271,32 @@ func TestSpare_OfACancelledMove(t *testing.T) {
 		})
 	}
 }
+
+// TestSpare_ThatReturnsIsNoNewCopy: a move onto it must not end, and take the only good copy, before it has read its own records.
+func TestSpare_ThatReturnsIsNoNewCopy(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		bubble(t, func(t *testing.T) {
+			f, c, leader := altered(t, 71, func(*box, []int32) []int32 { return nil })
+			defer f.stopAll()
+			defer c.Close()
+			good, spare := f.boxes[leader.id%3], f.boxes[(leader.id+1)%3]
+			for _, b := range []*box{leader, spare} {
+				if err := b.ground.Disk.FlipBit(path.Join(dataDir, b.files("orders-0", ".log")[0]), 1_850_000); err != nil {
+					t.Fatal(err)
+				}
+			}
+			f.setForAll(c, config.MoveRateKey, "1024")
+			f.move(kadm.NewClient(c), "orders", int32(leader.id), int32(good.id))
+			if <-time.After(5 * time.Second); restarts {
+				_ = spare.stop()
+				f.startAll()
+			}
+			f.move(kadm.NewClient(c), "orders", int32(leader.id), int32(spare.id))
+			<-time.After(time.Minute)
+			if good.hasOrders() {
+				t.Error("the move has not ended")
+			}
+			wantValues(t, f.readAll("orders", 0, 20), numbers(0, 20))
+		})
+	}
+}

@@ -129,6 +129,8 @@ type Broker struct {
 		witnesses witnesses
 		// spares are those that stay until the other replicas have been read.
 		spares map[kafka.TopicIDPartition]*spare
+		// joining are the replicas that moves add here.
+		joining map[kafka.TopicIDPartition]*joining
 		// suspect are the segments that were corrupt before the start, and are not read again yet.
 		suspect []datadir.ScrubSpot
 		// candidates: a broker's registration changed, and with it who may be in sync.
@@ -153,8 +155,8 @@ type Broker struct {
 	scrubMark  datadir.ScrubMark
 	scrubStock atomic.Pointer[scrubStock]
 	// parked are the spares whose logs are open. They are of the goroutine that reconciles.
-	parked    map[kafka.TopicIDPartition]*partition.Partition
-	spareKick chan struct{}
+	parked                 map[kafka.TopicIDPartition]*partition.Partition
+	spareKick, joiningKick chan struct{}
 
 	shed     atomic.Int64 // see ProducerMemory.Forgotten
 	compacts atomic.Bool  // see Compacts
@@ -224,6 +226,7 @@ func New(o Options) *Broker {
 	b.scrubMark = b.readScrubMark()
 	b.mu.suspect = slices.Clone(b.scrubMark.Rot)
 	b.parked, b.spareKick = make(map[kafka.TopicIDPartition]*partition.Partition), make(chan struct{}, 1)
+	b.mu.joining, b.joiningKick = make(map[kafka.TopicIDPartition]*joining), make(chan struct{}, 1)
 	b.mu.spares = make(map[kafka.TopicIDPartition]*spare)
 	b.stater.o, b.stater.kick = &b.o, make(chan struct{}, 1)
 	b.sending = partition.NewThrottle(o.Env.Clock, func() int64 { return b.Settings().LeaderThrottle })

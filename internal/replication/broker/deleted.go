@@ -114,6 +114,9 @@ func (b *Broker) retire(p *partition.Partition) {
 	b.o.Followers.Forget(p)
 	b.proposals.drop(p.ID())
 	p.Resign()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.mu.joining, p.ID())
 }
 
 // dropAll deletes what is here of replicas that this broker is to have no more. A

@@ -52,6 +52,7 @@
 //	losses.go     what goes into the loss ledger before a leader goes on
 //	witnesses.go  whether a replica that was replaced meanwhile may be deleted
 //	spares.go     removed replicas that stay until the others have been read
+//	joining.go    replicas that a move adds read the files that they have from before
 //	tails.go      what followers have set aside, on its way into the loss ledger
 //	elsewhere.go  who else may have what a closed log lacks
 //	deleted.go    directories of deleted topics and replicas

@@ -444,11 +444,15 @@ func (b *Broker) adopt(p *partition.Partition, state meta.Partition, o *opening)
 }
 
 // assume gives a partition the role that the metadata says, and returns what needs no second look. That is
-// nil while a loss keeps it from leading: the controller's answer may allow that with the same metadata.
+// nil while a loss keeps it from leading, or unread records from fetching: both may end with the same metadata.
 func (b *Broker) assume(p *partition.Partition, state meta.Partition, image *meta.Image) *meta.PartitionRecord {
 	b.proposals.settle(p.ID(), state)
 	defer b.yields.Settle(p.ID(), state.LeaderEpoch) // when the old leadership has ended
 	standing := Standing{Self: b.o.Self, Isolated: b.isolated.Load(), Lost: b.mayNotLead(p.ID(), state, image)}
+	if b.mustReadFirst(p, state) {
+		standing.Assume(p, state, image, notFetching{b.o.Followers})
+		return nil
+	}
 	standing.Assume(p, state, image, b.o.Followers)
 	if standing.Lost && state.Leader == b.o.Self {
 		return nil

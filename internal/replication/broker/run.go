@@ -25,6 +25,7 @@ func (b *Broker) Run(ctx context.Context) {
 	group.Go(func() { b.runTicks(ctx) })
 	group.Go(func() { b.runShedding(ctx) })
 	group.Go(func() { b.runSpares(ctx) })
+	group.Go(func() { b.runJoining(ctx) })
 	if b.o.Controller != nil {
 		group.Go(func() { b.runProposals(ctx) })
 		group.Go(func() { b.stater.run(ctx) })
@@ -108,6 +109,22 @@ func (b *Broker) runProposals(ctx context.Context) {
 		select {
 		case <-b.proposals.kick:
 		case <-ctx.Done():
+		}
+	}
+}
+
+// workThrough repeats a round until it finds nothing to do. It looks again each second while something waits, and else at a kick.
+func (b *Broker) workThrough(ctx context.Context, kick chan struct{}, round func() (worked, waiting bool)) {
+	for ctx.Err() == nil {
+		switch worked, waiting := round(); {
+		case worked:
+		case waiting:
+			clock.Wait(ctx, b.o.Env.Clock, time.Second, kick)
+		default:
+			select {
+			case <-kick:
+			case <-ctx.Done():
+			}
 		}
 	}
 }

@@ -11,7 +11,6 @@ import (
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
-	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/replication/partition"
@@ -84,7 +83,7 @@ func hasLoss(image *meta.Image, id kafka.TopicIDPartition, counts func(*meta.Inc
 	})
 }
 
-// isReplaced reports whether a change has ended a new copy, which has read every record.
+// isReplaced reports whether a change has ended a new copy, which has read every record; see joining.go.
 func isReplaced(before, after meta.Partition) bool {
 	return !after.IsReassigning() && slices.ContainsFunc(before.Adding, after.InSync)
 }
@@ -153,21 +152,13 @@ func (b *Broker) Kept() []kafka.TopicIDPartition {
 
 // runSpares is the goroutine that reads for the spares, a little for each in turn.
 func (b *Broker) runSpares(ctx context.Context) {
-	for ctx.Err() == nil {
-		switch due, waiting := b.dueSpares(); {
-		case len(due) > 0:
-			for _, s := range due {
-				b.paceSpares(ctx, b.advanceSpare(ctx, s))
-			}
-		case waiting > 0:
-			clock.Wait(ctx, b.o.Env.Clock, time.Second, b.spareKick)
-		default:
-			select {
-			case <-b.spareKick:
-			case <-ctx.Done():
-			}
+	b.workThrough(ctx, b.spareKick, func() (worked, waiting bool) {
+		due, others := b.dueSpares()
+		for _, s := range due {
+			b.paceSpares(ctx, b.advanceSpare(ctx, s))
 		}
-	}
+		return len(due) > 0, others > 0
+	})
 }
 
 // dueSpares leaves out those whose removal is not reconciled yet.
