@@ -25,7 +25,7 @@ const (
 
 // freedRest passes between freeing much memory and measuring latency: the host of a virtual
 // machine takes the memory back, and everybody stands still meanwhile.
-const freedRest = 8 * time.Second
+const freedRest = 20 * time.Second
 
 // touchFirst has the host of a virtual machine give back the memory that the load will need:
 // it takes what is free for a second or two, and gives it back page by page, at the cost of
