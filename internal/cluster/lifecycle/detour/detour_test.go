@@ -201,3 +201,17 @@ func TestYields_OnlyWhatWasYieldedMoves(t *testing.T) {
 		t.Errorf("holds: %v", holds)
 	}
 }
+
+// A voter that has just started knows of no broken link, and the controller needs some seconds to learn that one works again.
+func TestJudge_ABrokerThatReturnsCostsTheControllerNothing(t *testing.T) {
+	c := newCourt(t)
+	c.frozen, c.links = 4, reports{1: links(1, reach.NoConnection, 4)}
+	c.pass(15 * time.Second)
+	c.frozen, c.heirs = 0, nil
+	if c.pass(2500 * time.Millisecond); len(c.heirs) > 0 {
+		t.Errorf("the role goes to %v at once", c.heirs)
+	}
+	if c.pass(15 * time.Second); len(c.heirs) == 0 {
+		t.Error("the role stays, though the link does not work again")
+	}
+}

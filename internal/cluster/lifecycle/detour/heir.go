@@ -1,6 +1,7 @@
 package detour
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -19,6 +20,28 @@ const (
 type heir struct {
 	since time.Time // there has been one; zero: there is none
 	tried time.Time
+	// sighted are the members that have run of late, while some link was broken; nil: none is.
+	sighted map[kafka.BrokerID]sighting
+}
+
+// sighting is when a member was seen to run. first is zero for one that ran before any link broke.
+type sighting struct{ first, last time.Time }
+
+// settled leaves out the members that have just returned: the links to them are still called broken by who knew them down.
+func (h *heir) settled(now time.Time, running []kafka.BrokerID) []kafka.BrokerID {
+	first := now
+	if h.sighted == nil {
+		h.sighted, first = map[kafka.BrokerID]sighting{}, time.Time{}
+	}
+	maps.DeleteFunc(h.sighted, func(_ kafka.BrokerID, s sighting) bool { return now.Sub(s.last) > flapsWithin })
+	for _, id := range running {
+		s, known := h.sighted[id]
+		if !known {
+			s.first = first
+		}
+		h.sighted[id] = sighting{first: s.first, last: now}
+	}
+	return slices.DeleteFunc(running, func(id kafka.BrokerID) bool { return now.Sub(h.sighted[id].first) < noteAfter })
 }
 
 // Heirs are the voters to which this controller should hand over now; none: it stays. A broker that cannot reach the controller is
@@ -54,9 +77,10 @@ func (j *Judge) better(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) [
 	told := j.told(m)
 	broken := reach.BrokenOf(told)
 	if len(broken) == 0 {
+		j.heir.sighted = nil
 		return nil
 	}
-	running, doubted := j.running(m, told), reach.UnprovenOf(told)
+	running, doubted := j.heir.settled(m.Now, j.running(m, told)), reach.UnprovenOf(told)
 	best := doubted.Best(j.fit(m, self, voters), running)
 	if len(best) == 0 || len(doubted.Unreached(best[0], running)) >= len(broken.Unreached(self, running)) {
 		return nil
