@@ -22,21 +22,23 @@ type Homecoming struct {
 	present  map[kafka.BrokerID]kafka.BrokerEpoch
 	awaited  map[kafka.BrokerID]arrival
 	welcomed map[kafka.BrokerID]time.Time
+	met      map[kafka.BrokerID]bool
 }
 
 type arrival struct {
 	at time.Time
-	// isGuessed: it was there at the first look, and may have come back just before.
-	isGuessed bool
+	// isFirst: it was never seen before. It may have come back just before the first look, or be new: that is no coming and going.
+	isFirst bool
 }
 
 // See notes who has come, and returns when the next look is due.
 func (h *Homecoming) See(image *meta.Image, now time.Time, interval time.Duration) time.Time {
-	isFirst := h.present == nil
-	if isFirst {
+	if h.present == nil {
+		h.met = map[kafka.BrokerID]bool{}
 		h.lookedAt, h.awaited, h.welcomed = now, map[kafka.BrokerID]arrival{}, map[kafka.BrokerID]time.Time{}
 	}
 	maps.DeleteFunc(h.welcomed, func(_ kafka.BrokerID, at time.Time) bool { return now.Sub(at) >= interval })
+	maps.DeleteFunc(h.met, func(id kafka.BrokerID, _ bool) bool { return image.Broker(id) == nil })
 	was := h.present
 	h.present = map[kafka.BrokerID]kafka.BrokerEpoch{}
 	for _, b := range image.Hosts() {
@@ -45,8 +47,9 @@ func (h *Homecoming) See(image *meta.Image, now time.Time, interval time.Duratio
 		}
 		h.present[b.ID] = b.Epoch
 		if epoch, stayed := was[b.ID]; (!stayed || epoch != b.Epoch) && h.welcomed[b.ID].IsZero() {
-			h.awaited[b.ID] = arrival{at: now, isGuessed: isFirst}
+			h.awaited[b.ID] = arrival{at: now, isFirst: !h.met[b.ID]}
 		}
+		h.met[b.ID] = true
 	}
 	due := h.lookedAt.Add(interval)
 	for id, a := range h.awaited {
@@ -70,7 +73,7 @@ func (h *Homecoming) Looked(image *meta.Image, now time.Time) {
 		if now.Sub(a.at) < settleTime || behind[id] {
 			continue
 		}
-		if delete(h.awaited, id); !a.isGuessed {
+		if delete(h.awaited, id); !a.isFirst {
 			h.welcomed[id] = now
 		}
 	}

@@ -40,5 +40,11 @@ func TestHomecoming_ABrokerThatComesAndGoesWaits(t *testing.T) {
 		h.See(absent, now, interval)
 		look(30 * time.Second)
 		look(interval)
+
+		h = lifecycle.Homecoming{} // one that joins has not come back, and may do so soon
+		h.See(absent, now, interval)
+		look(30 * time.Second)
+		h.See(absent, now, interval)
+		look(30 * time.Second)
 	})
 }
