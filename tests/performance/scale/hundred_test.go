@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"log/slog"
+	"os"
 	"runtime"
 	"slices"
 	"strings"
@@ -60,6 +61,7 @@ type recordPlace struct {
 // Under the fake clock work takes no time, so only -realtime shows that no controller is deposed by it.
 func TestHundredBrokersOutliveARack(t *testing.T) {
 	if *hundredRealTime {
+		logDelays(t)
 		outliveRack(t)
 		return
 	}
@@ -83,9 +85,7 @@ func outliveRack(t *testing.T) {
 	h.await("the others lead", time.Minute, func(s hundredState) bool { return s.brokers == hundredBrokers-len(rack) && s.leaderless == 0 })
 	h.write("meanwhile")
 	_, elected := h.controller()
-	for _, m := range rack {
-		m.Start()
-	}
+	h.bringBack(rack)
 	h.await("the rack is in sync", 5*time.Minute, func(s hundredState) bool { return s.brokers == hundredBrokers && s.behind == 0 })
 	h.await("the leaders are even", 5*time.Minute, func(s hundredState) bool { return s.behind+s.lent == 0 })
 	h.write("after")
@@ -110,7 +110,8 @@ func startHundred(t *testing.T) *hundred {
 		settings, _, err := config.Load(sources)
 		h.must(err)
 		h.machines = append(h.machines, &flock.Machine{Host: host, Ground: world.Host(host, uint64(n)),
-			Options: node.Options{Config: settings, DataDir: "/data", Version: "test", Secret: secret, Log: slog.New(slog.DiscardHandler)}})
+			Options: node.Options{Config: settings, DataDir: "/data", Version: "test", Secret: secret,
+				Log: slog.New(quorumLines{slog.NewTextHandler(os.Stderr, nil)}).With("host", host)}})
 	}
 	t.Cleanup(func() { // all at once: the last ones would use the processors up in search of the first
 		var kills sync.WaitGroup
@@ -149,6 +150,23 @@ func (h *hundred) awaitStart(m *flock.Machine) {
 		<-time.After(100 * time.Millisecond)
 	}
 	h.must(err)
+}
+
+// bringBack starts a few at a time on the real clock. All at once they take the processors from every goroutine of the process for
+// up to two seconds, and the voters hear nothing of each other.
+func (h *hundred) bringBack(rack []*flock.Machine) {
+	atOnce := len(rack)
+	if *hundredRealTime {
+		atOnce = runtime.GOMAXPROCS(0)
+	}
+	for some := range slices.Chunk(rack, atOnce) {
+		for _, m := range some {
+			m.Start()
+		}
+		for _, m := range some {
+			h.awaitStart(m)
+		}
+	}
 }
 
 // create makes one topic at a time: all brokers open their logs with the processors of one machine.

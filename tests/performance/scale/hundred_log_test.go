@@ -1,0 +1,42 @@
+//go:build rig
+
+package scale_test
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+)
+
+// quorumLines passes on what brokers log about the leader of the metadata quorum.
+type quorumLines struct{ slog.Handler }
+
+func (q quorumLines) Handle(ctx context.Context, r slog.Record) error {
+	if !strings.Contains(r.Message, "leading the metadata quorum") && !strings.Contains(r.Message, "role of controller") {
+		return nil
+	}
+	return q.Handler.Handle(ctx, r)
+}
+
+func (q quorumLines) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return quorumLines{q.Handler.WithAttrs(attrs)}
+}
+
+// logDelays says when a goroutine that does nothing has had to wait for a processor: a controller's did so, too.
+func logDelays(t *testing.T) {
+	const every, worth = 100 * time.Millisecond, 500 * time.Millisecond
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		for t.Context().Err() == nil {
+			began := time.Now()
+			<-time.After(every)
+			if late := time.Since(began) - every; late > worth {
+				t.Logf("from %s on, an idle goroutine has waited %v", began.Format(time.TimeOnly+".000"), late.Round(time.Millisecond))
+			}
+		}
+	}()
+	t.Cleanup(func() { <-ended })
+}
