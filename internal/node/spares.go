@@ -25,7 +25,9 @@ func (n *Node) keptSpares() []admin.Check {
 	for _, s := range n.broker.Spares() {
 		t := image.TopicByID(s.ID.TopicID)
 		switch {
-		case t == nil || t.Deleted != nil || t.Partitions[s.ID.Partition].HasReplica(n.dir.Identity().NodeID):
+		case t == nil || t.Partitions[s.ID.Partition].HasReplica(n.dir.Identity().NodeID):
+		case t.Deleted != nil:
+			others = append(others, "a partition of a deleted topic (until its purge at the latest)")
 		case s.IsNeeded():
 			needed = append(needed, neededSpare(s, t, n.dir.Identity().NodeID))
 		case t.Partitions[s.ID.Partition].Leader == kafka.NoBroker && s.Err != nil:

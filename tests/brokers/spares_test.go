@@ -89,6 +89,12 @@ func TestSpare_GoesWhenEachRecordIsSoundOnSomeReplica(t *testing.T) {
 		if going.hasOrders() {
 			t.Errorf("the copy stays: %q", going.check("removed replicas").Reason)
 		}
+		f.setForAll(c, config.MoveRateKey, "1024")
+		going.kill(1)
+		f.startAll() // it is told of the removal again
+		if <-time.After(time.Minute); going.check("removed replicas").Reason != "" {
+			t.Errorf("without a copy, health says %q", going.check("removed replicas").Reason)
+		}
 	})
 }
 

@@ -2,7 +2,10 @@ package broker
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"maps"
+	"path"
 	"time"
 
 	"holdfast/internal/cluster/meta"
@@ -183,11 +186,11 @@ func (b *Broker) takeOut(next *table, id kafka.TopicIDPartition, dir string) (r 
 	if p := b.parked[id]; p != nil {
 		r.Log = p.Log()
 	}
+	isEmpty := b.holdsNothing(r)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := b.mu.spares[id]
 	r.Stray = r.Log == nil && b.mu.witnesses.lacking[id] || s != nil && s.fate == isSetAside
-	isEmpty := r.Log != nil && r.Log.Start() == r.Log.End()
 	if s != nil && s.fate == stays && isEmpty {
 		s.fate = isDeleted
 	}
@@ -201,4 +204,13 @@ func (b *Broker) takeOut(next *table, id kafka.TopicIDPartition, dir string) (r 
 	b.setAsideSince = b.setAsideSince || r.Stray
 	delete(b.parked, id)
 	return r, true
+}
+
+// holdsNothing is true of a replica without records, and of one that an earlier run has deleted: a start hears of removals again.
+func (b *Broker) holdsNothing(r datadir.Removal) bool {
+	if r.Log != nil {
+		return r.Log.Start() == r.Log.End()
+	}
+	_, err := b.o.Env.FS.Stat(path.Join(b.o.Dir.Path(), kafka.TopicPartition{Topic: r.Topic, Partition: r.ID.Partition}.String()))
+	return errors.Is(err, fs.ErrNotExist)
 }
