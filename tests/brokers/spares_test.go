@@ -198,7 +198,8 @@ func TestSpare_OutlivesAForcedRecovery(t *testing.T) {
 		leader.restore(vfs.NewMem(1))
 		f.startAll()
 		<-time.After(time.Minute)
-		if text := forceOrders(t, c, leader); other.hasOrders() || !strings.Contains(text, fmt.Sprintf("--to %d,%d`", leader.id, keeper.id)) {
+		back := fmt.Sprintf("--to %d,%d`", leader.id, keeper.id)
+		if text := forceOrders(t, c, leader); other.hasOrders() || !strings.Contains(text, back) {
 			t.Fatalf("the answer is %s", text)
 		}
 		f.world.Network.Partition([]string{keeper.host}, f.others(keeper), true)
