@@ -112,7 +112,8 @@ func FuzzTopicSetting(f *testing.F) {
 		if (err == nil) != (err2 == nil) {
 			t.Fatalf("validate: %v, resolve: %v", err, err2)
 		}
-		if err == nil && (!topic.Compact && !topic.Delete || topic.MaxMessageBytes < 0 || topic.SegmentMs < 1) {
+		keepsAll := key == "cleanup.policy" && strings.Trim(value, ", \t\r\n") == ""
+		if err == nil && (!topic.Compact && !topic.Delete && !keepsAll || topic.MaxMessageBytes < 0 || topic.SegmentMs < 1) {
 			t.Fatalf("%s=%q gives %+v", key, value, topic)
 		}
 	})
