@@ -164,7 +164,9 @@ func (b *bookmark) advance() {
 }
 
 // check fails the world if the group at a site is behind a commit that the claim covers. No fault may last.
-func (b *bookmark) check(at *site, c claim) {
+func (b *bookmark) check(at *site, c claim) { b.judgeOffset(b.offsetAt(at), c) }
+
+func (b *bookmark) offsetAt(at *site) int64 {
 	has := int64(-1)
 	b.w.insist("fetch the offsets of "+b.group, func(ctx context.Context) error {
 		offsets, err := at.admin.FetchOffsets(ctx, b.group)
@@ -173,6 +175,10 @@ func (b *bookmark) check(at *site, c claim) {
 		}
 		return err
 	})
+	return has
+}
+
+func (b *bookmark) judgeOffset(has int64, c claim) {
 	b.guard.Lock()
 	defer b.guard.Unlock()
 	for _, done := range b.commits {

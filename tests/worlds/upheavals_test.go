@@ -250,7 +250,12 @@ func (u *upheavals) demand(v vouched) {
 func (u *upheavals) demandOffset(c claim) {
 	due := commit{u.leastCommit(c.since), c.since.Add(-time.Millisecond)}
 	mark := bookmark{stream: &stream{w: u.w, topic: plainTopic}, group: fickleGroup, commits: []commit{due}}
-	mark.check(u.w.main, c)
+	has := mark.offsetAt(u.w.main)
+	// A round may have set the group back since the claim. It has then taken the claim back before.
+	now, isOurs := u.status(), func(o mirrorcall.Omitted) bool { return o.Group == fickleGroup }
+	if now.Window != mirrorcall.Never || !slices.ContainsFunc(now.Omitted, isOurs) {
+		mark.judgeOffset(has, c)
+	}
 }
 
 func (u *upheavals) demandRecords(c claim, mirror *mirrorcall.Topic, records []*kgo.Record) {

@@ -145,7 +145,13 @@ func (k *keeper) round(ctx context.Context, from Source, l meta.Link) (listed []
 			if err = k.readOffsetsAgain(ctx, from, &r); err != nil {
 				break
 			}
-			copied, uncommitted := k.commit(ctx, &r)
+			r.KeepBelow(uncheckedFrom(k.s.o.Quorum.Image(), k.name))
+			groups := r.Commits()
+			// First: a group that is set back is behind what the window of the round before says.
+			if err = k.storeOmitted(ctx, l, distinct(slices.Concat(listed, r.Listed()))); err != nil {
+				break
+			}
+			copied, uncommitted := k.commit(ctx, groups)
 			listed = distinct(slices.Concat(listed, r.Listed(), uncommitted, unsubscribed))
 			notes := slices.Concat(listed, r.Limited(), k.followSettings(ctx, from, r.Groups(), copied))
 			if err = k.storeOmitted(ctx, l, notes); err == nil {
@@ -227,14 +233,13 @@ func (k *keeper) await(ctx context.Context, r *rounds.Round, l meta.Link, pause 
 }
 
 // commit copies the offsets that differ here, also downwards, and returns the groups that it has copied, and the others.
-func (k *keeper) commit(ctx context.Context, r *rounds.Round) (copied []string, listed []mirrorcall.Note) {
+func (k *keeper) commit(ctx context.Context, groups []source.Group) (copied []string, listed []mirrorcall.Note) {
 	now := k.s.o.Clock.Now()
 	call := mirrorcall.Call{Kind: mirrorcall.CopyGroups, Link: k.name, Renew: now.Sub(k.renewedAt) >= renewEvery}
 	if call.Renew {
 		k.renewedAt = now
 	}
-	r.KeepBelow(uncheckedFrom(k.s.o.Quorum.Image(), k.name))
-	for _, g := range r.Commits() {
+	for _, g := range groups {
 		if g.Error != nil {
 			listed = append(listed, mirrorcall.Note{Group: g.Name, Partition: -1, Error: *g.Error})
 			continue
