@@ -18,6 +18,7 @@ import (
 type coldFS struct {
 	vfs.FS
 	ahead, tooLarge, dropped atomic.Int64
+	pieceTakes               atomic.Int64
 	brought                  sync.Map // the pieces of topic t that were read
 }
 
@@ -43,7 +44,7 @@ func (coldFile) Resident(_, _ int64) bool { return false }
 func (f coldFile) ReadAt(b []byte, off int64) (int, error) {
 	for piece := off >> 18; piece <= (off+int64(len(b))-1)>>18 && strings.HasSuffix(f.Name(), "/t-0/00000000000000000000.log"); piece++ {
 		if _, isThere := f.fs.brought.LoadOrStore(piece, true); !isThere {
-			<-time.After(3 * time.Millisecond)
+			<-time.After(time.Duration(f.fs.pieceTakes.Load()))
 		}
 	}
 	return f.File.ReadAt(b, off)
@@ -129,6 +130,11 @@ func TestHistory_GivesWayToWrites(t *testing.T) {
 			return time.Since(began)
 		}
 		<-time.After(time.Second) // what was just written is not verified
+		disk.pieceTakes.Store(int64(30 * time.Millisecond))
+		if read(); disk.ahead.Load() > history<<19/2 {
+			t.Errorf("nothing is written, but %d bytes were read in small pieces", disk.ahead.Load())
+		}
+		disk.pieceTakes.Store(int64(3 * time.Millisecond))
 		alone := read()
 		done := make(chan time.Duration, 1)
 		go func() { done <- read() }()

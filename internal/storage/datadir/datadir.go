@@ -262,6 +262,7 @@ func Open(o Options) (*Dir, error) {
 	d.forLogs = log.Options{FS: o.Env.FS, Clock: o.Env.Clock, Failed: d.stop, Changed: d.changed.add, MayReplace: d.mayReplace.Load,
 		Erased: d.eraser.ask, Believed: d.believed, MayReserve: d.mayReserve, Stamp: o.Stamp, Log: o.Log, Files: d.rolled.files}
 	d.forLogs.Cache, d.forLogs.Kept = &log.Cache{}, log.NewKeptHistory(o.Env.FS)
+	d.forLogs.Appended = d.Appended
 	d.filled = signal()
 	d.forLogs.Pieces, d.forLogs.ProducerBytes = &d.stats.Pieces, &d.stats.ProducerBytes
 	d.permits = permit.NewScope(o.Env.FS, o.Log)

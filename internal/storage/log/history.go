@@ -1,6 +1,10 @@
 package log
 
-import "holdfast/internal/protocol/kafka"
+import (
+	"time"
+
+	"holdfast/internal/protocol/kafka"
+)
 
 // Who reads what is no longer in memory would fill the page cache with bytes that nobody asks for
 // again, and push out those that everybody does. So what a reader has brought in from the disk is
@@ -34,6 +38,13 @@ type sweep struct {
 	coldFrom, coldTo int64
 	// coldNext is the same as coldTo for the next segment, as another reader has left it.
 	coldNext int64
+	writes   writesSeen
+}
+
+// writesSeen is what a reader knows of the writes to its disk.
+type writesSeen struct {
+	appended int64
+	grewAt   time.Time
 }
 
 // stretch is bytes of the segment at base.
@@ -55,6 +66,7 @@ func (all *sweeps) resume(offset, base kafka.Offset, position int64) (w sweep, d
 		}
 		*all = append((*all)[:i], (*all)[i+1:]...)
 		drop = stretch{old.base, old.coldFrom, old.coldTo}
+		w.writes = old.writes
 		passed := old.coldTo
 		if old.base == base {
 			passed, drop.to = position, min(position-position%dropUnit, old.coldTo)
@@ -138,6 +150,21 @@ func (r *reading) enter(position, maxBytes int64) {
 // aheadBytes is the piece in which what is not in memory is asked of the disk. A reader has two of them under way, however large
 // its range is: a sync waits behind all reads that came before it.
 const aheadBytes = 256 << 10
+
+// quietAfter is how long after the last write a reader has the disk to itself.
+const quietAfter = 250 * time.Millisecond
+
+// sharesDisk reports whether records are being written. Otherwise the system's own reading ahead is faster than bringIn.
+func (r *reading) sharesDisk(now time.Time) bool {
+	if r.l.allAppended == nil {
+		return false
+	}
+	seen := &r.sweep.writes
+	if appended := r.l.allAppended(); appended != seen.appended {
+		*seen = writesSeen{appended, now}
+	}
+	return now.Sub(seen.grewAt) < quietAfter
+}
 
 // bringIn waits for a cold range piece by piece, while the disk reads the next one. Behind the last piece that is the beginning
 // of the reader's next range. It comes before the verification, which would ask for all at once.

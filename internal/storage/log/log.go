@@ -98,6 +98,8 @@ type Options struct {
 	Cache *Cache
 	// Kept, when set, lets history stay in the page cache while memory is free.
 	Kept *KeptHistory
+	// Appended, when set, grows while records are written to this disk. Then history is read in small pieces.
+	Appended func() int64
 	// Pieces, when set, counts the parts of large syncs that the disk has finished.
 	Pieces *atomic.Int64
 	// ProducerBytes, when set, is the memory of the producer tables of all open logs that share it.
@@ -139,23 +141,24 @@ type Replay struct {
 // three wait for the disk, and nothing may be appended meanwhile. Everything
 // else may be called at any time by anybody.
 type Log struct {
-	fsys       *permit.Scope    // ends with the log
-	failed     func(error)      // see Options
-	mayReplace func() bool      // likewise
-	mayReserve func(int64) bool // likewise
-	files      *Files
-	cache      *Cache
-	kept       *KeptHistory
-	pieces     *atomic.Int64
-	told       func(*Log) // Options.Changed
-	erased     func()     // see Options
-	believed   func(journal.Key) kafka.Offset
-	clock      clock.Clock
-	opened     time.Time
-	stamp      func(time.Time) kafka.Timestamp
-	dir        string
-	key        journal.Key
-	topic      string
+	fsys        *permit.Scope    // ends with the log
+	failed      func(error)      // see Options
+	mayReplace  func() bool      // likewise
+	mayReserve  func(int64) bool // likewise
+	files       *Files
+	cache       *Cache
+	kept        *KeptHistory
+	allAppended func() int64
+	pieces      *atomic.Int64
+	told        func(*Log) // Options.Changed
+	erased      func()     // see Options
+	believed    func(journal.Key) kafka.Offset
+	clock       clock.Clock
+	opened      time.Time
+	stamp       func(time.Time) kafka.Timestamp
+	dir         string
+	key         journal.Key
+	topic       string
 
 	producerBytes *atomic.Int64 // see Options
 
@@ -218,7 +221,7 @@ func newLog(o Options) *Log {
 	l := &Log{fsys: permit.NewScope(o.FS, o.Log), failed: o.Failed, mayReplace: o.MayReplace, told: o.Changed, clock: o.Clock,
 		dir: o.Dir, key: o.Key, erased: o.Erased, believed: o.Believed, mayReserve: o.MayReserve, files: o.Files, topic: o.Topic,
 		pieces: o.Pieces, opened: o.Clock.Now(), producerBytes: o.ProducerBytes}
-	l.stamp, l.kept = o.Stamp, o.Kept
+	l.stamp, l.kept, l.allAppended = o.Stamp, o.Kept, o.Appended
 	if l.cache = o.Cache; l.cache == nil {
 		l.cache = &Cache{}
 	}

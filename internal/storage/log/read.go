@@ -124,7 +124,9 @@ func (r *reading) check(rng *Range) error {
 		return r.l.checkRead(r.s, r.walked, to)
 	}
 	began := r.l.clock.Now()
-	r.s.bringIn(rng.Position, rng.Length)
+	if r.sharesDisk(began) {
+		r.s.bringIn(rng.Position, rng.Length)
+	}
 	err := r.l.checkRead(r.s, r.walked, to) // it may wait for the next batch
 	rng.Cold, rng.Waited = true, r.l.clock.Since(began)
 	return err
