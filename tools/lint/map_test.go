@@ -8,6 +8,7 @@ import (
 
 const (
 	houseMap  = "docs/internals/packages.md"
+	clientMap = "docs/internals/packages-clients.md"
 	frontPage = "ARCHITECTURE.md"
 	pathsPage = "docs/internals/paths.md"
 )
@@ -20,6 +21,8 @@ var pathSpan = regexp.MustCompile("`([a-z0-9_/]+(?:\\.go|\\.txt)?)`")
 // what it is for.
 func checkHouseMap(t *tree) (found []finding) {
 	named, found := t.pathsOfPage(houseMap)
+	clients, missing := t.pathsOfPage(clientMap)
+	found = append(found, missing...)
 	for _, page := range []string{frontPage, pathsPage} {
 		_, gone := t.pathsOfPage(page)
 		found = append(found, gone...)
@@ -31,7 +34,7 @@ func checkHouseMap(t *tree) (found []finding) {
 			continue
 		}
 		entries["internal/"+folderOf(pkg)] = true
-		if !named[pkg] {
+		if !named[pkg] && !clients[pkg] {
 			found = append(found, finding{houseMap + "#" + pkg, 0, "no table names `" + pkg + "`: say there what it does"})
 		}
 	}
