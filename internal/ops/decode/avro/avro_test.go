@@ -75,6 +75,10 @@ var values = []struct{ schema, data, want string }{
 	{`{"type":"fixed","name":"U","size":16,"logicalType":"uuid"}`, "0123456789abcdef", `"30313233-3435-3637-3839-616263646566"`},
 	{`{"type":"fixed","name":"D","size":12,"logicalType":"duration"}`, "\x01\x00\x00\x00\x02\x00\x00\x00\x03\x00\x00\x00",
 		`{"months":1,"days":2,"milliseconds":3}`},
+	{logical("long", "date"), "\x02", `1`},
+	{`{"type":"bytes","logicalType":"decimal","precision":4,"scale":"2"}`, "\x02\x05", `"BQ=="`},
+	{`/* used before its definition */ [{"type":"array","items":"E"},{"type":"enum","name":"E","symbols":["A"]}]`,
+		"\x00\x02\x00\x00", `["A"]`},
 	// Old registries took dashes in names, and defaults of another type.
 	{`{"type":"record","name":"my-app.R","fields":[{"name":"a-b","type":"int","default":null}]}`, "\x02", `{"a-b":1}`},
 	{`{"type":"record","name":"R","namespace":"x","fields":[{"name":"a","type":{"type":"enum","name":"E","symbols":["X"]}},

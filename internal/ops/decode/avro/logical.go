@@ -2,12 +2,13 @@ package avro
 
 import (
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
+	"math"
 	"time"
 
-	"github.com/twmb/avro"
-
 	"holdfast/internal/ops/decode/jsonout"
+	"holdfast/internal/protocol/avsc"
 )
 
 // logical is what a number or some bytes stand for. The zero value is nothing more than they are.
@@ -54,13 +55,45 @@ const (
 	firstSecond, lastSecond = -62135596800, 253402300799
 )
 
-func logicalOf(from *avro.SchemaNode) logical {
-	if !from.OkLogicalType() {
+// logicalOf ignores a logical type that does not suit its type, as Avro's specification asks.
+func logicalOf(t *avsc.Type) logical {
+	name, _ := t.Property("logicalType").(string)
+	l, suits := logicals[name], false
+	switch {
+	case l.meaning == date || name == "time-millis":
+		suits = t.Kind == avsc.Int
+	case l.meaning == timeOfDay || l.meaning == timestamp:
+		suits = t.Kind == avsc.Long
+	case l.meaning == uuid || l.meaning == duration:
+		suits = t.Kind == avsc.Fixed
+	case l.meaning == bigDecimal:
+		suits = t.Kind == avsc.Bytes
+	case l.meaning == decimal:
+		l.scale, suits = decimalScale(t)
+	}
+	if !suits {
 		return logical{}
 	}
-	l := logicals[from.LogicalType]
-	l.scale = from.Scale
 	return l
+}
+
+func decimalScale(t *avsc.Type) (int, bool) {
+	precision, scale := wholeNumber(t.Property("precision")), wholeNumber(t.Property("scale"))
+	fits := t.Kind == avsc.Bytes || t.Kind == avsc.Fixed && float64(precision) <= (8*float64(t.Size)-1)*math.Log10(2)
+	return scale, precision >= 1 && scale >= 0 && scale <= precision && fits
+}
+
+// wholeNumber is 0 for a missing property, and -1 for one that is no count.
+func wholeNumber(property any) int {
+	if property == nil {
+		return 0
+	}
+	text, _ := property.(json.Number)
+	n, err := text.Float64()
+	if err != nil || n < 0 || n > math.MaxInt32 || n != math.Trunc(n) {
+		return -1
+	}
+	return int(n)
 }
 
 // writeNumber writes an int or a long.

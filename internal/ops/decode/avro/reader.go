@@ -8,6 +8,7 @@ import (
 	"math"
 
 	"holdfast/internal/ops/decode/jsonout"
+	"holdfast/internal/protocol/avsc"
 )
 
 var errShort = errors.New("the bytes end in the middle of a value")
@@ -22,7 +23,7 @@ func (s *Schema) Decode(w *jsonout.Writer, data []byte) {
 // DecodePayload is Decode for what Confluent's serializers put behind a schema id. They write a schema of the type bytes
 // without a length, and one for .NET leaves zeros behind the value.
 func (s *Schema) DecodePayload(w *jsonout.Writer, data []byte) {
-	if s.root.kind == kindBytes {
+	if s.root.kind == avsc.Bytes {
 		s.root.logical.writeBytes(w, data)
 		return
 	}
@@ -40,7 +41,7 @@ type reader struct {
 }
 
 func (r *reader) value(n *node) {
-	if n.kind == kindUnion {
+	if n.kind == avsc.Union {
 		i, ok := r.choice(len(n.children), "a union has no branch")
 		if !ok {
 			return
@@ -51,41 +52,41 @@ func (r *reader) value(n *node) {
 		return
 	}
 	switch n.kind {
-	case kindNull:
+	case avsc.Null:
 		r.w.Raw("null")
-	case kindBoolean:
+	case avsc.Boolean:
 		r.boolean()
-	case kindInt:
+	case avsc.Int:
 		n.logical.writeNumber(r.w, r.int())
-	case kindLong:
+	case avsc.Long:
 		n.logical.writeNumber(r.w, r.long())
-	case kindFloat:
+	case avsc.Float:
 		if b := r.take(4); len(b) == 4 {
 			r.w.Float(float64(math.Float32frombits(binary.LittleEndian.Uint32(b))), 32)
 		}
-	case kindDouble:
+	case avsc.Double:
 		if b := r.take(8); len(b) == 8 {
 			r.w.Float(math.Float64frombits(binary.LittleEndian.Uint64(b)), 64)
 		}
-	case kindString:
+	case avsc.String:
 		r.w.String(r.take(r.long()))
-	case kindBytes:
+	case avsc.Bytes:
 		n.logical.writeBytes(r.w, r.take(r.long()))
-	case kindFixed:
+	case avsc.Fixed:
 		n.logical.writeBytes(r.w, r.take(int64(n.size)))
-	case kindEnum:
+	case avsc.Enum:
 		if i, ok := r.choice(len(n.labels), "an enum has no symbol"); ok {
 			r.w.Raw(n.labels[i])
 		}
-	case kindArray:
+	case avsc.Array:
 		r.w.Open('[')
 		r.blocks(n)
 		r.w.Close(']')
-	case kindMap:
+	case avsc.Map:
 		r.w.Open('{')
 		r.blocks(n)
 		r.w.Close('}')
-	case kindRecord:
+	case avsc.Record:
 		r.record(n)
 	default:
 		r.w.Fail(errors.New("a union holds a union"))
@@ -107,7 +108,7 @@ func (r *reader) blocks(n *node) {
 	for count := r.count(); count > 0; count = r.count() {
 		for ; count > 0; count-- {
 			r.w.Next()
-			if n.kind == kindMap {
+			if n.kind == avsc.Map {
 				r.w.String(r.take(r.long()))
 				r.w.Raw(":")
 			}

@@ -1,0 +1,169 @@
+package avsc
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"holdfast/internal/protocol/schema"
+)
+
+// jsonDepthMax allows three levels of JSON for each record, and leaves room for defaults and properties.
+const jsonDepthMax = 4 * schema.DepthMax
+
+var errTooDeep = fmt.Errorf("the schema is nested more than %d levels deep: make it flatter", schema.DepthMax)
+
+// object is a JSON object in the order of its keys. The other values are nil, bool, string, json.Number and []any.
+type object []member
+
+type member struct {
+	key   string
+	value any
+}
+
+func (o object) find(key string) (any, bool) {
+	for _, m := range o {
+		if m.key == key {
+			return m.value, true
+		}
+	}
+	return nil, false
+}
+
+func (o object) get(key string) any {
+	value, _ := o.find(key)
+	return value
+}
+
+// text is nil unless the key has a string. Apache Avro, too, ignores a doc or a namespace that is something else.
+func (o object) text(key string) *string {
+	if s, ok := o.get(key).(string); ok {
+		return &s
+	}
+	return nil
+}
+
+func (o object) without(keys ...string) (rest object) {
+	for _, m := range o {
+		if !slices.Contains(keys, m.key) {
+			rest = append(rest, m)
+		}
+	}
+	return rest
+}
+
+type jsonReader struct {
+	*json.Decoder
+	isLax bool
+}
+
+func readJSON(text string, isLax bool) (any, error) {
+	if !isLax && !utf8.ValidString(text) {
+		return nil, errors.New("the schema is not UTF-8")
+	}
+	r := jsonReader{json.NewDecoder(bytes.NewReader(blankComments(text))), isLax}
+	r.UseNumber()
+	value, err := r.value(0)
+	if err != nil {
+		return nil, err
+	}
+	end := r.InputOffset()
+	if _, err := r.Token(); !errors.Is(err, io.EOF) {
+		return nil, fmt.Errorf("the schema ends at byte %d, and more text follows", end)
+	}
+	return value, nil
+}
+
+func blankComments(text string) []byte {
+	out := []byte(text)
+	isQuoted := false
+	for i := 0; i < len(out); i++ {
+		length := 0
+		switch {
+		case out[i] == '"':
+			isQuoted = !isQuoted
+		case isQuoted && out[i] == '\\':
+			i++
+		case isQuoted || out[i] != '/':
+		case strings.HasPrefix(text[i:], "//"):
+			line, _, _ := strings.Cut(text[i:], "\n")
+			length = len(line)
+		case strings.HasPrefix(text[i:], "/*"):
+			comment, _, isClosed := strings.Cut(text[i+2:], "*/")
+			if !isClosed {
+				return out
+			}
+			length = len(comment) + len("/**/")
+		}
+		for j := range length {
+			out[i+j] = ' '
+		}
+	}
+	return out
+}
+
+func (r jsonReader) next() (json.Token, error) {
+	token, err := r.Token()
+	if errors.Is(err, io.EOF) {
+		err = io.ErrUnexpectedEOF
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the schema is not JSON near byte %d: %w", r.InputOffset(), err)
+	}
+	return token, nil
+}
+
+func (r jsonReader) value(depth int) (any, error) {
+	if depth > jsonDepthMax {
+		return nil, errTooDeep
+	}
+	token, err := r.next()
+	switch token {
+	case json.Delim('['):
+		return r.list(depth)
+	case json.Delim('{'):
+		return r.object(depth)
+	}
+	return token, err
+}
+
+func (r jsonReader) list(depth int) (list []any, err error) {
+	for r.More() {
+		item, err := r.value(depth + 1)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, item)
+	}
+	_, err = r.next()
+	return list, err
+}
+
+func (r jsonReader) object(depth int) (o object, err error) {
+	positions := map[string]int{}
+	for r.More() {
+		token, err := r.next()
+		if err != nil {
+			return nil, err
+		}
+		key, _ := token.(string) // the decoder allows nothing else here
+		at, isRepeated := positions[key]
+		if isRepeated && !r.isLax {
+			return nil, fmt.Errorf("an object has the key %.80q twice, near byte %d: remove one", key, r.InputOffset())
+		}
+		if !isRepeated {
+			at, positions[key] = len(o), len(o)
+			o = append(o, member{key: key})
+		}
+		if o[at].value, err = r.value(depth + 1); err != nil {
+			return nil, err
+		}
+	}
+	_, err = r.next()
+	return o, err
+}

@@ -1,0 +1,190 @@
+package avsc
+
+import (
+	"errors"
+	"fmt"
+
+	"holdfast/internal/protocol/schema"
+)
+
+// typeKeys are never properties. Where one has no meaning, such as the name of an array, it is dropped.
+var typeKeys = []string{"type", "name", "namespace", "doc", "aliases", "fields", "symbols", "items", "values", "size"}
+
+// parser reads one text. The parsers of a schema and its imports share named and defaults.
+type parser struct {
+	named    map[name]*Type
+	defaults *defaultChecker
+	isLax    bool
+	isImport bool
+
+	added   []*Type // what this text adds to named
+	repeats []*Type // second definitions of a name
+	depth   int
+	at      place // after an error, where it was found
+}
+
+// place is a named type, or a field of it. The zero value is the top of a schema.
+type place struct {
+	owner name
+	field string
+}
+
+func (p place) String() string {
+	if p.field == "" {
+		return p.owner.String()
+	}
+	return p.owner.String() + "." + p.field
+}
+
+func (p *parser) parseText(text string) (*Type, error) {
+	tree, err := readJSON(text, p.isLax)
+	if err != nil {
+		return nil, err
+	}
+	root, err := p.parseType(tree)
+	if err != nil && p.at != (place{}) {
+		return nil, fmt.Errorf("in %q: %w", p.at, err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := p.checkDefinitions(); err != nil {
+		return nil, err
+	}
+	return root, p.checkDefaults()
+}
+
+func (p *parser) parseType(tree any) (*Type, error) {
+	p.depth++
+	defer func() { p.depth-- }()
+	if p.depth > schema.DepthMax {
+		return nil, errTooDeep
+	}
+	switch tree := tree.(type) {
+	case string:
+		if kind, ok := primitive(tree); ok {
+			return &Type{Kind: kind}, nil
+		}
+		return p.lookUp(tree)
+	case []any:
+		return p.parseUnion(tree)
+	case object:
+		return p.parseObject(tree)
+	}
+	return nil, errors.New(`a type must be a name in quotes such as "null", an object, or a list for a union`)
+}
+
+func (p *parser) parseTypeAt(o object, key string) (*Type, error) {
+	tree, has := o.find(key)
+	if !has {
+		return nil, fmt.Errorf("%q is missing", key)
+	}
+	return p.parseType(tree)
+}
+
+func (p *parser) parseObject(o object) (t *Type, err error) {
+	word, ok := o.get("type").(string)
+	if !ok && p.isLax {
+		return p.parseTypeAt(o, "type")
+	}
+	if !ok {
+		return nil, errors.New(`an object needs a "type" that is a string, such as "record"`)
+	}
+	t = &Type{properties: o.without(typeKeys...)}
+	switch word {
+	case "array":
+		t.Kind = Array
+		t.Element, err = p.parseTypeAt(o, "items")
+	case "map":
+		t.Kind = Map
+		t.Element, err = p.parseTypeAt(o, "values")
+	case "record", "error":
+		t.Kind, t.isError = Record, word == "error"
+		return p.define(t, o, p.parseFields)
+	case "enum":
+		t.Kind = Enum
+		return p.define(t, o, p.parseSymbols)
+	case "fixed":
+		t.Kind = Fixed
+		return p.define(t, o, p.parseSize)
+	default:
+		if t.Kind, ok = primitive(word); !ok {
+			return p.lookUp(word)
+		}
+	}
+	return t, err
+}
+
+func (p *parser) parseUnion(branches []any) (*Type, error) {
+	union := &Type{Kind: Union}
+	seen := map[any]bool{}
+	for _, tree := range branches {
+		branch, err := p.parseType(tree)
+		if err != nil {
+			return nil, err
+		}
+		if branch.Kind == Union {
+			return nil, errors.New("a union holds a union: list all branches in one")
+		}
+		var identity any = branch.Kind
+		if branch.isNamed() {
+			identity = branch
+		}
+		if seen[identity] && !p.isLax {
+			return nil, fmt.Errorf("a union has %s twice: remove one", branch.describe())
+		}
+		seen[identity] = true
+		union.Branches = append(union.Branches, branch)
+	}
+	return union, nil
+}
+
+// lookUp tries the enclosing namespace and then none. A name that is in neither must be defined later.
+func (p *parser) lookUp(spelling string) (*Type, error) {
+	n := qualify(spelling, p.at.owner.space)
+	if global := p.named[qualify(spelling, "")]; global != nil && p.named[n] == nil {
+		return global, nil
+	}
+	return p.declare(n), checkLength(n)
+}
+
+func (p *parser) declare(n name) *Type {
+	t := p.named[n]
+	if t == nil {
+		t = &Type{Kind: undefined, name: n}
+		p.named[n] = t
+		p.added = append(p.added, t)
+	}
+	return t
+}
+
+// checkDefinitions demands one meaning for each name. Equal definitions may repeat: two imports can each spell a type out.
+func (p *parser) checkDefinitions() error {
+	for _, t := range p.added {
+		if t.Kind == undefined {
+			return fmt.Errorf("the type %q is unknown: define it, or add a reference to the schema that does", t.name)
+		}
+	}
+	for _, t := range p.repeats {
+		first, err := p.named[t.name].printOutline()
+		if err != nil {
+			return err
+		}
+		second, err := t.printOutline()
+		if err != nil {
+			return err
+		}
+		if first != second {
+			return fmt.Errorf("the type %q has two different definitions: rename one, or use the same version everywhere", t.name)
+		}
+	}
+	return nil
+}
+
+// printOutline prints once, since a long definition can have many short repeats.
+func (t *Type) printOutline() (_ string, err error) {
+	if t.outline == "" {
+		t.outline, err = printType(t, asOutline, nil)
+	}
+	return t.outline, err
+}

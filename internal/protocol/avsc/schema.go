@@ -1,0 +1,72 @@
+package avsc
+
+import (
+	"fmt"
+
+	"holdfast/internal/protocol/schema"
+)
+
+type parsed struct {
+	root       *Type
+	form, text string
+}
+
+func (p *parsed) Form() []byte { return []byte(p.form) }
+func (p *parsed) Text() string { return p.text }
+
+// Parse reads an Avro schema. It may use every named type that its imports define.
+func Parse(s schema.Source) (schema.Parsed, error) {
+	root, named, err := parseSource(s)
+	if err != nil {
+		return nil, err
+	}
+	p := &parsed{root: root}
+	if p.form, err = printType(root, asForm, named); err != nil {
+		return nil, err
+	}
+	if p.text, err = printType(root, asText, named); err != nil {
+		return nil, err
+	}
+	s.Text = p.text // can be longer than the source, and must parse again
+	if err := checkSize(s); err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// ParseType is Parse for those who read records.
+func ParseType(s schema.Source) (*Type, error) {
+	root, _, err := parseSource(s)
+	return root, err
+}
+
+func parseSource(s schema.Source) (*Type, map[name]*Type, error) {
+	if err := checkSize(s); err != nil {
+		return nil, nil, err
+	}
+	named, defaults := map[name]*Type{}, &defaultChecker{}
+	for _, imported := range s.Imports {
+		// An import was judged when it was registered.
+		p := parser{named: named, defaults: defaults, isLax: true, isImport: true}
+		if _, err := p.parseText(imported.Text); err != nil {
+			return nil, nil, fmt.Errorf("reference %.200q: %w", imported.Name, err)
+		}
+	}
+	p := parser{named: named, defaults: defaults, isLax: s.IsLax}
+	root, err := p.parseText(s.Text)
+	return root, named, err
+}
+
+func checkSize(s schema.Source) error {
+	if len(s.Imports) > schema.ReferencesMax {
+		return fmt.Errorf("the schema has %d references, and at most %d are allowed", len(s.Imports), schema.ReferencesMax)
+	}
+	size := len(s.Text)
+	for _, imported := range s.Imports {
+		size += len(imported.Text)
+	}
+	if size > schema.BytesMax {
+		return fmt.Errorf("the schema and its references have %d bytes, and at most %d are allowed", size, schema.BytesMax)
+	}
+	return nil
+}
