@@ -1,0 +1,107 @@
+package jsonschema
+
+import (
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+
+	library "github.com/santhosh-tekuri/jsonschema/v6"
+)
+
+type draft int
+
+const (
+	draft4 draft = iota
+	draft6
+	draft7
+	draft2019
+	draft2020
+)
+
+var drafts = []*library.Draft{library.Draft4, library.Draft6, library.Draft7, library.Draft2019, library.Draft2020}
+
+func draftAt(address string) (draft, bool) {
+	path := strings.TrimSuffix(strings.TrimPrefix(strings.TrimPrefix(address, "https"), "http"), "#")
+	if path == "://json-schema.org/schema" {
+		return draft2020, true
+	}
+	at := slices.IndexFunc(drafts, func(d *library.Draft) bool { return d.String() == "http"+path || d.String() == "https"+path })
+	return draft(at), at >= 0
+}
+
+// validate holds one subschema, without those inside it, against its draft's meta-schema. The library never compiles a user's
+// schema: the time for that grows with the square of the number of subschemas.
+func (b *builder) validate(v *value, d draft) {
+	if b.metas[d] == nil {
+		c := library.NewCompiler()
+		c.UseLoader(nil)
+		meta, err := c.Compile(drafts[d].String())
+		if err != nil {
+			b.fail(v, "loading the meta-schema: %v", err)
+			return
+		}
+		b.metas[d] = meta
+	}
+	keywords := make(map[string]any, len(v.members))
+	for _, m := range v.members {
+		keywords[m.name] = outlineKeyword(m)
+	}
+	err := b.metas[d].Validate(keywords)
+	if err == nil {
+		return
+	}
+	var cause *library.ValidationError
+	for errors.As(err, &cause) && len(cause.Causes) > 0 {
+		err = slices.MinFunc(cause.Causes, func(a, b *library.ValidationError) int {
+			return slices.Compare(a.InstanceLocation, b.InstanceLocation)
+		})
+	}
+	b.fail(v, "not valid by %s: %s", drafts[d], quote(err.Error()))
+}
+
+// outlineKeyword leaves out what is checked elsewhere, or could make the library slow.
+func outlineKeyword(v *value) any {
+	switch {
+	case v.name == "pattern" && v.isString(): // Go's regexp lacks much of ECMA's
+		return ""
+	case v.name == "enum" && v.is(arrayKind) && len(v.members) > 0: // the search for repeated values can be quadratic
+		return []any{nil}
+	case v.is(objectKind) && grammar[v.name].isMap:
+		members := map[string]any{}
+		for _, m := range v.members {
+			if !m.isSchema() || v.name == "dependentRequired" {
+				members[clip(m.name)] = outline(m, 1)
+			}
+			if !m.isSchema() && (!m.isNames() || !strings.HasPrefix(v.name, "dependen")) { // one error is enough
+				break
+			}
+		}
+		return members
+	}
+	return outline(v, 1)
+}
+
+func outline(v *value, levels int) any {
+	switch v.kind {
+	case nullKind:
+		return nil
+	case booleanKind:
+		return v.isTrue()
+	case stringKind:
+		return v.text
+	case objectKind:
+		return map[string]any{}
+	case arrayKind:
+		items := []any{}
+		var seen kinds // only strings differ for a meta-schema, so one item of each other type will do
+		for _, m := range v.members {
+			if levels > 0 && (m.isString() || !m.is(seen)) {
+				items = append(items, outline(m, levels-1))
+			}
+			seen |= m.kind
+		}
+		return items
+	}
+	return json.Number(v.text)
+}
