@@ -1,4 +1,4 @@
-// Package protobuf compiles .proto files, and turns their messages into JSON.
+// Package protobuf turns the messages of .proto files into JSON. Package protofile parses the files.
 //
 // The JSON is Protobuf's own mapping, with the field names of the .proto file, and with the zero of a field that has
 // no presence. One thing differs: confluent.type.Decimal is a string of digits.

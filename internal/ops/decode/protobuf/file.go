@@ -4,14 +4,15 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/dynamicpb"
+
+	"holdfast/internal/protocol/protofile"
+	"holdfast/internal/protocol/schema"
 )
 
 // Source returns the text of an imported file, or an error with fs.ErrNotExist.
@@ -24,73 +25,13 @@ type File struct {
 	types *dynamicpb.Types
 }
 
-// filesMax bounds the files that one file imports, directly or not.
-const filesMax = 1000
-
 // Compile reads a file, as text or as a descriptor in base64, and what it imports.
-func Compile(name, text string, imports Source) (_ *File, err error) {
-	defer func() {
-		if p := recover(); p != nil { // the parser's own compiler recovers in the same way
-			err = fmt.Errorf("%s cannot be parsed: %v", name, p)
-		}
-	}()
-	c := compiler{imports: imports, files: &protoregistry.Files{}, begun: map[string]bool{}}
-	root, err := c.compile(name, text)
+func Compile(name, text string, imports Source) (*File, error) {
+	linked, err := protofile.Link(name, text, protofile.Imports(imports))
 	if err != nil {
 		return nil, err
 	}
-	return &File{root: root, files: c.files, types: dynamicpb.NewTypes(c.files)}, nil
-}
-
-type compiler struct {
-	imports Source
-	files   *protoregistry.Files // those that are finished
-	begun   map[string]bool
-}
-
-func (c *compiler) compile(name, text string) (protoreflect.FileDescriptor, error) {
-	if c.begun[name] {
-		return nil, fmt.Errorf("%s imports itself", name)
-	}
-	if c.begun[name] = true; len(c.begun) > filesMax {
-		return nil, fmt.Errorf("more than %d files are imported", filesMax)
-	}
-	parsed, err := parse(name, text)
-	if err != nil {
-		return nil, err
-	}
-	for _, imported := range parsed.Dependency {
-		if err := c.load(imported); err != nil {
-			return nil, err
-		}
-	}
-	file, err := protodesc.NewFile(parsed, c.files)
-	if err == nil && file.Syntax() == protoreflect.Editions {
-		// Delimited encoding is applied only to fields that were known to be messages beforehand.
-		file, err = protodesc.NewFile(protodesc.ToFileDescriptorProto(file), c.files)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	return file, c.files.RegisterFile(file)
-}
-
-func (c *compiler) load(name string) error {
-	if _, err := c.files.FindFileByPath(name); err == nil {
-		return nil
-	}
-	if file := standardFile(name); file != nil {
-		return c.files.RegisterFile(file)
-	}
-	text, err := c.imports(name)
-	if common, ok := commonFile(name); ok && errors.Is(err, fs.ErrNotExist) {
-		text, err = common, nil
-	}
-	if err != nil {
-		return fmt.Errorf("import %q: %w", name, err)
-	}
-	_, err = c.compile(name, text)
-	return err
+	return &File{root: linked.Root, files: linked.Files, types: dynamicpb.NewTypes(linked.Files)}, nil
 }
 
 // Named finds a message by its full name, or by its name in the file's package. Without a name, it is the file's only one.
@@ -136,7 +77,7 @@ func NoIndexes(data []byte) (Indexes, []byte, error) { return Indexes{0}, data, 
 
 func cutIndexes(data []byte, varint func([]byte) (int64, int)) (Indexes, []byte, error) {
 	count, size := varint(data)
-	if size <= 0 || count < 0 || count > nestingMax {
+	if size <= 0 || count < 0 || count > schema.DepthMax {
 		return nil, nil, errIndexes
 	}
 	data = data[size:]

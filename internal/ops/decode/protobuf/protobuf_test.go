@@ -4,7 +4,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io/fs"
 	"strings"
 	"testing"
@@ -131,6 +130,8 @@ func FuzzDecode(f *testing.F) {
 }
 
 var dialects = []struct{ schema, data, want string }{
+	{`syntax = "proto3"; message M { Kind Kind = 1; } enum Kind { A = 0; }`, "", `{"Kind":"A"}`},
+	{`syntax = "proto3"; message M { int32 a = 1 [default = 1, (lost) = 2]; } service S { rpc R(Lost) returns (M); }`, "", `{"a":0}`},
 	{`syntax = "proto2"; message M { required int32 a = 1; optional E e = 2 [default = B]; optional group G = 3 { optional int32 b = 1; }
 		extensions 10 to 20; enum E { A = 1; B = 2; } } extend M { optional string more = 10; }`,
 		"\x1b\x08\x01\x1c\x52\x01x", `{"g":{"b":1},"[more]":"x"}`},
@@ -187,17 +188,6 @@ func TestDecode_HostileAndMalformedBytes(t *testing.T) {
 			t.Errorf("%.20q: %v, want %s", c.data, err, c.want)
 		}
 	}
-}
-
-func TestCompile_EveryBuiltInFile(t *testing.T) {
-	text := `syntax = "proto3"; import "confluent/type/variant.proto";`
-	for name := range googleTypes {
-		text += fmt.Sprintf("import %q;", "google/type/"+name)
-	}
-	for _, f := range standardFiles {
-		text += fmt.Sprintf("import %q;", f.Path())
-	}
-	first(t, text+"message M { google.type.PostalAddress a = 1; google.protobuf.Api b = 2; }")
 }
 
 func TestCompile_OnlyImportsThatAreGiven(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"holdfast/internal/ops/decode/jsonout"
+	"holdfast/internal/protocol/protofile"
 )
 
 // special returns how a message with a JSON form of its own is written; nil for the others.
@@ -15,7 +16,7 @@ func (p printer) special(of protoreflect.MessageDescriptor) func(protoreflect.Me
 		return p.decimal
 	}
 	file := of.ParentFile()
-	if file.Package() != "google.protobuf" || standardFile(file.Path()) != file || of.IsMapEntry() {
+	if file.Package() != "google.protobuf" || protofile.StandardFile(file.Path()) != file || of.IsMapEntry() {
 		return nil
 	}
 	switch file.Path() {

@@ -1,10 +1,11 @@
-package protobuf
+package protofile
 
 import (
 	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
+	"google.golang.org/protobuf/types/gofeaturespb"
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/apipb"
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -17,17 +18,28 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 )
 
-// standardFiles come with Protobuf. No schema replaces them, so their messages have the fields that their JSON needs.
-var standardFiles = []protoreflect.FileDescriptor{
-	anypb.File_google_protobuf_any_proto, apipb.File_google_protobuf_api_proto, descriptorpb.File_google_protobuf_descriptor_proto,
-	durationpb.File_google_protobuf_duration_proto, emptypb.File_google_protobuf_empty_proto,
-	fieldmaskpb.File_google_protobuf_field_mask_proto, sourcecontextpb.File_google_protobuf_source_context_proto,
-	structpb.File_google_protobuf_struct_proto, timestamppb.File_google_protobuf_timestamp_proto,
-	typepb.File_google_protobuf_type_proto, wrapperspb.File_google_protobuf_wrappers_proto,
+// IsBuiltIn reports whether an import needs no reference. That is so only for the files that this package has, so that a newer
+// file in one of their folders can be given as a reference.
+func IsBuiltIn(importName string) bool {
+	_, isCommon := commonFile(importName)
+	return isCommon || StandardFile(importName) != nil
 }
 
-func standardFile(name string) protoreflect.FileDescriptor {
-	for _, f := range standardFiles {
+// StandardFiles come with Protobuf. No schema replaces them, so their messages have the fields that their JSON needs.
+func StandardFiles() []protoreflect.FileDescriptor {
+	return []protoreflect.FileDescriptor{
+		anypb.File_google_protobuf_any_proto, apipb.File_google_protobuf_api_proto, descriptorpb.File_google_protobuf_descriptor_proto,
+		durationpb.File_google_protobuf_duration_proto, emptypb.File_google_protobuf_empty_proto,
+		fieldmaskpb.File_google_protobuf_field_mask_proto, sourcecontextpb.File_google_protobuf_source_context_proto,
+		structpb.File_google_protobuf_struct_proto, timestamppb.File_google_protobuf_timestamp_proto,
+		typepb.File_google_protobuf_type_proto, wrapperspb.File_google_protobuf_wrappers_proto,
+		gofeaturespb.File_google_protobuf_go_features_proto,
+	}
+}
+
+// StandardFile is the one of StandardFiles with this name, or nil.
+func StandardFile(name string) protoreflect.FileDescriptor {
+	for _, f := range StandardFiles() {
 		if f.Path() == name {
 			return f
 		}
@@ -35,33 +47,12 @@ func standardFile(name string) protoreflect.FileDescriptor {
 	return nil
 }
 
-// standardOf is the built-in message that m is a copy of, and else m. A serializer registers the file of a Timestamp that is
-// a whole value like any other schema.
-func standardOf(m protoreflect.MessageDescriptor) protoreflect.MessageDescriptor {
-	if m.FullName().Parent() != "google.protobuf" {
-		return m
-	}
-	for _, f := range standardFiles {
-		if standard := f.Messages().ByName(m.Name()); standard != nil && sameFields(standard.Fields(), m.Fields()) {
-			return standard
-		}
-	}
-	return m
-}
-
-func sameFields(a, b protoreflect.FieldDescriptors) bool {
-	for i := range a.Len() {
-		x := a.Get(i)
-		if y := b.ByNumber(x.Number()); y == nil || y.Kind() != x.Kind() || y.Cardinality() != x.Cardinality() {
-			return false
-		}
-	}
-	return a.Len() == b.Len()
-}
+const metaFile = "confluent/meta.proto"
 
 // commonFile is a file that serializers import and do not register.
 func commonFile(name string) (text string, ok bool) {
 	const syntax = `syntax = "proto3"; `
+	const features = `syntax = "proto2"; package pb; import "google/protobuf/descriptor.proto"; `
 	if base, ok := strings.CutPrefix(name, "google/type/"); ok && googleTypes[base] != "" {
 		return syntax + "package google.type; " + googleTypes[base], true
 	}
@@ -72,9 +63,23 @@ func commonFile(name string) (text string, ok bool) {
 		return syntax + `package confluent.type; message Variant { bytes metadata = 1; bytes value = 2; }`, true
 	case "confluent/type/decimal.proto":
 		return syntax + `package confluent.type; message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }`, true
-	case "confluent/meta.proto": // its options say nothing about the bytes
-		return syntax + `package confluent;
-			message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3; }`, true
+	case metaFile:
+		return syntax + `package confluent; import "google/protobuf/descriptor.proto";
+			message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3; repeated Rule rules = 4; }
+			message Rule { string name = 1; string doc = 2; string expr = 3; string sql = 4; }
+			extend google.protobuf.FileOptions { Meta file_meta = 1088; }
+			extend google.protobuf.MessageOptions { Meta message_meta = 1088; }
+			extend google.protobuf.FieldOptions { Meta field_meta = 1088; }
+			extend google.protobuf.EnumOptions { Meta enum_meta = 1088; }
+			extend google.protobuf.EnumValueOptions { Meta enum_value_meta = 1088; }`, true
+	case "google/protobuf/cpp_features.proto":
+		return features + `extend google.protobuf.FeatureSet { optional CppFeatures cpp = 1000; }
+			message CppFeatures { optional bool legacy_closed_enum = 1; optional StringType string_type = 2;
+				enum StringType { STRING_TYPE_UNKNOWN = 0; VIEW = 1; CORD = 2; STRING = 3; } }`, true
+	case "google/protobuf/java_features.proto":
+		return features + `extend google.protobuf.FeatureSet { optional JavaFeatures java = 1001; }
+			message JavaFeatures { optional bool legacy_closed_enum = 1; optional Utf8Validation utf8_validation = 2;
+				enum Utf8Validation { UTF8_VALIDATION_UNKNOWN = 0; DEFAULT = 1; VERIFY = 2; } }`, true
 	}
 	return "", false
 }

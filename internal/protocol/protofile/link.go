@@ -1,0 +1,192 @@
+package protofile
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"github.com/bufbuild/protocompile/linker"
+	"google.golang.org/protobuf/reflect/protodesc"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+)
+
+// Imports returns the text of an imported file, or an error with fs.ErrNotExist.
+type Imports func(name string) (string, error)
+
+// Linked is a file with all that it imports. It is immutable.
+type Linked struct {
+	Root       protoreflect.FileDescriptor
+	Files      *protoregistry.Files // the root, too
+	needsPrint bool
+}
+
+// Link reads a file for decoding, and lets through what no record depends on. The caller's own version of a built-in file counts
+// if it links, unless that is one of the StandardFiles.
+func Link(name, text string, imports Imports) (Linked, error) {
+	hasOwnVersion := false
+	linked, err := link(name, text, lax, func(name string) (string, error) {
+		text, err := imports(name)
+		hasOwnVersion = hasOwnVersion || err == nil && IsBuiltIn(name)
+		return text, err
+	})
+	if err == nil || !hasOwnVersion {
+		return linked, err
+	}
+	return link(name, text, lax, func(name string) (string, error) {
+		if IsBuiltIn(name) {
+			return "", fs.ErrNotExist
+		}
+		return imports(name)
+	})
+}
+
+func link(name, text string, r rigor, imports Imports) (_ Linked, err error) {
+	defer recoverAs(&err, name+" cannot be parsed")
+	l := loader{imports: imports, files: &protoregistry.Files{}, begun: map[string]bool{}, finished: map[string]loaded{}}
+	return l.compile(name, text, r)
+}
+
+// recoverAs turns a library's panic into an error, as the parser's own compiler does.
+func recoverAs(err *error, what string) {
+	if p := recover(); p != nil {
+		*err = fmt.Errorf("%s: %v", what, p)
+	}
+}
+
+type loader struct {
+	imports  Imports
+	files    *protoregistry.Files
+	begun    map[string]bool
+	finished map[string]loaded
+	searches int64
+}
+
+type loaded struct {
+	file linker.File
+	// paths counts the ways to the file itself and through its public imports. A search for a name takes every one of them.
+	paths int64
+}
+
+func (l *loader) compile(name, text string, r rigor) (Linked, error) {
+	if l.begun[name] {
+		return Linked{}, fmt.Errorf("%s imports itself; move what the files share into a file of its own", name)
+	}
+	l.begun[name] = true
+	if len(l.begun) > filesMax {
+		return Linked{}, fmt.Errorf("more than %d files are imported", filesMax)
+	}
+	d, err := parse(name, text, r)
+	if err != nil {
+		return Linked{}, err
+	}
+	names, err := checkDeclarations(d.file)
+	if err != nil {
+		return Linked{}, fmt.Errorf("%s: %w", name, err)
+	}
+	imports, err := l.loadImports(d)
+	if err != nil {
+		return Linked{}, err
+	}
+	if err := l.countSearches(d, names); err != nil {
+		return Linked{}, fmt.Errorf("%s: %w", name, err)
+	}
+	if err := d.resolve(imports); err != nil {
+		return Linked{}, err
+	}
+	file, err := l.build(d)
+	if err != nil {
+		return Linked{}, fmt.Errorf("%s: %w", name, err)
+	}
+	return Linked{Root: file, Files: l.files, needsPrint: d.needsPrint}, l.finish(file)
+}
+
+func (l *loader) loadImports(d *draft) (imports linker.Files, err error) {
+	for _, name := range d.file.Dependency {
+		if err := l.load(name); err != nil {
+			return nil, err
+		}
+		if slices.Contains(imports, l.finished[name].file) {
+			return nil, fmt.Errorf("%s imports %q twice", d.file.GetName(), name)
+		}
+		imports = append(imports, l.finished[name].file)
+	}
+	meta, _ := l.files.FindDescriptorByName("confluent.Meta") // nil where there is none
+	isMetaRenamed := meta != nil && meta.ParentFile().Path() != metaFile
+	if d.rigor == strict && !isMetaRenamed && d.lacksMetaImport() {
+		d.file.Dependency, d.needsPrint = append(d.file.Dependency, metaFile), true
+		return l.loadImports(d)
+	}
+	return imports, nil
+}
+
+func (l *loader) load(name string) error {
+	if _, ok := l.finished[name]; ok {
+		return nil
+	}
+	if file := StandardFile(name); file != nil {
+		return l.finish(file)
+	}
+	text, err := l.imports(name)
+	if common, ok := commonFile(name); ok && errors.Is(err, fs.ErrNotExist) {
+		text, err = common, nil
+	}
+	if err != nil {
+		return fmt.Errorf("import %q: %w", name, err)
+	}
+	_, err = l.compile(name, text, lax) // it was judged when it was registered
+	return err
+}
+
+func (l *loader) countSearches(d *draft, names int) error {
+	paths := int64(1)
+	for _, name := range d.file.Dependency {
+		paths += l.finished[name].paths
+	}
+	scopes := strings.Count(d.file.GetPackage(), ".") + 2
+	l.searches += int64(names) * int64(scopes) * paths
+	if paths > filesMax {
+		return fmt.Errorf("its imports and their public imports are more than %d; use fewer public ones", filesMax)
+	}
+	if l.searches > searchesMax {
+		return errManySearches
+	}
+	return nil
+}
+
+func (l *loader) build(d *draft) (protoreflect.FileDescriptor, error) {
+	file, err := protodesc.NewFile(d.file, l.files)
+	for _, needless := range []protoreflect.Name{"service", "default_value"} {
+		if err != nil && d.rigor == lax {
+			d.drop(needless)
+			file, err = protodesc.NewFile(d.file, l.files)
+		}
+	}
+	if err == nil && file.Syntax() == protoreflect.Editions {
+		// Delimited encoding is applied only to fields that were known to be messages beforehand.
+		return protodesc.NewFile(protodesc.ToFileDescriptorProto(file), l.files)
+	}
+	return file, err
+}
+
+func (l *loader) finish(file protoreflect.FileDescriptor) error {
+	var imports linker.Files
+	paths := int64(1)
+	for imported := range all(file.Imports()) {
+		if err := l.load(imported.Path()); err != nil { // standard files import each other
+			return err
+		}
+		imports = append(imports, l.finished[imported.Path()].file)
+		if imported.IsPublic {
+			paths += l.finished[imported.Path()].paths
+		}
+	}
+	indexed, err := linker.NewFile(file, imports)
+	if err != nil {
+		return err
+	}
+	l.finished[file.Path()] = loaded{file: indexed, paths: paths}
+	return l.files.RegisterFile(file)
+}

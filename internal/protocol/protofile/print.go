@@ -1,0 +1,88 @@
+package protofile
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+
+	"github.com/jhump/protoreflect/v2/protoprint"
+	"google.golang.org/protobuf/reflect/protodesc"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/descriptorpb"
+
+	"holdfast/internal/protocol/schema"
+)
+
+type spelling int
+
+const (
+	shortNames spelling = iota
+	fullNames
+)
+
+func printText(l Linked, names spelling, bytesMax int) (_ string, err error) {
+	defer recoverAs(&err, "the schema cannot be printed")
+	var order layout
+	for m := range all(l.Root.Messages()) {
+		order.message(m, []int32{pathMessages, int32(m.Index())})
+	}
+	file := protodesc.ToFileDescriptorProto(l.Root)
+	file.SourceCodeInfo = &descriptorpb.SourceCodeInfo{Location: order}
+	ordered, err := protodesc.NewFile(file, l.Files)
+	if err != nil {
+		return "", err
+	}
+	out := boundedText{bytesMax: bytesMax}
+	printer := protoprint.Printer{Compact: true, ForceFullyQualifiedNames: names == fullNames}
+	if err := printer.PrintProtoFile(ordered, &out); err != nil {
+		return "", err
+	}
+	if names == fullNames { // the printer puts a dot in front of an extension inside an option's value, too, where none may be
+		out.text = regexp.MustCompile(`\[\.([\w.]+\]:)`).ReplaceAll(out.text, []byte("[$1"))
+	}
+	return string(out.text), nil
+}
+
+// The numbers of message_type in FileDescriptorProto, and of field and nested_type in DescriptorProto.
+const pathMessages, pathFields, pathNested = 4, 2, 3
+
+// layout makes up lines for fields and nested messages, by which the printer sorts. By itself it would put all maps in front of the
+// nested messages. That would change the indexes by which records name a nested message, because they count the entries of maps.
+type layout []*descriptorpb.SourceCodeInfo_Location
+
+func (l *layout) message(m protoreflect.MessageDescriptor, path []int32) {
+	next := 0
+	placeNested := func(end int) {
+		for ; next < end; next++ {
+			l.message(m.Messages().Get(next), l.place(path, pathNested, next))
+		}
+	}
+	for field := range all(m.Fields()) {
+		if declaresMessage(field) {
+			placeNested(field.Message().Index())
+		}
+		l.place(path, pathFields, field.Index())
+	}
+	placeNested(m.Messages().Len())
+}
+
+func (l *layout) place(parent []int32, kind int32, index int) (path []int32) {
+	path = slices.Concat(parent, []int32{kind, int32(index)})
+	*l = append(*l, &descriptorpb.SourceCodeInfo_Location{Path: path, Span: []int32{int32(len(*l) + 1), 0, 1}})
+	return path
+}
+
+var errLongPrint = fmt.Errorf("as text, the schema and its references have more than %d bytes; leave out what is not used", schema.BytesMax)
+
+type boundedText struct {
+	text     []byte
+	bytesMax int
+}
+
+func (b *boundedText) Write(p []byte) (int, error) {
+	if len(b.text)+len(p) > b.bytesMax {
+		return 0, errLongPrint
+	}
+	b.text = append(b.text, p...)
+	return len(p), nil
+}
