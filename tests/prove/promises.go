@@ -452,6 +452,11 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
+		text:   "On 10,000 generated pairs of Avro schemas, the registry judges compatibility as Apache Avro does",
+		suites: "verdicts",
+		plain:  true,
+	},
+	{
 		text:   "The console works behind nginx under a path, and shows the records of Confluent's Python serializers in Chromium",
 		suites: "console",
 		plain:  true,
