@@ -22,22 +22,34 @@ const (
 	membersMax = 10_000
 	// searchesMax bounds how often linking may look for a name in a file.
 	searchesMax = 20_000_000
+	// membersPerSearch is how many members are passed in the time of one such search.
+	membersPerSearch = 10
+	// namesBytesMax bounds the full names of a file together, each taken to be as long as the longest.
+	namesBytesMax = 16 << 20
+	// faultsMax bounds the faults that lax linking passes over: to place one, the linker reads its whole line.
+	faultsMax = 100
+	// indexedMax bounds the parts that are indexed to link imports: for each file, the linker indexes all its imports anew.
+	indexedMax = 500_000
 )
 
 var (
 	errTooDeep      = fmt.Errorf("it has more than %d levels of nesting; declare the inner parts side by side", schema.DepthMax)
 	errLongName     = fmt.Errorf("it has a name of more than %d bytes; shorten it", nameMax)
+	errLongNames    = fmt.Errorf("its full names could have more than %d bytes together; shorten the longest", namesBytesMax)
 	errManyParts    = fmt.Errorf("it has more than %d parts; split it", partsMax)
 	errManyMembers  = fmt.Errorf("a message or an enum has more than %d members; split it", membersMax)
-	errManySearches = fmt.Errorf("its names could take more than %d steps to find; use fewer imports, or fewer public ones", searchesMax)
+	errManySearches = fmt.Errorf("its names could take more than %d steps to find; use fewer imports or options", searchesMax)
 )
+
+// weightAt is what a part counts for. The libraries copy the path to a part, and print it once for each level around it.
+func weightAt(depth int) int { return 1 + depth*depth/32 }
 
 // checkText counts brackets and other punctuation, outside of comments and strings.
 func checkText(text string) error {
 	depth, parts := 0, 0
 	for i := 0; i < len(text); i++ {
 		if strings.IndexByte(`{[<(;,.:="'`, text[i]) >= 0 {
-			parts++
+			parts += weightAt(depth)
 		}
 		switch c := text[i]; {
 		case c == '{' || c == '[' || c == '<':
@@ -84,38 +96,51 @@ func countValues(of protoreflect.MessageDescriptor, data []byte, depth int) (cou
 	return count
 }
 
-// checkDeclarations holds a file to the bounds, and counts the names that linking must find.
-func checkDeclarations(file *descriptorpb.FileDescriptorProto) (names int, err error) {
-	if len(file.GetPackage())+longestName(file.MessageType, file.EnumType) > nameMax {
-		return 0, errLongName
+// extent is what the time to link a file depends on.
+type extent struct {
+	parts   int
+	names   int // that must be found in some file
+	words   int // in options; each may name a member
+	members int // of the largest message or enum
+}
+
+// checkDeclarations holds a file to the bounds, and measures it.
+func checkDeclarations(file *descriptorpb.FileDescriptorProto) (e extent, err error) {
+	longest := len(file.GetPackage()) + longestName(file.MessageType, file.EnumType)
+	if longest > nameMax {
+		return e, errLongName
 	}
 	eachPart(file.ProtoReflect(), func(part protoreflect.Message) {
 		if named, ok := part.Interface().(interface{ GetName() string }); ok && part.Interface() != file && len(named.GetName()) > nameMax {
 			err = errLongName
 		}
-		members := 0
+		e.parts++
 		switch p := part.Interface().(type) {
 		case *descriptorpb.DescriptorProto:
-			members = len(p.Field) + len(p.ExtensionRange)
+			e.members = max(e.members, len(p.Field)+len(p.ExtensionRange))
 		case *descriptorpb.EnumDescriptorProto:
-			members = len(p.Value)
+			e.members = max(e.members, len(p.Value))
 		case *descriptorpb.FieldDescriptorProto:
 			if p.TypeName != nil || p.Extendee != nil {
-				names++
+				e.names++
 			}
 		case *descriptorpb.MethodDescriptorProto:
-			names += 2
+			e.names += 2
 		case *descriptorpb.UninterpretedOption:
-			names += len(p.Name) + strings.Count(p.GetAggregateValue(), "[")
+			e.words += len(p.Name) + strings.Count(p.GetAggregateValue(), " ")
+			e.names += len(p.Name) + strings.Count(p.GetAggregateValue(), "[")
 			if len(p.Name) > schema.DepthMax {
 				err = errTooDeep
 			}
 		}
-		if members > membersMax {
-			err = errManyMembers
-		}
 	})
-	return names, err
+	switch {
+	case e.members > membersMax:
+		return e, errManyMembers
+	case e.parts*longest > namesBytesMax:
+		return e, errLongNames
+	}
+	return e, err
 }
 
 func longestName(messages []*descriptorpb.DescriptorProto, enums []*descriptorpb.EnumDescriptorProto) (longest int) {

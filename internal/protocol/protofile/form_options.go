@@ -75,7 +75,7 @@ func (f *form) typeInAny(m protoreflect.Message, field protoreflect.FieldDescrip
 }
 
 func (f *form) value(v protoreflect.Value, depth int) {
-	f.values++
+	f.values += weightAt(depth)
 	switch {
 	case depth > schema.DepthMax:
 		f.err = errTooDeep

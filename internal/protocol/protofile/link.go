@@ -45,7 +45,7 @@ func Link(name, text string, imports Imports) (Linked, error) {
 
 func link(name, text string, r rigor, imports Imports) (_ Linked, err error) {
 	defer recoverAs(&err, name+" cannot be parsed")
-	l := loader{imports: imports, files: &protoregistry.Files{}, begun: map[string]bool{}, finished: map[string]loaded{}}
+	l := loader{root: name, imports: imports, files: &protoregistry.Files{}, begun: map[string]bool{}, finished: map[string]loaded{}}
 	return l.compile(name, text, r)
 }
 
@@ -57,11 +57,15 @@ func recoverAs(err *error, what string) {
 }
 
 type loader struct {
+	root     string
 	imports  Imports
 	files    *protoregistry.Files
 	begun    map[string]bool
 	finished map[string]loaded
 	searches int64
+	parts    int // of the files so far
+	members  int // of their largest message or enum
+	indexed  int
 }
 
 type loaded struct {
@@ -82,7 +86,7 @@ func (l *loader) compile(name, text string, r rigor) (Linked, error) {
 	if err != nil {
 		return Linked{}, err
 	}
-	names, err := checkDeclarations(d.file)
+	size, err := checkDeclarations(d.file)
 	if err != nil {
 		return Linked{}, fmt.Errorf("%s: %w", name, err)
 	}
@@ -90,9 +94,14 @@ func (l *loader) compile(name, text string, r rigor) (Linked, error) {
 	if err != nil {
 		return Linked{}, err
 	}
-	if err := l.countSearches(d, names); err != nil {
+	if err := l.countSearches(d, size); err != nil {
 		return Linked{}, fmt.Errorf("%s: %w", name, err)
 	}
+	if len(imports) > 0 && name != l.root {
+		l.indexed += l.parts
+		d.skipsLinker = l.indexed > indexedMax
+	}
+	l.parts += size.parts
 	if err := d.resolve(imports); err != nil {
 		return Linked{}, err
 	}
@@ -140,13 +149,14 @@ func (l *loader) load(name string) error {
 	return err
 }
 
-func (l *loader) countSearches(d *draft, names int) error {
+func (l *loader) countSearches(d *draft, size extent) error {
 	paths := int64(1)
 	for _, name := range d.file.Dependency {
 		paths += l.finished[name].paths
 	}
 	scopes := strings.Count(d.file.GetPackage(), ".") + 2
-	l.searches += int64(names) * int64(scopes) * paths
+	l.members = max(l.members, size.members)
+	l.searches += int64(size.names)*int64(scopes)*paths + int64(size.words)*int64(l.members)/membersPerSearch
 	if paths > filesMax {
 		return fmt.Errorf("its imports and their public imports are more than %d; use fewer public ones", filesMax)
 	}

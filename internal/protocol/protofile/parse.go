@@ -2,7 +2,6 @@ package protofile
 
 import (
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -37,6 +36,8 @@ type draft struct {
 	rigor rigor
 	// needsPrint says that protoc, and so many a client, would not take the file as it came.
 	needsPrint bool
+	// skipsLinker leaves the names of a lax file to protodesc, which stumbles over a field that is named like its type.
+	skipsLinker bool
 }
 
 func parse(name, text string, r rigor) (*draft, error) {
@@ -137,18 +138,28 @@ func (d *draft) resolveStrictly(imports linker.Files) error {
 
 // resolveLaxly resolves what it can. Whatever records depend on is checked afterwards, by protodesc.
 func (d *draft) resolveLaxly(imports linker.Files) error {
-	carryOn := reporter.NewReporter(func(reporter.ErrorWithPos) error { return nil }, nil)
+	defer d.drop("uninterpreted_option")
+	if !d.skipsLinker && d.linkLaxly(imports) == nil {
+		return nil
+	}
+	_, err := options.InterpretUnlinkedOptions(d.tree)
+	return err
+}
+
+func (d *draft) linkLaxly(imports linker.Files) error {
+	faults := 0
+	carryOn := reporter.NewReporter(func(fault reporter.ErrorWithPos) error {
+		faults++
+		if faults > faultsMax {
+			return fault
+		}
+		return nil
+	}, nil)
 	linked, err := linker.Link(d.tree, imports, nil, reporter.NewHandler(carryOn))
-	if err != nil && !errors.Is(err, reporter.ErrInvalidSource) {
+	if linked == nil {
 		return err
 	}
-	if linked != nil {
-		_, err = options.InterpretOptionsLenient(linked)
-	}
-	if err != nil {
-		_, err = options.InterpretUnlinkedOptions(d.tree)
-	}
-	d.drop("uninterpreted_option")
+	_, err = options.InterpretOptionsLenient(linked)
 	return err
 }
 

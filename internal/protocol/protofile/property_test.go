@@ -13,7 +13,10 @@ import (
 	"pgregory.net/rapid"
 
 	"holdfast/internal/protocol/schema"
+	"holdfast/tests/harness/sizetest"
 )
+
+func init() { sizetest.FixRapidSeed() }
 
 // sketch is a schema with a message M, which imports a message N and an enum E.
 type sketch struct {

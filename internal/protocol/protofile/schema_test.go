@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/jhump/protoreflect/v2/protoprint"
@@ -152,6 +153,7 @@ func TestParse_LaxTakesWhatDoesNotHinderReading(t *testing.T) {
 	for _, text := range []string{
 		`message M { int32 a = 1; }`, `message M { optional int32 a = 1 [default = "x"]; }`, `option (lost) = { a: 1 };`,
 		proto3 + `message M { int32 a = 1 [default = 1]; }`, proto3 + `message M { int32 a_b = 1; int32 aB = 2; }`,
+		numbered("option (lost%d) = 1;", 2*faultsMax),
 		`service S { rpc R(Lost) returns (Lost); }`, inBase64(t, &descriptorpb.FileDescriptorProto{Options: unknownOption}),
 	} {
 		if _, err := Parse(schema.Source{Text: text}); err == nil {
@@ -197,6 +199,9 @@ func TestParse_BadInput(t *testing.T) {
 		{"levels", "option (a)" + strings.Repeat(".a", 500) + " = 1;", nil},
 		{"parts", strings.Repeat(";", 1_000_000), nil},
 		{"parts", base64.StdEncoding.EncodeToString(bytes.Repeat([]byte("\x22\x00"), 300_000)), nil},
+		{"parts", "option (a) = {" + strings.Repeat("a {", 90) + strings.Repeat("b {}", 1000), nil},
+		{"steps", "enum E {" + numbered("V%d = %[1]d;", 9000) + "} option (a) = { e: [" + strings.Repeat("V9000,", 20_000) + "V1] };", nil},
+		{"together", "package " + strings.Repeat("a", 500) + ";" + numbered("message M%d {}", 35_000), nil},
 		{"members", "enum E {" + numbered("V%d = %[1]d;", membersMax+1) + "}", nil},
 		{"512 bytes", "service " + strings.Repeat("s", 600) + "{}", nil},
 	} {
@@ -213,6 +218,18 @@ func TestParse_BadInput(t *testing.T) {
 	}
 }
 
+func TestParse_AChainOfImportsBeyondWhatIsIndexed(t *testing.T) {
+	chain := []schema.Import{{Name: "0", Text: "message M0 {}"}, {Name: "large", Text: numbered("message L%d {}", indexedMax/50)}}
+	for i := range 98 {
+		text := fmt.Sprintf(`import "%d"; message M%d { map<string, M%[1]d> m = 1; }`, i, i+1)
+		chain = append(chain, schema.Import{Name: fmt.Sprint(i + 1), Text: text})
+	}
+	p := mustParse(t, `import "large"; import "98"; message M { optional M98 m = 1; }`, chain...)
+	if got := describe(p.Root.Messages().Get(0).Fields().Get(0).Message().Fields().Get(0)); got != "map<string, message M97>" {
+		t.Error(got)
+	}
+}
+
 // FuzzParse takes its input as a text and as a descriptor.
 func FuzzParse(f *testing.F) {
 	for _, name := range samples {
@@ -226,6 +243,9 @@ func FuzzParse(f *testing.F) {
 			p, err := Parse(schema.Source{Text: text, IsLax: isLax})
 			if err != nil {
 				continue
+			}
+			if utf8.ValidString(text) && !utf8.ValidString(p.Text()) {
+				t.Fatalf("JSON cannot carry its text: %q", p.Text())
 			}
 			stored := schema.Source{Text: p.Text(), IsLax: true}
 			again, err := Parse(stored)
