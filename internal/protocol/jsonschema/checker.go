@@ -221,7 +221,8 @@ func (c *checker) acceptsUnion(r *node, keyword string, branches []*node, v vari
 	}
 	if len(possible) == 0 { // a branch of the right type explains best what is wrong
 		possible = slices.DeleteFunc(slices.Clone(branches), func(b *node) bool { return c.rejects(b, variant{kinds: v.kinds}, 0) })
-		if len(possible) != 1 {
+		// One that accepts v although it was ruled out shows that v is empty.
+		if len(possible) != 1 && !slices.ContainsFunc(possible, func(b *node) bool { return c.accepts(b, v) == nil }) {
 			return find(branchMissing, r, "the writer allows %s, and no branch of the reader's %s does", v, keyword)
 		}
 	}

@@ -74,9 +74,16 @@ var changes = []change{
 	edit(`{"contains":{"$ref":"#/$defs/a"},"$defs":{"a":{"const":1}}}`, `1`, `2`, `"contains"`, `"contains"`),
 	edit(`{`+v2020+`"properties":{"a":{}},"unevaluatedProperties":false}`, `"a"`, `"b"`, "unevaluated", "unevaluated"),
 	{`{"if":true,"then":{"properties":{"a":{"const":1}}}}`, `{"properties":{"a":{"type":"string"}}}`, typeMismatch, `"if"`},
-	// The first branch proves b from an assumption about a, which then fails. The second must not use that proof.
-	edit(`{"anyOf":[{"items":{"$ref":"#/$defs/a"}},{"items":{"items":{"$ref":"#/$defs/b"}}}],
-		"$defs":{"a":{"items":{"$ref":"#/$defs/b"},"maximum":1},"b":{"items":{"$ref":"#/$defs/a"}}}}`, `1`, `2`, "", boundNarrowed),
+	{`{"oneOf":[{"type":["null","string"]},{"type":"null"}]}`, `{"oneOf":[{"type":"null"},{"type":["null","string"]}]}`, "", ""},
+	{`{"patternProperties":{"(?=a)":{}},"additionalProperties":false}`, `{"properties":{"a":{"type":"null"}}}`, typeMismatch, objectClosed},
+}
+
+// The reader's first branch proves c from an assumption about b, which then fails. The second must not use that proof.
+func TestProofFallsWithItsAssumption(t *testing.T) {
+	const defs = `"$defs":{"a":{"items":{"$ref":"#/$defs/b"}},"b":{"allOf":[{"$ref":"#/$defs/c"}],"maximum":%d},
+		"c":{"items":{"$ref":"#/$defs/a"}}}}`
+	reader := mustParse(t, fmt.Sprintf(`{"anyOf":[{"$ref":"#/$defs/a"},{"items":{"$ref":"#/$defs/c"}}],`+defs, 1))
+	expect(t, reader, mustParse(t, fmt.Sprintf(`{"$ref":"#/$defs/a",`+defs, 2)), boundNarrowed)
 }
 
 func expect(t *testing.T, reader, writer schema.Parsed, want string) {

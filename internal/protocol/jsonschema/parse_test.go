@@ -75,7 +75,7 @@ var validity = []struct {
 	{`{"type":"string","type":"null"}`, "twice", true},
 	{`{"properties":{"a":{"type":"text"}}}`, "#/properties/a", true},
 	{`{"properties":{"a":1}}`, "/properties/a", true},
-	{`{"anyOf":[{},{},1]}`, "anyOf", true},
+	{`{"anyOf":[{},{},1]}`, "'/anyOf'", true},
 	{`{"required":true}`, "required", true},
 	{`{"multipleOf":0}`, "multipleOf", true},
 	{`{"minimum":1,"exclusiveMinimum":true}`, "exclusiveMinimum", true},

@@ -131,7 +131,7 @@ func (g *generator) mutate(o object) {
 		delete(o, pick(g, keys...))
 	default: // another value for a keyword
 		key, other := pick(g, keys...), object{}
-		for !slices.Contains(slices.Collect(maps.Keys(other)), key) {
+		for other[key] == nil {
 			clear(other)
 			g.addKeyword(other, 1, false)
 		}

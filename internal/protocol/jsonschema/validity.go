@@ -57,6 +57,9 @@ func (b *builder) validate(v *value, d draft) {
 			return slices.Compare(a.InstanceLocation, b.InstanceLocation)
 		})
 	}
+	if cause != nil && len(cause.InstanceLocation) > 1 && v.get(cause.InstanceLocation[0]).is(arrayKind) {
+		cause.InstanceLocation = cause.InstanceLocation[:1] // an outline's items are at other positions
+	}
 	b.fail(v, "not valid by %s: %s", drafts[d], quote(err.Error()))
 }
 
