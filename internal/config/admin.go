@@ -6,8 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"holdfast/internal/protocol/kafka"
 )
 
 // AdminListener is the name of the admin listener in settings of single listeners:
@@ -33,31 +31,25 @@ var consolePathRule = Rule{Text: "a path of letters, digits and . _ ~ -", Check:
 	return nil
 }}
 
-// fillAdmin reads where the admin listener is, what it encrypts with, and what its console needs.
+// fillAdmin reads the listeners that speak HTTP, and what the console needs.
 func (b *Broker) fillAdmin(v map[string]Value) []*ValueError {
 	var refusal *ValueError
 	if b.registryURLs, refusal = parseRegistryURLs(v[registryURLKey].Text); refusal != nil {
 		return []*ValueError{refusal}
 	}
-	text := v["admin.listen"].Text
-	address, encrypted := strings.CutPrefix(text, "https://")
-	if address = strings.TrimPrefix(address, "http://"); address == "" {
+	if b.Schemas, refusal = b.layers.httpDoor(SchemasListener, SchemasListenKey, v[SchemasListenKey].Text); refusal != nil {
+		return []*ValueError{refusal}
+	}
+	door, refusal := b.layers.httpDoor(AdminListener, "admin.listen", v["admin.listen"].Text)
+	if refusal != nil {
+		return []*ValueError{refusal}
+	}
+	if door.Listen == "" {
 		return nil
 	}
-	at, err := ParseEndpoint(address)
-	if err != nil {
-		return []*ValueError{{Key: "admin.listen", Value: clip(text), Cause: err.Error()}}
-	}
-	b.AdminListen = address
+	b.AdminListen, b.AdminTLS, b.AdminPlain = door.Listen, door.TLS, door.TakesPlain
 	b.AdminConsole = v["admin.console"].Text
 	b.AdminConsoleHosts = v["admin.console.hosts"].List
 	b.AdminConsolePath = strings.TrimSuffix(v["admin.console.path"].Text, "/")
-	accepted, _ := b.layers.valueFor(AdminListener, kafka.Plain, plainInClear) // what is not true allows nothing
-	b.AdminPlain = accepted.Bool
-	if encrypted {
-		if b.AdminTLS, refusal = b.layers.tls(Listener{Name: AdminListener, Protocol: "SSL", Bind: at}); refusal != nil {
-			return []*ValueError{refusal}
-		}
-	}
 	return nil
 }

@@ -58,6 +58,7 @@ type Doors struct {
 	Listeners           []Listener // at least one
 	InterBrokerListener string     // the name of one of Listeners
 	AdminListen         string     // HOST:PORT; empty: none
+	Schemas             HTTPDoor   // of the schema registry
 	AdminTLS            *TLS       // nil: the admin listener does not encrypt
 	AdminPlain          bool       // it takes passwords in the clear, from everywhere
 	AdminConsole        string     // who gets the console: auto, loopback, all or off

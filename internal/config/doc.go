@@ -75,6 +75,8 @@
 //	as_written.go    comments and quotes that became part of a value
 //	properties.go    java.util.Properties
 //	admin.go         the admin listener
+//	schemas.go          the listener of its own registry
+//	http_door.go        what both listeners for HTTP have
 //	schema_registry.go  the registry through which its console decodes
 //	audit.go         the audit log
 //	security_mode.go the setting that makes access rules count

@@ -206,6 +206,6 @@ func distance(a, b string) int {
 var (
 	topicIndex  = newIndex(topicTable)
 	brokerIndex = newIndex(brokerTable, brokerLoginTable, tlsTable, auditTable, coordinatorsTable, brokerClusterTable, brokerLogTable,
-		brokerLaterTable, growthTable, schemaRegistryTable, mirrorTable, storeTable, archiveTable, shareBrokerTable,
+		brokerLaterTable, growthTable, schemaRegistryTable, schemasTable, mirrorTable, storeTable, archiveTable, shareBrokerTable,
 		brokerIgnoredTable, brokerKafkaTable)
 )

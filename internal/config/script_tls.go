@@ -26,7 +26,7 @@ func (x *script) encrypt(on Listener) {
 	mounted := keyless && !named && x.findBitnamiKeys(on)
 	x.fillPassword(on, "ssl.keystore.password", "KAFKA_SSL_KEYSTORE_CREDENTIALS", named)
 	x.fillPassword(on, "ssl.key.password", "KAFKA_SSL_KEY_CREDENTIALS", named)
-	if on.Name != AdminListener {
+	if !isHTTPDoor(on.Name) {
 		x.askForCertificates(on, mounted)
 	}
 	if x.settings.clientAuth(on) == ClientAuthNone {

@@ -99,11 +99,14 @@ func (l layers) doors() (doors []Listener) {
 		}
 		doors = append(doors, on)
 	}
-	admin := Listener{Name: AdminListener}
-	if strings.HasPrefix(text("admin.listen"), "https://") {
-		admin.Protocol = "SSL"
+	for _, door := range httpDoors {
+		on := Listener{Name: door.name}
+		if strings.HasPrefix(text(door.key), "https://") {
+			on.Protocol = "SSL"
+		}
+		doors = append(doors, on)
 	}
-	return append(doors, admin)
+	return doors
 }
 
 // checkListenerSettings refuses wrong values that a listener reads. Elsewhere they do no harm.
@@ -142,7 +145,7 @@ func (l layers) idleListenerSettings(origins map[string]string) (warnings []Warn
 				named, read = true, read || k.readBy(on)
 			}
 		}
-		if k.Name == plainInClear && (listener == "" || strings.EqualFold(listener, AdminListener)) {
+		if k.Name == plainInClear && (listener == "" || isHTTPDoor(listener)) {
 			_, err := k.Parse(l.static[name])
 			read = read || err == nil // the admin listener takes passwords whatever its protocol is
 		}

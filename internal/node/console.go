@@ -76,9 +76,16 @@ func (h consoleHost) address() string {
 
 // passwordListener is the first listener that takes passwords, and demands no more than the console; empty: none does.
 func passwordListener(c *config.Broker) string {
-	isPassword := func(m string) bool { return m == kafka.Plain || m == kafka.ScramSHA256 || m == kafka.ScramSHA512 }
+	return listenerWith(c, c.AdminTLS, passwordMechanisms...)
+}
+
+var passwordMechanisms = []string{kafka.Plain, kafka.ScramSHA256, kafka.ScramSHA512}
+
+// listenerWith is the first listener that takes one of the mechanisms, and demands no more than a door with its own TLS.
+func listenerWith(c *config.Broker, own *config.TLS, mechanisms ...string) string {
+	isWanted := func(m string) bool { return slices.Contains(mechanisms, m) }
 	for _, l := range c.Listeners {
-		if slices.ContainsFunc(c.Login(l.Name).Mechanisms, isPassword) && !demandsMore(l.TLS, c.AdminTLS) {
+		if slices.ContainsFunc(c.Login(l.Name).Mechanisms, isWanted) && !demandsMore(l.TLS, own) {
 			return l.Name
 		}
 	}

@@ -53,6 +53,8 @@
 //	compaction.go what the admin listener says of the cleaner
 //	rules.go      access rules that do not count
 //	producers.go  the warning about the memory of producers
+//	schemas.go      the schema registry and its listener
+//	schemas_gate.go its logins and rights
 //	signs.go        what producers have dropped
 //	warnings.go     what an operator should do, though the broker serves
 //	founders.go     brokers of the first start that have not come yet

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -32,9 +31,7 @@ func (n *Node) openAdmin(ctx context.Context) error {
 		return fmt.Errorf("listen on %s for metrics and health (admin.listen): %w", n.o.Config.AdminListen, err)
 	}
 	n.adminAt = l.Addr().String()
-	if current := n.adminDoor.TLS; current != nil {
-		l = tls.NewListener(l, &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return current(), nil }})
-	}
+	l = withTLS(l, &n.adminDoor)
 	o := n.reportOptions()
 	o.Profiles, o.Gate, o.Operator = admin.Profiles(n.o.Config.AdminProfiles), n.admit, n.operator
 	o.Console, o.Log = newConsole(n), n.o.Log

@@ -70,3 +70,6 @@ func (n *Node) fillLinks(image *meta.Image, v *admin.View) {
 		v.Links = append(v.Links, shown)
 	}
 }
+
+// followsSubject is registrar.Options.IsFollowed.
+func (n *Node) followsSubject(link, _ string) bool { return n.quorum.Image().Link(link) != nil }

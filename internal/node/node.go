@@ -109,6 +109,7 @@ type Node struct {
 	restorer   *restorer.Service
 	archiver   *archiver.Service
 	signs      *bookkeeper.Keeper
+	schemas    schemaRegistry
 	api        *api.API
 	door       *api.Door
 	server     *server.Server
@@ -215,6 +216,7 @@ func (n *Node) Stop(ctx context.Context) error {
 
 func (n *Node) shutdown(ctx context.Context) error {
 	n.leave(ctx)
+	n.schemas.close(ctx)
 	if n.quorum != nil {
 		n.quorum.Deafen()
 	}

@@ -87,6 +87,7 @@ func (n *Node) start(ctx, background context.Context) error {
 	n.dir.Settle()
 	n.coord.Start()
 	n.transactions.Start()
+	n.schemas.registrar.Start()
 	n.group.Go(func() { n.broker.Run(background) })
 	n.group.Go(func() { n.cleaner.Run(background) })
 	n.group.Go(func() { n.runs.run(background) })
@@ -140,6 +141,9 @@ func (n *Node) listen(background context.Context) error {
 		n.doors = append(n.doors, server.Listener{Name: l.Name, Listener: nl, Login: true}) // and it has no mechanism
 	}
 	if err := n.encrypt(background, &n.adminDoor, config.Listener{Name: config.AdminListener, TLS: n.o.Config.AdminTLS}); err != nil {
+		return err
+	}
+	if err := n.listenSchemas(background); err != nil {
 		return err
 	}
 	if n.o.Reloads != nil {
@@ -261,6 +265,8 @@ func (n *Node) build(background context.Context) {
 	n.readers.Groups, n.readers.Partitions = n.coord, n.broker
 	n.transactions = newTransactions(n)
 	n.dispatcher = newDispatcher(n)
+	n.openTrail(background)
+	n.buildSchemas(background)
 	n.mover = newMover(n)
 	n.mirrors = newMirrors(n)
 	n.buildArchive()
@@ -280,18 +286,19 @@ func (n *Node) build(background context.Context) {
 		n.coord.Changed(delta, image)
 		n.life.Changed(delta, image)
 		n.mover.Changed(delta)
+		n.schemas.registrar.Changed(image)
 		n.runs.metadataChanged(delta)
 		if delta.Security() && n.built.Load() {
 			n.api.UsersChanged(image)
 		}
 	})
-	n.openTrail(background)
 	n.group.Go(func() { n.watchEnd(background) })
 }
 
 func (n *Node) reconciled() {
 	n.coord.Reconciled()
 	n.transactions.Reconciled()
+	n.schemas.registrar.Reconciled()
 	n.cleaner.Reconciled()
 	n.mirrors.Reconciled()
 	n.life.Reconciled()
@@ -405,7 +412,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 		Audit: n.auditLog(), Cleaner: n.cleaner, Transactions: n.transactions, Verifier: n.transactions, Readers: n.readers,
 		Reporter: reports, Pushes: n.apiPushes(), Refusal: n.drainRefusal, Notices: n.notices, Links: n.mirrors, Archiver: n.archiver,
 		DropRefusals: n.dropRefusals, GiveUpRefusal: n.giveUpRefusal,
-		Dispatcher: n.dispatcher, Signs: n.signs, Memory: n.o.Memory})
+		Dispatcher: n.dispatcher, Signs: n.signs, Schemas: n.schemas.service, Memory: n.o.Memory})
 	n.built.Store(true)
 	for _, reason := range n.openListeners() {
 		n.o.Log.Warn("open listener: " + reason)
@@ -437,6 +444,7 @@ func (n *Node) openDoors(ctx, background context.Context, epoch kafka.BrokerEpoc
 	n.insync.Store(n.notInSync(n.quorum.Image(), false).check(n.o.Config.InSyncWait, n.o.Config.InSyncWait))
 	n.group.Go(func() { n.watchInSync(background) })
 	n.open()
+	n.openSchemas(background)
 	n.ready.Store(true)
 	n.group.Go(func() { n.probe.Run(background) })
 	return n.openAdmin(ctx)

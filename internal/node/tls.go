@@ -2,7 +2,9 @@ package node
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 
@@ -28,6 +30,15 @@ func (n *Node) encrypt(background context.Context, door *server.Listener, l conf
 	n.certificates = append(n.certificates, source)
 	n.group.Go(func() { source.Run(background) })
 	return nil
+}
+
+// withTLS has a listener for HTTP encrypt with the certificate that a door has at each moment, if it has one.
+func withTLS(l net.Listener, door *server.Listener) net.Listener {
+	current := door.TLS
+	if current == nil {
+		return l
+	}
+	return tls.NewListener(l, &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return current(), nil }})
 }
 
 // passReloads tells every listener of each wish, until ctx ends.

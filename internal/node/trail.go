@@ -41,10 +41,10 @@ func (n *Node) openTrail(background context.Context) {
 	n.group.Go(func() { n.trail.Run(background) })
 }
 
-// auditLog is what the API tells, nil if there is no audit log.
+// auditLog is what the API and the schema registry tell.
 func (n *Node) auditLog() audit.Log {
 	if n.trail == nil {
-		return nil
+		return audit.Nobody{}
 	}
 	return n.trail
 }

@@ -39,5 +39,6 @@
 //	call.go               questions and orders that travel as JSON
 //	archive.go            backups and restores
 //	mirrors.go            links to other clusters: how far they have come, and calls about them
+//	schemas.go calls of the schema registry
 //	signs.go  what producers have dropped
 package ops

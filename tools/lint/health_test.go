@@ -18,7 +18,7 @@ var healthLine = regexp.MustCompile("(?m)^\\| `([^`]+)` \\|")
 // checkHealthLines wants a row in the page for each check that a broker makes of itself, and
 // for each row a message that still reads like it.
 func checkHealthLines(t *tree) (found []finding) {
-	page := t.markdown[healthPage]
+	page := (t.markdown[healthPage] + t.markdown["docs/reference/health-copies.md"])
 	if page == "" {
 		return nil
 	}

@@ -22,10 +22,8 @@ func (a *app) checkFiles(s config.Sources, load loader, settings []config.Settin
 
 // checkCertificates opens the files that the listeners encrypt with.
 func (a *app) checkCertificates(b *config.Broker, settings []config.Setting) (found []config.Finding) {
-	listeners := b.Listeners
-	if b.AdminTLS != nil {
-		listeners = append(listeners[:len(listeners):len(listeners)], config.Listener{Name: config.AdminListener, TLS: b.AdminTLS})
-	}
+	listeners := append(slices.Clip(b.Listeners), config.Listener{Name: config.AdminListener, TLS: b.AdminTLS},
+		config.Listener{Name: config.SchemasListener, TLS: b.Schemas.TLS})
 	now := a.Streams.Clock.Now()
 	for _, l := range listeners {
 		if l.TLS == nil {

@@ -225,7 +225,7 @@ func listOf(text string) []string {
 
 func (d *decision) alterTopic(r meta.Resource, before, after map[string]string) *Error {
 	t := d.image.TopicByName(r.Name)
-	keepSynced(r.Name, after)
+	d.keepSynced(r.Name, after)
 	if err := checkUnfollowed(t, before, after); err != nil {
 		return err
 	}
@@ -233,7 +233,7 @@ func (d *decision) alterTopic(r meta.Resource, before, after map[string]string) 
 	if err != nil {
 		return err
 	}
-	if err := checkInternal(r.Name, settings); err != nil {
+	if err := d.checkInternal(r.Name, settings); err != nil {
 		return err
 	}
 	if before[minISRKey] != after[minISRKey] {

@@ -63,6 +63,7 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"FollowUp":            decodeBody[FollowUp],
 	"ForceRecovery":       decodeBody[ForceRecovery],
 	"GiveUpArchive":       decodeBody[GiveUpArchive],
+	"NoteErasure":         decodeBody[NoteErasure],
 	"GiveUpRecords":       decodeBody[GiveUpRecords],
 	"Heartbeat":           decodeBody[Heartbeat],
 	"LeaveISR":            decodeBody[LeaveISR],

@@ -96,12 +96,12 @@ func (d *decision) createTopic(t *NewTopic, n *naming, result *TopicResult) *Err
 	if err != nil {
 		return err
 	}
-	keepSynced(t.Name, overrides)
+	d.keepSynced(t.Name, overrides)
 	settings, err := d.checkTopicSettings(nil, overrides)
 	if err != nil {
 		return err
 	}
-	if err := checkInternal(t.Name, settings); err != nil {
+	if err := d.checkInternal(t.Name, settings); err != nil {
 		return err
 	}
 	plan, err := d.plan(t)
@@ -191,6 +191,9 @@ func (d *decision) plan(t *NewTopic) (plan, *Error) {
 	}
 	if t.Name == kafka.TransactionsTopic {
 		p.factor = max(transactionsFactor(d.settings(), usable), min(offsetsCopies(d.image), usable))
+	}
+	if t.Name == kafka.SchemasTopic {
+		p.factor = min(d.schemasFactor(usable), max(usable, d.settings().EffectiveReplicationFactor(usable)))
 	}
 	if p.factor == Default {
 		p.factor = d.settings().EffectiveReplicationFactor(usable)

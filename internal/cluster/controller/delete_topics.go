@@ -70,7 +70,7 @@ func (d *decision) deletable(ref TopicRef, asked map[kafka.TopicID]int) (*meta.T
 		return nil, refuse(kafka.ErrUnknownTopicID, "there is no topic with id %s", ref.ID)
 	case asked[t.ID] > 1:
 		return nil, refuse(kafka.ErrInvalidRequest, "topic %s is listed twice", t.Name)
-	case t.Name == offsetsTopic, t.Name == kafka.TransactionsTopic && d.image.FeatureLevel() >= meta.LevelTransactions:
+	case t.Name == offsetsTopic, d.isReservedNow(t.Name):
 		return nil, refuse(kafka.ErrPolicyViolation, "%s contains %s, and cannot be deleted", t.Name, contentOf(t.Name))
 	case t.Mirror.IsReturning():
 		return nil, refuseForReturn(t)

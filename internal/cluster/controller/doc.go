@@ -104,6 +104,7 @@
 //	few_copies.go        warnings of too few copies; what a reassignment may not drop
 //	recovery.go          RecoverPartitions, ForceRecovery
 //	incidents.go         what the records of a decision put into the loss ledger
+//	schemas.go           the topic of the schema registry; NoteErasure
 //	losses.go            losses that brokers report; GiveUpRecords, AcceptLosses
 //	tails.go             ReportTails: what followers have set aside
 //	producer_ids.go      AllocateProducerIDs

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -34,8 +35,8 @@ func internalTopic(name string, partitions int, segmentBytes int64) NewTopic {
 }
 
 // keepSynced gives the settings of an internal topic a durability of their own, so that no later default reaches it.
-func keepSynced(name string, overrides map[string]string) {
-	if _, own := overrides[config.DurabilityKey]; kafka.IsInternalTopic(name) && !own {
+func (d *decision) keepSynced(name string, overrides map[string]string) {
+	if _, own := overrides[config.DurabilityKey]; d.image.IsInternal(name) && !own {
 		overrides[config.DurabilityKey] = config.DurabilityFsync.String()
 	}
 }
@@ -80,8 +81,11 @@ func (d *decision) ensureMinISR() {
 
 // contentOf says what an internal topic holds.
 func contentOf(name string) string {
-	if name == kafka.TransactionsTopic {
+	switch name {
+	case kafka.TransactionsTopic:
 		return "the state of transactions"
+	case kafka.SchemasTopic:
+		return "the schemas that records refer to"
 	}
 	return "the offsets of consumer groups"
 }
@@ -89,9 +93,9 @@ func contentOf(name string) string {
 // checkInternal refuses settings under which what the brokers remember would be
 // forgotten. Kafka takes them, and the groups' positions go with the next
 // retention.
-func checkInternal(name string, settings config.Topic) *Error {
+func (d *decision) checkInternal(name string, settings config.Topic) *Error {
 	switch {
-	case !kafka.IsInternalTopic(name):
+	case !d.image.IsInternal(name):
 		return nil
 	case !settings.Compact || settings.Delete:
 		return refuse(kafka.ErrPolicyViolation, "%s contains %s: its cleanup.policy must be compact", name, contentOf(name))
@@ -104,33 +108,47 @@ func checkInternal(name string, settings config.Topic) *Error {
 	return nil
 }
 
-// checkReserved keeps the name of the topic of transactions free for the brokers, and the names that
-// would be in its way. A client's topic may have one replica, and would hold the outcome of every transaction.
-func (d *decision) checkReserved(name string, own bool) *Error {
-	switch {
-	case meta.Folded(name) != meta.Folded(kafka.TransactionsTopic):
-		return nil
-	case own:
-		return d.needLevel(meta.LevelTransactions, "a transaction")
-	}
-	return refuse(kafka.ErrInvalidTopicException, "%s is reserved: the brokers create %s themselves, at the first transaction",
-		name, kafka.TransactionsTopic)
+// reservation is the name of an internal topic that older versions let clients take.
+type reservation struct {
+	topic string
+	from  meta.FeatureLevel
+	noun  string // of what is kept there
 }
 
-// checkNameIsFree refuses the level of transactions while a client's topic, which older versions allowed, has their name.
+var reservations = []reservation{{kafka.TransactionsTopic, meta.LevelTransactions, "transaction"},
+	{kafka.SchemasTopic, meta.LevelSchemas, "schema"}}
+
+func (d *decision) isReservedNow(name string) bool {
+	return slices.ContainsFunc(reservations, func(r reservation) bool { return r.topic == name && d.image.FeatureLevel() >= r.from })
+}
+
+// checkReserved keeps these names free for the brokers, and the names that would be in their way. A client's topic may
+// have one replica, and would hold the outcome of every transaction.
+func (d *decision) checkReserved(name string, own bool) *Error {
+	for _, r := range reservations {
+		switch {
+		case meta.Folded(name) != meta.Folded(r.topic):
+		case own:
+			return d.needLevel(r.from, "a "+r.noun)
+		default:
+			return refuse(kafka.ErrInvalidTopicException, "%s is reserved: the brokers create %s themselves, at the first %s",
+				name, r.topic, r.noun)
+		}
+	}
+	return nil
+}
+
+// checkNameIsFree refuses a level while a client's topic has a name that it needs.
 func (d *decision) checkNameIsFree(level meta.FeatureLevel) *Error {
-	if level < meta.LevelTransactions || d.image.FeatureLevel() >= meta.LevelTransactions {
-		return nil
+	for _, r := range reservations {
+		t := cmp.Or(d.image.TopicByName(r.topic), d.image.TopicLike(r.topic))
+		if t != nil && level >= r.from && d.image.FeatureLevel() < r.from {
+			return refuse(kafka.ErrInvalidUpdateVersion, "feature level %d cannot be used yet: %ss need the name of the topic %s, "+
+				"which a client has created. Copy what you need of it, and delete it with `%s`", level, r.noun, t.Name,
+				shell.Holdfast("topic delete", t.Name))
+		}
 	}
-	t := d.image.TopicByName(kafka.TransactionsTopic)
-	if t == nil {
-		t = d.image.TopicLike(kafka.TransactionsTopic)
-	}
-	if t == nil {
-		return nil
-	}
-	return refuse(kafka.ErrInvalidUpdateVersion, "feature level %d cannot be used yet: transactions need the name of the topic %s, "+
-		"which a client has created. Delete it with `%s`", level, t.Name, shell.Holdfast("topic delete", t.Name))
+	return nil
 }
 
 // offsetsFactor is the replication factor of the internal topic of groups, among so many brokers.
@@ -159,8 +177,11 @@ func offsetsCopies(image *meta.Image) (most int) {
 
 // internalFactor is the replication factor that an internal topic should have.
 func (d *decision) internalFactor(topic string, live int) int {
-	if topic == kafka.TransactionsTopic {
+	switch topic {
+	case kafka.TransactionsTopic:
 		return min(transactionsFactor(d.settings(), live), live)
+	case kafka.SchemasTopic:
+		return min(d.schemasFactor(live), live)
 	}
 	return min(offsetsFactor(d.settings(), live), live)
 }

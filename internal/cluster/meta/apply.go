@@ -155,6 +155,9 @@ func levelOf(r Record) FeatureLevel {
 	if x, is := r.(*Demotion); is && x.Rank == DemotedAsCutOff {
 		return LevelReach
 	}
+	if x, is := r.(*Incident); is && x.Cause == SchemaErased {
+		return LevelSchemas
+	}
 	if x, is := r.(*Incident); is && x.Cause >= MirrorSkipped {
 		return LevelCutover
 	}

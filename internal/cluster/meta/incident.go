@@ -49,13 +49,14 @@ const (
 	PolicyShortened   Cause = 8
 	DirectoryReplaced Cause = 9
 	TopicPurged       Cause = 10 // from LevelUndelete on
+	SchemaErased      Cause = 16 // from LevelSchemas on
 )
 
 var causeNames = map[Cause]string{
 	RecordsLost: "records-lost", CacheLost: "page-cache-lost", RecordsGivenUp: "records-given-up", RecoveryForced: "recovery-forced",
 	ClusterRecovered: "cluster-recovered", EarlierLosses: "earlier-losses",
 	TopicDeleted: "topic-deleted", PolicyShortened: "policy-shortened", DirectoryReplaced: "directory-replaced",
-	TopicPurged: "topic-purged", TailSetAside: "tail-set-aside",
+	TopicPurged: "topic-purged", TailSetAside: "tail-set-aside", SchemaErased: "schema-erased",
 	MirrorSkipped: "mirror-skipped", MirrorUnchecked: "mirror-unchecked", MirrorTombstones: "mirror-tombstones", MirrorLate: "mirror-late",
 }
 
@@ -63,7 +64,7 @@ var causeNames = map[Cause]string{
 func (c Cause) String() string { return cmp.Or(causeNames[c], "unknown") }
 
 // IsLoss reports whether a partition went on without acknowledged records, or may have.
-func (c Cause) IsLoss() bool { return c < TopicDeleted || c >= TailSetAside }
+func (c Cause) IsLoss() bool { return c < TopicDeleted || c >= TailSetAside && c != SchemaErased }
 
 // needsAcceptance is false where an operator has decided it, or has chosen the page cache.
 func (c Cause) needsAcceptance() bool {

@@ -112,7 +112,7 @@ const FeatureName = "holdfast.version"
 // The levels that this program knows.
 const (
 	FeatureLevelMin FeatureLevel = 1
-	FeatureLevelMax FeatureLevel = LevelScale
+	FeatureLevelMax FeatureLevel = LevelSchemas
 )
 
 // LevelReplication allows what more than one broker needs: controlled shutdown,
@@ -188,6 +188,9 @@ const LevelPauses FeatureLevel = 22
 // LevelScale allows a million partitions. An older voter could not take a snapshot in pieces, and an older controller would not
 // finish a change of the default min ISR that was begun in steps.
 const LevelScale FeatureLevel = 23
+
+// LevelSchemas allows the topic __schemas, and SchemaErased in the loss ledger. An older broker would let clients write there.
+const LevelSchemas FeatureLevel = 24
 
 // LevelReleased is the one that every released program knows. Levels up to it come into force
 // as soon as every registered broker knows them, later ones when an operator finalises them:

@@ -34,6 +34,8 @@ func Ask[Answer any](ctx context.Context, send Send, question Question) (a Answe
 		q.Backup = text
 	case wire.SignsTag:
 		q.Signs = text
+	case wire.SchemasTag:
+		q.Schemas = text
 	default:
 		return a, fmt.Errorf("tag %d of DescribeCluster carries no call", question.Tag)
 	}

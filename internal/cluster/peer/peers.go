@@ -44,11 +44,14 @@ const (
 	Heartbeat    // heartbeats: small, and never behind a large message that is being lost
 	LargeCommand // commands that fill several packets: where those are lost, the small ones still pass
 	ReadBack     // what a broker reads of the archive; it waits for the store
+	SchemaRead   // what is read from the schema registry
+	SchemaChange // its other calls, which may wait for a commit
 	probing      // one probe of a link, see Probe
 )
 
 var purposeNames = [...]string{"data", "raft", "control", "command", "pull", "report", "marker", "verification", "overdue", "position",
-	"notice", "mirror", "archive", "queue", "queue overdue", "letter", "heartbeat", "large command", "read back", "probe"}
+	"notice", "mirror", "archive", "queue", "queue overdue", "letter", "heartbeat", "large command", "read back", "schema read",
+	"schema change", "probe"}
 
 // String is the purpose's name in the log.
 func (p Purpose) String() string { return purposeNames[p] }

@@ -33,6 +33,7 @@
 //	policy.go    settings that cannot be obeyed; deletion that is held
 //	spare_copies.go topics that every restart stops
 //	uneven.go  a broker that leads less than its share
+//	schemas.go   the schema registry
 //	clients.go   what it finds of groups, logins and its settings
 //	replace.go   the view of stop.go for an upgrade
 //	deleted.go   deleted topics that lack copies

@@ -252,6 +252,9 @@ func (h *Health) topic(partitions []Partition) {
 	if partitions[0].Topic == kafka.TransactionsTopic {
 		stops = ". Their transactions cannot begin or end: `holdfast topic describe __transaction_state` says what is missing"
 	}
+	if partitions[0].Topic == kafka.SchemasTopic {
+		stops = ". No new schema can be registered"
+	}
 	add(leaderless, "no leader, writes and reads wait"+stops)
 	add(refusing, "writes are refused: "+shape+stops)
 	add(suspended, "writes are refused: the leader has no contact with the controller, and another leader may have been elected")

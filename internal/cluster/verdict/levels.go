@@ -86,6 +86,8 @@ func bringsFromUnread(level int) []string {
 			"a group that stays stopped through a recovery and a later power cut goes back to where the log was cut"}
 	case 23:
 		return []string{"a cluster may have a million partitions"}
+	case 24:
+		return []string{"the brokers have a schema registry"}
 	}
 	return nil
 }

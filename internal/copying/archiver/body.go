@@ -26,7 +26,7 @@ func isExcluded(t *meta.Topic) bool {
 func (s *Service) backedUp(image *meta.Image) iter.Seq[kafka.TopicIDPartition] {
 	return func(yield func(kafka.TopicIDPartition) bool) {
 		for t := range image.EachTopic() {
-			if kafka.IsInternalTopic(t.Name) || isExcluded(t) {
+			if image.IsInternal(t.Name) || isExcluded(t) {
 				continue
 			}
 			for _, p := range t.Partitions {
@@ -41,7 +41,7 @@ func (s *Service) backedUp(image *meta.Image) iter.Seq[kafka.TopicIDPartition] {
 // fillBody takes topics and settings from the image that the partitions were listed in. last is the newest one.
 func (s *Service) fillBody(body *catalog.Body, listed, last *meta.Image, settled map[kafka.TopicIDPartition]catalog.Partition) {
 	topics := slices.DeleteFunc(listed.Topics(), func(t *meta.Topic) bool {
-		return kafka.IsInternalTopic(t.Name) || last.TopicByID(t.ID) == nil
+		return last.IsInternal(t.Name) || last.TopicByID(t.ID) == nil
 	})
 	slices.SortStableFunc(topics, func(x, y *meta.Topic) int { return cmp.Compare(deletedAt(x), deletedAt(y)) })
 	for _, t := range topics {

@@ -93,6 +93,7 @@ var ownMembers = map[string]ownMember{
 	"DescribeClusterRequest.Call":    {CallTag, 0},
 	"DescribeClusterRequest.Backup":  {BackupTag, 0},
 	"DescribeClusterRequest.Signs":   {SignsTag, 0},
+	"DescribeClusterRequest.Schemas": {SchemasTag, 0},
 	"DescribeClusterResponse.Report": {100, 0},
 
 	"FetchRequest.TakesPushes":                            {100, 0},

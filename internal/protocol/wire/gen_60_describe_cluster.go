@@ -13,6 +13,7 @@ type DescribeClusterRequest struct {
 	Call                               []byte // tag 102
 	Backup                             []byte // tag 103
 	Signs                              []byte // tag 104
+	Schemas                            []byte // tag 105
 	Member                             int32  // tag 101, default -1
 	IncludeClusterAuthorizedOperations bool
 	EndpointType                       int8 // since version 1, default 1
@@ -83,6 +84,9 @@ func (v *DescribeClusterRequest) decode(r *bin.Reader, version int16, flex bool)
 		case 104:
 			v.Signs = r.Bytes(flex)
 			r.CloseTag(rest)
+		case 105:
+			v.Schemas = r.Bytes(flex)
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -121,6 +125,10 @@ func (v *DescribeClusterRequest) append(dst []byte, version int16, flex bool) []
 	if hasSigns {
 		n++
 	}
+	hasSchemas := len(v.Schemas) > 0
+	if hasSchemas {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasRoute {
 		dst = append(dst, 100)
@@ -150,6 +158,12 @@ func (v *DescribeClusterRequest) append(dst []byte, version int16, flex bool) []
 		dst = append(dst, 104)
 		mark := len(dst)
 		dst = bin.AppendBytes(dst, v.Signs, flex)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasSchemas {
+		dst = append(dst, 105)
+		mark := len(dst)
+		dst = bin.AppendBytes(dst, v.Schemas, flex)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst

@@ -49,6 +49,7 @@ const (
 	Cluster  Kind = "cluster" // brokers, feature levels, leaders, replicas
 
 	Transactions Kind = "transaction" // that an operator ends
+	Schemas      Kind = "schema"      // subjects, their settings, and ids
 	Signs        Kind = "producer"    // what they have dropped, which an operator accepts
 )
 

@@ -66,7 +66,7 @@ func (c txnCall) writable(image *meta.Image, name string) (*meta.Topic, kafka.Er
 	if code := c.lacks("Topics", name); code != kafka.ErrNone {
 		return nil, code
 	}
-	if kafka.IsInternalTopic(name) {
+	if image.IsInternal(name) {
 		return nil, kafka.ErrTopicAuthorizationFailed
 	}
 	t := image.Served().TopicByName(name)

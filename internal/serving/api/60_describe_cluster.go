@@ -8,7 +8,7 @@ package api
 //   - Authorised operations on the cluster do not include ClusterAction, which only
 //     brokers perform.
 //   - With a tag of ours it answers how a member is (report.go), and with others a call about a link (links.go),
-//     the archive (archive.go) or producers (signs_call.go).
+//     the archive (archive.go), producers (signs_call.go) or schemas (schemas.go).
 
 import (
 	"holdfast/internal/protocol/kafka"
@@ -37,6 +37,9 @@ func (a *API) describeCluster(r *Request) (*Reply, Pending) {
 	}
 	if len(q.Signs) > 0 {
 		return a.callSigns(r, &q)
+	}
+	if len(q.Schemas) > 0 && a.o.Schemas != nil {
+		return a.callSchemas(r, &q)
 	}
 	out := wire.NewDescribeClusterResponse()
 	switch q.EndpointType {

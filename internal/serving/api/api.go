@@ -29,6 +29,7 @@ import (
 	"holdfast/internal/serving/bookkeeper"
 	"holdfast/internal/serving/complaints"
 	"holdfast/internal/serving/logins"
+	"holdfast/internal/serving/schemas"
 	"holdfast/internal/serving/stopwatch"
 	"holdfast/internal/serving/throttle"
 )
@@ -279,6 +280,8 @@ type Options struct {
 	Links Links
 	// Archiver answers calls about the archive; nil: there is none.
 	Archiver Archiver
+	// Schemas is the schema registry; nil: there is none.
+	Schemas *schemas.Service
 	// Refusal says why brokers cannot be emptied as the cluster is; empty: they can. Nil: only the controller checks.
 	Refusal func(context.Context, controller.MarkBrokers) (string, error)
 	// DropRefusals has, by their places, the reassignments that may remove the last good copy. Nil: only the controller checks.

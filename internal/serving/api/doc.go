@@ -69,6 +69,7 @@
 //	transactions.go   whether the cluster has them, and what it says if not
 //	txn_call.go       requests that package txncoord answers
 //	produce_signs.go  what the book of signs hears of batches
+//	schemas.go        calls of the schema registry, and their rights
 //	signs_call.go     calls about it
 //	acks.go           acks.policy
 //	named_groups.go  what retention.groups changes for clients

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/security/audit"
 	"holdfast/internal/security/login"
 )
 
@@ -85,18 +86,13 @@ func (a *API) CheckGuest(ctx context.Context, listener string, v Visitor) (who k
 	if !v.Encrypted && !isLoopback(c.Host()) && !a.settings().AdminPlain {
 		return "", nil, ErrInClear
 	}
-	if !a.logins.Enter(kafka.Plain, ctx.Done()) {
-		return "", nil, ErrTooManyLogins
-	}
-	plain := login.NewPlain(a.logins.Users(a.loginClient(c)))
-	_, _, err = plain.Step([]byte("\x00" + v.User + "\x00" + v.Password))
-	a.logins.Leave(kafka.Plain)
+	user, err := a.checkPassword(ctx, c, c.caller(), v.User, v.Password)
 	if err != nil {
-		return "", nil, a.refuseGuest(ctx, c, err)
+		return "", nil, err
 	}
 	a.stats.Logins.Add(1)
-	proved := (*meta.Credential)(plain.Who().Credential)
-	return plain.Who().Principal, func() bool {
+	proved := (*meta.Credential)(user.Credential)
+	return user.Principal, func() bool {
 		if proved == nil { // the password is in the broker's file
 			return true
 		}
@@ -105,14 +101,28 @@ func (a *API) CheckGuest(ctx context.Context, listener string, v Visitor) (who k
 	}, nil
 }
 
+// checkPassword goes by the settings of c's listener. The audit log hears of by.
+func (a *API) checkPassword(ctx context.Context, c *Conn, by audit.Caller, user, password string) (login.Identity, error) {
+	if !a.logins.Enter(kafka.Plain, ctx.Done()) {
+		return login.Identity{}, ErrTooManyLogins
+	}
+	plain := login.NewPlain(a.logins.Users(a.loginClient(c)))
+	_, _, err := plain.Step([]byte("\x00" + user + "\x00" + password))
+	a.logins.Leave(kafka.Plain)
+	if err != nil {
+		return login.Identity{}, a.refuseGuest(ctx, c, by, err)
+	}
+	return plain.Who(), nil
+}
+
 // refuseGuest notes a failed login, and holds the answer back.
-func (a *API) refuseGuest(ctx context.Context, c *Conn, err error) error {
+func (a *API) refuseGuest(ctx context.Context, c *Conn, by audit.Caller, err error) error {
 	a.stats.LoginsFailed.Add(1)
 	refused, ok := errors.AsType[*login.RefusedError](err)
 	if !ok {
 		return ErrWrongPassword
 	}
-	a.o.Audit.LoginFailed(failedLogin(c.caller(), kafka.Plain, refused))
+	a.o.Audit.LoginFailed(failedLogin(by, kafka.Plain, refused))
 	delay := a.login(c).FailureDelay
 	if refused.Wrong {
 		delay = max(delay, a.logins.Hold(c.Host(), refused.User))

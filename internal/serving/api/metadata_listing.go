@@ -14,6 +14,7 @@ import (
 // be sent the same bytes. They are encoded by hand, straight from the image: a message would take five times the memory.
 type listing struct {
 	version int16
+	image   *meta.Image
 	// leaders has the brokers that are not fenced, and what a partition that one of them leads is answered.
 	leaders    map[kafka.BrokerID]kafka.ErrorCode
 	topics     []listed
@@ -41,7 +42,7 @@ func (t listed) isUnknownName() bool {
 }
 
 func newListing(c *Conn, image *meta.Image, version int16) *listing {
-	l := &listing{version: version, leaders: map[kafka.BrokerID]kafka.ErrorCode{}}
+	l := &listing{version: version, image: image, leaders: map[kafka.BrokerID]kafka.ErrorCode{}}
 	for _, b := range image.Brokers() {
 		if !b.Fenced {
 			l.leaders[b.ID] = codeFor(wire.KeyMetadata, version, leaderCode(c, b))
@@ -121,7 +122,7 @@ func (l *listing) appendTopic(dst []byte, t *listed) []byte {
 		dst = bin.AppendUUID(dst, of.ID)
 	}
 	if l.version >= 1 {
-		dst = bin.AppendBool(dst, kafka.IsInternalTopic(of.Name))
+		dst = bin.AppendBool(dst, l.image.IsInternal(of.Name))
 	}
 	dst = bin.AppendCount(dst, len(of.Partitions), flex)
 	for _, p := range of.Partitions {

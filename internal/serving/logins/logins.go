@@ -80,7 +80,7 @@ func (l *Logins) Exchange(c Client, mechanism string) login.Exchange {
 	case kafka.Plain:
 		return login.NewPlain(l.Users(c))
 	case kafka.OAuthBearer:
-		return login.NewBearer(func(token string) (login.Identity, error) { return l.judge(c, token) })
+		return login.NewBearer(func(token string) (login.Identity, error) { return l.Judge(c, token) })
 	}
 	return nil
 }
@@ -91,8 +91,8 @@ func (l *Logins) nonce() string {
 	return fmt.Sprintf("%x", b)
 }
 
-// judge says who a token is for. A key that is not known may be new.
-func (l *Logins) judge(c Client, token string) (login.Identity, error) {
+// Judge says who a token is for. A key that is not known may be new.
+func (l *Logins) Judge(c Client, token string) (login.Identity, error) {
 	t, keys := c.Settings().Tokens, l.o.TokenKeys(c.Listener)
 	rules := login.TokenRules{Audiences: t.Audiences, Issuer: t.Issuer, UserClaim: t.UserClaim, Skew: t.Skew}
 	who, err := rules.Judge(token, keys.Now(), l.clock.Now())

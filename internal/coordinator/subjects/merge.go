@@ -1,0 +1,176 @@
+package subjects
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"holdfast/internal/protocol/schema"
+)
+
+// asideFrom is where the numbers begin under which a merge keeps the target of a reference, if its own stands for another
+// schema here. No subject counts so far, and no sum depends on the number.
+const asideFrom = 1_000_000_000
+
+type merging struct {
+	*Change
+	of  *schema.Merge
+	out schema.Merged
+}
+
+// Merge adds what another registry had. It heeds no mode and compares nothing: records that need these schemas exist.
+func (c *Change) Merge(of *schema.Merge) schema.Merged {
+	m := merging{Change: c, of: of}
+	for _, x := range of.Schemas {
+		before := len(c.records)
+		if cause, err := m.addSchema(x); err != nil {
+			m.out.Obstacles = append(m.out.Obstacles, schema.Obstacle{Cause: cause, ID: x.ID, Text: err.Error()})
+		}
+		m.out.Schemas += len(c.records) - before
+	}
+	for _, u := range of.Uses {
+		m.addUse(u)
+	}
+	for _, s := range of.Subjects {
+		for _, v := range s.Versions {
+			m.addUse(schema.Use{ID: v.ID, Sum: v.Sum, Subject: s.Name})
+		}
+		before := len(c.records)
+		if cause, err := m.addSubject(s); err != nil {
+			text := fmt.Sprintf("subject %.600q is not taken: %v", s.Name, err)
+			m.out.Obstacles = append(m.out.Obstacles, schema.Obstacle{Cause: cause, Subject: s.Name, Text: text})
+		}
+		if len(c.records) > before && s.Name != schema.Global {
+			m.out.Subjects++
+		}
+	}
+	return m.out
+}
+
+// lacks reports whether an id does not stand for a sum here, and will not.
+func (m *merging) lacks(id schema.ID, sum schema.Sum) bool {
+	x := m.entry(id)
+	return x != nil && x.Sum != sum || !m.of.IsDry && m.Schema(id) == nil
+}
+
+func (m *merging) addSchema(x schema.Schema) (schema.Cause, error) {
+	const guidBytesMax = 64
+	isTyped := x.IsErased || slices.Contains([]schema.Type{schema.Avro, schema.Protobuf, schema.JSON}, x.Type)
+	if x.ID <= 0 || x.Sum == (schema.Sum{}) || !isTyped || len(x.GUID) > guidBytesMax || x.Size() > schema.BytesMax ||
+		len(x.References) > schema.ReferencesMax {
+		return schema.Unsupported, fmt.Errorf("id %d is not positive, lacks its sum or its type, or is too large", x.ID)
+	}
+	x.GUID, x.References = strings.ToLower(x.GUID), slices.Clone(x.References)
+	if m.Schema(x.ID) != nil {
+		return schema.OtherMeaning, m.putSchema(x)
+	}
+	aside := int32(asideFrom)
+	for i, r := range x.References {
+		if err := schema.CheckSubject(r.Subject); err != nil {
+			return schema.Unsupported, fmt.Errorf("id %d has a reference that cannot be taken: %w", x.ID, err)
+		}
+		if m.lacks(r.ID, r.Sum) {
+			return schema.Incomplete, fmt.Errorf("id %d refers to id %d, which was not taken", x.ID, r.ID)
+		}
+		if r.Version <= 0 || r.Version >= asideFrom || !m.isFreeFor(place{r.Subject, r.Version}, r.Sum) {
+			x.References[i].Version = m.freeNumber(place{r.Subject, aside}, r.Sum)
+			aside = x.References[i].Version + 1
+		}
+	}
+	return schema.OtherMeaning, m.putSchema(x)
+}
+
+func (m *merging) addUse(u schema.Use) {
+	if x := m.entry(u.ID); x != nil && x.Sum == u.Sum && schema.CheckSubject(u.Subject) == nil {
+		m.putUse(u.ID, u.Subject)
+	}
+}
+
+func (m *merging) addSubject(s schema.Subject) (schema.Cause, error) {
+	if err := checkShape(s); err != nil {
+		return schema.Unsupported, err
+	}
+	here, settings := m.Versions(s.Name, WithDeleted), m.Settings(s.Name)
+	isOfLink := m.of.Manner == schema.Following && settings.Link == m.of.Link
+	switch link := m.followerOf(s.Name); {
+	case m.of.Manner == schema.Restoring && len(here) > 0:
+		return "", nil
+	case link != "" && !isOfLink:
+		return schema.OtherVersion, fmt.Errorf("link %s copies it", link)
+	}
+	numbers := map[int32]bool{}
+	for _, v := range s.Versions {
+		numbers[v.Number] = true
+		if cause, err := m.checkVersion(s.Name, v, isOfLink); err != nil {
+			return cause, err
+		}
+	}
+	onlyHere := slices.DeleteFunc(here, func(v schema.Version) bool { return numbers[v.Number] || v.IsDeleted })
+	if m.of.Manner == schema.Following && !isOfLink && len(onlyHere) > 0 {
+		return schema.OtherVersion, fmt.Errorf("its version %d was registered here, and the source lacks it", onlyHere[0].Number)
+	}
+	for _, v := range s.Versions {
+		m.putVersion(s.Name, v)
+	}
+	for _, v := range onlyHere {
+		v.IsDeleted = isOfLink
+		m.putVersion(s.Name, v)
+	}
+	m.putSettings(s.Name, m.settingsOf(s, settings, isOfLink))
+	return "", nil
+}
+
+func checkShape(s schema.Subject) error {
+	if s.Name != schema.Global || len(s.Versions) > 0 {
+		if err := schema.CheckSubject(s.Name); err != nil {
+			return err
+		}
+	}
+	if len(s.Versions) > schema.VersionsMax {
+		return fmt.Errorf("it has more than %d versions", schema.VersionsMax)
+	}
+	last := int32(0)
+	for _, v := range s.Versions {
+		if v.Number <= last || v.Number >= numberEnd {
+			return errors.New("its versions do not count upwards from 1, or count too far")
+		}
+		last = v.Number
+	}
+	return s.Settings.Check()
+}
+
+// checkVersion lets a link replace what it has brought, because its source may have deleted a subject and begun it anew.
+func (m *merging) checkVersion(subject string, v schema.Version, isOfLink bool) (schema.Cause, error) {
+	old, isTaken := m.meaning(place{subject, v.Number})
+	_, isPinned := m.Pinned(subject, v.Number)
+	switch {
+	case m.lacks(v.ID, v.Sum):
+		return schema.Incomplete, fmt.Errorf("its version %d is id %d, which was not taken", v.Number, v.ID)
+	case isTaken && old.Sum != v.Sum && (isPinned || !isOfLink):
+		return schema.OtherVersion, fmt.Errorf("its version %d is id %d here, and id %d there", v.Number, old.ID, v.ID)
+	}
+	return "", nil
+}
+
+// settingsOf leaves out the modes that a move sets: they would keep producers from registering afterwards. What was set here
+// for all subjects stays.
+func (m *merging) settingsOf(s schema.Subject, here schema.Settings, isOfLink bool) schema.Settings {
+	next := s.Settings
+	next.Link = m.of.Link
+	switch {
+	case s.Name == schema.Global && here.Config != (schema.Config{}) && !isOfLink:
+		return here
+	case s.Name == schema.Global, next.Mode == schema.Importing:
+		next.Mode = here.Mode
+	}
+	switch m.of.Manner {
+	case schema.Restoring:
+		next.Config, next.Mode = cmp.Or(here.Config, next.Config), cmp.Or(here.Mode, next.Mode)
+	case schema.Extending:
+		next.Config, next.Mode = cmp.Or(next.Config, here.Config), cmp.Or(next.Mode, here.Mode)
+	case schema.Following:
+	}
+	return next
+}

@@ -1,0 +1,192 @@
+package subjects
+
+import (
+	"errors"
+	"slices"
+
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/platform/ordered"
+	"holdfast/internal/protocol/schema"
+)
+
+// Basis is what a new version has to be compared with.
+type Basis struct {
+	Config schema.Config
+	Older  []schema.Version
+}
+
+// Basis is that of a subject.
+func (s *State) Basis(subject string) Basis {
+	b := Basis{Config: s.InForce(subject).Config}
+	if b.Config.Level != schema.None {
+		b.Older = s.Versions(subject, Live)
+	}
+	if !b.Config.Level.IsTransitive() && len(b.Older) > 1 {
+		b.Older = b.Older[len(b.Older)-1:]
+	}
+	return b
+}
+
+// LookUp finds the newest version that is a schema, a live one before a deleted one.
+func (s *State) LookUp(subject string, sum schema.Sum, scope Scope) (found schema.Version, ok bool) {
+	for _, v := range s.Versions(subject, scope) {
+		if v.Sum == sum && (!ok || found.IsDeleted || !v.IsDeleted) {
+			found, ok = v, true
+		}
+	}
+	return found, ok
+}
+
+// Knows finds the version that registering a schema would return without writing anything.
+func (s *State) Knows(subject string, sum schema.Sum) (schema.Version, bool) {
+	v, ok := s.LookUp(subject, sum, Live)
+	_, isUsed := ordered.Get(s.uses, use{v.ID, subject})
+	return v, ok && isUsed && s.Schema(v.ID) != nil
+}
+
+// Registration asks for a new version. Only in the mode IMPORT may it name the schema's id, and any number.
+type Registration struct {
+	Subject string
+	Schema  schema.Schema
+	Number  int32 // 0: the next one
+	// Compared is what the schema was found to be compatible with.
+	Compared Basis
+}
+
+// ErrStale says that the subject or a reference has changed since the schema was compared: compare it again.
+var ErrStale = errors.New("the subject has changed meanwhile")
+
+// Register returns the version that a schema has or gets.
+func (c *Change) Register(r Registration) (schema.Version, error) {
+	x := r.Schema
+	if slices.ContainsFunc(x.References, c.isStale) {
+		return schema.Version{}, ErrStale
+	}
+	v, isKnown := c.LookUp(r.Subject, x.Sum, Live)
+	if isKnown && (x.ID == 0 || x.ID == v.ID && (r.Number == 0 || r.Number == v.Number)) {
+		x.ID = v.ID
+		return v, c.add(r.Subject, x, v) // which writes what a gap has taken
+	}
+	if err := c.checkRegistration(r); err != nil {
+		return v, err
+	}
+	v = schema.Version{Number: c.nextNumber(r.Subject, x.Sum), ID: x.ID, Sum: x.Sum}
+	switch old, isTaken := c.meaning(place{r.Subject, r.Number}); {
+	case x.ID == 0 && r.Number != 0 && r.Number != v.Number:
+		return v, schema.Errorf(schema.InvalidSchema, "Invalid schema: it asks for version %d, but the next one is %d", r.Number, v.Number)
+	case x.ID == 0:
+		x.ID = c.idFor(x.Sum)
+		v.ID = x.ID
+	case isTaken && old.ID != x.ID:
+		return v, schema.Errorf(schema.NotPermitted, "version %d of subject %q is id %d, and stays so", r.Number, r.Subject, old.ID)
+	case r.Number != 0:
+		v.Number = r.Number
+	}
+	return v, c.add(r.Subject, x, v)
+}
+
+func (c *Change) isStale(r schema.Reference) bool {
+	v, exists := c.meaning(place{r.Subject, r.Version})
+	return !exists || v.Sum != r.Sum || c.Schema(r.ID) == nil
+}
+
+func (c *Change) checkRegistration(r Registration) error {
+	if err := c.CheckWritable(r.Subject); err != nil {
+		return err
+	}
+	isImporting, now := c.InForce(r.Subject).Mode == schema.Importing, c.Basis(r.Subject)
+	switch {
+	case isImporting && r.Schema.ID == 0:
+		return schema.Errorf(schema.NotPermitted, "Subject %s is not in read-write mode: in the mode IMPORT a schema needs its id", r.Subject)
+	case !isImporting && r.Schema.ID != 0:
+		return schema.Errorf(schema.NotPermitted, "Subject %s is not in import mode: leave the id out", r.Subject)
+	case len(c.Versions(r.Subject, WithDeleted)) >= schema.VersionsMax:
+		return schema.Errorf(schema.NotPermitted, "subject %q has %d versions: delete some permanently", r.Subject, schema.VersionsMax)
+	case r.Number >= numberEnd:
+		return schema.Errorf(schema.InvalidVersion, "a version is below %d", numberEnd)
+	case !isImporting && (now.Config != r.Compared.Config || !slices.Equal(now.Older, r.Compared.Older)):
+		return ErrStale
+	}
+	return nil
+}
+
+// numberEnd bounds the versions that come from outside, so that a subject can count on.
+const numberEnd = 2_000_000_000
+
+func (s *State) nextNumber(subject string, sum schema.Sum) int32 {
+	return s.freeNumber(place{subject, s.lastNumber(subject) + 1}, sum)
+}
+
+// freeNumber passes over the numbers that stand for other schemas.
+func (s *State) freeNumber(from place, sum schema.Sum) int32 {
+	for !s.isFreeFor(from, sum) {
+		from.version++
+	}
+	return from.version
+}
+
+// idFor is the id that a sum has, or else the first of its own that is free.
+func (s *State) idFor(sum schema.Sum) (id schema.ID) {
+	if ids := s.IDsOf(sum.GUID()); len(ids) > 0 {
+		return ids[0]
+	}
+	for id = range sum.IDs() {
+		if s.entry(id) == nil {
+			break
+		}
+	}
+	return id
+}
+
+func (c *Change) add(subject string, x schema.Schema, v schema.Version) error {
+	if err := c.putSchema(x); err != nil {
+		return err
+	}
+	c.putUse(x.ID, subject)
+	c.putVersion(subject, v)
+	return nil
+}
+
+// putSchema writes what is new of a schema. It is the one place that keeps ids and GUIDs from getting a second meaning.
+func (c *Change) putSchema(x schema.Schema) error {
+	own, old := x.Sum.GUID(), c.entry(x.ID)
+	if x.GUID == "" {
+		x.GUID = own
+	}
+	for _, guid := range []string{x.GUID, own} {
+		if ids := c.IDsOf(guid); len(ids) > 0 && c.entry(ids[0]).Sum != x.Sum {
+			return schema.Errorf(schema.NotPermitted, "the GUID %s of id %d stands for another schema here, id %d", guid, x.ID, ids[0])
+		}
+	}
+	switch {
+	case old == nil:
+		c.write(schemaRecord(x))
+		return nil
+	case old.Sum != x.Sum:
+		return schema.Errorf(schema.NotPermitted, "id %d stands for another schema here", x.ID)
+	case x.GUID == own:
+		x.GUID = old.GUID
+	case old.GUID != own && old.GUID != x.GUID:
+		return schema.Errorf(schema.NotPermitted, "id %d has the GUID %s here, and not %s", x.ID, old.GUID, x.GUID)
+	}
+	next := *old
+	if old.IsErased {
+		next = x
+	}
+	if next.GUID = x.GUID; next.GUID != old.GUID || next.IsErased != old.IsErased {
+		c.write(schemaRecord(next))
+	}
+	return nil
+}
+
+func (c *Change) putUse(id schema.ID, subject string) {
+	if _, has := ordered.Get(c.uses, use{id, subject}); !has {
+		c.write(effect.Record{Key: keyOf(useKind, id, subject), Value: []byte("{}")})
+	}
+}
+
+func (c *Change) putVersion(subject string, v schema.Version) {
+	if old, _ := ordered.Get(c.versions, place{subject, v.Number}); old != v {
+		c.write(effect.Record{Key: keyOf(versionKind, v.Number, subject), Value: encode(v)})
+	}
+}

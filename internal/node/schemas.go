@@ -1,0 +1,88 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"time"
+
+	"holdfast/internal/config"
+	"holdfast/internal/coordinator/registrar"
+	"holdfast/internal/serving/schemas"
+	"holdfast/internal/serving/server"
+)
+
+// schemaRegistry has the parts of it. Every broker answers commands and other brokers; HTTP only with schema.registry.listen.
+type schemaRegistry struct {
+	registrar *registrar.Registrar
+	service   *schemas.Service
+	door      server.Listener
+	server    *http.Server
+}
+
+// SchemasAddress is HOST:PORT of the schema registry, empty when it has no listener.
+func (n *Node) SchemasAddress() string {
+	if n.schemas.door.Listener == nil {
+		return ""
+	}
+	return n.schemas.door.Listener.Addr().String()
+}
+
+// buildSchemas comes after the broker and the audit log.
+func (n *Node) buildSchemas(background context.Context) {
+	self := n.dir.Identity().NodeID
+	n.schemas.registrar = registrar.New(background, registrar.Options{Self: self, Broker: n.broker, Image: n.quorum.Image,
+		Submit: n.quorum.Submit, IsFollowed: n.followsSubject, Clock: n.o.Env.Clock, Log: n.o.Log, Memory: n.o.Memory,
+		Faults: n.plant.coord().Faults})
+	n.schemas.service = schemas.New(schemas.Options{Self: self, Registrar: n.schemas.registrar, Send: n.send, Rights: schemaGate{n},
+		Audit: n.auditLog(), Clock: n.o.Env.Clock})
+}
+
+func (n *Node) listenSchemas(background context.Context) (err error) {
+	c, door := n.o.Config.Schemas, &n.schemas.door
+	if c.Listen == "" {
+		return nil
+	}
+	if err := n.encrypt(background, door, config.Listener{Name: config.SchemasListener, TLS: c.TLS}); err != nil {
+		return err
+	}
+	l, err := n.o.Env.Net.Listen(c.Listen)
+	if err != nil {
+		return fmt.Errorf("listen on %s for the schema registry (%s): %w", c.Listen, config.SchemasListenKey, err)
+	}
+	door.Listener = withTLS(l, door)
+	return nil
+}
+
+func (n *Node) openSchemas(background context.Context) {
+	r := &n.schemas
+	if r.door.Listener == nil {
+		return
+	}
+	r.server = schemas.NewServer(background, r.service, schemaGate{n}.logIn, n.o.Log)
+	n.group.Go(func() {
+		if err := r.server.Serve(r.door.Listener); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
+			n.o.Log.Error("the schema registry accepts no more connections; restart the broker", "error", err)
+		}
+	})
+}
+
+// closeGrace is how long requests may take to end when the broker stops.
+const closeGrace = time.Second
+
+func (r *schemaRegistry) close(ctx context.Context) {
+	if r.server != nil {
+		limited, cancel := context.WithTimeout(ctx, closeGrace)
+		defer cancel()
+		_ = r.server.Shutdown(limited) // whoever is left is cut off, and asks another broker
+		_ = r.server.Close()
+	}
+	if r.door.Listener != nil {
+		_ = r.door.Listener.Close() // the server may have
+	}
+	if r.registrar != nil {
+		r.registrar.Close()
+	}
+}

@@ -1,0 +1,70 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"holdfast/internal/config"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/schema"
+	"holdfast/internal/serving/api"
+	"holdfast/internal/serving/schemas"
+)
+
+// schemaGate gives the schema registry the broker's logins and ACLs. It takes only the logins that some listener takes.
+type schemaGate struct{ n *Node }
+
+// Refusal implements schemas.Rights.
+func (g schemaGate) Refusal(by schema.Caller, right schemas.Right, topic string) string {
+	return g.n.api.SchemaRefusal(by, right, topic)
+}
+
+// Has implements schemas.Rights.
+func (g schemaGate) Has(by schema.Caller, right schemas.Right, topic string) bool {
+	return g.n.api.HasSchemaRight(by, right, topic)
+}
+
+func (g schemaGate) logIn(ctx context.Context, v schemas.Visitor) (schema.Caller, error) {
+	who, err := g.recognise(ctx, v)
+	switch {
+	case errors.Is(err, api.ErrTooManyLogins):
+		return schema.Caller{}, schema.Errorf(schema.TooManyLogins, "%v", err)
+	case err != nil:
+		return schema.Caller{}, schema.Errorf(schema.NoLogin, "%v", err)
+	}
+	return schema.Caller{Principal: who, From: v.From, Listener: schemas.Entrance}, nil
+}
+
+// recognise passes over a login of a kind that no listener takes: clients keep theirs for a cluster without any.
+func (g schemaGate) recognise(ctx context.Context, v schemas.Visitor) (kafka.Principal, error) {
+	c, listener := g.n.o.Config, ""
+	switch {
+	case v.Token != "":
+		listener = listenerWith(c, c.Schemas.TLS, kafka.OAuthBearer)
+	case v.User != "":
+		listener = listenerWith(c, c.Schemas.TLS, passwordMechanisms...)
+	}
+	switch {
+	case listener != "" && !v.IsEncrypted && !c.Schemas.TakesPlain && !config.IsLoopback(v.From):
+		return "", errors.New("logins are only accepted over TLS: set schema.registry.listen=https://HOST:PORT on the broker, " +
+			"or accept them with sasl.plain.without.encryption=true")
+	case listener != "":
+		return g.n.api.CheckSchemaLogin(ctx, listener, v)
+	case v.Certificate != nil && slices.ContainsFunc(c.Listeners, func(l config.Listener) bool { return namesAlike(l, c.Schemas.TLS) }):
+		return g.n.schemas.door.User(v.Certificate)
+	case g.isOpenTo(v.From):
+		return kafka.Anonymous, nil
+	}
+	return "", errors.New("log in as at the broker's listeners: with a user and its password (HTTP Basic), a token or a certificate")
+}
+
+// isOpenTo reports whether a listener would take a client from an address without a login.
+func (g schemaGate) isOpenTo(from string) bool {
+	for i, l := range g.n.o.Config.Listeners {
+		if !l.Proves() && (config.IsLoopback(from) || !config.IsLoopback(g.n.bound[i].Address)) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,112 @@
+package formats
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"holdfast/internal/protocol/schema"
+)
+
+// Seal makes a bundle from outside fit for a merge: it parses every schema, and fills in all sums, and the ids of references.
+// What it cannot take, it names and leaves out. A subject goes on without such versions.
+func Seal(b schema.Bundle) (schema.Bundle, []schema.Obstacle) {
+	s := sealing{given: map[schema.ID]*schema.Schema{}, sealed: map[schema.ID]*schema.Schema{}, ids: map[place]schema.ID{}}
+	for _, subject := range b.Subjects {
+		for _, v := range subject.Versions {
+			s.ids[place{subject.Name, v.Number}] = v.ID
+		}
+	}
+	for i, x := range b.Schemas {
+		if first := s.given[x.ID]; first != nil && (first.Text != x.Text || !slices.Equal(first.References, x.References)) {
+			s.sealed[x.ID] = nil
+			s.refuse(x.ID, errors.New("the source has two schemas for it"))
+		}
+		s.given[x.ID] = &b.Schemas[i]
+	}
+	for _, x := range b.Schemas {
+		s.seal(x.ID, 0)
+	}
+	for _, subject := range b.Subjects {
+		s.addSubject(subject)
+	}
+	for _, u := range b.Uses {
+		if x := s.sealed[u.ID]; x != nil {
+			s.out.Uses = append(s.out.Uses, schema.Use{ID: u.ID, Sum: x.Sum, Subject: u.Subject})
+		}
+	}
+	return s.out, s.obstacles
+}
+
+type place struct {
+	subject string
+	version int32
+}
+
+type sealing struct {
+	given     map[schema.ID]*schema.Schema
+	ids       map[place]schema.ID
+	sealed    map[schema.ID]*schema.Schema // nil: it is being sealed, or cannot be
+	out       schema.Bundle
+	obstacles []schema.Obstacle
+}
+
+func (s *sealing) refuse(id schema.ID, err error) {
+	text := fmt.Sprintf("id %d cannot be taken: %v", id, err)
+	s.obstacles = append(s.obstacles, schema.Obstacle{Cause: schema.Unsupported, ID: id, Text: text})
+}
+
+func (s *sealing) seal(id schema.ID, depth int) *schema.Schema {
+	if x, isSeen := s.sealed[id]; isSeen || depth > schema.ReferencesMax {
+		return x
+	}
+	s.sealed[id] = nil
+	x, err := s.read(s.given[id], depth)
+	if err != nil {
+		s.refuse(id, err)
+		return nil
+	}
+	s.sealed[id] = x
+	s.out.Schemas = append(s.out.Schemas, *x)
+	return x
+}
+
+func (s *sealing) read(given *schema.Schema, depth int) (*schema.Schema, error) {
+	switch {
+	case given == nil:
+		return nil, errors.New("the source names it, but lacks its schema")
+	case given.IsErased:
+		return given, nil
+	}
+	x := *given
+	x.Type, x.References = cmp.Or(x.Type, schema.Avro), slices.Clone(x.References)
+	for i := range x.References {
+		r := &x.References[i]
+		if r.ID = cmp.Or(r.ID, s.ids[place{r.Subject, r.Version}]); r.ID == 0 {
+			continue // Read says so
+		}
+		if target := s.seal(r.ID, depth+1); target != nil {
+			r.Sum = target.Sum
+		}
+	}
+	d, err := Read(x, func(id schema.ID) *schema.Schema { return s.sealed[id] })
+	if err != nil {
+		return nil, err
+	}
+	x = d.Schema // without the parsed form
+	return &x, nil
+}
+
+func (s *sealing) addSubject(subject schema.Subject) {
+	var versions []schema.Version
+	for _, v := range subject.Versions {
+		if x := s.seal(v.ID, 0); x != nil {
+			v.Sum = x.Sum
+			versions = append(versions, v)
+		}
+	}
+	slices.SortFunc(versions, func(a, b schema.Version) int { return cmp.Compare(a.Number, b.Number) })
+	subject.Versions = versions
+	s.out.Subjects = append(s.out.Subjects, subject)
+}

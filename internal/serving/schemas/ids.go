@@ -1,0 +1,189 @@
+package schemas
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+
+	"holdfast/internal/coordinator/subjects"
+	"holdfast/internal/protocol/formats"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/schema"
+	"holdfast/internal/security/audit"
+)
+
+// shown is a schema in an answer. Older clients for Java fail on any further field.
+type shown struct {
+	Subject    string             `json:"subject,omitzero"`
+	Version    int32              `json:"version,omitzero"`
+	ID         schema.ID          `json:"id,omitzero"`
+	GUID       string             `json:"guid,omitzero"`
+	Type       schema.Type        `json:"schemaType,omitzero"`
+	References []schema.Reference `json:"references,omitzero"`
+	Metadata   json.RawMessage    `json:"metadata,omitzero"`
+	Text       string             `json:"schema,omitzero"`
+	IsDeleted  bool               `json:"deleted,omitzero"`
+}
+
+func (r *request) show(ctx context.Context, x *schema.Schema) (out shown, err error) {
+	out = shown{Metadata: x.Metadata, Text: x.Text}
+	if x.Type != schema.Avro {
+		out.Type = x.Type
+	}
+	if r.TakesGUID {
+		out.GUID = x.GUID
+	}
+	for _, to := range x.References {
+		out.References = append(out.References, schema.Reference{Name: to.Name, Subject: to.Subject, Version: to.Version})
+	}
+	if x.Type == schema.Protobuf && strings.EqualFold(r.query.Get("format"), "serialized") {
+		err = r.inTurn(ctx, func() (err error) {
+			out.Text, err = formats.Serialize(x, r.Schema)
+			return err
+		})
+	}
+	return out, err
+}
+
+func (r *request) showVersion(ctx context.Context, subject string, v schema.Version) (shown, error) {
+	x := r.Schema(v.ID)
+	if x == nil || x.Sum != v.Sum {
+		return shown{}, schema.Errorf(schema.NoSchema, "Schema %d not found: version %d of subject %q has lost it. Register it again",
+			v.ID, v.Number, subject)
+	}
+	out, err := r.show(ctx, x)
+	out.Subject, out.Version, out.ID, out.IsDeleted = subject, v.Number, v.ID, v.IsDeleted && r.TakesGUID
+	return out, err
+}
+
+// textOf answers with only the text of what another route shows.
+func textOf(whole func(context.Context, *request) (any, error)) func(context.Context, *request) (any, error) {
+	return func(ctx context.Context, r *request) (any, error) {
+		answer, err := whole(ctx, r)
+		x, _ := answer.(shown)
+		return plain(x.Text), err
+	}
+}
+
+// witnessOf is a subject by which the caller may read an id. An id without any has the rights of __schemas.
+func (r *request) witnessOf(id schema.ID) (subject string, isSeen bool) {
+	subject = kafka.SchemasTopic
+	for subject = range r.Users(id) {
+		if r.sees(subject) {
+			return subject, true
+		}
+	}
+	return subject, r.sees(subject)
+}
+
+// readable finds the first of some ids that the caller may read.
+func (r *request) readable(ids ...schema.ID) (_ *schema.Schema, witness string, _ error) {
+	ids = slices.DeleteFunc(ids, func(id schema.ID) bool { return r.Schema(id) == nil })
+	if len(ids) == 0 {
+		return nil, "", subjects.NoSchema(r.args[0])
+	}
+	id, isSeen := ids[0], false
+	for i := 0; i < len(ids) && !isSeen; i++ {
+		id = ids[i]
+		witness, isSeen = r.witnessOf(id)
+	}
+	if r.need(Describe, witness) != nil { // whose words would name the subject
+		return nil, "", schema.Errorf(schema.Forbidden, "%s needs the right DESCRIBE on the topic of a subject that has this schema",
+			r.By.Principal)
+	}
+	return r.Schema(id), witness, nil
+}
+
+// id is the one in the path. What is no number is 0, which no schema has.
+func (r *request) id() schema.ID {
+	n, err := strconv.ParseInt(r.args[0], 10, 32)
+	if err != nil {
+		return 0
+	}
+	return schema.ID(n)
+}
+
+func schemaByID(ctx context.Context, r *request) (any, error) { return r.showFirst(ctx, r.id()) }
+
+func schemaByGUID(ctx context.Context, r *request) (any, error) {
+	r.TakesGUID = true
+	return r.showFirst(ctx, r.IDsOf(strings.ToLower(r.args[0]))...)
+}
+
+func (r *request) showFirst(ctx context.Context, ids ...schema.ID) (any, error) {
+	x, witness, err := r.readable(ids...)
+	if err != nil {
+		return nil, err
+	}
+	r.isCertain, r.witness = true, witness
+	return r.show(ctx, x)
+}
+
+func (r *request) placesOfID() (list []shown, _ error) {
+	if _, _, err := r.readable(r.id()); err != nil {
+		return nil, err
+	}
+	for subject, v := range r.Places(r.id(), r.scope()) {
+		if r.sees(subject) {
+			list = append(list, shown{Subject: subject, Version: v.Number})
+		}
+	}
+	return list, nil
+}
+
+func versionsOfID(_ context.Context, r *request) (any, error) {
+	list, err := r.placesOfID()
+	return paged(r, list), err
+}
+
+func subjectsOfID(_ context.Context, r *request) (any, error) {
+	list, err := r.placesOfID()
+	var names []string
+	for _, x := range list {
+		names = append(names, x.Subject)
+	}
+	return paged(r, slices.Compact(names)), err
+}
+
+// listBytesMax bounds the schemas in one answer.
+const listBytesMax = 8 << 20
+
+func listSchemas(ctx context.Context, r *request) (any, error) {
+	type entry struct {
+		subject string
+		version schema.Version
+	}
+	var all []entry
+	for _, name := range r.names() {
+		versions := r.Versions(name, r.scope())
+		if r.flag("latestOnly") && len(versions) > 1 {
+			versions = versions[len(versions)-1:]
+		}
+		for _, v := range versions {
+			all = append(all, entry{name, v})
+		}
+	}
+	list, size := []shown{}, 0
+	for _, e := range paged(r, all) {
+		x, err := r.showVersion(ctx, e.subject, e.version)
+		if err != nil {
+			return nil, err
+		}
+		if size += len(e.subject) + r.Schema(x.ID).Size(); size > listBytesMax {
+			return nil, schema.Errorf(schema.TooLarge, "the list has more than %d MiB: ask with offset, and limit=%d", listBytesMax>>20, len(list))
+		}
+		list = append(list, x)
+	}
+	return list, nil
+}
+
+func erase(ctx context.Context, r *request) (any, error) {
+	if err := r.need(AlterCluster, ""); err != nil {
+		return nil, err
+	}
+	err := r.Erase(ctx, r.id(), r.By.Principal, r.query.Get("reason"))
+	r.audit(audit.Change{Action: "erase", Name: r.args[0], Detail: r.query.Get("reason")}, err)
+	return r.id(), err
+}

@@ -1,0 +1,204 @@
+package schemas
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"holdfast/internal/coordinator/subjects"
+	"holdfast/internal/protocol/formats"
+	"holdfast/internal/protocol/schema"
+)
+
+// sent is a schema in a request.
+type sent struct {
+	Text       string             `json:"schema"`
+	Type       schema.Type        `json:"schemaType"`
+	References []schema.Reference `json:"references"`
+	Metadata   json.RawMessage    `json:"metadata"`
+	RuleSet    any                `json:"ruleSet"`
+	TagsToAdd  any                `json:"schemaTagsToAdd"`
+	ID         schema.ID          `json:"id"`
+	Version    int32              `json:"version"`
+}
+
+// draft parses the schema in the body.
+func (r *request) draft(ctx context.Context) (d *formats.Draft, number int32, _ error) {
+	err := r.inTurn(ctx, func() error {
+		var in sent
+		if err := r.decode(&in); err != nil {
+			return err
+		}
+		x, err := r.resolve(in)
+		if err != nil {
+			return err
+		}
+		number = max(in.Version, 0)
+		d, err = formats.Read(x, r.Schema)
+		return err
+	})
+	return d, number, err
+}
+
+func (r *request) resolve(in sent) (schema.Schema, error) {
+	x := schema.Schema{ID: max(in.ID, 0), Type: cmp.Or(in.Type, schema.Avro), Text: in.Text, Metadata: in.Metadata}
+	switch {
+	case !formats.IsEmpty(in.RuleSet) || !formats.IsEmpty(in.TagsToAdd): // without its encryption rule, a field would go out as plain text
+		return x, schema.Errorf(schema.InvalidRuleSet, "this registry has no rule sets and adds no tags: register the schema without them")
+	case strings.TrimSpace(in.Text) == "":
+		return x, schema.Errorf(schema.InvalidSchema, "Empty schema")
+	case len(in.References) > schema.ReferencesMax:
+		return x, schema.Errorf(schema.TooLarge, "Schema is too large: it may have %d references", schema.ReferencesMax)
+	}
+	for _, to := range in.References {
+		to.Subject = strings.TrimPrefix(to.Subject, defaultContext)
+		if err := r.need(Describe, to.Subject); err != nil {
+			return x, err
+		}
+		v, err := r.version(to.Subject, to.Version, subjects.Live)
+		if err != nil {
+			return x, schema.Errorf(schema.InvalidSchema, "Invalid schema: its reference %.200q is version %d of subject %.600q, "+
+				"which does not exist. Register that first", to.Name, to.Version, to.Subject)
+		}
+		to.Version, to.ID, to.Sum = v.Number, v.ID, v.Sum
+		x.References = append(x.References, to)
+	}
+	return x, nil
+}
+
+func lookUp(ctx context.Context, r *request) (any, error) {
+	subject, err := r.subject(Describe)
+	if err != nil {
+		return nil, err
+	}
+	if len(r.Versions(subject, r.scope())) == 0 {
+		return nil, subjects.NoSubject(subject)
+	}
+	d, _, err := r.draft(ctx)
+	if err != nil {
+		return nil, err
+	}
+	v, ok := r.LookUp(subject, d.Sum, r.scope())
+	if !ok {
+		return nil, r.notFound(subject)
+	}
+	return r.showVersion(ctx, subject, v)
+}
+
+func register(ctx context.Context, r *request) (any, error) {
+	subject, err := r.subject(Write)
+	if err != nil {
+		return nil, err
+	}
+	v, err := r.register(ctx, subject)
+	for errors.Is(err, subjects.ErrStale) { // somebody else has made progress, and ctx bounds it
+		v, err = r.register(ctx, subject)
+	}
+	if err != nil || !r.TakesGUID {
+		return shown{ID: v.ID}, err
+	}
+	out, err := r.showVersion(ctx, subject, v)
+	out.Subject = ""
+	return out, err
+}
+
+func (r *request) register(ctx context.Context, subject string) (v schema.Version, _ error) {
+	d, number, err := r.draft(ctx)
+	if err != nil {
+		return v, err
+	}
+	if known, is := r.Knows(subject, d.Sum); is && d.ID == 0 {
+		return known, nil
+	}
+	asked := subjects.Registration{Subject: subject, Schema: d.Schema, Number: number, Compared: r.Basis(subject)}
+	trial := r.Trial()
+	if v, err = trial.Register(asked); err != nil || trial.IsEmpty() {
+		return v, err
+	}
+	if err := r.admits(ctx, d, &asked); err != nil {
+		return v, err
+	}
+	err = r.change(ctx, "register", subject, func(c *subjects.Change) (_ string, err error) {
+		v, err = c.Register(asked)
+		return fmt.Sprintf("version %d, id %d", v.Number, v.ID), err
+	})
+	return v, err
+}
+
+// admits checks what the machine cannot.
+func (r *request) admits(ctx context.Context, d *formats.Draft, asked *subjects.Registration) error {
+	switch _, isVersion := r.LookUp(asked.Subject, d.Sum, subjects.Live); {
+	case d.ID != 0: // an id that is free here may be in records all the same
+		return r.need(AlterCluster, "")
+	case isVersion: // only its records are missing
+		asked.Compared = subjects.Basis{}
+		return nil
+	case d.Flaw != nil:
+		return d.Flaw
+	}
+	reasons, err := r.compare(ctx, d, asked.Compared)
+	if err != nil || len(reasons) == 0 {
+		return err
+	}
+	return schema.Errorf(schema.Incompatible, "Schema being registered is incompatible with an earlier schema for subject %q, "+
+		"whose level is %s: %s", asked.Subject, asked.Compared.Config.Level, strings.Join(reasons, "; "))
+}
+
+// compare gives the reasons of the newest version that has some. Each takes a turn of its own, so that others come between.
+func (r *request) compare(ctx context.Context, d *formats.Draft, b subjects.Basis) (reasons []string, err error) {
+	for _, older := range slices.Backward(b.Older) {
+		err = r.inTurn(ctx, func() (err error) {
+			reasons, err = d.Compare(older, b.Config, r.Schema)
+			return err
+		})
+		if err != nil || len(reasons) > 0 {
+			break
+		}
+	}
+	return reasons, err
+}
+
+func testCompatibility(ctx context.Context, r *request) (any, error) {
+	subject, err := r.subject(Describe)
+	if err != nil {
+		return nil, err
+	}
+	d, _, err := r.draft(ctx)
+	if err != nil {
+		return nil, err
+	}
+	basis := r.Basis(subject)
+	switch _, isVersion := r.LookUp(subject, d.Sum, subjects.Live); {
+	case d.Flaw != nil && !isVersion:
+		return nil, d.Flaw
+	case len(r.args) > 1:
+		if basis.Older, err = r.namedVersion(); err != nil {
+			return nil, err
+		}
+	case isVersion: // registering it would succeed
+		basis.Older = nil
+	}
+	reasons, err := r.compare(ctx, d, basis)
+	verdict := map[string]any{"is_compatible": len(reasons) == 0}
+	if r.flag("verbose") {
+		verdict["messages"] = append([]string{}, reasons...)
+	}
+	return verdict, err
+}
+
+// namedVersion is empty for the latest one of a new subject, which any schema fits.
+func (r *request) namedVersion() ([]schema.Version, error) {
+	subject, number, err := r.place(Describe)
+	if err != nil {
+		return nil, err
+	}
+	v, err := r.Version(subject, number, subjects.Live)
+	if number == schema.Latest && schema.CodeOf(err) == schema.NoSubject {
+		return nil, nil
+	}
+	return []schema.Version{v}, err
+}

@@ -1,0 +1,151 @@
+package schemas
+
+import (
+	"context"
+	"encoding/json"
+	"math"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"holdfast/internal/coordinator/registrar"
+	"holdfast/internal/coordinator/subjects"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/schema"
+	"holdfast/internal/security/audit"
+)
+
+// request is a call on the leader.
+type request struct {
+	schema.Call
+	*registrar.Session
+	s     *Service
+	args  []string // the parts of the path that vary
+	query url.Values
+	// isCertain: the answer is true even if another broker has taken over.
+	isCertain bool
+	// witness is schema.Answer.Subject.
+	witness string
+}
+
+func (s *Service) has(by schema.Caller, right Right, subject string) bool {
+	return by.IsBroker || s.o.Rights.Has(by, right, schema.TopicOf(subject))
+}
+
+func (r *request) sees(subject string) bool { return r.s.has(r.By, Describe, subject) }
+
+func (r *request) need(right Right, subject string) error {
+	if r.By.IsBroker {
+		return nil
+	}
+	if why := r.s.o.Rights.Refusal(r.By, right, schema.TopicOf(subject)); why != "" {
+		return schema.Errorf(schema.Forbidden, "%s", why)
+	}
+	return nil
+}
+
+// defaultContext may stand before a subject.
+const defaultContext = ":.:"
+
+// name is the subject in the path, or else schema.Global.
+func (r *request) name() (string, error) {
+	if len(r.args) == 0 {
+		return schema.Global, nil
+	}
+	name := strings.TrimPrefix(r.args[0], defaultContext)
+	return name, schema.CheckSubject(name)
+}
+
+// subject is name, if the caller has a right on it. Everybody may read the global settings.
+func (r *request) subject(right Right) (string, error) {
+	name, err := r.name()
+	switch {
+	case err != nil, name == schema.Global && right == Describe:
+		return name, err
+	case name == schema.Global:
+		right = AlterCluster
+	}
+	return name, r.need(right, name)
+}
+
+// place is the subject and the version in the path.
+func (r *request) place(right Right) (subject string, number int32, _ error) {
+	subject, err := r.subject(right)
+	if err != nil || strings.EqualFold(r.args[1], "latest") || r.args[1] == "-1" {
+		return subject, schema.Latest, err
+	}
+	n, err := strconv.ParseInt(r.args[1], 10, 32)
+	if err != nil || n <= 0 {
+		return "", 0, schema.Errorf(schema.InvalidVersion, "%.40q is no version: expected 1 to %d, or latest", r.args[1], math.MaxInt32)
+	}
+	return subject, int32(n), nil
+}
+
+func (r *request) flag(name string) bool { return strings.EqualFold(r.query.Get(name), "true") }
+
+func (r *request) scope() subjects.Scope {
+	switch {
+	case r.flag("deletedOnly"):
+		return subjects.OnlyDeleted
+	case r.flag("deleted"):
+		return subjects.WithDeleted
+	}
+	return subjects.Live
+}
+
+// paged applies the parameters offset and limit. It is never nil, which JSON would write as null.
+func paged[T any](r *request, list []T) []T {
+	if offset, err := strconv.Atoi(r.query.Get("offset")); err == nil && offset > 0 {
+		list = list[min(offset, len(list)):]
+	}
+	if limit, err := strconv.Atoi(r.query.Get("limit")); err == nil && limit > 0 {
+		list = list[:min(limit, len(list))]
+	}
+	if list == nil {
+		return []T{}
+	}
+	return list
+}
+
+func (r *request) decode(into any) error {
+	if err := json.Unmarshal(r.Body, into); err != nil {
+		return schema.Errorf(schema.BadRequest, "the body is not the JSON object that this route takes: %.200s", err)
+	}
+	return nil
+}
+
+// inTurn does what takes a processor for long. A parser's panic costs only the request.
+func (r *request) inTurn(ctx context.Context, work func() error) (err error) {
+	if r.s.turns.Acquire(ctx, 1) != nil {
+		return schema.Errorf(schema.Unavailable, "parsing and comparing has taken more than %v, with the wait for other schemas", leaderWait)
+	}
+	defer r.s.turns.Release(1)
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = schema.Errorf(schema.Broken, "the schema cannot be handled, which is a fault of the broker: %v", cause)
+		}
+	}()
+	return work()
+}
+
+// change makes one, and tells the audit log.
+func (r *request) change(ctx context.Context, action, name string, decide func(*subjects.Change) (detail string, _ error)) error {
+	var detail string
+	err := r.Change(ctx, func(c *subjects.Change) (err error) {
+		detail, err = decide(c)
+		return err
+	})
+	r.audit(audit.Change{Action: action, Name: name, Detail: detail}, err)
+	return err
+}
+
+// audit tells of what was written, or may have been.
+func (r *request) audit(c audit.Change, err error) {
+	if schema.CodeOf(err) == schema.Unsettled {
+		c.Result = kafka.ErrRequestTimedOut
+	} else if !r.HasWritten() {
+		return
+	}
+	c.Kind, c.Caller = audit.Schemas, audit.Caller{Principal: r.By.Principal, Host: r.By.From, Listener: r.By.Listener}
+	r.s.o.Audit.Changed(c)
+}

@@ -1,0 +1,144 @@
+package schemas
+
+import (
+	"bytes"
+	"context"
+	"crypto/x509"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"holdfast/internal/protocol/schema"
+)
+
+const (
+	connectionsMax = 4096
+	headerBytesMax = 32 << 10 // a token may be long
+	headerTimeout  = 5 * time.Second
+	bodyTimeout    = 30 * time.Second
+	idleTimeout    = 2 * time.Minute
+	contentType    = "application/vnd.schemaregistry.v1+json"
+)
+
+// Entrance is what the audit log calls the listener.
+const Entrance = "schemas"
+
+// Visitor is who has sent a request, as far as the request says it.
+type Visitor struct {
+	From           string // HOST:PORT
+	IsEncrypted    bool
+	Certificate    *x509.Certificate
+	User, Password string
+	Token          string
+}
+
+// LogIn says who a visitor is. Its error has a code of package schema.
+type LogIn func(context.Context, Visitor) (schema.Caller, error)
+
+type door struct {
+	s     *Service
+	logIn LogIn
+	// moving bounds the large bodies that slow clients send or take.
+	moving      *semaphore.Weighted
+	connections atomic.Int64
+}
+
+// NewServer makes the HTTP server of a service. Requests end with ctx.
+func NewServer(ctx context.Context, s *Service, logIn LogIn, log *slog.Logger) *http.Server {
+	d := &door{s: s, logIn: logIn, moving: semaphore.NewWeighted(heldBytesMax)}
+	return &http.Server{Handler: d, ConnState: d.count, BaseContext: func(net.Listener) context.Context { return ctx },
+		ReadHeaderTimeout: headerTimeout, ReadTimeout: bodyTimeout, WriteTimeout: 2 * bodyTimeout, IdleTimeout: idleTimeout,
+		MaxHeaderBytes: headerBytesMax, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug)}
+}
+
+func (d *door) count(c net.Conn, state http.ConnState) {
+	switch {
+	case state == http.StateClosed:
+		d.connections.Add(-1)
+	case state == http.StateNew && d.connections.Add(1) > connectionsMax:
+		_ = c.Close() // the server notices
+	}
+}
+
+// ServeHTTP implements http.Handler.
+func (d *door) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	a := d.answer(r)
+	switch size := int64(len(a.Body)); {
+	case size <= requestBytes: // the number of connections bounds these
+	case d.moving.TryAcquire(size):
+		defer d.moving.Release(size)
+	default:
+		a = refusal(errBusy)
+	}
+	h := w.Header()
+	h.Set("Content-Type", contentType)
+	if r.Header.Get("Accept") == "application/json" {
+		h.Set("Content-Type", "application/json")
+	}
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Content-Length", strconv.Itoa(len(a.Body)))
+	if a.Code == schema.NoLogin {
+		h.Set("WWW-Authenticate", `Basic realm="holdfast", charset="UTF-8"`)
+	}
+	w.WriteHeader(a.Status)
+	_, _ = w.Write(a.Body) // the client has gone
+}
+
+func (d *door) answer(r *http.Request) schema.Answer {
+	call := schema.Call{Method: r.Method, Target: r.URL.RequestURI(), TakesGUID: r.Header.Get("Confluent-Accept-Unknown-Properties") != ""}
+	if r.Method == http.MethodHead {
+		call.Method = http.MethodGet
+	}
+	if call.Method != http.MethodGet && len(r.Header.Values("Origin")) > 0 {
+		return refusal(schema.Errorf(schema.Forbidden, "a web page may not change the registry: send the request without an Origin header"))
+	}
+	var err error
+	if call.By, err = d.logIn(r.Context(), visitorOf(r)); err != nil {
+		return refusal(err)
+	}
+	if r.ContentLength != 0 {
+		if call.Body, err = d.read(r); err != nil {
+			return refusal(err)
+		}
+	}
+	return d.s.Answer(r.Context(), call)
+}
+
+// read takes room as the bytes come, since a length that is only announced costs its sender nothing.
+func (d *door) read(r *http.Request) ([]byte, error) {
+	var body bytes.Buffer
+	var held int64
+	defer func() { d.moving.Release(held) }()
+	for max(r.ContentLength, int64(body.Len())) <= schema.BodyBytesMax {
+		switch _, err := io.CopyN(&body, r.Body, requestBytes); {
+		case errors.Is(err, io.EOF):
+			return body.Bytes(), nil
+		case err != nil:
+			return nil, schema.Errorf(schema.BadRequest, "the body has not arrived: %v", err)
+		case !d.moving.TryAcquire(requestBytes):
+			return nil, errBusy
+		}
+		held += requestBytes
+	}
+	return nil, schema.Errorf(schema.BodyTooLarge, "a request has at most %d bytes, and a schema %d", schema.BodyBytesMax, schema.BytesMax)
+}
+
+func visitorOf(r *http.Request) Visitor {
+	v := Visitor{From: r.RemoteAddr, IsEncrypted: r.TLS != nil}
+	if v.IsEncrypted && len(r.TLS.PeerCertificates) > 0 {
+		v.Certificate = r.TLS.PeerCertificates[0]
+	}
+	v.User, v.Password, _ = r.BasicAuth()
+	if scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
+		v.Token = strings.TrimSpace(token)
+	}
+	return v
+}

@@ -1,0 +1,140 @@
+package schemas
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"holdfast/internal/coordinator/subjects"
+	"holdfast/internal/protocol/schema"
+)
+
+const (
+	// pageBytes is about where a page of an export ends. Each item counts with itemBytes besides its texts.
+	pageBytes = 1 << 20
+	itemBytes = 128
+)
+
+// An export goes through these stages. Ids never go, so whatever changes between two pages, each version finds its schema.
+const (
+	ofSubjects = "subjects"
+	ofUses     = "uses"
+	ofSchemas  = "schemas"
+)
+
+type exporting struct {
+	r *request
+	schema.Page
+	bytes int
+	added map[schema.ID]bool
+}
+
+// export takes the parameter after as STAGE/ID/SUBJECT.
+func export(_ context.Context, r *request) (any, error) {
+	e := exporting{r: r, Page: schema.Page{Revision: r.Revision()}, added: map[schema.ID]bool{}}
+	if e.IsUnchanged = r.query.Get("unless") == e.Revision; e.IsUnchanged {
+		return e.Page, nil
+	}
+	stage, rest, _ := strings.Cut(cmp.Or(r.query.Get("after"), ofSubjects+"/0/"), "/")
+	digits, subject, _ := strings.Cut(rest, "/")
+	id, err := strconv.ParseInt(digits, 10, 32)
+	switch {
+	case err == nil && stage == ofSubjects:
+		e.fromSubject(subject)
+	case err == nil && stage == ofUses:
+		e.fromUse(schema.ID(id), subject)
+	case err == nil && stage == ofSchemas:
+		e.fromSchema(schema.ID(id))
+	default:
+		return nil, schema.Errorf(schema.BadRequest, "the parameter after is not the field next of a page")
+	}
+	return e.Page, nil
+}
+
+// endsAt ends a page that is full.
+func (e *exporting) endsAt(stage string, id schema.ID, subject string) bool {
+	if e.bytes >= pageBytes {
+		e.Next = fmt.Sprintf("%s/%d/%s", stage, id, subject)
+	}
+	e.bytes += itemBytes + len(subject)
+	return e.Next != ""
+}
+
+func (e *exporting) fromSubject(first string) {
+	for name := range e.r.NamesFrom(first) {
+		if e.endsAt(ofSubjects, 0, name) {
+			return
+		}
+		if name != schema.Global && !e.r.sees(name) {
+			e.Hidden++
+			continue
+		}
+		s := schema.Subject{Name: name, Versions: e.r.Versions(name, subjects.WithDeleted), Settings: e.r.Settings(name)}
+		e.Subjects = append(e.Subjects, s)
+		e.bytes += itemBytes * len(s.Versions)
+	}
+	e.fromUse(0, "")
+}
+
+func (e *exporting) fromUse(id schema.ID, subject string) {
+	for u := range e.r.UsesFrom(id, subject) {
+		if e.endsAt(ofUses, u.ID, u.Subject) {
+			return
+		}
+		if e.r.sees(u.Subject) {
+			e.Uses = append(e.Uses, u)
+		}
+	}
+	e.fromSchema(0)
+}
+
+func (e *exporting) fromSchema(first schema.ID) {
+	for id, x := range e.r.SchemasFrom(first) {
+		if e.endsAt(ofSchemas, id, "") {
+			return
+		}
+		e.add(x)
+	}
+}
+
+// add brings references along: one with a lower id may be newer than the pages before.
+func (e *exporting) add(x *schema.Schema) {
+	if x == nil || e.added[x.ID] {
+		return
+	}
+	e.added[x.ID] = true
+	if _, isSeen := e.r.witnessOf(x.ID); !isSeen {
+		e.Hidden++
+		return
+	}
+	for _, to := range x.References {
+		e.add(e.r.Schema(to.ID))
+	}
+	e.Schemas = append(e.Schemas, *x)
+	e.bytes += x.Size() + itemBytes*len(x.References)
+}
+
+func merge(ctx context.Context, r *request) (any, error) {
+	if err := r.need(AlterCluster, ""); err != nil {
+		return nil, err
+	}
+	var m schema.Merge
+	if err := r.decode(&m); err != nil {
+		return nil, err
+	}
+	isFollowing := m.Manner == schema.Following
+	if isFollowing != (m.Link != "") || !isFollowing && m.Manner != schema.Restoring && m.Manner != schema.Extending {
+		return nil, schema.Errorf(schema.BadRequest, "the manner of a merge is restore, import, or follow with a link")
+	}
+	if m.IsDry {
+		return r.Trial().Merge(&m), nil
+	}
+	var merged schema.Merged
+	err := r.change(ctx, string(m.Manner), m.Link, func(c *subjects.Change) (string, error) {
+		merged = c.Merge(&m)
+		return fmt.Sprintf("%d schemas, %d subjects", merged.Schemas, merged.Subjects), nil
+	})
+	return merged, err
+}
