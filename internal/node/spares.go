@@ -92,6 +92,25 @@ func (n *Node) joiningReplicas() []admin.Check {
 	return []admin.Check{{Name: "added replicas", OK: true, Reason: reason}}
 }
 
+// keptOldCopies says which of them will not go by themselves. A decommission waits for them.
+func (n *Node) keptOldCopies() (list []admin.Check) {
+	var unread []string
+	for _, s := range n.broker.FailedReadings() {
+		if t := n.quorum.Image().TopicByID(s.ID.TopicID); t != nil {
+			unread = append(unread, waitingSpare(s, t))
+		}
+	}
+	if len(unread) > 0 {
+		list = append(list, admin.Check{Name: "old copies", OK: true, Reason: fmt.Sprintf("%d stay, because their records cannot "+
+			"be read from the other replicas: %s", len(unread), verdict.Some(unread))})
+	}
+	if dirs := n.broker.KeptForGood(); len(dirs) > 0 {
+		list = append(list, admin.Check{Name: "old copies", OK: true, Reason: fmt.Sprintf("%d may have records that their partitions "+
+			"have lost: %s. Read them with `holdfast log dump`, and then remove them by hand", len(dirs), verdict.Some(dirs))})
+	}
+	return list
+}
+
 func (n *Node) strayDirectories() []admin.Check {
 	var reason string
 	switch count, err := n.broker.Strays(), n.broker.StraysErr(); {

@@ -18,8 +18,10 @@ import (
 )
 
 // spoilValue turns a bit of a value in kv-0, and returns what turns it back.
-func (b *box) spoilValue(value string) (undo func()) {
-	for _, name := range b.files("kv-0", ".log") {
+func (b *box) spoilValue(value string) (undo func()) { return b.spoilValueIn("kv-0", value) }
+
+func (b *box) spoilValueIn(dir, value string) (undo func()) {
+	for _, name := range b.files(dir, ".log") {
 		name = path.Join(dataDir, name)
 		all, _ := vfs.ReadFile(b.ground.Disk, name, 1<<20) // then it is not found
 		if at := bytes.Index(all, []byte(value)); at >= 0 {
@@ -82,6 +84,9 @@ func keepOldCopy(t *testing.T, course string) {
 	}
 	if said := checkOf(t, k.c, away.id, "directories").Reason; (said != "") != (course == "removed") {
 		t.Errorf("health says %q", said)
+	}
+	if said := checkOf(t, k.c, away.id, "old copies").Reason; !strings.Contains(said, "kv-0") {
+		t.Errorf("health says %q of the reading", said)
 	}
 	undo()
 	if <-time.After(2 * time.Minute); away.hasPair("a=1") {
@@ -185,4 +190,26 @@ func withPausedCleaner(t *testing.T) (k *keyed, leader, paused *box) {
 	}
 	<-time.After(5 * time.Second)
 	return k, leader, paused
+}
+
+// TestGiveUp_TheLedgerNamesOnlyWhatWasGivenUp: the second of two corrupt batches is too small for a gap.
+func TestGiveUp_TheLedgerNamesOnlyWhatWasGivenUp(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		k, leader, paused := withPausedCleaner(t)
+		defer k.close()
+		k.putBatches([]string{"a=1"}, []string{"b=precious"}, []string{"c=between"}, []string{"d=~"}, []string{"e=behind"})
+		<-time.After(checkpointed)
+		for _, b := range []*box{leader, paused} {
+			b.spoilValue("precious")
+			b.spoilValue("d\x02~")
+		}
+		<-time.After(30 * time.Second)
+		if text := goOnWith(t, k.c, "kv", int32(leader.id), "two disks", true); !strings.Contains(text, "too small") {
+			t.Fatalf("the answer is %s", text)
+		}
+		ledger, err := reportOf(t, k.c, leader.id, "/v1/losses")
+		if !bytes.Contains(ledger, []byte("offsets 1 to 1")) || bytes.Contains(ledger, []byte("offsets 3")) {
+			t.Errorf("the ledger has %s, %v", ledger, err)
+		}
+	})
 }

@@ -47,6 +47,9 @@ func adviceOnEmptied(id kafka.BrokerID, disk *planner.Disk) string {
 	switch {
 	case disk == nil:
 		return fmt.Sprintf("broker %d is decommissioned, but has not said whether its disk is empty", id)
+	case len(disk.OldCopies) > 0:
+		return fmt.Sprintf("broker %d is decommissioned, but keeps %d old copies: let it run, and remove by hand those that its line "+
+			"`old copies` asks for", id, len(disk.OldCopies))
 	case disk.Kept() > 0:
 		return fmt.Sprintf("broker %d is decommissioned, but keeps the files of %d removed replicas: let it run", id, disk.Kept())
 	case disk.Strays > 0:

@@ -165,22 +165,15 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 			b.o.Log.Warn("an operator gave up corrupt records", "topic", p.Topic(), "partition", p.ID().Partition, "offsets", lost.String(), "reason", reason)
 			break
 		}
-		if w := &wounds[0]; w.From > asked { // it may have been found just now
-			asked = w.From
-			err := b.fill(ctx, p, w)
-			if err == nil || ctx.Err() != nil { // no time to ask is no answer
-				continue
+		if w := &wounds[0]; w.From > asked || !g.covers(log.Lost{From: w.From, To: w.To}) { // it may have been found just now
+			hopeless, err := b.hopeless(ctx, p, wounds, g.Undecided)
+			if len(hopeless) > 0 { // what has ended the list is met again
+				asked, err = hopeless[len(hopeless)-1].From, g.note(ctx, hopeless)
 			}
-			if unfit, is := errors.AsType[*unfitError](err); is {
-				return text, fmt.Errorf("offset %d is not given up: %w. Read them there with `holdfast log dump`; "+
-					"then stop that broker, and add --without %d", w.From, unfit, unfit.donor)
-			}
-		}
-		if !g.covers(log.Lost{From: wounds[0].From, To: wounds[0].To}) {
-			if err := g.note(ctx, woundsOf(p)); err != nil {
+			if err != nil {
 				return text, err
 			}
-			continue // the wounds may have changed while the controller was asked
+			continue // the wounds may have changed meanwhile
 		}
 		gap, err := p.Log().Gap(&wounds[0], kept, g.Undecided)
 		if committed := min(wounds[0].To, p.Offsets().HighWatermark); err == nil && committed > wounds[0].From {
@@ -199,6 +192,27 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 		return text, errors.Join(p.ResumeStable(), ctx.Err())
 	}
 	return text, ctx.Err()
+}
+
+// hopeless are the first of some wounds that no replica fills and a gap can: the ledger must name no others. The error says why
+// the next one cannot be given up.
+func (b *Broker) hopeless(ctx context.Context, p *partition.Partition, wounds []log.Wound, chosen log.Outcome) (lost log.Losses, _ error) {
+	for i := range wounds {
+		w := &wounds[i]
+		err := b.fill(ctx, p, w)
+		if err == nil || ctx.Err() != nil { // no time to ask is no answer
+			return lost, ctx.Err()
+		}
+		if unfit, is := errors.AsType[*unfitError](err); is {
+			return lost, fmt.Errorf("offset %d is not given up: %w. Read them there with `holdfast log dump`; "+
+				"then stop that broker, and add --without %d", w.From, unfit, unfit.donor)
+		}
+		if _, err := p.Log().Gap(w, "", chosen); err != nil {
+			return lost, err
+		}
+		lost = append(lost, log.Lost{From: w.From, To: w.To})
+	}
+	return lost, nil
 }
 
 // mendNow tries once more to get what is wrong in a partition from other replicas.

@@ -90,6 +90,7 @@ type reading struct {
 	due      time.Time // likewise
 	asked    time.Time
 	isDone   bool
+	last     Spare // progress, for health
 }
 
 // haveOthersAll has a partition read from the other replicas, and is true once when that has ended. It never waits.
@@ -149,4 +150,28 @@ func (b *Broker) advanceReading(ctx context.Context, r *reading) {
 		r.due = b.o.Env.Clock.Now().Add(spareRetry)
 	}
 	r.isDone = p.isRead() && p.Err == nil
+	r.last = *p
+}
+
+// FailedReadings are those whose last attempt has failed. Their old copies stay meanwhile.
+func (b *Broker) FailedReadings() (list []Spare) {
+	all := &b.readings
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for _, id := range slices.SortedFunc(maps.Keys(all.of), compareIDs) {
+		if last := all.of[id].last; last.Err != nil {
+			list = append(list, last)
+		}
+	}
+	return list
+}
+
+// KeptForGood are the directories of the old copies that only an operator removes.
+func (b *Broker) KeptForGood() (dirs []string) {
+	for _, c := range b.OldCopies() {
+		if b.isKeptForGood(c.ID, c.Renewed) {
+			dirs = append(dirs, c.Dir)
+		}
+	}
+	return dirs
 }
