@@ -2,6 +2,7 @@ package brokers_test
 
 import (
 	"fmt"
+	"reflect"
 	"strings"
 	"sync"
 	"testing"
@@ -10,8 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/copying/schemacopy"
+	"holdfast/internal/ops"
 	"holdfast/internal/platform/vnet"
+	"holdfast/internal/protocol/formats"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/schema"
 )
 
 func TestSchemas_EveryBrokerAnswers(t *testing.T) {
@@ -142,5 +147,48 @@ func TestSchemas_DeletionKeepsWhatRecordsNeed(t *testing.T) {
 		u.want("POST /subjects/other/versions", avroRecord("Other"), `{"id":41}`)
 		u.want("POST /subjects/new/versions", avroRecord("Other"), "!42205")
 		u.want("DELETE /subjects/other", "", "!42205")
+	})
+}
+
+// TestSchemas_ExportAndMergeInPieces: the target has given version 1 of the referenced subject to another schema.
+func TestSchemas_ExportAndMergeInPieces(t *testing.T) {
+	var all schema.Page
+	through := func(t *testing.T, f *flock) schemacopy.Registry {
+		conn := &ops.Conn{Client: f.client()}
+		t.Cleanup(conn.Client.Close)
+		return conn.CallSchemas
+	}
+	var ids []string
+	withSchemas(t, 1, func(t *testing.T, f *flock) {
+		f.boxes[0].registry().register("money", avroRecord("Money", "cents:long"))
+		for i := range 12 {
+			order := avroRecord(fmt.Sprint("Order", i), "m:Money", `note:string="`+strings.Repeat("x", 200_000)+`"`)
+			ids = append(ids, f.boxes[0].registry().register(fmt.Sprint("orders", i), referring(order, "Money", "money", 1)))
+		}
+		var err error
+		if all, err = through(t, f).Export(t.Context(), ""); err != nil || len(all.Schemas) != 13 {
+			t.Fatal(len(all.Schemas), err)
+		}
+		if again, err := through(t, f).Export(t.Context(), all.Revision); !again.IsUnchanged {
+			t.Errorf("the revision has changed: %v", err)
+		}
+	})
+	if sealed, obstacles := formats.Seal(all.Bundle); len(obstacles) > 0 || !reflect.DeepEqual(sealed, all.Bundle) {
+		t.Errorf("sealing changes an export: %v", obstacles)
+	}
+	withSchemas(t, 1, func(t *testing.T, f *flock) {
+		u := f.boxes[0].registry()
+		u.register("money", avroRecord("Money", "euros:double"))
+		for _, want := range []string{"{13 12 []}", "{0 0 []}"} {
+			got, err := through(t, f).Merge(t.Context(), schema.Merge{Bundle: all.Bundle, Manner: schema.Restoring})
+			if err != nil || fmt.Sprint(got) != want {
+				t.Errorf("merged %v, %v", got, err)
+			}
+		}
+		for _, id := range ids {
+			u.want("GET /schemas/ids/"+id, "", `~"subject":"money","version":1000000000}`)
+		}
+		u.want("GET /subjects/money/versions/1000000000", "", "~cents")
+		u.want("GET /subjects/money/versions/latest", "", "~euros")
 	})
 }

@@ -8,9 +8,9 @@ func (i *Image) IsInternal(name string) bool {
 	return kafka.IsInternalTopic(name) && (name != kafka.SchemasTopic || i.FeatureLevel() >= LevelSchemas)
 }
 
-// InternalTopic is nil unless the brokers have made a topic of this name.
+// InternalTopic is TopicByName for a coordinator, which must not load such a topic.
 func (i *Image) InternalTopic(name string) *Topic {
-	if !i.IsInternal(name) {
+	if name == kafka.SchemasTopic && !i.IsInternal(name) {
 		return nil
 	}
 	return i.TopicByName(name)
