@@ -23,6 +23,7 @@ import (
 	"holdfast/internal/cli/producers"
 	"holdfast/internal/cli/profiles"
 	"holdfast/internal/cli/records"
+	"holdfast/internal/cli/schemacmd"
 	"holdfast/internal/cli/security"
 	"holdfast/internal/cli/serve"
 	"holdfast/internal/cli/settings"
@@ -118,7 +119,8 @@ func (a *app) root() *cobra.Command {
 		"broker": slices.Concat(serve.Commands(client), lab.Commands(a.App)),
 		"client": slices.Concat(topics.Commands(client), records.Commands(client), groups.Commands(client),
 			transactions.Commands(client), security.Commands(client), cluster.Commands(client), verify.Commands(client),
-			bench.Commands(client), mirrors.Commands(client), archives.Commands(client), producers.Commands(client)),
+			bench.Commands(client), mirrors.Commands(client), archives.Commands(client), producers.Commands(client),
+			schemacmd.Commands(client)),
 		"tools": slices.Concat(logs.Commands(a.App), simulate.Commands(a.App), settings.Commands(a.App),
 			profiles.Commands(client), diagnose.Commands(client), []*cobra.Command{a.versionCommand()}),
 	} {

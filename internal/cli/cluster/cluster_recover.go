@@ -381,6 +381,9 @@ func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others
 		if slices.ContainsFunc(plan.Partitions, holdsOffsets) {
 			fmt.Fprintf(&b, "\n%s\n", verdict.OffsetsLose)
 		}
+		if slices.ContainsFunc(plan.Partitions, holdsSchemas) {
+			fmt.Fprintf(&b, "\n%s\n", verdict.SchemasLose)
+		}
 		fmt.Fprintf(&b, "\n%s\n", verdict.PositionsAfterLoss)
 		b.WriteString(v.Transactions.text())
 		fmt.Fprintln(&b)
@@ -391,6 +394,8 @@ func (a *app) printRecoveryPlan(d *rescue.Directory, plan *survivor.Plan, others
 
 // holdsOffsets goes by no fate: also a copy that counts as in sync lacks what the others acknowledged without it.
 func holdsOffsets(p survivor.Partition) bool { return p.Topic == kafka.OffsetsTopic }
+
+func holdsSchemas(p survivor.Partition) bool { return p.Topic == kafka.SchemasTopic }
 
 // fates are what a person reads of them, the good news first.
 var fates = []struct {

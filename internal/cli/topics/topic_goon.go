@@ -25,6 +25,8 @@ type missingRecords struct {
 	Cluster   string `json:"cluster"`
 	// Transactions says what the loss means for them; empty: the cluster has never had one.
 	Transactions string `json:"transactions,omitempty"`
+	// Schemas says what it means for them, if the partition is the registry's.
+	Schemas string `json:"schemas,omitempty"`
 	// Backup says what the newest restore point has; empty: the cluster has no archive.
 	Backup string `json:"backup,omitempty"`
 }
@@ -50,12 +52,15 @@ func (a *App) goOnWithout(ctx context.Context, adm *kadm.Client, t kadm.TopicDet
 	if err != nil {
 		return err
 	}
-	r.Transactions = lossOfTransactions(ctx, adm, topic)
+	r.Transactions, r.Schemas = lossOfTransactions(ctx, adm, topic), lossOfSchemas(topic)
 	r.Backup = a.backupOf(ctx, t, o.partition)
 	return a.Print(command.Listing{Value: r, Text: func(bool) error {
 		text := r.text()
 		if r.Transactions != "" {
 			text += "\n" + r.Transactions + "\n"
+		}
+		if r.Schemas != "" {
+			text += "\n" + r.Schemas + "\n"
 		}
 		if r.Backup != "" {
 			text += "\n" + r.Backup + "\n"

@@ -103,6 +103,8 @@ type recovery struct {
 	Transactions string `json:"transactions,omitempty"`
 	// Groups says what it means for them, if the partition has their offsets.
 	Groups string `json:"groups,omitempty"`
+	// Schemas says what it means for them, if the partition is the registry's.
+	Schemas string `json:"schemas,omitempty"`
 	// Backup says what the newest restore point has; empty: the cluster has no archive.
 	Backup string `json:"backup,omitempty"`
 	// Seeks are the commands that the groups of retention.groups need afterwards.
@@ -174,6 +176,9 @@ func lossOfTransactions(ctx context.Context, adm *kadm.Client, topic string) str
 	if topic == kafka.TransactionsTopic {
 		return verdict.CoordinatorLoses
 	}
+	if topic == kafka.SchemasTopic { // no transaction writes there
+		return ""
+	}
 	found, err := adm.ListTopicsWithInternal(ctx, kafka.TransactionsTopic)
 	if err == nil && errors.Is(found[kafka.TransactionsTopic].Err, kerr.UnknownTopicOrPartition) {
 		return ""
@@ -181,9 +186,16 @@ func lossOfTransactions(ctx context.Context, adm *kadm.Client, topic string) str
 	return verdict.PartitionLoses
 }
 
+func lossOfSchemas(topic string) string {
+	if topic == kafka.SchemasTopic {
+		return verdict.SchemasLose
+	}
+	return ""
+}
+
 // recoveryOf says of each replica what is lost if it leads.
 func recoveryOf(topic string, p *describedPartition) recovery {
-	r := recovery{Topic: topic, Partition: p.Partition, Complete: append(slices.Clone(p.ISR), p.ELR...)}
+	r := recovery{Topic: topic, Partition: p.Partition, Complete: append(slices.Clone(p.ISR), p.ELR...), Schemas: lossOfSchemas(topic)}
 	if topic == kafka.OffsetsTopic {
 		r.Groups = verdict.OffsetsLose
 	}
@@ -271,11 +283,10 @@ func (a *App) printRecovery(r recovery, o topicRecover) error {
 		if r.Verdict != "" {
 			fmt.Fprintf(out, "\nThe controller says: %s.\n", r.Verdict)
 		}
-		if r.Transactions != "" {
-			fmt.Fprintf(out, "\n%s\n", r.Transactions)
-		}
-		if r.Groups != "" {
-			fmt.Fprintf(out, "\n%s\n", r.Groups)
+		for _, loss := range []string{r.Transactions, r.Groups, r.Schemas} {
+			if loss != "" {
+				fmt.Fprintf(out, "\n%s\n", loss)
+			}
 		}
 		if r.From != nil && !kafka.IsInternalTopic(r.Topic) {
 			fmt.Fprintf(out, "\n%s\n", verdict.PositionsAfterLoss)

@@ -26,6 +26,11 @@ const (
 const OffsetsLose = "Groups: committed offsets may be lost with __consumer_offsets. A group without one begins where auto.offset.reset\n" +
 	"says, and with latest skips records. Before consumers start, check `holdfast group describe`, and use `holdfast group seek`."
 
+// SchemasLose is what a loss in __schemas means.
+const SchemasLose = "Schemas: versions, settings and schemas may be lost with __schemas, and a record without its schema cannot be\n" +
+	"decoded. `holdfast schema check TOPIC` names the ids that are missing. Registering such a schema again brings its\n" +
+	"id back; one that was imported needs the import again."
+
 // What no broker can prevent: a Fetch names no group, and a position that was kept looks like a seek.
 const (
 	PositionsAfterLoss = "Consumers: new records may get the offsets of lost ones. A consumer that runs through the loss and validates\n" +

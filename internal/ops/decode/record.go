@@ -73,6 +73,16 @@ func frameOf(data, header []byte) (f frame, found bool, err error) {
 	return frame{}, false, errHeader
 }
 
+// IDOf is the schema id of a key or a value, given its id header. It is the zero value for a null, for bytes without an id, and for a
+// small binary number.
+func IDOf(data, header []byte) (registry.ID, error) {
+	if data == nil {
+		return registry.ID{}, nil
+	}
+	f, _, err := frameOf(data, header)
+	return f.id, err
+}
+
 func hasNumber(b []byte) bool { return len(b) >= numberSize && b[0] == magicNumber }
 
 func numberOf(b []byte) registry.ID { return registry.ID{Number: binary.BigEndian.Uint32(b[1:])} }

@@ -5,6 +5,9 @@ import "holdfast/internal/protocol/kafka"
 // BodyBytesMax bounds a request. A schema of BytesMax fits, however it is escaped.
 const BodyBytesMax = 7 << 20
 
+// Uncached, as the query for an id, keeps a broker from answering with what it remembers: that may have been lost since.
+const Uncached = "uncached=true"
+
 // Call is a request of the registry's HTTP API. DescribeCluster carries it from a command to a broker, and on to the leader.
 type Call struct {
 	Method string `json:"method"`

@@ -76,7 +76,7 @@ var errBusy = schema.Errorf(schema.Unavailable, "requests to the registry hold %
 
 // Answer has the leader answer a call.
 func (s *Service) Answer(ctx context.Context, call schema.Call) schema.Answer {
-	if call.Method == http.MethodGet && isOfID(call.Target) {
+	if call.Method == http.MethodGet && isOfID(call.Target) && !strings.HasSuffix(call.Target, schema.Uncached) {
 		return s.answerForID(ctx, call)
 	}
 	if _, _, err := findRoute(call); err != nil { // serializers first ask for /associations, which need not wait for a leader

@@ -27,6 +27,7 @@ type Client struct {
 	shown     string
 	api       *sr.Client
 	transport *http.Transport
+	ask       Ask // in the place of api and transport
 }
 
 // New reads the files that the settings name. It does not connect.
@@ -70,7 +71,11 @@ func New(s Settings, fs vfs.FS) (*Client, error) {
 func (c *Client) String() string { return c.shown }
 
 // Close ends the idle connections.
-func (c *Client) Close() { c.transport.CloseIdleConnections() }
+func (c *Client) Close() {
+	if c.transport != nil {
+		c.transport.CloseIdleConnections()
+	}
+}
 
 // bounded cuts answers off, also those that were compressed.
 type bounded struct{ http.RoundTripper }

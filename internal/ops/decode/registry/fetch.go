@@ -81,7 +81,11 @@ func (c *Client) Fetch(ctx context.Context, id ID) (Schema, error) {
 
 func (c *Client) get(ctx context.Context, path string) (answer, error) {
 	var a answer
-	if err := c.api.Do(ctx, http.MethodGet, path, nil, &a); err != nil {
+	if c.ask != nil {
+		if err := c.call(ctx, path, &a); err != nil {
+			return a, err
+		}
+	} else if err := c.api.Do(ctx, http.MethodGet, path, nil, &a); err != nil {
 		return a, c.judge(err)
 	}
 	if a.Text == nil {

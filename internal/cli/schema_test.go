@@ -1,0 +1,115 @@
+//go:build unix
+
+package cli_test
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/ops/decode"
+)
+
+func orderSchema(more string) string {
+	return `{"type":"record","name":"Order","fields":[{"name":"n","type":"int"}` + more + `]}`
+}
+
+// schemaAt runs holdfast schema with the words of a line.
+func schemaAt(t *testing.T, addr string) func(input, line string) result {
+	return func(input, line string) result {
+		t.Helper()
+		return hf(t, input, append(strings.Fields("schema "+line), "-b", addr)...)
+	}
+}
+
+func registeredID(t *testing.T, addr, subject, text string) uint32 {
+	t.Helper()
+	var answer struct{ ID uint32 }
+	if err := json.Unmarshal([]byte(schemaAt(t, addr)(text, "register "+subject+" - --type avro -O json").want(t, 0).out), &answer); err != nil {
+		t.Fatal(err)
+	}
+	return answer.ID
+}
+
+func behindID(id uint32, payload string) []byte {
+	return append(binary.BigEndian.AppendUint32([]byte{0}, id), payload...)
+}
+
+func TestSchema_RegisterTellsAVerdictFromNoAnswer(t *testing.T) {
+	t.Parallel()
+	schema, dir := schemaAt(t, broker(t)), t.TempDir()
+	saved := putFile(t, dir, "Order.AVSC", []byte("\ufeff"+strings.ReplaceAll(orderSchema(""), ",", ",\r\n")))
+	schema("", "register a/b --dry-run "+saved).want(t, 0, "no version to compare")
+	schema("", "list -O json").want(t, 0, "[]")
+	schema("", "register a/b "+saved).want(t, 0, "registered (version 1, id ")
+	const piped = "register a/b - --type avro"
+	schema(schema("", "get a/b").want(t, 0).out, piped).want(t, 0, "unchanged (version 1")
+	breaking := orderSchema(`,{"name":"note","type":"string"}`)
+	for _, line := range []string{piped, piped + " --dry-run"} {
+		schema(breaking, line).want(t, 10, "incompatible at level BACKWARD", "note", "default")
+		schema("{", line).want(t, 10, "invalid")
+	}
+	schema("", "compatibility a/b --set forward-transitive").want(t, 0, "a/b: FORWARD_TRANSITIVE\n")
+	schema(breaking, piped+" --dry-run").want(t, 0, ": compatible")
+	schema("", "mode a/b --set readonly").want(t, 0, "READONLY")
+	schema(breaking, piped).want(t, 1)
+	schema("", "mode a/b --reset").want(t, 0, "READWRITE (the global setting)")
+	schema(breaking, piped).want(t, 0, "version 2")
+	schema("", "describe a/b --version 1").want(t, 0, "1, 2", "FORWARD_TRANSITIVE", `"name": "Order"`)
+	schema("", "register x "+putFile(t, dir, "order.json", []byte(breaking))).want(t, 10, "--type avro")
+	schema("\"\xe4\"", piped).want(t, 1, "UTF-8")
+	for _, line := range []string{"register x -", piped + " --reference x", "mode --set=", "compatibility --set up", "get", "get x --id 1"} {
+		schema("", line).want(t, 2)
+	}
+	_, kafka := fake(t)
+	schemaAt(t, kafka)(breaking, piped+" --dry-run").want(t, 1, "has no schema registry built in")
+}
+
+func TestSchema_ADocStringStaysTextAndSurvivesAFile(t *testing.T) {
+	t.Parallel()
+	addr := broker(t)
+	schema := schemaAt(t, addr)
+	id := registeredID(t, addr, "s", orderSchema(`,{"name":"x","type":"int","doc":"\u001b[2J \u009b \u202e `+"`holdfast topic list`\"}"))
+	if out := schema("", fmt.Sprint("describe --id ", id)).want(t, 0, "version 1 of s").out; strings.ContainsAny(out, "\x1b\u009b") {
+		t.Errorf("a control character in %q", out)
+	}
+	schema(schema("", "get s").out, "register s - --type avro").want(t, 0, "unchanged")
+}
+
+func TestSchema_OnlyErasingMakesCheckFail(t *testing.T) {
+	t.Parallel()
+	addr, cl := withRecords(t, 2, &kgo.Record{Key: binary.BigEndian.AppendUint64(nil, 7), Value: []byte("plain")})
+	schema := schemaAt(t, addr)
+	registeredID(t, addr, "order", orderSchema(""))
+	id := registeredID(t, addr, "t-value --reference Order=order:latest", `{"type":"array","items":"Order"}`)
+	write := func(r *kgo.Record) {
+		if err := cl.ProduceSync(t.Context(), r).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write(&kgo.Record{Value: behindID(id, "\x00")})
+	write(&kgo.Record{Partition: 1, Value: []byte{0}, Headers: []kgo.RecordHeader{{Key: decode.ValueHeader, Value: behindID(id, "")}}})
+	erase := fmt.Sprint("erase --reason leaked --yes ", id)
+	schema("", erase).want(t, 1, "schema delete t-value --version 1 --permanent")
+	schema("", "delete order --yes").want(t, 1, "referred to")
+	schema("", "delete t-value").want(t, 2, "--yes")
+	schema("", "delete t-value --version= --yes").want(t, 2)
+	schema("", "delete t-value --dry-run").want(t, 0, "would delete")
+	schema("", "delete t-value --version latest --yes").want(t, 0, "deleted version 1 of t-value softly")
+	schema("", "list t-value --deleted").want(t, 0, fmt.Sprint(id), "deleted")
+	schema("", "delete t-value --permanent --yes").want(t, 0, "permanently")
+	schema("", "delete order --permanent --yes").want(t, 0, "permanently")
+	schema("", "list --deleted -O json").want(t, 0, "[]")
+	schema("", "check t").want(t, 0, "3 record(s) read", "1 resolved, 0 missing")
+	write(&kgo.Record{Key: []byte("k"), Headers: []kgo.RecordHeader{{Key: decode.KeyHeader, Value: []byte("?")}}})
+	schema("", "check t").want(t, 11, "malformed")
+	schema("", "check t --values-only").want(t, 0)
+	schema("", erase).want(t, 0, "erased")
+	schema("", "check t -O jsonl").want(t, 10,
+		fmt.Sprintf(`{"id":"%d","in":"value","records":2,"first_partition":0,"first_offset":1,"state":"missing"`, id))
+	hf(t, "", "loss", "list", "-b", addr).want(t, 0, "leaked")
+}

@@ -1,0 +1,88 @@
+package schemacmd
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/display"
+	"holdfast/internal/ops/scan"
+	"holdfast/internal/ops/schemainfo"
+)
+
+const checkLong = `Read a topic up to where it ends now, and ask the cluster's registry for each schema id in its keys,
+values and id headers, and for all that these schemas refer to. Run it after a forced recovery, a
+restore or a fail-over. It decodes no record, joins no group, and needs the right Read on the topic.
+
+The exit status is 10 if an id is missing, and else 11 if something could not be read or asked.
+At most 10,000 ids of keys and as many of values are checked.`
+
+func (a *app) checkCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "check TOPIC", Short: "Find the records whose schema is missing", Long: checkLong,
+		Args: command.Words(1, 1), ValidArgsFunction: a.CompleteTopics, Example: "  holdfast schema check orders"}
+	onlyValues := cmd.Flags().Bool("values-only", false, "pass over the keys: a large binary number looks as if it had an id")
+	return a.withFlags(cmd, func(args []string) error {
+		parts := []schemainfo.Part{schemainfo.Value, schemainfo.Key}
+		if *onlyValues {
+			parts = parts[:1]
+		}
+		return a.ask(cmd, func(ctx context.Context) error { return a.check(ctx, args[0], parts) })
+	})
+}
+
+type checkedTopic struct {
+	Topic string `json:"topic"`
+	schemainfo.Checked
+}
+
+func (a *app) check(ctx context.Context, topic string, parts []schemainfo.Part) error {
+	t, err := scan.OpenTopic(ctx, a.Client, topic)
+	if err != nil {
+		return err
+	}
+	if err := a.registry().Get(ctx, "/", new(any)); errors.Is(err, ops.ErrNoSuchReport) { // any other error comes again, for each id
+		return err
+	}
+	a.Silence.Stop()
+	slow := a.Streams.Clock.AfterFunc(ops.Patience, func() { a.Say("reading all records of %s; Ctrl-C ends that", topic) })
+	c := checkedTopic{topic, a.registry().Check(ctx, t, slices.Sorted(maps.Keys(t.Partitions)), parts)}
+	slow.Stop()
+	switch err := a.Show(c, c.write); {
+	case err != nil:
+		return err
+	case c.State == schemainfo.Missing:
+		return command.Exit(command.ExitBad)
+	case c.State == schemainfo.Unknown:
+		return command.Exit(command.ExitUnknown)
+	}
+	return nil
+}
+
+func (c checkedTopic) write(p *connect.Page, _ bool) {
+	var rows [][]any
+	counts, lacksKey := map[schemainfo.State]int{}, false
+	for _, u := range c.Uses {
+		counts[u.State]++
+		lacksKey = lacksKey || u.State == schemainfo.Missing && u.Part == schemainfo.Key
+		rows = append(rows, []any{u.ID, string(u.Part), u.Records, u.Partition, u.Offset, string(u.State), display.Dash(u.Reason)})
+	}
+	p.Grid([]any{"ID", "IN", "RECORDS", "PARTITION", "FIRST-OFFSET", "STATE", "REASON"}, rows)
+	for _, text := range c.Unchecked {
+		p.Line("unknown: %s", text)
+	}
+	p.Line("%s: %d record(s) read; of their ids %d resolved, %d missing, %d unknown", c.Topic, c.Records,
+		counts[schemainfo.Resolved], counts[schemainfo.Missing], counts[schemainfo.Unknown])
+	if c.State == schemainfo.Missing {
+		p.Line("A schema that was first registered here gets its id back when it is registered again, by its producer or from its file.")
+		p.Line("The ids of another registry come with \"holdfast schema import\".")
+	}
+	if lacksKey {
+		p.Line("If the keys are binary numbers, they only look as if they had ids: add --values-only.")
+	}
+}

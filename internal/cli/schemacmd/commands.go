@@ -1,0 +1,104 @@
+package schemacmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/schemainfo"
+	"holdfast/internal/protocol/schema"
+)
+
+// app runs the commands of this package.
+type app struct{ *connect.App }
+
+const schemaLong = `Use the schema registry that is built into the brokers. These commands go through the brokers'
+own port with your login, so they also work where schema.registry.listen is not set.
+
+A subject holds the versions of one schema. Serializers use the subjects TOPIC-key and TOPIC-value,
+which have the rights of that topic. An id comes from the schema's content: ids do not count 1, 2, 3.`
+
+// Commands are the commands that this package adds to the root command.
+func Commands(with *connect.App) []*cobra.Command {
+	a := &app{App: with}
+	c := command.Parent("schema", "Register, show and check the schemas of records", []string{"schemas"},
+		a.listCommand(), a.describeCommand(), a.getCommand(), a.registerCommand(), a.compatibilityCommand(), a.modeCommand(),
+		a.deleteCommand(), a.eraseCommand(), a.checkCommand())
+	c.Long = schemaLong
+	return []*cobra.Command{c}
+}
+
+// withFlags gives a command the flags that most have, and what it runs.
+func (a *app) withFlags(cmd *cobra.Command, run func(args []string) error) *cobra.Command {
+	cmd.RunE = command.Run(func(_ *cobra.Command, args []string) error { return run(args) })
+	if cmd.ValidArgsFunction == nil {
+		cmd.ValidArgsFunction = a.completeSubjects
+	}
+	a.OutputFlag(cmd)
+	a.ClientFlags(cmd)
+	return cmd
+}
+
+func (a *app) registry() schemainfo.Registry { return schemainfo.Registry{Registry: a.CallSchemas} }
+
+// ask runs f while connected, and says what to do about a refusal. Each call is bounded, but a person's answer is not.
+func (a *app) ask(cmd *cobra.Command, f func(context.Context) error) error {
+	return a.AskAfter(cmd, func(ctx context.Context, _ *kadm.Client) error { return a.Aim(a.explain(f(ctx))) })
+}
+
+func (a *app) explain(err error) error {
+	if _, isExplained := errors.AsType[*failure.Failure](err); isExplained {
+		return err
+	}
+	switch code := schema.CodeOf(err); {
+	case errors.Is(err, ops.ErrNoSuchReport):
+		return failure.WithFix(fmt.Errorf("%s has no schema registry built in", a.Target),
+			"It is not Holdfast, or an older version. A separate registry has tools of its own.")
+	case code == schema.NoSubject:
+		return failure.WithFix(err, "`holdfast schema list --deleted` shows the subjects. That of a topic's values is called TOPIC-value.")
+	case code == schema.NoVersion:
+		return failure.WithFix(err, "`holdfast schema list SUBJECT --deleted` shows the versions.")
+	case code == schema.Unsettled:
+		return failure.WithFix(err, "The change may have been made. Look with `holdfast schema list` before you repeat it.")
+	}
+	return err
+}
+
+func (a *app) completeSubjects(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+	if len(args) > 0 {
+		return nil, cobra.ShellCompDirectiveDefault
+	}
+	return a.Complete(cmd, typed, func(ctx context.Context, _ *kadm.Client) ([]string, error) {
+		return a.registry().Subjects(ctx, schemainfo.Live)
+	})
+}
+
+// subjectOf is the first argument, or else schema.Global. An empty variable in a script must not mean the whole registry.
+func subjectOf(args []string) (string, error) {
+	if len(args) == 0 {
+		return schema.Global, nil
+	}
+	if err := schema.CheckSubject(args[0]); err != nil {
+		return "", failure.Usagef("%v", err)
+	}
+	return args[0], nil
+}
+
+func parseVersion(text string) (int32, error) {
+	if text == "latest" {
+		return schema.Latest, nil
+	}
+	n, err := strconv.ParseInt(text, 10, 32)
+	if err != nil || n <= 0 {
+		return 0, failure.Usagef("version %q: expected a number from 1, or latest", text)
+	}
+	return int32(n), nil
+}

@@ -1,0 +1,74 @@
+package schemacmd
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/schemainfo"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/schema"
+)
+
+const eraseLong = `Remove the schema of an id, as when it holds a secret. Records with this id can no longer be
+decoded; "holdfast schema check TOPIC" counts them beforehand. The id never gets another meaning.
+
+First delete its versions with --permanent, and erase the schemas that refer to it. This needs the
+right Alter on the cluster, and "holdfast loss list" keeps the reason.`
+
+type erasure struct {
+	ID      int64  `json:"id"`
+	Reason  string `json:"reason"`
+	IsDry   bool   `json:"dry_run"`
+	Cluster string `json:"cluster"`
+}
+
+func (a *app) eraseCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "erase ID", Short: "Remove the schema of an id, which makes its records unreadable", Long: eraseLong,
+		Args: command.Words(1, 1), ValidArgsFunction: cobra.NoFileCompletions,
+		Example: "  holdfast schema erase 482911370 --reason 'a password in a doc string'"}
+	var e erasure
+	cmd.Flags().StringVar(&e.Reason, "reason", "", "who decided this, and why; it is stored in the loss ledger")
+	cmd.Flags().BoolVar(&e.IsDry, "dry-run", false, "look whether a subject still has the id, and change nothing")
+	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask")
+	return a.withFlags(cmd, func(args []string) (err error) {
+		if e.ID, err = strconv.ParseInt(args[0], 10, 32); err != nil || e.ID <= 0 {
+			return failure.Usagef("%q: expected the id of a schema, which is a number", args[0])
+		}
+		if strings.TrimSpace(e.Reason) == "" && !e.IsDry {
+			return failure.Usagef("--reason TEXT is needed, which is stored with the decision")
+		}
+		return a.ask(cmd, func(ctx context.Context) error { return a.erase(ctx, e, *yes) })
+	})
+}
+
+func (a *app) erase(ctx context.Context, e erasure, yes bool) error {
+	e.Cluster = a.Target
+	id := strconv.FormatInt(e.ID, 10)
+	var uses []schemainfo.Version
+	// Erasing needs no right to read the schema, and the registry checks this again.
+	switch err := a.registry().Get(ctx, schemainfo.IDPath(id)+"/versions?deleted=true", &uses); {
+	case err != nil && (e.IsDry || schema.CodeOf(err) != schema.Forbidden):
+		return err
+	case len(uses) > 0:
+		return failure.WithFix(fmt.Errorf("id %s is version %d of subject %q", id, uses[0].Number, uses[0].Subject),
+			"Run `%s` first.", shell.Holdfast("schema delete", uses[0].Subject).With("--version", uses[0].Number, "--permanent"))
+	case e.IsDry:
+		return a.Show(e, func(p *connect.Page, _ bool) { p.Line("no subject that you may see has id %s; nothing was erased", id) })
+	}
+	if err := a.Confirm(yes, fmt.Sprintf("Erase schema %s on %s? Records with this id can no longer be decoded.", id, e.Cluster)); err != nil {
+		return err
+	}
+	if err := a.registry().Do(ctx, http.MethodDelete, schema.EraseRoute+id+"?reason="+url.QueryEscape(e.Reason), nil, new(any)); err != nil {
+		return fmt.Errorf("erase schema %s: %w", id, err)
+	}
+	return a.Show(e, func(p *connect.Page, _ bool) { p.Line("erased schema %s on %s", id, e.Cluster) })
+}

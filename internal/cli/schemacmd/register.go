@@ -1,0 +1,158 @@
+package schemacmd
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops/schemainfo"
+	"holdfast/internal/protocol/schema"
+)
+
+const registerLong = `Register a schema as the next version of a subject. One that the subject has already changes
+nothing. The file's ending gives the type: .avsc is Avro, .proto is Protobuf, and .json is JSON
+Schema. The file - is stdin.
+
+--dry-run only compares the schema with the subject's versions, and needs only the right Describe.
+The exit status is 0 if the schema fits, 10 if it is incompatible or invalid, and 1 if the
+registry could not be asked.`
+
+func (a *app) registerCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "register SUBJECT FILE", Aliases: []string{"create"}, Short: "Register a schema, or test whether it fits",
+		Long: registerLong, Args: command.Words(2, 2),
+		Example: "  holdfast schema register orders-value order.avsc\n  holdfast schema register orders-value order.avsc --dry-run\n" +
+			"  holdfast schema register orders-value order.proto --reference money.proto=money:1"}
+	format := cmd.Flags().String("type", "", "avro, protobuf or json (default: by the file's ending)")
+	references := cmd.Flags().StringArray("reference", nil, "NAME=SUBJECT:VERSION of a type, an import or a $ref; repeatable")
+	isDry := cmd.Flags().Bool("dry-run", false, "say whether and why the schema is incompatible, and change nothing")
+	return a.withFlags(cmd, func(args []string) error {
+		subject, err := subjectOf(args)
+		if err != nil {
+			return err
+		}
+		body, err := a.readSchema(args[1], *format, *references)
+		if err != nil {
+			return err
+		}
+		return a.ask(cmd, func(ctx context.Context) error {
+			r := registration{Subject: subject, Cluster: a.Target}
+			if err := r.settle(ctx, a.registry(), body, *isDry); err != nil {
+				return fmt.Errorf("register in %s: %w", subject, err)
+			}
+			if err := a.Show(r, r.write); err != nil || r.Result != incompatible && r.Result != invalid {
+				return err
+			}
+			if r.Result == invalid && *format == "" && strings.EqualFold(filepath.Ext(args[1]), ".json") {
+				a.Say("The file was read as JSON Schema. If it is Avro, add --type avro.")
+			}
+			return command.Exit(command.ExitBad)
+		})
+	})
+}
+
+// result is what became of a schema.
+type result string
+
+const (
+	registered   result = "registered"
+	unchanged    result = "unchanged"
+	compatible   result = "compatible"
+	newSubject   result = "new-subject" // of a dry run, which had nothing to compare with
+	incompatible result = "incompatible"
+	invalid      result = "invalid"
+)
+
+type registration struct {
+	Subject string       `json:"subject"`
+	Result  result       `json:"result"`
+	Version int32        `json:"version,omitzero"`
+	ID      schema.ID    `json:"id,omitzero"`
+	Level   schema.Level `json:"compatibilityLevel,omitzero"`
+	Reasons []string     `json:"reasons,omitempty"`
+	Cluster string       `json:"cluster"`
+}
+
+// settle fails only where there is no verdict.
+func (r *registration) settle(ctx context.Context, at schemainfo.Registry, body schemainfo.Version, isDry bool) error {
+	err := r.lookUp(ctx, at, body)
+	switch {
+	case err != nil, r.Result == unchanged:
+	case isDry:
+		err = r.compare(ctx, at, body)
+	default:
+		err = r.register(ctx, at, body)
+	}
+	if schema.CodeOf(err) == schema.InvalidSchema {
+		r.Result, r.Reasons, err = invalid, []string{err.Error()}, nil
+	}
+	return err
+}
+
+func (r *registration) lookUp(ctx context.Context, at schemainfo.Registry, body schemainfo.Version) error {
+	var v schemainfo.Version
+	switch err := at.Do(ctx, http.MethodPost, schemainfo.SubjectPath(r.Subject), body, &v); {
+	case err == nil:
+		r.Result, r.Version, r.ID = unchanged, v.Number, v.ID
+	case schema.CodeOf(err) == schema.NoSubject:
+		r.Result = newSubject
+	case !schemainfo.IsNotFound(err):
+		return err
+	}
+	return nil
+}
+
+func (r *registration) register(ctx context.Context, at schemainfo.Registry, body schemainfo.Version) error {
+	var v schemainfo.Version
+	err := at.Do(ctx, http.MethodPost, schemainfo.SubjectPath(r.Subject)+"/versions", body, &v)
+	if schema.CodeOf(err) != schema.Incompatible {
+		r.Result, r.Version, r.ID = registered, v.Number, v.ID
+		return err
+	}
+	if r.compare(ctx, at, body) != nil || r.Result != incompatible { // it is asked only for a line for each reason
+		r.Result, r.Reasons = incompatible, []string{err.Error()}
+	}
+	return nil
+}
+
+func (r *registration) compare(ctx context.Context, at schemainfo.Registry, body schemainfo.Version) error {
+	settings, err := at.Settings(ctx, r.Subject)
+	if err != nil {
+		return err
+	}
+	r.Level = settings.Level
+	var verdict struct {
+		IsCompatible bool     `json:"is_compatible"`
+		Messages     []string `json:"messages"`
+	}
+	switch err := at.Do(ctx, http.MethodPost, "/compatibility"+schemainfo.SubjectPath(r.Subject)+"/versions?verbose=true", body, &verdict); {
+	case err != nil:
+		return err
+	case !verdict.IsCompatible:
+		r.Result, r.Reasons = incompatible, verdict.Messages
+	case r.Result != newSubject:
+		r.Result = compatible
+	}
+	return nil
+}
+
+func (r *registration) write(p *connect.Page, _ bool) {
+	switch {
+	case r.Result == registered, r.Result == unchanged:
+		p.Line("%s: %s (version %d, id %d) on %s", r.Subject, r.Result, r.Version, r.ID, r.Cluster)
+	case r.Result == newSubject:
+		p.Line("%s: valid, and the subject has no version to compare it with; nothing was registered", r.Subject)
+	case r.Result == invalid, r.Level == "":
+		p.Line("%s: %s; nothing was registered", r.Subject, r.Result)
+	default:
+		p.Line("%s: %s at level %s; nothing was registered", r.Subject, r.Result, r.Level)
+	}
+	for _, reason := range r.Reasons {
+		p.Line("  %s", reason)
+	}
+}

@@ -1,0 +1,116 @@
+package schemacmd
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops/failure"
+	"holdfast/internal/protocol/schema"
+)
+
+const compatibilityLong = `Show or set which changes a subject takes. Without a subject, it is the level of all that have none.
+
+  BACKWARD   the new version reads records of the latest one: update consumers first (the default)
+  FORWARD    the latest version reads records of the new one: update producers first
+  FULL       both
+  NONE       nothing is compared
+
+BACKWARD_TRANSITIVE, FORWARD_TRANSITIVE and FULL_TRANSITIVE compare with all earlier versions.
+To test a schema, use "holdfast schema register --dry-run".`
+
+const modeLong = `Show or set whether a subject takes changes. Without a subject, it is the mode of all that have none.
+
+  READWRITE           it takes changes (the default)
+  READONLY            it takes none
+  READONLY_OVERRIDE   as the global mode: no subject takes any, whatever its own mode
+  IMPORT              schemas come with their ids, and are not compared`
+
+func (a *app) compatibilityCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "compatibility [SUBJECT]", Short: "Show or set the compatibility level", Long: compatibilityLong,
+		Example: "  holdfast schema compatibility\n  holdfast schema compatibility orders-value --set FULL_TRANSITIVE"}
+	level := cmd.Flags().String("set", "", "the new level")
+	policy := cmd.Flags().String("policy", "", "STRICT, or LENIENT, which lets an open object of JSON Schema get optional properties")
+	return a.withSetting(cmd, "/config/", func() (schema.Settings, string) {
+		return schema.Settings{Config: schema.Config{Level: constant[schema.Level](*level), Policy: constant[schema.Policy](*policy)}}, ""
+	})
+}
+
+func (a *app) modeCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "mode [SUBJECT]", Short: "Show or set whether schemas may be changed", Long: modeLong,
+		Example: "  holdfast schema mode\n  holdfast schema mode orders-value --set READONLY"}
+	mode := cmd.Flags().String("set", "", "the new mode")
+	force := cmd.Flags().Bool("force", false, "set IMPORT although there are versions")
+	return a.withSetting(cmd, "/mode/", func() (schema.Settings, string) {
+		return schema.Settings{Mode: constant[schema.Mode](*mode)}, "?force=" + strconv.FormatBool(*force)
+	})
+}
+
+// constant also takes full-transitive.
+func constant[S ~string](typed string) S {
+	return S(strings.ToUpper(strings.ReplaceAll(typed, "-", "_")))
+}
+
+// withSetting runs a command that changes what its flags name at a route, and then shows what is in force.
+func (a *app) withSetting(cmd *cobra.Command, route string, wanted func() (_ schema.Settings, query string)) *cobra.Command {
+	cmd.Args = command.Words(0, 1)
+	reset := cmd.Flags().Bool("reset", false, "remove the setting, so that the global one or the default holds")
+	return a.withFlags(cmd, func(args []string) error {
+		subject, err := subjectOf(args)
+		next, query := wanted()
+		isSet := next != schema.Settings{}
+		switch err := cmp.Or(err, next.Check()); {
+		case err != nil:
+			return failure.Usagef("%v", err)
+		case isSet && *reset:
+			return failure.Usagef("give a new value or --reset, not both")
+		case !isSet && cmd.Flags().Changed("set"):
+			return failure.Usagef("--set needs a value; --reset removes the setting")
+		}
+		path := route + url.PathEscape(subject)
+		return a.ask(cmd, func(ctx context.Context) (err error) {
+			if isSet {
+				err = a.registry().Do(ctx, http.MethodPut, path+query, next, new(any))
+			} else if *reset {
+				err = a.registry().Do(ctx, http.MethodDelete, path, nil, new(any))
+			}
+			if err != nil && (isSet || schema.CodeOf(err) != schema.NoSubject) { // else there was nothing to remove
+				return err
+			}
+			return a.showSetting(ctx, subject, path)
+		})
+	})
+}
+
+func (a *app) showSetting(ctx context.Context, subject, path string) error {
+	shown := struct {
+		Subject string `json:"subject,omitzero"`
+		schema.Settings
+		IsInherited bool `json:"inherited"`
+	}{Subject: subject}
+	err := a.registry().Get(ctx, path, &shown.Settings)
+	if code := schema.CodeOf(err); code == schema.NoConfig || code == schema.NoMode {
+		shown.IsInherited = true
+		err = a.registry().Get(ctx, path+"?defaultToGlobal=true", &shown.Settings)
+	}
+	if err != nil {
+		return err
+	}
+	return a.Show(shown, func(p *connect.Page, _ bool) {
+		text := cmp.Or(string(shown.Level), string(shown.Mode))
+		if shown.Policy != "" {
+			text += ", policy " + string(shown.Policy)
+		}
+		if shown.IsInherited {
+			text += " (the global setting)"
+		}
+		p.Line("%s: %s", cmp.Or(subject, "global"), text)
+	})
+}

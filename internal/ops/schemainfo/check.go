@@ -1,0 +1,168 @@
+package schemainfo
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"holdfast/internal/ops/decode"
+	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/ops/scan"
+	"holdfast/internal/protocol/schema"
+)
+
+// IDsMax bounds the ids of the keys of a topic, and those of its values: keys that are numbers look like ever new ids.
+const IDsMax = 10_000
+
+// State is what is known of an id, or of all in a topic.
+type State string
+
+// The states.
+const (
+	Resolved State = "resolved" // the registry has the schema, and all that it refers to
+	Missing  State = "missing"
+	Unknown  State = "unknown"
+)
+
+// Part is where in a record an id was found. An id in a header counts for the part that it is about.
+type Part string
+
+// The parts.
+const Key, Value Part = "key", "value"
+
+// Use is an id in the keys or the values of a topic.
+type Use struct {
+	ID      string `json:"id"` // a number or a GUID
+	Part    Part   `json:"in"`
+	Records int64  `json:"records"`
+	// Partition is the lowest that has the id, and Offset the first there.
+	Partition int32  `json:"first_partition"`
+	Offset    int64  `json:"first_offset"`
+	State     State  `json:"state"`
+	Reason    string `json:"reason,omitzero"`
+}
+
+// Checked is what Check has found.
+type Checked struct {
+	State   State `json:"state"`
+	Records int64 `json:"records"`
+	Uses    []Use `json:"ids"`
+	// Unchecked says in sentences which records were not looked at.
+	Unchecked []string `json:"unchecked"`
+}
+
+// Check reads partitions up to where they end now, and asks for each id in these parts of their records.
+func (r Registry) Check(ctx context.Context, l scan.Leaders, partitions []int32, parts []Part) Checked {
+	c := census{Checked: Checked{Uses: []Use{}, Unchecked: []string{}}, index: map[Part]map[registry.ID]int{Key: {}, Value: {}}}
+	c.read(ctx, l, partitions, parts)
+	var silence error // nobody waits for each id in turn
+	for i := range c.Uses {
+		u, err := &c.Uses[i], silence
+		if err == nil {
+			err = r.resolve(ctx, u.ID)
+		}
+		switch {
+		case err == nil:
+			u.State = Resolved
+		case IsNotFound(err):
+			u.State, u.Reason = Missing, err.Error()
+		case schema.CodeOf(err) == schema.Forbidden:
+			u.State, u.Reason = Unknown, err.Error()
+		default:
+			u.State, u.Reason, silence = Unknown, err.Error(), err
+		}
+	}
+	c.State = c.verdict()
+	return c.Checked
+}
+
+func (c Checked) verdict() State {
+	has := func(s State) bool { return slices.ContainsFunc(c.Uses, func(u Use) bool { return u.State == s }) }
+	switch {
+	case has(Missing):
+		return Missing
+	case has(Unknown) || len(c.Unchecked) > 0:
+		return Unknown
+	}
+	return Resolved
+}
+
+// resolve fetches what a deserializer would.
+func (r Registry) resolve(ctx context.Context, id string) error {
+	var v Version
+	if err := r.Get(ctx, IDPath(id)+"?"+schema.Uncached, &v); err != nil {
+		return err
+	}
+	seen := map[place]bool{}
+	for todo := v.References; len(todo) > 0; todo = todo[1:] {
+		p := place{todo[0].Subject, todo[0].Version}
+		if seen[p] {
+			continue
+		}
+		if seen[p] = true; len(seen) > schema.ReferencesMax*schema.ReferencesMax {
+			return fmt.Errorf("the references of id %s do not end", id)
+		}
+		var to Version
+		if err := r.Get(ctx, VersionPath(p.subject, p.number)+WithDeleted.query(), &to); err != nil {
+			return fmt.Errorf("id %s refers to version %d of subject %q: %w", id, p.number, p.subject, err)
+		}
+		todo = append(todo, to.References...)
+	}
+	return nil
+}
+
+// census counts the ids in records.
+type census struct {
+	Checked
+	index              map[Part]map[registry.ID]int // into Uses
+	surplus, malformed int64
+}
+
+func (c *census) read(ctx context.Context, l scan.Leaders, partitions []int32, parts []Part) {
+	spans, troubles := scan.Begin(ctx, l, scan.Start{Partitions: partitions})
+	for _, t := range troubles {
+		c.leaveOut("partition %d was not read: %v", t.Partition, t.Err)
+	}
+	for _, s := range spans {
+		next, err := scan.Each(ctx, l, s, func(offset int64, r decode.Record) {
+			c.Records++
+			for _, part := range parts {
+				c.count(Use{Part: part, Partition: s.Partition, Offset: offset}, r)
+			}
+		})
+		if err != nil {
+			c.leaveOut("partition %d was not read from offset %d on: %v", s.Partition, next, err)
+		}
+	}
+	if c.surplus > 0 {
+		c.leaveOut("%d keys or values have other ids than the first %d", c.surplus, IDsMax)
+	}
+	if c.malformed > 0 {
+		c.leaveOut("%d headers that should hold a schema id are malformed", c.malformed)
+	}
+}
+
+func (c *census) leaveOut(format string, args ...any) {
+	c.Unchecked = append(c.Unchecked, fmt.Sprintf(format, args...))
+}
+
+func (c *census) count(u Use, r decode.Record) {
+	data, header := r.Value, r.ValueID
+	if u.Part == Key {
+		data, header = r.Key, r.KeyID
+	}
+	id, err := decode.IDOf(data, header)
+	index := c.index[u.Part]
+	switch i, isKnown := index[id]; {
+	case err != nil:
+		c.malformed++
+	case id == registry.ID{}:
+	case isKnown:
+		c.Uses[i].Records++
+	case len(index) == IDsMax:
+		c.surplus++
+	default:
+		u.ID, u.Records = id.String(), 1
+		index[id], c.Uses = len(c.Uses), append(c.Uses, u)
+	}
+}
