@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// buildArchive comes after the mirrors, which copy the records of restores.
+// buildArchive comes after the mirrors, which copy the records of restores, and after the schema registry.
 func (n *Node) buildArchive() {
 	self := n.dir.Identity().NodeID
 	stores := &archive.Stores{Self: self, DataDir: n.o.DataDir, Config: n.o.Config, Env: n.o.Env}
@@ -21,7 +21,8 @@ func (n *Node) buildArchive() {
 		stores.Env.FS = n.o.Mounts
 	}
 	n.restorer = restorer.New(restorer.Options{Self: self, Clock: n.o.Env.Clock, Log: n.o.Log, Quorum: n.quorum, Broker: n.broker,
-		Mirrors: n.mirrors, Stores: stores, Damaged: func(ctx context.Context, d restorer.Damage) { n.archiver.ReportOfRestore(ctx, d) }})
+		Mirrors: n.mirrors, Stores: stores, Schemas: n.schemas.service.AsBroker,
+		Damaged: func(ctx context.Context, d restorer.Damage) { n.archiver.ReportOfRestore(ctx, d) }})
 	n.archiver = archiver.New(archiver.Options{Self: self, Env: n.o.Env, Log: n.o.Log, Quorum: n.quorum, Broker: n.broker, Groups: n.coord,
 		Stores: stores, Restorer: n.restorer, Mirrors: n.mirrors, Send: n.send, Faults: n.plant.archiver(),
 		Clean: func(p *partition.Partition) { n.cleaner.Watch(p) }})

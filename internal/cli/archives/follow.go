@@ -111,6 +111,7 @@ func (f *following) write(p *page, asked restore.Request) {
 	p.Line("Retention by age and compaction wait for %s, so that consumers can catch up.", spanText(f.plan.Hold(f.seen)))
 	p.Line("To end that for a topic, lower its retention by any amount: `holdfast topic alter TOPIC --set retention.ms=MS`,")
 	p.Line("or delete.retention.ms if it is compacted.")
+	suggestCheck(p, f.plan)
 	switch {
 	case !asked.Wish.All || f.outline.Ownership == meta.Owner.String() || f.outline.URL == "": // the last is a drill
 	case asked.Choice.Store != "":

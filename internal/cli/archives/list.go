@@ -192,6 +192,9 @@ func topicRow(t catalog.Topic, proof *archivecall.Proof) []any {
 	if t.IsMirror() {
 		state += " as far as it was mirrored"
 	}
+	if t.IsRegistry {
+		state += ", the schema registry"
+	}
 	if t.Deleted {
 		state += ", deleted"
 	}

@@ -20,6 +20,7 @@ import (
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/restore"
 	"holdfast/internal/platform/clock"
+	"holdfast/internal/platform/shell"
 )
 
 const restoreLong = `Bring topics back from a restore point, with their offsets, settings and the offsets of their groups.
@@ -30,11 +31,14 @@ A restore creates topics, and never overwrites one: --as gives it another name. 
 get their offsets only with --group-offsets. Consumers can read a topic while it is filled, and
 producers can write when the restore has ended.
 
+Every restore first adds the schemas of its point to the registry, with their ids. --schemas does only that.
+
 The cluster does the work, and goes on if this command is interrupted. Run it again to follow the same
 restore. Deleting its topics cancels it.`
 
 const restoreExample = `  holdfast archive restore --topic orders --as orders-before --time -2h
   holdfast archive restore --topic 'shop.*' --throttle 50MiB
+  holdfast archive restore --schemas --time -2h
   holdfast archive restore --all --dry-run
   holdfast archive restore --all --from production --yes`
 
@@ -49,12 +53,14 @@ type restoring struct {
 
 func restoreCommand(a *connect.App) *cobra.Command {
 	o := &restoring{run: run{App: a}}
-	cmd := &cobra.Command{Use: "restore (--topic TOPIC | --all)", Short: "Bring back topics or the whole cluster from a restore point",
+	cmd := &cobra.Command{Use: "restore (--topic TOPIC | --all | --schemas)", Short: "Bring back topics or the whole cluster from a restore point",
 		Long: restoreLong, Example: restoreExample, Args: command.Words(0, 0)}
 	f, wish := cmd.Flags(), &o.request.Wish
 	f.StringSliceVar(&o.request.Topics, "topic", nil, "the topic to restore, or a pattern such as 'shop.*'; may be repeated")
 	f.StringVar(&wish.As, "as", "", "the name that the one topic gets")
 	f.BoolVar(&wish.All, "all", false, "every topic, and users, ACLs, quotas and the settings of groups")
+	f.BoolVar(&wish.OnlySchemas, "schemas", false, "only the schemas that the registry lacks, and no topic")
+	f.BoolVar(&wish.SkipSchemas, "skip-schemas", false, "leave the schemas out, although records may need them")
 	f.IntVarP(&wish.Replicas, "replicas", "r", 0, "replicas of each partition (default: as many as it had)")
 	f.BoolVar(&wish.SkipExisting, "skip-existing", false, "leave out the topics that exist here")
 	f.BoolVar(&wish.AllowIncomplete, "allow-incomplete", false, "take what the point has of partitions that are incomplete")
@@ -77,8 +83,10 @@ func (o *restoring) prepare(cmd *cobra.Command) error {
 	given, topics, wish := cmd.Flags().Changed, o.request.Topics, o.request.Wish
 	isOne := len(topics) == 1 && !command.IsPattern(topics[0])
 	switch {
-	case wish.All == given("topic"):
-		return failure.Usagef("say what to restore: either --topic TOPIC or --all")
+	case wish.OnlySchemas && (wish.All || wish.SkipSchemas || given("topic") || given("throttle")):
+		return failure.Usagef("--schemas restores only the schemas; leave out --topic, --all, --throttle and --skip-schemas")
+	case wish.All == given("topic") && !wish.OnlySchemas:
+		return failure.Usagef("say what to restore: either --topic TOPIC or --all, or only --schemas")
 	case given("topic") && (len(topics) == 0 || slices.Contains(topics, "")):
 		return failure.Usagef("--topic is empty; name a topic")
 	case given("as") && (!isOne || wish.As == ""):
@@ -144,6 +152,9 @@ func (o *restoring) restore(ctx context.Context, c restore.Cluster) (err error) 
 	}
 	o.yes = o.yes || plan.Resumed // somebody has agreed to it
 	question := fmt.Sprintf("This restores %s to %s.", count(len(plan.Topics), "topic"), o.Target)
+	if len(plan.Topics) == 0 && plan.Schemas != nil {
+		question = fmt.Sprintf("This restores %s to %s.", count(plan.Schemas.Added, "schema"), o.Target)
+	}
 	if agreed, err := o.agree(plan, write, question); !agreed {
 		return err
 	}
@@ -165,19 +176,41 @@ func (o *restoring) carryOut(ctx context.Context, c restore.Cluster, shown resto
 	case len(plan.Obstacles) > 0:
 		return display.CmpOr(o.Show(plan, func(*page, bool) {}), refusal(plan))
 	case plan.Number == 0:
-		return o.Show(outcome{Plan: plan}, func(p *page, _ bool) { p.Line("No topic had to be restored.") })
+		return o.Show(outcome{Plan: plan}, func(p *page, _ bool) {
+			switch {
+			case !o.request.Wish.OnlySchemas:
+				p.Line("No topic had to be restored.")
+			case shown.Schemas.AddsAny():
+				p.Line("The schemas are restored.")
+			default:
+				p.Line("No schema had to be restored. If the point is from after a loss, choose an earlier one with --time.")
+			}
+			suggestCheck(p, plan)
+		})
 	case o.noWait:
 		return o.Show(outcome{Plan: plan}, func(p *page, _ bool) {
 			p.Line("Restore %d has begun. `holdfast archive status` shows its progress.", plan.Number)
+			suggestCheck(p, plan)
 		})
 	}
 	return o.follow(ctx, c, plan)
 }
 
+// suggestCheck: the point lacks a schema that its cluster had lost or erased, or that another registry had.
+func suggestCheck(p *page, plan restore.Plan) {
+	topic := "TOPIC"
+	if len(plan.Topics) == 1 {
+		topic = plan.Topics[0].As
+	}
+	if plan.Schemas != nil {
+		p.Line("`%s` names the ids in its records that have no schema.", shell.Holdfast("schema check", topic))
+	}
+}
+
 // tellOfEnded is for whoever runs the command again after its restore has ended by itself, and would be told to delete its topics.
 func (o *restoring) tellOfEnded(ctx context.Context, c restore.Cluster, plan restore.Plan) {
 	s, err := c.Status(ctx)
-	if err != nil || len(plan.Topics) > 0 || len(s.Restores) == 0 {
+	if err != nil || len(plan.Topics) > 0 || len(s.Restores) == 0 || o.request.Wish.OnlySchemas {
 		return
 	}
 	if last := s.Restores[len(s.Restores)-1]; last.Phase == meta.Restored.String() && last.Archive == plan.Archive &&
@@ -216,6 +249,9 @@ func (o *restoring) writePlan(p *page, plan restore.Plan, wide bool) {
 		p.Line("Also: the offsets of %s, and the settings of %s.", count(plan.Groups, "group"), count(plan.GroupSettings, "group"))
 	} else if plan.Groups > 0 {
 		p.Line("Also: the offsets of %s.", count(plan.Groups, "group"))
+	}
+	if s := plan.Schemas; s != nil {
+		p.Line("Schemas: the point has %d; the registry here gets %d of them, and %s.", s.InPoint, s.Added, count(s.Subjects, "subject"))
 	}
 	if plan.Throttle > 0 {
 		p.Line("Throttle: %s.", command.RateText(plan.Throttle))

@@ -104,6 +104,9 @@ func (d *decision) checkInternal(name string, settings config.Topic) *Error {
 			config.GroupsKey)
 	case settings.Durability == config.DurabilityPageCache:
 		return refuse(kafka.ErrPolicyViolation, "%s contains %s: its durability must be fsync", name, contentOf(name))
+	case settings.Unarchived && name == kafka.SchemasTopic:
+		return refuse(kafka.ErrPolicyViolation, "%s contains %s: restored records need them, so leave %s out", name, contentOf(name),
+			config.ArchiveEnableKey)
 	}
 	return nil
 }

@@ -65,6 +65,9 @@ func (m *Machine) Replay(r effect.Stored) error {
 	return nil
 }
 
+// Replayed is the state of a machine that no host runs. The next Replay changes it.
+func (m *Machine) Replayed() *State { return m.head.State }
+
 // At implements host.Machine.
 func (m *Machine) At(now effect.Moment) { m.room = now.Room }
 

@@ -130,6 +130,8 @@ func (s *search) failure() error {
 	case s.choice.Time != 0:
 		return refuse("no point that was finished by %s has %s; `holdfast archive list` shows the later ones",
 			timeText(int64(s.choice.Time)), s.wanted())
+	case s.lacks == kafka.SchemasTopic:
+		return refuse("no point of archive %s has schemas: none was registered when they were made", s.a.ID)
 	}
 	return refuse("no point of archive %s has %s; check its name, and whether it has archive.enable=false. If it is "+
 		"new, `holdfast archive point` makes a point with it", s.a.ID, s.wanted())
@@ -211,16 +213,19 @@ func (c *Chosen) byName() map[string]*catalog.Topic {
 // Topic is the one that can be restored under a name, or nil. For many names, use Named.
 func (c *Chosen) Topic(name string) *catalog.Topic { return c.byName()[name] }
 
-// Named are the topics of these names, or with none all.
+// Named are the topics of these names, and the registry's, which their records need. With no name, they are all.
 func (c *Chosen) Named(names []string) (list []catalog.Topic) {
 	if len(names) == 0 {
 		return c.Body.Topics
 	}
 	byName := c.byName()
 	for _, name := range names {
-		if t := byName[name]; t != nil {
+		if t := byName[name]; t != nil && !t.IsRegistry {
 			list = append(list, *t)
 		}
+	}
+	if t := c.Registry(); t != nil {
+		list = append(list, *t)
 	}
 	return list
 }

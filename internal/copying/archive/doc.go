@@ -21,6 +21,7 @@
 //	upload.go     a leader's chunks and manifest
 //	mend.go       it replaces those that are damaged
 //	cursor.go     the records of a partition
+//	schemas.go    the schemas of a point
 //	contents.go   whether a manifest lists an object
 //	reader.go     the calls that only read, and the list of points
 //	choose.go     which point is meant

@@ -109,6 +109,9 @@ type Wish struct {
 	Replicas        int    `json:"replicas,omitzero"`
 	SkipExisting    bool   `json:"skip_existing,omitzero"`
 	AllowIncomplete bool   `json:"allow_incomplete,omitzero"`
+	// Every restore merges the schemas of its point. OnlySchemas stands in place of topics, and SkipSchemas leaves them out.
+	OnlySchemas bool `json:"only_schemas,omitzero"`
+	SkipSchemas bool `json:"skip_schemas,omitzero"`
 	// GroupOffsets gives groups their offsets also in a topic that gets another name.
 	GroupOffsets bool `json:"group_offsets,omitzero"`
 	// Throttle is the bytes a second that each broker may copy; 0: no limit; nil: that of a restore that is resumed stays.
@@ -266,10 +269,22 @@ type Plan struct {
 	GroupSettings int `json:"group_settings"`
 	// GroupsLeft have offsets in the original, and get none in a copy under another name.
 	GroupsLeft int `json:"groups_left,omitzero"`
+	// Schemas is nil where the point has no registry, or that is left out.
+	Schemas *PlannedSchemas `json:"schemas,omitzero"`
 
 	Warnings  []string `json:"warnings,omitzero"`
 	Obstacles []string `json:"obstacles,omitzero"` // each says what to do
 }
+
+// PlannedSchemas counts the ids of a point, and the ids and subjects that are added here.
+type PlannedSchemas struct {
+	InPoint  int `json:"in_point"`
+	Added    int `json:"added"`
+	Subjects int `json:"subjects_added"`
+}
+
+// AddsAny takes nil, too.
+func (s *PlannedSchemas) AddsAny() bool { return s != nil && s.Added+s.Subjects > 0 }
 
 // Shortfall is all that the topics of a restore lack. Answer.Lacking has only the first partitions.
 type Shortfall struct {

@@ -22,11 +22,16 @@ func isExcluded(t *meta.Topic) bool {
 	return err == nil && !value.Bool
 }
 
+// isArchivable is false for the internal topics of groups and transactions, which a point has in another form or not at all.
+func isArchivable(image *meta.Image, t *meta.Topic) bool {
+	return t.Name == kafka.SchemasTopic || !image.IsInternal(t.Name)
+}
+
 // backedUp goes over the partitions that a point has. A deleted topic is among them until it is purged.
 func (s *Service) backedUp(image *meta.Image) iter.Seq[kafka.TopicIDPartition] {
 	return func(yield func(kafka.TopicIDPartition) bool) {
 		for t := range image.EachTopic() {
-			if image.IsInternal(t.Name) || isExcluded(t) {
+			if !isArchivable(image, t) || isExcluded(t) {
 				continue
 			}
 			for _, p := range t.Partitions {
@@ -41,12 +46,12 @@ func (s *Service) backedUp(image *meta.Image) iter.Seq[kafka.TopicIDPartition] {
 // fillBody takes topics and settings from the image that the partitions were listed in. last is the newest one.
 func (s *Service) fillBody(body *catalog.Body, listed, last *meta.Image, settled map[kafka.TopicIDPartition]catalog.Partition) {
 	topics := slices.DeleteFunc(listed.Topics(), func(t *meta.Topic) bool {
-		return last.IsInternal(t.Name) || last.TopicByID(t.ID) == nil
+		return !isArchivable(last, t) || last.TopicByID(t.ID) == nil
 	})
 	slices.SortStableFunc(topics, func(x, y *meta.Topic) int { return cmp.Compare(deletedAt(x), deletedAt(y)) })
 	for _, t := range topics {
 		x := catalog.Topic{ID: catalog.TopicID(t.ID), Name: t.PlainName(), Deleted: t.Deleted != nil,
-			Replicas: replicationFactor(t), Settings: t.Configs}
+			Replicas: replicationFactor(t), Settings: t.Configs, IsRegistry: listed.IsInternal(t.Name)}
 		for _, state := range t.Partitions {
 			p, is := settled[idOf(state)]
 			if m := last.Manifest(idOf(state)); !is && m != nil { // a sweep goes by it

@@ -173,7 +173,7 @@ func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points [
 	return nil, nil
 }
 
-// checkHeld refuses a cluster that lacks topics or records of the last of some points. A claim would let their only copy expire.
+// checkHeld refuses a cluster that lacks topics, records or schemas of the last of some points. A claim would let them expire.
 func (s *Service) checkHeld(ctx context.Context, a archive.Archive, points []meta.PointID,
 	image *meta.Image) (*catalog.Point, []archivecall.Note, error) {
 	id := points[len(points)-1]
@@ -191,7 +191,7 @@ func (s *Service) checkHeld(ctx context.Context, a archive.Archive, points []met
 	}
 	lacking := h.behind(ctx, chosen)
 	if len(lacking) == 0 || s.o.Faults.Plants(s.o.Faults.HalfCopyCounts) {
-		return point, nil, nil
+		return point, nil, s.checkSchemas(ctx, chosen)
 	}
 	first, cause := lacking[0], archivecall.Waits
 	if i := slices.IndexFunc(lacking, func(n archivecall.Note) bool { return n.Cause != archivecall.Waits }); i >= 0 {

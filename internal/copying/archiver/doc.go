@@ -31,7 +31,7 @@
 //	emptier.go   it deletes the objects of purged topics
 //	leave.go     what every deletion has to pass
 //	point.go     making one
-//	schemas.go   the topic of a registry is settled last
+//	schemas.go   the topic of a registry is settled last; a claim needs its schemas
 //	readback.go  its manifests are in the controller's store
 //	checker*.go  the controller has the objects of all points read: walks, their steps, and what becomes of flaws
 //	reader.go    a broker reads them, within its budget

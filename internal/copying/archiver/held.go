@@ -42,7 +42,7 @@ func (h holdings) lackedTopics(ctx context.Context, point *archive.Chosen) (name
 	var copied []*catalog.Topic
 	for i := range point.Body.Topics {
 		switch t := &point.Body.Topics[i]; {
-		case t.Deleted, t.Excluded, h.hasItself(t.ID):
+		case t.Deleted, t.Excluded, t.IsRegistry, h.hasItself(t.ID):
 		case t.IsBeingRestored() && h.hasAllOf(t.PartOf, t):
 		case !h.hasAllOf(t.ID, t):
 			names = append(names, t.Name)
@@ -71,7 +71,7 @@ func widenIncomplete(ctx context.Context, a archive.Archive, point *catalog.Poin
 	}
 	for _, t := range point.Body.Topics {
 		for i, p := range t.Partitions {
-			isHere := image.TopicByID(kafka.TopicID(t.ID)) != nil
+			isHere := t.IsRegistry || image.TopicByID(kafka.TopicID(t.ID)) != nil
 			if p.Lacks != "" && (isHere || isMirrored[kafka.TopicID(t.ID)] || isMirrored[kafka.TopicID(t.MirrorOf)]) {
 				open[kafka.TopicIDPartition{TopicID: kafka.TopicID(t.ID), Partition: kafka.PartitionIndex(i)}] = &t.Partitions[i]
 			}
@@ -137,7 +137,7 @@ func (h holdings) behind(ctx context.Context, point *archive.Chosen) (notes []ar
 		if itself := h.image.Served().TopicByID(kafka.TopicID(listed.ID)); itself != nil {
 			here = append(here, itself)
 		}
-		if listed.Excluded || listed.Deleted || len(here) == 0 {
+		if listed.Excluded || listed.Deleted || listed.IsRegistry || len(here) == 0 {
 			continue
 		}
 		here = slices.DeleteFunc(here, isExcluded)

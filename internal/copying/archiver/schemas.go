@@ -5,12 +5,15 @@ import (
 	"slices"
 
 	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/platform/shell"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/storage/objects"
 )
 
 // registryTopics are those in which a schema registry keeps what the records of other topics refer to.
-var registryTopics = []string{"_schemas"}
+var registryTopics = []string{kafka.SchemasTopic, "_schemas"}
 
 func hasSchemas(t *meta.Topic) bool { return slices.Contains(registryTopics, t.PlainName()) }
 
@@ -38,6 +41,19 @@ func hasAllRegistries(listed, last *meta.Image) error {
 		if t := last.TopicByName(name); t != nil && !isExcluded(t) && listed.TopicByID(t.ID) == nil {
 			return objects.Errorf(archivecall.Waits, "topic %s was created while the point was made, which would lack its schemas", name)
 		}
+	}
+	return nil
+}
+
+// checkSchemas goes by ids and not by offsets: a restore or a link has merged them into a topic with another history.
+func (s *Service) checkSchemas(ctx context.Context, point *archive.Chosen) error {
+	switch lacked, err := s.o.Restorer.LackedSchemas(ctx, point); {
+	case err != nil:
+		return objects.Errorf(objects.CauseOf(err), "whether this cluster has the schemas of the archive is not known: %v. Mend that, or "+
+			"give them up with --force", err)
+	case lacked > 0:
+		return refuse("this cluster lacks %d of the schemas in point %s, and a claim would let their backup expire. Run `%s` first, or "+
+			"give them up with --force", lacked, point.ID, shell.Holdfast("archive restore").With("--schemas", "--point", point.ID))
 	}
 	return nil
 }

@@ -135,7 +135,7 @@ func isOf(image *meta.Image, claim controller.Claim) bool {
 // eachLed goes over the partitions that are backed up or could be, and that the metadata has this broker lead.
 func (s *Service) eachLed(image *meta.Image, do func(*meta.Topic, meta.Partition)) {
 	for t := range image.EachTopic() {
-		if image.IsInternal(t.Name) {
+		if !isArchivable(image, t) {
 			continue
 		}
 		for _, p := range t.Partitions {

@@ -52,7 +52,7 @@ type Body struct {
 	Access []byte `json:"access,omitzero"`
 }
 
-// Topic is one that is not internal.
+// Topic is one of clients, or that of the schema registry.
 type Topic struct {
 	ID         TopicID           `json:"id"`
 	Name       string            `json:"name"`
@@ -65,6 +65,8 @@ type Topic struct {
 	PartOf TopicID `json:"part_of,omitzero"`
 	// MirrorOf is the topic of another cluster that a link was still copying into this one.
 	MirrorOf TopicID `json:"mirror_of,omitzero"`
+	// IsRegistry marks the brokers' own __schemas. A restore merges its schemas, and makes no topic of it.
+	IsRegistry bool `json:"registry,omitzero"`
 }
 
 // BeingRestored is what the partitions of a topic lack while a restore fills it.
@@ -135,6 +137,14 @@ func (t *Topic) Offsets() (n int64) {
 		n += int64(p.To - p.From)
 	}
 	return n
+}
+
+// Registry is the topic with its schemas, or nil.
+func (p *Point) Registry() *Topic {
+	if i := slices.IndexFunc(p.Body.Topics, func(t Topic) bool { return t.IsRegistry }); i >= 0 {
+		return &p.Body.Topics[i]
+	}
+	return nil
 }
 
 // ByID has its topics.

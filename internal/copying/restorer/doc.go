@@ -8,4 +8,5 @@
 //     them earlier leaves an entry in the loss ledger.
 //  3. It replaces nothing: no topic, user, quota or setting of a group that is here, and no higher offset.
 //  4. All that it needs to go on is in the metadata.
+//  5. The schemas of its point are in the registry before any of its topics exists.
 package restorer

@@ -16,6 +16,7 @@ import (
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/copying/mirror"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/schema"
 )
 
 // What one command creates.
@@ -34,12 +35,17 @@ type planning struct {
 	point   *archive.Chosen
 	resumed *meta.Restore // may be nil
 	topics  []controller.RestoredTopic
+	schemas schema.Bundle
 	partial []string // topics here that are left as they are, and may lack records of the point
 }
 
 // Begin plans a restore, and begins it unless the call is a dry run or something is in the way.
 func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirror.Submit) (*archivecall.Plan, error) {
 	switch wish := call.Restore; {
+	case wish.OnlySchemas && (wish.All || wish.SkipSchemas || len(call.Topics) > 0):
+		return nil, refuse("a restore of only the schemas takes no topics, and cannot skip the schemas")
+	case wish.OnlySchemas:
+		call.Topics = []string{kafka.SchemasTopic}
 	case wish.All == (len(call.Topics) > 0):
 		return nil, refuse("a restore needs either the names of topics, or all")
 	case wish.As != "" && len(call.Topics) != 1:
@@ -70,7 +76,10 @@ func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirro
 	if err != nil {
 		return nil, err
 	}
-	if len(p.topics)+len(access) == 0 && len(p.Obstacles) == 0 {
+	if err := p.planSchemas(ctx); err != nil {
+		return nil, err
+	}
+	if len(p.topics)+len(access)+len(p.Obstacles) == 0 && !p.Schemas.AddsAny() && !call.Restore.OnlySchemas {
 		p.obstructEmpty()
 	}
 	if err := p.create(ctx, true); err != nil || call.DryRun || len(p.Obstacles) > 0 {
@@ -80,6 +89,9 @@ func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirro
 		return &p.Plan, err
 	}
 	if err := p.giveAccess(ctx, access); err != nil { // first: no record is here before its ACLs
+		return &p.Plan, err
+	}
+	if err := p.giveSchemas(ctx); err != nil { // consumers can read a topic while it is filled
 		return &p.Plan, err
 	}
 	return &p.Plan, p.create(ctx, false)
@@ -102,8 +114,8 @@ func (p *planning) obstructEmpty() {
 }
 
 func (p *planning) warn(format string, args ...any) {
-	if len(p.Warnings) < archivecall.NotesMax {
-		p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
+	if text := fmt.Sprintf(format, args...); len(p.Warnings) < archivecall.NotesMax && !slices.Contains(p.Warnings, text) {
+		p.Warnings = append(p.Warnings, text)
 	}
 }
 
@@ -174,6 +186,9 @@ func (p *planning) listTopics() {
 		here := p.image.Served().TopicByName(name)
 		isTaken := here != nil && (p.resumed == nil || here.Mirror == nil || here.Mirror.Link != p.resumed.Link())
 		switch {
+		case t.IsRegistry && !wish.OnlySchemas && slices.Contains(p.call.Topics, t.Name):
+			p.obstruct("%s is not restored as a topic; every restore merges its schemas, and --schemas does only that", t.Name)
+		case t.IsRegistry, wish.OnlySchemas:
 		case t.IsCancelled():
 			p.Left = append(p.Left, archivecall.Left{Name: t.Name,
 				Why: "it was a copy that was deleted before it was complete; restore the original by its name"})
@@ -182,6 +197,8 @@ func (p *planning) listTopics() {
 		case t.Deleted && wish.All && last[t.Name] != t.ID: // a later topic has its name
 		case t.Deleted && wish.All:
 			p.Left = append(p.Left, archivecall.Left{Name: t.Name, Why: "it was deleted; restore it by its name"})
+		case wish.All && p.image.IsInternal(name):
+			p.Left = append(p.Left, archivecall.Left{Name: t.Name, Why: "the brokers have that name now; restore it with --topic and --as"})
 		case isTaken && wish.SkipExisting && isPartialCopyOf(here, &t):
 			p.Left = append(p.Left, archivecall.Left{Name: t.Name, Why: "it exists here, as a copy that is not known to be whole"})
 			p.partial = append(p.partial, name)

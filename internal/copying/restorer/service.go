@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/copying/catalog"
 	"holdfast/internal/copying/mirror"
 	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/schemacopy"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -30,6 +31,7 @@ type Options struct {
 	Broker  *broker.Broker
 	Mirrors *mirror.Service
 	Stores  *archive.Stores
+	Schemas schemacopy.Registry
 	// Damaged hears of an object that a restore cannot read. It is told again with each try.
 	Damaged func(ctx context.Context, d Damage)
 }

@@ -38,7 +38,7 @@ func Show(ctx context.Context, from Source, choice archivecall.Choice, topics []
 // Names are those of the topics that can be restored, in their order.
 func (c Contents) Names() (names []string) {
 	for _, t := range c.Topics {
-		if !t.Excluded {
+		if !t.Excluded && !t.IsRegistry {
 			names = append(names, t.Name)
 		}
 	}

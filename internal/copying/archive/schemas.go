@@ -1,0 +1,85 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"holdfast/internal/coordinator/effect"
+	"holdfast/internal/coordinator/subjects"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/protocol/schema"
+)
+
+// schemasBytesMax is twice what a registry may hold, so only a forged point reaches it.
+const schemasBytesMax = 512 << 20
+
+// Schemas replays the registry's topic, and returns what the registry held, fit for a merge. It is empty for a point without one.
+func (c *Chosen) Schemas(ctx context.Context) (schema.Bundle, error) {
+	t := c.Registry()
+	if t == nil {
+		return schema.Bundle{}, nil
+	}
+	part, cursor, m := t.Partition(0), c.Archive.Cursor(t, 0), subjects.New()
+	for at := part.From; at < part.To; {
+		piece, err := cursor.Read(ctx, at, verifyBytes)
+		if err == nil {
+			err = replay(m, piece.Batches)
+		}
+		if err != nil {
+			return schema.Bundle{}, fmt.Errorf("read the schemas of point %s: %w", c.ID, err)
+		}
+		at = piece.End
+	}
+	return bundleOf(m.Replayed()), nil
+}
+
+func replay(m *subjects.Machine, batches []byte) error {
+	for len(batches) > 0 {
+		h, err := record.ParseHeader(batches)
+		if err != nil {
+			return err
+		}
+		batch := batches[:h.Size()] // a cursor returns whole ones
+		if batches = batches[h.Size():]; h.IsEmpty() || h.Attributes.Control() {
+			continue
+		}
+		if err := record.Verify(batch); err != nil {
+			return err
+		}
+		err = record.Iterate(batch, schemasBytesMax, func(x record.Record) error {
+			if _, bytes := m.Replayed().Size(); bytes > schemasBytesMax {
+				return fmt.Errorf("they have more than %d MiB", schemasBytesMax>>20)
+			}
+			return m.Replay(effect.Stored{Record: effect.Record{Key: x.Key, Value: x.Value}, Offset: x.Offset})
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// bundleOf puts each schema behind those that it refers to.
+func bundleOf(s *subjects.State) schema.Bundle {
+	b, added := schema.Bundle{Uses: slices.Collect(s.UsesFrom(0, ""))}, map[schema.ID]bool{}
+	var add func(*schema.Schema)
+	add = func(x *schema.Schema) {
+		if x == nil || added[x.ID] {
+			return
+		}
+		added[x.ID] = true
+		for _, to := range x.References {
+			add(s.Schema(to.ID))
+		}
+		b.Schemas = append(b.Schemas, *x)
+	}
+	for _, x := range s.SchemasFrom(0) {
+		add(x)
+	}
+	for name := range s.NamesFrom("") {
+		versions := s.Versions(name, subjects.WithDeleted)
+		b.Subjects = append(b.Subjects, schema.Subject{Name: name, Versions: versions, Settings: s.Settings(name)})
+	}
+	return b
+}

@@ -1,0 +1,128 @@
+package restorer
+
+import (
+	"context"
+	"errors"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archive"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/schema"
+	"holdfast/internal/storage/objects"
+)
+
+// schemasSaid is how many schemas and subjects that are not taken get a line each.
+const schemasSaid = 10
+
+// planSchemas reads those of the point, and tries to merge them. No point says which ids a topic uses, so every restore takes all.
+func (p *planning) planSchemas(ctx context.Context) (err error) {
+	t, wish := p.point.Registry(), p.call.Restore
+	switch {
+	case t == nil && wish.OnlySchemas:
+		p.obstruct("topic %s in point %s is a client's, and not the registry's; restore it with --topic", kafka.SchemasTopic, p.Point.Point)
+		return nil
+	case t == nil:
+		return nil
+	case wish.SkipSchemas:
+		p.warn("the schemas of the point are left out, so records may not decode, or may decode wrongly where an id has another meaning")
+		return nil
+	case p.image.FeatureLevel() < meta.LevelSchemas:
+		p.obstruct("point %s has schemas, which need feature level %d, and this cluster has level %d; run `holdfast cluster upgrade`%s",
+			p.Point.Point, meta.LevelSchemas, p.image.FeatureLevel(), p.orSkip())
+		return nil
+	case t.IsIncomplete() && !wish.AllowIncomplete:
+		p.obstruct("point %s may lack schemas (%s: %s); choose a complete point of `holdfast archive list` with --point, or take what "+
+			"this one has with --allow-incomplete", p.Point.Point, t.Name, t.Partition(0).Lacks)
+	case t.IsIncomplete():
+		p.warn("the point may lack schemas (%s: %s)", t.Name, t.Partition(0).Lacks)
+	}
+	p.schemas, err = p.point.Schemas(ctx)
+	if archive.IsDamage(err) {
+		p.s.o.Damaged(ctx, Damage{Origin: p.origin(), Topic: t, Err: err})
+		p.obstruct("%v. Put the object back, or choose another point with --point%s", p.s.orExpired(ctx, p.point.Archive, p.origin(), err),
+			p.orSkip())
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return p.mergeSchemas(ctx, true)
+}
+
+// giveSchemas may meet what the plan has not: an id that was imported since, or a reference whose target the point has lost.
+func (p *planning) giveSchemas(ctx context.Context) error {
+	if p.Schemas == nil {
+		return nil
+	}
+	if err := p.mergeSchemas(ctx, false); err != nil || len(p.Obstacles) == 0 {
+		return err
+	}
+	return refuse("only some schemas were added, and no topic: %s", p.Obstacles[0])
+}
+
+func (p *planning) mergeSchemas(ctx context.Context, isDry bool) error {
+	merged, err := p.s.o.Schemas.Merge(ctx, schema.Merge{Bundle: p.schemas, Manner: schema.Restoring, IsDry: isDry})
+	if err != nil {
+		return objects.Errorf(causeOf(err), "the registry here does not take the point's schemas: %v. Mend that%s", err, p.orSkip())
+	}
+	p.Schemas = &archivecall.PlannedSchemas{InPoint: len(p.schemas.Schemas), Added: merged.Schemas, Subjects: merged.Subjects}
+	var blocking, passing []string
+	for _, o := range merged.Obstacles {
+		switch {
+		case o.ID == 0, o.Cause == schema.Incomplete && p.call.Restore.AllowIncomplete:
+			passing = append(passing, o.Text)
+		case o.Cause == schema.Incomplete:
+			blocking = append(blocking, o.Text+"; --allow-incomplete goes on without it")
+		default:
+			blocking = append(blocking, o.Text+", so records with that id would be misread; restore into another cluster"+p.orSkip())
+		}
+	}
+	sayFirst(p.obstruct, blocking)
+	sayFirst(p.warn, passing)
+	return nil
+}
+
+func sayFirst(say func(string, ...any), texts []string) {
+	for _, text := range texts[:min(len(texts), schemasSaid)] {
+		say("schemas: %s", text)
+	}
+	if more := len(texts) - schemasSaid; more > 0 {
+		say("schemas: %d more are not taken", more)
+	}
+}
+
+// orSkip ends a cure.
+func (p *planning) orSkip() string {
+	if p.call.Restore.OnlySchemas {
+		return ""
+	}
+	return ", or restore the records alone with --skip-schemas"
+}
+
+// causeOf tells a registry that has refused from one that is worth asking again.
+func causeOf(err error) objects.Cause {
+	if e, is := errors.AsType[*schema.Error](err); is && e.Code != schema.Unavailable && e.Code != schema.Unsettled {
+		return archivecall.Refused
+	}
+	return archivecall.Waits
+}
+
+// LackedSchemas counts the ids of a point that the registry here lacks, or that have another meaning in it.
+func (s *Service) LackedSchemas(ctx context.Context, point *archive.Chosen) (int, error) {
+	all, err := point.Schemas(ctx)
+	if err != nil {
+		return 0, refuse("%v", err)
+	}
+	var needed schema.Bundle
+	for _, x := range all.Schemas {
+		if !x.IsErased {
+			needed.Schemas = append(needed.Schemas, x)
+		}
+	}
+	merged, err := s.o.Schemas.Merge(ctx, schema.Merge{Bundle: needed, Manner: schema.Restoring, IsDry: true})
+	if err != nil {
+		return 0, objects.Errorf(causeOf(err), "ask the registry here: %v", err)
+	}
+	return merged.Schemas + len(merged.Obstacles), nil
+}

@@ -1,0 +1,237 @@
+package brokers_test
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"holdfast/internal/cluster/meta"
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/catalog"
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+)
+
+// schemaVault is one broker with the registry's port, and a record in orders.
+func schemaVault(t *testing.T, settings ...string) (vault, registryUser) {
+	v := newVault(t, 1, settings...)
+	v.withRegistry()
+	v.begin()
+	v.call(archivecall.Call{Kind: archivecall.Init})
+	v.topic("orders", 1)
+	v.produce(v.admin, "orders", 0, 0, 1)
+	return v, v.boxes[0].registry()
+}
+
+func (v vault) anotherWithRegistry() (vault, registryUser) {
+	w := v.another(1, "schema.registry.listen", "new1:8081")
+	return w, w.boxes[0].registry()
+}
+
+// dirOf is where the objects of a topic's first partition lie.
+func (v vault) dirOf(topic string) string {
+	shown := v.call(archivecall.Call{Kind: archivecall.Show, Topics: []string{topic}})
+	return path.Join(storeDir, shown.Archive, shown.Topics[0].ID.String(), "0")
+}
+
+func (v vault) schemaChunks() []string {
+	dir := v.dirOf(kafka.SchemasTopic)
+	return slices.DeleteFunc(v.stored(".chunk"), func(name string) bool { return path.Dir(name) != dir })
+}
+
+func restoreWish(wish archivecall.Wish, point string) archivecall.Call {
+	return archivecall.Call{Kind: archivecall.Restore, Restore: wish, Choice: archivecall.Choice{Point: point}}
+}
+
+// wantNotBegun demands that a restore is refused in its plan.
+func (v vault) wantNotBegun(call archivecall.Call, text string) {
+	v.t.Helper()
+	if plan := v.call(call).Plan; !strings.Contains(fmt.Sprint(plan.Obstacles), text) || len(v.state().Restores) > 0 {
+		v.t.Fatalf("the plan should have the obstacle %q: %+v", text, plan)
+	}
+}
+
+func TestRestoreSchemas_ComeBeforeTheRecordsOfARenamedTopic(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v, u := schemaVault(t)
+		before := v.point()
+		u.register("money", avroRecord("Money", "cents:long"))
+		order := u.register("orders-value", referring(avroRecord("Order", "price:Money"), "Money", "money", 1))
+		u.want("PUT /config/orders-value", `{"compatibility":"FULL"}`, "~FULL")
+		gone := u.register("gone", avroRecord("Gone"))
+		u.want("DELETE /subjects/gone", "", "[1]")
+		u.want("DELETE /subjects/gone?permanent=true", "", "[1]")
+		v.point()
+		chunks := v.schemaChunks()
+		if v.point(); len(chunks) == 0 || !slices.Equal(chunks, v.schemaChunks()) {
+			t.Errorf("without a change, the chunks %v have become %v", chunks, v.schemaChunks())
+		}
+
+		w, there := v.anotherWithRegistry()
+		own := there.register("money", avroRecord("Money", "euros:int"))
+		w.awaitRestore(w.beginRestore(restoreAs("orders", "early", before.Point)))
+		call := restoreAs("orders", "copy", "")
+		call.DryRun = true
+		if got := *w.call(call).Plan.Schemas; got != (archivecall.PlannedSchemas{InPoint: 3, Added: 3, Subjects: 1}) {
+			t.Errorf("the plan has %+v", got)
+		}
+		there.want("GET /schemas/ids/"+order, "", "!40403")
+		heal := v.store.Inject(vfs.Fault{Op: vfs.OpOpen, Path: v.dirOf("orders") + "/*"})
+		call.DryRun = false
+		number := w.beginRestore(call)
+		there.want("GET /schemas/ids/"+order, "", `~"version":1000000000`)
+		there.want("GET /subjects/money/versions/1000000000?deleted=true", "", "~cents")
+		there.want("GET /subjects/money/versions/latest", "", `~"id":`+own)
+		there.want("GET /schemas/ids/"+gone, "", "~Gone")
+		there.want("GET /subjects", "", `["money","orders-value"]`)
+		there.want("GET /config/orders-value", "", "~FULL")
+		if again := w.call(call).Plan; !again.Resumed || again.Schemas.AddsAny() || len(again.Obstacles) > 0 {
+			t.Errorf("the same call has the plan %+v", again)
+		}
+		heal()
+		w.awaitRestore(number)
+	})
+}
+
+func TestRestoreSchemas_OneThatIsRegisteredWhileThePointIsMade(t *testing.T) {
+	for _, isFirst := range []bool{false, true} {
+		bubble(t, func(t *testing.T) {
+			v, u := schemaVault(t)
+			if !isFirst {
+				u.register("early", avroRecord("Early"))
+			}
+			v.point()
+			v.produce(v.admin, "orders", 0, 1, 2)
+			heal := v.store.Inject(vfs.Fault{Op: vfs.OpRename, Path: v.dirOf("orders") + "/*"})
+			call := archivecall.Call{Kind: archivecall.Point}
+			call.After = v.call(call).After
+			<-time.After(10 * time.Second)
+			id := u.register("orders-value", avroRecord("Late"))
+			v.produce(v.admin, "orders", 0, 2, 3)
+			heal()
+			v.eventually("the point is made", func() bool { return v.call(call).Point != nil })
+			w, there := v.anotherWithRegistry()
+			w.wantRestored("orders", v.call(call).Point.Point, v.records("orders"))
+			there.want("GET /schemas/ids/"+id, "", "~Late")
+		})
+	}
+}
+
+func TestRestoreSchemas_APointThatLacksSomeIsIncomplete(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v, u := schemaVault(t, "archive.interval.ms", "30000")
+		early := u.register("early", avroRecord("Early"))
+		v.point()
+		v.store.Inject(vfs.Fault{Op: vfs.OpRename, Path: v.dirOf(kafka.SchemasTopic) + "/*"})
+		u.register("late", avroRecord("Late"))
+		point := v.anyPoint()
+		if point.IsComplete() {
+			t.Fatal("the point is called complete")
+		}
+		w, there := v.anotherWithRegistry()
+		call := restoreAs("orders", "orders", point.Point)
+		w.wantNotBegun(call, "may lack schemas")
+		call.Restore.AllowIncomplete = true
+		w.awaitRestore(w.beginRestore(call))
+		there.want("GET /schemas/ids/"+early, "", "~Early")
+	})
+}
+
+func TestRestoreSchemas_AnIDWithAnotherMeaningIsAnObstacle(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v, u := schemaVault(t)
+		id, other := u.register("orders-value", avroRecord("Order")), u.register("other", avroRecord("Other"))
+		v.point()
+		w, there := v.anotherWithRegistry()
+		there.want("PUT /mode", `{"mode":"IMPORT"}`, "~IMPORT")
+		there.register("mine", also(avroRecord("Mine"), `"version":1,"id":`+id))
+		w.wantNotBegun(restoreWish(archivecall.Wish{All: true}, ""), "id "+id+" stands for another schema")
+		w.awaitRestore(w.beginRestore(restoreWish(archivecall.Wish{All: true, SkipSchemas: true}, "")))
+		there.want("GET /schemas/ids/"+id, "", "~Mine")
+		there.want("GET /schemas/ids/"+other, "", "!40403")
+		w.wantFailure(archivecall.Call{Kind: archivecall.Claim}, archivecall.Refused, "lacks 2 of the schemas")
+	})
+}
+
+func TestRestoreSchemas_AloneAndBeforeAClaim(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v, u := schemaVault(t)
+		v.point()
+		only := restoreWish(archivecall.Wish{OnlySchemas: true}, "")
+		v.wantFailure(only, archivecall.Refused, "none was registered")
+		id := u.register("orders-value", avroRecord("Order"))
+		v.point()
+		w, there := v.anotherWithRegistry()
+		w.wantNotBegun(restoreAs(kafka.SchemasTopic, "copy", ""), "is not restored as a topic")
+		w.awaitRestore(w.beginRestore(restoreWish(archivecall.Wish{All: true, SkipSchemas: true}, "")))
+		w.wantFailure(archivecall.Call{Kind: archivecall.Claim}, archivecall.Refused, "archive restore --schemas")
+		w.beginRestore(only)
+		w.beginRestore(only) // as after an answer that was lost
+		there.want("GET /schemas/ids/"+id, "", "~Order")
+		w.call(archivecall.Call{Kind: archivecall.Claim})
+	})
+}
+
+func TestRestoreSchemas_DamageIsFoundAndMended(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v, u := schemaVault(t)
+		id := u.register("orders-value", avroRecord("Order"))
+		point := v.point()
+		v.must(v.store.Remove(v.schemaChunks()[0]))
+		verify := archivecall.Call{Kind: archivecall.Verify, Topics: []string{"orders"}, Choice: archivecall.Choice{Point: point.Point}}
+		if found := v.call(verify).Verified.Damaged; len(found) != 1 || found[0].Topic != kafka.SchemasTopic {
+			t.Errorf("a verification of orders finds %v", found)
+		}
+		w, there := v.anotherWithRegistry()
+		w.wantNotBegun(restoreAs("orders", "orders", point.Point), "is missing")
+		w.wantRestored("orders", v.point().Point, v.records("orders"))
+		there.want("GET /schemas/ids/"+id, "", "~Order")
+	})
+}
+
+func TestRestoreSchemas_CannotBeExcludedAndNeedTheirLevel(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v, u := schemaVault(t)
+		u.register("orders-value", avroRecord("Order"))
+		off := []kadm.AlterConfig{{Name: "archive.enable", Value: new("false")}}
+		got, err := kadm.NewClient(v.admin).AlterTopicConfigs(t.Context(), off, kafka.SchemasTopic)
+		if err != nil || !errors.Is(got[0].Err, kerr.PolicyViolation) {
+			t.Errorf("archive.enable=false: %v, %v", got, err)
+		}
+		v.point()
+		old := mounting(t, v.store, 1)
+		old.boxes[0].level = meta.LevelSchemas - 1
+		old.begin()
+		old.wantNotBegun(restoreAs("orders", "orders", ""), "holdfast cluster upgrade")
+	})
+}
+
+func TestRestoreSchemas_AClientsTopicOfThatNameStaysATopic(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v, _ := schemaVault(t)
+		v.topic("other", 1)
+		name := v.stored(v.point().Point + ".point")[0]
+		content, err := vfs.ReadFile(v.store, name, catalog.BodyBytesMax)
+		v.must(err)
+		head, at, err := catalog.ParseHead(content)
+		v.must(err)
+		point, err := catalog.ParseBody(head, content[at:])
+		v.must(err)
+		i := slices.IndexFunc(point.Body.Topics, func(t catalog.Topic) bool { return t.Name == "orders" })
+		point.Body.Topics[i].Name = kafka.SchemasTopic // only earlier versions let a client have that name
+		content, err = point.Encode()
+		v.must(err)
+		v.must(vfs.WriteFile(v.store, name, content))
+		w := v.another(1)
+		w.wantNotBegun(restoreWish(archivecall.Wish{OnlySchemas: true}, ""), "is a client's")
+		w.awaitRestore(w.beginRestore(restoreWish(archivecall.Wish{All: true}, "")))
+		w.wantRestored(kafka.SchemasTopic, "", v.records("orders"))
+	})
+}
