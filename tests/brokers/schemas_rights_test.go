@@ -137,12 +137,12 @@ func TestSchemas_CertificatesAndTokensLogIn(t *testing.T) {
 			if err != nil {
 				return nil, err
 			}
-			conn := tls.Client(plain, &tls.Config{ServerName: "broker1", RootCAs: authority.Pool(), Certificates: []tls.Certificate{pair}})
+			conn := tls.Client(plain, &tls.Config{ServerName: "broker", RootCAs: authority.Pool(), Certificates: []tls.Certificate{pair}})
 			return conn, conn.HandshakeContext(ctx)
 		}))
 		defer c.Close()
 		f.setMode(c, "enforce")
-		u := registryUser{b: f.boxes[0], tls: &tls.Config{RootCAs: authority.Pool()}}
+		u := registryUser{b: f.boxes[0], tls: &tls.Config{ServerName: "broker", RootCAs: authority.Pool()}}
 		u.want("GET /subjects", "", "!40101")
 		u.with("Authorization", "Bearer x"+token).want("GET /subjects", "", "!40101")
 		u.with("Authorization", "Bearer "+token).want("DELETE /subjects/a", "", "~User:bob needs")
