@@ -14,6 +14,15 @@ const LinkPrefix = "mirror.link."
 // LinkServers is the property of a link that says where its source is.
 const LinkServers = "bootstrap.servers"
 
+// LinkSchemas is the property of a link that says which schemas it has to copy, and these are its values.
+const (
+	LinkSchemas = "schemas"
+
+	AllSchemas     = "all"
+	VisibleSchemas = "visible" // to the link's user
+	NoSchemas      = "none"
+)
+
 var linkName = regexp.MustCompile(`^[a-z0-9][a-z0-9_-]{0,62}$`)
 
 // CheckLinkName refuses what cannot stand in the name of a setting or a variable.
@@ -34,6 +43,11 @@ func (b *Broker) Links() []string { return slices.Sorted(maps.Keys(b.links)) }
 
 // Link are the properties of one, without their prefix and with their secrets; none: there is no such link.
 func (b *Broker) Link(name string) []Setting { return b.links[name] }
+
+// LinkSkipsSchemas reports whether a link is set to copy none.
+func (b *Broker) LinkSkipsSchemas(name string) bool {
+	return slices.ContainsFunc(b.links[name], func(p Setting) bool { return p.Key == LinkSchemas && p.Value == NoSchemas })
+}
 
 // fillLinks reads what it takes to find each source. Whoever connects judges the other properties.
 func (b *Broker) fillLinks() (refused []*ValueError) {

@@ -19,6 +19,7 @@ import (
 func newMirrors(n *Node) *mirror.Service {
 	return mirror.New(mirror.Options{Self: n.dir.Identity().NodeID, Clock: n.o.Env.Clock, Log: n.o.Log, Config: n.o.Config,
 		Quorum: n.quorum, Broker: n.broker, Groups: n.coord, Send: n.send, Open: n.openSource, Faults: n.plant.mirror(),
+		Schemas:  n.schemas.service.AsBroker,
 		Restored: func(link string) (mirror.Records, error) { return n.restorer.Source(link) },
 		Clean:    func(p *partition.Partition) { n.cleaner.Watch(p) }})
 }
@@ -72,4 +73,6 @@ func (n *Node) fillLinks(image *meta.Image, v *admin.View) {
 }
 
 // followsSubject is registrar.Options.IsFollowed.
-func (n *Node) followsSubject(link, _ string) bool { return n.quorum.Image().Link(link) != nil }
+func (n *Node) followsSubject(link, subject string) bool {
+	return n.mirrors.FollowsSubject(link, subject)
+}

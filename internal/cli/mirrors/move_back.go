@@ -142,6 +142,7 @@ func (o *moveBack) move(ctx context.Context, way moveback.Way) error {
 			p.Line("warning: not all offsets of these groups went back; set them at the source before they start: %s",
 				display.SomeNames(unfinished))
 		}
+		writeSchemasLeft(p, plan.Schemas)
 		p.Line("%s moved back, and closed here. Start the clients with the address of the source.",
 			count(len(plan.Topics)+len(plan.Before), "topic"))
 	})
@@ -202,6 +203,10 @@ func writeWayBack(p *page, plan moveback.Plan, wide bool) {
 	}
 	p.Grid([]any{"TOPIC", "PARTITIONS", "RECORDS", "TO WRITE", "SIZE"}, rows)
 	writeSpans(p, plan, spans, wide)
+	if plan.Schemas.IDs > 0 {
+		p.Line("The source gets %s first.", count(plan.Schemas.IDs, "schema"))
+	}
+	writeSchemasLeft(p, plan.Schemas)
 	for _, t := range plan.Topics {
 		if t.Adds > 0 {
 			p.Line("%s gets %s more at the source.", t.Topic, count(t.Adds, "partition"))

@@ -57,6 +57,7 @@ func promoteCommand(a *connect.App) *cobra.Command {
 	f.BoolVar(&o.promotion.Force, "force", false, "promote without the source and without the checks; what was not copied is lost")
 	f.Int64Var(&o.promotion.Skip, "skip-offsets", 0, "with --force, leave so many offsets unused behind each end")
 	f.StringVar(&o.skipIn, "skip-topics", "", "with --skip-offsets, only in the topics that match this regular expression")
+	f.BoolVar(&o.promotion.AllowsMissingSchemas, "allow-missing-schemas", false, "promote although not all schemas could be copied")
 	o.waitFlag(cmd, "how long to wait for the copies, and then for the leaders")
 	o.planFlags(cmd)
 	cmd.MarkFlagsMutuallyExclusive("force", "idle")
@@ -234,6 +235,9 @@ func (o *promote) writePlan(p *page, plan cutover.PromotionPlan, wide bool) {
 	if o.promotion.Force {
 		o.writeLoss(p, plan)
 	}
+	writeSchemas(p, plan.Schemas)
+	writeSchemaTroubles(p, plan.Schemas)
+	o.writeSchemaDoubt(p, plan)
 	p.Line("Disks, until retention has caught up: %s.", plan.Room)
 	if plan.Room.IsShort() {
 		p.Line("warning: that does not fit. Add disks, or lower retention.ms after the promotion")
@@ -284,6 +288,9 @@ func (o *promote) writeResult(p *page, plan cutover.PromotionPlan, shown []cutov
 	if plan.Open {
 		p.Line("%s and open for writes. Start the clients with the address of this cluster.", promotedText(plan))
 		p.Line("`%s` names what is still written at the source.", cutover.StatusCommand(o.name))
+	}
+	if !o.promotion.Force { // the last copy came after the plan
+		o.writeSchemaDoubt(p, plan)
 	}
 	writeStaying(p, o.name, plan.Border)
 	if plan.Open && plan.Standby != "" {

@@ -87,6 +87,7 @@ func showStatus(ctx context.Context, a *connect.App, name string) error {
 				p.Line("warning: group %s: %s", n.Group, n.Text)
 			}
 			if wide {
+				writeSchemaTroubles(p, l.Schemas)
 				writePartitions(p, told.Links[i])
 			}
 		}
@@ -118,6 +119,7 @@ func writeLink(p *page, l mirrored.Link, asked time.Time) {
 	if len(l.Outside) > 0 {
 		p.Line("The pattern does not match these mirrors, so they have no loss window: %s", display.SomeNames(l.Outside))
 	}
+	writeSchemas(p, l.Schemas)
 	var rows, late [][]any
 	for _, t := range l.Topics {
 		row := []any{t.Name, string(t.State), fmt.Sprint(t.Partitions), lagText(t.Totals), sizeText(t.Bytes), sizeText(t.BytesLeft)}

@@ -63,6 +63,14 @@ func (s *Session) Confirm(ctx context.Context) error {
 	return nil
 }
 
+// SourceOf is the id of the cluster from which a link copies a subject now, if any.
+func (s *Session) SourceOf(subject string) string {
+	if l := s.r.o.Image().Link(s.Settings(subject).Link); l != nil && s.r.o.IsFollowed(l.Name, subject) {
+		return l.Source
+	}
+	return ""
+}
+
 // Trial is a change that is never written.
 func (s *Session) Trial() *subjects.Change {
 	return &subjects.Change{State: *s.State, IsFollowed: s.r.o.IsFollowed}

@@ -61,6 +61,7 @@ func (c *Change) delete(subject string, going []schema.Version, how Deletion) er
 	if err := c.CheckWritable(subject); err != nil {
 		return err
 	}
+	c.makeOwn(subject)
 	for _, v := range going {
 		if v.IsDeleted = true; how == Soft {
 			c.putVersion(subject, v)

@@ -82,6 +82,7 @@ func (c *Change) Register(r Registration) (schema.Version, error) {
 	case r.Number != 0:
 		v.Number = r.Number
 	}
+	c.makeOwn(r.Subject)
 	return v, c.add(r.Subject, x, v)
 }
 

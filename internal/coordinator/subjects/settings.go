@@ -32,6 +32,13 @@ func (c *Change) checkOwn(subject string) error {
 	return nil
 }
 
+// makeOwn takes a subject that is changed here from its link, which would undo the change if it got another mirror.
+func (c *Change) makeOwn(subject string) {
+	next := c.Settings(subject)
+	next.Link = ""
+	c.putSettings(subject, next)
+}
+
 // SetConfig replaces that of a subject, or the global one.
 func (c *Change) SetConfig(subject string, config schema.Config) error {
 	next := c.Settings(subject)

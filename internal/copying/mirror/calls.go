@@ -34,13 +34,18 @@ func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submi
 		if k := s.keeper(call.Link); k != nil {
 			a.Watch = k.watched()
 		} else {
-			err = fmt.Errorf("broker %d is not the active controller, or has only just become it", s.o.Self)
+			err = s.notKeeping()
 		}
 	case mirrorcall.CopyGroups, mirrorcall.RaiseHere:
 		a.Moved = s.commitHere(ctx, call)
 	case mirrorcall.MoveGroups:
 		call.Kind, call.Renew = mirrorcall.RaiseHere, false
 		a.Moved = s.commit(ctx, call)
+	case mirrorcall.AwaitSchemas:
+		call.Kind = mirrorcall.AwaitSchemasHere
+		return s.call(ctx, s.o.Quorum.Describe().Leader, call)
+	case mirrorcall.AwaitSchemasHere:
+		a.Schemas, err = s.awaitSchemas(ctx, call)
 	case mirrorcall.StepBack:
 		err = stepBack(ctx, call, submit)
 	case mirrorcall.AskPositions:
@@ -62,6 +67,10 @@ func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submi
 	}
 	a.Error = source.ErrorOf(err)
 	return a
+}
+
+func (s *Service) notKeeping() error {
+	return fmt.Errorf("broker %d is not the active controller, or has only just become it", s.o.Self)
 }
 
 func (s *Service) unknownCall(call mirrorcall.Call) error {

@@ -24,6 +24,8 @@
 //	compaction.go only under a policy that the source has confirmed
 //	keeper.go    the controller's look at a link, and a standby's rounds
 //	follow.go    topics, partitions and settings of the source
+//	schemas.go   its schemas
+//	subjects.go  which subjects belong to a link
 //	window.go    what a standby's loss window holds for
 //	deletions.go offsets of a standby that somebody deletes here
 //	ranges.go    storing what is known of a loss

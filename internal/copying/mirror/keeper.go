@@ -33,6 +33,7 @@ type keeper struct {
 	name    string
 	stop    context.CancelFunc
 	changed chan struct{}
+	schemas *schemaCopier
 
 	// These are of its goroutine.
 	renewedAt          time.Time
@@ -48,7 +49,7 @@ type keeper struct {
 }
 
 func newKeeper(s *Service, name string) *keeper {
-	return &keeper{s: s, name: name, changed: make(chan struct{}, 1)}
+	return &keeper{s: s, name: name, changed: make(chan struct{}, 1), schemas: newSchemaCopier(s, name)}
 }
 
 // see has a new pattern followed at once.
@@ -71,6 +72,7 @@ func (k *keeper) watched() mirrorcall.Watch {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	w := k.watch
+	w.Schemas = new(k.schemas.status())
 	if w.Looked = mirrorcall.Never; !k.lookedAt.IsZero() {
 		w.Looked = k.s.o.Clock.Since(k.lookedAt)
 	}
@@ -141,6 +143,8 @@ func (k *keeper) round(ctx context.Context, from Source, l meta.Link) (listed []
 		case rounds.AwaitEnds:
 			err = k.await(ctx, &r, l, pause)
 			pause = min(2*pause, awaitLast)
+		case rounds.CopySchemas:
+			err = k.copySchemas(ctx, &r)
 		case rounds.CommitOffsets:
 			if err = k.readOffsetsAgain(ctx, from, &r); err != nil {
 				break

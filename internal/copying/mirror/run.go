@@ -89,6 +89,10 @@ func (s *Service) startKeeper(ctx context.Context, group *sync.WaitGroup, name s
 		for clock.Wait(ctx, s.o.Clock, k.look(ctx), k.changed) {
 		}
 	})
+	group.Go(func() {
+		for clock.Wait(ctx, s.o.Clock, k.schemas.work(ctx), k.schemas.wanted) {
+		}
+	})
 	return k
 }
 

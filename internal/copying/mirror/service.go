@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"holdfast/internal/cluster/controller"
@@ -14,6 +15,7 @@ import (
 	"holdfast/internal/cluster/quorum"
 	"holdfast/internal/config"
 	"holdfast/internal/coordinator/coord"
+	"holdfast/internal/copying/schemacopy"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
@@ -45,6 +47,8 @@ type Options struct {
 	Broker *broker.Broker
 	Groups *coord.Coordinator
 	Send   peer.Send
+	// Schemas is the registry of this cluster.
+	Schemas schemacopy.Registry
 	// Clean has the cleaner look at a replica again.
 	Clean func(*partition.Partition)
 	// Open makes the source of a link from its properties. It does not connect.
@@ -61,6 +65,7 @@ type Service struct {
 	changed chan struct{}
 	digests chan struct{} // the turns of those who compare: each holds megabytes
 	savings chan *saving  // the turn of who saves late records, with what the last has left
+	copying atomic.Pointer[copyingLinks]
 
 	mu      sync.Mutex
 	sources map[string]Source

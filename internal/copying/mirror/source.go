@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"holdfast/internal/copying/schemacopy"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/protocol/kafka"
 )
@@ -35,8 +36,18 @@ type Source interface {
 	Sizes(ctx context.Context, topics map[string]int) (map[string]int64, error)
 	Writers(ctx context.Context, topics map[string]int) map[string]source.Writers
 	Access(ctx context.Context) (source.Access, error)
+	// Registry takes the id of the cluster that the link was made with.
+	Registry(cluster string) Registry
 	// Dials grows with each new connection, and so whenever a broker of the source has started again.
 	Dials() int64
+}
+
+// Registry has the schemas of a source.
+type Registry struct {
+	Ask schemacopy.Registry // nil: the link is set to copy none
+	URL string              // without a login; empty: it is in the source's brokers
+	// MayHide: the operator says that the mirrors need no schema which the link's user cannot see.
+	MayHide bool
 }
 
 // Reader fetches from one broker of a source. It is for one goroutine.

@@ -26,6 +26,12 @@ const (
 // AskPositions asks this cluster, and not the source. Topics, none for all: Positions.
 const AskPositions Kind = "positions"
 
+// AwaitSchemas has the link copy them now. Schemas: Schemas. A broker passes it on to the controller as AwaitSchemasHere.
+const (
+	AwaitSchemas     Kind = "schemas"
+	AwaitSchemasHere Kind = "schemas-here"
+)
+
 // Orders change this cluster.
 const (
 	Create     Kind = "create"      // Topics, Replicas, Throttle, DryRun: Results
@@ -74,6 +80,7 @@ type Call struct {
 	Commits   []source.Group `json:"commits,omitzero"`
 	Promotion *Promotion     `json:"promotion,omitzero"`
 	Step      *ReturnStep    `json:"step,omitzero"`
+	Schemas   SchemasCall    `json:"schemas,omitzero"`
 	Losses    []Loss         `json:"losses,omitzero"`
 	Renew     bool           `json:"renew,omitzero"` // commits offsets that are here already, too
 	All       bool           `json:"all,omitzero"`   // also the groups that have settings at the source, and no offset yet
@@ -119,6 +126,7 @@ type Answer struct {
 	Moved     []Moved                      `json:"moved,omitzero"`
 	Settled   []Settled                    `json:"settled,omitzero"`
 	Saving    Saving                       `json:"saving,omitzero"`
+	Schemas   Schemas                      `json:"schemas,omitzero"`
 	Work      Work                         `json:"work,omitzero"`
 	Watch     Watch                        `json:"watch,omitzero"`
 }

@@ -20,6 +20,7 @@ var rights = map[Kind]Right{
 	Accept: Operators, Save: Administrators, SaveHere: Brokers,
 	CompareCopy: Administrators, DigestCopy: Brokers,
 	Expect: Administrators, ExpectHere: Brokers,
+	AwaitSchemas: Administrators, AwaitSchemasHere: Brokers,
 }
 
 // Right is that of the call's row. A call without a row is not answered.

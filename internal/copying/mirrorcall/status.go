@@ -151,6 +151,8 @@ type Watch struct {
 	UncomparedFor *source.Error `json:"uncompared_for,omitzero"` // nil: their turn has not come
 	// Widest is the longest loss window that a round of this controller has closed, for WidestKept; 0: none, or ranges are stored.
 	Widest time.Duration `json:"widest_ns,omitzero"`
+	// Schemas is nil from a version that copies none.
+	Schemas *Schemas `json:"schemas,omitzero"`
 }
 
 // Status is a link with its topics.

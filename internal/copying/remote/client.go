@@ -38,13 +38,18 @@ type Source struct {
 	servers []string
 	client  *kgo.Client
 	dials   atomic.Int64
+
+	registry registry
 }
 
 // Open reads the properties of a link, and the files that they name. It does not connect.
 func Open(properties []config.Setting, e env.Env) (*Source, error) {
 	s := &Source{env: e, id: "holdfast-mirror"}
 	var security client.Settings
-	var err error
+	properties, err := s.registry.read(properties, s)
+	if err != nil {
+		return nil, err
+	}
 	for _, p := range properties {
 		switch p.Key {
 		case config.LinkServers:
@@ -66,6 +71,9 @@ func Open(properties []config.Setting, e env.Env) (*Source, error) {
 	if s.login, err = security.SASL(e.FS); err != nil {
 		return nil, err
 	}
+	if err := s.registry.open(s); err != nil {
+		return nil, err
+	}
 	s.client, err = s.newClient(&s.dials, kgo.SeedBrokers(s.servers...), kgo.RequestRetries(2),
 		kgo.MetadataMinAge(100*time.Millisecond))
 	return s, err
@@ -75,7 +83,10 @@ func Open(properties []config.Setting, e env.Env) (*Source, error) {
 func (s *Source) Dials() int64 { return s.dials.Load() }
 
 // Close ends its connections, but not those of its readers.
-func (s *Source) Close() { s.client.Close() }
+func (s *Source) Close() {
+	s.client.Close()
+	s.registry.close()
+}
 
 // newClient counts its dials, since the library connects again in silence.
 func (s *Source) newClient(dials *atomic.Int64, more ...kgo.Opt) (*kgo.Client, error) {

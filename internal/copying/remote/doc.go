@@ -8,5 +8,6 @@
 //	group_settings.go their settings
 //	access.go   ACLs, users and quotas
 //	reader.go   fetches from one broker, in a session
+//	schemas.go  its schema registry, in its brokers or at a URL
 //	shares.go   share groups, and their start offsets
 package remote

@@ -67,6 +67,8 @@ func (m *model) control() {
 		r.TookEnds(source.Offsets{"input": {m.input}, "results": {m.results}}, m.now)
 	case rounds.AwaitEnds:
 		r.Look(m.progress(), m.now)
+	case rounds.CopySchemas:
+		r.TookSchemas(nil)
 	case rounds.CommitOffsets:
 		if m.mutant == offsetsLast {
 			r.TookOffsets(m.groups())
@@ -131,14 +133,14 @@ func TestRound_WhatItWaitsFor(t *testing.T) {
 		next   rounds.Step
 		listed int
 	}{
-		"it has reached the end":         {func(*mirrorcall.Progress) {}, rounds.CommitOffsets, 0},
+		"it has reached the end":         {func(*mirrorcall.Progress) {}, rounds.CopySchemas, 0},
 		"its answer is older than that":  {func(p *mirrorcall.Progress) { p.Heard = time.Minute }, rounds.AwaitEnds, 0},
 		"it has not passed its check":    {func(p *mirrorcall.Progress) { p.State = mirrorcall.Checking }, rounds.AwaitEnds, 0},
 		"it has skipped offsets":         {func(p *mirrorcall.Progress) { p.Skipped = 3 }, rounds.ReadEnds, 0},
 		"it has a new leader":            {func(p *mirrorcall.Progress) { p.Epoch = 1 }, rounds.ReadEnds, 0},
-		"it has trimmed for a full disk": {func(p *mirrorcall.Progress) { p.Crowded = true }, rounds.CommitOffsets, 1},
+		"it has trimmed for a full disk": {func(p *mirrorcall.Progress) { p.Crowded = true }, rounds.CopySchemas, 1},
 		"it has diverged": {func(p *mirrorcall.Progress) { p.Trouble = &source.Error{Cause: source.Diverged} },
-			rounds.CommitOffsets, 1},
+			rounds.CopySchemas, 1},
 	} {
 		var r rounds.Round
 		now, id, p := time.Unix(1000, 0), kafka.TopicIDPartition{TopicID: topics[0].ID}, reached

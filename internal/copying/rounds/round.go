@@ -25,6 +25,7 @@ const (
 	FollowTopics             // create the topics and partitions that the source has
 	ReadEnds                 // its high watermarks
 	AwaitEnds
+	CopySchemas // a schema is registered before its first record is written, so the source now has all that the copies need
 	CommitOffsets
 	Ended // store when the round began
 )
@@ -126,7 +127,7 @@ func (r *Round) TookEnds(ends source.Offsets, now time.Time) {
 // Look is AwaitEnds, with what the leaders have said when they were asked at some time. It returns the partitions that are
 // behind, and goes on to another step if there is none or the ends have to be read again.
 func (r *Round) Look(progress map[kafka.TopicIDPartition]mirrorcall.Progress, askedAt time.Time) (waitsFor []mirrorcall.Note) {
-	next := CommitOffsets
+	next := CopySchemas
 	for _, t := range r.topics {
 		for index := range kafka.PartitionIndex(t.Partitions) {
 			id := kafka.TopicIDPartition{TopicID: t.ID, Partition: index}
@@ -192,6 +193,13 @@ func (r *Round) judge(topic string, id kafka.TopicIDPartition, p mirrorcall.Prog
 // IsLasting reports whether waiting would hold the other topics up for good.
 func IsLasting(c source.Cause) bool {
 	return c == source.Diverged || c == source.Missing || c == source.Recreated
+}
+
+// TookSchemas ends CopySchemas. gap is why an id may be missing, or nil.
+func (r *Round) TookSchemas(gap *source.Error) {
+	if r.step = CommitOffsets; gap != nil {
+		r.listed = append(r.listed, mirrorcall.Note{Topic: kafka.SchemasTopic, Partition: -1, Error: *gap})
+	}
 }
 
 // KeepBelow comes before Commits, with the first unchecked offset of each partition that has one. No group passes it.

@@ -16,6 +16,7 @@ const pagesMax = 2000
 // Merge. unless may be the revision of an earlier export that hid nothing.
 func (ask Registry) Export(ctx context.Context, unless string) (all schema.Page, _ error) {
 	query, seen := url.Values{"unless": {unless}}, map[schema.ID]bool{}
+	bytes := 0
 	for n := range pagesMax {
 		var p schema.Page
 		if err := ask.Do(ctx, http.MethodGet, schema.ExportRoute+"?"+query.Encode(), nil, &p); err != nil {
@@ -30,9 +31,12 @@ func (ask Registry) Export(ctx context.Context, unless string) (all schema.Page,
 		all.Subjects, all.Uses, all.Hidden = append(all.Subjects, p.Subjects...), append(all.Uses, p.Uses...), all.Hidden+p.Hidden
 		for _, x := range p.Schemas {
 			if !seen[x.ID] {
-				all.Schemas = append(all.Schemas, x)
+				all.Schemas, bytes = append(all.Schemas, x), bytes+x.Size()
 			}
 			seen[x.ID] = true
+		}
+		if bytes > BytesMax {
+			return schema.Page{}, errTooLarge
 		}
 		if p.Next == "" {
 			return all, nil

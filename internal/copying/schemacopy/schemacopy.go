@@ -1,4 +1,4 @@
-// Package schemacopy takes all schemas out of a Holdfast registry, and puts schemas into one, piece by piece.
+// Package schemacopy takes all schemas out of a registry, and puts schemas into one: Holdfast's, or any with Confluent's API.
 package schemacopy
 
 import (

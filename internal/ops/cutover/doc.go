@@ -33,6 +33,7 @@
 //	border.go     groups and producers on both sides of a promotion of some topics
 //	obstacles.go  judges whether mirrors may be promoted
 //	left_out.go   what the loss window of a standby does not hold for
+//	schemas.go    the copy of the schemas that a promotion waits for
 //	promote.go    the order of a promotion
 //	leaders.go    what the leaders here say of promoted partitions
 //	overdue.go    unread records that retention would take at a promotion

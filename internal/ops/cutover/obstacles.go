@@ -59,6 +59,9 @@ var cures = map[source.Cause]string{
 
 // Cure says what to do about a cause.
 func Cure(link string, cause source.Cause) string {
+	if mirrorcall.IsSchemaGap(cause) {
+		return mirrored.Cure(link, cause) + ". --allow-missing-schemas promotes without them"
+	}
 	return strings.ReplaceAll(cmp.Or(cures[cause], mirrored.Cure(link, cause)), "LINK", link)
 }
 
@@ -80,7 +83,7 @@ func obstacle(cause source.Cause, place, format string, args ...any) Obstacle {
 func isLasting(c source.Cause) bool {
 	return slices.Contains([]source.Cause{source.Diverged, source.Missing, source.Recreated, source.OtherCluster, source.Forbidden,
 		source.OldFormat, source.NameTaken, source.HasMembers, mirrored.LeftOut, Written, Consumed, Unfinished, Unmirrored, NoGroup,
-		mirrored.UncheckedRecords}, c)
+		mirrored.UncheckedRecords, mirrorcall.SchemasHidden, mirrorcall.SchemasRefused}, c)
 }
 
 // worthWaiting is the first of the obstacles if all may pass by themselves, and else empty.
@@ -224,7 +227,7 @@ func (s scope) ofRound(rounds int64, ago time.Duration) (list []Obstacle) {
 	case !isNew:
 		return []Obstacle{obstacle(mirrored.NoRound, "", "the standby has not finished a new round yet")}
 	}
-	return s.listed()
+	return withoutSchemas(s.listed())
 }
 
 // justNow is longer than a source that lives leaves a fetch unanswered.

@@ -32,6 +32,8 @@ type Promotion struct {
 	Skip  int64
 	// SkipIn are the topics that skip them.
 	SkipIn Choice
+	// AllowsMissingSchemas makes warnings of the obstacles about schemas.
+	AllowsMissingSchemas bool
 }
 
 // Opening is a topic that is promoted.
@@ -77,6 +79,8 @@ type PromotionPlan struct {
 	Limited []mirrorcall.Note `json:"limited,omitzero"`
 	// Settings are those of groups that are copied, or cannot be. A forced promotion knows what a standby could not copy.
 	Settings []mirrorcall.Settled `json:"group_settings,omitzero"`
+	// Schemas is what their last copy has found; nil: that is not known.
+	Schemas *mirrorcall.Schemas `json:"schemas,omitzero"`
 	// Losses are all stored ranges of the topics.
 	Losses []mirrorcall.Loss `json:"losses,omitzero"`
 	// Unmirrored are the source's topics that stay behind. A forced promotion does not know them.
@@ -175,7 +179,7 @@ func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, 
 	switch {
 	case r.Force:
 		p.Missing, p.SourceAnswers = p.scope.missing(), p.scope.hearsSource()
-		p.Settings = unsettled(p.scope.status)
+		p.Settings, p.Schemas = unsettled(p.scope.status), mirrored.SchemasOf(p.scope.status)
 		p.Missing = append(p.Missing, l.uninherited(ctx, p.scope.status, p.scope.topics)...)
 	case !p.scope.needsSource():
 	default:
@@ -252,6 +256,9 @@ func (l Link) roomAfter(ctx context.Context, r Promotion, topics []mirrorcall.To
 // check goes on to the dearer checks only while nothing is in the way.
 func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err error) {
 	if err = l.settle(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
+		return err
+	}
+	if p.Obstacles, err = l.copySchemas(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
 		return err
 	}
 	if p.Obstacles, err = l.compareCompacted(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
@@ -409,6 +416,9 @@ func (l Link) prepare(ctx context.Context, r Promotion, p *PromotionPlan) (err e
 	if p.Obstacles, err = l.compareCompacted(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
 		return err
 	}
+	if p.Obstacles, err = l.copySchemas(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
+		return err
+	}
 	if err = l.lookAgain(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
 		return err
 	}
@@ -438,7 +448,7 @@ func (l Link) lookAgain(ctx context.Context, r Promotion, p *PromotionPlan) erro
 		if err != nil {
 			return "", err
 		}
-		p.Obstacles = slices.Concat(s.changes(p.sight, now), s.obstacles(now, ago), s.listed())
+		p.Obstacles = slices.Concat(s.changes(p.sight, now), s.obstacles(now, ago), withoutSchemas(s.listed()))
 		p.Obstacles = withOthers(p.Obstacles, s.ofNamed(now, s.crossings(p.sight, now, ago)))
 		p.dropRestless(now)
 		if len(p.Obstacles) == 0 && !s.covers(p.sight, now) {

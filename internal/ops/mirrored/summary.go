@@ -82,6 +82,7 @@ type Link struct {
 	Outside  []string             `json:"outside_standby,omitzero"`
 	Topics   []Topic              `json:"topics"`
 	Late     []mirrorcall.Late    `json:"late,omitzero"`
+	Schemas  *mirrorcall.Schemas  `json:"schemas,omitzero"`
 	Troubles []Trouble            `json:"troubles"` // the worst first
 }
 
@@ -97,6 +98,7 @@ func All(all mirrorcall.Links) (list []Link) {
 func Summarize(s mirrorcall.Status) Link {
 	l := Link{Name: s.Name, Source: s.Source, Pattern: s.Pattern, Throttle: s.Throttle, Rate: s.Rate, Window: s.Window,
 		WindowMax: s.WindowMax, Omitted: s.Omitted, Rest: s.Rest, Outside: Outside(s), Topics: []Topic{}, Troubles: troublesOf(s)}
+	l.Schemas = SchemasOf(s)
 	late := map[string]int64{}
 	if s.Watch != nil {
 		l.Late, l.LateOffsets = s.Watch.Late, s.Watch.LateOffsets

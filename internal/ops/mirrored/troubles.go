@@ -42,7 +42,7 @@ type finding struct {
 }
 
 func troublesOf(s mirrorcall.Status) []Trouble {
-	found := slices.Concat(ofWindow(s), ofPartitions(s), ofTombstones(s), ofLosses(s), ofPromoted(s), ofReturns(s))
+	found := slices.Concat(ofWindow(s), ofPartitions(s), ofTombstones(s), ofLosses(s), ofPromoted(s), ofReturns(s), ofSchemas(s))
 	return gather(s.Name, append(found, ofWatch(s, found)...))
 }
 
@@ -134,7 +134,7 @@ func ofWatch(s mirrorcall.Status, known []finding) (found []finding) {
 			said[finding{cause: f.cause}], said[finding{cause: f.cause, topic: f.topic}] = true, true
 		}
 	}
-	if w.Trouble != nil && !said[finding{cause: w.Trouble.Cause}] {
+	if w.Trouble != nil && w.Trouble.Cause != mirrorcall.SchemasUnread && !said[finding{cause: w.Trouble.Cause}] {
 		f := finding{severity: after(w.Looked), cause: w.Trouble.Cause, detail: w.Trouble.Text,
 			predicate: fmt.Sprintf("the controller cannot follow the source (%s)", w.Trouble.Cause)}
 		if w.Looked == mirrorcall.Never {

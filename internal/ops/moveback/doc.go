@@ -18,6 +18,7 @@
 //	plan.go    what would be returned, and what stands in the way
 //	move.go    the order of a way back
 //	copy.go    the records of the partitions, side by side
+//	schemas.go the schemas that they may name
 //	steps.go   closing and opening, and waiting for the leaders
 //	giveup.go  opening the topics again
 package moveback

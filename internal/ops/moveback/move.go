@@ -27,12 +27,22 @@ func (w Way) MoveBack(ctx context.Context, p *Plan) error {
 		return w.moveOnlyGroups(ctx, p)
 	}
 	closed, err := w.close(ctx, p)
+	var schemas Schemas
 	var stopped []returns.Obstacle
 	for round := 0; err == nil && !p.Returned && len(p.Obstacles) == 0; round++ {
 		if round == roundsMax {
 			return errors.New("the topics or their groups keep changing")
 		}
 		if err = w.settle(ctx, closed, p); err != nil || len(p.Obstacles) > 0 {
+			break
+		}
+		if round == 0 { // the topics take no more records, and none has gone back without its schema
+			err = w.repeat(ctx, func() (err error) {
+				schemas, err = w.returnSchemas(ctx, p, false)
+				return err
+			})
+		}
+		if p.Schemas = schemas; err != nil {
 			break
 		}
 		switch isGrowing := slices.ContainsFunc(p.Topics, func(t Topic) bool { return t.Adds > 0 }); {

@@ -41,6 +41,7 @@ type Plan struct {
 	// Staying are groups that keep their offsets in mirrors here: they have members, or others were named.
 	Staying   []string           `json:"staying,omitzero"`
 	Obstacles []returns.Obstacle `json:"obstacles,omitzero"`
+	Schemas   Schemas            `json:"schemas,omitzero"`
 	// Closed: some of the topics take no writes here. Returned: the source has everything, and clients can start there.
 	Closed   bool `json:"closed"`
 	Returned bool `json:"returned"`
@@ -138,7 +139,9 @@ func (w Way) Plan(ctx context.Context) (p Plan, _ error) {
 				"all groups and topics.")
 	}
 	err := w.repeat(ctx, func() (err error) {
-		p, err = w.look(ctx)
+		if p, err = w.look(ctx); err == nil && len(p.Obstacles) == 0 {
+			p.Schemas, err = w.returnSchemas(ctx, &p, true)
+		}
 		return err
 	})
 	if why := lasting(err); why != nil {

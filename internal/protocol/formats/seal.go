@@ -11,8 +11,15 @@ import (
 
 // Seal makes a bundle from outside fit for a merge: it parses every schema, and fills in all sums, and the ids of references.
 // What it cannot take, it names and leaves out. A subject goes on without such versions.
-func Seal(b schema.Bundle) (schema.Bundle, []schema.Obstacle) {
+func Seal(b schema.Bundle) (schema.Bundle, []schema.Obstacle) { return SealBeside(b, nil) }
+
+// SealBeside is Seal for a bundle that has grown. It does not parse the schemas again that an earlier call has returned.
+func SealBeside(b schema.Bundle, sealed []schema.Schema) (schema.Bundle, []schema.Obstacle) {
 	s := sealing{given: map[schema.ID]*schema.Schema{}, sealed: map[schema.ID]*schema.Schema{}, ids: map[place]schema.ID{}}
+	s.out.Schemas = slices.Clone(sealed)
+	for i, x := range sealed {
+		s.sealed[x.ID] = &sealed[i]
+	}
 	for _, subject := range b.Subjects {
 		for _, v := range subject.Versions {
 			s.ids[place{subject.Name, v.Number}] = v.ID

@@ -14,6 +14,8 @@ type Subject struct {
 	Name     string    `json:"subject"`
 	Versions []Version `json:"versions,omitzero"`
 	Settings Settings  `json:"settings,omitzero"`
+	// From is the id of the cluster from which a link copies it now. Only an export sets it.
+	From string `json:"from,omitzero"`
 }
 
 // Use says that a subject has or had a schema, which gives its readers the right to the id.

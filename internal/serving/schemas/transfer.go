@@ -72,6 +72,7 @@ func (e *exporting) fromSubject(first string) {
 			continue
 		}
 		s := schema.Subject{Name: name, Versions: e.r.Versions(name, subjects.WithDeleted), Settings: e.r.Settings(name)}
+		s.From = e.r.SourceOf(name)
 		e.Subjects = append(e.Subjects, s)
 		e.bytes += itemBytes * len(s.Versions)
 	}

@@ -13,13 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"holdfast/internal/platform/vfs"
-	"holdfast/internal/security/client"
 )
 
 const (
 	answerBytesMax = 4 << 20 // a schema of schemaBytesMax, escaped
 	answerTimeMax  = 10 * time.Second
-	connectTimeMax = 5 * time.Second
 )
 
 // Client asks one registry. It is safe for concurrent use.
@@ -32,27 +30,13 @@ type Client struct {
 
 // New reads the files that the settings name. It does not connect.
 func New(s Settings, fs vfs.FS) (*Client, error) {
-	all, err := addresses(s.URL)
-	if err != nil {
-		return nil, fmt.Errorf("schema registry: %w", err)
-	}
-	urls := make([]string, len(all))
-	for i, u := range all {
-		if u.User != nil && s.User == "" && s.Token == "" {
-			s.User = u.User.Username()
-			s.Password, _ = u.User.Password()
-		}
-		u.User = nil
-		urls[i] = u.String()
-	}
-	encrypted, err := s.tls.With("security.protocol", client.SSL)
+	s, urls, err := s.Resolve()
 	if err != nil {
 		return nil, err
 	}
-	t := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSHandshakeTimeout: connectTimeMax, IdleConnTimeout: time.Minute,
-		MaxResponseHeaderBytes: 64 << 10}
-	if t.TLSClientConfig, err = encrypted.TLS(fs); err != nil {
-		return nil, fmt.Errorf("TLS for the schema registry: %w", err)
+	t, err := s.Transport(fs)
+	if err != nil {
+		return nil, err
 	}
 	web := &http.Client{Transport: bounded{t}, Timeout: answerTimeMax,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}

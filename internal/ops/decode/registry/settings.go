@@ -1,136 +1,32 @@
 package registry
 
 import (
-	"errors"
-	"net/url"
-	"slices"
-	"strings"
-
+	"holdfast/internal/copying/schemaweb"
 	"holdfast/internal/security/client"
 )
 
-// Settings say where a registry is, and how to get in. The zero value names none. They are a value: With returns others.
-type Settings struct {
-	// URL is one address, or several of one registry with commas between them. It may hold USER:PASSWORD@.
-	URL            string
-	User, Password string // for a basic login
-	Token          string // for a bearer login
+// Settings say where a registry is, and how to get in. Links have the same ones.
+type Settings = schemaweb.Settings
 
-	tls client.Settings // from the properties schema.registry.ssl.*
-}
-
-// The names of properties are those of Confluent's clients.
+// The names of properties.
 const (
-	Prefix = "schema.registry."
-
-	URLProperty     = Prefix + "url"
-	LoginProperty   = Prefix + "basic.auth.user.info"
-	TokenProperty   = Prefix + "bearer.auth.token"
-	CAProperty      = Prefix + "ssl.ca.location"
-	CertProperty    = Prefix + "ssl.certificate.location"
-	CertKeyProperty = Prefix + "ssl.key.location"
+	Prefix          = schemaweb.Prefix
+	URLProperty     = schemaweb.URLProperty
+	LoginProperty   = schemaweb.LoginProperty
+	TokenProperty   = schemaweb.TokenProperty
+	CAProperty      = schemaweb.CAProperty
+	CertProperty    = schemaweb.CertProperty
+	CertKeyProperty = schemaweb.CertKeyProperty
 )
 
-var properties = []client.Property{
-	{Name: URLProperty, Doc: "consume --decode: the same as --schema-registry"},
-	{Name: LoginProperty, Doc: "USER:PASSWORD for the schema registry", Secret: true},
-	{Name: "basic.auth.user.info", Doc: "the same as " + LoginProperty, Secret: true},
-	{Name: TokenProperty, Doc: "token for the schema registry", Secret: true},
-	{Name: "bearer.auth.token", Doc: "the same as " + TokenProperty, Secret: true},
-	{Name: CAProperty, Doc: "file with the certificate authorities of the schema registry; default: the system's", File: true},
-	{Name: CertProperty, Doc: "PEM file with the client's own certificate for the schema registry", File: true},
-	{Name: CertKeyProperty, Doc: "PEM file with the key of that certificate", File: true},
-	{Name: Prefix + "ssl.key.password", Doc: "password of that key", Secret: true},
-	{Name: Prefix + "ssl.truststore.location", Doc: "the same as " + CAProperty, File: true},
-	{Name: Prefix + "ssl.truststore.password", Doc: "password of that file", Secret: true},
-	{Name: Prefix + "ssl.keystore.location", Doc: "file with the client's own certificate and key for the schema registry", File: true},
-	{Name: Prefix + "ssl.keystore.password", Doc: "password of that file", Secret: true},
-}
-
-// Properties are those that With takes.
-func Properties() []client.Property { return properties }
+// Properties are those that Settings take.
+func Properties() []client.Property { return schemaweb.Properties() }
 
 // Find returns the property of that name.
-func Find(name string) (client.Property, bool) {
-	i := slices.IndexFunc(properties, func(p client.Property) bool { return p.Name == name })
-	if i < 0 {
-		return client.Property{}, false
-	}
-	return properties[i], true
-}
+func Find(name string) (client.Property, bool) { return schemaweb.Find(name) }
 
-// With adds a property. Its errors say what is expected, and never repeat the value.
-func (s Settings) With(name, value string) (_ Settings, err error) {
-	if _, ok := Find(name); !ok {
-		return s, errors.New("unknown property")
-	}
-	value = strings.TrimSpace(value)
-	switch name = strings.TrimPrefix(name, Prefix); Prefix + name {
-	case URLProperty:
-		if s.URL = value; value != "" {
-			_, err = addresses(value)
-		}
-	case LoginProperty:
-		var both bool
-		if s.User, s.Password, both = strings.Cut(value, ":"); !both && value != "" {
-			err = errors.New("expected USER:PASSWORD")
-		}
-		s.Token = ""
-	case TokenProperty:
-		s.User, s.Password, s.Token = "", "", value
-	default:
-		s.tls, err = s.tls.With(name, value)
-	}
-	return s, err
-}
+// ShowURL is a URL, or a list of them, without a login.
+func ShowURL(list string) string { return schemaweb.ShowURL(list) }
 
-var errAddress = errors.New("expected a URL such as http://localhost:8081, with any / ? # , or % of a password percent-encoded")
-
-func addresses(list string) (all []*url.URL, _ error) {
-	for text := range strings.SplitSeq(list, ",") {
-		u, err := url.Parse(strings.TrimSpace(text)) // its error repeats the password
-		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
-			return nil, errAddress
-		}
-		if u.RawQuery != "" || u.Fragment != "" || strings.Contains(u.Path, "@") {
-			return nil, errAddress
-		}
-		if u.User != nil && len(all) > 0 && all[0].User == nil { // the comma may be part of a password
-			return nil, errAddress
-		}
-		all = append(all, u)
-	}
-	return all, nil
-}
-
-// ShowURL is a URL, or a list of them, as others may read it: without a login.
-func ShowURL(list string) string {
-	all, err := addresses(list)
-	if err != nil && strings.ContainsAny(list, "@?#") {
-		return client.Hidden
-	}
-	if err != nil {
-		return list
-	}
-	shown := make([]string, len(all))
-	for i, u := range all {
-		u.User = nil
-		shown[i] = u.String()
-	}
-	return strings.Join(shown, ",")
-}
-
-// Show is KEY=VALUE as others may read it. It leaves properties of others as they are.
-func Show(option string) string {
-	name, value, _ := strings.Cut(option, "=")
-	switch p, _ := Find(name); {
-	case p.Secret:
-		return name + "=" + client.Hidden
-	case name == URLProperty:
-		return name + "=" + ShowURL(value)
-	}
-	return option
-}
-
-// String keeps the secrets out of whatever prints the settings.
-func (s Settings) String() string { return ShowURL(s.URL) }
+// Show is KEY=VALUE as others may read it.
+func Show(option string) string { return schemaweb.Show(option) }

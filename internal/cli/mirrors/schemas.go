@@ -1,0 +1,47 @@
+package mirrors
+
+import (
+	"cmp"
+
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/ops/cutover"
+	"holdfast/internal/ops/moveback"
+)
+
+// writeSchemas says nothing of a source without any.
+func writeSchemas(p *page, s *mirrorcall.Schemas) {
+	switch {
+	case s == nil:
+	case s.State == mirrorcall.RegistryOff:
+		p.Line("Schemas: the link is set to copy none.")
+	case s.IDs == 0 && s.URL == "":
+	case s.Read == mirrorcall.Never:
+		p.Line("Schemas: those of %s have not all been read yet.", cmp.Or(s.URL, "the source"))
+	default:
+		p.Line("Schemas: %s told by %s, %s ago.", count(s.IDs, "id"), cmp.Or(s.URL, "the source"), windowText(s.Read))
+	}
+}
+
+func writeSchemaTroubles(p *page, s *mirrorcall.Schemas) {
+	if s == nil {
+		return
+	}
+	for _, t := range s.Troubles {
+		p.Line("warning: %s (%s)", t.Text, t.Cause)
+	}
+}
+
+// writeSchemaDoubt is for a promotion that does not know that all ids are here.
+func (o *promote) writeSchemaDoubt(p *page, plan cutover.PromotionPlan) {
+	switch s := plan.Schemas; {
+	case !plan.IsDue(), s != nil && (s.State == mirrorcall.RegistryNone || s.State == mirrorcall.RegistryOff):
+	case o.promotion.Force, s != nil && s.Gap() != nil:
+		p.Line("It is not known whether all schemas that records name are here. `holdfast schema check TOPIC` finds the missing ids.")
+	}
+}
+
+func writeSchemasLeft(p *page, s moveback.Schemas) {
+	for _, text := range s.Left {
+		p.Line("warning: %s", text)
+	}
+}

@@ -1,0 +1,223 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/rounds"
+	"holdfast/internal/copying/schemacopy"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/platform/clock"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/schema"
+)
+
+const (
+	// glanceEvery is about how much later than its first record a new id is here. Records do not wait for it: a registry that
+	// is down would stop them, and a schema can be had again, while a record cannot.
+	glanceEvery = 500 * time.Millisecond
+	// restFactor keeps a large registry from being read all the time.
+	restFactor = 4
+	// troublesShown is how many of one cause a status has.
+	troublesShown = 10
+)
+
+// schemaCopier is the active controller's work on the schemas of one link. After the promotion it goes on with the ids: a source
+// that comes back has those of its last records.
+type schemaCopier struct {
+	s      *Service
+	name   string
+	wanted chan struct{}
+
+	// These are of its goroutine.
+	registry Registry
+	reader   schemacopy.Reader
+	follower schemacopy.Follower
+	taken    *schemacopy.Reading
+	dueAt    time.Time // of the next thorough copy
+
+	mu       sync.Mutex
+	isWanted bool
+	found    mirrorcall.Schemas
+	foundAt  time.Time     // when the copy began that has found it
+	ended    chan struct{} // closed, and replaced, with each
+	readAt   time.Time
+	failedAt time.Time
+}
+
+func newSchemaCopier(s *Service, name string) *schemaCopier {
+	return &schemaCopier{s: s, name: name, wanted: make(chan struct{}, 1), ended: make(chan struct{}),
+		found: mirrorcall.Schemas{State: mirrorcall.RegistryUnknown},
+		follower: schemacopy.Follower{Here: s.o.Schemas, Link: name, Cluster: s.o.Quorum.Image().ClusterID().String(),
+			ClaimOn: func(subject string) schemacopy.Claim { return s.claimOn(name, subject) }}}
+}
+
+// work copies once, and returns how long it may rest.
+func (c *schemaCopier) work(ctx context.Context) time.Duration {
+	began := c.s.o.Clock.Now()
+	c.mu.Lock()
+	found, isWanted := c.found, c.isWanted
+	c.isWanted = false
+	c.mu.Unlock()
+	if !isWanted && c.taken != nil && began.Before(c.dueAt) {
+		there, err := c.reader.Read(ctx, schemacopy.Glance)
+		if err == nil && there != c.taken {
+			_, err = c.take(ctx, there)
+		}
+		if err == nil { // only a thorough copy gives a verdict
+			return max(glanceEvery, c.s.o.Clock.Since(began))
+		}
+	}
+	err := c.copyAll(ctx, &found)
+	if err != nil {
+		c.taken, found.Troubles = nil, []source.Error{*source.Errorf(mirrorcall.SchemasUnread, "%.500v", err)}
+	}
+	c.publish(found, began)
+	rest := max(RoundEvery, restFactor*c.s.o.Clock.Since(began))
+	switch c.dueAt = c.s.o.Clock.Now().Add(rest); {
+	case !c.s.isCopying(c.s.o.Quorum.Image(), c.name):
+		return RoundEvery
+	case err != nil:
+		return retryAfter
+	case c.taken == nil:
+		return RoundEvery
+	}
+	return glanceEvery
+}
+
+func (c *schemaCopier) copyAll(ctx context.Context, found *mirrorcall.Schemas) error {
+	from, err := c.s.source(c.name)
+	if err != nil {
+		return err
+	}
+	if c.registry = from.Registry(c.s.sourceID(c.name)); c.registry.Ask == nil {
+		*found = mirrorcall.Schemas{State: mirrorcall.RegistryOff}
+		return nil
+	}
+	c.reader.From, found.URL = c.registry.Ask, c.registry.URL
+	there, err := c.reader.Read(ctx, schemacopy.Thorough)
+	switch {
+	case errors.Is(err, schemacopy.ErrNoRegistry):
+		c.taken, *found = nil, mirrorcall.Schemas{State: mirrorcall.RegistryNone}
+		return nil
+	case err != nil:
+		return fmt.Errorf("read the source's registry: %w", err)
+	}
+	found.State, found.IDs = mirrorcall.RegistryFollowed, len(there.Schemas)
+	found.Troubles, err = c.take(ctx, there)
+	return err
+}
+
+func (c *schemaCopier) take(ctx context.Context, there *schemacopy.Reading) (troubles []source.Error, _ error) {
+	obstacles, err := c.follower.Take(ctx, there)
+	if err != nil {
+		return nil, fmt.Errorf("store the schemas here: %w", err)
+	}
+	c.taken = there
+	texts := map[source.Cause][]string{}
+	for _, o := range obstacles {
+		texts[causeOfObstacle(o)] = append(texts[causeOfObstacle(o)], o.Text)
+	}
+	if there.Hidden > 0 && !c.registry.MayHide {
+		texts[mirrorcall.SchemasHidden] = []string{fmt.Sprintf("the source hides %d subjects or ids from the link's user", there.Hidden)}
+	}
+	for _, cause := range []source.Cause{mirrorcall.SchemasUnread, mirrorcall.SchemasHidden, mirrorcall.SchemasRefused,
+		mirrorcall.SubjectsDiffer} {
+		list := texts[cause]
+		if len(list) > troublesShown {
+			list = append(list[:troublesShown], fmt.Sprintf("%d more are not taken", len(list)-troublesShown))
+		}
+		for _, text := range list {
+			troubles = append(troubles, source.Error{Cause: cause, Text: fitted(text)})
+		}
+	}
+	return troubles, nil
+}
+
+func causeOfObstacle(o schema.Obstacle) source.Cause {
+	switch {
+	case o.Cause == schemacopy.Unread:
+		return mirrorcall.SchemasUnread
+	case o.ID != 0 || o.Cause == schema.Unsupported:
+		return mirrorcall.SchemasRefused
+	}
+	return mirrorcall.SubjectsDiffer
+}
+
+func (c *schemaCopier) publish(found mirrorcall.Schemas, began time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if gap := found.Gap(); gap != nil && gap.Cause == mirrorcall.SchemasUnread {
+		c.failedAt = cmp.Or(c.failedAt, began)
+	} else {
+		c.readAt, c.failedAt = began, time.Time{}
+	}
+	close(c.ended)
+	c.found, c.foundAt, c.ended = found, began, make(chan struct{})
+}
+
+func (c *schemaCopier) status() mirrorcall.Schemas {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	found := c.found
+	if found.Read = mirrorcall.Never; !c.readAt.IsZero() {
+		found.Read = c.s.o.Clock.Since(c.readAt)
+	}
+	if !c.failedAt.IsZero() {
+		found.Failing = c.s.o.Clock.Since(c.failedAt)
+	}
+	return found
+}
+
+// await returns what a copy has found that began after some time. One that has failed before the call is made again.
+func (c *schemaCopier) await(ctx context.Context, since time.Time) (mirrorcall.Schemas, error) {
+	c.mu.Lock()
+	isDone := c.foundAt.After(since) && c.found.Gap() == nil
+	c.isWanted = c.isWanted || !isDone
+	ended := c.ended
+	c.mu.Unlock()
+	for clock.Signal(c.wanted); !isDone; {
+		select {
+		case <-ctx.Done():
+			return mirrorcall.Schemas{}, source.Errorf(mirrorcall.SchemasUnread, "the schemas are still being copied")
+		case <-ended:
+		}
+		c.mu.Lock()
+		isDone, ended = !c.foundAt.Before(since), c.ended
+		c.mu.Unlock()
+	}
+	return c.status(), nil
+}
+
+// copySchemas is that step of a round. A failure fails the round, so the window of the last one holds if the source is dying.
+// One that lasts is listed instead, since the offsets of groups have to go on.
+func (k *keeper) copySchemas(ctx context.Context, r *rounds.Round) error {
+	k.note(func(w *mirrorcall.Watch) {
+		w.WaitsFor = []mirrorcall.Note{topicNote(kafka.SchemasTopic, source.Errorf(source.Failed, "the schemas are being copied"))}
+	})
+	found, err := k.schemas.await(ctx, k.s.o.Clock.Now())
+	switch gap := found.Gap(); {
+	case err != nil:
+		return err
+	case gap != nil && gap.Cause == mirrorcall.SchemasUnread && found.Failing < mirrorcall.Patience:
+		return gap
+	}
+	r.TookSchemas(found.Gap())
+	return nil
+}
+
+// awaitSchemas answers before the caller gives up. The copy goes on, and a later call finds it.
+func (s *Service) awaitSchemas(ctx context.Context, call mirrorcall.Call) (mirrorcall.Schemas, error) {
+	k := s.keeper(call.Link)
+	if k == nil {
+		return mirrorcall.Schemas{}, s.notKeeping()
+	}
+	ctx, cancel := clock.Within(ctx, s.o.Clock, askLimit/4)
+	defer cancel()
+	return k.schemas.await(ctx, s.o.Clock.Now().Add(-max(0, call.Schemas.Within)))
+}

@@ -1,0 +1,143 @@
+package remote
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/config"
+	"holdfast/internal/copying/mirror"
+	"holdfast/internal/copying/schemacopy"
+	"holdfast/internal/copying/schemaweb"
+	"holdfast/internal/copying/source"
+	"holdfast/internal/protocol/schema"
+	"holdfast/internal/protocol/wire"
+)
+
+// registry is the way to the schemas of a source: a URL, or else its brokers.
+type registry struct {
+	wanted string
+	web    *schemaweb.Client
+	// brokers has connections of its own: a registry without a leader would hold the answers behind its own up.
+	brokers *kgo.Client
+}
+
+// read takes the properties that are about schemas, and returns the others.
+func (r *registry) read(properties []config.Setting, s *Source) (others []config.Setting, err error) {
+	var settings schemaweb.Settings
+	last := ""
+	for _, p := range properties {
+		switch _, isOfWeb := schemaweb.Find(p.Key); {
+		case isOfWeb:
+			if settings, err = settings.With(p.Key, p.Value); err != nil {
+				return nil, fmt.Errorf("%s: %w", p.Origin, err)
+			}
+			last = p.Origin
+		case p.Key != config.LinkSchemas:
+			others = append(others, p)
+		case !slices.Contains([]string{config.AllSchemas, config.VisibleSchemas, config.NoSchemas}, p.Value):
+			return nil, fmt.Errorf("%s: expected all, visible or none", p.Origin)
+		default:
+			r.wanted = p.Value
+		}
+	}
+	switch {
+	case settings.URL != "":
+		r.web, err = schemaweb.New(settings, s.env)
+	case last != "":
+		err = fmt.Errorf("%s: the link needs a URL in %s, too", last, schemaweb.URLProperty)
+	}
+	return others, err
+}
+
+func (r *registry) open(s *Source) (err error) {
+	r.brokers, err = s.newClient(new(atomic.Int64), kgo.SeedBrokers(s.servers...), kgo.RequestRetries(2),
+		kgo.RequestTimeoutOverhead(silenceLimit*3/2)) // the source waits ten seconds for a leader, and then says so
+	return err
+}
+
+func (r *registry) close() {
+	if r.brokers.Close(); r.web != nil {
+		r.web.Close()
+	}
+}
+
+// Registry implements mirror.Source.
+func (s *Source) Registry(cluster string) mirror.Registry {
+	r := mirror.Registry{MayHide: s.registry.wanted == config.VisibleSchemas}
+	switch web := s.registry.web; {
+	case s.registry.wanted == config.NoSchemas:
+	case web != nil:
+		r.Ask, r.URL = web.Ask, web.String()
+	default:
+		r.Ask = RegistryOf(s.registry.brokers, cluster)
+	}
+	return r
+}
+
+const askingSchemas = "ask the source for its schemas"
+
+// RegistryOf is the one in the brokers of a cluster, which must have that id. Others than Holdfast give schemacopy.ErrNoRegistry.
+func RegistryOf(client *kgo.Client, cluster string) schemacopy.Registry {
+	return func(ctx context.Context, call schema.Call) (schema.Answer, error) {
+		a, err := callSchemas(ctx, client, call)
+		if err != nil {
+			return a, err
+		}
+		q := kmsg.NewPtrMetadataRequest()
+		q.Topics = []kmsg.MetadataRequestTopic{}
+		switch there, err := q.RequestWith(ctx, client); {
+		case err != nil:
+			return schema.Answer{}, failure(askingSchemas, err)
+		case there.ClusterID == nil || *there.ClusterID != cluster:
+			return schema.Answer{}, source.Errorf(source.OtherCluster, "the link was made with cluster %s, and now leads to another", cluster)
+		}
+		return a, nil
+	}
+}
+
+func callSchemas(ctx context.Context, client *kgo.Client, call schema.Call) (a schema.Answer, _ error) {
+	text, err := json.Marshal(call)
+	if err != nil {
+		return a, fmt.Errorf("encode the call: %w", err)
+	}
+	q := kmsg.NewPtrDescribeClusterRequest()
+	q.UnknownTags.Set(wire.SchemasTag, kbin.AppendCompactBytes(nil, text))
+	answer, err := q.RequestWith(ctx, client)
+	switch {
+	case err != nil && lacksRequest(ctx, client, q.Key()):
+		return a, schemacopy.ErrNoRegistry
+	case err != nil:
+		return a, failure(askingSchemas, err)
+	}
+	var report []byte
+	answer.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag == wire.ReportTag {
+			report = (&kbin.Reader{Src: value}).CompactBytes()
+		}
+	})
+	switch code := answer.ErrorCode; {
+	case len(report) > 0:
+		err = json.Unmarshal(report, &a)
+		return a, err
+	case code == 0, code == kerr.UnsupportedVersion.Code, code == kerr.ClusterAuthorizationFailed.Code: // Holdfast's needs no such right
+		return a, schemacopy.ErrNoRegistry
+	}
+	return a, refusal(askingSchemas, answer.ErrorCode)
+}
+
+// lacksRequest reports whether a cluster says so. Apache Kafka has DescribeCluster from 2.8 on.
+func lacksRequest(ctx context.Context, client *kgo.Client, key int16) bool {
+	q := kmsg.NewPtrApiVersionsRequest()
+	q.ClientSoftwareName, q.ClientSoftwareVersion = "holdfast", "1"
+	answer, err := q.RequestWith(ctx, client)
+	return err == nil && answer.ErrorCode == 0 &&
+		!slices.ContainsFunc(answer.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == key })
+}

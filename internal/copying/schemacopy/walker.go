@@ -1,0 +1,267 @@
+package schemacopy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"net/http"
+	"reflect"
+	"slices"
+	"sync/atomic"
+
+	"holdfast/internal/protocol/formats"
+	"holdfast/internal/protocol/schema"
+)
+
+// BytesMax bounds what is read of another registry. It is twice what one here can hold.
+const BytesMax = 512 << 20
+
+const (
+	subjectsMax = 200_000
+	// A list of so many subjects may have been cut off.
+	listPage = 1000
+	// A reading ends when so many requests in a row have got no answer.
+	silencesMax = 2 * asksAtOnce
+	// gapMax is how many ids are tried behind each known one. A registry may have used some up, or removed them.
+	gapMax = 3
+)
+
+var errTooLarge = fmt.Errorf("the registry has more than %d MiB of schemas, or %d subjects", BytesMax>>20, subjectsMax)
+
+// walker reads a registry through Confluent's API, subject by subject.
+type walker struct {
+	ask      Registry
+	subjects map[string]*listing
+	unlisted map[schema.ID]told // ids that no listed version has
+	absent   map[schema.ID]bool // below the highest, so they will not come
+	highest  schema.ID
+	bytes    atomic.Int64 // of the reading under way
+
+	raw, sealed *Reading // the last ones
+}
+
+// glance counts on a registry that counts its ids upwards.
+func (w *walker) glance(ctx context.Context) (*Reading, error) {
+	if w.sealed != nil {
+		if _, err := w.ask.byID(ctx, w.highest+1); statusOf(err) != 0 {
+			return w.sealed, nil
+		}
+	}
+	return w.read(ctx)
+}
+
+func (w *walker) read(ctx context.Context) (*Reading, error) {
+	w.bytes.Store(0)
+	raw, global := &Reading{}, &listing{}
+	list, err := w.list(ctx, raw)
+	if err != nil {
+		return nil, fmt.Errorf("list the subjects: %w", err)
+	}
+	if err := w.readAll(ctx, list); err != nil {
+		return nil, err
+	}
+	if len(list) > 0 { // the defaults of an empty registry are nothing to copy
+		global.err = w.ask.readSettings(ctx, global)
+		list = append(list, global)
+	}
+	known := map[schema.ID]told{}
+	for _, l := range list {
+		raw.addSubject(l, known, global.settings.Mode)
+	}
+	if err := w.findUnlisted(ctx, raw, known); err != nil {
+		return nil, err
+	}
+	if !reflect.DeepEqual(raw, w.raw) {
+		w.sealed, w.raw = w.seal(raw), raw
+	}
+	return w.sealed, nil
+}
+
+func (r *Reading) refuse(cause schema.Cause, subject, format string, args ...any) {
+	r.Obstacles = append(r.Obstacles, schema.Obstacle{Cause: cause, Subject: subject, Text: fmt.Sprintf(format, args...)})
+}
+
+// list returns the subjects, with what earlier readings have got of them.
+func (w *walker) list(ctx context.Context, raw *Reading) (list []*listing, _ error) {
+	names, err := w.names(ctx, raw)
+	if err != nil {
+		return nil, err
+	}
+	var contexts []string
+	if err := w.ask.getIfAny(ctx, "/contexts", &contexts); err != nil && statusOf(err) != http.StatusForbidden {
+		return nil, err
+	}
+	for _, name := range contexts[:min(len(contexts), listPage)] {
+		if name != "." && name != ":.:" {
+			raw.refuse(schema.Unsupported, ":"+name+":", "context %.200q is not taken: this registry has only the default one", name)
+		}
+	}
+	next := map[string]*listing{}
+	for _, name := range names {
+		if err := schema.CheckSubject(name); err != nil {
+			raw.refuse(schema.Unsupported, name, "subject %.200q is not taken: %v", name, err)
+			continue
+		}
+		next[name] = cmp.Or(w.subjects[name], &listing{name: name, versions: map[int32]told{}})
+		list = append(list, next[name])
+	}
+	w.subjects = next
+	return list, nil
+}
+
+func (w *walker) names(ctx context.Context, raw *Reading) (names []string, _ error) {
+	const first = "/subjects?deleted=true"
+	for target := first; len(names) <= subjectsMax; target = fmt.Sprint(first, "&offset=", len(names)) {
+		var page []string
+		if err := w.ask.get(ctx, target, &page); err != nil {
+			return nil, err
+		}
+		before := len(names)
+		names = slices.Compact(slices.Sorted(slices.Values(append(names, page...))))
+		if len(names) == before && len(page) == listPage {
+			raw.refuse(Unread, "", "the registry lists exactly %d subjects, and may have more: raise its limit", listPage)
+		}
+		if len(page) < listPage || len(names) == before {
+			return names, nil
+		}
+	}
+	return nil, errTooLarge
+}
+
+// readAll fails only for what concerns the whole registry.
+func (w *walker) readAll(ctx context.Context, list []*listing) error {
+	ctx, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+	var silences atomic.Int64
+	sideBySide(len(list), func(i int) {
+		if ctx.Err() != nil {
+			return
+		}
+		l := list[i]
+		switch l.err = w.readSubject(ctx, l); {
+		case l.err == nil || statusOf(l.err) != 0:
+			silences.Store(0)
+		case errors.Is(l.err, errTooLarge) || silences.Add(1) >= silencesMax:
+			giveUp(l.err)
+		}
+	})
+	return context.Cause(ctx)
+}
+
+func (r *Reading) addSubject(l *listing, known map[schema.ID]told, globalMode schema.Mode) {
+	s, what := schema.Subject{Name: l.name, Settings: l.settings}, fmt.Sprintf("subject %q", l.name)
+	if l.name == schema.Global {
+		what = "the global configuration"
+	}
+	if s.Settings.Mode == globalMode { // some answer with the mode in force, and a source is often made read-only for a move
+		s.Settings.Mode = ""
+	}
+	for _, n := range slices.Sorted(maps.Keys(l.versions)) {
+		if t := l.versions[n]; r.addSchema(t, l.name, known) {
+			s.Versions = append(s.Versions, schema.Version{Number: n, ID: t.ID, IsDeleted: !has(l.live, n)})
+			r.Uses = append(r.Uses, schema.Use{ID: t.ID, Subject: l.name})
+		}
+	}
+	r.Subjects = append(r.Subjects, s)
+	switch {
+	case l.err != nil:
+		r.refuse(Unread, l.name, "%s cannot be read: %.300v", what, l.err)
+	case l.foreign != "":
+		r.refuse(schema.Unsupported, l.name, "%s is not taken: this registry has no setting %s", what, l.foreign)
+	}
+}
+
+// addSchema reports whether it can be taken. It adds a second text for one id too, so that sealing refuses both.
+func (r *Reading) addSchema(t told, subject string, known map[schema.ID]told) bool {
+	first, isKnown := known[t.ID]
+	if known[t.ID] = t; !formats.IsEmpty(t.RuleSet) {
+		r.Obstacles = append(r.Obstacles, schema.Obstacle{Cause: schema.Unsupported, ID: t.ID, Subject: subject,
+			Text: fmt.Sprintf("id %d and its subject %q are not taken: it has a rule set", t.ID, subject)})
+		return false
+	}
+	if !isKnown || !reflect.DeepEqual(first, t) {
+		r.Schemas = append(r.Schemas, t.schema())
+	}
+	return true
+}
+
+// findUnlisted tries the ids behind the known ones. No route lists those whose versions are gone or hidden, and records name them.
+func (w *walker) findUnlisted(ctx context.Context, raw *Reading, known map[schema.ID]told) error {
+	if w.unlisted == nil {
+		w.unlisted, w.absent = map[schema.ID]told{}, map[schema.ID]bool{}
+	}
+	listed := append([]schema.ID{0}, slices.Sorted(maps.Keys(known))...)
+	w.highest = listed[len(listed)-1]
+	for _, id := range listed {
+		for gap := 0; gap < gapMax && id < math.MaxInt32 && known[id+1].ID == 0; gap++ {
+			id++
+			isFound, err := w.tryID(ctx, raw, id)
+			if err != nil {
+				return fmt.Errorf("ask for id %d: %w", id, err)
+			}
+			if isFound {
+				raw.addSchema(w.unlisted[id], noSubject, known)
+				gap, w.highest = -1, max(w.highest, id)
+			}
+		}
+	}
+	return nil
+}
+
+// noSubject is no name of one.
+const noSubject = "."
+
+func (w *walker) tryID(ctx context.Context, raw *Reading, id schema.ID) (isFound bool, err error) {
+	if w.absent[id] {
+		return false, nil
+	}
+	t, isKnown := w.unlisted[id]
+	if !isKnown {
+		t, err = w.ask.byID(ctx, id)
+	}
+	switch status := statusOf(err); {
+	case isAbsent(err):
+		w.absent[id] = id < w.highest
+	case status == http.StatusForbidden && id > w.highest: // some say so of an id that does not exist
+	case status == http.StatusForbidden:
+		raw.Hidden++
+	case status != 0:
+		raw.refuse(Unread, noSubject, "id %d cannot be read: %.300v", id, err)
+	case err != nil:
+		return false, err
+	case w.bytes.Add(t.size()) > BytesMax || len(w.unlisted) > subjectsMax:
+		return false, errTooLarge
+	default:
+		w.unlisted[id] = t
+	}
+	return err == nil, nil
+}
+
+// seal leaves out each subject that is not whole: without its newest version or its rules, producers would write something else.
+func (w *walker) seal(raw *Reading) *Reading {
+	bundle, obstacles := formats.SealBeside(raw.Bundle, w.stillSealed(raw))
+	refused := map[string]bool{}
+	for _, o := range raw.Obstacles {
+		refused[o.Subject] = true
+	}
+	bundle.Subjects = slices.DeleteFunc(bundle.Subjects, func(s schema.Subject) bool { return refused[s.Name] })
+	return &Reading{Bundle: bundle, Hidden: raw.Hidden, Obstacles: slices.Concat(raw.Obstacles, obstacles)}
+}
+
+// stillSealed are the schemas that need not be parsed again: all of the last reading, unless an id has changed or gone.
+func (w *walker) stillSealed(raw *Reading) []schema.Schema {
+	if w.raw == nil {
+		return nil
+	}
+	now := map[schema.ID]schema.Schema{}
+	for _, x := range raw.Schemas {
+		now[x.ID] = x
+	}
+	if len(now) < len(raw.Schemas) || slices.ContainsFunc(w.raw.Schemas, func(x schema.Schema) bool { return !reflect.DeepEqual(x, now[x.ID]) }) {
+		return nil
+	}
+	return w.sealed.Schemas
+}

@@ -1,0 +1,63 @@
+package cutover
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/source"
+)
+
+// copySchemas waits for a copy of the schemas that begins now, when the records are here.
+func (l Link) copySchemas(ctx context.Context, r Promotion, p *PromotionPlan) ([]Obstacle, error) {
+	if len(p.scope.topics) == 0 && p.scope.pattern == nil {
+		return nil, nil
+	}
+	since := l.Conn.Clock.Now()
+	_, err := l.await(ctx, func() (waits string, err error) {
+		if p.Schemas, err = l.askSchemas(ctx, since); err != nil || p.Schemas == nil || r.AllowsMissingSchemas {
+			return "", err
+		}
+		return worthWaiting(gapsOf(p.Schemas)), nil
+	})
+	if err != nil || p.Schemas == nil || r.AllowsMissingSchemas {
+		return nil, err
+	}
+	return gapsOf(p.Schemas), nil
+}
+
+// askSchemas returns nil for brokers of a version that copies none.
+func (l Link) askSchemas(ctx context.Context, since time.Time) (*mirrorcall.Schemas, error) {
+	status, err := l.Status(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case status.Watch == nil:
+		return nil, errors.New("the controller has not said whether the schemas are copied")
+	case status.Watch.Schemas == nil:
+		return nil, nil
+	}
+	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AwaitSchemas, Schemas: mirrorcall.SchemasCall{Within: l.Conn.Clock.Since(since)}})
+	if a.Error != nil && a.Error.Cause == mirrorcall.SchemasUnread {
+		last := status.Watch.Schemas
+		last.Troubles = append([]source.Error{*a.Error}, last.Troubles...)
+		return last, nil
+	}
+	return &a.Schemas, err
+}
+
+func gapsOf(s *mirrorcall.Schemas) (list []Obstacle) {
+	for _, t := range s.Troubles {
+		if mirrorcall.IsSchemaGap(t.Cause) {
+			list = append(list, Obstacle{Cause: t.Cause, Text: t.Text})
+		}
+	}
+	return list
+}
+
+// withoutSchemas drops what the last round of a standby says of them. A promotion has a newer copy made.
+func withoutSchemas(list []Obstacle) []Obstacle {
+	return slices.DeleteFunc(list, func(o Obstacle) bool { return mirrorcall.IsSchemaGap(o.Cause) })
+}

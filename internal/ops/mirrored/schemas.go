@@ -1,0 +1,38 @@
+package mirrored
+
+import (
+	"fmt"
+	"slices"
+
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/ops/trouble"
+	"holdfast/internal/protocol/kafka"
+)
+
+// SchemasOf is nil if the controller has not told, and after the last promotion, when the source's registry may be switched off.
+func SchemasOf(s mirrorcall.Status) *mirrorcall.Schemas {
+	if s.Watch == nil || s.Pattern == "" && !slices.ContainsFunc(s.Topics, mirrorcall.Topic.IsCopying) {
+		return nil
+	}
+	return s.Watch.Schemas
+}
+
+func ofSchemas(s mirrorcall.Status) (found []finding) {
+	x := SchemasOf(s)
+	if x == nil {
+		return nil
+	}
+	isSourceSilent := s.Watch.Trouble != nil && s.Watch.Trouble.Cause != mirrorcall.SchemasUnread
+	for i, t := range x.Troubles {
+		f := finding{severity: trouble.Warning, cause: t.Cause, topic: kafka.SchemasTopic, detail: t.Text,
+			predicate: fmt.Sprintf("not all schemas are copied (%s)", t.Cause)}
+		switch {
+		case i > 0 && x.Troubles[i-1].Cause == t.Cause, t.Cause == mirrorcall.SchemasUnread && isSourceSilent: // another line says it
+			continue
+		case t.Cause == mirrorcall.SchemasUnread:
+			f.severity = after(x.Failing)
+		}
+		found = append(found, f)
+	}
+	return found
+}

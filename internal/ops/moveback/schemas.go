@@ -1,0 +1,81 @@
+package moveback
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/remote"
+	"holdfast/internal/copying/schemacopy"
+	"holdfast/internal/protocol/schema"
+)
+
+// Schemas is what a way back does about those of this cluster.
+type Schemas struct {
+	// IDs counts those that the source gets.
+	IDs int `json:"ids,omitzero"`
+	// Left says what does not go back, or may not.
+	Left []string `json:"left,omitzero"`
+}
+
+const exportThem = "Before consumers start there, run `holdfast schema export URL` for their registry"
+
+// returnSchemas gives the source all ids that it lacks, since a record may name any, and the subjects of the topics.
+func (w Way) returnSchemas(ctx context.Context, p *Plan, isDry bool) (out Schemas, _ error) {
+	status, err := w.Link.Status(ctx)
+	watch := status.Watch
+	switch {
+	case err != nil:
+		return out, err
+	case len(p.Topics) == 0, watch != nil && watch.Schemas == nil: // brokers of a version without a registry
+		return out, nil
+	case watch == nil:
+		return out, errors.New("the controller has not said which schema registry the link follows")
+	}
+	here, err := schemacopy.Registry(w.Link.Conn.CallSchemas).Export(ctx, "")
+	if err != nil {
+		return out, fmt.Errorf("read the schemas here: %w", err)
+	}
+	if here.Hidden > 0 {
+		out.Left = append(out.Left, fmt.Sprintf("%d subjects or ids here are hidden from this login, and do not go back", here.Hidden))
+	}
+	if len(here.Schemas) == 0 {
+		return out, nil
+	}
+	merged, err := schema.Merged{}, schemacopy.ErrNoRegistry
+	if watch.Schemas.URL == "" && watch.Schemas.State != mirrorcall.RegistryOff {
+		merged, err = w.mergeThere(ctx, p, here.Bundle, isDry)
+	}
+	switch code := schema.CodeOf(err); {
+	case errors.Is(err, schemacopy.ErrNoRegistry):
+		out.Left = append(out.Left, "schemas that were registered here do not go back to this source. "+exportThem)
+	case code == schema.Forbidden || code == schema.NotPermitted:
+		out.Left = append(out.Left, fmt.Sprintf("the source refuses the schemas that it lacks: %v. %s", err, exportThem))
+	case err != nil:
+		return out, fmt.Errorf("return the schemas: %w", err)
+	}
+	out.IDs = merged.Schemas
+	for _, o := range merged.Obstacles {
+		out.Left = append(out.Left, "the source says: "+o.Text)
+	}
+	return out, nil
+}
+
+func (w Way) mergeThere(ctx context.Context, p *Plan, here schema.Bundle, isDry bool) (schema.Merged, error) {
+	registry := remote.RegistryOf(w.Source, p.sight.status.Source)
+	there, err := registry.Export(ctx, "")
+	if err != nil {
+		return schema.Merged{}, err
+	}
+	held := schemacopy.HoldingsOf(there.Bundle)
+	due := held.Lacking(here)
+	for _, s := range here.Subjects {
+		isChanged := s.Settings.Link == "" && !held.HasVersions(s)
+		if isChanged && slices.ContainsFunc(p.Topics, func(t Topic) bool { return t.Topic == schema.TopicOf(s.Name) }) {
+			due.Subjects = append(due.Subjects, s)
+		}
+	}
+	return registry.Merge(ctx, schema.Merge{Bundle: due, Manner: schema.Extending, IsDry: isDry})
+}
