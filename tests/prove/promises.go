@@ -353,6 +353,12 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
+		text:   "A link follows Apicurio's schemas with their ids, and the promoted records decode without it",
+		suites: "compat",
+		tests:  "TestLinkFollowsApicurio",
+		plain:  true,
+	},
+	{
 		text: "Topics and groups move in from Apache Kafka 4.4 and 2.8 with the same offsets and records, " +
 			"under load and with kills on both sides",
 		suites: "mirror",

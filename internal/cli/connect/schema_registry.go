@@ -23,6 +23,16 @@ func (a *App) RegistryClient() (*registry.Client, error) {
 	return registry.New(s, vfs.OS{})
 }
 
+// RegistryAt returns the login and TLS for a URL, as if --schema-registry had named it.
+func (a *App) RegistryAt(url string) (registry.Settings, error) {
+	a.SchemaRegistry = url
+	c, err := a.ClientConfig()
+	if err != nil {
+		return registry.Settings{}, err
+	}
+	return registrySettings(c.SchemaRegistry)
+}
+
 // CheckRegistry refuses what a profile says wrongly of its schema registry.
 func (p Profile) CheckRegistry() error {
 	_, err := registrySettings(ofRegistry(p.Options, p.SchemaRegistry))

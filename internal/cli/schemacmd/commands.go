@@ -31,7 +31,7 @@ func Commands(with *connect.App) []*cobra.Command {
 	a := &app{App: with}
 	c := command.Parent("schema", "Register, show and check the schemas of records", []string{"schemas"},
 		a.listCommand(), a.describeCommand(), a.getCommand(), a.registerCommand(), a.compatibilityCommand(), a.modeCommand(),
-		a.deleteCommand(), a.eraseCommand(), a.checkCommand())
+		a.deleteCommand(), a.eraseCommand(), a.checkCommand(), a.importCommand(), a.exportCommand())
 	c.Long = schemaLong
 	return []*cobra.Command{c}
 }

@@ -97,7 +97,8 @@ func RegistryOf(client *kgo.Client, cluster string) schemacopy.Registry {
 		case err != nil:
 			return schema.Answer{}, failure(askingSchemas, err)
 		case there.ClusterID == nil || *there.ClusterID != cluster:
-			return schema.Answer{}, source.Errorf(source.OtherCluster, "the link was made with cluster %s, and now leads to another", cluster)
+			return schema.Answer{}, source.Errorf(source.OtherCluster,
+				"the link was made with cluster %s, and now leads to another", cluster)
 		}
 		return a, nil
 	}

@@ -30,7 +30,8 @@ type told struct {
 func (t told) schema() schema.Schema {
 	x := schema.Schema{ID: t.ID, GUID: t.GUID, Type: t.Type, Text: t.Text, Metadata: t.Metadata}
 	for _, r := range t.References {
-		x.References = append(x.References, schema.Reference{Name: r.Name, Subject: strings.TrimPrefix(r.Subject, ":.:"), Version: r.Version})
+		x.References = append(x.References,
+			schema.Reference{Name: r.Name, Subject: strings.TrimPrefix(r.Subject, ":.:"), Version: r.Version})
 	}
 	return x
 }

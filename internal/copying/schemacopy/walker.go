@@ -260,7 +260,8 @@ func (w *walker) stillSealed(raw *Reading) []schema.Schema {
 	for _, x := range raw.Schemas {
 		now[x.ID] = x
 	}
-	if len(now) < len(raw.Schemas) || slices.ContainsFunc(w.raw.Schemas, func(x schema.Schema) bool { return !reflect.DeepEqual(x, now[x.ID]) }) {
+	if len(now) < len(raw.Schemas) ||
+		slices.ContainsFunc(w.raw.Schemas, func(x schema.Schema) bool { return !reflect.DeepEqual(x, now[x.ID]) }) {
 		return nil
 	}
 	return w.sealed.Schemas

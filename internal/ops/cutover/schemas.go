@@ -39,7 +39,8 @@ func (l Link) askSchemas(ctx context.Context, since time.Time) (*mirrorcall.Sche
 	case status.Watch.Schemas == nil:
 		return nil, nil
 	}
-	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AwaitSchemas, Schemas: mirrorcall.SchemasCall{Within: l.Conn.Clock.Since(since)}})
+	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AwaitSchemas,
+		Schemas: mirrorcall.SchemasCall{Within: l.Conn.Clock.Since(since)}})
 	if a.Error != nil && a.Error.Cause == mirrorcall.SchemasUnread {
 		last := status.Watch.Schemas
 		last.Troubles = append([]source.Error{*a.Error}, last.Troubles...)

@@ -40,7 +40,7 @@ var cures = map[source.Cause]string{
 	source.NameTaken:    nameTaken,
 	source.HasMembers:   "The offsets of this group belong to the source: give the consumers here another group.id",
 
-	mirrorcall.SchemasUnread: "Check the source's registry, and any mirror.link.LINK.schema.registry settings; the link tries again by itself",
+	mirrorcall.SchemasUnread: "Check the source's registry, and any mirror.link.LINK.schema.registry settings; the link tries again",
 	mirrorcall.SchemasHidden: "Let the link's user describe all topics at the source, or read all subjects. " +
 		"If the mirrors need none of the hidden ones, set mirror.link.LINK.schemas=visible",
 	mirrorcall.SchemasRefused: "Records with these ids cannot be decoded here, or are decoded wrongly. " +

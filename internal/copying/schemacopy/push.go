@@ -1,0 +1,267 @@
+package schemacopy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+
+	"holdfast/internal/protocol/schema"
+)
+
+type place struct {
+	subject string
+	number  int32
+}
+
+// Push is what another registry lacks of a bundle. A second plan after Send is the proof that it has all.
+type Push struct {
+	// Subjects are those that have to change there.
+	Subjects []schema.Subject
+	// Obstacles name what cannot go there.
+	Obstacles []schema.Obstacle
+	// IDs counts those that it lacks, and OtherGUIDs those that it has under another GUID, or none.
+	IDs, OtherGUIDs int
+
+	to       Registry
+	held     Holdings
+	schemas  map[schema.ID]schema.Schema
+	there    map[place]schema.Version
+	versions map[place]schema.Version // of Subjects
+	sent     map[place]error
+	deleting []place // each behind those that it refers to
+}
+
+// PlanPush reads the registry, and changes nothing.
+func (ask Registry) PlanPush(ctx context.Context, b schema.Bundle) (*Push, error) {
+	there, err := (&Reader{From: ask}).Read(ctx, Thorough)
+	if err != nil {
+		return nil, err
+	}
+	p := &Push{to: ask, held: HoldingsOf(there.Bundle), schemas: map[schema.ID]schema.Schema{}, there: placesOf(there.Subjects)}
+	p.planIDs(b.Schemas)
+	placed, global := map[schema.ID]bool{}, HoldingsOf(b).subjects[schema.Global].Settings.Config
+	for _, s := range withTargets(b) {
+		if err := p.checkSubject(s, there.Obstacles); err != nil {
+			p.Obstacles = append(p.Obstacles, schema.Obstacle{Cause: schema.OtherVersion, Subject: s.Name,
+				Text: fmt.Sprintf("subject %q cannot go there: %v", s.Name, err)})
+			continue
+		}
+		for _, v := range s.Versions {
+			placed[v.ID] = true
+		}
+		p.planSubject(s, global)
+	}
+	for _, id := range slices.Sorted(maps.Keys(p.schemas)) { // other registries keep an id only while a version has it
+		name := fmt.Sprint("holdfast-id-", id)
+		if !placed[id] && (!p.holds(id) || p.held.subjects[name].Name != "") {
+			only := []schema.Version{{Number: 1, ID: id, Sum: p.schemas[id].Sum, IsDeleted: true}}
+			p.planSubject(schema.Subject{Name: name, Versions: only}, global)
+		}
+	}
+	p.versions = placesOf(p.Subjects)
+	return p, nil
+}
+
+func placesOf(subjects []schema.Subject) map[place]schema.Version {
+	all := map[place]schema.Version{}
+	for _, s := range subjects {
+		for _, v := range s.Versions {
+			all[place{s.Name, v.Number}] = v
+		}
+	}
+	return all
+}
+
+func (p *Push) holds(id schema.ID) bool {
+	x, is := p.held.schemas[id]
+	return is && !x.IsErased
+}
+
+func (p *Push) planIDs(all []schema.Schema) {
+	for _, x := range all {
+		switch held := p.held.schemas[x.ID]; {
+		case x.IsErased:
+			continue
+		case !p.holds(x.ID):
+			p.IDs++
+		case held.Sum != x.Sum:
+			p.Obstacles = append(p.Obstacles, schema.Obstacle{Cause: schema.OtherMeaning, ID: x.ID,
+				Text: fmt.Sprintf("id %d stands for another schema there", x.ID)})
+			continue
+		case held.GUID != x.GUID:
+			p.OtherGUIDs++
+		}
+		p.schemas[x.ID] = x
+	}
+}
+
+// withTargets are the named subjects, with a soft-deleted version for each that only a reference still knows.
+func withTargets(b schema.Bundle) (list []schema.Subject) {
+	subjects, places := HoldingsOf(b).subjects, placesOf(b.Subjects)
+	for _, x := range b.Schemas {
+		for _, r := range x.References {
+			if at, s := (place{r.Subject, r.Version}), subjects[r.Subject]; places[at].ID == 0 {
+				places[at] = schema.Version{Number: r.Version, ID: r.ID, Sum: r.Sum, IsDeleted: true}
+				s.Name, s.Versions = r.Subject, append(slices.Clip(s.Versions), places[at])
+				slices.SortFunc(s.Versions, func(a, b schema.Version) int { return cmp.Compare(a.Number, b.Number) })
+				subjects[r.Subject] = s
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(subjects)) {
+		if len(subjects[name].Versions) > 0 {
+			list = append(list, subjects[name])
+		}
+	}
+	return list
+}
+
+func (p *Push) checkSubject(s schema.Subject, unread []schema.Obstacle) error {
+	if i := slices.IndexFunc(unread, func(o schema.Obstacle) bool { return o.Subject == s.Name }); i >= 0 {
+		return fmt.Errorf("it cannot be compared: %s", unread[i].Text)
+	}
+	for _, v := range s.Versions {
+		switch old := p.there[place{s.Name, v.Number}]; {
+		case p.schemas[v.ID].ID == 0:
+			return fmt.Errorf("its version %d is id %d, which cannot", v.Number, v.ID)
+		case old.ID != 0 && old.ID != v.ID:
+			return fmt.Errorf("its version %d is id %d here, and id %d there", v.Number, v.ID, old.ID)
+		case old.IsDeleted && !v.IsDeleted:
+			return fmt.Errorf("its version %d was deleted there", v.Number)
+		}
+	}
+	return nil
+}
+
+func inForce(own, global schema.Config) schema.Config {
+	return schema.Config{Level: cmp.Or(own.Level, global.Level, schema.Backward), Policy: cmp.Or(own.Policy, global.Policy, schema.Strict)}
+}
+
+// planSubject gives it the settings that have to be set there. The global ones stay, since they may be those of other subjects too.
+func (p *Push) planSubject(s schema.Subject, global schema.Config) {
+	there := p.held.subjects[s.Name].Settings
+	want, has := inForce(s.Settings.Config, global), inForce(there.Config, p.held.subjects[schema.Global].Settings.Config)
+	s.Settings = schema.Settings{}
+	if want != has && countLive(s) > 0 {
+		if s.Settings.Level = want.Level; want.Policy != has.Policy { // few registries know the policy
+			s.Settings.Policy = want.Policy
+		}
+	}
+	if there.Mode != schema.Importing { // which an interrupted run has left
+		s.Settings.Mode = there.Mode
+	}
+	if !p.held.HasVersions(s) || s.Settings.Level != "" || there.Mode == schema.Importing {
+		p.Subjects = append(p.Subjects, s)
+	}
+}
+
+// Send writes through the mode IMPORT of each subject, and returns what was refused. After an error, a new plan has the rest.
+func (p *Push) Send(ctx context.Context) (refusals []string, failure error) {
+	try := func(subject string, step func() error) bool {
+		if failure != nil {
+			return false
+		}
+		err := step()
+		if statusOf(err) == 0 {
+			failure = err
+		} else {
+			refusals = append(refusals, fmt.Sprintf("subject %q: %.400v", subject, err))
+		}
+		return err == nil
+	}
+	p.sent = map[place]error{}
+	var opened []schema.Subject
+	for _, s := range p.Subjects {
+		if try(s.Name, func() error { return p.setMode(ctx, s.Name, schema.Importing) }) {
+			opened = append(opened, s)
+			continue
+		}
+		for _, v := range s.Versions { // outside that mode it might get another id
+			delete(p.versions, place{s.Name, v.Number})
+		}
+	}
+	for _, s := range opened {
+		for _, v := range s.Versions {
+			try(s.Name, func() error { return p.put(ctx, place{s.Name, v.Number}) })
+		}
+	}
+	for _, at := range slices.Backward(p.deleting) {
+		try(at.subject, func() error {
+			return p.to.Do(ctx, http.MethodDelete, fmt.Sprint(routeOf("/subjects", at.subject), "/versions/", at.number), nil, new(any))
+		})
+	}
+	for _, s := range opened {
+		try(s.Name, func() error { return p.setConfig(ctx, s) })
+		try(s.Name, func() error { return p.setMode(ctx, s.Name, s.Settings.Mode) })
+	}
+	return refusals, failure
+}
+
+func (p *Push) setMode(ctx context.Context, subject string, mode schema.Mode) (err error) {
+	if mode != "" {
+		err = p.to.Do(ctx, http.MethodPut, routeOf("/mode", subject)+"?force=true", map[string]schema.Mode{"mode": mode}, new(any))
+	} else if err = p.to.Do(ctx, http.MethodDelete, routeOf("/mode", subject), nil, new(any)); statusOf(err) == http.StatusNotFound {
+		return nil // it has gone with the last version
+	}
+	if err != nil {
+		return fmt.Errorf("set its mode to %s: %w", cmp.Or(mode, "the global one"), err)
+	}
+	return nil
+}
+
+func (p *Push) setConfig(ctx context.Context, s schema.Subject) error {
+	if s.Settings.Level == "" {
+		return nil
+	}
+	body := struct {
+		Level  schema.Level  `json:"compatibility"`
+		Policy schema.Policy `json:"compatibilityPolicy,omitzero"`
+	}{s.Settings.Level, s.Settings.Policy}
+	return p.to.Do(ctx, http.MethodPut, routeOf("/config", s.Name), body, new(any))
+}
+
+var errUnsent = schema.Errorf(schema.InvalidSchema, "it refers to a version that is not there")
+
+// put registers a version once, behind those that it refers to.
+func (p *Push) put(ctx context.Context, at place) error {
+	v, isDue := p.versions[at]
+	if err, isTried := p.sent[at]; isTried || !isDue {
+		return err
+	}
+	p.sent[at] = errUnsent
+	if p.sent[at] = p.register(ctx, at, v); p.sent[at] == nil && v.IsDeleted && !p.there[at].IsDeleted {
+		p.deleting = append(p.deleting, at)
+	}
+	return p.sent[at]
+}
+
+func (p *Push) register(ctx context.Context, at place, v schema.Version) error {
+	x := p.schemas[v.ID]
+	body := struct {
+		told
+		Version int32 `json:"version"`
+	}{told{ID: x.ID, Type: x.Type, Text: x.Text, Metadata: x.Metadata}, v.Number}
+	for _, r := range x.References {
+		target := place{r.Subject, r.Version}
+		if err := p.put(ctx, target); err != nil || p.there[target].Sum != r.Sum { // the id would get another meaning
+			return cmp.Or(err, errUnsent)
+		}
+		body.References = append(body.References, schema.Reference{Name: r.Name, Subject: r.Subject, Version: r.Version})
+	}
+	if p.there[at].ID != 0 {
+		return nil
+	}
+	var got struct{ ID schema.ID }
+	if err := p.to.Do(ctx, http.MethodPost, routeOf("/subjects", at.subject)+"/versions", body, &got); err != nil {
+		return fmt.Errorf("register id %d: %w", x.ID, err)
+	}
+	if got.ID != x.ID {
+		return fmt.Errorf("the registry does not keep ids: it has made id %d of id %d", got.ID, x.ID)
+	}
+	v.IsDeleted = false
+	p.there[at] = v
+	return nil
+}

@@ -1,0 +1,93 @@
+package schemacopy_test
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"holdfast/internal/copying/schemacopy"
+	"holdfast/internal/protocol/schema"
+)
+
+// routes is a registry with an answer for each path. An empty one fails.
+type routes struct {
+	bodies map[string]string
+	texts  atomic.Int64 // how many schemas it has sent
+}
+
+func (r *routes) ask(_ context.Context, call schema.Call) (schema.Answer, error) {
+	path, _, _ := strings.Cut(call.Target, "?")
+	switch body, has := r.bodies[path]; {
+	case !has:
+		return schema.Answer{Status: http.StatusNotFound}, nil
+	case body == "":
+		return schema.Answer{Status: http.StatusInternalServerError}, nil
+	default:
+		r.texts.Add(int64(strings.Count(body, `"schema"`)))
+		return schema.Answer{Status: http.StatusOK, Body: []byte(body)}, nil
+	}
+}
+
+func (r *routes) set(subject string, ids ...int) {
+	var numbers []string
+	for i, id := range ids {
+		body := fmt.Sprintf(`{"id":%d,"schema":"{\"type\":\"fixed\",\"name\":\"F\",\"size\":%[1]d}"}`, id)
+		r.bodies[fmt.Sprint("/schemas/ids/", id)], r.bodies[fmt.Sprint("/subjects/", subject, "/versions/", i+1)] = body, body
+		numbers = append(numbers, fmt.Sprint(i+1))
+	}
+	r.bodies["/subjects/"+subject+"/versions"] = "[" + strings.Join(numbers, ",") + "]"
+}
+
+func wantReading(t *testing.T, r *schemacopy.Reader, depth schemacopy.Depth, want string) *schemacopy.Reading {
+	t.Helper()
+	got, err := r.Read(t.Context(), depth)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := fmt.Sprint(len(got.Schemas), " ids")
+	for _, s := range got.Subjects {
+		for _, v := range s.Versions {
+			text += fmt.Sprintf(" %s=%d", s.Name, v.ID)
+		}
+	}
+	for _, o := range got.Obstacles {
+		text += fmt.Sprintf(" %s(%s)", o.Cause, o.Subject)
+	}
+	if text != want {
+		t.Errorf("read %q, want %q", text, want)
+	}
+	return got
+}
+
+func TestReader_OneBadItemStopsNoOther(t *testing.T) {
+	r := &routes{bodies: map[string]string{"/subjects": `["broken","good","invalid","ruled","set"]`, "/contexts": `[".",".eu"]`}}
+	for i, name := range []string{"broken", "good", "invalid", "ruled", "set", "unlisted"} {
+		r.set(name, i+1)
+	}
+	r.bodies["/subjects/broken/versions"] = ""
+	r.bodies["/subjects/invalid/versions/1"] = `{"id":3,"schema":"{"}`
+	r.bodies["/subjects/ruled/versions/1"] = `{"id":4,"schema":"\"int\"","ruleSet":{"domainRules":[{"type":"ENCRYPT"}]}}`
+	r.bodies["/config/set"] = `{"defaultRuleSet":{"domainRules":[{"type":"ENCRYPT"}]}}`
+	wantReading(t, &schemacopy.Reader{From: r.ask}, schemacopy.Thorough,
+		"4 ids good=2 unsupported(:.eu:) unread(broken) unsupported(ruled) unsupported(set) unsupported()")
+}
+
+func TestReader_AsksOnlyForWhatMayHaveChanged(t *testing.T) {
+	r := &routes{bodies: map[string]string{"/subjects": `[]`, "/config": `{"compatibilityLevel":"BACKWARD"}`}}
+	reader := &schemacopy.Reader{From: r.ask}
+	if got := wantReading(t, reader, schemacopy.Thorough, "0 ids"); len(got.Subjects) > 0 {
+		t.Errorf("an empty registry has %v", got.Subjects)
+	}
+	r.bodies["/subjects"] = `["a"]`
+	r.set("a", 1, 2, 3)
+	first := wantReading(t, reader, schemacopy.Glance, "3 ids a=1 a=2 a=3")
+	r.texts.Store(0)
+	if wantReading(t, reader, schemacopy.Thorough, "3 ids a=1 a=2 a=3") != first || r.texts.Load() != 1 {
+		t.Errorf("an unchanged registry was parsed again, or asked for %d schemas", r.texts.Load())
+	}
+	r.set("a", 20, 30, 40) // deleted permanently, and begun anew
+	wantReading(t, reader, schemacopy.Thorough, "6 ids a=20 a=30 a=40")
+}
