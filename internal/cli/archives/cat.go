@@ -3,6 +3,7 @@ package archives
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 	"holdfast/internal/cli/records"
 	"holdfast/internal/copying/archive"
 	"holdfast/internal/copying/catalog"
+	"holdfast/internal/ops/decode/registry"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/position"
@@ -26,7 +28,8 @@ and needs no cluster. Without --point or --time, it takes the newest point that 
 Name the store with --url, with --config and the file of a broker, or with HOLDFAST_ARCHIVE_URL. Keys come
 from that file or from the brokers' variables, such as HOLDFAST_ARCHIVE_S3_SECRET_ACCESS_KEY.
 
--o and -f are those of "consume". A missing or corrupt object ends the command with status 1.`
+-o, -f and --decode are those of "consume"; the schemas come from the point.
+A missing or corrupt object ends the command with status 1.`
 
 // cat is one run of archive cat.
 type cat struct {
@@ -36,6 +39,7 @@ type cat struct {
 	partitions []int32
 	number     int64
 	printed    int64
+	decodes    bool
 }
 
 func catCommand(a *connect.App) *cobra.Command {
@@ -48,7 +52,9 @@ func catCommand(a *connect.App) *cobra.Command {
 	f.StringVarP(&o.offset, "offset", "o", "start", "where to begin, and where to end")
 	f.Int32SliceVarP(&o.partitions, "partitions", "p", nil, "only these partitions")
 	f.Int64VarP(&o.number, "num", "n", 0, "stop after this many records; 0 is no limit")
+	f.BoolVar(&o.decodes, "decode", false, "show keys and values that have a schema id as JSON")
 	o.Flags(cmd)
+	cmd.MarkFlagsMutuallyExclusive("decode", "meta-only")
 	o.storeFlags(cmd)
 	o.idFlag(cmd)
 	return cmd
@@ -76,14 +82,37 @@ func (o *cat) cat(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return store.Explain(err)
 	}
-	err = o.printTopic(cmd.Context(), c, c.Topic(args[0]), span, out)
+	if o.decodes {
+		err = o.decodeTopic(cmd.Context(), c, c.Topic(args[0]), span, out)
+	} else {
+		err = o.printTopic(cmd.Context(), c, c.Topic(args[0]), span, out.Print)
+	}
 	err = c.Archive.OrExpired(cmd.Context(), c.ID, err)
 	return display.CmpOr(store.Explain(err), out.Flush())
 }
 
+func (o *cat) decodeTopic(ctx context.Context, c *archive.Chosen, t *catalog.Topic, span position.OffsetRange, out *records.Printer) error {
+	switch kept := c.Registry(); {
+	case kept == nil:
+		return failure.WithFix(fmt.Errorf("point %s has no schemas: the cluster's own registry had none", c.ID),
+			"Leave out --decode, or restore the topic and read it with `holdfast consume --schema-registry URL`.")
+	case kept.IsIncomplete():
+		o.Say("warning: the point may lack schemas (%s: %s)", kept.Name, kept.Partition(0).Lacks)
+	}
+	all, err := c.Schemas(ctx)
+	if err != nil {
+		return err
+	}
+	each, end := out.Decoding(ctx, o.App, registry.Of("point "+c.ID.String(), all.Schemas))
+	defer end()
+	return o.printTopic(ctx, c, t, span, each)
+}
+
+type printer func(*kgo.Record) error
+
 var errPrinted = errors.New("so many records are printed")
 
-func (o *cat) printTopic(ctx context.Context, c *archive.Chosen, t *catalog.Topic, span position.OffsetRange, out *records.Printer) error {
+func (o *cat) printTopic(ctx context.Context, c *archive.Chosen, t *catalog.Topic, span position.OffsetRange, out printer) error {
 	if i := slices.IndexFunc(o.partitions, func(p int32) bool { return p < 0 || int(p) >= len(t.Partitions) }); i >= 0 {
 		return failure.Usagef("-p %d: topic %s has %s in point %s", o.partitions[i], t.Name, count(len(t.Partitions), "partition"), c.ID)
 	}
@@ -133,8 +162,8 @@ func isOutside(p position.Point, part catalog.Partition) bool {
 	return p.Kind == position.PointExact && (p.N < int64(part.From) || p.N > int64(part.To))
 }
 
-func (o *cat) print(out *records.Printer, r *kgo.Record) error {
-	if err := out.Print(r); err != nil {
+func (o *cat) print(out printer, r *kgo.Record) error {
+	if err := out(r); err != nil {
 		return err
 	}
 	if o.printed++; o.printed == o.number {

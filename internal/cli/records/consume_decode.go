@@ -42,9 +42,13 @@ func (a *app) newDecoding(o decodeOptions, format string) (_ *decoding, err erro
 	if options.Registry, err = a.RegistryClient(); err != nil {
 		return nil, err
 	}
+	return a.decodingWith(options, format), nil
+}
+
+func (a *app) decodingWith(options decode.Options, format string) *decoding {
 	some := []byte("12345678")
 	return &decoding{app: a, registry: options.Registry, reader: decode.New(options).Stream(decode.Limits{}), told: map[complaint]bool{},
-		keys: shows(format, &kgo.Record{Key: some}), values: shows(format, &kgo.Record{Value: some})}, nil
+		keys: shows(format, &kgo.Record{Key: some}), values: shows(format, &kgo.Record{Value: some})}
 }
 
 // shows reports whether a format prints r otherwise than an empty record.

@@ -40,5 +40,6 @@
 //	consume_decode.go  consume: --decode, and where it stops
 //	consume_types.go   consume: the flags of decoding, .proto files and numbers
 //	printer.go         the formats of records, also for archive cat
+//	printer_decoding.go the same with decoding, for other commands
 //	consume_wait.go    consume: what it says while the broker is away
 package records

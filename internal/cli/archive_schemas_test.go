@@ -1,0 +1,31 @@
+package cli_test
+
+import (
+	"os"
+	"testing"
+
+	"holdfast/internal/console/consoletest"
+)
+
+// TestArchive_TheSchemasOfAKeptStore reads what feature level 24 has written. Its first record has a schema with a reference, and both
+// subjects were deleted for good. The second has the id 7, which no registry had.
+func TestArchive_TheSchemasOfAKeptStore(t *testing.T) {
+	store := t.TempDir()
+	if err := os.CopyFS(store, os.DirFS("testdata/archive-schemas")); err != nil {
+		t.Fatal(err)
+	}
+	a := startOn(t, store, consoletest.Options{})
+	a.alone(`cat orders --decode -n 1 -f %v\n`).want(t, 0).prints(t, `{"price":{"cents":21}}`+"\n")
+	a.alone("cat orders --decode -o 1 -f jsonl").want(t, 0, "value_decode_error")
+	a.alone("list --point latest").want(t, 0, "complete, the schema registry")
+	a.archive("restore --schemas --all").want(t, 2)
+	a.archive("restore --schemas --yes").want(t, 0, "the registry here gets 2 of them", "`holdfast schema check TOPIC`")
+	a.archive("restore --schemas --yes").want(t, 0, "No schema had to be restored")
+	a.archive("restore --topic * --yes").want(t, 0, "1 topic restored", "`holdfast schema check orders`")
+}
+
+func TestArchive_CatDecodesNothingWithoutSchemas(t *testing.T) {
+	a := startArchived(t)
+	a.point()
+	a.alone("cat orders --decode").want(t, 1, "has no schemas")
+}

@@ -1,0 +1,23 @@
+package records
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/cli/connect"
+	"holdfast/internal/ops/decode"
+	"holdfast/internal/ops/decode/registry"
+)
+
+// Decoding returns a Print that decodes as consume --decode does. end says how much has not decoded.
+func (p *Printer) Decoding(ctx context.Context, with *connect.App, schemas *registry.Client) (each func(*kgo.Record) error, end func()) {
+	d := (&app{App: with}).decodingWith(decode.Options{Clock: with.Streams.Clock, Registry: schemas}, p.name)
+	return func(r *kgo.Record) error {
+		decoded, err := d.record(ctx, r)
+		if err != nil {
+			return err
+		}
+		return p.print(r, decoded)
+	}, d.close
+}

@@ -1,0 +1,38 @@
+package registry
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"holdfast/internal/protocol/schema"
+)
+
+// Of makes a client that knows only these schemas, such as those of a restore point. Their references have the ids of their targets.
+func Of(where string, all []schema.Schema) *Client {
+	schemas, ids := map[schema.ID]schema.Schema{}, map[string]schema.ID{}
+	for _, x := range all {
+		if x.IsErased {
+			continue
+		}
+		schemas[x.ID] = x
+		for _, path := range []string{fmt.Sprint("ids/", x.ID), "guids/" + url.PathEscape(x.GUID), "guids/" + x.Sum.GUID()} {
+			ids["/schemas/"+path] = x.ID
+		}
+		for _, r := range x.References {
+			ids[fmt.Sprintf("/subjects/%s/versions/%d", url.PathEscape(r.Subject), r.Version)] = r.ID
+		}
+	}
+	return Over(where, func(_ context.Context, call schema.Call) (schema.Answer, error) {
+		path, _, _ := strings.Cut(call.Target, "?")
+		x, has := schemas[ids[path]]
+		if !has {
+			return schema.Answer{}, ErrNotFound
+		}
+		body, err := json.Marshal(x)
+		return schema.Answer{Status: http.StatusOK, Body: body}, err
+	})
+}
