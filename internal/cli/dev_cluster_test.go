@@ -29,6 +29,8 @@ type devLine struct {
 	Status, Command string
 	Memory          int64    `json:"memory_bytes"`
 	Single          []string `json:"single_copy_topics"`
+	Registry        string   `json:"schema_registry"`
+	NoRegistry      string   `json:"no_schema_registry"`
 	Clients         struct {
 		Admin      string `json:"admin_properties"`
 		Properties string `json:"client_properties"`

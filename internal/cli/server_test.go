@@ -39,6 +39,8 @@ func (p *pretend) Stop(context.Context) error {
 	return nil
 }
 
+func (p *pretend) SchemasAddress() string { return p.options.Config.Schemas.Listen }
+
 func (p *pretend) start(_ context.Context, o command.BrokerOptions) (command.Running, error) {
 	p.options, p.done = o, make(chan struct{})
 	if p.err != nil {

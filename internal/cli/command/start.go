@@ -28,6 +28,8 @@ type Running interface {
 	Listeners() []string
 	// Admin is the address of the admin listener, or "".
 	Admin() string
+	// SchemasAddress is that of the schema registry, or "".
+	SchemasAddress() string
 	// ID is the broker's id, which its directory may have decided.
 	ID() int
 	// Ready reports whether /readyz passes.

@@ -18,7 +18,7 @@ func newConsole(o command.BrokerOptions) func(admin.Host) admin.Console {
 	ground := env.NewReal()
 	schemas, err := schemaRegistryOf(o.Config, ground.FS)
 	if err != nil { // no record is at stake, and the pages say that they have no registry
-		o.Log.Error("the console cannot use the schema registry, and shows records as bytes; correct the setting", "error", err)
+		o.Log.Error("the console cannot use the schema registry, and has only the cluster's own; correct the setting", "error", err)
 	}
 	return func(host admin.Host) admin.Console {
 		return console.New(console.Options{Host: host, Config: o.Config, Env: ground, Version: o.Version, Log: o.Log,

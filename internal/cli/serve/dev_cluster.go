@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -49,11 +50,12 @@ type devBroker struct {
 	// Command brings the broker back, pasted into a shell.
 	Command string `json:"command"`
 
-	args []string
-	cmd  *exec.Cmd
-	said *prefixed
-	down bool // it is not there, whoever started it
-	ours bool // the process that runs is our child
+	schemas string // where its schema registry listens; empty: nowhere
+	args    []string
+	cmd     *exec.Cmd
+	said    *prefixed
+	down    bool // it is not there, whoever started it
+	ours    bool // the process that runs is our child
 }
 
 // devEvent is what dev tells a program: one object a line.
@@ -72,12 +74,16 @@ type devEvent struct {
 	PID     int         `json:"pid,omitempty"`
 	Status  string      `json:"status,omitempty"`  // how it ended
 	Command string      `json:"command,omitempty"` // that brings it back
+	// Registry is the schema.registry.url of clients. NoRegistry is why dev has not taken the usual port.
+	Registry   string `json:"schema_registry,omitempty"`
+	NoRegistry string `json:"no_schema_registry,omitempty"`
 }
 
 // devCluster is the brokers of one terminal.
 type devCluster struct {
 	secured  ops.Secured  // how this process asks its brokers
 	security *devSecurity // nil without --secure
+	registry devRegistry
 	a        *app
 	first    *config.Broker // as it was configured; the others are like it
 	brokers  []*devBroker
@@ -100,10 +106,13 @@ func (a *app) serveCluster(ctx context.Context, o serverOptions) error {
 			return err
 		}
 	}
+	schemas := a.claimRegistry(&o)
+	defer schemas.close()
 	d, err := a.planCluster(o, security)
 	if err != nil {
 		return err
 	}
+	d.registry = schemas
 	if err := d.portsAreFree(); err != nil {
 		return err
 	}
@@ -120,7 +129,7 @@ func (a *app) serveCluster(ctx context.Context, o serverOptions) error {
 	}
 	d.remember(ctx)
 	ready := devEvent{Event: "ready", Brokers: d.brokers, TookMillis: a.Streams.Clock.Since(begun).Milliseconds(), Memory: d.memory(), Single: d.single(ctx)}
-	ready.Retired = d.retired
+	ready.Retired, ready.Registry, ready.NoRegistry = d.retired, d.openRegistry(), schemas.whyOff
 	if security != nil {
 		ready.Clients = security.clients()
 	}
@@ -166,6 +175,9 @@ func (a *app) planCluster(o serverOptions, security *devSecurity) (*devCluster, 
 	for i := range o.brokers {
 		b, err := a.planBroker(first, i)
 		if err != nil {
+			return nil, err
+		}
+		if b.schemas, err = d.planSchemas(); err != nil {
 			return nil, err
 		}
 		d.brokers = append(d.brokers, b)
@@ -260,14 +272,19 @@ func (d *devCluster) giveArguments(o serverOptions) {
 		}
 		b.args = []string{"server", "--node-id", strconv.Itoa(b.ID), "--data-dir", b.Dir, "--listeners", scheme + "://" + b.Listener,
 			"--admin-listen", admin, "--bootstrap", strings.Join(all, ","), talk,
-			"--set", "admin.console=" + d.first.AdminConsole,
+			"--set", "admin.console=" + cmp.Or(d.first.AdminConsole, "off"),
 			"--set", fmt.Sprintf("auto.create.topics.enable=%v", d.first.AutoCreateTopics),
 			"--set", fmt.Sprintf("group.initial.rebalance.delay.ms=%d", d.first.InitialRebalanceDelay.Milliseconds())}
 		if o.file != "" {
 			b.args = append(b.args, "--config", o.file)
 		}
 		for _, kv := range o.set {
-			b.args = append(b.args, "--set", kv)
+			if b.schemas == "" || !strings.HasPrefix(kv, config.SchemasListenKey+"=") {
+				b.args = append(b.args, "--set", kv)
+			}
+		}
+		if b.schemas != "" {
+			b.args = append(b.args, "--set", config.SchemasListenKey+"="+schemasURL(d.first, b.schemas))
 		}
 		words := []string{shell.Word(d.a.Called())}
 		for _, w := range b.args {
@@ -553,8 +570,9 @@ func (d *devCluster) welcome(e devEvent) error {
 	if err := a.Grid([]any{"BROKER", "PROCESS", "LISTENER", "METRICS", "DATA DIRECTORY"}, grid); err != nil {
 		return err
 	}
+	fmt.Fprintf(a.Streams.Out, "\nschemas   %s\n", d.registry.text(e.Registry))
 	if at := consoleText(d.first, d.brokers[0].Admin); at != "off" {
-		fmt.Fprintf(a.Streams.Out, "\nconsole   %s\n", at)
+		fmt.Fprintf(a.Streams.Out, "console   %s\n", at)
 	}
 	flag, anyOf := "", "" // once a broker is dead, another one has to be asked
 	if e.Clients != nil {

@@ -8,6 +8,7 @@
 //	dev_cluster.go  dev --brokers: several brokers in one terminal
 //	dev_members.go  which of them run: added and decommissioned ones
 //	dev_output.go   their output
+//	dev_registry.go port 8081, in front of their schema registry
 //	dev_secure.go   dev --secure: users, rights and files for clients
 //	dev_certs.go    its certificates
 //	dev_child_*.go  what binds their processes to dev

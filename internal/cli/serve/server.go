@@ -42,6 +42,8 @@ type serverOptions struct {
 	counted     bool // --brokers was given
 	secure      bool // of dev
 	child       bool // dev has started this server
+	// schemasDefault is what dev sets schema.registry.listen to; empty: nothing.
+	schemasDefault string
 }
 
 func (o *serverOptions) flags(cmd *cobra.Command) {
@@ -81,7 +83,7 @@ func (a *app) serverCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "server", Short: "Run a broker, for scripts and services", Long: serverLong, Args: command.Words(0, 0), ValidArgsFunction: cobra.NoFileCompletions,
 		Example: "  holdfast server --data-dir /var/lib/holdfast --listeners PLAINTEXT://0.0.0.0:9092\n  holdfast server --config server.properties --set log.retention.hours=24\n" +
 			"  holdfast server --node-id 1 --data-dir d1 --listeners PLAINTEXT://127.0.0.1:9092 --admin-listen 127.0.0.1:9644 --bootstrap 127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094",
-		RunE: command.Run(func(cmd *cobra.Command, _ []string) error { return a.serve(cmd.Context(), o) })}
+		RunE: command.Run(func(cmd *cobra.Command, _ []string) error { return a.serve(cmd.Context(), o, devRegistry{}) })}
 	o.flags(cmd)
 	return cmd
 }
@@ -99,6 +101,10 @@ brokers. Only one default differs: a topic is created when a client uses it
 --brokers 1 runs a single broker in this process. Its data is still there when three are
 started later. --brokers 4 adds a fourth, which later runs start without the flag, too. A
 broker that was decommissioned is left out.
+
+The schema registry is at 127.0.0.1:8081, unless that port is taken. With
+--set schema.registry.listen=HOST:PORT the brokers use that port and the next ones instead;
+an empty value leaves port 8081 to another registry.
 
 --secure runs a cluster with TLS, logins and access rules, and with data of its own. It makes
 the certificates, an administrator and a user, and files for clients in Java, for librdkafka
@@ -119,7 +125,9 @@ func (a *app) devCommand() *cobra.Command {
 			case o.brokers > 1, a.Format != command.FormatText, o.secure:
 				return a.serveCluster(cmd.Context(), o)
 			}
-			return a.serve(cmd.Context(), o)
+			schemas := a.claimRegistry(&o)
+			defer schemas.close()
+			return a.serve(cmd.Context(), o, schemas)
 		})}
 	o.flags(cmd)
 	cmd.Flags().IntVar(&o.brokers, "brokers", 3, "how many brokers to run on this machine")
@@ -146,6 +154,9 @@ func (a *app) brokerConfig(o serverOptions) (*config.Broker, []config.Warning, e
 	}
 	if o.dev && !o.secure { // one person's machine: the address that dev prints needs no link
 		s.File = append([]config.Setting{{Key: "admin.console", Value: "loopback", Origin: "holdfast dev"}}, s.File...)
+	}
+	if o.schemasDefault != "" {
+		s.File = append([]config.Setting{{Key: config.SchemasListenKey, Value: o.schemasDefault, Origin: "holdfast dev"}}, s.File...)
 	}
 	for _, item := range o.set {
 		key, value, ok := strings.Cut(item, "=")
@@ -202,7 +213,7 @@ func sayWarnings(logger *slog.Logger, warnings []config.Warning) {
 }
 
 // serve runs a broker until a signal.
-func (a *app) serve(ctx context.Context, o serverOptions) error {
+func (a *app) serve(ctx context.Context, o serverOptions, schemas devRegistry) error {
 	if err := locks.UnixOnly("a broker"); err != nil {
 		return err
 	}
@@ -254,7 +265,7 @@ func (a *app) serve(ctx context.Context, o serverOptions) error {
 		logger.Warn(reason, "dir", b.DataDir)
 	}
 	if o.dev {
-		a.welcome(b, running, a.Streams.Clock.Since(begun))
+		a.welcome(b, running, schemas.text(schemas.open(b, running.SchemasAddress())), a.Streams.Clock.Since(begun))
 	} else {
 		sayReady(logger, b, running)
 	}
@@ -296,7 +307,11 @@ func (a *app) reapOrphans(ctx context.Context) {
 
 // sayReady logs where the broker listens, and what clients are told where that differs.
 func sayReady(logger *slog.Logger, b *config.Broker, running command.Running) {
-	logger.Info("ready", "listeners", strings.Join(running.Listeners(), ","), "admin", running.Admin(), "dir", b.DataDir)
+	where := []any{"listeners", strings.Join(running.Listeners(), ","), "admin", running.Admin(), "dir", b.DataDir}
+	if address := running.SchemasAddress(); address != "" {
+		where = append(where, "schema_registry", schemasURL(b, address))
+	}
+	logger.Info("ready", where...)
 	for _, l := range b.Listeners {
 		if l.Bind.Host != "" && l.Bind.Port != 0 && l.Bind != l.Advertised {
 			logger.Info("clients are told to connect to an address that differs from this listener's",
@@ -371,6 +386,9 @@ func explainStart(b *config.Broker, err error) error {
 			"Only one broker can use a directory. Stop the other one, or choose another directory with --data-dir DIR (and other ports with --listeners and --admin-listen).")
 	case errors.Is(err, syscall.EADDRINUSE) && strings.Contains(err.Error(), "for metrics"):
 		return failure.WithFix(err, "Another program, perhaps a broker, is already listening there. --admin-listen HOST:PORT selects another port for metrics.")
+	case errors.Is(err, syscall.EADDRINUSE) && strings.Contains(err.Error(), config.SchemasListenKey):
+		return failure.WithFix(err, "Another program is already listening there. --set %s=HOST:PORT selects another port.",
+			config.SchemasListenKey)
 	case errors.Is(err, syscall.EADDRINUSE):
 		return failure.WithFix(err, "Another program is already listening there; `holdfast cluster info` shows if it is a broker.\n--listeners PLAINTEXT://127.0.0.1:19092 --admin-listen 127.0.0.1:19644 selects other ports.")
 	case errors.Is(err, vfs.ErrNoSpace):
@@ -429,7 +447,7 @@ func (a *app) logger(o serverOptions) (*slog.Logger, error) {
 }
 
 // welcome tells a person where everything is and what to do next.
-func (a *app) welcome(b *config.Broker, r command.Running, took time.Duration) {
+func (a *app) welcome(b *config.Broker, r command.Running, schemas string, took time.Duration) {
 	listener := strings.Join(r.Listeners(), ", ")
 	flag := ""
 	if listener != ops.DefaultBroker {
@@ -440,6 +458,7 @@ func (a *app) welcome(b *config.Broker, r command.Running, took time.Duration) {
   listener        %s
   data directory  %s
   console         %[8]s
+  schema registry %[9]s
   metrics         %[5]s
   survives        one broker: survives kill -9 and power cuts; losing this disk
                   loses the data, because no follower holds a copy
@@ -452,7 +471,7 @@ Next, in another terminal:
 
 Ctrl-C stops it.
 `, a.Version, took.Milliseconds(), listener, b.DataDir, adminText(b, r.Admin()), flag, shell.Word(a.Called()),
-		consoleText(b, r.Admin()))
+		consoleText(b, r.Admin()), schemas)
 }
 
 // adminText is where the metrics of a broker are that listens there.
