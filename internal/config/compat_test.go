@@ -147,3 +147,16 @@ func FuzzFirstTopics(f *testing.F) {
 		}
 	})
 }
+
+func TestCompat_OneVariableOpensTheSchemaRegistry(t *testing.T) {
+	for _, text := range []string{CompatSettings, ImageSettings} {
+		file, err := ParseProperties([]byte(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		b, _, err := Load(Sources{File: file, Hostname: "kafka", Env: []string{"KAFKA_SCHEMA_REGISTRY_LISTEN=0.0.0.0:8081"}})
+		if err != nil || b.Schemas.Listen != "0.0.0.0:8081" {
+			t.Errorf("%+v, %v", b, err)
+		}
+	}
+}

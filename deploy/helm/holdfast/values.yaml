@@ -124,6 +124,12 @@ external:
   # With LoadBalancer: the networks that may connect. Empty: all.
   sourceRanges: []
 
+# The schema registry, on port 8081 of the brokers' Services. It has their logins and access rules.
+schemaRegistry:
+  enabled: false
+  # With tls.enabled it speaks HTTPS. Logins there need it.
+  tls: true
+
 # A Service for the web console. It answers once access rules are enforced.
 console:
   enabled: false

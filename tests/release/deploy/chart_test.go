@@ -248,3 +248,22 @@ func checkMounts(t *testing.T, r release) {
 		}
 	}
 }
+
+func TestChart_OneValueOpensTheSchemaRegistry(t *testing.T) {
+	const on, encrypted = "schemaRegistry.enabled=true", ",tls.enabled=true,tls.existingSecret=x"
+	for values, want := range map[string]string{"replicas=3": "", on: "http://:8081", on + encrypted: "https://:8081",
+		on + encrypted + ",schemaRegistry.tls=false": "http://:8081"} {
+		r := install(t, values)
+		_, got, _ := strings.Cut(r.configs[0].Data["server.properties"], "schema.registry.listen=")
+		if got, _, _ = strings.Cut(got, "\n"); got != want {
+			t.Errorf("%s: it listens at %q, want %q", values, got, want)
+		}
+		isOpen := slices.Contains(r.sets[0].Spec.Template.Spec.Containers[0].Ports, core.ContainerPort{Name: "schemas", ContainerPort: 8081})
+		for _, s := range r.services {
+			leads := slices.ContainsFunc(s.Spec.Ports, func(p core.ServicePort) bool { return p.Port == 8081 && p.TargetPort.StrVal == "schemas" })
+			if leads != isOpen || isOpen != (want != "") {
+				t.Errorf("%s: the pod has the port: %v; Service %s: %v", values, isOpen, s.Name, leads)
+			}
+		}
+	}
+}

@@ -9,6 +9,7 @@ here because `helm upgrade --reuse-values` from an older chart does not read val
   "auth" (dict "enabled" false)
   "external" (dict "type" "LoadBalancer" "firstNodePort" 31090)
   "console" (dict "ingress" dict)
+  "schemaRegistry" (dict "enabled" false "tls" true)
   "serviceMonitor" (dict "interval" "30s")
   "racks" dict
   "archive" (dict "url" "" "addressing" "auto" "keys" "file")
@@ -29,6 +30,7 @@ here because `helm upgrade --reuse-values` from an older chart does not read val
 {{- $_ := set $p "listeners" $listeners }}
 {{- $_ = set $p "port" (first $listeners).port }}
 {{- $_ = set $p "adminTLS" (and $p.tls.enabled $p.tls.admin) }}
+{{- $_ = set $p "schemasScheme" (ternary "https" "http" (and $p.tls.enabled $p.schemaRegistry.tls)) }}
 {{- $_ = set $p "tlsSecret" ($p.tls.existingSecret | default (printf "%s-tls" (include "holdfast.name" .))) }}
 {{- $_ = set $p "adminSecret" ($p.auth.existingSecret | default (printf "%s-admin" (include "holdfast.name" .))) }}
 {{- $_ = set $p "bucketKeys" (ternary $p.archive.keys "" (hasPrefix "s3://" $p.archive.url)) }}
@@ -61,6 +63,12 @@ here because `helm upgrade --reuse-values` from an older chart does not read val
 {{- end }}
 {{- if and $p.console.ingress.enabled (not (and $p.console.enabled $p.console.host)) }}
 {{- fail "console.ingress.enabled needs a console with a name: set console.enabled=true and console.host" }}
+{{- end }}
+{{- if and $p.schemaRegistry.enabled (hasKey (.Values.settings | default dict) "schema.registry.listen") }}
+{{- fail "the registry's port is named twice: remove schema.registry.listen from settings" }}
+{{- end }}
+{{- if and $p.schemaRegistry.enabled (not $p.schemaRegistry.tls) (or $p.auth.enforce (not $p.plaintext.enabled)) }}
+{{- fail "the schema registry of a secured cluster needs HTTPS: set schemaRegistry.tls=true" }}
 {{- end }}
 {{- if and $p.serviceMonitor.enabled $p.auth.enforce (not $p.serviceMonitor.loginSecret) }}
 {{- fail "with auth.enforce, metrics need a login: set serviceMonitor.loginSecret" }}
@@ -120,6 +128,7 @@ here because `helm upgrade --reuse-values` from an older chart does not read val
 {{- end }}
 {{- if $p.auth.enabled }}{{ $_ := set $s "sasl.enabled.mechanisms" "SCRAM-SHA-512,SCRAM-SHA-256" }}{{ end }}
 {{- if $p.external.enabled }}{{ $_ := set $s "listener.security.protocol.map" "PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL" }}{{ end }}
+{{- if $p.schemaRegistry.enabled }}{{ $_ := set $s "schema.registry.listen" (printf "%s://:8081" $p.schemasScheme) }}{{ end }}
 {{- with $p.archive.url }}{{ $_ := set $s "archive.url" . }}{{ end }}
 {{- if $p.bucketKeys }}
 {{- $_ := set $s "archive.s3.addressing" $p.archive.addressing }}

@@ -148,6 +148,10 @@ spec:
             {{- end }}
             - name: admin
               containerPort: 9644
+            {{- if $p.schemaRegistry.enabled }}
+            - name: schemas
+              containerPort: 8081
+            {{- end }}
           startupProbe:
             httpGet:
               path: /livez

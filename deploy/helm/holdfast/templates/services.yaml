@@ -17,6 +17,11 @@ spec:
       port: {{ .port }}
       targetPort: {{ .portName }}
     {{- end }}
+    {{- if $p.schemaRegistry.enabled }}
+    - name: {{ $p.schemasScheme }}-schemas
+      port: 8081
+      targetPort: schemas
+    {{- end }}
 ---
 # The name of each broker. Brokers need each other before they are ready, and clients read
 # and write at the one that leads.
@@ -41,3 +46,8 @@ spec:
     - name: {{ ternary "https" "http" $p.adminTLS }}-admin
       port: 9644
       targetPort: admin
+    {{- if $p.schemaRegistry.enabled }}
+    - name: {{ $p.schemasScheme }}-schemas
+      port: 8081
+      targetPort: schemas
+    {{- end }}
