@@ -70,6 +70,7 @@ func TestRecover_WarnsOfGroupsAndRunningConsumers(t *testing.T) {
 		t.Errorf("of a cluster without groups: %s", r.out)
 	}
 	planAfter("group seek g --topic t --to end --execute").want(t, 0, offsets)
+	planAfter("schema compatibility --set FULL").want(t, 0, "may be lost with __schemas", "holdfast schema check")
 }
 
 func TestTopicDelete_WarnsOfRunningConsumers(t *testing.T) {

@@ -82,10 +82,10 @@ type registration struct {
 func (r *registration) settle(ctx context.Context, at schemainfo.Registry, body schemainfo.Version, isDry bool) error {
 	err := r.lookUp(ctx, at, body)
 	switch {
-	case err != nil, r.Result == unchanged:
+	case err != nil, isDry && r.Result == unchanged:
 	case isDry:
 		err = r.compare(ctx, at, body)
-	default:
+	default: // also of a known schema, whose references a recovery may have lost
 		err = r.register(ctx, at, body)
 	}
 	if schema.CodeOf(err) == schema.InvalidSchema {
@@ -111,7 +111,9 @@ func (r *registration) register(ctx context.Context, at schemainfo.Registry, bod
 	var v schemainfo.Version
 	err := at.Do(ctx, http.MethodPost, schemainfo.SubjectPath(r.Subject)+"/versions", body, &v)
 	if schema.CodeOf(err) != schema.Incompatible {
-		r.Result, r.Version, r.ID = registered, v.Number, v.ID
+		if v.Number != r.Version || v.ID != r.ID {
+			r.Result, r.Version, r.ID = registered, v.Number, v.ID
+		}
 		return err
 	}
 	if r.compare(ctx, at, body) != nil || r.Result != incompatible { // it is asked only for a line for each reason

@@ -93,3 +93,11 @@ func TestRecovery_NamesWhatALaterLeaderHasWritten(t *testing.T) {
 		}
 	}
 }
+
+func TestRecovery_OfSchemasSuggestsTheCheck(t *testing.T) {
+	for topic, want := range map[string]bool{"__schemas": true, "orders": false} {
+		if got := recoveryOf(topic, &describedPartition{}).Schemas; strings.Contains(got, "schema check") != want {
+			t.Errorf("%s: %q", topic, got)
+		}
+	}
+}
