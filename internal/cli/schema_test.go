@@ -9,7 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"holdfast/internal/ops/decode"
 )
@@ -112,4 +114,36 @@ func TestSchema_OnlyErasingMakesCheckFail(t *testing.T) {
 	schema("", "check t -O jsonl").want(t, 10,
 		fmt.Sprintf(`{"id":"%d","in":"value","records":2,"first_partition":0,"first_offset":1,"state":"missing"`, id))
 	hf(t, "", "loss", "list", "-b", addr).want(t, 0, "leaked")
+}
+
+func TestSchema_ConsumeDecodesWithoutBeingTold(t *testing.T) {
+	t.Parallel()
+	addr := broker(t)
+	hf(t, "", "topic", "create", "t", "-p", "1", "-b", addr).want(t, 0)
+	id := registeredID(t, addr, "t-value", orderSchema(""))
+	_, kafka := fake(t, "t")
+	older, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "t"), kfake.MaxVersions(kversion.V2_7_0()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer older.Close()
+	const unset = " is needed, and no schema registry is set"
+	for at, says := range map[string][]string{
+		addr:                   {`"value_decoded":{"n":1}`, fmt.Sprint(id+1, " is not in the registry")},
+		kafka:                  {fmt.Sprint(id, unset)},
+		older.ListenAddrs()[0]: {fmt.Sprint(id, unset)},
+	} {
+		cl, err := kgo.NewClient(kgo.SeedBrokers(at), kgo.DefaultProduceTopic("t"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(cl.Close)
+		for _, value := range [][]byte{behindID(id, "\x02"), behindID(id+1, "\x02"), behindID(7, "\x02"), behindID(8, `{"a":1}`)} {
+			if err := cl.ProduceSync(t.Context(), &kgo.Record{Value: value}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		hf(t, "", "consume", "t", "--decode", "-f", "jsonl", "-o", ":end", "-b", at).want(t, 0, says...).
+			want(t, 0, "schema 7"+unset, "use --schema-registry URL", `"value_decoded":{"a":1}`)
+	}
 }

@@ -52,6 +52,9 @@ type Request struct {
 	clients []*kgo.Client // of this request alone
 }
 
+// Viewer is equal for requests that have the same rights: ACLs go by user and host.
+func (r *Request) Viewer() string { return addressOf(r.Request).Addr().String() + " " + string(r.User) }
+
 // isRefresh reports whether the script of an open page asks.
 func isRefresh(r *http.Request) bool { return r.Header.Get("X-Refresh") != "" }
 

@@ -230,7 +230,12 @@ func (c *consuming) run(ctx context.Context, topics []string, span position.Offs
 	c.o.committed = c.o.committed || client.ReadCommitted
 	c.tellUnused(client)
 	opts, err := c.planWhenPossible(ctx, planning{adm, client}, topics, span)
-	adm.Close()
+	if c.decoding == nil {
+		adm.Close()
+	} else {
+		defer adm.Close()
+		c.decoding.useCluster(a.Client)
+	}
 	if err != nil {
 		return endOfConsume(ctx, connect.Explain(client.Brokers, err))
 	}

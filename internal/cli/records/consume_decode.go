@@ -14,12 +14,14 @@ import (
 	"holdfast/internal/ops/decode/registry"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
+	"holdfast/internal/ops/schemainfo"
 )
 
 // decoding decodes the records of one run of consume.
 type decoding struct {
 	app      *app
 	registry *registry.Client // nil: none is named
+	decoder  *decode.Decoder
 	reader   *decode.Reader
 	// keys and values are decoded only if they are printed.
 	keys, values bool
@@ -46,9 +48,14 @@ func (a *app) newDecoding(o decodeOptions, format string) (_ *decoding, err erro
 }
 
 func (a *app) decodingWith(options decode.Options, format string) *decoding {
-	some := []byte("12345678")
-	return &decoding{app: a, registry: options.Registry, reader: decode.New(options).Stream(decode.Limits{}), told: map[complaint]bool{},
-		keys: shows(format, &kgo.Record{Key: some}), values: shows(format, &kgo.Record{Value: some})}
+	some, decoder := []byte("12345678"), decode.New(options)
+	return &decoding{app: a, registry: options.Registry, decoder: decoder, reader: decoder.Stream(decode.Limits{}),
+		told: map[complaint]bool{}, keys: shows(format, &kgo.Record{Key: some}), values: shows(format, &kgo.Record{Value: some})}
+}
+
+// useCluster has the cluster's own registry asked, unless another is named.
+func (d *decoding) useCluster(cl *kgo.Client) {
+	d.reader = d.decoder.OrCluster(schemainfo.ForDecoding(cl), "").Stream(decode.Limits{})
 }
 
 // shows reports whether a format prints r otherwise than an empty record.

@@ -26,7 +26,7 @@ type decodeOptions struct {
 func (a *app) decodeFlags(cmd *cobra.Command, o *decodeOptions) {
 	f, numbers := cmd.Flags(), strings.Join(decode.NumberTypes(), ", ")
 	f.BoolVar(&o.on, "decode", false, "show keys and values that have a schema id as JSON")
-	f.StringVar(&a.SchemaRegistry, "schema-registry", "", "decode with the schema registry at this URL (HOLDFAST_SCHEMA_REGISTRY)")
+	f.StringVar(&a.SchemaRegistry, "schema-registry", "", "decode with this URL's registry, not the cluster's (HOLDFAST_SCHEMA_REGISTRY)")
 	f.StringVar(&o.proto, "proto", "", "decode values as Protobuf with this .proto file, without a registry")
 	f.StringArrayVarP(&o.protoPaths, "proto-path", "I", nil, "directory with the imports of --proto, before its own; may be repeated")
 	f.StringVar(&o.message, "message", "", "message of --proto that values are; not needed if the file has only one")

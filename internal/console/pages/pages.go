@@ -10,16 +10,17 @@ import (
 	"holdfast/internal/console/planpages"
 	"holdfast/internal/console/producerpages"
 	"holdfast/internal/console/recordpages"
+	"holdfast/internal/console/schemapages"
 	"holdfast/internal/console/topicpages"
 	"holdfast/internal/console/txnpages"
 	"holdfast/internal/console/userpages"
 	"holdfast/internal/ops/decode/registry"
 )
 
-// All are all pages of the console, without a schema registry.
+// All are all pages of the console, with the cluster's own schema registry.
 func All() []console.Family { return With(nil) }
 
-// With are all pages, which decode records through a registry. It may be nil.
+// With are all pages, which decode records through another registry. It may be nil.
 func With(schemas *registry.Client) []console.Family {
 	return []console.Family{
 		topicpages.Pages(),
@@ -27,6 +28,7 @@ func With(schemas *registry.Client) []console.Family {
 		planpages.Pages(),
 		recordpages.With(schemas),
 		producerpages.Pages(),
+		schemapages.Pages(),
 		accountpages.Pages(),
 		txnpages.Pages(),
 		userpages.Pages(),

@@ -59,6 +59,7 @@ func inhabited(t *testing.T) *consoletest.Cluster {
 	for range 2 {
 		must(t, c.Client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Key: []byte("k"), Value: []byte(lookalike)}).FirstErr())
 	}
+	registerSchema(t, c, "orders-value", "")
 	offsets := kadm.Offsets{}
 	offsets.AddOffset("orders", 0, 1, -1)
 	c.Await("the group exists", func() bool { return c.Admin.CommitAllOffsets(t.Context(), "readers", offsets) == nil })

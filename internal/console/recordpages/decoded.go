@@ -5,11 +5,14 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+	"time"
 
+	"holdfast/internal/console"
 	"holdfast/internal/ops/decode"
 	"holdfast/internal/ops/decode/registry"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/scan"
+	"holdfast/internal/ops/schemainfo"
 	"holdfast/internal/platform/clock"
 )
 
@@ -42,8 +45,10 @@ func (k keyType) in(path string, pairs ...string) string {
 }
 
 // decoders are those of one request, or of one look of a tail. They ask the registry for decode.PageIDsMax ids at most.
-func (p *pages) decoders(keys keyType) scan.Decoders {
-	values := p.decoder.Page(scan.DecodeLimits)
+func (p *pages) decoders(r *console.Request, keys keyType) scan.Decoders {
+	// With the minute in it, neither a right that was taken away nor an erased schema lasts in the cache.
+	viewer := fmt.Sprintln(r.Viewer(), clock.Real{}.Now().Truncate(time.Minute).Unix())
+	values := p.decoder.OrCluster(schemainfo.ForDecoding(r.Surveyor.Client), viewer).Page(scan.DecodeLimits)
 	if keys.name == "" {
 		return scan.Decoders{Keys: values, Values: values}
 	}

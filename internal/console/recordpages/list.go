@@ -143,7 +143,7 @@ func (p *pages) list(r *console.Request) error {
 		}
 		return r.Render(page)
 	}
-	g := &progress{Search: data.Search, IsLater: r.URL.Query().Has("cursor"), decoders: p.decoders(data.Search.keys)}
+	g := &progress{Search: data.Search, IsLater: r.URL.Query().Has("cursor"), decoders: p.decoders(r, data.Search.keys)}
 	var unasked []scan.Trouble
 	if !g.IsLater {
 		g.Left, unasked = scan.Begin(r.Context(), topic, g.Search.start)
@@ -186,7 +186,7 @@ func (p *pages) stream(r *console.Request) error {
 	if err := g.resume(r); err != nil {
 		return err
 	}
-	g.decoders = p.decoders(g.Search.keys)
+	g.decoders = p.decoders(r, g.Search.keys)
 	out, err := r.Stream()
 	if err != nil {
 		return err

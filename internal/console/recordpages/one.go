@@ -50,7 +50,7 @@ func (p *pages) one(r *console.Request) error {
 	if err != nil {
 		return err
 	}
-	e, err := p.entryOf(r, oneClip, p.decoders(keys))
+	e, err := p.entryOf(r, oneClip, p.decoders(r, keys))
 	if err != nil {
 		return err
 	}

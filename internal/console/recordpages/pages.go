@@ -21,16 +21,16 @@ var style string
 type pages struct {
 	scanner *scan.Scanner
 	decoder *decode.Decoder
-	schemas *registry.Client // nil: there is none
+	schemas *registry.Client // nil: the cluster's own
 	pace    Pace
 	// downloads has an element for each that is under way.
 	downloads chan struct{}
 }
 
-// Pages are the pages of records, without a schema registry.
+// Pages are the pages of records, with the cluster's own schema registry.
 func Pages() console.Family { return Paced(usualPace) }
 
-// With is Pages with a schema registry, which may be nil.
+// With is Pages with another schema registry, which may be nil.
 func With(schemas *registry.Client) console.Family { return family(usualPace, schemas) }
 
 // Paced is Pages at another pace: tests make a search long without many records.

@@ -105,7 +105,7 @@ func (p *pages) look(r *console.Request, out *console.Stream, t *tailing) error 
 		return nil
 	}
 	page, err := p.scanner.Run(ctx, topic, scan.Query{Cursor: look.New, Backward: true, Filter: t.Search.filter, Clip: listClip,
-		Decoders: p.decoders(t.Search.keys), Limit: pageRecords, Time: p.pace.First})
+		Decoders: p.decoders(r, t.Search.keys), Limit: pageRecords, Time: p.pace.First})
 	if err != nil {
 		return fmt.Errorf("topic %s: %w", topic.Topic, err)
 	}

@@ -167,6 +167,7 @@ var icons = map[string]string{
 	"overview":     "M3 12h4l3-7 4 14 3-7h4",
 	"topics":       "M4 6h16M4 12h16M4 18h10",
 	"producers":    "M3 12h11M10 8l4 4-4 4M15 5h5v14h-5",
+	"schemas":      "M9 4H7v6l-3 2 3 2v6h2M15 4h2v6l3 2-3 2v6h-2",
 	"groups":       "M5 10a2 2 0 100 4 2 2 0 000-4zM7 12h5M12 6v12M12 6h8M12 12h8M12 18h8",
 	"transactions": "M4 8h15l-4-4M20 16H5l4 4",
 	"brokers":      "M4 4h16v7H4zM4 13h16v7H4zM8 7.5h.1M8 16.5h.1",

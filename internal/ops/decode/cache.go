@@ -30,15 +30,21 @@ type cache struct {
 	clock clock.Clock
 
 	mu      sync.Mutex
-	schemas map[registry.ID]*list.Element // of kept
-	byUse   list.List                     // the last used in front
+	schemas map[cacheKey]*list.Element // of kept
+	byUse   list.List                  // the last used in front
 	bytes   int
-	misses  map[registry.ID]miss
-	asking  map[registry.ID]chan struct{} // closed when whoever asks has finished
+	misses  map[cacheKey]miss
+	asking  map[cacheKey]chan struct{} // closed when whoever asks has finished
+}
+
+// cacheKey keeps apart what was fetched with different rights.
+type cacheKey struct {
+	viewer string
+	id     registry.ID
 }
 
 type kept struct {
-	id registry.ID
+	id cacheKey
 	verdict
 }
 
@@ -48,11 +54,11 @@ type miss struct {
 }
 
 func newCache(c clock.Clock) *cache {
-	return &cache{clock: c, schemas: map[registry.ID]*list.Element{}, misses: map[registry.ID]miss{},
-		asking: map[registry.ID]chan struct{}{}}
+	return &cache{clock: c, schemas: map[cacheKey]*list.Element{}, misses: map[cacheKey]miss{},
+		asking: map[cacheKey]chan struct{}{}}
 }
 
-func (c *cache) get(id registry.ID) (verdict, bool) {
+func (c *cache) get(id cacheKey) (verdict, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if e := c.schemas[id]; e != nil {
@@ -63,7 +69,7 @@ func (c *cache) get(id registry.ID) (verdict, bool) {
 	return m.verdict, ok && c.clock.Since(m.at) < missTime
 }
 
-func (c *cache) put(id registry.ID, v verdict) {
+func (c *cache) put(id cacheKey, v verdict) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if v.schema == nil {
@@ -83,7 +89,7 @@ func (c *cache) put(id registry.ID, v verdict) {
 }
 
 // claim makes the caller the one who asks for an id, until release. If somebody else is, it returns what to wait for.
-func (c *cache) claim(id registry.ID) (busy <-chan struct{}) {
+func (c *cache) claim(id cacheKey) (busy <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if other := c.asking[id]; other != nil {
@@ -93,7 +99,7 @@ func (c *cache) claim(id registry.ID) (busy <-chan struct{}) {
 	return nil
 }
 
-func (c *cache) release(id registry.ID) {
+func (c *cache) release(id cacheKey) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	close(c.asking[id])

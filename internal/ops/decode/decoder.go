@@ -23,6 +23,9 @@ type Decoder struct {
 	options Options
 	cache   *cache
 	parsing chan struct{} // a token for each schema that is being parsed
+	// isOfCluster: nobody has named the registry, so an id that it lacks may be of another one.
+	isOfCluster bool
+	viewer      string
 }
 
 const (
@@ -35,24 +38,36 @@ func New(o Options) *Decoder {
 	return &Decoder{options: o, cache: newCache(o.Clock), parsing: make(chan struct{}, parsingMax)}
 }
 
+// OrCluster is d if that has a registry, and otherwise a Decoder that asks the cluster's own. All that are made of d share its
+// bounds, but only those with the same viewer share schemas.
+func (d *Decoder) OrCluster(own *registry.Client, viewer string) *Decoder {
+	if d.options.Registry != nil {
+		return d
+	}
+	with := *d
+	with.options.Registry, with.isOfCluster, with.viewer = own, true, viewer
+	return &with
+}
+
 // lookUp asks the registry, or waits for whoever does. Its error is a *registry.UnavailableError.
 func (d *Decoder) lookUp(ctx context.Context, id registry.ID) (verdict, error) {
 	ctx, cancel := clock.Within(ctx, d.options.Clock, lookupMax)
 	defer cancel()
-	for busy := d.cache.claim(id); busy != nil; busy = d.cache.claim(id) {
+	key := cacheKey{d.viewer, id}
+	for busy := d.cache.claim(key); busy != nil; busy = d.cache.claim(key) {
 		select {
 		case <-busy:
 		case <-ctx.Done():
 			return verdict{}, d.late(ctx)
 		}
 	}
-	defer d.cache.release(id)
-	if v, ok := d.cache.get(id); ok {
+	defer d.cache.release(key)
+	if v, ok := d.cache.get(key); ok {
 		return v, nil
 	}
 	v, err := d.fetch(ctx, id)
 	if err == nil {
-		d.cache.put(id, v)
+		d.cache.put(key, v)
 	}
 	return v, err
 }
@@ -61,6 +76,9 @@ func (d *Decoder) fetch(ctx context.Context, id registry.ID) (verdict, error) {
 	fetched, err := d.options.Registry.Fetch(ctx, id)
 	if _, down := errors.AsType[*registry.UnavailableError](err); down {
 		return verdict{}, err
+	}
+	if errors.Is(err, registry.ErrAbsent) || errors.Is(err, registry.ErrNotFound) && d.isOfCluster && !id.IsFromContent() {
+		return verdict{cause: NoRegistry, err: err}, nil
 	}
 	if errors.Is(err, registry.ErrNotFound) {
 		return verdict{cause: UnknownID, err: fmt.Errorf("schema %s is %w", id, err)}, nil

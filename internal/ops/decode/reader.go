@@ -93,10 +93,15 @@ func (r *Reader) read(ctx context.Context, p part, given Given, data, header []b
 		return Result{}.undecoded(Malformed, err)
 	case !found:
 		return Result{}
-	case r.decoder.options.Registry == nil:
+	case r.decoder.options.Registry == nil, r.decoder.isOfCluster && f.id == registry.ID{}:
 		return r.withoutRegistry(f)
 	}
 	v, err := r.find(ctx, p, f.id)
+	if v.schema == nil && r.decoder.isOfCluster {
+		if plain := r.withoutRegistry(f); plain.Cause != NoRegistry || v.cause == NoRegistry {
+			return plain
+		}
+	}
 	switch {
 	case err != nil:
 		return Result{Outcome: Unavailable, ID: f.id, Err: err}
@@ -107,7 +112,7 @@ func (r *Reader) read(ctx context.Context, p part, given Given, data, header []b
 }
 
 func (r *Reader) find(ctx context.Context, p part, id registry.ID) (v verdict, _ error) {
-	v, ok := r.decoder.cache.get(id)
+	v, ok := r.decoder.cache.get(cacheKey{r.decoder.viewer, id})
 	switch {
 	case ok:
 		return v, nil

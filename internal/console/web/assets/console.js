@@ -259,7 +259,7 @@
     k: () => step(-1),
     p: pause,
   };
-  all(".sidebar nav a").forEach((link, i) => (keys[(i + 1) % 10] = () => link.click()));
+  all(".sidebar nav a").forEach((link, i) => (keys[(i + 1) % 10] ??= () => link.click()));
 
   document.addEventListener("keydown", (event) => {
     if (event.ctrlKey || event.metaKey || event.altKey) return;

@@ -13,6 +13,9 @@ import (
 // Ask answers a call of a registry's API. Its error says that no answer has come, or is ErrNotFound.
 type Ask = func(context.Context, schema.Call) (schema.Answer, error)
 
+// ErrAbsent is the ErrNotFound of a cluster that has no registry at all.
+var ErrAbsent = fmt.Errorf("%w: the cluster has none", ErrNotFound)
+
 // Over makes a client of a registry that is not reached by HTTP. Messages call it "the schema registry at" where.
 func Over(where string, ask Ask) *Client { return &Client{shown: where, ask: ask} }
 
@@ -20,7 +23,7 @@ func (c *Client) call(ctx context.Context, path string, into *answer) error {
 	got, err := c.ask(ctx, schema.Call{Method: http.MethodGet, Target: path + "?deleted=true"})
 	switch {
 	case errors.Is(err, ErrNotFound):
-		return ErrNotFound
+		return err
 	case err != nil:
 		return c.unavailable(Silent, err)
 	case got.Status != http.StatusOK:
@@ -44,4 +47,9 @@ func (c *Client) judgeRefusal(got schema.Answer) error {
 		return fmt.Errorf("it may not be read: %w", refusal)
 	}
 	return c.unavailable(Failed, refusal)
+}
+
+// IsFromContent reports whether an id lies where a Holdfast registry makes its own.
+func (id ID) IsFromContent() bool {
+	return id.Number >= uint32(schema.IDMin) && id.Number < uint32(schema.IDEnd)
 }

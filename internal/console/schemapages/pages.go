@@ -1,0 +1,90 @@
+package schemapages
+
+import (
+	"embed"
+	"html/template"
+	"net/url"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/console"
+	"holdfast/internal/ops/schemainfo"
+	"holdfast/internal/protocol/schema"
+)
+
+//go:embed *.html
+var templates embed.FS
+
+//go:embed schemas.css
+var style string
+
+// A first part of their own could be somebody's admin.console.path.
+const listURL, subjectPath = "/brokers/schemas", "/brokers/schema"
+
+// Pages are the pages of schemas.
+func Pages() console.Family {
+	return console.Family{
+		Templates: templates,
+		Style:     style,
+		Funcs:     template.FuncMap{"schemaURL": urlOf},
+		Nav:       []console.Link{{Title: "Schemas", URL: listURL}},
+		Routes: map[string]func(*console.Request) error{
+			"GET " + listURL:     func(r *console.Request) error { return explained(showList(r)) },
+			"GET " + subjectPath: func(r *console.Request) error { return explained(showSubject(r)) },
+		},
+	}
+}
+
+// urlOf takes 0 for the latest version.
+func urlOf(subject string, number int32) string {
+	query := url.Values{"subject": {subject}}
+	if number > 0 {
+		query.Set("version", strconv.Itoa(int(number)))
+	}
+	return subjectPath + "?" + query.Encode()
+}
+
+// registryOf uses the surveyor, since a call may wait for an election.
+func registryOf(r *console.Request) schemainfo.Registry {
+	return schemainfo.Registry{Registry: r.Surveyor.CallSchemas}
+}
+
+func explained(err error) error {
+	switch {
+	case schemainfo.IsNotFound(err), schema.CodeOf(err) == schema.InvalidSubject:
+		return console.NotFound("%v", err)
+	case schema.CodeOf(err) == schema.Forbidden:
+		return &kadm.AuthError{Err: err}
+	}
+	return err
+}
+
+type listPage struct {
+	List        []schemainfo.Version
+	Pager       console.Pager
+	WithDeleted bool
+	OtherScope  string // a URL
+}
+
+func showList(r *console.Request) error {
+	data := listPage{WithDeleted: r.FormValue("deleted") != "", OtherScope: r.With("deleted", "1")}
+	if data.WithDeleted {
+		data.OtherScope = r.With("deleted", "")
+	}
+	at, scope := registryOf(r), schemainfo.Scope(data.WithDeleted)
+	all, err := at.Subjects(r.Context(), scope)
+	if err != nil {
+		return err
+	}
+	var names []string
+	names, data.Pager = console.Paginate(r, slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !r.Matches(name) }))
+	if len(names) > 0 {
+		if data.List, err = at.Latest(r.Context(), names, slices.Index(all, names[0]), scope); err != nil {
+			return err
+		}
+	}
+	return r.Render(console.Page{Title: "Schemas", Section: listURL, Template: "schemas", Data: data,
+		Lead: "The subjects in the cluster's own registry that you may describe."})
+}

@@ -1,0 +1,44 @@
+package schemainfo
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/decode/registry"
+	"holdfast/internal/protocol/schema"
+)
+
+// ForDecoding is the registry of a client's cluster. A cluster that has none is asked only once.
+func ForDecoding(cl *kgo.Client) *registry.Client {
+	conn := &ops.Conn{Client: cl}
+	var isAbsent atomic.Bool
+	return registry.Over("the brokers", func(ctx context.Context, call schema.Call) (schema.Answer, error) {
+		if isAbsent.Load() {
+			return schema.Answer{}, registry.ErrAbsent
+		}
+		a, err := conn.CallSchemas(ctx, call)
+		if err != nil && hasNoRegistry(ctx, cl, err) {
+			isAbsent.Store(true)
+			return a, registry.ErrAbsent
+		}
+		return a, err
+	})
+}
+
+// hasNoRegistry judges the error of a call. A broker with a registry asks for no right on the cluster, and some brokers of
+// others lack the request that carries calls.
+func hasNoRegistry(ctx context.Context, cl *kgo.Client, err error) bool {
+	if errors.Is(err, ops.ErrNoSuchReport) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		return true
+	}
+	known, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, cl)
+	return err == nil && known.ErrorCode == 0 &&
+		!slices.ContainsFunc(known.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == kmsg.DescribeCluster.Int16() })
+}
