@@ -91,3 +91,18 @@ func TestReader_AsksOnlyForWhatMayHaveChanged(t *testing.T) {
 	r.set("a", 20, 30, 40) // deleted permanently, and begun anew
 	wantReading(t, reader, schemacopy.Thorough, "6 ids a=20 a=30 a=40")
 }
+
+func TestReader_FindsASoftDeletedVersionByItsID(t *testing.T) {
+	r := &routes{bodies: map[string]string{"/subjects": `["a"]`, "/schemas/ids/1/versions": `[{"subject":"a","version":1}]`}}
+	r.set("a", 1)
+	delete(r.bodies, "/subjects/a/versions/1")
+	reader := &schemacopy.Reader{From: func(ctx context.Context, call schema.Call) (schema.Answer, error) {
+		if call.Target == "/subjects/a/versions" {
+			return schema.Answer{Status: http.StatusNotFound}, nil
+		}
+		return r.ask(ctx, call)
+	}}
+	for range 2 {
+		wantReading(t, reader, schemacopy.Thorough, "1 ids a=1")
+	}
+}

@@ -71,6 +71,7 @@ type listing struct {
 	name     string
 	versions map[int32]told
 	live     []int32 // sorted
+	untold   []int32 // soft-deleted ones that it lists, and does not tell
 	settings schema.Settings
 	foreign  string // a setting that does not exist here
 	err      error  // of the last reading
@@ -104,6 +105,7 @@ func has(sorted []int32, n int32) bool {
 // readVersions asks for the new ones, and for known ones until one is unchanged: the subject may have been begun anew.
 func (w *walker) readVersions(ctx context.Context, l *listing, numbers []int32) (refusal error) {
 	isSame := false
+	l.untold = nil
 	for _, n := range slices.Backward(numbers) {
 		old, isKnown := l.versions[n]
 		if isKnown && isSame {
@@ -112,7 +114,10 @@ func (w *walker) readVersions(ctx context.Context, l *listing, numbers []int32) 
 		}
 		var t told
 		switch err := w.ask.get(ctx, fmt.Sprintf("%s/versions/%d?deleted=true", routeOf("/subjects", l.name), n), &t); {
-		case isAbsent(err) && !has(l.live, n): // Apicurio tells a soft-deleted schema only by its id, which findUnlisted finds
+		case isAbsent(err) && !has(l.live, n):
+			if !isKnown {
+				l.untold = append(l.untold, n)
+			}
 			continue
 		case statusOf(err) != 0:
 			refusal = fmt.Errorf("version %d: %w", n, err)

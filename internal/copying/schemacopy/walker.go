@@ -37,6 +37,7 @@ type walker struct {
 	subjects map[string]*listing
 	unlisted map[schema.ID]told // ids that no listed version has
 	absent   map[schema.ID]bool // below the highest, so they will not come
+	sought   map[place]bool     // by findUntold
 	highest  schema.ID
 	bytes    atomic.Int64 // of the reading under way
 
@@ -67,17 +68,33 @@ func (w *walker) read(ctx context.Context) (*Reading, error) {
 		global.err = w.ask.readSettings(ctx, global)
 		list = append(list, global)
 	}
-	known := map[schema.ID]told{}
-	for _, l := range list {
-		raw.addSubject(l, known, global.settings.Mode)
-	}
-	if err := w.findUnlisted(ctx, raw, known); err != nil {
+	if raw, err = w.gather(ctx, list, raw.Obstacles, global.settings.Mode); err != nil {
 		return nil, err
 	}
 	if !reflect.DeepEqual(raw, w.raw) {
 		w.sealed, w.raw = w.seal(raw), raw
 	}
 	return w.sealed, nil
+}
+
+// gather makes one bundle of the listings, and of the ids that they lack.
+func (w *walker) gather(ctx context.Context, list []*listing, obstacles []schema.Obstacle, globalMode schema.Mode) (*Reading, error) {
+	for {
+		raw, known := &Reading{Obstacles: slices.Clone(obstacles)}, map[schema.ID]told{}
+		for _, l := range list {
+			raw.addSubject(l, known, globalMode)
+		}
+		if err := w.findUnlisted(ctx, raw, known); err != nil {
+			return nil, err
+		}
+		hasFound, err := w.findUntold(ctx, known)
+		if err != nil {
+			raw.refuse(Unread, noSubject, "%.300v", err)
+		}
+		if err != nil || !hasFound { // the second search has nothing left to find
+			return raw, nil
+		}
+	}
 }
 
 func (r *Reading) refuse(cause schema.Cause, subject, format string, args ...any) {

@@ -1,0 +1,39 @@
+package schemacopy
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"holdfast/internal/protocol/schema"
+)
+
+// findUntold asks the ids for the soft-deleted versions that are listed and not told, as by Apicurio. It searches once for each.
+func (w *walker) findUntold(ctx context.Context, known map[schema.ID]told) (hasFound bool, _ error) {
+	wanted, untold := map[place]bool{}, map[place]bool{}
+	for name, l := range w.subjects {
+		for _, n := range l.untold {
+			if untold[place{name, n}] = true; !w.sought[place{name, n}] {
+				wanted[place{name, n}] = true
+			}
+		}
+	}
+	for _, id := range slices.Backward(slices.Sorted(maps.Keys(known))) {
+		if len(wanted) == 0 {
+			break
+		}
+		var places []schema.Reference
+		if err := w.ask.getIfAny(ctx, fmt.Sprint("/schemas/ids/", id, "/versions?deleted=true"), &places); err != nil {
+			return hasFound, fmt.Errorf("the soft-deleted versions of id %d cannot be read: %w", id, err)
+		}
+		for _, p := range places {
+			if at := (place{p.Subject, p.Version}); wanted[at] {
+				w.subjects[at.subject].versions[at.number], hasFound = known[id], true
+				delete(wanted, at)
+			}
+		}
+	}
+	w.sought = untold
+	return hasFound, nil
+}
