@@ -68,6 +68,7 @@ func TestSchemas_BadInput(t *testing.T) {
 			{"GET /associations/resources/x", "", "!404"}, {"PUT /subjects", "", "!405"}, {"GET /schemas/ids/1", "", "!40403"},
 			{"GET /subjects/b/versions/1", "", "!40401"}, {"GET /subjects/a/versions/2", "", "!40402"},
 			{"GET /subjects/a/versions/0", "", "!42202"}, {"POST /subjects/a", avroRecord("B"), "!40403"},
+			{"POST /compatibility/subjects/b/versions/1", good, "!40402"},
 			{"GET /config/a", "", "!40408"}, {"GET /mode/a", "", "!40409"}, {"PUT /config", `{"compatibility":"SOME"}`, "!42203"},
 			{"PUT /config/a", `{"alias":"b"}`, "!42205"}, {"PUT /mode", `{"mode":"SOME"}`, "!42204"},
 		} {

@@ -178,8 +178,11 @@ func (s *State) Version(subject string, number int32, scope Scope) (schema.Versi
 	case number == schema.Latest:
 		return list[len(list)-1], nil
 	}
-	return schema.Version{}, schema.Errorf(schema.NoVersion, "Version %d not found.", number)
+	return schema.Version{}, NoVersion(number)
 }
+
+// NoVersion is the error for a number that a subject lacks.
+func NoVersion(number int32) error { return schema.Errorf(schema.NoVersion, "Version %d not found.", number) }
 
 // NoSubject is the error for a subject without versions.
 func NoSubject(name string) error {

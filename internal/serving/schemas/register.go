@@ -197,8 +197,11 @@ func (r *request) namedVersion() ([]schema.Version, error) {
 		return nil, err
 	}
 	v, err := r.Version(subject, number, subjects.Live)
-	if number == schema.Latest && schema.CodeOf(err) == schema.NoSubject {
+	switch {
+	case err == nil:
+		return []schema.Version{v}, nil
+	case number == schema.Latest:
 		return nil, nil
 	}
-	return []schema.Version{v}, err
+	return nil, subjects.NoVersion(number)
 }
