@@ -41,6 +41,7 @@ import (
 //	delete-for-any-owner   delete in an archive that another cluster has claimed
 //	objects-before-points  delete the objects of expired points that are still listed
 //	chunks-unread          call objects read back without reading them
+//	schemas-settled-early  take the schemas of a point before its records are fixed
 //	sweep-by-newest        keep only what the newest manifest names
 //	deposed-mark-counts    make a point by the mark of a deposed leader; a second guard makes that harmless
 //	point-without-check    announce a point although the archive was claimed while it was stored
@@ -104,7 +105,7 @@ func (p planted) mirror() mirror.Faults {
 }
 
 func (p planted) archiver() archiver.Faults {
-	return archiver.Faults{ChunksUnread: p.has("chunks-unread"),
+	return archiver.Faults{ChunksUnread: p.has("chunks-unread"), SchemasSettledEarly: p.has("schemas-settled-early"),
 		HalfCopyCounts: p.has("half-copy-counts"), EmptiesEarly: p.has("purge-before-expiry"),
 		AnyListing: p.has("listing-without-claim"), AnyOwner: p.has("delete-for-any-owner"),
 		ObjectsFirst: p.has("objects-before-points"), SweepsByNewest: p.has("sweep-by-newest"),

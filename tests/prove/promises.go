@@ -409,6 +409,12 @@ var promises = []promise{
 		figures: true,
 	},
 	{
+		text:    "Through kills, power cuts, a forced recovery, a restore and a fail-over, no schema id gets a second meaning",
+		suites:  "meanings",
+		tests:   "TestAnIDKeepsItsMeaning",
+		figures: true,
+	},
+	{
 		text: "Under kills of workers and brokers, slow disks and power cuts, every job of a queue is accepted or a dead letter, " +
 			"and none comes again after its confirmation",
 		suites:  "queues",

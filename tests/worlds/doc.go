@@ -39,4 +39,5 @@
 //	spoilt_test.go        the store loses, alters and hides objects, or refuses deletions
 //	mirrors_test.go       features: a mirror and a standby
 //	source_test.go        their source, and its faults
+//	schemas_test.go       features: schemas, with their restores; a standby that follows them
 package worlds

@@ -138,15 +138,19 @@ func (m *copying) promote(how cutover.Promotion, dice *rand.Rand) {
 		if err := m.acceptUnchecked(ctx, link); err != nil {
 			return err
 		}
-		plan, err := link.PlanPromotion(ctx, how)
-		if err == nil {
-			err = link.Promote(ctx, how, &plan)
-		}
-		if err == nil && len(plan.Obstacles) > 0 {
-			return fmt.Errorf("%v", plan.Obstacles)
-		}
-		return err
+		return promoteOnce(ctx, link, how)
 	})
+}
+
+func promoteOnce(ctx context.Context, link cutover.Link, how cutover.Promotion) error {
+	plan, err := link.PlanPromotion(ctx, how)
+	if err == nil {
+		err = link.Promote(ctx, how, &plan)
+	}
+	if err == nil && len(plan.Obstacles) > 0 {
+		return fmt.Errorf("%v", plan.Obstacles)
+	}
+	return err
 }
 
 // acceptUnchecked is for a source that has compacted the copy's last record during an interruption. It loses no record, so no

@@ -35,10 +35,12 @@ func features() []feature {
 		{name: "mirror", prepare: linkTo(mirrorLink), begin: beginMirror},
 		{name: "standby", prepare: linkTo(standbyLink), begin: beginStandby},
 		{name: "way-back", prepare: linkTo(homeLink), begin: beginWayBack},
+		{name: "schema-standby", prepare: linkTo(schemasLink), begin: beginSchemaStandby},
 		{name: "upheavals", prepare: startFickle, begin: beginUpheavals},
 		{name: "backups", prepare: mountStore, begin: beginBackups},
 		{name: "restores", needs: "backups", begin: beginRestores},
 		{name: "histories", needs: "backups", begin: beginHistories},
+		{name: "schemas", begin: beginSchemas},
 		{name: "claims", needs: "backups", begin: beginClaims},
 	}
 }

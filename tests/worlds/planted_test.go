@@ -23,6 +23,8 @@ func TestWorlds_FindPlantedFaults(t *testing.T) {
 		{"sweep-by-newest", "backups", "is missing in the store"},
 		{"purge-before-expiry", "restores", "is missing in the store"},
 		{"chunks-unread", "spoilt-objects", "each point that is called complete can be read|a sound point follows"},
+		{"schemas-settled-early", "schemas,slow-store", "a restored record: the registry denies"},
+		{"commit-early", "schemas,kill", "the registry denies"},
 		{"ack-before-high-watermark", "isolation", "record|lost"},
 		{"leaders-stay", "large-packets", "a connected majority remains"},
 		{"links-hidden", "cut-link", "health says healthy|can-stop lets"},

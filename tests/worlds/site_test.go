@@ -57,7 +57,8 @@ func (w *world) newSite(name string, size int, settings ...string) *site {
 		b := &broker{id: kafka.BrokerID(i + 1)}
 		b.Host, _, _ = strings.Cut(address, ":")
 		w.giveNewDisk(b)
-		own := []string{"listeners", "PLAINTEXT://" + address, "node.id", fmt.Sprint(b.id), "bootstrap", strings.Join(s.addresses, ",")}
+		own := []string{"listeners", "PLAINTEXT://" + address, "node.id", fmt.Sprint(b.id), "bootstrap", strings.Join(s.addresses, ","),
+			"schema.registry.listen", b.Host + registryPort}
 		sources := config.Sources{Hostname: b.Host}
 		for pair := range slices.Chunk(slices.Concat(own, usualSettings, settings), 2) {
 			sources.Flags = append(sources.Flags, config.Setting{Key: pair[0], Value: pair[1], Origin: "test"})

@@ -17,6 +17,8 @@ type Faults struct {
 	DeposedMarkCounts bool
 	// ChunksUnread takes the name of a partition's manifest for proof of its objects.
 	ChunksUnread bool
+	// SchemasSettledEarly settles the topic of a registry together with the others.
+	SchemasSettledEarly bool
 	// NoLastCheck announces a stored point without looking whether the archive is still this cluster's.
 	NoLastCheck bool
 }

@@ -76,7 +76,7 @@ func (k *keeper) makePoint(ctx context.Context, a archive.Archive) (*catalog.Poi
 	m.open, m.schemas = map[kafka.TopicIDPartition]*catalog.Cover{}, map[kafka.TopicIDPartition]*catalog.Cover{}
 	for id := range k.s.backedUp(listed) {
 		m.open[id] = &catalog.Cover{Before: first.Manifest(id), Start: starts[id]}
-		if hasSchemas(listed.TopicByID(id.TopicID)) {
+		if hasSchemas(listed.TopicByID(id.TopicID)) && !k.s.o.Faults.Plants(k.s.o.Faults.SchemasSettledEarly) {
 			m.schemas[id] = m.open[id]
 		}
 	}

@@ -55,6 +55,15 @@ func (c *Cluster) Start() {
 	}
 }
 
+// StartOne starts a broker that needs no other, counted from 0.
+func (c *Cluster) StartOne(i int) {
+	c.tb.Helper()
+	c.procs[i] = rig.StartBroker(c.tb, c.target, c.Places[i])
+	if err := rig.WaitReady(c.target, c.Places[i], c.procs[i], patience); err != nil {
+		c.tb.Fatal(err)
+	}
+}
+
 // Kill is kill -9 of one broker, counted from 0.
 func (c *Cluster) Kill(i int) { c.procs[i].Kill() }
 

@@ -1,0 +1,331 @@
+//go:build rig
+
+package registry_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/copying/mirrorcall"
+	"holdfast/internal/copying/schemacopy"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/meanings"
+	"holdfast/tests/harness/rig"
+	"holdfast/tests/harness/sites"
+)
+
+func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
+
+const (
+	topic    = "typed"
+	brokers  = 3
+	imageMiB = 3 << 10
+)
+
+// site is a cluster with the registries of its brokers.
+type site struct {
+	sites.Holdfast
+	registries []schemacopy.Registry
+}
+
+// stage is one run. Its load and its judges go to the cluster that is in use.
+type stage struct {
+	site
+	t     *testing.T
+	dice  *rand.Rand
+	book  *meanings.Book
+	disks []*rig.Disk
+	store string // the setting
+}
+
+func TestAnIDKeepsItsMeaning(t *testing.T) {
+	began, seed, rounds := time.Now(), rig.Seed(t), rig.Rounds(t, 4, 20)
+	s := &stage{t: t, dice: rand.New(rand.NewPCG(seed, 0)), book: &meanings.Book{Topic: topic}, store: "archive.url=" + rig.TempDir(t)}
+	s.site = s.newSite(s.store, "archive.interval.ms=2000", "replica.lag.time.max.ms=4000")
+	for i := range s.Places {
+		s.disks = append(s.disks, rig.NewDisk(t, imageMiB))
+		s.Places[i].DataDir = filepath.Join(s.disks[i].Path(), "data")
+	}
+	s.Start()
+	s.Do("archive", "init")
+	rig.CreateTopics(t, rig.NewClient(t, s.Addr()), rig.Topic{Name: topic, Partitions: 3, Replicas: brokers})
+	s.underLoad(func() {
+		for round := range rounds {
+			s.accident(round)
+		}
+	})
+	s.checkIDs(time.Now())
+	figures := []any{s.recoverFromStaleDisk(), s.restoreElsewhere(), s.failOver()}
+	rig.Record(t, rig.Result{What: "schemas were registered during kills, power cuts, a forced recovery, a restore and a fail-over",
+		Seed: seed, Rounds: rounds, Acknowledged: int64(len(s.book.Entries())), Seconds: time.Since(began).Seconds(),
+		Figures: fmt.Sprintf("%s; %s; %s; %d versions were deleted", append(figures, s.book.Deleted())...)})
+}
+
+func (s *stage) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// newSite does not start it.
+func (s *stage) newSite(settings ...string) site {
+	x := site{Holdfast: sites.NewHoldfast(s.t, brokers)}
+	dial := func(address string, limit time.Duration) (net.Conn, error) {
+		return net.DialTimeout("tcp", address, limit)
+	}
+	for i := range x.Places {
+		address := fmt.Sprint("127.0.0.1:", rig.FreePort(s.t))
+		x.Places[i].Set = append(slices.Clone(settings), "schema.registry.listen="+address)
+		x.registries = append(x.registries, meanings.At(address, dial))
+	}
+	return x
+}
+
+// underLoad has producers register schemas and write their records while something happens.
+func (s *stage) underLoad(happen func()) {
+	ctx, cancel := context.WithCancel(s.t.Context())
+	cl, registries := rig.NewClient(s.t, s.Addr(), kgo.RecordPartitioner(kgo.RoundRobinPartitioner())), s.registries
+	defer cl.Close()
+	var producers sync.WaitGroup
+	defer producers.Wait()
+	defer cancel()
+	write := func(e meanings.Entry) {
+		cl.TryProduce(ctx, &kgo.Record{Topic: s.book.Topic, Key: e.Key(), Value: e.Value()}, nil)
+	}
+	for range brokers {
+		dice := rand.New(rand.NewPCG(s.dice.Uint64(), 0))
+		producers.Go(func() {
+			for ; ctx.Err() == nil; time.Sleep(time.Duration(dice.IntN(40)) * time.Millisecond) {
+				if err := s.book.Step(ctx, registries, dice, write); meanings.IsFinding(err) {
+					s.t.Error(err)
+				}
+			}
+		})
+	}
+	s.goesOn()
+	happen()
+}
+
+func (s *stage) goesOn() {
+	goal := len(s.book.Entries()) + 10
+	sites.Await(s.t, "schemas are registered", func() error {
+		if has := len(s.book.Entries()); has < goal {
+			return fmt.Errorf("%d of %d", has, goal)
+		}
+		return nil
+	})
+}
+
+// awaitInSync returns the index of the broker that leads the registry.
+func (s *stage) awaitInSync() (leader int) {
+	cl := rig.NewClient(s.t, s.Addr())
+	defer cl.Close()
+	sites.Await(s.t, "all brokers have the schemas", func() error {
+		all, err := kadm.NewClient(cl).Metadata(s.t.Context(), kafka.SchemasTopic)
+		p := all.Topics[kafka.SchemasTopic].Partitions[0]
+		if leader = int(p.Leader) - 1; err != nil || leader < 0 || len(p.ISR) < brokers {
+			return fmt.Errorf("%+v: %v", p, err)
+		}
+		return nil
+	})
+	return leader
+}
+
+// accident kills the registry's leader or all brokers, or takes their power.
+func (s *stage) accident(round int) {
+	victims, isPowerCut := []int{s.awaitInSync()}, round%2 == 1
+	if round%4 >= 2 {
+		victims = s.dice.Perm(brokers)
+	}
+	s.t.Logf("the brokers at %v end; by a power cut: %t", victims, isPowerCut)
+	if isPowerCut {
+		for _, i := range victims {
+			s.must(s.disks[i].Cut())
+		}
+	}
+	time.Sleep(time.Duration(s.dice.IntN(200)) * time.Millisecond)
+	for _, i := range victims {
+		if s.Kill(i); isPowerCut {
+			s.must(s.disks[i].Restore())
+		}
+	}
+	if len(victims) == 1 {
+		s.goesOn()
+	}
+	s.Start()
+	s.goesOn()
+}
+
+// ask repeats a question at drawn brokers until one answers it.
+func (s *stage) ask(question func(context.Context, schemacopy.Registry) error) {
+	s.t.Helper()
+	sites.Await(s.t, "the registry answers", func() error {
+		err := question(s.t.Context(), s.registries[s.dice.IntN(brokers)])
+		if meanings.IsFinding(err) {
+			s.t.Fatal(err)
+		}
+		return err
+	})
+}
+
+// checkIDs demands those that were answered before a time. It counts the later ones that came back by being registered again.
+func (s *stage) checkIDs(since time.Time) (revived int) {
+	for _, e := range s.book.Entries() {
+		s.ask(func(ctx context.Context, at schemacopy.Registry) error {
+			if e.Answered.Before(since) {
+				return s.book.Decode(ctx, at, e.Key(), e.Value())
+			}
+			wasLost, err := s.book.Revive(ctx, at, e)
+			if wasLost {
+				revived++
+			}
+			return err
+		})
+	}
+	return revived
+}
+
+func (s *stage) countDenied() (denied int) {
+	for _, e := range s.book.Entries() {
+		s.ask(func(ctx context.Context, at schemacopy.Registry) error {
+			err := s.book.Decode(ctx, at, e.Key(), e.Value())
+			if errors.Is(err, meanings.ErrDenied) {
+				denied++
+				return nil
+			}
+			return err
+		})
+	}
+	return denied
+}
+
+func (s *stage) decodeRecords() (decoded int) {
+	cl := rig.NewClient(s.t, s.Addr())
+	defer cl.Close()
+	for _, records := range sites.Read(s.t, cl, topic) {
+		for _, r := range records {
+			s.ask(func(ctx context.Context, at schemacopy.Registry) error { return s.book.Decode(ctx, at, r.Key, r.Value) })
+			decoded++
+		}
+	}
+	if decoded == 0 {
+		s.t.Fatal("there is no record to decode")
+	}
+	return decoded
+}
+
+// makePoint returns the name of a complete one.
+func (s *stage) makePoint() string {
+	var made struct{ Point struct{ Point string } }
+	sites.Await(s.t, "a point is complete", func() error {
+		out, err := s.Try("archive", "point", "-O", "json")
+		if err != nil {
+			return fmt.Errorf("%w: %s", err, out)
+		}
+		_, object, _ := strings.Cut(out, "{") // the command may have said what it waits for
+		return sites.DecodeFirst("{"+object, &made)
+	})
+	return made.Point.Point
+}
+
+// recoverFromStaleDisk loses schemas. New ones are registered before the lost ones come back: a counter would give them their ids.
+func (s *stage) recoverFromStaleDisk() string {
+	var point string
+	var asked time.Time
+	s.underLoad(func() {
+		s.awaitInSync()
+		s.Kill(2)
+		s.goesOn()
+		asked, point = time.Now(), s.makePoint()
+		s.goesOn()
+		s.KillAll()
+	})
+	s.must(errors.Join(os.RemoveAll(s.Places[0].DataDir), os.RemoveAll(s.Places[1].DataDir)))
+	if out, err := exec.Command(rig.Binary(s.t), "cluster", "recover", s.Places[2].DataDir, "--yes").CombinedOutput(); err != nil {
+		s.t.Fatalf("recover: %v\n%s", err, out)
+	}
+	s.StartOne(2) // first: two empty brokers would found a cluster of their own
+	s.Start()
+	s.awaitInSync()
+	s.AwaitSaid("cluster-recovered", "loss", "list")
+	lost := s.countDenied()
+	for range lost {
+		s.ask(func(ctx context.Context, at schemacopy.Registry) error {
+			_, err := s.book.Register(ctx, at)
+			return err
+		})
+	}
+	s.Do("archive", "restore", "--schemas", "--point", point, "--yes")
+	revived := s.checkIDs(asked)
+	if revived == 0 || revived == lost {
+		s.t.Errorf("too little has happened: of %d lost ids, %d were not in the point", lost, revived)
+	}
+	s.decodeRecords()
+	s.Do("archive", "claim", "--force", "--yes")
+	return fmt.Sprintf("a recovery lost %d ids, of which %d came from the backup and %d by registering again", lost, lost-revived, revived)
+}
+
+// restoreElsewhere takes a point that was made under load. The new cluster has producers of its own meanwhile.
+func (s *stage) restoreElsewhere() string {
+	var point string
+	var asked time.Time
+	s.underLoad(func() {
+		asked, point = time.Now(), s.makePoint()
+		s.goesOn()
+		s.KillAll()
+	})
+	s.site = s.newSite(s.store)
+	s.Start()
+	s.besideOthers("restoring", func() { s.Do("archive", "restore", "--all", "--point", point, "--yes") })
+	return fmt.Sprintf("%d restored records decoded, and %d later ids came back", s.decodeRecords(), s.checkIDs(asked))
+}
+
+// besideOthers has the schemas of another topic registered while something happens.
+func (s *stage) besideOthers(name string, happen func()) {
+	others := *s
+	others.book = &meanings.Book{Topic: name}
+	s.Do("topic", "create", name)
+	others.underLoad(happen)
+	others.checkIDs(time.Now())
+}
+
+// failOver loses the cluster under load, and demands of its standby what is older than the loss window.
+func (s *stage) failOver() string {
+	const link = "site"
+	standby := s.newSite(sites.Link(link, s.Addr())...)
+	standby.Start()
+	var safe time.Time
+	s.underLoad(func() {
+		standby.Do("mirror", "standby", link, "--topics", topic, "--yes")
+		s.goesOn()
+		safe = time.Now()
+		standby.AwaitStatus(link, "a round has begun and ended since", func(status mirrorcall.Status) error {
+			if status.Window == mirrorcall.Never || status.Window+time.Second > time.Since(safe) {
+				return fmt.Errorf("the loss window is %v", status.Window)
+			}
+			return nil
+		})
+		s.goesOn()
+		s.KillAll()
+	})
+	s.site = standby
+	s.besideOthers("promoting", func() { s.Do("mirror", "promote", "--link", link, "--force", "--yes") })
+	revived := s.checkIDs(safe)
+	s.underLoad(func() {})
+	return fmt.Sprintf("after a fail-over, %d ids of the loss window came back, and %d records decoded", revived, s.decodeRecords())
+}

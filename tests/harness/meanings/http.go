@@ -1,0 +1,32 @@
+package meanings
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"time"
+
+	"holdfast/internal/copying/schemacopy"
+	"holdfast/internal/protocol/schema"
+)
+
+// At is the registry at HOST:PORT. Each call has a connection of its own.
+func At(address string, dial func(address string, limit time.Duration) (net.Conn, error)) schemacopy.Registry {
+	client := &http.Client{Timeout: 15 * time.Second, Transport: &http.Transport{DisableKeepAlives: true,
+		DialContext: func(context.Context, string, string) (net.Conn, error) { return dial(address, time.Second) }}}
+	return func(ctx context.Context, call schema.Call) (schema.Answer, error) {
+		q, err := http.NewRequestWithContext(ctx, call.Method, "http://"+address+call.Target, bytes.NewReader(call.Body))
+		if err != nil {
+			return schema.Answer{}, err
+		}
+		got, err := client.Do(q)
+		if err != nil {
+			return schema.Answer{}, err
+		}
+		body, err := io.ReadAll(got.Body)
+		return schema.Answer{Status: got.StatusCode, Body: body}, errors.Join(err, got.Body.Close())
+	}
+}

@@ -1,0 +1,204 @@
+package worlds_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/internal/copying/archivecall"
+	"holdfast/internal/copying/schemacopy"
+	"holdfast/internal/ops"
+	"holdfast/internal/ops/cutover"
+	"holdfast/internal/ops/restore"
+	"holdfast/tests/harness/meanings"
+)
+
+const (
+	registryPort = ":8081"
+	// restoresUnderLoad bounds the cost of a long world: each restore decodes all records again.
+	restoresUnderLoad = 4
+)
+
+// registries has one for each broker.
+func (s *site) registries() (all []schemacopy.Registry) {
+	for _, b := range s.brokers {
+		all = append(all, meanings.At(b.Host+registryPort, s.w.ground.Network.Host(clientHost).Dial))
+	}
+	return all
+}
+
+// typed is a topic in which each record has a new schema.
+type typed struct {
+	*meanings.Book
+	w    *world
+	site *site
+}
+
+func (s *site) newTyped(topic string) typed {
+	s.createTopic(topic, 1)
+	return typed{Book: &meanings.Book{Topic: topic}, w: s.w, site: s}
+}
+
+// unlessFinding fails the world for an answer that is wrong, and returns any other error.
+func (t typed) unlessFinding(where string, err error) error {
+	if meanings.IsFinding(err) {
+		t.w.fail("%s: %v", where, err)
+	}
+	return err
+}
+
+// writeUntil takes a step that fails for no finding. No fault of a world excuses a lost id: the survivor of a recovery was in sync.
+func (t typed) writeUntil(ctx context.Context, dice *rand.Rand) {
+	c, brokers := t.site.producer(), t.site.registries()
+	defer c.Close()
+	write := func(e meanings.Entry) {
+		t.w.record("%s: schema %d has id %d", t.Topic, e.Number, e.ID)
+		c.Produce(context.Background(), &kgo.Record{Topic: t.Topic, Key: e.Key(), Value: e.Value()}, func(_ *kgo.Record, err error) {
+			if err != nil {
+				t.w.fail("%s: record %d has failed: %v", t.Topic, e.Number, err)
+			}
+		})
+	}
+	for ; ctx.Err() == nil; <-time.After(6 * t.w.pace(dice)) {
+		select {
+		case t.w.sending <- struct{}{}:
+		default:
+		}
+		if err := t.unlessFinding("under load", t.Step(context.Background(), brokers, dice, write)); err != nil {
+			t.w.record("%s: %v", t.Topic, err)
+		}
+	}
+	t.w.insist("a last schema is registered", func(ctx context.Context) error {
+		return t.unlessFinding("under load", t.Step(ctx, brokers, dice, write))
+	})
+	t.w.insist("the writes to "+t.Topic+" are acknowledged", c.Flush)
+}
+
+// checkRecords demands that each decodes at a site.
+func (t typed) checkRecords(at *site, what string, records []*kgo.Record) {
+	brokers := at.registries()
+	for i, r := range records {
+		t.w.insist("decode "+what, func(ctx context.Context) error {
+			return t.unlessFinding(what, t.Decode(ctx, brokers[i%len(brokers)], r.Key, r.Value))
+		})
+		t.w.tried("decoded: " + what)
+	}
+}
+
+// checkIDs demands the ids that a claim covers. A later one may be missing, and comes back when it is registered again.
+func (t typed) checkIDs(at *site, c claim) {
+	brokers := at.registries()
+	for i, e := range t.Entries() {
+		t.w.insist("find an id in "+c.what, func(ctx context.Context) error {
+			if e.Answered.Before(c.since) {
+				return t.unlessFinding(c.what, t.Decode(ctx, brokers[i%len(brokers)], e.Key(), e.Value()))
+			}
+			wasLost, err := t.Revive(ctx, brokers[i%len(brokers)], e)
+			if wasLost {
+				t.w.tried("a missing id comes back")
+			}
+			return t.unlessFinding(c.what, err)
+		})
+	}
+}
+
+// beginSchemas registers, refers and deletes through all brokers. With backups, new clusters restore the topic meanwhile.
+func beginSchemas(w *world) func() {
+	t, restores := w.main.newTyped("typed"), 0
+	for i := range brokersEach { // one that waits for a broker which is cut off leaves the others at work
+		w.tasks.Go(func() { t.writeUntil(w.loading, w.dice(fmt.Sprint("schemas ", i))) })
+	}
+	tryRestore := func(dice *rand.Rand) error {
+		restores++
+		return t.restoreAt(fmt.Sprint("reader", restores, "-"), dice)
+	}
+	if w.store != nil {
+		w.repeat("restores of schemas", 6*time.Second, func(dice *rand.Rand) {
+			if restores < restoresUnderLoad {
+				w.note("operator: restore %s elsewhere: %v", t.Topic, tryRestore(dice)) // its point may expire, and its store fail
+			}
+		})
+	}
+	return func() {
+		t.checkIDs(w.main, claim{what: "the cluster", since: time.Now()})
+		t.checkRecords(w.main, "a record", w.main.read(t.Topic, 0, int64(len(t.Entries()))).records)
+		if dice := w.dice("last restore of schemas"); w.store != nil {
+			w.setHistory(time.Hour)
+			w.insist("restore "+t.Topic+" elsewhere", func(context.Context) error { return tryRestore(dice) })
+		}
+		if t.Deleted() > 0 {
+			w.meet("schemas")
+		}
+	}
+}
+
+// restoreAt decodes each record as soon as a new cluster shows it.
+func (t typed) restoreAt(name string, dice *rand.Rand) error {
+	w := t.w
+	point := w.makeCompletePoint(dice)
+	spare := w.newSite(name, 1, "archive.url", storeDir)
+	spare.start()
+	defer spare.stop()
+	ctx, cancel := context.WithTimeout(context.Background(), patience/4)
+	defer cancel()
+	var begun restore.Plan
+	request := restore.Request{Choice: archivecall.Choice{Point: point.Point}, Topics: []string{t.Topic},
+		Wish: archivecall.Wish{As: "copy", Replicas: 1}}
+	err := spare.runOnce(ctx, dice, func(ctx context.Context, c *ops.Conn) error { return w.beginRestore(ctx, c, request, &begun) })
+	if err != nil {
+		return err
+	}
+	for seen := 0; int64(seen) < begun.Offsets(); <-time.After(250 * time.Millisecond) {
+		c, err := spare.readOnce(ctx, "copy", 0)
+		if ctx.Err() != nil {
+			return errors.Join(errors.New("the restore has not ended"), err)
+		}
+		if err == nil {
+			t.checkRecords(spare, "a restored record", c.records[seen:])
+			seen = len(c.records)
+		}
+	}
+	t.checkIDs(spare, claim{what: "a restored registry", since: w.store.vouchedUntil(timeOf(point.Began))})
+	return nil
+}
+
+const schemasLink = "typed"
+
+// beginSchemaStandby registers at the source, and changes sites in the end: on purpose, or by force while its producer still works.
+func beginSchemaStandby(w *world) func() {
+	t, dice := w.source.newTyped("followed"), w.dice("schema standby")
+	choice, err := cutover.Choose(t.Topic)
+	w.must(err)
+	link := func(c *ops.Conn) cutover.Link { return cutover.Link{Conn: c, Name: schemasLink, Wait: 5 * time.Second} }
+	w.tasks.Go(func() {
+		w.main.operate("mirror standby "+schemasLink, dice, func(ctx context.Context, c *ops.Conn) error {
+			return link(c).Stand(ctx, cutover.Creation{Topics: choice})
+		})
+		t.writeUntil(w.loading, dice)
+	})
+	promote := func(how cutover.Promotion) {
+		w.main.operate(fmt.Sprint("promote ", schemasLink, ", force ", how.Force), dice, func(ctx context.Context, c *ops.Conn) error {
+			return promoteOnce(ctx, link(c), how)
+		})
+	}
+	return func() {
+		promise := claim{what: "a standby that was promoted", since: time.Now()}
+		if dice.IntN(2) == 0 {
+			promote(cutover.Promotion{})
+		} else {
+			w.during(func(ctx context.Context) { t.writeUntil(ctx, w.dice("last schemas of the source")) }, func() {
+				<-time.After(between(dice, 0, 12*time.Second))
+				promise.since = (&copying{stream: &stream{w: w}, link: schemasLink}).safeSince(dice)
+				defer w.cut(hostsOf(w.source.brokers...), hostsOf(w.main.brokers...))()
+				promote(cutover.Promotion{Force: true})
+			})
+		}
+		t.checkIDs(w.main, promise)
+		t.checkRecords(w.main, "a promoted record", w.main.read(t.Topic, 0, 0).records)
+		w.meet("schema-standby")
+	}
+}
