@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/cutover"
 	"holdfast/internal/ops/restore"
+	"holdfast/internal/platform/vfs"
 	"holdfast/tests/harness/meanings"
 )
 
@@ -119,6 +120,7 @@ func beginSchemas(w *world) func() {
 	if w.store != nil {
 		w.repeat("restores of schemas", 6*time.Second, func(dice *rand.Rand) {
 			if restores < restoresUnderLoad {
+				t.delayUploads(between(dice, 0, 4*time.Second))
 				w.note("operator: restore %s elsewhere: %v", t.Topic, tryRestore(dice)) // its point may expire, and its store fail
 			}
 		})
@@ -134,6 +136,18 @@ func beginSchemas(w *world) func() {
 			w.meet("schemas")
 		}
 	}
+}
+
+// delayUploads has the next point take records that are written long after it has begun.
+func (t typed) delayUploads(delay time.Duration) {
+	t.w.insist("find "+t.Topic, func(ctx context.Context) error {
+		found, err := t.site.describe(ctx, t.Topic)
+		if err == nil {
+			objects := fmt.Sprintf("%s/*/%x/0/*", storeDir, found.TopicID)
+			time.AfterFunc(delay, t.w.store.Inject(vfs.Fault{Op: vfs.OpRename, Path: objects}))
+		}
+		return err
+	})
 }
 
 // restoreAt decodes each record as soon as a new cluster shows it.
