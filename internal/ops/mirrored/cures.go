@@ -76,7 +76,7 @@ func Cure(link string, cause source.Cause) string {
 func named(cure, link string) string { return strings.ReplaceAll(cure, "LINK", link) }
 
 // commandsHere leaves out `holdfast txn list`, which is for the source.
-var commandsHere = regexp.MustCompile("`holdfast (archive|mirror|topic|cluster|user|acl) [^`]*`")
+var commandsHere = regexp.MustCompile("`holdfast (archive|mirror|topic|cluster|user|acl|schema) [^`]*`")
 
 // Aimed adds flags, such as "-b b.example:9092", to the commands in a text that are for the cluster with the copy.
 func Aimed(text, flags string) string {
