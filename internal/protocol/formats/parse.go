@@ -22,8 +22,10 @@ type Find = func(schema.ID) *schema.Schema
 type Draft struct {
 	schema.Schema
 	// Flaw is why it may be looked up and imported, but not registered; nil: there is none.
-	Flaw   error
-	parsed schema.Parsed
+	Flaw error
+	// MayBeReprint says that IsReprintOf is worth asking. A descriptor is never one: it has the indexes of its sender's records.
+	MayBeReprint bool
+	parsed       schema.Parsed
 }
 
 // Read parses a schema whose references have their ids and sums.
@@ -44,8 +46,23 @@ func Read(s schema.Schema, find Find) (*Draft, error) {
 		}
 	}
 	d.Text, d.Sum = d.parsed.Text(), sumOf(&d.Schema, d.parsed.Form())
+	d.MayBeReprint = d.Text == s.Text && protofile.HasShiftedMessage(d.parsed)
 	_, err = sourceOf(&d.Schema, find) // a descriptor is longer as text
 	return d, err
+}
+
+// IsReprintOf reports whether the draft is a Protobuf schema with its maps moved in front of the nested messages.
+func (d *Draft) IsReprintOf(s *schema.Schema, find Find) (bool, error) {
+	if !d.MayBeReprint || s.Type != schema.Protobuf {
+		return false, nil
+	}
+	source, err := sourceOf(s, find)
+	if err != nil {
+		return false, err
+	}
+	source.IsLax = true
+	form, err := protofile.ReprintForm(source)
+	return err == nil && sumOf(s, form) == d.Sum, err
 }
 
 // Serialize returns a Protobuf schema as a descriptor in base64.

@@ -14,18 +14,19 @@ import (
 // form writes what makes a schema itself, a declaration in a line. Ids are made of these bytes, so they must never change:
 // nothing here is formatted by a library, and kinds, labels and options stand as their numbers in descriptor.proto.
 //
-// Messages keep their order, by which records name them. All else is sorted, since printers move it: Java's puts oneofs behind
-// the other fields, and Go's puts maps in front of nested messages.
+// Messages keep their order, by which records name them, and one behind a map has its index, which counts the map's entry. All else
+// is sorted, since printers move it: Java's puts oneofs behind the other fields.
 type form struct {
 	out    []byte
 	types  *dynamicpb.Types
+	maps   placement
 	values int // of options
 	err    error
 }
 
-func formOf(l Linked) (_ []byte, err error) {
+func formOf(l Linked, maps placement) (_ []byte, err error) {
 	defer recoverAs(&err, "its options cannot be read")
-	f := form{types: dynamicpb.NewTypes(l.Files)}
+	f := form{types: dynamicpb.NewTypes(l.Files), maps: maps}
 	f.file(l.Root)
 	f.add("\n")
 	return f.out, f.err
@@ -61,9 +62,22 @@ func (f *form) file(file protoreflect.FileDescriptor) {
 
 func (f *form) scope(s scope) {
 	declared, implied := messagesOf(s)
+	firstMap := slices.IndexFunc(implied, protoreflect.MessageDescriptor.IsMapEntry)
+	for i, m := range declared {
+		f.add("\nmessage %s", m.Name())
+		switch {
+		case firstMap < 0:
+		case f.maps == mapsFirst:
+			f.add(" index=%d", len(implied)+i)
+		case implied[firstMap].Index() < m.Index():
+			f.add(" index=%d", m.Index())
+		}
+		f.messageBody(m)
+	}
 	slices.SortFunc(implied, func(a, b protoreflect.MessageDescriptor) int { return cmp.Compare(a.Name(), b.Name()) })
-	for _, m := range slices.Concat(declared, implied) {
-		f.message(m)
+	for _, m := range implied {
+		f.add("\nmessage %s", m.Name())
+		f.messageBody(m)
 	}
 	for _, e := range sortedBy(s.Enums(), protoreflect.EnumDescriptor.Name) {
 		f.enum(e)
@@ -73,8 +87,7 @@ func (f *form) scope(s scope) {
 	}
 }
 
-func (f *form) message(m protoreflect.MessageDescriptor) {
-	f.add("\nmessage %s", m.Name())
+func (f *form) messageBody(m protoreflect.MessageDescriptor) {
 	f.options(m.Options())
 	for _, field := range sortedBy(m.Fields(), protoreflect.FieldDescriptor.Number) {
 		f.field(field)

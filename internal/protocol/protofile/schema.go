@@ -19,8 +19,9 @@ const rootName = "(schema)"
 
 type parsed struct {
 	Linked
-	form []byte
-	text string
+	form       []byte
+	text       string
+	isVerbatim bool
 }
 
 func (p *parsed) Form() []byte { return p.form }
@@ -70,7 +71,7 @@ func parseSource(s schema.Source) (*parsed, error) {
 		return nil, err
 	}
 	// Some of it was not understood, so only the same bytes are known to be the same schema.
-	return &parsed{Linked: linked, form: []byte("verbatim\n" + s.Text), text: s.Text}, nil
+	return &parsed{Linked: linked, form: []byte("verbatim\n" + s.Text), text: s.Text, isVerbatim: true}, nil
 }
 
 func parseStrictly(text string, refs references) (*parsed, error) {
@@ -78,7 +79,7 @@ func parseStrictly(text string, refs references) (*parsed, error) {
 	if err != nil {
 		return nil, err
 	}
-	form, err := formOf(linked)
+	form, err := formOf(linked, asDeclared)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", rootName, err)
 	}

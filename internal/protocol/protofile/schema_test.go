@@ -73,9 +73,14 @@ func TestForm_IsFrozenAndTheSameFromEveryClient(t *testing.T) {
 		hasHiddenName := name == "legacy"
 		golang, err := (&protoprint.Printer{ForceFullyQualifiedNames: hasHiddenName}).PrintProtoToString(mustParse(t, text).Root)
 		check(t, err)
+		reprint, err := ReprintForm(schema.Source{Text: text})
+		check(t, err)
+		if diff := cmp.Diff(string(reprint), string(mustParse(t, golang).Form())); diff != "" {
+			t.Errorf("%s from Go: %s", name, diff)
+		}
 		for from, text := range map[string]string{
 			"text": text, "Python": python, "print": mustParse(t, python).Text(), "serialized": serialized,
-			"Go": golang, "full names": full,
+			"full names": full,
 		} {
 			if diff := cmp.Diff(testdata(t, name+".form"), string(mustParse(t, text).Form())); diff != "" {
 				t.Errorf("%s from %s: %s", name, from, diff)

@@ -83,10 +83,36 @@ func lookUp(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	v, ok := r.LookUp(subject, d.Sum, r.scope())
+	if !ok && d.MayBeReprint {
+		if v, ok, err = r.originalOf(ctx, subject, d); err != nil {
+			return nil, err
+		}
+	}
 	if !ok {
 		return nil, r.notFound(subject)
 	}
 	return r.showVersion(ctx, subject, v)
+}
+
+// originalOf finds the version that Confluent's client for Go has reprinted, if only one id can be meant.
+func (r *request) originalOf(ctx context.Context, subject string, d *formats.Draft) (found schema.Version, ok bool, _ error) {
+	for _, v := range r.Versions(subject, r.scope()) {
+		x, isOriginal := r.Schema(v.ID), false
+		if x == nil || x.Sum != v.Sum { // the lost schema may be the one that is meant
+			return found, false, nil
+		}
+		err := r.inTurn(ctx, func() (err error) {
+			isOriginal, err = d.IsReprintOf(x, r.Schema)
+			return err
+		})
+		switch {
+		case err != nil, isOriginal && ok && v.ID != found.ID:
+			return found, false, err
+		case isOriginal:
+			found, ok = r.LookUp(subject, v.Sum, r.scope())
+		}
+	}
+	return found, ok, nil
 }
 
 func register(ctx context.Context, r *request) (any, error) {
