@@ -91,6 +91,14 @@ func TestSchemaMoving_TheGuide(t *testing.T) {
 	}
 	g.p.run("schema export -y -O json "+to.url).want(t, 0, `"complete": true`, `"subjects": 0`)
 	g.p.run("schema export "+file).want(t, 2, "This replaces")
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(file, append([]byte("\uFEFF"), text...), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	g.p.run("schema import --dry-run "+file).want(t, 0)
 }
 
 func TestSchemaMoving_AnExportHasIDsWithoutVersions_AndIsReadBack(t *testing.T) {

@@ -47,6 +47,14 @@ func TestSchemas_RightsAreThoseOfTopics(t *testing.T) {
 		if got, err := kadm.NewClient(c).CreateACLs(t.Context(), rule); err != nil || got[0].Err != nil {
 			t.Fatal(err, got)
 		}
+		shared := kadm.NewACLs().Topics("shared").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpDescribe).
+			Allow("User:bob").AllowHosts("*")
+		if got, err := kadm.NewClient(c).CreateACLs(t.Context(), shared); err != nil || got[0].Err != nil {
+			t.Fatal(err, got)
+		}
+		f.boxes[0].registry().as("root", "r").register("shared", avroRecord("Shared"))
+		f.boxes[0].registry().as("bob", "b").register("shared", avroRecord("Shared"))
+		f.boxes[0].registry().as("bob", "b").want("POST /subjects/shared/versions", avroRecord("Shared", "x:int=0"), "!40301")
 		secret, id := f.boxes[0].registry().as("root", "r").register("secret-value", avroRecord("Secret")), ""
 		for _, b := range f.boxes {
 			ann, bob := b.registry().as("ann", "a"), b.registry().as("bob", "b")
@@ -54,7 +62,7 @@ func TestSchemas_RightsAreThoseOfTopics(t *testing.T) {
 			ann.want("GET /schemas/ids/"+id, "", avroRecord("Order"))
 			bob.want("GET /schemas/ids/"+id, "", "!40301")
 			ann.want("GET /subjects", "", `["orders-value"]`)
-			ann.want("GET /holdfast/export", "", `~"hidden":2`)
+			ann.want("GET /holdfast/export", "", `~"hidden":4`)
 			ann.want("PUT /config/orders-value", `{"compatibility":"BACKWARD"}`, `{"compatibility":"BACKWARD"}`)
 			for _, line := range []string{"PUT /config/orders-value", "PUT /config", "PUT /mode/orders-value", "POST /holdfast/merge",
 				"DELETE /subjects/orders-value", "GET /schemas/ids/" + secret, "GET /subjects/secret-value/versions/1",

@@ -55,7 +55,7 @@ func TestSchemas_EveryBrokerAnswers(t *testing.T) {
 func TestSchemas_BadInput(t *testing.T) {
 	withSchemas(t, 1, func(_ *testing.T, f *flock) {
 		u, good := f.boxes[0].registry(), avroRecord("A")
-		u.register("a", good)
+		u.register("a", strings.Replace(good, `":"`, `":"\ufeff`, 1))
 		const post = "POST /subjects/b/versions"
 		for _, x := range [][3]string{
 			{post, "[", "!400"}, {post, "{}", "!42201"}, {post, `{"schema":"{"}`, "!42201"}, {post, avroRecord("A", `x:int="s"`), "!42201"},

@@ -158,7 +158,7 @@ func (t *transfer) readOther(ctx context.Context) (*schemacopy.Reading, error) {
 	}
 	defer f.Close()
 	var file exported
-	d := json.NewDecoder(io.LimitReader(f, 2*schemacopy.BytesMax))
+	d := json.NewDecoder(&command.Sniffer{In: io.LimitReader(f, 2*schemacopy.BytesMax), Text: true, Say: func(string, ...any) {}})
 	d.DisallowUnknownFields() // such as a rule set
 	if err := d.Decode(&file); err != nil {
 		return nil, err

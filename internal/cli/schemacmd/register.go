@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/cli/connect"
 	"holdfast/internal/ops/schemainfo"
+	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/schema"
 )
 
@@ -48,8 +49,13 @@ func (a *app) registerCommand() *cobra.Command {
 			if err := a.Show(r, r.write); err != nil || r.Result != incompatible && r.Result != invalid {
 				return err
 			}
-			if r.Result == invalid && *format == "" && strings.EqualFold(filepath.Ext(args[1]), ".json") {
+			switch reasons := strings.Join(r.Reasons, "\n"); {
+			case r.Result == invalid && *format == "" && strings.EqualFold(filepath.Ext(args[1]), ".json"):
 				a.Say("The file was read as JSON Schema. If it is Avro, add --type avro.")
+			case r.Result == invalid && len(*references) == 0:
+				a.Say("If it uses another schema, add --reference NAME=SUBJECT:VERSION.")
+			case strings.Contains(reasons, string(schema.Lenient)):
+				a.Say("To set that policy, run `%s`.", shell.Holdfast("schema compatibility", subject).With("--policy", schema.Lenient))
 			}
 			return command.Exit(command.ExitBad)
 		})

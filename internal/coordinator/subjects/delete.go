@@ -70,9 +70,11 @@ func (c *Change) delete(subject string, going []schema.Version, how Deletion) er
 		}
 	}
 	for _, v := range going { // afterwards, for they may refer to each other
-		if ids := c.Referrers(subject, v.Number); len(ids) > 0 {
-			return schema.Errorf(schema.Referenced, "version %d of subject %q is referred to by %d schema(s), such as id %d: "+
-				"delete their versions first", v.Number, subject, len(ids), ids[0])
+		for _, id := range c.Referrers(subject, v.Number) {
+			for other, by := range c.Places(id, Live) {
+				return schema.Errorf(schema.Referenced, "version %d of subject %q is referred to by version %d of subject %q: "+
+					"delete that first", v.Number, subject, by.Number, other)
+			}
 		}
 	}
 	return nil

@@ -45,7 +45,8 @@ func (r *request) draft(ctx context.Context) (d *formats.Draft, number int32, _ 
 }
 
 func (r *request) resolve(in sent) (schema.Schema, error) {
-	x := schema.Schema{ID: max(in.ID, 0), Type: cmp.Or(in.Type, schema.Avro), Text: in.Text, Metadata: in.Metadata}
+	x := schema.Schema{ID: max(in.ID, 0), Type: cmp.Or(in.Type, schema.Avro), Metadata: in.Metadata}
+	x.Text = strings.TrimPrefix(in.Text, "\uFEFF") // of the file that a program has read
 	switch {
 	case !formats.IsEmpty(in.RuleSet) || !formats.IsEmpty(in.TagsToAdd): // without its encryption rule, a field would go out as plain text
 		return x, schema.Errorf(schema.InvalidRuleSet, "this registry has no rule sets and adds no tags: register the schema without them")
@@ -116,7 +117,10 @@ func (r *request) originalOf(ctx context.Context, subject string, d *formats.Dra
 }
 
 func register(ctx context.Context, r *request) (any, error) {
-	subject, err := r.subject(Write)
+	subject, err := r.name()
+	if err == nil && !r.sees(subject) {
+		err = r.need(Write, subject)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -139,6 +143,9 @@ func (r *request) register(ctx context.Context, subject string) (v schema.Versio
 	}
 	if known, is := r.Knows(subject, d.Sum); is && d.ID == 0 {
 		return known, nil
+	}
+	if err := r.need(Write, subject); err != nil { // only now: serializers register the shared types that they import, too
+		return v, err
 	}
 	asked := subjects.Registration{Subject: subject, Schema: d.Schema, Number: number, Compared: r.Basis(subject)}
 	trial := r.Trial()
