@@ -141,7 +141,28 @@ func TestMirrorSchemas_AnIDWithAnotherMeaningStopsThePromotion(t *testing.T) {
 		s.wantSchemaTrouble(mirrorcall.SchemasRefused)
 		s.wantRefusedFor(cutover.Promotion{}, mirrorcall.SchemasRefused)
 		s.wantPromoted(cutover.Promotion{AllowsMissingSchemas: true})
-		s.ours.want("GET /schemas/ids/7", "", "~f0")
+		s.ours.want("GET /schemas/ids/7", "", orderSchema(0))
+		if p, err := s.way("orders").Plan(t.Context()); err != nil || !strings.Contains(fmt.Sprint(p.Obstacles), "misread") {
+			t.Errorf("the way back has the obstacles %v, %v", p.Obstacles, err)
+		}
+		s.there.boxes[0].kill(1)
+		s.here.boxes[0].kill(1)
+		s.here.startAll()
+		s.ours.want("GET /schemas/ids/7?"+schema.Uncached, "", `~"disputed":true`)
+	})
+}
+
+func TestMirrorSchemas_AnErasedIDThatReturnsIsCopied(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		s := newSchemaSites(t, 1).start()
+		id := s.theirs.register("orders-value", orderSchema(1))
+		s.theirs.want("DELETE /subjects/orders-value", "", "[1]")
+		s.theirs.want("DELETE /subjects/orders-value?permanent=true", "", "[1]")
+		s.theirs.want("DELETE "+schema.EraseRoute+id, "", id)
+		s.standBy()
+		s.theirs.register("orders-value", orderSchema(1))
+		s.wantPromoted(cutover.Promotion{})
+		s.ours.want("GET /schemas/ids/"+id, "", orderSchema(1))
 	})
 }
 

@@ -97,7 +97,8 @@ func explainCode(err error, code *kerr.Error) error {
 	fixes := map[*kerr.Error]string{
 		kerr.UnknownTopicOrPartition: "`holdfast topic list` shows what exists, and with --deleted what can come back;\n" +
 			"`holdfast topic create NAME` creates a topic.",
-		kerr.InvalidTopicException:    "Topics have names of up to 249 letters, digits, '.', '_' and '-'. __cluster_metadata is reserved for the brokers.",
+		kerr.InvalidTopicException: "Topics have names of up to 249 letters, digits, '.', '_' and '-'. " +
+			"Only brokers write to internal ones, such as __cluster_metadata and __schemas.",
 		kerr.TopicAlreadyExists:       "--if-not-exists accepts a topic that exists.",
 		kerr.NotEnoughReplicas:        "Fewer replicas are in sync than min.insync.replicas requires, or the disk is full; `holdfast topic describe NAME` shows the in-sync set.",
 		kerr.MessageTooLarge:          "The topic's max.message.bytes limits the size of a batch; `holdfast topic alter NAME --set max.message.bytes=...` raises it.",

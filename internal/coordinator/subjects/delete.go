@@ -69,6 +69,9 @@ func (c *Change) delete(subject string, going []schema.Version, how Deletion) er
 			c.write(effect.Record{Key: keyOf(versionKind, v.Number, subject)})
 		}
 	}
+	if c.InForce(subject).Mode == schema.Importing { // it is deleted where it comes from, and its pin keeps it readable
+		return nil
+	}
 	for _, v := range going { // afterwards, for they may refer to each other
 		for _, id := range c.Referrers(subject, v.Number) {
 			for other, by := range c.Places(id, Live) {
@@ -94,7 +97,7 @@ func (c *Change) Erase(id schema.ID) error {
 			return schema.Errorf(schema.Referenced, "id %d refers to id %d: erase that first", p.by, id)
 		}
 	}
-	c.write(schemaRecord(schema.Schema{ID: id, GUID: x.GUID, Sum: x.Sum, IsErased: true}))
+	c.write(schemaRecord(schema.Schema{ID: id, GUID: x.GUID, Sum: x.Sum, IsDisputed: x.IsDisputed, IsErased: true}))
 	return c.CheckWritable(schema.Global)
 }
 

@@ -24,6 +24,7 @@ type merging struct {
 func (c *Change) Merge(of *schema.Merge) schema.Merged {
 	m := merging{Change: c, of: of}
 	for _, x := range of.Schemas {
+		m.noteDispute(x)
 		before := len(c.records)
 		if cause, err := m.addSchema(x); err != nil {
 			m.out.Obstacles = append(m.out.Obstacles, schema.Obstacle{Cause: cause, ID: x.ID, Text: err.Error()})
@@ -47,6 +48,15 @@ func (c *Change) Merge(of *schema.Merge) schema.Merged {
 		}
 	}
 	return m.out
+}
+
+// noteDispute outlasts the link and its source. Only a link has brought records before it learns of the other meaning.
+func (m *merging) noteDispute(x schema.Schema) {
+	if here := m.entry(x.ID); m.of.Manner == schema.Following && here != nil && here.Sum != x.Sum && !here.IsDisputed {
+		marked := *here
+		marked.IsDisputed = true
+		m.write(schemaRecord(marked))
+	}
 }
 
 // lacks reports whether an id does not stand for a sum here, and will not.

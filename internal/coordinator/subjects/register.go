@@ -174,7 +174,8 @@ func (c *Change) putSchema(x schema.Schema) error {
 	if old.IsErased {
 		next = x
 	}
-	if next.GUID = x.GUID; next.GUID != old.GUID || next.IsErased != old.IsErased {
+	next.GUID, next.IsDisputed = x.GUID, old.IsDisputed || x.IsDisputed
+	if next.GUID != old.GUID || next.IsErased != old.IsErased || next.IsDisputed != old.IsDisputed {
 		c.write(schemaRecord(next))
 	}
 	return nil

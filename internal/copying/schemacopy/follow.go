@@ -19,7 +19,7 @@ type Holdings struct {
 func HoldingsOf(b schema.Bundle) Holdings {
 	h := Holdings{map[schema.ID]schema.Schema{}, map[schema.Use]bool{}, map[string]schema.Subject{}}
 	for _, x := range b.Schemas {
-		h.schemas[x.ID] = schema.Schema{GUID: x.GUID, Sum: x.Sum, IsErased: x.IsErased}
+		h.schemas[x.ID] = schema.Schema{GUID: x.GUID, Sum: x.Sum, IsErased: x.IsErased, IsDisputed: x.IsDisputed}
 	}
 	for _, u := range b.Uses {
 		h.uses[u] = true
@@ -30,10 +30,11 @@ func HoldingsOf(b schema.Bundle) Holdings {
 	return h
 }
 
-// Lacking are the ids and uses of a bundle that are not held so. An id that was erased on purpose is not among them.
+// Lacking are the ids and uses of a bundle that are not held so. An erased id is among them: new records may name it.
 func (h Holdings) Lacking(b schema.Bundle) (due schema.Bundle) {
 	for _, x := range b.Schemas {
-		if held := h.schemas[x.ID]; held.Sum != x.Sum || x.GUID != "" && held.GUID != x.GUID && !held.IsErased {
+		held := h.schemas[x.ID]
+		if held.Sum != x.Sum || x.GUID != "" && held.GUID != x.GUID || held.IsErased && !x.IsErased || x.IsDisputed && !held.IsDisputed {
 			due.Schemas = append(due.Schemas, x)
 		}
 	}

@@ -190,7 +190,11 @@ func (p *Push) Send(ctx context.Context) (refusals []string, failure error) {
 	}
 	for _, at := range slices.Backward(p.deleting) {
 		try(at.subject, func() error {
-			return p.to.Do(ctx, http.MethodDelete, fmt.Sprint(routeOf("/subjects", at.subject), "/versions/", at.number), nil, new(any))
+			target := fmt.Sprint(routeOf("/subjects", at.subject), "/versions/", at.number)
+			if err := p.to.Do(ctx, http.MethodDelete, target, nil, new(any)); err != nil {
+				return fmt.Errorf("version %d is deleted here, but live there, and may be its latest: %w", at.number, err)
+			}
+			return nil
 		})
 	}
 	for _, s := range opened {

@@ -2,9 +2,12 @@ package schemacopy_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -75,7 +78,7 @@ func TestReader_OneBadItemStopsNoOther(t *testing.T) {
 		"4 ids good=2 unsupported(:.eu:) unread(broken) unsupported(ruled) unsupported(set) unsupported()")
 }
 
-func TestReader_AsksOnlyForWhatMayHaveChanged(t *testing.T) {
+func TestReader_ParsesOnlyWhatHasChanged(t *testing.T) {
 	r := &routes{bodies: map[string]string{"/subjects": `[]`, "/config": `{"compatibilityLevel":"BACKWARD"}`}}
 	reader := &schemacopy.Reader{From: r.ask}
 	if got := wantReading(t, reader, schemacopy.Thorough, "0 ids"); len(got.Subjects) > 0 {
@@ -85,11 +88,13 @@ func TestReader_AsksOnlyForWhatMayHaveChanged(t *testing.T) {
 	r.set("a", 1, 2, 3)
 	first := wantReading(t, reader, schemacopy.Glance, "3 ids a=1 a=2 a=3")
 	r.texts.Store(0)
-	if wantReading(t, reader, schemacopy.Thorough, "3 ids a=1 a=2 a=3") != first || r.texts.Load() != 1 {
+	if wantReading(t, reader, schemacopy.Thorough, "3 ids a=1 a=2 a=3") != first || r.texts.Load() != 3 {
 		t.Errorf("an unchanged registry was parsed again, or asked for %d schemas", r.texts.Load())
 	}
 	r.set("a", 20, 30, 40) // deleted permanently, and begun anew
 	wantReading(t, reader, schemacopy.Thorough, "6 ids a=20 a=30 a=40")
+	r.set("a", 50, 30, 40) // with the same last version
+	wantReading(t, reader, schemacopy.Thorough, "6 ids a=50 a=30 a=40")
 }
 
 func TestReader_FindsASoftDeletedVersionByItsID(t *testing.T) {
@@ -97,12 +102,41 @@ func TestReader_FindsASoftDeletedVersionByItsID(t *testing.T) {
 	r.set("a", 1)
 	delete(r.bodies, "/subjects/a/versions/1")
 	reader := &schemacopy.Reader{From: func(ctx context.Context, call schema.Call) (schema.Answer, error) {
-		if call.Target == "/subjects/a/versions" {
+		if call.Target == "/subjects/a/versions?deleted=false" {
 			return schema.Answer{Status: http.StatusNotFound}, nil
 		}
 		return r.ask(ctx, call)
 	}}
 	for range 2 {
 		wantReading(t, reader, schemacopy.Thorough, "1 ids a=1")
+	}
+}
+
+func TestReader_TakesEveryPage(t *testing.T) {
+	r := &routes{bodies: map[string]string{}}
+	var names []string
+	var ids []int
+	for i := range 25 {
+		names, ids = append(names, fmt.Sprintf(`"s%d"`, i)), append(ids, 1000+10*i)
+		r.set(fmt.Sprint("s", i), 10+10*i)
+	}
+	r.set("s0", ids...)
+	r.bodies["/subjects"] = "[" + strings.Join(names, ",") + "]"
+	var asked sync.Map
+	reader := &schemacopy.Reader{From: func(ctx context.Context, call schema.Call) (schema.Answer, error) {
+		if _, isAgain := asked.LoadOrStore(call.Target, true); !isAgain && strings.HasPrefix(call.Target, "/subjects") {
+			return schema.Answer{Status: http.StatusBadGateway}, nil
+		}
+		a, err := r.ask(ctx, call)
+		var list []any
+		if json.Unmarshal(a.Body, &list) == nil {
+			_, digits, _ := strings.Cut(call.Target, "offset=")
+			from, _ := strconv.Atoi(digits) // or 0
+			a.Body, err = json.Marshal(list[from:min(from+10, len(list))])
+		}
+		return a, err
+	}}
+	if got, err := reader.Read(t.Context(), schemacopy.Thorough); err != nil || len(got.Schemas) != 49 || len(got.Obstacles) > 0 {
+		t.Errorf("%+v, %v", got, err)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -41,8 +40,16 @@ func (t told) size() int64 {
 	return int64(x.Size() + len(x.GUID) + itemBytes*(1+len(x.References)))
 }
 
-func (ask Registry) get(ctx context.Context, target string, out any) error {
-	return ask.Do(ctx, http.MethodGet, target, nil, out)
+// get repeats what fails now and then: a reading counts only if each of its many requests was answered.
+func (ask Registry) get(ctx context.Context, target string, out any) (err error) {
+	const tries = 4
+	for range tries {
+		err = ask.Do(ctx, http.MethodGet, target, nil, out)
+		if status := statusOf(err); status != http.StatusInternalServerError && status != http.StatusBadGateway {
+			break
+		}
+	}
+	return err
 }
 
 // getIfAny leaves out as it is where the registry has no such thing.
@@ -78,15 +85,16 @@ type listing struct {
 }
 
 func (w *walker) readSubject(ctx context.Context, l *listing) error {
-	var all, live []int32
-	route := routeOf("/subjects", l.name) + "/versions"
-	if err := w.ask.get(ctx, route+"?deleted=true", &all); err != nil {
+	route := routeOf("/subjects", l.name) + "/versions?deleted="
+	all, err := listOf[int32](ctx, w.ask, route+"true", schema.VersionsMax)
+	if err != nil {
 		return err
 	}
-	if err := w.ask.getIfAny(ctx, route, &live); err != nil {
+	live, err := listOf[int32](ctx, w.ask, route+"false", schema.VersionsMax)
+	if err != nil && statusOf(err) != http.StatusNotFound {
 		return err
 	}
-	all, l.live = slices.Compact(slices.Sorted(slices.Values(append(all, live...)))), slices.Sorted(slices.Values(live))
+	all, l.live = slices.Compact(slices.Sorted(slices.Values(append(all, live...)))), live
 	if len(all) > schema.VersionsMax {
 		return fmt.Errorf("it has more than %d versions", schema.VersionsMax)
 	}
@@ -102,20 +110,14 @@ func has(sorted []int32, n int32) bool {
 	return found
 }
 
-// readVersions asks for the new ones, and for known ones until one is unchanged: the subject may have been begun anew.
+// readVersions asks for the known ones, too: the subject may have been begun anew.
 func (w *walker) readVersions(ctx context.Context, l *listing, numbers []int32) (refusal error) {
-	isSame := false
 	l.untold = nil
 	for _, n := range slices.Backward(numbers) {
-		old, isKnown := l.versions[n]
-		if isKnown && isSame {
-			w.bytes.Add(old.size())
-			continue
-		}
 		var t told
 		switch err := w.ask.get(ctx, fmt.Sprintf("%s/versions/%d?deleted=true", routeOf("/subjects", l.name), n), &t); {
 		case isAbsent(err) && !has(l.live, n):
-			if !isKnown {
+			if _, isKnown := l.versions[n]; !isKnown {
 				l.untold = append(l.untold, n)
 			}
 			continue
@@ -128,11 +130,6 @@ func (w *walker) readVersions(ctx context.Context, l *listing, numbers []int32) 
 			return fmt.Errorf("version %d has no id", n)
 		case w.bytes.Add(t.size()) > BytesMax:
 			return errTooLarge
-		}
-		if isKnown {
-			if isSame = reflect.DeepEqual(old, t); !isSame {
-				maps.DeleteFunc(l.versions, func(older int32, _ told) bool { return older < n })
-			}
 		}
 		l.versions[n] = t
 	}

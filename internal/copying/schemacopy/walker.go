@@ -21,8 +21,6 @@ const BytesMax = 512 << 20
 
 const (
 	subjectsMax = 200_000
-	// A list of so many subjects may have been cut off.
-	listPage = 1000
 	// A reading ends when so many requests in a row have got no answer.
 	silencesMax = 2 * asksAtOnce
 	// gapMax is how many ids are tried behind each known one. A registry may have used some up, or removed them.
@@ -129,23 +127,16 @@ func (w *walker) list(ctx context.Context, raw *Reading) (list []*listing, _ err
 	return list, nil
 }
 
-func (w *walker) names(ctx context.Context, raw *Reading) (names []string, _ error) {
-	const first = "/subjects?deleted=true"
-	for target := first; len(names) <= subjectsMax; target = fmt.Sprint(first, "&offset=", len(names)) {
-		var page []string
-		if err := w.ask.get(ctx, target, &page); err != nil {
-			return nil, err
-		}
-		before := len(names)
-		names = slices.Compact(slices.Sorted(slices.Values(append(names, page...))))
-		if len(names) == before && len(page) == listPage {
-			raw.refuse(Unread, "", "the registry lists exactly %d subjects, and may have more: raise its limit", listPage)
-		}
-		if len(page) < listPage || len(names) == before {
-			return names, nil
-		}
+func (w *walker) names(ctx context.Context, raw *Reading) ([]string, error) {
+	names, err := listOf[string](ctx, w.ask, "/subjects?deleted=true", subjectsMax)
+	switch {
+	case errors.Is(err, errCutOff):
+		raw.refuse(Unread, "", "subjects: %v", err)
+		return names, nil
+	case len(names) > subjectsMax:
+		return nil, errTooLarge
 	}
-	return nil, errTooLarge
+	return names, err
 }
 
 // readAll fails only for what concerns the whole registry.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/returns"
 	"holdfast/internal/copying/source"
 	"holdfast/internal/ops/cutover"
@@ -83,6 +84,8 @@ func (s Span) Differs() bool { return s.From != s.SourceFrom || s.To != s.Source
 func (p Plan) IsDue() bool { return len(p.Topics)+len(p.Groups) > 0 }
 
 var cures = map[source.Cause]string{
+	mirrorcall.SchemasRefused: "If no record of these topics has that id, set mirror.link.NAME.schemas=none.",
+
 	returns.Written: "Stop that producer. The source's records cannot be taken away, so these topics cannot go back: " +
 		"keep them here. `holdfast mirror losses LINK` shows whether those records are saved here",
 	returns.Parted:     "The two logs do not fit together. Keep the topic here, or copy it to a new topic there with consume and produce",

@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/copying/mirrorcall"
 	"holdfast/internal/copying/remote"
 	"holdfast/internal/copying/schemacopy"
+	"holdfast/internal/copying/source"
 	"holdfast/internal/protocol/schema"
 )
 
@@ -58,6 +59,9 @@ func (w Way) returnSchemas(ctx context.Context, p *Plan, isDry bool) (out Schema
 	}
 	out.IDs = merged.Schemas
 	for _, o := range merged.Obstacles {
+		if o.ID != 0 {
+			return out, source.Errorf(mirrorcall.SchemasRefused, "the source says: %s. Its records would be misread there", o.Text)
+		}
 		out.Left = append(out.Left, "the source says: "+o.Text)
 	}
 	return out, nil

@@ -2,6 +2,7 @@ package schemainfo
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -66,7 +67,7 @@ func (r Registry) Check(ctx context.Context, l scan.Leaders, partitions []int32,
 			u.State = Resolved
 		case IsNotFound(err):
 			u.State, u.Reason = Missing, err.Error()
-		case schema.CodeOf(err) == schema.Forbidden:
+		case schema.CodeOf(err) == schema.Forbidden, errors.Is(err, errDisputed):
 			u.State, u.Reason = Unknown, err.Error()
 		default:
 			u.State, u.Reason, silence = Unknown, err.Error(), err
@@ -87,11 +88,16 @@ func (c Checked) verdict() State {
 	return Resolved
 }
 
+var errDisputed = errors.New("the source of a link had another schema under this id: records from there are decoded wrongly")
+
 // resolve fetches what a deserializer would.
 func (r Registry) resolve(ctx context.Context, id string) error {
 	var v Version
 	if err := r.Get(ctx, IDPath(id)+"?"+schema.Uncached, &v); err != nil {
 		return err
+	}
+	if v.IsDisputed {
+		return errDisputed
 	}
 	seen := map[place]bool{}
 	for todo := v.References; len(todo) > 0; todo = todo[1:] {

@@ -26,6 +26,7 @@ type Version struct {
 	Metadata   json.RawMessage    `json:"metadata,omitzero"`
 	Text       string             `json:"schema,omitzero"`
 	IsDeleted  bool               `json:"deleted,omitzero"`
+	IsDisputed bool               `json:"disputed,omitzero"`
 	// Lost is set in a listing, in the place of the schema. It has the registry's words.
 	Lost string `json:"lost,omitzero"`
 }
