@@ -469,6 +469,11 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
+		text:   "The guides to writing and reading, and to Kafka Connect, print what they show",
+		suites: "guides",
+		plain:  true,
+	},
+	{
 		text:   "The console works behind nginx under a path, and shows the records of Confluent's Python serializers in Chromium",
 		suites: "console",
 		plain:  true,

@@ -122,6 +122,7 @@ var suites = []suite{
 		args: []string{"-run", "NothingIsLost$"}},
 	{name: "mirror", pkg: "./tests/compat/mirror", tags: "rig", full: 30 * time.Minute, parallel: 3},
 	{name: "shares", pkg: "./tests/compat/shares", tags: "rig", full: 15 * time.Minute},
+	{name: "guides", pkg: "./tests/manual/guides", tags: "rig", full: 10 * time.Minute},
 	{name: "console", pkg: "./tests/compat/console", tags: "rig", full: 20 * time.Minute},
 	{name: "verdicts", pkg: "./tests/compat/verdicts", tags: "rig", full: 10 * time.Minute},
 	{name: "install", pkg: "./tests/release/install", tags: "rig", full: 40 * time.Minute, parallel: 1, ci: "TestPackageServes"},

@@ -1,0 +1,75 @@
+// Package guides types the commands of a page of the guide into a shell. Its own tests need the build tag rig.
+package guides
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"holdfast/tests/harness/rig"
+)
+
+// Shell is where a page is typed.
+type Shell struct {
+	Dir     string
+	Brokers string   // stands for 127.0.0.1:9092
+	Here    []string // pairs of other texts of the page, and what stands for them
+	Path    string   // a directory with programs; may be empty
+	// Quiet leaves what the commands say on stderr out of the comparison.
+	Quiet bool
+}
+
+var (
+	savedFile = regexp.MustCompile("(?s)this as `([^`]+)`:\n\n```\\w+\n(.*?)```")
+	session   = regexp.MustCompile("(?s)```console\n(.*?)```")
+)
+
+// Type saves the files of a page, and fails unless its commands print what it shows. It returns how many there were.
+func (s Shell) Type(t *testing.T, name string) int {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(rig.Root(), "docs", "guide", name))
+	page := strings.NewReplacer(append([]string{"127.0.0.1:9092", s.Brokers}, s.Here...)...).Replace(string(text))
+	for _, file := range savedFile.FindAllStringSubmatch(page, -1) {
+		err = errors.Join(err, os.WriteFile(filepath.Join(s.Dir, file[1]), []byte(file[2]), 0o600))
+	}
+	if err := errors.Join(err, os.Symlink(rig.Binary(t), filepath.Join(s.Dir, "holdfast"))); err != nil {
+		t.Fatal(err)
+	}
+	var typed, want []string
+	for _, block := range session.FindAllStringSubmatch(page, -1) {
+		for line := range strings.Lines(block[1]) {
+			if command, is := strings.CutPrefix(line, "$ "); is {
+				typed = append(typed, command)
+			} else {
+				want = append(want, line)
+			}
+		}
+	}
+	if out, err := s.run(t, strings.Join(typed, "")+"wait"); err != nil || out != strings.Join(want, "") || len(typed) == 0 {
+		t.Fatalf("%s prints (%v)\n%s\nand the page has\n%s", name, err, out, strings.Join(want, ""))
+	}
+	return len(typed)
+}
+
+func (s Shell) run(t *testing.T, script string) (string, error) {
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	var out strings.Builder
+	sh := exec.CommandContext(ctx, "sh", "-c", script)
+	sh.Dir, sh.Stdout, sh.Stderr = s.Dir, &out, &out
+	if s.Quiet {
+		sh.Stderr = t.Output()
+	}
+	sh.Env = []string{"HOME=" + s.Dir, "HOLDFAST_BROKERS=" + s.Brokers, "PATH=" + s.Dir + ":" + s.Path + ":" + os.Getenv("PATH")}
+	sh.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	sh.Cancel = func() error { return syscall.Kill(-sh.Process.Pid, syscall.SIGKILL) }
+	err := sh.Run()
+	return out.String(), err
+}
