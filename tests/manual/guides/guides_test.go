@@ -15,7 +15,7 @@ import (
 	"holdfast/tests/manual/guides"
 )
 
-func TestMain(m *testing.M) { rig.Main(m) }
+func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }
 
 func besideThreeBrokers(t *testing.T) guides.Shell {
 	places, err := rig.Cluster(t.TempDir(), 3)

@@ -217,7 +217,7 @@ func TestComposeFiles(t *testing.T) {
 	}
 	rig.Record(t, rig.Result{What: "Compose files for Kafka's images, with the compat image, on a stand-in for the engine",
 		Rounds: len(files), Seconds: time.Since(began).Seconds(),
-		Figures: fmt.Sprintf("%d of %d sampled ones work unchanged", worked["one"], tried["one"])})
+		Figures: fmt.Sprintf("%d of %d sampled ones with one broker work unchanged", worked["one"], tried["one"])})
 }
 
 // TestComposeFilesWithoutASecret: files with three brokers start at most one until they get the lines that the others name.
