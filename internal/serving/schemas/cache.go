@@ -15,7 +15,9 @@ import (
 
 const (
 	cacheFor      = time.Minute
-	cacheBytesMax = 16 << 20
+	cacheBytesMax = 32 << 20
+	// leaderBytesMax is less, because the leader has every schema in its state already.
+	leaderBytesMax = 4 << 20
 	// renewWait is how long a kept answer waits for the leader: ClickHouse gives up after a second.
 	renewWait = 250 * time.Millisecond
 	// renewPause is how long it is served after that, without asking.
@@ -59,13 +61,13 @@ func (c *cache) get(key cacheKey) cached {
 }
 
 // put takes the zero value to forget an entry. Any others make room.
-func (c *cache) put(key cacheKey, e cached) {
+func (c *cache) put(key cacheKey, e cached, bytesMax int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.bytes += key.weigh(e) - key.weigh(c.entries[key])
 	delete(c.entries, key)
 	for other, old := range c.entries {
-		if c.bytes <= cacheBytesMax {
+		if c.bytes <= bytesMax {
 			break
 		}
 		c.bytes -= other.weigh(old)
@@ -89,6 +91,13 @@ func (c *cache) expire() {
 	}
 }
 
+func (s *Service) cacheRoom() int {
+	if s.o.Registrar.Term().Leader == s.o.Self {
+		return leaderBytesMax
+	}
+	return cacheBytesMax
+}
+
 func (s *Service) answerForID(ctx context.Context, call schema.Call) schema.Answer {
 	key := cacheKey{call.Target, call.TakesGUID}
 	e, now := s.cache.get(key), s.o.Clock.Now()
@@ -108,12 +117,12 @@ func (s *Service) answerForID(ctx context.Context, call schema.Call) schema.Answ
 		if !slices.Contains(e.subjects, a.Subject) && len(e.subjects) < subjectsMax {
 			e.subjects = append(slices.Clip(e.subjects), a.Subject)
 		}
-		s.cache.put(key, cached{a.Body, e.subjects, now.Add(cacheFor)})
+		s.cache.put(key, cached{a.Body, e.subjects, now.Add(cacheFor)}, s.cacheRoom())
 	case isKept && a.Status == http.StatusServiceUnavailable:
-		s.cache.put(key, cached{e.body, e.subjects, now.Add(renewPause)})
+		s.cache.put(key, cached{e.body, e.subjects, now.Add(renewPause)}, cacheBytesMax)
 		return kept
 	case isKept:
-		s.cache.put(key, cached{})
+		s.cache.put(key, cached{}, cacheBytesMax)
 	}
 	return a
 }
