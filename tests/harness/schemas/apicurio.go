@@ -18,6 +18,17 @@ const ApicurioVersion = "2.6.13.Final"
 // That API has no GUIDs.
 func Apicurio(tb testing.TB) string {
 	tb.Helper()
+	return startApicurio(tb, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx512m")
+}
+
+// ApicurioAtFullSpeed is Apicurio for benchmarks: with both of Java's compilers, a roomy heap, and a quiet log.
+func ApicurioAtFullSpeed(tb testing.TB) string {
+	tb.Helper()
+	return startApicurio(tb, "-XX:+UseParallelGC", "-Xms1g", "-Xmx1g", "-Dquarkus.log.level=WARN")
+}
+
+func startApicurio(tb testing.TB, flags ...string) string {
+	tb.Helper()
 	const app = "apicurio-registry-app"
 	java, err := exec.LookPath("java")
 	if err != nil {
@@ -31,10 +42,9 @@ func Apicurio(tb testing.TB) string {
 		rig.Missing(tb, "apicurio", err.Error())
 	}
 	port, own := rig.FreePort(tb), rig.TempDir(tb)
-	p, err := rig.Start(rig.Command{Path: java, Dir: own, Log: filepath.Join(own, "apicurio.log"), Args: []string{
-		"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx512m",
+	p, err := rig.Start(rig.Command{Path: java, Dir: own, Log: filepath.Join(own, "apicurio.log"), Args: append(flags,
 		"-Dquarkus.http.host=127.0.0.1", fmt.Sprint("-Dquarkus.http.port=", port),
-		"-jar", filepath.Join(dir, app+"-"+ApicurioVersion+"-runner.jar")}})
+		"-jar", filepath.Join(dir, app+"-"+ApicurioVersion+"-runner.jar"))})
 	if err != nil {
 		tb.Fatal(err)
 	}

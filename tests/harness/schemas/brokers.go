@@ -1,0 +1,77 @@
+package schemas
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"testing"
+	"time"
+
+	"holdfast/tests/harness/rig"
+)
+
+// Broker is a real one whose registry listens.
+type Broker struct {
+	rig.Place
+	Process *rig.Process
+	URL     string
+}
+
+// Brokers starts a cluster, and waits until it serves.
+func Brokers(tb testing.TB, n int) []Broker {
+	tb.Helper()
+	places, err := rig.Cluster(rig.TempDir(tb), n)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	var brokers []Broker
+	for _, p := range places {
+		addr := fmt.Sprint("127.0.0.1:", rig.FreePort(tb))
+		p.Set = append(p.Set, "schema.registry.listen="+addr)
+		brokers = append(brokers, Broker{p, rig.StartBroker(tb, rig.Holdfast{}, p), "http://" + addr})
+	}
+	for _, b := range brokers {
+		if err := rig.WaitReady(rig.Holdfast{}, b.Place, b.Process, rig.Limit(time.Minute)); err != nil {
+			tb.Fatal(err)
+		}
+	}
+	return brokers
+}
+
+// Text is a schema as a build sends it.
+type Text struct {
+	Type       string      `json:"schemaType"`
+	Schema     string      `json:"schema"`
+	References []Reference `json:"references,omitzero"`
+}
+
+// Reference names another schema.
+type Reference struct {
+	Name    string `json:"name"`
+	Subject string `json:"subject"`
+	Version int    `json:"version"`
+}
+
+// Register returns the id that a registry gives the text.
+func (t Text) Register(client *http.Client, url, subject string) (uint32, error) {
+	body, err := json.Marshal(t)
+	if err != nil {
+		return 0, err
+	}
+	answer, err := client.Post(url+"/subjects/"+subject+"/versions", "application/json", bytes.NewReader(body))
+	if err != nil {
+		return 0, err
+	}
+	defer answer.Body.Close()
+	if body, err = io.ReadAll(answer.Body); err != nil {
+		return 0, err
+	}
+	if answer.StatusCode != http.StatusOK {
+		return 0, fmt.Errorf("register %s at %s: %s: %.500s", subject, url, answer.Status, body)
+	}
+	var given struct{ ID uint32 }
+	err = json.Unmarshal(body, &given)
+	return given.ID, err
+}

@@ -1,0 +1,95 @@
+//go:build rig
+
+package schemas_test
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"golang.org/x/sync/errgroup"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/tests/harness/rig"
+	"holdfast/tests/harness/schemas"
+)
+
+const (
+	// askedCount is how many ids the comparison asks for. Apicurio holds only these, which keeps the run short.
+	askedCount = 1000
+	warmUp     = time.Minute
+	roundTime  = 1500 * time.Millisecond
+)
+
+func BenchmarkLookUps(b *testing.B) {
+	brokers := schemas.Brokers(b, 3)
+	ours := fill(b, brokers[0].URL, schemaCount)
+	theirs := fill(b, schemas.ApicurioAtFullSpeed(b), askedCount)
+	var warming []float64
+	for range rounds {
+		warming = append(warming, theirs.rate(b, warmUp/rounds))
+	}
+	b.Logf("Apicurio's warm-up: %.0f", warming)
+	id := leaderOf(b, brokers[0])
+	leader, other := brokers[id-1].URL, brokers[id%len(brokers)].URL
+	rows := []struct {
+		name string
+		registry
+	}{
+		{"apicurio", theirs},
+		{"leader", registry{ours.client, leader, ours.ids[:askedCount]}},
+		{"other", registry{ours.client, other, ours.ids[:askedCount]}},
+		{"leader-all-ids", registry{ours.client, leader, ours.ids}},
+		{"other-all-ids", registry{ours.client, other, ours.ids}},
+	}
+	for _, row := range rows {
+		row.lookUpAll(b)
+	}
+	rates := make([][]float64, len(rows))
+	for range rounds {
+		for i, row := range rows {
+			rates[i] = append(rates[i], row.rate(b, roundTime))
+		}
+	}
+	if leaderOf(b, brokers[0]) != id {
+		b.Fatal("the leader has changed during the rounds: run it again")
+	}
+	for i, row := range rows {
+		b.Logf("%-14s %5d ids, %.1f times Apicurio; rounds: %.0f", row.name, len(row.ids), median(rates[i])/median(rates[0]), rates[i])
+		b.ReportMetric(median(rates[i]), row.name+"/s")
+	}
+}
+
+func leaderOf(b *testing.B, broker schemas.Broker) int {
+	metadata, err := kadm.NewClient(rig.NewClient(b, broker.Addr)).Metadata(b.Context(), kafka.SchemasTopic)
+	check(b, err)
+	id := metadata.Topics[kafka.SchemasTopic].Partitions[0].Leader
+	if id < 1 {
+		b.Fatalf("%s has no leader", kafka.SchemasTopic)
+	}
+	return int(id)
+}
+
+// rate is how many look-ups of random ids are answered in a second.
+func (r registry) rate(b *testing.B, d time.Duration) float64 {
+	var group errgroup.Group
+	var count atomic.Int64
+	start := time.Now()
+	for range connections {
+		group.Go(func() error {
+			var body bytes.Buffer
+			for time.Since(start) < d {
+				if err := r.lookUp(rand.IntN(len(r.ids)), &body); err != nil {
+					return err
+				}
+				count.Add(1)
+			}
+			return nil
+		})
+	}
+	check(b, group.Wait())
+	return float64(count.Load()) / time.Since(start).Seconds()
+}
