@@ -464,6 +464,12 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
+		text: "Confluent's serializers for Python, Go and JavaScript, KafkaJS's and Flink's read each other's records through the " +
+			"registry, except for named faults of the clients",
+		suites: "registry",
+		plain:  true,
+	},
+	{
 		text:   "On 10,000 generated pairs of Avro schemas, the registry judges compatibility as Apache Avro does",
 		suites: "verdicts",
 		plain:  true,

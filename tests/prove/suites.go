@@ -125,6 +125,7 @@ var suites = []suite{
 	{name: "guides", pkg: "./tests/manual/guides", tags: "rig", full: 10 * time.Minute},
 	{name: "console", pkg: "./tests/compat/console", tags: "rig", full: 20 * time.Minute},
 	{name: "verdicts", pkg: "./tests/compat/verdicts", tags: "rig", full: 10 * time.Minute},
+	{name: "registry", pkg: "./tests/compat/registry", tags: "rig", full: 20 * time.Minute},
 	{name: "install", pkg: "./tests/release/install", tags: "rig", full: 40 * time.Minute, parallel: 1, ci: "TestPackageServes"},
 	{name: "quickstart", pkg: "./tests/release/quickstart", tags: "rig", full: 10 * time.Minute, alone: true,
 		ci: "TestQuickStart"},
