@@ -17,6 +17,10 @@ var pages = []struct {
 }
 
 func main() {
+	if err := writeReadme(); err != nil {
+		fmt.Fprintf(os.Stderr, "reference: write %s: %v\n", readmePath, err)
+		os.Exit(1)
+	}
 	for _, p := range pages {
 		text, err := render(p.write)
 		if err == nil {

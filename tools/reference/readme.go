@@ -1,0 +1,68 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"regexp"
+	"slices"
+)
+
+const (
+	readmePath = "README.md"
+	tablesPath = "docs/reference/performance-tables.md"
+	proofPath  = "docs/reference/proof.md"
+
+	figuresBegin = "<!-- make gen copies these figures from the benchmark's and the proof's pages -->\n\n"
+	figuresEnd   = "\n<!-- end of the figures -->"
+	// pair matches the cells of Holdfast and of Kafka.
+	pair = ` \| ([\d,.]+) \| ([\d,.]+) \|`
+)
+
+// headlines are the README's figures: each text gets what its pattern finds in a page that a run has written.
+var headlines = []struct{ page, pattern, text string }{
+	{tablesPath, "`prod1k`\\) \\| records/s" + pair,
+		"- **It syncs every write**, and takes $1 records of 1 KiB a second in large batches. Kafka, which does not sync, takes $2."},
+	{tablesPath, "`prod16k100`\\) \\| records/s" + pair, " With small batches to 100 partitions it is $1 against $2.\n"},
+	{tablesPath, "`prod1k`.*\n(?:\\|  \\|.*\n)*?\\|  \\| memory under load, MB" + pair,
+		"- **Three brokers use $1 MB of memory** under the first load, and Kafka's use $2 MB.\n"},
+	{proofPath, `(?:\| |<br>)leader killed: p50 ([\d.]+)(m?s)`, "- **When a leader is killed, writes pause for $1 $2** in the median."},
+	{proofPath, `(?:\| |<br>)leader paused: p50 ([\d.]+)(m?s)`, " When it freezes, they pause for $1 $2.\n"},
+}
+
+// readme is the README of a repository, with the current figures.
+func readme(root fs.FS) ([]byte, error) {
+	figures := []byte(figuresBegin)
+	for _, h := range headlines {
+		page, err := fs.ReadFile(root, h.page)
+		if err != nil {
+			return nil, err
+		}
+		pattern := regexp.MustCompile(h.pattern)
+		found := pattern.FindSubmatchIndex(page)
+		if found == nil {
+			return nil, fmt.Errorf("%s has no figure for %q: repeat its run", h.page, h.pattern)
+		}
+		figures = pattern.Expand(figures, []byte(h.text), page, found)
+	}
+	old, err := fs.ReadFile(root, readmePath)
+	if err != nil {
+		return nil, err
+	}
+	before, rest, _ := bytes.Cut(old, []byte(figuresBegin))
+	_, after, isMarked := bytes.Cut(rest, []byte(figuresEnd))
+	if !isMarked {
+		return nil, errors.New("the marks around the figures are missing")
+	}
+	return slices.Concat(before, figures, []byte(figuresEnd), after), nil
+}
+
+func writeReadme() error {
+	text, err := readme(os.DirFS("."))
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(readmePath, text, 0o600) // it exists, and keeps its mode
+}
