@@ -39,7 +39,7 @@ type Copier struct {
 	Addr      string
 	Partition int32
 	Version   Version
-	Network   *Network
+	Network   *Network // nil: no request is held up, and the brokers may have TLS
 	Ledger    *Ledger
 	Rand      *rand.Rand
 	// Report is told how a client ended, and Fail how the promise was broken.
@@ -110,7 +110,11 @@ func (c *Copier) life(ctx context.Context) error {
 func (c *Copier) start(ctx context.Context) (*Transactor, error) {
 	ctx, cancel := context.WithTimeout(ctx, stepLimit)
 	defer cancel()
-	t, err := NewTransactor(ctx, c.Addr, fmt.Sprintf("copier-%d", c.Partition), c.Version, kgo.Dialer(c.Network.Dial))
+	var more []kgo.Opt
+	if c.Network != nil {
+		more = append(more, kgo.Dialer(c.Network.Dial))
+	}
+	t, err := NewTransactor(ctx, c.Addr, fmt.Sprintf("copier-%d", c.Partition), c.Version, more...)
 	if err != nil {
 		return nil, err
 	}

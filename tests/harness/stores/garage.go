@@ -32,7 +32,7 @@ type Garage struct{ *Server }
 // StartGarage returns when its bucket takes objects.
 func StartGarage(tb testing.TB) Garage {
 	tb.Helper()
-	g := Garage{newServer(tb, program(tb, "garage", "2.2", "garage"), "garage")}
+	g := Garage{newServer(tb, Program(tb, "garage", "2.2", "garage"), "garage")}
 	g.write("garage.toml", fmt.Sprintf(garageConfig, loopback(tb), secretKey, g.Addr))
 	g.command.Args = []string{"server"}
 	g.command.Env = append(g.command.Env, "GARAGE_CONFIG_FILE=garage.toml", "RUST_LOG=warn")

@@ -13,8 +13,8 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-// program is the path of a package's program. Where it cannot be had, the test is Missing the package's name.
-func program(tb testing.TB, pkg, version, name string) string {
+// Program is the path of a package's program. Where it cannot be had, the test is Missing the package's name.
+func Program(tb testing.TB, pkg, version, name string) string {
 	tb.Helper()
 	prefix, err := install(tb.Context(), pkg, version)
 	if err != nil {

@@ -20,7 +20,7 @@ type SeaweedFS struct {
 // StartSeaweedFS returns when its bucket takes objects.
 func StartSeaweedFS(tb testing.TB) SeaweedFS {
 	tb.Helper()
-	s := SeaweedFS{Server: newServer(tb, program(tb, "seaweedfs", "4.18", "weed"), "us-east-1")}
+	s := SeaweedFS{Server: newServer(tb, Program(tb, "seaweedfs", "4.18", "weed"), "us-east-1")}
 	s.write("s3.json", fmt.Sprintf(seaweedIdentities, accessKey, secretKey))
 	_, s3Port, _ := strings.Cut(s.Addr, ":")
 	masterPort, masterRPC := rig.FreePort(tb), rig.FreePort(tb)
