@@ -4,6 +4,7 @@ package compat_test
 
 import (
 	"context"
+	_ "embed" // for the list of jars
 	"fmt"
 	"os"
 	"os/exec"
@@ -22,6 +23,8 @@ import (
 type standIn struct {
 	line, stdin string
 	changes     bool   // it changes the broker, so each tool gets one of its own
+	prepares    bool   // only our tool runs it, on both brokers
+	stays       bool   // likewise, and it goes on reading until the test ends
 	unordered   bool   // the lines have no order
 	differs     string // why the two do not agree; the reference page says so, too
 }
@@ -47,11 +50,15 @@ var toolClasses = map[string]string{
 	"kafka-console-producer":    "org.apache.kafka.tools.ConsoleProducer",
 	"kafka-console-consumer":    "org.apache.kafka.tools.consumer.ConsoleConsumer",
 	"kafka-cluster":             "org.apache.kafka.tools.ClusterTool",
+	"kafka-configs":             "org.apache.kafka.tools.ConfigCommand",
+	"kafka-consumer-groups":     "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
+	"kafka-get-offsets":         "org.apache.kafka.tools.GetOffsetShell",
 	"kafka-storage":             "kafka.tools.StorageTool",
 }
 
 var standInFiles = map[string]string{
 	"impatient": "default.api.timeout.ms=1500\nrequest.timeout.ms=1000\n",
+	"settings":  "log.retention.ms=999999999\n",
 	"reader":    "parse.key=true\nkey.separator=|\n",
 	"group":     "group.id=filed\nauto.offset.reset=earliest\n",
 	// As in Kafka's distribution, the tools log to standard error.
@@ -67,7 +74,20 @@ const (
 		"--formatter-property print.partition=true --formatter-property print.offset=true"
 )
 
-var standIns = []standIn{
+// standInScripts each begin with empty brokers.
+var standInScripts = []struct {
+	name  string
+	lines []standIn
+}{{"health", healthStandIns}, {"topics", topicStandIns}, {"groups", groupStandIns}, {"configs", configStandIns}}
+
+var healthStandIns = []standIn{
+	{line: "kafka-broker-api-versions $B"},
+	{line: "kafka-broker-api-versions --bootstrap-server $NOBODY"},
+	{line: "kafka-cluster cluster-id -b $A"},
+	{line: "kafka-storage random-uuid"},
+}
+
+var topicStandIns = []standIn{
 	{line: topicsTool + "--list"},
 	{line: topicsTool + "--create --topic one", changes: true},
 	{line: topicsTool + "--create --topic one", changes: true, differs: otherWords},
@@ -114,11 +134,6 @@ var standIns = []standIn{
 	{line: topicsTool + "--describe --under-replicated-partitions --unavailable-partitions --under-min-isr-partitions"},
 	{line: topicsTool + "--list --topic on,pl.*,a.b"},
 	{line: topicsTool + "--list --topic *"},
-
-	{line: "kafka-broker-api-versions $B"},
-	{line: "kafka-broker-api-versions --bootstrap-server $NOBODY"},
-	{line: "kafka-cluster cluster-id -b $A"},
-	{line: "kafka-storage random-uuid"},
 
 	{line: producerTool + "--topic one", stdin: "first\n\ncr lf\r\ncr\rgrüße\tlast", changes: true},
 	{line: producerTool + "--topic a.b --reader-config $D/reader --compression-codec --sync", changes: true,
@@ -173,31 +188,45 @@ func TestStandIns(t *testing.T) {
 	if !tools.chosen() {
 		t.Skip("belongs to full runs (HOLDFAST_RIG_FULL=1)")
 	}
-	rig.Kafka(t)
+	rig.KafkaOf(t, standInRelease)
 	began := time.Now()
-	theirs, ours := newStandInBroker(t), newStandInBroker(t)
-	same := 0
-	for _, run := range standIns {
-		want := theirs.answer(t, run, kafkasTool)
-		brokers := []standInBroker{theirs, ours}
-		if run.changes {
-			brokers = brokers[1:]
-		}
-		for _, b := range brokers {
-			if got := b.answer(t, run, ourTool); !run.accepts(want, got) {
-				t.Errorf("%s\nknown difference: %q\n--- Apache Kafka's\n%s\n--- ours\n%s", run.line, run.differs, want, got)
-				break
+	same, compared := 0, 0
+	for _, script := range standInScripts {
+		t.Run(script.name, func(t *testing.T) {
+			theirs, ours := newStandInBroker(t), newStandInBroker(t)
+			for _, run := range script.lines {
+				if run.prepares || run.stays {
+					theirs.prepare(t, run)
+					ours.prepare(t, run)
+					continue
+				}
+				compared++
+				if run.compare(t, theirs, ours) && run.differs == "" {
+					same++
+				}
 			}
-		}
-		if run.differs == "" {
-			same++
-		}
+		})
 	}
 	rig.Record(t, rig.Result{
 		What:    "the tools of the compat image have the output and the exit status of Apache Kafka's",
-		Figures: fmt.Sprintf("%d of %d command lines alike, the others with a reason", same, len(standIns)),
+		Figures: fmt.Sprintf("%d of %d command lines alike, the others with a reason", same, compared),
 		Seconds: time.Since(began).Seconds(),
 	})
+}
+
+func (s standIn) compare(t *testing.T, theirs, ours standInBroker) (isAccepted bool) {
+	want := theirs.answer(t, s, kafkasTool)
+	brokers := []standInBroker{theirs, ours}
+	if s.changes {
+		brokers = brokers[1:]
+	}
+	for _, b := range brokers {
+		if got := b.answer(t, s, ourTool); !s.accepts(want, got) {
+			t.Errorf("%s\nknown difference: %q\n--- Apache Kafka's\n%s\n--- ours\n%s", s.line, s.differs, want, got)
+			return false
+		}
+	}
+	return true
 }
 
 type standInBroker struct{ address, nobody, dir string }
@@ -206,7 +235,7 @@ func newStandInBroker(t *testing.T) standInBroker {
 	t.Helper()
 	dir := rig.TempDir(t)
 	place := rig.NewPlace(t, dir)
-	place.Set = []string{"auto.create.topics.enable=true", "group.initial.rebalance.delay.ms=0"}
+	place.Set = []string{"auto.create.topics.enable=true", "group.initial.rebalance.delay.ms=0", "super.users=User:ANONYMOUS"}
 	t.Cleanup(rig.RunBroker(t, rig.Holdfast{}, place).Kill)
 	for name, text := range standInFiles {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
@@ -216,8 +245,40 @@ func newStandInBroker(t *testing.T) standInBroker {
 	return standInBroker{address: place.Addr, nobody: rig.NewPlace(t, rig.TempDir(t)).Addr, dir: dir}
 }
 
+func (b standInBroker) words(run standIn) []string {
+	fill := strings.NewReplacer("$B", "--bootstrap-server "+b.address, "$A", b.address, "$NOBODY", b.nobody, "$D", b.dir)
+	return strings.Fields(fill.Replace(run.line))
+}
+
+func (b standInBroker) prepare(t *testing.T, run standIn) {
+	t.Helper()
+	if !run.stays {
+		if got := b.answer(t, run, ourTool); got.status != 0 {
+			t.Fatalf("%s: %s", run.line, got)
+		}
+		return
+	}
+	consumer, err := rig.Start(rig.Command{Path: rig.Binary(t), Args: append([]string{"compat"}, b.words(run)...),
+		Log: filepath.Join(t.TempDir(), "log")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(consumer.Kill)
+	for began := time.Now(); consumer.Tail(100) == ""; time.Sleep(50 * time.Millisecond) {
+		if time.Since(began) > time.Minute {
+			t.Fatalf("%s reads nothing", run.line)
+		}
+	}
+}
+
+// standInRelease names the jars of the tools, whose output changes with their release.
+//
+//go:embed testdata/standins.xml
+var standInRelease []byte
+
 func kafkasTool(ctx context.Context, t *testing.T, args []string) *exec.Cmd {
-	return rig.KafkaTool(ctx, t, toolClasses[args[0]], args[1:]...)
+	java := []string{"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx256m", "-cp", rig.KafkaOf(t, standInRelease), toolClasses[args[0]]}
+	return exec.CommandContext(ctx, "java", append(java, args[1:]...)...)
 }
 
 func ourTool(ctx context.Context, t *testing.T, args []string) *exec.Cmd {
@@ -235,6 +296,7 @@ func (a toolAnswer) String() string {
 
 var (
 	idsAndTimes = regexp.MustCompile(`(?m)(TopicId: |Cluster ID: |^)[\w-]{22}(\t|$)|(CreateTime:)\d{13}`)
+	memberIDs   = regexp.MustCompile(`[0-9a-f-]{36} |[\w+/=-]{22,24} +/`)
 	// deprecations are what Kafka's newest tools say of spellings for which scripts were written. Ours keep quiet.
 	deprecations = regexp.MustCompile(`(?m)^(Warning:|Option) --\S+ is deprecated .*\n`)
 )
@@ -243,8 +305,7 @@ func (b standInBroker) answer(t *testing.T, run standIn, tool func(context.Conte
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	fill := strings.NewReplacer("$B", "--bootstrap-server "+b.address, "$A", b.address, "$NOBODY", b.nobody, "$D", b.dir)
-	cmd := tool(ctx, t, strings.Fields(fill.Replace(run.line)))
+	cmd := tool(ctx, t, b.words(run))
 	var stdout, stderr strings.Builder
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(run.stdin), &stdout, &stderr
 	cmd.Env = append(os.Environ(), "LOG4J_CONFIGURATION_FILE="+filepath.Join(b.dir, "log4j2.properties"))
@@ -253,6 +314,7 @@ func (b standInBroker) answer(t *testing.T, run standIn, tool func(context.Conte
 	}
 	out := strings.ReplaceAll(stdout.String(), b.address, "BROKER")
 	out = idsAndTimes.ReplaceAllString(deprecations.ReplaceAllString(out, ""), "$1${3}MASKED$2")
+	out = memberIDs.ReplaceAllStringFunc(out, func(id string) string { return strings.Repeat("?", len(id)) })
 	if run.unordered {
 		out = strings.Join(slices.Sorted(strings.Lines(out)), "")
 	}

@@ -11,7 +11,6 @@ import (
 
 	"holdfast/internal/cli/compat/options"
 	"holdfast/internal/ops"
-	"holdfast/internal/ops/display"
 )
 
 // kafkaRequests are the requests of clients by key, with the name and the newest version that they have in kafkaVersion.
@@ -21,13 +20,13 @@ var kafkaRequests = map[int16]struct {
 }{
 	0: {"Produce", 13}, 1: {"Fetch", 18}, 2: {"ListOffsets", 11}, 3: {"Metadata", 13}, 8: {"OffsetCommit", 10},
 	9: {"OffsetFetch", 10}, 10: {"FindCoordinator", 6}, 11: {"JoinGroup", 9}, 12: {"Heartbeat", 4}, 13: {"LeaveGroup", 5},
-	14: {"SyncGroup", 5}, 15: {"DescribeGroups", 6}, 16: {"ListGroups", 5}, 17: {"SaslHandshake", 1}, 18: {"ApiVersions", 4},
+	14: {"SyncGroup", 5}, 15: {"DescribeGroups", 6}, 16: {"ListGroups", 5}, 17: {"SaslHandshake", 1}, 18: {"ApiVersions", 5},
 	19: {"CreateTopics", 7}, 20: {"DeleteTopics", 6}, 21: {"DeleteRecords", 2}, 22: {"InitProducerId", 6},
 	23: {"OffsetForLeaderEpoch", 4}, 24: {"AddPartitionsToTxn", 5}, 25: {"AddOffsetsToTxn", 4}, 26: {"EndTxn", 5},
-	27: {"WriteTxnMarkers", 2}, 28: {"TxnOffsetCommit", 5}, 29: {"DescribeAcls", 3}, 30: {"CreateAcls", 3}, 31: {"DeleteAcls", 3},
+	27: {"WriteTxnMarkers", 2}, 28: {"TxnOffsetCommit", 6}, 29: {"DescribeAcls", 3}, 30: {"CreateAcls", 3}, 31: {"DeleteAcls", 3},
 	32: {"DescribeConfigs", 4}, 33: {"AlterConfigs", 2}, 34: {"AlterReplicaLogDirs", 2}, 35: {"DescribeLogDirs", 5},
 	36: {"SaslAuthenticate", 2}, 37: {"CreatePartitions", 3}, 38: {"CreateDelegationToken", 3}, 39: {"RenewDelegationToken", 2},
-	40: {"ExpireDelegationToken", 2}, 41: {"DescribeDelegationToken", 3}, 42: {"DeleteGroups", 2}, 43: {"ElectLeaders", 2},
+	40: {"ExpireDelegationToken", 2}, 41: {"DescribeDelegationToken", 3}, 42: {"DeleteGroups", 3}, 43: {"ElectLeaders", 2},
 	44: {"IncrementalAlterConfigs", 1}, 45: {"AlterPartitionReassignments", 1}, 46: {"ListPartitionReassignments", 0},
 	47: {"OffsetDelete", 0}, 48: {"DescribeClientQuotas", 1}, 49: {"AlterClientQuotas", 1}, 50: {"DescribeUserScramCredentials", 0},
 	51: {"AlterUserScramCredentials", 0}, 55: {"DescribeQuorum", 2}, 57: {"UpdateFeatures", 2}, 60: {"DescribeCluster", 2},
@@ -37,8 +36,9 @@ var kafkaRequests = map[int16]struct {
 	77: {"ShareGroupDescribe", 1}, 78: {"ShareFetch", 2}, 79: {"ShareAcknowledge", 2}, 80: {"AddRaftVoter", 1},
 	81: {"RemoveRaftVoter", 0}, 83: {"InitializeShareGroupState", 0}, 84: {"ReadShareGroupState", 0},
 	85: {"WriteShareGroupState", 1}, 86: {"DeleteShareGroupState", 0}, 87: {"ReadShareGroupStateSummary", 1},
-	88: {"StreamsGroupHeartbeat", 0}, 89: {"StreamsGroupDescribe", 0}, 90: {"DescribeShareGroupOffsets", 1},
-	91: {"AlterShareGroupOffsets", 0}, 92: {"DeleteShareGroupOffsets", 0},
+	88: {"StreamsGroupHeartbeat", 1}, 89: {"StreamsGroupDescribe", 1}, 90: {"DescribeShareGroupOffsets", 1},
+	91: {"AlterShareGroupOffsets", 0}, 92: {"DeleteShareGroupOffsets", 0}, 93: {"StreamsGroupTopologyDescriptionUpdate", 0},
+	94: {"UnregisterController", 0},
 }
 
 // apiVersions is kafka-broker-api-versions. Like Kafka's, it asks each address once and does not wait for a broker.
@@ -68,11 +68,7 @@ func (t *tool) apiVersions(ctx context.Context, args []string) error {
 		return fmt.Errorf("request METADATA failed on brokers %s: %w", s.config.Target(), withException(err))
 	}
 	for _, b := range m.Brokers {
-		rack := "null"
-		if b.Rack != nil {
-			rack = display.Clean(*b.Rack)
-		}
-		broker := fmt.Sprintf("%s (id: %d rack: %s isFenced: false)", ops.Address(b.Host, b.Port), b.NodeID, rack)
+		broker := fmt.Sprintf("%s (id: %d rack: %s isFenced: false)", ops.Address(b.Host, b.Port), b.NodeID, orNull(b.Rack))
 		if err := t.print("%s -> %s\n", broker, s.versionsOf(ctx, b.NodeID)); err != nil {
 			return err
 		}

@@ -231,8 +231,10 @@ func refusalOf(code int16, message *string) error {
 var exceptions = map[*kerr.Error]string{
 	kerr.ClusterAuthorizationFailed: "ClusterAuthorizationException",
 	kerr.GroupAuthorizationFailed:   "GroupAuthorizationException",
+	kerr.GroupIDNotFound:            "GroupIdNotFoundException",
 	kerr.InvalidReplicationFactor:   "InvalidReplicationFactorException",
 	kerr.MessageTooLarge:            "RecordTooLargeException",
+	kerr.NonEmptyGroup:              "GroupNotEmptyException",
 	kerr.SaslAuthenticationFailed:   "SaslAuthenticationException",
 	kerr.TopicAlreadyExists:         "TopicExistsException",
 	kerr.TopicAuthorizationFailed:   "TopicAuthorizationException",

@@ -20,7 +20,7 @@ import (
 )
 
 // kafkaVersion is that of the tools whose output these have.
-const kafkaVersion = "4.3.0"
+const kafkaVersion = "4.4.0"
 
 // tool is one run of a tool.
 type tool struct {
@@ -33,8 +33,11 @@ var tools = map[string]func(t *tool, ctx context.Context, args []string) error{
 	"dub":                       (*tool).dub,
 	"kafka-broker-api-versions": (*tool).apiVersions,
 	"kafka-cluster":             (*tool).cluster,
+	"kafka-configs":             (*tool).configs,
 	"kafka-console-consumer":    (*tool).consumer,
 	"kafka-console-producer":    (*tool).producer,
+	"kafka-consumer-groups":     (*tool).groups,
+	"kafka-get-offsets":         (*tool).getOffsets,
 	"kafka-storage":             (*tool).storage,
 	"kafka-topics":              (*tool).topics,
 }

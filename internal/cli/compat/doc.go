@@ -5,7 +5,7 @@
 //
 //  1. Standard output, exit status and defaults are those of Kafka's tools. docs/reference/kafka-tools.md lists the
 //     differences.
-//  2. A command line is checked as a whole before a broker is asked.
+//  2. A command line is checked as a whole before anything is changed.
 //  3. A tool has only the login that its own options give it: no profile, no HOLDFAST_ variable, no secret of a broker.
 //  4. The producer exits 0 only if every record was acknowledged.
 //  5. The consumer commits a record only after it was written to standard output.
@@ -22,6 +22,16 @@
 //	topics.go             kafka-topics: options, --list and --delete
 //	topics_create.go      kafka-topics: --create and --alter
 //	topics_describe.go    kafka-topics: --describe
+//	partitions.go         which partitions there are, and their offsets
+//	get_offsets.go        kafka-get-offsets
+//	groups.go             kafka-consumer-groups: options and --list
+//	groups_describe.go    kafka-consumer-groups: --describe
+//	groups_reset.go       kafka-consumer-groups: --reset-offsets
+//	groups_delete.go      kafka-consumer-groups: --delete and --delete-offsets
+//	groups_table.go       kafka-consumer-groups: the layout of its tables
+//	configs.go            kafka-configs: options
+//	configs_settings.go   kafka-configs: topics, brokers and groups
+//	configs_clients.go    kafka-configs: quotas and passwords
 //	api_versions.go       kafka-broker-api-versions
 //	cluster.go            kafka-cluster
 //	storage.go            kafka-storage

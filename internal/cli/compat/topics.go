@@ -114,13 +114,18 @@ func wholeName(pattern string) (*regexp.Regexp, error) {
 	return regexp.Compile("^(?:" + pattern + ")$")
 }
 
-// matching are the topics that --topic chooses, by name. In that regular expression a comma means "or".
+// topicsPattern is a regular expression for whole names, in which a comma means "or".
+func topicsPattern(text string) (*regexp.Regexp, error) {
+	return wholeName(strings.Trim(strings.NewReplacer(",", "|", " ", "").Replace(strings.TrimSpace(text)), `"'`))
+}
+
+// matching are the topics that --topic chooses, by name.
 func (c *topicsCall) matching(ctx context.Context) ([]kmsg.MetadataResponseTopic, error) {
 	pattern := ".*"
 	if c.line.Has("topic") && !c.line.Has("topic-id") {
-		pattern = strings.Trim(strings.NewReplacer(",", "|", " ", "").Replace(strings.TrimSpace(c.line.Value("topic"))), `"'`)
+		pattern = c.line.Value("topic")
 	}
-	chosen, err := wholeName(pattern)
+	chosen, err := topicsPattern(pattern)
 	if err != nil {
 		return nil, err
 	}

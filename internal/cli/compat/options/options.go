@@ -26,6 +26,7 @@ type Spec map[string]Kind
 // Line is a command line that was read.
 type Line struct {
 	values map[string][]string
+	order  []string
 	// Words are what is neither an option nor the value of one.
 	Words []string
 }
@@ -68,6 +69,7 @@ func (s Spec) Parse(args []string) (Line, error) {
 			return Line{}, fmt.Errorf("option --%s may be given only once", name)
 		}
 		line.values[name] = append(line.values[name], value)
+		line.order = append(line.order, name)
 	}
 	return line, nil
 }
@@ -125,6 +127,11 @@ func (l Line) Has(name string) bool { return len(l.values[name]) > 0 }
 // Among returns those of the options that were given.
 func (l Line) Among(names ...string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !l.Has(name) })
+}
+
+// InOrder is Among in the order of the command line, with repetitions.
+func (l Line) InOrder(names ...string) []string {
+	return slices.DeleteFunc(slices.Clone(l.order), func(name string) bool { return !slices.Contains(names, name) })
 }
 
 // Values are those of an option, in their order.

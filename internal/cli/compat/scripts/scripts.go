@@ -9,7 +9,7 @@ import (
 // Kafka are the names of Apache Kafka's tools, sorted. Each is also called with ".sh".
 func Kafka() []string {
 	all := []string{"kafka-broker-api-versions", "kafka-cluster", "kafka-console-consumer", "kafka-console-producer",
-		"kafka-storage", "kafka-topics"}
+		"kafka-configs", "kafka-consumer-groups", "kafka-get-offsets", "kafka-storage", "kafka-topics"}
 	all = slices.AppendSeq(all, maps.Keys(absent))
 	slices.Sort(all)
 	return all
@@ -26,28 +26,26 @@ func Instead(tool string) (commands []string, isAbsent bool) {
 }
 
 var absent = map[string][]string{
+	"connect-mirror-maker":             {"mirror create", "mirror standby", "mirror status"},
 	"kafka-acls":                       {"acl"},
 	"kafka-client-metrics":             nil,
-	"kafka-configs":                    {"topic alter", "cluster config", "group config", "user", "quota"},
 	"kafka-console-share-consumer":     {"consume --share-group GROUP"},
-	"kafka-consumer-groups":            {"group list", "group describe", "group seek", "group delete"},
 	"kafka-consumer-perf-test":         {"bench"},
 	"kafka-delegation-tokens":          nil,
 	"kafka-delete-records":             {"topic trim"},
 	"kafka-dump-log":                   {"log dump"},
 	"kafka-e2e-latency":                {"bench"},
-	"kafka-features":                   {"cluster upgrade"},
-	"kafka-get-offsets":                {"topic describe"},
+	"kafka-features":                   {"cluster upgrade", "upgrade-check"},
 	"kafka-groups":                     {"group list"},
 	"kafka-jmx":                        {"cluster health"},
-	"kafka-leader-election":            {"topic elect"},
+	"kafka-leader-election":            {"topic elect", "topic recover"},
 	"kafka-log-dirs":                   {"topic describe", "cluster info"},
-	"kafka-metadata-quorum":            {"cluster info", "cluster health"},
+	"kafka-metadata-quorum":            {"cluster info", "cluster health", "cluster controllers"},
 	"kafka-metadata-shell":             {"log dump"},
-	"kafka-mirror-maker":               nil,
+	"kafka-mirror-maker":               {"mirror create", "mirror standby", "mirror status"},
 	"kafka-preferred-replica-election": {"topic elect"},
 	"kafka-producer-perf-test":         {"bench"},
-	"kafka-reassign-partitions":        {"topic move", "cluster balance", "cluster drain"},
+	"kafka-reassign-partitions":        {"topic move", "cluster moves", "cluster balance", "cluster drain", "cluster decommission"},
 	"kafka-replica-verification":       {"cluster health", "log check"},
 	"kafka-run-class":                  {"topic describe", "group describe", "log dump"},
 	"kafka-server-stop":                nil,
@@ -55,7 +53,7 @@ var absent = map[string][]string{
 	"kafka-share-groups":               {"group list", "group describe", "group seek --share", "group offset-delete", "group delete"},
 	"kafka-streams-application-reset":  {"group seek", "topic delete"},
 	"kafka-streams-groups":             {"group describe"},
-	"kafka-transactions":               {"txn"},
+	"kafka-transactions":               {"txn", "producer list", "producer describe"},
 	"kafka-verifiable-consumer":        {"verify"},
 	"kafka-verifiable-producer":        {"verify"},
 	"kafka-verifiable-share-consumer":  {"verify"},
