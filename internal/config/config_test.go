@@ -266,7 +266,7 @@ func TestLoad_WarnsOnceWithTheNearestName(t *testing.T) {
 		text = append(text, w.String())
 	}
 	all := strings.Join(text, "\n")
-	for _, want := range []string{"did you mean num.partitions?", "goroutines, not thread pools", "socket.request.max.bytes: has no effect: more than 104857600 counts as 104857600", "the broker's default for it is called log.retention.ms", "quite.another.thing: unknown setting, ignored"} {
+	for _, want := range []string{"did you mean num.partitions?", "goroutines, not thread pools", "socket.request.max.bytes: more than 104857600 counts as 104857600", "the broker's default for it is called log.retention.ms", "quite.another.thing: unknown setting, ignored"} {
 		if strings.Count(all, want) != 1 {
 			t.Errorf("want %q once in:\n%s", want, all)
 		}
@@ -524,8 +524,8 @@ func TestCheck_NamesWhatCostsThePromise(t *testing.T) {
 		{[]string{"num.io.threads=8"}, "ignored"},
 		{[]string{"num.io.threads=many"}, "refused"},
 		{[]string{"socket.request.max.bytes=104857600"}, "accepted"},
-		{[]string{"socket.request.max.bytes=104857601"}, "ignored"},
-		{[]string{"socket.request.max.bytes=2000000000"}, "ignored"},
+		{[]string{"socket.request.max.bytes=104857601"}, "accepted"},
+		{[]string{"socket.request.max.bytes=2000000000"}, "accepted"},
 		{[]string{"sasl.enabled.mechanisms=PLAIN"}, "ignored"},
 		{[]string{"sasl.kerberos.service.name=kafka"}, "ignored"},
 		{[]string{"num.partitons=3"}, "unknown"},

@@ -194,7 +194,7 @@ func Classify(s Setting) Classified {
 			k.Ignored = "name the mechanism: listener.name.LISTENER.plain.sasl.jaas.config"
 		}
 		if why := k.capping(s.Value); why != "" {
-			k.Ignored = why
+			return Classified{Fate: Ignored, Known: true, Sensitive: k.Sensitive, Warning: why} // only the excess is ignored
 		}
 		if k.Ignored == "" {
 			return Classified{Known: true, Sensitive: k.Sensitive}
