@@ -114,8 +114,8 @@ func TestDoctor_ItsCommandsFix(t *testing.T) {
 		Set: []string{"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}}), t}
 	p.run("topic create weak -r 1 -c min.insync.replicas=1 -c durability=page-cache").want(t, 0)
 	p.run("topic create strict -r 3 -c min.insync.replicas=3 -c acks.policy=allow").want(t, 0)
-	p.Await("the doctor sees both", func() bool { return strings.HasPrefix(p.run("doctor").out, "can lose: 2 topic(s); 2 can lose") })
-	p.run("doctor").want(t, 10, "CAN LOSE: the cluster", "host localhost", "CAN STOP: topic strict", "fix:  holdfast topic alter weak -r 3")
+	p.Await("the doctor sees both", func() bool { return strings.Contains(p.run("doctor").out, "can lose: 2 topic(s); 2 can lose") })
+	p.run("doctor").want(t, 10, "All brokers run on one machine", "CAN STOP: topic strict", "fix:  holdfast topic alter weak -r 3")
 	p.run("doctor -t nothing").want(t, 1, "topic nothing")
 
 	p.run("topic move strict --to 1,2").want(t, 2, "has 3 replicas")
@@ -129,9 +129,9 @@ func TestDoctor_ItsCommandsFix(t *testing.T) {
 	}
 	p.cure("weak", "few-copies", "page-cache")
 	p.cure("strict", "weak-acks", "high-min-isr")
-	p.Await("the table names the host", func() bool {
-		return strings.Contains(p.run("doctor").out, "strict  can lose  host localhost is lost")
-	})
+	if out := p.run("doctor").out; strings.Count(out, "one machine") != 1 || strings.Contains(out, "host localhost") {
+		t.Errorf("want the shared machine named once:\n%s", out)
+	}
 
 	p.run("topic create old trimmed careless read").want(t, 0)
 	p.run("topic create large -c retention.bytes=100").want(t, 0)

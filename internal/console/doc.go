@@ -33,5 +33,6 @@
 //	pace.go      how often live pages are fetched again
 //	pager.go     long lists
 //	stream.go    answers that come piece by piece
+//	mirror.go    which topics are mirrors
 //	problem.go   errors, for people
 package console

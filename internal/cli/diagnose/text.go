@@ -20,8 +20,13 @@ const (
 )
 
 // text is the report for people. whole leaves nothing out.
-func text(r *risk.Report, whole bool) string {
+func text(report *risk.Report, whole bool) string {
 	var out strings.Builder
+	rest, isLocal := report.ApartFromMachine()
+	if isLocal {
+		fmt.Fprintf(&out, "%s.\nThe exit status counts that as a risk. Apart from it:\n\n", risk.LocalText)
+	}
+	r := &rest
 	fmt.Fprintf(&out, "%s\n%s.\n%s.\n", headline(r), r.LossText(), r.StopText())
 	if r.ThreeDisks != nil {
 		fmt.Fprintf(&out, "%s.\n", r.ThreeDisks)

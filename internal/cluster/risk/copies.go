@@ -210,7 +210,7 @@ func (m members) ofDirectories(t *Topic) []Finding {
 // allTogether is the finding of a place that holds the whole cluster.
 func allTogether(p place) Finding {
 	what, level := effect([]exposure{{level: CanLose, cause: p.cause, name: p.name}})
-	return Finding{Level: level, Cause: p.cause, What: what,
+	return Finding{Level: level, Cause: p.cause, What: what, isLocal: p.cause == SameHost && p.name == Localhost,
 		Why:    fmt.Sprintf("all %d brokers share this %s", len(p.members), noun(p.cause)),
 		Advice: fmt.Sprintf("for records that matter, spread the brokers over three %ss", noun(p.cause))}
 }

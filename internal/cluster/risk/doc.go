@@ -20,6 +20,7 @@
 //	facts.go     what goes in
 //	image.go     the same from a broker's metadata
 //	report.go    what comes out
+//	local.go     a report for people whose brokers all run on loopback
 //	assess.go    Assess
 //	tally.go     only the numbers of an assessment, for metrics
 //	failure.go   the failures that lose a record of one partition, or stop its writes

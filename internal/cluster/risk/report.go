@@ -82,6 +82,8 @@ type Finding struct {
 	Commands []string `json:"commands,omitempty"`
 	// Partitions are those that it is about; none: the whole topic.
 	Partitions []kafka.PartitionIndex `json:"partitions,omitempty"`
+
+	isLocal bool // it says that the whole cluster runs on loopback
 }
 
 // NotKnown is a number of a Margin that could not be worked out.

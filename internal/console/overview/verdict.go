@@ -40,6 +40,7 @@ type verdict struct {
 	Findings   []finding
 	Unlisted   int // findings
 	Unknown    []string
+	Local      string // says that all brokers run on loopback, if they do
 }
 
 // margin is how many brokers may fail.
@@ -148,6 +149,10 @@ func summarise(at time.Time, h health.Health, report risk.Report) verdict {
 		if !b.Fenced && b.Silent == "" {
 			v.Answering++
 		}
+	}
+	report, isLocal := report.ApartFromMachine()
+	if isLocal {
+		v.Local = risk.LocalText
 	}
 	all := report.Summary()
 	for _, s := range first(all, findingsShown) {

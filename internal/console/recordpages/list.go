@@ -130,7 +130,7 @@ func (p *pages) list(r *console.Request) error {
 	}
 	data := &listPage{}
 	page := console.Page{Topic: topic.Topic, Template: "records", Data: data}
-	if !topic.IsInternal {
+	if !topic.IsInternal && console.LinkOf(r, topic.Topic) == "" {
 		page.Actions = []console.Link{{Title: "Write a record", URL: recordsURL(topic.Topic) + "/write"}}
 	}
 	if data.Search, err = searchOf(r, topic); err != nil {

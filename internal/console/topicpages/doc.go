@@ -29,5 +29,4 @@
 //	brokers.go     the list of brokers
 //	broker.go      the pages of one broker
 //	words.go       remarks and lists for people
-//	mirror.go      the notice that a topic is a mirror
 package topicpages

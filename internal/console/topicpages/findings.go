@@ -21,7 +21,8 @@ const findingsKeptFor = 10 * time.Second
 type findings struct {
 	Report     *risk.TopicReport
 	Problem    *console.Problem
-	partitions int // of the topic
+	IsLocal    bool // the Report leaves out that all brokers share a machine
+	partitions int  // of the topic
 }
 
 // findingsOf does not keep the page waiting for a silent broker. It needs the right to describe the cluster.
@@ -40,7 +41,8 @@ func findingsOf(r *console.Request, t topic) *findings {
 	case err != nil:
 		return &findings{Problem: new(console.Explain(err))}
 	}
-	return &findings{Report: &report, partitions: len(t.partitions)}
+	report, isLocal := report.ApartFromMachine()
+	return &findings{Report: &report, IsLocal: isLocal, partitions: len(t.partitions)}
 }
 
 // Where names the partitions that something is about; empty: all.

@@ -158,7 +158,8 @@ func aBrokerThatIsGoneFailsNoPage(t *testing.T, large bool) {
 	write(t, c.Client, "orders", 2)
 	b := c.Browser()
 	b.Await("/topics/orders/partitions/0", "on disk at brokers 1, 2 and 3")
-	b.Await("/topics/orders", "A record is lost if host localhost is lost, or brokers 1, 2 and 3 lose their disks")
+	b.Await("/topics/orders", "A record is lost if the machine that runs all brokers is lost, or")
+	b.Await("/topics/orders", "or brokers 1, 2 and 3 lose their disks")
 	c.Stop(2)
 	everyPage := func() {
 		for _, path := range []string{"/topics", "/topics/orders", "/topics/orders/partitions/0", "/topics/orders/settings",

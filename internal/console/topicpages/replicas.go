@@ -23,6 +23,7 @@ type partition struct {
 	Forced    *admin.ForcedStatus
 	GivenUp   []admin.GivenUp
 	electable []kafka.BrokerID
+	isMirror  bool
 	// kept are the offsets that are committed at least: the leader's, or else the highest that a replica knows.
 	kept span
 }

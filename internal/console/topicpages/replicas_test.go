@@ -192,3 +192,12 @@ func TestState_GoesByTheBrokersAnswers(t *testing.T) {
 		}
 	}
 }
+
+func TestWrites_NoneIsPromisedToAMirror(t *testing.T) {
+	s := newScene()
+	p := newPartition(s.m, s.told)
+	p.isMirror = true
+	if got := p.Writes(); !strings.Contains(got.Text, "producers are refused") {
+		t.Errorf("%+v", got)
+	}
+}

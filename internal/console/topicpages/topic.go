@@ -57,11 +57,12 @@ func showTopic(r *console.Request) error {
 	asking.Go(func() { page.Rows = partitionsOf(r.Context(), r, t.only(chosen)) })
 	if page.Ends {
 		asking.Go(func() { page.Findings = findingsOf(r, t) })
-		asking.Go(func() { page.Link = linkOf(r, t) })
+		asking.Go(func() { page.Link = console.LinkOf(r, t.name) })
 	}
 	page.Promise = promiseOf(r, t)
 	asking.Wait()
-	for _, p := range page.Rows {
+	for i, p := range page.Rows {
+		page.Rows[i].isMirror = page.Link != ""
 		page.Records.add(p.HighWatermark-p.Start, p.HighWatermark != unknown)
 		for _, x := range p.Replicas {
 			page.Bytes.add(x.Bytes, x.Bytes != unknown)
@@ -119,6 +120,7 @@ func showPartition(r *console.Request) error {
 		return console.NotFound("topic %q has no partition %q: it has 0 to %d", t.name, r.PathValue("n"), len(t.partitions)-1)
 	}
 	p := &partitionsOf(r.Context(), r, t.only(t.partitions[n:n+1]))[0]
+	p.isMirror = console.LinkOf(r, t.name) != ""
 	page := partitionPage{Topic: t.name, Partition: p, Ends: r.SeesCluster(), Losses: p.losses()}
 	var actions []console.Link
 	if t.may(kmsg.ACLOperationRead) {

@@ -107,6 +107,8 @@ func (p *partition) idle() remark {
 		return remark{warning, "would wait", "the next write waits for " + brokersText(silent) + ", from which no answer comes"}
 	case unable != nil:
 		return remark{warning, "would wait", brokersText(unable) + " cannot store the next write, and must leave the in-sync set first"}
+	case p.isMirror:
+		return remark{good, "mirror", "producers are refused; what the link copies is stored at " + brokersText(ids)}
 	case p.PageCache:
 		return remark{good, "ready", "the next write is acknowledged once it is in the memory of " + brokersText(ids)}
 	}
