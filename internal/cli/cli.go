@@ -107,6 +107,9 @@ const rootExample = `  holdfast dev                                  three durab
   echo hello | holdfast produce orders          exits 0 only if every line is acknowledged
   holdfast consume orders -o start -n 1`
 
+// everyday are the commands that the help lists first.
+var everyday = []string{"dev", "topic", "produce", "consume", "group", "cluster", "console", "doctor"}
+
 func (a *app) root() *cobra.Command {
 	client := connect.For(a.App)
 	root := &cobra.Command{Use: "holdfast", Short: "A durable log broker that speaks Kafka's protocol", Long: rootLong, Example: rootExample,
@@ -114,7 +117,9 @@ func (a *app) root() *cobra.Command {
 	root.CompletionOptions.HiddenDefaultCmd = false
 	root.SetHelpCommandGroupID("tools")
 	root.SetCompletionCommandGroupID("tools")
-	root.AddGroup(&cobra.Group{ID: "broker", Title: "Run a broker:"}, &cobra.Group{ID: "client", Title: "Use a broker:"}, &cobra.Group{ID: "tools", Title: "Tools:"})
+	root.SetFlagErrorFunc(command.BlameCommandFirst)
+	root.AddGroup(&cobra.Group{ID: "everyday", Title: "Everyday commands:"}, &cobra.Group{ID: "broker", Title: "Run a broker:"},
+		&cobra.Group{ID: "client", Title: "Manage and test a cluster:"}, &cobra.Group{ID: "tools", Title: "Tools:"})
 	for id, list := range map[string][]*cobra.Command{
 		"broker": slices.Concat(serve.Commands(client), lab.Commands(a.App)),
 		"client": slices.Concat(topics.Commands(client), records.Commands(client), groups.Commands(client),
@@ -126,9 +131,13 @@ func (a *app) root() *cobra.Command {
 	} {
 		for _, c := range list {
 			c.GroupID = id
+			if slices.Contains(everyday, c.Name()) {
+				c.GroupID = "everyday"
+			}
 			root.AddCommand(c)
 		}
 	}
+	command.AcceptOtherSpellings(root)
 	return root
 }
 

@@ -15,11 +15,11 @@ func TestGroupAccept_EndsWhatDescribeAndDoctorShow(t *testing.T) {
 	operate := func(line string) result { return at(line + " -X broker.secret.file=" + secret) }
 	at("topic create shop -p 1").want(t, 0)
 	at("produce shop").want(t, 0)
-	at("group seek billing --topic shop --to 1 --execute").want(t, 0)
+	at("group seek billing --topic shop --to 1 --yes").want(t, 0)
 	at("topic trim shop --offset 3 --yes").want(t, 0)
 	await(t, "the gap is stored", func() bool { return strings.Contains(at("group describe billing").out, "has missed 2 offset(s)") })
-	at("group seek billing --to end --execute").want(t, 0)
-	const seek = "holdfast group seek billing --topic shop -p 0 --to 3 --execute"
+	at("group seek billing --to end --yes").want(t, 0)
+	const seek = "holdfast group seek billing --topic shop -p 0 --to 3 --yes"
 	at("group describe billing").want(t, 0, "1 to 2", "trim", "3 to 4", seek, "holdfast group accept billing")
 	at("group describe billing -O json").want(t, 0, `"cause": "trim"`, `"first_offset": 1`, `"possibly_skipped"`)
 	at("doctor --topic shop").want(t, 10, `group "billing" has missed records`, seek)
@@ -53,7 +53,7 @@ func TestGroupAccept_TakesSeveralNamesAndPatterns(t *testing.T) {
 	at("topic create shop -p 1").want(t, 0)
 	at("produce shop").want(t, 0)
 	for _, group := range []string{"console-consumer-1", "console-consumer-2", "load-test", "audit", "billing"} {
-		at("group seek "+group+" --topic shop --to 1 --execute").want(t, 0)
+		at("group seek "+group+" --topic shop --to 1 --yes").want(t, 0)
 	}
 	at("topic trim shop --offset 3 --yes").want(t, 0)
 	await(t, "the gaps are stored", func() bool { return strings.Count(at("group accept * --dry-run").out, "would-accept") == 5 })

@@ -49,6 +49,16 @@ func (b *Broker) LinkSkipsSchemas(name string) bool {
 	return slices.ContainsFunc(b.links[name], func(p Setting) bool { return p.Key == LinkSchemas && p.Value == NoSchemas })
 }
 
+var protocolPrefix = regexp.MustCompile(`^(?i)((?:SASL_)?(?:PLAINTEXT|SSL))://(.+)$`)
+
+// CutProtocol splits an entry of bootstrap.servers such as PLAINTEXT://host:9092. Any other entry is all address.
+func CutProtocol(server string) (protocol, address string) {
+	if parts := protocolPrefix.FindStringSubmatch(server); parts != nil {
+		return strings.ToUpper(parts[1]), parts[2]
+	}
+	return "", server
+}
+
 // fillLinks reads what it takes to find each source. Whoever connects judges the other properties.
 func (b *Broker) fillLinks() (refused []*ValueError) {
 	b.links = map[string][]Setting{}
@@ -67,6 +77,9 @@ func (b *Broker) fillLinks() (refused []*ValueError) {
 	for _, name := range b.Links() {
 		key := LinkPrefix + name + "." + LinkServers
 		servers, _ := ParseValue(List, b.layers.static[key]) // a list has no wrong value
+		for i, server := range servers.List {
+			_, servers.List[i] = CutProtocol(server)
+		}
 		if len(servers.List) == 0 {
 			refused = append(refused, &ValueError{Key: key, Cause: "the link has other settings, but not this one; set it to HOST:PORT"})
 		} else if err := addresses(servers); err != nil {

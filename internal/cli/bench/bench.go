@@ -72,7 +72,7 @@ func Commands(with *connect.App) []*cobra.Command {
 	f.StringVar(&a.topic.Existing, "existing-topic", "",
 		"write to this topic, which exists and stays; its consumers will get the records")
 	f.Int32VarP(&a.partitions, "partitions", "p", 6, "number of partitions")
-	f.Int16VarP(&a.replicas, "replication-factor", "r", 0,
+	f.Int16VarP(&a.replicas, "replicas", "r", 0,
 		"replicas of each partition; 0: three, or one on each broker if they are fewer; -1: the cluster's default")
 	f.StringArrayVarP(&a.topic.Settings, "set", "s", nil, "setting of the new topic, KEY=VALUE; may be repeated")
 	f.DurationVar(&p.Wait, "wait", 30*time.Second, "how long to wait for leaders at the start, and for the last answers at the end")
@@ -85,14 +85,14 @@ func Commands(with *connect.App) []*cobra.Command {
 }
 
 func (a *app) checkTopicFlags(given func(string) bool) error {
-	if err := a.topic.Check(given, "topic", "keep", "partitions", "replication-factor", "set"); err != nil {
+	if err := a.topic.Check(given, "topic", "keep", "partitions", "replicas", "set"); err != nil {
 		return err
 	}
 	switch {
 	case a.partitions < 1 || a.partitions > load.PartitionsMax:
 		return failure.Usagef("--partitions %d: expected 1 to %d", a.partitions, load.PartitionsMax)
 	case a.replicas < -1:
-		return failure.Usagef("--replication-factor %d: expected a number such as 3, or -1 for the cluster's default", a.replicas)
+		return failure.Usagef("--replicas %d: expected a number such as 3, or -1 for the cluster's default", a.replicas)
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ remove them. The command shows the plan, asks, and then shows the progress. Writ
 Nothing is changed if a partition would have fewer copies, if there is no room, or if fewer than
 three voters would stay.
 
-Exit status 0 without --detach, --dry-run and --cancel means that the brokers may be stopped
+Exit status 0 without --no-wait, --dry-run and --cancel means that the brokers may be stopped
 together. The cluster removes each once it has stopped, and refuses its data directory from then
 on, until --cancel. The work goes on after Ctrl-C and under another controller.
 
@@ -56,7 +56,7 @@ func decommissionCommand(a *app) *cobra.Command {
 	cmd.Flags().BoolVar(&o.ignoreUnknown, "ignore-unknown", false, "only warn of an id that the cluster does not know")
 	o.flags(cmd, o.run)
 	cmd.MarkFlagsMutuallyExclusive("unregister", "cancel")
-	cmd.MarkFlagsMutuallyExclusive("unregister", "detach")
+	cmd.MarkFlagsMutuallyExclusive("unregister", "no-wait")
 	return cmd
 }
 
@@ -197,7 +197,7 @@ func (o *decommission) runOlder(ctx context.Context, adm *kadm.Client) error {
 			"--cancel` ends the moves of a topic", meta.LevelMoves)
 		return nil
 	case o.detach:
-		return failure.Usagef("--detach: below feature level %d the command does the work itself, and has to wait for it", meta.LevelMoves)
+		return failure.Usagef("--no-wait: below feature level %d the command does the work itself, and has to wait for it", meta.LevelMoves)
 	}
 	older, d := &olderDecommission{app: o.app, leaving: o.ids, remove: o.remove}, departure{}
 	if err := o.insist(ctx, func(ctx context.Context) (err error) {

@@ -61,7 +61,7 @@ func (o *order) flags(cmd *cobra.Command, run func(context.Context, *kadm.Client
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the plan, but change nothing")
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask")
 	cmd.Flags().DurationVar(&o.wait, "wait", 0, "fail if it is not done after this time; the moves go on (default: no limit)")
-	cmd.Flags().BoolVar(&o.detach, "detach", false, "begin, and do not wait for the end")
+	cmd.Flags().BoolVar(&o.detach, "no-wait", false, "begin, and do not wait for the end")
 	cmd.Flags().BoolVar(&o.cancel, "cancel", false, "take it back; replicas that have moved stay where they are")
 	o.OutputFlag(cmd)
 	o.ClientFlags(cmd)

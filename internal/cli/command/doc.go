@@ -7,6 +7,8 @@
 //	streams.go     terminal, environment, signals
 //	exit.go        exit statuses, errors with cause and fix
 //	usage.go       what a wrong flag or format is answered
+//	spelling.go    second names of flags
+//	elsewhere.go   commands that were looked for in the wrong place
 //	output.go      -O, tables, confirmation
 //	visible.go     names stay text in a terminal
 //	json.go        JSON, an item of a list at a time

@@ -3,6 +3,7 @@ package command
 import (
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -49,7 +50,35 @@ func matches(pattern string, all []string, what string) (found []string, err err
 		}
 	}
 	if len(found) == 0 {
+		if hint := GlobHint(pattern, all); hint != "" {
+			return nil, failure.WithFix(fmt.Errorf("no %s matches %s", what, display.Clean(pattern)), "%s", hint)
+		}
 		return nil, failure.WithFix(fmt.Errorf("no %s matches %s", what, display.Clean(pattern)), "`%s` shows what exists.", shell.Holdfast(what+" list"))
 	}
 	return found, nil
+}
+
+// GlobHint is for a pattern that matches none of the names, but would as a regular expression; otherwise it is empty.
+// A pattern is never tried both ways: a command that deletes would choose more than was meant.
+func GlobHint(pattern string, names []string) string {
+	expression, err := regexp.Compile("^(?:" + pattern + ")$")
+	if err != nil || matchesAsGlob(pattern, names) || !slices.ContainsFunc(names, expression.MatchString) {
+		return ""
+	}
+	return "This command takes a glob, not a regular expression: use * for any characters, and ? for one."
+}
+
+// RegexHint is for a regular expression that matches none of the names. It is empty unless a glob was meant.
+func RegexHint(pattern string, names []string) string {
+	if !matchesAsGlob(pattern, names) {
+		return ""
+	}
+	return "--regex takes a regular expression, not a glob: use .* for any characters, and . for one."
+}
+
+func matchesAsGlob(pattern string, names []string) bool {
+	return slices.ContainsFunc(names, func(name string) bool {
+		ok, err := path.Match(pattern, name)
+		return ok && err == nil
+	})
 }

@@ -83,7 +83,11 @@ func NoSuchCommand(cmd *cobra.Command, args []string) error {
 	if cmd.SuggestionsMinimumDistance <= 0 {
 		cmd.SuggestionsMinimumDistance = 2
 	}
-	if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
+	near := elsewhere(cmd, args[0])
+	if len(near) == 0 {
+		near = cmd.SuggestionsFor(args[0])
+	}
+	if len(near) > 0 {
 		text += "; did you mean " + strings.Join(near, " or ") + "?"
 	}
 	return fmt.Errorf("%s", text)

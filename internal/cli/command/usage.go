@@ -84,6 +84,9 @@ func nearFlag(cmd *cobra.Command, name string) string {
 	if known := kafkaFlags[cmd.Name()][name]; known != "" {
 		return known
 	}
+	if name == "execute" && cmd.Flags().Lookup("yes") != nil {
+		return "--yes"
+	}
 	near, ok := config.Nearest(name, func(yield func(string) bool) {
 		on := true
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { on = on && (f.Hidden || yield(f.Name)) })

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"holdfast/internal/cli/command"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
@@ -20,7 +20,8 @@ import (
 
 // ClientFlags gives a command the flags of a client.
 func (a *App) ClientFlags(cmd *cobra.Command) {
-	cmd.Flags().StringSliceVarP(&a.Brokers, "brokers", "b", nil, "HOST:PORT of one or more brokers (HOLDFAST_BROKERS; default "+ops.DefaultBroker+"); also --bootstrap-server")
+	cmd.Flags().StringSliceVarP(&a.Brokers, "brokers", "b", nil,
+		"HOST:PORT of one or more brokers (HOLDFAST_BROKERS; default "+ops.DefaultBroker+")")
 	cmd.Flags().StringArrayVarP(&a.options, "client-option", "X", nil, "client property KEY=VALUE; -X list shows all of them")
 	cmd.Flags().StringVarP(&a.file, "command-config", "F", "",
 		"file with client properties, as for Kafka's own tools or kcat (HOLDFAST_COMMAND_CONFIG)")
@@ -28,12 +29,7 @@ func (a *App) ClientFlags(cmd *cobra.Command) {
 	_ = cmd.RegisterFlagCompletionFunc("profile", a.CompleteProfiles)
 	_ = cmd.RegisterFlagCompletionFunc("brokers", cobra.NoFileCompletions)
 	_ = cmd.RegisterFlagCompletionFunc("client-option", completeClientOptions)
-	cmd.Flags().SetNormalizeFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
-		if name == "bootstrap-server" {
-			name = "brokers"
-		}
-		return pflag.NormalizedName(name)
-	})
+	command.AlsoSpelled(cmd, "brokers", "bootstrap-server")
 	runs := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		for _, o := range a.options {

@@ -187,6 +187,9 @@ func (a *App) PropertiesIn(name string) ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the client properties in %s: %w", name, err)
 	}
+	if len(settings) == 0 {
+		a.Talk("warning: %s has no client properties; expected lines such as bootstrap.servers=HOST:PORT", name)
+	}
 	var known, unused []string
 	for _, s := range settings {
 		if hasEffect(s.Key) {
@@ -238,10 +241,9 @@ func (a *App) ClientConfig() (ops.ClientConfig, error) {
 		if b = strings.TrimSpace(b); b == "" {
 			return c, failure.Usagef("-b %s: an address is empty", strings.Join(c.Brokers, ","))
 		}
-		if err := checkAddress(b); err != nil {
+		if c.Brokers[i], err = addressOf(b, c.Security); err != nil {
 			return c, failure.Usagef("-b %s: %v", b, err)
 		}
-		c.Brokers[i] = b
 	}
 	if named && !a.AsWritten { // who answers on this machine may be another one next time
 		c.Brokers, c.Silent = a.past(c)
@@ -316,13 +318,22 @@ func (l *layers) apply() (ops.ClientConfig, error) {
 
 // ofOthers reports whether some address is not known to be of the cluster that these are of.
 func (a *App) ofOthers(cluster, addresses []string) bool {
+	cluster = withoutProtocols(cluster)
 	known := slices.Clone(cluster)
 	for _, k := range a.knownClusters() {
 		if slices.ContainsFunc(k.Brokers, func(b string) bool { return slices.Contains(cluster, b) }) {
 			known = append(known, k.Brokers...)
 		}
 	}
-	return slices.ContainsFunc(addresses, func(b string) bool { return !slices.Contains(known, strings.TrimSpace(b)) })
+	return slices.ContainsFunc(withoutProtocols(addresses), func(b string) bool { return !slices.Contains(known, b) })
+}
+
+func withoutProtocols(servers []string) []string {
+	addresses := make([]string, len(servers))
+	for i, server := range servers {
+		_, addresses[i] = config.CutProtocol(strings.TrimSpace(server))
+	}
+	return addresses
 }
 
 func isSecurityOption(option string) bool {
@@ -335,6 +346,15 @@ func withoutValue(option string) string {
 		return option[:i]
 	}
 	return option
+}
+
+// addressOf is the HOST:PORT of an entry of -b or bootstrap.servers.
+func addressOf(server string, security client.Settings) (string, error) {
+	protocol, address := config.CutProtocol(server)
+	if err := security.CheckProtocol(protocol); err != nil {
+		return "", err
+	}
+	return address, checkAddress(address)
 }
 
 // checkAddress refuses what people paste for an address of a broker and what

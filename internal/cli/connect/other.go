@@ -74,8 +74,10 @@ func (o *Other) Config(a *App) (c ops.ClientConfig, err error) {
 			o.prefix)
 	}
 	for i, b := range c.Brokers {
-		c.Brokers[i] = strings.TrimSpace(b)
-		if err := checkAddress(c.Brokers[i]); err != nil || c.Brokers[i] == "" {
+		if c.Brokers[i], err = addressOf(strings.TrimSpace(b), c.Security); err != nil {
+			return c, failure.Usagef("--%s-brokers %q: %v", o.prefix, b, err)
+		}
+		if c.Brokers[i] == "" {
 			return c, failure.Usagef("--%s-brokers %q: expected HOST:PORT", o.prefix, b)
 		}
 	}

@@ -25,14 +25,13 @@ type groupSeek struct {
 	toGroup    string
 	topics     []string
 	partitions []int32
-	execute    bool
 	yes        bool
 	dryRun     bool
 	export     bool
 	share      bool
 }
 
-const groupSeekLong = `Move the committed offsets of a consumer group. Without --execute (or --yes)
+const groupSeekLong = `Move the committed offsets of a consumer group. Without --yes
 it only shows the plan. The group must have no members: stop its
 consumers first. Those that choose their partitions themselves (assign) are no members, so the
 command cannot see them. If they run on, they keep their positions and commit them again.
@@ -56,15 +55,15 @@ has finished behind that, and how often it has tried; AGAIN and SKIPPED are uppe
 group that does not exist yet becomes a consumer group, or with --share a share group.`
 
 const groupSeekExample = `  holdfast group seek billing --to @-24h                   preview
-  holdfast group seek billing --to @-24h --execute
-  holdfast group seek billing --to start --topic orders -p 0 --execute
+  holdfast group seek billing --to @-24h --yes
+  holdfast group seek billing --to start --topic orders -p 0 --yes
   holdfast group seek billing --shift 0 --export > before.csv
-  holdfast group seek billing --from-file before.csv --execute
-  holdfast group seek workers --share --topic jobs --to start --execute`
+  holdfast group seek billing --from-file before.csv --yes
+  holdfast group seek workers --share --topic jobs --to start --yes`
 
 func (a *app) groupSeekCommand() *cobra.Command {
 	var o groupSeek
-	cmd := &cobra.Command{Use: "seek GROUP", Aliases: []string{"reset-offsets"}, Short: "Move a consumer group's offsets; only shows the plan without --execute", Long: groupSeekLong, Example: groupSeekExample,
+	cmd := &cobra.Command{Use: "seek GROUP", Aliases: []string{"reset-offsets"}, Short: "Move a consumer group's offsets; only shows the plan without --yes", Long: groupSeekLong, Example: groupSeekExample,
 		Args: command.Words(1, 1), ValidArgsFunction: a.CompleteGroups,
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if f := cmd.Flags(); !f.Changed("to") && !f.Changed("shift") && !f.Changed("from-file") && !f.Changed("to-group") {
@@ -79,13 +78,12 @@ func (a *app) groupSeekCommand() *cobra.Command {
 	f.StringVar(&o.toGroup, "to-group", "", "take the offsets of another group")
 	f.StringSliceVarP(&o.topics, "topic", "t", nil, "only these topics, even if the group has committed nothing for them")
 	f.Int32SliceVarP(&o.partitions, "partitions", "p", nil, "only these partitions")
-	f.BoolVar(&o.execute, "execute", false, "do it")
-	f.BoolVarP(&o.yes, "yes", "y", false, "the same as --execute")
+	f.BoolVarP(&o.yes, "yes", "y", false, "do it")
+	command.AlsoSpelled(cmd, "yes", "execute")
 	f.BoolVar(&o.dryRun, "dry-run", false, "only show the plan (the default)")
 	f.BoolVar(&o.export, "export", false, "print the plan as TOPIC,PARTITION,OFFSET lines")
 	f.BoolVar(&o.share, "share", false, "the group is a share group; needed only to create one")
 	cmd.MarkFlagsMutuallyExclusive("to", "shift", "from-file", "to-group")
-	cmd.MarkFlagsMutuallyExclusive("execute", "dry-run")
 	cmd.MarkFlagsMutuallyExclusive("yes", "dry-run")
 	_ = cmd.RegisterFlagCompletionFunc("to", cobra.FixedCompletions([]string{"start", "end", "@-1h", "@-24h"}, cobra.ShellCompDirectiveNoFileComp))
 	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics)
@@ -144,8 +142,8 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 		return failure.WithFix(fmt.Errorf("group %s has nothing to move", group), "The group has committed no matching offsets; name the topics with --topic to set offsets anyway.")
 	case len(move.Steps) == 0:
 		return failure.WithFix(fmt.Errorf("there is no group %s", group), "`holdfast group list` shows what exists; use --topic to create the group with offsets for these topics.")
-	case !s.Exists && !o.execute && !o.yes:
-		a.Talk("there is no group %s yet: --execute creates it %s; `holdfast group list` shows what exists", group, createdAs(s))
+	case !s.Exists && !o.yes:
+		a.Talk("there is no group %s yet: --yes creates it %s; `holdfast group list` shows what exists", group, createdAs(s))
 	case !s.Exists && !s.IsShare:
 		a.Talk("there is no group %s yet: it is created %s", group, createdAs(s))
 	}
@@ -154,7 +152,7 @@ func (a *app) seekGroup(ctx context.Context, adm *kadm.Client, group string, o g
 	}
 	a.warnOfDue(ctx, move.Steps)
 	result := "would-seek"
-	if o.execute || o.yes {
+	if o.yes {
 		if err := move.Make(ctx, adm); err != nil {
 			return err
 		}
@@ -283,10 +281,10 @@ func (a *app) printSeek(rows []seekRow, o groupSeek, firstErr error) error {
 	if err != nil || firstErr != nil {
 		return display.CmpOr(err, firstErr)
 	}
-	if o.execute || o.yes {
+	if o.yes {
 		a.Talk("moved on %s", a.Target)
 	} else {
-		a.Talk("nothing was changed on %s; use --execute to apply this", a.Target)
+		a.Talk("nothing was changed on %s; use --yes to apply this", a.Target)
 	}
 	return nil
 }

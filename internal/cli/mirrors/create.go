@@ -47,7 +47,7 @@ func createCommand(a *connect.App) *cobra.Command {
 		Long: createLong, Args: command.Words(0, 1),
 		Example: "  holdfast mirror create old --topics '.*' --dry-run\n" +
 			"  holdfast mirror create old --topics orders,payments --throttle 50MiB"}
-	cmd.Flags().IntVarP(&o.creation.Replicas, "replication-factor", "r", 0, "replicas of each partition (default: as for a new topic)")
+	cmd.Flags().IntVarP(&o.creation.Replicas, "replicas", "r", 0, "replicas of each partition (default: as for a new topic)")
 	o.flags(cmd, o.create)
 	return cmd
 }
@@ -66,8 +66,8 @@ func (o *create) flags(cmd *cobra.Command, f func(context.Context, cutover.Link)
 	cmd.Flags().StringVar(&o.throttle, "throttle", "", "bytes a second that each broker may copy for the link, such as 50MiB, or none")
 	o.planFlags(cmd)
 	o.does(cmd, func([]string) error {
-		if o.creation.Topics = o.topics; cmd.Flags().Changed("replication-factor") && o.creation.Replicas < 1 {
-			return failure.Usagef("--replication-factor %d: expected 1 or more", o.creation.Replicas)
+		if o.creation.Topics = o.topics; cmd.Flags().Changed("replicas") && o.creation.Replicas < 1 {
+			return failure.Usagef("--replicas %d: expected 1 or more", o.creation.Replicas)
 		}
 		if !cmd.Flags().Changed("throttle") {
 			return nil

@@ -412,6 +412,10 @@ func (c *consuming) topics(ctx context.Context, adm *kadm.Client, wanted []strin
 			return nil, err
 		}
 		for _, name := range wanted {
+			if command.IsPattern(name) {
+				return nil, failure.WithFix(fmt.Errorf("%q is not the name of a topic", name),
+					"To read all topics that match a regular expression, use --regex, as in --regex 'orders.*'.")
+			}
 			if err := details[name].Err; err != nil {
 				return nil, fmt.Errorf("topic %s: %w", name, err)
 			}
@@ -437,7 +441,13 @@ func (c *consuming) topics(ctx context.Context, adm *kadm.Client, wanted []strin
 	}
 	maps.DeleteFunc(matched, func(_ string, ok bool) bool { return !ok })
 	if len(matched) == 0 {
-		return nil, failure.WithFix(fmt.Errorf("no topic matches %v", wanted), "`holdfast topic list` shows what exists.")
+		fix := "`holdfast topic list` shows what exists."
+		for _, w := range wanted {
+			if hint := command.RegexHint(w, details.Names()); hint != "" {
+				fix = hint
+			}
+		}
+		return nil, failure.WithFix(fmt.Errorf("no topic matches %v", wanted), "%s", fix)
 	}
 	names := slices.Sorted(maps.Keys(matched))
 	for _, name := range names {

@@ -160,7 +160,7 @@ func (a *App) topicCreateCommand() *cobra.Command {
 		})}
 	f := cmd.Flags()
 	f.Int32VarP(&o.partitions, "partitions", "p", -1, "number of partitions; -1 uses the broker's default (num.partitions)")
-	f.Int16VarP(&o.factor, "replication-factor", "r", -1, "replicas of each partition; -1 means 3, or the number of brokers if there are fewer")
+	f.Int16VarP(&o.factor, "replicas", "r", -1, "replicas of each partition; -1 means 3, or the number of brokers if there are fewer")
 	setFlag(cmd, &o.settings)
 	f.BoolVar(&o.ifNotExists, "if-not-exists", false, "do not fail if the topic already exists")
 	f.BoolVar(&o.dryRun, "dry-run", false, "let the broker check the request, but create nothing")
@@ -299,6 +299,11 @@ func (a *App) listTopics(ctx context.Context, adm *kadm.Client, names []string, 
 		return err
 	}
 	if patterns {
+		for _, name := range names {
+			if hint := command.GlobHint(name, details.Names()); hint != "" && command.IsPattern(name) {
+				a.Talk("no topic matches %s. %s", display.Clean(name), hint)
+			}
+		}
 		if err := keepMatches(details, names); err != nil {
 			return err
 		}

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -52,19 +51,13 @@ func topicElectCommand(a *App) *cobra.Command {
 			}
 			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return o.run(ctx, a, adm, args[0]) })
 		})}
-	cmd.Flags().Int32SliceVarP(&o.partitions, "partitions", "p", nil, "only these partitions; also --partition")
+	cmd.Flags().Int32SliceVarP(&o.partitions, "partitions", "p", nil, "only these partitions")
 	cmd.Flags().Int32Var(&o.leader, "leader", 0, "the broker that is to be the preferred leader, and to lead")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show who would lead, but change nothing")
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
-	usual := cmd.Flags().GetNormalizeFunc()
-	cmd.Flags().SetNormalizeFunc(func(flags *pflag.FlagSet, name string) pflag.NormalizedName {
-		if name == "partition" {
-			name = "partitions"
-		}
-		return usual(flags, name)
-	})
+	command.AlsoSpelled(cmd, "partitions", "partition")
 	return cmd
 }
 

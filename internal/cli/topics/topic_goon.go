@@ -70,7 +70,7 @@ func (a *App) goOnWithout(ctx context.Context, adm *kadm.Client, t kadm.TopicDet
 	}})
 }
 
-// askLeader has it say what is missing, and with --execute go on without that.
+// askLeader has it say what is missing, and with --yes go on without that.
 func (a *App) askLeader(ctx context.Context, topic string, o topicRecover, leader int32) (missingRecords, error) {
 	q := kmsg.NewPtrElectLeadersRequest()
 	q.ElectionType, q.TimeoutMillis = wire.ElectionGoOn, int32(ops.AnswerMax/time.Millisecond)
@@ -124,7 +124,7 @@ func (r missingRecords) text() string {
 	if r.Executed {
 		return fmt.Sprintf("%s, led by broker %d, continues without %s.\n", where, r.Leader, r.Missing)
 	}
-	return fmt.Sprintf("%s is led by broker %d. Missing: %s.\n\nNothing was changed. If no backup and no disk that can come back has these records,\n--reason TEXT --execute continues without them.\n", where, r.Leader, r.Missing)
+	return fmt.Sprintf("%s is led by broker %d. Missing: %s.\n\nNothing was changed. If no backup and no disk that can come back has these records,\n--reason TEXT --yes continues without them.\n", where, r.Leader, r.Missing)
 }
 
 // goOnRefused says why a leader does not tell what is missing, or does not go on without it.

@@ -58,7 +58,7 @@ func (a *App) seeksAfter(ctx context.Context, adm *kadm.Client, topic string, pa
 	}
 	for _, s := range plan.CommitsOf(ctx, adm, topic, settings[topic].Waiting().Groups) {
 		lines = append(lines, commandHere(a, "group seek", s.Group).
-			With("--topic", topic, "-p", partition, "--to", seekTarget(s, partition, cut), "--execute").String())
+			With("--topic", topic, "-p", partition, "--to", seekTarget(s, partition, cut), "--yes").String())
 	}
 	return lines
 }

@@ -36,7 +36,7 @@ const topicRecoverLong = `Continue with a partition after records were permanent
 
 If the partition has a leader but no replica still has some of its records (they are corrupt on
 every disk, or files of the only copy were deleted), this command lists the missing offsets.
-With --reason and --execute the partition continues without them: consumers skip them, and
+With --reason and --yes the partition continues without them: consumers skip them, and
 nothing else is lost. Data that is removed from an unreadable file is kept next to it, in a
 directory "set-aside-...". Records that another replica may still have are never given up: the
 command names that replica's broker, and says what to do. The markers of transactions among the
@@ -45,7 +45,7 @@ lost records are written again. If their index is lost too, the command asks for
 A partition without a leader recovers by itself as soon as enough replicas are back: wait for
 them if you can. Use this command only if their disks will never come back. It shows what each
 replica has, and what would be lost with it as leader. It changes nothing without --from,
---reason and --execute.
+--reason and --yes.
 
 Records that only the other replicas have are removed from them when they return, but kept in a
 file: the broker's log names it, and "holdfast log dump FILE" reads it. "topic describe" shows
@@ -59,13 +59,13 @@ func (a *App) topicRecoverCommand() *cobra.Command {
 	o := topicRecover{}
 	cmd := &cobra.Command{Use: "recover NAME", Short: "Continue with a partition after losing records or replicas", Long: topicRecoverLong, Args: command.Words(1, 1), ValidArgsFunction: a.CompleteTopics,
 		Example: "  holdfast topic recover orders -p 0                show what is missing, or what each replica has\n" +
-			"  holdfast topic recover orders -p 0 --reason 'rm on the wrong disk' --execute\n" +
+			"  holdfast topic recover orders -p 0 --reason 'rm on the wrong disk' --yes\n" +
 			"  holdfast topic recover orders -p 0 --from 3       show what is lost if broker 3 leads\n" +
-			"  holdfast topic recover orders -p 0 --from 3 --reason 'disks of 1 and 2 burnt' --execute",
+			"  holdfast topic recover orders -p 0 --from 3 --reason 'disks of 1 and 2 burnt' --yes",
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			switch {
 			case o.execute && o.reason == "":
-				return failure.Usagef("--execute needs --reason TEXT, which is stored with the decision")
+				return failure.Usagef("--yes needs --reason TEXT, which is stored with the decision")
 			case o.undecided != "" && undecidedChoices[o.undecided] == 0:
 				return failure.Usagef("--undecided %s: expected commit or abort", o.undecided)
 			case o.partition < 0:
@@ -78,8 +78,9 @@ func (a *App) topicRecoverCommand() *cobra.Command {
 	f.Int32Var(&o.from, "from", -1, "the broker whose replica becomes the leader")
 	f.StringVar(&o.reason, "reason", "", "who decided this, and why; it is stored with the partition")
 	f.StringVar(&o.undecided, "undecided", "", "commit or abort the transactions whose markers may be lost, where no index knows them")
-	f.Int32SliceVar(&o.without, "without", nil, "with a leader: brokers whose disks are lost for good; --execute removes their replicas")
-	f.BoolVar(&o.execute, "execute", false, "do it")
+	f.Int32SliceVar(&o.without, "without", nil, "with a leader: brokers whose disks are lost for good; --yes removes their replicas")
+	f.BoolVarP(&o.execute, "yes", "y", false, "do it")
+	command.AlsoSpelled(cmd, "yes", "execute")
 	_ = cmd.MarkFlagRequired("partition")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
@@ -138,7 +139,7 @@ func (a *App) recoverPartition(ctx context.Context, adm *kadm.Client, topic stri
 	case len(o.without) > 0:
 		return failure.Usagef("partition %d of %s has no leader: use --from in the place of --without", o.partition, topic)
 	case o.execute && o.from < 0:
-		return failure.Usagef("partition %d of %s has no leader: --execute needs --from BROKER as well", o.partition, topic)
+		return failure.Usagef("partition %d of %s has no leader: --yes needs --from BROKER as well", o.partition, topic)
 	}
 	brokers, err := ops.ListBrokers(ctx, a.Client)
 	if err != nil {
@@ -303,7 +304,7 @@ func (a *App) printRecovery(r recovery, o topicRecover) error {
 			fmt.Fprintf(out, "\nDone: broker %d leads. `%s` shows whether writes wait for more replicas.\n", o.from,
 				shell.Holdfast("topic describe", r.Topic))
 		case r.From != nil:
-			fmt.Fprintln(out, "\nNothing was changed: add --reason TEXT --execute to do it.")
+			fmt.Fprintln(out, "\nNothing was changed: add --reason TEXT --yes to do it.")
 		default:
 			fmt.Fprintln(out, "\nNothing was changed: --from BROKER shows more about one choice.")
 		}

@@ -66,7 +66,7 @@ func Commands(with *connect.App) []*cobra.Command {
 	f.StringVar(&a.topic.New, "topic", "", "name of the topic to create (default holdfast-verify-RUN)")
 	f.StringVar(&a.topic.Existing, "existing-topic", "", "write to this topic, which exists; its consumers will get the records")
 	f.Int32VarP(&a.partitions, "partitions", "p", 0, "number of partitions; 0: as many as give every broker a leader")
-	f.Int16VarP(&a.replicas, "replication-factor", "r", -1, "replicas of each partition; -1 uses the cluster's default")
+	f.Int16VarP(&a.replicas, "replicas", "r", -1, "replicas of each partition; -1 uses the cluster's default")
 	f.StringArrayVarP(&a.topic.Settings, "set", "s", nil, "setting of the new topic, KEY=VALUE; may be repeated")
 	f.IntVar(&a.rate, "rate", 1000, "records a second, over all partitions; fewer if the cluster is slower")
 	f.IntVar(&a.size, "record-size", 100, "bytes in the value of a record")
@@ -81,7 +81,7 @@ func Commands(with *connect.App) []*cobra.Command {
 
 // The flags that shape a new topic, and the others that only a run has use for.
 var (
-	creatingFlags = []string{"topic", "partitions", "replication-factor", "set"}
+	creatingFlags = []string{"topic", "partitions", "replicas", "set"}
 	writingFlags  = []string{"duration", "file", "existing-topic", "rate", "record-size", "acks", "no-idempotence"}
 )
 

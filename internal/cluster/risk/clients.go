@@ -175,7 +175,7 @@ func ofGroup(t *Topic, readers []Reader, enough retention) (list []Finding) {
 		list = append(list, near)
 	}
 	if len(expired) > 0 {
-		seek := shell.Holdfast("group seek", readers[0].Group).With("--topic", t.Name, "-p", commas(expired), "--to", "start", "--execute")
+		seek := shell.Holdfast("group seek", readers[0].Group).With("--topic", t.Name, "-p", commas(expired), "--to", "start", "--yes")
 		list = append(list, Finding{Level: Warning, Cause: BehindRetention, Partitions: expired, Commands: []string{seek.String()},
 			What:   name + " has missed records, and can skip those that are left when it starts",
 			Why:    counted(int(missed), "offset was", "offsets were") + " deleted before it came to them",

@@ -92,7 +92,7 @@ func TestAssess_NamesCauseAndFix(t *testing.T) {
 			func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
 				t.RetentionBytes, t.Readers = 1000, []risk.Reader{{Group: "g", Committed: 1, End: 100, Bytes: 900}}
 			}),
-		`holdfast group seek $'g\n;' --topic t -p 0 --to start --execute`: three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
+		`holdfast group seek $'g\n;' --topic t -p 0 --to start --yes`: three(func(_ *risk.Cluster, t *risk.Topic, _ *risk.Partition) {
 			t.Readers = []risk.Reader{{Group: "g\n;", Committed: 1, Start: 3, Young: 3, End: 9}}
 		}),
 	} {

@@ -65,6 +65,13 @@ func Open(properties []config.Setting, e env.Env) (*Source, error) {
 	if err := security.Check(); err != nil {
 		return nil, err
 	}
+	for i, server := range s.servers {
+		protocol, address := config.CutProtocol(server)
+		if err := security.CheckProtocol(protocol); err != nil {
+			return nil, fmt.Errorf("%s: %w", config.LinkServers, err)
+		}
+		s.servers[i] = address
+	}
 	if s.tls, err = security.TLS(e.FS); err != nil {
 		return nil, err
 	}

@@ -202,7 +202,7 @@ func (g *Group) seekBack(topic string, x wire.DescribeGroupsResponseGroupMissedG
 	if to >= end {
 		return ""
 	}
-	return shell.Holdfast("group seek", g.Group).With("--topic", topic, "-p", x.Partition, "--to", to, "--execute").String()
+	return shell.Holdfast("group seek", g.Group).With("--topic", topic, "-p", x.Partition, "--to", to, "--yes").String()
 }
 
 // acceptVersion is the first version of DeleteGroups with tagged fields.

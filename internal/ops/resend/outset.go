@@ -97,5 +97,5 @@ func (r *run) endsOf(ctx context.Context, topic string) (ends kadm.ListedOffsets
 }
 
 func (o *outset) seekToEnd(topic string) shell.Command {
-	return shell.Holdfast("group seek", o.group).With("--share", "--topic", topic, "--to", "end", "--execute")
+	return shell.Holdfast("group seek", o.group).With("--share", "--topic", topic, "--to", "end", "--yes")
 }

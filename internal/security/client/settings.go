@@ -123,3 +123,12 @@ func (s Settings) Check() error {
 	}
 	return nil
 }
+
+// CheckProtocol judges the protocol before an address, which may be empty. As in Kafka's clients it chooses nothing.
+// But whoever writes SSL:// expects encryption, and must not go without it unawares.
+func (s Settings) CheckProtocol(written string) error {
+	if expected := (Settings{protocol: written}); expected.Encrypts() && !s.Encrypts() || expected.LogsIn() && !s.LogsIn() {
+		return fmt.Errorf("the address begins with %s://, but security.protocol is %s; set security.protocol=%[1]s", written, s.Protocol())
+	}
+	return nil
+}
