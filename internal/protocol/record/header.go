@@ -118,6 +118,12 @@ func ParseHeader(b []byte) (Header, error) {
 	return h, nil
 }
 
+// UncheckedHeader has the fields of a corrupt batch, any of which may be wrong.
+func UncheckedHeader(b [HeaderSize]byte) Header {
+	h, _ := parseFields(b[:])
+	return h
+}
+
 // HasMagic tells whether the HeaderSize bytes of b have the magic byte of a batch. It is for a search through
 // corrupt bytes, where the error that ParseHeader makes for each position would take nearly all the time.
 func HasMagic(b []byte) bool { return b[posMagic] == magic2 }

@@ -192,66 +192,6 @@ func (x *examination) passed(position int64, next kafka.Offset) {
 	}
 }
 
-// heal finds where a wound ends that begins at a position with an offset.
-func (x *examination) heal(at int64, from kafka.Offset) (size int64, to kafka.Offset) {
-	if size, to, ok := x.single(at, from); ok {
-		return size, to
-	}
-	for _, e := range x.index {
-		if int64(e.Position) <= at || int64(e.Position) >= x.size {
-			continue
-		}
-		if h, ok := x.indexed(e); ok && h.BaseOffset > from {
-			return int64(e.Position) - at, h.BaseOffset
-		}
-	}
-	return x.size - at, x.end
-}
-
-// single tells where a wrong batch ends whose header still leads to a right one, or to the end.
-func (x *examination) single(at int64, from kafka.Offset) (size int64, to kafka.Offset, ok bool) {
-	var head [record.HeaderSize]byte
-	if at+record.HeaderSize > x.size || x.s.readFull(head[:], at) != nil {
-		return 0, 0, false
-	}
-	h, err := record.ParseHeader(head[:])
-	after := at + int64(h.Size())
-	if err != nil || h.BaseOffset != from || after > x.bound(at) {
-		return 0, 0, false
-	}
-	if after == x.size {
-		return after - at, x.end, h.End() == x.end
-	}
-	next, right := x.look(after)
-	return after - at, next.BaseOffset, right && next.BaseOffset == h.End()
-}
-
-// narrow looks in a wound over the log start for right batches that lead to its end. Those
-// of them that are left need no other replica then.
-func (x *examination) narrow(at, size int64, from, to kafka.Offset) (int64, kafka.Offset) {
-	w := logfile.NewWalk(x.s, x.s.name, at, at+size)
-	defer w.Close()
-	for {
-		found, err := w.Resume()
-		if err != nil || !found {
-			return size, to
-		}
-		first, _ := x.look(w.Position)
-		end, next := w.Position, first.BaseOffset
-		for end < at+size {
-			h, ok := x.look(end)
-			if !ok || h.BaseOffset != next {
-				break
-			}
-			end, next = end+int64(h.Size()), h.End()
-		}
-		if end == at+size && next == to && first.BaseOffset > from {
-			return w.Position - at, first.BaseOffset
-		}
-		w.Position = max(w.Position, end-1) // what begins before does not lead further
-	}
-}
-
 // Admit comes before Heal, with the batches of a replica that has told donor. Where one of the two was compacted, they must fill
 // the wound, or it is logfile.ErrContent: a part that fits could lack a tombstone, or bring back the value that one has deleted.
 // They may lack what later records have superseded there, so the ledger inherits that first.

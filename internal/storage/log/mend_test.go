@@ -354,7 +354,10 @@ func TestHeal_AWrongLength(t *testing.T) {
 	}
 	before, reads := headerOf(all[at:]), headerOf(all[at+headerOf(all[at:]).Size():])
 	must(t, m.FlipBit(segmentFile(0, ".log"), int64(at)+9)) // the length, by 64 KiB
-	rot := rotOf(t, l, reads.BaseOffset)
+	if rot := rotOf(t, l, reads.BaseOffset); rot != nil || len(l.Wounds()) != 1 {
+		t.Fatalf("a reader of the intact batch behind it gets %v, and has found the wounds %v", rot, l.Wounds())
+	}
+	rot := rotOf(t, l, before.BaseOffset)
 	if rot == nil {
 		t.Fatal("no rot is found")
 	}
@@ -602,11 +605,10 @@ func TestWound_TakesNoLongerThanReading(t *testing.T) {
 	must(t, l.Roll())
 	size := int64(len(readAll(t, l, 0)))
 	must(t, l.Close())
-	must(t, m.FlipBit(segmentFile(0, ".log"), 16))
+	must(t, m.FlipBit(segmentFile(0, ".log"), 8)) // the length, so the next batch has to be searched for
 	must(t, m.FlipBit(segmentFile(0, ".log"), size-30))
 	l, _, err = log.Open(o, log.Replay{Clean: true})
 	must(t, err)
-	must(t, l.SetStart(1))
 	rot := scrubAll(t, l)[0]
 	var w *log.Wound
 	if took := sizetest.Work(t, func() { w, err = l.Wound(rot) }); err != nil || w == nil || took > 5*time.Second { // 20 ms

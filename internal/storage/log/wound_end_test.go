@@ -1,0 +1,47 @@
+package log_test
+
+import (
+	"slices"
+	"testing"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+	"holdfast/internal/storage/log"
+)
+
+// TestWound_HoldsNoIntactBatch: all of a wound is given up where no replica fills it.
+func TestWound_HoldsNoIntactBatch(t *testing.T) {
+	const body, base, length = 90, 7, 10
+	cases := []map[int]int{{2: body, 3: body}, {1: length, 3: body, 4: body}, {1: base, 2: base, 4: length}}
+	for at := range record.HeaderSize {
+		cases = append(cases, map[int]int{1: at}, map[int]int{1: at, 3: base})
+	}
+	m, o, all := mendable(t)
+	for _, wrong := range cases {
+		var got, want []kafka.Offset
+		flip := func() {
+			for batch, at := range wrong {
+				must(t, m.FlipBit(segmentFile(0, ".log"), int64(behind(all, batch)+at)))
+			}
+		}
+		flip()
+		l, _, err := log.Open(o, log.Replay{Clean: true})
+		must(t, err)
+		_, err = l.Wound(scrubAll(t, l)[0])
+		must(t, err)
+		for batch := range 300 {
+			first := headerOf(all[behind(all, batch):]).BaseOffset
+			if _, isWrong := wrong[batch]; isWrong {
+				want = append(want, first)
+			}
+			if slices.ContainsFunc(l.Wounds(), func(w log.Wound) bool { return w.From <= first && first < w.To }) {
+				got = append(got, first)
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("with wrong bytes %v, wounds have the batches at %v, want %v", wrong, got, want)
+		}
+		must(t, l.Close())
+		flip()
+	}
+}
