@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -146,4 +148,19 @@ func TestSchema_ConsumeDecodesWithoutBeingTold(t *testing.T) {
 		hf(t, "", "consume", "t", "--decode", "-f", "jsonl", "-o", ":end", "-b", at).want(t, 0, says...).
 			want(t, 0, "schema 7"+unset, "use --schema-registry URL", `"value_decoded":{"a":1}`)
 	}
+}
+
+func TestSchema_ADisputedIDIsNeitherResolvedNorDecoded(t *testing.T) {
+	t.Parallel()
+	r := startOtherRegistry(t)
+	disputed := `{"format":"holdfast-schemas/1","schemas":[{"id":1,"schema":"\"int\"","disputed":true}]}`
+	file := filepath.Join(t.TempDir(), "schemas.json")
+	if err := os.WriteFile(file, []byte(disputed), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	r.run("schema import -y "+file).want(t, 0)
+	r.run("topic create t").want(t, 0)
+	r.produce("t", "\x00\x00\x00\x00\x01\x02\n").want(t, 0)
+	r.run("schema check t").want(t, 11, "had another schema")
+	r.run("consume t --decode -o :end").want(t, 0, "had another schema")
 }

@@ -148,7 +148,7 @@ func TestMirrorSchemas_AnIDWithAnotherMeaningStopsThePromotion(t *testing.T) {
 		s.there.boxes[0].kill(1)
 		s.here.boxes[0].kill(1)
 		s.here.startAll()
-		s.ours.want("GET /schemas/ids/7?"+schema.Uncached, "", `~"disputed":true`)
+		s.ours.with("Confluent-Accept-Unknown-Properties", "true").want("GET /schemas/ids/7", "", `~"disputed":true`)
 	})
 }
 

@@ -155,6 +155,7 @@ func TestRestoreSchemas_AnIDWithAnotherMeaningIsAnObstacle(t *testing.T) {
 		w.wantNotBegun(restoreWish(archivecall.Wish{All: true}, ""), "id "+id+" stands for another schema")
 		w.awaitRestore(w.beginRestore(restoreWish(archivecall.Wish{All: true, SkipSchemas: true}, "")))
 		there.want("GET /schemas/ids/"+id, "", "~Mine")
+		there.with("Confluent-Accept-Unknown-Properties", "true").want("GET /schemas/ids/"+id, "", `~"disputed":true`)
 		there.want("GET /schemas/ids/"+other, "", "!40403")
 		w.wantFailure(archivecall.Call{Kind: archivecall.Claim}, archivecall.Refused, "lacks 2 of the schemas")
 	})

@@ -50,9 +50,9 @@ func (c *Change) Merge(of *schema.Merge) schema.Merged {
 	return m.out
 }
 
-// noteDispute outlasts the link and its source. Only a link has brought records before it learns of the other meaning.
+// noteDispute outlasts the link or the restore that brings records with the other meaning. An import brings none.
 func (m *merging) noteDispute(x schema.Schema) {
-	if here := m.entry(x.ID); m.of.Manner == schema.Following && here != nil && here.Sum != x.Sum && !here.IsDisputed {
+	if here := m.entry(x.ID); m.of.Manner != schema.Extending && here != nil && here.Sum != x.Sum && !here.IsDisputed {
 		marked := *here
 		marked.IsDisputed = true
 		m.write(schemaRecord(marked))

@@ -38,7 +38,8 @@ func (p *planning) checkCopies(ctx context.Context) error {
 		case t.IsPartial():
 			p.warn("topic %s began as a copy that was never completed, so it may lack records of its original", t.Name)
 		case t.IsMirror():
-			p.warn("topic %s was a mirror, so the point has only what had been copied from its source", t.Name)
+			p.warn("topic %s was a mirror, so the point has only what had been copied from its source. So it is with "+
+				"schemas: `holdfast schema check TOPIC` finds missing ones", t.Name)
 		}
 	}
 	return nil

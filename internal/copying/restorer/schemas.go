@@ -3,6 +3,8 @@ package restorer
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/copying/archive"
@@ -26,6 +28,7 @@ func (p *planning) planSchemas(ctx context.Context) (err error) {
 		return nil
 	case wish.SkipSchemas:
 		p.warn("the schemas of the point are left out, so records may not decode, or may decode wrongly where an id has another meaning")
+		p.planDisputes(ctx)
 		return nil
 	case p.image.FeatureLevel() < meta.LevelSchemas:
 		p.obstruct("point %s has schemas, which need feature level %d, and this cluster has level %d; run `holdfast cluster upgrade`%s",
@@ -50,8 +53,34 @@ func (p *planning) planSchemas(ctx context.Context) (err error) {
 	return p.mergeSchemas(ctx, true)
 }
 
+// planDisputes keeps only the ids that have another meaning here, which a merge marks. Schemas are also skipped because they or
+// the registry cannot be read, so that is no obstacle.
+func (p *planning) planDisputes(ctx context.Context) {
+	all, err := p.point.Schemas(ctx)
+	var tried schema.Merged
+	if err == nil {
+		tried, err = p.s.o.Schemas.Merge(ctx, schema.Merge{Bundle: schema.Bundle{Schemas: all.Schemas}, Manner: schema.Restoring, IsDry: true})
+	}
+	if err != nil {
+		p.warn("which ids have another meaning here is not known, and `holdfast schema check` will not tell: %v", err)
+	}
+	refused := map[schema.ID]bool{}
+	var texts []string
+	for _, o := range tried.Obstacles {
+		refused[o.ID] = true
+		texts = append(texts, o.Text)
+	}
+	sayFirst(p.warn, texts)
+	p.schemas.Schemas = slices.DeleteFunc(all.Schemas, func(x schema.Schema) bool { return !refused[x.ID] })
+}
+
 // giveSchemas may meet what the plan has not: an id that was imported since, or a reference whose target the point has lost.
 func (p *planning) giveSchemas(ctx context.Context) error {
+	if p.call.Restore.SkipSchemas {
+		if _, err := p.s.o.Schemas.Merge(ctx, schema.Merge{Bundle: p.schemas, Manner: schema.Restoring}); err != nil {
+			return objects.Errorf(causeOf(err), "the ids with another meaning cannot be marked in the registry here: %v", err)
+		}
+	}
 	if p.Schemas == nil {
 		return nil
 	}
@@ -68,6 +97,11 @@ func (p *planning) mergeSchemas(ctx context.Context, isDry bool) error {
 	}
 	p.Schemas = &archivecall.PlannedSchemas{InPoint: len(p.schemas.Schemas), Added: merged.Schemas, Subjects: merged.Subjects}
 	var blocking, passing []string
+	for _, x := range p.schemas.Schemas {
+		if x.IsDisputed {
+			passing = append(passing, fmt.Sprintf("id %d: %v", x.ID, schema.ErrDisputed))
+		}
+	}
 	for _, o := range merged.Obstacles {
 		switch {
 		case o.ID == 0, o.Cause == schema.Incomplete && p.call.Restore.AllowIncomplete:

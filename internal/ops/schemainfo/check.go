@@ -67,7 +67,7 @@ func (r Registry) Check(ctx context.Context, l scan.Leaders, partitions []int32,
 			u.State = Resolved
 		case IsNotFound(err):
 			u.State, u.Reason = Missing, err.Error()
-		case schema.CodeOf(err) == schema.Forbidden, errors.Is(err, errDisputed):
+		case schema.CodeOf(err) == schema.Forbidden, errors.Is(err, schema.ErrDisputed):
 			u.State, u.Reason = Unknown, err.Error()
 		default:
 			u.State, u.Reason, silence = Unknown, err.Error(), err
@@ -88,8 +88,6 @@ func (c Checked) verdict() State {
 	return Resolved
 }
 
-var errDisputed = errors.New("the source of a link had another schema under this id: records from there are decoded wrongly")
-
 // resolve fetches what a deserializer would.
 func (r Registry) resolve(ctx context.Context, id string) error {
 	var v Version
@@ -97,7 +95,7 @@ func (r Registry) resolve(ctx context.Context, id string) error {
 		return err
 	}
 	if v.IsDisputed {
-		return errDisputed
+		return schema.ErrDisputed
 	}
 	seen := map[place]bool{}
 	for todo := v.References; len(todo) > 0; todo = todo[1:] {

@@ -72,3 +72,6 @@ func CodeOf(err error) Code {
 	}
 	return Broken
 }
+
+// ErrDisputed is what is said of an id that Schema.IsDisputed.
+var ErrDisputed = errors.New("the source of a link or a restore had another schema under this id, which records from there mean")

@@ -65,7 +65,7 @@ type Schema struct {
 	ID   ID     `json:"id"`
 	GUID string `json:"guid,omitzero"`
 	Sum  Sum    `json:"sum,omitzero"`
-	// IsDisputed: the source of a link had another schema under this id, and mirrored records may mean that one.
+	// IsDisputed: the source of a link or a restore had another schema under this id, and its records may mean that one.
 	IsDisputed bool `json:"disputed,omitzero"`
 	// IsErased: only the fields above are left, so that the id gets no other meaning.
 	IsErased   bool            `json:"erased,omitzero"`

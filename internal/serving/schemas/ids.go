@@ -25,11 +25,11 @@ type shown struct {
 	Metadata   json.RawMessage    `json:"metadata,omitzero"`
 	Text       string             `json:"schema,omitzero"`
 	IsDeleted  bool               `json:"deleted,omitzero"`
-	IsDisputed bool               `json:"disputed,omitzero"` // only for schema check
+	IsDisputed bool               `json:"disputed,omitzero"`
 }
 
 func (r *request) show(ctx context.Context, x *schema.Schema) (out shown, err error) {
-	out = shown{Metadata: x.Metadata, Text: x.Text, IsDisputed: x.IsDisputed && strings.HasSuffix(r.Target, schema.Uncached)}
+	out = shown{Metadata: x.Metadata, Text: x.Text, IsDisputed: x.IsDisputed && r.TakesGUID}
 	if x.Type != schema.Avro {
 		out.Type = x.Type
 	}

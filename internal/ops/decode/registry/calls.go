@@ -20,7 +20,7 @@ var ErrAbsent = fmt.Errorf("%w: the cluster has none", ErrNotFound)
 func Over(where string, ask Ask) *Client { return &Client{shown: where, ask: ask} }
 
 func (c *Client) call(ctx context.Context, path string, into *answer) error {
-	got, err := c.ask(ctx, schema.Call{Method: http.MethodGet, Target: path + "?deleted=true"})
+	got, err := c.ask(ctx, schema.Call{Method: http.MethodGet, Target: path + "?deleted=true", TakesGUID: true})
 	switch {
 	case errors.Is(err, ErrNotFound):
 		return err

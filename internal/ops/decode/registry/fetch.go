@@ -10,6 +10,8 @@ import (
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/sr"
+
+	"holdfast/internal/protocol/schema"
 )
 
 // ID names a schema by a number or, where GUID is set, by that.
@@ -53,6 +55,7 @@ type answer struct {
 	Text       *string              `json:"schema"`
 	Type       string               `json:"schemaType"`
 	References []sr.SchemaReference `json:"references"`
+	IsDisputed bool                 `json:"disputed"`
 }
 
 // Fetch returns a schema. Its error is ErrNotFound, an *UnavailableError, or says why the schema is of no use.
@@ -67,6 +70,9 @@ func (c *Client) Fetch(ctx context.Context, id ID) (Schema, error) {
 	root, err := c.get(ctx, path)
 	if err != nil {
 		return Schema{}, err
+	}
+	if root.IsDisputed {
+		return Schema{}, schema.ErrDisputed
 	}
 	f := fetching{client: c, schema: Schema{Type: root.Type, Text: *root.Text}, texts: map[version]*string{}}
 	if root.Type == "" {
