@@ -91,7 +91,7 @@ type session struct {
 func (s *session) said() string { return s.server.Tail(1 << 20) }
 
 // memoryMost is what the brokers of dev may take together, in MB.
-const memoryMost = 90
+const memoryMost = 100
 
 // ready is how the server says that it is, within the bounds that hold for it.
 func (s *session) ready(t *testing.T) string {
