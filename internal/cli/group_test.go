@@ -207,7 +207,8 @@ func seekAll(t *testing.T, b func(...string) []string) {
 	hf(t, "", b("group", "seek", "g1", "--to", "start", "-p", "9")...).want(t, 1, "group g1 has nothing to move")
 	hf(t, "", b("group", "seek", "g1", "--to-group", "nobody")...).want(t, 1, "--to-group nobody: that group has no committed offsets")
 	hf(t, "", b("group", "seek", "g1", "--to", "start", "-t", "gone")...).want(t, 1, "topic gone: UNKNOWN_TOPIC")
-	hf(t, "", b("group", "seek", "nobody", "--to", "start", "-t", "t")...).want(t, 0, "would-seek", "there is no group nobody yet: --yes creates it")
+	hf(t, "", b("group", "seek", "nobody", "--to", "start", "-t", "t")...).want(t, 0, "would-seek",
+		"there is no group nobody yet: --yes creates it")
 	if r := hf(t, "", b("group", "seek", "g1", "--to", "start", "-t", "t")...).want(t, 0, "would-seek"); strings.Contains(r.err, "no group") {
 		t.Errorf("%s", r.err)
 	}

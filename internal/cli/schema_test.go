@@ -33,7 +33,8 @@ func schemaAt(t *testing.T, addr string) func(input, line string) result {
 func registeredID(t *testing.T, addr, subject, text string) uint32 {
 	t.Helper()
 	var answer struct{ ID uint32 }
-	if err := json.Unmarshal([]byte(schemaAt(t, addr)(text, "register "+subject+" - --type avro -O json").want(t, 0).out), &answer); err != nil {
+	if err := json.Unmarshal([]byte(schemaAt(t, addr)(text, "register "+subject+" - --type avro -O json").want(t, 0).out),
+		&answer); err != nil {
 		t.Fatal(err)
 	}
 	return answer.ID
@@ -66,7 +67,8 @@ func TestSchema_RegisterTellsAVerdictFromNoAnswer(t *testing.T) {
 	schema("", "describe a/b --version 1").want(t, 0, "1, 2", "FORWARD_TRANSITIVE", `"name": "Order"`)
 	schema("", "register x "+putFile(t, dir, "order.json", []byte(breaking))).want(t, 10, "--type avro")
 	schema("\"\xe4\"", piped).want(t, 1, "UTF-8")
-	for _, line := range []string{"register x -", piped + " --reference x", "mode --set=", "compatibility --set up", "get", "get x --id 1"} {
+	for _, line := range []string{"register x -", piped + " --reference x", "mode --set=", "compatibility --set up", "get",
+		"get x --id 1"} {
 		schema("", line).want(t, 2)
 	}
 	_, kafka := fake(t)

@@ -266,7 +266,9 @@ func TestLoad_WarnsOnceWithTheNearestName(t *testing.T) {
 		text = append(text, w.String())
 	}
 	all := strings.Join(text, "\n")
-	for _, want := range []string{"did you mean num.partitions?", "goroutines, not thread pools", "socket.request.max.bytes: more than 104857600 counts as 104857600", "the broker's default for it is called log.retention.ms", "quite.another.thing: unknown setting, ignored"} {
+	for _, want := range []string{"did you mean num.partitions?", "goroutines, not thread pools",
+		"socket.request.max.bytes: more than 104857600 counts as 104857600", "the broker's default for it is called log.retention.ms",
+		"quite.another.thing: unknown setting, ignored"} {
 		if strings.Count(all, want) != 1 {
 			t.Errorf("want %q once in:\n%s", want, all)
 		}

@@ -11,7 +11,7 @@ import (
 // many partitions that is most of what they cost.
 const (
 	trimEvery = 2 * time.Second
-	trimLogs  = 1000    // with fewer, it is not worth a collection
+	trimLogs  = 1000    // or schemas; with fewer, it is not worth a collection
 	quietMost = 1 << 20 // bytes allocated in trimEvery by a broker that nobody uses
 	trimLeast = 4 << 20 // bytes to be gained
 )
@@ -47,12 +47,13 @@ func (t *trimmer) isDue(u heapUse, served int64) bool {
 	return quiet && u.resident >= t.least+trimLeast
 }
 
-// trimMemory gives the system back what a broker with many partitions does not need at rest.
+// trimMemory gives the system back what a broker with many partitions or schemas does not need at rest.
 func (n *Node) trimMemory(ctx context.Context) {
 	var t trimmer
 	for n.wait(ctx, trimEvery) == nil {
 		totals := &n.broker.Totals
-		if n.dir.Logs() >= trimLogs && t.isDue(readHeapUse(), totals.BytesIn.Load()+totals.BytesOut.Load()) {
+		isLarge := n.dir.Logs() >= trimLogs || n.schemas.registrar.Standing().IDs >= trimLogs
+		if isLarge && t.isDue(readHeapUse(), totals.BytesIn.Load()+totals.BytesOut.Load()) {
 			debug.FreeOSMemory()
 			t.least = readHeapUse().resident
 		}

@@ -36,8 +36,10 @@ func TestSchemas_EveryBrokerAnswers(t *testing.T) {
 			u.want("GET /subjects/orders-value/versions/latest/schema", "", `~"default":0`)
 			u.want("GET /schemas/ids/"+id+"/versions", "", `[{"subject":"a/b","version":1},{"subject":"orders-value","version":1}]`)
 			u.want("POST /subjects/orders-value/versions", avroRecord("Order", "id:string"), "!409")
-			u.want("POST /compatibility/subjects/orders-value/versions/1", avroRecord("Order", "id:int", "x:int=1"), `{"is_compatible":true}`)
-			u.want("POST /compatibility/subjects/orders-value/versions?verbose=true", avroRecord("Order", "x:int"), "~cannot read version 2")
+			u.want("POST /compatibility/subjects/orders-value/versions/1", avroRecord("Order", "id:int", "x:int=1"),
+				`{"is_compatible":true}`)
+			u.want("POST /compatibility/subjects/orders-value/versions?verbose=true", avroRecord("Order", "x:int"),
+				"~cannot read version 2")
 			_, answer := u.with("Confluent-Accept-Unknown-Properties", "true").ask("GET /schemas/ids/"+id, "")
 			u.want("GET /schemas/guids/"+strings.Split(answer, `"`)[3], "", answer)
 		}
@@ -91,7 +93,8 @@ func TestSchemas_SevenLevels(t *testing.T) {
 				u.register(subject, avroRecord("R", "a:int", "c:int"))
 				u.register(subject, avroRecord("R", "a:int=0", "b:int=0", "c:int"))
 				u.want("PUT /config/"+subject, `{"compatibility":"`+strings.ToLower(level)+`"}`, `{"compatibility":"`+level+`"}`)
-				u.want("POST /subjects/"+subject+"/versions", avroRecord("R", fields...), map[byte]string{'+': `~{"id"`, '-': "!409"}[want[i]])
+				u.want("POST /subjects/"+subject+"/versions", avroRecord("R", fields...),
+					map[byte]string{'+': `~{"id"`, '-': "!409"}[want[i]])
 			}
 		}
 	})

@@ -53,8 +53,9 @@ type restoring struct {
 
 func restoreCommand(a *connect.App) *cobra.Command {
 	o := &restoring{run: run{App: a}}
-	cmd := &cobra.Command{Use: "restore (--topic TOPIC | --all | --schemas)", Short: "Bring back topics or the whole cluster from a restore point",
-		Long: restoreLong, Example: restoreExample, Args: command.Words(0, 0)}
+	cmd := &cobra.Command{Use: "restore (--topic TOPIC | --all | --schemas)",
+		Short: "Bring back topics or the whole cluster from a restore point",
+		Long:  restoreLong, Example: restoreExample, Args: command.Words(0, 0)}
 	f, wish := cmd.Flags(), &o.request.Wish
 	f.StringSliceVar(&o.request.Topics, "topic", nil, "the topic to restore, or a pattern such as 'shop.*'; may be repeated")
 	f.StringVar(&wish.As, "as", "", "the name that the one topic gets")

@@ -63,7 +63,8 @@ const groupSeekExample = `  holdfast group seek billing --to @-24h              
 
 func (a *app) groupSeekCommand() *cobra.Command {
 	var o groupSeek
-	cmd := &cobra.Command{Use: "seek GROUP", Aliases: []string{"reset-offsets"}, Short: "Move a consumer group's offsets; only shows the plan without --yes", Long: groupSeekLong, Example: groupSeekExample,
+	cmd := &cobra.Command{Use: "seek GROUP", Aliases: []string{"reset-offsets"},
+		Short: "Move a consumer group's offsets; only shows the plan without --yes", Long: groupSeekLong, Example: groupSeekExample,
 		Args: command.Words(1, 1), ValidArgsFunction: a.CompleteGroups,
 		RunE: command.Run(func(cmd *cobra.Command, args []string) error {
 			if f := cmd.Flags(); !f.Changed("to") && !f.Changed("shift") && !f.Changed("from-file") && !f.Changed("to-group") {

@@ -64,10 +64,12 @@ func (a *app) erase(ctx context.Context, e erasure, yes bool) error {
 	case e.IsDry:
 		return a.Show(e, func(p *connect.Page, _ bool) { p.Line("no subject that you may see has id %s; nothing was erased", id) })
 	}
-	if err := a.Confirm(yes, fmt.Sprintf("Erase schema %s on %s? Records with this id can no longer be decoded.", id, e.Cluster)); err != nil {
+	if err := a.Confirm(yes, fmt.Sprintf("Erase schema %s on %s? Records with this id can no longer be decoded.", id,
+		e.Cluster)); err != nil {
 		return err
 	}
-	if err := a.registry().Do(ctx, http.MethodDelete, schema.EraseRoute+id+"?reason="+url.QueryEscape(e.Reason), nil, new(any)); err != nil {
+	if err := a.registry().Do(ctx, http.MethodDelete, schema.EraseRoute+id+"?reason="+url.QueryEscape(e.Reason), nil,
+		new(any)); err != nil {
 		return fmt.Errorf("erase schema %s: %w", id, err)
 	}
 	return a.Show(e, func(p *connect.Page, _ bool) { p.Line("erased schema %s on %s", id, e.Cluster) })

@@ -138,7 +138,8 @@ func (r *registration) compare(ctx context.Context, at schemainfo.Registry, body
 		IsCompatible bool     `json:"is_compatible"`
 		Messages     []string `json:"messages"`
 	}
-	switch err := at.Do(ctx, http.MethodPost, "/compatibility"+schemainfo.SubjectPath(r.Subject)+"/versions?verbose=true", body, &verdict); {
+	switch err := at.Do(ctx, http.MethodPost, "/compatibility"+schemainfo.SubjectPath(r.Subject)+"/versions?verbose=true", body,
+		&verdict); {
 	case err != nil:
 		return err
 	case !verdict.IsCompatible:

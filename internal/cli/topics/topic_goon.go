@@ -124,7 +124,9 @@ func (r missingRecords) text() string {
 	if r.Executed {
 		return fmt.Sprintf("%s, led by broker %d, continues without %s.\n", where, r.Leader, r.Missing)
 	}
-	return fmt.Sprintf("%s is led by broker %d. Missing: %s.\n\nNothing was changed. If no backup and no disk that can come back has these records,\n--reason TEXT --yes continues without them.\n", where, r.Leader, r.Missing)
+	return fmt.Sprintf("%s is led by broker %d. Missing: %s.\n\nNothing was changed. "+
+		"If no backup and no disk that can come back has these records,\n--reason TEXT --yes continues without them.\n", where, r.Leader,
+		r.Missing)
 }
 
 // goOnRefused says why a leader does not tell what is missing, or does not go on without it.

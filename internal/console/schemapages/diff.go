@@ -29,7 +29,8 @@ func diff(old, now []string) []line {
 	for head+tail < most && old[len(old)-1-tail] == now[len(now)-1-tail] {
 		tail++
 	}
-	return slices.Concat(marked(kept, now[:head]), align(old[head:len(old)-tail], now[head:len(now)-tail]), marked(kept, now[len(now)-tail:]))
+	return slices.Concat(marked(kept, now[:head]), align(old[head:len(old)-tail], now[head:len(now)-tail]),
+		marked(kept, now[len(now)-tail:]))
 }
 
 func marked(c change, texts []string) []line {

@@ -98,7 +98,8 @@ func (c *Change) checkRegistration(r Registration) error {
 	isImporting, now := c.InForce(r.Subject).Mode == schema.Importing, c.Basis(r.Subject)
 	switch {
 	case isImporting && r.Schema.ID == 0:
-		return schema.Errorf(schema.NotPermitted, "Subject %s is not in read-write mode: in the mode IMPORT a schema needs its id", r.Subject)
+		return schema.Errorf(schema.NotPermitted, "Subject %s is not in read-write mode: in the mode IMPORT a schema needs its id",
+			r.Subject)
 	case !isImporting && r.Schema.ID != 0:
 		return schema.Errorf(schema.NotPermitted, "Subject %s is not in import mode: leave the id out", r.Subject)
 	case len(c.Versions(r.Subject, WithDeleted)) >= schema.VersionsMax:

@@ -182,7 +182,9 @@ func (s *State) Version(subject string, number int32, scope Scope) (schema.Versi
 }
 
 // NoVersion is the error for a number that a subject lacks.
-func NoVersion(number int32) error { return schema.Errorf(schema.NoVersion, "Version %d not found.", number) }
+func NoVersion(number int32) error {
+	return schema.Errorf(schema.NoVersion, "Version %d not found.", number)
+}
 
 // NoSubject is the error for a subject without versions.
 func NoSubject(name string) error {

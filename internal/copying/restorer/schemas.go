@@ -59,7 +59,8 @@ func (p *planning) planDisputes(ctx context.Context) {
 	all, err := p.point.Schemas(ctx)
 	var tried schema.Merged
 	if err == nil {
-		tried, err = p.s.o.Schemas.Merge(ctx, schema.Merge{Bundle: schema.Bundle{Schemas: all.Schemas}, Manner: schema.Restoring, IsDry: true})
+		tried, err = p.s.o.Schemas.Merge(ctx,
+			schema.Merge{Bundle: schema.Bundle{Schemas: all.Schemas}, Manner: schema.Restoring, IsDry: true})
 	}
 	if err != nil {
 		p.warn("which ids have another meaning here is not known, and `holdfast schema check` will not tell: %v", err)

@@ -14,7 +14,8 @@ func (d *Draft) Compare(older schema.Version, c schema.Config, find Find) (reaso
 	old := find(older.ID)
 	switch {
 	case old == nil:
-		return nil, schema.Errorf(schema.Broken, "the schema of version %d was lost: register it again, or delete the version", older.Number)
+		return nil, schema.Errorf(schema.Broken, "the schema of version %d was lost: register it again, or delete the version",
+			older.Number)
 	case old.Type != d.Type:
 		return []string{fmt.Sprintf("version %d is %s, and the new schema is %s", older.Number, old.Type, d.Type)}, nil
 	}

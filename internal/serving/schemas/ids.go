@@ -173,7 +173,8 @@ func listSchemas(ctx context.Context, r *request) (any, error) {
 			return nil, err
 		}
 		if size += len(e.subject) + r.Schema(x.ID).Size(); size > listBytesMax {
-			return nil, schema.Errorf(schema.TooLarge, "the list has more than %d MiB: ask with offset, and limit=%d", listBytesMax>>20, len(list))
+			return nil, schema.Errorf(schema.TooLarge, "the list has more than %d MiB: ask with offset, and limit=%d", listBytesMax>>20,
+				len(list))
 		}
 		list = append(list, x)
 	}

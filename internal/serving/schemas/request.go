@@ -117,7 +117,8 @@ func (r *request) decode(into any) error {
 // inTurn does what takes a processor for long. A parser's panic costs only the request.
 func (r *request) inTurn(ctx context.Context, work func() error) (err error) {
 	if r.s.turns.Acquire(ctx, 1) != nil {
-		return schema.Errorf(schema.Unavailable, "parsing and comparing has taken more than %v, with the wait for other schemas", leaderWait)
+		return schema.Errorf(schema.Unavailable, "parsing and comparing has taken more than %v, with the wait for other schemas",
+			leaderWait)
 	}
 	defer r.s.turns.Release(1)
 	defer func() {

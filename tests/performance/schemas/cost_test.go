@@ -18,7 +18,7 @@ func BenchmarkCost(b *testing.B) {
 		few.restart(b)
 		many.restart(b)
 	}
-	for _, name := range []string{"MB-registered", "MB-started", "MB-all-read", "ms-to-first-id"} {
+	for _, name := range []string{"MB-registered", "MB-at-rest", "MB-started", "MB-all-read", "ms-to-first-id"} {
 		b.Logf("%-14s with one schema %.0f, with %d %.0f", name, few.figures[name], schemaCount, many.figures[name])
 		b.ReportMetric(median(many.figures[name])-median(few.figures[name]), "more-"+name)
 	}
@@ -34,6 +34,8 @@ func newSpecimen(b *testing.B, count int) *specimen {
 	broker := schemas.Brokers(b, 1)[0]
 	s := &specimen{fill(b, broker.URL, count), broker, map[string][]float64{}}
 	s.noteMemory(b, "MB-registered")
+	<-time.After(6 * time.Second)
+	s.noteMemory(b, "MB-at-rest")
 	return s
 }
 

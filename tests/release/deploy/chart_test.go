@@ -258,9 +258,11 @@ func TestChart_OneValueOpensTheSchemaRegistry(t *testing.T) {
 		if got, _, _ = strings.Cut(got, "\n"); got != want {
 			t.Errorf("%s: it listens at %q, want %q", values, got, want)
 		}
-		isOpen := slices.Contains(r.sets[0].Spec.Template.Spec.Containers[0].Ports, core.ContainerPort{Name: "schemas", ContainerPort: 8081})
+		isOpen := slices.Contains(r.sets[0].Spec.Template.Spec.Containers[0].Ports,
+			core.ContainerPort{Name: "schemas", ContainerPort: 8081})
 		for _, s := range r.services {
-			leads := slices.ContainsFunc(s.Spec.Ports, func(p core.ServicePort) bool { return p.Port == 8081 && p.TargetPort.StrVal == "schemas" })
+			leads := slices.ContainsFunc(s.Spec.Ports,
+				func(p core.ServicePort) bool { return p.Port == 8081 && p.TargetPort.StrVal == "schemas" })
 			if leads != isOpen || isOpen != (want != "") {
 				t.Errorf("%s: the pod has the port: %v; Service %s: %v", values, isOpen, s.Name, leads)
 			}
