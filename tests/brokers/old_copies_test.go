@@ -213,3 +213,51 @@ func TestGiveUp_TheLedgerNamesOnlyWhatWasGivenUp(t *testing.T) {
 		}
 	})
 }
+
+// TestGiveUp_NothingThatAFollowerHas: the leader has two corrupt batches in a row, and the follower only the first.
+func TestGiveUp_NothingThatAFollowerHas(t *testing.T) {
+	for _, hasHeaders := range []bool{true, false} {
+		bubble(t, func(t *testing.T) {
+			k, leader, follower := withPausedCleaner(t)
+			defer k.close()
+			k.putBatches([]string{"a=before"}, []string{"b=hopeless"}, []string{"c=precious"}, []string{"d=behind"})
+			<-time.After(checkpointed)
+			follower.spoilValue("hopeless")
+			if hasHeaders {
+				leader.spoilValue("hopeless")
+				leader.spoilValue("precious")
+			} else {
+				leader.wipeBetween("hopeless", "precious")
+			}
+			<-time.After(30 * time.Second)
+			text := goOnWith(t, k.c, "kv", int32(leader.id), "two disks", true)
+			if !hasHeaders {
+				if !strings.Contains(text, "has offset 2") {
+					t.Fatalf("the answer is %s", text)
+				}
+				k.move(kadm.NewClient(k.c), "kv", int32(follower.id), int32(leader.id))
+				if _, err := kadm.NewClient(k.c).ElectLeaders(t.Context(), kadm.ElectPreferredReplica, nil); err != nil {
+					t.Fatal(err)
+				}
+				<-time.After(5 * time.Second)
+				text = goOnWith(t, k.c, "kv", int32(follower.id), "two disks", true)
+			}
+			if <-time.After(2 * time.Minute); text != "0 offset 1" || !leader.hasPair("c=precious") || !follower.hasPair("c=precious") {
+				t.Errorf("the answer is %s, and they have %q and %q", text, leader.pairs("kv-0"), follower.pairs("kv-0"))
+			}
+		})
+	}
+}
+
+// wipeBetween zeroes kv-0 from one value up to another.
+func (b *box) wipeBetween(first, second string) {
+	for _, name := range b.files("kv-0", ".log") {
+		name = path.Join(dataDir, name)
+		all, _ := vfs.ReadFile(b.ground.Disk, name, 1<<20) // then they are not found
+		from, to := bytes.Index(all, []byte(first)), bytes.Index(all, []byte(second))
+		if from >= 0 && to > from && b.ground.Disk.Corrupt(name, int64(from), make([]byte, to-from)) == nil {
+			return
+		}
+	}
+	b.f.t.Fatalf("broker %d has no segment with %s and %s", b.id, first, second)
+}

@@ -60,6 +60,9 @@ func TestSchemaRegistry_WithALoginAndTLS(t *testing.T) {
 
 func TestSchemaRegistry_EverySettingIsAPropertyOfTheClient(t *testing.T) {
 	for _, k := range config.BrokerKeys() {
+		if k.Name == config.SchemasListenKey { // of the broker's own registry
+			continue
+		}
 		if p, known := registry.Find(k.Name); strings.HasPrefix(k.Name, registry.Prefix) && (!known || p.Secret != k.Sensitive) {
 			t.Errorf("%s: known %t, secret %t and %t", k.Name, known, p.Secret, k.Sensitive)
 		}

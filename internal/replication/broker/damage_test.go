@@ -119,10 +119,11 @@ func TestMend_InWhatIsBeingWritten(t *testing.T) {
 			}
 			return nil, nil
 		})
-		if err := r.ground.Disk.FlipBit(file, 3*307272+9); err != nil { // the length of the batch before the one that is read
+		if err := r.ground.Disk.FlipBit(file, 3*307272+9); err != nil { // the length of the batch that is read
 			t.Fatal(err)
 		}
-		read := partition.ReadRequest{From: p.Log().End() - 299, MaxBytes: 1, MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch, LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker}
+		read := partition.ReadRequest{From: p.Log().End() - 300, MaxBytes: 1, MinOne: true, CurrentEpoch: kafka.NoLeaderEpoch,
+			LastFetchedEpoch: kafka.NoLeaderEpoch, Replica: kafka.NoBroker}
 		if got := p.Read(read); got.Code != kafka.ErrKafkaStorageError {
 			t.Fatalf("%+v", got)
 		}

@@ -48,6 +48,7 @@
 //	cached.go     partitions in page-cache mode: noted before they are
 //	mend.go       rot in open logs: another replica's copy in its place
 //	remake.go     the same for a whole segment, where the copies differ
+//	hopeless.go   which corrupt records may be given up
 //	goon.go       going on without records that nobody has
 //	losses.go     what goes into the loss ledger before a leader goes on
 //	witnesses.go  whether a replica that was replaced meanwhile may be deleted

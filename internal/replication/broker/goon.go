@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -140,7 +141,7 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 		return "", err
 	}
 	b.mendNow(ctx, p)
-	lost, reason := woundsOf(p), g.Reason
+	lost, reason := offsetsOf(p.Log().Wounds()), g.Reason
 	if len(lost) == 0 {
 		return "", ErrNothingMissing
 	}
@@ -160,7 +161,7 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 	}
 	kept := log.Decision(b.o.Env.Clock.Now(), reason)
 	for asked := kafka.NoOffset; do && ctx.Err() == nil; {
-		wounds := p.Log().Wounds()
+		wounds := slices.DeleteFunc(p.Log().Wounds(), isTooSmallForGap)
 		if len(wounds) == 0 {
 			b.o.Log.Warn("an operator gave up corrupt records", "topic", p.Topic(), "partition", p.ID().Partition, "offsets", lost.String(), "reason", reason)
 			break
@@ -168,7 +169,7 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 		if w := &wounds[0]; w.From > asked || !g.covers(log.Lost{From: w.From, To: w.To}) { // it may have been found just now
 			hopeless, err := b.hopeless(ctx, p, wounds, g.Undecided)
 			if len(hopeless) > 0 { // what has ended the list is met again
-				asked, err = hopeless[len(hopeless)-1].From, g.note(ctx, hopeless)
+				asked, err = hopeless[len(hopeless)-1].From, g.note(ctx, offsetsOf(hopeless))
 			}
 			if err != nil {
 				return text, err
@@ -189,30 +190,9 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 	}
 	if do {
 		b.mendNow(ctx, p) // nothing is wrong any more
-		return text, errors.Join(p.ResumeStable(), ctx.Err())
+		return text, errors.Join(p.ResumeStable(), cmp.Or(ctx.Err(), checkNoneLeft(p)))
 	}
 	return text, ctx.Err()
-}
-
-// hopeless are the first of some wounds that no replica fills and a gap can: the ledger must name no others. The error says why
-// the next one cannot be given up.
-func (b *Broker) hopeless(ctx context.Context, p *partition.Partition, wounds []log.Wound, chosen log.Outcome) (lost log.Losses, _ error) {
-	for i := range wounds {
-		w := &wounds[i]
-		err := b.fill(ctx, p, w)
-		if err == nil || ctx.Err() != nil { // no time to ask is no answer
-			return lost, ctx.Err()
-		}
-		if unfit, is := errors.AsType[*unfitError](err); is {
-			return lost, fmt.Errorf("offset %d is not given up: %w. Read them there with `holdfast log dump`; "+
-				"then stop that broker, and add --without %d", w.From, unfit, unfit.donor)
-		}
-		if _, err := p.Log().Gap(w, "", chosen); err != nil {
-			return lost, err
-		}
-		lost = append(lost, log.Lost{From: w.From, To: w.To})
-	}
-	return lost, nil
 }
 
 // mendNow tries once more to get what is wrong in a partition from other replicas.
@@ -230,14 +210,5 @@ func (b *Broker) mendNow(ctx context.Context, p *partition.Partition) {
 			b.forgetCorruption(key)
 		}
 	}
-	// A reader that stepped back from wrong bytes has told nobody.
-	for asked := kafka.NoOffset; ctx.Err() == nil; {
-		wounds := p.Log().Wounds()
-		next := slices.IndexFunc(wounds, func(w log.Wound) bool { return w.From > asked })
-		if next < 0 {
-			return
-		}
-		asked = wounds[next].From
-		_ = b.fill(ctx, p, &wounds[next]) // what nobody has stays
-	}
+	b.fillBehind(ctx, p, kafka.NoOffset) // a reader that stepped back from wrong bytes has told nobody
 }

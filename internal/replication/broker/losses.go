@@ -122,11 +122,3 @@ func (g *givingUp) tellNewStart(dir string, first log.Lost) {
 		g.tellGroups(log.Losses{{From: first.To, To: first.To}})
 	}
 }
-
-// woundsOf are the offsets of a partition that are known to be corrupt.
-func woundsOf(p *partition.Partition) (lost log.Losses) {
-	for _, w := range p.Log().Wounds() {
-		lost = append(lost, log.Lost{From: w.From, To: w.To})
-	}
-	return lost
-}

@@ -164,10 +164,26 @@ func (b *Broker) mendOne(ctx context.Context, p *partition.Partition, key corrup
 		}
 		before = w.From
 		if err := b.fill(ctx, p, w); err != nil {
+			if errors.Is(err, errNowhere) { // the replicas answer, and may have the others
+				b.fillBehind(ctx, p, w.From)
+			}
 			return place, err
 		}
 	}
 	return place, ctx.Err()
+}
+
+// fillBehind tries each known wound that begins behind an offset.
+func (b *Broker) fillBehind(ctx context.Context, p *partition.Partition, asked kafka.Offset) {
+	for ctx.Err() == nil {
+		wounds := p.Log().Wounds()
+		next := slices.IndexFunc(wounds, func(w log.Wound) bool { return w.From > asked })
+		if next < 0 {
+			return
+		}
+		asked = wounds[next].From
+		_ = b.fill(ctx, p, &wounds[next]) // what nobody has stays
+	}
 }
 
 // fill asks one replica after the other for what is missing.

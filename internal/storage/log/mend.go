@@ -15,8 +15,8 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// Wound is a stretch of a segment in which stored bytes are wrong: from the end of the
-// last batch that is right to the next one that is known to be. Every replica has the
+// Wound is a stretch of a segment in which stored bytes are wrong: one batch, or all up
+// to the next one that is known to be right. Every replica has the
 // same bytes of committed records, so that those of another one can take its place.
 type Wound struct {
 	// From and To are the offsets that belong there, [From, To).
@@ -26,8 +26,10 @@ type Wound struct {
 	// Deleted: it begins below the log start, which From is then: other replicas may have
 	// nothing before it. What belongs there ends with the wound.
 	Deleted bool
-	segment kafka.Offset
-	cuts    int
+	// IsOneBatch is known of it. Otherwise a replica that lacks its first batch may have a later one.
+	IsOneBatch bool
+	segment    kafka.Offset
+	cuts       int
 }
 
 // Wound finds the first one around what rot names, and takes down all that it sees, so that
@@ -172,15 +174,15 @@ func (x *examination) find(position, stop int64) (found []Wound) {
 			x.passed(at, next)
 			continue
 		}
-		size, to := x.heal(at, next)
-		if next < x.start && x.start < to {
-			size, to = x.narrow(at, size, next, to)
+		for _, end := range x.borders(border{at: at, next: next}) {
+			if end.next > x.start {
+				found = append(found,
+					Wound{From: max(next, x.start), To: end.next, Position: at, Size: end.at - at, Deleted: next < x.start,
+						IsOneBatch: end.isOneBatch, segment: x.s.base, cuts: x.cuts})
+			}
+			at, next = end.at, end.next
+			x.passed(at, next)
 		}
-		if to > x.start {
-			found = append(found, Wound{From: max(next, x.start), To: to, Position: at, Size: size, Deleted: next < x.start, segment: x.s.base, cuts: x.cuts})
-		}
-		at, next = at+size, to
-		x.passed(at, next)
 	}
 	return found
 }

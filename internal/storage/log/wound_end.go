@@ -1,6 +1,8 @@
 package log
 
 import (
+	"sort"
+
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/logfile"
@@ -9,49 +11,45 @@ import (
 // Where no replica fills a wound, all of it is given up: so it ends as early as can be proved. A right checksum is no proof. It
 // does not cover the offset, and a record may hold a batch.
 
-// heal finds where a wound ends that begins at a position with an offset.
-func (x *examination) heal(at int64, from kafka.Offset) (size int64, to kafka.Offset) {
-	if size, to, ok := x.single(at, from); ok {
-		return size, to
-	}
-	wide, end := x.untilIndexed(at, from)
-	size, to, ok := x.several(at, from, at+wide, end)
-	if !ok {
-		size, to = x.narrow(at, wide, from, end)
-	}
-	if size < record.GapMin { // it could never be given up
-		return wide, end
-	}
-	return size, to
+// border is where a wound ends: a position, and the offset that belongs there.
+type border struct {
+	at         int64
+	next       kafka.Offset
+	isOneBatch bool // of the wound
 }
 
-// several goes on by the lengths of wrong batches, to a right one at the offset that they add up to, or to a known limit and its
-// offset. Offsets are counted in two ways, since either field may be the wrong one.
-func (x *examination) several(at int64, from kafka.Offset, limit int64, end kafka.Offset) (size int64, to kafka.Offset, ok bool) {
-	var head [record.HeaderSize]byte
-	byDelta, byCount := from, from
-	for after := at; after+record.HeaderSize <= limit && x.s.readFull(head[:], after) == nil; {
-		h := record.UncheckedHeader(head)
-		if after += int64(h.Length) + record.OverheadSize; h.Size() < record.HeaderSize || after > limit {
-			break
-		}
-		byDelta, byCount = byDelta+kafka.Offset(h.LastOffsetDelta)+1, byCount+kafka.Offset(h.Count)
-		if after == limit {
-			return after - at, end, end == byDelta || end == byCount
-		}
-		next, isRight := x.look(after)
-		if to = next.BaseOffset; isRight && from < to && to < end && (to == byDelta || to == byCount) {
-			return after - at, to, true
-		}
+// borders are the ends of the wounds that follow each other from a wrong batch on. Where lengths are known, each batch is a wound
+// of its own: replicas may have different ones of them.
+func (x *examination) borders(from border) []border {
+	size, to := x.untilIndexed(from.at, from.next)
+	limit := border{at: from.at + size, next: to}
+	if list := x.byLengths(from, limit); list != nil {
+		return withRoomForGaps(from, list)
 	}
-	return 0, 0, false
+	return []border{x.search(from, limit)}
+}
+
+// withRoomForGaps joins a batch that is too small for a gap to a wrong neighbour.
+func withRoomForGaps(from border, list []border) (joined []border) {
+	for i, b := range list {
+		if i > 0 && min(b.at-list[i-1].at, list[i-1].at-from.at) < record.GapMin {
+			joined[len(joined)-1] = border{at: b.at, next: b.next}
+			continue
+		}
+		if i > 0 {
+			from = list[i-1]
+		}
+		joined = append(joined, b)
+	}
+	return joined
 }
 
 // untilIndexed ends a wound at the next batch that the index vouches for, or with the segment.
 func (x *examination) untilIndexed(at int64, from kafka.Offset) (size int64, to kafka.Offset) {
-	for _, e := range x.index {
-		if int64(e.Position) <= at || int64(e.Position) >= x.size {
-			continue
+	first := sort.Search(len(x.index), func(i int) bool { return int64(x.index[i].Position) > at })
+	for _, e := range x.index[first:] {
+		if int64(e.Position) >= x.size {
+			break
 		}
 		if h, ok := x.indexed(e); ok && h.BaseOffset > from {
 			return int64(e.Position) - at, h.BaseOffset
@@ -60,49 +58,70 @@ func (x *examination) untilIndexed(at int64, from kafka.Offset) (size int64, to 
 	return x.size - at, x.end
 }
 
-// single tells where a wrong batch ends whose header still leads to a right one, or to the end.
-func (x *examination) single(at int64, from kafka.Offset) (size int64, to kafka.Offset, ok bool) {
+// unchecked is the zero header where none can be read.
+func (x *examination) unchecked(at int64) record.Header {
 	var head [record.HeaderSize]byte
 	if at+record.HeaderSize > x.size || x.s.readFull(head[:], at) != nil {
-		return 0, 0, false
+		return record.Header{}
 	}
-	h, err := record.ParseHeader(head[:])
-	after := at + int64(h.Size())
-	if err != nil || h.BaseOffset != from || after > x.bound(at) {
-		return 0, 0, false
-	}
-	if after == x.size {
-		return after - at, x.end, h.End() == x.end
-	}
-	next, right := x.look(after)
-	return after - at, next.BaseOffset, right && next.BaseOffset == h.End()
+	return record.UncheckedHeader(head)
 }
 
-// narrow searches a wound for the first right batch from which the lengths and offsets lead to its end.
-func (x *examination) narrow(at, size int64, from, to kafka.Offset) (int64, kafka.Offset) {
-	w := logfile.NewWalk(x.s, x.s.name, at, at+size)
-	defer w.Close()
-	for {
-		found, err := w.Resume()
-		if err != nil || !found {
-			return size, to
+// byLengths goes over wrong batches, to the limit or to a right one. It is nil unless their offsets add up to what belongs there.
+// They are counted in two ways, since either field may be the wrong one.
+func (x *examination) byLengths(from, limit border) []border {
+	ways := [...][]border{{from}, {from}}
+	for at := from.at; at < limit.at; {
+		h := x.unchecked(at)
+		if at += int64(h.Size()); h.Size() < record.HeaderSize || at > limit.at {
+			break
 		}
-		first, _ := x.look(w.Position)
-		end, next := w.Position, first.BaseOffset
-		for end < at+size {
-			h, ok := x.look(end)
-			length, behind := int64(h.Size()), h.End()
-			if !ok || h.BaseOffset != next {
-				length, behind, ok = x.several(end, next, at+size, to)
+		wanted := kafka.NoOffset
+		if at == limit.at {
+			wanted = limit.next
+		} else if next, isRight := x.look(at); isRight && next.End() <= limit.next {
+			wanted = next.BaseOffset
+		}
+		for i, count := range offsetCounts(h) {
+			end := ways[i][len(ways[i])-1].next + count
+			if ways[i] = append(ways[i], border{at, end, true}); end == wanted {
+				return ways[i][1:]
 			}
-			if !ok {
-				break
-			}
-			end, next = end+length, behind
 		}
-		if end == at+size && next == to && first.BaseOffset > from {
-			return w.Position - at, first.BaseOffset
-		}
-		w.Position = max(w.Position, end-1) // what begins before does not lead further
 	}
+	return nil
+}
+
+// offsetCounts are what the two fields of a header say. A batch has at least one offset.
+func offsetCounts(h record.Header) [2]kafka.Offset {
+	return [...]kafka.Offset{max(kafka.Offset(h.LastOffsetDelta)+1, 1), max(kafka.Offset(h.Count), 1)}
+}
+
+// search reads a wound whose length is not known. It ends at the first right batch whose offset something else confirms: the
+// wrong header before it, or what follows it.
+func (x *examination) search(from, limit border) border {
+	w := logfile.NewWalk(x.s, x.s.name, from.at, limit.at)
+	defer w.Close()
+	wrong := x.unchecked(from.at)
+	for {
+		if found, err := w.Resume(); err != nil || !found {
+			return limit
+		}
+		h, isRight := x.look(w.Position)
+		behind := border{at: w.Position + int64(h.Size()), next: h.End()}
+		isNamed := wrong.BaseOffset == from.next && wrong.End() == h.BaseOffset
+		isInside := behind.next < limit.next && behind.at < limit.at
+		if isRight && from.next < h.BaseOffset && (isNamed && isInside || x.goesOn(behind, limit)) {
+			return border{at: w.Position, next: h.BaseOffset}
+		}
+		w.Position = max(w.Position, behind.at-1) // what it holds is no batch of the log
+	}
+}
+
+// goesOn reports whether the log has an offset at a position, by what stands there.
+func (x *examination) goesOn(from, limit border) bool {
+	if from.at >= limit.at || from.next >= limit.next {
+		return from == limit
+	}
+	return x.unchecked(from.at).BaseOffset == from.next || x.byLengths(from, limit) != nil
 }

@@ -12,7 +12,8 @@ import (
 // TestWound_HoldsNoIntactBatch: all of a wound is given up where no replica fills it.
 func TestWound_HoldsNoIntactBatch(t *testing.T) {
 	const body, base, length = 90, 7, 10
-	cases := []map[int]int{{2: body, 3: body}, {1: length, 3: body, 4: body}, {1: base, 2: base, 4: length}}
+	cases := []map[int]int{{2: body, 3: body}, {1: length, 3: body, 4: body}, {1: base, 2: base, 4: length},
+		{1: length, 3: length, 5: length}, {1: base, 3: length, 4: 16, 6: 15}}
 	for at := range record.HeaderSize {
 		cases = append(cases, map[int]int{1: at}, map[int]int{1: at, 3: base})
 	}

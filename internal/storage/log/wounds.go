@@ -50,7 +50,7 @@ func (s *Segment) setWoundsLocked(list []Wound) {
 		last := list[n-1]
 		list = list[:woundsMax]
 		w := &list[woundsMax-1]
-		w.To, w.Size = last.To, last.end()-w.Position
+		w.To, w.Size, w.IsOneBatch = last.To, last.end()-w.Position, false
 	}
 	s.wounds.Store(&list)
 }
@@ -176,6 +176,9 @@ func (l *Log) noteWounds(x *examination, from, to int64, found []Wound) {
 	s := x.s
 	if l.mu.cuts != x.cuts || len(found) == 0 && s.wounds.Load() == nil {
 		return
+	}
+	if n := len(found); n > 0 { // a row of wrong batches may reach beyond it
+		from, to = min(from, found[0].Position), max(to, found[n-1].end())
 	}
 	list := slices.DeleteFunc(slices.Clone(s.known()), func(w Wound) bool { return w.Position < to && w.end() > from })
 	list = append(list, found...)
