@@ -135,7 +135,8 @@ func goOnRefused(r missingRecords, err error) error {
 	case nil:
 		return nil
 	case kerr.ElectionNotNeeded:
-		return fmt.Errorf("partition %d of %s is led by broker %d and is not missing any record: there is nothing to recover", r.Partition, r.Topic, r.Leader)
+		return fmt.Errorf("partition %d of %s is led by broker %d, which knows of no missing record: there is nothing to "+
+			"recover. If readers are stuck, read all of it with `holdfast consume`, and ask again", r.Partition, r.Topic, r.Leader)
 	case kerr.InvalidRequest: // the question is newer than the broker
 		return fmt.Errorf("partition %d of %s is led by broker %d, which runs an older version and cannot tell what is missing: upgrade it and ask again", r.Partition, r.Topic, r.Leader)
 	default:

@@ -171,6 +171,9 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 			if len(hopeless) > 0 { // what has ended the list is met again
 				asked, err = hopeless[len(hopeless)-1].From, g.note(ctx, offsetsOf(hopeless))
 			}
+			if err != nil && len(g.noted) > 0 {
+				err = fmt.Errorf("%w. Given up so far: %s", err, g.noted)
+			}
 			if err != nil {
 				return text, err
 			}

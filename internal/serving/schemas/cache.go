@@ -17,7 +17,7 @@ const (
 	cacheFor      = time.Minute
 	cacheBytesMax = 32 << 20
 	// leaderBytesMax is less, because the leader has every schema in its state already.
-	leaderBytesMax = 4 << 20
+	leaderBytesMax = 512 << 10
 	// renewWait is how long a kept answer waits for the leader: ClickHouse gives up after a second.
 	renewWait = 250 * time.Millisecond
 	// renewPause is how long it is served after that, without asking.
