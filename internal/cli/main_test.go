@@ -18,7 +18,7 @@ import (
 
 // Tests that wait run side by side. Those that give up a port or a file's lock in this process and take
 // it again do not: a child that another test starts holds both for a moment, between fork and exec.
-const sideBySide = "12"
+const sideBySide = "9"
 
 // forever bounds what is waited for, so that a failure ends with a message. No passing test comes near it.
 const forever = 5 * time.Minute
