@@ -458,6 +458,12 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
+		text: "Under hours of light load of every kind, with kills, nothing is lost, no alert is false, and memory, goroutines and " +
+			"files do not creep",
+		suites: "soak",
+		tests:  "TestSoak",
+	},
+	{
 		text:   "Garage and SeaweedFS work as stores, and a wrong bucket or key is named with its cure",
 		suites: "stores",
 		tests:  "TestGarageConforms TestSeaweedFSConforms",

@@ -71,6 +71,7 @@ var suites = []suite{
 	{name: "race", target: "race-full", full: time.Hour, alone: true, once: true},
 	{name: "worlds", pkg: "./tests/worlds", full: 2 * time.Hour, alone: true},
 	{name: "modules", target: "modules", full: 20 * time.Minute, alone: true},
+	{name: "soak", pkg: "./tests/faults/soak", tags: "rig", full: 150 * time.Minute, long: true},
 	{name: "compact-hour", pkg: "./tests/faults/compact", tags: "rig", full: 80 * time.Minute, long: true,
 		args: []string{"-run", anHour}},
 	{name: "operator", pkg: "./tests/faults/operator", tags: "rig", full: time.Hour, parallel: 2, ci: everyTest},
