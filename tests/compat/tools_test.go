@@ -17,7 +17,7 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-const toolsVersion = "4.3.0" // see tests/harness/rig/testdata/kafka.xml
+const toolsVersion = "4.4.0" // see tests/harness/rig/testdata/kafka.xml
 
 // tools stands for Apache Kafka's tools in the table.
 var tools = client{name: "Apache Kafka's tools"}
