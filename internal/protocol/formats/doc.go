@@ -3,6 +3,6 @@
 //
 // # Invariants
 //
-//  1. The sum of a schema never changes from one release to the next.
+//  1. The sum of an id never changes from one release to the next.
 //  2. A comparison that was not finished is an error, and no verdict.
 package formats

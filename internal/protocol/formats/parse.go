@@ -25,7 +25,11 @@ type Draft struct {
 	Flaw error
 	// MayBeReprint says that IsReprintOf is worth asking. A descriptor is never one: it has the indexes of its sender's records.
 	MayBeReprint bool
-	parsed       schema.Parsed
+	// ShortSum leaves out where Protobuf's groups stand, so several schemas can share it. Imported ids have it, and those that
+	// earlier builds have made. Without such groups it equals the full sum.
+	ShortSum schema.Sum
+	fullSum  schema.Sum
+	parsed   schema.Parsed
 }
 
 // Read parses a schema whose references have their ids and sums.
@@ -45,13 +49,34 @@ func Read(s schema.Schema, find Find) (*Draft, error) {
 			return nil, d.Flaw
 		}
 	}
-	d.Text, d.Sum = d.parsed.Text(), sumOf(&d.Schema, d.parsed.Form())
-	d.MayBeReprint = d.Text == s.Text && protofile.HasShiftedMessage(d.parsed)
+	form, groups := d.parsed.Form(), protofile.GroupIndexes(d.parsed)
+	d.ShortSum, d.fullSum = sumOf(&d.Schema, form), sumOf(&d.Schema, slices.Concat(form, groups))
+	d.Text, d.Sum = d.parsed.Text(), d.fullSum
+	if s.ID != 0 && s.Sum != d.fullSum && s.ID != firstID(d.fullSum) { // a link or an import must arrive at the sum that it has stored
+		d.Sum = d.ShortSum
+	}
+	d.MayBeReprint = d.Text == s.Text && (protofile.HasShiftedMessage(d.parsed) || len(groups) > 0)
 	_, err = sourceOf(&d.Schema, find) // a descriptor is longer as text
 	return d, err
 }
 
-// IsReprintOf reports whether the draft is a Protobuf schema with its maps moved in front of the nested messages.
+func firstID(sum schema.Sum) (id schema.ID) {
+	for id = range sum.IDs() {
+		break
+	}
+	return id
+}
+
+// AdoptSum gives the draft the sum of a stored schema, if that is the same schema.
+func (d *Draft) AdoptSum(id schema.ID, find Find) {
+	if s := find(id); s != nil {
+		if stored, err := Read(*s, find); err == nil && stored.fullSum == d.fullSum {
+			d.Sum = s.Sum
+		}
+	}
+}
+
+// IsReprintOf reports whether the draft is a Protobuf schema with its maps and groups moved in front of the nested messages.
 func (d *Draft) IsReprintOf(s *schema.Schema, find Find) (bool, error) {
 	if !d.MayBeReprint || s.Type != schema.Protobuf {
 		return false, nil
@@ -62,7 +87,7 @@ func (d *Draft) IsReprintOf(s *schema.Schema, find Find) (bool, error) {
 	}
 	source.IsLax = true
 	form, err := protofile.ReprintForm(source)
-	return err == nil && sumOf(s, form) == d.Sum, err
+	return err == nil && sumOf(s, form) == d.fullSum, err
 }
 
 // Serialize returns a Protobuf schema as a descriptor in base64.

@@ -53,3 +53,19 @@ func FuzzSeal(f *testing.F) {
 		}
 	})
 }
+
+func TestSeal_KeepsEitherSumOfASchemaWithGroups(t *testing.T) {
+	x := schema.Schema{Type: schema.Protobuf, Text: "message M { optional group G = 1 {} message A {} }"}
+	d, err := formats.Read(x, nil)
+	if err != nil || d.Sum == d.ShortSum {
+		t.Fatal(d, err)
+	}
+	for _, sum := range []schema.Sum{d.Sum, d.ShortSum} {
+		for x.ID = range sum.IDs() {
+			break
+		}
+		if sealed, _ := formats.Seal(schema.Bundle{Schemas: []schema.Schema{x}}); sealed.Schemas[0].Sum != sum {
+			t.Errorf("id %d has got another sum", x.ID)
+		}
+	}
+}

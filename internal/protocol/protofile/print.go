@@ -23,8 +23,10 @@ const (
 func printText(l Linked, names spelling, bytesMax int) (_ string, err error) {
 	defer recoverAs(&err, "the schema cannot be printed")
 	var order layout
+	extensions := groupExtensions(l.Root)
 	for m := range all(l.Root.Messages()) {
-		order.message(m, []int32{pathMessages, int32(m.Index())})
+		order.extend(nil, pathExtensions, extensions[m.Index()])
+		order.message(m, order.place(nil, pathMessages, m.Index()))
 	}
 	file := protodesc.ToFileDescriptorProto(l.Root)
 	file.SourceCodeInfo = &descriptorpb.SourceCodeInfo{Location: order}
@@ -43,17 +45,18 @@ func printText(l Linked, names spelling, bytesMax int) (_ string, err error) {
 	return string(out.text), nil
 }
 
-// The numbers of message_type in FileDescriptorProto, and of field and nested_type in DescriptorProto.
-const pathMessages, pathFields, pathNested = 4, 2, 3
+// The numbers of message_type and extension in FileDescriptorProto, and of field, nested_type and extension in DescriptorProto.
+const pathMessages, pathExtensions, pathFields, pathNested, pathNestedExtensions = 4, 7, 2, 3, 6
 
 // layout makes up lines for fields and nested messages, by which the printer sorts. By itself it would put all maps in front of the
 // nested messages. That would change the indexes by which records name a nested message, because they count the entries of maps.
 type layout []*descriptorpb.SourceCodeInfo_Location
 
 func (l *layout) message(m protoreflect.MessageDescriptor, path []int32) {
-	next := 0
+	next, extensions := 0, groupExtensions(m)
 	placeNested := func(end int) {
 		for ; next < end; next++ {
+			l.extend(path, pathNestedExtensions, extensions[next])
 			l.message(m.Messages().Get(next), l.place(path, pathNested, next))
 		}
 	}
@@ -64,6 +67,14 @@ func (l *layout) message(m protoreflect.MessageDescriptor, path []int32) {
 		l.place(path, pathFields, field.Index())
 	}
 	placeNested(m.Messages().Len())
+}
+
+// extend gives a group, if there is one, a block of its own. The printer would join all that extend one message, and put them last.
+func (l *layout) extend(parent []int32, kind int32, group protoreflect.FieldDescriptor) {
+	if group != nil {
+		path := l.place(parent, kind, group.Index())
+		*l = append(*l, &descriptorpb.SourceCodeInfo_Location{Path: path[:len(path)-1], Span: (*l)[len(*l)-1].Span})
+	}
 }
 
 func (l *layout) place(parent []int32, kind int32, index int) (path []int32) {

@@ -8,10 +8,10 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// Confluent's client for Go sends a reprint of its schema, in which all maps stand in front of the nested messages. Its records
-// have the indexes of the original all the same.
+// Confluent's client for Go sends a reprint of its schema, in which all maps and groups stand in front of the nested messages, and
+// extensions behind them. Its records have the indexes of the original all the same.
 
-// placement says where the maps of a message are taken to stand.
+// placement says where the maps and groups of a message are taken to stand.
 type placement int
 
 const (
@@ -19,7 +19,7 @@ const (
 	mapsFirst
 )
 
-// ReprintForm is the form of a schema's reprint.
+// ReprintForm is the form of a schema's reprint, with its GroupIndexes behind it.
 func ReprintForm(s schema.Source) ([]byte, error) {
 	p, err := parseSource(s)
 	if err != nil {
@@ -28,10 +28,12 @@ func ReprintForm(s schema.Source) ([]byte, error) {
 	if p.isVerbatim {
 		return p.form, nil
 	}
-	return formOf(p.Linked, mapsFirst)
+	form, err := formOf(p.Linked, mapsFirst)
+	return appendGroups(form, p.Root, mapsFirst), err
 }
 
-// HasShiftedMessage reports whether a map stands in front of a nested message. Only such a schema can be the reprint of another.
+// HasShiftedMessage reports whether a map stands in front of a nested message. Only such a schema, or one with GroupIndexes,
+// can be the reprint of another.
 func HasShiftedMessage(s schema.Parsed) bool {
 	p, ok := s.(*parsed)
 	return ok && slices.ContainsFunc(slices.Collect(all(p.Root.Messages())), hasShiftedMessage)

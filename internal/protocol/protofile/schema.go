@@ -97,7 +97,7 @@ func (p *parsed) printed(refs references) (*parsed, error) {
 		switch again, err := parseStrictly(text, refs); {
 		case err != nil:
 			failure = fmt.Errorf("the schema is not valid when it is printed as a .proto file: %w", err)
-		case again.needsPrint || !bytes.Equal(again.form, p.form):
+		case again.needsPrint || !bytes.Equal(again.form, p.form) || !bytes.Equal(GroupIndexes(again), GroupIndexes(p)):
 			failure = errors.New("the schema cannot be printed as a .proto file without a loss; register a text that protoc takes")
 		default:
 			return again, nil

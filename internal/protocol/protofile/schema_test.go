@@ -75,7 +75,8 @@ func TestForm_IsFrozenAndTheSameFromEveryClient(t *testing.T) {
 		check(t, err)
 		reprint, err := ReprintForm(schema.Source{Text: text})
 		check(t, err)
-		if diff := cmp.Diff(string(reprint), string(mustParse(t, golang).Form())); diff != "" {
+		fromGo := mustParse(t, golang)
+		if diff := cmp.Diff(string(reprint), string(fromGo.Form())+string(GroupIndexes(fromGo))); diff != "" {
 			t.Errorf("%s from Go: %s", name, diff)
 		}
 		for from, text := range map[string]string{
@@ -85,6 +86,18 @@ func TestForm_IsFrozenAndTheSameFromEveryClient(t *testing.T) {
 			if diff := cmp.Diff(testdata(t, name+".form"), string(mustParse(t, text).Form())); diff != "" {
 				t.Errorf("%s from %s: %s", name, from, diff)
 			}
+		}
+	}
+}
+
+func TestGroupIndexes_AreFrozen(t *testing.T) {
+	const legacy = "group Legacy.Part index=1\ngroup Extra index=1\n"
+	for text, want := range map[string]string{
+		testdata(t, "legacy.proto"): legacy, testdata(t, "legacy.base64"): legacy,
+		testdata(t, "order.proto"): "", testdata(t, "edition.proto"): "", "message M { optional group G = 1 {} }": "",
+	} {
+		if got := string(GroupIndexes(mustParse(t, text))); got != want {
+			t.Errorf("%q, want %q for\n%s", got, want, text)
 		}
 	}
 }

@@ -27,7 +27,7 @@ type sent struct {
 }
 
 // draft parses the schema in the body.
-func (r *request) draft(ctx context.Context) (d *formats.Draft, number int32, _ error) {
+func (r *request) draft(ctx context.Context, subject string, scope subjects.Scope) (d *formats.Draft, number int32, _ error) {
 	err := r.inTurn(ctx, func() error {
 		var in sent
 		if err := r.decode(&in); err != nil {
@@ -38,10 +38,26 @@ func (r *request) draft(ctx context.Context) (d *formats.Draft, number int32, _ 
 			return err
 		}
 		number = max(in.Version, 0)
-		d, err = formats.Read(x, r.Schema)
+		if d, err = formats.Read(x, r.Schema); err == nil && d.ID == 0 && d.Sum != d.ShortSum {
+			d.AdoptSum(r.idByShortSum(d, subject, scope), r.Schema)
+		}
 		return err
 	})
 	return d, number, err
+}
+
+// idByShortSum is the id that a draft would get by its short sum. It is 0 if there is none, or if the subject has the full sum.
+func (r *request) idByShortSum(d *formats.Draft, subject string, scope subjects.Scope) schema.ID {
+	if _, ok := r.LookUp(subject, d.Sum, scope); ok {
+		return 0
+	}
+	if v, ok := r.LookUp(subject, d.ShortSum, scope); ok {
+		return v.ID
+	}
+	if ids := r.IDsOf(d.ShortSum.GUID()); len(ids) > 0 {
+		return ids[0]
+	}
+	return 0
 }
 
 func (r *request) resolve(in sent) (schema.Schema, error) {
@@ -79,7 +95,7 @@ func lookUp(ctx context.Context, r *request) (any, error) {
 	if len(r.Versions(subject, r.scope())) == 0 {
 		return nil, subjects.NoSubject(subject)
 	}
-	d, _, err := r.draft(ctx)
+	d, _, err := r.draft(ctx, subject, r.scope())
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +153,7 @@ func register(ctx context.Context, r *request) (any, error) {
 }
 
 func (r *request) register(ctx context.Context, subject string) (v schema.Version, _ error) {
-	d, number, err := r.draft(ctx)
+	d, number, err := r.draft(ctx, subject, subjects.Live)
 	if err != nil {
 		return v, err
 	}
@@ -200,7 +216,7 @@ func testCompatibility(ctx context.Context, r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	d, _, err := r.draft(ctx)
+	d, _, err := r.draft(ctx, subject, subjects.Live)
 	if err != nil {
 		return nil, err
 	}
