@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -101,5 +103,38 @@ func TestSchemas_AGapTakesNoMeaning(t *testing.T) {
 		u.want("GET /subjects/money/versions/1", "", "!40403")
 		u.want("POST /subjects/elsewhere/versions", money, fmt.Sprintf(`{"id":%s}`, id))
 		u.want("GET /subjects/money/versions/1", "", "~cents")
+	})
+}
+
+func TestSchemas_TheLedgerClaimsNoErasureThatFailed(t *testing.T) {
+	withSchemas(t, 3, func(t *testing.T, f *flock) {
+		u, c := f.boxes[0].registry(), f.client()
+		defer c.Close()
+		id := u.register("a", avroRecord("A"))
+		u.want("DELETE /subjects/a", "", "[1]")
+		u.want("DELETE /subjects/a?permanent=true", "", "[1]")
+		set := func(name, value string) {
+			limit := []kadm.AlterConfig{{Name: name, Value: &value}}
+			if got, err := kadm.NewClient(c).AlterTopicConfigs(t.Context(), limit, kafka.SchemasTopic); err != nil || got[0].Err != nil {
+				t.Fatal(got, err)
+			}
+			<-time.After(time.Second)
+		}
+		set("max.message.bytes", "100")
+		u.want("DELETE /holdfast/ids/"+id, "", "!42209")
+		if ledger, err := reportOf(t, c, 1, "/v1/losses"); err != nil || strings.Contains(string(ledger), id) {
+			t.Errorf("after a refusal the ledger has %s, %v", ledger, err)
+		}
+
+		set("max.message.bytes", "100000")
+		set("min.insync.replicas", "3")
+		leader, follower := f.schemaLeader()
+		f.world.Network.Partition([]string{follower.host}, f.others(follower), true)
+		leader.registry().want("DELETE /holdfast/ids/"+id+"?reason=why", "", "~the loss ledger has the request")
+		f.world.Network.Partition([]string{follower.host}, f.others(follower), false)
+		<-time.After(30 * time.Second)
+		if ledger, err := reportOf(t, c, 1, "/v1/losses"); !strings.Contains(string(ledger), id+": erasure requested: why") {
+			t.Errorf("after an unconfirmed write the ledger has %s, %v", ledger, err)
+		}
 	})
 }

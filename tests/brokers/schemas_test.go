@@ -140,7 +140,7 @@ func TestSchemas_DeletionKeepsWhatRecordsNeed(t *testing.T) {
 		u.want("GET /schemas/ids/"+id, "", "!40403")
 		c := f.client()
 		defer c.Close()
-		if ledger, err := reportOf(t, c, 1, "/v1/losses"); !strings.Contains(string(ledger), id+": a secret") {
+		if ledger, err := reportOf(t, c, 1, "/v1/losses"); !strings.Contains(string(ledger), id+": erasure requested: a secret") {
 			t.Errorf("the ledger has %s, %v", ledger, err)
 		}
 		u.want("PUT /mode", `{"mode":"IMPORT"}`, "!42205")

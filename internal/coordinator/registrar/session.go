@@ -130,16 +130,37 @@ func (r *Registrar) createTopic(ctx context.Context) error {
 	return r.notLeading()
 }
 
-// Erase removes the schema of an id. The loss ledger has it first.
+// Erase removes the schema of an id. The loss ledger has it first, as a request: the write can still fail.
 func (s *Session) Erase(ctx context.Context, id schema.ID, by kafka.Principal, reason string) error {
-	if err := s.Trial().Erase(id); err != nil {
+	if err := s.checkErasure(ctx, id); err != nil {
 		return err
 	}
-	if s.shard.Partition().Admits() != kafka.ErrNone {
+	note := controller.NoteErasure{ID: int32(id), Reason: "erasure requested: " + reason, By: by}
+	if _, err := s.r.o.Submit(ctx, note); err != nil {
+		return schema.Errorf(schema.Unavailable, "id %d was not erased, because the loss ledger has not confirmed the request: %v", id, err)
+	}
+	err := s.Change(ctx, func(c *subjects.Change) error { return c.Erase(id) })
+	switch code := schema.CodeOf(err); code {
+	case 0, schema.NoSchema: // another request has just erased it
+		return nil
+	case schema.Unsettled:
+		return schema.Errorf(code, "the loss ledger has the request, but id %d may not be erased: %v. Erase it again", id, err)
+	default:
+		return schema.Errorf(code, "the loss ledger has the request, but id %d was not erased: %v", id, err)
+	}
+}
+
+// checkErasure asks everything that can refuse.
+func (s *Session) checkErasure(ctx context.Context, id schema.ID) error {
+	if err := s.Confirm(ctx); err != nil {
+		return err
+	}
+	err := s.Change(ctx, func(c *subjects.Change) error {
+		c.IsDry = true
+		return c.Erase(id)
+	})
+	if schema.CodeOf(err) == schema.Unsettled || err == nil && s.shard.Partition().Admits() != kafka.ErrNone {
 		return schema.Errorf(schema.Unavailable, "%s takes no writes now", kafka.SchemasTopic)
 	}
-	if _, err := s.r.o.Submit(ctx, controller.NoteErasure{ID: int32(id), Reason: reason, By: by}); err != nil {
-		return schema.Errorf(schema.Unavailable, "id %d was not erased, because the loss ledger could not be written: %v", id, err)
-	}
-	return s.Change(ctx, func(c *subjects.Change) error { return c.Erase(id) })
+	return err
 }

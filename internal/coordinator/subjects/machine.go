@@ -14,7 +14,9 @@ type Change struct {
 	State
 	// IsFollowed reports whether a link still copies a subject that it has brought.
 	IsFollowed func(link, subject string) bool
-	records    []effect.Record
+	// IsDry has the machine refuse what it would refuse, and write nothing.
+	IsDry   bool
+	records []effect.Record
 }
 
 // IsEmpty reports whether nothing has changed.
@@ -89,7 +91,7 @@ func (m *Machine) Do(call effect.CallID, limits Limits, decide func(*Change) err
 	if err == nil && !c.IsEmpty() {
 		err = m.checkRoom(c, limits)
 	}
-	if err == nil && !c.IsEmpty() {
+	if err == nil && !c.IsEmpty() && !c.IsDry {
 		m.head = Snapshot{State: new(c.State), Seq: m.head.Seq + 1}
 		e.Seq, e.Records = m.head.Seq, c.records
 		e.Actions = []effect.Action[Snapshot]{{After: m.head.Seq, Value: m.head}}
