@@ -144,6 +144,41 @@ func TestRestoreSchemas_APointThatLacksSomeIsIncomplete(t *testing.T) {
 	})
 }
 
+func TestRestoreSchemas_APointIsIncompleteWhileOnlyTheyHaveNoLeader(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		v := newVault(t, 6, "archive.interval.ms", "30000")
+		v.withRegistry()
+		v.begin()
+		v.call(archivecall.Call{Kind: archivecall.Init})
+		v.topic("orders", 1)
+		u, adm := v.boxes[0].registry(), kadm.NewClient(v.admin)
+		u.register("early", avroRecord("Early"))
+		v.move(adm, "orders", 1, 2, 3)
+		v.move(adm, kafka.SchemasTopic, 4, 5, 6)
+		<-time.After(time.Minute)
+		v.point()
+		late := u.register("orders-value", avroRecord("Late"))
+		for _, b := range v.boxes[3:] {
+			b.kill(1)
+		}
+		<-time.After(20 * time.Second)
+		v.produce(v.admin, "orders", 0, 0, 1)
+		u.want("GET /subjects", "", "~has no leader")
+		point := v.anyPoint()
+		if point.IsComplete() || point.Incomplete != 1 || point.Silent != 0 {
+			t.Fatalf("only the schemas should be incomplete: %+v", point)
+		}
+		w, there := v.anotherWithRegistry()
+		call := restoreAs("orders", "orders", point.Point)
+		call.Restore.Replicas = 1
+		w.wantNotBegun(call, "may lack schemas")
+		v.startAll()
+		call.Choice.Point = v.point().Point
+		w.awaitRestore(w.beginRestore(call))
+		there.want("GET /schemas/ids/"+late, "", "~Late")
+	})
+}
+
 func TestRestoreSchemas_AnIDWithAnotherMeaningIsAnObstacle(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		v, u := schemaVault(t)
