@@ -10,13 +10,11 @@ type Settings = schemaweb.Settings
 
 // The names of properties.
 const (
-	Prefix          = schemaweb.Prefix
-	URLProperty     = schemaweb.URLProperty
-	LoginProperty   = schemaweb.LoginProperty
-	TokenProperty   = schemaweb.TokenProperty
-	CAProperty      = schemaweb.CAProperty
-	CertProperty    = schemaweb.CertProperty
-	CertKeyProperty = schemaweb.CertKeyProperty
+	Prefix        = schemaweb.Prefix
+	URLProperty   = schemaweb.URLProperty
+	LoginProperty = schemaweb.LoginProperty
+	TokenProperty = schemaweb.TokenProperty
+	CAProperty    = schemaweb.CAProperty
 )
 
 // Properties are those that Settings take.
