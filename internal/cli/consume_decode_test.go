@@ -112,7 +112,7 @@ func TestConsumeDecode_WithoutARegistry(t *testing.T) {
 		return hf(t, "", append([]string{"consume", "t", "-o", ":end", "-f", `%o %k %v\n`, "-b", addr}, args...)...)
 	}
 	read("--schema-registry", decodetest.NewRegistry(t).Client(t).String()).want(t, 0, s[1].JSON)
-	read("--decode").want(t, 0, "2  "+s[2].JSON, "schema 4 is needed", "use --schema-registry URL")
+	read("--decode").want(t, 0, "2  "+s[2].JSON, "schema 4 is not in", "use --schema-registry URL")
 	read("--proto", file, "-I", other, "--message", "Order", "--key-type", "int").want(t, 0, "0 -2 "+s[1].JSON, "1 \x0a\x01a "+s[1].JSON,
 		"it has 3 bytes, and the type int has 4")
 	read("--proto", file, "-I", other, "--key-message", "shop.Key").want(t, 0, `1 {"name":"a"} `+string(s[1].Value[6:]))
@@ -278,8 +278,19 @@ func TestConsumeDecode_LoginAndTLSFromFlagsEnvironmentAndProfile(t *testing.T) {
 	// At another address the same registry gets no login, and another cluster gets no registry.
 	read(nil, "--schema-registry", fake.URL).want(t, 1, "refuses the login")
 	elsewhere, _ := withRecords(t, 1, &kgo.Record{Value: sample.Value})
-	read(nil, "-b", elsewhere).want(t, 0, "no schema registry is set")
+	read(nil, "-b", elsewhere).want(t, 0, "not in the cluster's registry")
 
 	fake.Require("Bearer " + secret)
 	read(nil, "-X", "schema.registry.bearer.auth.token="+secret).want(t, 0, sample.JSON)
+}
+
+func TestConsumeDecode_EscapesC1Controls(t *testing.T) {
+	t.Parallel()
+	addr, _ := withRecords(t, 1, &kgo.Record{Key: []byte("\u009b"), Value: behindID(8, "[\"\u0080\u009b2J£\"]")})
+	for _, format := range []string{"json", "jsonl", "%v"} {
+		r := hf(t, "", "consume", "t", "--decode", "-f", format, "-o", ":end", "-b", addr).want(t, 0)
+		if strings.Contains(r.out, "\u009b") || !strings.Contains(r.out, `\u0080\u009b2J£`) {
+			t.Errorf("-f %s prints %q", format, r.out)
+		}
+	}
 }

@@ -133,9 +133,10 @@ func TestSchema_ConsumeDecodesWithoutBeingTold(t *testing.T) {
 	defer older.Close()
 	const unset = " is needed, and no schema registry is set"
 	for at, says := range map[string][]string{
-		addr:                   {`"value_decoded":{"n":1}`, fmt.Sprint(id+1, " is not in the registry")},
-		kafka:                  {fmt.Sprint(id, unset)},
-		older.ListenAddrs()[0]: {fmt.Sprint(id, unset)},
+		addr: {`"value_decoded":{"n":1}`, fmt.Sprint(id+1, " is not in the registry"),
+			"schema 7 is not in the cluster's"},
+		kafka:                  {fmt.Sprint(id, unset), "schema 7" + unset},
+		older.ListenAddrs()[0]: {fmt.Sprint(id, unset), "schema 7" + unset},
 	} {
 		cl, err := kgo.NewClient(kgo.SeedBrokers(at), kgo.DefaultProduceTopic("t"))
 		if err != nil {
@@ -148,7 +149,7 @@ func TestSchema_ConsumeDecodesWithoutBeingTold(t *testing.T) {
 			}
 		}
 		hf(t, "", "consume", "t", "--decode", "-f", "jsonl", "-o", ":end", "-b", at).want(t, 0, says...).
-			want(t, 0, "schema 7"+unset, "use --schema-registry URL", `"value_decoded":{"a":1}`)
+			want(t, 0, "use --schema-registry URL", `"value_decoded":{"a":1}`)
 	}
 }
 

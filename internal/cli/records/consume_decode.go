@@ -145,7 +145,7 @@ func (d *decoding) tell(r *kgo.Record, part string, got decode.Result) {
 // textOf is what %k or %v prints.
 func textOf(got decode.Result, raw []byte) []byte {
 	if got.Outcome == decode.Decoded {
-		return got.JSON
+		return escapeC1(got.JSON)
 	}
 	return raw
 }

@@ -2,8 +2,10 @@ package records
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"encoding/json"
+	"fmt"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -107,7 +109,7 @@ type printedMeta struct {
 }
 
 func (p *Printer) printJSON(r *kgo.Record, decoded decode.Results) error {
-	enc := json.NewEncoder(p.out)
+	enc := json.NewEncoder(c1Escaper{p.out})
 	enc.SetEscapeHTML(false)
 	if p.name == command.FormatJSON {
 		enc.SetIndent("", "  ")
@@ -125,4 +127,31 @@ func (p *Printer) printJSON(r *kgo.Record, decoded decode.Results) error {
 		x.Headers = append(x.Headers, command.PrintableHeader(h.Key, h.Value))
 	}
 	return enc.Encode(x)
+}
+
+// c1Escaper takes a whole value of JSON in each write.
+type c1Escaper struct{ to *bufio.Writer }
+
+func (e c1Escaper) Write(text []byte) (int, error) {
+	if _, err := e.to.Write(escapeC1(text)); err != nil {
+		return 0, err
+	}
+	return len(text), nil
+}
+
+// escapeC1 escapes U+0080 to U+009F in JSON, which allows them in strings. A terminal would act on them.
+func escapeC1(text []byte) []byte {
+	const lead, last = 0xc2, 0x9f // their bytes in UTF-8
+	if bytes.IndexByte(text, lead) < 0 {
+		return text
+	}
+	out := make([]byte, 0, len(text))
+	for i, c := range text {
+		if i > 0 && text[i-1] == lead && c <= last {
+			out = fmt.Appendf(out[:len(out)-1], `\u%04x`, c)
+		} else {
+			out = append(out, c)
+		}
+	}
+	return out
 }

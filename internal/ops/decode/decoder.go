@@ -77,8 +77,11 @@ func (d *Decoder) fetch(ctx context.Context, id registry.ID) (verdict, error) {
 	if _, down := errors.AsType[*registry.UnavailableError](err); down {
 		return verdict{}, err
 	}
-	if errors.Is(err, registry.ErrAbsent) || errors.Is(err, registry.ErrNotFound) && d.isOfCluster && !id.IsFromContent() {
-		return verdict{cause: NoRegistry, err: err}, nil
+	if errors.Is(err, registry.ErrAbsent) {
+		return verdict{cause: NoRegistry, err: errNoRegistry(id)}, nil
+	}
+	if errors.Is(err, registry.ErrNotFound) && d.isOfCluster && !id.IsFromContent() {
+		return verdict{cause: NoRegistry, err: fmt.Errorf("schema %s is not in the cluster's registry, and no other is set", id)}, nil
 	}
 	if errors.Is(err, registry.ErrNotFound) {
 		return verdict{cause: UnknownID, err: fmt.Errorf("schema %s is %w", id, err)}, nil

@@ -98,7 +98,7 @@ func (r *Reader) read(ctx context.Context, p part, given Given, data, header []b
 	}
 	v, err := r.find(ctx, p, f.id)
 	if v.schema == nil && r.decoder.isOfCluster {
-		if plain := r.withoutRegistry(f); plain.Cause != NoRegistry || v.cause == NoRegistry {
+		if plain := r.withoutRegistry(f); plain.Cause != NoRegistry {
 			return plain
 		}
 	}
@@ -132,7 +132,11 @@ func (r *Reader) withoutRegistry(f frame) Result {
 			return result
 		}
 	}
-	return Result{ID: f.id}.undecoded(NoRegistry, fmt.Errorf("schema %s is needed, and no schema registry is set", f.id))
+	return Result{ID: f.id}.undecoded(NoRegistry, errNoRegistry(f.id))
+}
+
+func errNoRegistry(id registry.ID) error {
+	return fmt.Errorf("schema %s is needed, and no schema registry is set", id)
 }
 
 func (r *Reader) write(s schema, f frame) Result {

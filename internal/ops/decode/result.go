@@ -16,7 +16,7 @@ const (
 type Cause uint8
 
 const (
-	NoRegistry Cause = iota + 1 // it has an id, is not JSON, and there is no registry to ask
+	NoRegistry Cause = iota + 1 // it has an id, is not JSON, and may be of a registry that nobody has named
 	UnknownID                   // the registry has no such schema
 	BadSchema                   // the schema cannot be parsed, is too large, or lacks a reference
 	Malformed                   // the bytes do not fit the schema
