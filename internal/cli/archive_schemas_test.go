@@ -19,7 +19,8 @@ func TestArchive_TheSchemasOfAKeptStore(t *testing.T) {
 	a.alone("cat orders --decode -o 1 -f jsonl").want(t, 0, "value_decode_error")
 	a.alone("list --point latest").want(t, 0, "complete, the schema registry")
 	a.archive("restore --schemas --all").want(t, 2)
-	a.archive("restore --schemas --yes").want(t, 0, "the registry here gets 2 of them", "`holdfast schema check TOPIC -b ")
+	a.archive("restore --schemas --yes").want(t, 0, "the registry here gets 2 of them", "erased here comes back",
+		"`holdfast schema check TOPIC -b ")
 	a.archive("restore --schemas --yes").want(t, 0, "No schema had to be restored")
 	a.archive("restore --topic * --yes").want(t, 0, "1 topic restored", "`holdfast schema check orders -b ")
 }

@@ -253,6 +253,7 @@ func (o *restoring) writePlan(p *page, plan restore.Plan, wide bool) {
 	}
 	if s := plan.Schemas; s != nil {
 		p.Line("Schemas: the point has %d; the registry here gets %d of them, and %s.", s.InPoint, s.Added, count(s.Subjects, "subject"))
+		p.Line("A schema that was erased here comes back if the point has it.")
 	}
 	if plan.Throttle > 0 {
 		p.Line("Throttle: %s.", command.RateText(plan.Throttle))
