@@ -55,6 +55,7 @@ func Run(ctx context.Context, p Program, args []string) int {
 	}
 	a := &app{&command.App{Program: p}}
 	a.Streams.Out, a.Streams.Err = command.Visibly{To: p.Streams.Out}, command.Visibly{To: p.Streams.Err}
+	a.IsCompleting = slices.Contains(args, cobra.ShellCompRequestCmd) || slices.Contains(args, cobra.ShellCompNoDescRequestCmd)
 	root := a.root()
 	root.AddCommand(compat.Command(a.App)) // not among Commands: it has no manual page
 	root.SetArgs(args)

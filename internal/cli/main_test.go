@@ -32,8 +32,6 @@ func TestMain(m *testing.M) {
 		os.Exit(cli.Main(os.Args))
 	}
 	debug.SetGCPercent(200) // with the GOGC of make, the heap grows to 1 GB, and its page faults cost more than collecting
-	// Cobra keeps every tree of commands for its completions, 1.7 GB in the end. At the limit of make, collecting would stall brokers.
-	debug.SetMemoryLimit(3 << 30)
 	// Children collect garbage as the program does, and do not rest for a second at their end under the race detector.
 	err := errors.Join(os.Unsetenv("GOGC"), os.Setenv("GORACE", "atexit_sleep_ms=0 "+os.Getenv("GORACE")),
 		flag.Set("test.parallel", sideBySide), claimPorts())

@@ -45,14 +45,7 @@ func (p patient) mirror(line string) result {
 
 func (p patient) operate(line string) result {
 	p.t.Helper()
-	line += " -X broker.secret.file=" + filepath.Join(filepath.Dir(p.Dir(0)), "secret")
-	r := p.run(line)
-	// Many clusters share this process, which may stall for longer than a login waits. The command has done nothing then.
-	for try := 0; try < 3 && strings.Contains(r.err, "That was no login here") && strings.Contains(r.err, "i/o timeout"); try++ {
-		p.t.Log("the login has timed out, and is repeated")
-		r = p.run(line)
-	}
-	return r
+	return p.run(line + " -X broker.secret.file=" + filepath.Join(filepath.Dir(p.Dir(0)), "secret"))
 }
 
 func (p patient) produce(line, input string) result {

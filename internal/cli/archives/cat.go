@@ -53,7 +53,7 @@ func catCommand(a *connect.App) *cobra.Command {
 	f.Int32SliceVarP(&o.partitions, "partitions", "p", nil, "only these partitions")
 	f.Int64VarP(&o.number, "num", "n", 0, "stop after this many records; 0 is no limit")
 	f.BoolVar(&o.decodes, "decode", false, "show keys and values that have a schema id as JSON")
-	o.Flags(cmd)
+	o.Flags(a.App, cmd)
 	cmd.MarkFlagsMutuallyExclusive("decode", "meta-only")
 	o.storeFlags(cmd)
 	o.idFlag(cmd)

@@ -68,7 +68,7 @@ func restoreCommand(a *connect.App) *cobra.Command {
 	f.BoolVar(&wish.GroupOffsets, "group-offsets", false, "give groups their offsets also in a topic that --as names")
 	f.StringVar(&o.throttle, "throttle", "", "bytes a second that each broker may copy, such as 50MiB, or none")
 	f.BoolVar(&o.noWait, "no-wait", false, "return when the restore has begun")
-	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics)
+	a.CompleteFlag(cmd, "topic", a.CompleteTopics)
 	o.pointFlags(cmd)
 	o.idFlag(cmd)
 	o.planFlags(cmd)

@@ -37,7 +37,7 @@ func verifyCommand(a *connect.App) *cobra.Command {
 		Example: "  holdfast archive verify\n  holdfast archive verify --time -24h --topic orders\n" +
 			"  holdfast archive verify --config /etc/holdfast/server.properties"}
 	topics := cmd.Flags().StringSlice("topic", nil, "only this topic, or those of a pattern such as 'shop.*'; may be repeated")
-	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics)
+	a.CompleteFlag(cmd, "topic", a.CompleteTopics)
 	return o.reads(cmd, func(ctx context.Context, from restore.Source) error { return o.verify(ctx, from, *topics) })
 }
 

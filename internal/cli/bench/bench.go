@@ -76,8 +76,8 @@ func Commands(with *connect.App) []*cobra.Command {
 		"replicas of each partition; 0: three, or one on each broker if they are fewer; -1: the cluster's default")
 	f.StringArrayVarP(&a.topic.Settings, "set", "s", nil, "setting of the new topic, KEY=VALUE; may be repeated")
 	f.DurationVar(&p.Wait, "wait", 30*time.Second, "how long to wait for leaders at the start, and for the last answers at the end")
-	_ = cmd.RegisterFlagCompletionFunc("existing-topic", a.CompleteTopics) // fails only for a flag that is not there
-	_ = cmd.RegisterFlagCompletionFunc("compression",
+	a.CompleteFlag(cmd, "existing-topic", a.CompleteTopics)
+	a.CompleteFlag(cmd, "compression",
 		cobra.FixedCompletions([]string{"none", "gzip", "snappy", "lz4", "zstd"}, cobra.ShellCompDirectiveNoFileComp))
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)

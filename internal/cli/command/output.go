@@ -26,7 +26,7 @@ var formats = []string{FormatText, FormatWide, FormatJSON, FormatYAML, FormatJSO
 // OutputFlag gives a command that lists something -O.
 func (a *App) OutputFlag(cmd *cobra.Command) {
 	cmd.Flags().StringVarP(&a.Format, "output", "O", FormatText, "text, wide, json, yaml, or jsonl: one JSON object a line")
-	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
+	a.CompleteFlag(cmd, "output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
 	before := cmd.PreRunE
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
 		if !slices.Contains(formats, a.Format) {

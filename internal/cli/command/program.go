@@ -29,6 +29,16 @@ func (p Program) Called() string {
 type App struct {
 	Program
 	Format string // -O
+	// IsCompleting: a shell asks how the command line may go on.
+	IsCompleting bool
+}
+
+// CompleteFlag says what a shell offers for a flag. Cobra keeps that in a global map, and with it all commands until the process
+// ends, so cobra is told only when a shell asks.
+func (a *App) CompleteFlag(cmd *cobra.Command, name string, offer cobra.CompletionFunc) {
+	if a.IsCompleting {
+		_ = cmd.RegisterFlagCompletionFunc(name, offer) // it fails only for a flag that is missing, or has one already
+	}
 }
 
 // RanError marks an error of a command that has begun, as against one of its

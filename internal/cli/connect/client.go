@@ -26,9 +26,9 @@ func (a *App) ClientFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVarP(&a.file, "command-config", "F", "",
 		"file with client properties, as for Kafka's own tools or kcat (HOLDFAST_COMMAND_CONFIG)")
 	cmd.Flags().StringVar(&a.Profile, "profile", "", "profile to use for this command (HOLDFAST_PROFILE)")
-	_ = cmd.RegisterFlagCompletionFunc("profile", a.CompleteProfiles)
-	_ = cmd.RegisterFlagCompletionFunc("brokers", cobra.NoFileCompletions)
-	_ = cmd.RegisterFlagCompletionFunc("client-option", completeClientOptions)
+	a.CompleteFlag(cmd, "profile", a.CompleteProfiles)
+	a.CompleteFlag(cmd, "brokers", cobra.NoFileCompletions)
+	a.CompleteFlag(cmd, "client-option", completeClientOptions)
 	command.AlsoSpelled(cmd, "brokers", "bootstrap-server")
 	runs := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

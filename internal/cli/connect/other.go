@@ -31,9 +31,9 @@ func (o *Other) Flags(a *App, cmd *cobra.Command, prefix string) {
 	f.StringArrayVar(&o.options, prefix+"-option", nil, "as -X, for the "+prefix)
 	f.StringVar(&o.file, prefix+"-config", "", "as -F, for the "+prefix)
 	f.StringVar(&o.profile, prefix+"-profile", "", "as --profile, for the "+prefix)
-	_ = cmd.RegisterFlagCompletionFunc(prefix+"-brokers", cobra.NoFileCompletions)
-	_ = cmd.RegisterFlagCompletionFunc(prefix+"-option", completeClientOptions)
-	_ = cmd.RegisterFlagCompletionFunc(prefix+"-profile", a.CompleteProfiles)
+	a.CompleteFlag(cmd, prefix+"-brokers", cobra.NoFileCompletions)
+	a.CompleteFlag(cmd, prefix+"-option", completeClientOptions)
+	a.CompleteFlag(cmd, prefix+"-profile", a.CompleteProfiles)
 }
 
 // IsGiven reports whether one of the flags is.

@@ -45,7 +45,7 @@ func (a *app) doctorCommand() *cobra.Command {
 		return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.doctor(ctx, adm, topics) })
 	})
 	cmd.Flags().StringSliceVarP(&topics, "topic", "t", nil, "only these topics, by name or pattern, each with all its failures")
-	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics) // fails only for a flag that does not exist
+	a.CompleteFlag(cmd, "topic", a.CompleteTopics)
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd

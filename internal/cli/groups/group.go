@@ -448,7 +448,7 @@ func (a *app) groupOffsetDeleteCommand() *cobra.Command {
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be lost, but delete nothing")
 	_ = cmd.MarkFlagRequired("topic")
-	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics)
+	a.CompleteFlag(cmd, "topic", a.CompleteTopics)
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd

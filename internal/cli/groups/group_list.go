@@ -52,7 +52,7 @@ func (a *app) groupListCommand() *cobra.Command {
 		})}
 	cmd.Flags().StringSliceVarP(&states, "states", "s", nil, "only groups in these states: "+strings.Join(groupStates, ", "))
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until Ctrl-C")
-	_ = cmd.RegisterFlagCompletionFunc("states", cobra.FixedCompletions(groupStates, cobra.ShellCompDirectiveNoFileComp))
+	a.CompleteFlag(cmd, "states", cobra.FixedCompletions(groupStates, cobra.ShellCompDirectiveNoFileComp))
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd

@@ -77,7 +77,7 @@ func (a *app) groupAcceptCommand() *cobra.Command {
 	cmd.Flags().StringSliceVarP(&o.topics, "topic", "t", nil, "only these topics; may be repeated")
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "show what would be accepted, but change nothing")
-	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics) // it fails only for a flag that does not exist
+	a.CompleteFlag(cmd, "topic", a.CompleteTopics)
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd

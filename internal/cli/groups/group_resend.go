@@ -55,10 +55,10 @@ func (a *app) groupResendCommand() *cobra.Command {
 	f.StringVar(&words.From, "from", "", "the dead letter topic, if it is not the one that the group has now")
 	f.BoolVarP(&yes, "yes", "y", false, "do not ask")
 	f.BoolVar(&dryRun, "dry-run", false, "only show the plan")
-	_ = cmd.RegisterFlagCompletionFunc("cause",
+	a.CompleteFlag(cmd, "cause",
 		cobra.FixedCompletions([]string{string(resend.Rejected), string(resend.Exhausted)}, cobra.ShellCompDirectiveNoFileComp))
-	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics)
-	_ = cmd.RegisterFlagCompletionFunc("from", a.CompleteTopics)
+	a.CompleteFlag(cmd, "topic", a.CompleteTopics)
+	a.CompleteFlag(cmd, "from", a.CompleteTopics)
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd

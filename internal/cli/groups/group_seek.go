@@ -86,9 +86,9 @@ func (a *app) groupSeekCommand() *cobra.Command {
 	f.BoolVar(&o.share, "share", false, "the group is a share group; needed only to create one")
 	cmd.MarkFlagsMutuallyExclusive("to", "shift", "from-file", "to-group")
 	cmd.MarkFlagsMutuallyExclusive("yes", "dry-run")
-	_ = cmd.RegisterFlagCompletionFunc("to", cobra.FixedCompletions([]string{"start", "end", "@-1h", "@-24h"}, cobra.ShellCompDirectiveNoFileComp))
-	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics)
-	_ = cmd.RegisterFlagCompletionFunc("to-group", a.CompleteGroups)
+	a.CompleteFlag(cmd, "to", cobra.FixedCompletions([]string{"start", "end", "@-1h", "@-24h"}, cobra.ShellCompDirectiveNoFileComp))
+	a.CompleteFlag(cmd, "topic", a.CompleteTopics)
+	a.CompleteFlag(cmd, "to-group", a.CompleteGroups)
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd

@@ -89,7 +89,7 @@ func (r *run) linkFlag(cmd *cobra.Command) {
 	}
 	cmd.ValidArgsFunction = complete
 	cmd.Flags().StringVar(&r.name, "link", "", usage)
-	_ = cmd.RegisterFlagCompletionFunc("link", completeLinks(r.App))
+	r.CompleteFlag(cmd, "link", completeLinks(r.App))
 }
 
 // takeLink reads the link from the first argument or from --link, and returns the other arguments. There may be no link.
@@ -112,8 +112,8 @@ func (r *run) takeLink(cmd *cobra.Command, args []string) ([]string, error) {
 func (r *run) topicsFlag(cmd *cobra.Command, usage string) {
 	cmd.Flags().StringVar(&r.pattern, "topics", "", usage)
 	cmd.Flags().StringVar(&r.exclude, "exclude", "", "leave out the topics that match this regular expression")
-	_ = cmd.RegisterFlagCompletionFunc("topics", cobra.NoFileCompletions)
-	_ = cmd.RegisterFlagCompletionFunc("exclude", cobra.NoFileCompletions)
+	r.CompleteFlag(cmd, "topics", cobra.NoFileCompletions)
+	r.CompleteFlag(cmd, "exclude", cobra.NoFileCompletions)
 }
 
 func (r *run) waitFlag(cmd *cobra.Command, usage string) {

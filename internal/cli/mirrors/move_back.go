@@ -50,7 +50,7 @@ func moveBackCommand(a *connect.App) *cobra.Command {
 	o.topicsFlag(cmd, "only the promoted topics that match this regular expression")
 	o.source.Flags(a, cmd, "source")
 	f.StringSliceVar(&o.groups, "groups", nil, "groups that must go back too, although they read only mirrors")
-	_ = cmd.RegisterFlagCompletionFunc("groups", a.CompleteGroups)
+	a.CompleteFlag(cmd, "groups", a.CompleteGroups)
 	f.BoolVar(&o.giveUp, "give-up", false, "open the topics here again")
 	f.BoolVar(&o.force, "force", false, "with --give-up, also open topics that have gone back; they lack what the source took since")
 	o.waitFlag(cmd, "how long to wait for open transactions, and for a cluster that makes no progress")

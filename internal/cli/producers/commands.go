@@ -37,7 +37,7 @@ func Commands(with *connect.App) []*cobra.Command {
 func (a *app) withFilter(cmd *cobra.Command, run func(signs.Filter) error) *cobra.Command {
 	topic := cmd.Flags().StringP("topic", "t", "", "only the producers of this topic; '' is for signs whose topic is unknown")
 	user := cmd.Flags().String("user", "", "only the producers of this user")
-	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics) // the flag exists
+	a.CompleteFlag(cmd, "topic", a.CompleteTopics)
 	cmd.ValidArgsFunction = cobra.NoFileCompletions
 	cmd.RunE = command.Run(func(cmd *cobra.Command, args []string) error {
 		var f signs.Filter

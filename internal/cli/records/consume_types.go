@@ -34,7 +34,7 @@ func (a *app) decodeFlags(cmd *cobra.Command, o *decodeOptions) {
 	f.StringVar(&o.keyType, "key-type", "", "decode keys as Kafka's serializers write numbers: "+numbers)
 	f.StringVar(&o.valueType, "value-type", "", "decode values as numbers, like --key-type")
 	for _, name := range []string{"key-type", "value-type"} {
-		_ = cmd.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(decode.NumberTypes(), cobra.ShellCompDirectiveNoFileComp))
+		a.CompleteFlag(cmd, name, cobra.FixedCompletions(decode.NumberTypes(), cobra.ShellCompDirectiveNoFileComp))
 	}
 	cmd.MarkFlagsMutuallyExclusive("key-type", "key-message")
 	cmd.MarkFlagsMutuallyExclusive("value-type", "message")

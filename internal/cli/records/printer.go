@@ -23,13 +23,13 @@ type Printing struct {
 }
 
 // Flags gives them to a command.
-func (o *Printing) Flags(cmd *cobra.Command) {
+func (o *Printing) Flags(a *command.App, cmd *cobra.Command) {
 	f, names := cmd.Flags(), []string{command.FormatJSON, command.FormatJSONL}
 	f.StringVarP(&o.format, "format", "f", "json", `format of a record, such as '%v\n'; json is JSON over several lines, jsonl on one`)
 	f.StringVarP(&o.output, "output", "O", "", "json or jsonl: the same as -f json, -f jsonl")
 	f.BoolVar(&o.metaOnly, "meta-only", false, "print the sizes of keys and values instead of their bytes")
-	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(names, cobra.ShellCompDirectiveNoFileComp))
-	_ = cmd.RegisterFlagCompletionFunc("format",
+	a.CompleteFlag(cmd, "output", cobra.FixedCompletions(names, cobra.ShellCompDirectiveNoFileComp))
+	a.CompleteFlag(cmd, "format",
 		cobra.FixedCompletions(append(names, `%v\n`, `%k %v\n`), cobra.ShellCompDirectiveNoFileComp))
 	cmd.MarkFlagsMutuallyExclusive("output", "format")
 }

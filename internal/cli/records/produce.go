@@ -115,12 +115,13 @@ func (a *app) produceCommand() *cobra.Command {
 	f.DurationVar(&o.giveUpAfter, "give-up-after", 0, "give up after this long; 0 means never (also --timeout)")
 	f.DurationVar(&o.giveUpAfter, "timeout", 0, "the same as --give-up-after")
 	_ = f.MarkHidden("timeout")
-	o.transaction.addFlags(cmd)
+	o.transaction.addFlags(a, cmd)
 	cmd.MarkFlagsMutuallyExclusive("unacked-file", "resume")
 	cmd.MarkFlagsMutuallyExclusive("csv", "format")
 	cmd.MarkFlagsMutuallyExclusive("keep-partitions", "partition")
-	_ = cmd.RegisterFlagCompletionFunc("compression", cobra.FixedCompletions([]string{"none", "gzip", "snappy", "lz4", "zstd"}, cobra.ShellCompDirectiveNoFileComp))
-	_ = cmd.RegisterFlagCompletionFunc("acks", cobra.FixedCompletions([]string{"all", "1", "0"}, cobra.ShellCompDirectiveNoFileComp))
+	a.CompleteFlag(cmd, "compression",
+		cobra.FixedCompletions([]string{"none", "gzip", "snappy", "lz4", "zstd"}, cobra.ShellCompDirectiveNoFileComp))
+	a.CompleteFlag(cmd, "acks", cobra.FixedCompletions([]string{"all", "1", "0"}, cobra.ShellCompDirectiveNoFileComp))
 	a.ClientFlags(cmd)
 	return cmd
 }

@@ -33,12 +33,12 @@ type transactionOptions struct {
 	timeout time.Duration
 }
 
-func (o *transactionOptions) addFlags(cmd *cobra.Command) {
+func (o *transactionOptions) addFlags(a *app, cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.BoolVar(&o.wanted, "transaction", false, "write all of the input or none of it, in one transaction")
 	f.StringVar(&o.id, "transactional-id", "", "with --transaction: its id (default holdfast-produce-RANDOM)")
 	f.DurationVar(&o.timeout, "transaction-timeout", time.Minute, "with --transaction: the broker aborts it after this long")
-	_ = cmd.RegisterFlagCompletionFunc("transactional-id", cobra.NoFileCompletions) // the flag exists
+	a.CompleteFlag(cmd, "transactional-id", cobra.NoFileCompletions)
 }
 
 // transaction is the one that a run of produce writes. It is a hook of the client.

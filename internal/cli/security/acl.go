@@ -24,10 +24,10 @@ const aclNamesHelp = `A name is one topic or group; orders-* is every name that 
 func (a *App) aclNameFlags(cmd *cobra.Command, n *rights.ACLNames) {
 	cmd.Flags().StringArrayVarP(&n.Topics, "topic", "t", nil, "topic; may be repeated")
 	cmd.Flags().StringArrayVarP(&n.Groups, "group", "g", nil, "consumer group; may be repeated")
-	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics)
-	_ = cmd.RegisterFlagCompletionFunc("group", a.CompleteGroups)
+	a.CompleteFlag(cmd, "topic", a.CompleteTopics)
+	a.CompleteFlag(cmd, "group", a.CompleteGroups)
 	cmd.Flags().StringArrayVar(&n.Ids, "transactional-id", nil, "transactional id of producers; may be repeated")
-	_ = cmd.RegisterFlagCompletionFunc("transactional-id", cobra.NoFileCompletions)
+	a.CompleteFlag(cmd, "transactional-id", cobra.NoFileCompletions)
 }
 
 func (a *App) aclResourceFlags(cmd *cobra.Command, n *rights.ACLNames) {

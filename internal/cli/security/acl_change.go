@@ -36,9 +36,9 @@ func (a *App) aclRuleFlags(cmd *cobra.Command, o *aclRules) {
 	f.StringArrayVar(&o.hosts, "host", nil, "only from this IP address or network (10.0.0.0/8); may be repeated")
 	f.BoolVar(&o.dryRun, "dry-run", false, "show the rules, but change nothing")
 	for _, name := range []string{"allow", "deny"} {
-		_ = cmd.RegisterFlagCompletionFunc(name, completeOperations)
+		a.CompleteFlag(cmd, name, completeOperations)
 	}
-	_ = cmd.RegisterFlagCompletionFunc("host", cobra.NoFileCompletions)
+	a.CompleteFlag(cmd, "host", cobra.NoFileCompletions)
 	a.aclResourceFlags(cmd, &o.names)
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)

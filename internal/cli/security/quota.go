@@ -38,7 +38,7 @@ type quotaEntity struct {
 	defaults map[string]*bool
 }
 
-func (o *quotaEntity) flags(cmd *cobra.Command) {
+func (o *quotaEntity) flags(a *App, cmd *cobra.Command) {
 	o.names, o.defaults = map[string]*string{}, map[string]*bool{}
 	for _, x := range []struct{ kind, one, all string }{
 		{quota.TypeUser, "a user, without User: in front", "each user without a quota of their own"},
@@ -48,7 +48,7 @@ func (o *quotaEntity) flags(cmd *cobra.Command) {
 		o.names[x.kind] = cmd.Flags().String(x.kind, "", x.one)
 		o.defaults[x.kind] = cmd.Flags().Bool("default-"+x.kind, false, x.all)
 		cmd.MarkFlagsMutuallyExclusive(x.kind, "default-"+x.kind)
-		_ = cmd.RegisterFlagCompletionFunc(x.kind, cobra.NoFileCompletions)
+		a.CompleteFlag(cmd, x.kind, cobra.NoFileCompletions)
 	}
 }
 
@@ -109,7 +109,7 @@ func (a *App) quotaSetCommand() *cobra.Command {
 			}
 			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.alterQuota(ctx, adm, e, ops) })
 		})}
-	who.flags(cmd)
+	who.flags(a, cmd)
 	a.ClientFlags(cmd)
 	return cmd
 }
@@ -160,7 +160,7 @@ func (a *App) quotaDeleteCommand() *cobra.Command {
 			}
 			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.deleteQuota(ctx, adm, e, keys) })
 		})}
-	who.flags(cmd)
+	who.flags(a, cmd)
 	a.ClientFlags(cmd)
 	return cmd
 }
@@ -222,7 +222,7 @@ func (a *App) quotaListCommand() *cobra.Command {
 			}
 			return a.Ask(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.listQuotas(ctx, adm, e) })
 		})}
-	who.flags(cmd)
+	who.flags(a, cmd)
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd

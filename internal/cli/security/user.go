@@ -50,13 +50,13 @@ type userPassword struct {
 	iterations int32
 }
 
-func (o *userPassword) flags(cmd *cobra.Command, mechanisms string) {
+func (o *userPassword) flags(a *App, cmd *cobra.Command, mechanisms string) {
 	o.source.flags(cmd)
 	cmd.Flags().StringSliceVar(&o.mechanisms, "mechanism", nil, "SCRAM-SHA-256 or SCRAM-SHA-512; may be repeated (default "+mechanisms+")")
 	cmd.Flags().Int32Var(&o.iterations, "iterations", DefaultIterations,
 		"rounds of hashing, 4096 to 16384; more make the password harder to guess")
 	names := []string{kadm.ScramSha256.String(), kadm.ScramSha512.String()}
-	_ = cmd.RegisterFlagCompletionFunc("mechanism", cobra.FixedCompletions(names, cobra.ShellCompDirectiveNoFileComp))
+	a.CompleteFlag(cmd, "mechanism", cobra.FixedCompletions(names, cobra.ShellCompDirectiveNoFileComp))
 }
 
 // parsed are the mechanisms that were named.
@@ -169,7 +169,7 @@ func (a *App) userCreateCommand() *cobra.Command {
 				return a.userDone(userResult{User: args[0], Result: "created", Mechanisms: mechanismNames(want), Password: drawn})
 			})
 		})}
-	o.flags(cmd, "both")
+	o.flags(a, cmd, "both")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd
@@ -230,7 +230,7 @@ func (a *App) userAlterCommand() *cobra.Command {
 				return a.userDone(userResult{User: args[0], Result: "altered", Mechanisms: mechanismNames(want), Password: drawn})
 			})
 		})}
-	o.flags(cmd, "those that the user has")
+	o.flags(a, cmd, "those that the user has")
 	cmd.Flags().BoolVar(&draw, "new-password", false, "generate a random password, and show it")
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)

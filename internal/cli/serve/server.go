@@ -46,7 +46,7 @@ type serverOptions struct {
 	schemasDefault string
 }
 
-func (o *serverOptions) flags(cmd *cobra.Command) {
+func (o *serverOptions) flags(a *app, cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&o.dataDir, "data-dir", "", "data directory (log.dirs)")
 	f.StringVar(&o.listeners, "listeners", "", "where to listen: PLAINTEXT://HOST:PORT, separated by commas")
@@ -65,7 +65,7 @@ func (o *serverOptions) flags(cmd *cobra.Command) {
 	f.BoolVarP(&o.verbose, "verbose", "v", false, "log more")
 	_ = cmd.MarkFlagDirname("data-dir")
 	_ = cmd.MarkFlagFilename("config", "properties")
-	_ = cmd.RegisterFlagCompletionFunc("set", completeBrokerSettings)
+	a.CompleteFlag(cmd, "set", completeBrokerSettings)
 }
 
 const serverLong = `Run a broker until SIGTERM or Ctrl-C, which stop it cleanly with exit status 0. If its stop
@@ -84,7 +84,7 @@ func (a *app) serverCommand() *cobra.Command {
 		Example: "  holdfast server --data-dir /var/lib/holdfast --listeners PLAINTEXT://0.0.0.0:9092\n  holdfast server --config server.properties --set log.retention.hours=24\n" +
 			"  holdfast server --node-id 1 --data-dir d1 --listeners PLAINTEXT://127.0.0.1:9092 --admin-listen 127.0.0.1:9644 --bootstrap 127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094",
 		RunE: command.Run(func(cmd *cobra.Command, _ []string) error { return a.serve(cmd.Context(), o, devRegistry{}) })}
-	o.flags(cmd)
+	o.flags(a, cmd)
 	return cmd
 }
 
@@ -129,7 +129,7 @@ func (a *app) devCommand() *cobra.Command {
 			defer schemas.close()
 			return a.serve(cmd.Context(), o, schemas)
 		})}
-	o.flags(cmd)
+	o.flags(a, cmd)
 	cmd.Flags().IntVar(&o.brokers, "brokers", 3, "how many brokers to run on this machine")
 	cmd.Flags().BoolVar(&o.secure, "secure", false, "encrypt connections, and let clients in by user and password only")
 	a.OutputFlag(cmd)

@@ -113,13 +113,13 @@ func (a *App) warnOneCopy(brokers int) {
 
 // setFlag takes settings of topics. Both names fill one list: each flag of its own would begin
 // it anew.
-func setFlag(cmd *cobra.Command, list *[]string) {
+func setFlag(a *App, cmd *cobra.Command, list *[]string) {
 	f := cmd.Flags()
 	f.StringArrayVarP(list, "set", "s", nil, "set KEY=VALUE; may be repeated (also -c, --config)")
 	f.VarP(f.Lookup("set").Value, "config", "c", "the same as --set")
 	_ = f.MarkHidden("config")
-	_ = cmd.RegisterFlagCompletionFunc("set", completeSettings)
-	_ = cmd.RegisterFlagCompletionFunc("config", completeSettings)
+	a.CompleteFlag(cmd, "set", completeSettings)
+	a.CompleteFlag(cmd, "config", completeSettings)
 }
 
 // completeSettings offers KEY= of topic settings to the shell.
@@ -161,7 +161,7 @@ func (a *App) topicCreateCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.Int32VarP(&o.partitions, "partitions", "p", -1, "number of partitions; -1 uses the broker's default (num.partitions)")
 	f.Int16VarP(&o.factor, "replicas", "r", -1, "replicas of each partition; -1 means 3, or the number of brokers if there are fewer")
-	setFlag(cmd, &o.settings)
+	setFlag(a, cmd, &o.settings)
 	f.BoolVar(&o.ifNotExists, "if-not-exists", false, "do not fail if the topic already exists")
 	f.BoolVar(&o.dryRun, "dry-run", false, "let the broker check the request, but create nothing")
 	a.OutputFlag(cmd)

@@ -49,7 +49,7 @@ func (a *App) topicAlterCommand() *cobra.Command {
 			return a.AskAfter(cmd, func(ctx context.Context, adm *kadm.Client) error { return a.alterTopics(ctx, adm, args, o, changes) })
 		})}
 	f := cmd.Flags()
-	setFlag(cmd, &o.Set)
+	setFlag(a, cmd, &o.Set)
 	f.StringArrayVarP(&o.Del, "delete", "d", nil, "remove KEY, so that the broker's default applies again; may be repeated")
 	f.StringArrayVar(&o.add, "append", nil, "add VALUE to a list: KEY=VALUE")
 	f.StringArrayVar(&o.sub, "subtract", nil, "remove VALUE from a list: KEY=VALUE")
@@ -58,9 +58,9 @@ func (a *App) topicAlterCommand() *cobra.Command {
 	f.BoolVar(&o.dryRun, "dry-run", false, "let the broker check the request, but change nothing")
 	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation, even if the change deletes existing records")
 	for _, f := range []string{"append", "subtract"} {
-		_ = cmd.RegisterFlagCompletionFunc(f, completeSettings)
+		a.CompleteFlag(cmd, f, completeSettings)
 	}
-	_ = cmd.RegisterFlagCompletionFunc("delete", completeSettingNames)
+	a.CompleteFlag(cmd, "delete", completeSettingNames)
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd
@@ -304,7 +304,7 @@ func (a *App) topicTrimCommand() *cobra.Command {
 	f.BoolVar(&o.dryRun, "dry-run", false, "show what would be lost, but delete nothing")
 	f.BoolVar(&o.force, "force", false, "also delete what the groups of retention.groups have not committed; needs ALTER on the cluster")
 	_ = cmd.MarkFlagRequired("offset")
-	_ = cmd.RegisterFlagCompletionFunc("offset", cobra.FixedCompletions([]string{"end", "@-1h", "@-24h"}, cobra.ShellCompDirectiveNoFileComp))
+	a.CompleteFlag(cmd, "offset", cobra.FixedCompletions([]string{"end", "@-1h", "@-24h"}, cobra.ShellCompDirectiveNoFileComp))
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd

@@ -92,7 +92,7 @@ func (d deletedTopics) notKept(what string) error {
 // idFlag takes the id of a deleted topic.
 func idFlag(a *App, cmd *cobra.Command, id *string, usage string) {
 	cmd.Flags().StringVar(id, "id", "", usage)
-	_ = cmd.RegisterFlagCompletionFunc("id", completeDeleted(a, func(t planner.DeletedTopic, named []string) string {
+	a.CompleteFlag(cmd, "id", completeDeleted(a, func(t planner.DeletedTopic, named []string) string {
 		if len(named) > 0 && !slices.Contains(named, t.Topic) {
 			return ""
 		}

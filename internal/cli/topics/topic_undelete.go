@@ -61,7 +61,7 @@ func topicUndeleteCommand(a *App) *cobra.Command {
 		})}
 	f := cmd.Flags()
 	f.StringVar(&o.as, "as", "", "the name that it gets, in place of the one that it had")
-	_ = cmd.RegisterFlagCompletionFunc("as", cobra.NoFileCompletions)
+	a.CompleteFlag(cmd, "as", cobra.NoFileCompletions)
 	idFlag(a, cmd, &o.id, "which of several deleted topics of this name; the default is the last one")
 	f.BoolVar(&o.force, "force", false, "take the old name although another topic has had it since; stop that topic's clients first")
 	f.BoolVar(&o.dryRun, "dry-run", false, "let the broker check the request, but change nothing")

@@ -44,7 +44,7 @@ func (a *app) listCommand() *cobra.Command {
 	cmd.Flags().BoolVarP(&all, "all", "a", false, "also the transactional ids that are idle")
 	cmd.Flags().StringSliceVarP(&topics, "topic", "t", nil, "only those that have joined one of these topics")
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh every second until Ctrl-C")
-	_ = cmd.RegisterFlagCompletionFunc("topic", a.CompleteTopics) // the flag exists
+	a.CompleteFlag(cmd, "topic", a.CompleteTopics)
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return cmd

@@ -73,7 +73,7 @@ func Commands(with *connect.App) []*cobra.Command {
 	f.StringVar(&a.acks, "acks", "", "all (-1), or 1, which is without idempotence (default all)")
 	f.BoolVar(&a.noIdempotence, "no-idempotence", false, "write without idempotence; a retry may then store a record twice")
 	f.DurationVar(&a.wait, "wait", 30*time.Second, "how long to wait for a partition that does not answer, at the start and at the end")
-	_ = cmd.RegisterFlagCompletionFunc("existing-topic", a.CompleteTopics) // fails only for a flag that is not there
+	a.CompleteFlag(cmd, "existing-topic", a.CompleteTopics)
 	a.OutputFlag(cmd)
 	a.ClientFlags(cmd)
 	return []*cobra.Command{cmd}
