@@ -223,6 +223,11 @@ func TestLogCheck_FindsEveryChangedByte(t *testing.T) {
 		}
 	}
 	hf(t, "", "log", "dump", name).want(t, 10, "BROKEN")
+	clear(whole[:size])
+	if err := os.WriteFile(name+".4096", whole, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	hf(t, "", "log", "dump", name+".4096").want(t, 10, "BROKEN", "offsets 11-11", "offsets 12-12")
 }
 
 // A directory that a broker has is neither started on nor checked, and the

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -58,6 +59,9 @@ missing.`,
 
 const segmentSuffix = ".log"
 
+// segmentName also takes the bytes that a recovery has set aside, whose names end with their position.
+var segmentName = regexp.MustCompile(`\.log(\.\d+)?$`)
+
 // place is a partition's directory, or one segment file of it.
 type place struct {
 	dir  string
@@ -75,7 +79,7 @@ func places(fsys vfs.FS, names []string) ([]place, error) {
 			return nil, err
 		}
 		if !st.IsDir {
-			if !strings.HasSuffix(name, segmentSuffix) {
+			if !segmentName.MatchString(name) {
 				return nil, failure.Usagef("%s is not a segment: its name does not end in %s", name, segmentSuffix)
 			}
 			found = append(found, place{dir: path.Dir(name), file: path.Base(name)})

@@ -14,6 +14,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/logcheck"
+	"holdfast/internal/storage/logfile"
 )
 
 type dumpOptions struct {
@@ -64,7 +65,7 @@ const batchMax = 256 << 20
 // walkSegment hands out the batches of a segment file in order. It stops at the
 // first place that holds no batch, and returns an error that names it; a file
 // that ends with a batch, or with the zeroes of reserved space, is nil.
-func walkSegment(fsys vfs.FS, name string, fn func(position int64, b []byte, h record.Header) (bool, error)) error {
+func walkSegment(fsys vfs.FS, name string, from int64, fn func(position int64, b []byte, h record.Header) (bool, error)) error {
 	f, err := fsys.OpenFile(name, 0)
 	if err != nil {
 		return err
@@ -74,7 +75,7 @@ func walkSegment(fsys vfs.FS, name string, fn func(position int64, b []byte, h r
 	if err != nil {
 		return err
 	}
-	for position := int64(0); position < size; {
+	for position := from; position < size; {
 		head := make([]byte, min(record.HeaderSize, size-position))
 		if err := vfs.ReadFull(f, head, position); err != nil {
 			return err
@@ -145,7 +146,7 @@ func checkSegment(fsys vfs.FS, name string, report func(logcheck.Finding)) error
 		report(logcheck.Finding{Kind: logcheck.KindBatch, Severity: logcheck.Fault, File: name, Position: position, Offset: offset,
 			Cause: cause})
 	}
-	err := walkSegment(fsys, name, func(position int64, b []byte, h record.Header) (bool, error) {
+	err := walkSegment(fsys, name, 0, func(position int64, b []byte, h record.Header) (bool, error) {
 		if err := record.Verify(b); err != nil {
 			fault(position, h.BaseOffset, err)
 		}
@@ -222,27 +223,54 @@ func (a *app) dumpLogs(names []string, o dumpOptions) error {
 	return nil
 }
 
+// dumpSegment goes on behind wrong bytes: the records there may have no other copy.
 func dumpSegment(fsys vfs.FS, name string, o dumpOptions, emit func(dumpedBatch) error) (bad bool, err error) {
-	count := int64(0)
-	err = walkSegment(fsys, name, func(position int64, b []byte, h record.Header) (bool, error) {
-		marker := o.begun.note(&h, b)
+	var count, sound int64 // sound is behind the last batch whose length can be trusted
+	each := func(position int64, b []byte, h record.Header) (bool, error) {
+		d := describeBatch(name, position, b, h)
+		d.Marker = o.begun.note(&h, b)
+		if d.ChecksumOK {
+			sound = position + int64(len(b))
+		}
 		if int64(h.End()) <= o.from {
 			return true, nil
 		}
-		d := describeBatch(name, position, b, h)
-		d.Marker = marker
 		if o.records && d.Error == "" {
 			d.addRecords(b)
 		}
 		bad = bad || d.Error != ""
 		count++
 		return o.number == 0 || count < o.number, emit(d)
-	})
-	var broken *brokenSegment
-	if errors.As(err, &broken) {
-		return true, emit(dumpedBatch{File: name, Position: broken.position, Base: -1, Last: -1, Error: broken.Error()})
+	}
+	for found := true; found && err == nil; sound, found, err = nextIntact(fsys, name, sound) {
+		err = walkSegment(fsys, name, sound, each)
+		broken, is := errors.AsType[*brokenSegment](err)
+		if !is {
+			return bad, err
+		}
+		bad = true
+		if err := emit(dumpedBatch{File: name, Position: broken.position, Base: -1, Last: -1, Error: broken.Error()}); err != nil {
+			return bad, err
+		}
 	}
 	return bad, err
+}
+
+// nextIntact finds the first batch with a right checksum behind a position.
+func nextIntact(fsys vfs.FS, name string, behind int64) (position int64, found bool, err error) {
+	f, err := fsys.OpenFile(name, 0)
+	if err != nil {
+		return 0, false, err
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		return 0, false, err
+	}
+	w := logfile.NewWalk(f, name, behind, size)
+	defer w.Close()
+	found, err = w.Resume()
+	return w.Position, found, err
 }
 
 func describeBatch(name string, position int64, b []byte, h record.Header) dumpedBatch {
