@@ -647,6 +647,7 @@ type FetchResponseTopicPartition struct {
 	Compaction           FetchResponseTopicPartitionCompaction           // tag 101
 	Dates                FetchResponseTopicPartitionDates                // tag 103
 	Blind                FetchResponseTopicPartitionBlind                // tag 104
+	LacksUpTo            int64                                           // tag 105
 	AbortedTransactions  []FetchResponseTopicPartitionAbortedTransaction // since version 4, nil is null
 	RecordBatches        []byte                                          // nil is null
 	Partition            int32
@@ -724,6 +725,9 @@ func (v *FetchResponseTopicPartition) decode(r *bin.Reader, version int16, flex 
 		case 104:
 			v.Blind.decode(r, version, flex)
 			r.CloseTag(rest)
+		case 105:
+			v.LacksUpTo = r.Int64()
+			r.CloseTag(rest)
 		default:
 			r.SkipTag(rest)
 		}
@@ -786,6 +790,10 @@ func (v *FetchResponseTopicPartition) append(dst []byte, version int16, flex boo
 	if hasBlind {
 		n++
 	}
+	hasLacksUpTo := v.LacksUpTo != 0
+	if hasLacksUpTo {
+		n++
+	}
 	dst = bin.AppendUvarint(dst, n)
 	if hasDivergingEpoch {
 		dst = append(dst, 0)
@@ -833,6 +841,12 @@ func (v *FetchResponseTopicPartition) append(dst []byte, version int16, flex boo
 		dst = append(dst, 104)
 		mark := len(dst)
 		dst = v.Blind.append(dst, version, flex)
+		dst = bin.CloseTag(dst, mark)
+	}
+	if hasLacksUpTo {
+		dst = append(dst, 105)
+		mark := len(dst)
+		dst = bin.AppendInt64(dst, v.LacksUpTo)
 		dst = bin.CloseTag(dst, mark)
 	}
 	return dst

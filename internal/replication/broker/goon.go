@@ -141,7 +141,7 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 		return "", err
 	}
 	b.mendNow(ctx, p)
-	lost, reason := offsetsOf(p.Log().Wounds()), g.Reason
+	lost, reason := offsetsOf(p.Log().Destroyed()), g.Reason
 	if len(lost) == 0 {
 		return "", ErrNothingMissing
 	}
@@ -161,7 +161,7 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 	}
 	kept := log.Decision(b.o.Env.Clock.Now(), reason)
 	for asked := kafka.NoOffset; do && ctx.Err() == nil; {
-		wounds := slices.DeleteFunc(p.Log().Wounds(), isTooSmallForGap)
+		wounds := slices.DeleteFunc(p.Log().Destroyed(), isTooSmallForGap)
 		if len(wounds) == 0 {
 			b.o.Log.Warn("an operator gave up corrupt records", "topic", p.Topic(), "partition", p.ID().Partition, "offsets", lost.String(), "reason", reason)
 			break
@@ -169,7 +169,7 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 		if w := &wounds[0]; w.From > asked || !g.covers(log.Lost{From: w.From, To: w.To}) { // it may have been found just now
 			hopeless, err := b.hopeless(ctx, p, wounds, g.Undecided)
 			if len(hopeless) > 0 { // what has ended the list is met again
-				asked, err = hopeless[len(hopeless)-1].From, g.note(ctx, offsetsOf(hopeless))
+				asked, err = hopeless[len(hopeless)-1].To-1, g.note(ctx, offsetsOf(hopeless))
 			}
 			if err != nil && len(g.noted) > 0 {
 				err = fmt.Errorf("%w. Given up so far: %s", err, g.noted)

@@ -48,6 +48,12 @@ func TestGoOn_WaitsForOlderBrokers(t *testing.T) {
 			t.Errorf("before the upgrade is finalised: %v", err)
 		}
 		r.finalize()
+		if _, err := goOn(true); err == nil || !strings.Contains(err.Error(), "it may exist") {
+			t.Errorf("while the followers do not answer: %v", err)
+		}
+		r.followers.answer(func(kafka.BrokerID, kafka.TopicIDPartition, kafka.Offset, int) ([]byte, error) {
+			return nil, kafka.ErrKafkaStorageError
+		})
 		if got, err := goOn(true); err != nil || got != missing {
 			t.Errorf("once the upgrade is finalised: %q, %v", got, err)
 		}

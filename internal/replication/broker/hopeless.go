@@ -28,42 +28,53 @@ func (b *Broker) hopeless(ctx context.Context, p *partition.Partition, wounds []
 		if _, err := p.Log().Gap(w, "", chosen); err != nil {
 			return wounds[:i], err
 		}
-		if err := b.checkNobodyHasMore(ctx, p.ID(), w); err != nil {
-			return wounds[:i], err
+		for _, donor := range b.donors(p.ID()) {
+			if err := b.checkLacks(ctx, donor, p.ID(), log.Lost{From: w.From, To: w.To}); err != nil {
+				return wounds[:i], err
+			}
 		}
 	}
 	return wounds, nil
 }
 
-// probesMax is for how many offsets of one wound each replica is asked.
-const probesMax = 4096
-
-// checkNobodyHasMore asks for the later offsets of a wound, the last one first. A gap would take their place on every replica.
-func (b *Broker) checkNobodyHasMore(ctx context.Context, id kafka.TopicIDPartition, w *log.Wound) error {
-	if w.IsOneBatch {
-		return nil
-	}
-	for _, donor := range b.donors(id) {
-		for at := w.To - 1; at > w.From; at -= 1 + (w.To-w.From)/probesMax {
-			batches, _, err := b.o.Followers.Copy(ctx, donor, id, at, 1)
-			if _, isRefusal := errors.AsType[kafka.ErrorCode](err); err != nil && !isRefusal {
-				return fmt.Errorf("offset %d is not given up, since it may exist: %w", at, err)
-			}
-			if h, err := record.ParseHeader(batches); err == nil && h.BaseOffset < w.To && !h.IsGap() && !h.IsEmpty() {
-				return fmt.Errorf("%s are not given up: broker %d has offset %d. Let it lead with `holdfast topic elect`, and recover "+
-					"again. Or read its records with `holdfast log dump`, stop it, and add --without %[2]d",
-					log.Lost{From: w.From, To: w.To}, donor, at)
-			}
+// checkLacks makes sure that a replica has no record of some offsets: a gap would take their place there, too. An older version does
+// not say how much it lacks, and is asked for each offset.
+func (b *Broker) checkLacks(ctx context.Context, donor kafka.BrokerID, id kafka.TopicIDPartition, lost log.Lost) error {
+	for at := lost.From; at < lost.To; {
+		batches, _, err := b.o.Followers.Copy(ctx, donor, id, at, 1)
+		if _, isRefusal := errors.AsType[kafka.ErrorCode](err); err != nil && !isRefusal {
+			return fmt.Errorf("offset %d is not given up, since it may exist: %w", at, err)
 		}
+		next := lacksUpTo(at, batches, err)
+		if next <= at {
+			return fmt.Errorf("the damage at %s is not given up: broker %d has offset %d. Let it lead with `holdfast topic elect`, and "+
+				"recover again. Or read its records with `holdfast log dump`, stop it, and add --without %[2]d", lost, donor, at)
+		}
+		at = next
 	}
 	return nil
+}
+
+// lacksUpTo reads a replica's answer to the question for an offset.
+func lacksUpTo(asked kafka.Offset, batches []byte, refusal error) kafka.Offset {
+	if refused, is := errors.AsType[*partition.RefusedError](refusal); is && refused.LacksUpTo != 0 {
+		return refused.LacksUpTo
+	}
+	h, err := record.ParseHeader(batches)
+	switch {
+	case err != nil:
+		return asked + 1
+	case h.IsGap() || h.IsEmpty():
+		return h.End()
+	}
+	return h.BaseOffset
 }
 
 func isTooSmallForGap(w log.Wound) bool { return w.Size < record.GapMin }
 
 // checkNoneLeft comes after all wounds that have room for a gap were given up.
 func checkNoneLeft(p *partition.Partition) error {
-	small := offsetsOf(slices.DeleteFunc(p.Log().Wounds(), func(w log.Wound) bool { return !isTooSmallForGap(w) }))
+	small := offsetsOf(slices.DeleteFunc(p.Log().Destroyed(), func(w log.Wound) bool { return !isTooSmallForGap(w) }))
 	if len(small) == 0 {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"holdfast/internal/cluster/peer"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/wire"
+	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/compaction"
 )
 
@@ -39,8 +40,12 @@ func (f *Fetcher) Copy(ctx context.Context, from kafka.BrokerID, id kafka.TopicI
 			continue
 		}
 		p := &t.Partitions[0]
+		if p.ErrorCode == 0 && at > 0 && kafka.Offset(p.LacksUpTo) == at { // it has the record, and does not know that it is committed
+			p.ErrorCode = int16(kafka.ErrOffsetNotAvailable)
+		}
 		if p.ErrorCode != 0 {
-			return nil, told, fmt.Errorf("copy from broker %d: %w", from, kafka.ErrorCode(p.ErrorCode))
+			refused := &partition.RefusedError{Code: kafka.ErrorCode(p.ErrorCode), LacksUpTo: kafka.Offset(p.LacksUpTo)}
+			return nil, told, fmt.Errorf("copy from broker %d: %w", from, refused)
 		}
 		return p.RecordBatches, toldIn(p), nil
 	}

@@ -69,11 +69,25 @@ type ReadResult struct {
 	// Dates of the records, and the blind spot of the leader, are for followers.
 	Dates log.Dates
 	Blind isr.BlindSpot
+	// LacksUpTo is for who mends, and gets no records: the next offset that this replica may have.
+	LacksUpTo kafka.Offset
 	// Told is for followers, and for who mends.
 	Told     compaction.Told
 	standing standing
 	orphaned kafka.Offset // see reaping
 }
+
+// RefusedError is another replica's answer to who mends.
+type RefusedError struct {
+	Code kafka.ErrorCode
+	// LacksUpTo is that of its ReadResult; 0 where it has not said, as older versions do not.
+	LacksUpTo kafka.Offset
+}
+
+func (e *RefusedError) Error() string { return e.Code.Error() }
+
+// Unwrap is the code.
+func (e *RefusedError) Unwrap() error { return e.Code }
 
 // EpochEnd names the end of the largest epoch at or below a requested one.
 type EpochEnd struct {
@@ -116,6 +130,9 @@ func (p *Partition) Read(r ReadRequest) ReadResult {
 	}
 	if result.Code != kafka.ErrNone {
 		p.flow.unread.Add(1)
+	}
+	if r.Mends && result.Range.Length == 0 {
+		result.LacksUpTo = p.log.LacksUpTo(r.From)
 	}
 	return result
 }

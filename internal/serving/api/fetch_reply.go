@@ -344,7 +344,7 @@ func (b *building) records(res partition.ReadResult) {
 func (b *building) partitionTags(res answered) {
 	n := 0
 	for _, has := range [...]bool{res.Diverging != nil, res.hint != noHint, res.progress != kafka.ErrNone, res.Told != (compaction.Told{}),
-		res.KeepReserve, res.Dates.IsKnown(), res.Blind.Exists()} {
+		res.KeepReserve, res.Dates.IsKnown(), res.Blind.Exists(), res.LacksUpTo != 0} {
 		if has {
 			n++
 		}
@@ -392,13 +392,19 @@ func (b *building) partitionTags(res answered) {
 		b.i64(int64(res.Blind.RanUntil))
 		b.uv(0)
 	}
+	if res.LacksUpTo != 0 {
+		b.uv(lacksTag)
+		b.uv(8)
+		b.i64(int64(res.LacksUpTo))
+	}
 }
 
-// The tags of partition.ReadResult's KeepReserve, Dates and Blind.
+// The tags of partition.ReadResult's KeepReserve, Dates, Blind and LacksUpTo.
 const (
 	keepReserveTag = 102
 	datesTag       = 103
 	blindTag       = 104
+	lacksTag       = 105
 )
 
 func (b *building) compaction(t compaction.Told) {

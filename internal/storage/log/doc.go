@@ -148,6 +148,7 @@
 //	salvage_rest.go what of a segment is right behind wrong bytes
 //	mend.go        another replica's copy in their place
 //	wound_end.go   how far wrong bytes reach
+//	wound_parts.go what of a wound may be given up
 //	remake.go      a whole segment made anew of another replica's batches
 //	files.go       Files: how many closed segments have their file open
 //	segment.go     Segment: a reference-counted file

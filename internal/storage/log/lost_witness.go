@@ -13,13 +13,13 @@ import (
 
 // CheckWounds returns the *UndecidedError that giving up the known wounds would meet, before anything is changed.
 func (t *Transactions) CheckWounds(chosen Outcome) error {
-	_, err := t.searchWounds(t.l.Wounds(), chosen)
+	_, err := t.searchWounds(t.l.Destroyed(), chosen)
 	return err
 }
 
 // markersIn returns the markers that a gap in the place of a wound has to keep.
 func (t *Transactions) markersIn(w *Wound, chosen Outcome) ([]lostMarker, error) {
-	later := slices.DeleteFunc(t.l.Wounds(), func(x Wound) bool { return x.From < w.To })
+	later := slices.DeleteFunc(t.l.Destroyed(), func(x Wound) bool { return x.From < w.To })
 	losses, err := t.searchWounds(append([]Wound{*w}, later...), chosen)
 	if err != nil || losses == nil {
 		return nil, err

@@ -26,10 +26,10 @@ type Wound struct {
 	// Deleted: it begins below the log start, which From is then: other replicas may have
 	// nothing before it. What belongs there ends with the wound.
 	Deleted bool
-	// IsOneBatch is known of it. Otherwise a replica that lacks its first batch may have a later one.
-	IsOneBatch bool
-	segment    kafka.Offset
-	cuts       int
+	// parts are what is wrong in it, where batches between them look intact. nil: all of it.
+	parts   []Wound
+	segment kafka.Offset
+	cuts    int
 }
 
 // Wound finds the first one around what rot names, and takes down all that it sees, so that
@@ -174,11 +174,10 @@ func (x *examination) find(position, stop int64) (found []Wound) {
 			x.passed(at, next)
 			continue
 		}
-		for _, end := range x.borders(border{at: at, next: next}) {
+		ends, islands := x.borders(border{at, next})
+		for _, end := range ends {
 			if end.next > x.start {
-				found = append(found,
-					Wound{From: max(next, x.start), To: end.next, Position: at, Size: end.at - at, Deleted: next < x.start,
-						IsOneBatch: end.isOneBatch, segment: x.s.base, cuts: x.cuts})
+				found = append(found, x.woundAround(border{at, next}, end, islands))
 			}
 			at, next = end.at, end.next
 			x.passed(at, next)

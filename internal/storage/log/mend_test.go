@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"path"
+	"reflect"
 	"syscall"
 	"testing"
 	"time"
@@ -251,7 +252,7 @@ func TestHeal_Refusals(t *testing.T) {
 			t.Errorf("%s is taken", name)
 		}
 	}
-	if left, err := l.Wound(rot); err != nil || left == nil || *left != *w {
+	if left, err := l.Wound(rot); err != nil || left == nil || !reflect.DeepEqual(left, w) {
 		t.Errorf("wound %+v, was %+v: %v", left, w, err)
 	}
 }
@@ -388,7 +389,7 @@ func TestHeal_NotKept(t *testing.T) {
 			t.Fatalf("%v: healed: %v", failure, err)
 		}
 		works()
-		if again, err := l.Wound(rot); err != nil || again == nil || *again != *w {
+		if again, err := l.Wound(rot); err != nil || again == nil || !reflect.DeepEqual(again, w) {
 			t.Errorf("%v: then %+v, %v", failure, again, err)
 		}
 		err = l.Heal(w, b)

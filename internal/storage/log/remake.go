@@ -66,6 +66,9 @@ func (r *Rewrite) AddCopy(batches []byte, told compaction.Told) error {
 			return fmt.Errorf("remake [%d, %d) of log %s: the other replica has sent the batch at %d: %w",
 				left.From, left.To, r.l.dir, h.BaseOffset, logfile.ErrOrder)
 		}
+		if h.IsGap() {
+			r.gaps.Add(h.BaseOffset, h.End())
+		}
 		if h.IsFiller() {
 			err = r.skipTo(min(h.End(), r.to))
 		} else {
@@ -75,6 +78,21 @@ func (r *Rewrite) AddCopy(batches []byte, told compaction.Told) error {
 			return err
 		}
 		batches = batches[h.Size():]
+	}
+	return nil
+}
+
+// setWoundsAside keeps the wrong bytes whose place a gap takes: somebody may make more of them than of the other replica's.
+func (r *Rewrite) setWoundsAside() error {
+	for _, s := range r.old {
+		for _, w := range s.known() {
+			if !slices.ContainsFunc(r.gaps, func(gap Lost) bool { return gap.From < w.To && w.From < gap.To }) {
+				continue
+			}
+			if err := r.l.setAside(s, s.base, w.Position, w.end()); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }

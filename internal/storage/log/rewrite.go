@@ -33,6 +33,7 @@ type Rewrite struct {
 	start    kafka.Offset      // of the log, where it mends
 	own      compaction.Told   // of the log, when it began
 	donor    compaction.Told   // what the replica has told whose records it gets
+	gaps     Losses            // what that replica has given up
 
 	made   []*Segment // the last one is being written until it is sealed
 	buffer []byte     // follows what is in its file
@@ -270,6 +271,9 @@ func (r *Rewrite) Replace() error {
 		// What is added may have the values of tombstones that have gone since.
 		if now := r.l.Told(); now.Reaped != r.own.Reaped || now.Reapings != r.own.Reapings {
 			return fmt.Errorf("replace segments of log %s: %w", r.l.dir, ErrChanged)
+		}
+		if err := r.setWoundsAside(); err != nil {
+			return err
 		}
 		if err := r.l.dirty(r.old[0].base); err != nil {
 			return err

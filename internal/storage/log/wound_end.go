@@ -13,27 +13,27 @@ import (
 
 // border is where a wound ends: a position, and the offset that belongs there.
 type border struct {
-	at         int64
-	next       kafka.Offset
-	isOneBatch bool // of the wound
+	at   int64
+	next kafka.Offset
 }
 
 // borders are the ends of the wounds that follow each other from a wrong batch on. Where lengths are known, each batch is a wound
 // of its own: replicas may have different ones of them.
-func (x *examination) borders(from border) []border {
+func (x *examination) borders(from border) ([]border, []island) {
 	size, to := x.untilIndexed(from.at, from.next)
 	limit := border{at: from.at + size, next: to}
 	if list := x.byLengths(from, limit); list != nil {
-		return withRoomForGaps(from, list)
+		return withRoomForGaps(from, list), nil
 	}
-	return []border{x.search(from, limit)}
+	end, islands := x.search(from, limit)
+	return []border{end}, islands
 }
 
 // withRoomForGaps joins a batch that is too small for a gap to a wrong neighbour.
 func withRoomForGaps(from border, list []border) (joined []border) {
 	for i, b := range list {
 		if i > 0 && min(b.at-list[i-1].at, list[i-1].at-from.at) < record.GapMin {
-			joined[len(joined)-1] = border{at: b.at, next: b.next}
+			joined[len(joined)-1] = b
 			continue
 		}
 		if i > 0 {
@@ -84,7 +84,7 @@ func (x *examination) byLengths(from, limit border) []border {
 		}
 		for i, count := range offsetCounts(h) {
 			end := ways[i][len(ways[i])-1].next + count
-			if ways[i] = append(ways[i], border{at, end, true}); end == wanted {
+			if ways[i] = append(ways[i], border{at, end}); end == wanted {
 				return ways[i][1:]
 			}
 		}
@@ -98,21 +98,24 @@ func offsetCounts(h record.Header) [2]kafka.Offset {
 }
 
 // search reads a wound whose length is not known. It ends at the first right batch whose offset something else confirms: the
-// wrong header before it, or what follows it.
-func (x *examination) search(from, limit border) border {
+// wrong header before it, or what follows it. The right ones on the way are islands.
+func (x *examination) search(from, limit border) (_ border, islands []island) {
 	w := logfile.NewWalk(x.s, x.s.name, from.at, limit.at)
 	defer w.Close()
 	wrong := x.unchecked(from.at)
 	for {
 		if found, err := w.Resume(); err != nil || !found {
-			return limit
+			return limit, islands
 		}
 		h, isRight := x.look(w.Position)
 		behind := border{at: w.Position + int64(h.Size()), next: h.End()}
 		isNamed := wrong.BaseOffset == from.next && wrong.End() == h.BaseOffset
 		isInside := behind.next < limit.next && behind.at < limit.at
 		if isRight && from.next < h.BaseOffset && (isNamed && isInside || x.goesOn(behind, limit)) {
-			return border{at: w.Position, next: h.BaseOffset}
+			return border{at: w.Position, next: h.BaseOffset}, islands
+		}
+		if isRight {
+			islands = append(islands, island{border{w.Position, h.BaseOffset}, behind})
 		}
 		w.Position = max(w.Position, behind.at-1) // what it holds is no batch of the log
 	}

@@ -7,6 +7,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/log"
+	"holdfast/internal/storage/logfile"
 )
 
 // TestWound_HoldsNoIntactBatch: all of a wound is given up where no replica fills it.
@@ -44,5 +45,42 @@ func TestWound_HoldsNoIntactBatch(t *testing.T) {
 		}
 		must(t, l.Close())
 		flip()
+	}
+}
+
+// TestWound_NoIntactBatchIsGivenUp: every other batch is destroyed, more of them than readers tell apart.
+func TestWound_NoIntactBatchIsGivenUp(t *testing.T) {
+	const batches = 2201
+	for _, spared := range []int{0, record.HeaderSize} {
+		m := newMem(4)
+		o := testOptions(m)
+		o.Config.SegmentBytes, o.Config.IndexIntervalBytes = 1<<20, 2000
+		l, err := log.Create(o)
+		must(t, err)
+		for range batches {
+			appendBatch(t, l, 1, 30, 1000)
+		}
+		must(t, l.Roll())
+		size := headerOf(readAll(t, l, 0)).Size()
+		must(t, l.Close())
+		for n := 1; n < batches; n += 2 {
+			must(t, m.Corrupt(segmentFile(0, ".log"), int64(n*size+spared), make([]byte, size-spared)))
+		}
+		l, _, err = log.Open(o, log.Replay{Clean: true})
+		must(t, err)
+		for rot := scrubAll(t, l)[0]; rot.Position < int64(batches*size); rot.Position += logfile.BlockSize {
+			_, err = l.Wound(rot)
+			must(t, err)
+		}
+		for n := range 3 {
+			left := l.Destroyed()
+			if len(left) != batches/2-n || slices.ContainsFunc(left, func(w log.Wound) bool { return w.From%2 == 0 || w.To != w.From+1 }) {
+				t.Fatalf("after %d gaps, %d ranges would be given up; the last is %v", n, len(left), left[len(left)-1])
+			}
+			gap, err := l.Gap(&left[0], "", 0)
+			must(t, err)
+			must(t, l.Heal(&left[0], gap))
+		}
+		must(t, l.Close())
 	}
 }

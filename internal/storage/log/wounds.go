@@ -16,8 +16,8 @@ import (
 const (
 	// looksMax is how often one Read stops to see how far rot reaches.
 	looksMax = 16
-	// woundsMax is how many wounds of a segment are told apart. What lies between those
-	// behind them counts as wrong, until they are mended.
+	// woundsMax is how many wounds of a segment readers tell apart. What lies between those
+	// behind them is not read, until they are mended.
 	woundsMax = 1000
 )
 
@@ -47,10 +47,10 @@ func (s *Segment) setWoundsLocked(list []Wound) {
 		return
 	}
 	if n := len(list); n > woundsMax {
-		last := list[n-1]
+		last, parts := list[n-1], partsOf(list[woundsMax-1:])
 		list = list[:woundsMax]
 		w := &list[woundsMax-1]
-		w.To, w.Size, w.IsOneBatch = last.To, last.end()-w.Position, false
+		w.To, w.Size, w.parts = last.To, last.end()-w.Position, parts
 	}
 	s.wounds.Store(&list)
 }
@@ -196,15 +196,7 @@ func (l *Log) noteWounds(x *examination, from, to int64, found []Wound) {
 // file, where the offset next belongs. It is compared with its checksums when it is read.
 func (s *Segment) healedLocked(w *Wound, to int64, next kafka.Offset) {
 	s.changes++
-	list := slices.Clone(s.known())
-	if i := slices.IndexFunc(list, func(k Wound) bool { return k.Position == w.Position && k.Size == w.Size }); i >= 0 {
-		if to < w.end() {
-			list[i].From, list[i].Position, list[i].Size, list[i].Deleted = next, to, w.end()-to, false
-		} else {
-			list = slices.Delete(list, i, i+1)
-		}
-	}
-	s.setWoundsLocked(list)
+	s.setWoundsLocked(withoutMended(s.known(), w, border{to, next}))
 	s.revokePages(w.Position, to)
 }
 

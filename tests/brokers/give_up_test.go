@@ -1,0 +1,160 @@
+package brokers_test
+
+import (
+	"bytes"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"holdfast/internal/platform/vfs"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+)
+
+// TestGiveUp_TheLedgerNamesOnlyWhatWasGivenUp: the second of two corrupt batches is too small for a gap.
+func TestGiveUp_TheLedgerNamesOnlyWhatWasGivenUp(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		k, leader, paused := withPausedCleaner(t)
+		defer k.close()
+		k.putBatches([]string{"a=1"}, []string{"b=precious"}, []string{"c=between"}, []string{"d=~"}, []string{"e=behind"})
+		<-time.After(checkpointed)
+		for _, b := range []*box{leader, paused} {
+			b.spoilValue("precious")
+			b.spoilValue("d\x02~")
+		}
+		<-time.After(30 * time.Second)
+		if text := goOnWith(t, k.c, "kv", int32(leader.id), "two disks", true); !strings.Contains(text, "too small") {
+			t.Fatalf("the answer is %s", text)
+		}
+		ledger, err := reportOf(t, k.c, leader.id, "/v1/losses")
+		if !bytes.Contains(ledger, []byte("offsets 1 to 1")) || bytes.Contains(ledger, []byte("offsets 3")) {
+			t.Errorf("the ledger has %s, %v", ledger, err)
+		}
+	})
+}
+
+// TestGiveUp_NothingThatAFollowerHas: the leader has two corrupt batches in a row, and the follower only the first.
+func TestGiveUp_NothingThatAFollowerHas(t *testing.T) {
+	for _, hasHeaders := range []bool{true, false} {
+		bubble(t, func(t *testing.T) {
+			k, leader, follower := withPausedCleaner(t)
+			defer k.close()
+			k.putBatches([]string{"a=before"}, []string{"b=hopeless"}, []string{"c=precious"}, []string{"d=behind"})
+			<-time.After(checkpointed)
+			follower.spoilValue("hopeless")
+			if hasHeaders {
+				leader.spoilValue("hopeless")
+				leader.spoilValue("precious")
+			} else {
+				leader.wipeBetween("hopeless", "precious")
+			}
+			<-time.After(30 * time.Second)
+			text := goOnWith(t, k.c, "kv", int32(leader.id), "two disks", true)
+			if !hasHeaders {
+				if !strings.Contains(text, "has offset 2") {
+					t.Fatalf("the answer is %s", text)
+				}
+				k.move(kadm.NewClient(k.c), "kv", int32(follower.id), int32(leader.id))
+				if _, err := kadm.NewClient(k.c).ElectLeaders(t.Context(), kadm.ElectPreferredReplica, nil); err != nil {
+					t.Fatal(err)
+				}
+				<-time.After(5 * time.Second)
+				text = goOnWith(t, k.c, "kv", int32(follower.id), "two disks", true)
+			}
+			if <-time.After(2 * time.Minute); text != "0 offset 1" || !leader.hasPair("c=precious") || !follower.hasPair("c=precious") {
+				t.Errorf("the answer is %s, and they have %q and %q", text, leader.pairs("kv-0"), follower.pairs("kv-0"))
+			}
+		})
+	}
+}
+
+// wipeBetween zeroes kv-0 from one value up to another.
+func (b *box) wipeBetween(first, second string) {
+	for _, name := range b.files("kv-0", ".log") {
+		name = path.Join(dataDir, name)
+		all, _ := vfs.ReadFile(b.ground.Disk, name, 1<<20) // then they are not found
+		from, to := bytes.Index(all, []byte(first)), bytes.Index(all, []byte(second))
+		if from >= 0 && to > from && b.ground.Disk.Corrupt(name, int64(from), make([]byte, to-from)) == nil {
+			return
+		}
+	}
+	b.f.t.Fatalf("broker %d has no segment with %s and %s", b.id, first, second)
+}
+
+// TestGiveUp_NoIntactBatchBetweenDestroyedOnes: neither neighbour confirms its offset.
+func TestGiveUp_NoIntactBatchBetweenDestroyedOnes(t *testing.T) {
+	for name, leaderHasIt := range map[string]bool{"both have it": true, "only the follower": false} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				k, leader, follower := withPausedCleaner(t)
+				defer k.close()
+				k.putBatches([]string{"a=before"}, []string{"b=first"}, []string{"c=precious"}, []string{"d=second"}, []string{"e=behind"})
+				<-time.After(checkpointed)
+				follower.wipeBatches(1, 3)
+				want := "0 offset 1, offset 3"
+				if leaderHasIt {
+					leader.wipeBatches(1, 3)
+				} else {
+					leader.wipeBatches(1, 2, 3)
+					want = "has offset 2"
+				}
+				<-time.After(30 * time.Second)
+				if text := goOnWith(t, k.c, "kv", int32(leader.id), "two disks", true); !strings.Contains(text, want) {
+					t.Fatalf("the answer is %s", text)
+				}
+				if <-time.After(time.Minute); leaderHasIt && (!leader.hasPair("c=precious") || !follower.hasPair("c=precious")) {
+					t.Errorf("they have %q and %q", leader.pairs("kv-0"), follower.pairs("kv-0"))
+				}
+			})
+		})
+	}
+}
+
+// TestGiveUp_AsksForEveryOffsetOfAWideWound: the follower has one record of 10,001, or none.
+func TestGiveUp_AsksForEveryOffsetOfAWideWound(t *testing.T) {
+	for want, wiped := range map[string][]kafka.Offset{"has offset 5001": {1, 5002}, "0 offsets 1 to 10001": {1, 5001, 5002}} {
+		bubble(t, func(t *testing.T) {
+			k, leader, follower := withPausedCleaner(t)
+			defer k.close()
+			var many []string
+			for i := range 10_000 {
+				many = append(many, fmt.Sprint(i, "=1"))
+			}
+			k.putBatches([]string{"a=before"}, many[:5000], []string{"c=precious"}, many[5000:], []string{"e=behind"})
+			<-time.After(checkpointed)
+			leader.wipeBatches(1, 5001, 5002)
+			follower.wipeBatches(wiped...)
+			<-time.After(30 * time.Second)
+			if text := goOnWith(t, k.c, "kv", int32(leader.id), "two disks", true); !strings.Contains(text, want) {
+				t.Errorf("the answer is %s", text)
+			}
+		})
+	}
+}
+
+// wipeBatches zeroes the batches of kv-0 that begin at some offsets.
+func (b *box) wipeBatches(bases ...kafka.Offset) {
+	left := len(bases)
+	for _, name := range b.files("kv-0", ".log") {
+		name = path.Join(dataDir, name)
+		all, _ := vfs.ReadFile(b.ground.Disk, name, 1<<20) // then they are not found
+		for at := 0; ; {
+			h, err := record.ParseHeader(all[at:])
+			if err != nil {
+				break
+			}
+			if slices.Contains(bases, h.BaseOffset) && b.ground.Disk.Corrupt(name, int64(at), make([]byte, h.Size())) == nil {
+				left--
+			}
+			at += h.Size()
+		}
+	}
+	if left != 0 {
+		b.f.t.Fatalf("broker %d lacks %d of the batches at %v", b.id, left, bases)
+	}
+}
