@@ -243,7 +243,7 @@ func TestEveryHeadlineIsAFigureOfItsRow(t *testing.T) {
 	for _, rw := range r.rows {
 		s[rw.name] = r.entry(rw)
 	}
-	if text := frontTable(s); strings.Count(text, " | 7 | 1 |\n") != len(headlines) {
+	if text := frontTable(s); strings.Count(text, " | 7.00 | ") != len(headlines) {
 		t.Errorf("the front page would have\n%s", text)
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -14,39 +15,54 @@ const (
 
 // headlines are the figures of the front page, in words that need no other table. Without a load they belong to the one before.
 var headlines = []struct{ load, row, label string }{
-	{"records of 1 KiB in large batches, for 30 s", "prod1k", "records/s"},
+	{"records of 1 KiB in large batches", "prod1k", "records/s"},
 	{"", "prod1k", "CPU seconds per GB"},
 	{"", "prod1k", "memory under load, MB"},
-	{"records of 100 B in large batches, for 30 s", "prod100", "records/s"},
-	{"Java's producer with its defaults, 6 partitions", "javaprod6", "records/s"},
-	{"10,000 records of 1 KiB a second", "lat10k", "produce p99, ms"},
-	{"batches of 16 KB to 100 partitions, on cloud volumes", "cloud16k100", "MB/s"},
+	{"records of 100 B in large batches", "prod100", "records/s"},
+	{"Java's producer with its defaults, 100 partitions", "javaprod100", "records/s"},
+	{"batches of 16 KB to 100 partitions", "prod16k100", "records/s"},
+	{"writes, while three groups follow", "groups3", "MB/s"},
+	{"a second reader of the same history", "second", "MB/s"},
+	{"10,000 records of 1 KiB a second, after a heavy load", "latafter", "produce p99, ms"},
 	{"from empty directories to the first acknowledged record", "first", "time, s"},
 }
 
-// frontTable has those headlines that the section has figures for.
+// frontTable has those headlines that the section has figures for, as ratios: the figures stand in the tables.
 func frontTable(s section) string {
-	systems := []string{ourTitle, kafkaTitle}
-	lines := []string{"", "", tableHead(systems)}
+	lines := []string{"", "", "| load | figure | Holdfast ÷ Kafka | better is |", "|---|---|--:|---|"}
 	for _, h := range headlines {
 		if e := s[h.row]; e != nil {
 			if i := slices.IndexFunc(e.lines, func(l line) bool { return l.label == h.label }); i >= 0 {
-				lines = append(lines, e.lines[i].text(h.load, systems))
+				figure, _, _ := strings.Cut(h.label, ", ")
+				lines = append(lines, fmt.Sprintf("| %s | %s | %s | %s |", h.load, figure, e.lines[i].ratio(), better(h.label)))
 			}
 		}
 	}
 	return strings.Join(lines, "\n") + "\n\n"
 }
 
-// writeFront copies figures from the pages for three brokers to the page that opens them.
-func writeFront(front string) error {
-	var figures string
-	for _, ending := range []string{threeBrokers, onCloud} {
-		_, text, _, err := cutPage(pageOf(front, ending), 3)
-		if err != nil {
-			return err
+func better(label string) string {
+	if strings.HasSuffix(label, "/s") {
+		return "more"
+	}
+	return "less"
+}
+
+func (l line) ratio() string {
+	var values [2]float64
+	for i, title := range []string{ourTitle, kafkaTitle} {
+		if _, err := fmt.Sscan(strings.ReplaceAll(l.cells[title], ",", ""), &values[i]); err != nil {
+			return absent
 		}
-		figures += text
+	}
+	return fmt.Sprintf("%.2f", values[0]/values[1])
+}
+
+// writeFront sums up the tables for three brokers on the page that opens them.
+func writeFront(front string) error {
+	_, figures, _, err := cutPage(pageOf(front, threeBrokers), 3)
+	if err != nil {
+		return err
 	}
 	head, _, tail, err := cutPage(front, 3)
 	if err != nil {
