@@ -481,7 +481,7 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
-		text:   "The guides to writing and reading, and to Kafka Connect, print what they show",
+		text:   "The guides to writing and reading, and to Kafka Connect, print what they show, and the translated commands run",
 		suites: "guides",
 		plain:  true,
 	},

@@ -7,11 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
 
 	"holdfast/tests/harness/rig"
+	"holdfast/tests/harness/stores"
 	"holdfast/tests/manual/guides"
 )
 
@@ -55,4 +57,13 @@ func TestConnect(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Type(t, "connect.md")
+}
+
+// TestAlerts has Prometheus's own tool evaluate the shipped rules on series that should and should not fire them.
+func TestAlerts(t *testing.T) {
+	cases := filepath.Join(rig.Root(), "deploy", "prometheus", "alerts_test.yml")
+	promtool := exec.CommandContext(t.Context(), stores.Program(t, "prometheus", "2.34", "promtool"), "test", "rules", cases)
+	if out, err := promtool.CombinedOutput(); err != nil {
+		t.Fatalf("promtool: %v\n%s", err, out)
+	}
 }

@@ -52,7 +52,12 @@ func tryRender(t *testing.T, sets ...string) (map[string]string, error) {
 	}
 	values := map[string]any{}
 	for _, set := range sets {
-		if err := strvals.ParseInto(set, values); err != nil {
+		if strings.HasSuffix(set, "\n") { // a file, as with -f
+			err = yaml.Unmarshal([]byte(set), &values)
+		} else {
+			err = strvals.ParseInto(set, values)
+		}
+		if err != nil {
 			t.Fatalf("%s: %v", set, err)
 		}
 	}

@@ -1,0 +1,98 @@
+//go:build rig
+
+package guides_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"holdfast/tests/harness/rig"
+	"holdfast/tests/harness/sites"
+)
+
+// inScript is what a command gets, so that it asks nobody and comes to an end.
+var inScript = map[string]string{
+	"topic alter": "--yes", "topic trim": "--yes", "topic delete": "--yes", "group offset-delete": "--yes", "group delete": "--yes",
+	"txn abort": "--yes", "acl grant": "--yes", "acl delete": "--yes", "cluster balance": "--yes", "cluster upgrade": "--yes",
+	"cluster health": "--wait 1m", "consume orders": "-n 10", "bench --rate": "--duration 1s",
+}
+
+// TestTranslate runs the commands in the last column of the tables, in their order.
+func TestTranslate(t *testing.T) {
+	text, err := os.ReadFile(filepath.Join(rig.Root(), "docs", "guide", "translate.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := sites.StartHoldfast(t, 4, "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")
+	_, page, _ := strings.Cut(strings.ReplaceAll(string(text), "'", ""), "\n## Topics")
+	rows := regexp.MustCompile("\\| `holdfast ([^`]+)`").FindAllStringSubmatch(page, -1)
+	if len(rows) < 40 {
+		t.Fatalf("the page has only %d commands", len(rows))
+	}
+	for _, row := range rows {
+		words := strings.Fields(row[1])
+		name := strings.Join(words[:min(2, len(words))], " ")
+		words = append(words, strings.Fields(inScript[name])...)
+		switch name {
+		case "topic trim":
+			write(t, h, 200)
+		case "txn abort":
+			write(t, h, 1, kgo.TransactionalID("billing-1"))
+		case "group delete": // it has gone with its last offset
+			h.Do("consume", "orders", "--group", "billing", "-n", "1")
+		case "consume orders":
+			whileWriting(t, h, words)
+			continue
+		case "log dump":
+			dumpLog(t, h)
+			continue
+		}
+		if h.Do(words...); name == "topic delete" {
+			h.Do("topic", "undelete", "orders")
+		}
+	}
+}
+
+// write leaves the transaction open, if the options ask for one.
+func write(t *testing.T, h sites.Holdfast, count int, transaction ...kgo.Opt) {
+	cl := rig.NewClient(t, h.Addr(), append(transaction, kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
+	defer cl.Close()
+	if len(transaction) > 0 {
+		if err := cl.BeginTransaction(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for range count {
+		if err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("paid")}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// whileWriting runs a consumer, which may begin at the end.
+func whileWriting(t *testing.T, h sites.Holdfast, words []string) {
+	done := make(chan string, 1)
+	go func() {
+		out, _ := h.Try(words...) // the records are the proof
+		done <- out
+	}()
+	for len(done) == 0 {
+		write(t, h, 10)
+	}
+	if out := <-done; strings.Count(out, "paid") != 10 {
+		t.Fatalf("holdfast %v prints\n%s", words, out)
+	}
+}
+
+func dumpLog(t *testing.T, h sites.Holdfast) {
+	dir := filepath.Join(h.Places[0].DataDir, "orders-0") // three brokers are left, so each has it
+	if out, err := exec.CommandContext(t.Context(), rig.Binary(t), "log", "dump", dir).CombinedOutput(); err != nil {
+		t.Fatalf("log dump: %v\n%s", err, out)
+	}
+}
