@@ -333,7 +333,18 @@ var promises = []promise{
 		plain:  true,
 	},
 	{
-		text: "Compose files and Testcontainers for Kafka's images work with the compat image, on a stand-in for the engine, " +
+		text:    "The package upgrades a running cluster of an older version, and no acknowledged record is lost",
+		suites:  "install",
+		tests:   "TestPackageUpgradesCluster",
+		figures: true,
+	},
+	{
+		text:   "On Podman, the three brokers of `deploy/compose.yaml` keep their records through `kill`, `down` and `up`",
+		suites: "install",
+		tests:  "TestOurComposeFile",
+	},
+	{
+		text: "Compose files and Testcontainers for Kafka's images work with the compat image, " +
 			"and three brokers never become three clusters",
 		suites:  "install",
 		tests:   "TestComposeFiles TestComposeFilesWithoutASecret TestTestcontainers",

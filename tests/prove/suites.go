@@ -127,7 +127,7 @@ var suites = []suite{
 	{name: "console", pkg: "./tests/compat/console", tags: "rig", full: 20 * time.Minute},
 	{name: "verdicts", pkg: "./tests/compat/verdicts", tags: "rig", full: 10 * time.Minute},
 	{name: "registry", pkg: "./tests/compat/registry", tags: "rig", full: 20 * time.Minute},
-	{name: "install", pkg: "./tests/release/install", tags: "rig", full: 40 * time.Minute, parallel: 1, ci: "TestPackageServes"},
+	{name: "install", pkg: "./tests/release/install", tags: "rig", full: time.Hour, parallel: 1, ci: "TestPackageServes"},
 	{name: "quickstart", pkg: "./tests/release/quickstart", tags: "rig", full: 10 * time.Minute, alone: true,
 		ci: "TestQuickStart"},
 	{name: "members", pkg: "./tests/faults/groups", tags: "rig", full: 5 * time.Minute, alone: true,

@@ -1,8 +1,8 @@
-// Package engine stands in for a container engine, where there is none. A container is a process in namespaces of its own,
-// on an overlay of its image. The host, with the published ports, is a network namespace too, so nothing here can be
-// reached from the machine, and nothing here can reach out. Programs that talk to Docker get the part of its API that
-// Testcontainers uses. It needs Linux, root, iproute2 and util-linux.
+// Package engine runs Podman and Docker Compose for a test. Podman gets directories of its own and a network namespace as its
+// host, so the machine cannot reach a container, and a container cannot reach out. Only the build of an image uses the
+// machine's network, for Debian's packages. No registry is asked: the base image is made with debootstrap.
 //
-// It is no proof that a real engine behaves the same: there are no cgroups, capabilities or seccomp, and names come from
-// /etc/hosts, not from DNS.
+// It needs Linux, root, micromamba for Compose, and these packages of Debian 12:
+//
+//	podman runc conmon netavark aardvark-dns iptables iproute2 debootstrap
 package engine

@@ -4,144 +4,170 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
-	"runtime"
-	"slices"
+	"path/filepath"
 	"strconv"
-	"sync"
+	"strings"
 	"syscall"
 	"testing"
-
-	"golang.org/x/sys/unix"
+	"time"
 
 	"holdfast/tests/harness/rig"
 )
 
-// gateway is the host's address on the bridge. It is of the range that is set aside for tests of networks.
-const gateway = "198.18.0.1"
+// configs keep Podman in one directory, and let it run without systemd. Unlike crun, runc accepts a mix of both
+// versions of cgroups. Podman's default limits are above what some machines allow.
+var configs = map[string]string{
+	"containers.conf": `[containers]
+default_ulimits = ["nofile=20000:20000", "nproc=10000:10000"]
+log_driver = "k8s-file"
+[engine]
+runtime = "runc"
+cgroup_manager = "cgroupfs"
+events_logger = "file"
+lock_type = "file"
+pull_policy = "never"
+tmp_dir = "DIR/tmp"
+[network]
+network_backend = "netavark"
+network_config_dir = "DIR/networks"
+`,
+	"storage.conf": `[storage]
+driver = "overlay"
+graphroot = "DIR/root"
+runroot = "DIR/run"
+[storage.options.overlay]
+skip_mount_home = "true"
+`,
+}
 
-// Engine is one host with one network of containers, all of one image.
+// serve offers Docker's API until its input ends. The containers are therefore removed even if the test is killed.
+const serve = `ip link set lo up
+podman system service --time 0 "$DOCKER_HOST" &
+read -r _
+podman rm --all --force --time 0
+kill $!
+wait`
+
+// Engine is a Podman with its images. One test uses it at a time.
 type Engine struct {
-	tb    testing.TB
-	image *Image
-	dir   string
-	host  *holder
-
-	mu         sync.Mutex
-	containers []*Container
+	dir     string
+	service *exec.Cmd
+	input   io.Closer
 }
 
-// New makes a host. Its containers end with the test.
-func New(tb testing.TB, image *Image) *Engine {
+// Start starts a Podman without images. It outlives the test, so that the next one finds its images: call Close.
+func Start(tb testing.TB) *Engine {
 	tb.Helper()
-	if _, err := exec.LookPath("ip"); err != nil {
-		rig.Missing(tb, "ip", "it connects the containers")
+	if os.Getuid() != 0 {
+		rig.Missing(tb, "root", "only root makes namespaces")
 	}
-	e := &Engine{tb: tb, image: image, dir: rig.TempDir(tb)}
-	var err error
-	e.host, err = hold(syscall.CLONE_NEWNET)
+	for _, name := range []string{"podman", "runc", "iptables", "ip"} {
+		if _, err := exec.LookPath(name); err != nil {
+			rig.Missing(tb, "podman", "no "+name+"; apt-get install podman runc conmon netavark aardvark-dns iptables iproute2")
+		}
+	}
+	dir, err := os.MkdirTemp("", "holdfast-podman-")
 	must(tb, err)
-	tb.Cleanup(func() {
-		for _, c := range e.Containers() {
-			if tb.Failed() {
-				tb.Logf("log of %s:\n%s", c.Name, c.Log())
-			}
-			c.remove()
+	for name, text := range configs {
+		must(tb, os.WriteFile(filepath.Join(dir, name), []byte(strings.ReplaceAll(text, "DIR", dir)), 0o644))
+	}
+	log, err := os.Create(filepath.Join(dir, "service.log"))
+	must(tb, err)
+	defer log.Close()
+	e := &Engine{dir: dir, service: exec.Command("sh", "-c", serve)}
+	e.service.Env, e.service.Dir, e.service.Stdout, e.service.Stderr = e.env(), dir, log, log
+	e.service.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Setpgid: true}
+	e.input, err = e.service.StdinPipe()
+	must(tb, err)
+	must(tb, e.service.Start())
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
+		if _, err := os.Stat(e.socket()); err == nil {
+			return e
 		}
-		e.host.end()
-	})
-	must(tb, e.host.sh("-n", "ip link set lo up; ip link add bridge0 type bridge; ip addr add $1/24 dev bridge0; ip link set bridge0 up",
-		gateway))
-	return e
+	}
+	said, _ := os.ReadFile(log.Name())
+	tb.Fatalf("Podman does not serve (%v):\n%s", e.Close(), said)
+	return nil
 }
 
-// Containers are all that were created.
-func (e *Engine) Containers() []*Container {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return slices.Clone(e.containers)
+// Close ends Podman and removes its files.
+func (e *Engine) Close() error {
+	e.input.Close()
+	if err := e.service.Wait(); err != nil {
+		return err
+	}
+	return os.RemoveAll(e.dir)
 }
 
-// OnHost is a program of this machine that sees the published ports on localhost.
+func (e *Engine) socket() string { return filepath.Join(e.dir, "api.sock") }
+
+// env leaves out the user's variables, which may name another engine.
+func (e *Engine) env() []string {
+	return []string{"PATH=" + os.Getenv("PATH"), "HOME=" + e.dir, "DOCKER_HOST=unix://" + e.socket(),
+		"CONTAINERS_CONF=" + e.dir + "/containers.conf", "CONTAINERS_STORAGE_CONF=" + e.dir + "/storage.conf"}
+}
+
+// OnHost is a program of this machine that sees the published ports on localhost, and has this engine as DOCKER_HOST.
 func (e *Engine) OnHost(ctx context.Context, line ...string) *exec.Cmd {
-	return exec.CommandContext(ctx, "nsenter", append([]string{"-t", e.host.pid(), "-n"}, line...)...)
+	cmd := exec.CommandContext(ctx, "nsenter", append([]string{"--target", strconv.Itoa(e.service.Process.Pid), "--net"}, line...)...)
+	cmd.Env, cmd.WaitDelay = e.env(), 10*time.Second
+	return cmd
 }
 
-// holder is a process that does nothing but keep namespaces. Their mounts and links end with it.
-type holder struct{ cmd *exec.Cmd }
-
-func hold(namespaces uintptr) (*holder, error) {
-	cmd := exec.Command("sleep", "infinity")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: namespaces, Pdeathsig: syscall.SIGKILL}
-	return &holder{cmd}, cmd.Start()
+// Podman runs a command that must succeed, and returns its standard output.
+func (e *Engine) Podman(tb testing.TB, args ...string) string {
+	tb.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+	defer cancel()
+	said, err := Output(e.OnHost(ctx, append([]string{"podman"}, args...)...))
+	must(tb, err)
+	return said
 }
 
-func (h *holder) pid() string { return strconv.Itoa(h.cmd.Process.Pid) }
-
-// sh runs a script in the namespaces that a flag of nsenter names.
-func (h *holder) sh(namespaces, script string, args ...string) error {
-	return run(append([]string{"nsenter", "-t", h.pid(), namespaces, "sh", "-ec", script, "sh"}, args...)...)
+// Version is the engine's name and version.
+func (e *Engine) Version(tb testing.TB) string {
+	tb.Helper()
+	return "Podman " + strings.TrimSpace(strings.TrimPrefix(e.Podman(tb, "--version"), "podman version"))
 }
 
-func (h *holder) end() {
-	_ = h.cmd.Process.Kill() // it may have ended before
-	_ = h.cmd.Wait()
+// Log is all that a container has printed.
+func (e *Engine) Log(container string) string {
+	said, _ := e.OnHost(context.Background(), "podman", "logs", container).CombinedOutput() // Podman prints why it fails
+	return string(said)
 }
 
-// socketOnHost opens a socket in the host's network, where it stays.
-func socketOnHost[T any](e *Engine, open func() (T, error)) (socket T, err error) {
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	own, err1 := os.Open("/proc/thread-self/ns/net")
-	host, err2 := os.Open("/proc/" + e.host.pid() + "/ns/net")
-	defer own.Close()
-	defer host.Close()
-	if err := errors.Join(err1, err2); err != nil {
-		return socket, err
-	}
-	if err := unix.Setns(int(host.Fd()), unix.CLONE_NEWNET); err != nil {
-		return socket, err
-	}
-	socket, err = open()
-	if err := unix.Setns(int(own.Fd()), unix.CLONE_NEWNET); err != nil {
-		panic(err) // other goroutines would run in the wrong network
-	}
-	return socket, err
-}
-
-// publish carries connections from a port of the host to an address, as Docker's proxy does: it accepts them also while
-// nobody listens there.
-func (e *Engine) publish(port int, to string) (net.Listener, error) {
-	l, err := socketOnHost(e, func() (net.Listener, error) { return net.Listen("tcp4", fmt.Sprintf(":%d", port)) })
-	if err != nil {
-		return nil, err
-	}
-	go func() {
-		for {
-			outer, err := l.Accept()
-			if err != nil {
-				return
-			}
-			go e.carry(outer, to)
+// Clear removes all containers and volumes. If the test has failed, it first shows the containers' logs.
+func (e *Engine) Clear(tb testing.TB) {
+	tb.Helper()
+	if tb.Failed() {
+		for name := range strings.FieldsSeq(e.Podman(tb, "ps", "--all", "--format", "{{.Names}}")) {
+			tb.Logf("log of %s:\n%s", name, tail(e.Log(name)))
 		}
-	}()
-	return l, nil
+	}
+	e.Podman(tb, "rm", "--all", "--force", "--time", "0")
+	e.Podman(tb, "volume", "prune", "--force")
 }
 
-func (e *Engine) carry(outer net.Conn, to string) {
-	defer outer.Close()
-	inner, err := socketOnHost(e, func() (net.Conn, error) { return net.Dial("tcp4", to) })
+// Output runs a command and returns its standard output. An error has the end of all that it printed.
+func Output(cmd *exec.Cmd) (string, error) {
+	var complaints strings.Builder
+	cmd.Stderr = &complaints
+	said, err := cmd.Output()
 	if err != nil {
-		return
+		err = fmt.Errorf("%s: %w\n%s%s", cmd, err, tail(string(said)), tail(complaints.String()))
 	}
-	go func() {
-		defer inner.Close()
-		_, _ = io.Copy(inner, outer) // either end may hang up
-	}()
-	_, _ = io.Copy(outer, inner)
+	return string(said), err
+}
+
+func tail(text string) string { return text[max(0, len(text)-5000):] }
+
+func must(tb testing.TB, err error) {
+	tb.Helper()
+	if err != nil {
+		tb.Fatal(err)
+	}
 }

@@ -3,11 +3,12 @@
 package install_test
 
 import (
-	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,11 +19,6 @@ import (
 	"holdfast/tests/harness/rig"
 )
 
-func compatImage(t *testing.T) *engine.Image {
-	t.Helper()
-	return engine.Build(t, find(t, release(t), "_compat.Dockerfile"))
-}
-
 // program is x-program of a set-up; testdata/README.md has its meaning.
 type program struct {
 	Host, Network, Fails string
@@ -31,59 +27,91 @@ type program struct {
 	Topics               map[string]int
 }
 
-// setUp is a Compose file whose containers exist.
+// setUp is a Compose file on the engine.
 type setUp struct {
-	*engine.Project
-	t       *testing.T
-	ctx     context.Context
-	engine  *engine.Engine
-	program program
+	t             *testing.T
+	engine        *engine.Engine
+	file          string
+	program       program
+	brokers, jobs []string // services
 }
 
+// newSetUp puts the compat image into a file. It leaves out services with other images, which only a registry has,
+// and mounts of this machine's files.
 func newSetUp(t *testing.T, e *engine.Engine, file []byte) *setUp {
 	t.Helper()
 	var parsed struct {
-		Program program `yaml:"x-program"`
+		Program  program `yaml:"x-program"`
+		Services map[string]map[string]any
+		Rest     map[string]any `yaml:",inline"`
 	}
-	if err := yaml.Unmarshal(file, &parsed); err != nil {
-		t.Fatal(err)
+	must(t, yaml.Unmarshal(file, &parsed))
+	s := &setUp{t: t, engine: e, file: filepath.Join(t.TempDir(), "compose.yaml"), program: parsed.Program}
+	maps.DeleteFunc(parsed.Services, func(_ string, service map[string]any) bool { return service["image"] != "compat" })
+	for name, service := range parsed.Services {
+		service["image"] = compatImage
+		if others, ok := service["depends_on"].([]any); ok {
+			service["depends_on"] = slices.DeleteFunc(others, func(other any) bool { return parsed.Services[fmt.Sprint(other)] == nil })
+		}
+		if mounts, ok := service["volumes"].([]any); ok {
+			service["volumes"] = slices.DeleteFunc(mounts, func(mount any) bool { return !namedVolume.MatchString(fmt.Sprint(mount)) })
+		}
+		if service["restart"] == "no" || service["restart"] == "on-failure" {
+			s.jobs = append(s.jobs, name)
+		} else {
+			s.brokers = append(s.brokers, name)
+		}
 	}
-	project, err := e.Compose(file, "compat", map[string]string{"HOLDFAST_SECRET": strings.Repeat("5e", 32)})
-	if err != nil {
-		t.Fatal(err)
+	text, err := yaml.Marshal(parsed)
+	must(t, err)
+	must(t, os.WriteFile(s.file, text, 0o644))
+	return s
+}
+
+var namedVolume = regexp.MustCompile(`^[\w-]+:`)
+
+func (s *setUp) compose(line string, services ...string) {
+	s.t.Helper()
+	_, err := s.engine.Compose(s.t, secret, slices.Concat([]string{"-p", "sample", "-f", s.file}, strings.Fields(line), services)...)
+	must(s.t, err)
+}
+
+// await waits until a service's container and log meet a condition, and returns the container.
+func (s *setUp) await(service, what string, met func(c engine.Container, log string) bool) engine.Container {
+	s.t.Helper()
+	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(300 * time.Millisecond) {
+		if c := s.engine.Services(s.t)[service]; met(c, s.engine.Log(c.Name)) {
+			return c
+		}
+		if time.Now().After(deadline) {
+			s.t.Fatalf("%s does not %s", service, what)
+		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	t.Cleanup(cancel)
-	return &setUp{Project: project, t: t, ctx: ctx, engine: e, program: parsed.Program}
+}
+
+// up returns when every health check has passed, and every job has ended with status 0.
+func (s *setUp) up() {
+	s.t.Helper()
+	if len(s.jobs) > 0 {
+		s.compose("up --detach") // --wait takes the end of a job for a failure
+	}
+	s.compose("up --wait --no-recreate", s.brokers...)
+	for _, name := range s.jobs {
+		if c := s.await(name, "end", func(c engine.Container, _ string) bool { return !c.State.Running }); c.State.ExitCode != 0 {
+			s.t.Fatalf("%s ended with status %d", name, c.State.ExitCode)
+		}
+	}
 }
 
 // job runs a script in a new container, and returns what it prints.
 func (s *setUp) job(script string) string {
 	s.t.Helper()
-	c, err := s.engine.Create(engine.Spec{Cmd: []string{"bash", "-ec", script}})
-	if err == nil {
-		err = c.Start()
-	}
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	if status, ended := c.Wait(2 * time.Minute); !ended || status != 0 {
-		s.t.Fatalf("%s: status %d, ended %v:\n%s", script, status, ended, c.Log())
-	}
-	return c.Log()
+	return s.engine.Podman(s.t, "run", "--rm", "--timeout", "120", "--network", "sample_default", compatImage, "bash", "-ec", script)
 }
 
-// kcat is a program on the host. With -E it tries again while the broker starts, as programs do.
 func (s *setUp) kcat(input string, args ...string) string {
 	s.t.Helper()
-	cmd := s.engine.OnHost(s.ctx, append([]string{"kcat", "-E", "-b", s.program.Host, "-X", "broker.address.family=v4"}, args...)...)
-	var talk strings.Builder
-	cmd.Stdin, cmd.Stderr = strings.NewReader(input), &talk
-	said, err := cmd.Output()
-	if err != nil {
-		s.t.Fatalf("kcat %v: %v\n%s", args, err, &talk)
-	}
-	return string(said)
+	return kcat(s.t, s.engine, s.program.Host, input, args...)
 }
 
 // write is a program's first write, from each place that the set-up has an address for.
@@ -141,51 +169,37 @@ func (s *setUp) checkCluster() {
 	}
 }
 
-// awaitReady waits until each broker has printed its ready lines so many times.
+// awaitReady waits until each broker has ended, or has printed its ready lines so many times.
 func (s *setUp) awaitReady(times int) {
 	s.t.Helper()
-	for name, c := range s.Containers {
-		for c.Running() && strings.Count(c.Log(), "Kafka Server started") < times {
-			if c.Wait(50 * time.Millisecond); s.ctx.Err() != nil {
-				s.t.Fatalf("%s is not ready", name)
-			}
-		}
+	for _, name := range s.brokers {
+		s.await(name, "get ready", func(c engine.Container, log string) bool {
+			return !c.State.Running || strings.Count(log, "Kafka Server started") >= times
+		})
 	}
 }
 
-// restart is `docker compose restart`: a broker that gets its signal ends with status 0.
+// restart stops and starts the brokers. One that gets its signal ends with status 0.
 func (s *setUp) restart() {
 	s.t.Helper()
-	var brokers []*engine.Container
-	for name, c := range s.Containers {
-		if !c.Running() {
-			continue
-		}
-		brokers = append(brokers, c)
-		if status := c.Stop(2 * time.Minute); status != 0 {
-			s.t.Errorf("%s ended with status %d", name, status)
+	s.compose("stop --timeout 120", s.brokers...)
+	for name, c := range s.engine.Services(s.t) {
+		if c.State.ExitCode != 0 {
+			s.t.Errorf("%s ended with status %d", name, c.State.ExitCode)
 		}
 	}
-	for _, c := range brokers {
-		if err := c.Start(); err != nil {
-			s.t.Fatal(err)
-		}
-	}
+	s.compose("start", s.brokers...)
 	s.awaitReady(2)
 }
 
 // try reports whether the set-up works. earlier are records that its volumes have.
 func (s *setUp) try(earlier ...string) bool {
-	err := s.Up(s.ctx)
-	if s.program.Fails != "" {
-		if err == nil || !strings.Contains(err.Error(), s.program.Fails) {
-			s.t.Errorf("got %v, want a failure that names %s", err, s.program.Fails)
-		}
+	if want := s.program.Fails; want != "" {
+		s.compose("up --detach")
+		s.await(s.jobs[0], "say "+want, func(_ engine.Container, log string) bool { return strings.Contains(log, want) })
 		return false
 	}
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	s.up()
 	written := append(earlier, s.write()...)
 	s.read(written)
 	s.awaitReady(1)
@@ -197,7 +211,7 @@ func (s *setUp) try(earlier ...string) bool {
 
 // TestComposeFiles brings up set-ups that were written for Kafka's images, with the compat image in their place.
 func TestComposeFiles(t *testing.T) {
-	image, began := compatImage(t), time.Now()
+	e, began := engineWith(t, compatImage), time.Now()
 	files, err := filepath.Glob("testdata/*/*.yaml")
 	if err != nil {
 		t.Fatal(err)
@@ -206,8 +220,9 @@ func TestComposeFiles(t *testing.T) {
 	for _, name := range files {
 		kind := filepath.Base(filepath.Dir(name))
 		t.Run(kind+"-"+strings.TrimSuffix(filepath.Base(name), ".yaml"), func(t *testing.T) {
+			defer e.Clear(t)
 			tried[kind]++
-			if newSetUp(t, engine.New(t, image), readFile(t, name)).try() {
+			if newSetUp(t, e, readFile(t, name)).try() {
 				worked[kind]++
 			}
 		})
@@ -215,26 +230,27 @@ func TestComposeFiles(t *testing.T) {
 	if 20*worked["one"] < 18*tried["one"] {
 		t.Errorf("%d of %d set-ups with one broker work, want 18 of 20", worked["one"], tried["one"])
 	}
-	rig.Record(t, rig.Result{What: "Compose files for Kafka's images, with the compat image, on a stand-in for the engine",
+	rig.Record(t, rig.Result{What: "Compose files for Kafka's images, with the compat image, on " + e.Version(t),
 		Rounds: len(files), Seconds: time.Since(began).Seconds(),
-		Figures: fmt.Sprintf("%d of %d sampled ones with one broker work unchanged", worked["one"], tried["one"])})
+		Figures: fmt.Sprintf("%d of %d sampled ones with one broker work unchanged on %s", worked["one"], tried["one"], e.Version(t))})
 }
 
 // TestComposeFilesWithoutASecret: files with three brokers start at most one until they get the lines that the others name.
 // What was written to that one is then in the cluster of all three.
 func TestComposeFilesWithoutASecret(t *testing.T) {
-	image, began := compatImage(t), time.Now()
+	e, began := engineWith(t, compatImage), time.Now()
 	for name, running := range map[string]int{"three-voters": 0, "three-and-three": 0, "three-of-zookeeper": 1} {
 		t.Run(name, func(t *testing.T) {
-			e, whole := engine.New(t, image), readFile(t, "testdata/more/"+name+".yaml")
+			defer e.Clear(t)
+			whole := readFile(t, "testdata/more/"+name+".yaml")
 			s := newSetUp(t, e, regexp.MustCompile(`(?m)^ +HOLDFAST_.*\n`).ReplaceAll(whole, nil))
-			_ = s.Up(s.ctx) // it sees a broker stop, or is quicker
+			s.compose("up --detach")
 			s.awaitReady(1)
 			alive := 0
-			for service, c := range s.Containers {
-				if c.Running() {
+			for service, c := range e.Services(t) {
+				if log := e.Log(c.Name); c.State.Running {
 					alive++
-				} else if strings.Count(c.Log(), "HOLDFAST_BROKER_SECRET: ") != 1 || strings.Count(c.Log(), "error:") != 1 {
+				} else if strings.Count(log, "HOLDFAST_BROKER_SECRET: ") != 1 || strings.Count(log, "error:") != 1 {
 					t.Errorf("%s does not say once what to add", service)
 				}
 			}
@@ -245,7 +261,7 @@ func TestComposeFilesWithoutASecret(t *testing.T) {
 				return
 			}
 			s.kcat("early\n", "-P", "-t", "events")
-			s.Down()
+			s.compose("down")
 			newSetUp(t, e, whole).try("early")
 		})
 	}

@@ -3,104 +3,113 @@
 package install_test
 
 import (
-	"encoding/json"
+	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"holdfast/internal/cli"
+	"holdfast/tests/harness/engine"
 	"holdfast/tests/harness/rig"
 )
 
-// TestImage unpacks the image as a container engine does, and runs what it says as the user
-// that it says, who owns nothing but the data directory.
-func TestImage(t *testing.T) {
-	if os.Getuid() != 0 {
-		rig.Missing(t, "root", "the image's file system is entered by root only")
-	}
-	began := time.Now()
-	dir := rig.TempDir(t)
-	archive := find(t, release(t), "_image.tar")
-	if said, err := exec.Command("tar", "-xf", archive, "-C", dir).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, said)
-	}
-	var top, images struct{ Manifests []descriptor }
-	decode(t, filepath.Join(dir, "index.json"), &top)
-	decode(t, blob(dir, top.Manifests[0].Digest), &images)
-	i := slices.IndexFunc(images.Manifests, func(d descriptor) bool { return d.Platform == platform{"linux", runtime.GOARCH} })
-	if i < 0 {
-		t.Fatalf("no image for this machine: %v", images)
-	}
-	var manifest struct {
-		Config descriptor
-		Layers []descriptor
-	}
-	decode(t, blob(dir, images.Manifests[i].Digest), &manifest)
-	var image struct {
-		Config struct {
-			User            string
-			Env, Entrypoint []string
-			Cmd             []string
-		}
-	}
-	decode(t, blob(dir, manifest.Config.Digest), &image)
-	s := &system{root: filepath.Join(dir, "root")}
-	if err := os.Mkdir(s.root, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	for _, layer := range manifest.Layers {
-		unpack := exec.Command("tar", "-xzpf", blob(dir, layer.Digest), "-C", s.root, "--numeric-owner")
-		if said, err := unpack.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, said)
-		}
-	}
-	port, admin := rig.FreePort(t), rig.FreePort(t)
-	user, _, _ := strings.Cut(image.Config.User, ":")
-	if user == "0" || user == "" {
-		t.Fatalf("the image runs as root: %q", image.Config.User)
-	}
-	env := append(image.Config.Env,
-		fmt.Sprintf("HOLDFAST_LISTENERS=PLAINTEXT://127.0.0.1:%d", port), fmt.Sprintf("HOLDFAST_ADMIN_LISTEN=127.0.0.1:%d", admin))
-	broker := s.spawn(t, user, slices.Concat(image.Config.Entrypoint, image.Config.Cmd), env...)
-	for _, line := range [][]string{{"cluster", "health", "--wait", "30s"}, {"topic", "create", "a"}} {
-		p := s.spawn(t, user, slices.Concat(image.Config.Entrypoint, line), fmt.Sprintf("HOLDFAST_BROKERS=127.0.0.1:%d", port))
-		if status, err := p.WaitExit(time.Minute); err != nil || status != 0 {
-			t.Fatalf("%v: status %d, %v\n%s", line, status, err, p.Tail(3000))
-		}
-	}
-	if _, err := os.Stat(s.path(data + "/a-0")); err != nil {
-		t.Errorf("the topic is not in the data directory: %v", err)
-	}
-	if err := broker.Terminate(time.Minute); err != nil {
-		t.Error(err)
-	}
-	rig.Record(t, rig.Result{What: "the file system of the container image, without privileges",
-		Rounds: 1, Seconds: time.Since(began).Seconds()})
-}
+const (
+	plainImage  = "holdfast:" + cli.Version
+	compatImage = plainImage + "-compat"
+)
 
-type descriptor struct {
-	Digest   string
-	Platform platform
-}
+// secret is the variable from which Compose files take the brokers' secret.
+var secret = []string{"HOLDFAST_SECRET=" + strings.Repeat("5e", 32)}
 
-type platform struct{ OS, Architecture string }
+// podman is the engine of all tests; TestMain closes it.
+var podman *engine.Engine
 
-func blob(dir, digest string) string {
-	return filepath.Join(dir, "blobs", strings.Replace(digest, ":", "/", 1))
-}
-
-func decode(t *testing.T, path string, into any) {
+// engineWith is the engine, with one of the release's images. Containers and volumes end with the test.
+func engineWith(t *testing.T, image string) *engine.Engine {
 	t.Helper()
-	text, err := os.ReadFile(path)
-	if err == nil {
-		err = json.Unmarshal(text, into)
+	if podman == nil {
+		podman = engine.Start(t)
 	}
+	t.Cleanup(func() { podman.Clear(t) })
+	switch {
+	case podman.OnHost(t.Context(), "podman", "image", "exists", image).Run() == nil:
+	case image == compatImage:
+		podman.Build(t, find(t, release(t), "_compat.Dockerfile"), image)
+	default:
+		t.Log(podman.Podman(t, "load", "-i", find(t, release(t), "_image.tar")))
+	}
+	return podman
+}
+
+// kcat is a program on the engine's host. With -E it tries again while a broker starts, as programs do.
+func kcat(t *testing.T, e *engine.Engine, brokers, input string, args ...string) string {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	cmd := e.OnHost(ctx, append([]string{"kcat", "-E", "-b", brokers, "-X", "broker.address.family=v4"}, args...)...)
+	cmd.Stdin = strings.NewReader(input)
+	said, err := engine.Output(cmd)
 	if err != nil {
 		t.Fatal(err)
 	}
+	return said
+}
+
+// TestImage runs the image without settings and without privileges.
+func TestImage(t *testing.T) {
+	e, began := engineWith(t, plainImage), time.Now()
+	e.Podman(t, "run", "--detach", "--name", "broker", "--cap-drop", "all", "--read-only", "--volume", "records:"+data, plainImage)
+	e.Podman(t, "exec", "broker", "holdfast", "cluster", "health", "--wait", "1m")
+	e.Podman(t, "exec", "broker", "holdfast", "topic", "create", "a")
+	e.Podman(t, "stop", "--time", "60", "broker")
+	if got := e.Podman(t, "inspect", "--format", "{{.Config.User}} {{.State.ExitCode}}", "broker"); got != "65532:65532 0\n" {
+		t.Errorf("user and exit status are %q", got)
+	}
+	volume := strings.TrimSpace(e.Podman(t, "volume", "inspect", "--format", "{{.Mountpoint}}", "records"))
+	if _, err := os.Stat(filepath.Join(volume, "a-0")); err != nil {
+		t.Errorf("the topic is not in the volume: %v", err)
+	}
+	rig.Record(t, rig.Result{What: "the container image without privileges, on " + e.Version(t),
+		Rounds: 1, Seconds: time.Since(began).Seconds()})
+}
+
+// TestOurComposeFile: the brokers of deploy/compose.yaml keep their records when one is killed, when all are killed,
+// and when their containers are replaced.
+func TestOurComposeFile(t *testing.T) {
+	e, began := engineWith(t, plainImage), time.Now()
+	compose := func(line string) {
+		t.Helper()
+		args := append([]string{"-f", filepath.Join(rig.Root(), "deploy/compose.yaml")}, strings.Fields(line)...)
+		if _, err := e.Compose(t, append([]string{"HOLDFAST_IMAGE=" + plainImage}, secret...), args...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const brokers = "localhost:9092,localhost:9093,localhost:9094"
+	steps := [][]string{
+		{"up --wait", "exec -T broker-1 holdfast topic create orders --partitions 3 --replicas 3 -b broker-1:19092"},
+		{"kill broker-1"},
+		{"kill", "up --wait"},
+		{"down", "up --wait"},
+	}
+	var written []string
+	for _, step := range steps {
+		for _, line := range step {
+			compose(line)
+		}
+		from := len(written)
+		for i := range 500 {
+			written = append(written, fmt.Sprintf("%04d:record\n", from+i))
+		}
+		kcat(t, e, brokers, strings.Join(written[from:], ""), "-P", "-t", "orders", "-K", ":", "-X", "enable.idempotence=true")
+		read := slices.Sorted(strings.Lines(kcat(t, e, brokers, "", "-C", "-t", "orders", "-K", ":", "-e")))
+		if !slices.Equal(read, written) {
+			t.Fatalf("after %q, the %d records that were read are not the %d that were written", step, len(read), len(written))
+		}
+	}
+	rig.Record(t, rig.Result{What: "deploy/compose.yaml through kill, down and up, on " + e.Version(t), Rounds: len(steps),
+		Sent: int64(len(written)), Acknowledged: int64(len(written)), Seconds: time.Since(began).Seconds()})
 }

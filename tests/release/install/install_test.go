@@ -21,6 +21,12 @@ func TestMain(m *testing.M) {
 	if built.dir != "" {
 		_ = os.RemoveAll(built.dir)
 	}
+	if podman != nil {
+		if err := podman.Close(); err != nil {
+			fmt.Println("close Podman:", err)
+			status = 1
+		}
+	}
 	os.Exit(status)
 }
 
@@ -36,7 +42,8 @@ func TestDebianPackage(t *testing.T) {
 	deb := find(t, release(t), "_"+runtime.GOARCH+".deb")
 	s := newDebian(t)
 	s.copyIn(t, deb, "/new.deb")
-	s.run(t, "dpkg-deb -R /new.deb /old && sed -i 's/^Version: .*/Version: 0.0.9/' /old/DEBIAN/control && dpkg-deb -b /old /old.deb")
+	s.run(t, "dpkg-deb -R /new.deb /old && sed -i 's/^Version: .*/Version: 0.0.9/' /old/DEBIAN/control")
+	s.run(t, "dpkg-deb -Znone -b /old /old.deb")
 
 	s.run(t, "dpkg -i /old.deb")
 	config := s.configure(t)
@@ -81,7 +88,7 @@ func TestDebianPackage(t *testing.T) {
 // configure does what the comments of the configuration say, and returns it.
 func (s *system) configure(t *testing.T) string {
 	port, admin := rig.FreePort(t), rig.FreePort(t)
-	s.env = []string{fmt.Sprintf("HOLDFAST_BROKERS=127.0.0.1:%d", port)}
+	s.address = fmt.Sprintf("127.0.0.1:%d", port)
 	replaceIn(t, s.path(settings), map[string]string{
 		"\nlisteners=PLAINTEXT://127.0.0.1:9092": fmt.Sprintf("\nlisteners=PLAINTEXT://127.0.0.1:%d", port),
 		"\nadmin.listen=127.0.0.1:9644":          fmt.Sprintf("\nadmin.listen=127.0.0.1:%d", admin),
@@ -91,9 +98,16 @@ func (s *system) configure(t *testing.T) string {
 	return s.read(t, settings)
 }
 
-// start runs the command line of the unit as the unit's user, and waits until the broker
-// tells systemd that it serves.
+// start is `systemctl start`.
 func (s *system) start(t *testing.T) *rig.Process {
+	t.Helper()
+	p := s.launch(t)
+	s.awaitReady(t, p)
+	return p
+}
+
+// launch runs the command line of the unit as the unit's user.
+func (s *system) launch(t *testing.T) *rig.Process {
 	t.Helper()
 	unit := s.read(t, "/usr/lib/systemd/system/holdfast.service")
 	setting := func(name string) string {
@@ -117,11 +131,15 @@ func (s *system) start(t *testing.T) *rig.Process {
 	if err := os.Chmod(address, 0o777); err != nil {
 		t.Fatal(err)
 	}
-	p := s.spawn(t, setting("User"), strings.Fields(setting("ExecStart")), "NOTIFY_SOCKET=/run/notify")
+	return s.spawn(t, setting("User"), strings.Fields(setting("ExecStart")), "NOTIFY_SOCKET=/run/notify")
+}
+
+// awaitReady waits until the broker tells systemd that it serves.
+func (s *system) awaitReady(t *testing.T, p *rig.Process) {
+	t.Helper()
 	if got := s.hear(t, p); got != "READY=1" {
 		t.Fatalf("the broker says %q, want READY=1\n%s", got, p.Tail(2000))
 	}
-	return p
 }
 
 // stop is `systemctl stop`.

@@ -42,11 +42,14 @@ func release(t *testing.T) string {
 	return filepath.Join(built.dir, "dist")
 }
 
-// dist copies the repository to dir and runs `make dist` there.
+// dist clones the repository to dir, adds any uncommitted changes, and runs `make dist` there.
 func dist(t *testing.T, dir, before string) string {
 	t.Helper()
 	cmd := exec.Command("bash", "-ec", before+`
-		tar -C "$1" --exclude=./bin --exclude=./dist -cf - . | tar -C "$2" -xf -
+		set -o pipefail
+		git clone --quiet "$1" "$2"
+		git -C "$1" diff --quiet HEAD || git -C "$1" diff-index --binary HEAD | git -C "$2" apply --index
+		git -C "$1" ls-files -z --others --exclude-standard | tar -C "$1" --null -T - -cf - | tar -C "$2" -xf -
 		make -C "$2" dist PLATFORMS="$3"`, "dist", rig.Root(), dir, "linux/"+runtime.GOARCH)
 	if said, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("make dist: %v\n%s", err, said)

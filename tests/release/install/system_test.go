@@ -11,13 +11,14 @@ import (
 	"strings"
 	"testing"
 
+	"holdfast/tests/harness/engine"
 	"holdfast/tests/harness/rig"
 )
 
 // system is a file system with programs of its own, below a directory.
 type system struct {
 	root    string
-	env     []string
+	address string        // of its broker
 	systemd *net.UnixConn // hears what the broker tells systemd
 }
 
@@ -27,12 +28,10 @@ func newDebian(t *testing.T) *system {
 	if os.Getuid() != 0 {
 		rig.Missing(t, "root", "a Debian is made and entered by root only")
 	}
-	if _, err := exec.LookPath("debootstrap"); err != nil {
-		rig.Missing(t, "debootstrap", "it makes a clean Debian")
-	}
 	s := &system{root: filepath.Join(rig.TempDir(t), "root")}
-	if said, err := exec.Command("debootstrap", "--variant=minbase", "bookworm", s.root).CombinedOutput(); err != nil {
-		t.Fatalf("debootstrap: %v\n%s", err, said[max(0, len(said)-3000):])
+	must(t, os.Mkdir(s.root, 0o755))
+	if said, err := exec.Command("tar", "-xpf", engine.Debian(t), "-C", s.root, "--numeric-owner").CombinedOutput(); err != nil {
+		t.Fatalf("unpack Debian: %v\n%s", err, said)
 	}
 	return s
 }
@@ -63,7 +62,8 @@ func (s *system) copyIn(t *testing.T, from, to string) {
 func (s *system) run(t *testing.T, line string) string {
 	t.Helper()
 	cmd := exec.Command("timeout", "120", "chroot", s.root, "/bin/sh", "-ec", line)
-	cmd.Env = append([]string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "DEBIAN_FRONTEND=noninteractive"}, s.env...)
+	cmd.Env = []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root", "DEBIAN_FRONTEND=noninteractive",
+		"HOLDFAST_BROKERS=" + s.address}
 	var talk strings.Builder
 	cmd.Stderr = &talk
 	said, err := cmd.Output()
@@ -81,13 +81,10 @@ func (s *system) want(t *testing.T, want, line string) {
 	}
 }
 
-// spawn starts a program of the system as one of its users, who may be a name or a number.
+// spawn starts a program of the system as one of its users.
 func (s *system) spawn(t *testing.T, user string, line []string, env ...string) *rig.Process {
 	t.Helper()
-	id, err := strconv.Atoi(user)
-	if err != nil {
-		id, err = strconv.Atoi(s.run(t, "id -u "+user))
-	}
+	id, err := strconv.Atoi(s.run(t, "id -u "+user))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,8 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"holdfast/internal/cli"
-	"holdfast/tests/harness/engine"
 	"holdfast/tests/harness/rig"
 )
 
@@ -30,7 +28,7 @@ var modules = []struct {
 
 // TestTestcontainers gives the compat image to the real Kafka modules of Testcontainers.
 func TestTestcontainers(t *testing.T) {
-	image, began := compatImage(t), time.Now()
+	e, began := engineWith(t, compatImage), time.Now()
 	for _, m := range modules {
 		t.Run(m.name, func(t *testing.T) {
 			if _, err := exec.LookPath(m.needs); err != nil {
@@ -45,18 +43,19 @@ func TestTestcontainers(t *testing.T) {
 			if said, err := install.CombinedOutput(); err != nil {
 				t.Fatalf("%s: %v\n%s", m.install, err, said)
 			}
-			e := engine.New(t, image)
+			defer e.Clear(t)
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 			defer cancel()
-			run := e.OnHost(ctx, "sh", "-c", "exec "+m.run+" holdfast:"+cli.Version+"-compat")
-			run.Dir, run.Env = dir, []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "DOCKER_HOST=" + e.Serve(),
-				"TESTCONTAINERS_RYUK_DISABLED=true", "TESTCONTAINERS_HOST_OVERRIDE=127.0.0.1", "TESTCONTAINERS_CONNECTION_MODE=docker_host"}
+			run := e.OnHost(ctx, "sh", "-c", "exec "+m.run+" "+compatImage)
+			run.Dir = dir
+			run.Env = append(run.Env, "TESTCONTAINERS_RYUK_DISABLED=true", // its image is in a registry
+				"TESTCONTAINERS_HOST_OVERRIDE=127.0.0.1", "TESTCONTAINERS_CONNECTION_MODE=docker_host")
 			said, err := run.CombinedOutput()
-			if err != nil || strings.Count(string(said), "read: hello\n") != m.containers || len(e.Containers()) != m.containers {
-				t.Errorf("%v, %d containers:\n%s", err, len(e.Containers()), said)
+			if err != nil || strings.Count(string(said), "read: hello\n") != m.containers {
+				t.Errorf("%v; want a record from each of %d containers:\n%s", err, m.containers, said)
 			}
 		})
 	}
-	rig.Record(t, rig.Result{What: "the Kafka modules of Testcontainers for Java, Go, Python and Node, on a stand-in for the engine",
+	rig.Record(t, rig.Result{What: "the Kafka modules of Testcontainers for Java, Go, Python and Node, on " + e.Version(t),
 		Rounds: len(modules), Seconds: time.Since(began).Seconds()})
 }

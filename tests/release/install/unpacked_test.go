@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"holdfast/internal/cli"
 	"holdfast/tests/harness/rig"
 )
 
@@ -34,6 +35,9 @@ func TestPackageServes(t *testing.T) {
 		"\nadmin.listen=127.0.0.1:9644":          fmt.Sprint("\nadmin.listen=127.0.0.1:", rig.FreePort(t)),
 	})
 	words := commandOfUnit(t, root)
+	if said, err := exec.Command(words[0], "version").Output(); !strings.HasPrefix(string(said), "holdfast "+cli.Version+" (") {
+		t.Errorf("the program says %q (%v), want version %s", said, err, cli.Version)
+	}
 	broker, err := rig.Start(rig.Command{Path: words[0], Args: words[1:], Log: filepath.Join(root, "broker.log")})
 	if err != nil {
 		t.Fatal(err)

@@ -3,7 +3,8 @@ import { KafkaContainer } from "@testcontainers/kafka";
 import { Kafka, logLevel } from "kafkajs";
 
 async function main(image: string): Promise<void> {
-  const container = await new KafkaContainer(image).start();
+  // On Podman, the module waits until every port that the image exposes is published.
+  const container = await new KafkaContainer(image).withExposedPorts(9092, 9644).start();
   const kafka = new Kafka({ brokers: [`${container.getHost()}:${container.getMappedPort(9093)}`], logLevel: logLevel.NOTHING });
   const producer = kafka.producer();
   await producer.connect();
