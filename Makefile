@@ -113,7 +113,7 @@ accident: ## the classic accident with three real brokers: it happens where it i
 rigs: build ## what CI runs of the rigs: brokers killed and without power, the accident, worlds, an operator, a restore, kcat, Chromium, the .deb, the quick start
 	HOLDFAST_RIG_BINARY="$(CURDIR)/bin/holdfast" go run ./tests/prove -ci $(PROVEFLAGS)
 
-prove: ## every test and rig at full size, for hours; writes proof.md and clients.md (needs root, kcat, debootstrap, Podman, ip, Java, Maven, micromamba)
+prove: ## every test and rig at full size, for hours; writes proof.md and clients.md (needs root, kcat, debootstrap, Podman, ip, Java, Maven, promtool, micromamba)
 	go run ./tests/prove $(PROVEFLAGS)
 
 prove-core: ## what the README promises, in half an hour on a quiet machine; writes these rows of proof.md (needs root, kcat, Chromium)

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"holdfast/tests/harness/rig"
-	"holdfast/tests/harness/stores"
 	"holdfast/tests/manual/guides"
 )
 
@@ -61,8 +60,11 @@ func TestConnect(t *testing.T) {
 
 // TestAlerts has Prometheus's own tool evaluate the shipped rules on series that should and should not fire them.
 func TestAlerts(t *testing.T) {
-	cases := filepath.Join(rig.Root(), "deploy", "prometheus", "alerts_test.yml")
-	promtool := exec.CommandContext(t.Context(), stores.Program(t, "prometheus", "2.34", "promtool"), "test", "rules", cases)
+	if _, err := exec.LookPath("promtool"); err != nil {
+		rig.Missing(t, "promtool", "install Debian's package prometheus")
+	}
+	promtool := exec.CommandContext(t.Context(), "promtool", "test", "rules", "alerts_test.yml", "recipes_test.yml")
+	promtool.Dir = filepath.Join(rig.Root(), "deploy", "prometheus")
 	if out, err := promtool.CombinedOutput(); err != nil {
 		t.Fatalf("promtool: %v\n%s", err, out)
 	}
