@@ -326,8 +326,14 @@ func (m *markerSearch) place() error {
 	return m.placeAll(unknown)
 }
 
+// mayBeLost does not ask for room where an index has the marker's offset: without the marker, the next one would decide.
+func (m *markerSearch) mayBeLost(w wanted) bool {
+	holds := func(x loss) bool { return x.From <= w.from && w.to <= x.To }
+	return m.room(w, record.HeaderSize) != nil || w.outcome != 0 && w.to == w.from+1 && slices.ContainsFunc(m.losses, holds)
+}
+
 func (m *markerSearch) placeAll(which func(wanted) bool) error {
-	lost := slices.DeleteFunc(slices.Clone(m.wanted), func(w wanted) bool { return m.room(w, record.HeaderSize) == nil || !which(w) })
+	lost := slices.DeleteFunc(slices.Clone(m.wanted), func(w wanted) bool { return !m.mayBeLost(w) || !which(w) })
 	for _, w := range lost {
 		x := m.room(w, record.GapMin)
 		if x == nil {

@@ -68,9 +68,11 @@ func (x *examination) unchecked(at int64) record.Header {
 }
 
 // byLengths goes over wrong batches, to the limit or to a right one. It is nil unless their offsets add up to what belongs there.
-// They are counted in two ways, since either field may be the wrong one.
+// They are counted in two ways, since either field may be the wrong one. Two wrong ones can add up to the right sum, so
+// each step needs a second witness: the other way, or the next header.
 func (x *examination) byLengths(from, limit border) []border {
 	ways := [...][]border{{from}, {from}}
+	var isDoubted [len(ways)]bool
 	for at := from.at; at < limit.at; {
 		h := x.unchecked(at)
 		if at += int64(h.Size()); h.Size() < record.HeaderSize || at > limit.at {
@@ -84,8 +86,14 @@ func (x *examination) byLengths(from, limit border) []border {
 		}
 		for i, count := range offsetCounts(h) {
 			end := ways[i][len(ways[i])-1].next + count
-			if ways[i] = append(ways[i], border{at, end}); end == wanted {
+			if ways[i] = append(ways[i], border{at, end}); end == wanted && !isDoubted[i] {
 				return ways[i][1:]
+			}
+		}
+		for i, way := range ways {
+			step := len(way) - 1
+			if ways[0][step] != ways[1][step] && way[step].next != x.unchecked(at).BaseOffset {
+				isDoubted[i] = true
 			}
 		}
 	}

@@ -84,3 +84,19 @@ func TestWound_NoIntactBatchIsGivenUp(t *testing.T) {
 		must(t, l.Close())
 	}
 }
+
+// TestWound_TwoErrorsThatCancel: one header counts an offset more, and the next one less. A wrong border leaves a marker no room.
+func TestWound_TwoErrorsThatCancel(t *testing.T) {
+	const lastOffsetDelta = 26
+	m, o, all := mendable(t)
+	must(t, m.Corrupt(segmentFile(0, ".log"), int64(behind(all, 3)+lastOffsetDelta), []byte{1}))
+	must(t, m.Corrupt(segmentFile(0, ".log"), int64(behind(all, 4)+lastOffsetDelta), []byte{0}))
+	l, _, err := log.Open(o, log.Replay{Clean: true})
+	must(t, err)
+	w, err := l.Wound(scrubAll(t, l)[0])
+	must(t, err)
+	if want := headerOf(all[w.Position+w.Size:]).BaseOffset; w.To != want {
+		t.Errorf("the wound ends at offset %d, and its bytes at %d", w.To, want)
+	}
+	must(t, l.Close())
+}
