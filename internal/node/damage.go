@@ -43,7 +43,8 @@ func (n *Node) corrupt(segments int) string {
 			text += " " + log.Lost{From: u.From, To: u.To}.String()
 		}
 		if u.Nowhere {
-			text += fmt.Sprintf(" (no replica has a good copy: `%s` looks for a removed one, and can continue without them)",
+			text += fmt.Sprintf(" (no replica has a good copy of it all: `%s` looks for parts and removed replicas, "+
+				"and can continue without the rest)",
 				shell.Holdfast("topic recover", u.Topic).With("-p", u.ID.Partition))
 		} else {
 			text += fmt.Sprintf(" (the other replicas are asked for a copy; if that lasts, see `%s`)",

@@ -121,7 +121,8 @@ func TestCluster_AlteredEverywhere(t *testing.T) {
 		defer c.Close()
 		wantValues(t, f.readAll("orders", 0, 5), numbers(0, 5)) // and it asks for the next, in vain
 		f.readInVain("orders", 5)
-		if _, body := f.get(leader, "/healthz"); !strings.Contains(body, "orders-0 offset 5 (no replica has a good copy: `holdfast topic recover orders -p 0`") {
+		const line = "orders-0 offset 5 (no replica has a good copy of it all: `holdfast topic recover orders -p 0`"
+		if _, body := f.get(leader, "/healthz"); !strings.Contains(body, line) {
 			t.Errorf("health: %s", body)
 		}
 		if code, _ := f.get(leader, "/readyz"); code != 200 {

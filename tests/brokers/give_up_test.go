@@ -16,8 +16,8 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// TestGiveUp_TheLedgerNamesOnlyWhatWasGivenUp: the second of two corrupt batches is too small for a gap.
-func TestGiveUp_TheLedgerNamesOnlyWhatWasGivenUp(t *testing.T) {
+// TestGiveUp_ABatchThatIsSmallerThanAGap: that is the second of two corrupt ones.
+func TestGiveUp_ABatchThatIsSmallerThanAGap(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		k, leader, paused := withPausedCleaner(t)
 		defer k.close()
@@ -28,12 +28,18 @@ func TestGiveUp_TheLedgerNamesOnlyWhatWasGivenUp(t *testing.T) {
 			b.spoilValue("d\x02~")
 		}
 		<-time.After(30 * time.Second)
-		if text := goOnWith(t, k.c, "kv", int32(leader.id), "two disks", true); !strings.Contains(text, "too small") {
+		if text := goOnWith(t, k.c, "kv", int32(leader.id), "two disks", true); text != "0 offset 1, offset 3" {
 			t.Fatalf("the answer is %s", text)
 		}
 		ledger, err := reportOf(t, k.c, leader.id, "/v1/losses")
-		if !bytes.Contains(ledger, []byte("offsets 1 to 1")) || bytes.Contains(ledger, []byte("offsets 3")) {
+		if !bytes.Contains(ledger, []byte("offsets 1 to 1")) || !bytes.Contains(ledger, []byte("offsets 3 to 3")) {
 			t.Errorf("the ledger has %s, %v", ledger, err)
+		}
+		<-time.After(time.Minute)
+		for _, b := range []*box{leader, paused} {
+			if said := checkOf(t, k.c, b.id, "data").Reason; said != "" || !b.hasPair("c=between") || !b.hasPair("e=behind") {
+				t.Errorf("broker %d has %q, and health says %q", b.id, b.pairs("kv-0"), said)
+			}
 		}
 	})
 }
@@ -135,6 +141,34 @@ func TestGiveUp_AsksForEveryOffsetOfAWideWound(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestGiveUp_InPartAndThenKilled: the second wound is refused. Neither the answer nor the ledger names it, and the log opens again.
+func TestGiveUp_InPartAndThenKilled(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		k, leader, follower := withPausedCleaner(t)
+		defer k.close()
+		k.putBatches([]string{"a=first"}, []string{"b=between"}, []string{"c=between"}, []string{"d=second"}, []string{"e=precious"},
+			[]string{"f=behind"})
+		<-time.After(checkpointed)
+		leader.wipeBatches(0, 3, 4)
+		follower.wipeBatches(0, 3)
+		<-time.After(30 * time.Second)
+		if text := goOnWith(t, k.c, "kv", int32(leader.id), "", false); !strings.Contains(text, "has offset 4") {
+			t.Errorf("the preview is %s", text)
+		}
+		if text := goOnWith(t, k.c, "kv", int32(leader.id), "two disks", true); !strings.Contains(text, "so far: offset 0") {
+			t.Fatalf("the answer is %s", text)
+		}
+		leader.kill(1)
+		k.startAll()
+		if <-time.After(30 * time.Second); len(leader.files("", "-damaged")) > 0 {
+			t.Errorf("the log was set aside:\n%s", leader.said)
+		}
+		if ledger, err := reportOf(t, k.c, leader.id, "/v1/losses"); err != nil || bytes.Contains(ledger, []byte("offsets 3")) {
+			t.Errorf("the ledger has %s, %v", ledger, err)
+		}
+	})
 }
 
 // wipeBatches zeroes the batches of kv-0 that begin at some offsets.

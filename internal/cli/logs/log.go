@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -94,7 +93,7 @@ func places(fsys vfs.FS, names []string) ([]place, error) {
 				if err != nil {
 					return nil, err
 				}
-				if slices.ContainsFunc(entries, func(e vfs.DirEntry) bool { return !e.IsDir && strings.HasSuffix(e.Name, segmentSuffix) }) {
+				if slices.ContainsFunc(entries, func(e vfs.DirEntry) bool { return !e.IsDir && segmentName.MatchString(e.Name) }) {
 					found = append(found, place{dir: dir})
 					continue
 				}
@@ -301,7 +300,7 @@ func (p place) segments(fsys vfs.FS) ([]string, error) {
 	}
 	var files []string
 	for _, e := range entries {
-		if !e.IsDir && strings.HasSuffix(e.Name, segmentSuffix) {
+		if !e.IsDir && segmentName.MatchString(e.Name) {
 			files = append(files, path.Join(p.dir, e.Name))
 		}
 	}

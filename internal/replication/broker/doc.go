@@ -49,6 +49,7 @@
 //	mend.go       rot in open logs: another replica's copy in its place
 //	remake.go     the same for a whole segment, where the copies differ
 //	hopeless.go   which corrupt records may be given up
+//	gapping.go    putting gaps in their place
 //	goon.go       going on without records that nobody has
 //	losses.go     what goes into the loss ledger before a leader goes on
 //	witnesses.go  whether a replica that was replaced meanwhile may be deleted

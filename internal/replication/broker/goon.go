@@ -1,18 +1,15 @@
 package broker
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/policy"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
-	"holdfast/internal/storage/compaction"
 	"holdfast/internal/storage/log"
 )
 
@@ -141,17 +138,26 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 		return "", err
 	}
 	b.mendNow(ctx, p)
-	lost, reason := offsetsOf(p.Log().Destroyed()), g.Reason
+	wounds := p.Log().Destroyed()
+	lost := offsetsOf(wounds)
 	if len(lost) == 0 {
 		return "", ErrNothingMissing
 	}
-	text := lost.String()
+	var caveat string
+	if len(wounds) > len(p.Log().Wounds()) {
+		caveat = " (intact batches between them are kept, at offsets that no checksum covers)"
+	}
+	text := lost.String() + caveat
 	if e := b.elsewhere(ctx, p.ID(), state, lost); e != nil && len(e.Silent) > 0 {
 		e.Have = nil // they were asked for them, and have no good copy
 		if do {
 			return "", e
 		}
 		text = fmt.Sprintf("%s (%s)", text, e.who())
+	} else if !do {
+		if err := b.checkNobodyHas(ctx, p.ID(), lost...); errors.Is(err, errHeld) {
+			text = fmt.Sprintf("%s (%s)", text, err)
+		}
 	}
 	if err := p.Log().Transactions().CheckWounds(g.Undecided); err != nil {
 		if _, undecided := errors.AsType[*log.UndecidedError](err); undecided {
@@ -159,43 +165,15 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 		}
 		return text, err
 	}
-	kept := log.Decision(b.o.Env.Clock.Now(), reason)
-	for asked := kafka.NoOffset; do && ctx.Err() == nil; {
-		wounds := slices.DeleteFunc(p.Log().Destroyed(), isTooSmallForGap)
-		if len(wounds) == 0 {
-			b.o.Log.Warn("an operator gave up corrupt records", "topic", p.Topic(), "partition", p.ID().Partition, "offsets", lost.String(), "reason", reason)
-			break
-		}
-		if w := &wounds[0]; w.From > asked || !g.covers(log.Lost{From: w.From, To: w.To}) { // it may have been found just now
-			hopeless, err := b.hopeless(ctx, p, wounds, g.Undecided)
-			if len(hopeless) > 0 { // what has ended the list is met again
-				asked, err = hopeless[len(hopeless)-1].To-1, g.note(ctx, offsetsOf(hopeless))
-			}
-			if err != nil && len(g.noted) > 0 {
-				err = fmt.Errorf("%w. Given up so far: %s", err, g.noted)
-			}
-			if err != nil {
-				return text, err
-			}
-			continue // the wounds may have changed meanwhile
-		}
-		gap, err := p.Log().Gap(&wounds[0], kept, g.Undecided)
-		if committed := min(wounds[0].To, p.Offsets().HighWatermark); err == nil && committed > wounds[0].From {
-			err = p.Log().ChangeLedger(func(x compaction.Ledger) compaction.Ledger { return x.GivingUp(committed) })
-		}
-		if err == nil {
-			err = b.heal(p, &wounds[0], gap)
-		}
-		if err != nil {
-			return text, err
-		}
-		p.Log().NoteGap(gap, kept)
+	if !do {
+		return text, ctx.Err()
 	}
-	if do {
-		b.mendNow(ctx, p) // nothing is wrong any more
-		return text, errors.Join(p.ResumeStable(), cmp.Or(ctx.Err(), checkNoneLeft(p)))
+	x := &gapping{givingUp: g, p: p, kept: log.Decision(b.o.Env.Clock.Now(), g.Reason)}
+	given, err := x.run(ctx)
+	if len(given) < 2 {
+		return given.String(), err
 	}
-	return text, ctx.Err()
+	return given.String() + caveat, err
 }
 
 // mendNow tries once more to get what is wrong in a partition from other replicas.

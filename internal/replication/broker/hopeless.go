@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
@@ -22,19 +21,35 @@ func (b *Broker) hopeless(ctx context.Context, p *partition.Partition, wounds []
 			return wounds[:i], ctx.Err()
 		}
 		if unfit, is := errors.AsType[*unfitError](err); is {
-			return wounds[:i], fmt.Errorf("offset %d is not given up: %w. Read them there with `holdfast log dump`; "+
-				"then stop that broker, and add --without %d", w.From, unfit, unfit.donor)
+			return wounds[:i], heldBy(unfit.donor, log.Lost{From: w.From, To: w.To}, unfit.Error())
 		}
 		if _, err := p.Log().Gap(w, "", chosen); err != nil {
 			return wounds[:i], err
 		}
-		for _, donor := range b.donors(p.ID()) {
-			if err := b.checkLacks(ctx, donor, p.ID(), log.Lost{From: w.From, To: w.To}); err != nil {
-				return wounds[:i], err
-			}
+		if err := b.checkNobodyHas(ctx, p.ID(), log.Lost{From: w.From, To: w.To}); err != nil {
+			return wounds[:i], err
 		}
 	}
 	return wounds, nil
+}
+
+// errHeld: another replica has records that a gap would replace.
+var errHeld = errors.New("not given up")
+
+func heldBy(donor kafka.BrokerID, lost log.Lost, what string) error {
+	return fmt.Errorf("the damage at %s is %w: %s. Let it lead with `holdfast topic elect` and --leader %d, and recover again. "+
+		"If that fails too, save its records with `holdfast log dump`, stop it, and add --without %[4]d", lost, errHeld, what, donor)
+}
+
+func (b *Broker) checkNobodyHas(ctx context.Context, id kafka.TopicIDPartition, lost ...log.Lost) error {
+	for _, x := range lost {
+		for _, donor := range b.donors(id) {
+			if err := b.checkLacks(ctx, donor, id, x); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // checkLacks makes sure that a replica has no record of some offsets: a gap would take their place there, too. An older version does
@@ -47,8 +62,7 @@ func (b *Broker) checkLacks(ctx context.Context, donor kafka.BrokerID, id kafka.
 		}
 		next := lacksUpTo(at, batches, err)
 		if next <= at {
-			return fmt.Errorf("the damage at %s is not given up: broker %d has offset %d. Let it lead with `holdfast topic elect`, and "+
-				"recover again. Or read its records with `holdfast log dump`, stop it, and add --without %[2]d", lost, donor, at)
+			return heldBy(donor, lost, fmt.Sprintf("broker %d has offset %d", donor, at))
 		}
 		at = next
 	}
@@ -68,18 +82,6 @@ func lacksUpTo(asked kafka.Offset, batches []byte, refusal error) kafka.Offset {
 		return h.End()
 	}
 	return h.BaseOffset
-}
-
-func isTooSmallForGap(w log.Wound) bool { return w.Size < record.GapMin }
-
-// checkNoneLeft comes after all wounds that have room for a gap were given up.
-func checkNoneLeft(p *partition.Partition) error {
-	small := offsetsOf(slices.DeleteFunc(p.Log().Destroyed(), func(w log.Wound) bool { return !isTooSmallForGap(w) }))
-	if len(small) == 0 {
-		return nil
-	}
-	return fmt.Errorf("all was given up but %s: a batch of fewer than %d bytes is %w. Move readers past it with `holdfast group seek`",
-		small, record.GapMin, record.ErrGapSize)
 }
 
 // offsetsOf joins those of wounds that follow each other.

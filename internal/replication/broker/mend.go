@@ -83,7 +83,7 @@ func (s *scrub) mendAll(ctx context.Context) {
 			err = p.ResumeStable()
 		}
 		if err != nil {
-			s.b.postponeMending(p, key, err)
+			s.b.postponeMending(p, key, errors.Join(err, p.Log().SealClosed()))
 			continue
 		}
 		s.b.forgetCorruption(key)

@@ -14,25 +14,17 @@ import (
 // remake makes the segment of a wound anew of what another replica has, and others with it where one
 // of the two has removed tombstones. donor is what that replica has told last.
 func (b *Broker) remake(ctx context.Context, p *partition.Partition, w *log.Wound, from kafka.BrokerID, donor compaction.Told) error {
-	if closed := p.Log().Closed(); len(closed) == 0 || closed[len(closed)-1].End < max(w.To, p.Log().Told().Reaped) {
-		if err := p.CloseSegment(p.Log().Writes()); err != nil {
-			return err
-		}
-	}
-	r, err := p.Log().Remake(w, donor)
+	r, err := beginRemake(p, w, donor)
 	if err != nil {
 		return err
 	}
 	defer r.Abandon()
-	if end := r.Left().To; end > p.Offsets().HighWatermark {
-		return fmt.Errorf("the segment up to %d is not committed yet", end)
-	}
 	// What the donor cannot read may come from here, unless one of the two has values whose tombstones the other has removed.
 	mayMix := max(donor.Reaped, p.Log().Told().Reaped) <= r.Left().From
 	for left := r.Left(); left.From < left.To; {
 		batches, told, err := b.o.Followers.Copy(ctx, from, p.ID(), left.From, mendBytes)
 		if errors.Is(err, kafka.ErrKafkaStorageError) && mayMix {
-			batches, err = ownBatch(p.Log(), left)
+			batches, err = ownBatches(p.Log(), left, 1)
 			told = donor
 		}
 		if err == nil {
@@ -51,8 +43,26 @@ func (b *Broker) remake(ctx context.Context, p *partition.Partition, w *log.Woun
 	return r.Replace()
 }
 
-func ownBatch(l *log.Log, of log.Lost) ([]byte, error) {
-	rng, err := l.ReadVerified(of.From, of.To, 1, true)
+func beginRemake(p *partition.Partition, w *log.Wound, donor compaction.Told) (*log.Rewrite, error) {
+	if closed := p.Log().Closed(); len(closed) == 0 || closed[len(closed)-1].End < max(w.To, p.Log().Told().Reaped) {
+		if err := p.CloseSegment(p.Log().Writes()); err != nil {
+			return nil, err
+		}
+	}
+	r, err := p.Log().Remake(w, donor)
+	if err != nil {
+		return nil, err
+	}
+	if end := r.Left().To; end > p.Offsets().HighWatermark {
+		r.Abandon()
+		return nil, fmt.Errorf("the segment up to %d is not committed yet", end)
+	}
+	return r, nil
+}
+
+// ownBatches are about maxBytes of them, and one at least.
+func ownBatches(l *log.Log, of log.Lost, maxBytes int) ([]byte, error) {
+	rng, err := l.ReadVerified(of.From, of.To, maxBytes, true)
 	if err != nil || rng.Source == nil {
 		return nil, err
 	}

@@ -18,12 +18,13 @@ const gapBytes = 1 << 20
 // Gap is what Heal puts in the place of a wound, or of its first part, where its records are
 // given up because no replica has them any more. reason is kept in it. The markers that were
 // there follow it; chosen decides those that no index knows, and without it that is an *UndecidedError.
+// Below record.GapMin it is larger than the wound, and needs Remake.
 func (l *Log) Gap(w *Wound, reason string, chosen Outcome) ([]byte, error) {
 	markers, err := l.transactions.markersIn(w, chosen)
 	if err != nil {
 		return nil, fmt.Errorf("give up [%d, %d): %w", w.From, w.To, err)
 	}
-	size, to := w.Size, w.To
+	size, to := max(w.Size, record.GapMin), w.To
 	if parts := min(int64(w.To-w.From)/int64(len(markers)+1), (w.Size+gapBytes-1)/gapBytes); parts > 1 {
 		size, to = w.Size/parts, w.From+kafka.Offset(int64(w.To-w.From)/parts)
 	}
@@ -93,4 +94,11 @@ func (l *Log) learnShape(s *Segment) error {
 		s.maxTimestamp, s.maxLast = fresh.maxTimestamp, fresh.maxLast
 	}
 	return nil
+}
+
+// SealClosed follows gaps. Until then a start reads all of their segment, and takes a wound that is left for the end of the log.
+func (l *Log) SealClosed() error {
+	l.takeTurn()
+	defer l.endTurn()
+	return l.sealClosed()
 }
