@@ -109,7 +109,10 @@ def group(r):
         for m in got:
             say(m)
         if got:
-            c.commit()
+            try:
+                c.commit()
+            except kafka.errors.CommitFailedError:
+                continue  # the first commit in a recreated topic has the members join again
             emit("committed")
     c.close()
 
