@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"os"
 
-	"holdfast/internal/cli/command"
+	"holdfast/internal/ops/failure"
 )
 
 func TryLock(*os.File, bool) error { return errors.ErrUnsupported }
@@ -16,6 +16,6 @@ func inodeOf(fs.FileInfo) (string, bool) { return "", false }
 // UnixOnly refuses what does not work here: brokers, and what promises something about
 // files that was never tried on Windows.
 func UnixOnly(what string) error {
-	return command.WithFix(fmt.Errorf("%s needs Linux or macOS", what),
+	return failure.WithFix(fmt.Errorf("%s needs Linux or macOS", what),
 		"On Windows, Holdfast has the commands that use a broker on another machine: name it with -b HOST:PORT.")
 }

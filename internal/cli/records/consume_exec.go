@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/cli/command"
+	"holdfast/internal/cli/locks"
 	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 )
@@ -45,6 +46,9 @@ var firstWord = regexp.MustCompile(`^\s*([\w./+-]+)(\s*$|\s+[^\s(])`)
 
 // check finds a command that cannot start before it has used up an attempt of any job.
 func (x *executor) check(ctx context.Context) error {
+	if err := locks.UnixOnly("--exec"); err != nil {
+		return err
+	}
 	if said, err := x.shell(ctx, "-n", "-c", x.line).CombinedOutput(); err != nil {
 		return failure.Usagef("--exec: %s cannot run it: %s", shellPath, display.Detailed(err, strings.TrimSpace(string(said))))
 	}
@@ -82,7 +86,7 @@ func (x *executor) start(ctx context.Context, env []string) (*exec.Cmd, error) {
 	cmd := x.shell(context.WithoutCancel(ctx), "-c", x.line)
 	cmd.Env = append(cmd.Env, env...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = &x.input, command.Verbatim(x.streams.Out), command.Verbatim(x.streams.Err)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.SysProcAttr = ownProcessGroup()
 	cmd.WaitDelay = finishMax // for what it has left in the background with its streams
 	return cmd, cmd.Start()
 }
@@ -140,7 +144,7 @@ func (w *worker) await(ctx context.Context, cmd *exec.Cmd, r *kgo.Record) (statu
 		defer close(ended)
 		_ = cmd.Wait() // ProcessState has all that counts
 	}()
-	signalAll := func(s syscall.Signal) { _ = syscall.Kill(-cmd.Process.Pid, s) } // it may have ended just now
+	signalAll := func(s syscall.Signal) { _ = signalGroup(cmd.Process.Pid, s) } // it may have ended just now
 	now, every := w.app.Streams.Clock, w.renewalPause(r)
 	renewal := now.NewTimer(every)
 	defer renewal.Stop()

@@ -35,6 +35,7 @@
 //	consume_share.go   consume: --share-group, before it joins
 //	consume_worker.go  consume: --share-group, its records and their locks
 //	consume_exec.go    consume: --exec, a command for each job
+//	job_*.go           consume: --exec, the command's process group
 //	consume_intake.go  consume: --exec, one job at a time
 //	consume_committed.go  consume: --read-committed, its end and its waits
 //	consume_decode.go  consume: --decode, and where it stops
