@@ -2,6 +2,8 @@ package brokers_test
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -10,6 +12,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/platform/vfs"
 	"holdfast/internal/protocol/kafka"
@@ -171,8 +174,56 @@ func TestGiveUp_InPartAndThenKilled(t *testing.T) {
 	})
 }
 
+// TestGiveUp_TinyBatchesBesideMarkers: each transaction has two tiny batches, and the second and fourth are aborted.
+func TestGiveUp_TinyBatchesBesideMarkers(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		k := newKeyed(t, 0, "scrub.interval.ms", "5000", "log.cleaner.enable", "false")
+		defer k.close()
+		c := k.client(kgo.TransactionalID("payer"), kgo.ProducerBatchCompression(kgo.NoCompression()))
+		defer c.Close()
+		for i, keys := range []string{"ab", "cd", "ef", "gh", "ij"} {
+			err := c.BeginTransaction()
+			for _, key := range []byte(keys) {
+				err = errors.Join(err, c.ProduceSync(t.Context(), &kgo.Record{Topic: "kv", Key: []byte{key}, Value: []byte("1")}).FirstErr())
+			}
+			if err := errors.Join(err, c.EndTransaction(t.Context(), i%2 == 0)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		<-time.After(checkpointed)
+		for _, b := range k.boxes {
+			b.alterBatches(func(h record.Header) []byte {
+				if h.BaseOffset == 1 {
+					return []byte{1} // no checksum covers the offset
+				}
+				return make([]byte, h.Size())
+			}, 1, 5, 10, 11)
+		}
+		<-time.After(30 * time.Second)
+		text := goOnWith(t, k.c, "kv", int32(k.leader(k.c, "kv", 0).id), "three disks", true)
+		if text != "0 offset 1, offset 5, offsets 10 to 11" {
+			t.Fatalf("the answer is %s", text)
+		}
+		reader := k.client(kgo.ConsumeTopics("kv"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+		defer reader.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		defer cancel()
+		var got []byte
+		for ctx.Err() == nil {
+			reader.PollFetches(ctx).EachRecord(func(r *kgo.Record) { got = append(got, r.Key...) })
+		}
+		if string(got) != "aefij" {
+			t.Errorf("a reader of committed records gets %s", got)
+		}
+	})
+}
+
 // wipeBatches zeroes the batches of kv-0 that begin at some offsets.
 func (b *box) wipeBatches(bases ...kafka.Offset) {
+	b.alterBatches(func(h record.Header) []byte { return make([]byte, h.Size()) }, bases...)
+}
+
+func (b *box) alterBatches(with func(record.Header) []byte, bases ...kafka.Offset) {
 	left := len(bases)
 	for _, name := range b.files("kv-0", ".log") {
 		name = path.Join(dataDir, name)
@@ -182,7 +233,7 @@ func (b *box) wipeBatches(bases ...kafka.Offset) {
 			if err != nil {
 				break
 			}
-			if slices.Contains(bases, h.BaseOffset) && b.ground.Disk.Corrupt(name, int64(at), make([]byte, h.Size())) == nil {
+			if slices.Contains(bases, h.BaseOffset) && b.ground.Disk.Corrupt(name, int64(at), with(h)) == nil {
 				left--
 			}
 			at += h.Size()

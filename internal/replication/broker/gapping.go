@@ -18,16 +18,14 @@ import (
 type gapping struct {
 	*givingUp
 	p     *partition.Partition
-	kept  string // the decision, as the gaps have it
+	kept  string       // the decision, as the gaps have it
+	asked kafka.Offset // no replica has the wounds below it
 	given []log.Wound
 }
 
 // run returns what was given up. That may be less than was missing: replicas go on repairing each other.
 func (x *gapping) run(ctx context.Context) (log.Losses, error) {
-	err := x.fillInPlace(ctx)
-	for err == nil && len(x.p.Log().Wounds()) > 0 {
-		err = x.remakeFirst(ctx)
-	}
+	err := x.all(ctx)
 	if err == nil {
 		x.b.mendNow(ctx, x.p) // nothing is wrong any more
 		err = x.p.ResumeStable()
@@ -47,38 +45,54 @@ func (x *gapping) run(ctx context.Context) (log.Losses, error) {
 
 func isTooSmallForGap(w log.Wound) bool { return w.Size < record.GapMin }
 
-// fillInPlace gives up the wounds that have room for a gap.
-func (x *gapping) fillInPlace(ctx context.Context) error {
-	for asked := kafka.NoOffset; ctx.Err() == nil; {
-		wounds := slices.DeleteFunc(x.p.Log().Destroyed(), isTooSmallForGap)
-		if len(wounds) == 0 {
-			break
-		}
-		w := &wounds[0]
-		if w.From > asked || !x.covers(log.Lost{From: w.From, To: w.To}) { // it may have been found just now
-			hopeless, err := x.b.hopeless(ctx, x.p, wounds, x.Undecided)
-			if len(hopeless) > 0 { // what has ended the list is met again
-				asked, err = hopeless[len(hopeless)-1].To-1, x.note(ctx, offsetsOf(hopeless))
+// all goes in the order of the log: which markers a gap needs depends on the records before it.
+func (x *gapping) all(ctx context.Context) (err error) {
+	for err == nil && ctx.Err() == nil {
+		switch wounds := x.p.Log().Destroyed(); {
+		case len(wounds) == 0:
+			return nil
+		case wounds[0].From < x.asked && x.covers(log.Lost{From: wounds[0].From, To: wounds[0].To}):
+			if err = x.fillInPlace(&wounds[0]); errors.Is(err, record.ErrGapSize) {
+				err = x.remakeFirst(ctx, wounds)
 			}
-			if err != nil {
-				return err
-			}
-			continue // the wounds may have changed meanwhile
+		default: // it may have been found just now
+			err = x.prepare(ctx, wounds)
 		}
-		gap, err := x.p.Log().Gap(w, x.kept, x.Undecided)
-		if err == nil {
-			err = x.countAsReaped(w)
-		}
-		if err == nil {
-			err = x.b.heal(x.p, w, gap)
-		}
-		if err != nil {
-			return err
-		}
-		x.p.Log().NoteGap(gap, x.kept)
-		x.given = append(x.given, log.Wound{From: w.From, To: soundEnd(gap)})
 	}
-	return ctx.Err()
+	return cmp.Or(err, ctx.Err())
+}
+
+// prepare brings into the ledger what can be given up in place. If some gap has no room, it remakes a segment.
+func (x *gapping) prepare(ctx context.Context, wounds []log.Wound) error {
+	err := x.p.Log().Transactions().CheckWounds(x.Undecided)
+	if errors.Is(err, record.ErrGapSize) || slices.ContainsFunc(wounds, isTooSmallForGap) {
+		return x.remakeFirst(ctx, wounds)
+	}
+	if err != nil {
+		return err
+	}
+	hopeless, err := x.b.hopeless(ctx, x.p, wounds)
+	if len(hopeless) == 0 {
+		return err
+	}
+	x.asked = hopeless[len(hopeless)-1].To // what has ended the list is met again
+	return x.note(ctx, offsetsOf(hopeless))
+}
+
+func (x *gapping) fillInPlace(w *log.Wound) error {
+	gap, err := x.p.Log().Gap(w, x.kept, x.Undecided)
+	if err == nil {
+		err = x.countAsReaped(w)
+	}
+	if err == nil {
+		err = x.b.heal(x.p, w, gap)
+	}
+	if err != nil {
+		return err
+	}
+	x.p.Log().NoteGap(gap, x.kept)
+	x.given = append(x.given, log.Wound{From: w.From, To: soundEnd(gap)})
+	return nil
 }
 
 func (x *gapping) countAsReaped(w *log.Wound) error {
@@ -89,15 +103,15 @@ func (x *gapping) countAsReaped(w *log.Wound) error {
 	return x.p.Log().ChangeLedger(func(l compaction.Ledger) compaction.Ledger { return l.GivingUp(committed) })
 }
 
-// remakeFirst writes the segment of the first wound anew, with gaps that are larger than its wounds.
-func (x *gapping) remakeFirst(ctx context.Context) error {
-	l := x.p.Log()
-	wounds := l.Destroyed()
-	if len(wounds) == 0 || slices.ContainsFunc(wounds, func(w log.Wound) bool { return !isTooSmallForGap(w) }) {
-		return x.fillInPlace(ctx)
-	}
-	if hopeless, err := x.b.hopeless(ctx, x.p, wounds, x.Undecided); len(hopeless) < len(wounds) {
+// remakeFirst writes the segment of the first wound anew, where gaps may be larger than wounds.
+func (x *gapping) remakeFirst(ctx context.Context, wounds []log.Wound) error {
+	if hopeless, err := x.b.hopeless(ctx, x.p, wounds); len(hopeless) < len(wounds) {
 		return err // without one, a wound was repaired
+	}
+	l := x.p.Log()
+	gaps, err := l.GapsForRemake(wounds, x.kept, x.Undecided)
+	if err != nil {
+		return err
 	}
 	if err := x.countAsReaped(&wounds[len(wounds)-1]); err != nil {
 		return err
@@ -108,12 +122,13 @@ func (x *gapping) remakeFirst(ctx context.Context) error {
 		return err
 	}
 	defer r.Abandon()
-	gaps := 0
+	l.NarrowWounds()
+	used := 0
 	for left := r.Left(); left.From < left.To; left = r.Left() {
 		var batches []byte
-		if gaps < len(wounds) && wounds[gaps].From == left.From {
-			batches, err = l.Gap(&wounds[gaps], x.kept, x.Undecided)
-			gaps++
+		if used < len(wounds) && wounds[used].From == left.From {
+			batches = gaps[used]
+			used++
 		} else {
 			batches, err = ownBatches(l, left, mendBytes)
 		}
@@ -121,7 +136,7 @@ func (x *gapping) remakeFirst(ctx context.Context) error {
 			return err
 		}
 	}
-	lost := offsetsOf(wounds[:gaps])
+	lost := offsetsOf(wounds[:used])
 	if err := x.note(ctx, lost); err != nil {
 		return err
 	}
@@ -129,6 +144,6 @@ func (x *gapping) remakeFirst(ctx context.Context) error {
 		return err
 	}
 	l.NoteGivenUp(lost, x.kept)
-	x.given = append(x.given, wounds[:gaps]...)
+	x.given = append(x.given, wounds[:used]...)
 	return nil
 }

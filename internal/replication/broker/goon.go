@@ -9,6 +9,7 @@ import (
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/cluster/policy"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/log"
 )
@@ -159,7 +160,7 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 			text = fmt.Sprintf("%s (%s)", text, err)
 		}
 	}
-	if err := p.Log().Transactions().CheckWounds(g.Undecided); err != nil {
+	if err := p.Log().Transactions().CheckWounds(g.Undecided); err != nil && !errors.Is(err, record.ErrGapSize) {
 		if _, undecided := errors.AsType[*log.UndecidedError](err); undecided {
 			return askToDecide(text, err, do)
 		}

@@ -11,9 +11,9 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// hopeless are the first of some wounds that no replica fills and a gap can: the ledger must name no others. The error says why
+// hopeless are the first of some wounds that no replica fills: the ledger must name no others. The error says why
 // the next one cannot be given up.
-func (b *Broker) hopeless(ctx context.Context, p *partition.Partition, wounds []log.Wound, chosen log.Outcome) ([]log.Wound, error) {
+func (b *Broker) hopeless(ctx context.Context, p *partition.Partition, wounds []log.Wound) ([]log.Wound, error) {
 	for i := range wounds {
 		w := &wounds[i]
 		err := b.fill(ctx, p, w)
@@ -22,9 +22,6 @@ func (b *Broker) hopeless(ctx context.Context, p *partition.Partition, wounds []
 		}
 		if unfit, is := errors.AsType[*unfitError](err); is {
 			return wounds[:i], heldBy(unfit.donor, log.Lost{From: w.From, To: w.To}, unfit.Error())
-		}
-		if _, err := p.Log().Gap(w, "", chosen); err != nil {
-			return wounds[:i], err
 		}
 		if err := b.checkNobodyHas(ctx, p.ID(), log.Lost{From: w.From, To: w.To}); err != nil {
 			return wounds[:i], err

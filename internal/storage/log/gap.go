@@ -18,13 +18,12 @@ const gapBytes = 1 << 20
 // Gap is what Heal puts in the place of a wound, or of its first part, where its records are
 // given up because no replica has them any more. reason is kept in it. The markers that were
 // there follow it; chosen decides those that no index knows, and without it that is an *UndecidedError.
-// Below record.GapMin it is larger than the wound, and needs Remake.
 func (l *Log) Gap(w *Wound, reason string, chosen Outcome) ([]byte, error) {
 	markers, err := l.transactions.markersIn(w, chosen)
 	if err != nil {
 		return nil, fmt.Errorf("give up [%d, %d): %w", w.From, w.To, err)
 	}
-	size, to := max(w.Size, record.GapMin), w.To
+	size, to := w.Size, w.To
 	if parts := min(int64(w.To-w.From)/int64(len(markers)+1), (w.Size+gapBytes-1)/gapBytes); parts > 1 {
 		size, to = w.Size/parts, w.From+kafka.Offset(int64(w.To-w.From)/parts)
 	}
@@ -34,6 +33,29 @@ func (l *Log) Gap(w *Wound, reason string, chosen Outcome) ([]byte, error) {
 		return nil, fmt.Errorf("give up [%d, %d) in %d bytes: %w", w.From, w.To, w.Size, err)
 	}
 	return b, nil
+}
+
+// GapsForRemake is Gap for all that is Destroyed, in as many bytes as each needs.
+func (l *Log) GapsForRemake(wounds []Wound, reason string, chosen Outcome) ([][]byte, error) {
+	losses, err := l.transactions.searchWounds(wounds, &markerSearch{chosen: chosen, mayGrow: true})
+	if err != nil {
+		return nil, err
+	}
+	gaps := make([][]byte, len(wounds))
+	for i, w := range wounds {
+		var markers []lostMarker
+		if losses != nil {
+			markers = losses[i].markers
+		}
+		g := record.Gap{Base: w.From, End: w.To, Epoch: max(l.EpochAt(w.To-1, 0), 0), Reason: reason, Size: len(markers) * markerSize}
+		if int(w.To-w.From) > len(markers) {
+			g.Size += record.GapMin + len(reason) + 2 // two lengths may take another byte
+		}
+		if gaps[i], err = fill(g, markers); err != nil {
+			return nil, fmt.Errorf("give up [%d, %d): %w", w.From, w.To, err)
+		}
+	}
+	return gaps, nil
 }
 
 // holdsGap reports whether one of the whole batches in b is a gap, or a marker that was lost.

@@ -80,11 +80,8 @@ func TestGap(t *testing.T) {
 func TestGap_TooSmall(t *testing.T) {
 	l, err := log.Create(testOptions(newMem(1)))
 	must(t, err)
-	w := &log.Wound{To: 1, Size: 68}
-	gap, err := l.Gap(w, "", 0)
-	must(t, err)
-	if l.Heal(w, gap) == nil {
-		t.Error("a gap in 68 bytes")
+	if _, err := l.Gap(&log.Wound{To: 1, Size: 68}, "", 0); err == nil {
+		t.Error("a gap of 68 bytes")
 	}
 }
 

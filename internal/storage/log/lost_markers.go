@@ -122,6 +122,10 @@ type markerSearch struct {
 	losses    []loss    // ascending
 	witnesses []witness // ascending
 	chosen    Outcome
+	// wounds are passed by, by the names of their files: a batch there may have a right checksum and a wrong offset.
+	wounds map[string][]Wound
+	// mayGrow: the segments are written anew, so a gap can be larger than its loss.
+	mayGrow bool
 	// mayStayOpen reports whether a producer's last transaction can be left to its coordinator, or to `holdfast txn resolve`.
 	mayStayOpen func(unended) bool
 
@@ -176,7 +180,11 @@ func (m *markerSearch) endAll(which func(unended) bool) {
 func (m *markerSearch) read(s segmentPart) error {
 	w := logfile.NewWalk(s.from, s.name, s.at, s.size)
 	defer w.Close()
-	for !m.isDone() {
+	behind := int64(-1) // the last batch that was noted: one that stands there must continue it
+	for wounds := m.wounds[s.name]; !m.isDone(); {
+		for ; len(wounds) > 0 && wounds[0].Position <= w.Position; wounds = wounds[1:] {
+			w.Position = max(w.Position, min(wounds[0].end(), s.size))
+		}
 		at := w.Position
 		h, err := w.Next()
 		if err == nil {
@@ -199,8 +207,9 @@ func (m *markerSearch) read(s segmentPart) error {
 			return err
 		}
 		lost := func(x loss) bool { return x.From < h.End() && h.BaseOffset < x.To }
-		if h.BaseOffset >= m.next && !slices.ContainsFunc(m.losses, lost) {
+		if (h.BaseOffset == m.next || h.BaseOffset > m.next && at != behind) && !slices.ContainsFunc(m.losses, lost) {
 			m.note(&h)
+			behind = w.Position
 		}
 	}
 	return nil
@@ -328,14 +337,25 @@ func (m *markerSearch) place() error {
 
 // mayBeLost does not ask for room where an index has the marker's offset: without the marker, the next one would decide.
 func (m *markerSearch) mayBeLost(w wanted) bool {
-	holds := func(x loss) bool { return x.From <= w.from && w.to <= x.To }
-	return m.room(w, record.HeaderSize) != nil || w.outcome != 0 && w.to == w.from+1 && slices.ContainsFunc(m.losses, holds)
+	return m.room(w, record.HeaderSize) != nil || m.namedBy(w.fate) != nil
+}
+
+// namedBy is the loss with the very offset of a marker, or nil.
+func (m *markerSearch) namedBy(f fate) *loss {
+	i := slices.IndexFunc(m.losses, func(x loss) bool { return x.From <= f.from && f.to <= x.To })
+	if i < 0 || f.outcome == 0 || f.to != f.from+1 {
+		return nil
+	}
+	return &m.losses[i]
 }
 
 func (m *markerSearch) placeAll(which func(wanted) bool) error {
 	lost := slices.DeleteFunc(slices.Clone(m.wanted), func(w wanted) bool { return !m.mayBeLost(w) || !which(w) })
 	for _, w := range lost {
 		x := m.room(w, record.GapMin)
+		if m.mayGrow {
+			x = cmp.Or(m.room(w, record.HeaderSize), m.namedBy(w.fate))
+		}
 		if x == nil {
 			return fmt.Errorf("the lost records have no room for the marker of %s; delete the records up to the end of the damage: %w",
 				w, record.ErrGapSize)

@@ -11,16 +11,17 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// CheckWounds returns the *UndecidedError that giving up the known wounds would meet, before anything is changed.
+// CheckWounds returns the *UndecidedError that giving up the known wounds would meet, before anything is changed. It is
+// record.ErrGapSize where a gap and its markers have no room.
 func (t *Transactions) CheckWounds(chosen Outcome) error {
-	_, err := t.searchWounds(t.l.Destroyed(), chosen)
+	_, err := t.searchWounds(t.l.Destroyed(), &markerSearch{chosen: chosen})
 	return err
 }
 
 // markersIn returns the markers that a gap in the place of a wound has to keep.
 func (t *Transactions) markersIn(w *Wound, chosen Outcome) ([]lostMarker, error) {
 	later := slices.DeleteFunc(t.l.Destroyed(), func(x Wound) bool { return x.From < w.To })
-	losses, err := t.searchWounds(append([]Wound{*w}, later...), chosen)
+	losses, err := t.searchWounds(append([]Wound{*w}, later...), &markerSearch{chosen: chosen})
 	if err != nil || losses == nil {
 		return nil, err
 	}
@@ -28,7 +29,7 @@ func (t *Transactions) markersIn(w *Wound, chosen Outcome) ([]lostMarker, error)
 }
 
 // searchWounds searches those of an open log.
-func (t *Transactions) searchWounds(wounds []Wound, chosen Outcome) ([]loss, error) {
+func (t *Transactions) searchWounds(wounds []Wound, m *markerSearch) ([]loss, error) {
 	l := t.l
 	l.takeTurn()
 	l.mu.Lock()
@@ -41,7 +42,7 @@ func (t *Transactions) searchWounds(wounds []Wound, chosen Outcome) ([]loss, err
 	}
 	table, _ := l.loadTable(wounds[0].From, segments[0].base)
 	l.endTurn()
-	m := &markerSearch{chosen: chosen, mayStayOpen: t.takesForOpen}
+	m.mayStayOpen, m.wounds = t.takesForOpen, map[string][]Wound{}
 	m.begin(table, start)
 	for _, w := range wounds {
 		m.losses = append(m.losses, loss{Lost: Lost{From: w.From, To: w.To}, size: w.Size})
@@ -61,6 +62,7 @@ func (t *Transactions) searchWounds(wounds []Wound, chosen Outcome) ([]loss, err
 		if err != nil {
 			return nil, err
 		}
+		m.wounds[k.s.name] = partsOf(k.s.known())
 		parts = append(parts, segmentPart{k.s, k.s.name, from, k.known.size})
 	}
 	return m.losses, m.run(parts)

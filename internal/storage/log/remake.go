@@ -66,7 +66,7 @@ func (r *Rewrite) AddCopy(batches []byte, told compaction.Told) error {
 			return fmt.Errorf("remake [%d, %d) of log %s: the other replica has sent the batch at %d: %w",
 				left.From, left.To, r.l.dir, h.BaseOffset, logfile.ErrOrder)
 		}
-		if h.IsGap() {
+		if h.IsGap() || isRewritten(&h) {
 			r.gaps.Add(h.BaseOffset, h.End())
 		}
 		if h.IsFiller() {

@@ -53,6 +53,15 @@ func partsOf(wounds []Wound) (all []Wound) {
 // Destroyed is Wounds without the batches in them that look intact. Only that may be given up.
 func (l *Log) Destroyed() []Wound { return partsOf(l.Wounds()) }
 
+// NarrowWounds lets all be read that is not Destroyed. It is for when no replica has that.
+func (l *Log) NarrowWounds() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, s := range l.mu.segments {
+		s.setWoundsLocked(partsOf(s.known()))
+	}
+}
+
 // LacksUpTo is the first offset from one on that the log may have, readable or not; math.MaxInt64 where there is none.
 func (l *Log) LacksUpTo(from kafka.Offset) kafka.Offset {
 	from = max(from, l.Start())
