@@ -204,18 +204,57 @@ func TestGiveUp_TinyBatchesBesideMarkers(t *testing.T) {
 		if text != "0 offset 1, offset 5, offsets 10 to 11" {
 			t.Fatalf("the answer is %s", text)
 		}
-		reader := k.client(kgo.ConsumeTopics("kv"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
-		defer reader.Close()
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-		defer cancel()
-		var got []byte
-		for ctx.Err() == nil {
-			reader.PollFetches(ctx).EachRecord(func(r *kgo.Record) { got = append(got, r.Key...) })
-		}
-		if string(got) != "aefij" {
+		if got := k.committedKeys(); got != "aefij" {
 			t.Errorf("a reader of committed records gets %s", got)
 		}
 	})
+}
+
+func (k *keyed) committedKeys() string {
+	reader := k.client(kgo.ConsumeTopics("kv"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	defer reader.Close()
+	ctx, cancel := context.WithTimeout(k.t.Context(), 20*time.Second)
+	defer cancel()
+	var got []byte
+	for ctx.Err() == nil {
+		reader.PollFetches(ctx).EachRecord(func(r *kgo.Record) { got = append(got, r.Key...) })
+	}
+	return string(got)
+}
+
+// TestGiveUp_AMarkerWhoseRecordHasRotThatNobodyHasFound: only the leader has that, far before the marker.
+func TestGiveUp_AMarkerWhoseRecordHasRotThatNobodyHasFound(t *testing.T) {
+	for _, wrong := range [][]byte{{1}, make([]byte, record.HeaderSize)} {
+		bubble(t, func(t *testing.T) {
+			k := newKeyed(t, 0, "log.cleaner.enable", "false")
+			defer k.close()
+			c := k.client(kgo.TransactionalID("payer"))
+			defer c.Close()
+			for i, key := range []string{"a", "b"} {
+				r := &kgo.Record{Topic: "kv", Key: []byte(key), Value: []byte("payment")}
+				err := errors.Join(c.BeginTransaction(), c.ProduceSync(t.Context(), r).FirstErr())
+				k.putBatches([]string{"x=" + strings.Repeat("far", 70_000)}, []string{"y=" + strings.Repeat("far", 70_000)})
+				if err := errors.Join(err, c.EndTransaction(t.Context(), i == 1)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			<-time.After(checkpointed)
+			leader := k.leader(k.c, "kv", 0)
+			for _, b := range k.boxes {
+				b.wipeBatches(3)
+			}
+			leader.alterBatches(func(record.Header) []byte { return wrong }, 0)
+			finder := k.client(kgo.ConsumeTopics("kv"), kgo.ConsumeResetOffset(kgo.NewOffset().At(3)))
+			<-time.After(5 * time.Second)
+			finder.Close()
+			if text := goOnWith(t, k.c, "kv", int32(leader.id), "three disks", true); text != "0 offset 3" {
+				t.Fatalf("the answer is %s", text)
+			}
+			if got := k.committedKeys(); got != "xybxy" {
+				t.Errorf("a reader of committed records gets %s", got)
+			}
+		})
+	}
 }
 
 // wipeBatches zeroes the batches of kv-0 that begin at some offsets.

@@ -31,8 +31,9 @@ func (e *ElsewhereError) who() string {
 		what = append(what, fmt.Sprintf("broker %d may still have them: to make it the leader, stop broker %d and run `holdfast topic recover` with --from %d, which first shows what would be lost", id, e.Self, id))
 	}
 	for _, id := range e.Silent {
-		what = append(what, fmt.Sprintf("broker %[1]d may have them, but cannot say so, because it is down or its log cannot be "+
-			"opened: start or repair it, or, if its disk is permanently lost, run `holdfast topic recover` with --without %[1]d", id))
+		what = append(what, fmt.Sprintf("broker %[1]d may have them, but cannot say so, because it is down or slow, or its log cannot be "+
+			"opened: try again, start or repair it, or, if its disk is permanently lost, run `holdfast topic recover` with "+
+			"--without %[1]d", id))
 	}
 	return strings.Join(what, "; ")
 }

@@ -58,6 +58,9 @@ func (x *gapping) all(ctx context.Context) (err error) {
 		default: // it may have been found just now
 			err = x.prepare(ctx, wounds)
 		}
+		if errors.Is(err, log.ErrMoreWounds) {
+			err = nil
+		}
 	}
 	return cmp.Or(err, ctx.Err())
 }

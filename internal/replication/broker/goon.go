@@ -139,6 +139,9 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 		return "", err
 	}
 	b.mendNow(ctx, p)
+	for ctx.Err() == nil && errors.Is(p.Log().Transactions().CheckWounds(g.Undecided), log.ErrMoreWounds) {
+		b.mendNow(ctx, p)
+	}
 	wounds := p.Log().Destroyed()
 	lost := offsetsOf(wounds)
 	if len(lost) == 0 {

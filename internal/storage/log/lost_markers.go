@@ -109,6 +109,8 @@ type segmentPart struct {
 	from     io.ReaderAt
 	name     string
 	at, size int64
+	base     kafka.Offset
+	wounds   []Wound // are passed by: a batch there may have a right checksum and a wrong offset
 }
 
 // witness is a transaction index that was made while [base, end) was whole. list returns nil where it cannot be read.
@@ -122,8 +124,6 @@ type markerSearch struct {
 	losses    []loss    // ascending
 	witnesses []witness // ascending
 	chosen    Outcome
-	// wounds are passed by, by the names of their files: a batch there may have a right checksum and a wrong offset.
-	wounds map[string][]Wound
 	// mayGrow: the segments are written anew, so a gap can be larger than its loss.
 	mayGrow bool
 	// mayStayOpen reports whether a producer's last transaction can be left to its coordinator, or to `holdfast txn resolve`.
@@ -132,6 +132,7 @@ type markerSearch struct {
 	open   map[kafka.ProducerID]unended
 	next   kafka.Offset // batches below it were seen
 	wanted []wanted
+	odd    []*CorruptionError // where something is wrong outside the wounds
 	batch  []byte
 }
 
@@ -181,9 +182,11 @@ func (m *markerSearch) read(s segmentPart) error {
 	w := logfile.NewWalk(s.from, s.name, s.at, s.size)
 	defer w.Close()
 	behind := int64(-1) // the last batch that was noted: one that stands there must continue it
-	for wounds := m.wounds[s.name]; !m.isDone(); {
+	sound := border{s.at, s.base}
+	for wounds := s.wounds; !m.isDone(); {
 		for ; len(wounds) > 0 && wounds[0].Position <= w.Position; wounds = wounds[1:] {
 			w.Position = max(w.Position, min(wounds[0].end(), s.size))
+			sound = border{w.Position, wounds[0].To}
 		}
 		at := w.Position
 		h, err := w.Next()
@@ -193,7 +196,12 @@ func (m *markerSearch) read(s segmentPart) error {
 				err = w.Corrupt(h.BaseOffset, logfile.ErrChecksum)
 			}
 		}
-		if _, rot := errors.AsType[*CorruptionError](err); rot {
+		_, rot := errors.AsType[*CorruptionError](err)
+		isMisplaced := err == nil && (h.BaseOffset > max(m.next, sound.next) || at == behind && h.BaseOffset != m.next)
+		if (rot || isMisplaced) && len(m.odd) < woundsMax {
+			m.odd = append(m.odd, &CorruptionError{File: s.name, Position: at, Walked: at - max(sound.at, behind)})
+		}
+		if rot {
 			w.Position = at
 			if found, err := w.Resume(); err != nil || !found {
 				return err

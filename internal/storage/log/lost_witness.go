@@ -2,6 +2,7 @@ package log
 
 import (
 	"cmp"
+	"errors"
 	"path"
 	"slices"
 	"sync"
@@ -42,11 +43,12 @@ func (t *Transactions) searchWounds(wounds []Wound, m *markerSearch) ([]loss, er
 	}
 	table, _ := l.loadTable(wounds[0].From, segments[0].base)
 	l.endTurn()
-	m.mayStayOpen, m.wounds = t.takesForOpen, map[string][]Wound{}
+	m.mayStayOpen = t.takesForOpen
 	m.begin(table, start)
 	for _, w := range wounds {
 		m.losses = append(m.losses, loss{Lost: Lost{From: w.From, To: w.To}, size: w.Size})
 	}
+	known := l.Destroyed()
 	var parts []segmentPart
 	var searched []lookup
 	l.mu.Lock()
@@ -62,10 +64,26 @@ func (t *Transactions) searchWounds(wounds []Wound, m *markerSearch) ([]loss, er
 		if err != nil {
 			return nil, err
 		}
-		m.wounds[k.s.name] = partsOf(k.s.known())
-		parts = append(parts, segmentPart{k.s, k.s.name, from, k.known.size})
+		parts = append(parts, segmentPart{k.s, k.s.name, from, k.known.size, k.s.base, partsOf(k.s.known())})
 	}
-	return m.losses, m.run(parts)
+	err := m.run(parts)
+	return m.losses, cmp.Or(l.checkNoneNew(known, m.odd), err)
+}
+
+// ErrMoreWounds: the search for markers has found damage that may hide a transaction. It has to be repaired or given up first.
+var ErrMoreWounds = errors.New("more damage was found just now: try again")
+
+func (l *Log) checkNoneNew(known []Wound, odd []*CorruptionError) error {
+	for _, rot := range odd {
+		_, err := l.Wound(rot)
+		if _, isDeleted := errors.AsType[*CorruptionError](err); err != nil && !isDeleted {
+			return err
+		}
+	}
+	if !slices.EqualFunc(known, l.Destroyed(), func(a, b Wound) bool { return a.isAt(b) }) {
+		return ErrMoreWounds
+	}
+	return nil
 }
 
 // takesForOpen reports whether the producer table has a transaction open, or will have when it is rebuilt.
@@ -118,9 +136,9 @@ func (x *salvage) searchMarkers(chosen Outcome) (losses []loss, stale kafka.Offs
 	for _, p := range v.pieces {
 		switch {
 		case p.side == nil:
-			parts = append(parts, segmentPart{p.over, p.seg.name, 0, p.over.end()})
+			parts = append(parts, segmentPart{p.over, p.seg.name, 0, p.over.end(), p.Base, nil})
 		case p.side.Transactional && p.side.End > table.End():
-			parts = append(parts, segmentPart{p.seg, p.seg.name, 0, p.size})
+			parts = append(parts, segmentPart{p.seg, p.seg.name, 0, p.size, p.Base, nil})
 		}
 	}
 	err = m.run(parts)

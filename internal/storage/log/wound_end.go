@@ -23,25 +23,10 @@ func (x *examination) borders(from border) ([]border, []island) {
 	size, to := x.untilIndexed(from.at, from.next)
 	limit := border{at: from.at + size, next: to}
 	if list := x.byLengths(from, limit); list != nil {
-		return withRoomForGaps(from, list), nil
+		return list, nil
 	}
 	end, islands := x.search(from, limit)
 	return []border{end}, islands
-}
-
-// withRoomForGaps joins a batch that is too small for a gap to a wrong neighbour.
-func withRoomForGaps(from border, list []border) (joined []border) {
-	for i, b := range list {
-		if i > 0 && min(b.at-list[i-1].at, list[i-1].at-from.at) < record.GapMin {
-			joined[len(joined)-1] = b
-			continue
-		}
-		if i > 0 {
-			from = list[i-1]
-		}
-		joined = append(joined, b)
-	}
-	return joined
 }
 
 // untilIndexed ends a wound at the next batch that the index vouches for, or with the segment.
