@@ -292,7 +292,7 @@ func pick(t *topic, index kafka.PartitionIndex, unknown kafka.ErrorCode) (*parti
 }
 
 // Partitions lists every open partition, those of deleted topics too, ordered by topic name and index. It is for those
-// whom somebody has asked for all of them: no timer calls it.
+// whom somebody has asked for all of them, and for the scrub once a minute.
 func (b *Broker) Partitions() []*partition.Partition {
 	list, _ := b.from(kafka.TopicPartition{}, math.MaxInt)
 	return list

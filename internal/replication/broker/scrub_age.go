@@ -36,18 +36,17 @@ func (b *Broker) takeStock(mark datadir.ScrubMark) (scrubStock, bool) {
 	opened := b.mu.last != nil
 	b.mu.Unlock()
 	stock := scrubStock{mark: mark, oldest: math.MaxInt64}
-	ahead, _ := b.from(mark.At.TopicPartition, math.MaxInt)
-	for _, p := range ahead {
-		var from log.ScrubPlace
-		if topicPartition(p) == mark.At.TopicPartition {
-			from = mark.At.ScrubPlace
-		}
-		left, _ := p.Log().Sealed(from)
-		stock.left += left
-	}
+	reached := datadir.ScrubSpot{TopicPartition: mark.At.TopicPartition}
 	for _, p := range b.Partitions() {
 		stored, oldest := p.Log().Sealed(log.ScrubPlace{})
 		stock.stored, stock.oldest = stock.stored+stored, min(stock.oldest, oldest)
+		switch order := compareSpots(datadir.ScrubSpot{TopicPartition: topicPartition(p)}, reached); {
+		case order > 0:
+			stock.left += stored
+		case order == 0:
+			left, _ := p.Log().Sealed(mark.At.ScrubPlace)
+			stock.left += left
+		}
 	}
 	return stock, opened
 }
