@@ -184,7 +184,8 @@ func TestGiveUp_TinyBatchesBesideMarkers(t *testing.T) {
 		for i, keys := range []string{"ab", "cd", "ef", "gh", "ij"} {
 			err := c.BeginTransaction()
 			for _, key := range []byte(keys) {
-				err = errors.Join(err, c.ProduceSync(t.Context(), &kgo.Record{Topic: "kv", Key: []byte{key}, Value: []byte("1")}).FirstErr())
+				r := &kgo.Record{Topic: "kv", Key: []byte{key}, Value: []byte("1")}
+				err = errors.Join(err, c.ProduceSync(t.Context(), r).FirstErr())
 			}
 			if err := errors.Join(err, c.EndTransaction(t.Context(), i%2 == 0)); err != nil {
 				t.Fatal(err)

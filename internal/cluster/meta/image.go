@@ -146,6 +146,9 @@ func (i *Image) Topics() []*Topic {
 // EachTopic goes over the topics in the order of their names.
 func (i *Image) EachTopic() iter.Seq[*Topic] { return ordered.Values(i.topics) }
 
+// TopicsNotIn lists the topics that another image lacks, or may have in another state. It costs what has changed between them.
+func (i *Image) TopicsNotIn(other *Image) []*Topic { return ordered.NotIn(i.topics, other.topics) }
+
 // TopicCount is the number of topics.
 func (i *Image) TopicCount() int { return i.topics.Len() }
 

@@ -1,6 +1,7 @@
 package coord
 
 import (
+	"encoding/binary"
 	"iter"
 	"slices"
 	"sync/atomic"
@@ -105,16 +106,30 @@ func (l *logs) openLoss(topic string, index kafka.PartitionIndex) (at kafka.Time
 }
 
 // fingerprint changes whenever an offset may have come into doubt, or its leader can be asked. It is 0 if none can be in doubt.
-func (l *logs) fingerprint() (sum uint64) {
+// It is the sum of those of the topics.
+func (l *logs) fingerprint(topics []*meta.Topic) (sum uint64) {
 	const prime = 1099511628211
-	for t := range l.image.EachTopic() {
+	for _, t := range topics {
+		var own uint64
 		for _, p := range t.Partitions {
 			if x := l.logOf(t, p); x.MayBeCut() && !kafka.IsInternalTopic(t.Name) {
-				sum = (sum*prime+uint64(t.ID[0]))*prime + uint64(x.Epoch)
+				own = (own*prime+uint64(p.Index)+1)*prime + uint64(x.Epoch)
 			}
 		}
+		sum += own * (binary.BigEndian.Uint64(t.ID[8:]) | 1)
 	}
 	return sum
+}
+
+// follow brings the fingerprint up to date. It looks only at changed topics, unless something has changed for all.
+func (c *cuts) follow(l *logs) {
+	if old := c.fingerprinted; old != nil && old.cachedByDefault == l.cachedByDefault && slices.Equal(old.openLosses, l.openLosses) {
+		c.fingerprint -= old.fingerprint(old.image.TopicsNotIn(l.image))
+		c.fingerprint += l.fingerprint(l.image.TopicsNotIn(old.image))
+	} else {
+		c.fingerprint = l.fingerprint(l.image.Topics())
+	}
+	c.fingerprinted = l
 }
 
 // Doubts are those of a group in some partitions.
@@ -149,7 +164,7 @@ func (c *Coordinator) AllDoubts() (doubts []group.Doubt) {
 	}
 	shards := c.host.Shards()
 	if len(shards) > 0 && l != c.cuts.fingerprinted {
-		c.cuts.fingerprint, c.cuts.fingerprinted = l.fingerprint(), l
+		c.cuts.follow(l)
 	}
 	for _, s := range shards {
 		s.Look(func(m *groups) {

@@ -279,3 +279,36 @@ func yieldValues[K, V any](n *node[K, V], yield func(V) bool) bool {
 	}
 	return true
 }
+
+// NotIn lists the values of o that other does not have under their keys. What the two maps share costs nothing.
+func NotIn[K any, V comparable](o, other Map[K, V]) []V {
+	return appendNotIn(nil, o.root, other)
+}
+
+func appendNotIn[K any, V comparable](out []V, n *node[K, V], other Map[K, V]) []V {
+	if n == nil || shares(other, n) {
+		return out
+	}
+	for i := range n.children {
+		out = appendNotIn(out, &n.children[i], other)
+	}
+	for _, e := range n.entries {
+		if v, ok := Get(other, e.key); !ok || v != e.value {
+			out = append(out, e.value)
+		}
+	}
+	return out
+}
+
+// shares reports whether a node of another map is in o, too.
+func shares[K, V any](o Map[K, V], n *node[K, V]) bool {
+	own := o.root
+	for ; own != nil && own.children != nil; own = &own.children[childFor(o, own, n.first)] {
+		if isSameList(own.children, n.children) {
+			return true
+		}
+	}
+	return own != nil && isSameList(own.entries, n.entries)
+}
+
+func isSameList[E any](a, b []E) bool { return len(a) == len(b) && len(a) > 0 && &a[0] == &b[0] }

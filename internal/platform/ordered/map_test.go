@@ -47,6 +47,15 @@ func TestMap_IsSorted(t *testing.T) {
 			if err := p.o.check(p.want); err != nil {
 				t.Fatal(err)
 			}
+			var news []int
+			for key, value := range All(o) {
+				if was, ok := p.want[key]; !ok || was != value {
+					news = append(news, value)
+				}
+			}
+			if got := NotIn(o, p.o); !slices.Equal(got, news) {
+				t.Fatalf("%v are new, want %v", got, news)
+			}
 		}
 	})
 }

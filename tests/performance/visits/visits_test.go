@@ -16,9 +16,9 @@ import (
 const (
 	few, many = 10, 10_000
 	rounds    = 200
-	// moreMax is how much more often something may run in a round with many. Each of some 150 look-ups
-	// of a topic takes ten comparisons more.
-	moreMax = many / 4
+	// moreMax is how much more often something may run in a round with many. Each of some 650 look-ups
+	// of a topic takes seven comparisons more.
+	moreMax = many * 3 / 5
 )
 
 // counted are the packages that answer requests and keep the metadata.
