@@ -52,7 +52,7 @@ func (x *gapping) all(ctx context.Context) (err error) {
 		case len(wounds) == 0:
 			return nil
 		case wounds[0].From < x.asked && x.covers(log.Lost{From: wounds[0].From, To: wounds[0].To}):
-			if err = x.fillInPlace(&wounds[0]); errors.Is(err, record.ErrGapSize) {
+			if err = x.fillInPlace(wounds); errors.Is(err, record.ErrGapSize) {
 				err = x.remakeFirst(ctx, wounds)
 			}
 		default: // it may have been found just now
@@ -82,9 +82,19 @@ func (x *gapping) prepare(ctx context.Context, wounds []log.Wound) error {
 	return x.note(ctx, offsetsOf(hopeless))
 }
 
-func (x *gapping) fillInPlace(w *log.Wound) error {
+// checkStill follows a search for markers, which passes by wounds that were found since the list was made.
+func (x *gapping) checkStill(wounds []log.Wound) error {
+	if !slices.Equal(offsetsOf(wounds), offsetsOf(x.p.Log().Destroyed())) {
+		return log.ErrMoreWounds
+	}
+	return nil
+}
+
+// fillInPlace gives the first wound up.
+func (x *gapping) fillInPlace(wounds []log.Wound) error {
+	w := &wounds[0]
 	gap, err := x.p.Log().Gap(w, x.kept, x.Undecided)
-	if err == nil {
+	if err = cmp.Or(x.checkStill(wounds), err); err == nil {
 		err = x.countAsReaped(w)
 	}
 	if err == nil {
@@ -113,7 +123,7 @@ func (x *gapping) remakeFirst(ctx context.Context, wounds []log.Wound) error {
 	}
 	l := x.p.Log()
 	gaps, err := l.GapsForRemake(wounds, x.kept, x.Undecided)
-	if err != nil {
+	if err := cmp.Or(x.checkStill(wounds), err); err != nil {
 		return err
 	}
 	if err := x.countAsReaped(&wounds[len(wounds)-1]); err != nil {
