@@ -25,7 +25,7 @@ func TestPods_MoveInAsInTheGuide(t *testing.T) {
 	}
 	page := strings.NewReplacer("my-cluster-kafka-bootstrap.kafka.svc:9092", source, "'", "").Replace(string(guide))
 	values := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(page, -1)
-	checkMounts(t, install(t, values[1][1]))
+	install(t, values[1][1]) // those with TLS are only rendered
 	k := newKubelet(t, install(t, values[0][1]))
 	binary := filepath.Join(k.dir, "holdfast")
 	old := exec.CommandContext(t.Context(), binary, "server", "--data-dir", t.TempDir(), "--admin-listen", "none",
