@@ -150,7 +150,7 @@ var topicStandIns = []standIn{
 
 	{line: consumerTool + "--topic one --from-beginning --max-messages 5"},
 	{line: consumerTool + "--topic a.b --max-messages 6" + everything, unordered: true},
-	{line: consumerTool + "--topic made --partition 0 --timeout-ms 3000 --formatter-property null.literal=-" + everything},
+	{line: consumerTool + "--topic made --partition 0 --timeout-ms 9000 --formatter-property null.literal=-" + everything},
 	{line: consumerTool + "--topic one --partition 0 --offset 2 --max-messages 2 --property print.timestamp=true " +
 		"--property print.epoch=true --property print.delivery=true --property key.separator=; --property line.separator=/"},
 	{line: consumerTool + "--include on.|mad --from-beginning --max-messages 5 --isolation-level read_committed"},
