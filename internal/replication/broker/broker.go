@@ -72,8 +72,9 @@ type Followers interface {
 	Fetching
 	// Progressed tells that more of the partition is durable here.
 	Progressed(p *partition.Partition)
-	// Copy reads committed batches of a partition from any replica. Unlike the others it
-	// waits.
+	// LacksUpTo asks a replica for the first offset, from one on, whose record it may have. It waits.
+	LacksUpTo(ctx context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset) (kafka.Offset, error)
+	// Copy reads committed batches of a partition from any replica. It waits, too.
 	Copy(ctx context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset, maxBytes int) ([]byte, compaction.Told,
 		error)
 }
@@ -86,6 +87,10 @@ func (nobody) Forget(*partition.Partition)                 {}
 func (nobody) Progressed(*partition.Partition)             {}
 func (nobody) Copy(context.Context, kafka.BrokerID, kafka.TopicIDPartition, kafka.Offset, int) ([]byte, compaction.Told, error) {
 	return nil, compaction.Told{}, errNoReplica
+}
+
+func (nobody) LacksUpTo(_ context.Context, _ kafka.BrokerID, _ kafka.TopicIDPartition, at kafka.Offset) (kafka.Offset, error) {
+	return at, errNoReplica
 }
 
 // Broker is the set of partitions hosted here. Look-ups are safe at any time.

@@ -159,7 +159,7 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 		}
 		text = fmt.Sprintf("%s (%s)", text, e.who())
 	} else if !do {
-		if err := b.checkNobodyHas(ctx, p.ID(), lost...); errors.Is(err, errHeld) {
+		if err := b.checkNobodyHas(ctx, p.ID(), lost...); err != nil {
 			text = fmt.Sprintf("%s (%s)", text, err)
 		}
 	}

@@ -52,9 +52,15 @@ func TestGoOn_WaitsForOlderBrokers(t *testing.T) {
 			t.Errorf("while the followers do not answer: %v", err)
 		}
 		r.followers.answer(func(kafka.BrokerID, kafka.TopicIDPartition, kafka.Offset, int) ([]byte, error) {
+			return nil, kafka.ErrNotLeaderOrFollower
+		})
+		if _, err := goOn(true); err == nil || !strings.Contains(err.Error(), "it may exist") {
+			t.Errorf("while the followers have old metadata: %v", err)
+		}
+		r.followers.answer(func(kafka.BrokerID, kafka.TopicIDPartition, kafka.Offset, int) ([]byte, error) {
 			return nil, kafka.ErrKafkaStorageError
 		})
-		if got, err := goOn(true); err != nil || got != missing {
+		if got, err := goOn(true); err != nil || !strings.HasPrefix(missing, got+" (") {
 			t.Errorf("once the upgrade is finalised: %q, %v", got, err)
 		}
 	})

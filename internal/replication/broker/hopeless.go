@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/protocol/record"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/log"
 )
@@ -30,18 +29,23 @@ func (b *Broker) hopeless(ctx context.Context, p *partition.Partition, wounds []
 	return wounds, nil
 }
 
-// errHeld: another replica has records that a gap would replace.
-var errHeld = errors.New("not given up")
-
 func heldBy(donor kafka.BrokerID, lost log.Lost, what string) error {
-	return fmt.Errorf("the damage at %s is %w: %s. Let it lead with `holdfast topic elect` and --leader %d, and recover again. "+
-		"If that fails too, save its records with `holdfast log dump`, stop it, and add --without %[4]d", lost, errHeld, what, donor)
+	return fmt.Errorf("the damage at %s is not given up: %s. Let it lead with `holdfast topic elect` and --leader %d, and recover again. "+
+		"If that fails too, save its records with `holdfast log dump`, stop it, and add --without %[3]d", lost, what, donor)
 }
 
+// checkNobodyHas also asks replicas that do not count as live: they would copy the gap when they return.
 func (b *Broker) checkNobodyHas(ctx context.Context, id kafka.TopicIDPartition, lost ...log.Lost) error {
-	for _, x := range lost {
-		for _, donor := range b.donors(id) {
-			if err := b.checkLacks(ctx, donor, id, x); err != nil {
+	_, state, exists := b.stateOf(id)
+	if !exists {
+		return kafka.ErrUnknownTopicOrPartition
+	}
+	for _, replica := range state.Replicas {
+		if replica == b.o.Self {
+			continue
+		}
+		for _, x := range lost {
+			if err := b.checkLacks(ctx, replica, id, x); err != nil {
 				return err
 			}
 		}
@@ -49,36 +53,21 @@ func (b *Broker) checkNobodyHas(ctx context.Context, id kafka.TopicIDPartition, 
 	return nil
 }
 
-// checkLacks makes sure that a replica has no record of some offsets: a gap would take their place there, too. An older version does
-// not say how much it lacks, and is asked for each offset.
-func (b *Broker) checkLacks(ctx context.Context, donor kafka.BrokerID, id kafka.TopicIDPartition, lost log.Lost) error {
+// checkLacks makes sure that a replica has no record of some offsets: a gap would take their place there, too.
+func (b *Broker) checkLacks(ctx context.Context, replica kafka.BrokerID, id kafka.TopicIDPartition, lost log.Lost) error {
 	for at := lost.From; at < lost.To; {
-		batches, _, err := b.o.Followers.Copy(ctx, donor, id, at, 1)
-		if _, isRefusal := errors.AsType[kafka.ErrorCode](err); err != nil && !isRefusal {
-			return fmt.Errorf("offset %d is not given up, since it may exist: %w", at, err)
+		next, err := b.o.Followers.LacksUpTo(ctx, replica, id, at)
+		if err != nil { // its code is not the answer to the operator's request
+			return fmt.Errorf("offset %d is not given up, since it may exist: broker %d does not say that it lacks it (%s). Try again, "+
+				"and upgrade that broker if it is older. If it never will, save its records with `holdfast log dump`, stop it, "+
+				"and add --without %[2]d", at, replica, err.Error())
 		}
-		next := lacksUpTo(at, batches, err)
 		if next <= at {
-			return heldBy(donor, lost, fmt.Sprintf("broker %d has offset %d", donor, at))
+			return heldBy(replica, lost, fmt.Sprintf("broker %d has offset %d", replica, at))
 		}
 		at = next
 	}
 	return nil
-}
-
-// lacksUpTo reads a replica's answer to the question for an offset.
-func lacksUpTo(asked kafka.Offset, batches []byte, refusal error) kafka.Offset {
-	if refused, is := errors.AsType[*partition.RefusedError](refusal); is && refused.LacksUpTo != 0 {
-		return refused.LacksUpTo
-	}
-	h, err := record.ParseHeader(batches)
-	switch {
-	case err != nil:
-		return asked + 1
-	case h.IsGap() || h.IsEmpty():
-		return h.End()
-	}
-	return h.BaseOffset
 }
 
 // offsetsOf joins those of wounds that follow each other.

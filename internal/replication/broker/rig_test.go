@@ -283,6 +283,15 @@ func (f *followers) Copy(_ context.Context, from kafka.BrokerID, id kafka.TopicI
 	return batches, told, err
 }
 
+// LacksUpTo takes a storage error for the word that one offset is missing.
+func (f *followers) LacksUpTo(ctx context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset) (kafka.Offset, error) {
+	_, _, err := f.Copy(ctx, from, id, at, 1)
+	if errors.Is(err, kafka.ErrKafkaStorageError) {
+		return at + 1, nil
+	}
+	return at, err
+}
+
 func (f *followers) answer(copy func(kafka.BrokerID, kafka.TopicIDPartition, kafka.Offset, int) ([]byte, error)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

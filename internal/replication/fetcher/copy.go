@@ -2,13 +2,14 @@ package fetcher
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 
 	"holdfast/internal/cluster/peer"
 	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
 	"holdfast/internal/protocol/wire"
-	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/compaction"
 )
 
@@ -21,6 +22,45 @@ const anyRack = "-"
 // kafka.ErrorCode.
 func (f *Fetcher) Copy(ctx context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset, maxBytes int) (
 	batches []byte, told compaction.Told, err error) {
+	p, err := f.ask(ctx, from, id, at, maxBytes)
+	if err == nil && p.ErrorCode != 0 {
+		err = kafka.ErrorCode(p.ErrorCode)
+	}
+	if err != nil {
+		return nil, told, fmt.Errorf("copy from broker %d: %w", from, err)
+	}
+	return p.RecordBatches, toldIn(p), nil
+}
+
+// LacksUpTo asks a replica for the first offset, from one on, whose record it may have. Only its word or its batches show that it
+// lacks some: a broker also refuses if it has not heard of the partition, or cannot open the log.
+func (f *Fetcher) LacksUpTo(ctx context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset) (kafka.Offset, error) {
+	p, err := f.ask(ctx, from, id, at, 1)
+	if err != nil {
+		return at, err
+	}
+	return lacksUpTo(at, p)
+}
+
+func lacksUpTo(asked kafka.Offset, p *wire.FetchResponseTopicPartition) (kafka.Offset, error) {
+	h, err := record.ParseHeader(p.RecordBatches)
+	switch {
+	case p.LacksUpTo != 0:
+		return kafka.Offset(p.LacksUpTo), nil
+	case p.ErrorCode != 0:
+		return asked, kafka.ErrorCode(p.ErrorCode)
+	case err != nil:
+		return asked, errUnsaid
+	case h.IsGap() || h.IsEmpty():
+		return h.End(), nil
+	}
+	return h.BaseOffset, nil
+}
+
+var errUnsaid = errors.New("its answer is empty")
+
+func (f *Fetcher) ask(ctx context.Context, from kafka.BrokerID, id kafka.TopicIDPartition, at kafka.Offset, maxBytes int) (
+	*wire.FetchResponseTopicPartition, error) {
 	p := wire.NewFetchRequestTopicPartition()
 	p.Partition, p.FetchOffset, p.PartitionMaxBytes = int32(id.Partition), int64(at), int32(min(maxBytes, math.MaxInt32))
 	request, response := wire.NewFetchRequest(), wire.NewFetchResponse()
@@ -28,26 +68,17 @@ func (f *Fetcher) Copy(ctx context.Context, from kafka.BrokerID, id kafka.TopicI
 	request.Topics = []wire.FetchRequestTopic{{TopicID: id.TopicID, Partitions: []wire.FetchRequestTopicPartition{p}}}
 	ctx, cancel := context.WithTimeout(ctx, callMax)
 	defer cancel()
-	err = f.o.Control(from).Call(ctx, &peer.Call{Key: wire.KeyFetch, Version: fetchVersion, Request: &request, Response: &response})
+	err := f.o.Control(from).Call(ctx, &peer.Call{Key: wire.KeyFetch, Version: fetchVersion, Request: &request, Response: &response})
 	if err == nil && response.ErrorCode != 0 {
 		err = kafka.ErrorCode(response.ErrorCode)
 	}
 	if err != nil {
-		return nil, told, fmt.Errorf("copy from broker %d: %w", from, err)
+		return nil, err
 	}
 	for _, t := range response.Topics {
-		if len(t.Partitions) == 0 {
-			continue
+		if len(t.Partitions) > 0 {
+			return &t.Partitions[0], nil
 		}
-		p := &t.Partitions[0]
-		if p.ErrorCode == 0 && at > 0 && kafka.Offset(p.LacksUpTo) == at { // it has the record, and does not know that it is committed
-			p.ErrorCode = int16(kafka.ErrOffsetNotAvailable)
-		}
-		if p.ErrorCode != 0 {
-			refused := &partition.RefusedError{Code: kafka.ErrorCode(p.ErrorCode), LacksUpTo: kafka.Offset(p.LacksUpTo)}
-			return nil, told, fmt.Errorf("copy from broker %d: %w", from, refused)
-		}
-		return p.RecordBatches, toldIn(p), nil
 	}
-	return nil, told, fmt.Errorf("copy from broker %d: %w", from, kafka.ErrUnknownTopicOrPartition)
+	return nil, kafka.ErrUnknownTopicOrPartition
 }

@@ -77,18 +77,6 @@ type ReadResult struct {
 	orphaned kafka.Offset // see reaping
 }
 
-// RefusedError is another replica's answer to who mends.
-type RefusedError struct {
-	Code kafka.ErrorCode
-	// LacksUpTo is that of its ReadResult; 0 where it has not said, as older versions do not.
-	LacksUpTo kafka.Offset
-}
-
-func (e *RefusedError) Error() string { return e.Code.Error() }
-
-// Unwrap is the code.
-func (e *RefusedError) Unwrap() error { return e.Code }
-
 // EpochEnd names the end of the largest epoch at or below a requested one.
 type EpochEnd struct {
 	Epoch kafka.LeaderEpoch
