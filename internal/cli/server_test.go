@@ -2,6 +2,7 @@ package cli_test
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
@@ -228,6 +229,23 @@ func TestLogCheck_FindsEveryChangedByte(t *testing.T) {
 		t.Fatal(err)
 	}
 	hf(t, "", "log", "dump", name+".4096").want(t, 10, "BROKEN", "offsets 11-11", "offsets 12-12")
+}
+
+func TestLogDump_AWrongLengthHidesNoBatch(t *testing.T) {
+	name := segment(t)
+	whole, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const lengthAt, uncounted = 8, 12
+	size := len(whole) / 3
+	for _, claimed := range []int{size - 1, size + 1, 2 * size, 3 * size} {
+		binary.BigEndian.PutUint32(whole[lengthAt:], uint32(claimed-uncounted))
+		if err := os.WriteFile(name, whole, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		hf(t, "", "log", "dump", name).want(t, 10, "BROKEN", "offsets 11-11", "offsets 12-12")
+	}
 }
 
 // A directory that a broker has is neither started on nor checked, and the

@@ -14,7 +14,6 @@ import (
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/protocol/record"
 	"holdfast/internal/storage/logcheck"
-	"holdfast/internal/storage/logfile"
 )
 
 type dumpOptions struct {
@@ -225,13 +224,16 @@ func (a *app) dumpLogs(names []string, o dumpOptions) error {
 
 // dumpSegment goes on behind wrong bytes: the records there may have no other copy.
 func dumpSegment(fsys vfs.FS, name string, o dumpOptions, emit func(dumpedBatch) error) (bad bool, err error) {
-	var count, sound int64 // sound is behind the last batch whose length can be trusted
+	var count int64
+	next := &intactAhead{fsys: fsys, name: name}
 	each := func(position int64, b []byte, h record.Header) (bool, error) {
 		d := describeBatch(name, position, b, h)
-		d.Marker = o.begun.note(&h, b)
-		if d.ChecksumOK {
-			sound = position + int64(len(b))
+		if !d.ChecksumOK {
+			if err := next.checkLength(position, h); err != nil {
+				return false, err
+			}
 		}
+		d.Marker = o.begun.note(&h, b)
 		if int64(h.End()) <= o.from {
 			return true, nil
 		}
@@ -242,8 +244,8 @@ func dumpSegment(fsys vfs.FS, name string, o dumpOptions, emit func(dumpedBatch)
 		count++
 		return o.number == 0 || count < o.number, emit(d)
 	}
-	for found := true; found && err == nil; sound, found, err = nextIntact(fsys, name, sound) {
-		err = walkSegment(fsys, name, sound, each)
+	for from := int64(0); from != nowhere; from = next.position {
+		err := walkSegment(fsys, name, from, each)
 		broken, is := errors.AsType[*brokenSegment](err)
 		if !is {
 			return bad, err
@@ -252,25 +254,11 @@ func dumpSegment(fsys vfs.FS, name string, o dumpOptions, emit func(dumpedBatch)
 		if err := emit(dumpedBatch{File: name, Position: broken.position, Base: -1, Last: -1, Error: broken.Error()}); err != nil {
 			return bad, err
 		}
+		if err := next.pass(broken.position); err != nil {
+			return bad, err
+		}
 	}
-	return bad, err
-}
-
-// nextIntact finds the first batch with a right checksum behind a position.
-func nextIntact(fsys vfs.FS, name string, behind int64) (position int64, found bool, err error) {
-	f, err := fsys.OpenFile(name, 0)
-	if err != nil {
-		return 0, false, err
-	}
-	defer f.Close()
-	size, err := f.Size()
-	if err != nil {
-		return 0, false, err
-	}
-	w := logfile.NewWalk(f, name, behind, size)
-	defer w.Close()
-	found, err = w.Resume()
-	return w.Position, found, err
+	return bad, nil
 }
 
 func describeBatch(name string, position int64, b []byte, h record.Header) dumpedBatch {
