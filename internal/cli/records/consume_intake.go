@@ -3,13 +3,14 @@ package records
 import (
 	"context"
 	"errors"
+	"runtime"
 	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// intake takes jobs one at a time. A poll that empties the client's buffer may start another fetch before it returns, and
+// intake takes no job ahead. A poll that empties the client's buffer may start another fetch before it returns, and
 // nobody would renew the lock of that job. So a job is taken as it enters the buffer, and stays there until it is answered.
 type intake struct {
 	mu      sync.Mutex
@@ -28,22 +29,33 @@ func (in *intake) OnFetchRecordBuffered(r *kgo.Record) {
 	}
 }
 
-// next returns a job, or polls once and returns the errors of that. The records of a poll have been answered before.
-func (in *intake) next(ctx context.Context, cl *kgo.Client) ([]*kgo.Record, []kgo.FetchError) {
+// next returns up to so many jobs, or polls once and returns the errors of that. The records of a poll have been answered before.
+func (in *intake) next(ctx context.Context, cl *kgo.Client, most int) ([]*kgo.Record, []kgo.FetchError) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ended := make(chan struct{})
 	defer close(ended)
+	if in.mayPoll(func() { cancel(); <-ended }) {
+		faults := cl.PollFetches(ctx).Errors()
+		return nil, slices.DeleteFunc(faults, func(e kgo.FetchError) bool { return errors.Is(e.Err, context.Canceled) })
+	}
+	for cl.BufferedFetchRecords() == 0 && ctx.Err() == nil { // the client counts a fetch as soon as the hook has had its last record
+		runtime.Gosched()
+	}
 	in.mu.Lock()
-	taken := in.jobs[:min(1, len(in.jobs))]
+	defer in.mu.Unlock()
+	taken := in.jobs[:min(most, len(in.jobs))]
 	in.jobs = in.jobs[len(taken):]
-	in.endPoll = func() {
-		cancel()
-		<-ended
+	return taken, nil
+}
+
+// mayPoll reports whether no job waits. The next one then ends the poll.
+func (in *intake) mayPoll(end func()) bool {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if len(in.jobs) > 0 {
+		return false
 	}
-	in.mu.Unlock()
-	if len(taken) > 0 {
-		return taken, nil
-	}
-	return nil, slices.DeleteFunc(cl.PollFetches(ctx).Errors(), func(e kgo.FetchError) bool { return errors.Is(e.Err, context.Canceled) })
+	in.endPoll = end
+	return true
 }

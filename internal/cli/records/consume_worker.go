@@ -41,14 +41,10 @@ func (c *consuming) work(ctx context.Context, opts []kgo.Opt) error {
 	}
 	for ; c.left != 0 && ctx.Err() == nil; most = max(1, c.left/2) {
 		w := &worker{consuming: c}
-		own := slices.Clip(opts)
-		if c.exec != nil {
-			own = append(own, kgo.WithHooks(&w.intake))
-		}
 		var err error
-		w.client, err = kgo.NewClient(append(own, kgo.ShareGroup(c.o.shareGroup), kgo.ConsumeTopics(c.chosen...),
+		w.client, err = kgo.NewClient(append(slices.Clip(opts), kgo.ShareGroup(c.o.shareGroup), kgo.ConsumeTopics(c.chosen...),
 			kgo.ShareMaxRecords(int32(most)), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(takeWait),
-			kgo.ShareAckCallback(w.acks.note))...)
+			kgo.ShareAckCallback(w.acks.note), kgo.WithHooks(&w.intake))...)
 		if err != nil {
 			return failure.Usagef("%v", err)
 		}
@@ -68,7 +64,7 @@ type worker struct {
 	*consuming
 	client *kgo.Client
 	acks   refusals
-	intake intake // only with --exec
+	intake intake
 }
 
 // refusals remembers the first acknowledgement that has failed. The client tells from a goroutine of its own.
@@ -92,7 +88,7 @@ func (r *refusals) take() (first error) {
 
 // take polls once. After an error nobody may poll again: the client would accept what was not written.
 func (w *worker) take(ctx context.Context, most int) error {
-	records, faults := w.poll(ctx, most)
+	records, faults := w.intake.next(ctx, w.client, most)
 	if len(records) > 0 {
 		stopped := w.handle(ctx, records)
 		if err := display.CmpOr(stopped, w.confirm(ctx)); err != nil {
@@ -109,14 +105,6 @@ func (w *worker) take(ctx context.Context, most int) error {
 		}
 	}
 	return nil
-}
-
-func (w *worker) poll(ctx context.Context, most int) ([]*kgo.Record, []kgo.FetchError) {
-	if w.exec != nil {
-		return w.intake.next(ctx, w.client)
-	}
-	fetches := w.client.PollRecords(ctx, most)
-	return fetches.Records(), fetches.Errors()
 }
 
 func (w *worker) handle(ctx context.Context, records []*kgo.Record) error {
