@@ -56,7 +56,11 @@ func (n *Node) corrupt(segments int) string {
 		places = append(places, fmt.Sprintf("%s-%d from offset %d (found before the restart, and being read again)",
 			s.Topic, s.Partition, s.Segment))
 	}
-	return fmt.Sprintf("%d segments contain corrupt records, which are not served: %s", segments, verdict.Some(places))
+	subject := fmt.Sprint(segments, " segments contain")
+	if segments == 1 {
+		subject = "1 segment contains"
+	}
+	return subject + " corrupt records, which are not served: " + verdict.Some(places)
 }
 
 // corruptSegments counts the suspect ones first, so that none is missed while it turns out corrupt.

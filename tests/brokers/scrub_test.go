@@ -54,7 +54,7 @@ func TestScrub_ReportsRotInAClosedSegment(t *testing.T) {
 			t.Errorf("%.0f bytes a second, 200000 are allowed", rate)
 		}
 		code, body := r.get("/healthz")
-		if code != 200 || !strings.Contains(body, "[!] data: 1 segments contain corrupt records") {
+		if code != 200 || !strings.Contains(body, "[!] data: 1 segment contains corrupt records") {
 			t.Errorf("health %d: %s", code, body)
 		}
 		if _, err := r.readAll("t", 0); err == nil {
@@ -309,7 +309,7 @@ func TestRead_ReportsRotInTheOpenSegment(t *testing.T) {
 		if n := r.metrics()["holdfast_corrupt_segments"]; n != 1 {
 			t.Errorf("%v corrupt segments", n)
 		}
-		if code, body := r.get("/healthz"); code != 200 || !strings.Contains(body, "[!] data: 1 segments contain corrupt records") {
+		if code, body := r.get("/healthz"); code != 200 || !strings.Contains(body, "[!] data: 1 segment contains corrupt records") {
 			t.Errorf("health %d: %s", code, body)
 		}
 	})

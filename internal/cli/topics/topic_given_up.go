@@ -31,7 +31,11 @@ func givenUpTexts(list []admin.GivenUp) (texts []string) {
 		texts, list = append(texts, fmt.Sprintf("records were given up in %d other places", more)), list[more:]
 	}
 	for _, g := range list {
-		text := fmt.Sprintf("%s were given up", log.Lost{From: g.From, To: g.To})
+		verb := "were"
+		if g.To-g.From == 1 {
+			verb = "was"
+		}
+		text := fmt.Sprintf("%s %s given up", log.Lost{From: g.From, To: g.To}, verb)
 		if g.At >= 0 {
 			text += " on " + time.UnixMilli(int64(g.At)).UTC().Format("2006-01-02 15:04 UTC")
 		}
