@@ -260,7 +260,7 @@ func (c *consuming) run(ctx context.Context, topics []string, span position.Offs
 	defer stop()
 	go seen.watch(watched, a)
 	if c.o.committed && c.ends == nil {
-		go c.watchTransactions(watched, kadm.NewClient(cl))
+		go c.watchTransactions(watched, cl)
 	}
 	err = c.poll(ctx, cl)
 	return endOfConsume(ctx, connect.Explain(client.Brokers, display.CmpOr(err, c.out.Flush())))
@@ -354,6 +354,9 @@ func (c *consuming) planPartitions(ctx context.Context, adm *kadm.Client, topics
 	}
 	to := from
 	if bounded {
+		if err := c.passDamage(ctx, c.app.Client, all); err != nil {
+			return nil, err
+		}
 		if to, err = all.Resolve(ctx, adm, r.To, topics); err != nil {
 			return nil, err
 		}
@@ -363,7 +366,7 @@ func (c *consuming) planPartitions(ctx context.Context, adm *kadm.Client, topics
 	reached := bounded
 	for topic, partitions := range from {
 		for number, start := range partitions {
-			if len(c.o.partitions) > 0 && !slices.Contains(c.o.partitions, number) {
+			if !c.reads(number) {
 				continue
 			}
 			// Nothing beyond the end of now can be waited for: a bound there means "all".

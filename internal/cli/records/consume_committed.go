@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"holdfast/internal/ops/display"
@@ -34,19 +36,53 @@ func (c *consuming) marks(ctx context.Context, adm *kadm.Client, topics []string
 	return position.ListMarks(ctx, adm, topics)
 }
 
+// passDamage moves the ends that corrupt records hold back. Committed ones lie behind them, so the reader has to wait there.
+func (c *consuming) passDamage(ctx context.Context, cl *kgo.Client, m position.Marks) error {
+	for topic, partitions := range m.Ends {
+		open := sync.OnceValues(func() (*scan.Topic, error) { return scan.OpenTopic(ctx, cl, topic) })
+		for number, end := range partitions {
+			if m.Held(topic, number) == 0 || !c.reads(number) {
+				continue
+			}
+			leaders, err := open()
+			if err != nil {
+				return err
+			}
+			written := m.Written[topic][number].Offset
+			switch got, err := leaders.Fetch(ctx, scan.Fetch{Partition: number, From: written, Bytes: 1, Committed: true}); {
+			case errors.Is(err, kerr.KafkaStorageError):
+				end.Offset = written
+			case err != nil:
+				return position.InPartition(topic, number, err)
+			default: // the repair may have come in between
+				end.Offset = max(end.Offset, min(got.LastStableOffset, written))
+			}
+			partitions[number] = end
+		}
+	}
+	return nil
+}
+
+func (c *consuming) reads(partition int32) bool {
+	return len(c.o.partitions) == 0 || slices.Contains(c.o.partitions, partition)
+}
+
 // heldFor is how long a last stable offset stands still before a person is told.
 const heldFor = 3 * time.Second
 
 // watchTransactions says once that an open transaction holds records back, unless ctx ends first.
-func (c *consuming) watchTransactions(ctx context.Context, adm *kadm.Client) {
+func (c *consuming) watchTransactions(ctx context.Context, cl *kgo.Client) {
 	var before position.Marks
 	for {
-		now, _ := position.ListStableMarks(ctx, adm, c.chosen) // what is unknown is not held, and presence tells of the trouble
+		// What is unknown is not held, and presence tells of the trouble.
+		now, _ := position.ListStableMarks(ctx, kadm.NewClient(cl), c.chosen)
+		if c.passDamage(ctx, cl, now) != nil {
+			now = position.Marks{}
+		}
 		for topic, partitions := range now.Ends {
 			for number, stable := range partitions {
 				earlier, _ := before.Ends.Lookup(topic, number)
-				isRead := len(c.o.partitions) == 0 || slices.Contains(c.o.partitions, number)
-				if isRead && before.Held(topic, number) > 0 && now.Held(topic, number) > 0 && earlier.Offset == stable.Offset {
+				if c.reads(number) && before.Held(topic, number) > 0 && now.Held(topic, number) > 0 && earlier.Offset == stable.Offset {
 					c.app.Talk("the records of topic %s partition %d from offset %d on wait for an open transaction (`holdfast txn list`)",
 						topic, number, stable.Offset)
 					return

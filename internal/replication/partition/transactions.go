@@ -129,6 +129,13 @@ const readTries = 4
 
 // read is readTo for committed records only: they come with the aborted transactions of the same segment.
 func (t Transactions) read(r ReadRequest, empty ReadResult) ReadResult {
+	if o := &empty.Offsets; o.LastStable < o.HighWatermark && r.From >= o.LastStable && !r.Mends {
+		if t.Held() { // clients take an empty answer for the end of the partition
+			empty.Code = kafka.ErrKafkaStorageError
+			return empty
+		}
+		o.LastStable = t.p.log.Transactions().LastStable(o.HighWatermark) // it may have been held a moment ago
+	}
 	for range readTries {
 		result := t.p.readTo(empty.Offsets.LastStable, r, empty)
 		if result.Range.Source == nil {
