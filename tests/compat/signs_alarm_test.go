@@ -142,7 +142,9 @@ func (o *ordeal) throttle() {
 	var throttled int64
 	for _, n := range o.Nodes {
 		count, err := rig.Metric(n.Place.Admin, "holdfast_quota_wait_seconds_total")
-		must(o.t, err)
+		if !errors.Is(err, rig.ErrNoMetric) { // a broker that leads nothing has throttled nobody
+			must(o.t, err)
+		}
 		throttled += count
 	}
 	if throttled == 0 {

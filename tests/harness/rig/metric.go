@@ -1,6 +1,7 @@
 package rig
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -8,6 +9,9 @@ import (
 	"strings"
 	"time"
 )
+
+// ErrNoMetric is for a page without a series of the name.
+var ErrNoMetric = errors.New("no metric")
 
 // Metric is what the admin listener at addr says of a counter, summed over its labels.
 func Metric(addr, name string) (sum int64, err error) {
@@ -32,7 +36,7 @@ func Metric(addr, name string) (sum int64, err error) {
 		}
 	}
 	if !found {
-		return 0, fmt.Errorf("the broker at %s has no metric %s", addr, name)
+		return 0, fmt.Errorf("the broker at %s has %w %s", addr, ErrNoMetric, name)
 	}
 	return sum, nil
 }
