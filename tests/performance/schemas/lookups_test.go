@@ -20,8 +20,10 @@ import (
 const (
 	// askedCount is how many ids the comparison asks for. Apicurio holds only these, which keeps the run short.
 	askedCount = 1000
-	warmUp     = time.Minute
-	roundTime  = 1500 * time.Millisecond
+	warmUp     = 5 * time.Minute
+	roundTime  = 2 * time.Second
+	// settleTime keeps the compiler and the collector of one server out of the next one's turn.
+	settleTime = time.Second
 )
 
 func BenchmarkLookUps(b *testing.B) {
@@ -51,6 +53,7 @@ func BenchmarkLookUps(b *testing.B) {
 	rates := make([][]float64, len(rows))
 	for range rounds {
 		for i, row := range rows {
+			<-time.After(settleTime)
 			rates[i] = append(rates[i], row.rate(b, roundTime))
 		}
 	}
