@@ -23,6 +23,7 @@ func TestConsume_DamageIsNoOpenTransaction(t *testing.T) {
 	b.settle()
 	b.run("precious\n", "produce t -z none").want(t, 0)
 	b.run("last\n", "produce t").want(t, 0)
+	b.open("stalled", "t", "never")
 	end(t, cmd)
 	spoilAndForget(t, filepath.Join(dir, "t-0"), "precious")
 	cmd, b.address = brokerProcess(t, dir, "127.0.0.1:0", few)
@@ -34,7 +35,7 @@ func TestConsume_DamageIsNoOpenTransaction(t *testing.T) {
 	}()
 	c.err.wait(t, "cannot read the next records")
 	b.run("", "topic recover t -p 0 --reason rot --yes").want(t, 0)
-	if code := <-done; code != 0 || c.out.String() != "<first><last>" || strings.Contains(c.err.String(), "open transaction") {
+	if code := <-done; code != 0 || c.out.String() != "<first><last>" || !strings.Contains(c.err.String(), "up to offset 4,") {
 		t.Errorf("status %d: %s%s", code, c.out, c.err)
 	}
 }

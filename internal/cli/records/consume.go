@@ -180,6 +180,8 @@ type consuming struct {
 	ends map[string]map[int32]int64
 	// next are the first offsets of those partitions that have not been seen.
 	next map[string]map[int32]int64
+	// written are their high watermarks when a read of committed records began.
+	written kadm.ListedOffsets
 }
 
 func (a *app) consume(ctx context.Context, topics []string, o consumeOptions) error {
@@ -360,6 +362,7 @@ func (c *consuming) planPartitions(ctx context.Context, adm *kadm.Client, topics
 		if to, err = all.Resolve(ctx, adm, r.To, topics); err != nil {
 			return nil, err
 		}
+		c.written = all.Written
 		c.ends, c.next = map[string]map[int32]int64{}, map[string]map[int32]int64{}
 	}
 	read := map[string]map[int32]kgo.Offset{}
@@ -377,8 +380,7 @@ func (c *consuming) planPartitions(ctx context.Context, adm *kadm.Client, topics
 			stop := min(to[topic][number], end.Offset)
 			held := all.Held(topic, number)
 			if bounded && held > 0 && stop == end.Offset {
-				c.app.Talk("topic %s partition %d is read up to offset %d, where an open transaction begins (`holdfast txn list`)",
-					topic, number, stop)
+				c.tellOpenAt(topic, number, stop)
 			}
 			if bounded && start >= stop {
 				continue

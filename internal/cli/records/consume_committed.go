@@ -133,6 +133,10 @@ func (c *consuming) isThrough(ctx context.Context, cl *kgo.Client, topic string,
 		if err != nil {
 			return false
 		}
+		if c.o.committed && got.LastStableOffset <= from && got.HighWatermark >= c.written[topic][number].Offset {
+			c.tellOpenAt(topic, number, got.LastStableOffset) // damage had hidden it
+			return true
+		}
 		opts := kgo.ProcessFetchPartitionOpts{Offset: from, IsolationLevel: level, Topic: topic, Partition: number}
 		p, next := kgo.ProcessFetchPartition(opts, got, kgo.DefaultDecompressor(), nil)
 		if p.Err != nil || next <= from || len(p.Records) > 0 && p.Records[0].Offset < end {
@@ -141,6 +145,11 @@ func (c *consuming) isThrough(ctx context.Context, cl *kgo.Client, topic string,
 		display.Put(c.next, topic, number, next)
 	}
 	return true
+}
+
+func (c *consuming) tellOpenAt(topic string, number int32, offset int64) {
+	c.app.Talk("topic %s partition %d is read up to offset %d, where an open transaction begins (`holdfast txn list`)",
+		topic, number, offset)
 }
 
 // warnOfUncommitted speaks at the first record of a transaction. Its marker would come too late, or lie behind the end of the read.

@@ -234,6 +234,9 @@ func (in *Inspector) end(ctx context.Context, at kafka.TopicPartition, by txn.Pr
 	result := Result{Code: answer.Code, Message: answer.Message, TransactionalID: answer.TransactionalID}
 	switch {
 	case answer.Code != kafka.ErrNone:
+	case here != nil && move != delivery.Leave && here.partition.Transactions().Held():
+		result.Code = kafka.ErrInvalidTxnState
+		result.Message = fmt.Sprintf("the transaction is not ended in %s-%d: %s", at.Topic, at.Partition, partition.HiddenMarker)
 	case here != nil:
 		if result.Code = in.move(ctx, here, move, answer); result.Code != kafka.ErrNone {
 			result.Message = fmt.Sprintf("the marker in %s-%d is not committed (%v); look again whether the transaction is open",

@@ -138,6 +138,9 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 	if err := b.recheckNow(ctx, p); err != nil {
 		return "", err
 	}
+	if err := p.ResumeStable(); err != nil { // it tells of the damage that the start has skipped
+		return "", err
+	}
 	b.mendNow(ctx, p)
 	for ctx.Err() == nil && errors.Is(p.Log().Transactions().CheckWounds(g.Undecided), log.ErrMoreWounds) {
 		b.mendNow(ctx, p)

@@ -130,11 +130,12 @@ const readTries = 4
 // read is readTo for committed records only: they come with the aborted transactions of the same segment.
 func (t Transactions) read(r ReadRequest, empty ReadResult) ReadResult {
 	if o := &empty.Offsets; o.LastStable < o.HighWatermark && r.From >= o.LastStable && !r.Mends {
-		if t.Held() { // clients take an empty answer for the end of the partition
+		if rot := t.p.log.Transactions().Damage(); rot != nil { // clients take an empty answer for the end of the partition
+			t.p.tellUnreadable(rot)
 			empty.Code = kafka.ErrKafkaStorageError
 			return empty
 		}
-		o.LastStable = t.p.log.Transactions().LastStable(o.HighWatermark) // it may have been held a moment ago
+		o.LastStable = min(t.p.snapshot().LastStable, o.HighWatermark) // it may have been held a moment ago
 	}
 	for range readTries {
 		result := t.p.readTo(empty.Offsets.LastStable, r, empty)
@@ -167,8 +168,17 @@ func (t Transactions) Open() []OpenTransaction {
 		return nil
 	}
 	term, table := t.termLocked()
-	return term.Describe(table)
+	open := term.Describe(table)
+	for i := range open {
+		if open[i].Doubt != "" && t.Held() {
+			open[i].Doubt = HiddenMarker
+		}
+	}
+	return open
 }
+
+// HiddenMarker is why nobody may choose the outcome of a transaction while the partition is Held: the repair would overrule that.
+const HiddenMarker = "corrupt records may hide its marker; first wait for their repair, or run `holdfast topic recover`"
 
 // Held reports whether corruption, which may hide a marker, holds the last stable offset back.
 func (t Transactions) Held() bool { return t.p.log.Transactions().Damage() != nil }

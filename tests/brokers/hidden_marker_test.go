@@ -1,0 +1,63 @@
+package brokers_test
+
+import (
+	"errors"
+	"path"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/storage/logfile"
+)
+
+// The start skips a corrupt commit marker, of a transaction that its coordinator has forgotten. No reader and no scrub meets it.
+func TestHiddenMarker_IsRecoveredAndNotResolved(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		k := newKeyed(t, 0, "log.cleaner.enable", "false", "scrub.bytes.per.second", "0")
+		defer k.close()
+		if _, err := kadm.NewClient(k.c).CreateTopic(t.Context(), 1, 3, nil, "other"); err != nil {
+			t.Fatal(err)
+		}
+		r := &kgo.Record{Topic: "kv", Key: []byte("a"), Value: []byte("payment")}
+		c := k.client(kgo.TransactionalID("payer"))
+		defer c.Close()
+		for _, next := range []*kgo.Record{r, {Topic: "other"}, {Topic: "other"}, {Topic: "other"}} {
+			err := errors.Join(c.BeginTransaction(), c.ProduceSync(t.Context(), next).FirstErr(), c.EndTransaction(t.Context(), true))
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		k.putBatches([]string{"b=behind"}, []string{"c=behind"})
+		<-time.After(checkpointed)
+		for _, b := range k.boxes {
+			b.kill(1)
+			b.wipeBatches(1)
+			for _, name := range b.files("kv-0", logfile.SuffixWindow) {
+				if err := b.ground.Disk.Remove(path.Join(dataDir, name)); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		k.startAll()
+		<-time.After(10 * time.Second)
+		leader := int32(k.leader(k.c, "kv", 0).id)
+
+		abort := kmsg.NewPtrWriteTxnMarkersRequest()
+		abort.Markers = []kmsg.WriteTxnMarkersRequestMarker{{ProducerID: r.ProducerID, ProducerEpoch: r.ProducerEpoch, CoordinatorEpoch: -1,
+			Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: "kv", Partitions: []int32{0}}}}}
+		answer, err := abort.RequestWith(t.Context(), k.c)
+		if err != nil || kafka.ErrorCode(answer.Markers[0].Topics[0].Partitions[0].ErrorCode) != kafka.ErrInvalidTxnState {
+			t.Errorf("the answer to an abort is %+v, %v", answer, err)
+		}
+		if text := goOnWith(t, k.c, "kv", leader, "three disks", true); text != "0 offset 1" {
+			t.Fatalf("the answer is %s", text)
+		}
+		if got := k.committedKeys(); got != "abc" {
+			t.Errorf("a reader of committed records gets %s", got)
+		}
+	})
+}
