@@ -34,8 +34,8 @@ type toolRun struct {
 // acls is how Apache Kafka manages access rules.
 const acls = "org.apache.kafka.tools.AclCommand --bootstrap-server $B "
 
-// configs is how it manages users and quotas.
-const configs = "kafka.admin.ConfigCommand --bootstrap-server $B "
+// configs is how it manages settings, users and quotas.
+const configs = "org.apache.kafka.tools.ConfigCommand --bootstrap-server $B "
 
 var toolRuns = []toolRun{
 	{name: "topics create", args: "org.apache.kafka.tools.TopicCommand --bootstrap-server $B --create --topic t --partitions 3 --config retention.ms=3600000"},
@@ -51,20 +51,21 @@ var toolRuns = []toolRun{
 			"stores nothing"},
 	{name: "topics alter", args: "org.apache.kafka.tools.TopicCommand --bootstrap-server $B --alter --topic t --partitions 4"},
 	{name: "topics unknown", args: "org.apache.kafka.tools.TopicCommand --bootstrap-server $B --describe --topic nosuch"},
-	{name: "configs alter topic", args: "kafka.admin.ConfigCommand --bootstrap-server $B --alter --entity-type topics --entity-name t --add-config max.message.bytes=2000000"},
+	{name: "configs alter topic",
+		args: configs + "--alter --entity-type topics --entity-name t --add-config max.message.bytes=2000000"},
 	{name: "configs alter invalid",
-		args: "kafka.admin.ConfigCommand --bootstrap-server $B --alter --entity-type topics --entity-name t --add-config " +
+		args: configs + "--alter --entity-type topics --entity-name t --add-config " +
 			"retention.ms=abc",
 		differs: "java.util.concurrent.ExecutionException: org.apache.kafka.common.errors.InvalidConfigurationException: " +
 			"retention.ms=abc",
 		reason: "the error code is the same, its message is not"},
 	{name: "configs describe topic",
-		args: "kafka.admin.ConfigCommand --bootstrap-server $B --describe --entity-type topics --entity-name t",
+		args: configs + "--describe --entity-type topics --entity-name t",
 		differs: " retention.ms=3600000 sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:retention.ms=3600000, " +
 			"DEFAULT_CONFIG:log.retention.hours=168}",
 		reason: "one more synonym: the default log.retention.hours, which Kafka leaves out"},
 	{name: "configs describe topic all",
-		args: "kafka.admin.ConfigCommand --bootstrap-server $B --describe --all --entity-type topics --entity-name t", unordered: true,
+		args: configs + "--describe --all --entity-type topics --entity-name t", unordered: true,
 		differs: " acks.policy=upgrade",
 		reason: "acks.policy and durability are settings of Holdfast; flush.messages=1 and flush.ms=0 because everything is " +
 			"synced; defaults in other units (log.retention.hours, log.roll.hours) are listed as synonyms too"},
@@ -223,6 +224,9 @@ func tool(t *testing.T, stdin string, args []string) string {
 	cmd := rig.KafkaTool(ctx, t, args[0], args[1:]...)
 	cmd.Stdin = strings.NewReader(stdin)
 	out, err := cmd.CombinedOutput()
+	if strings.Contains(string(out), "Could not find or load main class") { // it would say the same of every broker
+		t.Fatalf("the tool has not run: %s", out)
+	}
 	if err != nil {
 		return fmt.Sprintf("%s\nexit: %v", out, err)
 	}
