@@ -181,9 +181,9 @@ func (c *copying) start() (stop func(), err error) {
 		<-ended
 	}
 	for began := time.Now(); c.app.ready != "" && c.printed(c.app.ready) == earlier; time.Sleep(100 * time.Millisecond) {
-		if time.Since(began) > 2*time.Minute {
+		if time.Since(began) > appPatience {
 			stop()
-			return nil, fmt.Errorf("it is not ready after 2 min; it printed: %s", c.tail())
+			return nil, fmt.Errorf("it is not ready after %v; it printed: %s", appPatience, c.tail())
 		}
 	}
 	return stop, nil
@@ -273,15 +273,18 @@ func (c *copying) write(n int) error {
 	return rig.NewClient(c.t, c.stand.Addr()).ProduceSync(ctx, records...).FirstErr()
 }
 
+// appPatience lets a JVM start beside other suites.
+const appPatience = 5 * time.Minute
+
 // arrived waits until everything that was sent is in the other topic.
 func (c *copying) arrived() error {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), appPatience)
 	defer cancel()
 	cl, seen := rig.NewClient(c.t, c.stand.Addr(), kgo.ConsumeTopics(c.out), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())), map[string]bool{}
 	for len(seen) < c.sent {
 		fetches := cl.PollFetches(ctx)
 		if ctx.Err() != nil {
-			return fmt.Errorf("%d of %d values arrived after 2 min; it printed: %s", len(seen), c.sent, c.tail())
+			return fmt.Errorf("%d of %d values arrived after %v; it printed: %s", len(seen), c.sent, appPatience, c.tail())
 		}
 		fetches.EachRecord(func(r *kgo.Record) { seen[string(r.Value)] = true })
 	}
