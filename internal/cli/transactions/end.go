@@ -146,7 +146,7 @@ func (a *app) target(ctx context.Context, adm *kadm.Client, o ending) (*txns.Tra
 		return nil, err
 	}
 	fits := slices.DeleteFunc(slices.Clone(f.List), func(t *txns.Transaction) bool {
-		return t.Behind || o.resolve && !t.IsInDoubt() || !o.resolve && t.State != txns.StateOngoing
+		return t.Behind || o.resolve && (!t.IsInDoubt() || t.Damaged != nil) || !o.resolve && t.State != txns.StateOngoing
 	})
 	switch {
 	case !f.Ours && len(f.Missing) == 0:

@@ -30,6 +30,8 @@ func (t *Transaction) OtherIn(names []string) (*Transaction, error) {
 func (t *Transaction) Refusal(resolve, several bool) error {
 	why := fmt.Sprintf("is not open (%s)", t.State)
 	switch {
+	case resolve && t.IsInDoubt():
+		why = "cannot be resolved yet"
 	case resolve:
 		why = fmt.Sprintf("is not in doubt (%s)", t.State)
 	case t.IsInDoubt():

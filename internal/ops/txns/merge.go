@@ -10,6 +10,7 @@ import (
 
 	"holdfast/internal/cluster/verdict"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/serving/admin"
 )
 
@@ -26,6 +27,8 @@ type Transaction struct {
 	TimeoutMs   int32  `json:"timeout_ms"`        // -1: unknown
 	// Stuck says that its markers are late, or that it has outlived every timeout.
 	Stuck bool `json:"stuck"`
+	// Damaged is a partition where corrupt records may hide its marker. Their repair would overrule an operator.
+	Damaged *Partition `json:"-"`
 	// Doubt says why it is in doubt.
 	Doubt string `json:"doubt,omitempty"`
 	// Decision is what its coordinator has stored for one in doubt, or for one that cannot be told from it: commit or abort.
@@ -152,6 +155,9 @@ func Merge(described []kadm.DescribedTransaction, reports []admin.TransactionSta
 			}
 			t.learnOfLeader(o, int32(r.Broker), now)
 			t.Stuck = t.Stuck || r.IsOverdue(o)
+			if slices.Contains(r.Held, kafka.TopicPartition{Topic: o.Topic, Partition: o.Partition}) {
+				t.Damaged = t.in(o.Topic, int32(o.Partition))
+			}
 		}
 	}
 	noteDecisions(list, described)

@@ -98,6 +98,10 @@ func (t *Transaction) Named(words string, exactly bool) shell.Command {
 
 // Advice says what ends it. several: its id has others, from which a command must tell it.
 func (t *Transaction) Advice(several bool) string {
+	if p := t.Damaged; p != nil && (t.IsInDoubt() || t.State == stateUnknown) {
+		return fmt.Sprintf("Corrupt records may hide its marker. Wait for their repair, or see `%s`.\nThen describe it again.",
+			shell.Holdfast("topic recover", p.Topic).With("-p", p.Partition))
+	}
 	if t.Behind {
 		return "It is not the transaction that its coordinator is in doubt about, and may have another result.\n" +
 			"Resolve that one first, which leaves this one open. Then describe this one again."

@@ -1,0 +1,24 @@
+package txns_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"holdfast/internal/cluster/verdict"
+	"holdfast/internal/ops/txns"
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/serving/admin"
+)
+
+func TestAdvice_DamageComesFirst(t *testing.T) {
+	for _, doubt := range []string{"", "no coordinator knows it"} {
+		var report admin.TransactionStatus
+		report.Open = []verdict.OpenTransaction{{Topic: "orders", Partition: 2, AgeMs: 60_000, Doubt: doubt}}
+		report.Held = []kafka.TopicPartition{{Topic: "orders", Partition: 2}}
+		advice := txns.Merge(nil, []admin.TransactionStatus{report}, time.Time{})[0].Advice(false)
+		if !strings.Contains(advice, "topic recover orders -p 2") || strings.Contains(advice, "txn resolve") {
+			t.Errorf("with the doubt %q: %s", doubt, advice)
+		}
+	}
+}
