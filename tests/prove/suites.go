@@ -49,7 +49,7 @@ const manyBrokers = "^(TestCoordinatorsHeir|TestRetentionWaits)$"
 const anHour = "^TestBytesOnDiskStayBounded$"
 
 // oneBroker are the tests of package compat for which one broker is enough.
-const oneBroker = "^(TestLogins|TestTokens|TestTakenProducers|TestTablesAreRestored|TestStandIns|TestDecode.*)$"
+const oneBroker = "^(TestLogins|TestTokens|TestTakenProducers|TestTablesAreRestored|TestStandIns|TestLinkFollowsApicurio|TestDecode.*)$"
 
 // exactlyOnce are the tests of package compat that have a suite of their own.
 const exactlyOnce = "^(TestExactlyOnce|TestExactJudge|TestNewGroupProtocol|TestToolsOfTransactionsAndGroups)$"
