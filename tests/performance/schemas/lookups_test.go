@@ -3,8 +3,14 @@
 package schemas_test
 
 import (
+	"bufio"
 	"bytes"
+	"errors"
+	"fmt"
 	"math/rand/v2"
+	"net"
+	"net/http"
+	"net/url"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -76,16 +82,36 @@ func leaderOf(b *testing.B, broker schemas.Broker) int {
 	return int(id)
 }
 
-// rate is how many look-ups of random ids are answered in a second.
+// rate is how many look-ups of random ids are answered in a second. It writes the requests itself, because http.Client would
+// take more of the processors that it shares with the server.
 func (r registry) rate(b *testing.B, d time.Duration) float64 {
+	server, err := url.Parse(r.url)
+	check(b, err)
 	var group errgroup.Group
 	var count atomic.Int64
 	start := time.Now()
 	for range connections {
 		group.Go(func() error {
+			conn, err := new(net.Dialer).DialContext(b.Context(), "tcp", server.Host)
+			if err != nil {
+				return err
+			}
+			defer conn.Close()
+			if err := conn.SetDeadline(start.Add(d + time.Minute)); err != nil {
+				return err
+			}
 			var body bytes.Buffer
-			for time.Since(start) < d {
-				if err := r.lookUp(rand.IntN(len(r.ids)), &body); err != nil {
+			for answers := bufio.NewReader(conn); time.Since(start) < d; {
+				n := rand.IntN(len(r.ids))
+				const request = "GET %s/schemas/ids/%d HTTP/1.1\r\nHost: %s\r\n\r\n"
+				if _, err := fmt.Fprintf(conn, request, server.Path, r.ids[n], server.Host); err != nil {
+					return err
+				}
+				answer, err := http.ReadResponse(answers, nil)
+				if err != nil {
+					return err
+				}
+				if err := errors.Join(r.checkAnswer(n, answer, &body), answer.Body.Close()); err != nil {
 					return err
 				}
 				count.Add(1)

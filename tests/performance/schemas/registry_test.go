@@ -72,6 +72,10 @@ func (r registry) lookUp(n int, body *bytes.Buffer) error {
 		return err
 	}
 	defer answer.Body.Close()
+	return r.checkAnswer(n, answer, body)
+}
+
+func (r registry) checkAnswer(n int, answer *http.Response, body *bytes.Buffer) error {
 	body.Reset()
 	if _, err := body.ReadFrom(answer.Body); err != nil {
 		return err
