@@ -192,7 +192,7 @@ func TestExit_StatusesOfTheCommandLine(t *testing.T) {
 		{"topic recover here -p 0 --execute -b " + addr, 2, "--yes needs --reason TEXT"},
 		{"topic recover here -b " + addr, 2, "partition"},
 		{"topic recover here -p 9 -b " + addr, 2, "has 3 partitions"},
-		{"topic recover here -p 0 -b " + addr, 1, "nothing to recover"},
+		{"topic recover here -p 0 -b " + addr, 1, "knows of no missing record"},
 		{"cluster config set max.connections=5 --broker 99 -b " + addr, 1, "--broker 99: no such broker is running"},
 		{"cluster config set compression.type=lz4 --broker 0 -b " + addr, 0, "compression.type=lz4 for broker(s) 0 on " + addr},
 		{"consume gone -b " + addr, 1, "topic gone"},

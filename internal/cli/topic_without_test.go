@@ -25,7 +25,7 @@ func TestRecover_WithoutGivesUpALostReplicaOnlyWhereRecordsAreMissing(t *testing
 	c.stop(2, forever)
 	c.await("cluster health", "1 with a replica not in sync")
 	recoverWithout("1").want(t, 1, "that replica is in sync")
-	recoverWithout("3").want(t, 1, "nothing to recover")
+	recoverWithout("3").want(t, 1, "knows of no missing record")
 	c.stop(1, 0)
 	c.stop(0, forever)
 	if err := os.RemoveAll(filepath.Join(c.dir, "0", "orders-0")); err != nil {

@@ -12,6 +12,7 @@ import (
 	"holdfast/internal/cli/command"
 	"holdfast/internal/ops"
 	"holdfast/internal/ops/display"
+	"holdfast/internal/platform/shell"
 	"holdfast/internal/protocol/wire"
 )
 
@@ -121,12 +122,19 @@ func (a *App) giveUpReplicas(ctx context.Context, t kadm.TopicDetail, o topicRec
 
 func (r missingRecords) text() string {
 	where := fmt.Sprintf("Partition %d of %s on %s", r.Partition, r.Topic, r.Cluster)
+	unread := "Damage that no reader and no scrub has met yet is not listed.\n" + r.howToLook() + ".\n"
 	if r.Executed {
-		return fmt.Sprintf("%s, led by broker %d, continues without %s.\n", where, r.Leader, r.Missing)
+		return fmt.Sprintf("%s, led by broker %d, continues without %s.\n\n%s", where, r.Leader, r.Missing, unread)
 	}
 	return fmt.Sprintf("%s is led by broker %d. Missing: %s.\n\nNothing was changed. "+
-		"If no backup and no disk that can come back has these records,\n--reason TEXT --yes continues without them.\n", where, r.Leader,
-		r.Missing)
+		"If no backup and no disk that can come back has these records,\n--reason TEXT --yes continues without them.\n\n%s", where, r.Leader,
+		r.Missing, unread)
+}
+
+// howToLook names the command that has the leader verify its copy.
+func (r missingRecords) howToLook() string {
+	return fmt.Sprintf("To look for damage, run `%s > /dev/null`; if that waits, run this command again",
+		shell.Holdfast("consume", r.Topic).With("-p", r.Partition, "-o", ":end"))
 }
 
 // goOnRefused says why a leader does not tell what is missing, or does not go on without it.
@@ -135,8 +143,8 @@ func goOnRefused(r missingRecords, err error) error {
 	case nil:
 		return nil
 	case kerr.ElectionNotNeeded:
-		return fmt.Errorf("partition %d of %s is led by broker %d, which knows of no missing record: there is nothing to "+
-			"recover. If readers are stuck, read all of it with `holdfast consume`, and ask again", r.Partition, r.Topic, r.Leader)
+		return fmt.Errorf("partition %d of %s is led by broker %d, which knows of no missing record, so nothing was given up. "+
+			"Whether the partition is whole is unknown: this command does not read it. %s", r.Partition, r.Topic, r.Leader, r.howToLook())
 	case kerr.InvalidRequest: // the question is newer than the broker
 		return fmt.Errorf("partition %d of %s is led by broker %d, which runs an older version and cannot tell what is missing: upgrade it and ask again", r.Partition, r.Topic, r.Leader)
 	default:

@@ -36,8 +36,9 @@ const topicRecoverLong = `Continue with a partition after records were permanent
 
 If the partition has a leader but no replica still has some of its records (they are corrupt on
 every disk, or files of the only copy were deleted), this command lists the missing offsets.
-With --reason and --yes the partition continues without them: consumers skip them, and
-nothing else is lost. Data that is removed from an unreadable file is kept next to it, in a
+It does not read the partition: it knows only of damage that a start, a reader or the scrub has met.
+With --reason and --yes the partition continues without those records: consumers skip them, and
+no others are given up. Data that is removed from an unreadable file is kept next to it, in a
 directory "set-aside-...". Records that another replica may still have are never given up: the
 command names that replica's broker, and says what to do. The markers of transactions among the
 lost records are written again. If their index is lost too, the command asks for --undecided.

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,8 +18,8 @@ import (
 // Where no replica has some records any more, an operator decides to go on without them. The
 // leader does it: what it puts in their place the others copy.
 
-// ErrNothingMissing: there is nothing to go on without.
-var ErrNothingMissing = errors.New("nothing is missing here")
+// ErrNothingMissing: nothing is known to go on without. Rot that nobody has read may be there all the same.
+var ErrNothingMissing = errors.New("no record is known to be missing; the partition was not read for this answer")
 
 // GoOn says what a partition that is led here lacks, and with do goes on without it. The
 // decision goes into the loss ledger first, and its reason is kept in the log.
@@ -148,7 +149,7 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 	wounds := p.Log().Destroyed()
 	lost := offsetsOf(wounds)
 	if len(lost) == 0 {
-		return "", ErrNothingMissing
+		return "", cmp.Or(b.unnamedRot(p.ID()), ErrNothingMissing)
 	}
 	var caveat string
 	if len(wounds) > len(p.Log().Wounds()) {
@@ -185,18 +186,32 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 
 // mendNow tries once more to get what is wrong in a partition from other replicas.
 func (b *Broker) mendNow(ctx context.Context, p *partition.Partition) {
-	var keys []corruptBlock
-	b.mu.Lock()
-	for key := range b.mu.corrupt {
-		if key.id == p.ID() {
-			keys = append(keys, key)
-		}
-	}
-	b.mu.Unlock()
-	for _, key := range keys {
+	for key := range b.rotOf(p.ID()) {
 		if _, err := b.mendOne(ctx, p, key); err == nil {
 			b.forgetCorruption(key)
 		}
 	}
 	b.fillBehind(ctx, p, kafka.NoOffset) // a reader that stepped back from wrong bytes has told nobody
+}
+
+// rotOf is what was found corrupt in a partition, and is not mended.
+func (b *Broker) rotOf(id kafka.TopicIDPartition) map[corruptBlock]*log.CorruptionError {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	found := map[corruptBlock]*log.CorruptionError{}
+	for key, c := range b.mu.corrupt {
+		if key.id == id {
+			found[key] = c.rot
+		}
+	}
+	return found
+}
+
+// unnamedRot is the answer for a partition without wounds, if health still counts it as corrupt.
+func (b *Broker) unnamedRot(id kafka.TopicIDPartition) error {
+	for _, rot := range b.rotOf(id) {
+		return fmt.Errorf("nothing was given up: a segment is corrupt, but it is not known which records that concerns. "+
+			"Ask again; if this stays, the broker's log says why the repair fails: %w", rot)
+	}
+	return nil
 }

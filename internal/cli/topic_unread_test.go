@@ -1,0 +1,50 @@
+//go:build unix
+
+package cli_test
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// Rot that nobody has read is known to no broker. The command says so, and its advice finds the rot.
+func TestRecover_VouchesForNothingUnread(t *testing.T) {
+	t.Parallel()
+	dir, noScrub := filepath.Join(t.TempDir(), "data"), "--set=scrub.bytes.per.second=0"
+	cmd, address := brokerProcess(t, dir, "127.0.0.1:0", noScrub)
+	b := txnBroker{t, address}
+	b.run("", "topic create t -p 1").want(t, 0)
+	for _, value := range []string{"first", "precious", "last"} {
+		b.run(value+"\n", "produce t -z none").want(t, 0)
+	}
+	end(t, cmd)
+	name := filepath.Join(dir, "t-0", "00000000000000000000.log")
+	all, err := os.ReadFile(name)
+	if err == nil {
+		err = os.WriteFile(name, bytes.Replace(all, []byte("precious"), []byte("PRECIOUS"), 1), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd, b.address = brokerProcess(t, dir, "127.0.0.1:0", noScrub)
+	defer end(t, cmd)
+
+	unread := b.run("", "topic recover t -p 0")
+	unread.want(t, 1, "unknown")
+	advice := regexp.MustCompile("`holdfast (consume .*) > /dev/null`").FindStringSubmatch(unread.err)
+	if advice == nil || strings.Contains(unread.err, "nothing to recover") {
+		t.Fatal(unread.err)
+	}
+	c, done := newCall(""), make(chan int, 1)
+	go func() { done <- c.run(t, strings.Fields(advice[1]+" -b "+b.address)...) }()
+	c.err.wait(t, "cannot read the next records")
+	b.run("", "topic recover t -p 0").want(t, 0, "Missing: offset 1", "not listed")
+	b.run("", "topic recover t -p 0 --reason rot --yes").want(t, 0, "continues without offset 1", "not listed")
+	if code := <-done; code != 0 {
+		t.Errorf("status %d: %s", code, c.err)
+	}
+}
