@@ -2,6 +2,7 @@ package brokers_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"holdfast/internal/copying/archivecall"
@@ -28,11 +29,19 @@ func TestLevel17_Opens(t *testing.T) {
 		if s := v.state(); s.Points < 2 || s.Ownership != "owner" || len(s.Restores) != 1 || s.Restores[0].Phase != "restored" {
 			t.Errorf("%+v", s)
 		}
-		chunks := v.stored(".chunk")
+		manifests := v.stored(".manifest")
 		v.produce(v.admin, "orders", 0, 9, 10)
 		v.wantRestored("orders", v.point().Point, v.records("orders"))
-		if now := v.stored(".chunk"); len(now) != len(chunks)+1 {
-			t.Errorf("%q have become %q", chunks, now)
+		// There may be two new ones: the start writes the marker of the last transaction again.
+		added := slices.DeleteFunc(v.stored(".manifest"), func(name string) bool { return slices.Contains(manifests, name) })
+		if len(added) == 0 {
+			t.Error("no manifest was added")
+		}
+		for _, name := range added {
+			const lastKept = "1000000000002-0132fa5134ce.chunk"
+			if text, err := vfs.ReadFile(v.store, name, 1<<20); !strings.Contains(string(text), lastKept) {
+				t.Errorf("%s does not go on from %s: %s, %v", name, lastKept, text, err)
+			}
 		}
 	})
 }
