@@ -1,7 +1,9 @@
 package brokers_test
 
 import (
+	"math"
 	"path"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,7 +16,7 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// damageLast flips a bit in each of the last n batches of a stopped broker's partition.
+// damageLast flips a bit in each of the last n batches of a stopped broker's partition, or in all if it has no more.
 func damageLast(t *testing.T, b *box, dir string, n int) {
 	t.Helper()
 	segment := path.Join(dataDir, b.files(dir, ".log")[0])
@@ -30,7 +32,7 @@ func damageLast(t *testing.T, b *box, dir string, n int) {
 		}
 		starts, at = append(starts, at), at+h.Size()
 	}
-	for _, at := range starts[len(starts)-n:] {
+	for _, at := range starts[max(len(starts)-n, 0):] {
 		if err := b.ground.Disk.FlipBit(segment, int64(at+record.HeaderSize+10)); err != nil {
 			t.Fatal(err)
 		}
@@ -63,5 +65,33 @@ func TestTransactions_ACommitIsGivenUp(t *testing.T) {
 		f.wantRefusal(f.operatorEnds(f.boxes[0], d, "a", true), "")
 		f.producer("shop").commit("2", "a")
 		f.wantCommitted([]string{"1", "2"}, "a")
+	})
+}
+
+// TestTransactions_ABeginningIsGivenUp: no coordinator knows the transaction any more. Every leader asks at once, as after a
+// forced recovery: health must not pass meanwhile.
+func TestTransactions_ABeginningIsGivenUp(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		f := newTxnFlock(t, 2, 3)
+		f.doors = true
+		f.begin()
+		topics := []string{"a", "b", "c"}
+		for i, topic := range topics {
+			f.createOn(f.admin, topic, 1, "1", int32(i+1))
+		}
+		f.producer("shop", kgo.TransactionTimeout(10*time.Minute)).open("1", topics...)
+		<-time.After(5 * time.Second)
+		f.stopAll()
+		for _, b := range f.boxes {
+			damageLast(t, b, kafka.TransactionsTopic+"-0", math.MaxInt)
+		}
+		f.startAll()
+		<-time.After(5 * time.Second)
+		if answer := goOnWith(t, f.admin, kafka.TransactionsTopic, int32(f.coordinator().id), "burnt", true); answer[0] != '0' {
+			t.Fatal(answer)
+		}
+		f.within(5*time.Second, "each broker names the transaction", func() bool {
+			return strings.Count(strings.Join(f.trouble(), "\n"), "no coordinator knows it") == len(topics)
+		})
 	})
 }

@@ -22,7 +22,7 @@ const (
 	inspectEvery = 15 * time.Second
 	// inspectAfter is how long one is open before the coordinators are asked about it.
 	inspectAfter = time.Minute
-	// After a forced recovery of a coordinator they are asked about all, every hurryEvery for hurryFor: it has to load first.
+	// After a loss they are asked about all, every hurryEvery for hurryFor: a coordinator has to load first.
 	hurryEvery, hurryFor = time.Second, 15 * time.Second
 	// vouchedFor is how long the word of a coordinator counts that it will end one. It outlasts inspectAfter and a fail-over.
 	vouchedFor = 2 * time.Minute
@@ -90,8 +90,12 @@ func (t *open) question() delivery.Question {
 		Number: t.Number, InDoubt: t.Doubt != ""}
 }
 
-// countRecoveries gives a number that rises with each forced recovery of a coordinator.
+// countRecoveries gives a number that rises with each forced recovery of a coordinator, and with each entry of the loss ledger:
+// a coordinator's log also loses records under its leader, and an entry need not name every partition.
 func countRecoveries(image *meta.Image) (sum int64) {
+	if losses := image.Losses(); len(losses) > 0 {
+		sum = losses[len(losses)-1].Number
+	}
 	if t := image.TopicByName(kafka.TransactionsTopic); t != nil {
 		for _, p := range t.Partitions {
 			if p.Forced != nil {
@@ -102,7 +106,7 @@ func countRecoveries(image *meta.Image) (sum int64) {
 	return sum
 }
 
-// noticeRecovery wakes the inspector if a coordinator has lost records since it last looked. It never waits.
+// noticeRecovery wakes the inspector if a coordinator may have lost records since it last looked. It never waits.
 func (in *Inspector) noticeRecovery() {
 	if countRecoveries(in.c.o.Image()) == in.recoveries.Load() {
 		return
