@@ -48,3 +48,29 @@ func TestRecover_VouchesForNothingUnread(t *testing.T) {
 		t.Errorf("status %d: %s", code, c.err)
 	}
 }
+
+// The advice must also work beside a partition of the topic that nobody can read.
+func TestConsume_WaitsOnlyForItsPartitions(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "data")
+	cmd, address := brokerProcess(t, dir, "127.0.0.1:0")
+	b := txnBroker{t, address}
+	b.run("", "topic create t -p 2").want(t, 0)
+	b.run("whole\n", "produce t -p 0").want(t, 0)
+	b.run("gone\n", "produce t -p 1").want(t, 0)
+	end(t, cmd)
+	if err := os.RemoveAll(filepath.Join(dir, "t-1")); err != nil {
+		t.Fatal(err)
+	}
+	cmd, b.address = brokerProcess(t, dir, "127.0.0.1:0")
+	defer end(t, cmd)
+
+	for _, flags := range []string{"-o :end", "-o :end --read-committed", "-n 1", "-o @2020-01-01:end"} {
+		b.run("", "consume t -p 0 -f <%v> "+flags).want(t, 0, "<whole>")
+	}
+	c, done := newCall(""), make(chan int, 1)
+	go func() { done <- c.run(t, strings.Fields("consume t -p 1 -o :end -b "+b.address)...) }()
+	c.err.wait(t, "topic t partition 1")
+	b.run("", "topic recover t -p 1 --reason rm --yes").want(t, 0)
+	<-done
+}

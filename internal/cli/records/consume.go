@@ -295,7 +295,8 @@ func (c *consuming) planWhenPossible(ctx context.Context, with planning, topics 
 		}
 		if !said {
 			if errors.Is(err, kerr.KafkaStorageError) {
-				c.app.Talk("waiting: the starting point cannot be found, because a broker cannot read the records there until they are replaced from another replica; `holdfast cluster health` says more")
+				c.app.Talk("waiting: the starting point cannot be found, because a broker cannot read the records there until they "+
+					"are replaced from another replica (%v); `holdfast cluster health` says more", err)
 			} else {
 				c.app.Talk("waiting for the leader of a partition: %v; reading starts as soon as there is one", err)
 			}
@@ -347,7 +348,7 @@ func (c *consuming) planPartitions(ctx context.Context, adm *kadm.Client, topics
 	map[string]map[int32]kgo.Offset, error) {
 	bounded := r.To.Kind != position.PointNone
 	all, err := c.marks(ctx, adm, topics)
-	if err != nil && !all.Only(topics, c.o.partitions) {
+	if areKnown := all.Only(topics, c.o.partitions); err != nil && !areKnown {
 		return nil, err
 	}
 	from, err := all.Resolve(ctx, adm, r.From, topics)

@@ -188,19 +188,23 @@ func ListMarks(ctx context.Context, adm *kadm.Client, topics []string) (Marks, e
 }
 
 // Only forgets what is not wanted, and reports whether the marks of everything that is
-// are known: what leads the others may be gone.
-func (m Marks) Only(topics []string, wanted []int32) bool {
+// are known: the others may have no leader, or be damaged. Without a list it keeps all, and vouches for none.
+func (m Marks) Only(topics []string, wanted []int32) (areKnown bool) {
+	if len(wanted) == 0 {
+		return false
+	}
+	areKnown = true
 	for _, list := range []kadm.ListedOffsets{m.Starts, m.Ends} {
 		for _, topic := range topics {
 			maps.DeleteFunc(list[topic], func(number int32, _ kadm.ListedOffset) bool { return !slices.Contains(wanted, number) })
 			for _, number := range wanted {
 				if o, ok := list.Lookup(topic, number); !ok || o.Err != nil {
-					return false
+					areKnown = false
 				}
 			}
 		}
 	}
-	return len(wanted) > 0
+	return areKnown
 }
 
 // InPartition says where an error was met. Of a topic that does not exist the
