@@ -127,8 +127,8 @@ func (r missingRecords) text() string {
 		return fmt.Sprintf("%s, led by broker %d, continues without %s.\n\n%s", where, r.Leader, r.Missing, unread)
 	}
 	return fmt.Sprintf("%s is led by broker %d. Missing: %s.\n\nNothing was changed. "+
-		"If no backup and no disk that can come back has these records,\n--reason TEXT --yes continues without them.\n\n%s", where, r.Leader,
-		r.Missing, unread)
+		"If no backup and no disk that can come back has these records,\n--reason TEXT --yes continues without them. "+
+		"It refuses while a broker may still have them.\n\n%s", where, r.Leader, r.Missing, unread)
 }
 
 // howToLook names the command that has the leader verify its copy.

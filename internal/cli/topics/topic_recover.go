@@ -95,7 +95,7 @@ const noGapForTheLost = "Groups get no gap for lost records that they had not re
 type recovery struct {
 	Topic     string             `json:"topic"`
 	Partition int32              `json:"partition"`
-	Complete  []int32            `json:"complete_replicas"` // had every acknowledged record
+	Complete  []int32            `json:"complete_replicas"` // had every acknowledged record, by the metadata; nobody has read them
 	Replicas  []recoverableState `json:"replicas"`
 	From      *int32             `json:"from,omitempty"`
 	Verdict   string             `json:"verdict,omitempty"` // the controller's words about From
@@ -212,6 +212,8 @@ func recoveryOf(topic string, p *describedPartition) recovery {
 			x.Loses = display.Clean(s.Unknown)
 		case s.Fault != "":
 			x.Loses = "it cannot lead: " + display.Clean(s.Fault)
+		case s.Durable < 0:
+			x.Loses = "unknown: the broker does not say where its log ends"
 		case s.Durable < known:
 			x.Loses = fmt.Sprintf("offsets %d to %d, which are known to be acknowledged, and any records after them", s.Durable, known-1)
 		default:
@@ -271,7 +273,8 @@ func (a *App) printRecovery(r recovery, o topicRecover) error {
 		}
 		fmt.Fprintf(out, "Partition %d of %s on %s %s no leader.", r.Partition, r.Topic, r.Cluster, has)
 		if len(r.Complete) > 0 && !r.Executed {
-			fmt.Fprintf(out, " Broker %s has every acknowledged record: if it can come back, wait for it, and\nnothing is lost.",
+			fmt.Fprintf(out, " Broker %s was in sync with every acknowledged record.\n"+
+				"If it can come back, wait for it: nothing is lost then, unless its copy is damaged. That was not checked.",
 				display.Joined(r.Complete, " or "))
 		}
 		fmt.Fprint(out, "\n\n")

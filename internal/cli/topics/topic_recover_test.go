@@ -18,14 +18,28 @@ func TestRecovery_SaysWhatIsLost(t *testing.T) {
 		{Broker: 3, Durable: 20, LastEpoch: 4, HighWatermark: 20},
 		{Broker: 4, Durable: 35, LastEpoch: 4, HighWatermark: 30},
 		{Broker: 5, Durable: 35, LastEpoch: 4, HighWatermark: 30, Fault: "rot"},
+		{Broker: 6, Durable: -1, LastEpoch: -1, HighWatermark: -1},
 	}})
-	if len(r.Complete) != 2 || len(r.Replicas) != 4 {
+	if len(r.Complete) != 2 || len(r.Replicas) != 5 {
 		t.Fatalf("%+v", r)
 	}
-	for i, want := range []string{"is down", "offsets 20 to 29, which are known to be acknowledged", "from offset 35 on", "cannot lead: rot"} {
+	for i, want := range []string{"is down", "offsets 20 to 29, which are known to be acknowledged", "from offset 35 on", "cannot lead: rot",
+		"unknown"} {
 		if !strings.Contains(r.Replicas[i].Loses, want) {
 			t.Errorf("broker %d: %q, want %q", r.Replicas[i].Broker, r.Replicas[i].Loses, want)
 		}
+	}
+}
+
+// The metadata says who was in sync, and not what is on its disk now.
+func TestRecovery_VouchesForNoStoppedReplica(t *testing.T) {
+	var out bytes.Buffer
+	a := &App{App: connect.New(command.Program{Streams: command.Streams{Out: &out}})}
+	if err := a.printRecovery(recoveryOf("orders", &describedPartition{ISR: []int32{1}}), topicRecover{}); err != nil {
+		t.Fatal(err)
+	}
+	if text := out.String(); strings.Contains(text, "has every") || !strings.Contains(text, "unless its copy is damaged") {
+		t.Error(text)
 	}
 }
 

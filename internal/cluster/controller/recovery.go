@@ -211,7 +211,8 @@ func (c ForceRecovery) losses(d *decision, p meta.Partition, own *LogReport) str
 		}
 	}
 	if away := inOrder(inSyncOrELR(p), func(id kafka.BrokerID) bool { return id != c.Broker }); len(away) > 0 {
-		text += fmt.Sprintf("; brokers %v had every acknowledged record: if one of them can come back, wait for it, or the records that only they have are lost", away)
+		text += fmt.Sprintf("; brokers %v had every acknowledged record: if one of them can come back with an undamaged copy, "+
+			"wait for it, or the records that only they have are lost", away)
 	}
 	if slices.Contains(p.Lost, c.Broker) {
 		text += fmt.Sprintf("; broker %d has lost records before", c.Broker)
