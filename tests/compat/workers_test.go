@@ -45,13 +45,14 @@ func TestWorkers(t *testing.T) {
 				}
 				b.version = info[0].Value
 				b.feature(t, "share implicit", func(t *testing.T) error {
-					return b.newQueue(t, "good").workOff(request{Mode: "implicit"}, 50)
+					return b.newQueue(t, 3, "good").workOff(request{Mode: "implicit"}, 50)
 				})
 				b.feature(t, "share explicit", func(t *testing.T) error {
-					return b.newQueue(t, mixedJobs...).workOff(request{Mode: "explicit"}, 5)
+					return b.newQueue(t, 3, mixedJobs...).workOff(request{Mode: "explicit"}, 5)
 				})
 				b.feature(t, "share renew", func(t *testing.T) error {
-					q := b.newQueue(t, append(slices.Repeat([]string{"good"}, jobsInTurn-1), "slow")...)
+					// One partition: Java's client 4.4.0 can forget a renewed job if its commit goes to several brokers, Kafka's too.
+					q := b.newQueue(t, 1, append(slices.Repeat([]string{"good"}, jobsInTurn-1), "slow")...)
 					setGroup(t, q.client, q.group, "share.record.lock.duration.ms=5000")
 					return q.workOff(request{Mode: "explicit", Time: 12_000}, 1)
 				})
@@ -83,8 +84,8 @@ type queue struct {
 	ends       []error
 }
 
-func (b bench) newQueue(t *testing.T, values ...string) *queue {
-	q := &queue{bench: b, t: t, topic: b.topic(t, 3), group: topicName("workers"), values: values,
+func (b bench) newQueue(t *testing.T, partitions int32, values ...string) *queue {
+	q := &queue{bench: b, t: t, topic: b.topic(t, partitions), group: topicName("workers"), values: values,
 		deliveries: map[int][]int{}, accepted: map[int]int{}, dead: map[int]int{}}
 	addr, letters := b.broker.addr, "dlq."+q.topic
 	if b.broker.cluster != nil {
@@ -266,7 +267,7 @@ func (b bench) workUnderKills(t *testing.T) error {
 	began, rounds := time.Now(), rig.Rounds(t, 3, 9)
 	stand := cluster.Run(t, cluster.Options{Brokers: brokers(), Dir: rig.TempDir(t)})
 	b.broker = broker{addr: stand.Nodes[0].Place.Addr, cluster: stand}
-	q := b.newQueue(t, mixedJobs...)
+	q := b.newQueue(t, 3, mixedJobs...)
 	fed := repeat(t, 100*time.Millisecond, q.send)
 	busy := func() bool {
 		q.mu.Lock()
