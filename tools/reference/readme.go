@@ -8,6 +8,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 const (
@@ -17,7 +18,7 @@ const (
 
 	figuresBegin = "<!-- make gen copies these figures from the benchmark's and the proof's pages -->\n\n"
 	figuresEnd   = "\n<!-- end of the figures -->"
-	// pair matches the cells of Holdfast and of Kafka.
+	// pair matches the cells of Holdfast and of Kafka, as besideKafka leaves them.
 	pair = ` \| ([\d,.]+) \| ([\d,.]+) \|`
 )
 
@@ -32,6 +33,22 @@ var headlines = []struct{ page, pattern, text string }{
 	{proofPath, `(?:\| |<br>)leader paused: p50 ([\d.]+)(m?s)`, " When it freezes, they pause for $1 $2.\n"},
 }
 
+// besideKafka has the rows of the tables with the cells of Holdfast and of Kafka alone, and no row that lacks one of them.
+func besideKafka(page string) string {
+	var rows strings.Builder
+	ours, theirs := -1, -1
+	for line := range strings.Lines(page) {
+		cells := strings.Split(strings.TrimSuffix(line, " |\n"), " | ")
+		switch {
+		case cells[0] == "| load":
+			ours, theirs = slices.Index(cells, "Holdfast"), slices.Index(cells, "Kafka without fsync")
+		case min(ours, theirs) > 0 && len(cells) > max(ours, theirs):
+			rows.WriteString(strings.Join([]string{cells[0], cells[1], cells[ours], cells[theirs]}, " | ") + " |\n")
+		}
+	}
+	return rows.String()
+}
+
 // readme is the README of a repository, with the current figures.
 func readme(root fs.FS) ([]byte, error) {
 	figures := []byte(figuresBegin)
@@ -39,6 +56,9 @@ func readme(root fs.FS) ([]byte, error) {
 		page, err := fs.ReadFile(root, h.page)
 		if err != nil {
 			return nil, err
+		}
+		if h.page == tablesPath {
+			page = []byte(besideKafka(string(page)))
 		}
 		pattern := regexp.MustCompile(h.pattern)
 		found := pattern.FindSubmatchIndex(page)
