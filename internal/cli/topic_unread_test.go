@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"holdfast/internal/config"
 )
 
 // Rot that nobody has read is known to no broker. The command says so, and its advice finds the rot.
@@ -73,4 +75,20 @@ func TestConsume_WaitsOnlyForItsPartitions(t *testing.T) {
 	c.err.wait(t, "topic t partition 1")
 	b.run("", "topic recover t -p 1 --reason rm --yes").want(t, 0)
 	<-done
+}
+
+func TestConsume_ReadsBesideAPartitionWithoutALeader(t *testing.T) {
+	line := config.Setting{Key: "min.insync.replicas", Value: "1"}
+	c := startTrio(t, 0, line, line, line)
+	c.await("cluster health", "healthy: 3 broker(s)")
+	b := txnBroker{t, c.addresses[0]}
+	b.run("", "topic create t -p 2 -r 1").want(t, 0)
+	c.await("topic move t -p 0 --to 1 --yes --wait 1m", "brokers [1]")
+	c.await("topic move t -p 1 --to 3 --yes --wait 1m", "brokers [3]")
+	b.run("whole\n", "produce t -p 0").want(t, 0)
+	c.stop(2, forever)
+	c.await("cluster health", "1 without a leader")
+	for _, flags := range []string{"-o :end", "-o :end --read-committed", "-n 1", "-o @2020-01-01:end"} {
+		b.run("", "consume t -p 0 -f <%v> "+flags).want(t, 0, "<whole>")
+	}
 }

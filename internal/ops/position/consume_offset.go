@@ -177,14 +177,14 @@ func (m Marks) Held(topic string, number int32) int64 {
 	return max(0, written.Offset-stable.Offset)
 }
 
-// ListMarks asks the leaders.
+// ListMarks asks the leaders. With an error it returns what the others have told.
 func ListMarks(ctx context.Context, adm *kadm.Client, topics []string) (Marks, error) {
 	starts, err := adm.ListStartOffsets(ctx, topics...)
-	if err != nil {
+	if err != nil && len(starts) == 0 {
 		return Marks{}, err
 	}
-	ends, err := adm.ListEndOffsets(ctx, topics...)
-	return Marks{Starts: starts, Ends: ends}, err
+	ends, endErr := adm.ListEndOffsets(ctx, topics...)
+	return Marks{Starts: starts, Ends: ends}, display.CmpOr(err, endErr)
 }
 
 // Only forgets what is not wanted, and reports whether the marks of everything that is
@@ -220,18 +220,19 @@ func InPartition(topic string, number int32, err error) error {
 // does not have any more, or not yet, is its start or its end.
 func (m Marks) Resolve(ctx context.Context, adm *kadm.Client, p Point, topics []string) (map[string]map[int32]int64, error) {
 	var instants kadm.ListedOffsets
+	var unlisted error // it counts only for the partitions of m
 	if p.Kind == pointInstant {
-		var err error
-		if instants, err = adm.ListOffsetsAfterMilli(ctx, p.at.UnixMilli(), topics...); err != nil {
-			return nil, err
-		}
+		instants, unlisted = adm.ListOffsetsAfterMilli(ctx, p.at.UnixMilli(), topics...)
 	}
 	found := map[string]map[int32]int64{}
 	for topic, partitions := range m.Ends {
 		found[topic] = map[int32]int64{}
 		for number, end := range partitions {
 			start, _ := m.Starts.Lookup(topic, number)
-			instant, _ := instants.Lookup(topic, number)
+			instant, isListed := instants.Lookup(topic, number)
+			if !isListed {
+				instant.Err = unlisted
+			}
 			if err := display.CmpOr(end.Err, display.CmpOr(start.Err, instant.Err)); err != nil {
 				return nil, InPartition(topic, number, err)
 			}
