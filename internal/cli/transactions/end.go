@@ -30,6 +30,7 @@ type ending struct {
 	resolve       bool // it is in doubt
 	commit, abort bool // how, if it is
 	yes, dryRun   bool
+	force         bool     // against a marker
 	other         []string // partitions that have another transaction open than the coordinator
 }
 
@@ -53,7 +54,8 @@ recover"), when no log says any more whether it was committed. It holds readers 
 or, in version 2 only, if another of its partitions has the commit marker. --abort hides them for good.
 The wrong choice leaves a transaction half committed. The command needs the right to alter the cluster.
 
-A choice that contradicts a stored decision is refused. In version 1, a partition may have another
+A choice that contradicts a stored decision is refused. So is, in version 2, one that contradicts a
+marker in a partition that its coordinator lists. In version 1, a partition may have another
 transaction of the same producer open than the decided one: --other ends it in that partition alone.`
 
 func (a *app) resolveCommand() *cobra.Command {
@@ -63,6 +65,7 @@ func (a *app) resolveCommand() *cobra.Command {
 		Example: "  holdfast txn resolve billing-1 --commit --dry-run\n  holdfast txn resolve --producer-id 1007 --abort --yes"}, &o)
 	cmd.Flags().BoolVar(&o.commit, "commit", false, "readers get its records")
 	cmd.Flags().BoolVar(&o.abort, "abort", false, "readers never get its records")
+	cmd.Flags().BoolVar(&o.force, "force", false, "although a partition has the opposite marker, and keeps it")
 	cmd.Flags().StringSliceVar(&o.other, "other", nil,
 		"end only what is open in these partitions, such as orders-0: it is another transaction")
 	return cmd
@@ -102,6 +105,10 @@ func (a *app) end(ctx context.Context, adm *kadm.Client, o ending) error {
 	if t.Coordinator >= 0 && t.Decision != "" && t.Decision != verb {
 		return failure.WithFix(fmt.Errorf("transaction %s cannot be %s, because its %s is decided", t.Name(), done, t.Decision),
 			"%s", t.Advice(false))
+	}
+	t.FindMarkers(ctx, a.Client)
+	if err := t.CheckMarkers(o.commit); err != nil && !o.force {
+		return err
 	}
 	a.Talk("%s", headOf(t)+tableOf(t))
 	if o.dryRun {

@@ -113,6 +113,9 @@ func (a *app) describeCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
+				for _, t := range f.List {
+					t.FindMarkers(ctx, a.Client)
+				}
 				return a.print(f, func(bool) error { return a.printEach(f.List) })
 			})
 		})}

@@ -19,7 +19,8 @@ const (
 		"One that is still open can commit without corrupt records that were given up, and its producer hears success: to prevent\n" +
 		"that, `holdfast txn abort` it first."
 	CoordinatorLoses = "Transactions: decisions to commit or abort may be lost with __transaction_state. What was unfinished is in\n" +
-		"doubt, and holds readers back: `holdfast txn list` shows it, and `holdfast txn resolve` ends it. Producers must restart."
+		"doubt, and holds readers back: `holdfast txn list` shows it, and `holdfast txn resolve` ends it. Producers must restart.\n" +
+		"Brokers need some seconds to find these transactions: until then an empty list, and health, prove nothing about them."
 )
 
 // OffsetsLose is what a loss in __consumer_offsets means. No coordinator can tell a group that it has forgotten from a new one.

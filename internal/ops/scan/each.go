@@ -10,10 +10,12 @@ import (
 	"holdfast/internal/ops/decode"
 )
 
+// fetchBytes is what a reader of a whole span asks for at once.
+const fetchBytes = 4 << 20
+
 // Each hands over the records of a span, also those of aborted and open transactions. A record is valid only during the call.
 // Records that were deleted or given up are no error. After an error, next is the first offset that may not have been handed over.
 func Each(ctx context.Context, l Leaders, s Span, take func(offset int64, r decode.Record)) (next int64, _ error) {
-	const fetchBytes = 4 << 20
 	var u unpacker
 	for s.From < s.To {
 		batches, err := fetchBatches(ctx, l, Fetch{Partition: s.Partition, From: s.From, Bytes: fetchBytes})

@@ -58,6 +58,8 @@ type Partition struct {
 	Cut bool `json:"cut,omitempty"`
 	// Ambiguous says that the transaction is in doubt, and that what is open here may be another one of its producer epoch.
 	Ambiguous bool `json:"ambiguous,omitempty"`
+	// Ended is nil unless FindMarkers has looked there.
+	Ended *Ended `json:"ended,omitempty"`
 
 	Joined bool // its coordinator lists it
 }

@@ -59,6 +59,9 @@ func (t *Transaction) Note(p *Partition) string {
 	if p.Doubt != "" {
 		notes = append(notes, "in doubt: "+p.Doubt)
 	}
+	if p.Ended != nil {
+		notes = append(notes, display.Clean(p.Ended.note()))
+	}
 	if p.Cut {
 		notes = append(notes, "lost records since it joined: the transaction cannot commit")
 	}

@@ -1,0 +1,62 @@
+//go:build unix
+
+package cli_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+)
+
+// The coordinator loses a decision that has reached a partition. In version 2 that partition's marker proves it.
+func TestResolve_RefusesWhatAMarkerContradicts(t *testing.T) {
+	t.Parallel()
+	dir, few := filepath.Join(t.TempDir(), "data"), "--set=transaction.state.log.num.partitions=1"
+	cmd, address := brokerProcess(t, dir, "127.0.0.1:0", few)
+	b := txnBroker{t, address}
+	b.run("", "topic create t -p 1").want(t, 0)
+	b.run("paid\n", "produce t --transaction --transactional-id payer").want(t, 0)
+	b.settle()
+	end(t, cmd)
+	const decision = 2 // behind the producer's beginning, and the transaction's
+	spoilFrom(t, filepath.Join(dir, "__transaction_state-0", "00000000000000000000.log"), decision)
+	cmd, b.address = brokerProcess(t, dir, "127.0.0.1:0", few)
+	defer end(t, cmd)
+	await(t, "the decision is given up", func() bool {
+		return b.run("", "topic recover __transaction_state -p 0 --reason rot --yes").code == 0
+	})
+	await(t, "it is in doubt", func() bool { return strings.Contains(b.run("", "txn list").out, "InDoubt") })
+
+	b.run("", "txn describe payer").want(t, 0, "commit marker at offset 1")
+	for _, flag := range []string{"--dry-run", "--yes"} {
+		b.run("", "txn resolve payer --abort "+flag).want(t, 1, "t-0 has its commit marker", "--commit")
+	}
+	b.run("", "txn resolve payer --abort --force --dry-run").want(t, 0, "would-abort", "stays so")
+	b.run("", "txn resolve payer --commit --yes").want(t, 0, "payer: committed")
+	b.wantCommitted("t", "paid\n")
+}
+
+// spoilFrom flips a bit in each batch from an offset on.
+func spoilFrom(t *testing.T, segment string, offset kafka.Offset) {
+	all, err := os.ReadFile(segment)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for at := 0; at < len(all); {
+		h, err := record.ParseHeader(all[at:])
+		if err != nil {
+			t.Fatal(err)
+		}
+		if h.BaseOffset >= offset {
+			all[at+record.HeaderSize+10] ^= 1
+		}
+		at += h.Size()
+	}
+	if err := os.WriteFile(segment, all, 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
