@@ -61,7 +61,7 @@ func (t *Transaction) findMarker(ctx context.Context, cl *kgo.Client, p *Partiti
 		return err
 	}
 	since := time.UnixMilli(t.Began).Add(-clocksDiffer)
-	marker, found, err := scan.FindMarker(ctx, topic, p.Partition, since, t.Producer, t.Epoch+1)
+	marker, found, err := scan.FindMarker(ctx, topic, scan.Sought{Partition: p.Partition, Since: since, Producer: t.Producer, Epoch: t.Epoch + 1})
 	if found {
 		p.Ended.Result, p.Ended.Offset = resultOf(marker.Outcome == scan.Committed), int64(marker.BaseOffset)
 	}
