@@ -55,8 +55,9 @@ or, in version 2 only, if another of its partitions has the commit marker. --abo
 The wrong choice leaves a transaction half committed. The command needs the right to alter the cluster.
 
 A choice that contradicts a stored decision is refused. So is, in version 2, one that contradicts a
-marker in a partition that its coordinator lists. In version 1, a partition may have another
-transaction of the same producer open than the decided one: --other ends it in that partition alone.`
+marker in a partition that its coordinator lists, and any unproven one while such a partition cannot
+be searched. In version 1, a partition may have another transaction of the same producer open than
+the decided one: --other ends it in that partition alone.`
 
 func (a *app) resolveCommand() *cobra.Command {
 	o := ending{resolve: true}
@@ -65,7 +66,7 @@ func (a *app) resolveCommand() *cobra.Command {
 		Example: "  holdfast txn resolve billing-1 --commit --dry-run\n  holdfast txn resolve --producer-id 1007 --abort --yes"}, &o)
 	cmd.Flags().BoolVar(&o.commit, "commit", false, "readers get its records")
 	cmd.Flags().BoolVar(&o.abort, "abort", false, "readers never get its records")
-	cmd.Flags().BoolVar(&o.force, "force", false, "although a partition has the opposite marker, and keeps it")
+	cmd.Flags().BoolVar(&o.force, "force", false, "although a partition has the opposite marker, or cannot be searched for one")
 	cmd.Flags().StringSliceVar(&o.other, "other", nil,
 		"end only what is open in these partitions, such as orders-0: it is another transaction")
 	return cmd

@@ -3,12 +3,14 @@ package txns
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"holdfast/internal/ops/display"
 	"holdfast/internal/ops/failure"
 	"holdfast/internal/ops/scan"
 )
@@ -57,6 +59,9 @@ func (t *Transaction) FindMarkers(ctx context.Context, cl *kgo.Client) {
 
 func (t *Transaction) findMarker(ctx context.Context, cl *kgo.Client, p *Partition) error {
 	topic, err := scan.OpenTopic(ctx, cl, p.Topic)
+	if errors.Is(err, kerr.UnknownTopicOrPartition) { // it was deleted, with its markers
+		return nil
+	}
 	if err != nil {
 		return err
 	}
@@ -75,17 +80,35 @@ func resultOf(commit bool) string {
 	return "abort"
 }
 
-// CheckMarkers refuses a choice that a partition has already carried out the opposite of. It follows FindMarkers.
+// CheckMarkers refuses a choice that a partition has carried out the opposite of, or may have. It follows FindMarkers.
 func (t *Transaction) CheckMarkers(commit bool) error {
-	other := resultOf(!commit)
-	at := slices.IndexFunc(t.Partitions, func(p *Partition) bool { return p.Ended != nil && p.Ended.Result == other })
-	if at < 0 {
+	choice, other := resultOf(commit), resultOf(!commit)
+	if p := t.whereEnded(func(e *Ended) bool { return e.Result == other }); p != nil {
+		return failure.WithFix(
+			fmt.Errorf("nothing was changed: transaction %s has ended the other way, since %s-%d has its %s marker at offset %d",
+				t.Name(), p.Topic, p.Partition, other, p.Ended.Offset),
+			"`%s` ends it alike everywhere. If that is refused, --force leaves it half committed.",
+			t.Named("txn resolve", false).With("--"+other))
+	}
+	if t.whereEnded(func(e *Ended) bool { return e.Result == choice }) != nil {
 		return nil
 	}
-	p := t.Partitions[at]
-	return failure.WithFix(
-		fmt.Errorf("nothing was changed: transaction %s has ended the other way, since %s-%d has its %s marker at offset %d",
-			t.Name(), p.Topic, p.Partition, other, p.Ended.Offset),
-		"`%s` ends it alike everywhere. If that is refused, --force leaves it half committed.",
-		t.Named("txn resolve", false).With("--"+other))
+	if p := t.whereEnded(func(e *Ended) bool { return e.Error != "" }); p != nil {
+		return failure.WithFix(
+			fmt.Errorf("nothing was changed: transaction %s may have ended the other way, since %s-%d may have its marker, but could not "+
+				"be searched (%s)", t.Name(), p.Topic, p.Partition, display.Clean(p.Ended.Error)),
+			"Bring that partition back or repair it, and repeat the command with a login that may read it. "+
+				"If you know the outcome from elsewhere, add --force.")
+	}
+	return nil
+}
+
+// whereEnded is the first partition with such a finding; nil: there is none.
+func (t *Transaction) whereEnded(is func(*Ended) bool) *Partition {
+	for _, p := range t.Partitions {
+		if p.Ended != nil && is(p.Ended) {
+			return p
+		}
+	}
+	return nil
 }
