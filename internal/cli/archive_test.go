@@ -429,6 +429,7 @@ func TestArchive_ARestoreWaitsForABrokerThatTurnsClientsAway(t *testing.T) {
 }
 
 func TestArchive_WrongCommandLines(t *testing.T) {
+	nobody := freeAddress()
 	for line, text := range map[string]string{
 		"restore":                                   "--topic TOPIC or --all",
 		"restore --all --topic a":                   "--topic TOPIC or --all",
@@ -459,7 +460,7 @@ func TestArchive_WrongCommandLines(t *testing.T) {
 	} {
 		args := strings.Fields("archive " + line)
 		if args[1] != "cat" {
-			args = append(args, "-b", freeAddress())
+			args = append(args, "-b", nobody)
 		}
 		if r := hf(t, "", args...).want(t, 2, text); strings.Contains(r.out+r.err, "hush") {
 			t.Errorf("%s shows a secret: %s%s", line, r.out, r.err)

@@ -43,7 +43,8 @@ func TestMain(m *testing.M) {
 
 // Ports for brokers that are named before they listen, or stop and start again. They lie below those that
 // the kernel gives to outgoing connections, and below those of the rigs, so nobody takes one meanwhile.
-const portsFirst, portsEnd, portsInBlock = 10_000, 15_000, 333
+// A block has to last for all tests of a run: a port that is given twice leads one test to another's cluster.
+const portsFirst, portsEnd, portsInBlock = 10_000, 15_000, 1000
 
 // ports is the block of this process.
 var ports struct {
