@@ -11,7 +11,6 @@ import (
 
 	"holdfast/internal/config"
 	"holdfast/internal/copying/archivecall"
-	"holdfast/internal/platform/invariant"
 	"holdfast/internal/platform/vfs"
 	"holdfast/tests/harness/sizetest"
 )
@@ -120,9 +119,7 @@ func archiveCosts(t *testing.T, partitions, points int) (costs []cost) {
 
 // TestArchive_CostsGrowLinearly compares each size with a tenth of it. CPU time is only shown: the machine has a share in it.
 func TestArchive_CostsGrowLinearly(t *testing.T) {
-	if invariant.ExpensiveEnabled {
-		t.Skip("this build checks all metadata at each change, which is not linear")
-	}
+	skipWhereMetadataIsChecked(t)
 	sizetest.SkipSweep(t)
 	type size struct{ partitions, points int }
 	partitions, points := sizetest.Pick(1000, 10_000), sizetest.Pick(200, 2000)

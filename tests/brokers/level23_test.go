@@ -28,6 +28,7 @@ func TestLevel23_Opens(t *testing.T) {
 
 // TestLevel23_LargeSnapshotArrives at a voter that was away and at a broker that joins, at this level and at the one before.
 func TestLevel23_LargeSnapshotArrives(t *testing.T) {
+	skipWhereMetadataIsChecked(t)
 	for _, level := range []meta.FeatureLevel{meta.LevelScale - 1, meta.LevelScale} {
 		bubble(t, func(t *testing.T) {
 			f := newFlock(t, 23, 3)

@@ -24,6 +24,7 @@ import (
 	"holdfast/internal/node"
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/platform/env"
+	"holdfast/internal/platform/invariant"
 	"holdfast/internal/platform/vfs"
 )
 
@@ -234,6 +235,13 @@ func bubble(t *testing.T, test func(*testing.T)) {
 // busyBubble runs under -short, too. It is for tests in which much happens at once: the race
 // detector makes a test ten times as slow, and finds little in the others.
 func busyBubble(t *testing.T, test func(*testing.T)) { synctest.Test(t, test) }
+
+// skipWhereMetadataIsChecked is for tests that change large metadata often.
+func skipWhereMetadataIsChecked(t *testing.T) {
+	if invariant.ExpensiveEnabled {
+		t.Skip("this build checks all metadata at each change, which is not linear")
+	}
+}
 
 // codeOf is Kafka's code of a client error, 0 when it has none.
 func codeOf(err error) int16 {
