@@ -12,6 +12,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -240,6 +241,7 @@ func (o *outcome) run(ctx context.Context, w io.Writer) {
 	s, limit := o.suite, o.suite.full
 	if o.small {
 		limit = smallLimit
+		s.target = cmp.Or(s.smallTarget, s.target)
 	}
 	results, err := os.CreateTemp("", "holdfast-results-")
 	if err != nil {

@@ -13,7 +13,9 @@ type suite struct {
 	tags string
 	// target of the Makefile, in place of pkg, tags, parallel and args.
 	target string
-	full   time.Duration // limit of a full run
+	// smallTarget takes its place with small counts; empty: none does.
+	smallTarget string
+	full        time.Duration // limit of a full run
 	// ci names the tests that CI runs, or is everyTest. They must not judge time.
 	ci string
 	// divisor: the core and a turn make one in so many of the rounds of a full run; 0: the core all, a turn by turnDivisor.
@@ -68,7 +70,7 @@ var suites = []suite{
 	{name: "unit", target: "test-all", full: time.Hour, alone: true, long: true,
 		env: []string{"HOLDFAST_WORLDS=6"}}, // the suite worlds has the full count
 	{name: "planted", target: "planted", full: 30 * time.Minute, alone: true},
-	{name: "race", target: "race-full", full: time.Hour, alone: true, once: true},
+	{name: "race", target: "race-full", smallTarget: "race", full: time.Hour, alone: true, once: true},
 	{name: "worlds", pkg: "./tests/worlds", full: 2 * time.Hour, alone: true},
 	{name: "modules", target: "modules", full: 20 * time.Minute, alone: true},
 	{name: "soak", pkg: "./tests/faults/soak", tags: "rig", full: 150 * time.Minute, long: true},
