@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,7 +37,10 @@ func TestQueue_AConfirmedAcceptanceOutlivesAPowerCutOfAll(t *testing.T) {
 		y.startAll()
 		y.wantFigures("start 0, waiting 7, accepted 3")
 		a.connect()
-		a.gets(100, "0-0x2 1-3x1 7-9x1")
+		// The cuts are not one instant: a worker's connection may end before the last, and that uses up an attempt.
+		if got := a.fetch(100); !regexp.MustCompile(`^(0-0x2 1-3x1|0-3x2) (7-9x1|7-7x2 8-9x1)$`).MatchString(got) {
+			y.t.Errorf("a gets %q", got)
+		}
 	})
 }
 

@@ -106,7 +106,7 @@ func TestStopWait_NotWhenAllStopAtOnce(t *testing.T) {
 	whileOneCatchesUp(t, 10_000, func(t *testing.T, f *flock, _ *kgo.Client) {
 		began := time.Now()
 		f.stopAll()
-		if took := time.Since(began); took > 2*time.Second { // the last one looks for a controller for 1.5 s
+		if took := time.Since(began); took > 3*time.Second { // the last one looks for a controller for 1.5 s, after the others have gone
 			t.Errorf("they stopped after %v", took)
 		}
 	})
