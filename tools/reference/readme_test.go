@@ -20,8 +20,8 @@ func TestReadme_HasTheMeasuredFigures(t *testing.T) {
 
 // A run with every system puts other columns between those of Holdfast and Kafka.
 func TestReadme_TakesKafkasColumn(t *testing.T) {
-	const page = "| load | figure | Holdfast | Holdfast without fsync | Kafka without fsync | Kafka with fsync |\n|---|---|--:|--:|--:|--:|\n" +
-		"| a (`a`) | records/s | 1 | 2 | 3 | 4 |\n|  | memory | 5 | 6 | 7 | 8 |\n\n" +
+	const page = "| load | figure | Holdfast | Holdfast without fsync | Kafka without fsync | Kafka with fsync |\n" +
+		"|---|---|--:|--:|--:|--:|\n| a (`a`) | records/s | 1 | 2 | 3 | 4 |\n|  | memory | 5 | 6 | 7 | 8 |\n\n" +
 		"| load | figure | Holdfast | limit broker (fsync) |\n|---|---|--:|--:|\n| b (`b`) | records/s | 9 | 10 |\n"
 	const want = "| a (`a`) | records/s | 1 | 3 |\n|  | memory | 5 | 7 |\n"
 	if got := besideKafka(page); got != want {

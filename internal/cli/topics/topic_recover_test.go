@@ -23,8 +23,8 @@ func TestRecovery_SaysWhatIsLost(t *testing.T) {
 	if len(r.Complete) != 2 || len(r.Replicas) != 5 {
 		t.Fatalf("%+v", r)
 	}
-	for i, want := range []string{"is down", "offsets 20 to 29, which are known to be acknowledged", "from offset 35 on", "cannot lead: rot",
-		"unknown"} {
+	for i, want := range []string{"is down", "offsets 20 to 29, which are known to be acknowledged", "from offset 35 on",
+		"cannot lead: rot", "unknown"} {
 		if !strings.Contains(r.Replicas[i].Loses, want) {
 			t.Errorf("broker %d: %q, want %q", r.Replicas[i].Broker, r.Replicas[i].Loses, want)
 		}

@@ -181,7 +181,7 @@ func (x *transition) forced(cut kafka.Offset, reason string) {
 func (c ForceRecovery) check(d *decision, p meta.Partition) (*LogReport, error) {
 	switch {
 	case p.Leader != kafka.NoBroker:
-		return nil, refuse(kafka.ErrElectionNotNeeded, "broker %d is the leader: only a partition without one can be given another by force", p.Leader)
+		return nil, refuse(kafka.ErrElectionNotNeeded, "broker %d is the leader: only a partition without one gets one by force", p.Leader)
 	case c.Reason == "" && !c.ValidateOnly, len(c.Reason) > RegistrationTextMax:
 		return nil, refuse(kafka.ErrInvalidRequest, "a forced recovery needs a reason of at most %d bytes", RegistrationTextMax)
 	}
