@@ -111,10 +111,13 @@ func TestHalfwayIn(t *testing.T) {
 			if rig.Full() && here > 2*elsewhere+slack {
 				t.Errorf("p99 %v among them, %v while they are at another broker", here, elsewhere)
 			}
+			compared := ""
+			if rig.Full() {
+				compared = fmt.Sprintf(", while they are at another broker %v", elsewhere.Round(10*time.Microsecond))
+			}
 			rig.Record(t, rig.Result{What: fmt.Sprintf("a client that behaves among %d others that %s and stop", n, x.name),
-				Figures: fmt.Sprintf("p99 %v, while they are at another broker %v, alone %v; a new client writes after %v",
-					here.Round(10*time.Microsecond), elsewhere.Round(10*time.Microsecond), alone.Round(10*time.Microsecond),
-					entry.Round(time.Millisecond))})
+				Figures: fmt.Sprintf("p99 %v%s, alone %v; a new client writes after %v",
+					here.Round(10*time.Microsecond), compared, alone.Round(10*time.Microsecond), entry.Round(time.Millisecond))})
 		})
 	}
 }
