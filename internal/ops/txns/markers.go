@@ -65,7 +65,8 @@ func (t *Transaction) findMarker(ctx context.Context, cl *kgo.Client, p *Partiti
 	if err != nil {
 		return err
 	}
-	sought := scan.Sought{Partition: p.Partition, Since: time.UnixMilli(t.Began).Add(-clocksDiffer), Producer: t.Producer, Epoch: t.Epoch + 1}
+	since := time.UnixMilli(t.Began).Add(-clocksDiffer)
+	sought := scan.Sought{Partition: p.Partition, Since: since, Producer: t.Producer, Epoch: t.Epoch + 1}
 	marker, found, err := scan.FindMarker(ctx, topic, sought)
 	if found {
 		p.Ended.Result, p.Ended.Offset = resultOf(marker.Outcome == scan.Committed), int64(marker.BaseOffset)
