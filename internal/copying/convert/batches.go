@@ -11,15 +11,16 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// batch is one that has arrived whole, with the right checksum.
+// batch is a fetched record batch that is complete and has a valid checksum.
 type batch struct {
 	record.Header
 	bytes []byte
-	// void: it takes offsets, and a reader of committed records sees none in it. It is aborted, or a marker.
+	// abortedOrMarker is true for an aborted batch or a transaction marker. Such a batch takes up offsets, but a
+	// read_committed consumer sees no record in it.
 	void bool
 }
 
-// batchesOf goes over the whole batches of an answer. An error ends it.
+// batchesOf iterates over the complete batches of a fetch response. The iteration ends after the first error.
 func batchesOf(data []byte, aborted []source.Aborted) iter.Seq2[batch, *source.Error] {
 	return func(yield func(batch, *source.Error) bool) {
 		aborts := newAborts(aborted)
@@ -42,7 +43,8 @@ func batchesOf(data []byte, aborted []source.Aborted) iter.Seq2[batch, *source.E
 	}
 }
 
-// firstBatch has no bytes where it is cut short.
+// firstBatch parses and verifies the first batch in data. If that batch is incomplete, the result has nil bytes and
+// there is no error.
 func firstBatch(data []byte) (batch, *source.Error) {
 	if record.IsOldFormat(data) {
 		return batch{}, source.Errorf(source.OldFormat, "the source has messages in a format from before Kafka 0.11, which Holdfast "+
@@ -67,9 +69,9 @@ func firstBatch(data []byte) (batch, *source.Error) {
 	return batch{Header: h, bytes: data[:h.Size()]}, nil
 }
 
-// aborts follows the aborted transactions of an answer, as a consumer does.
+// abortTracker tracks the aborted transactions of a fetch response, as a read_committed consumer does.
 type aborts struct {
-	coming []source.Aborted // ascending
+	coming []source.Aborted // aborted transactions not reached yet, sorted by first offset
 	open   map[kafka.ProducerID]bool
 }
 
@@ -93,19 +95,22 @@ func (a *aborts) isVoid(b batch) bool {
 	return true
 }
 
-// Copy is batches that follow each other without a hole, ready to be appended. It can be used again after Reset.
+// AppendBuffer holds batches with contiguous offsets that are ready to be appended to the mirror's log. The buffer
+// can be reused after Reset.
 type Copy struct {
 	Batches []byte
 	Headers []record.Header
 }
 
-// Reset empties it, and keeps its memory.
+// Reset empties the buffer and keeps its allocated memory.
 func (c *Copy) Reset() { c.Batches, c.Headers = c.Batches[:0], c.Headers[:0] }
 
-// fillersMax bounds the fillers for one hole in one Copy. Each may need a segment of its own.
+// fillersMax limits how many fillers (batches without records) one AppendBuffer gets for one offset gap. Each
+// filler may need a segment of its own.
 const fillersMax = 16
 
-// fill takes the offsets from one to another, or the first of them, and returns where it has ended.
+// fill adds fillers (batches without records) for the offsets [from, to), and returns the offset after the last
+// filler. The result is below `to` if fillersMax was reached.
 func (c *Copy) fill(from, to kafka.Offset) kafka.Offset {
 	for n := 0; from < to && n < fillersMax; n++ {
 		var h record.Header
@@ -115,15 +120,18 @@ func (c *Copy) fill(from, to kafka.Offset) kafka.Offset {
 	return from
 }
 
-// Add appends what an answer has from an offset on, and returns where that ends. With an error, what came before it is there.
+// Add appends the batches of the fetch response f, starting at the offset `from`, and returns the offset after the
+// last appended batch. After an error, the buffer still holds the batches that preceded the error.
 func (c *Copy) Add(from kafka.Offset, f source.Fetched) (kafka.Offset, *source.Error) {
-	arrived := from // the offsets from the end of c up to here have no record
+	arrived := from // The offsets from the end of the buffer up to `arrived` are known to contain no committed record.
 	var failed *source.Error
 	for b, err := range batchesOf(f.Batches, f.Aborted) {
 		if failed = err; err != nil || b.End() <= from {
 			continue
 		}
-		if b.BaseOffset < from && !b.void && !b.IsEmpty() { // the source starts at 105, and sends 100 to 109
+		// The batch straddles `from`. For example, the source's log starts at 105, and the source sends a batch
+		// with offsets 100 to 109.
+		if b.BaseOffset < from && !b.void && !b.IsEmpty() {
 			if b, failed = restOf(b, from); failed != nil {
 				break
 			}

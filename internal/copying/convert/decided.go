@@ -7,15 +7,16 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// Decided is a whole batch with the right checksum, and whether its records count.
+// VerifiedBatch is a complete fetched batch with a valid checksum. It also says whether a read_committed consumer
+// would skip the batch.
 type Decided struct {
 	record.Header
 	Bytes []byte
-	// IsVoid: it is aborted, or a marker.
+	// IsAbortedOrMarker is true if the batch belongs to an aborted transaction or is a transaction marker.
 	IsVoid bool
 }
 
-// EachBatch goes over the whole batches of an answer. An error ends it.
+// EachBatch iterates over the complete batches of a fetch response. The iteration ends after the first error.
 func EachBatch(f source.Fetched) iter.Seq2[Decided, *source.Error] {
 	return func(yield func(Decided, *source.Error) bool) {
 		for b, err := range batchesOf(f.Batches, f.Aborted) {

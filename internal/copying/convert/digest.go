@@ -10,31 +10,36 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// Digest stands for a committed record, and does not give it away.
+// Digest identifies a committed record by hashes, so that records can be compared without revealing their contents.
 type Digest struct {
 	Offset    kafka.Offset `json:"o"`
-	Key       uint64       `json:"k"` // the same for equal keys
-	Sum       uint64       `json:"s"` // of time, key, value and headers
+	Key       uint64       `json:"k"` // hash of the record's key
+	Sum       uint64       `json:"s"` // hash of timestamp, key, value and headers
 	Tombstone bool         `json:"t,omitzero"`
 }
 
-// Side is what one cluster has in some offsets of a partition.
+// DigestRange holds the digests of the committed records that one cluster has in an offset range of a partition.
 type Side struct {
 	Records []Digest `json:"records"`
-	// From and To are the offsets that were looked at. To is From where no batch has arrived.
+	// From and To delimit the offsets [From, To) that were examined. To equals From if no batch has arrived.
 	From kafka.Offset `json:"from"`
 	To   kafka.Offset `json:"to"`
-	// Ended: the cluster says that it has nothing committed from From on. Only then do no batches mean no records.
+	// Ended is true if the cluster reports that it has no committed record at or after From. Only then does a
+	// response without batches mean that there are no records.
 	Ended bool `json:"ended,omitzero"`
-	// Short: the leader of the copy does not know all offsets that were asked for as committed, as just after an election.
+	// Short is true if the high watermark of the mirror's leader is below the end of the requested range, for
+	// example just after a leader election.
 	Short bool `json:"short,omitzero"`
-	// Cleaned: below it, compaction may have removed records of the copy.
+	// Cleaned is the offset below which compaction may have removed records from the mirror.
 	Cleaned kafka.Offset `json:"cleaned,omitzero"`
 
-	void [][2]kafka.Offset // aborted batches and markers: no record was ever compacted away there
+	// abortedRanges holds the offset ranges of aborted batches and transaction markers. Compaction cannot explain a
+	// record that is missing there.
+	void [][2]kafka.Offset
 }
 
-// SideOf sums up the committed records of an answer in [from, to). It stops behind the batch that makes them most.
+// DigestRangeOf computes the digests of the committed records in [from, to) of a fetch response. It stops after the
+// batch with which the number of digests reaches `most`.
 func SideOf(f source.Fetched, from, to kafka.Offset, most int) (Side, *source.Error) {
 	s := Side{From: from, To: from}
 	var scratch []byte
@@ -63,8 +68,8 @@ func SideOf(f source.Fetched, from, to kafka.Offset, most int) (Side, *source.Er
 	return s, nil
 }
 
-// EachRecord goes over the committed records of an answer in [from, to), and returns the offset up to which it has come. Once
-// take has wanted no more, it stops behind that batch.
+// EachRecord calls `take` for the committed records in [from, to) of a fetch response, and returns the offset up to
+// which it has read. Once `take` has returned false, EachRecord finishes the current batch and stops.
 func EachRecord(f source.Fetched, from, to kafka.Offset, take func(record.Record) (more bool)) (kafka.Offset, *source.Error) {
 	end, more := from, true
 	for b, err := range batchesOf(f.Batches, f.Aborted) {
@@ -119,7 +124,8 @@ func (s Side) isVoid(at kafka.Offset) bool {
 	return false
 }
 
-// Pairs goes over the offsets that both sides have looked at and at which either has a record. The other's is then nil.
+// Pairs iterates over the offsets that both ranges cover and at which either range has a record. It yields the
+// local digest and the source's digest, with nil for a side that has no record at that offset.
 func Pairs(here, there Side) iter.Seq2[*Digest, *Digest] {
 	return func(yield func(here, there *Digest) bool) {
 		from, to := max(here.From, there.From), min(here.To, there.To)
@@ -145,14 +151,15 @@ func Pairs(here, there Side) iter.Seq2[*Digest, *Digest] {
 	}
 }
 
-// Difference is where a source no longer has what was copied from it.
+// Difference is an offset at which the source no longer has the data that was copied from it, with the reason.
 type Difference struct {
 	At     kafka.Offset
 	Reason string
 }
 
-// firstDifference is nil where compaction explains all that differs. Here, that has removed records only below cleaned.
-// At the source it leaves holes, which nothing else does.
+// firstDifference returns the first difference between the local records and the source's records, or nil if
+// compaction explains all differences. Local compaction has removed records only below the offset `cleaned`. At the
+// source, only compaction leaves offset gaps.
 func firstDifference(here, there Side, cleaned kafka.Offset) *Difference {
 	for x, y := range Pairs(here, there) {
 		switch {
@@ -167,5 +174,6 @@ func firstDifference(here, there Side, cleaned kafka.Offset) *Difference {
 	return nil
 }
 
-// SumOf is the Sum of a record's Digest. The metadata stores such sums, so their form never changes.
+// SumOf returns the hash that Digest.Sum holds for a record. These hashes are stored in the cluster metadata, so
+// their format must never change.
 func SumOf(r record.Record) uint64 { return digestOf(r, new([]byte)).Sum }

@@ -8,37 +8,43 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Patience is how long a source has to give the same answer before it is believed. A deposed leader says once that
-// our end is beyond its own.
+// DivergenceDelay is how long the source must keep reporting a truncated or recreated log before the partition
+// counts as diverged. One response is not enough, because a deposed leader may report once that the mirror's end is
+// beyond its own.
 const Patience = time.Minute
 
-// Tail is how the log of a mirror ends.
+// Tail describes the local log of a mirror partition: its start offset, its end offset and its last record.
 type Tail struct {
 	Start, End kafka.Offset
-	Last       kafka.Offset // of its last record; NoOffset: it has none
-	Cleaned    kafka.Offset // below it, compaction may have removed records
+	Last       kafka.Offset // offset of the last record, or NoOffset if the log has none
+	Cleaned    kafka.Offset // compaction may have removed records below this offset
 }
 
-// Course is one partition of a mirror, as its leader copies it. The zero value needs Begin.
+// CopyState is the state of one mirror partition while the partition's leader copies from the source. Call Begin
+// before using the zero value.
 type Course struct {
-	// Patience stands for the constant where it is set, in a world whose time is short.
+	// DivergenceDelay overrides the constant of the same name if it is positive. Tests with shortened timeouts set
+	// it.
 	Patience time.Duration
-	// Expected counts while the copy ends below it.
+	// Expected is a record that the source must still have when copying reaches it. It applies only while the
+	// mirror ends below Expected.End.
 	Expected Expected
 
 	tail       Tail
-	identified bool         // both sides have a topic id
-	checked    kafka.Offset // the check has come so far; NoOffset: it has passed
-	matched    bool         // the check has found a record of ours at the source
-	deleted    kafka.Offset // the source's start, as last told while both sides agreed
-	marks      Marks
-	hasCopied  bool
-	skipped    int64
-	shorter    streak
+	identified bool // true if the mirror and the source both know the source's topic id
+	// checked is the offset that the divergence check has reached, or NoOffset once the check has passed.
+	checked   kafka.Offset
+	matched   bool         // matched is true if the divergence check has found one of the mirror's records at the source.
+	deleted   kafka.Offset // deleted is the source's log start offset, as last reported while both logs agreed.
+	marks     Marks
+	hasCopied bool
+	skipped   int64
+	shorter   streak
 }
 
-// Expected is the record just below End, which the source had when groups got offsets that the copy had not reached yet.
-// The zero value is none.
+// ExpectedRecord identifies the source's record at offset End-1 by its hash. It is stored when consumer groups get
+// committed offsets that the mirror has not reached yet, so that the mirror can verify later that the source has
+// not rewritten those offsets. The zero value expects no record.
 type Expected struct {
 	End kafka.Offset
 	Sum uint64
@@ -46,16 +52,17 @@ type Expected struct {
 
 const lostExpected = "the source has lost records below the offsets that groups here have inherited, so they would skip its new ones"
 
-// Marks are those of the source, as it has told them last.
+// SourceOffsets holds the log start offset, last stable offset and high watermark that the source reported last.
 type Marks struct{ Start, Stable, End kafka.Offset }
 
-// streak is an answer that is given again and again.
+// suspicionTimer measures how long the source has kept sending responses that suggest a divergence.
 type streak struct {
 	first, last time.Time
 	count       int
 }
 
-// note reports whether the answer has lasted. A break of half the patience begins the count anew.
+// observe counts one suspicious response, and reports whether such responses have persisted for `delay`. A pause of
+// more than half the delay restarts the timer.
 func (s *streak) note(now time.Time, patience time.Duration) bool {
 	if s.count == 0 || now.Sub(s.last) > patience/2 {
 		*s = streak{first: now}
@@ -71,58 +78,69 @@ func (c *Course) patience() time.Duration {
 	return Patience
 }
 
-// Begin starts the check that comes after every new connection, error, pause or change of a leader: the source may have lost
-// records meanwhile, and written others in their place. It fetches again from our last record up to our end. The last record
-// alone would prove little, for we hold fillers where the source had aborted ones.
+// Begin starts the divergence check. The check must follow every new connection, error, pause or leader change,
+// because the source may have lost records meanwhile and written others at the same offsets.
+//
+// The check fetches again from the mirror's last record up to the mirror's log end offset. Comparing only the last
+// record would prove little, because the mirror has fillers (batches without records) where the source had aborted
+// records.
 func (c *Course) Begin(t Tail, identified bool) {
 	c.tail, c.identified, c.checked, c.matched = t, identified, max(t.Start, t.Last), false
 	c.hasCopied = c.hasCopied || t.Last != kafka.NoOffset || t.Start > 0
 	c.marks = Marks{kafka.NoOffset, kafka.NoOffset, kafka.NoOffset}
 }
 
-// IsChecking reports whether the check has not passed yet.
+// IsChecking reports whether the divergence check that Begin started is still in progress.
 func (c *Course) IsChecking() bool { return c.checked != kafka.NoOffset }
 
-// Marks are NoOffset until the source has answered after Begin.
+// SourceOffsets returns the offsets that the source reported last. They are NoOffset until the source has responded
+// after Begin.
 func (c *Course) Marks() Marks { return c.marks }
 
-// Skipped counts the offsets that the source had deleted before they were copied.
+// Skipped returns the number of offsets that the source had deleted before they were copied.
 func (c *Course) Skipped() int64 { return c.skipped }
 
-// From is the offset to fetch next.
+// From returns the offset for the next fetch from the source.
 func (c *Course) From() kafka.Offset {
-	// A check that has read all that is committed asks whether the source's log reaches our end at all.
+	// Once the divergence check has read up to the source's last stable offset, it fetches at the mirror's end, to
+	// learn whether the source's log reaches that far.
 	if !c.IsChecking() || c.marks.Stable != kafka.NoOffset && c.checked >= c.marks.Stable {
 		return c.tail.End
 	}
 	return c.checked
 }
 
-// IsStarved reports whether the source says that it has more than it has sent. However long that lasts, it proves no hole:
-// Kafka answers with nothing, and without an error, while its tiered storage is slow.
+// IsStarved reports whether the source's last stable offset is beyond the records that the source has sent. However
+// long this lasts, it does not prove an offset gap: Kafka returns empty responses without an error while its tiered
+// storage is slow.
 func (c *Course) IsStarved() bool { return c.From() < c.marks.Stable }
 
-// Outcome is what an answer means, besides the batches to append. With Pause or Diverged, the course needs Begin before it goes on.
+// Outcome is the result of handling one fetch response, apart from the batches to append. If Pause or Diverged is
+// set, the CopyState needs another Begin before copying continues.
 type Outcome struct {
 	Pause    *source.Error
 	Diverged *Difference
-	// Skipped are offsets that the source has deleted before they were copied. IsFirst: nothing was copied before them.
+	// Skipped holds the offsets that the source deleted before they were copied. IsFirst is true if nothing had
+	// been copied before those offsets.
 	Skipped Span
 	IsFirst bool
-	// Unchecked are records here that may be the only copy: the check has passed without one to compare.
+	// Unchecked holds the offsets of local records that may exist only in this cluster, because the divergence
+	// check passed without finding a record to compare.
 	Unchecked Span
-	// Unmet are the offsets up to the expected record, if that is gone and the copy was interrupted: they may have other records.
+	// Unmet holds the offsets up to the ExpectedRecord, if the source no longer has that record and copying was
+	// interrupted. The source may have written other records at these offsets.
 	Unmet Span
 }
 
-// Span is the offsets [From, To).
+// Span is the half-open offset range [From, To).
 type Span struct{ From, To kafka.Offset }
 
-// IsEmpty reports whether it has none.
+// IsEmpty reports whether the span contains no offset.
 func (s Span) IsEmpty() bool { return s.To <= s.From }
 
-// Take judges the answer to a fetch at From, and adds to into what has to be appended. If that fails, the course needs
-// Begin. own reads the batch that has Tail.Last.
+// HandleFetch evaluates the source's response to a fetch at the offset From, and adds the batches that must be
+// appended to `into`. If that append fails, the caller must call Begin again. The callback `own` reads the local
+// batch that contains the offset Tail.Last.
 func (c *Course) Take(now time.Time, f source.Fetched, own func() ([]byte, error), into *Copy) Outcome {
 	from := c.From()
 	switch {
@@ -142,7 +160,7 @@ func (c *Course) Take(now time.Time, f source.Fetched, own func() ([]byte, error
 		return c.add(f, into)
 	}
 	if from == c.tail.End {
-		c.shorter = streak{} // the source's log reaches that far, committed or not
+		c.shorter = streak{} // The source's log reaches the mirror's end, whether or not those records are committed.
 	}
 	if from != c.checked {
 		return Outcome{}
@@ -150,12 +168,13 @@ func (c *Course) Take(now time.Time, f source.Fetched, own func() ([]byte, error
 	return c.compare(f, own)
 }
 
-// add goes on copying, unless the answer has another record in place of the expected one.
+// add copies the batches of a fetch response to `into`. If the response has something else at the offset of the
+// ExpectedRecord, add copies nothing and reports a divergence.
 func (c *Course) add(f source.Fetched, into *Copy) (o Outcome) {
 	from, at := c.tail.End, c.Expected.End-1
 	end, err := into.Add(from, f)
 	if from <= at && at < end {
-		there, _ := SideOf(f, at, at+1, math.MaxInt) // a record that cannot be read is not met
+		there, _ := SideOf(f, at, at+1, math.MaxInt) // an unreadable record counts as missing
 		switch isThere := len(there.Records) > 0; {
 		case isThere && there.Records[0].Sum != c.Expected.Sum, there.isVoid(at):
 			into.Reset()
@@ -169,7 +188,8 @@ func (c *Course) add(f source.Fetched, into *Copy) (o Outcome) {
 	return o
 }
 
-// doubt is an answer that means a divergence once it has lasted.
+// suspectDivergence handles a response that suggests a divergence. It pauses the partition, and reports the
+// divergence only once such responses have persisted for the divergence delay.
 func (c *Course) doubt(now time.Time, at kafka.Offset, reason string) Outcome {
 	if c.shorter.note(now, c.patience()) {
 		return Outcome{Diverged: &Difference{at, reason}}
@@ -177,7 +197,8 @@ func (c *Course) doubt(now time.Time, at kafka.Offset, reason string) Outcome {
 	return Outcome{Pause: source.Errorf(source.Shorter, "%s; if that lasts for a minute, the partition has diverged", reason)}
 }
 
-// skipTo goes on where the source starts. Stopping would halt every repartition topic, which Kafka Streams purges twice a minute.
+// skipTo continues at the source's log start offset, after the source has deleted the offsets that were to be
+// fetched. Stopping instead would halt every repartition topic, which Kafka Streams purges twice a minute.
 func (c *Course) skipTo(start kafka.Offset, into *Copy) Outcome {
 	c.marks.Start = start
 	if c.IsChecking() {
@@ -185,14 +206,17 @@ func (c *Course) skipTo(start kafka.Offset, into *Copy) Outcome {
 	}
 	outcome := Outcome{Skipped: Span{c.tail.End, start}, IsFirst: !c.hasCopied}
 	end := into.fill(c.tail.End, start)
-	if c.hasCopied { // a first copy that begins at 100 has skipped nothing
+	// If nothing was copied yet, a source log that starts at, say, offset 100 does not count as skipped offsets.
+	if c.hasCopied {
 		c.skipped += int64(end - c.tail.End)
 	}
 	c.tail.End, c.deleted = end, max(c.deleted, start)
 	return outcome
 }
 
-// checkedTo ends the check at our end. A source that has trimmed or compacted our last record away may have lost it first.
+// checkedTo advances the divergence check to `offset`, and finishes the check at the mirror's end. If no record
+// could be compared, the local records are reported as unchecked: a source that has deleted or compacted the
+// mirror's last record may have lost it first.
 func (c *Course) checkedTo(offset kafka.Offset) Outcome {
 	if c.checked = offset; offset < c.tail.End {
 		return Outcome{}
@@ -204,7 +228,8 @@ func (c *Course) checkedTo(offset kafka.Offset) Outcome {
 	return Outcome{Unchecked: Span{max(c.tail.Start, c.deleted), c.tail.Last + 1}}
 }
 
-// compare goes on with the check. The first answer begins with the batch of our last record, and all of that is compared.
+// compare continues the divergence check with one fetch response. The first response begins with the batch that
+// contains the mirror's last record, and that whole batch is compared.
 func (c *Course) compare(f source.Fetched, own func() ([]byte, error)) Outcome {
 	from, here := c.checked, Side{From: c.checked, To: c.tail.End}
 	if from == c.tail.Last && len(f.Batches) > 0 {
@@ -217,7 +242,7 @@ func (c *Course) compare(f source.Fetched, own func() ([]byte, error)) Outcome {
 		if here, unread = SideOf(source.Fetched{Batches: ours}, from, c.tail.End, math.MaxInt); unread != nil {
 			return Outcome{Pause: unread}
 		}
-		here.To = c.tail.End // behind its last record, the copy has only fillers
+		here.To = c.tail.End // after its last record, the mirror has only empty filler batches
 	}
 	there, unread := SideOf(f, from, c.tail.End, math.MaxInt)
 	if unread != nil {
@@ -232,8 +257,8 @@ func (c *Course) compare(f source.Fetched, own func() ([]byte, error)) Outcome {
 	return c.checkedTo(max(c.checked, there.To))
 }
 
-// baseOf is the first offset of the first batch, or none that matters where that cannot be read.
+// baseOf returns the base offset of the first batch, or 0 if that batch cannot be read.
 func baseOf(batches []byte) kafka.Offset {
-	b, _ := firstBatch(batches) // SideOf reports it
+	b, _ := firstBatch(batches) // DigestRangeOf reports the error to the caller
 	return b.BaseOffset
 }

@@ -2,31 +2,34 @@ package convert
 
 import "holdfast/internal/protocol/kafka"
 
-// A search looks at so many offsets first, and then at twice as many each time.
+// A DivergenceSearch examines spanFirst offsets first. Each further window is twice as large, up to spanLast
+// offsets.
 const (
 	spanFirst = 64
 	spanLast  = 8192
 )
 
-// Parting searches backwards for the offset from which a source has other records than its promoted copy. An old site
-// may return shorter and take writes, so its end tells nothing. Below a record that both sides have, they have one history.
+// DivergenceSearch searches backwards for the offset from which the source's records differ from those of a
+// promoted mirror. The source's end offset proves nothing, because a source may come back with a truncated log and
+// accept new writes. Below a record that both clusters have, the two logs are the same.
 type Parting struct {
-	from, to  kafka.Offset // the window
-	next      kafka.Offset // in it
-	match     kafka.Offset // the last equal record in front of the window's first difference
-	differs   bool         // in this window
+	from, to  kafka.Offset // the window of offsets being compared
+	next      kafka.Offset // next offset to compare within the window
+	match     kafka.Offset // match is the offset of the last equal record before the window's first difference.
+	differs   bool         // true if the current window has a difference
 	at, first kafka.Offset
-	start     kafka.Offset // of the source, once it was met
-	// above are the first records behind the match, as far as it has looked; inWindow those of this window.
+	start     kafka.Offset // the source's log start offset, once the search has reached it
+	// above holds, for each cluster, the offset of the first record after the last equal record, according to the
+	// finished windows. inWindow also takes the current window into account.
 	above, inWindow firsts
-	// isAtFloor: the log of one side starts in the window.
+	// isAtFloor is true if the log of either cluster starts inside the current window.
 	isAtFloor, isDone bool
 }
 
-// firsts are the offsets of one record on each side.
+// offsetPair holds the offset of one local record (here) and of one record at the source (there).
 type firsts struct{ here, there kafka.Offset }
 
-// NewParting begins below an offset.
+// NewDivergenceSearch starts a search that goes backwards from the offset `top`, exclusive.
 func NewParting(top kafka.Offset) Parting {
 	p := Parting{at: kafka.NoOffset, first: kafka.NoOffset, isDone: top <= 0, above: firsts{top, top}}
 	p.look(top, spanFirst)
@@ -38,22 +41,26 @@ func (p *Parting) look(below, span kafka.Offset) {
 	p.next, p.match, p.differs, p.inWindow = p.from, kafka.NoOffset, false, p.above
 }
 
-// Next are the offsets to compare next.
+// Next returns the offset range that the caller must read from both clusters and pass to Compare.
 func (p *Parting) Next() (from, to kafka.Offset) { return p.next, p.to }
 
 // IsDone reports whether the search has ended.
 func (p *Parting) IsDone() bool { return p.isDone }
 
-// At is from where on the source's records are not known to be here, once it is done. It is NoOffset if none differs.
+// At returns the offset from which the source's records are not known to exist in this cluster, or NoOffset if no
+// record differs. The result is valid once the search is done.
 func (p *Parting) At() kafka.Offset { return p.at }
 
-// First is the first record that is proven to differ, once it is done; NoOffset: none is.
+// First returns the offset of the first record that is proven to differ, or NoOffset if there is none. The result
+// is valid once the search is done.
 func (p *Parting) First() kafka.Offset { return p.first }
 
-// Matched is the offset behind the record that both sides have, once it is done; 0: it has found none.
+// Matched returns the offset after the record that the search found in both clusters, or 0 if it found none. The
+// result is valid once the search is done.
 func (p *Parting) Matched() kafka.Offset { return p.match + 1 }
 
-// Uncertain are the offsets below First whose records could not be compared, once it is done.
+// Uncertain returns the offsets below First whose records could not be compared. The result is valid once the
+// search is done.
 func (p *Parting) Uncertain() Span {
 	if p.match != kafka.NoOffset && p.above.there >= p.first {
 		return Span{}
@@ -61,13 +68,15 @@ func (p *Parting) Uncertain() Span {
 	return Span{p.at, p.first}
 }
 
-// Shared says, once it is done, up to where each side has only records of the common history. It has found none without a
-// record that both sides have.
+// Shared returns the offsets below which the local log (here) and the source's log (there) contain only records of
+// their common history. found is false if the search found no record that both clusters have. The result is valid
+// once the search is done.
 func (p *Parting) Shared() (here, there kafka.Offset, found bool) {
 	return p.above.here, p.above.there, p.match != kafka.NoOffset
 }
 
-// Take goes on with both sides of Next. It reports false if one of them has told nothing.
+// Compare advances the search with the digests that both clusters returned for the range from Next. It returns
+// false if there was no progress because one cluster returned nothing.
 func (p *Parting) Take(here, there Side) bool {
 	floor := max(here.From, there.From)
 	if there.To == there.From && there.Ended {
@@ -106,7 +115,8 @@ func (p *Parting) Take(here, there Side) bool {
 	return true
 }
 
-// endWindow counts what could not be compared below a difference as missing: it may have been compacted or deleted here.
+// endWindow finishes the search or moves on to the next lower window. Records below a difference that could not be
+// compared count as missing locally, although this cluster may only have compacted or deleted them.
 func (p *Parting) endWindow() {
 	p.above = p.inWindow
 	p.isDone = p.match != kafka.NoOffset || p.isAtFloor || p.from == 0

@@ -15,11 +15,12 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// atLeader is what a partition's leader is asked for a call.
+// leaderCallKinds maps a client's call to the call that is forwarded to the partition's leader.
 var atLeader = map[mirrorcall.Kind]mirrorcall.Kind{mirrorcall.Compare: mirrorcall.DigestHere, mirrorcall.Save: mirrorcall.SaveHere,
 	mirrorcall.CompareCopy: mirrorcall.DigestCopy, mirrorcall.Expect: mirrorcall.ExpectHere}
 
-// Answer answers a call whose sender has the right to it. submit gives commands in the sender's name.
+// HandleCall executes a call about a link and returns the reply. The caller has already authorized the sender.
+// submit sends commands to the controller under the sender's principal.
 func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submit) (a mirrorcall.Answer) {
 	if call.Kind.Right() == 0 {
 		return mirrorcall.Answer{Error: source.ErrorOf(s.unknownCall(call))}
@@ -60,7 +61,8 @@ func (s *Service) Answer(ctx context.Context, call mirrorcall.Call, submit Submi
 			call.Kind = atLeader[call.Kind]
 			return s.call(ctx, p.Leader, call)
 		}
-	case mirrorcall.Throttle, mirrorcall.Promote, mirrorcall.Remove: // they need nothing from the source, which may be lost
+	// These calls must not depend on the source, which may be lost.
+	case mirrorcall.Throttle, mirrorcall.Promote, mirrorcall.Remove:
 		a.Results, err = s.order(ctx, call, submit)
 	default:
 		a, err = s.askSource(ctx, call, submit)
@@ -92,7 +94,7 @@ func (s *Service) order(ctx context.Context, call mirrorcall.Call, submit Submit
 		promote := controller.PromoteMirrors{Link: call.Link, All: p.All, Force: p.Force, Skip: p.Skip, At: s.o.Broker.Confirmer().Stamp()}
 		promote.SkipIn = p.SkipIn
 		for _, t := range p.Topics {
-			if !storesRanges(s.o.Quorum.Image()) { // an older controller would refuse the field
+			if !storesRanges(s.o.Quorum.Image()) { // an older controller would reject the SourceEnds field
 				t.SourceEnds = nil
 			}
 			promote.Topics = append(promote.Topics, controller.PromotedTopic{ID: t.ID, Ends: t.Ends, Hold: t.Hold,
@@ -107,7 +109,8 @@ func (s *Service) order(ctx context.Context, call mirrorcall.Call, submit Submit
 	return results, err
 }
 
-// askSource answers the calls that need the source. It is never another cluster than the link was made with.
+// handleSourceCall executes the calls that need the source cluster. It refuses a source whose cluster id differs
+// from the id that the link was created with.
 func (s *Service) askSource(ctx context.Context, call mirrorcall.Call, submit Submit) (a mirrorcall.Answer, err error) {
 	from, err := s.source(call.Link)
 	if err != nil {
@@ -162,7 +165,8 @@ func (s *Service) askSource(ctx context.Context, call mirrorcall.Call, submit Su
 	return a, err
 }
 
-// checkPattern refuses an exclusion while a controller may be one that cannot read it.
+// checkPattern validates the topic pattern of a standby. It refuses a pattern with an exclusion while the feature
+// level still allows controllers that cannot parse exclusions.
 func checkPattern(image *meta.Image, pattern string) error {
 	if _, excluded := mirrorcall.SplitPattern(pattern); excluded != "" && image.FeatureLevel() < meta.LevelCutover {
 		return source.Errorf(source.Failed, "a standby with --exclude needs feature level %d: run `holdfast cluster upgrade`",
@@ -181,7 +185,8 @@ func (s *Service) describe(ctx context.Context, from Source, call mirrorcall.Cal
 	return cluster, err
 }
 
-// create makes mirrors of the topics that a call names. The throttle comes first, or they would begin without it.
+// create creates mirrors of the topics that the call names. It sets the throttle first, because the mirrors would
+// otherwise start copying unthrottled.
 func (s *Service) create(ctx context.Context, from Source, call mirrorcall.Call, submit Submit) (results []mirrorcall.Result, _ error) {
 	names := slices.Compact(slices.Sorted(slices.Values(call.Topics)))
 	v, err := s.surveyOf(ctx, from, func(name string, _ source.Topic) bool {
@@ -215,7 +220,7 @@ func (s *Service) create(ctx context.Context, from Source, call mirrorcall.Call,
 	return append(results, created...), err
 }
 
-// call has a member answer, which may be this one.
+// call sends a call to the broker `to` and returns the reply. A call to this broker is handled directly.
 func (s *Service) call(ctx context.Context, to kafka.BrokerID, call mirrorcall.Call) mirrorcall.Answer {
 	ctx, cancel := s.within(ctx)
 	defer cancel()
@@ -226,7 +231,9 @@ func (s *Service) call(ctx context.Context, to kafka.BrokerID, call mirrorcall.C
 		return s.Answer(ctx, call, s.submit)
 	}
 	purpose := peer.Mirror
-	if call.Kind == mirrorcall.TellWork || call.Kind == mirrorcall.TellWatch { // a connection answers in order, and these do not wait
+	// Replies on a connection arrive in order, so status calls use another connection, where they do not queue
+	// behind slow calls.
+	if call.Kind == mirrorcall.TellWork || call.Kind == mirrorcall.TellWatch {
 		purpose = peer.Report
 	}
 	a, err := peer.Ask[mirrorcall.Answer](ctx, s.o.Send, peer.Question{To: to, Purpose: purpose, Tag: wire.CallTag, Call: call})

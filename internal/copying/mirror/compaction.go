@@ -11,11 +11,12 @@ import (
 
 func isCompacted(t *meta.Topic) bool { return controller.Compacts(t.Configs) }
 
-// confirmPolicies lets the replicas here, followers too, compact what they had before the source's settings were last read.
+// confirmPolicies lets this broker's replicas of compacted mirrors, including followers, compact the records that
+// they had before the source's settings were last read.
 func (c *copier) confirmPolicies() {
 	image := c.s.o.Quorum.Image()
 	l, now := image.Link(c.name), c.s.o.Broker.Confirmer().Stamp()
-	if l == nil || c.s.o.Broker.Applied() < image.Offset() { // the replicas may go by older settings
+	if l == nil || c.s.o.Broker.Applied() < image.Offset() { // The replicas may still use older topic settings.
 		return
 	}
 	for _, t := range slices.DeleteFunc(mirrorsOf(image, c.name), func(t *meta.Topic) bool { return !isCompacted(t) }) {
@@ -30,7 +31,8 @@ func (c *copier) confirmPolicies() {
 	}
 }
 
-// followOnly is the round of a link that is no standby. Only compaction needs to know when it began.
+// followOnly follows the source's topics for a link that is not a standby. It records the round in the metadata
+// only if the link has a compacted mirror, because only compaction needs the round's start time.
 func (k *keeper) followOnly(ctx context.Context, from Source, l meta.Link) ([]mirrorcall.Note, error) {
 	began := k.s.o.Broker.Confirmer().Stamp()
 	f, err := k.follow(ctx, from, l)

@@ -16,22 +16,25 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// copier has the partitions of one link that this broker leads.
+// copier copies the mirror partitions of one link that this broker leads. Its router goroutine hands each partition
+// to the sourceFetcher for the partition's leader at the source.
 type copier struct {
 	s        *Service
 	name     string
 	began    time.Time
 	stop     context.CancelFunc
 	start    func(*lane)
-	returned chan struct{} // the router has work
+	returned chan struct{} // signalled when replicas wait to be routed
 	meter    meter
-	followed kafka.Offset // the metadata that its replicas are made of; of the goroutine that follows it
-	said     source.Cause // of the router
-	restored Records      // of the router
+	// followed is the metadata offset from which the replicas were built. Only the goroutine that calls follow uses
+	// it.
+	followed kafka.Offset
+	said     source.Cause // last pause cause logged; only the router goroutine uses it
+	restored Records      // source of a restore; only the router goroutine uses it
 
 	mu       sync.Mutex
-	replicas map[kafka.TopicIDPartition]*replica // replaced, and never changed in place
-	waiting  []*replica                          // for the router
+	replicas map[kafka.TopicIDPartition]*replica // the map is replaced, never modified in place
+	waiting  []*replica                          // replicas that wait to be assigned to a fetcher
 	lanes    map[laneKey]*lane
 	freeAt   time.Time // when the throttle allows the next fetch
 }
@@ -41,7 +44,7 @@ func newCopier(s *Service, name string) *copier {
 		followed: kafka.NoOffset}
 }
 
-// link is empty once it was removed.
+// link returns the link's metadata, or the zero value if the link was removed.
 func (c *copier) link() meta.Link {
 	if l := c.s.o.Quorum.Image().Link(c.name); l != nil {
 		return *l
@@ -55,12 +58,14 @@ func (c *copier) all() map[kafka.TopicIDPartition]*replica {
 	return c.replicas
 }
 
-// rest is the pause between two looks over all replicas. It grows with their number, up to that of a round.
+// maintenanceInterval returns the pause between two maintenance passes over all replicas. It grows with the number
+// of replicas, up to RoundEvery.
 func (c *copier) rest() time.Duration {
 	return min(max(lookEvery, time.Duration(len(c.all()))*time.Millisecond), RoundEvery)
 }
 
-// follow makes the replicas those that are led here.
+// follow updates the copier's replicas to the link's mirror partitions that this broker leads according to the
+// image.
 func (c *copier) follow(image *meta.Image) {
 	applied := min(image.Offset(), c.s.o.Broker.Applied())
 	if applied == c.followed && applied == image.Offset() {
@@ -77,7 +82,7 @@ func (c *copier) follow(image *meta.Image) {
 			who := identity{id: kafka.TopicIDPartition{TopicID: t.ID, Partition: state.Index}, topic: t.Name, sourceID: t.Mirror.SourceID,
 				epoch: state.LeaderEpoch}
 			who.stopped, _ = t.Mirror.DivergenceOf(state.Index)
-			p, _ := c.s.o.Broker.ByID(t.ID, state.Index) // health names one that does not open
+			p, _ := c.s.o.Broker.ByID(t.ID, state.Index) // the health report names a partition that fails to open
 			if r := old[who.id]; r != nil && r.identity == who && r.p == p {
 				next[who.id] = r
 			} else if p != nil && p.Mirror(who.epoch).Leads() {
@@ -95,7 +100,7 @@ func (c *copier) follow(image *meta.Image) {
 	c.giveBack(slices.DeleteFunc(made, func(r *replica) bool { return r.shown.Load().state == mirrorcall.Diverged })...)
 }
 
-// giveBack hands replicas to the router.
+// enqueue hands replicas to the router goroutine, which assigns them to fetchers.
 func (c *copier) giveBack(list ...*replica) {
 	if len(list) == 0 {
 		return
@@ -106,7 +111,8 @@ func (c *copier) giveBack(list ...*replica) {
 	clock.Signal(c.returned)
 }
 
-// route gives the replicas that are due to the lanes of their leaders at the source. It returns how long it may rest.
+// route assigns each waiting replica whose retry time has come to the fetcher for its leader at the source. It
+// returns how long the router may sleep.
 func (c *copier) route(ctx context.Context) time.Duration {
 	now := c.s.o.Clock.Now()
 	c.mu.Lock()
@@ -115,7 +121,8 @@ func (c *copier) route(ctx context.Context) time.Duration {
 	c.mu.Unlock()
 	var due, later []*replica
 	for _, r := range list {
-		// Those that are nearly due come along: thousands would otherwise ask the source one by one.
+		// Replicas that are nearly due are retried in this pass too. Thousands of replicas would otherwise query
+		// the source one by one.
 		if r.retryAt.Sub(now) > r.pause/4 {
 			later = append(later, r)
 		} else if why := r.refusal(); why != nil {
@@ -136,7 +143,8 @@ func (c *copier) route(ctx context.Context) time.Duration {
 	return max(rest, retryFirst/2)
 }
 
-// assign returns the replicas that have found no lane.
+// assign looks up the replicas' leaders at the source and hands each replica to the matching fetcher. It pauses and
+// returns the replicas that could not be assigned.
 func (c *copier) assign(ctx context.Context, list []*replica) (left []*replica) {
 	if len(list) == 0 {
 		return nil
@@ -166,7 +174,8 @@ func (c *copier) assign(ctx context.Context, list []*replica) (left []*replica) 
 	return left
 }
 
-// records is the source. A restore has its own, which goes with the copier.
+// records returns the source that the copier reads from. For a restore from the archive, the copier opens a source
+// of its own, which lives as long as the copier.
 func (c *copier) records() (_ Records, err error) {
 	if !meta.IsRestoreLink(c.name) {
 		return c.s.source(c.name)
@@ -177,7 +186,8 @@ func (c *copier) records() (_ Records, err error) {
 	return c.restored, err
 }
 
-// say logs a cause once, however many partitions have it and however often they try.
+// logPause logs why replicas are paused. A cause is logged once, however many partitions have it and however often
+// they retry.
 func (c *copier) say(paused []*replica) {
 	if len(paused) == 0 {
 		c.said = ""
@@ -216,14 +226,15 @@ func (c *copier) enter(from Records, key laneKey, r *replica) *source.Error {
 	return nil
 }
 
-// The bytes of one reply. All lanes together stay near repliesMax, and hold that twice.
+// These constants limit the size of fetch responses. One response gets between replyMin and replyMax bytes, and all
+// fetchers of a link together stay near repliesMax. The fetchers hold twice that amount in memory.
 const (
 	repliesMax = 24 << 20
 	replyMax   = 8 << 20
 	replyMin   = 1 << 20
 )
 
-// allowance is how long a lane has to wait for the throttle, and how much it may then fetch.
+// fetchBudget returns how long a fetcher must wait for the link's throttle, and how many bytes it may then fetch.
 func (c *copier) allowance(now time.Time) (wait time.Duration, maxBytes int) {
 	throttle := c.link().Throttle
 	c.mu.Lock()
@@ -236,7 +247,7 @@ func (c *copier) allowance(now time.Time) (wait time.Duration, maxBytes int) {
 	return c.freeAt.Sub(now), int(min(int64(maxBytes), max(throttle/int64(2*lanes), 1)))
 }
 
-// spend counts bytes that were appended.
+// chargeThrottle counts appended bytes towards the link's rate and its throttle.
 func (c *copier) spend(now time.Time, bytes int) {
 	c.meter.bytes.Add(int64(bytes))
 	throttle := c.link().Throttle
@@ -251,8 +262,9 @@ func (c *copier) spend(now time.Time, bytes int) {
 	c.freeAt = c.freeAt.Add(time.Duration(float64(bytes) / float64(throttle) * float64(time.Second)))
 }
 
-// report has the metadata say which partitions have diverged. A week later the source has deleted what differed, and the
-// check of the next leader would pass.
+// reportDiverged stores in the metadata which partitions have diverged from the source. The divergence must be
+// stored because the source eventually deletes the differing records, and the next leader's divergence check would
+// then pass.
 func (c *copier) report(ctx context.Context) {
 	var command controller.ReportDiverged
 	for _, r := range c.all() {
@@ -264,7 +276,8 @@ func (c *copier) report(ctx context.Context) {
 	if len(command.Partitions) == 0 {
 		return
 	}
-	if _, err := c.s.submit(ctx, command); err != nil && ctx.Err() == nil { // they stay stopped, and it is tried again
+	// The partitions stay stopped, and the next maintenance pass reports them again.
+	if _, err := c.s.submit(ctx, command); err != nil && ctx.Err() == nil {
 		c.s.o.Log.Warn("diverged partitions could not be reported yet", "link", c.name, "error", err)
 	}
 }
@@ -282,10 +295,10 @@ func (c *copier) work() mirrorcall.Work {
 	return w
 }
 
-// meter has the rate of the last seconds.
+// rateMeter measures the copy rate, in bytes per second, over the most recent samples.
 type meter struct {
 	bytes, rate atomic.Int64
-	past        []sample // of the goroutine that notes
+	past        []sample // used only by the goroutine that calls note
 }
 
 type sample struct {

@@ -14,7 +14,8 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// HasStandby reports whether the deletion of a group's offsets may concern a loss window. It asks nobody.
+// HasStandby reports whether any link is a standby, in which case deleting a group's committed offsets may affect
+// the standby's replication lag (RPO). It reads only local metadata.
 func (s *Service) HasStandby() bool {
 	for l := range s.o.Quorum.Image().Links() {
 		if l.Pattern != "" {
@@ -24,29 +25,33 @@ func (s *Service) HasStandby() bool {
 	return false
 }
 
-// DeleteOffsets makes a call that deletes offsets of a group in some topics, or with nil in all. If those belong to a standby,
-// the metadata says so first: after a fail-over, the group would begin wherever auto.offset.reset puts it.
+// DeleteOffsets runs `call`, which deletes the committed offsets of a group in the given topics, or in all topics
+// if topics is nil. If a standby copies those offsets, the deletion is first recorded in the metadata, because
+// after a failover the group would start wherever auto.offset.reset puts it.
 func (s *Service) DeleteOffsets(ctx context.Context, group string, topics []string,
 	call func(*purgatory.Waiter) *coord.Ticket) coord.Outcome {
 	links, code := s.standbysOf(ctx, group, topics)
 	if code == kafka.ErrNone {
 		code = s.noteDeleted(ctx, group, links)
 	}
-	if code == kafka.ErrNone && ctx.Err() != nil { // its client has given up, and may have built on that
+	// The client has stopped waiting, and may already rely on the deletion not happening.
+	if code == kafka.ErrNone && ctx.Err() != nil {
 		code = kafka.ErrRequestTimedOut
 	}
 	if code != kafka.ErrNone {
 		return coord.Outcome{Code: code}
 	}
 	outcome := s.outcome(ctx, call)
-	// Again, for a round may have found the offsets in place in between.
+	// Record the deletion again: a sync round may have found the offsets still in place in the meantime, and
+	// cleared the first entry.
 	if code = s.noteDeleted(ctx, group, links); code != kafka.ErrNone {
 		return coord.Outcome{Code: code}
 	}
 	return outcome
 }
 
-// standbysOf lists the links in whose topics a group has offsets here.
+// standbysOf returns the standby links in whose topics the group has local committed offsets or share-partition
+// state. If `only` is not nil, only those topics count.
 func (s *Service) standbysOf(ctx context.Context, group string, only []string) (links []string, _ kafka.ErrorCode) {
 	image := s.o.Quorum.Image().Served()
 	var read []*meta.Topic
@@ -80,7 +85,8 @@ func (s *Service) noteDeleted(ctx context.Context, group string, links []string)
 		Text: "offsets of it were deleted here"}
 	for _, name := range links {
 		l := image.Link(name)
-		if l == nil || l.Pattern == "" || image.FeatureLevel() < meta.LevelCutover { // an older controller does not know the command
+		// Below LevelCutover, a controller may not know the NoteOmissions command.
+		if l == nil || l.Pattern == "" || image.FeatureLevel() < meta.LevelCutover {
 			continue
 		}
 		if _, err := s.submit(ctx, controller.NoteOmissions{Link: name, Pattern: l.Pattern, Omitted: []controller.Omitted{x}}); err != nil {

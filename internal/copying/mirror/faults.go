@@ -5,26 +5,30 @@ import (
 	"holdfast/internal/platform/plant"
 )
 
-// Faults are planted on purpose, to prove that tests can fail. The zero value plants none.
+// Faults selects bugs that are injected on purpose, to prove that the tests detect them. The zero value injects
+// none.
 type Faults struct {
 	plant.None[bool]
-	// EmptyAnswerCounts takes a source that sends nothing for one that has nothing.
+	// TrustsEmptyFetch treats a source that sends no records as a source that has no more records.
 	EmptyAnswerCounts bool
-	// ComparesWithItself gives a comparison the source's digests for both sides.
+	// ComparesWithItself makes a comparison use the source's digests for both clusters.
 	ComparesWithItself bool
-	// WindowCoversAll states the age of the last round as the loss window, whatever it has left out.
+	// WindowCoversAll reports the age of the last sync round as the replication lag (RPO), even if that round left
+	// out topics or groups.
 	WindowCoversAll bool
-	// TrustsNewConnection goes on copying without a check.
+	// TrustsNewConnection continues copying after a reconnect without the divergence check.
 	TrustsNewConnection bool
-	// TrimsUnchecked follows the source's start before the check has passed, and TrimsAhead before a standby's rounds have.
+	// TrimsUnchecked follows the source's log start offset before the divergence check has passed. TrimsAhead
+	// follows it before a standby's sync rounds have copied the matching committed offsets.
 	TrimsUnchecked, TrimsAhead bool
-	// ForgetsRanges stores neither skipped nor unchecked offsets.
+	// ForgetsRanges keeps skipped and unchecked offset ranges from being stored in the metadata.
 	ForgetsRanges bool
-	// TrustsOldSite takes the source's records below the ends of a promotion for those that were copied.
+	// TrustsOldSite assumes, without comparing, that the source's records below a promotion's end offsets are still
+	// the records that were copied.
 	TrustsOldSite bool
 }
 
-// bend edits what a leader tells of a partition.
+// falsifyProgress applies the TrustsEmptyFetch fault to the progress that a leader reports for a partition.
 func (f Faults) bend(p mirrorcall.Progress) mirrorcall.Progress {
 	if f.Plants(f.EmptyAnswerCounts) && p.Withheld >= mirrorcall.Patience {
 		p.State, p.Heard, p.Withheld = mirrorcall.Copying, 0, 0

@@ -2,5 +2,6 @@
 
 package mirror
 
-// Plants hides that of plant.None: this build has the faults that are asked for.
+// Plants reports whether a requested fault is injected. It shadows the method of plant.None, so that builds with
+// the faults tag inject every requested fault.
 func (Faults) Plants(asked bool) bool { return asked }

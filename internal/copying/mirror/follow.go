@@ -14,15 +14,15 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// survey is topics of a source with their settings. Those were read by name, so a topic has them only if it had the same id
-// before and after.
+// topicSnapshot holds the source's topics with their settings. Settings are read by topic name, so a topic is
+// marked with an error unless it had the same id before and after the read.
 type survey struct {
 	source.Cluster
 	settings map[string]map[string]string
-	starts   source.Offsets // of the topics that have no mirror yet
+	starts   source.Offsets // log start offsets of the topics that have no mirror yet
 }
 
-// surveyOf asks for all topics, and for the settings of those that are chosen.
+// snapshotTopics reads all topics from the source, and the settings of the topics that `chooses` selects.
 func (s *Service) surveyOf(ctx context.Context, from Source, chooses func(string, source.Topic) bool) (survey, error) {
 	ctx, cancel := s.within(ctx)
 	defer cancel()
@@ -58,7 +58,8 @@ func (s *Service) surveyOf(ctx context.Context, from Source, chooses func(string
 	return survey{before, settings, starts}, nil
 }
 
-// startsOfNew asks where the topics start that have no mirror yet. What the source deletes from then on is skipped.
+// startsOfNew reads the source's log start offsets for the topics that have no mirror yet. Offsets that the source
+// deletes after this point, before they are copied, count as skipped.
 func (s *Service) startsOfNew(ctx context.Context, from Source, cluster source.Cluster, names []string) (source.Offsets, error) {
 	image, counts := s.o.Quorum.Image(), map[string]int{}
 	for _, name := range names {
@@ -80,14 +81,15 @@ func (v survey) topic(name string) controller.SourceTopic {
 		Starts: v.starts[name]}
 }
 
-// followed is the outcome of a look at the source's topics.
+// followResult is the result of updating a link's mirrors from the source's topics.
 type followed struct {
-	image  *meta.Image       // once they were followed
-	topics []rounds.Topic    // that a round waits for
-	listed []mirrorcall.Note // cannot be followed
+	image  *meta.Image       // the metadata after the mirrors were updated
+	topics []rounds.Topic    // the mirrors that a standby's sync round must wait for
+	listed []mirrorcall.Note // the topics that cannot be followed, with the reasons
 }
 
-// follow gives the mirrors what their sources have, and a standby the topics that it lacks.
+// follow updates the link's mirrors with the partitions and settings of their source topics. For a standby, it also
+// creates mirrors of new topics that match the pattern. Finally it checks the source of promoted topics.
 func (k *keeper) follow(ctx context.Context, from Source, l meta.Link) (f followed, err error) {
 	matches := func(string, source.Topic) bool { return false }
 	if l.Pattern != "" {
@@ -124,7 +126,8 @@ func (k *keeper) follow(ctx context.Context, from Source, l meta.Link) (f follow
 	f.image = k.s.o.Quorum.Image()
 	f.listed = distinct(slices.Concat(f.listed, unaltered, unfollowed(f.image, l, v, matches)))
 	for _, t := range mirrorsOf(f.image, l.Name) {
-		// One that the source only fails to describe is waited for: it may have the results of the groups.
+		// The round also waits for a topic that the source merely failed to describe, because that topic may hold
+		// the output of the groups whose offsets are copied.
 		if _, gone := v.Find(l.Source, t.Name, t.Mirror.SourceID); t.Mirror.IsStandby() && (gone == nil || !rounds.IsLasting(gone.Cause)) {
 			f.topics = append(f.topics, rounds.Topic{Name: t.Name, ID: t.ID, Partitions: len(t.Partitions)})
 		}
@@ -132,8 +135,9 @@ func (k *keeper) follow(ctx context.Context, from Source, l meta.Link) (f follow
 	return f, k.watchPromoted(ctx, from, l)
 }
 
-// askByName adds the topics of mirrors that a survey lacks. A source leaves a topic that the link's user may not see out of its
-// list, and refuses it when it is named: only then is "missing" its own word.
+// describeUnlisted requests, by name, the mirrored topics that the snapshot lacks, and adds them to the snapshot.
+// The source omits a topic from its list if the link's user may not see it, but returns an authorization error when
+// the topic is named. So only a request by name proves that a topic is missing.
 func (k *keeper) askByName(ctx context.Context, from Source, v survey, mirrors []*meta.Topic) error {
 	var names []string
 	for _, t := range mirrors {
@@ -162,7 +166,8 @@ func topicNote(name string, why *source.Error) mirrorcall.Note {
 	return mirrorcall.Note{Topic: name, Partition: -1, Error: *why}
 }
 
-// create makes the mirrors of a standby, and returns the topics that cannot have one.
+// create creates mirrors of the source topics that match a standby's pattern, and returns a note for each topic
+// that cannot be mirrored.
 func (k *keeper) create(ctx context.Context, l meta.Link, v survey,
 	matches func(string, source.Topic) bool) (listed []mirrorcall.Note, _ error) {
 	image := k.s.o.Quorum.Image()
@@ -170,7 +175,8 @@ func (k *keeper) create(ctx context.Context, l meta.Link, v survey,
 	for _, name := range v.names() {
 		here := image.Served().TopicByName(name)
 		switch t := v.Topics[name]; {
-		case !matches(name, t), here != nil && here.Mirror.IsStandby() && here.Mirror.Link == l.Name: // alter sees to the rest
+		// The topic does not match, or it already has a mirror, which alter keeps up to date.
+		case !matches(name, t), here != nil && here.Mirror.IsStandby() && here.Mirror.Link == l.Name:
 		case t.Error != nil:
 			listed = append(listed, topicNote(name, t.Error))
 		default:
@@ -188,10 +194,11 @@ func (k *keeper) create(ctx context.Context, l meta.Link, v survey,
 	return listed, err
 }
 
-// Submit has the controller decide.
+// Submit sends a command to the active controller and returns the controller's reply.
 type Submit func(context.Context, controller.Command) (controller.Reply, error)
 
-// createAll gives the command in pieces that the controller takes.
+// createAll submits a CreateMirrors command in chunks that are small enough for the controller, and returns the
+// result for each topic.
 func createAll(ctx context.Context, submit Submit, image *meta.Image, all controller.CreateMirrors) (results []mirrorcall.Result, _ error) {
 	for rest := all.Topics; len(rest) > 0; {
 		n, partitions := 1, rest[0].Partitions
@@ -229,14 +236,16 @@ func resultOf(t controller.TopicResult, existed bool) mirrorcall.Result {
 	return r
 }
 
-// alter follows partitions and settings, and returns the mirrors whose topics are gone or cannot be followed. surveyed is the
-// image by which the survey chose its topics.
+// alter applies the source's partition counts and settings to the link's mirrors. It returns notes for the mirrors
+// whose source topics are gone or cannot be followed. `surveyed` is the metadata image from which the snapshot's
+// topics were chosen.
 func (k *keeper) alter(ctx context.Context, l meta.Link, v survey, surveyed *meta.Image) (listed []mirrorcall.Note, _ error) {
 	image := k.s.o.Quorum.Image()
 	var changed []controller.FollowedTopic
 	var progress map[kafka.TopicIDPartition]mirrorcall.Progress
 	for _, t := range mirrorsOf(image, l.Name) {
-		if !isCopiedBy(surveyed.Served().TopicByID(t.ID), l) { // the source was not asked about it, so its silence means nothing
+		// The snapshot did not request this topic, so its absence from the snapshot means nothing.
+		if !isCopiedBy(surveyed.Served().TopicByID(t.ID), l) {
 			continue
 		}
 		there, gone := v.Find(l.Source, t.Name, t.Mirror.SourceID)
@@ -245,14 +254,17 @@ func (k *keeper) alter(ctx context.Context, l meta.Link, v survey, surveyed *met
 			continue
 		}
 		x := controller.FollowedTopic{ID: t.ID, SourceTopic: v.topic(t.Name)}
-		if x.Settings == nil && isCompacted(t) { // it may be compacted no longer
+		// The source's settings are unknown, so the source topic may no longer be compacted.
+		if x.Settings == nil && isCompacted(t) {
 			x.Settings = map[string]string{}
 		}
 		adopts := t.Mirror.SourceID.IsZero() && !there.ID.IsZero()
 		if adopts && progress == nil {
 			progress, _ = k.s.Progress(ctx, image, l.Name)
 		}
-		if adopts && !hasPassed(t, progress) { // it may be the id of another topic of that name
+		// Until the divergence check has passed, the source's topic id may belong to another topic with the same
+		// name.
+		if adopts && !hasPassed(t, progress) {
 			continue
 		}
 		isAltered := x.Settings != nil && !maps.Equal(t.Configs, controller.WithFollowed(t, x.Settings))
@@ -274,7 +286,8 @@ func (k *keeper) alter(ctx context.Context, l meta.Link, v survey, surveyed *met
 	return listed, nil
 }
 
-// hasPassed reports whether every partition of a mirror has passed its check, and has been answered just now.
+// hasPassed reports whether every partition of a mirror has passed its divergence check and has just received a
+// fetch response from the source.
 func hasPassed(t *meta.Topic, progress map[kafka.TopicIDPartition]mirrorcall.Progress) bool {
 	return !slices.ContainsFunc(t.Partitions, func(p meta.Partition) bool {
 		return !progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: p.Index}].HasReached(0, 2*fetchWait)

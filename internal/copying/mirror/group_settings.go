@@ -14,17 +14,18 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// A queue without its settings would skip its backlog, use up its attempts in an outage, and give jobs up.
+// Group settings are copied because a share group that lacks its settings would skip its backlog, use up its
+// delivery attempts during an outage, and drop records.
 
-// ownership is who decides on the settings of a group here.
+// settingsOwner says which cluster decides the settings that a group has locally.
 type ownership uint8
 
 const (
-	ours   ownership = iota + 1 // it gets only those that it lacks
-	theirs                      // it gets exactly those of the source
+	ours   ownership = iota + 1 // the group gets only the source's settings that it lacks
+	theirs                      // the group gets exactly the source's settings
 )
 
-// settling gives groups the settings that they have at the source.
+// groupSettingsCopier gives local groups the settings that the same groups have at the source.
 type settling struct {
 	s      *Service
 	from   Source
@@ -33,7 +34,8 @@ type settling struct {
 	dryRun bool
 	owners map[string]ownership
 	shares map[string]bool
-	// listed are the groups that have settings at the source, unless unlisted says why they are not known.
+	// listed holds the groups that have settings at the source. If the source could not list them, unlisted holds
+	// the error.
 	listed   map[string]bool
 	unlisted error
 }
@@ -52,7 +54,9 @@ func (s *Service) newSettling(ctx context.Context, from Source, link string, sub
 	return x
 }
 
-// followSettings is the last part of a standby's round. all are the source's groups, and copied those whose offsets it has.
+// followSettings copies group settings as the last part of a standby's sync round, and returns notes for the
+// settings that could not be copied. `all` holds the source's groups, and `copied` names the groups whose committed
+// offsets the round has copied.
 func (k *keeper) followSettings(ctx context.Context, from Source, all []source.Group, copied []string) (notes []mirrorcall.Note) {
 	ctx, cancel := k.s.within(ctx)
 	defer cancel()
@@ -65,7 +69,8 @@ func (k *keeper) followSettings(ctx context.Context, from Source, all []source.G
 		for _, why := range settled.Left {
 			texts = append(texts, why.Text)
 		}
-		// Its partition is 0, so that it replaces no note about the group's offsets. An older broker would count it as one.
+		// The note has partition 0, so that it does not replace a note about the group's offsets, which has -1.
+		// Below LevelPauses no note is made, because an older broker would count it as a note about offsets.
 		if len(texts) > 0 && k.s.o.Quorum.Image().FeatureLevel() >= meta.LevelPauses {
 			notes = append(notes, mirrorcall.Note{Group: settled.Group,
 				Error: *source.Errorf(mirrorcall.Unsettled, "%s", strings.Join(texts, "; "))})
@@ -74,7 +79,8 @@ func (k *keeper) followSettings(ctx context.Context, from Source, all []source.G
 	return notes
 }
 
-// settleMoved answers Settle.
+// copyMigratedSettings handles the CopyGroupSettings call. It gives migrated groups the source's settings, share
+// group subscriptions and retention.groups entries.
 func (s *Service) settleMoved(ctx context.Context, from Source, call mirrorcall.Call, submit Submit) ([]mirrorcall.Settled, error) {
 	all, err := from.Groups(ctx, nil, false)
 	if err != nil {
@@ -93,7 +99,7 @@ func (s *Service) settleMoved(ctx context.Context, from Source, call mirrorcall.
 	return x.nameMoved(ctx, list, all, call.Groups)
 }
 
-// settledIn finds the entry of a group, which it adds if there is none.
+// resultFor returns the list and the list's entry for the group. It appends an entry if there is none.
 func settledIn(list []mirrorcall.Settled, group string) ([]mirrorcall.Settled, *mirrorcall.Settled) {
 	i := slices.IndexFunc(list, func(s mirrorcall.Settled) bool { return s.Group == group })
 	if i < 0 {
@@ -102,8 +108,9 @@ func settledIn(list []mirrorcall.Settled, group string) ([]mirrorcall.Settled, *
 	return list, &list[i]
 }
 
-// nameMoved has the retention of mirrors wait for the moved groups that it waits for at the source. A promotion brings all names
-// along, but not one by force, nor a restore.
+// copyRetentionGroups adds each migrated group to a mirror's retention.groups if the source topic lists the group
+// there, so that local retention also waits for the group. A normal promotion copies the whole list, but a forced
+// promotion or a restore does not.
 func (x *settling) nameMoved(ctx context.Context, list []mirrorcall.Settled, all []source.Group, moved []string) (
 	[]mirrorcall.Settled, error) {
 	readers, image := map[string][]string{}, x.s.o.Quorum.Image()
@@ -144,8 +151,8 @@ func (x *settling) name(ctx context.Context, settled *mirrorcall.Settled, topic,
 	settled.Named = append(settled.Named, topic)
 }
 
-// choose returns the groups that are worth a question, and adds those that have settings and no offset yet: nothing tells which
-// topics they will read.
+// choose returns the groups whose settings are worth requesting from the source. It includes groups that have
+// settings but no committed offset yet, because it is unknown which topics those groups will read.
 func (x *settling) choose(all []source.Group) (names []string) {
 	hasBegun, image := map[string]bool{}, x.s.o.Quorum.Image()
 	for i := range all {
@@ -164,7 +171,8 @@ func (x *settling) choose(all []source.Group) (names []string) {
 	return names
 }
 
-// settle leaves out the groups of which there is nothing to say.
+// copyGroups copies the settings of the named groups, and returns a result for each group that got a setting or had
+// a problem.
 func (x *settling) settle(ctx context.Context, names []string) (list []mirrorcall.Settled) {
 	told := x.from.GroupSettings(ctx, names)
 	for _, name := range names {
@@ -172,7 +180,9 @@ func (x *settling) settle(ctx context.Context, names []string) (list []mirrorcal
 		switch there := told[name]; {
 		case there.Error == nil:
 			x.settleGroup(ctx, &settled, there.Values)
-		case x.shares[name], x.listed[name]: // sources before Kafka 4.0 refuse the question, and have neither settings nor share groups
+		// Errors for other groups are ignored: sources before Kafka 4.0 refuse the request, and have neither group
+		// settings nor share groups.
+		case x.shares[name], x.listed[name]:
 			settled.Left = append(settled.Left, *there.Error)
 		}
 		if len(settled.Set)+len(settled.Left) > 0 {
@@ -209,7 +219,8 @@ func (x *settling) settleGroup(ctx context.Context, settled *mirrorcall.Settled,
 	}
 }
 
-// change tries them one by one if they are refused together: a value that this cluster does not allow stops no other.
+// change applies config changes to a group. If the changes are refused together, it retries them one by one, so
+// that a value that this cluster does not allow blocks no other change.
 func (x *settling) change(ctx context.Context, settled *mirrorcall.Settled, of meta.Resource, changes []controller.ConfigChange) {
 	if len(changes) == 0 {
 		return
@@ -241,7 +252,8 @@ func (x *settling) alter(ctx context.Context, of meta.Resource, changes ...contr
 	return nil
 }
 
-// openForLetters lets the link's copy of a dead letter topic take letters, if the source's does. It says why the topic will not.
+// enableDeadLetters lets the link's mirror of a dead letter topic accept dead letters, if the source topic accepts
+// them. It returns an error if the local topic is missing or will not accept dead letters.
 func (x *settling) openForLetters(ctx context.Context, name string) *source.Error {
 	t := x.s.o.Quorum.Image().Served().TopicByName(name)
 	if t == nil {

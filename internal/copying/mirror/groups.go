@@ -17,19 +17,23 @@ import (
 )
 
 const (
-	// commitVersion is the version of OffsetCommit whose rules apply.
+	// commitVersion is the OffsetCommit request version whose rules apply to copied offsets.
 	commitVersion = 8
-	// commitsAtOnce keeps one commit within a batch, although each offset may have 4 KiB of metadata.
+	// commitsAtOnce limits the offsets in one commit, so that the commit fits into one record batch even if each
+	// offset has 4 KiB of metadata.
 	commitsAtOnce = 200
-	// groupsAtOnce is how many groups one call to a coordinator has, and commits side by side.
+	// groupsAtOnce is the maximum number of groups in one call to a coordinator. The coordinator commits them
+	// concurrently.
 	groupsAtOnce = 200
-	// loadTries is how often a coordinator is asked that is still loading, as after the first commit of a cluster.
+	// loadTries is the number of attempts at a group coordinator that is still loading, for example right after
+	// __consumer_offsets was created.
 	loadTries = 20
-	// coordinatorWait bounds one call of the coordinator here.
+	// coordinatorWait is the timeout for one call to this broker's group coordinator.
 	coordinatorWait = askLimit / 2
 )
 
-// commit has the coordinators take the offsets of a call, and returns what became of each group, in their order.
+// commit sends the offsets in call.Commits to the groups' coordinators in this cluster, and returns one result per
+// group, in the same order.
 func (s *Service) commit(ctx context.Context, call mirrorcall.Call) []mirrorcall.Moved {
 	moved := make([]mirrorcall.Moved, len(call.Commits))
 	fail := func(at []int, why *source.Error) {
@@ -44,7 +48,8 @@ func (s *Service) commit(ctx context.Context, call mirrorcall.Call) []mirrorcall
 			fail([]int{i}, source.ErrorOf(err))
 			continue
 		}
-		if g.IsShare() && s.o.Quorum.Image().FeatureLevel() < meta.LevelShareGroups { // an older coordinator would make a consumer group
+		// An older coordinator would create a consumer group instead of a share group.
+		if g.IsShare() && s.o.Quorum.Image().FeatureLevel() < meta.LevelShareGroups {
 			fail([]int{i}, source.Errorf(source.Refused,
 				"it is a share group, and this cluster has none yet: run `holdfast cluster upgrade`"))
 			continue
@@ -72,7 +77,8 @@ func (s *Service) commit(ctx context.Context, call mirrorcall.Call) []mirrorcall
 	return moved
 }
 
-// offsetsTopic creates it where it is needed, and no group has looked for its coordinator yet.
+// offsetsTopic returns the __consumer_offsets topic. If `needed` is true and no group has caused the topic to be
+// created yet, offsetsTopic creates it.
 func (s *Service) offsetsTopic(ctx context.Context, needed bool) (*meta.Topic, error) {
 	if t := s.o.Quorum.Image().TopicByName(kafka.OffsetsTopic); t != nil || !needed {
 		return t, nil
@@ -84,7 +90,7 @@ func (s *Service) offsetsTopic(ctx context.Context, needed bool) (*meta.Topic, e
 	return nil, source.Errorf(source.Refused, "create %s: %s", kafka.OffsetsTopic, reply.Topics[0].Message)
 }
 
-// commitHere is commit at the coordinator.
+// commitHere commits the offsets in call.Commits on this broker, which is the coordinator of those groups.
 func (s *Service) commitHere(ctx context.Context, call mirrorcall.Call) []mirrorcall.Moved {
 	moved, groups := make([]mirrorcall.Moved, len(call.Commits)), map[int]source.Group{}
 	for i, g := range call.Commits {
@@ -92,7 +98,9 @@ func (s *Service) commitHere(ctx context.Context, call mirrorcall.Call) []mirror
 	}
 	sideBySide(groups, func(i int, g source.Group) {
 		moved[i].Group = g.Name
-		if len(g.Queues) > 0 && !call.DryRun { // first: then a group that is refused its offsets repeats jobs, and skips none
+		// Store the subscriptions first. If the offsets are then refused, the share group gets records again
+		// instead of skipping them.
+		if len(g.Queues) > 0 && !call.DryRun {
 			if moved[i].Error = s.inherit(ctx, g.Name, g.Queues); moved[i].Error != nil {
 				return
 			}
@@ -109,7 +117,8 @@ func (s *Service) commitHere(ctx context.Context, call mirrorcall.Call) []mirror
 func (s *Service) commitSome(ctx context.Context, call mirrorcall.Call, commits []source.Commit, into *mirrorcall.Moved) *source.Error {
 	code := kafka.ErrNone
 	for range loadTries {
-		// Just before the commit: a round that has outlasted a promotion would move a group that reads here by now.
+		// Check just before the commit: a sync round that has outlasted a promotion would otherwise reset a group
+		// that already consumes from this cluster.
 		topics, refused := committable(s.o.Quorum.Image(), call, commits, s.o.Broker.Settings().OffsetMetadataMax)
 		if refused != nil {
 			return refused
@@ -146,7 +155,8 @@ func errOtherKind() *source.Error {
 	return source.Errorf(source.Refused, "a group of another kind has that name here; delete it, or choose another name")
 }
 
-// committable finds the topics of the commits, if the link may commit for them. Only rounds do for a standby.
+// committable returns the ids of the commits' topics, or an error if the link may not commit these offsets. Only
+// sync rounds may commit offsets in the topics of a standby.
 func committable(image *meta.Image, call mirrorcall.Call, commits []source.Commit,
 	metadataMax int) (map[string]kafka.TopicID, *source.Error) {
 	ids := map[string]kafka.TopicID{}
@@ -154,7 +164,7 @@ func committable(image *meta.Image, call mirrorcall.Call, commits []source.Commi
 		switch t := image.Served().TopicByName(c.Topic); {
 		case t == nil || t.Mirror == nil || t.Mirror.Link != call.Link || c.Partition < 0 || int(c.Partition) >= len(t.Partitions):
 			return nil, source.Errorf(source.Refused, "%s-%d is no mirror of link %s", c.Topic, c.Partition, call.Link)
-		case len(c.Metadata) > metadataMax: // said in a dry run too, before any group has moved
+		case len(c.Metadata) > metadataMax: // A dry run also reports this error, before any group has been migrated.
 			return nil, source.Errorf(source.Refused,
 				"its offset in %s-%d has %d bytes of metadata; raise offset.metadata.max.bytes here, "+
 					"which is %d", c.Topic, c.Partition, len(c.Metadata), metadataMax)
@@ -172,11 +182,13 @@ func committable(image *meta.Image, call mirrorcall.Call, commits []source.Commi
 	return ids, nil
 }
 
-// difference is how commits stand to what a group has here.
+// commitDiff sorts the source's offsets by how they compare with a group's local offsets: still to be committed
+// (due), higher locally (higher), or equal but with other metadata (otherMetadata).
 type difference struct{ due, higher, otherMetadata []source.Commit }
 
-// differing returns the commits that would change what the group has here. Only a standby's lower it: a group that has moved
-// is empty while it restarts, and must not be rewound. It keeps the higher offsets.
+// diffCommits compares the commits with the group's local committed offsets. Only a standby's sync round may lower
+// an offset. Otherwise the group keeps its higher offsets, because a migrated group is empty while it restarts and
+// must not be rewound.
 func (s *Service) differing(ctx context.Context, kind mirrorcall.Kind, group string, topics map[string]kafka.TopicID,
 	commits []source.Commit) (d difference, code kafka.ErrorCode) {
 	offsets := s.o.Quorum.Image().TopicByName(kafka.OffsetsTopic)
@@ -220,7 +232,8 @@ func (s *Service) differing(ctx context.Context, kind mirrorcall.Kind, group str
 	return d, code
 }
 
-// withOtherMetadata are the commits whose metadata the group does not have here.
+// withOtherMetadata returns the commits that have metadata which differs from the metadata of the group's local
+// offset.
 func (s *Service) withOtherMetadata(ctx context.Context, group string, commits []source.Commit) ([]source.Commit, kafka.ErrorCode) {
 	commits = slices.DeleteFunc(commits, func(c source.Commit) bool { return c.Metadata == "" })
 	if len(commits) == 0 {
@@ -245,7 +258,8 @@ func (s *Service) withOtherMetadata(ctx context.Context, group string, commits [
 	}), kafka.ErrorCode(answer.ErrorCode)
 }
 
-// commitOffsets commits as nobody's member, and without a leader epoch: those of the source mean nothing here.
+// commitOffsets commits offsets for a group without being a member. It omits the leader epoch, because the source's
+// epochs mean nothing in this cluster.
 func (s *Service) commitOffsets(ctx context.Context, group string, topics map[string]kafka.TopicID,
 	commits []source.Commit) kafka.ErrorCode {
 	if commits[0].Share {
@@ -288,7 +302,8 @@ func (s *Service) resetShares(ctx context.Context, group string, topics map[stri
 	return outcome.Value.(kafka.ErrorCode)
 }
 
-// outcome makes one call of the coordinator, and waits for it.
+// callCoordinator makes one call to this broker's group coordinator, and waits up to coordinatorWait for the
+// outcome.
 func (s *Service) outcome(ctx context.Context, call func(*purgatory.Waiter) *coord.Ticket) coord.Outcome {
 	ctx, cancel := clock.Within(ctx, s.o.Clock, coordinatorWait)
 	defer cancel()

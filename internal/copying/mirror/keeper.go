@@ -16,18 +16,21 @@ import (
 )
 
 const (
-	// RoundEvery is how often the controller looks at a source.
+	// RoundEvery is how often the active controller polls the source of a link.
 	RoundEvery = 10 * time.Second
-	// retryAfter is its pause after a look that has failed.
+	// retryAfter is the controller's pause after polling the source has failed.
 	retryAfter = 2 * time.Second
-	// The pause between two questions to the leaders, while a round waits for them, doubles from the first to the last.
+	// While a sync round waits for the mirrors to catch up, the pause between two progress requests to their
+	// leaders doubles from awaitFirst to awaitLast.
 	awaitFirst = 600 * time.Millisecond
 	awaitLast  = 5 * time.Second
-	// renewEvery is how often a standby commits all offsets, changed or not, so that they do not expire.
+	// renewEvery is how often a standby commits all copied group offsets, changed or not, so that they do not
+	// expire.
 	renewEvery = time.Hour
 )
 
-// keeper is the active controller's work for one link. What it remembers may be lost at any time.
+// linkController does the active controller's work for one link: it follows the source's topics and runs a
+// standby's sync rounds. Its state is in memory only, and may be lost at any time.
 type keeper struct {
 	s       *Service
 	name    string
@@ -35,7 +38,7 @@ type keeper struct {
 	changed chan struct{}
 	schemas *schemaCopier
 
-	// These are of its goroutine.
+	// Only the goroutine that calls poll uses the next three fields.
 	renewedAt          time.Time
 	promoted           promotedWatch
 	hasNotedTombstones bool
@@ -52,7 +55,8 @@ func newKeeper(s *Service, name string) *keeper {
 	return &keeper{s: s, name: name, changed: make(chan struct{}, 1), schemas: newSchemaCopier(s, name)}
 }
 
-// see has a new pattern followed at once.
+// updatePattern wakes the polling goroutine if the link's topic pattern has changed, so that the new pattern takes
+// effect at once.
 func (k *keeper) see(l *meta.Link) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -88,7 +92,9 @@ func (k *keeper) watched() mirrorcall.Watch {
 	return w
 }
 
-// noteClosed remembers a loss window that a round has closed: only now can the operator verify what it may have cost.
+// recordWidestLag remembers the largest replication lag (RPO) that a finished sync round has caught up with,
+// because only after the catch-up can an operator verify what the lag may have cost. It applies only at feature
+// levels that store no loss ranges.
 func (k *keeper) noteClosed(window time.Duration) {
 	if !storesRanges(k.s.o.Quorum.Image()) && window >= k.watched().Widest {
 		k.note(func(w *mirrorcall.Watch) { w.Widest, k.widestAt = window, k.s.o.Clock.Now() })
@@ -99,7 +105,8 @@ func firstNotes(list []mirrorcall.Note) []mirrorcall.Note {
 	return slices.Clone(list[:min(len(list), mirrorcall.NotesMax)])
 }
 
-// look follows the source once, and returns how long it may rest.
+// poll follows the source once, with a full sync round if the link is a standby, and returns how long to wait
+// before the next poll.
 func (k *keeper) look(ctx context.Context) time.Duration {
 	began, l := k.s.o.Clock.Now(), k.s.o.Quorum.Image().Link(k.name)
 	from, err := k.s.source(k.name)
@@ -124,7 +131,8 @@ func (k *keeper) look(ctx context.Context) time.Duration {
 	return max(RoundEvery-k.s.o.Clock.Since(began), retryAfter)
 }
 
-// round makes one of a standby, and returns what it has left out.
+// round runs one sync round of a standby, which copies the committed offsets of the source's groups. It returns
+// notes on the topics, partitions and groups that the round left out.
 func (k *keeper) round(ctx context.Context, from Source, l meta.Link) (listed []mirrorcall.Note, err error) {
 	began := k.s.o.Broker.Confirmer().Stamp()
 	var r rounds.Round
@@ -151,7 +159,8 @@ func (k *keeper) round(ctx context.Context, from Source, l meta.Link) (listed []
 			}
 			r.KeepBelow(uncheckedFrom(k.s.o.Quorum.Image(), k.name))
 			groups := r.Commits()
-			// First: a group that is set back is behind what the window of the round before says.
+			// Store the omissions before committing: a group whose offset is lowered falls further behind than the
+			// replication lag of the previous round claims.
 			if err = k.storeOmitted(ctx, l, distinct(slices.Concat(listed, r.Listed()))); err != nil {
 				break
 			}
@@ -175,7 +184,8 @@ func (k *keeper) round(ctx context.Context, from Source, l meta.Link) (listed []
 	return listed, err
 }
 
-// followTopics stores at once what cannot be followed: a taken name shows while a first copy takes hours.
+// followTopics runs the FollowTopics step of a sync round. It stores the topics that cannot be followed
+// immediately, so that a topic name conflict is visible even while the initial copy takes hours.
 func (k *keeper) followTopics(ctx context.Context, from Source, l meta.Link, r *rounds.Round) (*meta.Image, []mirrorcall.Note, error) {
 	f, err := k.follow(ctx, from, l)
 	if err != nil {
@@ -206,7 +216,8 @@ func (k *keeper) readOffsetsAgain(ctx context.Context, from Source, r *rounds.Ro
 	return err
 }
 
-// readEnds asks by name. The leaders here check the ids, in an answer that is newer than the ends.
+// readEnds reads the source's high watermarks by topic name. The local leaders verify the topic ids, using a fetch
+// response that is newer than these high watermarks.
 func (k *keeper) readEnds(ctx context.Context, from Source, r *rounds.Round) error {
 	ctx, cancel := k.s.within(ctx)
 	defer cancel()
@@ -219,7 +230,8 @@ func (k *keeper) readEnds(ctx context.Context, from Source, r *rounds.Round) err
 	return err
 }
 
-// await asks the leaders once. It ends the round if the link or its topics have changed here.
+// await waits for `pause`, then requests the progress of the local leaders once and passes it to the round. It
+// fails the round if the link or its topics have changed in this cluster.
 func (k *keeper) await(ctx context.Context, r *rounds.Round, l meta.Link, pause time.Duration) error {
 	if !clock.Wait(ctx, k.s.o.Clock, pause, nil) {
 		return ctx.Err()
@@ -236,7 +248,8 @@ func (k *keeper) await(ctx context.Context, r *rounds.Round, l meta.Link, pause 
 	return nil
 }
 
-// commit copies the offsets that differ here, also downwards, and returns the groups that it has copied, and the others.
+// commit copies the group offsets that differ locally, even if that lowers them. It returns the names of the copied
+// groups, and a note for each group that failed.
 func (k *keeper) commit(ctx context.Context, groups []source.Group) (copied []string, listed []mirrorcall.Note) {
 	now := k.s.o.Clock.Now()
 	call := mirrorcall.Call{Kind: mirrorcall.CopyGroups, Link: k.name, Renew: now.Sub(k.renewedAt) >= renewEvery}

@@ -18,13 +18,16 @@ import (
 
 const (
 	fetchWait = 500 * time.Millisecond
-	// commitWait is how long a reply waits for the commit of the one before. Then its partition leaves the others alone.
+	// commitWait is how long a fetch response waits for the partition's previous append to be committed. After that
+	// the partition is paused, so that it does not delay the other partitions.
 	commitWait = 2 * time.Second
-	// probeEvery is how often a busy lane asks for one starved partition alone.
+	// probeEvery is how often a busy fetcher sends a separate fetch for one partition that has been getting no
+	// records.
 	probeEvery = time.Second
-	// laneIdle is how long a lane without partitions keeps its connection.
+	// fetcherIdle is how long a fetcher without partitions keeps its connection.
 	laneIdle = 30 * time.Second
-	// A lane rests after a reply below smallReply, for restEach and partition: each fetch looks at all of them.
+	// After a response smaller than smallReply bytes, a fetcher pauses for pauseMin plus pausePerPartition for each
+	// partition, because every fetch costs work for all partitions.
 	smallReply = 256 << 10
 	restEach   = 10 * time.Microsecond
 	restMin    = 5 * time.Millisecond
@@ -35,20 +38,21 @@ type laneKey struct {
 	byID    bool
 }
 
-// lane copies the partitions that one broker of the source leads.
+// sourceFetcher copies the partitions that one broker of the source leads, much like a replica fetcher thread in
+// Kafka.
 type lane struct {
 	c        *copier
 	key      laneKey
 	reader   Reader
-	entering []*replica // under the copier's lock
+	entering []*replica // newly assigned replicas; guarded by copier.mu
 	entered  chan struct{}
 
 	replicas []*replica
-	scope    Scope // of the next fetch
+	scope    Scope // scope of the next fetch
 	wants    []source.Want
 	copy     convert.Copy
 	probedAt time.Time
-	probed   int // counts probes, to take turns
+	probed   int // counts probes, to rotate among the starved partitions
 }
 
 func (l *lane) now() time.Time { return l.c.s.o.Clock.Now() }
@@ -67,14 +71,15 @@ func (l *lane) run(ctx context.Context) {
 		case idle:
 			clock.Wait(ctx, l.c.s.o.Clock, laneIdle, l.entered)
 		case wait > 0:
-			clock.Wait(ctx, l.c.s.o.Clock, min(wait, lookEvery), nil) // the throttle may be lifted
+			clock.Wait(ctx, l.c.s.o.Clock, min(wait, lookEvery), nil) // wake up early, because the throttle may be lifted
 		default:
 			l.fetch(ctx, maxBytes)
 		}
 	}
 }
 
-// take returns the replicas that the router has brought. A lane that was idle and gets none ends.
+// takeEntering returns the replicas that the router has newly assigned to this fetcher. If the fetcher was idle and
+// got none, takeEntering unregisters the fetcher and returns open = false.
 func (l *lane) take(idle bool) (entering []*replica, open bool) {
 	l.c.mu.Lock()
 	defer l.c.mu.Unlock()
@@ -86,7 +91,8 @@ func (l *lane) take(idle bool) (entering []*replica, open bool) {
 	return entering, true
 }
 
-// admit has this very broker confirm both ids and its leadership, and begins the checks.
+// admit starts the divergence check for newly assigned replicas. First it has the source broker that this fetcher
+// is connected to confirm the cluster id, the topic id and its leadership.
 func (l *lane) admit(ctx context.Context, list []*replica) {
 	if len(list) == 0 {
 		return
@@ -112,13 +118,14 @@ func (l *lane) admit(ctx context.Context, list []*replica) {
 	}
 }
 
-// pause gives a replica back to the router.
+// pause stops copying a replica and hands it back to the router for a later retry.
 func (l *lane) pause(r *replica, why *source.Error) {
 	r.halt(l.now(), mirrorcall.Paused, why, nil)
 	l.c.giveBack(r)
 }
 
-// fetch asks for every partition once. The followers here store the last reply meanwhile.
+// fetch sends one fetch for all partitions of the fetcher and handles the response. While the fetch is in flight,
+// the local followers replicate the previous response.
 func (l *lane) fetch(ctx context.Context, maxBytes int) {
 	l.wants = l.wants[:0]
 	for _, r := range l.replicas {
@@ -141,7 +148,8 @@ func (l *lane) fetch(ctx context.Context, maxBytes int) {
 		if r == nil {
 			continue
 		}
-		if bytes == 0 && !reply.Throttled { // there was room for any partition
+		// The response was empty and not throttled, so the source had room to send records of any partition.
+		if bytes == 0 && !reply.Throttled {
 			r.showSilence(now)
 		}
 		if !r.course.IsChecking() {
@@ -156,7 +164,8 @@ func (l *lane) fetch(ctx context.Context, maxBytes int) {
 	}
 }
 
-// ask sends a fetch. If that fails, the lane has no replicas left but those whose checks begin anew.
+// sendFetch sends a fetch and reports whether it succeeded. After a new connection, all replicas restart their
+// divergence check. After any other failure, all replicas are paused and leave the fetcher.
 func (l *lane) ask(ctx context.Context, f Fetch) (Reply, bool) {
 	reply, err := l.fetchInTime(ctx, f)
 	if err == nil {
@@ -181,7 +190,8 @@ func (l *lane) ask(ctx context.Context, f Fetch) (Reply, bool) {
 	return reply, false
 }
 
-// fetchInTime sets a restore no limit: its store ends a read that is silent, and a slow one would never get through.
+// fetchInTime sends a fetch with a timeout, except during a restore. The object store aborts a stalled read by
+// itself, and a slow read would never finish under a timeout.
 func (l *lane) fetchInTime(ctx context.Context, f Fetch) (Reply, error) {
 	if meta.IsRestoreLink(l.c.name) {
 		return l.reader.Fetch(ctx, f)
@@ -191,8 +201,8 @@ func (l *lane) fetchInTime(ctx context.Context, f Fetch) (Reply, error) {
 	return l.reader.Fetch(ctx, f)
 }
 
-// probe asks for one partition alone that has got nothing, though its source has more. Others may have taken its room,
-// or the source withholds its records.
+// probe fetches one partition alone that got no records although the source has more. The result shows whether
+// other partitions used up the response, or the source is withholding the records.
 func (l *lane) probe(ctx context.Context, last Reply, maxBytes int) {
 	var starved []int
 	for i, r := range l.replicas {
@@ -218,7 +228,8 @@ func (l *lane) probe(ctx context.Context, last Reply, maxBytes int) {
 	}
 }
 
-// answerAll takes the answers of a reply. Those that show a loss wait until it is stored, which takes one command for all.
+// handleResponses handles the partition responses of one fetch. Responses that reveal lost offsets wait until the
+// loss is stored in the metadata, which is done for all of them together.
 func (l *lane) answerAll(ctx context.Context, answers map[int]source.Fetched) {
 	var losses []controller.PartitionRange
 	var waiting []int
@@ -241,8 +252,9 @@ func (l *lane) answerAll(ctx context.Context, answers map[int]source.Fetched) {
 	}
 }
 
-// answer takes what the source has said of one partition. One that cannot go on leaves the lane. If it returns ranges
-// to store, it has changed nothing.
+// handleResponse handles the source's response for the replica at index i. A replica that cannot continue leaves
+// the fetcher. If the result has loss ranges, nothing was changed, and the caller must store the ranges and call
+// again.
 func (l *lane) answer(ctx context.Context, i int, f source.Fetched, until time.Time) []controller.PartitionRange {
 	r := l.replicas[i]
 	if r.ended.Load() {
@@ -271,7 +283,9 @@ func (l *lane) answer(ctx context.Context, i int, f source.Fetched, until time.T
 		l.replicas[i] = nil
 		l.pause(r, outcome.Pause)
 	default:
-		if !wasChecking { // a check that passes again and again, before the same error, is no progress
+		// Keep the retry backoff during a divergence check: a check that passes each time before the same error
+		// recurs is no progress.
+		if !wasChecking {
 			r.pause = 0
 		}
 		r.show(l.now())
@@ -279,7 +293,8 @@ func (l *lane) answer(ctx context.Context, i int, f source.Fetched, until time.T
 	return nil
 }
 
-// append waits for the commit of the reply before: a first copy would outrun the followers, and the ISR would shrink.
+// append appends the buffered batches to the replica's log. It first waits until the previous append is committed,
+// because an initial copy would otherwise outrun the followers and shrink the ISR.
 func (l *lane) append(ctx context.Context, r *replica, until time.Time) *source.Error {
 	if !r.isCommitted() {
 		clock.Wait(ctx, l.c.s.o.Clock, until.Sub(l.now()), r.committed)

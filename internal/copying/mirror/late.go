@@ -13,13 +13,15 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// lateSearch finds from where on only the source has records. Kafka has no switch that makes a topic read-only, and a
-// producer that was forgotten goes on writing there.
+// lateSearch finds the offset from which only the source of a promoted partition has records. Such late records
+// exist because Kafka cannot make a topic read-only, so a forgotten producer keeps writing to the source after the
+// promotion.
 type lateSearch struct {
-	// compared is the end for which the search has begun.
+	// compared is the source's end offset and leader epoch for which the search was started.
 	compared sourceEnd
 	search   convert.Parting
-	// The stored witness is checked after each search. witnessed is what that has left.
+	// isSentinelDue is true until the stored sentinel, a source record that proves the source's log unchanged, has
+	// been checked after a search. sentinel is the stored sentinel after that check.
 	isWitnessDue bool
 	witnessed    meta.Witness
 }
@@ -28,7 +30,8 @@ func (l *lateSearch) isDone() bool { return l.search.IsDone() && !l.isWitnessDue
 
 func (p *promoted) mayBeLate() bool { return isWatched(p.topic) && p.now != noEnd }
 
-// storeLate stores what the searches have found, and returns the late offsets.
+// storeLate stores the results of the searches for late records (written at the source after the promotion) in the
+// metadata, and returns the late offset ranges.
 func (k *keeper) storeLate(ctx context.Context, all []*promoted) (late []mirrorcall.Late, _ error) {
 	var ranges, rewound []controller.PartitionRange
 	for _, p := range all {
@@ -58,7 +61,8 @@ func isWatched(t *meta.Topic) bool {
 	return !t.Mirror.IsCopying() && !t.Mirror.IsClosed() && t.Deleted == nil
 }
 
-// knownFrom is from where on the metadata says that the source's records are not here; NoOffset: it does not know.
+// knownFrom returns the offset from which, according to the metadata, this cluster lacks the source's records. It
+// returns NoOffset if the metadata does not say.
 func (p *promoted) knownFrom() kafka.Offset {
 	m := p.topic.Mirror
 	if p.cause == meta.RangeRecreated {
@@ -79,13 +83,14 @@ func (p *promoted) knownFrom() kafka.Offset {
 	return from
 }
 
-// isNew reports whether the partition was added after the promotion, on either side.
+// isNew reports whether the partition was added after the promotion, in either cluster.
 func (p *promoted) isNew() bool {
 	ends := p.topic.Mirror.Ends
 	return len(ends) > 0 && int(p.id.Partition) >= len(ends) || int(p.id.Partition) >= len(p.topic.Partitions)
 }
 
-// lower takes NoOffset for one that is not known.
+// minKnownOffset returns the lower of two offsets. NoOffset means unknown and is returned only if both offsets are
+// unknown.
 func lower(a, b kafka.Offset) kafka.Offset {
 	if a == kafka.NoOffset || b == kafka.NoOffset {
 		return max(a, b)
@@ -98,13 +103,16 @@ func (p *promoted) lateFrom() kafka.Offset {
 		return p.knownFrom()
 	}
 	from := lower(p.knownFrom(), p.late.search.First())
-	if shortest := p.shortest(); shortest != kafka.NoOffset { // unless a record shows that the lost ones are back
+	// Records count as late from the lowest end that the source was truncated to, unless a matching record shows
+	// that the lost records are back.
+	if shortest := p.shortest(); shortest != kafka.NoOffset {
 		from = lower(from, max(shortest, p.late.search.Matched()))
 	}
 	return from
 }
 
-// shortest is the lowest end that the source was seen to fall back to; NoOffset: it was not.
+// shortest returns the lowest end offset to which the source's log was seen to be truncated, or NoOffset if no
+// truncation was seen.
 func (p *promoted) shortest() kafka.Offset {
 	for _, r := range p.topic.LossRangesOf(p.id.Partition).List {
 		if r.Cause == p.cause && r.State == meta.RangeRewound {
@@ -114,7 +122,8 @@ func (p *promoted) shortest() kafka.Offset {
 	return kafka.NoOffset
 }
 
-// doubts are what has to be remembered besides late records: that the source is shorter than it was, and what cannot be compared.
+// uncertainRanges returns the ranges to store besides the late records: offsets that the source's log has lost by
+// truncation, and offsets that could not be compared.
 func (p *promoted) doubts() (list []controller.PartitionRange) {
 	if end := lower(p.knownFrom(), p.shortest()); p.now.offset < end {
 		list = append(list, controller.PartitionRange{ID: p.id, Cause: p.cause, From: p.now.offset, To: end, IsRewound: true})
@@ -126,13 +135,15 @@ func (p *promoted) doubts() (list []controller.PartitionRange) {
 	return list
 }
 
-// partsLower reports whether the search has found a difference that the metadata does not know of.
+// divergesEarlier reports whether the finished search found a differing record below the offset from which the
+// metadata already knows the logs to differ.
 func (p *promoted) partsLower() bool {
 	return p.late.search.IsDone() && p.late.search.First() != kafka.NoOffset && p.late.search.First() < p.knownFrom()
 }
 
-// rewound are the offsets that an operator has dealt with, and that the source can give to other records now: those beyond its
-// end, or all if it has another history. Saving finds the records that are here already.
+// rewound returns the ranges that an operator has saved or accepted, and whose offsets the source can now reuse for
+// other records. These are the offsets beyond the source's end, or all offsets if hasOtherHistory is true. Saving
+// them again is safe, because saving detects records that already exist locally.
 func (p *promoted) rewound(hasOtherHistory bool) (list []controller.PartitionRange) {
 	ranges, from := p.topic.LossRangesOf(p.id.Partition), p.now.offset
 	if hasOtherHistory {
@@ -146,7 +157,9 @@ func (p *promoted) rewound(hasOtherHistory bool) (list []controller.PartitionRan
 		if hasOtherHistory && r.State == meta.RangeSaved {
 			x.Doubted = min(r.To, p.now.offset)
 		}
-		if w := ranges.Witness; w.End == x.Doubted && isRecord(w) { // that record is another one now
+		// The sentinel record at this offset has been replaced at the source, so the new record cannot have been
+		// saved before.
+		if w := ranges.Witness; w.End == x.Doubted && isRecord(w) {
 			x.Doubted--
 		}
 		list = append(list, x)
@@ -154,12 +167,15 @@ func (p *promoted) rewound(hasOtherHistory bool) (list []controller.PartitionRan
 	return list
 }
 
-// beginSearch begins another, if the last one is done and was for another end.
+// beginSearch starts a new search for late records, if the previous search is done and the source's end or the
+// stored sentinel record has changed since.
 func (p *promoted) beginSearch() {
 	if !p.mayBeLate() || !p.late.isDone() || p.late.compared == p.now && p.late.witnessed == p.ranges().Witness {
 		return
 	}
-	top := lower(p.knownFrom(), p.topic.Mirror.End(p.id.Partition)) // what a way back has written there has other offsets here
+	// Records that a failback wrote to the source have other offsets locally, so the search starts no higher than
+	// the promotion's end.
+	top := lower(p.knownFrom(), p.topic.Mirror.End(p.id.Partition))
 	if p.isNew() {
 		top = 0
 	}
@@ -179,13 +195,15 @@ func (k *keeper) searchOn(ctx context.Context, p *promoted) error {
 	return nil
 }
 
-// ranges are the stored ones, as they are for the topic that the source has now.
+// ranges returns the partition's stored loss ranges as they apply to the source's current topic, which may have
+// been recreated.
 func (p *promoted) ranges() meta.LossRanges {
 	return p.topic.LossRangesOf(p.id.Partition).InTopic(p.recreated)
 }
 
-// checkWitness stores what the stored witness shows, and then replaces it by the source's last record. It reads that one first:
-// read afterwards, it could be of a history that has begun in between.
+// checkSentinel verifies that the source still has the stored sentinel record, and stores any loss that this
+// reveals. It then makes the source's last record the new sentinel. The new sentinel is read first, because a
+// record read afterwards could belong to a log that was rewritten in between.
 func (k *keeper) checkWitness(ctx context.Context, from Source, p *promoted) error {
 	o, stored := k.originalOf(from, p), p.ranges().Witness
 	if !storesRanges(k.s.o.Quorum.Image()) {
@@ -219,7 +237,8 @@ func (k *keeper) checkWitness(ctx context.Context, from Source, p *promoted) err
 	return nil
 }
 
-// acceptedDoubts were about a history that the source no longer has.
+// acceptedUncertain returns the uncertain ranges that an operator has accepted. The caller resets them when the
+// source no longer has the records that the acceptance was about.
 func (p *promoted) acceptedDoubts() (list []controller.PartitionRange) {
 	for _, r := range p.ranges().List {
 		if r.Cause == meta.RangeUncertain && r.IsSettled() {
@@ -229,9 +248,10 @@ func (p *promoted) acceptedDoubts() (list []controller.PartitionRange) {
 	return list
 }
 
-// unproven are the offsets that count as copied, saved or accepted, and behind which no record has been found unchanged.
+// unproven returns the offsets that count as copied, saved or accepted, but after which no record has been found
+// unchanged at the source.
 func (p *promoted) unproven(witness returns.Verdict) convert.Span {
-	if p.late.search.First() != kafka.NoOffset { // the search says what is uncertain
+	if p.late.search.First() != kafka.NoOffset { // The search found a difference, and reports the uncertain offsets itself.
 		return convert.Span{}
 	}
 	ranges, span := p.ranges(), convert.Span{From: p.late.search.Matched(), To: p.lateFrom()}
@@ -242,7 +262,8 @@ func (p *promoted) unproven(witness returns.Verdict) convert.Span {
 		span.From = max(span.From, p.back.of.stored.There)
 	}
 	for _, r := range ranges.List {
-		if r.Cause == p.cause && r.IsSettled() && witness != returns.Lost { // else they are late again
+		// If the source has lost the sentinel record, the saved or accepted offsets count as late again instead.
+		if r.Cause == p.cause && r.IsSettled() && witness != returns.Lost {
 			span.To = max(span.To, r.To)
 		}
 	}
@@ -250,7 +271,7 @@ func (p *promoted) unproven(witness returns.Verdict) convert.Span {
 	return span
 }
 
-// storeUnproven stores offsets as uncertain if the source has a record in them.
+// storeUnproven stores the span as an uncertain range in the metadata, if the source has a record in the span.
 func (k *keeper) storeUnproven(ctx context.Context, o original, id kafka.TopicIDPartition, span convert.Span) error {
 	last, start, err := o.lastRecord(ctx, span.From, span.To)
 	if err != nil || last.End == 0 {
@@ -259,7 +280,8 @@ func (k *keeper) storeUnproven(ctx context.Context, o original, id kafka.TopicID
 	return k.s.storeRanges(ctx, []controller.PartitionRange{{ID: id, Cause: meta.RangeUncertain, From: start, To: last.End}})
 }
 
-// storedLate are the records that only the source has, and that nobody has saved or accepted.
+// storedLate returns the stored ranges of records that only the source has, and that no operator has saved or
+// accepted.
 func storedLate(image *meta.Image, link string) (late []mirrorcall.Late) {
 	for t := range image.TopicsOf(link) {
 		for _, x := range lossesOf(t) {

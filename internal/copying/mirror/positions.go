@@ -19,7 +19,8 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// isEarlierCopy reports whether a topic is a deleted mirror whose offsets are still those of the source, and of a later copy.
+// isEarlierCopy reports whether a topic is a deleted, never promoted mirror whose offsets still mean the same at
+// the source and in any later mirror of the same topic.
 func isEarlierCopy(image *meta.Image, t *meta.Topic) bool {
 	if t.Deleted == nil || t.Mirror.Phase != meta.Copying {
 		return false
@@ -31,7 +32,8 @@ func isEarlierCopy(image *meta.Image, t *meta.Topic) bool {
 	return later.Mirror.Phase == meta.Copying && (t.Mirror.SourceID.IsZero() || later.Mirror.SourceID == t.Mirror.SourceID)
 }
 
-// deletedMirrors are the names of a link's earlier copies.
+// deletedMirrors returns the sorted names of the link's deleted mirrors whose offsets are still valid at the
+// source.
 func deletedMirrors(image *meta.Image, link string) (names []string) {
 	for t := range image.TopicsOf(link) {
 		if isEarlierCopy(image, t) {
@@ -42,7 +44,8 @@ func deletedMirrors(image *meta.Image, link string) (names []string) {
 	return slices.Compact(names)
 }
 
-// positions asks all coordinators. It fails unless each answers: a group that is left out would seem to have no offset.
+// groupOffsets collects the local committed offsets in a link's topics from all group coordinators. It fails unless
+// every coordinator replies, because an omitted group would seem to have no offsets.
 func (s *Service) positions(ctx context.Context, call mirrorcall.Call) (all []mirrorcall.Position, err error) {
 	image := s.o.Quorum.Image()
 	offsets := image.TopicByName(kafka.OffsetsTopic)
@@ -68,7 +71,8 @@ func (s *Service) positions(ctx context.Context, call mirrorcall.Call) (all []mi
 	return newest(image, all), nil
 }
 
-// newest keeps, of the positions of a group in the copies of one partition, that in the latest copy. It sorts them.
+// newest sorts the committed offsets. If a group has offsets in several mirrors of one partition, deleted or
+// current, newest keeps only the offset in the latest mirror.
 func newest(image *meta.Image, all []mirrorcall.Position) []mirrorcall.Position {
 	byPlace := func(a, b mirrorcall.Position) int {
 		return cmp.Or(strings.Compare(a.Group, b.Group), strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
@@ -85,9 +89,11 @@ func newest(image *meta.Image, all []mirrorcall.Position) []mirrorcall.Position 
 	return slices.CompactFunc(all, func(a, b mirrorcall.Position) bool { return byPlace(a, b) == 0 })
 }
 
-// positionsHere is positions at a coordinator.
+// groupOffsetsHere returns the committed offsets in a link's topics from the __consumer_offsets partitions
+// call.Shards, which this broker leads.
 func (s *Service) positionsHere(ctx context.Context, call mirrorcall.Call) (list []mirrorcall.Position, _ error) {
-	if err := s.o.Groups.AwaitCurrent(ctx); err != nil { // a topic that was deleted just now would seem to be there
+	// With stale metadata, a topic that was just deleted would still seem to exist.
+	if err := s.o.Groups.AwaitCurrent(ctx); err != nil {
 		return nil, err
 	}
 	image, topics := s.o.Quorum.Image(), map[kafka.TopicID]*meta.Topic{}
@@ -122,7 +128,7 @@ func (s *Service) committedIn(ctx context.Context, index kafka.PartitionIndex) (
 		if outcome.Code == kafka.ErrNone {
 			return outcome.Value.([]group.Committed), nil
 		}
-		if try == loadTries || !clock.Wait(ctx, s.o.Clock, retryFirst, nil) { // it may be loading
+		if try == loadTries || !clock.Wait(ctx, s.o.Clock, retryFirst, nil) { // the coordinator may still be loading
 			return nil, fmt.Errorf("%s-%d: %w", kafka.OffsetsTopic, index, outcome.Code)
 		}
 	}
@@ -137,7 +143,8 @@ func positionOf(t *meta.Topic, x group.Committed) mirrorcall.Position {
 		Commit:  source.Commit{Topic: t.PlainName(), Partition: x.Partition, Offset: x.Offset, Metadata: x.Metadata, Share: x.Share}}
 }
 
-// uncheckedFrom has the first offset of each partition of a link whose unchecked records wait for an operator.
+// uncheckedFrom returns the first unchecked offset of each partition of the link that has an open unchecked range.
+// Such records could not be compared with the source, and wait for an operator to accept them.
 func uncheckedFrom(image *meta.Image, link string) map[kafka.TopicIDPartition]kafka.Offset {
 	all := map[kafka.TopicIDPartition]kafka.Offset{}
 	for t := range image.TopicsOf(link) {

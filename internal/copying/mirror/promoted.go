@@ -14,27 +14,32 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// compareFor is how long one look begins new comparisons. The next goes on where it has stopped.
+// compareFor is how long one poll of the source keeps starting comparison steps for promoted partitions. The next
+// poll continues where this one stopped.
 const compareFor = 3 * time.Second
 
-// promotedWatch is what a keeper remembers of the promoted partitions at the source.
+// promotedWatch is the linkController's in-memory state about the source of the link's promoted partitions.
 type promotedWatch struct {
 	partitions map[kafka.TopicIDPartition]*promoted
-	dials      int64 // of the source, at its last look
+	dials      int64 // the source's connection count (Source.Dials) at the last poll
 }
 
-// promoted is one partition of a topic that was promoted, and may have gone back since.
+// promotedPartition tracks the source of one partition of a promoted topic. The topic may have been failed back
+// since.
 type promoted struct {
 	id    kafka.TopicIDPartition
 	topic *meta.Topic
 	now   sourceEnd
-	// absent is why the source does not describe the topic that was copied. isGone: it no longer has that, or the partition.
+	// absent is the reason why the source does not describe the topic that was copied. isGone is true if the source
+	// no longer has that topic or this partition.
 	absent *source.Error
 	isGone bool
-	// cause is that of late records, and recreated the id of the source's topic, if that was made anew.
+	// cause is the loss range cause under which late records are stored. recreated is the new id of the source's
+	// topic, if that topic was deleted and created again.
 	cause     meta.RangeCause
 	recreated kafka.TopicID
-	// isInterrupted: the source may have started again since the witness was checked, and have other records at the same offsets.
+	// isInterrupted is true if the source may have restarted since the sentinel record was last checked, and so may
+	// have other records at the same offsets.
 	isInterrupted bool
 
 	late    lateSearch
@@ -50,7 +55,8 @@ type sourceEnd struct {
 
 var noEnd = sourceEnd{offset: kafka.NoOffset}
 
-// watchPromoted looks for records that only the source has, and for returned ones that it has lost.
+// watchPromoted checks the source of promoted topics for records that only the source has, and for records of a
+// failback that the source has lost.
 func (k *keeper) watchPromoted(ctx context.Context, from Source, l meta.Link) error {
 	began := k.s.o.Clock.Now()
 	all, err := k.promotedAt(ctx, from, l)
@@ -69,7 +75,7 @@ func (k *keeper) watchPromoted(ctx context.Context, from Source, l meta.Link) er
 	return nil
 }
 
-// promotedAt lists the promoted partitions, with what the source says of them now.
+// promotedAt returns the link's promoted partitions, updated with their current state at the source.
 func (k *keeper) promotedAt(ctx context.Context, from Source, l meta.Link) (all []*promoted, _ error) {
 	topics := slices.DeleteFunc(slices.Collect(k.s.o.Quorum.Image().TopicsOf(l.Name)), func(t *meta.Topic) bool {
 		return t.Mirror.IsCopying() || t.Deleted != nil
@@ -92,7 +98,8 @@ func (k *keeper) promotedAt(ctx context.Context, from Source, l meta.Link) (all 
 	return all, nil
 }
 
-// endsOf asks for the topics by name: only then is "missing" the source's own word.
+// endsOf returns the source's metadata and high watermarks for the topics. It requests the topics by name, because
+// only then does the source distinguish a missing topic from one that the link's user may not see.
 func (k *keeper) endsOf(ctx context.Context, from Source, topics []*meta.Topic) (source.Cluster, source.Offsets, error) {
 	if len(topics) == 0 {
 		return source.Cluster{}, nil, nil
@@ -117,13 +124,15 @@ func (k *keeper) endsOf(ctx context.Context, from Source, topics []*meta.Topic) 
 	return cluster, ends, err
 }
 
-// see takes what a look has found. After an interruption every comparison is due again, also at the same end.
+// update records the partition's state from the latest poll of the source. After a reconnect, a leader epoch change
+// or a similar interruption, all comparisons are repeated, even if the source's end offset is unchanged.
 func (p *promoted) see(t *meta.Topic, there source.Topic, absent *source.Error, end kafka.Offset, hasDialled bool) {
 	was, wasIn := p.now, p.recreated
 	isThere := int(p.id.Partition) < len(there.Partitions)
 	p.topic, p.absent, p.isGone = t, absent, returns.IsGone(absent) || absent == nil && !isThere
 	p.now, p.cause, p.recreated = noEnd, meta.RangeLate, kafka.TopicID{}
-	if absent != nil && absent.Cause == source.Recreated { // a producer may have its topic created
+	// A forgotten producer may have auto-created the topic again at the source.
+	if absent != nil && absent.Cause == source.Recreated {
 		p.cause, p.recreated = meta.RangeRecreated, there.ID
 	}
 	if isThere && end != kafka.NoOffset && (absent == nil || p.cause == meta.RangeRecreated) {
@@ -137,7 +146,8 @@ func (p *promoted) see(t *meta.Topic, there source.Topic, absent *source.Error, 
 	}
 }
 
-// compareAll goes on with the comparisons, the longest untried first. It returns the partitions that are not through.
+// compareAll continues comparing promoted partitions with the source, starting with the partition that was tried
+// least recently. It returns the partitions whose comparison is unfinished.
 func (k *keeper) compareAll(ctx context.Context, from Source, all []*promoted) []*promoted {
 	for _, p := range all {
 		if !k.s.o.Faults.Plants(k.s.o.Faults.TrustsOldSite) {
@@ -157,7 +167,8 @@ func (k *keeper) compareAll(ctx context.Context, from Source, all []*promoted) [
 
 func (p *promoted) isCompared() bool { return p.isJudged() && p.late.isDone() }
 
-// compareOn makes one step. The verdict on a way back comes first, because a loss moves the offset from which records are late.
+// compareStep runs one step of a partition's comparison with the source. The check of failed-back records comes
+// first, because losing them changes the offset from which records count as late.
 func (k *keeper) compareOn(ctx context.Context, from Source, p *promoted) *source.Error {
 	ctx, cancel := k.s.within(ctx)
 	defer cancel()
@@ -170,7 +181,8 @@ func (k *keeper) compareOn(ctx context.Context, from Source, p *promoted) *sourc
 	default:
 		err = k.checkWitness(ctx, from, p)
 	}
-	p.topic = cmp.Or(k.s.o.Quorum.Image().TopicByID(p.id.TopicID), p.topic) // with what the step has stored
+	// reload the topic, to see what this step has stored
+	p.topic = cmp.Or(k.s.o.Quorum.Image().TopicByID(p.id.TopicID), p.topic)
 	why := source.ErrorOf(err)
 	if why == nil {
 		return nil

@@ -16,7 +16,8 @@ import (
 
 func storesRanges(image *meta.Image) bool { return image.FeatureLevel() >= meta.LevelCutover }
 
-// unstored leaves those of some ranges that the metadata does not tell of yet.
+// unstored returns the loss ranges that the metadata does not fully cover yet. It returns none if the feature level
+// stores no ranges.
 func unstored(image *meta.Image, ranges []controller.PartitionRange) []controller.PartitionRange {
 	return slices.DeleteFunc(ranges, func(r controller.PartitionRange) bool {
 		t := image.TopicByID(r.ID.TopicID)
@@ -40,8 +41,9 @@ func (s *Service) storeRanges(ctx context.Context, ranges []controller.Partition
 	return nil
 }
 
-// toStore is what an answer has shown of a loss. That is stored before the copy goes on: afterwards nothing shows it.
-// next is the course after that answer.
+// toStore returns the loss ranges that a fetch response has revealed and that the metadata lacks. They must be
+// stored before copying continues, because the evidence is gone afterwards. `next` is the copy state after that
+// response.
 func (c *copier) toStore(r *replica, o convert.Outcome, next *convert.Course) []controller.PartitionRange {
 	resumes := r.course.IsChecking() && !next.IsChecking()
 	isPlain := o.Skipped.IsEmpty() && o.Unmet.IsEmpty() && !resumes
@@ -50,7 +52,9 @@ func (c *copier) toStore(r *replica, o convert.Outcome, next *convert.Course) []
 	}
 	image := c.s.o.Quorum.Image()
 	t := image.TopicByID(r.id.TopicID)
-	if t == nil || o.IsFirst && t.Mirror.Since == 0 { // nobody has stored where its source began
+	// The source's log start offset at the mirror's creation was not stored, so offsets before the first copied
+	// record do not count as lost.
+	if t == nil || o.IsFirst && t.Mirror.Since == 0 {
 		return nil
 	}
 	ranges := []controller.PartitionRange{
@@ -66,7 +70,8 @@ func (c *copier) toStore(r *replica, o convert.Outcome, next *convert.Course) []
 	return unstored(image, ranges)
 }
 
-// away is how long a partition has not copied. A new leader goes by the link's last round.
+// timeSinceCopied returns how long ago the partition last got a fetch response while copying. A new leader has no
+// such time, and uses the start of the link's last round instead.
 func (c *copier) away(r *replica, t *meta.Topic) time.Duration {
 	if heard := r.heard.Load(); heard > 0 {
 		return c.s.o.Clock.Since(c.began) - time.Duration(heard)
@@ -74,13 +79,16 @@ func (c *copier) away(r *replica, t *meta.Topic) time.Duration {
 	return age(max(c.link().RoundAt, t.Mirror.Since), c.s.o.Broker.Confirmer().Stamp())
 }
 
-// keptFrom is the first offset that a partition keeps until an operator accepts that it is unchecked.
+// keptFrom returns the first offset of the partition's open unchecked range, whose records could not be compared
+// with the source. The partition keeps all records from there on until an operator accepts the range.
 func keptFrom(t *meta.Topic, index kafka.PartitionIndex) (_ kafka.Offset, keeps bool) {
 	r, keeps := t.LossRangesOf(index).FirstOpen(meta.RangeUnchecked)
 	return r.From, keeps
 }
 
-// noteTombstones comes before the end of a round, which would close the window in which the source may have removed some.
+// noteTombstones stores loss ranges for the compacted mirrors that lagged for longer than delete.retention.ms,
+// because the source may have removed tombstones that were never copied. It must run before a round ends, which
+// resets the measured lag.
 func (k *keeper) noteTombstones(ctx context.Context, from Source, l meta.Link) error {
 	image, now := k.s.o.Quorum.Image(), k.s.o.Broker.Confirmer().Stamp()
 	exposed := slices.DeleteFunc(mirrorsOf(image, l.Name), func(t *meta.Topic) bool {
@@ -89,7 +97,9 @@ func (k *keeper) noteTombstones(ctx context.Context, from Source, l meta.Link) e
 			since = max(since, l.Since)
 		}
 		kept, compacts := mirrorcall.TombstonesKept(t.Configs)
-		wasDown := l.RoundAt != 0 && !k.hasNotedTombstones // the leaders may have been, too, and then go by this round
+		// This is the controller's first check, so the leaders may have been down too. They would then measure
+		// their lag from the round that is about to end.
+		wasDown := l.RoundAt != 0 && !k.hasNotedTombstones
 		isExposed := mirrorcall.OutlastsTombstones(age(since, now), kept) || wasDown && age(since, now).Milliseconds() > kept
 		return since == 0 || !compacts || !isExposed
 	})
@@ -102,7 +112,9 @@ func (k *keeper) noteTombstones(ctx context.Context, from Source, l meta.Link) e
 	return nil
 }
 
-// storeTombstones fails if nobody tells the end of a partition. The round then does not end, and the next one asks again.
+// storeTombstones stores, for each partition of the exposed topics, a range in which tombstones may have been
+// missed. It fails if neither the source nor a local leader reports a partition's end offset. The round then does
+// not end, and the next round tries again.
 func (k *keeper) storeTombstones(ctx context.Context, from Source, l meta.Link, exposed []*meta.Topic) error {
 	counts := map[string]int{}
 	for _, t := range exposed {
@@ -123,7 +135,9 @@ func (k *keeper) storeTombstones(ctx context.Context, from Source, l meta.Link, 
 			end := ends.Of(t.Name, p.Index)
 			switch here, isTold := progress[id]; {
 			case end != kafka.NoOffset:
-			case isTold && here.End != kafka.NoOffset: // it has no leader there, or is gone: the next offset stands for those that may come
+			// The source partition has no leader or is gone. One offset past the local end stands for the records
+			// that may still arrive.
+			case isTold && here.End != kafka.NoOffset:
 				end = here.End + 1
 			default:
 				untold = source.Errorf(source.NoLeader, "%s may have missed tombstones, and neither the source nor a leader here tells "+
@@ -136,7 +150,7 @@ func (k *keeper) storeTombstones(ctx context.Context, from Source, l meta.Link, 
 	return cmp.Or(k.s.storeRanges(ctx, ranges), untold)
 }
 
-// lossesOf lists the stored ranges of a topic that are losses, or may be.
+// lossesOf returns the stored offset ranges of a topic that are lost or may be lost.
 func lossesOf(t *meta.Topic) (list []mirrorcall.Loss) {
 	for l := range t.AllLossRanges() {
 		for _, r := range l.List {
@@ -167,7 +181,7 @@ func acceptance(list []mirrorcall.Loss) controller.SettleRanges {
 	return command
 }
 
-// unlinkedLosses are those of the topics that have outlived their links.
+// unlinkedLosses returns the loss ranges of the topics whose links have been removed.
 func unlinkedLosses(image *meta.Image) (list []mirrorcall.Loss) {
 	for t := range image.TopicsOf("") {
 		if t.Deleted == nil {

@@ -14,50 +14,56 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// The pause before a copy is tried again doubles from the first to the last.
+// The backoff before a paused partition is retried doubles from retryFirst to retryLast.
 const (
 	retryFirst = 100 * time.Millisecond
 	retryLast  = 5 * time.Second
 )
 
-// replica is one partition of a mirror, for as long as this broker leads it in one epoch.
+// replica is one partition of a mirror, for as long as this broker leads the partition in one leader epoch.
 type replica struct {
 	identity
-	p       *partition.Partition
-	ended   atomic.Bool
-	shown   atomic.Pointer[sight]
-	heard   atomic.Int64 // see mirrorcall.Progress.Heard; nanoseconds after copier.began, 0 for never
-	crowded atomic.Bool  // see mirrorcall.Progress.Crowded
+	p     *partition.Partition
+	ended atomic.Bool
+	shown atomic.Pointer[sight]
+	// lastFetchAt is when the last successful fetch was sent, in nanoseconds after copier.began, or 0 for never.
+	// See mirrorcall.Progress.LastFetchAge.
+	heard   atomic.Int64
+	crowded atomic.Bool // true if the log was trimmed early because a disk is nearly full
 
-	// These are of the goroutine that has it.
-	course    convert.Course
-	want      source.Want
-	tail      convert.Tail  // when the check began
-	committed chan struct{} // is closed when the last append is committed, or never will be; nil: there is none
+	// Only the goroutine that currently owns the replica, the router or a fetcher, uses the following fields.
+	course convert.Course
+	want   source.Want
+	tail   convert.Tail // the local log's tail when the divergence check began
+	// committed is closed when the last append is committed or has failed. It is nil if no append is pending.
+	committed chan struct{}
 	pause     time.Duration
 	retryAt   time.Time
 
-	trim rounds.Trim // of the goroutine that trims
+	trim rounds.Trim // used only by the goroutine that calls copier.trim
 }
 
-// identity is what the metadata says of a replica. With another one, it is another replica.
+// identity is the metadata that defines a replica. When any field changes, the replica is replaced by a new one.
 type identity struct {
 	id       kafka.TopicIDPartition
 	topic    string
 	sourceID kafka.TopicID
 	epoch    kafka.LeaderEpoch
-	stopped  meta.Divergence // without a reason: it has not diverged
+	stopped  meta.Divergence // an empty Reason means that the partition has not diverged
 }
 
-// sight is what others see of a replica.
+// replicaView is the immutable snapshot of a replica's state that other goroutines read.
 type sight struct {
 	state    mirrorcall.State
 	trouble  *source.Error
 	diverged *convert.Difference
-	stopped  time.Time // since when it does not copy
-	resumed  time.Time // since when it does
-	blocked  time.Time // since when it waits for an open transaction; zero: it does not
-	withheld time.Time // since when the source sends nothing, though it has more; zero: it does not
+	stopped  time.Time // when copying last stopped
+	resumed  time.Time // when copying last resumed
+	// blocked is when the replica began to wait for an open transaction at the source, or zero if it is not
+	// waiting.
+	blocked time.Time
+	// withheld is when the source began to send no records although it has more, or zero if that is not the case.
+	withheld time.Time
 	course   convert.Course
 }
 
@@ -73,7 +79,8 @@ func newReplica(who identity, p *partition.Partition, now time.Time) *replica {
 
 func (r *replica) mirror() partition.Mirror { return r.p.Mirror(r.epoch) }
 
-// find says where the source has the partition.
+// find returns the replica's topic from the source's metadata, or the reason why the partition cannot be fetched.
+// `cluster` is the expected cluster id.
 func (r *replica) find(c source.Cluster, cluster string) (source.Topic, *source.Error) {
 	return findPartition(c, cluster, r.topic, r.sourceID, r.id.Partition)
 }
@@ -91,7 +98,7 @@ func findPartition(c source.Cluster, cluster, topic string, id kafka.TopicID, in
 	return t, nil
 }
 
-// begin starts the check against that topic of the source. It waits for the disk.
+// begin starts the divergence check against the source topic t. It may block on disk reads.
 func (r *replica) begin(t source.Topic) {
 	r.want, r.tail = wantOf(r.topic, t, r.id.Partition), TailOf(r.p)
 	r.course.Begin(r.tail, !r.sourceID.IsZero() && !t.ID.IsZero())
@@ -99,7 +106,8 @@ func (r *replica) begin(t source.Topic) {
 
 func (r *replica) lastBatch() ([]byte, error) { return LastBatch(r.p, r.tail) }
 
-// TailOf says how a log ends. It waits for the disk.
+// TailOf returns the start offset, end offset and last record offset of a partition's log. It may block on disk
+// reads.
 func TailOf(p *partition.Partition) convert.Tail {
 	l := p.Log()
 	tail := convert.Tail{Start: l.Start(), End: l.End(), Last: kafka.NoOffset, Cleaned: l.Told().Used}
@@ -109,12 +117,14 @@ func TailOf(p *partition.Partition) convert.Tail {
 	return tail
 }
 
-// LastBatch is the one that has the last record. If compaction has removed that meanwhile, it has none.
+// LastBatch reads the batch that contains the log's last record, at t.Last. If compaction has removed that record
+// meanwhile, the result contains no record.
 func LastBatch(p *partition.Partition, t convert.Tail) ([]byte, error) {
 	return readLog(p, t.Last, t.End, 0)
 }
 
-// readLog reads whole batches from the one that has an offset on, and at least that one.
+// readLog reads whole batches, starting with the batch that contains the offset `from`. It returns at least that
+// batch, even if it exceeds maxBytes.
 func readLog(p *partition.Partition, from, to kafka.Offset, maxBytes int) ([]byte, error) {
 	rng, err := p.Log().ReadVerified(from, to, maxBytes, true)
 	if err != nil {
@@ -123,7 +133,7 @@ func readLog(p *partition.Partition, from, to kafka.Offset, maxBytes int) ([]byt
 	return batchesIn(rng)
 }
 
-// batchesIn reads a range, and releases it.
+// batchesIn reads the bytes of a log range into memory, and releases the range.
 func batchesIn(rng log.Range) ([]byte, error) {
 	if rng.Source == nil {
 		return nil, nil
@@ -134,7 +144,7 @@ func batchesIn(rng log.Range) ([]byte, error) {
 	return batches, err
 }
 
-// isCommitted reports whether nothing that it has appended waits for the followers.
+// isCommitted reports whether the replica's last append has stopped waiting for the followers.
 func (r *replica) isCommitted() bool {
 	select {
 	case <-r.committed:
@@ -150,7 +160,7 @@ func divergedAt(at kafka.Offset, reason string) *source.Error {
 	return source.Errorf(source.Diverged, "at offset %d: %s", at, reason)
 }
 
-// refusal is why the partition would not take a reply now.
+// refusal returns why the local partition could not accept an append now, or nil if it could.
 func (r *replica) refusal() *source.Error {
 	if !r.isCommitted() {
 		return errUncommitted
@@ -168,7 +178,8 @@ func refusalOf(result partition.AppendResult) *source.Error {
 	return source.Errorf(source.Refused, "%s", result.Message)
 }
 
-// show publishes the course after an answer. The trouble stays until the check has passed, so that it does not flicker.
+// publish updates the replica's view after a fetch response. The last problem stays visible until the divergence
+// check has passed, so that the status does not flicker.
 func (r *replica) show(now time.Time) {
 	s := *r.shown.Load()
 	marks, wasAt := r.course.Marks(), s.course.From()
@@ -188,7 +199,8 @@ func (r *replica) show(now time.Time) {
 	r.shown.Store(&s)
 }
 
-// showSilence publishes that an unthrottled fetch with room for this partition has brought nothing of it.
+// publishWithheld records in the replica's view that an unthrottled fetch with room for this partition returned no
+// records, although the source has more.
 func (r *replica) showSilence(now time.Time) {
 	if s := *r.shown.Load(); s.withheld.IsZero() && r.course.IsStarved() {
 		s.withheld = now
@@ -196,7 +208,7 @@ func (r *replica) showSilence(now time.Time) {
 	}
 }
 
-// halt publishes why it does not copy, and sets when it is tried again.
+// halt publishes why the replica has stopped copying, and schedules the next retry with exponential backoff.
 func (r *replica) halt(now time.Time, state mirrorcall.State, why *source.Error, diverged *convert.Difference) {
 	s := *r.shown.Load()
 	if s.state == mirrorcall.Copying {
@@ -209,7 +221,7 @@ func (r *replica) halt(now time.Time, state mirrorcall.State, why *source.Error,
 }
 
 func (r *replica) progress(self kafka.BrokerID, began, now time.Time) mirrorcall.Progress {
-	// In this order: the answer that was heard is then no newer than the state.
+	// Load lastFetchAt before the view, so that the reported fetch is never newer than the reported state.
 	heard, s, o := r.heard.Load(), r.shown.Load(), r.p.Offsets()
 	p := mirrorcall.Progress{ID: r.id.TopicID, Partition: r.id.Partition, Leader: self, Epoch: r.epoch, State: s.state, Trouble: s.trouble,
 		Heard: mirrorcall.Never, Start: o.LogStart, End: o.HighWatermark, Reached: o.HighWatermark,

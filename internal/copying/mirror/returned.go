@@ -10,11 +10,13 @@ import (
 	"holdfast/internal/copying/returns"
 )
 
-// judgeEvery is how long a verdict lasts: retention and compaction remove records, and leave the end as it is.
+// failbackCheckEvery is how long the result of a failbackCheck stays valid. The check is repeated even if the
+// source's end offset is unchanged, because retention and compaction remove records without changing it.
 const judgeEvery = time.Minute
 
-// judgement says whether the source still has the last record of a way back. One that returns with an older disk may have left
-// this cluster with the only copy, and gives those offsets to other records.
+// failbackCheck records whether the source still has the last record that a failback wrote to it. A source that
+// comes back with an older disk may leave this cluster with the only copy, and reuses those offsets for other
+// records.
 type judgement struct {
 	of      evidence
 	verdict returns.Verdict
@@ -28,7 +30,8 @@ type evidence struct {
 	attempt int64
 }
 
-// evidence is what a verdict would be about now, if there is anything to judge.
+// checkInput returns the current state that a failbackCheck would be based on. isAny is false if there is nothing
+// to check.
 func (p *promoted) evidence() (_ evidence, isAny bool) {
 	stored, _ := p.topic.Mirror.ReturnedEndOf(p.id.Partition)
 	if stored.There == 0 || p.topic.Mirror.Return.Phase == meta.Returning || !p.isGone && p.absent == nil && p.now == noEnd {
@@ -39,7 +42,7 @@ func (p *promoted) evidence() (_ evidence, isAny bool) {
 
 func (p *promoted) isJudged() bool {
 	e, isAny := p.evidence()
-	e.stored.IsLost = p.back.of.stored.IsLost // the verdict itself changes that
+	e.stored.IsLost = p.back.of.stored.IsLost // ignore IsLost, because the check itself changes that field
 	return !isAny || e == p.back.of
 }
 
@@ -62,7 +65,8 @@ func (k *keeper) judgeReturned(ctx context.Context, from Source, p *promoted) (e
 	if err == nil {
 		err = k.storeVerdict(ctx, p, j)
 	}
-	if err == nil && p.topic.Mirror.IsClosed() { // the witness of an open topic is the late search's
+	// For a topic that still accepts writes, the search for late records maintains the sentinel record.
+	if err == nil && p.topic.Mirror.IsClosed() {
 		err = k.vouchForReturned(ctx, o, p, j)
 	}
 	if err == nil {
@@ -71,13 +75,15 @@ func (k *keeper) judgeReturned(ctx context.Context, from Source, p *promoted) (e
 	return err
 }
 
-// vouchForReturned keeps a witness for the returned records once the source has removed the last of them. If that record or
-// the witness has gone during an interruption, the source may have lost the records first, and they are stored as uncertain.
+// updateFailbackSentinel maintains a sentinel record, which proves that the source's log is unchanged, once the
+// source has removed the last failed-back record. If that record or the sentinel disappeared during an
+// interruption, the source may have lost the failed-back records first, so their offsets are stored as uncertain.
 func (k *keeper) vouchForReturned(ctx context.Context, o original, p *promoted, j judgement) error {
 	e, w := j.of.stored, p.topic.LossRangesOf(p.id.Partition).Witness
 	first, deleted := max(0, p.topic.Mirror.End(p.id.Partition)), meta.Witness{End: e.There}
 	switch {
-	case j.verdict == returns.Kept && w.End >= e.There && first < e.There: // it may be left of an earlier attempt
+	// The stored sentinel may be left over from an earlier failback attempt, so it is replaced.
+	case j.verdict == returns.Kept && w.End >= e.There && first < e.There:
 		p.isInterrupted = false
 		return o.storeWitness(ctx, meta.Witness{End: e.Last + 1, Sum: e.Sum})
 	case j.verdict != returns.Untold, first >= e.There, e.IsLost, w == deleted:
@@ -95,16 +101,19 @@ func (k *keeper) vouchForReturned(ctx context.Context, o original, p *promoted, 
 	switch {
 	case err != nil:
 		return err
-	case start >= e.There, next.End == 0: // none of them is left to lose
+	case start >= e.There, next.End == 0: // The source has no failed-back record left that it could lose.
 		next = deleted
-	case verdict == returns.Kept: // a new one at each look would flood the metadata
+	// Keep the stored sentinel, because storing a new one at each poll would flood the metadata log.
+	case verdict == returns.Kept:
 		next = w
 	}
 	p.isInterrupted = false
 	return o.storeWitness(ctx, next)
 }
 
-// storeVerdict also has the late records behind a lost one count as new: what was saved of those offsets may be gone, too.
+// storeVerdict stores in the metadata whether the source has lost the failed-back records. After a loss, the late
+// records at higher offsets count as new again, because the source may also have lost the records that were saved
+// from those offsets.
 func (k *keeper) storeVerdict(ctx context.Context, p *promoted, j judgement) error {
 	isLost := j.verdict == returns.Lost
 	if j.verdict == returns.Untold || isLost == j.of.stored.IsLost {

@@ -13,7 +13,8 @@ var returnPhases = map[mirrorcall.ReturnPhase]meta.ReturnPhase{
 	mirrorcall.Returning: meta.Returning, mirrorcall.Returned: meta.Returned, mirrorcall.Reopened: meta.Reopened,
 }
 
-// stepBack stores a step of a way back. The command does all the rest: no broker writes to a source.
+// storeFailbackStep stores one step of a failback in the metadata. The command-line client does all other work of
+// the failback, because no broker writes to a source.
 func stepBack(ctx context.Context, call mirrorcall.Call, submit Submit) error {
 	step := call.Step
 	if step == nil {
@@ -34,7 +35,8 @@ func stepBack(ctx context.Context, call mirrorcall.Call, submit Submit) error {
 	return err
 }
 
-// backOf is empty for a topic that is still copied.
+// failbackStateOf returns the failback state of a promoted topic, or the zero value for a topic that is still being
+// copied.
 func backOf(t *meta.Topic) (b mirrorcall.Back) {
 	if t.Mirror.IsCopying() {
 		return b

@@ -9,10 +9,11 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// unlinkedPause stands for no look at all: a link comes with a change of the metadata.
+// unlinkedPause is the pause of the Run loop while there is no link. It can be long, because creating a link
+// changes the metadata, which wakes the loop.
 const unlinkedPause = time.Minute
 
-// Run copies until ctx ends.
+// Run copies the mirrors of all links until ctx ends.
 func (s *Service) Run(ctx context.Context) {
 	var group sync.WaitGroup
 	defer s.closeSources()
@@ -27,7 +28,8 @@ func (s *Service) Run(ctx context.Context) {
 	}
 }
 
-// follow gives each link a copier, and on the active controller a keeper. It returns the copiers.
+// follow starts and stops goroutines so that each link has a copier and, on the active controller, a
+// linkController. It returns the copiers.
 func (s *Service) follow(ctx context.Context, group *sync.WaitGroup, image *meta.Image) (copiers []*copier) {
 	var links []string
 	for l := range image.Links() {
@@ -52,7 +54,8 @@ func (s *Service) follow(ctx context.Context, group *sync.WaitGroup, image *meta
 		if s.copiers[name] == nil {
 			s.copiers[name] = s.startCopier(ctx, group, name)
 		}
-		if copiers = append(copiers, s.copiers[name]); !keeps || meta.IsRestoreLink(name) { // a point never changes
+		// A restore needs no linkController, because its restore point never changes.
+		if copiers = append(copiers, s.copiers[name]); !keeps || meta.IsRestoreLink(name) {
 			continue
 		}
 		if s.keepers[name] == nil {
@@ -96,7 +99,8 @@ func (s *Service) startKeeper(ctx context.Context, group *sync.WaitGroup, name s
 	return k
 }
 
-// sideBySide calls do for each key, and returns when all are through.
+// forEachConcurrently calls `do` for each map entry in a goroutine of its own, and returns when all calls have
+// finished.
 func sideBySide[K comparable, V any](all map[K]V, do func(K, V)) {
 	var group sync.WaitGroup
 	for k, v := range all {

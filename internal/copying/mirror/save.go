@@ -18,27 +18,32 @@ import (
 )
 
 const (
-	// saveFor is how long one call works on a piece. The next goes on with it.
+	// saveFor is how long one Save call works on a chunk of late records. The next call continues with the same
+	// chunk.
 	saveFor = 5 * time.Second
-	// savePause is the rest while records here wait for their commit.
+	// savePause is the pause between two checks while local records wait to be committed.
 	savePause = 10 * time.Millisecond
 	scanBytes = 1 << 20
 )
 
-// saving is late records on their way into a partition that this broker leads. A broker has one at a time.
+// saveTask appends a chunk of late records (written at the source after the promotion) to a partition that this
+// broker leads. A broker runs one saveTask at a time.
 type saving struct {
 	*salvage.Piece
-	of    controller.PartitionRange // as far as it was open when this began
+	of    controller.PartitionRange // the part of the late range that was open when the task began
 	p     *partition.Partition
 	epoch kafka.LeaderEpoch
-	// first is from where the records here count, and seen how far they have been read.
+	// first is the lowest local offset whose record can affect which late records are saved. seen is the offset up
+	// to which the local log has been read.
 	first, seen kafka.Offset
-	// An earlier saving may have appended in [resume, began).
+	// An earlier saveTask may have appended late records at the local offsets [resume, began).
 	resume, began kafka.Offset
-	doubted       kafka.Offset // see meta.LossRanges
+	// Late records below this source offset may have been saved before the source's log was last truncated.
+	doubted kafka.Offset
 }
 
-// saveHere saves the first records of a range, or comes nearer to that.
+// saveHere runs on the partition's leader and appends the first late records of the call's range to the local log.
+// If the work does not finish within saveFor, the result says what it waits for, and the next call continues.
 func (s *Service) saveHere(ctx context.Context, from Source, call mirrorcall.Call) (step mirrorcall.Saving, err error) {
 	var x *saving
 	select {
@@ -74,7 +79,8 @@ func (s *Service) saveHere(ctx context.Context, from Source, call mirrorcall.Cal
 	return mirrorcall.Saving{Next: done.To, Saved: done.Saved, Present: done.Present, Superseded: done.Superseded}, err
 }
 
-// stillOpen is the first part of a range that nobody has saved or accepted meanwhile.
+// stillOpen returns the first part of a late range that has not been saved or accepted meanwhile, and whether there
+// is such a part.
 func stillOpen(t *meta.Topic, r controller.PartitionRange) (controller.PartitionRange, bool) {
 	for _, x := range t.LossRangesOf(r.ID.Partition).List {
 		if r.ID.TopicID == t.ID && x.Cause == r.Cause && x.Cause.IsAtSource() && x.State == meta.RangeOpen && r.From < x.To &&
@@ -86,7 +92,8 @@ func stillOpen(t *meta.Topic, r controller.PartitionRange) (controller.Partition
 	return r, false
 }
 
-// beginSaving fetches the first records of a range. It returns no saving where the step is all that there is to say.
+// beginSave fetches the first late records of a range from the source, and returns a task that appends them. If
+// there is nothing to append, the task is nil and `step` is the complete result.
 func (s *Service) beginSaving(ctx context.Context, from Source, t *meta.Topic, r controller.PartitionRange,
 	dryRun bool) (_ *saving, step mirrorcall.Saving, _ error) {
 	p, code := s.o.Broker.ByID(t.ID, r.ID.Partition)
@@ -103,12 +110,15 @@ func (s *Service) beginSaving(ctx context.Context, from Source, t *meta.Topic, r
 	}
 	x := &saving{Piece: &salvage.Piece{Target: target}, of: r, p: p, epoch: o.Epoch, first: r.From,
 		resume: lower(ranges.SavingFrom, o.LogEnd), began: o.LogEnd, doubted: ranges.Doubted}
-	if ranges.Rewinds > 0 && target.KeepsTimes { // records that the source has kept through that may be saved already
+	// Records that survived a truncation of the source's log may have been saved already, so scan from the
+	// promotion on.
+	if ranges.Rewinds > 0 && target.KeepsTimes {
 		x.resume = min(x.resume, target.Promoted)
 	}
 	if target.IsKeyed {
 		x.first = firstThatCounts(ranges, target.Promoted)
-		if hasReturned && !returned.IsLost && x.first == target.Promoted && r.From >= returned.There { // all these are older
+		// All local records that were failed back are older than these late records.
+		if hasReturned && !returned.IsLost && x.first == target.Promoted && r.From >= returned.There {
 			x.first = max(x.first, returned.Here)
 		}
 	}
@@ -141,13 +151,15 @@ func (s *Service) beginSaving(ctx context.Context, from Source, t *meta.Topic, r
 	return x, step, nil
 }
 
-// mayRepeat reports whether records of the range may have been saved before, and can no longer be found here.
+// mayRepeat reports whether records of the range may have been saved before and can no longer be recognized in the
+// local log, so that saving could duplicate them.
 func (x *saving) mayRepeat() bool {
 	l := x.p.Log()
 	return x.of.From < x.doubted && (!x.KeepsTimes || l.Start() > x.Promoted || l.Told().Used > x.Promoted)
 }
 
-// leaveUncertain ends the first offsets of a late range, and leaves them to an operator.
+// leaveUncertain closes the part of a late range below the offset `below` without saving it, and stores that part
+// as uncertain for an operator to resolve.
 func (s *Service) leaveUncertain(ctx context.Context, r controller.PartitionRange, below kafka.Offset) (*saving, mirrorcall.Saving, error) {
 	r.To = min(r.To, below)
 	err := s.storeRanges(ctx, []controller.PartitionRange{{ID: r.ID, Cause: meta.RangeUncertain, From: r.From, To: r.To}})
@@ -157,7 +169,8 @@ func (s *Service) leaveUncertain(ctx context.Context, r controller.PartitionRang
 	return nil, mirrorcall.Saving{Next: r.To, Uncertain: true}, err
 }
 
-// firstThatCounts is from where records here may be newer than late ones: the promotion, or what the source has lost.
+// firstPossiblyNewer returns the first local offset whose record may be newer than a late record: the promotion's
+// end offset, or a lower offset from which the source has lost records.
 func firstThatCounts(ranges meta.LossRanges, promoted kafka.Offset) kafka.Offset {
 	for _, r := range ranges.List {
 		if r.Cause == meta.RangeLate {
@@ -184,7 +197,8 @@ func silenceOf(f source.Fetched, from kafka.Offset) string {
 	return "the source sends no records, although it has more"
 }
 
-// checkWhole refuses a compacted log that may have lost the sign that a key was written or deleted here.
+// checkKeysKnown returns an error if a compacted log may have lost the evidence that a key was written or deleted
+// locally after the promotion.
 func (x *saving) checkWhole() error {
 	switch l := x.p.Log(); {
 	case !x.IsKeyed:
@@ -198,7 +212,8 @@ func (x *saving) checkWhole() error {
 	return nil
 }
 
-// advance appends the piece, and waits for its commit. It says what it still waits for when its time is over.
+// advance appends the task's late records and waits until they are committed. If saveFor elapses first, it returns
+// a description of what it is still waiting for.
 func (x *saving) advance(ctx context.Context, now clock.Clock) (waits string, _ error) {
 	for began := now.Now(); now.Since(began) < saveFor; {
 		o := x.p.Offsets()
@@ -228,9 +243,11 @@ func (x *saving) advance(ctx context.Context, now clock.Clock) (waits string, _ 
 	return waits, nil
 }
 
-// batchIfSeen has the next batch once all records here that could bear on it have been read.
+// batchIfSeen returns the next batch to append, once all local records that could affect the batch have been read.
+// Until then it returns nil.
 func (x *saving) batchIfSeen(o partition.Offsets) ([]byte, func(), error) {
-	if !x.IsKeyed && x.seen >= x.To && !x.SeeksReturned() { // only an earlier saving can have them, and that has ended
+	// Skip ahead: beyond this point only an earlier saveTask, which has ended, can have appended these records.
+	if !x.IsKeyed && x.seen >= x.To && !x.SeeksReturned() {
 		x.seen = max(x.seen, x.resume)
 	}
 	if x.seen < o.LogEnd && (x.IsKeyed || x.seen < x.began) {
@@ -239,7 +256,8 @@ func (x *saving) batchIfSeen(o partition.Offsets) ([]byte, func(), error) {
 	return x.Batch(x.seen)
 }
 
-// scan reads on. It stops in front of a record that concerns the piece, until that is committed or aborted.
+// scan reads the next part of the local log and matches it against the late records. It stops before a record that
+// affects a late record until that local record is committed or aborted.
 func (x *saving) scan(o partition.Offsets) error {
 	x.seen = max(x.seen, o.LogStart)
 	if x.seen >= o.LogEnd {
@@ -261,7 +279,7 @@ func (x *saving) scan(o partition.Offsets) error {
 	if unread != nil {
 		return unread
 	}
-	if x.seen = lower(end, undecided); x.mayRepeat() { // the next call begins anew
+	if x.seen = lower(end, undecided); x.mayRepeat() { // after this error, the next Save call starts a new task
 		return source.Errorf(source.Failed, "records here were removed while they were read")
 	}
 	return x.checkWhole()
@@ -284,7 +302,8 @@ func (x *saving) read(o partition.Offsets) (f source.Fetched, isDecided bool, er
 	return f, true, err
 }
 
-// append takes a compacted log only if that still ends where it was read: a client may have written one of the keys since.
+// append appends a batch of late records. In a compacted topic the append succeeds only if the log still ends where
+// the scan ended, because a client may have written one of the keys since.
 func (x *saving) append(batch []byte, appended func()) error {
 	r := partition.AppendRequest{Records: batch, Own: true, Epoch: x.epoch, Asked: -1, Wait: partition.WaitISR}
 	if x.IsKeyed {

@@ -18,34 +18,36 @@ import (
 )
 
 const (
-	// glanceEvery is about how much later than its first record a new id is here. Records do not wait for it: a registry that
-	// is down would stop them, and a schema can be had again, while a record cannot.
+	// quickCheckEvery is how often the source's registry is checked for new schema ids, so a schema may arrive
+	// about this much later than its first record. Records do not wait for their schemas: an unavailable registry
+	// would stop the copy, and a schema can be obtained again later, while a record cannot.
 	glanceEvery = 500 * time.Millisecond
-	// restFactor keeps a large registry from being read all the time.
+	// pauseFactor makes the pause after a full schema copy at least this many times as long as the copy took, so
+	// that a large registry is not read constantly.
 	restFactor = 4
-	// troublesShown is how many of one cause a status has.
+	// problemsShown is the maximum number of schema problems per cause that a status lists.
 	troublesShown = 10
 )
 
-// schemaCopier is the active controller's work on the schemas of one link. After the promotion it goes on with the ids: a source
-// that comes back has those of its last records.
+// schemaCopier runs on the active controller and copies the schemas of one link. It keeps copying schema ids after
+// the promotion, because a source that comes back has the ids that its last records use.
 type schemaCopier struct {
 	s      *Service
 	name   string
 	wanted chan struct{}
 
-	// These are of its goroutine.
+	// Only the goroutine that calls work uses the fields up to mu.
 	registry Registry
 	reader   schemacopy.Reader
 	follower schemacopy.Follower
 	taken    *schemacopy.Reading
-	dueAt    time.Time // of the next thorough copy
+	dueAt    time.Time // when the next full copy is due
 
 	mu       sync.Mutex
 	isWanted bool
 	found    mirrorcall.Schemas
-	foundAt  time.Time     // when the copy began that has found it
-	ended    chan struct{} // closed, and replaced, with each
+	foundAt  time.Time     // start time of the copy that produced `found`
+	ended    chan struct{} // closed and replaced whenever a full copy ends
 	readAt   time.Time
 	failedAt time.Time
 }
@@ -57,7 +59,8 @@ func newSchemaCopier(s *Service, name string) *schemaCopier {
 			ClaimOn: func(subject string) schemacopy.Claim { return s.claimOn(name, subject) }}}
 }
 
-// work copies once, and returns how long it may rest.
+// work copies schemas once, with either a quick check for new ids or a full copy, and returns how long to wait
+// before the next call.
 func (c *schemaCopier) work(ctx context.Context) time.Duration {
 	began := c.s.o.Clock.Now()
 	c.mu.Lock()
@@ -69,7 +72,7 @@ func (c *schemaCopier) work(ctx context.Context) time.Duration {
 		if err == nil && there != c.taken {
 			_, err = c.take(ctx, there)
 		}
-		if err == nil { // only a thorough copy gives a verdict
+		if err == nil { // A failed quick check falls through to a full copy, because only a full copy updates the status.
 			return max(glanceEvery, c.s.o.Clock.Since(began))
 		}
 	}
@@ -174,7 +177,8 @@ func (c *schemaCopier) status() mirrorcall.Schemas {
 	return found
 }
 
-// await returns what a copy has found that began after some time. One that has failed before the call is made again.
+// await returns the result of a full schema copy that began after `since`, and triggers a copy if necessary. A copy
+// that had already failed before this call is repeated.
 func (c *schemaCopier) await(ctx context.Context, since time.Time) (mirrorcall.Schemas, error) {
 	c.mu.Lock()
 	isDone := c.foundAt.After(since) && c.found.Gap() == nil
@@ -194,8 +198,9 @@ func (c *schemaCopier) await(ctx context.Context, since time.Time) (mirrorcall.S
 	return c.status(), nil
 }
 
-// copySchemas is that step of a round. A failure fails the round, so the window of the last one holds if the source is dying.
-// One that lasts is listed instead, since the offsets of groups have to go on.
+// copySchemas runs the CopySchemas step of a sync round. An unreadable registry fails the round, so that the
+// replication lag of the previous round stays in force if the source is going down. A persistent failure is listed
+// as an omission instead, because committed offsets must keep being copied.
 func (k *keeper) copySchemas(ctx context.Context, r *rounds.Round) error {
 	k.note(func(w *mirrorcall.Watch) {
 		w.WaitsFor = []mirrorcall.Note{topicNote(kafka.SchemasTopic, source.Errorf(source.Failed, "the schemas are being copied"))}
@@ -211,7 +216,8 @@ func (k *keeper) copySchemas(ctx context.Context, r *rounds.Round) error {
 	return nil
 }
 
-// awaitSchemas answers before the caller gives up. The copy goes on, and a later call finds it.
+// awaitSchemas waits for a recent schema copy, but returns before the caller's timeout. The copy continues in the
+// background, and a later call gets its result.
 func (s *Service) awaitSchemas(ctx context.Context, call mirrorcall.Call) (mirrorcall.Schemas, error) {
 	k := s.keeper(call.Link)
 	if k == nil {

@@ -24,20 +24,22 @@ import (
 )
 
 const (
-	// askLimit bounds one question to a source, or to another broker, and one command.
+	// requestTimeout is the timeout for one request to a source or to another broker, and for one controller
+	// command.
 	askLimit = 20 * time.Second
-	// lookEvery is how often the service looks who is the controller, and what has to be trimmed or reported.
+	// maintenanceEvery is how often the service checks which node is the active controller, and which partitions
+	// must be trimmed or reported as diverged.
 	lookEvery = time.Second
 )
 
-// Quorum is the metadata; *quorum.Quorum is the real one.
+// Quorum gives access to the cluster metadata and the controller. *quorum.Quorum is the production implementation.
 type Quorum interface {
 	Image() *meta.Image
 	Describe() quorum.Description
 	Submit(ctx context.Context, command controller.Command) (controller.Reply, error)
 }
 
-// Options are what a service is made of. All are set.
+// Options holds the dependencies of a Service. All fields except Faults are required.
 type Options struct {
 	Self   kafka.BrokerID
 	Clock  clock.Clock
@@ -47,33 +49,35 @@ type Options struct {
 	Broker *broker.Broker
 	Groups *coord.Coordinator
 	Send   peer.Send
-	// Schemas is the registry of this cluster.
+	// Schemas is the schema registry of this cluster.
 	Schemas schemacopy.Registry
-	// Clean has the cleaner look at a replica again.
+	// Clean asks the log cleaner to consider a replica for compaction again.
 	Clean func(*partition.Partition)
-	// Open makes the source of a link from its properties. It does not connect.
+	// Open creates the Source of a link from the link's properties. It does not connect.
 	Open func(properties []config.Setting) (Source, error)
-	// Restored is the source of the link of a restore.
+	// Restored opens the restore point that the link of a restore reads from.
 	Restored func(link string) (Records, error)
-	// Faults is zero, except in tests.
+	// Faults selects bugs to inject. It is the zero value except in tests.
 	Faults Faults
 }
 
-// Service is the links of one broker. It is safe for concurrent use.
+// Service runs the mirror links on one broker. It is safe for concurrent use.
 type Service struct {
 	o       Options
 	changed chan struct{}
-	digests chan struct{} // the turns of those who compare: each holds megabytes
-	savings chan *saving  // the turn of who saves late records, with what the last has left
+	digests chan struct{} // digestSlots is a semaphore that limits concurrent comparisons, because each holds megabytes.
+	// saveSlot is a lock for saving late records. Its one element is the unfinished task of the previous call, or
+	// nil.
+	savings chan *saving
 	copying atomic.Pointer[copyingLinks]
 
 	mu      sync.Mutex
 	sources map[string]Source
 	copiers map[string]*copier
-	keepers map[string]*keeper // on the active controller
+	keepers map[string]*keeper // empty unless this node is the active controller
 }
 
-// New makes one that copies nothing until it runs.
+// New returns a Service. Copying starts when Run is called.
 func New(o Options) *Service {
 	savings := make(chan *saving, 1)
 	savings <- nil
@@ -81,10 +85,12 @@ func New(o Options) *Service {
 		copiers: map[string]*copier{}, keepers: map[string]*keeper{}}
 }
 
-// Reconciled tells that the partitions here have become what newer metadata says. It never waits.
+// Reconciled notifies the service that this broker's partitions have been updated to newer metadata. It never
+// blocks.
 func (s *Service) Reconciled() { clock.Signal(s.changed) }
 
-// source is that of a link. Files that it needs are read again after a failure.
+// source returns the Source of the named link, and opens it on first use. A failure is not cached, so the files
+// that the link's settings name are read again on the next call.
 func (s *Service) source(name string) (Source, error) {
 	s.mu.Lock()
 	open := s.sources[name]
@@ -139,7 +145,7 @@ func (s *Service) within(ctx context.Context) (context.Context, context.CancelFu
 	return clock.Within(ctx, s.o.Clock, askLimit)
 }
 
-// submit has the controller decide, and waits until this broker has made the change.
+// submit sends a command to the controller, and waits until this broker has applied the resulting metadata.
 func (s *Service) submit(ctx context.Context, command controller.Command) (controller.Reply, error) {
 	ctx, cancel := s.within(ctx)
 	defer cancel()
@@ -150,7 +156,7 @@ func (s *Service) submit(ctx context.Context, command controller.Command) (contr
 	return reply, s.o.Broker.AwaitApplied(ctx, reply.Offset)
 }
 
-// mirrorsOf lists the topics that a link copies now.
+// mirrorsOf returns the topics that the named link is currently copying.
 func mirrorsOf(image *meta.Image, name string) (list []*meta.Topic) {
 	for t := range image.TopicsOf(name) {
 		if t.Deleted == nil && t.Mirror.IsCopying() {

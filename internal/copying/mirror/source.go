@@ -10,80 +10,89 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Records is all that copying needs of a source, which may be a restore point. Its errors have a cause, see source.ErrorOf.
-// It is safe for concurrent use.
+// Records is the part of a source that is needed to copy records. Another cluster or a restore point can implement
+// it. Its errors carry a cause (see mirrorsource.ErrorOf). It is safe for concurrent use.
 type Records interface {
-	// Describe asks anew for some topics, or with none for all.
+	// Describe requests fresh metadata for the given topics, or for all topics if the list is empty.
 	Describe(ctx context.Context, topics []string) (source.Cluster, error)
-	// Reader connects at its first use. byID: every topic that it is asked for has one.
+	// Reader returns a reader for the source broker at `address`. The reader connects on first use. byID must be
+	// true only if every topic to be fetched has a topic id.
 	Reader(address string, byID bool) (Reader, error)
 	Close()
 }
 
-// Source is another cluster; *remote.Source is the real one.
+// Source is the client of a link's source cluster. *mirrorclient.Source is the production implementation.
 type Source interface {
 	Records
-	// Settings are those in effect. A topic that does not tell them has no entry.
+	// Settings returns the effective configs of each topic. A topic whose configs the source does not report has no
+	// entry.
 	Settings(ctx context.Context, topics []string) (map[string]map[string]string, error)
-	// Offsets takes the number of partitions of each topic.
+	// Offsets returns the log start offset, last stable offset or high watermark of each partition, as `mark`
+	// selects. `topics` maps each topic to its partition count.
 	Offsets(ctx context.Context, mark source.Mark, topics map[string]int) (source.Offsets, error)
-	// Groups have their offsets; none stands for all. Exact ones also have their members, and no offset of an open transaction.
+	// Groups returns the named groups with their committed offsets, or all groups if names is empty. If exact is
+	// true, it also reports the groups' members, and only stable offsets, which no open transaction is changing.
 	Groups(ctx context.Context, names []string, exact bool) ([]source.Group, error)
-	// GroupsWithSettings lists those that have any of their own, whether or not they exist.
+	// GroupsWithSettings returns the names of the groups that have config overrides, whether or not those groups
+	// exist.
 	GroupsWithSettings(ctx context.Context) ([]string, error)
-	// GroupSettings has an entry for each name.
+	// GroupSettings returns the config overrides of the named groups. Every name has an entry, which may hold an
+	// error.
 	GroupSettings(ctx context.Context, names []string) map[string]source.GroupSettings
 	Sizes(ctx context.Context, topics map[string]int) (map[string]int64, error)
 	Writers(ctx context.Context, topics map[string]int) map[string]source.Writers
 	Access(ctx context.Context) (source.Access, error)
-	// Registry takes the id of the cluster that the link was made with.
+	// Registry returns the source's schema registry. `cluster` is the cluster id that the link was created with.
 	Registry(cluster string) Registry
-	// Dials grows with each new connection, and so whenever a broker of the source has started again.
+	// Dials returns a counter that grows with each new connection to the source, and therefore whenever a source
+	// broker has restarted.
 	Dials() int64
 }
 
-// Registry has the schemas of a source.
+// Registry describes how to reach the schema registry of a source.
 type Registry struct {
-	Ask schemacopy.Registry // nil: the link is set to copy none
-	URL string              // without a login; empty: it is in the source's brokers
-	// MayHide: the operator says that the mirrors need no schema which the link's user cannot see.
+	Ask schemacopy.Registry // nil if the link is configured to copy no schemas
+	// URL is the registry's URL without credentials. It is empty if the source's brokers serve the registry.
+	URL string
+	// MayHide is true if the operator has declared that the mirrors need none of the schemas that are hidden from
+	// the link's user.
 	MayHide bool
 }
 
-// Reader fetches from one broker of a source. It is for one goroutine.
+// Reader fetches from one broker of a source. It is not safe for concurrent use.
 type Reader interface {
-	// Describe asks that broker.
+	// Describe requests topic metadata from the broker that this reader fetches from.
 	Describe(ctx context.Context, topics []string) (source.Cluster, error)
 	Fetch(ctx context.Context, f Fetch) (Reply, error)
 	Close()
 }
 
-// ErrNewConnection is all that the first fetch on a connection says. Whoever answers now may be another process, or
-// another cluster, than the one that Describe has met.
+// ErrNewConnection is returned instead of data by the first fetch on a new connection. The peer may be another
+// process, or even another cluster, than the one that replied to Describe.
 var ErrNewConnection = errors.New("a new connection")
 
-// Fetch asks for committed records.
+// Fetch is a request for committed records from one broker of the source.
 type Fetch struct {
 	Wants    []source.Want
 	MaxBytes int
-	Wait     time.Duration // for the first byte
+	Wait     time.Duration // how long the source may wait for the first byte of data
 	Scope    Scope
 }
 
-// Scope says how a fetch stands to the one before.
+// Scope says how a fetch relates to the previous fetch of the same fetch session.
 type Scope uint8
 
-// The scopes.
+// These are the values of Scope.
 const (
-	Changes Scope = iota // the reply may leave out a partition of which there is nothing new to say
-	Whole                // it has every partition
-	Aside                // it has every partition, and the next fetch goes on as if this one had not been
+	Changes Scope = iota // the response may omit partitions that have nothing new
+	Whole                // the response includes every partition
+	Aside                // SessionlessFetch gets a response for every partition, and leaves the fetch session unchanged.
 )
 
-// Reply has answers by the index of their Want.
+// Reply is the response to a Fetch. Its results are keyed by the partition's index in Fetch.Partitions.
 type Reply struct {
 	Answers   map[int]source.Fetched
-	Throttled bool // by a quota, which explains an empty answer
+	Throttled bool // true if a quota throttled the fetch, which explains an empty response
 }
 
 func wantOf(name string, t source.Topic, index kafka.PartitionIndex) source.Want {

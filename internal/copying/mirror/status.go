@@ -13,11 +13,13 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// tellWait leaves a report, which has 2.5 s in all, the time to say who is silent.
+// progressTimeout is how long to wait for the leaders' progress. A status report has 2.5 s in total, and needs the
+// remaining time to name the brokers that did not reply.
 const tellWait = 1500 * time.Millisecond
 
-// Progress asks the leaders of a link's partitions, and adds what the metadata says has diverged. A partition has no entry
-// if the leader of its present epoch has not answered. rate is that of all brokers.
+// Progress requests the progress of a link's partitions from their leaders, and adds the divergences that the
+// metadata records. Any other partition has no entry unless the leader of its current epoch replied. rate is the
+// sum of all brokers' copy rates.
 func (s *Service) Progress(ctx context.Context, image *meta.Image,
 	name string) (_ map[kafka.TopicIDPartition]mirrorcall.Progress, rate int64) {
 	mirrors, partitions := mirrorsOf(image, name), 0
@@ -39,7 +41,8 @@ func (s *Service) Progress(ctx context.Context, image *meta.Image,
 	defer cancel()
 	var mu sync.Mutex
 	sideBySide(leaders, func(to kafka.BrokerID, _ bool) {
-		work := s.call(ctx, to, mirrorcall.Call{Kind: mirrorcall.TellWork, Link: name}).Work // who has not answered has none
+		// a broker that does not reply contributes no partitions
+		work := s.call(ctx, to, mirrorcall.Call{Kind: mirrorcall.TellWork, Link: name}).Work
 		mu.Lock()
 		defer mu.Unlock()
 		rate += work.Rate
@@ -48,7 +51,8 @@ func (s *Service) Progress(ctx context.Context, image *meta.Image,
 			if state, ok := image.Partition(id); !ok || state.LeaderEpoch != p.Epoch {
 				continue
 			}
-			if diverged, is := all[id]; is { // its leader knows where it ends
+			// Take the diverged state from the metadata, but keep the offsets that the leader reported.
+			if diverged, is := all[id]; is {
 				p.State, p.Trouble = diverged.State, diverged.Trouble
 			}
 			all[id] = p
@@ -64,7 +68,8 @@ func unknown(t *meta.Topic, p meta.Partition) mirrorcall.Progress {
 		Start:   kafka.NoOffset, End: kafka.NoOffset, Reached: kafka.NoOffset, SourceEnd: kafka.NoOffset}
 }
 
-// Window is the age of a standby's last round at a time of the cluster, or mirrorcall.Never.
+// Window returns how long before the cluster time `now` a standby's last finished sync round began. It returns
+// mirrorcall.Never if the link is not a standby or has finished no round.
 func Window(l *meta.Link, now kafka.Timestamp) time.Duration {
 	if l.Pattern == "" || l.RoundAt == 0 {
 		return mirrorcall.Never
@@ -72,7 +77,7 @@ func Window(l *meta.Link, now kafka.Timestamp) time.Duration {
 	return age(l.RoundAt, now)
 }
 
-// Status asks the cluster how far one link has come, or with no name all of them.
+// Status collects the progress of the named link from the whole cluster, or of all links if name is empty.
 func (s *Service) Status(ctx context.Context, name string) mirrorcall.Links {
 	ctx, cancel := clock.Within(ctx, s.o.Clock, tellWait*3/2)
 	defer cancel()
@@ -97,14 +102,16 @@ func (s *Service) Status(ctx context.Context, name string) mirrorcall.Links {
 	return all
 }
 
-// isCurrent reports whether the metadata here has all that was committed before the call, such as the deletion of a mirror.
+// isCurrent reports whether this broker's metadata includes every change that was committed before the call, such
+// as the deletion of a mirror.
 func (s *Service) isCurrent(ctx context.Context) bool {
 	ctx, cancel := clock.Within(ctx, s.o.Clock, tellWait*2/3)
 	defer cancel()
 	return s.o.Groups.AwaitCurrent(ctx) == nil
 }
 
-// Outline is the status of a link without its topics, its rate and its watch. It asks nobody.
+// Outline returns the status of a link without its topics, its copy rate and the controller's part. It sends no
+// request.
 func (s *Service) Outline(image *meta.Image, l *meta.Link) mirrorcall.Status {
 	now := s.o.Broker.Confirmer().Stamp()
 	status := mirrorcall.Status{Name: l.Name, Source: l.Source, Throttle: l.Throttle, Pattern: l.Pattern, Rounds: l.Rounds,
@@ -146,7 +153,7 @@ func (s *Service) statusOf(ctx context.Context, image *meta.Image, l *meta.Link)
 	return status
 }
 
-// Work is what this broker does for a link. It asks nobody.
+// BrokerStatus returns this broker's copy progress for the named link. It sends no request.
 func (s *Service) Work(name string) mirrorcall.Work {
 	if c := s.copier(name); c != nil {
 		return c.work()
@@ -154,7 +161,8 @@ func (s *Service) Work(name string) mirrorcall.Work {
 	return mirrorcall.Work{}
 }
 
-// Watch is what this broker knows of a link as the active controller, if it is that.
+// ControllerStatus returns what the active controller knows about the named link. It returns false if this node is
+// not the active controller.
 func (s *Service) Watch(name string) (mirrorcall.Watch, bool) {
 	if k := s.keeper(name); k != nil {
 		return k.watched(), true

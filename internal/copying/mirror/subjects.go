@@ -6,7 +6,8 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// copyingLinks are those that are a standby or have a mirror, in one image. Finding them looks at every topic.
+// copyingLinks caches, for one metadata image, which links are standbys or still have a mirror. The result is
+// cached because computing it visits every topic.
 type copyingLinks struct {
 	image *meta.Image
 	names map[string]bool
@@ -24,7 +25,9 @@ func (s *Service) isCopying(image *meta.Image, link string) bool {
 	return known.names[link]
 }
 
-// claimOn lets a subject go with its topic. One that has no topic here goes with the last mirror of the link.
+// claimOn returns the link's claim on a schema subject. A subject belongs to the link while the subject's topic is
+// one of the link's mirrors. A subject without a local topic is shared with the link until the link stops copying
+// altogether.
 func (s *Service) claimOn(link, subject string) schemacopy.Claim {
 	image := s.o.Quorum.Image()
 	switch t := image.Served().TopicByName(schema.TopicOf(subject)); {
@@ -37,7 +40,8 @@ func (s *Service) claimOn(link, subject string) schemacopy.Claim {
 	return schemacopy.Unclaimed
 }
 
-// FollowsSubject reports whether a subject that a link has brought is still read-only. It never waits.
+// FollowsSubject reports whether a schema subject that the link has copied is still read-only in this cluster. It
+// never blocks.
 func (s *Service) FollowsSubject(link, subject string) bool {
 	return s.claimOn(link, subject) != schemacopy.Unclaimed
 }

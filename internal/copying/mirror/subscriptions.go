@@ -14,10 +14,12 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// A share group that lacks a subscription here would begin at "latest" when its worker comes, and skip the jobs before that.
+// Subscriptions are copied because a share group that lacks one in this cluster would start at "latest" when its
+// first consumer joins, and skip all earlier records.
 
-// subscribe copies all subscriptions of the groups that read any of a standby's topics, also one that does not exist yet. It comes
-// first in a round: jobs are copied at once, and offsets only at its end. It returns the groups that have not taken them.
+// subscribe copies all subscriptions of the share groups that read any of a standby's topics, including topics that
+// do not exist yet. It runs first in a sync round, because records are copied immediately but offsets only at the
+// round's end. It returns a note for each group that failed.
 func (k *keeper) subscribe(ctx context.Context, l meta.Link, groups []source.Group) (listed []mirrorcall.Note, _ error) {
 	pattern, err := mirrorcall.ParsePattern(l.Pattern)
 	if err != nil {
@@ -42,7 +44,8 @@ func (k *keeper) subscribe(ctx context.Context, l meta.Link, groups []source.Gro
 	return listed, nil
 }
 
-// subscribe gives groups that move the topics in which they get no offset. With unbegun, groups that have none at all move too.
+// subscribe subscribes the migrated share groups to the topics that they read but get no start offset in. If
+// unbegun is true, it also subscribes the share groups that have no offsets at all.
 func (x *settling) subscribe(ctx context.Context, list []mirrorcall.Settled, all []source.Group, moved []string,
 	unbegun bool) []mirrorcall.Settled {
 	call := mirrorcall.Call{Kind: mirrorcall.RaiseHere, Link: x.link, DryRun: x.dryRun}
@@ -64,7 +67,8 @@ func (x *settling) subscribe(ctx context.Context, list []mirrorcall.Settled, all
 	return list
 }
 
-// awaited are the topics that a share group reads, but for the link's own in which it has offsets.
+// topicsWithoutOffsets returns the topics that a share group reads, except for the link's topics in which the group
+// has start offsets.
 func (x *settling) awaited(g *source.Group) []string {
 	image, arrives := x.s.o.Quorum.Image().Served(), map[string]bool{}
 	for _, c := range g.Commits {
@@ -74,7 +78,7 @@ func (x *settling) awaited(g *source.Group) []string {
 	return slices.DeleteFunc(slices.Clone(g.Queues), func(topic string) bool { return arrives[topic] })
 }
 
-// inherit is at the coordinator.
+// storeSubscriptions stores the subscriptions of a share group on this broker, which is the group's coordinator.
 func (s *Service) inherit(ctx context.Context, group string, topics []string) *source.Error {
 	topics = slices.DeleteFunc(slices.Clone(topics), func(name string) bool { return len(name) > share.NameMax })
 	for tries := 1; ; tries++ {

@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/replication/broker"
 )
 
-// trim lets the partitions follow the log starts of the source, once their checks have passed.
+// trim advances the log start offsets of the mirror partitions to those of the source. Only partitions that have
+// passed their divergence check are trimmed.
 func (c *copier) trim(ctx context.Context) {
 	image, starts := c.s.o.Quorum.Image(), map[*replica]kafka.Offset{}
 	for _, r := range c.all() {
@@ -17,7 +18,7 @@ func (c *copier) trim(ctx context.Context) {
 		isChecked := s.state == mirrorcall.Copying || c.s.o.Faults.Plants(c.s.o.Faults.TrimsUnchecked)
 		if start := s.course.Marks().Start; isChecked && start > r.p.Log().Start() && belowKept(image, r, start) > r.p.Log().Start() {
 			starts[r] = start
-		} else if r.crowded.Load() { // until the groups have followed, too
+		} else if r.crowded.Load() { // The flag stays set until the sync rounds have copied the committed offsets that match the early trim.
 			here := r.p.Log().Start()
 			r.crowded.Store(r.trim.Allowed(here, c.link().Rounds) < here)
 		}
@@ -31,7 +32,8 @@ func (c *copier) trim(ctx context.Context) {
 	}
 }
 
-// belowKept lowers a start to the unchecked records of a partition. They stay also on a full disk.
+// belowKept caps a new log start offset at the partition's first unchecked record. Records that could not be
+// compared with the source are kept even if the disk is full.
 func belowKept(image *meta.Image, r *replica, start kafka.Offset) kafka.Offset {
 	if t := image.TopicByID(r.id.TopicID); t != nil {
 		if from, keeps := keptFrom(t, r.id.Partition); keeps {
@@ -41,7 +43,8 @@ func belowKept(image *meta.Image, r *replica, start kafka.Offset) kafka.Offset {
 	return start
 }
 
-// allowed is as much of the starts as may be trimmed. The metadata is newer than they are.
+// allowed returns the trims that may be applied now, given the source's log start offsets in `starts`. It reads the
+// metadata again, because the metadata must be newer than those offsets.
 func (c *copier) allowed(starts map[*replica]kafka.Offset) (trims []broker.MirrorTrim) {
 	image := c.s.o.Quorum.Image()
 	l, crowded := image.Link(c.name), !c.s.o.Broker.Fills.AreRoomy()
@@ -56,7 +59,7 @@ func (c *copier) allowed(starts map[*replica]kafka.Offset) (trims []broker.Mirro
 		}
 		if t.Mirror.IsStandby() && !crowded {
 			start = allowed
-		} else if t.Mirror.IsStandby() && allowed < start { // a full disk would keep every round from ending
+		} else if t.Mirror.IsStandby() && allowed < start { // Trim before the committed offsets have been copied, because a full disk would keep every sync round from finishing.
 			r.crowded.Store(true)
 		}
 		if start = belowKept(image, r, start); start > r.p.Log().Start() {

@@ -12,13 +12,13 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// One comparison has at most so many bytes of each side, and about so many records.
+// One comparison step reads about compareBytes bytes and compareRecords records from each cluster.
 const (
 	compareBytes   = 8 << 20
 	compareRecords = 50_000
 )
 
-// compared finds the partition that a call names.
+// calledPartition returns the mirror topic and the partition that a call names.
 func compared(image *meta.Image, call mirrorcall.Call) (*meta.Topic, meta.Partition, error) {
 	if len(call.Topics) == 1 {
 		t := image.Served().TopicByName(call.Topics[0])
@@ -35,8 +35,9 @@ func compared(image *meta.Image, call mirrorcall.Call) (*meta.Topic, meta.Partit
 		call.Link)
 }
 
-// digest sums up the first records of both sides from an offset on, on the partition's leader: no record leaves a broker
-// for it. A side begins at its log start, if that is later. The source's has no offsets where it has sent nothing.
+// digest returns the digests of the first local records (here) and source records (there) from the offset call.From
+// on. It runs on the partition's leader, so that only hashes leave the broker. Each range begins at that log's
+// start offset if that is higher. The source's range is empty if the source sent nothing.
 func (s *Service) digest(ctx context.Context, from Source, call mirrorcall.Call) (here, there convert.Side, err error) {
 	select {
 	case s.digests <- struct{}{}:
@@ -65,11 +66,15 @@ func (s *Service) digest(ctx context.Context, from Source, call mirrorcall.Call)
 	}
 	there.Ended = f.OutOfRange || f.Stable != kafka.NoOffset && f.Stable <= start || s.o.Faults.Plants(s.o.Faults.EmptyAnswerCounts)
 	to := there.To
-	if to == there.From { // if the source has ended, all records here are differences
+	// The source sent nothing. Read the whole requested range locally: if the source's log has ended, every local
+	// record is a difference.
+	if to == there.From {
 		to = call.To
 	}
 	here, err = ownSide(p, call.From, to)
-	if here.Cleaned = p.Log().Told().Used; isCompacted(t) || t.Mirror.WasCompacted { // the source may have removed them before the copy
+	// The source may have compacted records away before they were copied, so gaps below the promotion are no
+	// difference.
+	if here.Cleaned = p.Log().Told().Used; isCompacted(t) || t.Mirror.WasCompacted {
 		here.Cleaned = max(here.Cleaned, t.Mirror.End(call.Partition))
 	}
 	if s.o.Faults.Plants(s.o.Faults.ComparesWithItself) {
@@ -78,7 +83,8 @@ func (s *Service) digest(ctx context.Context, from Source, call mirrorcall.Call)
 	return here, there, err
 }
 
-// ownSide sums up the committed records here in some offsets, or in the first of them.
+// localDigests returns the digests of the committed local records in [from, to). It covers only the first part of
+// the range if it reaches the size limits.
 func ownSide(p *partition.Partition, from, to kafka.Offset) (convert.Side, error) {
 	o := p.Offsets()
 	from = max(from, o.LogStart)
@@ -98,7 +104,8 @@ func ownSide(p *partition.Partition, from, to kafka.Offset) (convert.Side, error
 	return side, nil
 }
 
-// fetchOnce reads the source from the call's offset on, or from its log start, and returns which.
+// fetchOnce fetches from the source at the offset call.From, or at the source's log start offset if that is higher.
+// It returns the response and the offset that it fetched at.
 func (s *Service) fetchOnce(ctx context.Context, from Source, id kafka.TopicID,
 	call mirrorcall.Call) (source.Fetched, kafka.Offset, error) {
 	return s.fetchUpTo(ctx, from, id, call, compareBytes)
@@ -129,7 +136,8 @@ func (s *Service) fetchUpTo(ctx context.Context, from Source, id kafka.TopicID, 
 			return f, 0, err
 		case f.Error != nil:
 			return f, 0, f.Error
-		case reply.Throttled && len(f.Batches) == 0, !answered: // the client waits out the quota
+		// Fetch again. The Kafka client waits for the throttle time by itself.
+		case reply.Throttled && len(f.Batches) == 0, !answered:
 		case f.OutOfRange && f.Start > want.From:
 			want.From = f.Start
 		default:
@@ -139,7 +147,7 @@ func (s *Service) fetchUpTo(ctx context.Context, from Source, id kafka.TopicID, 
 	return source.Fetched{}, 0, ctx.Err()
 }
 
-// sourceID is the cluster id that a link was made with; empty: there is none.
+// sourceID returns the source cluster id that the named link was created with, or "" if there is no such link.
 func (s *Service) sourceID(name string) string {
 	if l := s.o.Quorum.Image().Link(name); l != nil {
 		return l.Source

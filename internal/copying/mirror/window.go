@@ -19,7 +19,8 @@ func age(at, now kafka.Timestamp) time.Duration {
 	return time.Duration(max(0, now-at)) * time.Millisecond
 }
 
-// fillWindow gives a status what the metadata says of its loss window, so every broker says the same, also after a restart.
+// fillWindow sets a status's replication lag (RPO) and the omissions that the lag does not cover. It uses only the
+// metadata, so every broker reports the same values, also after a restart.
 func (s *Service) fillWindow(status *mirrorcall.Status, image *meta.Image, l *meta.Link, now kafka.Timestamp) {
 	stored := 0
 	for o := range image.Omissions(l.Name) {
@@ -43,7 +44,7 @@ func (s *Service) fillWindow(status *mirrorcall.Status, image *meta.Image, l *me
 	}
 }
 
-// fitted is a name or a text that a command can carry.
+// clipText shortens a name or message and makes it valid UTF-8, so that a controller command can carry it.
 func fitted(text string) string {
 	return strings.ToValidUTF8(text[:min(len(text), controller.SubjectNameMax)], "?")
 }
@@ -52,7 +53,7 @@ func subjectOf(n mirrorcall.Note) meta.Subject {
 	return meta.Subject{Topic: fitted(n.Topic), Partition: n.Partition, Group: fitted(n.Group)}
 }
 
-// distinct keeps the first note of each subject.
+// distinct keeps only the first note about each topic, partition or group.
 func distinct(notes []mirrorcall.Note) []mirrorcall.Note {
 	seen := map[meta.Subject]bool{}
 	return slices.DeleteFunc(notes, func(n mirrorcall.Note) bool {
@@ -62,7 +63,8 @@ func distinct(notes []mirrorcall.Note) []mirrorcall.Note {
 	})
 }
 
-// storeOmitted stores the notes that the metadata lacks. It comes before the end of their round.
+// storeOmitted stores the notes on what a sync round left out, unless the metadata has them already. It must be
+// called before the round is recorded as ended.
 func (k *keeper) storeOmitted(ctx context.Context, l meta.Link, listed []mirrorcall.Note) error {
 	image := k.s.o.Quorum.Image()
 	var news []controller.Omitted
@@ -74,7 +76,8 @@ func (k *keeper) storeOmitted(ctx context.Context, l meta.Link, listed []mirrorc
 			news = append(news, x)
 		}
 	}
-	if image.FeatureLevel() < meta.LevelCutover { // the round's count is all that can be stored
+	// Below this feature level, only the round's count of omissions can be stored.
+	if image.FeatureLevel() < meta.LevelCutover {
 		return nil
 	}
 	for some := range slices.Chunk(news, controller.OmissionsAtOnce) {
@@ -85,7 +88,8 @@ func (k *keeper) storeOmitted(ctx context.Context, l meta.Link, listed []mirrorc
 	return nil
 }
 
-// storeCovered removes the omissions that a round has made good. seen is the metadata from which it took its topics.
+// storeCovered removes the stored omissions that this sync round has copied completely. `seen` is the metadata
+// image from which the round took its topics.
 func (k *keeper) storeCovered(ctx context.Context, l meta.Link, seen *meta.Image, listed []mirrorcall.Note) error {
 	stays := map[meta.Subject]bool{}
 	for _, n := range listed {
@@ -93,7 +97,8 @@ func (k *keeper) storeCovered(ctx context.Context, l meta.Link, seen *meta.Image
 	}
 	var covered []meta.Subject
 	for o := range seen.Omissions(l.Name) {
-		// A partition that has diverged is not made good by a round that leaves its whole topic out.
+		// Keep the omission of a partition, such as a diverged one, if this round left out the partition's whole
+		// topic.
 		if !stays[o.Subject] && (o.Partition < 0 || !isLacking(k.s.o.Quorum.Image(), l.Name, o.Topic)) {
 			covered = append(covered, o.Subject)
 		}
@@ -112,7 +117,8 @@ func isLacking(image *meta.Image, link, topic string) bool {
 	return o != nil && !o.Gone
 }
 
-// unfollowed are the topics that the source has, and of which the metadata lacks the mirror or a partition.
+// unfollowed returns notes for the standby's source topics whose mirror, or some of whose partitions, the local
+// metadata lacks.
 func unfollowed(image *meta.Image, l meta.Link, v survey, matches func(string, source.Topic) bool) (listed []mirrorcall.Note) {
 	for _, name := range v.names() {
 		there, here := v.Topics[name], image.Served().TopicByName(name)
@@ -127,7 +133,8 @@ func unfollowed(image *meta.Image, l meta.Link, v survey, matches func(string, s
 	return listed
 }
 
-// returned are the topics of a round that the source did not have at the round before. What it has of them may be old.
+// reappearedTopics returns notes for the round's topics that were missing at the source in the previous round. The
+// mirrors of those topics may be out of date.
 func returned(seen *meta.Image, l meta.Link, topics []rounds.Topic) (notes []mirrorcall.Note) {
 	for _, t := range topics {
 		if o := seen.Omission(l.Name, meta.Subject{Topic: t.Name, Partition: -1}); o != nil && o.Gone {

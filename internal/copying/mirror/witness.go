@@ -14,13 +14,14 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// original is the source's side of a partition. A source that still has a record of it has kept its history up to there.
+// sourcePartition reads the source's partition of a mirror, to check sentinel records. If the source still has a
+// sentinel record, the source's log is unchanged up to that record.
 type original struct {
 	s     *Service
 	from  Source
 	topic *meta.Topic
 	index kafka.PartitionIndex
-	// recreated is the id of the source's topic, if that was made anew.
+	// recreated is the new id of the source's topic, if that topic was deleted and created again.
 	recreated kafka.TopicID
 }
 
@@ -28,7 +29,8 @@ func (k *keeper) originalOf(from Source, p *promoted) original {
 	return original{k.s, from, p.topic, p.id.Partition, p.recreated}
 }
 
-// fetch begins at the source's start if that is higher, and returns where. The first batch comes whole.
+// fetch fetches at the offset `at`, or at the source's log start offset if that is higher, and also returns the
+// offset used. The first batch is complete even if it exceeds `bytes`.
 func (o original) fetch(ctx context.Context, at kafka.Offset, bytes int) (source.Fetched, kafka.Offset, error) {
 	call := mirrorcall.Call{Link: o.topic.Mirror.Link, Topics: []string{o.topic.Name}, Partition: o.index, From: at}
 	return o.s.fetchUpTo(ctx, o.from, cmp.Or(o.recreated, o.topic.Mirror.SourceID), call, bytes)
@@ -42,10 +44,12 @@ func (o original) judge(ctx context.Context, e returns.End, end kafka.Offset) (r
 	})
 }
 
-// isRecord is false for no witness, and for one that only says how far the source had deleted its records.
+// isRecord reports whether a sentinel identifies a record. It is false for the zero value, and for a sentinel that
+// only says how far the source had deleted its log.
 func isRecord(w meta.Witness) bool { return w.Sum != 0 }
 
-// judgeWitness is Untold for one without a record.
+// verifySentinel checks whether the source still has the sentinel record. It returns failback.Unknown for a
+// sentinel that identifies no record.
 func (o original) judgeWitness(ctx context.Context, w meta.Witness, end kafka.Offset) (returns.Verdict, error) {
 	if !isRecord(w) {
 		return returns.Untold, nil
@@ -53,7 +57,8 @@ func (o original) judgeWitness(ctx context.Context, w meta.Witness, end kafka.Of
 	return o.judge(ctx, returns.End{There: w.End, Last: w.End - 1, Sum: w.Sum}, end)
 }
 
-// lastRecord is the last committed one in [floor, top), or none. It also returns the floor, raised to the source's start.
+// lastRecord returns the source's last committed record in [floor, top) as a sentinel, or the zero value if there
+// is none. It also returns `floor`, raised to the source's log start offset.
 func (o original) lastRecord(ctx context.Context, floor, top kafka.Offset) (last meta.Witness, _ kafka.Offset, _ error) {
 	for span := kafka.Offset(2); floor < top && last.End == 0; span *= 8 {
 		bottom := max(floor, top-span)
@@ -81,7 +86,8 @@ func (o original) lastRecord(ctx context.Context, floor, top kafka.Offset) (last
 	return last, floor, nil
 }
 
-// storeWitness replaces the stored one, unless it is given none.
+// storeSentinel replaces the partition's sentinel record in the metadata. It does nothing if w is the zero value or
+// is stored already.
 func (o original) storeWitness(ctx context.Context, w meta.Witness) error {
 	if t := o.s.o.Quorum.Image().TopicByID(o.topic.ID); w.End == 0 || t == nil || t.LossRangesOf(o.index).Witness == w {
 		return nil
@@ -95,22 +101,24 @@ func (o original) storeWitness(ctx context.Context, w meta.Witness) error {
 	return err
 }
 
-// expectHere has a new copy expect the source's record at an offset that groups are about to inherit. Until the copy is there,
-// nothing else would show that the source has given the offsets below it to other records.
+// expectHere stores the source's record at an offset that groups are about to inherit from a deleted mirror, so
+// that the new mirror can verify that record when it reaches it. Nothing else would reveal that the source has
+// reused the lower offsets for other records in the meantime.
 func (s *Service) expectHere(ctx context.Context, from Source, call mirrorcall.Call) error {
 	t, _, err := compared(s.o.Quorum.Image(), call)
 	if err != nil || !t.Mirror.IsCopying() {
 		return err
 	}
 	o := original{s: s, from: from, topic: t, index: call.Partition}
-	w, _, err := o.lastRecord(ctx, 0, call.To+1) // a marker may lie just below the offset
+	// Include the offset itself, because the offset just below it may hold a transaction marker.
+	w, _, err := o.lastRecord(ctx, 0, call.To+1)
 	if err != nil || w.End <= t.LossRangesOf(call.Partition).Witness.End {
 		return err
 	}
 	return o.storeWitness(ctx, w)
 }
 
-// expected is what a partition's copy has to meet.
+// expected returns the record that the replica must find at the source when copying reaches that record's offset.
 func (c *copier) expected(r *replica) convert.Expected {
 	if t := c.s.o.Quorum.Image().TopicByID(r.id.TopicID); t != nil {
 		return convert.Expected(t.LossRangesOf(r.id.Partition).Witness)

@@ -6,61 +6,90 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Kind is what a Call wants. The comments name the fields of the Call that count, and those of the Answer.
+// Kind is the operation that a Call requests. The comment on each kind names the Call fields that it reads and the
+// Reply fields that it sets.
 type Kind string
 
-// The source is asked with the link's login, which no client gets.
+// These calls make a broker query the source cluster with the link's credentials, which are never given to a
+// client.
 const (
-	AskTopics   Kind = "topics"   // Topics, none for all: Cluster
-	AskSettings Kind = "settings" // Topics: Settings
-	AskOffsets  Kind = "offsets"  // Topics, Mark: Offsets
-	AskGroups   Kind = "groups"   // Groups, none for all: Groups, with members and stable offsets
-	AskSizes    Kind = "sizes"    // Topics: Sizes
-	AskWriters  Kind = "writers"  // Topics: Writers
-	AskAccess   Kind = "access"   // Access
-	Compare     Kind = "compare"  // Topics with one, Partition, From, To: Here and There, of the first offsets
-	// CompareCopy is Compare for the topic with the ID, which may be deleted. With a To of 0, Here.To is the end of that copy.
+	// GetTopics returns the source's metadata for Call.Topics, or for all topics if that is empty, in
+	// Reply.Cluster.
+	AskTopics   Kind = "topics"
+	AskSettings Kind = "settings" // GetSettings returns the source's configs of Call.Topics in Reply.Settings.
+	// GetOffsets returns the source's offsets of the kind Call.Mark for Call.Topics in Reply.Offsets.
+	AskOffsets Kind = "offsets"
+	// GetGroups returns the source's groups Call.Groups, or all groups if that is empty, in Reply.Groups, with
+	// members and stable offsets.
+	AskGroups Kind = "groups"
+	AskSizes  Kind = "sizes" // GetSizes returns the sizes of Call.Topics at the source in Reply.Sizes.
+	// GetProducers returns the producers that have written to Call.Topics at the source in Reply.Writers.
+	AskWriters Kind = "writers"
+	AskAccess  Kind = "access" // GetAccess returns the source's ACLs, users and quotas in Reply.Access.
+	// Compare returns record digests of both clusters in Reply.Here and Reply.There. They cover the first offsets
+	// of [Call.From, Call.To) in Call.Partition of the single topic in Call.Topics.
+	Compare Kind = "compare"
+	// CompareCopy is like Compare, but for the local topic with the id Call.ID, which may be deleted. If Call.To is
+	// 0, Reply.Here.To is the high watermark of that local partition.
 	CompareCopy Kind = "compare-copy"
 )
 
-// AskPositions asks this cluster, and not the source. Topics, none for all: Positions.
+// GetGroupOffsets returns the committed offsets of this cluster, not of the source, in Reply.GroupOffsets. It
+// covers Call.Topics, or all of the link's topics if that is empty.
 const AskPositions Kind = "positions"
 
-// AwaitSchemas has the link copy them now. Schemas: Schemas. A broker passes it on to the controller as AwaitSchemasHere.
+// AwaitSchemas makes the link copy the source's schemas now. It reads Call.Schemas and sets Reply.Schemas. A broker
+// forwards the call to the active controller as AwaitSchemasHere.
 const (
 	AwaitSchemas     Kind = "schemas"
 	AwaitSchemasHere Kind = "schemas-here"
 )
 
-// Orders change this cluster.
+// These calls change the state of this cluster.
 const (
-	Create     Kind = "create"      // Topics, Replicas, Throttle, DryRun: Results
-	Stand      Kind = "standby"     // Pattern, Throttle
-	Throttle   Kind = "throttle"    // Throttle
-	MoveGroups Kind = "move-groups" // Commits, DryRun: Moved. It only raises offsets
-	Settle     Kind = "settle"      // Groups, All, DryRun: Settled. It gives groups the source's settings that they lack
-	Promote    Kind = "promote"     // Promotion: Results
-	StepBack   Kind = "step-back"   // Step
-	Remove     Kind = "remove"
-	Accept     Kind = "accept" // Losses
-	Save       Kind = "save"   // Topics with one, Partition, Losses with one, DryRun: Saving
-	Expect     Kind = "expect" // Topics with one, Partition, To: the highest offset that a group inherits
+	// Create creates mirrors of Call.Topics, using Call.Replicas, Call.Throttle and Call.DryRun. It sets
+	// Reply.Results.
+	Create Kind = "create"
+	// SetStandby makes the link a standby for the topics that match Call.Pattern, with Call.Throttle.
+	Stand    Kind = "standby"
+	Throttle Kind = "throttle" // Throttle sets the link's throttle to Call.Throttle.
+	// MigrateGroups commits Call.Commits locally, unless Call.DryRun is set, and sets Reply.CommitResults. It never
+	// lowers an offset.
+	MoveGroups Kind = "move-groups"
+	// CopyGroupSettings gives Call.Groups the source's group settings that they lack. It also reads Call.All and
+	// Call.DryRun, and sets Reply.SettingsResults.
+	Settle   Kind = "settle"
+	Promote  Kind = "promote"   // Promote turns the mirrors in Call.Promotion into writable topics, and sets Reply.Results.
+	StepBack Kind = "step-back" // StoreFailbackStep stores Call.Step in the metadata.
+	Remove   Kind = "remove"
+	Accept   Kind = "accept" // Accept marks the loss ranges Call.Losses as accepted by an operator.
+	// Save appends late records of the single range in Call.Losses to Call.Partition of the single topic in
+	// Call.Topics. It honors Call.DryRun and sets Reply.Saving.
+	Save Kind = "save"
+	// Expect makes a new mirror verify the source's record at Call.To, the highest offset that a group inherits.
+	// The call names one topic in Call.Topics, and Call.Partition.
+	Expect Kind = "expect"
 )
 
-// Only brokers send these.
+// Only brokers send these calls.
 const (
-	TellWork      Kind = "work"           // Work
-	TellWatch     Kind = "watch"          // Watch
-	CopyGroups    Kind = "copy"           // Commits, Renew: Moved. It is a standby's, and also lowers offsets
-	RaiseHere     Kind = "raise"          // Commits, DryRun: Moved
-	TellPositions Kind = "positions-here" // Topics, Shards: Positions, in every copy
-	DigestHere    Kind = "digest"         // as Compare
-	DigestCopy    Kind = "digest-copy"    // as CompareCopy
-	SaveHere      Kind = "save-here"      // as Save
-	ExpectHere    Kind = "expect-here"    // as Expect
+	TellWork Kind = "work" // GetBrokerStatus returns the receiving broker's copy progress in Reply.BrokerStatus.
+	// GetControllerStatus returns the active controller's view of the link in Reply.ControllerStatus.
+	TellWatch Kind = "watch"
+	// CopyGroups commits Call.Commits for a standby's sync round, and may lower offsets. It reads Call.Renew and
+	// sets Reply.CommitResults.
+	CopyGroups Kind = "copy"
+	RaiseHere  Kind = "raise" // RaiseHere is MigrateGroups, forwarded to the groups' coordinator.
+	// GetGroupOffsetsHere is GetGroupOffsets, forwarded to the coordinator of Call.Shards. It returns the offsets
+	// in every mirror of a topic, deleted or current.
+	TellPositions Kind = "positions-here"
+	DigestHere    Kind = "digest"      // Compare, forwarded to the partition's leader
+	DigestCopy    Kind = "digest-copy" // CompareCopy, forwarded to the partition's leader
+	SaveHere      Kind = "save-here"   // Save, forwarded to the partition's leader
+	ExpectHere    Kind = "expect-here" // Expect, forwarded to the partition's leader
 )
 
-// Call is a question or an order about one link. It is the tag Call of DescribeCluster.
+// Call is a query or a command about one link. It is sent in the tagged field Call of a DescribeCluster request.
 type Call struct {
 	Kind Kind   `json:"kind"`
 	Link string `json:"link"`
@@ -70,24 +99,26 @@ type Call struct {
 	Mark      source.Mark            `json:"mark,omitzero"`
 	Groups    []string               `json:"groups,omitzero"`
 	Partition kafka.PartitionIndex   `json:"partition,omitzero"`
-	Shards    []kafka.PartitionIndex `json:"shards,omitzero"` // of __consumer_offsets
+	Shards    []kafka.PartitionIndex `json:"shards,omitzero"` // partitions of __consumer_offsets
 	From      kafka.Offset           `json:"from,omitzero"`
 	To        kafka.Offset           `json:"to,omitzero"`
 
-	Replicas  int            `json:"replicas,omitzero"` // 0: the default
-	Throttle  *int64         `json:"throttle,omitzero"` // nil: it stays
+	Replicas  int            `json:"replicas,omitzero"` // replication factor; 0 means the default
+	Throttle  *int64         `json:"throttle,omitzero"` // nil leaves the throttle unchanged
 	Pattern   string         `json:"pattern,omitzero"`
 	Commits   []source.Group `json:"commits,omitzero"`
 	Promotion *Promotion     `json:"promotion,omitzero"`
 	Step      *ReturnStep    `json:"step,omitzero"`
 	Schemas   SchemasCall    `json:"schemas,omitzero"`
 	Losses    []Loss         `json:"losses,omitzero"`
-	Renew     bool           `json:"renew,omitzero"` // commits offsets that are here already, too
-	All       bool           `json:"all,omitzero"`   // also the groups that have settings at the source, and no offset yet
-	DryRun    bool           `json:"dry_run,omitzero"`
+	// Renew also commits the offsets that are unchanged, so that they do not expire.
+	Renew bool `json:"renew,omitzero"`
+	// All also copies the settings of source groups that have no committed offset yet.
+	All    bool `json:"all,omitzero"`
+	DryRun bool `json:"dry_run,omitzero"`
 }
 
-// Promotion is controller.PromoteMirrors.
+// Promotion asks for mirrors to become writable topics. It is the JSON form of controller.PromoteMirrors.
 type Promotion struct {
 	Topics []Ends          `json:"topics"`
 	All    bool            `json:"all,omitzero"`
@@ -96,27 +127,28 @@ type Promotion struct {
 	SkipIn []kafka.TopicID `json:"skip_in,omitzero"`
 }
 
-// Ends are those of a mirror's partitions.
+// PromotedTopic names a mirror to promote, with the end offset of each of its partitions.
 type Ends struct {
 	ID   kafka.TopicID  `json:"id"`
 	Ends []kafka.Offset `json:"ends"`
-	// These are those of controller.PromotedTopic.
+	// The remaining fields have the same meaning as in controller.PromotedTopic.
 	Hold       bool           `json:"hold,omitzero"`
 	Groups     string         `json:"groups,omitzero"`
 	GroupsMax  string         `json:"groups_max,omitzero"`
 	SourceEnds []kafka.Offset `json:"source_ends,omitzero"`
 }
 
-// Answer has the fields that the Kind names, or Error.
+// Reply is the result of a Call. Either Error is set, or the fields that the call's Kind documents.
 type Answer struct {
 	Error *source.Error `json:"error,omitzero"`
 
 	Cluster source.Cluster `json:"cluster,omitzero"`
-	// Settings are those in effect, by topic. One whose settings the link's user may not see has no entry.
+	// Settings holds the effective configs at the source, by topic. A topic whose configs the link's user may not
+	// read has no entry.
 	Settings  map[string]map[string]string `json:"settings,omitzero"`
 	Offsets   source.Offsets               `json:"offsets,omitzero"`
 	Groups    []source.Group               `json:"groups,omitzero"`
-	Sizes     map[string]int64             `json:"sizes,omitzero"` // bytes of one copy, by topic
+	Sizes     map[string]int64             `json:"sizes,omitzero"` // size of one replica in bytes, by topic
 	Writers   map[string]source.Writers    `json:"writers,omitzero"`
 	Access    source.Access                `json:"access,omitzero"`
 	Here      convert.Side                 `json:"here,omitzero"`
@@ -131,34 +163,39 @@ type Answer struct {
 	Watch     Watch                        `json:"watch,omitzero"`
 }
 
-// Result is what has become of a topic, or would.
+// Result is the outcome of creating or promoting one mirror topic, or the expected outcome in a dry run.
 type Result struct {
 	Topic      string        `json:"topic"`
 	Partitions int           `json:"partitions,omitzero"`
 	Replicas   int           `json:"replicas,omitzero"`
-	Existed    bool          `json:"existed,omitzero"` // it was this mirror already
+	Existed    bool          `json:"existed,omitzero"` // true if the mirror already existed
 	Warning    string        `json:"warning,omitzero"`
 	Error      *source.Error `json:"error,omitzero"`
 }
 
-// Moved is what has become of the offsets of a group, or would.
+// CommitResult is the outcome of committing one group's offsets in this cluster, or the expected outcome in a dry
+// run.
 type Moved struct {
-	Group     string          `json:"group"`
-	Committed int             `json:"committed,omitzero"`
-	Higher    []source.Commit `json:"higher,omitzero"` // were here already, and stay
-	// OtherMetadata are offsets that were here already with other metadata, which stays.
+	Group     string `json:"group"`
+	Committed int    `json:"committed,omitzero"`
+	// Higher holds the local offsets that were already higher than the source's, and are kept.
+	Higher []source.Commit `json:"higher,omitzero"`
+	// OtherMetadata holds the offsets that were already committed locally with different metadata. The local
+	// metadata is kept.
 	OtherMetadata []source.Commit `json:"other_metadata,omitzero"`
 	Error         *source.Error   `json:"error,omitzero"`
 }
 
-// Settled is what has become of the settings of a group, or would.
+// SettingsResult is the outcome of copying one group's settings, or the expected outcome in a dry run.
 type Settled struct {
 	Group string            `json:"group"`
 	Set   map[string]string `json:"set,omitzero"`
-	// Named are mirrors whose retention waits for the group from now on, as at the source.
+	// RetentionTopics holds the mirrors to whose retention.groups the group was added, so that retention waits for
+	// the group as it does at the source.
 	Named []string `json:"named_in,omitzero"`
-	// Awaited are topics that the share group reads, and gets no offset in. It reads them from their starts here.
+	// Subscribed holds the topics that the share group reads but gets no start offset in. In this cluster the group
+	// reads them from the log start offset.
 	Awaited []string `json:"awaited,omitzero"`
-	// Left is what the group does not have here as it has it at the source.
+	// NotCopied has an error for each thing that the group has at the source but did not get in this cluster.
 	Left []source.Error `json:"left,omitzero"`
 }

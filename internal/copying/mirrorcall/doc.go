@@ -1,3 +1,4 @@
-// Package mirrorcall is what is asked and told about links, between commands and brokers and among brokers. It travels as JSON, so
-// a field is never renamed. It is pure.
+// Package mirrorcall defines the requests, replies and status reports about mirror links. Commands exchange them
+// with brokers, and brokers with each other. They are sent as JSON, so a JSON key must never be renamed. The
+// package is pure.
 package mirrorcall

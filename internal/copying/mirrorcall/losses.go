@@ -10,10 +10,10 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// LossCause is the word for a meta.RangeCause.
+// LossCause says why a range of a mirror's offsets is or may be lost. It is the string form of meta.RangeCause.
 type LossCause string
 
-// The causes.
+// These are the values of LossCause. meta.RangeCause explains each of them.
 const (
 	Skipped    LossCause = "skipped"
 	Unchecked  LossCause = "unchecked"
@@ -25,13 +25,14 @@ const (
 	Uncertain  LossCause = "uncertain"
 )
 
-// IsAtSource reports whether the source has taken the records after the promotion, so that they can be saved.
+// IsAtSource reports whether the records were written to the source after the promotion, so that they can still be
+// saved from there.
 func (c LossCause) IsAtSource() bool { return c == LateWrites || c == Recreated }
 
-// LossState is the word for a meta.RangeState.
+// LossState says what an operator has done about a loss range. It is the string form of meta.RangeState.
 type LossState string
 
-// Loss is a stored range: the source's offsets [From, To) of a partition.
+// Loss is a range [From, To) of a source partition's offsets that the metadata records as lost or possibly lost.
 type Loss struct {
 	Topic     string               `json:"topic"`
 	ID        kafka.TopicID        `json:"id"`
@@ -40,17 +41,17 @@ type Loss struct {
 	State     LossState            `json:"state"`
 	From      kafka.Offset         `json:"from"`
 	To        kafka.Offset         `json:"to"`
-	// Offsets is how many it is about: fewer than all where ranges were joined.
+	// Offsets is the number of affected offsets. It is less than To-From if separate ranges were merged.
 	Offsets int64           `json:"offsets"`
 	At      kafka.Timestamp `json:"at"`
 }
 
-// IsOpen reports whether it waits for an operator.
+// IsOpen reports whether the range still waits for an operator to save or accept it.
 func (x Loss) IsOpen() bool { return x.State == "open" }
 
-// TombstonesKept is the delete.retention.ms in the settings of a mirror, and whether it is compacted. An unknown value
-// counts as 0: the source may remove a tombstone at once. The highest value is unknown, too, because a mirror also has that one if
-// its source states none.
+// TombstonesKept returns the delete.retention.ms in a mirror's settings, and whether the mirror is compacted. An
+// unknown value counts as 0, meaning that the source may remove a tombstone at once. math.MaxInt64 also counts as
+// unknown, because a mirror gets that value if its source reports none.
 func TombstonesKept(settings map[string]string) (millis int64, compacts bool) {
 	millis, err := strconv.ParseInt(settings["delete.retention.ms"], 10, 64)
 	if err != nil || millis == math.MaxInt64 {
@@ -59,36 +60,42 @@ func TombstonesKept(settings map[string]string) (millis int64, compacts bool) {
 	return millis, strings.Contains(settings["cleanup.policy"], "compact")
 }
 
-// OutlastsTombstones reports whether a source with that delete.retention.ms may have removed one while a copy was so long behind.
+// OutlastsTombstones reports whether a source whose delete.retention.ms is keptMillis may have removed a tombstone
+// while the mirror lagged by `behind`. A lag below GracePeriod never counts.
 func OutlastsTombstones(behind time.Duration, keptMillis int64) bool {
 	return behind >= Patience && behind.Milliseconds() > keptMillis
 }
 
-// UncheckedRecords is the cause of what waits until an operator accepts an unchecked range.
+// UncheckedRecords is the cause given for anything that is blocked until an operator accepts a range of records
+// that could not be compared with the source.
 const UncheckedRecords source.Cause = "unchecked-records"
 
-// KeysUnknown is why late records of a compacted topic are not saved: nothing tells which keys were written here.
+// KeysUnknown is the cause for refusing to save late records of a compacted topic: the local log no longer shows
+// which keys were written after the promotion.
 const KeysUnknown source.Cause = "keys-unknown"
 
-// Saving is one step in saving a range.
+// SaveProgress is the result of one Save call, which appends part of a range of late records to the promoted topic.
 type Saving struct {
-	// Next is the offset at the source up to which the step has come.
+	// Next is the source offset up to which the range has been handled.
 	Next kafka.Offset `json:"next"`
-	// Gone: the source no longer has these offsets.
+	// Gone is true if the source no longer has the offsets of this step.
 	Gone bool `json:"gone,omitzero"`
-	// Uncertain: they may have been saved before, and are left to an operator.
+	// Uncertain is true if the records of this step may have been saved before, and are left for an operator to
+	// resolve.
 	Uncertain bool `json:"uncertain,omitzero"`
 	Saved     int  `json:"saved,omitzero"`
-	Present   int  `json:"present,omitzero"` // were here already
-	// Superseded are the offsets of records whose keys have a newer state here.
+	Present   int  `json:"present,omitzero"` // number of records that already existed locally
+	// Superseded holds the source offsets of records that were not saved because their keys have a newer value or
+	// tombstone locally.
 	Superseded []kafka.Offset `json:"superseded,omitzero"`
-	// WaitsFor says why it has not come further. While IsReading, Seen is how far the records here are read.
+	// IsReading is true while the leader scans the local log, and Seen is then the offset that the scan has
+	// reached. WaitsFor says why the step got no further.
 	IsReading bool         `json:"reading,omitzero"`
 	WaitsFor  string       `json:"waits_for,omitzero"`
 	Seen      kafka.Offset `json:"seen,omitzero"`
 }
 
-// SetLate sets Late and its sum.
+// SetLate sets the ranges of late records, and LateOffsets to their total number of offsets.
 func (w *Watch) SetLate(late []Late) {
 	w.Late, w.LateOffsets = late, 0
 	for _, x := range late {

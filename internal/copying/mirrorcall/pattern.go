@@ -9,22 +9,25 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Pattern chooses topics of a source.
+// Pattern selects topics of a source cluster by name.
 type Pattern struct{ whole, excluded *regexp.Regexp }
 
-// A pattern with an exclusion is one text, written like Java's negative lookahead. No regular expression of Go begins so:
-// no earlier pattern changes its meaning, and a version that does not know the form refuses it.
+// A pattern with an exclusion is stored as one string, in the syntax of Java's negative lookahead. No Go regular
+// expression begins with excludeBegin, so no existing pattern changes its meaning, and a version that does not know
+// this form rejects it.
 const excludeBegin, excludeEnd = "(?!", "$)"
 
-// Excluding is the pattern of the topics that match chosen, and not excluded.
+// Excluding returns the pattern for the topics that match `chosen` but do not match `excluded`.
 func Excluding(chosen, excluded string) string { return excludeBegin + excluded + excludeEnd + chosen }
 
-// SplitPattern undoes Excluding. excluded is empty for any other text.
+// SplitPattern splits a pattern that Excluding has built into its two parts. For any other text, it returns the
+// text and an empty exclusion.
 func SplitPattern(text string) (chosen, excluded string) {
 	rest, has := strings.CutPrefix(text, excludeBegin)
 	for i := 0; has && i < len(rest); i++ {
 		if after, ends := strings.CutPrefix(rest[i:], excludeEnd); ends {
-			if _, err := compile(rest[:i]); err == nil { // otherwise these signs are a part of it
+			// If the prefix does not compile, this "$)" is part of the exclusion and not its end.
+			if _, err := compile(rest[:i]); err == nil {
 				return after, rest[:i]
 			}
 		}
@@ -32,7 +35,8 @@ func SplitPattern(text string) (chosen, excluded string) {
 	return text, ""
 }
 
-// ParsePattern reads a regular expression for whole names, or what Excluding has made of two.
+// ParsePattern parses a regular expression that must match whole topic names, or a pattern that Excluding has built
+// from two such expressions.
 func ParsePattern(text string) (p Pattern, err error) {
 	chosen, excluded := SplitPattern(text)
 	if p.whole, err = compile(chosen); err == nil && excluded != "" {
@@ -41,13 +45,13 @@ func ParsePattern(text string) (p Pattern, err error) {
 	return p, err
 }
 
-// compile takes a comma for "or", as Kafka's tools do.
+// compile compiles a regular expression that must match whole topic names. A comma means "or", as in Kafka's tools.
 func compile(text string) (*regexp.Regexp, error) {
 	if text == "*" {
 		text = ".*"
 	}
 	either := strings.ReplaceAll(strings.ReplaceAll(text, " ", ""), ",", "|")
-	if strings.Contains(text, "{") { // the comma of a{1,3}
+	if strings.Contains(text, "{") { // Keep the commas, which may be part of a repetition such as a{1,3}.
 		either = text
 	}
 	if _, err := regexp.Compile(either); err != nil || text == "" {
@@ -56,12 +60,13 @@ func compile(text string) (*regexp.Regexp, error) {
 	return regexp.Compile("^(?:" + either + ")$")
 }
 
-// Chooses reports whether a topic is copied. The brokers' own topics never are.
+// Matches reports whether the pattern selects a source topic. Internal topics never match.
 func (p Pattern) Chooses(name string, t source.Topic) bool {
 	return !IsOfBrokers(name, t) && p.whole.MatchString(name) && (p.excluded == nil || !p.excluded.MatchString(name))
 }
 
-// IsOfBrokers reports whether a topic belongs to the brokers of a source, or would to ours.
+// IsInternalTopic reports whether a topic is internal at the source, or has a name that is reserved for internal
+// topics.
 func IsOfBrokers(name string, t source.Topic) bool {
 	return t.Internal || kafka.IsInternalTopic(name) || name == kafka.MetadataTopic || name == "__share_group_state"
 }

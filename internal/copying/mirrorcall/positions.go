@@ -5,15 +5,17 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Position is an offset that a group of this cluster has in a topic of a link.
+// GroupOffset is a committed offset that a group of this cluster has in one of a link's topics.
 type Position struct {
 	Group string `json:"group"`
 	source.Commit
 	ID       kafka.TopicID `json:"id"`
 	SourceID kafka.TopicID `json:"source_id"`
-	// Deleted: it lies in a mirror that was deleted, and the group has none in a later copy.
+	// Deleted is true if the offset is in a deleted mirror, and the group has no offset in a later mirror of the
+	// same partition.
 	Deleted bool `json:"deleted,omitzero"`
-	// Doubted: the copy has unchecked records below the offset, or has diverged before it reached the offsets that it had
-	// inherited. So no comparison of its end proves the offset.
+	// Unverified is true if the mirror has unchecked records below the offset, or diverged before it reached the
+	// offsets inherited from a deleted mirror. Comparing the mirror's end with the source then does not prove that
+	// the offset is valid there.
 	Doubted bool `json:"doubted,omitzero"`
 }

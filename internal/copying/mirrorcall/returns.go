@@ -6,33 +6,38 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// ReturnPhase says how far a promoted topic has come on its way back to the source. It is empty before the first try.
+// FailbackPhase says how far the failback of a promoted topic to its source has come. It is empty before the first
+// attempt.
 type ReturnPhase string
 
-// The phases are the words of meta.ReturnPhase.
+// These are the values of FailbackPhase. They equal the string forms of the phases in package meta.
 const (
 	Returning ReturnPhase = "returning"
 	Returned  ReturnPhase = "returned"
 	Reopened  ReturnPhase = "reopened"
 )
 
-// Back is what a way back has to know of a promoted topic. The first three fields are those of meta.Return.
+// FailbackState is what a failback needs to know about a promoted topic. Phase, Attempt and Producer come from the
+// failback state in the metadata.
 type Back struct {
 	Phase    ReturnPhase      `json:"phase,omitzero"`
 	Attempt  int64            `json:"attempt,omitzero"`
 	Producer kafka.ProducerID `json:"producer,omitzero"`
-	// Skip offsets lie unused behind each end of the promotion.
+	// Skip is the number of offsets that the promotion left unused after the end of each partition.
 	Skip int64 `json:"skip,omitzero"`
-	// Diverged: the source had lost records that the topic has.
+	// Diverged is true if the source had lost records that the topic has.
 	Diverged bool `json:"diverged,omitzero"`
-	// Epochs are the leader epochs of all its partitions. A leader in one of these, or in a later one, knows the phase.
+	// Epochs holds the leader epoch of each partition. A leader in that epoch or a later one knows the failback
+	// phase.
 	Epochs []kafka.LeaderEpoch `json:"epochs"`
-	// Ends are those of meta.Return, and Even is that of meta.Mirror.
+	// Ends says where the failed-back records end in each partition. Even holds offset digests of the groups that
+	// were not ahead at the source when other topics were failed back (see meta.Mirror).
 	Ends []ReturnedEnd `json:"ends,omitzero"`
 	Even []uint64      `json:"even,omitzero"`
 }
 
-// ReturnedEnd is meta.ReturnedEnd.
+// FailbackEnd says where the failed-back records of a partition end, at the source (There) and locally (Here). Its
+// fields must match those of the corresponding type in package meta.
 type ReturnedEnd struct {
 	There  kafka.Offset `json:"there"`
 	Here   kafka.Offset `json:"here"`
@@ -41,18 +46,20 @@ type ReturnedEnd struct {
 	IsLost bool         `json:"lost,omitzero"`
 }
 
-// EvenMax is meta.EvenMax.
+// GroupDigestsMax is the maximum number of group digests in FailbackState.Even. It equals the limit in package
+// meta.
 const EvenMax = 256
 
-// HasLoss reports whether the source was found to have lost records that it had after a way back.
+// HasLoss reports whether the source was found to have lost records that it had after a failback.
 func (b Back) HasLoss() bool {
 	return slices.ContainsFunc(b.Ends, func(e ReturnedEnd) bool { return e.IsLost })
 }
 
-// IsClosed reports whether the topic takes no writes.
+// IsClosed reports whether a running or finished failback has closed the topic for writes.
 func (b Back) IsClosed() bool { return b.Phase == Returning || b.Phase == Returned }
 
-// ReturnStep is controller.ReturnTopics.
+// FailbackStep takes promoted topics to the failback phase To. It is the JSON form of the controller's failback
+// command.
 type ReturnStep struct {
 	To       ReturnPhase      `json:"to"`
 	Topics   []ReturnedTopic  `json:"topics"`
@@ -61,13 +68,14 @@ type ReturnStep struct {
 	Staying  []StayingTopic   `json:"staying,omitzero"`
 }
 
-// StayingTopic is controller.StayingTopic.
+// StayingTopic carries new group offset digests for a promoted topic that is not being failed back. It is the JSON
+// form of controller.StayingTopic.
 type StayingTopic struct {
 	ID   kafka.TopicID `json:"id"`
 	Even []uint64      `json:"even"`
 }
 
-// ReturnedTopic is controller.ReturnedTopic.
+// FailbackTopic is one topic of a FailbackStep, with the failback attempt that the sender has seen.
 type ReturnedTopic struct {
 	ID        kafka.TopicID `json:"id"`
 	Attempt   int64         `json:"attempt,omitzero"`

@@ -1,12 +1,15 @@
 package mirrorcall
 
-// Right says who may send a call. The zero value is that of a call which this version does not know.
+// Permission says who may send a call. The zero value belongs to calls that this version does not know.
 type Right uint8
 
-// The rights.
+// These are the values of Permission.
 const (
-	Administrators Right = iota + 1 // anybody else would read the source with the link's login
-	Operators                       // a forced promotion needs these, and they ask the source nothing
+	// Only administrators may send these calls, because anyone else could use them to read the source with the
+	// link's credentials.
+	Administrators Right = iota + 1
+	// Operators may send the calls that a forced promotion needs. Those calls do not query the source.
+	Operators
 	Brokers
 )
 
@@ -23,5 +26,6 @@ var rights = map[Kind]Right{
 	AwaitSchemas: Administrators, AwaitSchemasHere: Brokers,
 }
 
-// Right is that of the call's row. A call without a row is not answered.
+// Permission returns who may send a call of this kind. It returns 0 for an unknown kind, and such a call is
+// refused.
 func (k Kind) Right() Right { return rights[k] }

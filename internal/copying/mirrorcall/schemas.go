@@ -6,45 +6,50 @@ import (
 	"holdfast/internal/copying/source"
 )
 
-// The causes of trouble with schemas. With all but the last, records may name an id that nothing resolves here.
+// These are the causes of problems in copying schemas. With every cause except SubjectsDiffer, records may carry a
+// schema id that this cluster cannot resolve.
 const (
-	SchemasUnread  source.Cause = "schemas-unread"  // a registry, there or here, has not answered, or has refused
-	SchemasHidden  source.Cause = "schemas-hidden"  // from the link's user
-	SchemasRefused source.Cause = "schemas-refused" // an id has another meaning here, a rule set or a context, or is invalid
-	SubjectsDiffer source.Cause = "subjects-differ" // a subject has other versions here; their ids were copied
+	// SchemasUnread means that the source's registry or the local registry did not reply or refused the request.
+	SchemasUnread source.Cause = "schemas-unread"
+	SchemasHidden source.Cause = "schemas-hidden" // the source hides schemas from the link's user
+	// SchemasRefused means that a schema id has another meaning locally, or that its schema uses a rule set or a
+	// context, or is invalid.
+	SchemasRefused source.Cause = "schemas-refused"
+	// SubjectsDiffer means that a subject has other versions locally. The schema ids were still copied.
+	SubjectsDiffer source.Cause = "subjects-differ"
 )
 
-// RegistryState says whether a link has a schema registry to follow.
+// RegistryState says whether a link has a schema registry to copy from.
 type RegistryState string
 
-// The states.
+// These are the values of RegistryState.
 const (
-	RegistryUnknown  RegistryState = "unknown" // it has not answered this controller
-	RegistryNone     RegistryState = "none"    // the source has none, and the link names none
-	RegistryOff      RegistryState = "off"     // by the link's settings
+	RegistryUnknown  RegistryState = "unknown" // the registry has not replied to this controller yet
+	RegistryNone     RegistryState = "none"    // the source has no registry, and the link configures none
+	RegistryOff      RegistryState = "off"     // the link's settings disable schema copying
 	RegistryFollowed RegistryState = "followed"
 )
 
-// SchemasCall waits for a copy that began no longer ago than Within.
+// SchemasCall holds the argument of AwaitSchemas, which waits for a schema copy that began at most Within ago.
 type SchemasCall struct {
 	Within time.Duration `json:"within_ns"`
 }
 
-// Schemas is what the last copy of a link's schemas has found.
+// Schemas is the result of the most recent copy of a link's schemas.
 type Schemas struct {
 	State RegistryState `json:"state"`
-	URL   string        `json:"url,omitzero"` // empty: the registry is in the source's brokers
-	// IDs counts those that the source has told.
+	URL   string        `json:"url,omitzero"` // empty if the source's brokers serve the registry
+	// IDs is the number of schema ids that the source has reported.
 	IDs int `json:"ids"`
-	// Read is how long ago the last copy began that got all answers, or Never.
+	// Read is how long ago the last schema copy began whose requests all succeeded, or Never.
 	Read time.Duration `json:"read_ns"`
-	// Failing is how long copies have had the trouble SchemasUnread.
+	// Failing is how long schema copies have been failing with SchemasUnread.
 	Failing time.Duration `json:"failing_ns,omitzero"`
-	// Troubles has the first few of each cause, in the order of the causes above.
+	// Problems holds the first few problems of each cause, in the order in which the causes are declared.
 	Troubles []source.Error `json:"troubles,omitzero"`
 }
 
-// Gap is the first trouble by which an id may be missing, or nil.
+// Gap returns the first problem because of which a schema id may be missing locally, or nil.
 func (s Schemas) Gap() *source.Error {
 	if len(s.Troubles) == 0 || !IsSchemaGap(s.Troubles[0].Cause) {
 		return nil
@@ -52,7 +57,7 @@ func (s Schemas) Gap() *source.Error {
 	return &s.Troubles[0]
 }
 
-// IsSchemaGap reports whether an id may be missing for that cause.
+// IsSchemaGap reports whether a problem with the cause c may leave a schema id missing locally.
 func IsSchemaGap(c source.Cause) bool {
 	return c == SchemasUnread || c == SchemasHidden || c == SchemasRefused
 }

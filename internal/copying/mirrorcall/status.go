@@ -8,26 +8,26 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// State is what the leader of a mirror's partition does.
+// State is what the leader of a mirror partition is currently doing.
 type State string
 
-// The states.
+// These are the values of State.
 const (
-	Checking State = "checking" // compares its end with the source, before it copies
+	Checking State = "checking" // the leader compares its log end with the source before copying
 	Copying  State = "copying"
-	Paused   State = "paused"   // tries again; Trouble says why it has to
-	Diverged State = "diverged" // has stopped for good
-	Unknown  State = "unknown"  // has no leader here, or that has not answered
+	Paused   State = "paused"   // the leader will retry; Progress.Problem has the reason
+	Diverged State = "diverged" // the logs differ, and copying has stopped permanently
+	Unknown  State = "unknown"  // the partition has no local leader, or the leader did not reply
 )
 
-// CopyingKey is a read-only entry among the settings of a topic that a restore or a link still fills. Its value is "restore"
-// or "mirror". It tells the mirrors of that topic that its end is not the end of the records.
+// CopyingKey is a read-only config of a topic that a restore or a link is still filling. Its value is "restore" or
+// "mirror". It tells clusters that mirror this topic that its current end offset is not final.
 const CopyingKey = "holdfast.copying"
 
-// Never is the age of what has not happened.
+// Never is the value of an age field whose event has not happened yet.
 const Never time.Duration = -1
 
-// Progress is one partition of a mirror.
+// Progress is the copy progress of one mirror partition, as reported by its leader.
 type Progress struct {
 	ID        kafka.TopicID        `json:"id"`
 	Partition kafka.PartitionIndex `json:"partition"`
@@ -35,63 +35,69 @@ type Progress struct {
 	Epoch     kafka.LeaderEpoch    `json:"epoch"`
 	State     State                `json:"state"`
 	Trouble   *source.Error        `json:"trouble,omitzero"`
-	// Stopped is how long it has not copied; 0 while it does.
+	// Stopped is how long the partition has not been copying. It is 0 while the partition is copying.
 	Stopped time.Duration `json:"stopped_ns,omitzero"`
-	// Resumed is how long it has copied without an interruption. An older broker says 0.
+	// Resumed is how long the partition has been copying without interruption. An older broker reports 0.
 	Resumed time.Duration `json:"resumed_ns,omitzero"`
-	// Blocked is how long an open transaction at the source has been all that it waits for.
+	// Blocked is how long the partition has been waiting only for an open transaction at the source.
 	Blocked time.Duration `json:"blocked_ns,omitzero"`
-	// Withheld is how long the source has answered without a record, although it says that it has more.
+	// Withheld is how long the source has been responding without records, although it reports that it has more.
 	Withheld time.Duration `json:"withheld_ns,omitzero"`
-	// Heard is how long ago the last fetch was sent that the source has answered while it was copying, or Never.
+	// LastFetchAge is how long ago the leader sent the last fetch that the source responded to while the partition
+	// was copying, or Never.
 	Heard time.Duration `json:"heard_ns"`
 
 	Start kafka.Offset `json:"start"`
-	End   kafka.Offset `json:"end"` // of what is committed here
-	// Reached is End, for programs that read it. Nothing goes by it: an older broker raises it when its source is silent.
-	Reached   kafka.Offset `json:"reached"`
-	SourceEnd kafka.Offset `json:"source_end"` // its high watermark; NoOffset: it has not told it
+	End   kafka.Offset `json:"end"` // the local high watermark
+	// Reached equals End, and exists for programs that read this field. No decision may depend on it, because an
+	// older broker raises it when the source sends no records.
+	Reached kafka.Offset `json:"reached"`
+	// SourceEnd is the source's high watermark, or NoOffset if the source has not reported it.
+	SourceEnd kafka.Offset `json:"source_end"`
 	// Skipped counts the offsets that the source had deleted before this leader could copy them.
 	Skipped int64 `json:"skipped,omitzero"`
-	Bytes   int64 `json:"bytes,omitzero"`   // of the log here
-	Crowded bool  `json:"crowded,omitzero"` // a standby has trimmed it early, for want of disk space
+	Bytes   int64 `json:"bytes,omitzero"` // size of the local log
+	// Crowded is true if a standby trimmed the partition early because a disk was nearly full.
+	Crowded bool `json:"crowded,omitzero"`
 }
 
-// Lag is how many offsets are left to copy, as far as the source has told.
+// Lag returns how many offsets are left to copy, based on the high watermark that the source reported last.
 func (p Progress) Lag() int64 { return max(0, int64(p.SourceEnd-p.End)) }
 
-// Patience is how long a partition may pause, be checked, or wait for records or a transaction before anybody is told.
-// Elections and restarts on either side take less.
+// GracePeriod is how long a partition may be paused, be in its divergence check, or wait for records or a
+// transaction before a warning is raised. Elections and restarts in either cluster take less time.
 const Patience = time.Minute
 
-// HasReached reports whether the partition has all that the source had below an offset, which was read so long before
-// the progress was asked for. An answer from before may be one of a source that has lost records since.
+// HasReached reports whether the mirror partition has all of the source's records below `offset`. The offset was
+// read from the source readAgo before this progress was requested. The leader's last fetch must be newer than that,
+// because the source may have lost records since an earlier fetch.
 func (p Progress) HasReached(offset kafka.Offset, readAgo time.Duration) bool {
 	return p.State == Copying && offset != kafka.NoOffset && p.End >= offset && p.Heard != Never && p.Heard <= readAgo
 }
 
-// Work is what one broker does for a link.
+// BrokerStatus is the copy progress of one broker for one link.
 type Work struct {
 	Partitions []Progress `json:"partitions"`
-	Rate       int64      `json:"rate"`   // bytes a second, lately
-	Copied     int64      `json:"copied"` // bytes since the broker started
+	Rate       int64      `json:"rate"`   // recent copy rate in bytes per second
+	Copied     int64      `json:"copied"` // bytes copied since the broker started
 }
 
-// Note is a topic, partition or group that something is wrong with.
+// Note describes a problem with one topic, partition or group of a link.
 type Note struct {
 	Topic     string               `json:"topic,omitzero"`
-	Partition kafka.PartitionIndex `json:"partition"` // -1: the whole topic, or a group
+	Partition kafka.PartitionIndex `json:"partition"` // -1 if the note is about a whole topic or a group
 	Group     string               `json:"group,omitzero"`
 	source.Error
 }
 
-// The causes for which a standby lacks something, although nothing is wrong with its link. A round ends them.
+// These causes explain why a standby lacks data although its link is healthy. The next finished sync round clears
+// them.
 const (
-	FirstCopy   source.Cause = "first-copy"   // the topic is new here, or back
-	DeletedHere source.Cause = "deleted-here" // a mirror, or offsets of a group
+	FirstCopy   source.Cause = "first-copy"   // the topic is newly mirrored, or has reappeared at the source
+	DeletedHere source.Cause = "deleted-here" // a mirror or a group's offsets were deleted locally
 )
 
-// Place names the topic, partition or group.
+// Resource returns the display name of the topic, partition or group that the note is about.
 func (n Note) Place() string {
 	switch {
 	case n.Group != "":
@@ -102,23 +108,25 @@ func (n Note) Place() string {
 	return kafka.TopicPartition{Topic: n.Topic, Partition: n.Partition}.String()
 }
 
-// Crowded is the cause of a note about a partition with Progress.Crowded.
+// Crowded is the cause of a note about a partition that a standby trimmed early because a disk was nearly full.
 const Crowded source.Cause = "crowded"
 
-// Limited is the cause of a note about an offset of a group that a round has lowered to the end of its partition.
+// Limited is the cause of a note about a committed offset that a sync round has lowered to the end of the mirror
+// partition.
 const Limited source.Cause = "limited"
 
-// Unsettled is the cause of a note about a group whose settings are not those of the source.
+// SettingsDiffer is the cause of a note about a group whose local settings differ from its settings at the source.
 const Unsettled source.Cause = "group-settings"
 
-// Omitted is something that the last round of a standby does not vouch for.
+// Omitted is a topic, partition or group that the last sync round of a standby did not copy completely.
 type Omitted struct {
 	Note
-	// For is how long no round has. Older records and offsets may be missing, too.
+	// For is how long no sync round has copied the item completely. Records and offsets older than that may be
+	// missing too.
 	For time.Duration `json:"for_ns"`
 }
 
-// Late is offsets that the source has beyond where a partition ended when it was promoted.
+// LateRange holds offsets [From, To) that the source has beyond the end at which the partition was promoted.
 type Late struct {
 	Topic     string               `json:"topic"`
 	Partition kafka.PartitionIndex `json:"partition"`
@@ -126,71 +134,84 @@ type Late struct {
 	To        kafka.Offset         `json:"to"`
 }
 
-// NotesMax bounds each list of notes in a Watch.
+// NotesMax is the maximum length of each list of notes in a ControllerStatus.
 const NotesMax = 100
 
-// WidestKept is how long a wide loss window is remembered after it has closed.
+// WidestKept is how long the controller remembers a large replication lag after the standby has caught up.
 const WidestKept = 24 * time.Hour
 
-// Watch is what the active controller knows of a link.
+// ControllerStatus is what the active controller knows about a link.
 type Watch struct {
-	// Looked is how long ago it has last got the source's topics, or Never.
+	// PollAge is how long ago the controller last read the source's topics successfully, or Never.
 	Looked  time.Duration `json:"looked_ns"`
-	Trouble *source.Error `json:"trouble,omitzero"` // of its last try
-	// Listed is what it cannot follow, and what the last round of a standby has left out.
+	Trouble *source.Error `json:"trouble,omitzero"` // error of the controller's last poll of the source
+	// Listed holds the topics that the controller cannot follow, and whatever the last sync round of a standby left
+	// out.
 	Listed []Note `json:"listed,omitzero"`
-	// WaitsFor are partitions that the round under way waits for.
+	// WaitsFor holds the partitions that the current sync round is waiting for.
 	WaitsFor []Note `json:"waits_for,omitzero"`
-	// Late are the offsets that only the source has, and that nobody has saved or accepted; LateOffsets counts them.
+	// Late holds the offset ranges that only the source has, and that no operator has saved or accepted.
+	// LateOffsets is their total number of offsets.
 	Late        []Late `json:"late,omitzero"`
 	LateOffsets int64  `json:"late_offsets,omitzero"`
-	// Watched is how long ago it began to read the ends that Late goes by; 0: it has not.
+	// LateCheckAge is how long ago the controller began to read the source's end offsets on which Late is based. It
+	// is 0 if the controller has not read them yet.
 	Watched time.Duration `json:"watched_ns,omitzero"`
-	// Uncompared counts the promoted partitions whose last records are yet to be compared with the source's.
-	Uncompared    int           `json:"uncompared,omitzero"`
-	UncomparedFor *source.Error `json:"uncompared_for,omitzero"` // nil: their turn has not come
-	// Widest is the longest loss window that a round of this controller has closed, for WidestKept; 0: none, or ranges are stored.
+	// Uncompared counts the promoted partitions whose last records have not been compared with the source yet.
+	Uncompared int `json:"uncompared,omitzero"`
+	// UncomparedFor is the first error that prevented a comparison, or nil if the partitions are only waiting for
+	// their turn.
+	UncomparedFor *source.Error `json:"uncompared_for,omitzero"`
+	// Widest is the largest replication lag (RPO) that a sync round of this controller has caught up with in the
+	// last WidestKept. It is 0 if there was none, or if the feature level stores loss ranges instead.
 	Widest time.Duration `json:"widest_ns,omitzero"`
-	// Schemas is nil from a version that copies none.
+	// Schemas is the state of the schema copy. It is nil if the controller runs a version that copies no schemas.
 	Schemas *Schemas `json:"schemas,omitzero"`
 }
 
-// Status is a link with its topics.
+// Status is the status of a link and its topics.
 type Status struct {
 	Name     string `json:"name"`
-	Source   string `json:"source,omitzero"` // its cluster id
+	Source   string `json:"source,omitzero"` // the source's cluster id
 	Throttle int64  `json:"throttle,omitzero"`
-	Pattern  string `json:"pattern,omitzero"` // of a standby
-	// Window is the loss window of a standby: it has all that was committed at the source so long ago, in every topic
-	// and group. It is Never if that is not known: before the first round, and while something is omitted.
+	Pattern  string `json:"pattern,omitzero"` // topic pattern of a standby; empty for other links
+	// Window is the replication lag (RPO) of a standby: the standby has everything that was committed at the source
+	// this long ago, in every topic and group. It is Never if the lag is unknown, which is the case before the
+	// first sync round and while anything is omitted.
 	Window time.Duration `json:"window_ns"`
-	// Omitted is all that a standby has no complete copy of, or had none of at its fail-over.
+	// Omitted lists everything of which a standby has no complete copy, or had none at its failover.
 	Omitted []Omitted `json:"omitted,omitzero"`
-	// Limited are the offsets that its last round has lowered. They do not widen the window.
+	// Limited lists the committed offsets that the last sync round lowered to the end of their partitions. They do
+	// not increase Window.
 	Limited []Note `json:"limited,omitzero"`
-	// Unsettled are the groups that would work otherwise here than at the source. Nor do they.
+	// SettingsDiffer lists the groups whose settings could not be copied, so that they would behave differently
+	// than at the source. They do not increase Window.
 	Unsettled []Note `json:"unsettled,omitzero"`
-	// Rest is the window of what is not omitted, while Window is Never; 0: there is none.
+	// PartialWindow is the replication lag of everything that is not omitted, while Window is Never. It is 0 if
+	// there is no such lag.
 	Rest time.Duration `json:"rest_window_ns,omitzero"`
-	// Stale: the broker that answers has not heard whether its metadata is current, so it states no window.
+	// Stale is true if the replying broker could not confirm that its metadata is current, and therefore reports no
+	// replication lag.
 	Stale bool `json:"stale,omitzero"`
-	// WindowMax is the longest that is healthy, by the settings of the broker that answers.
+	// WindowMax is the largest replication lag that counts as healthy, according to the replying broker's settings.
 	WindowMax time.Duration `json:"window_max_ns,omitzero"`
-	// Standing is how long it has been a standby, or how long ago the last round of its earlier pattern began.
+	// StandbyAge is how long the link has been a standby, or how long ago the last sync round with its previous
+	// pattern began.
 	Standing time.Duration `json:"standing_ns,omitzero"`
-	// Crowded: a disk of this cluster is nearly full.
+	// Crowded is true if a disk of this cluster is nearly full.
 	Crowded bool    `json:"crowded,omitzero"`
 	Rounds  int64   `json:"rounds,omitzero"`
-	Listed  int     `json:"listed,omitzero"` // by the last round
-	Rate    int64   `json:"rate"`            // bytes a second, lately
-	Watch   *Watch  `json:"watch,omitzero"`  // nil: the controller has not answered
+	Listed  int     `json:"listed,omitzero"` // number of items that the last sync round left out
+	Rate    int64   `json:"rate"`            // recent copy rate in bytes per second
+	Watch   *Watch  `json:"watch,omitzero"`  // nil if the controller did not reply
 	Topics  []Topic `json:"topics"`
-	// Deleted are the names of mirrors that were deleted before a promotion, and still hold the offsets of their groups.
+	// Deleted holds the names of mirrors that were deleted before a promotion, and that still hold the committed
+	// offsets of their groups.
 	Deleted []string `json:"deleted,omitzero"`
 }
 
-// Exposure is what WindowMax limits: the loss window, and while that is not known, the longest time for which something
-// has had no complete copy.
+// Exposure returns the duration that is compared with WindowMax. This is the replication lag (RPO) if known, and
+// otherwise the longest time for which any topic or group has had no complete copy.
 func (s Status) Exposure() time.Duration {
 	if s.Window != Never {
 		return s.Window
@@ -202,34 +223,35 @@ func (s Status) Exposure() time.Duration {
 	return longest
 }
 
-// Topic is a mirror, or what was one.
+// Topic is the status of a mirror topic, or of a promoted topic that used to be a mirror.
 type Topic struct {
 	Name     string        `json:"name"`
 	ID       kafka.TopicID `json:"id"`
 	SourceID kafka.TopicID `json:"source_id"`
-	// Phase is mirror, standby, promoted or forced.
+	// Phase is "mirror", "standby", "promoted" or "forced" (promoted by force).
 	Phase string `json:"phase"`
-	// Settings are its own, with those that it follows.
+	// Settings holds the topic's own configs, including those copied from the source.
 	Settings   map[string]string `json:"settings,omitzero"`
-	Partitions []Progress        `json:"partitions,omitzero"` // while it is copied
-	Ends       []kafka.Offset    `json:"ends,omitzero"`       // once it is promoted
-	Back       Back              `json:"back,omitzero"`       // likewise
-	// WasCompacted: it was as a mirror, and its policy has changed since.
+	Partitions []Progress        `json:"partitions,omitzero"` // set only while the topic is being copied
+	Ends       []kafka.Offset    `json:"ends,omitzero"`       // end offsets at the promotion; set only after it
+	Back       Back              `json:"back,omitzero"`       // set only after the promotion
+	// WasCompacted is true if the topic was compacted while it was a mirror, and its cleanup policy has changed
+	// since.
 	WasCompacted bool            `json:"was_compacted,omitzero"`
 	HeldUntil    kafka.Timestamp `json:"held_until,omitzero"`
-	// Since is when it was made, and after its promotion when that was; 0: not known.
+	// Since is when the mirror was created or, after a promotion, when it was promoted. It is 0 if unknown.
 	Since  kafka.Timestamp `json:"since,omitzero"`
 	Losses []Loss          `json:"losses,omitzero"`
 }
 
-// IsCopying reports whether the topic has not been promoted.
+// IsCopying reports whether the topic is still a mirror, that is, has not been promoted.
 func (t Topic) IsCopying() bool { return len(t.Partitions) > 0 }
 
-// Links is what the route /v1/mirrors answers.
+// Links is the response of the admin route /v1/mirrors.
 type Links struct {
 	Links []Status `json:"links"`
-	// Unused are links that the answering broker has settings for, and that copy nothing yet.
+	// Unused names the links that are configured on the replying broker but copy nothing yet.
 	Unused []string `json:"unused,omitzero"`
-	// Unlinked are the losses of topics that have outlived their links.
+	// Unlinked holds the loss ranges of topics whose links have been removed.
 	Unlinked []Loss `json:"unlinked_losses,omitzero"`
 }

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/copying/source"
 )
 
-// Access implements mirror.Source.
+// Access returns the source's ACLs, SCRAM users, quotas and security settings. It implements mirrorsvc.Source.
 func (s *Source) Access(ctx context.Context) (a source.Access, err error) {
 	a.ACLs, a.Open, a.ACLsError = s.acls(ctx)
 	a.Broker = s.brokerSettings(ctx)
@@ -22,7 +22,8 @@ func (s *Source) Access(ctx context.Context) (a source.Access, err error) {
 	return a, cmp.Or(ctx.Err(), err)
 }
 
-// unreadable is empty before Kafka 2.3, which does not tell what a user may do.
+// unreadable returns the topics that the link's user may describe but not read. The result is empty for sources
+// before Kafka 2.3, which do not report authorized operations.
 func (s *Source) unreadable(ctx context.Context) (names []string, _ error) {
 	q := kmsg.NewPtrMetadataRequest()
 	q.IncludeTopicAuthorizedOperations = true
@@ -59,7 +60,8 @@ func (s *Source) acls(ctx context.Context) (list []source.ACL, open bool, _ *sou
 	return list, false, refusal(what, answer.ErrorCode)
 }
 
-// brokerSettings is nil unless a broker tells them.
+// brokerSettings returns the configs in mirrorsource.BrokerKeys from one source broker, or nil if the request
+// fails.
 func (s *Source) brokerSettings(ctx context.Context) map[string]string {
 	brokers := kmsg.NewPtrMetadataRequest()
 	brokers.Topics = []kmsg.MetadataRequestTopic{}
@@ -90,7 +92,8 @@ func (s *Source) brokerSettings(ctx context.Context) map[string]string {
 func (s *Source) users(ctx context.Context) (names []string, _ *source.Error) {
 	const what = "ask the source for its users"
 	q := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
-	// Empty stands for all, as null does. Kafka 4.4 throws an exception where it has to refuse null, and never answers.
+	// An empty list means all users, as null does. Null is avoided because Kafka 4.4 throws an exception, and never
+	// responds, when it has to refuse a request with null.
 	q.Users = []kmsg.DescribeUserSCRAMCredentialsRequestUser{}
 	answer, err := q.RequestWith(ctx, s.client)
 	if err != nil {

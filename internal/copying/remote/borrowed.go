@@ -2,5 +2,6 @@ package remote
 
 import "github.com/twmb/franz-go/pkg/kgo"
 
-// Over asks with the client of a command, and so with that one's login. It makes no Reader, and the caller closes the client.
+// FromClient returns a Source that sends its requests through an existing client, with that client's credentials.
+// The Source must not be used to create a Reader, and the caller closes the client.
 func Over(client *kgo.Client) *Source { return &Source{client: client} }

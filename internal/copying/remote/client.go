@@ -23,13 +23,14 @@ import (
 
 const (
 	dialLimit = 5 * time.Second
-	// silenceLimit is how much longer than a request may wait its answer may take.
+	// timeoutOverhead is how long a response may take beyond the wait time that the request itself allows.
 	silenceLimit = 10 * time.Second
-	// replyMax bounds one reply. A first batch is sent whatever its size, and none is accepted here above 100 MiB.
+	// replyMax is the maximum size of one response. The source sends the first batch whatever its size, and this
+	// cluster accepts batches of up to 100 MiB.
 	replyMax = 128 << 20
 )
 
-// Source implements mirror.Source.
+// Source is a client of a source cluster that speaks Kafka's protocol. It implements mirrorsvc.Source.
 type Source struct {
 	env     env.Env
 	tls     *tls.Config
@@ -42,7 +43,8 @@ type Source struct {
 	registry registry
 }
 
-// Open reads the properties of a link, and the files that they name. It does not connect.
+// Open creates a Source from the properties of a link, and reads the files that the properties name. It does not
+// connect.
 func Open(properties []config.Setting, e env.Env) (*Source, error) {
 	s := &Source{env: e, id: "holdfast-mirror"}
 	var security client.Settings
@@ -86,16 +88,17 @@ func Open(properties []config.Setting, e env.Env) (*Source, error) {
 	return s, err
 }
 
-// Dials counts the connections that it has begun, without those of its readers.
+// Dials returns the number of connection attempts so far, excluding those of Readers.
 func (s *Source) Dials() int64 { return s.dials.Load() }
 
-// Close ends its connections, but not those of its readers.
+// Close closes the Source's connections, but not the connections of its Readers.
 func (s *Source) Close() {
 	s.client.Close()
 	s.registry.close()
 }
 
-// newClient counts its dials, since the library connects again in silence.
+// newClient creates a franz-go client that counts its connection attempts in `dials`, because the library
+// reconnects without telling the caller.
 func (s *Source) newClient(dials *atomic.Int64, more ...kgo.Opt) (*kgo.Client, error) {
 	dial := func(ctx context.Context, _, address string) (net.Conn, error) {
 		dials.Add(1)
@@ -127,7 +130,7 @@ func (s *Source) dial(ctx context.Context, address string) (net.Conn, error) {
 	return encrypted, nil
 }
 
-// failure gives an error of the library its cause. what is what was asked for.
+// failure converts a franz-go error to an error with a cause. `what` describes the request for the message.
 func failure(what string, err error) *source.Error {
 	code, _ := errors.AsType[*kerr.Error](err)
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
@@ -151,7 +154,8 @@ func failure(what string, err error) *source.Error {
 	return source.Errorf(source.Unreachable, "%s: %v", what, err)
 }
 
-// refusal is failure for an error code. It is nil for that of success.
+// refusal converts a Kafka error code to an error with a cause, or to nil if the code is 0. `what` describes the
+// request for the message.
 func refusal(what string, code int16) *source.Error {
 	err := kerr.TypedErrorForCode(code)
 	switch err {
@@ -164,7 +168,8 @@ func refusal(what string, code int16) *source.Error {
 		return source.Errorf(source.Forbidden, "%s: the link's user lacks the right (%s); grant it at the source", what, err.Message)
 	case kerr.NotLeaderForPartition, kerr.LeaderNotAvailable, kerr.FencedLeaderEpoch, kerr.UnknownLeaderEpoch, kerr.OffsetNotAvailable,
 		kerr.ReplicaNotAvailable, kerr.KafkaStorageError,
-		// A broker that has just started says so, too. Whether a topic is missing is for the metadata to say.
+		// A broker that has just started also returns these errors, so only a Metadata response decides whether a
+		// topic is missing.
 		kerr.UnknownTopicOrPartition, kerr.UnknownTopicID, kerr.InconsistentTopicID:
 		return source.Errorf(source.NoLeader, "%s: %s", what, err.Message)
 	case kerr.CorruptMessage:

@@ -13,7 +13,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Describe implements mirror.Source.
+// Describe returns the source's metadata for the given topics, or for all topics if the list is empty. It
+// implements mirrorsvc.Source.
 func (s *Source) Describe(ctx context.Context, topics []string) (source.Cluster, error) {
 	return describe(ctx, s.client, topics)
 }
@@ -28,7 +29,8 @@ func describe(ctx context.Context, of kmsg.Requestor, topics []string) (source.C
 	if err != nil {
 		return source.Cluster{}, failure(what, err)
 	}
-	if len(answer.Brokers) == 0 { // one that is starting knows no topic either
+	// A broker that is still starting lists no brokers and no topics, which must not look like deleted topics.
+	if len(answer.Brokers) == 0 {
 		return source.Cluster{}, source.Errorf(source.Unreachable, "%s: it has no broker yet", what)
 	}
 	c := source.Cluster{Brokers: len(answer.Brokers), Topics: map[string]source.Topic{}}
@@ -55,10 +57,10 @@ func describe(ctx context.Context, of kmsg.Requestor, topics []string) (source.C
 	return c, nil
 }
 
-// settingsAtOnce keeps a reply within a few megabytes.
+// settingsAtOnce limits the resources in one DescribeConfigs request, to keep the response within a few megabytes.
 const settingsAtOnce = 500
 
-// Settings implements mirror.Source.
+// Settings returns the effective configs of the topics, without sensitive values. It implements mirrorsvc.Source.
 func (s *Source) Settings(ctx context.Context, topics []string) (map[string]map[string]string, error) {
 	all := map[string]map[string]string{}
 	for some := range slices.Chunk(topics, settingsAtOnce) {
@@ -86,13 +88,14 @@ func (s *Source) Settings(ctx context.Context, topics []string) (map[string]map[
 	return all, nil
 }
 
-// The special timestamps of ListOffsets, and its isolation level.
+// These are the special timestamps of ListOffsets, and the read_committed isolation level.
 const (
 	latest, earliest = -1, -2
 	readCommitted    = 1
 )
 
-// Offsets implements mirror.Source. A broker that does not answer costs only its own partitions.
+// Offsets returns the offset that `mark` selects for each partition. If one broker does not respond, only its
+// partitions get NoOffset. Offsets implements mirrorsvc.Source.
 func (s *Source) Offsets(ctx context.Context, mark source.Mark, topics map[string]int) (source.Offsets, error) {
 	all := source.Offsets{}
 	if len(topics) == 0 {
@@ -142,7 +145,8 @@ func offsetAt(partition int32, timestamp int64) kmsg.ListOffsetsRequestTopicPart
 	return p
 }
 
-// Sizes implements mirror.Source. Each partition counts with its largest replica.
+// Sizes returns the size of each topic in bytes, counting the largest replica of each partition. It implements
+// mirrorsvc.Source.
 func (s *Source) Sizes(ctx context.Context, topics map[string]int) (map[string]int64, error) {
 	const what = "ask the source for the sizes of topics"
 	largest := map[kafka.TopicPartition]int64{}
@@ -151,7 +155,8 @@ func (s *Source) Sizes(ctx context.Context, topics map[string]int) (map[string]i
 			return nil, failure(what, shard.Err)
 		}
 		answer := shard.Resp.(*kmsg.DescribeLogDirsResponse)
-		if answer.ErrorCode == 0 && len(answer.Dirs) == 0 { // as old versions refuse
+		// Old Kafka versions signal an authorization failure with an empty list and no error code.
+		if answer.ErrorCode == 0 && len(answer.Dirs) == 0 {
 			answer.ErrorCode = kerr.ClusterAuthorizationFailed.Code
 		}
 		if err := refusal(what, answer.ErrorCode); err != nil {

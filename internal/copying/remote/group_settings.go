@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/copying/source"
 )
 
-// GroupsWithSettings implements mirror.Source.
+// GroupsWithSettings returns the names of the groups that have config overrides at the source. It implements
+// mirrorsvc.Source.
 func (s *Source) GroupsWithSettings(ctx context.Context) (names []string, _ error) {
 	const what = "ask the source which groups have settings"
 	q := kmsg.NewPtrListConfigResourcesRequest()
@@ -21,7 +22,7 @@ func (s *Source) GroupsWithSettings(ctx context.Context) (names []string, _ erro
 	if refused := refusal(what, answer.ErrorCode); refused != nil {
 		return nil, refused
 	}
-	if answer.Version == 0 { // it has listed something else
+	if answer.Version == 0 { // Version 0 of this request lists client metrics resources instead of groups.
 		return nil, source.Errorf(source.Failed, "%s: only Kafka 4.1 and later tell that", what)
 	}
 	for _, r := range answer.ConfigResources {
@@ -30,7 +31,8 @@ func (s *Source) GroupsWithSettings(ctx context.Context) (names []string, _ erro
 	return names, nil
 }
 
-// GroupSettings implements mirror.Source.
+// GroupSettings returns the config overrides of the named groups, or an error per group. It implements
+// mirrorsvc.Source.
 func (s *Source) GroupSettings(ctx context.Context, names []string) map[string]source.GroupSettings {
 	const what = "ask the source for the group's settings"
 	all := map[string]source.GroupSettings{}

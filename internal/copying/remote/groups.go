@@ -14,7 +14,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Groups implements mirror.Source. It fails if a broker does not tell its groups: they would be left behind in silence.
+// Groups returns the source's groups with their offsets, and implements mirrorsvc.Source. It fails if any broker
+// does not list its groups, because those groups would silently not be migrated.
 func (s *Source) Groups(ctx context.Context, names []string, exact bool) ([]source.Group, error) {
 	others, shares, err := s.listGroups(ctx)
 	if len(names) > 0 {
@@ -44,7 +45,8 @@ func (s *Source) consumerGroups(ctx context.Context, names []string, exact bool)
 		g.Group = name
 		q.Groups = append(q.Groups, g)
 	}
-	// Members first: who commits and leaves in between is then seen as a member, and not with an older offset.
+	// Read the members before the offsets. A consumer that commits and leaves in between is then seen as a member,
+	// instead of as an empty group with an outdated offset.
 	if exact {
 		if err := s.countMembers(ctx, groups); err != nil {
 			return nil, err
@@ -69,7 +71,8 @@ func (s *Source) consumerGroups(ctx context.Context, names []string, exact bool)
 	return list, nil
 }
 
-// takeCommits keeps the stable offsets of a group beside its pending ones: a busy job always has one pending.
+// takeCommits copies a group's offsets from an OffsetFetch response to `into`. It keeps the stable offsets even if
+// others are pending in a transaction, because a busy transactional application always has a pending offset.
 func takeCommits(into *source.Group, g kmsg.OffsetFetchResponseGroup) {
 	what := "ask the source for the offsets of group " + g.Group
 	if g.ErrorCode != 0 && g.ErrorCode != kerr.GroupIDNotFound.Code {
@@ -101,7 +104,8 @@ func takeCommits(into *source.Group, g kmsg.OffsetFetchResponseGroup) {
 	}
 }
 
-// listGroups names share groups apart: other requests tell their offsets.
+// listGroups returns the names of the source's groups. Share groups are returned separately, because their offsets
+// are read with other requests.
 func (s *Source) listGroups(ctx context.Context) (names, shares []string, _ error) {
 	const what = "ask the source for its groups"
 	for _, shard := range s.client.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest()) {
@@ -124,10 +128,11 @@ func (s *Source) listGroups(ctx context.Context) (names, shares []string, _ erro
 	return slices.Compact(names), shares, nil
 }
 
-// countMembers knows classic groups by their members, and the other kinds by their state: one member stands for any number.
+// countMembers sets the member count and subscriptions of the groups. Only classic groups get an exact count. Any
+// other group counts as having one member unless its state is Empty or Dead.
 func (s *Source) countMembers(ctx context.Context, groups map[string]*source.Group) error {
 	const what = "ask the source for the members of groups"
-	var newer []string // of the consumer protocol, with members
+	var newer []string // non-empty groups that use the consumer protocol (KIP-848)
 	for _, shard := range s.client.RequestSharded(ctx, kmsg.NewPtrListGroupsRequest()) {
 		if shard.Err != nil {
 			return failure(what, shard.Err)
@@ -171,7 +176,8 @@ func (s *Source) countMembers(ctx context.Context, groups map[string]*source.Gro
 	return nil
 }
 
-// subscribedBy is nil unless every member tells its topics. During a rebalance none does.
+// subscribedBy returns the topics that the members of a classic group subscribe to. It returns nil unless every
+// member reports its topics, and during a rebalance no member does.
 func subscribedBy(g *kmsg.DescribeGroupsResponseGroup) (topics []string) {
 	for _, m := range g.Members {
 		var told kmsg.ConsumerMemberMetadata
@@ -183,8 +189,8 @@ func subscribedBy(g *kmsg.DescribeGroupsResponseGroup) (topics []string) {
 	return slices.Compact(slices.Sorted(slices.Values(topics)))
 }
 
-// findSubscriptions is subscribedBy for the consumer protocol. A group that does not answer keeps none, and so counts as reading
-// all that it has offsets in.
+// findSubscriptions sets the subscribed topics of groups that use the consumer protocol (KIP-848). A group that
+// cannot be described gets no subscriptions, and therefore counts as reading every topic in which it has offsets.
 func (s *Source) findSubscriptions(ctx context.Context, groups map[string]*source.Group, names []string) {
 	if len(names) == 0 {
 		return

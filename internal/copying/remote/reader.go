@@ -17,14 +17,15 @@ import (
 )
 
 const (
-	// firstCommitted is the first version of Fetch with read_committed, and lastByName the last without topic ids.
+	// firstCommitted is the first Fetch version that supports read_committed. lastByName is the last Fetch version
+	// that uses topic names instead of topic ids.
 	firstCommitted, lastByName = 4, 12
-	// partitionBytes is how much of a reply one partition may take.
+	// partitionBytes is the maximum number of bytes per partition in a fetch response.
 	partitionBytes = 4 << 20
-	noSession      = -1 // as the epoch of a fetch
+	noSession      = -1 // the session epoch of a fetch that uses no session
 )
 
-// reader implements mirror.Reader. Its client has one seed, and talks to nobody else.
+// reader implements mirrorsvc.Reader. Its client has a single seed broker and talks only to that broker.
 type reader struct {
 	client  *kgo.Client
 	broker  *kgo.Broker
@@ -33,21 +34,23 @@ type reader struct {
 	session session
 }
 
-// session is what the source remembers of the fetches before (KIP-227). Its id is 0 where it has made none.
+// session is the client's state of an incremental fetch session (KIP-227). Its id is 0 if the source has not
+// created a session.
 type session struct {
 	id, epoch int32
-	fetches   int // counts them
+	fetches   int // number of fetch requests built so far
 	known     map[kafka.TopicPartition]*known
 	names     map[kafka.TopicID]string
 }
 
-// known is a partition of a session.
+// sessionPartition is a partition that the source knows as part of the fetch session.
 type known struct {
 	source.Want
-	index, fetch int // its place in the last fetch that had it
+	// index is the partition's position in the last fetch that included it, and fetch is the number of that fetch.
+	index, fetch int
 }
 
-// Reader implements mirror.Source.
+// Reader returns a reader for the source broker at `address`. It implements mirrorsvc.Source.
 func (s *Source) Reader(address string, byID bool) (mirror.Reader, error) {
 	r := &reader{address: address}
 	versions := kversion.Stable()
@@ -62,15 +65,16 @@ func (s *Source) Reader(address string, byID bool) (mirror.Reader, error) {
 	return r, nil
 }
 
-// Close implements mirror.Reader.
+// Close closes the reader's connections. It implements mirrorsvc.Reader.
 func (r *reader) Close() { r.client.Close() }
 
-// Describe implements mirror.Reader.
+// Describe requests topic metadata from the reader's broker. It implements mirrorsvc.Reader.
 func (r *reader) Describe(ctx context.Context, topics []string) (source.Cluster, error) {
 	return describe(ctx, r.broker, topics)
 }
 
-// Fetch implements mirror.Reader.
+// Fetch sends one read_committed fetch. If the client had to connect for it, Fetch discards the response and
+// returns mirrorsvc.ErrNewConnection. Fetch implements mirrorsvc.Reader.
 func (r *reader) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) {
 	what := "fetch from " + r.address
 	s := &r.session
@@ -91,14 +95,17 @@ func (r *reader) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error
 	}
 	s.answered(answer)
 	if r.dials.Load() != dials {
-		r.session.epoch = 0 // it would leave out what this reply has said
+		// Restart the session, because the next incremental response would omit what this discarded response
+		// contained.
+		r.session.epoch = 0
 		return mirror.Reply{}, mirror.ErrNewConnection
 	}
 	reply := mirror.Reply{Answers: s.answers(answer, what), Throttled: answer.ThrottleMillis > 0}
 	return reply, r.findStarts(ctx, f.Wants, reply.Answers)
 }
 
-// request names the partitions that the source does not know as they are wanted now, and those that it has to forget.
+// request builds the next fetch request. It lists only the partitions that are new to the session or have changed,
+// and the partitions that the session must forget.
 func (s *session) request(f mirror.Fetch) *kmsg.FetchRequest {
 	if s.id == 0 || s.epoch <= 0 || f.Scope != mirror.Changes {
 		s.epoch, s.known, s.names = min(s.epoch, 0), make(map[kafka.TopicPartition]*known, len(f.Wants)), map[kafka.TopicID]string{}
@@ -108,7 +115,7 @@ func (s *session) request(f mirror.Fetch) *kmsg.FetchRequest {
 	q.SessionID, q.SessionEpoch, q.IsolationLevel = s.id, s.epoch, readCommitted
 	q.MaxWaitMillis, q.MinBytes, q.MaxBytes = int32(f.Wait.Milliseconds()), 1, int32(f.MaxBytes)
 	places := map[string]int{}
-	// Without a session, the partitions take turns at being first: a source fills its reply in their order.
+	// Rotate which partition comes first, because without a session the source fills its response in request order.
 	for n := range f.Wants {
 		i := (n + s.fetches) % len(f.Wants)
 		w := f.Wants[i]
@@ -150,7 +157,7 @@ func (s *session) forget() (topics []kmsg.FetchRequestForgottenTopic) {
 
 func (s *session) answered(answer *kmsg.FetchResponse) {
 	switch {
-	case s.epoch == 0 && answer.SessionID == 0: // the source has no room for one, or knows none
+	case s.epoch == 0 && answer.SessionID == 0: // the source has no room for a session, or does not support sessions
 		s.id = 0
 	case s.epoch == 0:
 		s.id, s.epoch = answer.SessionID, 1
@@ -176,7 +183,7 @@ func (s *session) answers(answer *kmsg.FetchResponse, what string) map[int]sourc
 			if !f.OutOfRange {
 				f.Error = refusal(what, p.ErrorCode)
 			}
-			if f.Stable == kafka.NoOffset { // a source without transactions
+			if f.Stable == kafka.NoOffset { // the source does not support transactions
 				f.Stable = f.End
 			}
 			for _, a := range p.AbortedTransactions {
@@ -188,7 +195,8 @@ func (s *session) answers(answer *kmsg.FetchResponse, what string) map[int]sourc
 	return all
 }
 
-// findStarts asks where the logs start whose offsets were out of range. Kafka does not say at which end they were.
+// findStarts requests the log start offset of each partition whose fetch offset was out of range. Kafka's error
+// does not say whether the offset was below the start or beyond the end.
 func (r *reader) findStarts(ctx context.Context, wants []source.Want, answers map[int]source.Fetched) error {
 	q := kmsg.NewPtrListOffsetsRequest()
 	asked, places := map[kafka.TopicPartition]int{}, map[string]int{}

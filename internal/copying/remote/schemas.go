@@ -21,15 +21,17 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// registry is the way to the schemas of a source: a URL, or else its brokers.
+// registry holds the clients for a source's schema registry, which is either at a URL or served by the source's
+// brokers.
 type registry struct {
 	wanted string
 	web    *schemaweb.Client
-	// brokers has connections of its own: a registry without a leader would hold the answers behind its own up.
+	// brokers is a separate client, because a registry request that waits for a leader would delay the other
+	// responses on a shared connection.
 	brokers *kgo.Client
 }
 
-// read takes the properties that are about schemas, and returns the others.
+// read applies the link properties that concern schemas, and returns the remaining properties.
 func (r *registry) read(properties []config.Setting, s *Source) (others []config.Setting, err error) {
 	var settings schemaweb.Settings
 	last := ""
@@ -59,7 +61,8 @@ func (r *registry) read(properties []config.Setting, s *Source) (others []config
 
 func (r *registry) open(s *Source) (err error) {
 	r.brokers, err = s.newClient(new(atomic.Int64), kgo.SeedBrokers(s.servers...), kgo.RequestRetries(2),
-		kgo.RequestTimeoutOverhead(silenceLimit*3/2)) // the source waits ten seconds for a leader, and then says so
+		// The source waits up to ten seconds for a registry leader before it reports an error.
+		kgo.RequestTimeoutOverhead(silenceLimit*3/2))
 	return err
 }
 
@@ -69,7 +72,7 @@ func (r *registry) close() {
 	}
 }
 
-// Registry implements mirror.Source.
+// Registry returns the source's schema registry, according to the link's settings. It implements mirrorsvc.Source.
 func (s *Source) Registry(cluster string) mirror.Registry {
 	r := mirror.Registry{MayHide: s.registry.wanted == config.VisibleSchemas}
 	switch web := s.registry.web; {
@@ -84,7 +87,8 @@ func (s *Source) Registry(cluster string) mirror.Registry {
 
 const askingSchemas = "ask the source for its schemas"
 
-// RegistryOf is the one in the brokers of a cluster, which must have that id. Others than Holdfast give schemacopy.ErrNoRegistry.
+// RegistryOf returns the schema registry that the brokers of a Holdfast cluster serve. Calls fail unless the
+// cluster's id is `cluster`. For other Kafka implementations, calls return schemacopy.ErrNoRegistry.
 func RegistryOf(client *kgo.Client, cluster string) schemacopy.Registry {
 	return func(ctx context.Context, call schema.Call) (schema.Answer, error) {
 		a, err := callSchemas(ctx, client, call)
@@ -128,13 +132,16 @@ func callSchemas(ctx context.Context, client *kgo.Client, call schema.Call) (a s
 	case len(report) > 0:
 		err = json.Unmarshal(report, &a)
 		return a, err
-	case code == 0, code == kerr.UnsupportedVersion.Code, code == kerr.ClusterAuthorizationFailed.Code: // Holdfast's needs no such right
+	// An authorization error also means that the source is not Holdfast, whose registry needs no permission on the
+	// cluster.
+	case code == 0, code == kerr.UnsupportedVersion.Code, code == kerr.ClusterAuthorizationFailed.Code:
 		return a, schemacopy.ErrNoRegistry
 	}
 	return a, refusal(askingSchemas, answer.ErrorCode)
 }
 
-// lacksRequest reports whether a cluster says so. Apache Kafka has DescribeCluster from 2.8 on.
+// lacksRequest reports whether the cluster's ApiVersions response lacks the API key. Apache Kafka supports
+// DescribeCluster from version 2.8 on.
 func lacksRequest(ctx context.Context, client *kgo.Client, key int16) bool {
 	q := kmsg.NewPtrApiVersionsRequest()
 	q.ClientSoftwareName, q.ClientSoftwareVersion = "holdfast", "1"

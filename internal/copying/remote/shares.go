@@ -15,8 +15,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// shareGroups has the start offsets of share groups, and their members, who are asked for first. Only with exact it fails without
-// those. Otherwise each group says that it is not known whole.
+// shareGroups returns the named share groups with their members and start offsets. The members are read first. If
+// that fails and exact is true, the call fails. If exact is false, each group carries the error instead.
 func (s *Source) shareGroups(ctx context.Context, names []string, exact bool) (list []source.Group, _ error) {
 	groups := map[string]*source.Group{}
 	q := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
@@ -28,8 +28,10 @@ func (s *Source) shareGroups(ctx context.Context, names []string, exact bool) (l
 	if exact && untold != nil {
 		return nil, untold
 	}
-	for _, shard := range s.client.RequestSharded(ctx, q) { // a group without an answer keeps its error: Kafka 4.0 lacks the request
-		var answer wire.DescribeShareGroupOffsetsResponse // the client does not know our tag
+	// A group without a response keeps its initial error. Kafka 4.0 does not support this request.
+	for _, shard := range s.client.RequestSharded(ctx, q) {
+		// Decode the response again, because franz-go does not know Holdfast's tagged field for subscriptions.
+		var answer wire.DescribeShareGroupOffsetsResponse
 		if shard.Resp == nil || answer.Decode(shard.Resp.AppendTo(nil), shard.Resp.GetVersion()) != nil {
 			continue
 		}
@@ -47,7 +49,8 @@ func (s *Source) shareGroups(ctx context.Context, names []string, exact bool) (l
 	return list, nil
 }
 
-// queuesOf needs the topics that the members read: Kafka tells no others in which a group has not begun.
+// shareTopicsOf returns all topics that a share group is known to read, sorted. The members' subscriptions
+// (ofMembers) are needed because Kafka reports no other topic in which the group has no start offset yet.
 func queuesOf(g *wire.DescribeShareGroupOffsetsResponseGroup, ofMembers []string) []string {
 	names := slices.Concat(g.Subscriptions, ofMembers)
 	for _, t := range g.Topics {
@@ -75,8 +78,8 @@ func startsOf(g *wire.DescribeShareGroupOffsetsResponseGroup) (commits []source.
 	return commits, nil
 }
 
-// findWorkers counts the members of share groups, and notes the topics that they read. A group that the link's user may not
-// describe counts as running.
+// findShareMembers sets the member count of each share group and the topics that its members subscribe to. A group
+// that the link's user may not describe counts as having a member.
 func (s *Source) findWorkers(ctx context.Context, groups map[string]*source.Group) error {
 	q := kmsg.NewPtrShareGroupDescribeRequest()
 	q.GroupIDs = slices.Sorted(maps.Keys(groups))

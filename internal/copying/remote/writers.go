@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/copying/source"
 )
 
-// Writers implements mirror.Source. What a broker does not tell is the Error of its topics: before 3.0, Kafka tells nothing.
+// Writers returns the producers that the source remembers for each topic. A topic gets an Error if any of its
+// partitions did not respond, which is always the case before Kafka 3.0. Writers implements mirrorsvc.Source.
 func (s *Source) Writers(ctx context.Context, topics map[string]int) map[string]source.Writers {
 	const what = "ask the source for its producers"
 	q := kmsg.NewPtrDescribeProducersRequest()
@@ -54,7 +55,7 @@ func (s *Source) Writers(ctx context.Context, topics map[string]int) map[string]
 	return all
 }
 
-// transactionalIDs has those that the source tells, by their producers.
+// transactionalIDs returns the transactional ids that the source lists, keyed by producer id.
 func (s *Source) transactionalIDs(ctx context.Context) map[int64]string {
 	names := map[int64]string{}
 	for _, shard := range s.client.RequestSharded(ctx, kmsg.NewPtrListTransactionsRequest()) {

@@ -1,21 +1,24 @@
-// Package returns decides what a way back writes to the source: which records, in which batches, and the offsets of which groups.
-// It is pure. Package moveback asks the clusters, and writes.
+// Package failback decides what a failback writes to the original source cluster of promoted topics: which records,
+// in which batches, and the committed offsets of which groups. The package is pure. Package failbacksteps queries
+// both clusters and performs the writes. In names, "here" is this cluster and "there" is the source.
 //
 // # Invariants
 //
-//  1. The n-th committed record since the promotion gets the n-th offset behind the promotion's end at the source, and the sequence
-//     number n of one stored producer id. So the source itself refuses a batch that comes late or twice, from whichever run.
-//  2. A batch at the source counts as returned only with that producer id and sequence number, and with the same records.
-//  3. An offset here that has no batch, or whose record is gone, is never passed over.
+//  1. The n-th committed record since the promotion gets the n-th source offset after the promotion's end, and the
+//     sequence number n of one stored producer id. So the source itself refuses a batch that arrives late or twice,
+//     from any run of the command.
+//  2. A batch at the source counts as failed back only if it has that producer id, that sequence number and the
+//     same records.
+//  3. A local offset that has no batch, or whose record was removed, is never skipped.
 //
 // # File map
 //
-//	causes.go     why a way back is refused
-//	log.go        the batches of one side, fetch by fetch
-//	partition.go  both sides of a partition, record by record
-//	end.go        whether the source keeps what was returned
-//	limits.go     what the source's topic accepts and keeps
-//	pack.go       the batches that are sent
-//	groups.go     which groups go back, and to which offsets
-//	shares.go     where share groups begin that have no offset
+//	causes.go     why a failback is refused
+//	log.go        reading the batches of one cluster, fetch by fetch
+//	partition.go  comparing a partition in both clusters, record by record
+//	end.go        whether the source still has the failed-back records
+//	limits.go     what the source's topic accepts and retains
+//	pack.go       building the batches that are sent
+//	groups.go     which groups are failed back, and to which offsets
+//	shares.go     where share groups start that have no offset
 package returns

@@ -6,31 +6,34 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// End is where the returned records of a partition end, at the source and here.
+// End says where the failed-back records of a partition end, at the source (There) and in this cluster (Here).
 type End struct {
 	There, Here kafka.Offset
-	// Last is the source's offset of the last record that both sides have, and Sum its convert.SumOf; NoOffset: there is none.
+	// Last is the source's offset of the last record that both clusters have, or NoOffset if there is none. Sum is
+	// the mirror.SumOf hash of that record.
 	Last kafka.Offset
 	Sum  uint64
 }
 
-// Verdict says whether a source still has what was returned.
+// Verdict says whether the source still has the records that a failback wrote to it.
 type Verdict uint8
 
-// The verdicts.
+// These are the values of Verdict.
 const (
-	Untold Verdict = iota // it has deleted or compacted the last record, and may have lost it first
+	// Unknown means that the source has deleted or compacted the last record, and may have lost it before that.
+	Untold Verdict = iota
 	Kept
 	Lost
 )
 
-// IsGone reports whether a failure to find a topic means that the source no longer has it.
+// IsGone reports whether a failure to find a topic means that the source has deleted or recreated the topic.
 func IsGone(why *source.Error) bool {
 	return why != nil && (why.Cause == source.Missing || why.Cause == source.Recreated)
 }
 
-// Judge goes by the source's end, and by the last record: a source that has lost records may have taken as many others. Below a
-// record that both sides have, they have one history.
+// Check determines whether the source, whose end offset is `end`, still has the failed-back records. It also
+// compares the last record, because a source that has lost records may have accepted just as many new ones. Below a
+// record that both clusters have, the two logs are the same.
 func (e End) Judge(end kafka.Offset, fetch Fetch) (Verdict, error) {
 	switch {
 	case end < e.There:
@@ -68,7 +71,8 @@ func (e End) judgeBatch(b convert.Decided) (Verdict, error) {
 	return Kept, nil
 }
 
-// endBehind is the End if a record is the last that the source has; nil: it has none.
+// endAfter returns the End for the case that x is the last failed-back record at the source. If x is nil, the
+// source has no failed-back record.
 func (p Partition) endBehind(x *Record) End {
 	if x == nil {
 		return End{There: p.Base, Here: p.First, Last: kafka.NoOffset}
@@ -76,7 +80,8 @@ func (p Partition) endBehind(x *Record) End {
 	return End{There: x.There + 1, Here: x.Offset + 1, Last: x.There, Sum: convert.SumOf(x.Record)}
 }
 
-// Anchored gives an End without a returned record the last one from before the promotion.
+// Anchored completes an End that has no last record, because nothing was failed back, with the last record from
+// before the promotion.
 func (p Partition) Anchored(e End) (End, error) {
 	from := max(p.Here.Start, p.Base-anchorSpan)
 	if e.Last != kafka.NoOffset || from >= p.Base {

@@ -12,80 +12,96 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Standing is what a way back makes of a topic that a group has offsets in.
+// TopicState is the role, in a failback, of a topic in which a group has committed offsets.
 type Standing uint8
 
-// The standings. The zero value is that of every other topic.
+// These are the values of TopicState. The zero value, Stays, also applies to every topic that is not listed.
 const (
-	Stays    Standing = iota // it is written here
-	GoesBack                 // in this way back
-	Mirrored                 // it is written at the source, and has the same offsets here
-	WentBack                 // earlier, with its groups
-	Differs                  // the source has lost records of it, or the topic, so offsets here mean nothing there
+	Stays    Standing = iota // producers keep writing the topic in this cluster
+	GoesBack                 // the topic is part of this failback
+	Mirrored                 // the topic is written at the source, and mirrored with the same offsets
+	WentBack                 // the topic and its groups were failed back earlier
+	// Differs means that the source has lost the topic or some of its records, so local offsets mean nothing there.
+	Differs
 )
 
-// Groups are those of both sides, with their members and stable offsets.
+// Groups is the input for deciding which groups fail back. Here and There hold the groups of this cluster and of
+// the source, with their members and stable offsets.
 type Groups struct {
 	Here, There []source.Group
 	Topics      map[string]Standing
-	// Shared has the ends of the promotion for topics that stay or go back. Below those, both sides have the same offsets.
+	// Shared holds the end offsets at the promotion, for the promoted topics that stay or fail back. Below these
+	// offsets, both clusters have the same records at the same offsets.
 	Shared source.Offsets
-	// Safe limits the offsets in topics that do not go back: from there on, the source may have other records.
+	// Safe holds the highest offset that a group may get at the source, for partitions that do not fail back. From
+	// that offset on, the source may have other records.
 	Safe map[kafka.TopicPartition]kafka.Offset
-	// Even has the stored marks of those topics: see Choice.
+	// GroupDigests holds the stored digests of group offsets for each promoted topic. See GroupPlan.GroupDigests.
 	Even map[string][]uint64
-	// Named go back, although they read none of the topics that do.
+	// Named holds the groups that the operator wants to fail back, even if they read none of the topics that fail
+	// back.
 	Named []string
 }
 
-// Move is the offsets that a group gets at the source.
+// GroupReset holds the offsets that a failback commits for one group at the source.
 type Move struct {
 	Group   string   `json:"group"`
 	Share   bool     `json:"share,omitzero"`
 	Offsets []Offset `json:"offsets"`
-	// Further are its offsets that are higher at the source because it has gone on there, and stay so.
+	// Further holds the offsets that are higher at the source because the group has continued consuming there. They
+	// are left unchanged.
 	Further []Offset `json:"further,omitzero"`
-	// Doubted are offsets that it gets only up to There, or not at all, because the source may have other records.
+	// Unverified holds the offsets that are raised only up to Offset.There, or not at all, because the source may
+	// have other records beyond that.
 	Doubted []Offset `json:"doubted,omitzero"`
-	// Left are topics that it has offsets in, and whose records since their promotion the source does not get.
+	// Left names the topics in which the group has offsets, but whose records since the promotion are not written
+	// to the source.
 	Left []string `json:"left,omitzero"`
-	// Unmatched are topics that it has offsets in, and gets none for, because the source has other records.
+	// Unmatched names the topics in which the group has local offsets but gets none at the source, because the
+	// source has other records.
 	Unmatched []string `json:"unmatched,omitzero"`
-	// Starts are the source's log starts, where a share group would have no offset there.
+	// Starts holds the source's log start offsets for the partitions in which a share group would otherwise have no
+	// offset there.
 	Starts []Offset `json:"starts,omitzero"`
-	// Awaited are topics that a share group reads, and that the source does not have. It is subscribed to them there.
+	// Subscribed names the topics that a share group reads and that the source does not have. The failback
+	// subscribes the group to them at the source.
 	Awaited []string `json:"awaited,omitzero"`
 }
 
-// Offset is one of a group.
+// Offset is a group's local committed offset in one partition, with the matching offset at the source.
 type Offset struct {
 	Topic     string               `json:"topic"`
 	Partition kafka.PartitionIndex `json:"partition"`
 	Here      kafka.Offset         `json:"here"`
-	// There is the source's offset of the same record. Was is what the group has there now; NoOffset: nothing.
+	// There is the source's offset of the same record. Was is the group's current offset at the source, or NoOffset
+	// if it has none.
 	There    kafka.Offset `json:"there"`
 	Was      kafka.Offset `json:"was"`
 	Metadata string       `json:"metadata,omitzero"`
 }
 
-// Due are the offsets that the source does not have yet.
+// Due returns the offsets that still have to be committed at the source.
 func (m Move) Due() []Offset {
 	return slices.DeleteFunc(slices.Clone(m.Offsets), func(x Offset) bool { return x.There == x.Was })
 }
 
-// Choice is what becomes of the groups. The offsets in topics that go back are still those of this cluster.
+// GroupPlan says what a failback does with each group. Offsets in the topics that fail back are still local
+// offsets, which the caller translates.
 type Choice struct {
 	Moves []Move
-	// Staying are further in mirrors than at the source, and are taken for applications that stay here.
+	// Staying names the groups that are further in mirrors than at the source, but are assumed to be applications
+	// that stay in this cluster.
 	Staying   []string
 	Obstacles []Obstacle
-	// Even has, for each topic that stays, marks of the groups that are not further at the source once the moves are made. Offsets
-	// alone cannot tell a group that goes on there later from one that is set back here. The latter no longer fits its mark.
+	// GroupDigests holds, for each topic that stays, offset digests of the groups that are not ahead at the source
+	// after this failback. Offsets alone cannot distinguish a group that later continues at the source from a group
+	// that is rewound locally. A rewound group no longer matches its digest.
 	Even map[string][]uint64
 }
 
-// Choose takes the groups that read a topic which goes back, and the named ones. Nothing tells which group writes to a topic, so
-// if none is named, every other group without members gets its offsets in mirrors raised, too.
+// Choose selects the groups to fail back: those that read a topic that fails back, and those that the operator
+// named. It is unknown which group's application writes to a topic. So if no group is named, every other group
+// without members also gets its offsets in mirrored topics raised at the source.
 func (g Groups) Choose() (c Choice) {
 	here, there := byName(g.Here), byName(g.There)
 	names := slices.Concat(slices.Collect(maps.Keys(here)), slices.Collect(maps.Keys(there)), g.Named)
@@ -113,7 +129,7 @@ func (g Groups) Choose() (c Choice) {
 			refuse(source.HasMembers, "it has members in this cluster")
 		case t.Members > 0:
 			refuse(source.HasMembers, "it has members at the source")
-		case isPending: // also of a writer that was just stopped
+		case isPending: // the transaction may belong to a producer that was just stopped
 			refuse(Undecided, "an open transaction has offsets of it")
 		case isNamed && len(h.Commits)+len(h.Queues) == 0:
 			refuse(GroupUnfit, "it has no offsets in this cluster; check its name")
@@ -137,7 +153,8 @@ func (g Groups) Choose() (c Choice) {
 
 func (g Groups) isMatched(c source.Commit) bool { return g.Topics[c.Topic] != Differs }
 
-// marksOf has one for each topic: a digest of the group's name and its offsets there. They are stored, so their form never changes.
+// offsetDigests returns, for each topic, a hash of the group's name and its committed offsets in that topic. These
+// hashes are stored in the metadata, so their format must never change.
 func marksOf(x source.Group) map[string]uint64 {
 	texts, marks := map[string][]byte{}, map[string]uint64{}
 	for _, c := range slices.SortedFunc(slices.Values(x.Commits), byPlace) {
@@ -150,7 +167,8 @@ func marksOf(x source.Group) map[string]uint64 {
 	return marks
 }
 
-// markEven adds the marks of a group in the topics where it is not further at the source, or was not at an earlier time.
+// addDigests adds a group's offset digests to `into` for each topic in which the group is not ahead at the source,
+// or whose stored digest still matches.
 func (g Groups) markEven(into map[string][]uint64, here, there source.Group) {
 	was, isFurther := offsetsOf(there), map[string]bool{}
 	for _, c := range here.Commits {
@@ -187,7 +205,8 @@ func (g Groups) readsWhatGoes(x source.Group) bool {
 
 func (g Groups) isMirrored(topic string) bool { return g.Topics[topic] == Mirrored }
 
-// unknown is why it cannot be told which topics a group reads.
+// unknown returns the error that hides which topics a group reads, or nil. Offsets that are merely pending in a
+// transaction are no such error.
 func unknown(x source.Group) *source.Error {
 	if len(x.Pending) > 0 {
 		return nil
@@ -195,8 +214,10 @@ func unknown(x source.Group) *source.Error {
 	return x.Error
 }
 
-// moveOf only raises offsets in mirrors, which are the source's. In promoted topics it sets them, unless the group is known to have
-// gone on at the source. One that is bound to go gets them in topics that stay, too, as far as the source has the records.
+// resetOf computes the offsets that a group gets at the source. In mirrored topics, which the source owns, offsets
+// are only raised. In promoted topics they are set, unless the group is known to have continued at the source. If
+// isBound is true, the group must fail back, and also gets its offsets in topics that stay, as far as the source
+// has the records.
 func (g Groups) moveOf(name string, here, there source.Group, isBound bool) Move {
 	m, was, marks := Move{Group: name, Share: here.IsShare(), Offsets: []Offset{}}, offsetsOf(there), marksOf(here)
 	for _, c := range slices.SortedFunc(slices.Values(here.Commits), byPlace) {
@@ -242,7 +263,8 @@ func (g Groups) raise(m *Move, x Offset) {
 	}
 }
 
-// Borrowed are the partitions, each once, in which the moves raise offsets although their topics do not go back.
+// OutsidePartitions returns the distinct partitions in which the resets change offsets although their topics do not
+// fail back.
 func (g Groups) Borrowed(moves []Move) (places []kafka.TopicPartition) {
 	seen := map[kafka.TopicPartition]bool{}
 	for _, m := range moves {

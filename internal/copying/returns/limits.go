@@ -12,16 +12,18 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// Limits are the settings of a topic at the source that bear on returned records. A bound that it lacks is math.MaxInt64.
+// Limits holds the configs of a source topic that affect failed-back records. A limit that the topic does not have
+// is math.MaxInt64.
 type Limits struct {
 	BatchBytes                  int64
 	RetentionMs, RetentionBytes int64
 	BeforeMs, AfterMs           int64
 	IsCompacted, IsRestamping   bool
-	Codec                       *record.Codec // nil: the producer's
+	Codec                       *record.Codec // nil if the topic keeps the producer's compression
 }
 
-// LimitsOf reads the settings that are in effect. It assumes none that decides what the source keeps.
+// LimitsOf parses the effective configs of a source topic. It fails instead of assuming defaults if cleanup.policy,
+// retention.ms or max.message.bytes is missing.
 func LimitsOf(settings map[string]string) (l Limits, err *source.Error) {
 	for _, key := range []string{"cleanup.policy", "retention.ms", "max.message.bytes"} {
 		if _, told := settings[key]; !told {
@@ -55,15 +57,15 @@ func LimitsOf(settings map[string]string) (l Limits, err *source.Error) {
 	return l, err
 }
 
-// Tally sums up the committed records of a partition since the promotion.
+// RecordStats summarizes the committed records that were written to a partition after the promotion.
 type Tally struct {
-	Records, Present int64 // Present of them are at the source
+	Records, Present int64 // Present counts the records that the source already has
 	Bytes            int64
-	// oldest is of all records. The others are of those that the source lacks.
+	// oldest is taken over all records. The other extremes cover only the records that the source lacks.
 	oldest, oldestDue, newestDue, largest, keyless extreme
 }
 
-// extreme is the record that has most, or least, of something.
+// extreme tracks the offset of the record with the highest or lowest value of some property.
 type extreme struct {
 	isSet bool
 	at    kafka.Offset
@@ -104,10 +106,12 @@ func (t *Tally) add(x Record, l Limits) error {
 	return err
 }
 
-// readFor is how long consumers are given for the oldest record, unless that is more than a tenth of retention.ms.
+// readMargin is the minimum time for which the source must retain the oldest failed-back record, so that consumers
+// can read it. The margin is capped at a tenth of retention.ms.
 const readFor = time.Hour
 
-// Check lists why the source would refuse, change or delete some of the records.
+// Check returns the reasons why the source would reject, change or soon delete some of the records that t
+// summarizes.
 func (l Limits) Check(t Tally, now kafka.Timestamp) (list []*source.Error) {
 	refuse := func(cause source.Cause, format string, args ...any) {
 		list = append(list, source.Errorf(cause, format, args...))

@@ -7,22 +7,23 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// Fetch reads one side of a partition from an offset on.
+// Fetch reads a partition in one cluster, starting at the offset `from`.
 type Fetch func(from kafka.Offset) (source.Fetched, error)
 
-// unpackedMax bounds the records of one batch. A broker takes none that is larger.
+// unpackedMax limits the decompressed size of one batch's records. A broker accepts no larger batch.
 const unpackedMax = record.LengthMax
 
-// log is the batches of one side in [next, end).
+// batchReader reads the batches in [next, end) of a partition in one cluster.
 type log struct {
 	fetch     Fetch
 	next, end kafka.Offset
-	// gone is the error for an offset that the log no longer has.
+	// gone builds the error for an offset that the log no longer has.
 	gone    func(at kafka.Offset) error
 	fetched []convert.Decided
 }
 
-// batch is the next one, which may begin below or above the offset that was due. It is false at the end.
+// batch returns the next batch and the offset `due` at which that batch was expected. The batch may begin below or
+// above that offset. The boolean is false at the end of the range.
 func (l *log) batch() (b convert.Decided, due kafka.Offset, _ bool, _ error) {
 	if due = l.next; due >= l.end {
 		return b, due, false, nil
@@ -37,7 +38,8 @@ func (l *log) batch() (b convert.Decided, due kafka.Offset, _ bool, _ error) {
 	return b, due, true, nil
 }
 
-// fill takes no silence for a hole: only a later batch proves one.
+// fill fetches more batches. An empty response is an error and not an offset gap, because only a later batch proves
+// a gap.
 func (l *log) fill() error {
 	f, err := l.fetch(l.next)
 	if err != nil {
@@ -60,7 +62,8 @@ func (l *log) fill() error {
 	return nil
 }
 
-// recordsOf are those of a batch that count, in [from, end).
+// recordsOf returns the records of a batch that lie in [from, end). It returns none for an aborted batch or a
+// transaction marker.
 func recordsOf(b convert.Decided, from, end kafka.Offset) (list []record.Record, _ error) {
 	if b.IsVoid || b.IsEmpty() {
 		return nil, nil
