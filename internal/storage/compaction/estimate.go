@@ -7,17 +7,18 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// Estimate says about what a round would do to a whole log.
+// Estimate predicts how many records a compaction round would remove from a whole log.
 type Estimate struct {
-	Records int64 `json:"records"`  // that it has
-	Go      int64 `json:"replaced"` // of those, the ones that a newer record of their key replaces
-	Keyless int64 `json:"keyless"`  // of those, the ones that stay because they have no key
-	Exact   bool  `json:"exact"`    // every record and every key was counted
-	// Blind: there was no time to look at any, and Records are its offsets.
+	Records int64 `json:"records"`  // all records in the log
+	Go      int64 `json:"replaced"` // records that a newer record with the same key replaces
+	Keyless int64 `json:"keyless"`  // records that are kept because they have no key
+	Exact   bool  `json:"exact"`    // true if every record and every key was counted
+	// Unsampled is true if there was no time to read any record. Records is then the number of offsets in the log.
 	Blind bool `json:"blind,omitempty"`
 }
 
-// Sum adds up those of a topic's partitions. The blind ones are taken to be like the others.
+// Sum adds up the estimates of a topic's partitions. Unsampled partitions are assumed to have the same shares of
+// replaced and keyless records as the sampled partitions.
 func Sum(each []Estimate) Estimate {
 	sum, blind := Estimate{Exact: true}, int64(0)
 	for _, e := range each {
@@ -33,20 +34,20 @@ func Sum(each []Estimate) Estimate {
 	return sum
 }
 
-// Sample counts the keys of some records of a log. Where they do not fit, it follows every second key, then
-// every fourth, and so on, chosen by their hashes: all records of such a key are counted.
+// Sample counts the keys of a subset of a log's records. If the keys do not fit into memory, Sample tracks only
+// every second key, then every fourth, and so on, selected by hash. All records of a tracked key are counted.
 type Sample struct {
-	seen           keyTable // how often, in the place of an offset
-	without        uint64   // a key is followed if its hash has none of these bits
+	seen           keyTable // maps each key to its record count instead of an offset
+	without        uint64   // a key is tracked only if its hash has none of these bits set
 	keyed, keyless int64
 }
 
-// NewSample has room for so many keys.
+// NewSample returns an empty Sample that tracks at most `keys` distinct keys.
 func NewSample(secret Secret, keys int) *Sample {
 	return &Sample{seen: keyTable{secret: secret, most: keys}}
 }
 
-// Note adds a record.
+// Note counts the record x, whose batch has the header h. Control records are ignored.
 func (s *Sample) Note(h *record.Header, x *record.Record) {
 	switch {
 	case h.Attributes.Control():
@@ -69,10 +70,10 @@ func (s *Sample) Note(h *record.Header, x *record.Record) {
 	}
 }
 
-// keys returns how many keys the records have that were noted, and how many of them have only one.
+// keys estimates the number of distinct keys among the sampled records, and how many of those keys occur only once.
 func (s *Sample) keys() (all, alone float64) {
 	var records float64
-	each := float64(s.without) + 1 // a key that is followed stands for so many
+	each := float64(s.without) + 1 // the number of keys that one tracked key represents
 	for _, x := range s.seen.slots {
 		if x.end == 0 {
 			continue
@@ -82,17 +83,18 @@ func (s *Sample) keys() (all, alone float64) {
 			alone += each
 		}
 	}
-	// By chance the followed keys have a few more or fewer records than their share. Uncorrected, five million keys without
-	// a duplicate would seem to have thousands. A larger difference comes from keys with very many records, and says nothing.
+	// By chance, the tracked keys have slightly more or fewer records than their share, so scale the result to the
+	// true record count. Without this, five million unique keys would appear to have thousands of duplicates. A
+	// larger difference is caused by keys with very many records and is not corrected.
 	if records > 0 && math.Abs(records-float64(s.keyed)) <= 5*math.Sqrt(each*records) {
 		return all / records * float64(s.keyed), alone / records * float64(s.keyed)
 	}
 	return all, min(alone, float64(s.keyed))
 }
 
-// Estimate concludes from the sample, which covers so many of all offsets, chosen at random. The number of keys is
-// that of Haas and Stokes' first-order jackknife: the more keys were seen only once, the more were
-// not seen at all.
+// Estimate extrapolates from the sample, which covers `covered` randomly chosen offsets out of `all`. The number of
+// distinct keys comes from Haas and Stokes' first-order jackknife estimator: the more keys were seen only once, the
+// more keys were not seen at all.
 func (s *Sample) Estimate(covered, all int64) Estimate {
 	if covered <= 0 {
 		return Estimate{Records: all, Exact: all == 0, Blind: all > 0}

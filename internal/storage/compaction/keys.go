@@ -8,47 +8,48 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Secret is the key of a hash. It is drawn at random for each use, so that nobody can make two
-// record keys that count as one.
+// Secret is the key of the hash function for record keys. A new Secret is drawn at random for each use, so that a
+// producer cannot construct two record keys with the same hash.
 type Secret struct {
 	K0, K1 uint64
-	// Blurred is a planted fault: all keys fall into four classes.
+	// ForceCollisions injects a fault for tests: all record keys hash to one of four values.
 	Blurred bool
 }
 
-// KeyBytes is the most memory that a round and its receipt need for one key. Each has a table, and
-// the receipt a smaller one for tombstones. While a table grows, its old half still exists. Three sets
-// of offsets take 2 bytes each.
+// KeyBytes is the maximum memory that a compaction round and its Verifier need per record key. Each of the two has
+// a key table, and the Verifier has a smaller table for tombstones. A growing table also still holds its old slots.
+// Three offset sets add 2 bytes each.
 const KeyBytes = slotBytes*11/4 + 3*2
 
 const slotBytes = 24
 
-// slot holds the 128-bit hash of a key and an offset. The zero slot is free.
+// slot holds the 128-bit hash of a record key and an offset. A zero slot is free.
 type slot struct {
 	lo, hi uint64
-	end    kafka.Offset // the offset plus one
+	end    kafka.Offset // the offset plus one, so that 0 means free
 }
 
-// keyTable maps keys to offsets, with open addressing. It starts small, and grows to a fixed size.
+// keyTable is an open-addressing hash table that maps record keys to offsets. The table starts small and grows up
+// to a fixed size.
 type keyTable struct {
 	secret  Secret
 	slots   []slot
 	n, most int
-	// hints has 8 bits for each slot, of which each key sets one. They fit into the processor's cache, and spare
-	// nine of ten searches for a key that is not there.
+	// hints is a Bloom filter with 8 bits per slot, in which each key sets one bit. The filter fits into the CPU
+	// cache and avoids nine out of ten searches for absent keys.
 	hints []byte
 }
 
 const slotsFirst = 256
 
-// home is where the search for a hash begins.
+// home returns the index of the slot at which the search for a hash starts.
 func (t *keyTable) home(lo uint64) int {
 	at, _ := bits.Mul64(lo, uint64(len(t.slots)))
 	return int(at)
 }
 
-// find returns the place of a key, or the one where it belongs. The table has slots. Keys lie in the order of
-// their homes: in a full table, the search for one that is not there takes 5 steps and not 50.
+// find returns the slot index of a key hash, or the index at which to insert the hash. The table must already have
+// slots. Keys are ordered by home slot, so a search for an absent key in a full table takes 5 steps instead of 50.
 func (t *keyTable) find(lo, hi uint64) (at int, found bool) {
 	at = t.home(lo)
 	for steps := 0; ; steps++ {
@@ -79,13 +80,14 @@ func (t *keyTable) hint(hi uint64) (hints *byte, bit byte) {
 	return &t.hints[at/8], 1 << (at % 8)
 }
 
-// lacks is true only of keys that are not there, and of most of them.
+// lacks reports whether the Bloom filter proves that a key is absent. The result is never true for a stored key,
+// and is true for most absent keys.
 func (t *keyTable) lacks(hi uint64) bool {
 	hints, bit := t.hint(hi)
 	return *hints&bit == 0
 }
 
-// insert puts a new key at its place, and moves the following ones up.
+// insert stores a new key at the slot index `at`, and shifts the keys that follow up by one slot.
 func (t *keyTable) insert(at int, s slot) {
 	hints, bit := t.hint(s.hi)
 	*hints |= bit
@@ -102,7 +104,7 @@ func (t *keyTable) hash(key []byte) (lo, hi uint64) {
 	return lo, hi
 }
 
-// get returns the offset of a key, NoOffset where it has none.
+// get returns the offset stored for a key, or NoOffset if the key is not in the table.
 func (t *keyTable) get(key []byte) kafka.Offset {
 	if t.n == 0 {
 		return kafka.NoOffset
@@ -118,8 +120,8 @@ func (t *keyTable) get(key []byte) kafka.Offset {
 	return t.slots[at].end - 1
 }
 
-// raise gives a key an offset, unless it has a higher one, and returns the one that it had. room is
-// false where the key is new and the table is full.
+// raise stores the offset for a key unless the key already has a higher offset, and returns the previous offset.
+// The result `room` is false if the key is new and the table is full.
 func (t *keyTable) raise(key []byte, offset kafka.Offset) (before kafka.Offset, room bool) {
 	lo, hi := t.hash(key)
 	return t.raiseHash(lo, hi, offset)
@@ -145,14 +147,14 @@ func (t *keyTable) raiseHash(lo, hi uint64, offset kafka.Offset) (before kafka.O
 	return kafka.NoOffset, true
 }
 
-// forget empties the table.
+// reset removes all keys and keeps the allocated memory.
 func (t *keyTable) forget() {
 	clear(t.slots)
 	clear(t.hints)
 	t.n = 0
 }
 
-// grow doubles the table. At its final size, a tenth of it stays free.
+// grow doubles the table, up to its final size. At the final size, a tenth of the slots stay free.
 func (t *keyTable) grow() {
 	size := t.most + t.most/9 + 1
 	for size/2 > max(len(t.slots), slotsFirst) {
@@ -163,7 +165,8 @@ func (t *keyTable) grow() {
 	}
 }
 
-// refill moves the keys to so many new slots, but for those whose hash has one of some bits.
+// rehash moves the keys into a new array of `size` slots. Keys whose hash has any bit of the mask `without` set are
+// dropped.
 func (t *keyTable) refill(size int, without uint64) {
 	old := t.slots
 	t.slots, t.hints, t.n = make([]slot, size), make([]byte, size), 0

@@ -6,64 +6,71 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Ledger is what a log remembers of compaction. The zero value is that of a log that was never
-// cleaned and has copied nothing that was. It is a value: its slice is never changed in place.
+// Ledger is the durable compaction state of one log. The zero value describes a log that was never compacted and
+// has copied no compacted records. A Ledger can be copied freely, because its slice is never changed in place.
 type Ledger struct {
-	// Cleaned: below it, no two committed records share a key.
+	// Cleaned is the offset below which no two committed records have the same key.
 	Cleaned kafka.Offset
-	// Used: records below it may have superseded others, here or where this copy came from. A log
-	// that is cut below it would lack both the old values and the new ones.
+	// SupersedeEnd is the offset below which records may have caused older values to be removed, on this replica or
+	// on the replica that it copied from. A log that is truncated below this offset would lack both the old and the
+	// new values.
 	Used kafka.Offset
-	// Reaped is the end of the highest tombstone or marker that was removed, here or where this copy
-	// came from. It is durable before any of them goes.
+	// Reaped is the offset after the highest tombstone or transaction marker that was removed, on this replica or
+	// on the replica that it copied from. The value is made durable before the removal.
 	Reaped kafka.Offset
-	// Waiting says since when the tombstones below Cleaned have been there, ascending.
+	// Waiting lists, in offset order, the tombstones below Cleaned that are still in the log, and when their
+	// delete.retention.ms started.
 	Waiting []Wait
 	Last    Summary
 }
 
-// Wait are offsets among which a round has left tombstones or markers, and when it ended. From then
-// on nobody could read the values that they delete, and delete.retention.ms counts.
+// TombstoneRange is a range of offsets in which a compaction round left tombstones or transaction markers. Since is
+// the time at which that round ended. The deleted values have been unreadable since then, so delete.retention.ms
+// counts from that time.
 type Wait struct {
 	From, End kafka.Offset
 	Since     kafka.Timestamp
 }
 
-// WaitsMax bounds Ledger.Waiting.
+// TombstoneRangesMax is the maximum length of Ledger.Waiting.
 const WaitsMax = 16
 
-// Summary is the receipt of the last round that came to its end.
+// Summary describes the last compaction round that completed, with the counts from its Verifier.
 type Summary struct {
-	At            kafka.Timestamp // when it ended; 0: there was none
-	Millis        int64           // how long it took
+	At            kafka.Timestamp // when the round ended, or 0 if no round has completed
+	Millis        int64           // the duration of the round
 	From, To      kafka.Offset
-	Before, After int64 // bytes of [From, To)
+	Before, After int64 // the size of [From, To) in bytes, before and after the round
 	Tally
-	// Stands: the files of [From, To) have not been replaced or cut since.
+	// Current is true if the segments of [From, To) have not been replaced or truncated since the round.
 	Stands bool
 }
 
-// IsZero reports whether there is nothing to remember.
+// IsZero reports whether the ledger records no compaction at all.
 func (l Ledger) IsZero() bool {
 	return l.Cleaned == 0 && l.Used == 0 && l.Reaped == 0 && l.Last.At == 0
 }
 
-// Equal reports whether two are the same.
+// Equal reports whether two ledgers have the same content.
 func (l Ledger) Equal(o Ledger) bool {
 	return l.Cleaned == o.Cleaned && l.Used == o.Used && l.Reaped == o.Reaped && l.Last == o.Last && slices.Equal(l.Waiting, o.Waiting)
 }
 
-// Lost is what has to be assumed of a log that ends at end and whose ledger cannot be read.
+// WorstCaseLedger returns the state to assume for a log whose ledger file is unreadable: any record below the log
+// end offset `end` may have been removed.
 func Lost(end kafka.Offset) Ledger { return Ledger{Used: end, Reaped: end} }
 
-// Inherit is the ledger of a log that gets records of a copy which was cleaned so far.
+// Inherit returns the ledger with SupersedeEnd raised to at least `used` and Reaped raised to at least `reaped`. A
+// log needs this when it receives records from a replica that was compacted that far.
 func (l Ledger) Inherit(used, reaped kafka.Offset) Ledger {
 	l.Used, l.Reaped = max(l.Used, used), max(l.Reaped, reaped)
 	return l
 }
 
-// GivingUp is the ledger before a gap takes the place of committed records up to end. A tombstone or a marker may be among them,
-// and other replicas may still have what compaction has removed here for its sake. So they count as reaped.
+// BeforeLoss returns the ledger to store before committed records up to `end` are declared lost and replaced by a
+// gap. The lost records may include a tombstone or marker, and other replicas may still have the records that
+// compaction removed here because of it. The lost offsets therefore count as reaped, unless the log was never
+// compacted.
 func (l Ledger) GivingUp(end kafka.Offset) Ledger {
 	if l.Used == 0 {
 		return l
@@ -71,7 +78,8 @@ func (l Ledger) GivingUp(end kafka.Offset) Ledger {
 	return l.Inherit(end, end)
 }
 
-// Dirtied is the ledger before the records from an offset on are cut, or exchanged for others.
+// Dirtied returns the ledger to store before the records at and after the offset `from` are truncated or replaced.
+// Those offsets count as not yet compacted.
 func (l Ledger) Dirtied(from kafka.Offset) Ledger {
 	l.Cleaned = min(l.Cleaned, from)
 	l.Last.Stands = l.Last.Stands && l.Last.To <= from
@@ -79,27 +87,28 @@ func (l Ledger) Dirtied(from kafka.Offset) Ledger {
 	return l
 }
 
-// Ending is the ledger of a log that ends at end, and goes on with records that nobody has cleaned.
+// EndingAt returns the ledger of a log that ends at the offset `end` and continues with records that no replica has
+// compacted.
 func (l Ledger) Ending(end kafka.Offset) Ledger {
 	l.Used, l.Reaped = min(l.Used, end), min(l.Reaped, end)
 	return l.Dirtied(end)
 }
 
-// Orphaned is the ledger of a log that goes on from end, although records above it were given up that had
-// superseded others. It may lack keys that an older replica still has, even one that ends at end, too.
-// So they count as reaped up to the next record, and every copy from before begins anew.
+// AfterLostTail returns the ledger of a log that continues at `end` after losing later records that had superseded
+// older values. Such a log may lack keys that an older replica still has, even a replica that also ends at `end`.
+// Reaped is therefore set past the next record, which makes every older replica copy the partition from scratch.
 func (l Ledger) Orphaned(end kafka.Offset) Ledger {
 	l.Used, l.Reaped = end+1, end+1
 	return l.Dirtied(end)
 }
 
-// After is the ledger when a round has ended. It has cleaned up to cleaned, has removed the
-// tombstones below reaped, and has met those of fresh for the first time.
+// AfterRound returns the ledger after a completed compaction round. The round compacted up to the offset `cleaned`,
+// removed the tombstones below `reaped`, and saw the tombstones in `fresh` for the first time.
 func (l Ledger) After(s Summary, cleaned, reaped kafka.Offset, fresh Wait) Ledger {
 	fresh.Since = s.At
 	l.Cleaned, l.Last = max(l.Cleaned, cleaned), s
 	l.Waiting = waitsWithin(append(slices.Clone(l.Waiting), fresh), reaped, l.Cleaned)
-	if len(l.Waiting) > WaitsMax { // the two that are closest in time wait together, as long as the later one
+	if len(l.Waiting) > WaitsMax { // Merge the two ranges that are closest in time. The merged range gets the later time.
 		w, at := l.Waiting, 1
 		for i := 2; i < len(w); i++ {
 			if w[i].Since-w[i-1].Since < w[at].Since-w[at-1].Since {
@@ -112,7 +121,7 @@ func (l Ledger) After(s Summary, cleaned, reaped kafka.Offset, fresh Wait) Ledge
 	return l
 }
 
-// waitsWithin is what the waits have of [from, end).
+// clipRanges returns the parts of the tombstone ranges that lie within [from, end).
 func waitsWithin(all []Wait, from, end kafka.Offset) (left []Wait) {
 	for _, w := range all {
 		if w.From, w.End = max(w.From, from), min(w.End, end); w.From < w.End {

@@ -2,21 +2,23 @@ package compaction
 
 import "holdfast/internal/protocol/kafka"
 
-// Marks are the places in a log that bound what may be cleaned. The replica's durable end is not
-// among them: a round syncs the closed segments before it reads them.
+// Bounds are the offsets that limit how far a log may be compacted. The replica's fsynced end offset is not a
+// bound, because a round fsyncs the closed segments before reading them.
 type Marks struct {
 	HighWatermark kafka.Offset
-	LastStable    kafka.Offset // no transaction is open below it
-	Active        kafka.Offset // where the segment begins that is being written
-	Young         kafka.Offset // the first record that min.compaction.lag.ms protects
-	// Copied: it is a mirror, and LastStable is where the records end whose policy the source has confirmed.
+	LastStable    kafka.Offset // the LSO; no transaction is open below this offset
+	Active        kafka.Offset // the base offset of the active segment
+	Young         kafka.Offset // the first offset that min.compaction.lag.ms protects
+	// IsMirror is true if the log mirrors a topic of another cluster. LastStable is then the end of the records
+	// whose cleanup.policy the source cluster has confirmed.
 	Copied bool
 }
 
-// HeldByLag is what Limit says of records that are too young.
+// HeldByLag is the reason that Bounds.Limit returns when records are too recent to be compacted.
 const HeldByLag = "min.compaction.lag.ms"
 
-// Limit is where cleaning ends, exclusive, and what holds it up.
+// Limit returns the exclusive offset up to which the log may be compacted, and a text for users that names what
+// compaction is waiting for.
 func (m Marks) Limit() (kafka.Offset, string) {
 	limit, why := m.Active, "the segment that is being written to close"
 	unstable := "a transaction that is open"

@@ -6,8 +6,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// For each key that fits into a table, a set of offsets has room for marksPerKey neighbours, in 2 bytes.
-// The passes of a round go over reachPerKey dirty offsets. The rest is for the clean part.
+// For each key that fits into a key table, an offset set has room for marksPerKey adjacent offsets, which take 2
+// bytes. The passes of a round cover at most reachPerKey dirty offsets per key. The remaining room is for the
+// already compacted part of the log.
 const (
 	marksPerKey = 12
 	reachPerKey = 8
@@ -15,15 +16,15 @@ const (
 
 const pageBitsMax = 10
 
-// page has a bit for each of up to 1,024 offsets. With its place in a map it takes 168 bytes.
+// page is a bitmap of up to 1,024 offsets. A page takes 168 bytes, including its map entry.
 type page [1 << pageBitsMax / 64]uint64
 
-// offsetSet is a set of offsets in a bounded number of pages.
+// offsetSet is a set of offsets, stored as a bounded number of bitmap pages.
 type offsetSet struct {
 	pages    map[kafka.Offset]*page
-	pageBits int // a small set has small pages, so that it has several
+	pageBits int // log2 of the offsets per page; a small set uses small pages, so that it still has several
 	most     int
-	// lacking: an offset has found no room.
+	// overflowed is true if an offset could not be added because the set was full.
 	lacking bool
 }
 
@@ -57,9 +58,9 @@ func (s *offsetSet) add(offset kafka.Offset) {
 	p[word] |= bit
 }
 
-// newest knows which records have a later one with their key: by a table of the keys of this pass,
-// and by a mark for each record that it has seen superseded. The marks outlast the table.
-// Whatever finds no room only makes records stay.
+// supersededTracker knows which records have a later record with the same key. It holds a table of the keys of the
+// current pass, and a set of the offsets found to be superseded in any pass. When either is full, the only effect
+// is that more records are kept.
 type newest struct {
 	table  keyTable
 	marked offsetSet
@@ -69,7 +70,8 @@ func newNewest(t *Terms) newest {
 	return newest{table: keyTable{secret: t.Secret, most: t.Keys}, marked: newOffsetSet(t.Keys)}
 }
 
-// note tells of a record that may supersede others. It is false where its key finds no room.
+// note registers a record that may supersede older records with its key. The result is false if the key table has
+// no room for the key.
 func (n *newest) note(key []byte, offset kafka.Offset) bool {
 	before, room := n.table.raise(key, offset)
 	if before != kafka.NoOffset && before < offset {
@@ -78,7 +80,8 @@ func (n *newest) note(key []byte, offset kafka.Offset) bool {
 	return room
 }
 
-// mark marks a record if the table has a later one of its key, and reports whether it has.
+// mark reports whether the key table has a later record with the given key. If so, mark adds the offset to the set
+// of superseded offsets.
 func (n *newest) mark(key []byte, offset kafka.Offset) bool {
 	superseded := n.table.get(key) > offset
 	if superseded {

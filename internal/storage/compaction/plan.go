@@ -6,7 +6,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Settings are those of a topic that say when it is cleaned. Times are milliseconds.
+// Settings are the topic configs that control when a log is compacted. All durations are in milliseconds.
 type Settings struct {
 	MinLag, MaxLag  int64
 	DeleteRetention int64
@@ -14,60 +14,64 @@ type Settings struct {
 	Ratio           float64
 }
 
-// Segment is what a plan needs to know of one.
+// Segment describes one log segment for planning a compaction round.
 type Segment struct {
 	Base, End kafka.Offset
 	Size      int64
-	Begun     kafka.Timestamp // its first append
-	Newest    kafka.Timestamp // its youngest record, as retention believes it
+	Begun     kafka.Timestamp // the time of the first append to the segment
+	Newest    kafka.Timestamp // the time of the newest record, as used for retention.ms
 }
 
-// View is a replica at one moment.
+// View is a snapshot of the state of one replica, from which Decide makes a Plan.
 type View struct {
 	Start    kafka.Offset
-	Segments []Segment // ascending; the last one is being written
+	Segments []Segment // in offset order; the last is the active segment
 	Ledger   Ledger
-	// Everywhere and Wanted: see Told.
+	// ReapableOnAll and CleanTarget come from the leader, and are described at the PeerState fields of the same
+	// names.
 	HighWatermark, LastStable, Everywhere, Wanted kafka.Offset
-	Copied                                        bool // see Marks
+	Copied                                        bool // true if the log mirrors another cluster; see Bounds.IsMirror
 	Now                                           kafka.Timestamp
-	// Asked: somebody wants everything below it cleaned now, whatever the ratio.
+	// RequestedEnd is the offset below which compaction was explicitly requested. Such a request overrides
+	// min.cleanable.dirty.ratio.
 	Asked kafka.Offset
-	// CopyEnd: the records below it came from a mirror's source or a backup, and retention.bytes waits for their compaction.
+	// CopyEnd is the offset below which the records came from a mirror's source cluster or from a backup.
+	// retention.bytes does not count these records until they are compacted.
 	CopyEnd kafka.Offset
-	// Full: the disk takes no appends, so whatever can be freed is worth a round.
+	// Full is true if the disk is too full for appends. A round is then worthwhile however little space it frees.
 	Full bool
 }
 
-// Never is a time that does not come.
+// Never is a timestamp later than all others. It stands for an event that is not scheduled.
 const Never kafka.Timestamp = math.MaxInt64
 
-// Plan says what is to be done with a log, and why not more.
+// Plan says whether and how far a log should be compacted now, and what prevents compacting further.
 type Plan struct {
-	// Roll: the segment that is being written is to be closed first.
+	// Roll is true if the active segment must be rolled first.
 	Roll bool
-	// Run says why a round is due; empty: none is.
+	// Run is the reason why a compaction round is due. The string is empty if no round is due.
 	Run string
-	// A round cleans the closed segments below Limit. The records from Dirty on are new to it.
+	// A round compacts the closed segments below the offset Limit. Dirty is the first offset that no earlier round
+	// has compacted.
 	Dirty, Limit kafka.Offset
-	// Tombstones in [ReapFrom, ReapBelow) may go.
+	// Tombstones with offsets in [ReapFrom, ReapBelow) may be removed.
 	ReapFrom, ReapBelow kafka.Offset
-	// Bytes below Dirty, between Dirty and Limit, and above Limit.
+	// These fields are the sizes of the log below Dirty, between Dirty and Limit, and above Limit.
 	CleanBytes, DirtyBytes, HeldBytes int64
-	// Held is what protects the bytes above Limit.
+	// Held is a text for users that names what prevents compaction above Limit.
 	Held string
-	// Unreaped: tombstones whose time is over wait for a replica.
+	// Unreaped is true if tombstones have passed delete.retention.ms here, but must still wait for another replica.
 	Unreaped bool
-	// Next is when time alone changes the plan.
+	// Next is the earliest time at which the plan changes even if nothing else happens.
 	Next kafka.Timestamp
 }
 
-// Ratio is the dirty share of what may be cleaned.
+// Ratio returns the dirty ratio: the share of the cleanable bytes that is not yet compacted.
 func (p *Plan) Ratio() float64 {
 	return float64(p.DirtyBytes) / float64(max(p.CleanBytes+p.DirtyBytes, 1))
 }
 
-// later is a time plus milliseconds, Never where that overflows.
+// addMillis returns the timestamp t plus `millis`, or Never if the sum overflows.
 func later(t kafka.Timestamp, millis int64) kafka.Timestamp {
 	if t = max(t, 0); millis >= int64(Never-t) {
 		return Never
@@ -75,7 +79,7 @@ func later(t kafka.Timestamp, millis int64) kafka.Timestamp {
 	return t + kafka.Timestamp(millis)
 }
 
-// over reports whether a time has come, and notes it as the next one if not.
+// isDue reports whether the time t has been reached. If t is still in the future, isDue lowers p.Next to at most t.
 func (p *Plan) over(t, now kafka.Timestamp) bool {
 	if t > now {
 		p.Next = min(p.Next, t)
@@ -83,7 +87,7 @@ func (p *Plan) over(t, now kafka.Timestamp) bool {
 	return t <= now
 }
 
-// Decide makes the plan.
+// Decide returns the compaction plan for a replica, given its current state and the topic's settings.
 func Decide(v View, s Settings) Plan {
 	p := Plan{Next: Never, Dirty: max(v.Ledger.Cleaned, v.Start)}
 	active := v.Segments[len(v.Segments)-1]
@@ -115,7 +119,8 @@ func Decide(v View, s Settings) Plan {
 	return p
 }
 
-// measure finds the limit and counts the bytes. It returns when the oldest dirty segment began.
+// measure sets the plan's cleaning limit and byte counts. It returns the time of the first append to the oldest
+// dirty segment.
 func (p *Plan) measure(v *View, s Settings) (oldest kafka.Timestamp) {
 	closed := v.Segments[:len(v.Segments)-1]
 	m := Marks{HighWatermark: v.HighWatermark, LastStable: v.LastStable, Active: v.Segments[len(closed)].Base, Copied: v.Copied}
@@ -130,7 +135,7 @@ func (p *Plan) measure(v *View, s Settings) (oldest kafka.Timestamp) {
 	p.Limit, p.Held, oldest = v.Segments[0].Base, held, Never
 	for i, x := range v.Segments {
 		switch {
-		case x.End <= v.Start && i < len(closed): // retention takes it
+		case x.End <= v.Start && i < len(closed): // the segment is below the log start offset, so retention will delete it
 			p.Limit = x.End
 		case x.End > limit || i == len(closed):
 			p.HeldBytes += x.Size
@@ -143,12 +148,12 @@ func (p *Plan) measure(v *View, s Settings) (oldest kafka.Timestamp) {
 	return oldest
 }
 
-// planReaping decides which tombstones may go, and reports whether they are worth a round.
+// planReaping decides which tombstones may be removed, and reports whether removing them justifies a round.
 //
-// One goes only when an earlier round has removed the values that it deletes, delete.retention.ms
-// has passed since, and that is so on every replica. The last record of a log stays: some clients wait
-// until they have read it. Nothing goes while a replica copies what lies below Reaped, because it
-// would have to begin anew.
+// A tombstone may be removed only when, on every replica, an earlier round has removed the deleted values and
+// delete.retention.ms has passed since that round. The last record of a log is always kept, because some clients
+// wait until they have read it. No tombstone is removed while a replica is still copying offsets below
+// Ledger.Reaped, because that replica would have to start over.
 func (p *Plan) planReaping(v *View, s Settings) (due bool) {
 	waiting := waitsWithin(v.Ledger.Waiting, v.Start, v.Ledger.Cleaned)
 	expired := min(v.Ledger.Cleaned, p.Limit, v.HighWatermark-1)
@@ -169,7 +174,7 @@ func (p *Plan) planReaping(v *View, s Settings) (due bool) {
 	if p.Unreaped = p.ReapBelow < min(expired, waiting[0].End); p.Unreaped {
 		return false
 	}
-	// A round reads the whole log: one for each wait would be too many.
+	// A round reads the whole log, so running one round for each expired tombstone range would cost too much.
 	all := expired > waiting[len(waiting)-1].From
 	return all || p.Dirty < v.Asked || p.over(later(v.Ledger.Last.At, s.DeleteRetention/4), v.Now)
 }

@@ -2,62 +2,69 @@ package compaction
 
 import "holdfast/internal/protocol/kafka"
 
-// Tombstones and markers are reaped: they are the last sign of a key or of a transaction, and
-// whoever has not seen them when they go never will.
+// Reaping is the removal of tombstones and transaction markers. These records are the only evidence that a key was
+// deleted or how a transaction ended, so a replica that has not copied them before they are reaped never learns of
+// that event.
 
-// Told is what a replica says with the records that another one copies. It is of the same moment
-// as the records. The zero value is that of a log that was never cleaned.
+// PeerState is the compaction state that a replica sends along with the records that another replica fetches. The
+// state is taken at the same moment as the records. The zero value describes a log that was never compacted.
 type Told struct {
-	// Everywhere: every replica that the leader waits for has everything below it on its disk, and
-	// is ripe so far (Ledger.Ripe).
+	// ReapableOnAll is the offset below which every replica that the leader waits for has all records on disk and
+	// allows tombstones to be removed (see Ledger.ReapableEnd).
 	Everywhere kafka.Offset
-	// Wanted is Ledger.Wanted of the leader.
+	// CleanTarget is the offset up to which the leader needs its followers to compact. See Ledger.CleanTarget.
 	Wanted kafka.Offset
-	// Used and Reaped are those of the Ledger.
+	// SupersedeEnd and Reaped are copies of the fields of the same names in the sender's Ledger.
 	Used, Reaped kafka.Offset
-	// Reapings counts how often tombstones or markers have left the log since it was opened.
+	// ReapCount is the number of times that tombstones or markers were removed from the log since the log was
+	// opened.
 	Reapings int32
 }
 
-// Source is a leader's log between two reapings. Whoever copies all of it from one source gets
-// no value without the tombstone that deletes it.
+// Source identifies a leader's log between two removals of tombstones. A follower that copies its whole log from
+// one Source never gets a deleted value without also getting the tombstone.
 type Source struct {
 	Epoch    kafka.LeaderEpoch
 	Reapings int32
 	Known    bool
 }
 
-// Source is where the records come from that a leader sends in an epoch.
+// Source returns the Source of the records that the leader sends with this state in the given leader epoch.
 func (t Told) Source(epoch kafka.LeaderEpoch) Source { return Source{epoch, t.Reapings, true} }
 
-// Copy is a follower's copy of a log, as far as reaping matters.
+// FollowerLog holds the facts about a follower's log that decide whether the follower may have missed tombstones.
 type Copy struct {
 	Start, End kafka.Offset
-	// Began is where the first records came from, if this process has seen that.
+	// FirstSource is the Source from which the follower copied its first records. The value is known only if the
+	// current process copied those records.
 	Began Source
-	// Cleaned, Used and Reaped are those of its Ledger.
+	// Cleaned, SupersedeEnd and Reaped are copies of the fields of the same names in the follower's Ledger.
 	Cleaned, Used, Reaped kafka.Offset
-	// Overtaken: its ledger may be from before a forced recovery.
+	// PredatesRecovery is true if the follower's compaction ledger may date from before a forced recovery of the
+	// partition.
 	Overtaken bool
 }
 
-// LacksKeys reports whether values may be missing for the sake of later records that it was still to
-// copy, and that a forced recovery has given up. Its new leader may have those values.
+// LacksKeys reports whether the follower may lack values that were compacted away in favour of later records, which
+// the follower had not yet copied when a forced recovery dropped them. The new leader may still have the older
+// values.
 func (c Copy) LacksKeys() bool { return c.Overtaken && c.End < c.Used }
 
-// MustBeginAnew reports whether a follower may hold a value whose tombstone its leader has reaped.
+// MustRecopy reports whether the follower may hold a value whose tombstone the leader has already removed. Such a
+// follower must copy the partition from scratch.
 func (c Copy) MustBeginAnew(leader Told, epoch kafka.LeaderEpoch) bool {
 	return c.End > c.Start && c.End < leader.Reaped && c.Began != leader.Source(epoch)
 }
 
-// ServesDeleted reports whether a follower may still have a value whose tombstone its leader has reaped
-// without waiting for it. It has the tombstone, too, but a reader that moves to the leader would miss it.
+// ServesDeleted reports whether the follower may still have a value whose tombstone the leader removed without
+// waiting for this follower. The follower has the tombstone too, but a consumer that reads the value and then
+// switches to the leader would miss the tombstone.
 func (c Copy) ServesDeleted(leader Told) bool {
 	return c.End >= leader.Reaped && max(c.Start, c.Cleaned, c.Reaped) < leader.Reaped
 }
 
-// Inherited is the ledger that has to be durable before the follower appends what the leader has
-// sent. A copy that has all that the leader has cleaned inherits nothing.
+// Inherited returns the ledger that the follower must make durable before appending the records that the leader
+// sent. A follower whose log already extends past the leader's compacted offsets keeps its own ledger unchanged.
 func (c Copy) Inherited(own Ledger, leader Told) Ledger {
 	if c.End < leader.Reaped {
 		own = own.Inherit(0, leader.Reaped)

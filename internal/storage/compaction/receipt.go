@@ -8,35 +8,36 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// Batches gives whole batches in the order of their offsets. Next returns nil at the end. A batch and
-// its header are valid until the next call.
+// Batches iterates over whole record batches in offset order. Next returns a nil batch at the end. A batch and its
+// header are valid only until the next call.
 type Batches interface {
 	Next() ([]byte, *record.Header, error)
 }
 
-// MismatchError says that what a round has written may not take the place of what it has read.
+// MismatchError reports that the output of a compaction round failed verification and must not replace the original
+// segments.
 type MismatchError struct {
 	Offset kafka.Offset
 	Why    string
 }
 
-// Error names the offset.
+// Error returns a message with the offset and the reason of the mismatch.
 func (e *MismatchError) Error() string {
 	return fmt.Sprintf("the compacted copy does not match the log at offset %d: %s", e.Offset, e.Why)
 }
 
-// Tally is what a receipt has counted in the files.
+// Tally holds the record counts that a Verifier found when comparing the compacted segments with the originals.
 type Tally struct {
-	Records    int64 // that stay, control records included
-	Keys       int64 // of those, the ones with a key and a value
-	Tombstones int64 // of those, the ones with a key and no value
-	Removed    int64 // records that go
-	Reaped     int64 // of those, tombstones and markers that nothing supersedes
-	// Sum stands for the offsets and checksums of the batches that stay, in their order.
+	Records    int64 // records that are kept, including control records
+	Keys       int64 // kept records with a key and a value
+	Tombstones int64 // kept records with a key and a null value
+	Removed    int64 // records that are removed
+	Reaped     int64 // removed tombstones and markers that no later record supersedes
+	// Sum is a hash of the base offsets and checksums of the kept batches, in order.
 	Sum uint64
 }
 
-// AddBatch adds a batch that stays to Records and Sum.
+// AddBatch adds a kept batch to Records and Sum. Filler batches, which only occupy offsets, are ignored.
 func (t *Tally) AddBatch(h *record.Header) {
 	if !h.IsFiller() {
 		const prime = 1099511628211
@@ -45,38 +46,40 @@ func (t *Tally) AddBatch(h *record.Header) {
 	}
 }
 
-// Receipt proves a round before it counts. It shares no decision with the round: it has tables, marks
-// and a secret of its own, reads the files that were written, and asks of each missing record why it
-// may be missing.
+// Verifier checks the output of a compaction round before the output replaces any segment. The check is independent
+// of the round: a Verifier has its own key tables and hash secret, reads the files that were written, and requires
+// a valid reason for every missing record.
 //
-// First it is told of the tombstones that may go (Expect) and of the records that may supersede
-// others (Witness). Then it compares all of the log from its start, piece by piece (Compare).
+// The caller first registers the tombstones that may be removed (NoteTombstone) and the records that may supersede
+// others (NoteSuperseding). The caller then compares the log from its start, piece by piece (Compare).
 type Receipt struct {
 	Tally
-	// ReapedEnd is the end of the highest tombstone or marker that goes, 0 without one.
+	// ReapedEnd is the offset after the highest removed tombstone or marker, or 0 if none was removed.
 	ReapedEnd kafka.Offset
-	// Waiting are the offsets of the tombstones and markers that stay at or above dirty.
+	// Waiting is the offset range of the tombstones and markers that are kept in the dirty part of the log.
 	Waiting Wait
 
 	terms        Terms
 	dirty, limit kafka.Offset
 	witnesses    newest
-	// graves are the tombstones that may go. One that hides a record which stays is raised to hiding.
+	// reapable maps the key of each removable tombstone to its offset. If an older value of the key is kept, the
+	// offset is raised to mustKeep, which forbids removing the tombstone.
 	graves keyTable
-	left   map[kafka.ProducerID]bool // a batch of the producer's open transaction stays
+	left   map[kafka.ProducerID]bool // true if a batch of the producer's current transaction is kept
 	in, of record.Cursor
 }
 
 const hiding kafka.Offset = 1 << 62
 
-// NewReceipt begins one. Records in [dirty, limit) may supersede others.
+// NewVerifier returns a Verifier for one compaction round. Records with offsets in [dirty, limit) may supersede
+// other records.
 func NewReceipt(t Terms, dirty, limit kafka.Offset) *Receipt {
 	return &Receipt{terms: t, dirty: dirty, limit: limit, left: map[kafka.ProducerID]bool{},
 		witnesses: newNewest(&t), graves: keyTable{secret: t.Secret, most: t.Keys/4 + 1}}
 }
 
-// Expect tells of a record among which tombstones may go. It is false where there is no room for
-// this one: it has to stay, and so do the later ones.
+// NoteTombstone registers the record x if it is a tombstone that may be removed. The result is false if the table
+// is full, in which case this tombstone and all later tombstones must be kept.
 func (r *Receipt) Expect(h *record.Header, x *record.Record) bool {
 	if x.Key == nil || x.Value != nil || !r.isData(h) || x.Offset < r.terms.ReapFrom || x.Offset >= r.terms.ReapBelow {
 		return true
@@ -85,29 +88,30 @@ func (r *Receipt) Expect(h *record.Header, x *record.Record) bool {
 	return room
 }
 
-// Witness tells of a record that is in the log.
+// NoteSuperseding registers a record of the original log that may supersede older records with the same key.
 func (r *Receipt) Witness(h *record.Header, x *record.Record) {
 	if x.Key != nil && x.Offset < r.limit && r.isData(h) {
-		r.witnesses.note(x.Key, x.Offset) // without room, nothing may be missing for its sake
+		r.witnesses.note(x.Key, x.Offset) // if the table is full, this record justifies no removal
 	}
 }
 
-// Mark shows a record that may be missing if a witness of this pass supersedes it.
+// Mark allows the record x to be missing from the output if a record registered in the current pass supersedes x.
 func (r *Receipt) Mark(h *record.Header, x *record.Record) {
 	if x.Key != nil && r.isData(h) {
 		r.witnesses.mark(x.Key, x.Offset)
 	}
 }
 
-// ForgetKeys makes room for the witnesses of the next pass. What the earlier ones supersede stays marked.
+// ForgetKeys empties the key table for the next pass. Records that earlier passes found to be superseded stay
+// marked.
 func (r *Receipt) ForgetKeys() { r.witnesses.table.forget() }
 
 func (r *Receipt) isData(h *record.Header) bool {
 	return !h.Attributes.Control() && !r.terms.Transactions.isAborted(h)
 }
 
-// Compare checks that the written batches may take the place of those of the log. The error is a
-// *MismatchError, or one of reading.
+// Compare checks that the written batches are a valid compaction of the batches of the log. The error is a
+// *MismatchError or a read error.
 func (r *Receipt) Compare(log, written Batches) error {
 	out, oh, err := nextKept(written)
 	for err == nil {
@@ -132,7 +136,7 @@ func (r *Receipt) Compare(log, written Batches) error {
 	return err
 }
 
-// nextKept passes over the batches that only take offsets.
+// nextKept returns the next batch, skipping filler batches, which only occupy offsets.
 func nextKept(from Batches) ([]byte, *record.Header, error) {
 	for {
 		b, h, err := from.Next()
@@ -142,7 +146,8 @@ func nextKept(from Batches) ([]byte, *record.Header, error) {
 	}
 }
 
-// compare checks one batch of the log against what was written in its place: nil for nothing.
+// compare checks the original batch `in` against its compacted version `out`. The batch `out` is nil if the whole
+// batch was removed.
 func (r *Receipt) compare(in []byte, h *record.Header, out []byte, oh *record.Header) error {
 	same := bytes.Equal(in, out)
 	switch {
@@ -190,7 +195,8 @@ func (r *Receipt) compare(in []byte, h *record.Header, out []byte, oh *record.He
 	return nil
 }
 
-// isThinned reports whether two headers differ only as they do when records are removed.
+// isThinned reports whether two batch headers differ only in the fields that change when records are removed from a
+// batch.
 func isThinned(was, is record.Header) bool {
 	if is.IsEmpty() {
 		was, _ = record.ParseHeader(record.AppendEmptied(nil, was))
@@ -230,7 +236,8 @@ func (r *Receipt) stays(h *record.Header, x *record.Record) {
 	}
 }
 
-// goes says why a record must not be missing; nothing where it may be.
+// checkRemoved counts a record that is missing from the output. It returns the reason why the record had to be
+// kept, or "" if the removal is allowed.
 func (r *Receipt) goes(h *record.Header, x *record.Record) (why string) {
 	r.Removed++
 	switch {

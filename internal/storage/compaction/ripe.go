@@ -2,12 +2,13 @@ package compaction
 
 import "holdfast/internal/protocol/kafka"
 
-// A reader may get a value from one replica and go on at another one. So the time of a tombstone
-// begins when the last replica has removed the values that it deletes. Each replica measures that by
-// its own ledger, which outlives restarts and leaders, and the leader takes the least.
+// A consumer may read a value from one replica and then continue at another replica. A tombstone's
+// delete.retention.ms therefore starts only when the last replica has removed the deleted values. Each replica
+// measures that time with its own ledger, which survives restarts and leader changes, and the leader takes the
+// lowest resulting offset.
 
-// Ripe is the offset below which a log that starts at start has been compacted, with every tombstone
-// there since deleteRetention milliseconds.
+// ReapableEnd returns the offset below which the log is compacted and every tombstone has waited for
+// deleteRetention milliseconds. The parameter `start` is the log start offset.
 func (l Ledger) Ripe(start kafka.Offset, now kafka.Timestamp, deleteRetention int64) kafka.Offset {
 	for _, w := range waitsWithin(l.Waiting, start, l.Cleaned) {
 		if later(w.Since, deleteRetention) > now {
@@ -17,8 +18,8 @@ func (l Ledger) Ripe(start kafka.Offset, now kafka.Timestamp, deleteRetention in
 	return max(l.Cleaned, start)
 }
 
-// Wanted is how far the other replicas have to compact, so that the tombstones that this one has met
-// can go. Their own dirty ratio might never ask for it.
+// CleanTarget returns the offset up to which the other replicas must compact before this replica can remove the
+// tombstones that it has seen. Their own dirty ratio might never trigger such a round.
 func (l Ledger) Wanted() kafka.Offset {
 	wanted := min(l.Reaped, l.Cleaned)
 	if n := len(l.Waiting); n > 0 {

@@ -5,46 +5,47 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// Fate is what becomes of a record, and why.
+// Decision says whether compaction keeps or removes a record, and why.
 type Fate uint8
 
-// The fates. Those up to Unreaped stay.
+// The possible decisions. Records with a decision up to and including Unreaped are kept.
 const (
-	Latest     Fate = iota + 1 // the newest committed record of its key, or none is known that is newer
-	Keyless                    // nothing can take its place
-	Unreaped                   // a tombstone or marker that is young, or that some replica may lack
-	Superseded                 // a later committed record has its key
-	Aborted                    // of a transaction that was aborted
-	Reaped                     // a tombstone or marker that every replica has, and whose time is over
+	Latest     Fate = iota + 1 // no newer committed record with the same key is known
+	Keyless                    // the record has no key, so no record can supersede it
+	Unreaped                   // a tombstone or marker that is too recent, or that a replica may lack
+	Superseded                 // a later committed record has the same key
+	Aborted                    // the record belongs to an aborted transaction
+	Reaped                     // a tombstone or marker that every replica has and that has expired
 )
 
-// Stays reports whether the record is part of the cleaned log.
+// Stays reports whether the record is kept in the compacted log.
 func (f Fate) Stays() bool { return f <= Unreaped }
 
-// String is the reason, for reports.
+// String returns the reason for the decision as a short text for reports.
 func (f Fate) String() string {
 	return [...]string{"", "latest", "no key", "tombstone kept", "superseded", "aborted", "tombstone removed", ""}[f%8]
 }
 
-// Terms are the facts about a log that a round goes by. Its receipt gets a copy.
+// Params are the inputs of one compaction round. The round's Verifier gets a copy.
 type Terms struct {
 	Secret Secret
-	// Keys is how many keys are remembered at most.
+	// Keys is the maximum number of record keys that are held in memory.
 	Keys         int
 	Transactions Transactions
-	// Repeatable is, of each producer that the log remembers, the last offset of its oldest batch
-	// that may still be sent again.
+	// Retryable maps each producer that the log knows to the last offset of the oldest batch that the producer may
+	// still retry.
 	Repeatable map[kafka.ProducerID]kafka.Offset
-	// Fenced is the epoch of each producer whose epoch a marker has raised, and that has written nothing
-	// since. No batch of an earlier one is accepted again.
+	// Fenced holds the current epoch of each producer whose epoch was bumped by a transaction marker and that has
+	// written nothing since. Batches with an earlier epoch are never accepted again.
 	Fenced map[kafka.ProducerID]kafka.ProducerEpoch
-	// Tombstones in [ReapFrom, ReapBelow) may go, and so may markers below ReapBelow. See Plan.
+	// Tombstones with offsets in [ReapFrom, ReapBelow) may be removed, as may transaction markers below ReapBelow.
+	// The values come from the Plan.
 	ReapFrom, ReapBelow kafka.Offset
 }
 
-// keepsHeader reports whether a batch stays, as an empty one when all its records go: its producer
-// may send it again, and must hear that it is stored. The last markers of a producer also say which
-// epoch it has.
+// keepsHeader reports whether a batch must be kept as an empty batch even if all its records are removed. The
+// producer may retry such a batch, and the broker must recognise the duplicate. A producer's last markers are also
+// kept, because they record its epoch.
 func (t *Terms) keepsHeader(h *record.Header) bool {
 	if epoch, fenced := t.Fenced[h.ProducerID]; !h.HasProducer() || fenced && h.ProducerEpoch < epoch {
 		return false
@@ -53,17 +54,18 @@ func (t *Terms) keepsHeader(h *record.Header) bool {
 	return known && h.End()-1 >= oldest
 }
 
-// Round decides about one round of cleaning. First it is told the records that no earlier round has
-// seen (Note). Where their keys do not fit, that takes several passes, and between two of them it is shown
-// the older records (Mark) and makes room (ForgetKeys). Then it is given all batches from the log start on,
-// in order (Filter).
+// Round makes the decisions of one compaction round. The caller first passes the dirty records to Note. If their
+// keys do not fit into memory, this takes several passes, and between passes the caller gives the older records to
+// Mark and calls ForgetKeys. Finally, the caller passes every batch to Filter, in order from the log start offset.
 type Round struct {
 	terms  Terms
 	latest newest
-	// full: a key has found no room in this pass. The next one begins there, and passes over what was noted ahead.
+	// full is true once a key did not fit into the table in this pass. The next pass starts at that record and
+	// skips the offsets in `ahead`, which are already noted.
 	full  bool
 	ahead offsetSet
-	// left are the producers of whose open transaction a batch stays.
+	// keptTxns holds the producers for which a batch of the current transaction is kept. The marker of such a
+	// transaction must be kept too.
 	left map[kafka.ProducerID]bool
 
 	cursor record.Cursor
@@ -71,22 +73,22 @@ type Round struct {
 	out    []byte
 }
 
-// NewRound begins one.
+// NewRound returns a compaction round with the given parameters.
 func NewRound(t Terms) *Round {
 	return &Round{terms: t, latest: newNewest(&t), ahead: newOffsetSet(t.Keys), left: map[kafka.ProducerID]bool{}}
 }
 
-// Noting is what a round has made of a record that it was told of.
+// NoteResult says what Round.Note did with a record.
 type Noting uint8
 
-// The notings.
+// The results of Round.Note.
 const (
-	NoNews Noting = iota // it supersedes nothing, or an earlier pass has noted it
-	Noted                // it supersedes the older records of its key
-	NoRoom               // its key is left to another pass, or to another round
+	NoNews Noting = iota // the record cannot supersede others, or an earlier pass noted it
+	Noted                // the record supersedes the older records with its key
+	NoRoom               // the key table is full, so a later pass or round must handle the key
 )
 
-// Note tells of a record in the batch with header h.
+// Note registers the dirty record x, whose batch has the header h, as the newest known record for its key.
 func (r *Round) Note(h *record.Header, x *record.Record) Noting {
 	switch {
 	case !r.counts(h, x) || r.ahead.has(x.Offset):
@@ -100,35 +102,38 @@ func (r *Round) Note(h *record.Header, x *record.Record) Noting {
 	return Noted
 }
 
-// counts reports whether a record has a say about a key.
+// isKeyedData reports whether a record takes part in deduplication: it has a key, is not a control record, and was
+// not aborted.
 func (r *Round) counts(h *record.Header, x *record.Record) bool {
 	return x.Key != nil && !h.Attributes.Control() && !r.terms.Transactions.isAborted(h)
 }
 
-// Reach is over how many dirty offsets several passes may go.
+// MaxDirtyOffsets returns the number of dirty offsets that a round with several passes may cover.
 func (r *Round) Reach() kafka.Offset { return kafka.Offset(r.terms.Keys) * reachPerKey }
 
-// Mark shows a record that an earlier round has left, and reports whether one of this pass supersedes it.
+// Mark takes a record that an earlier round kept, and reports whether a record of the current pass supersedes it.
+// If so, the record is marked for removal.
 func (r *Round) Mark(h *record.Header, x *record.Record) bool {
 	return r.counts(h, x) && r.latest.mark(x.Key, x.Offset)
 }
 
-// HasMarkedAll is false once a superseded record has found no room among the marks. Then this pass is
-// the last: only its keys say that the record goes.
+// HasMarkedAll reports whether every superseded offset fitted into the set of marked offsets. If not, the current
+// pass must be the last, because only its key table shows that the unmarked records are superseded.
 func (r *Round) HasMarkedAll() bool { return !r.latest.marked.lacking }
 
-// ForgetKeys makes room for the next pass.
+// ForgetKeys empties the key table for the next pass.
 func (r *Round) ForgetKeys() {
 	r.latest.table.forget()
 	r.full = false
 }
 
-// ReapOnlyBelow keeps the tombstones and markers from an offset on.
+// ReapOnlyBelow makes the round keep all tombstones and markers at or above the given offset.
 func (r *Round) ReapOnlyBelow(offset kafka.Offset) {
 	r.terms.ReapBelow = min(r.terms.ReapBelow, offset)
 }
 
-// Fate says what becomes of a record in the batch with header h, which holds no control record.
+// Decide returns whether the record x is kept or removed, and why. The header h belongs to the record's batch,
+// which must not be a control batch.
 func (r *Round) Fate(h *record.Header, x *record.Record) Fate {
 	switch {
 	case r.terms.Transactions.isAborted(h):
@@ -145,8 +150,9 @@ func (r *Round) Fate(h *record.Header, x *record.Record) Fate {
 	return Unreaped
 }
 
-// Filter returns what is left of a batch: nil for nothing. changed is false where that is the batch
-// itself. The result is valid until the next call.
+// Filter returns the batch without its removable records, or nil if the whole batch is removed. The result
+// `changed` is false if the batch is returned as it is, or was only a filler. The returned bytes are valid until
+// the next call.
 func (r *Round) Filter(batch []byte, h *record.Header) (left []byte, changed bool, err error) {
 	switch {
 	case h.IsFiller():

@@ -7,22 +7,23 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// span are the batches of a producer from first up to its marker.
+// span is the offset range of one transaction, from its first batch to its marker.
 type span struct{ first, marker kafka.Offset }
 
-// Transactions are those that begin in what a round cleans: which were aborted, and which are open.
-// Their markers may come from anywhere below the high watermark. The zero value has none.
+// Transactions tracks which of the transactions that begin in the range of a compaction round were aborted, and
+// which are still open. Their markers may lie anywhere below the high watermark. The zero value holds no
+// transactions.
 type Transactions struct {
-	// Below is where the round ends: transactions that begin there or later are not noted.
+	// Below is the offset at which the round ends. Transactions that begin at or after this offset are ignored.
 	Below kafka.Offset
-	// Aborted counts the aborted ones, which take memory.
+	// Aborted is the number of aborted transactions, each of which takes memory.
 	Aborted int
 
 	open    map[kafka.ProducerID]kafka.Offset
-	aborted map[kafka.ProducerID][]span // ascending
+	aborted map[kafka.ProducerID][]span // each list is in offset order
 }
 
-// Note tells of the next batch of the log.
+// Note updates the open and aborted transactions with the next batch of the log.
 func (t *Transactions) Note(batch []byte, h *record.Header) error {
 	if !h.Attributes.Transactional() {
 		return nil
@@ -49,10 +50,11 @@ func (t *Transactions) Note(batch []byte, h *record.Header) error {
 	return nil
 }
 
-// Decided reports whether no batch from an offset on can tell anything new.
+// Decided reports whether all tracked transactions have ended, so that the batches from the offset `next` on need
+// not be read.
 func (t *Transactions) Decided(next kafka.Offset) bool { return next >= t.Below && len(t.open) == 0 }
 
-// Stable is where the oldest open transaction begins, or end where none is open.
+// Stable returns the first offset of the oldest open transaction, or `end` if no transaction is open below `end`.
 func (t *Transactions) Stable(end kafka.Offset) kafka.Offset {
 	for _, first := range t.open {
 		end = min(end, first)
@@ -60,7 +62,7 @@ func (t *Transactions) Stable(end kafka.Offset) kafka.Offset {
 	return end
 }
 
-// isAborted reports whether a batch has records of an aborted transaction.
+// isAborted reports whether a batch holds records of an aborted transaction.
 func (t *Transactions) isAborted(h *record.Header) bool {
 	if !h.Attributes.Transactional() || h.Attributes.Control() {
 		return false
@@ -70,7 +72,7 @@ func (t *Transactions) isAborted(h *record.Header) bool {
 	return i < len(list) && list[i].first <= h.BaseOffset
 }
 
-// isMarker reports whether a batch ends a transaction. Other control batches are never removed.
+// isMarker reports whether a batch is a transaction marker. Other control batches are never removed.
 func isMarker(h *record.Header) bool {
 	return h.Attributes.Control() && h.Attributes.Transactional() && h.HasProducer()
 }

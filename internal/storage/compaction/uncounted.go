@@ -1,10 +1,12 @@
 package compaction
 
-// Uncounted is how many bytes of a compacted log do not count against retention.bytes. That deletes the oldest segments, with
-// keys that are nowhere else, so it must not make room for values that compaction is about to remove.
+// Uncounted returns how many bytes of a compacted log do not count against retention.bytes. Retention by size
+// deletes the oldest segments, which may hold the only value of a key, so it must not make room for values that
+// compaction is about to remove.
 //
-// These are the segments of a round that is due, as after a hold or a pause. And they are the records of a copy until their
-// tombstones have gone: a backup has values and tombstones that its original had removed long ago.
+// Two kinds of segments are exempt. The first kind belongs to a round that is due, for example after compaction was
+// held back or paused. The second kind holds mirrored or restored records whose tombstones are not yet removed,
+// because a backup contains values and tombstones that the original log removed long ago.
 func Uncounted(v View, s Settings) (bytes int64) {
 	p := Decide(v, s)
 	unsettled := p.Dirty

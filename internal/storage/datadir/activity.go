@@ -6,18 +6,20 @@ import (
 	"holdfast/internal/storage/probe/stall"
 )
 
-// Activity is what a directory does with its disk. Counts begin when it is opened.
+// Activity describes the disk writes of a data directory, for the detection of stalled disks. The counters start
+// when the directory is opened.
 type Activity struct {
 	Round, Bulk stall.Lane
 	Syncs       int64
-	Bytes       int64         // appended
-	InRounds    time.Duration // of the flush rounds that have ended
+	Bytes       int64         // bytes appended to all logs
+	InRounds    time.Duration // the total duration of the completed flush rounds
 }
 
-// Activity takes no lock: whoever holds one may be waiting for the disk.
+// Activity returns the current disk activity. The method takes no lock, because a lock holder may be blocked on the
+// disk.
 func (d *Dir) Activity() Activity {
 	rounds, bulk := d.stats.Rounds.Load(), d.stats.DirectSyncs.Load()
-	// A journal that waits for free space, or is closed, does not wait for the disk.
+	// A journal that is closed or waiting for free space is not waiting for the disk, and must not look stalled.
 	works := !(d.stuck.Load() && d.Full()) && d.ctx.Err() == nil
 	return Activity{
 		Round:    stall.Lane{Busy: works && len(d.turn) > 0, Count: rounds},

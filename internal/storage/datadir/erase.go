@@ -10,40 +10,44 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// eraseAfter is how long the journal keeps records that compaction has removed. Many rounds share one
-// erasure that way. Of the 30 s that are promised, it leaves 20 for the checkpoint and the zeroes.
+// eraseAfter is how long the journal keeps records after compaction has removed them. The delay lets many
+// compaction rounds share one erasure. Erasure is promised within 30 s, which leaves 20 s for the checkpoint and
+// for writing zeroes.
 const eraseAfter = 10 * time.Second
 
-// eraser takes records that compaction has removed out of the journal: it has all that the journal
-// holds released, and then overwritten. Only ask may be called beside the goroutine of checkpoints.
+// eraser removes compacted-away records from the journal. It runs a checkpoint, which releases all journal entries,
+// and then overwrites the released space. All methods except `request` must run on the checkpoint goroutine.
 type eraser struct {
 	d     *Dir
 	due   atomic.Bool
-	asked chan struct{} // of capacity 1: due has become true
+	asked chan struct{} // has capacity 1, and signals that `due` has become true
 }
 
-// ask implements log.Options.Erased.
+// request schedules an erasure of the journal. It implements log.Options.Erased.
 func (e *eraser) ask() {
 	if !e.due.Swap(true) {
 		clock.Signal(e.asked)
 	}
 }
 
-// erase does what is due. What it cannot do now stays due.
+// erase erases the journal if an erasure was requested. If the erasure cannot be completed now, it is requested
+// again.
 func (e *eraser) erase() {
 	d := e.d
 	if d.Err() != nil || !e.due.Swap(false) {
 		return
 	}
 	upTo := d.noted()
-	// A log that is not open yet, or a full disk, may keep rounds back. The others go all the same.
+	// A log that is not open yet, or a full disk, may prevent the release of some journal rounds. The released
+	// rounds are erased anyway.
 	released := d.checkpoint(upTo, false) && d.journal.Usage().Oldest > upTo
 	if err := e.overwrite(e.giveWay); err != nil || !released {
 		e.ask()
 	}
 }
 
-// giveWay comes between two pieces: writes must not wait for the ring, or for the disk.
+// yield runs between two erase steps, so that appends wait neither for journal space nor for the disk. It runs a
+// checkpoint if one was requested, and otherwise pauses.
 func (e *eraser) giveWay() error {
 	select {
 	case <-e.d.wanted:
@@ -76,7 +80,8 @@ func (e *eraser) overwrite(between func() error) error {
 	}
 }
 
-// finish does what is due when every log is closed in order: the broker may stay down for long.
+// finish performs a pending erasure after all logs were closed cleanly, because the broker may stay down for a long
+// time.
 func (e *eraser) finish() error {
 	if !e.due.Load() {
 		return nil
@@ -84,7 +89,8 @@ func (e *eraser) finish() error {
 	if err := e.d.journal.Release(e.d.noted()); err != nil {
 		return fmt.Errorf("erase the journal: %w", err)
 	}
-	if err := e.overwrite(func() error { return nil }); !errors.Is(err, vfs.ErrNoSpace) { // the next start tries again
+	// if the disk is full, the next start tries again
+	if err := e.overwrite(func() error { return nil }); !errors.Is(err, vfs.ErrNoSpace) {
 		return err
 	}
 	return nil

@@ -10,30 +10,32 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Kafka's files say the same as the file of recovery points, without a checksum and by topic
-// name; they are written for people and tools and never read.
+// These are the names of Kafka's three offset checkpoint files. They repeat the content of Holdfast's recovery
+// point file, by topic name and without a checksum. The broker writes them for people and tools, and never reads
+// them.
 const (
 	recoveryName = "recovery-point-offset-checkpoint"
 	startName    = "log-start-offset-checkpoint"
 	highName     = "replication-offset-checkpoint"
 )
 
-// export is what Kafka's three files say.
+// export holds the content of Kafka's three offset checkpoint files.
 type export struct {
 	rows    rows[kafka.TopicPartition, offsets]
-	written [len(offsets{})][sha256.Size]byte // of what each file has
-	done    bool                              // all have the rows
+	written [len(offsets{})][sha256.Size]byte // the hash of each file's content as last written
+	done    bool                              // true if all three files match `rows`
 }
 
-// offsets are those of a log, in the order of the files.
+// offsets holds the recovery point, the log start offset and the high watermark of one log, in this order.
 type offsets [3]kafka.Offset
 
-// exportLocked notes that Kafka's files may say something else of a log, or that it is gone.
+// exportLocked records that a log's offsets may have changed, or that the log was removed, so that Kafka's
+// checkpoint files get updated.
 func (d *Dir) exportLocked(s *logState) {
 	d.mu.unexported[kafka.TopicPartition{Topic: s.log.Topic(), Partition: s.key.Partition}] = s
 }
 
-// exportPoints writes those of Kafka's three files in which something has changed.
+// exportPoints rewrites each of Kafka's three offset checkpoint files whose content has changed.
 func (d *Dir) exportPoints() {
 	d.mu.Lock()
 	changes := make([]row[kafka.TopicPartition, offsets], 0, len(d.mu.unexported))

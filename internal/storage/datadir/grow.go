@@ -6,20 +6,21 @@ import (
 	"holdfast/internal/storage/journal"
 )
 
-// fewLogs is how many logs a checkpoint syncs so soon that a small ring is enough for them.
+// fewLogs is the number of logs up to which a checkpoint finishes so quickly that a small journal is enough.
 const fewLogs = 16
 
-// growFor bounds one growth of the ring, during which no checkpoint runs.
+// growFor limits the duration of one enlargement of the journal, because no checkpoint runs during that time.
 const growFor = time.Second
 
-// While the ring grows, a round waits for one step at most. On a slow disk a large step takes hardly longer: with 200 ms
-// for each request, 64 MiB in small ones would take most of a minute.
+// These are the sizes of one write when the journal grows. A flush round waits for at most one such write. A slow
+// disk gets the larger size, which takes hardly longer there: at 200 ms per request, 64 MiB in small writes would
+// take most of a minute.
 const (
 	growStep     = 256 << 10
 	growStepSlow = 8 << 20
 )
 
-// growth is by how many bytes the ring grows before a checkpoint, and after it.
+// growth holds the number of bytes by which the journal is enlarged before a checkpoint and after the checkpoint.
 type growth struct{ before, after int64 }
 
 func (d *Dir) planGrowth(u journal.Usage) growth {
@@ -30,16 +31,19 @@ func (d *Dir) planGrowth(u journal.Usage) growth {
 	case u.Used < threshold(u):
 		return growth{}
 	case d.isSlow():
-		// Doubling is some seven requests in a row. A checkpoint is twenty, and a young ring would be full before its end.
+		// Double the journal first. That takes about seven sequential disk requests, whereas a checkpoint takes
+		// twenty, and a small journal would fill up before the checkpoint ended.
 		return growth{before: u.Size}
 	case few && !d.pressed():
-		// Checkpoints keep up. Growing only makes them rarer, and must not take the disk from the writes of a new
-		// broker: the zeroes of an eighth are a quarter of what the rounds take, those of doubling twice as much.
+		// Checkpoints keep up, so growth only makes them rarer and must not take disk bandwidth from the appends of
+		// a new broker. Growing by an eighth writes a quarter as many bytes as the flush rounds do, whereas
+		// doubling writes twice as many.
 		return growth{after: u.Size / 8}
 	case few:
 		return growth{after: u.Size}
 	}
-	// On a cloud volume the checkpoint of 100 logs takes a second, and 8 MiB of zeroes a tenth of that.
+	// Grow first. On a cloud volume a checkpoint of 100 logs takes a second, while writing 8 MiB of zeroes takes a
+	// tenth of a second.
 	return growth{before: u.Size}
 }
 

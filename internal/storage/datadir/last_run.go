@@ -13,33 +13,35 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// LastRunName is the file that tells a start about the process before it.
+// LastRunName is the name of the file in which a broker process leaves information for the next start.
 const LastRunName = "holdfast.last-run"
 
 const (
 	runFormat = "version=1\ntime=%d\nstamp=%d\nstarts=%d\ninode=%d\ncomplete=%t\n"
-	runMax    = 1 << 10 // bytes that are read
+	runMax    = 1 << 10 // the maximum number of bytes read from the file
 )
 
-// Run is what a process leaves for the next one.
+// Run is the information that a broker process stores for the next process that opens the data directory.
 type Run struct {
-	// Time is what the cluster's clocks had reached; 0: not known.
+	// Time is the latest time that the cluster's clocks had reached, or 0 if unknown.
 	Time kafka.Timestamp
-	// Stamp is what appends were dated by, which is later while a clock is in doubt; 0: not known.
+	// Stamp is the time that was last used as the append time, or 0 if unknown. Stamp is later than Time while a
+	// clock is suspected to be wrong.
 	Stamp kafka.Timestamp
-	// Complete: the process stopped in order, and no replica had a blind spot (isr.BlindSpot).
+	// Complete is true if the process shut down cleanly and none of its replicas had an isr.BlindSpot.
 	Complete bool
-	// Copied: these are other files than that process wrote, as after cp, tar or rsync. Only Runs.Last sets it.
+	// Copied is true if the files are copies of those that the last process wrote, for example after cp, tar or
+	// rsync. Only Runs.Last sets this field.
 	Copied bool
-	// Damaged: the file is there, and cannot be read. Only Runs.Last sets it.
+	// Damaged is true if the last-run file exists but cannot be read. Only Runs.Last sets this field.
 	Damaged bool
 }
 
-// runNote is the file.
+// runFile is the content of the last-run file.
 type runNote struct {
 	Run
 	starts uint64
-	inode  uint64 // of the lock, which is never replaced
+	inode  uint64 // the inode of the lock file, which is never replaced; a change reveals a copied directory
 }
 
 func (n runNote) encode() []byte {
@@ -52,13 +54,14 @@ func decodeRun(b []byte) (n runNote, ok bool) {
 	return n, err == nil && bytes.Equal(b, n.encode())
 }
 
-// Runs is the side of a directory that passes a Run from one process to the next.
+// Runs reads and writes the files in which one broker process passes information to the next.
 type Runs struct{ d *Dir }
 
-// Runs returns that side.
+// Runs returns the accessor for the files that pass information from one broker process to the next.
 func (d *Dir) Runs() Runs { return Runs{d} }
 
-// read returns no bytes for a file that is missing or has a bad sector.
+// read returns up to `most` bytes of a file in the data directory. A missing file or a bad sector is not an error,
+// and yields no bytes.
 func (r Runs) read(name string, most int64) (b []byte, exists bool, err error) {
 	b, err = vfs.ReadFile(r.d.o.Env.FS, path.Join(r.d.o.Dir, name), most)
 	switch {
@@ -70,7 +73,8 @@ func (r Runs) read(name string, most int64) (b []byte, exists bool, err error) {
 	return b, true, nil
 }
 
-// Last is for before the first Note, and before logs are opened: their recovery goes by it. A missing file gives the zero Run.
+// Last returns the information that the previous process stored, or the zero Run if the file is missing. Call Last
+// before the first Note and before opening any log, because log recovery uses the information.
 func (r Runs) Last() (Run, error) {
 	b, exists, err := r.read(LastRunName, runMax)
 	if err != nil {
@@ -90,7 +94,7 @@ func (r Runs) Last() (Run, error) {
 	return last.Run, nil
 }
 
-// Note replaces the file, durably.
+// Note durably replaces the last-run file with the given information.
 func (r Runs) Note(run Run) error {
 	if err := r.d.Err(); err != nil {
 		return err

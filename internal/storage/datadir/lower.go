@@ -2,8 +2,8 @@ package datadir
 
 import "holdfast/internal/storage/log"
 
-// LowerToEnds takes the remembered high watermarks of open logs back to where the logs end, durably.
-// It is for logs that go on without what they have lost. Nothing may be appended to them meanwhile.
+// LowerToEnds durably lowers the stored high watermark of each given open log to its log end offset. This is needed
+// for logs that continue after losing records. The caller must prevent appends to these logs during the call.
 func (d *Dir) LowerToEnds(logs []*log.Log) error {
 	if len(logs) == 0 {
 		return nil

@@ -7,15 +7,15 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// OldCopy is a directory that Remove or Renew has kept, until DropDamaged.
+// OldCopy is a log directory that Remove or Renew has set aside. The directory stays until DropDamaged deletes it.
 type OldCopy struct {
-	Dir string // its name in the data directory
+	Dir string // the directory's name within the data directory
 	ID  kafka.TopicIDPartition
-	// Renewed is the epoch that Renew was given, NoLeaderEpoch for the others.
+	// Renewed is the leader epoch that was passed to Renew, or NoLeaderEpoch if Renew did not make this copy.
 	Renewed kafka.LeaderEpoch
 }
 
-// OldCopies lists them.
+// OldCopies lists the log directories that Remove or Renew has set aside.
 func (d *Dir) OldCopies() (list []OldCopy, _ error) {
 	entries, err := d.o.Env.FS.ReadDir(d.o.Dir)
 	if err != nil {
@@ -25,7 +25,7 @@ func (d *Dir) OldCopies() (list []OldCopy, _ error) {
 		id, kept := parseDamaged(e.Name)
 		c := OldCopy{Dir: e.Name, ID: id, Renewed: kafka.NoLeaderEpoch}
 		if _, mark, marked := strings.Cut(e.Name, renewedMark); marked {
-			_, _ = fmt.Sscanf(mark, "%d", &c.Renewed) // without a number it stays as it is
+			_, _ = fmt.Sscanf(mark, "%d", &c.Renewed) // if the name has no number, Renewed stays NoLeaderEpoch
 		}
 		if e.IsDir && kept {
 			list = append(list, c)
@@ -34,7 +34,7 @@ func (d *Dir) OldCopies() (list []OldCopy, _ error) {
 	return list, nil
 }
 
-// DropDamaged deletes the old copies of partitions that are done with.
+// DropDamaged deletes each set-aside log directory for which the callback `done` returns true.
 func (d *Dir) DropDamaged(done func(id kafka.TopicIDPartition, renewed kafka.LeaderEpoch) bool) error {
 	copies, err := d.OldCopies()
 	for _, c := range copies {

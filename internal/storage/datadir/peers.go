@@ -13,12 +13,13 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// PeersName is the file that tells a start which other processes ran beside the one before it.
+// PeersName is the name of the file that records which processes of other brokers were running alongside this
+// broker's last process.
 const PeersName = "holdfast.peers"
 
-const peersMax = 1 << 20 // bytes that are read; a broker takes 30
+const peersMax = 1 << 20 // the maximum number of bytes read; each broker takes 30
 
-// Peers has the incarnation of each other broker.
+// Peers maps each other broker to its incarnation id, which identifies one run of that broker's process.
 type Peers map[kafka.BrokerID]kafka.UUID
 
 func (p Peers) encode() []byte {
@@ -29,7 +30,7 @@ func (p Peers) encode() []byte {
 	return fmt.Appendf(b, "checksum=%08x\n", bin.CRC32C(b))
 }
 
-// decodePeers returns none for a damaged file.
+// decodePeers parses the peers file. It returns nil if the file is damaged.
 func decodePeers(b []byte) Peers {
 	p := Peers{}
 	for line := range strings.Lines(string(b)) {
@@ -38,7 +39,7 @@ func decodePeers(b []byte) Peers {
 			text string
 		)
 		if _, err := fmt.Sscanf(line, "%d %s", &id, &text); err == nil {
-			p[id], _ = kafka.ParseUUID(text) // the comparison below finds a wrong one
+			p[id], _ = kafka.ParseUUID(text) // the comparison below detects an invalid id
 		}
 	}
 	if !bytes.Equal(b, p.encode()) {
@@ -47,13 +48,14 @@ func decodePeers(b []byte) Peers {
 	return p
 }
 
-// Peers is what NotePeers stored last. A missing or damaged file names nobody, and so nobody vouches for a replica.
+// Peers returns the brokers that NotePeers stored last. A missing or damaged file yields no brokers, so no peer can
+// then confirm that a local replica is complete.
 func (r Runs) Peers() (Peers, error) {
 	b, _, err := r.read(PeersName, peersMax)
 	return decodePeers(b), err
 }
 
-// NotePeers replaces the file, durably.
+// NotePeers durably replaces the peers file.
 func (r Runs) NotePeers(p Peers) error {
 	if err := r.d.Err(); err != nil {
 		return err

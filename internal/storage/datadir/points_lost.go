@@ -14,9 +14,10 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// A log's own note may lag behind its recovery point. Where the points are lost, bad bytes above the
-// note may have been acknowledged, and are not cut. The next file of points knows nothing of a log that
-// has not opened since, so the names of such logs are kept in a file of their own.
+// lostPointsName is the name of the file that lists the logs whose recovery points were lost. A log's own
+// checkpoint file may lag behind its recovery point, so corrupt bytes above that checkpoint may have been
+// acknowledged and must not be truncated. A separate list is needed because the next recovery point file knows
+// nothing about logs that have not been opened since the loss.
 const lostPointsName = "holdfast.points-lost"
 
 func encodeNames(names map[string]bool) []byte {
@@ -27,7 +28,7 @@ func encodeNames(names map[string]bool) []byte {
 	return fmt.Appendf(b, "checksum=%08x\n", bin.CRC32C(b))
 }
 
-// decodeNames reads what encodeNames wrote, and nothing else.
+// decodeNames parses the output of encodeNames. The result `ok` is false for any other input.
 func decodeNames(b []byte) (names map[string]bool, ok bool) {
 	lines := strings.Split(string(b), "\n")
 	names = make(map[string]bool)
@@ -37,7 +38,8 @@ func decodeNames(b []byte) (names map[string]bool, ok bool) {
 	return names, string(encodeNames(names)) == string(b)
 }
 
-// findLostPoints notes which logs lack their recovery point. all: the file of points is lost now.
+// findLostPoints loads the list of logs whose recovery points were lost. The parameter `all` is true if the
+// recovery point file itself has just been found lost, in which case every log is listed.
 func (d *Dir) findLostPoints(all bool) error {
 	b, err := vfs.ReadFile(d.o.Env.FS, path.Join(d.o.Dir, lostPointsName), pointsMax)
 	if errors.Is(err, fs.ErrNotExist) && !all {
@@ -52,7 +54,8 @@ func (d *Dir) findLostPoints(all bool) error {
 	return err
 }
 
-// directories returns the names of all that may hold a log.
+// directories returns the names of all entries of the data directory that may hold a partition's log, except the
+// metadata log.
 func (d *Dir) directories() (map[string]bool, error) {
 	entries, err := d.o.Env.FS.ReadDir(d.o.Dir)
 	if err != nil {
@@ -67,10 +70,11 @@ func (d *Dir) directories() (map[string]bool, error) {
 	return names, nil
 }
 
-// isPointLostLocked is log.Replay.PointLost of the log in dir.
+// isPointLostLocked reports whether the log in `dir` has lost its recovery point. The result is passed on as
+// log.Replay.PointLost.
 func (d *Dir) isPointLostLocked(dir string) bool { return d.mu.lostPoints[path.Base(dir)] }
 
-// storeLostPoints brings the file up to date. The caller has the turn of the points.
+// storeLostPoints updates the file that lists the logs with lost recovery points. The caller must hold pointsTurn.
 func (d *Dir) storeLostPoints() error {
 	if !d.lostDue {
 		return nil
@@ -80,7 +84,7 @@ func (d *Dir) storeLostPoints() error {
 	d.mu.Unlock()
 	name := path.Join(d.o.Dir, lostPointsName)
 	var err error
-	if none { // if a crash brings it back, the next checkpoint removes it again
+	if none { // if a crash undoes the removal, the next checkpoint removes the file again
 		err = d.o.Env.FS.RemoveAll(name)
 	} else {
 		err = vfs.WriteFile(d.o.Env.FS, name, content)
@@ -89,8 +93,8 @@ func (d *Dir) storeLostPoints() error {
 	return err
 }
 
-// regainable returns the names that a checkpoint of all logs takes off the list: their logs are open,
-// or gone.
+// restorablePoints returns the logs that a checkpoint of all logs can take off the list of lost recovery points.
+// These are the listed logs that are open or deleted.
 func (d *Dir) regainable() (names []string) {
 	d.mu.Lock()
 	none := len(d.mu.lostPoints) == 0
@@ -115,7 +119,8 @@ func (d *Dir) regainable() (names []string) {
 	return names
 }
 
-// regainPoints comes after that checkpoint has stored its points.
+// regainPoints takes the named logs off the list of lost recovery points. Call it after a checkpoint of all logs
+// has stored new recovery points.
 func (d *Dir) regainPoints(names []string) error {
 	if len(names) == 0 {
 		return nil

@@ -15,17 +15,19 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// Unsynced returns a function that reports whether a log was left to the page cache by a stop that was not orderly.
+// Unsynced returns a function that reports whether a partition may have lost records, because its log was in
+// page-cache mode (acknowledging without fsync) at an unclean shutdown.
 func (r *Rehearsal) Unsynced() (func(kafka.TopicIDPartition) bool, error) {
 	if r.d.clean {
-		return r.d.MayLack, nil // of none
+		return r.d.MayLack, nil // after a clean shutdown, MayLack is false for every log
 	}
-	r.d.previous = NoBrokerEpoch // so that the list is read, and not removed
+	r.d.previous = NoBrokerEpoch // makes loadCached read the list instead of removing it
 	return r.d.MayLack, r.d.loadCached()
 }
 
-// Batches calls each with the batches of a partition in order: those of its segments, then those that only the journal has.
-// It fails unless that is all that the next start will find.
+// Batches calls `each` for every batch of a partition in offset order: first the batches in the segments, then
+// those that exist only in the journal. Batches fails if it cannot deliver everything that the next broker start
+// would recover.
 func (r *Rehearsal) Batches(id kafka.TopicIDPartition, each func([]byte, record.Header) error) error {
 	dir, key, err := r.find(id)
 	if err != nil {
@@ -76,11 +78,11 @@ func (r *Rehearsal) find(id kafka.TopicIDPartition) (dir string, key journal.Key
 	return "", key, fmt.Errorf("find its directory: %w", fs.ErrNotExist)
 }
 
-// preview passes on each batch below end once.
+// preview delivers each batch below the offset `end` exactly once to the callback `each`.
 type preview struct {
 	each      func([]byte, record.Header) error
 	next, end kafka.Offset
-	torn      bool // a segment has ended early, so that only the journal can follow
+	torn      bool // true if a segment ended with a torn write, so that only the journal can have later batches
 }
 
 func (p *preview) readFile(fsys vfs.FS, name string) error {

@@ -11,20 +11,23 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// copiesEnough replicas in sync make an old copy needless. One does not: its disk may have a fault that
-// nobody has met yet, and then the old copy has the only good record.
+// enoughInSync is the number of other in-sync replicas at which the old copy of a log may be discarded. One replica
+// is not enough: its disk may have an undetected fault, and the old copy would then hold the only good version of a
+// record.
 const copiesEnough = 2
 
-// Renew is for a replica that has to copy its partition anew, because it has missed tombstones that
-// compaction has removed since. It returns what empties the log. The records are first copied to
-// a directory that stays until DropDamaged, which can take long. Whoever cuts has seen that nothing
-// was appended meanwhile. epoch is that of the leader.
+// Renew prepares a replica to copy its partition from scratch, after the replica missed tombstones that compaction
+// has since removed. Renew first copies the records to a directory that stays until DropDamaged, which can take a
+// long time. It returns a function that empties the log. The caller must check that nothing was appended before
+// calling that function. The parameter `epoch` is the current leader epoch.
 //
-// inSync is how many other replicas are in sync. Where there is no room for the old copy and they are
-// enough, it is not kept: the log is a beginning of theirs, so each has all that is still valid of it.
+// The parameter `inSync` is the number of other in-sync replicas. If the disk has no room for the old copy and
+// enough replicas are in sync, no copy is kept. The log is a prefix of their logs, so each of them has all of its
+// records that are still valid.
 func (d *Dir) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut func() error, err error) {
 	start, end := l.Start(), l.End()
-	// Further below Reaped it is only the beginning of a new copy. One below, it may be complete: see compaction.Ledger.Orphaned.
+	// A log that ends further below Reaped is only a partial new copy, and is not worth keeping. A log that ends
+	// one offset below Reaped may be complete; see compaction.Ledger.AfterLostTail.
 	if start < end && l.Told().Reaped <= end+1 {
 		file, err := d.keepOld(l, epoch, start, end)
 		const missed = "this replica has missed tombstones that compaction has removed, and copies its partition anew; "
@@ -47,11 +50,12 @@ func (d *Dir) Renew(l *log.Log, epoch kafka.LeaderEpoch, inSync int) (cut func()
 	return func() error { return d.giveUp(l, start) }, nil
 }
 
-// keepOld copies what can be read of a log, in the place of what earlier attempts have copied of the
-// same records. Damage is left out: it cannot be repaired before the replica follows its leader again.
+// keepOld copies the readable records of a log to a set-aside directory, replacing earlier copies of the same
+// records. Corrupt ranges are skipped, because they cannot be repaired until the replica follows its leader again.
 func (d *Dir) keepOld(l *log.Log, epoch kafka.LeaderEpoch, start, end kafka.Offset) (file string, err error) {
 	same := fmt.Sprintf("%s-%d.%d_%d", l.Key().TopicID, l.Key().Partition, l.LastEpoch(), end)
-	if l.Told().Reaped > end { // a copy from before the forced recovery may end here, too, and have more keys
+	// use a different name: a copy from before the forced recovery may end at the same offset and have more keys
+	if l.Told().Reaped > end {
 		same += "r"
 	}
 	same += renewedMark
@@ -66,7 +70,7 @@ func (d *Dir) keepOld(l *log.Log, epoch kafka.LeaderEpoch, start, end kafka.Offs
 			}
 		}
 	}
-	first, last := end, start // of what is left out
+	first, last := end, start // the offset range of the skipped records
 	skip := func(from, to kafka.Offset) { first, last = min(first, from), max(last, to) }
 	file, err = d.keepIn(path.Join(d.o.Dir, fmt.Sprint(same, epoch, damagedSuffix)), source{l: l, end: end, skip: skip}, start)
 	if err == nil && first < last {

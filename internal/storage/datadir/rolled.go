@@ -9,18 +9,19 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// Closed segments may have a 64th of the files of the process open before their sync, and as many after
-// it: 16 and 16 of 1,024, where 128 are left at least by the partitions.
+// Rolled segments that are not yet fsynced may use a 64th of the process's open file limit, and fsynced segments
+// may use as many again. With a limit of 1,024 that is 16 files each, out of at least 128 that the partitions leave
+// free.
 const (
 	closedFilesPart = 64
 	closedFilesMin  = 16
 )
 
-// rolledLogs are the logs with a segment whose file stays open until their next checkpoint.
+// rolledLogs tracks the logs that have a rolled segment whose file must stay open until the log's next checkpoint.
 type rolledLogs struct {
-	files *log.Files // nil: the process has no limit
+	files *log.Files // nil if the process has no open file limit
 	logs  changedLogs
-	many  chan struct{} // capacity 1: they should not wait for the regular one
+	many  chan struct{} // has capacity 1, and signals that these logs cannot wait for the regular checkpoint
 }
 
 func newRolledLogs(fsys vfs.FS) *rolledLogs {
@@ -39,7 +40,8 @@ func (r *rolledLogs) add(l *log.Log, urgent bool) {
 	}
 }
 
-// seal checkpoints these logs and no others. It reports false when it should be tried again soon.
+// seal checkpoints only the logs that have rolled segments, so that the files can be closed. It returns false if
+// the checkpoint should be retried soon.
 func (r *rolledLogs) seal(d *Dir) bool {
 	var states []*logState
 	logs := r.logs.take()
@@ -58,5 +60,5 @@ func (r *rolledLogs) seal(d *Dir) bool {
 	return d.storePoints() == nil && batch(states).checkpoint(d)
 }
 
-// Files is the bound on open files of closed segments.
+// Files returns the limiter for the open files of closed segments in this data directory.
 func (d *Dir) Files() *log.Files { return d.rolled.files }

@@ -5,64 +5,67 @@ import (
 	"time"
 )
 
-// What goes through the journal and what is synced straight to its segment. A
-// log with more than directPerLog bytes in one round, and everything in a round
-// of more than directPerRound bytes, is synced: above these sizes the bytes cost
-// more than the extra sync (docs/internals/decisions/0001-journal.md).
+// These limits decide whether appends are copied into the journal or fsynced directly in their segment. A log is
+// fsynced directly if it has more than directPerLog bytes in one flush round, or if the round has more than
+// directPerRound bytes. Above these sizes, writing the bytes twice costs more than the extra fsync
+// (docs/internals/decisions/0001-journal.md).
 const (
 	directPerLog   = 64 << 10
 	directPerRound = 1 << 20
 )
 
-// Batches of up to smallBatch bytes may take smallPerLog bytes of a round. Java's producer has five batches of 16 KB
-// under way, and waits for each: one write of the journal is sooner done than a sync of the segment and that write.
-// Batches of 128 KB would lose 8 % of their rate.
+// A log whose batches have at most smallBatch bytes may put up to smallPerLog bytes into one journal write. The
+// Java producer keeps five 16 KB batches in flight and waits for each, and one journal write is faster than a
+// segment fsync plus a journal write. Batches of 128 KB would lose 8 % of their throughput this way.
 const (
 	smallBatch  = 32 << 10
 	smallPerLog = 256 << 10
 )
 
-// A log with less than littlePerLog bytes in a round costs more to sync than its bytes do in the
-// journal, however many such logs there are: they stay in rounds of up to littlePerRound bytes.
-// With less than tinyPerLog it stays also where the ring is nearly full: the entry that would
-// take its place is not much smaller, and the sync would compete with the checkpoint.
+// For a log with less than littlePerLog bytes in a flush round, an fsync costs more than writing the bytes to the
+// journal, however many such logs there are. Such logs use the journal in rounds of up to littlePerRound bytes. A
+// log with less than tinyPerLog bytes uses the journal even when the journal is nearly full: the alternative
+// journal entry is not much smaller, and the fsync would compete with the checkpoint.
 const (
 	littlePerLog   = 8 << 10
 	littlePerRound = 3 << 20
 	tinyPerLog     = 512
 )
 
-// A load is light while it stays below lightRate, in bytes a second, but for bursts of lightBurst. Written twice, that is
-// half of a plain cloud volume.
+// The write load counts as light while it stays below lightRate bytes per second, apart from bursts of up to
+// lightBurst bytes. Writing such a load twice takes half the bandwidth of a basic cloud volume.
 const (
 	lightRate  = 32_000_000
 	lightBurst = 3 << 20
 )
 
-// A round is one request, and a record in the bulk lane waits for some 18 in a row. Where a round takes more than
-// longRound, a light load is better written twice, whatever the size of its appends.
+// longRound is the flush round duration above which a light load goes entirely through the journal, whatever the
+// size of its appends. A flush round is one disk request, whereas a record that is fsynced in its segment waits for
+// about 18 requests in sequence.
 const longRound = 10 * time.Millisecond
 
-// A sound disk has long rounds, too: large ones, and some behind a checkpoint. It is judged by the shortest of so many,
-// each less what its bytes take at plainRate a second.
+// Disk latency is estimated from the shortest of the last roundsJudged flush rounds, after subtracting each round's
+// transfer time at plainRate bytes per second. The minimum is used because even a healthy disk has slow rounds,
+// such as large rounds or rounds that wait for a checkpoint.
 const (
 	roundsJudged = 6
 	plainRate    = 2 * lightRate
 )
 
-// With wideLane logs in the bulk lane, a heavy load waits for the disk's bandwidth and not for its latency. Whatever took
-// the journal would then use that twice.
+// wideLane is the number of directly fsynced logs at which a heavy load is limited by disk bandwidth rather than
+// latency. Appends that went through the journal would then use that bandwidth twice.
 const wideLane = 16
 
-// router chooses between the journal and the bulk lane. Dir.mu guards it.
+// router decides whether an append is copied into the journal or takes the bulk lane, where the segment itself is
+// fsynced. Dir.mu guards the router.
 type router struct {
-	// level is that of a leaky bucket of appended bytes. It holds two bursts, so that a heavy load does not count as light
-	// in each of its pauses, but only after 0.1 s.
+	// level is the fill level of a leaky bucket of appended bytes. The bucket holds two bursts, so that a heavy
+	// load counts as light only after a pause of 0.1 s.
 	level  int64
 	filled time.Time
-	width  int                         // logs in the bulk lane of late
-	rounds [roundsJudged]time.Duration // the last ones, without the time of their bytes
-	// used and size are those of the ring after the last round.
+	width  int                         // the recent number of logs in the bulk lane (direct fsync)
+	rounds [roundsJudged]time.Duration // the durations of the last flush rounds, minus their transfer time
+	// used and size are the used and total bytes of the journal after the last flush round.
 	used, size int64
 }
 
@@ -82,24 +85,28 @@ func (r *router) flushed(bytes int64, took time.Duration) {
 	r.rounds[0] = took - time.Duration(bytes)*time.Second/plainRate
 }
 
-// laneHad notes the logs in the bulk lane when a group is taken. One narrow group does not end a wide load.
+// noteLaneWidth records how many logs are in the group that is about to be fsynced directly. The estimate decays
+// gradually, so that one small group does not reset it.
 func (r *router) laneHad(logs int) { r.width = max(logs, r.width*3/4) }
 
-// roundTime is what a small round takes now.
+// roundTime returns the current estimate of how long a small flush round takes.
 func (r *router) roundTime() time.Duration { return slices.Min(r.rounds[:]) }
 
 func (r *router) isLight() bool { return r.level <= lightBurst }
 
-// isTight reports whether a round of so many bytes might have to wait for a checkpoint. Another one may be under way,
-// and a third may be lost at the end of the file.
+// isTight reports whether a flush round of `round` bytes might have to wait for a checkpoint to free journal space.
+// Room for three rounds is required: another round may be in progress, and the space of a third may be wasted at
+// the end of the file.
 func (r *router) isTight(round int64) bool { return r.used > r.size/8*7 || round > (r.size-r.used)/3 }
 
-// takesAll reports whether a round of so many bytes takes appends of any size.
+// takesAll reports whether appends of any size should go through the journal in a flush round of `round` bytes.
+// This is the case for a light load on a slow disk.
 func (r *router) takesAll(round int64) bool {
 	return r.isLight() && r.roundTime() > longRound && round <= littlePerRound && !r.isTight(round)
 }
 
-// mostPerLog is how many bytes of one log go into a round of the journal that has so many, in batches of that size.
+// maxPerLog returns how many bytes of one log may be copied into a journal round that has `round` bytes, given the
+// log's batch size.
 func (r *router) mostPerLog(round int64, batch int) int64 {
 	switch {
 	case round > littlePerRound:
@@ -116,7 +123,7 @@ func (r *router) mostPerLog(round int64, batch int) int64 {
 	return directPerLog
 }
 
-// isSlow reports whether the time of the disk's requests counts, and hardly their size or number.
+// isSlow reports whether the disk's latency is so high that the size and number of parallel requests hardly matter.
 func (d *Dir) isSlow() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

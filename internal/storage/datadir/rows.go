@@ -2,17 +2,18 @@ package datadir
 
 import "slices"
 
-// rows are the lines of a file that has one for each log, in their order. They are kept between
-// two writes of the file, so that only the logs that have changed are looked at.
+// rows holds the sorted lines of a file that has one line per log. The lines stay in memory between writes of the
+// file, so that only the changed logs need to be examined.
 type rows[K, V comparable] []row[K, V]
 
 type row[K, V comparable] struct {
 	key   K
 	value V
-	gone  bool // as a change: the line is removed
+	gone  bool // true in a change that removes the line
 }
 
-// merge applies changes, each of another key, and reports whether any made a difference.
+// merge applies the changes, which must have distinct keys, to the sorted rows. It also reports whether any row was
+// added, changed or removed.
 func merge[K, V comparable](all rows[K, V], changes []row[K, V], compare func(a, b K) int) (_ rows[K, V], differs bool) {
 	had, removed := len(all), false
 	for _, c := range changes {

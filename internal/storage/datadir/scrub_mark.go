@@ -12,39 +12,43 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// ScrubName is the file that lets a scrub go on after a restart.
+// ScrubName is the name of the file that lets the scrub (the background checksum scan of closed segments) resume
+// after a restart.
 const ScrubName = "holdfast.scrub"
 
 const (
-	// ScrubSpotsMax is how many places of rot a ScrubMark has at most.
+	// ScrubSpotsMax is the maximum number of corrupt locations in a ScrubProgress.
 	ScrubSpotsMax = 1000
-	scrubMarkMax  = 1 << 20 // bytes that are read
+	scrubMarkMax  = 1 << 20 // the maximum number of bytes read from the file
 )
 
-// ScrubStage is how a pass over all closed segments stands. The values are stored.
+// ScrubStage is the state of a scrub pass over all closed segments. The numeric values are stored on disk.
 type ScrubStage int
 
-// The stages.
+// The states of a scrub pass.
 const (
 	ScrubRests  ScrubStage = 0
 	ScrubReads  ScrubStage = 1
-	ScrubMissed ScrubStage = 2 // it reads, and has had to leave something out
+	ScrubMissed ScrubStage = 2 // the pass is running, and has had to skip some data
 )
 
-// ScrubSpot is a place among the logs of a directory.
+// ScrubSpot is a location for the scrub: a partition, a segment and a block within the segment.
 type ScrubSpot struct {
 	kafka.TopicPartition
 	log.ScrubPlace
 }
 
-// ScrubMark is how far the scrub has come. The zero value is that of a directory that knows of none.
+// ScrubProgress records how far the scrub (the background checksum scan) has come. The zero value means that no
+// scrub is known to have run.
 type ScrubMark struct {
 	Stage ScrubStage
-	// Began is when the last pass did, and Proven when the last one did that has ended and left nothing out; 0: there was none.
+	// Began is the start time of the latest pass. Proven is the start time of the latest pass that completed
+	// without skipping anything. Either is 0 if there was no such pass.
 	Began, Proven kafka.Timestamp
 	At            ScrubSpot
-	// Rot is where rot was found that is not mended. A start looks there first: it would otherwise be unknown until the next pass.
-	// These have the id of the topic in the place of its name.
+	// Corrupt lists the locations of corruption that is not yet repaired. After a restart the scrub checks these
+	// first, because the corruption would otherwise be unknown until the next pass. These entries hold the topic id
+	// in place of the topic name.
 	Rot []ScrubSpot
 }
 
@@ -61,9 +65,9 @@ func (m ScrubMark) encode() []byte {
 	return fmt.Appendf(b, "checksum=%08x\n", bin.CRC32C(b))
 }
 
-// decodeScrubMark returns the zero value for a damaged file.
+// decodeScrubProgress parses the scrub file. It returns the zero value if the file is damaged.
 func decodeScrubMark(b []byte) (m ScrubMark) {
-	_, _ = fmt.Sscanf(string(b), scrubHead, &m.Stage, &m.Began, &m.Proven) // the comparison below finds what is wrong
+	_, _ = fmt.Sscanf(string(b), scrubHead, &m.Stage, &m.Began, &m.Proven) // the comparison below detects any parse error
 	var spots []ScrubSpot
 	for line := range strings.Lines(string(b)) {
 		var s ScrubSpot
@@ -81,16 +85,17 @@ func decodeScrubMark(b []byte) (m ScrubMark) {
 	return m
 }
 
-// Equal reports whether two marks say the same.
+// Equal reports whether two progress records have the same content.
 func (m ScrubMark) Equal(other ScrubMark) bool { return bytes.Equal(m.encode(), other.encode()) }
 
-// Scrub is what NoteScrub stored last. After a missing or damaged file nothing counts as checked.
+// Scrub returns the progress that NoteScrub stored last. If the file is missing or damaged, no segment counts as
+// checked.
 func (r Runs) Scrub() (ScrubMark, error) {
 	b, _, err := r.read(ScrubName, scrubMarkMax)
 	return decodeScrubMark(b), err
 }
 
-// NoteScrub replaces the file, durably.
+// NoteScrub durably replaces the file that holds the scrub's progress.
 func (r Runs) NoteScrub(m ScrubMark) error {
 	if err := r.d.Err(); err != nil {
 		return err

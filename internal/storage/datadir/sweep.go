@@ -12,22 +12,26 @@ import (
 )
 
 const (
-	// sweepRate is in bytes a second, and well above what moves bring in.
+	// slowDeleteRate is the deletion rate in bytes per second. It is well above the rate at which reassignments add
+	// data.
 	sweepRate = 200 << 20
-	// sweepMin is the size of a file that is worth being deleted slowly.
+	// slowDeleteMin is the size in bytes from which a file is deleted gradually.
 	sweepMin = 8 << 20
-	// sweepsMax is how many directories may wait. Further ones are deleted at once.
+	// slowDeletesMax is the number of directories that may wait for gradual deletion. Further directories are
+	// deleted immediately.
 	sweepsMax = 256
 )
 
-// sweeper deletes replicas that have moved away, piece by piece. Freeing 100 MB at once keeps a disk that discards blocks busy
-// for 100 ms, and every acknowledgement waits behind it. What a stop leaves is deleted by the next start.
+// slowDeleter gradually deletes the replicas that were reassigned to other brokers. Freeing 100 MB at once keeps a
+// disk that discards blocks busy for 100 ms, which delays every acknowledgement. Files left at shutdown are deleted
+// by the next start.
 type sweeper struct {
 	d     *Dir
 	queue chan doomed
 }
 
-// take reports whether the sweeper will delete a directory that is out of the way.
+// take queues a directory, which is already renamed to its trash name, for gradual deletion. If take returns false,
+// the caller must delete the directory.
 func (s sweeper) take(x doomed) bool {
 	if x.named.Cause != permit.ReplicaRemoved || s.d.o.Stepped || s.d.Full() || len(s.largeFiles(x.trash)) == 0 {
 		return false
@@ -40,7 +44,8 @@ func (s sweeper) take(x doomed) bool {
 	}
 }
 
-// largeFiles leaves out what cannot be looked at: that goes with its directory, whose deletion reports the error.
+// largeFiles returns the files in `dir` that are large enough for gradual deletion. Files that cannot be examined
+// are skipped; the deletion of the whole directory reports such errors later.
 func (s sweeper) largeFiles(dir string) (names []string) {
 	entries, _ := s.d.o.Env.FS.ReadDir(dir)
 	for _, e := range entries {
@@ -74,7 +79,8 @@ func (s sweeper) sweep(ctx context.Context, x doomed) error {
 	return x.allowed.DeleteAll(x.trash)
 }
 
-// shrink deletes a file, and gives its blocks back from the end. A full disk gets them at once.
+// shrink unlinks a file and then frees its blocks step by step from the end. If the disk is full, the remaining
+// blocks are freed at once.
 func (s sweeper) shrink(ctx context.Context, allowed permit.Permit, name string) (err error) {
 	f, err := s.d.o.Env.FS.OpenFile(name, vfs.Write)
 	if err != nil {

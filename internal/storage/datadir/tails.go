@@ -13,8 +13,9 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// A tail that is set aside is a directory below KeptName. Its name says all that the loss ledger needs, and ends in
-// unreported until the ledger has it.
+// A truncated log tail that is set aside is stored as a directory under KeptName. The directory's name holds
+// everything that the loss ledger (the cluster's list of data losses) needs. The name ends in the suffix
+// `unreported` until the ledger has an entry for the tail.
 const (
 	tailMark     = ".tail."
 	tailFormat   = "%s %d %d %d-%d %s"
@@ -23,17 +24,18 @@ const (
 	unreported   = ".unreported"
 )
 
-// Tail is the offsets [From, To) that a follower had and its leader has not. They may have been acknowledged.
+// Tail is a range of offsets [From, To) that a follower had and its leader lacks. The records may have been
+// acknowledged.
 type Tail struct {
 	ID       kafka.TopicIDPartition
-	Epoch    kafka.LeaderEpoch // the last one
+	Epoch    kafka.LeaderEpoch // the last leader epoch in the follower's log
 	From, To kafka.Offset
-	// Restored: there are signs that a leader ran on a backup.
+	// Restored is true if there is evidence that a leader was running on a data directory restored from a backup.
 	Restored bool
-	label    string // the beginning of the name of the log's directory, for people
+	label    string // a prefix of the log directory's name, to help human readers
 }
 
-// name is "orders-0.tail.TOPIC_ID.0.7.100-200.crash".
+// name returns the tail's directory name, for example "orders-0.tail.TOPIC_ID.0.7.100-200.crash".
 func (t Tail) name() string {
 	after := afterCrash
 	if t.Restored {
@@ -58,7 +60,8 @@ func parseTail(name string) (t Tail, ok bool) {
 	return t, err == nil && t.name() == name
 }
 
-// Tails are those of one data directory. They are safe for concurrent use.
+// Tails manages the log tails that followers in one data directory have set aside before truncating. It is safe for
+// concurrent use.
 type Tails struct {
 	d  *Dir
 	mu struct {
@@ -97,15 +100,17 @@ func (x *Tails) remove(list ...Tail) {
 	x.mu.unreported = slices.DeleteFunc(x.mu.unreported, func(t Tail) bool { return slices.Contains(list, t) })
 }
 
-// SetAside copies what can be read of a log from an offset on, durably. The caller cuts it afterwards.
+// SetAside durably copies the readable records of a log, starting at the offset `from`, to a separate directory.
+// The caller truncates the log afterwards.
 func (x *Tails) SetAside(l *log.Log, from kafka.Offset, restored bool) error {
 	key := l.Key()
 	t := Tail{ID: kafka.TopicIDPartition{TopicID: key.TopicID, Partition: key.Partition}, From: from, Restored: restored}
 	t.Epoch, t.To = l.Tail()
-	t.label = fmt.Sprintf("%.128s", path.Base(l.Dir())) // a name has 255 bytes at most
-	// A full disk is freed only by following the leader, which comes after the cut.
+	t.label = fmt.Sprintf("%.128s", path.Base(l.Dir())) // a file name may have at most 255 bytes
+	// The copy may use the reserved disk space. A full disk is freed only by following the leader, which requires
+	// this truncation first.
 	s := source{l: l, end: t.To, skip: func(_, _ kafka.Offset) {}, spendsReserve: true}
-	// Not under its final name: a crash must not leave half a copy that is reported as the whole.
+	// Write under a temporary name, so that a crash cannot leave a partial copy that is reported as complete.
 	draft, dir := x.dirOf(t)+".tmp", x.dirOf(t)+unreported
 	_, err := x.d.keepIn(draft, s, from)
 	if err == nil {
@@ -123,7 +128,8 @@ func (x *Tails) SetAside(l *log.Log, from kafka.Offset, restored bool) error {
 	return nil
 }
 
-// replace renames a copy. One that has the name already is of the same records: a crash came between it and the cut.
+// replace renames the copy `from` to `to`. If `to` already exists, `from` is deleted instead: the existing copy has
+// the same records, and was left by a crash before the truncation.
 func (x *Tails) replace(from, to string) error {
 	fsys := x.d.o.Env.FS
 	if _, err := fsys.Stat(to); err == nil {
@@ -132,14 +138,14 @@ func (x *Tails) replace(from, to string) error {
 	return fsys.Rename(from, to)
 }
 
-// UnreportedTails lists those that the loss ledger does not have.
+// UnreportedTails lists the set-aside tails that are not yet recorded in the cluster's loss ledger.
 func (x *Tails) UnreportedTails() []Tail {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return slices.Clone(x.mu.unreported)
 }
 
-// Reported notes that the ledger has these.
+// Reported durably marks the given tails as recorded in the cluster's loss ledger.
 func (x *Tails) Reported(list []Tail) error {
 	for _, t := range list {
 		if err := x.replace(x.dirOf(t)+unreported, x.dirOf(t)); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -150,7 +156,8 @@ func (x *Tails) Reported(list []Tail) error {
 	return x.d.o.Env.FS.SyncDir(path.Join(x.d.o.Dir, KeptName))
 }
 
-// ForgetRemoved drops those whose directories an operator has taken away. Without a ledger, that is how to accept them.
+// ForgetRemoved forgets the unreported tails whose directories an operator has removed. Where no loss ledger
+// exists, removing the directory is how an operator accepts the loss.
 func (x *Tails) ForgetRemoved() {
 	for _, t := range x.UnreportedTails() {
 		if _, err := x.d.o.Env.FS.Stat(x.dirOf(t) + unreported); errors.Is(err, fs.ErrNotExist) {

@@ -6,11 +6,13 @@ import (
 	"holdfast/internal/storage/journal"
 )
 
-// An append follows its log into the bulk lane. On a slow disk the next one always comes before that is durable, so
-// that one stall would keep a busy log there for good. Such appends therefore keep a copy of their bytes. When the
-// group before them has gone into a round, they take the next round, and need no sync.
+// While a log has appends in the bulk lane (direct fsync of the segment), its later appends must take the same
+// lane. On a slow disk the next append always arrives before the previous one is durable, so a single stall would
+// keep a busy log in the bulk lane forever. Such appends therefore keep a copy of their bytes. Once the preceding
+// group has entered a flush round, the copies go into the next journal write and need no fsync.
 
-// keepCopy comes before the append is added to s, a slot of g.
+// keepCopy saves a copy of an append's bytes, so that the append can later move from the bulk lane to the journal.
+// Call keepCopy before adding the append to s, which is a slot of g.
 func (g *group) keepCopy(s *slot, e *journal.Entry, data []byte, r *router) {
 	whole := len(s.later) == 0 || len(s.copies) > 0
 	bytes := g.copied + journal.EntryMax + e.Length
@@ -24,8 +26,9 @@ func (g *group) keepCopy(s *slot, e *journal.Entry, data []byte, r *router) {
 	g.copied = bytes
 }
 
-// leaveLane moves the logs that have copies from g, the only group in the bulk lane, to the empty group of the next round.
-// It reports whether there were any. Who waits for g may have put a fence into it: then all stay.
+// leaveLane moves the logs whose appends were all copied from g, the only group in the bulk lane, to the empty
+// group `next` of the next flush round. It reports whether any log moved. No log moves if a caller is waiting for
+// g, because that caller may have added a journal fence to g.
 func (g *group) leaveLane(next *group) bool {
 	if g.copied == 0 || len(g.waiting) > 0 {
 		return false

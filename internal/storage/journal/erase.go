@@ -7,18 +7,21 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// A round that was released stays readable until the ring laps it, which on a quiet broker may be
-// never. Erase writes zeroes over such rounds, so that what compaction has removed is gone here, too.
+// A released journal round stays readable on disk until the ring buffer wraps around, which may never happen on an
+// idle broker. Erase overwrites such rounds with zeroes, so that records removed by compaction disappear from the
+// journal too.
 
-// eraseStep is how much is erased at once: a round waits for one step at most, and only if it goes there.
+// eraseStep is the number of bytes erased by one write. A flush round waits for at most one step, and only if it
+// needs the same part of the file.
 const eraseStep = 256 << 10
 
-// span is the bytes [pos, end) of the file.
+// span is the byte range [pos, end) of the journal file.
 type span struct{ pos, end int64 }
 
 func (s span) overlaps(o span) bool { return s.pos < o.end && o.pos < s.end }
 
-// remains says of each block of the file whether a released round may still be there.
+// releasedBlocks has one element per block of the journal file. An element is true if the block may still hold data
+// of a released round.
 type remains []bool
 
 func (r *remains) mark(s span, there bool) {
@@ -31,7 +34,8 @@ func (r *remains) mark(s span, there bool) {
 	}
 }
 
-// next is the first run of such blocks from a position on, of at most eraseStep bytes; empty without one.
+// next returns the first run of blocks that need erasing at or after the position `from`, limited to eraseStep
+// bytes. The span is empty if there is no such block.
 func (r remains) next(from int64) span {
 	first := int(from / vfs.BlockSize)
 	for first < len(r) && !r[first] {
@@ -44,9 +48,9 @@ func (r remains) next(from int64) span {
 	return span{int64(first) * vfs.BlockSize, int64(end) * vfs.BlockSize}
 }
 
-// Erase writes zeroes, durably, over the next piece of released rounds at or after a position, and
-// returns where to go on. Who begins at 0 and goes on until done has erased all that was released before.
-// After vfs.ErrNoSpace it may be tried again; any other error is for ever.
+// Erase durably writes zeroes over the next piece of released rounds at or after the position `from`, and returns
+// the position at which to continue. A caller that starts at 0 and continues until `done` has erased everything
+// that was released before. The call may be retried after vfs.ErrNoSpace; any other error is permanent.
 func (j *Journal) Erase(from int64) (next int64, done bool, err error) {
 	piece, err := j.claim(from)
 	if err != nil || piece.pos == piece.end {
@@ -59,7 +63,7 @@ func (j *Journal) Erase(from int64) (next int64, done bool, err error) {
 	j.remains.mark(piece, err != nil)
 	j.mu.Unlock()
 	switch {
-	case errors.Is(err, vfs.ErrNoSpace): // a file system that never writes in place
+	case errors.Is(err, vfs.ErrNoSpace): // a copy-on-write file system needs free space even to overwrite
 		return from, false, fmt.Errorf("erase journal at %d: %w", piece.pos, err)
 	case err != nil:
 		return from, false, j.fail(fmt.Errorf("erase journal at %d: %w", piece.pos, err))
@@ -67,14 +71,15 @@ func (j *Journal) Erase(from int64) (next int64, done bool, err error) {
 	return piece.end, false, nil
 }
 
-// claim chooses the next piece, and keeps rounds away from it.
+// reserveErase chooses the next piece of the journal to erase, and blocks new rounds from writing there.
 func (j *Journal) claim(from int64) (span, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.mu.failed != nil {
 		return span{}, j.mu.failed
 	}
-	// Newer rounds have taken these places. They are marked again when they are released.
+	// Do not erase blocks that newer rounds have reused. Those blocks are marked again when the newer rounds are
+	// released.
 	j.remains.mark(j.mu.writing, false)
 	for i := len(j.mu.live) - 1; i >= 0 && j.mu.live[i].seq >= j.unseen; i-- {
 		j.remains.mark(span{j.mu.live[i].pos, j.mu.live[i].end}, false)

@@ -7,19 +7,19 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// growRetry is how many calls of Grow pass after one that found the disk full.
+// growRetry is the number of Grow calls that are skipped after a call has found the disk full.
 const growRetry = 256
 
-// Growth says how the ring grows.
+// Growth holds the parameters of one enlargement of the journal file.
 type Growth struct {
 	Bytes int64
-	Step  int64 // bytes of one write, in whole blocks
-	// Enough, unless it is nil, is asked after each step, and ends the growth there.
+	Step  int64 // the size of one write in bytes; a multiple of the block size
+	// Enough is an optional callback that runs after each write. If it returns true, the growth ends early.
 	Enough func() bool
 }
 
-// Grow makes the ring larger, as far as it may become, and reports whether it did. A full disk is no error: the ring
-// works as it is.
+// Grow enlarges the journal, up to its configured maximum size, and reports whether the journal grew. A full disk
+// is not an error, because the journal keeps working at its current size.
 func (j *Journal) Grow(g Growth) (bool, error) {
 	j.mu.Lock()
 	size, failed := j.mu.size, j.mu.failed
@@ -36,8 +36,8 @@ func (j *Journal) Grow(g Growth) (bool, error) {
 	s.size, err = j.extend(size, min(j.o.Size, size+aligned(g.Bytes)), g)
 	if errors.Is(err, vfs.ErrNoSpace) {
 		j.growPause = growRetry
-		// Give back what was taken; a longer file than the superblock says is no
-		// harm.
+		// Free the space that was already allocated. If this fails, a file that is longer than the superblock says
+		// does no harm.
 		_ = j.file.Truncate(size)
 		return false, nil
 	} else if err != nil {
@@ -57,9 +57,10 @@ func (j *Journal) Grow(g Growth) (bool, error) {
 	return true, nil
 }
 
-// extend is prewrite through a descriptor of its own: through the synchronous one, each step costs a commit of the
-// file system, three requests in a row instead of one. Without direct I/O that one stays, because zeroes in the page
-// cache would meet a full disk only in the sync, whose error is final.
+// extend fills [from, to) of the journal with zeroes through a separate file descriptor. On the journal's
+// synchronous descriptor, each write would cost a file system commit: three sequential requests instead of one.
+// Without direct I/O the synchronous descriptor is used anyway, because cached zeroes would hit a full disk only at
+// fsync, whose failure is fatal.
 func (j *Journal) extend(from, to int64, g Growth) (int64, error) {
 	if !j.direct {
 		return prewrite(j.file, from, to, g)
@@ -74,8 +75,8 @@ func (j *Journal) extend(from, to int64, g Growth) (int64, error) {
 	return end, errors.Join(err, f.Close())
 }
 
-// prewrite fills [from, to) with zeroes, so that later writes change no
-// metadata of the file. It returns how far it got.
+// prewrite fills the bytes [from, to) with zeroes, so that later writes change no file metadata. It returns the
+// position that it reached.
 func prewrite(f vfs.File, from, to int64, g Growth) (int64, error) {
 	zero := vfs.AlignedBlock(int(g.Step))
 	for from < to {

@@ -8,22 +8,22 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// Dates travel with the records that a follower fetches, so that its segments are as old as its leader's.
+// Dates holds the append times of a segment. The leader sends them with fetched records, so that the follower's
+// segments have the same age for retention.
 type Dates = logfile.Dates
 
-// How far a record's time may lie from when its segment was written and still
-// decide how long it is kept.
+// These constants limit how far a record timestamp may differ from the segment's append times and still be used for
+// retention.
 const (
 	believedBefore = 24 * 3600 * 1000 // milliseconds before the first append
 	believedAfter  = 3600 * 1000      // milliseconds after the last append, or after now
 )
 
-// ageFromLocked is the time from which a segment's age counts for retention.ms.
-// As in Kafka it is the largest timestamp of its records, unless that is absurd:
-// more than a day before the segment's first append, or still in the future.
-// Then it is the time of the last append. (Kafka deletes a back-fill
-// of old records at the next pass, and never deletes a record from the future.)
-// A timestamp that has come to pass counts: it may have been the broker's clock that was behind.
+// ageFromLocked returns the time from which a segment's age is measured for retention.ms. As in Kafka, this is the
+// largest record timestamp. If that timestamp is more than a day before the first append, or still in the future,
+// the time of the last append is used instead. (Kafka deletes back-filled old records at the next retention check,
+// and never deletes a record dated in the future.) A future timestamp counts once its time has come, because the
+// broker's clock may have been behind.
 func (s *segmentState) ageFromLocked(now kafka.Timestamp) kafka.Timestamp {
 	if s.firstAppend == kafka.NoTimestamp {
 		return s.maxTimestamp
@@ -34,7 +34,8 @@ func (s *segmentState) ageFromLocked(now kafka.Timestamp) kafka.Timestamp {
 	return s.maxTimestamp
 }
 
-// dateLocked notes an append. from is what the leader has said of the records, if anything.
+// dateLocked updates the segment's first and last append times for an append. The parameter `from` holds the
+// leader's append times for these records, if the leader sent any.
 func (s *segmentState) dateLocked(now kafka.Timestamp, from Dates) {
 	switch {
 	case !from.IsKnown():
@@ -45,15 +46,17 @@ func (s *segmentState) dateLocked(now kafka.Timestamp, from Dates) {
 	case s.origin == from.Base:
 		s.firstAppend, s.lastAppend = from.First, from.Last
 	case s.firstAppend == kafka.NoTimestamp:
-		// Only a part of the leader's segment. It may be a back-fill, which the earlier First would hide.
+		// This segment holds only a part of the leader's segment. The records may be a back-fill of old timestamps,
+		// which the leader's earlier First time would hide.
 		s.firstAppend, s.lastAppend = from.Last, from.Last
 	default:
 		s.firstAppend, s.lastAppend = max(s.firstAppend, from.First), max(s.lastAppend, from.Last)
 	}
 }
 
-// endsBeforeLocked reports whether time closes the segment before an append. A copy ends where the leader's segment does:
-// in one segment with newer records, old ones would wait for those.
+// endsBeforeLocked reports whether the segment must be rolled for reasons of time before the next append. A
+// follower rolls where the leader's segment ends, because old records that share a segment with newer records would
+// be retained too long.
 func (s *Segment) endsBeforeLocked(c *Config, written, now kafka.Timestamp, from Dates) bool {
 	if from.IsKnown() {
 		return s.end == from.Base
@@ -61,26 +64,30 @@ func (s *Segment) endsBeforeLocked(c *Config, written, now kafka.Timestamp, from
 	return s.oldLocked(c, now) || written < now-believedBefore && s.shortensLocked(c, now)
 }
 
-// A back-fill may lose a sixteenth of its retention, or a minute, to older records in its segment. That bounds how often it rolls.
+// Back-filled records may lose a sixteenth of retention.ms, or a minute if that is more, because they share a
+// segment with older records. This tolerance limits how often a back-fill rolls the segment.
 const (
 	shortenedShare = 16
 	shortenedLeast = 60_000
 )
 
-// shortensLocked reports whether a back-fill needs a new segment. After a record of Monday, one that is loaded on Sunday would
-// go on the next day.
+// shortensLocked reports whether back-filled records need a new segment to get their full retention. For example,
+// with a week's retention, an old record loaded on Sunday into a segment dated Monday would be deleted the next
+// day.
 func (s *segmentState) shortensLocked(c *Config, now kafka.Timestamp) bool {
 	age := int64(now - max(s.maxTimestamp, s.firstAppend))
 	return c.RetentionMs >= 0 && s.ageFromLocked(now) == s.maxTimestamp && age > max(c.RetentionMs/shortenedShare, shortenedLeast)
 }
 
-// Ages is the side of a log that passes the age of records from one replica to another.
+// Ages groups the methods of a log that deal with append times, and that pass those times from one replica to
+// another.
 type Ages struct{ l *Log }
 
-// Ages returns that side.
+// Ages returns the accessor for the log's append times.
 func (l *Log) Ages() Ages { return Ages{l} }
 
-// Of returns the dates of the segment that was read.
+// Of returns the append times of the segment from which the range r was read, or the zero Dates if they are
+// unknown.
 func (a Ages) Of(r Range) Dates {
 	s := r.Source
 	if s == nil {
@@ -95,11 +102,13 @@ func (a Ages) Of(r Range) Dates {
 	return Dates{Base: s.base, End: s.end, Epoch: epoch, First: s.firstAppend, Last: s.lastAppend}
 }
 
-// justWritten is for how many milliseconds after an append its date is as good as the time of a recovery.
+// justWritten is the time in milliseconds after an append during which the time of a crash recovery is an
+// acceptable substitute for the append time.
 const justWritten = 10_000
 
-// MustStore reports whether a crash before the next checkpoint would make copied records younger. Recovery dates by its own
-// time, which matters where their timestamp, written, is not believed then.
+// MustStore reports whether the leader's append times d must be stored before the fetched records are appended.
+// After a crash before the next checkpoint, recovery uses its own time as the append time. That would extend the
+// retention of records whose timestamp, `written`, is too implausible to be used.
 func (a Ages) MustStore(d Dates, written, now kafka.Timestamp) bool {
 	believed := now-believedBefore/2 < written && written < now+believedAfter
 	if !d.IsKnown() || believed || now-d.Last < justWritten {
@@ -110,7 +119,8 @@ func (a Ages) MustStore(d Dates, written, now kafka.Timestamp) bool {
 	return !slices.Contains(a.l.mu.copied, d)
 }
 
-// Store makes dates durable before their records are appended. It waits for the disk.
+// Store makes the leader's append times durable before the matching records are appended. The call blocks on disk
+// I/O.
 func (a Ages) Store(d Dates) error {
 	l := a.l
 	l.takeTurn()
@@ -124,15 +134,16 @@ func (a Ages) Store(d Dates) error {
 	all = append(all[:min(len(all), logfile.DatesMax-1)], d)
 	l.mu.copied = all
 	l.mu.Unlock()
-	// A full disk must go on copying markers. Without the file, a crash only makes these records stay longer.
+	// Ignore a full disk, because the follower must keep copying transaction markers. Without the file, a crash
+	// only makes these records stay longer.
 	if err := logfile.StoreDates(l.fsys, l.dir, l.key, all); err != nil && !harmless(err) {
 		return l.broken(fmt.Errorf("store the dates of copied records: %w", err))
 	}
 	return nil
 }
 
-// recover gives the stored dates to the segments that recovery has dated by its own time. After a cut, other records may
-// have the same offsets: those have a later epoch.
+// recover applies the stored append times to the segments that recovery has dated with the current time. Records
+// that reuse the same offsets after a truncation have a later leader epoch, and do not get the stored times.
 func (a Ages) recover(v *survey) {
 	l := a.l
 	l.mu.copied = logfile.ReadDates(v.files, l.dir, l.key)
@@ -150,7 +161,8 @@ func (a Ages) recover(v *survey) {
 	}
 }
 
-// RollDeleted closes the active segment if all of it lies below the log start, so that its bytes can go. It is the writer's.
+// RollDeleted rolls the active segment if all its records are below the log start offset, so that the segment can
+// be deleted. Only the log's writer may call it.
 func (a Ages) RollDeleted() error {
 	if a.l.Start() < a.l.End() || !a.l.files.mayRoll() {
 		return nil

@@ -8,17 +8,19 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// A crash takes the time of the last appends with it. Retention dates them by the recovery, which is late enough. Whether a leader
-// can have lost them by a crash needs a time that is early enough, and that follows from when the last process still ran.
+// A crash loses the times of the last appends. Retention substitutes the time of the recovery, which is a safe
+// upper bound. Deciding whether a leader could have lost these records in a crash needs a lower bound instead,
+// which is derived from the last time at which the previous process was known to run.
 
-// LastRun is what a directory knows of the process before this one. The zero value is nothing.
+// LastRun is what the data directory knows about the previous broker process. The zero value means that nothing is
+// known.
 type LastRun struct {
-	RanAt           kafka.Timestamp // an append time at which it still ran
+	RanAt           kafka.Timestamp // a time, on the clock for append times, at which that process was still running
 	CheckpointEvery time.Duration
 }
 
-// LastAppend is a time, by the brokers' clocks, before which the last record was not appended. If a crash has taken that time away
-// and nothing is known of the last run, it is the time of the recovery.
+// LastAppend returns a lower bound, by the brokers' clocks, for the time at which the last record was appended. If
+// a crash lost that time and nothing is known about the previous process, the result is the time of the recovery.
 func (a Ages) LastAppend() kafka.Timestamp {
 	l := a.l
 	recovered := logfile.ReadRecovered(l.fsys, l.dir, l.key)
@@ -26,7 +28,7 @@ func (a Ages) LastAppend() kafka.Timestamp {
 	defer l.mu.Unlock()
 	at := floorSegment(l.mu.segments, l.mu.end-1).lastAppend
 	if a.isOfLastRecordLocked(recovered) {
-		return min(at, recovered.Last) // its leader may have told an earlier one
+		return min(at, recovered.Last) // the leader may have sent an earlier time
 	}
 	return at
 }
@@ -36,14 +38,17 @@ func (a Ages) isOfLastRecordLocked(d Dates) bool {
 	return d.IsKnown() && d.End == a.l.mu.end && d.Epoch == epoch
 }
 
-// noteRecovered stores the earliest time of the last append, which recovery has dated by its own time. The next checkpoint makes
-// that date look like any other, so a later start could not tell.
+// noteRecovered stores a lower bound for the time of the last append, after recovery has dated that append with the
+// current time. After the next checkpoint the substituted time looks like a real one, so a later start could not
+// compute the bound.
 func (a Ages) noteRecovered(replay *Replay) error {
 	l, last := a.l, replay.LastRun
-	if last.RanAt == 0 || a.isOfLastRecordLocked(logfile.ReadRecovered(l.fsys, l.dir, l.key)) { // an earlier recovery knew better
+	// keep the more accurate bound that an earlier recovery stored
+	if last.RanAt == 0 || a.isOfLastRecordLocked(logfile.ReadRecovered(l.fsys, l.dir, l.key)) {
 		return nil
 	}
-	// The first checkpoint after an append stores its recovery point, and the second its time at the latest; see CheckpointLightly.
+	// The first checkpoint after an append stores the recovery point, and the second checkpoint at the latest
+	// stores the append time; see CheckpointLightly.
 	checkpoints := int64(2)
 	if replay.RecoveryPoint < l.mu.end {
 		checkpoints = 1
@@ -51,7 +56,8 @@ func (a Ages) noteRecovered(replay *Replay) error {
 	earliest := last.RanAt - kafka.Timestamp(checkpoints*last.CheckpointEvery.Milliseconds())
 	epoch, _ := l.mu.epochs.At(l.mu.end - 1)
 	d := Dates{Base: l.mu.end - 1, End: l.mu.end, Epoch: epoch, First: earliest, Last: earliest}
-	// Without the file, a tail may count as lost that a crash explains. That is no reason to keep a full disk's log closed.
+	// Ignore a full disk, so that the log still opens. Without the file, a tail that a crash explains may merely be
+	// reported as lost.
 	err := writePlain(l.fsys, path.Join(l.dir, logfile.NameRecovered), logfile.EncodeRecovered(l.key, d))
 	if err != nil && !harmless(err) {
 		return err

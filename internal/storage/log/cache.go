@@ -6,29 +6,30 @@ import (
 	"sync/atomic"
 )
 
-// CacheBytes is the size of a Cache. A reader needs about 10 KiB of it for each segment that it is in.
+// CacheBytes is the capacity of a Cache. A reader needs about 10 KiB of cache for each segment that it is reading.
 const CacheBytes = 32 << 20
 
-// cachedBytesMin is about what the cache itself needs for each item.
+// cachedBytesMin is the approximate memory overhead of one cache item.
 const cachedBytesMin = 192
 
-// Cache keeps what readers have taken from the files beside segments, for all logs of a directory. All of it has been verified,
-// and can be read again. The zero value is empty. It is safe for concurrent use, and its mutex is a leaf.
+// Cache is an LRU cache of data from the index and checksum files of segments, shared by all logs of a data
+// directory. All cached data has been verified and can be read again from disk. The zero value is an empty cache.
+// Cache is safe for concurrent use, and takes no other lock while holding its mutex.
 type Cache struct {
 	editions atomic.Uint64
 
 	mu    sync.Mutex
 	items map[cacheKey]*list.Element
-	order list.List // of *cached, the one that was used last in front
+	order list.List // holds *cached values, most recently used first
 	bytes int
-	age   int // calls of Age
+	age   int // the number of calls of Age so far
 }
 
-// edition names one state of a segment's bytes, to which only appends add. A cut or a repair begins another, so nothing is ever
-// taken out of the cache for being wrong: nobody asks for it any more.
+// edition identifies a version of a segment's content that changes only by appends. A truncation or repair starts a
+// new edition. Cache entries therefore never need invalidation, because no reader asks for an old edition.
 type edition uint64
 
-// cacheKey names a part of what is known of a segment.
+// cacheKey identifies one cached piece of a segment's index or checksum data.
 type cacheKey struct {
 	of   edition
 	kind cacheKind
@@ -39,11 +40,11 @@ type cacheKind uint8
 
 const (
 	offsetOutline cacheKind = iota
-	offsetPage              // part: the entries up to its end
+	offsetPage              // cacheKey.part is the number of entries up to the end of the page
 	timeOutline
 	timePage
-	rebuiltIndex // part: the bytes that it covers
-	sumsPage     // part: its first block
+	rebuiltIndex // cacheKey.part is the number of segment bytes that the index covers
+	sumsPage     // cacheKey.part is the first block that the page covers
 	transactionIndex
 )
 
@@ -51,12 +52,12 @@ type cached struct {
 	key   cacheKey
 	value any
 	bytes int
-	used  int // Cache.age then
+	used  int // the value of Cache.age when the item was last used
 }
 
 func (c *Cache) newEdition() edition { return edition(c.editions.Add(1)) }
 
-// get returns nil for what is not there. Nobody may change a value.
+// get returns the cached value for the key, or nil. The caller must not modify the value.
 func (c *Cache) get(key cacheKey) any {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -70,7 +71,8 @@ func (c *Cache) get(key cacheKey) any {
 	return item.value
 }
 
-// put adds a value in the place of those that were not used for longest. One that is larger than the cache stays until the next.
+// put adds a value, and evicts the least recently used items to make room. A value larger than the whole cache
+// stays until the next put.
 func (c *Cache) put(key cacheKey, value any, bytes int) {
 	item := &cached{key: key, value: value, bytes: bytes + cachedBytesMin}
 	c.mu.Lock()
@@ -95,7 +97,7 @@ func (c *Cache) removeLocked(e *list.Element) {
 	c.bytes -= item.bytes
 }
 
-// Age gives back what nobody has used since the call before.
+// Age evicts the items that have not been used since the previous call of Age.
 func (c *Cache) Age() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -103,12 +105,12 @@ func (c *Cache) Age() {
 		c.removeLocked(c.order.Back())
 	}
 	if c.order.Len() == 0 {
-		c.items = nil // a map never shrinks
+		c.items = nil // a Go map never shrinks, so release it
 	}
 	c.age++
 }
 
-// Bytes is about how much memory the cache holds.
+// Bytes returns the approximate memory use of the cache.
 func (c *Cache) Bytes() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()

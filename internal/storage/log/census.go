@@ -7,12 +7,13 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// tally is the offsets [first, end), of which so many have no record for any reader, and so many are aborted records.
+// tally counts the offsets in [first, end) that consumers skip. The field `unused` counts offsets without a record
+// for any consumer, and `aborted` counts the records of aborted transactions.
 type tally struct {
 	first, end      kafka.Offset
 	unused, aborted int64
-	isVague         bool // it has part of a compacted batch, so more may be unused
-	isFiller        bool // it is one filler
+	isVague         bool // true if the range covers part of a compacted batch, so that `unused` may be too low
+	isFiller        bool // true if the range is a single filler batch
 }
 
 func (s tally) hollow(committed bool) int64 {
@@ -22,7 +23,7 @@ func (s tally) hollow(committed bool) int64 {
 	return s.unused
 }
 
-// tallyOf takes what a batch has in [from, to).
+// tallyOf counts the unused and aborted offsets of one batch that lie in [from, to).
 func tallyOf(h *record.Header, isAborted bool, from, to kafka.Offset) tally {
 	s := tally{first: max(from, h.BaseOffset), end: min(to, h.End())}
 	switch size, whole := int64(s.end-s.first), int64(h.End()-h.BaseOffset); {
@@ -38,7 +39,8 @@ func tallyOf(h *record.Header, isAborted bool, from, to kafka.Offset) tally {
 	return s
 }
 
-// within is how many of its hollow offsets lie in [from, to) at least.
+// within returns a lower bound for the number of the tally's skipped offsets that lie in [from, to), and whether
+// the bound is exact.
 func (s tally) within(from, to kafka.Offset, committed bool) (least int64, isExact bool) {
 	size, inside, n := int64(s.end-s.first), int64(max(0, min(to, s.end)-max(from, s.first))), s.hollow(committed)
 	least = max(0, n-(size-inside))
@@ -49,20 +51,22 @@ func (s tally) joined(next tally) tally {
 	return tally{s.first, next.end, s.unused + next.unused, s.aborted + next.aborted, s.isVague || next.isVague, false}
 }
 
-// census has the hollow offsets of [first, end) in bounded room: with many, it knows less well where the older ones are.
+// tallyList records in bounded memory which offsets in [first, end) consumers skip. When the list is full, older
+// tallies are merged, so the positions of older offsets become less precise.
 type census struct {
 	first, end kafka.Offset
-	cuts       int // of the log, before it was read
+	cuts       int // the log's count of truncations before the batches were read
 	list       []tally
 }
 
-// A census has at most talliesMax tallies, of 40 bytes each. The last talliesKept are never joined.
+// A tallyList has at most talliesMax tallies of 40 bytes each. The newest talliesKept tallies are never merged to
+// save memory.
 const (
 	talliesMax  = 128
 	talliesKept = 32
 )
 
-// add takes a tally behind all others.
+// add appends a tally, which must lie after all tallies in the list.
 func (c *census) add(s tally) {
 	if n := len(c.list); n > 0 {
 		both := c.list[n-1].joined(s)
@@ -77,7 +81,7 @@ func (c *census) add(s tally) {
 	c.list = append(c.list, s)
 }
 
-// coarsen joins the older tallies to about half as many, of about one length.
+// coarsen merges the older tallies into about half as many, which cover offset ranges of similar length.
 func (c *census) coarsen() {
 	old, kept := c.list[:len(c.list)-talliesKept], c.list[len(c.list)-talliesKept:]
 	grain, list := (old[len(old)-1].end-old[0].first)/kafka.Offset(len(old)/4)+1, old[:1]
@@ -91,7 +95,7 @@ func (c *census) coarsen() {
 	c.list = append(list, kept...)
 }
 
-// forget drops what ends at or below an offset.
+// forget drops the tallies that end at or below the given offset.
 func (c *census) forget(below kafka.Offset) {
 	c.list = slices.DeleteFunc(c.list, func(s tally) bool { return s.end <= below })
 }

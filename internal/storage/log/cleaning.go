@@ -8,8 +8,8 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// Layout fills in what the log knows of a view: its start, segments and ledger. It is an error for
-// a log that is closed or offline.
+// Layout fills in the log start offset, the segments and the compaction ledger of the view v. It returns an error
+// if the log is closed or offline.
 func (l *Log) Layout(v *compaction.View) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -28,30 +28,33 @@ func (l *Log) layoutLocked(v *compaction.View) {
 	}
 }
 
-// uncountedLocked takes every record for committed. That leaves more out, and so keeps more.
+// uncountedLocked returns the bytes that do not count against retention.bytes because compaction is pending. It
+// treats every record as committed, which exempts more bytes and so errs towards keeping data.
 func (l *Log) uncountedLocked(c *Config, now kafka.Timestamp) int64 {
 	v := compaction.View{HighWatermark: l.mu.end, LastStable: l.mu.end, Now: now}
 	l.layoutLocked(&v)
 	return compaction.Uncounted(v, c.Compaction)
 }
 
-// Repeatable is producer.Table.Repeatable of the log's table.
+// Retryable returns, for each known producer, the last offset of the oldest batch that the producer may still
+// retry.
 func (l *Log) Repeatable() map[kafka.ProducerID]kafka.Offset {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.mu.table.Repeatable()
 }
 
-// Cleaning is one round of compaction, as far as the log cares. It holds nothing, and needs no end.
-// Its methods fail with ErrChanged once the log was cut or repaired from another replica.
+// Cleaning is the log's handle for one compaction round. The handle holds no resources and need not be closed. Its
+// methods fail with ErrChanged once the log has been truncated or repaired from another replica.
 type Cleaning struct {
-	// Sealed: the segments below it are synced, and can be replaced.
+	// Sealed is the offset below which all segments are fsynced and may be replaced.
 	Sealed kafka.Offset
 	l      *Log
 	era    int
 }
 
-// BeginCleaning begins a round. It seals the closed segments, and waits for the disk.
+// BeginCleaning starts a compaction round. It first fsyncs and seals the closed segments, so the call blocks on
+// disk I/O.
 func (l *Log) BeginCleaning() (Cleaning, error) {
 	l.takeTurn()
 	defer l.endTurn()
@@ -60,8 +63,8 @@ func (l *Log) BeginCleaning() (Cleaning, error) {
 	return Cleaning{l.unsealed()[0].base, l, l.cleaned().era}, err
 }
 
-// sealClosed makes a checkpoint if a closed segment waits for one. Nobody stores its recovery point,
-// so it does not count for the age of a cut. The caller has the turn.
+// sealClosed runs a checkpoint if any closed segment is not yet sealed. The recovery point of this checkpoint is
+// not stored, so the checkpoint does not advance cutAge. The caller must hold the log's turn lock.
 func (l *Log) sealClosed() error {
 	if len(l.unsealed()) == 1 {
 		return l.usable()
@@ -73,7 +76,7 @@ func (l *Log) sealClosed() error {
 	return err
 }
 
-// Check is ErrChanged where the round does not count any more.
+// Check returns ErrChanged if the log was truncated or repaired since the round began, which invalidates the round.
 func (c Cleaning) Check() error {
 	if c.l.cleaned().era != c.era {
 		return fmt.Errorf("compact log %s: %w", c.l.dir, ErrChanged)
@@ -81,16 +84,18 @@ func (c Cleaning) Check() error {
 	return nil
 }
 
-// Replace is Rewrite.Replace of segments from which this round has removed records. Records below
-// used have superseded them, and reaped is the end of the highest tombstone or marker among them, 0
-// without one. Both are durable first.
+// Replace swaps in the compacted segments of r, like Rewrite.Replace. The records that superseded the removed
+// records lie below the offset `used`. The parameter `reaped` is the offset after the highest removed tombstone or
+// marker, or 0 if none was removed. Both offsets are made durable before the swap.
 func (c Cleaning) Replace(r *Rewrite, used, reaped kafka.Offset) error {
-	defer c.l.tellErased() // also after an error: the exchange may have happened
+	defer c.l.tellErased() // also after an error, because the segments may have been swapped
 	return r.replace(permit.Compaction, reaped > 0, func() error {
 		if err := c.Check(); err != nil {
 			return err
 		}
-		if used > c.Sealed { // a power cut must not take a commit marker whose transaction has replaced other values
+		// fsync first, so that a power cut cannot lose the commit marker of a transaction that superseded other
+		// values
+		if used > c.Sealed {
 			if err := c.l.Sync(); err != nil {
 				return err
 			}
@@ -107,7 +112,7 @@ func (l *Log) tellErased() {
 	}
 }
 
-// Finish notes what the round has achieved, durably.
+// Finish durably records the result of the round by applying `edit` to the compaction ledger.
 func (c Cleaning) Finish(edit func(compaction.Ledger) compaction.Ledger) error {
 	var changed error
 	err := c.l.ChangeLedger(func(x compaction.Ledger) compaction.Ledger {

@@ -9,17 +9,20 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// PassEmpty shapes a Range for a consumer, because clients stumble over what compaction leaves, and over a mirror's fillers.
+// PassEmpty adjusts a Range for a consumer, because some clients mishandle the empty batches that compaction and
+// mirroring leave. The parameters from, upTo, maxBytes and minOne are those of the original Read.
 //
-// It begins with the first batch that has a record at or above from, in another segment if need be:
-// some clients ask for the same offset again after an answer without such a record. Where none
-// follows below upTo, it is Hollow: only the last batch, from which clients learn where they are. Where the record has no
-// room, it is empty. It ends with a record, and before two batches without records that follow each
-// other: one client takes the second for a record. from, upTo, maxBytes and minOne are those of the Read.
+// The result starts at the first batch that has a record at or above `from`, in a later segment if necessary. Some
+// clients would otherwise fetch the same offset again. If no such record exists below upTo, the result is marked
+// Hollow and holds only the last batch, from which clients learn their position. If the record does not fit into
+// maxBytes, the result is empty.
+//
+// The result ends with a record, and before any two consecutive empty batches, because one client mistakes the
+// second for a record.
 func (l *Log) PassEmpty(rng Range, from, upTo kafka.Offset, maxBytes int, minOne bool) Range {
 	for compacted := l.Told().Used; rng.Source != nil && (rng.sparse || rng.Base < compacted); {
 		err := rng.behindEmpty(from, rng.Base < compacted || l.settings().HasFillers)
-		if !rng.Hollow || err != nil { // who sends what is wrong finds out
+		if !rng.Hollow || err != nil { // after an error, the code that sends the range detects the corruption
 			break
 		}
 		more, err := l.Read(rng.End, upTo, maxBytes, minOne)
@@ -27,15 +30,16 @@ func (l *Log) PassEmpty(rng Range, from, upTo kafka.Offset, maxBytes int, minOne
 			break
 		}
 		rng.Source.Release()
-		if rng = more; rng.Source == nil { // the record has no room
+		if rng = more; rng.Source == nil { // the next record does not fit into maxBytes
 			return Range{Base: from, End: from}
 		}
 	}
 	return rng
 }
 
-// behindEmpty moves r to its first batch with a record at or above from, and with trim it moves the end, too.
-// Where there is none, it moves r to its last batch, and makes it Hollow.
+// skipEmpty advances r to its first batch that has a record at or above the offset `from`. If `trim` is true,
+// trailing empty batches are dropped too. If r has no such record, r is reduced to its last batch and marked
+// Hollow.
 func (r *Range) behindEmpty(from kafka.Offset, trim bool) error {
 	end, last, found := r.Position+r.Length, *r, false
 	w := logfile.NewWalk(r.Source, r.Source.name, r.Position, end)
@@ -71,7 +75,7 @@ func (r *Range) behindEmpty(from kafka.Offset, trim bool) error {
 	return nil
 }
 
-// holdsRecord reports whether the batch at a position has a record at or above from.
+// holdsRecord reports whether the batch at the file position `at` has a record at or above the offset `from`.
 func (s *Segment) holdsRecord(at int64, h *record.Header, from kafka.Offset) (bool, error) {
 	batch := make([]byte, h.Size())
 	if err := s.readFull(batch, at); err != nil {

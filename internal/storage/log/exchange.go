@@ -12,12 +12,13 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// Which segments make up a log changes in one way only: some take the place of others. Retention
-// puts nothing in the place of the oldest, a cut nothing in that of the newest, a log that begins
-// anew an empty segment in that of all. Each has made it durable in the bounds or in the manifest
-// what counts from then on, before or after, so that a crash leaves one side or the other.
+// The segment list of a log changes through one operation only, which replaces a run of segments by others.
+// Retention replaces the oldest segments with nothing, truncation does the same with the newest, and a full reset
+// replaces all segments with an empty one. Each caller makes the change durable in the bounds file or the manifest,
+// before or after the swap, so that a crash leaves either the old or the new list.
 
-// exchangeLocked puts segments in the place of [from, to) of the log's, and returns those.
+// exchangeLocked replaces the log's segments at the indexes [from, to) with the segments `by`, and returns the
+// removed segments.
 func (l *Log) exchangeLocked(from, to int, by ...*Segment) (gone []*Segment) {
 	gone = l.mu.segments[from:to]
 	for _, s := range gone {
@@ -31,30 +32,31 @@ func (l *Log) exchangeLocked(from, to int, by ...*Segment) (gone []*Segment) {
 	return gone
 }
 
-// openNew makes the file of a new segment that is appended to.
+// openNew creates a new active segment with the given base offset, and opens its file for writing.
 func (l *Log) openNew(base kafka.Offset) (*Segment, error) {
 	next := newSegment(l, base)
 	return next, next.openForWriting(true)
 }
 
-// dyingFile is a file of a segment that is gone. It is removed later.
+// pendingDelete is a file of a removed segment. The file is deleted when the time `due` is reached.
 type dyingFile struct {
 	name    string
 	due     kafka.Timestamp
 	allowed permit.Permit
 }
 
-// isUnrenamed reports whether it still has the name that a new segment at its offset would have.
+// isUnrenamed reports whether the file still has its original name, which a new segment with the same base offset
+// would also use.
 func (d dyingFile) isUnrenamed() bool { return !strings.HasSuffix(d.name, logfile.SuffixDeleted) }
 
-// buryAll renames the files of segments that are no longer part of the log, in their order, and remembers to
-// remove them. After an error the rest keep their names, and are removed all the same: a full disk needs just
-// that. The caller has the turn.
+// markDeleted renames the files of removed segments, in order, and schedules their deletion. After an error the
+// remaining files keep their names but are still scheduled, because a full disk needs the space. The caller must
+// hold the log's turn lock.
 func (l *Log) buryAll(allowed permit.Permit, gone []*Segment, due kafka.Timestamp) (failed error) {
 	for _, s := range gone {
 		s.gone.Store(true)
-		if s.holders.Load() > 0 { // whoever holds it keeps reading: its file is opened before the name goes
-			if _, err := s.open(); err == nil { // else the holder's read fails
+		if s.holders.Load() > 0 { // open the file before the rename, so that current readers can continue
+			if _, err := s.open(); err == nil { // if the open fails, the reader's next read fails
 				s.done()
 			}
 		}
@@ -80,17 +82,17 @@ func (l *Log) buryAll(allowed permit.Permit, gone []*Segment, due kafka.Timestam
 	return failed
 }
 
-// atOnce is when the files of replaced segments are due.
+// atOnce is the deletion time for the files of replaced segments, which are deleted without delay.
 const atOnce kafka.Timestamp = 0
 
-// SweepReplaced removes the files of segments that were replaced.
+// SweepReplaced deletes the files of segments that compaction or a repair has replaced.
 func (l *Log) SweepReplaced() error {
 	_, err := l.Sweep(atOnce)
 	return err
 }
 
-// Sweep removes the files of deleted segments whose file.delete.delay is over
-// and returns how many. A scheduler calls it.
+// Sweep deletes the files of removed segments whose file.delete.delay.ms has passed, and returns the number of
+// files. A scheduler calls it periodically.
 func (l *Log) Sweep(now kafka.Timestamp) (int, error) {
 	l.takeTurn()
 	defer l.endTurn()

@@ -8,55 +8,59 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// Files bounds the open files of closed segments, for all logs of a directory. Otherwise a thousand
-// partitions that reach segment.ms together, or one reader of their history, leave no file for a
-// connection, and none for the checkpoint that would close them. A nil *Files bounds nothing.
+// Files limits the open files of closed segments, across all logs of a data directory. Without a limit, a thousand
+// partitions reaching segment.ms together, or one consumer reading their old data, could use up the descriptors
+// needed for connections and for the checkpoint that closes the files. A nil *Files sets no limit.
 type Files struct {
-	most int64 // of each use
+	most int64 // the maximum number of open files for each fileUse
 	open [fileUses]atomic.Int64
-	// rolled hears of a log that has a segment to seal, and whether that is urgent.
+	// rolled is called when a log has a rolled segment to seal. The argument `urgent` is true if half the limit is
+	// in use.
 	rolled func(l *Log, urgent bool)
 }
 
-// fileUse is what a segment has its file open for, as far as Files counts it.
+// fileUse is the purpose for which a segment keeps its file open. Files counts each purpose separately.
 type fileUse uint8
 
 const (
-	// uncounted: there is no file, or it is the one that every log has.
+	// uncounted means that the segment has no open file, or is the active segment.
 	uncounted fileUse = iota
-	// unsynced: the segment has rolled. The file stays open until the checkpoint has synced it: only
-	// through it is an error of writing sure to be reported.
+	// unsynced means that the segment has rolled but is not yet fsynced. The file stays open until the checkpoint,
+	// because only this descriptor is certain to report a write error.
 	unsynced
-	// spare: it is only read, and can be opened again.
+	// readOnly means that the file is open only for readers, and can be closed and reopened at any time.
 	spare
 	fileUses
 )
 
-// NewFiles allows most files of each use. rolled must not wait, nor call the log.
+// NewFiles returns a limiter that allows `most` open files for each purpose. The callback `rolled` must not block
+// or call the log.
 func NewFiles(most int, rolled func(l *Log, urgent bool)) *Files {
 	return &Files{most: int64(most), rolled: rolled}
 }
 
-// mayRoll reports whether a roll that can be put off may happen now. Until then the segment grows
-// beyond segment.bytes or segment.ms.
+// mayRoll reports whether an optional segment roll may happen now. While rolls are postponed, the active segment
+// grows beyond segment.bytes or segment.ms.
 func (f *Files) mayRoll() bool { return f == nil || f.open[unsynced].Load() < f.most }
 
-// MayRoll reports whether the bound on open files leaves room for a Roll that can be put off.
+// MayRoll reports whether the limit on open files allows an optional Roll now.
 func (l *Log) MayRoll() bool { return l.files.mayRoll() }
 
-// roomPause is the time between two looks of AwaitRoom.
+// roomPause is the polling interval of AwaitRoom.
 const roomPause = 5 * time.Millisecond
 
-// AwaitRoom waits until another segment may roll, but not beyond a time: checkpoints fail on a full disk.
+// AwaitRoom waits until the limit on open files allows another segment roll, but not past the time `until`. The
+// deadline is needed because checkpoints fail on a full disk.
 func (f *Files) AwaitRoom(ctx context.Context, c clock.Clock, until time.Time) {
 	for !f.mayRoll() && c.Now().Before(until) && clock.Wait(ctx, c, roomPause, nil) {
 	}
 }
 
-// hasTooManySpare reports whether files that nobody reads at the moment are to be closed.
+// hasTooManyReadOnly reports whether too many read-only segment files are open, so that idle files should be
+// closed.
 func (f *Files) hasTooManySpare() bool { return f != nil && f.open[spare].Load() > f.most }
 
-// noteRolled counts the file of a segment that has just been closed.
+// noteRolled counts the open file of a segment that has just rolled, and requests a checkpoint for the log.
 func (f *Files) noteRolled(l *Log, s *Segment) {
 	if f == nil {
 		return
@@ -67,7 +71,8 @@ func (f *Files) noteRolled(l *Log, s *Segment) {
 	f.rolled(l, 2*f.open[unsynced].Load() >= f.most)
 }
 
-// countLocked notes what the file is open for from now on. The handle is locked.
+// countLocked records the new purpose of the segment's open file in the shared counters. The caller must hold
+// s.handle.
 func (s *Segment) countLocked(use fileUse) {
 	if s.files == nil {
 		return
@@ -80,7 +85,7 @@ func (s *Segment) countLocked(use fileUse) {
 	}
 }
 
-// endWriting leaves the file of a segment that was sealed to its readers.
+// endWriting marks the file of a newly sealed segment as read-only. The file stays open for readers.
 func (s *Segment) endWriting() {
 	s.handle.Lock()
 	s.handle.writable = false

@@ -6,58 +6,60 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Who reads what is no longer in memory would fill the page cache with bytes that nobody asks for
-// again, and push out those that everybody does. So what a reader has brought in from the disk is
-// dropped when it asks for what follows, unless memory is free (KeptHistory): by then the bytes have left
-// the socket. All of this is advice to the system. It changes no answer, and a wrong guess costs a read from the disk.
+// A consumer of old data would fill the page cache with bytes that are never read again, and evict the bytes that
+// all other consumers need. The data that a reader loaded from disk is therefore dropped from the page cache at its
+// next fetch, by which time the bytes have left the socket. The data stays if memory is free (see KeptHistory). All
+// of this is only advice to the kernel: responses do not change, and a wrong guess costs one disk read.
 
 const (
-	// tailBytes at the end of a log are never history.
+	// tailBytes is the size of the newest part of a log, which is never dropped from the page cache.
 	tailBytes = 64 << 20
-	// nearBytes: a reader leaves in memory what it has read while another one is at most so far
-	// behind it. One that has gone away is soon farther.
+	// nearBytes is the distance within which a second reader counts as following the first. Data stays in the page
+	// cache for such a reader. A reader that has stopped soon falls further back.
 	nearBytes = 64 << 20
-	// dropUnit is the largest unit of the page cache, which drops only whole ones.
+	// dropUnit is the largest allocation unit of the page cache. The kernel drops only whole units.
 	dropUnit = 2 << 20
-	// probeAhead is beyond what the system and the sender read ahead: whether a byte there is in
-	// memory does not depend on the reader who asks.
+	// probeAhead is how far ahead of a read the page cache is probed. The distance exceeds the read-ahead of the
+	// kernel and of the sender, so the reader's own reads do not affect the result.
 	probeAhead = 4 << 20
-	// sweepsMax is how many readers of a log are told apart.
+	// coldReadersMax is the number of readers of old data that are tracked per log.
 	sweepsMax = 8
 )
 
-// sweep is the way of one reader through the history in a segment. Readers have no names: a read
-// that begins where another one ended is taken to be the same reader's.
+// coldReader tracks the progress of one reader through old data in a segment. Readers are anonymous, so a read that
+// starts where an earlier read ended is attributed to the same reader.
 type sweep struct {
-	next      kafka.Offset // where its last read ended
-	base, end kafka.Offset // of the segment
-	size      int64        // likewise
-	at        int64        // where its last read began
-	probed    int64        // it is known whether what lies below was in memory
-	// [coldFrom, coldTo) was not, and has not been dropped.
+	next      kafka.Offset // the offset at which the reader's last read ended
+	base, end kafka.Offset // the offset range of the segment
+	size      int64        // the size of the segment in bytes
+	at        int64        // the file position at which the last read began
+	probed    int64        // the file position up to which the page cache has been probed
+	// The bytes [coldFrom, coldTo) had to be loaded from disk, and have not yet been dropped from the page cache.
 	coldFrom, coldTo int64
-	// coldNext is the same as coldTo for the next segment, as another reader has left it.
+	// coldNext is the value of coldTo for the next segment, handed over by a reader that is further ahead.
 	coldNext int64
 	writes   writesSeen
 }
 
-// writesSeen is what a reader knows of the writes to its disk.
+// writesSeen holds the data directory's count of appended bytes as a reader last saw it, and the time at which the
+// count last changed.
 type writesSeen struct {
 	appended int64
 	grewAt   time.Time
 }
 
-// stretch is bytes of the segment at base.
+// byteRange is the range of bytes [from, to) in the segment with the base offset `base`.
 type stretch struct {
 	base     kafka.Offset
 	from, to int64
 }
 
-// sweeps are the readers of a log's history, the one that has read last at the end.
+// coldReaders lists the readers of a log's old data. The reader that read most recently comes last.
 type sweeps []sweep
 
-// resume takes the reader out that goes on at an offset, which is at a position of the segment at
-// base. drop is what it has brought in and nobody needs any more.
+// resume removes and returns the reader that continues at `offset`, or a new reader if none does. The offset lies
+// at `position` in the segment `base`. The result `drop` is the data that the reader loaded from disk and that no
+// other reader needs.
 func (all *sweeps) resume(offset, base kafka.Offset, position int64) (w sweep, drop stretch) {
 	w = sweep{base: base, at: position}
 	for i, old := range *all {
@@ -83,7 +85,8 @@ func (all *sweeps) resume(offset, base kafka.Offset, position int64) (w sweep, d
 	return w, drop
 }
 
-// bequeath leaves a stretch to the readers that are not far behind a position, if there are any.
+// handOver assigns the cached range s to the readers that are at most nearBytes before the position `passed`, and
+// reports whether there are any. Those readers drop the range later.
 func (all sweeps) bequeath(s stretch, passed int64) (needed bool) {
 	for i := range all {
 		switch w := &all[i]; {
@@ -97,7 +100,7 @@ func (all sweeps) bequeath(s stretch, passed int64) (needed bool) {
 	return needed
 }
 
-// cold notes that [from, to) has come from the disk.
+// markCold records that the bytes [from, to) were loaded from disk.
 func (w *sweep) cold(from, to int64) {
 	if w.coldFrom >= w.coldTo {
 		w.coldFrom = from - from%dropUnit
@@ -105,7 +108,7 @@ func (w *sweep) cold(from, to int64) {
 	w.coldTo = max(w.coldTo, to)
 }
 
-// add puts a reader back, if need be in the place of the one that has not read for longest.
+// add appends a reader to the list. If the list is full, the least recently active reader is dropped.
 func (all *sweeps) add(w sweep) {
 	if len(*all) == sweepsMax {
 		*all = append((*all)[:0], (*all)[1:]...)
@@ -113,7 +116,8 @@ func (all *sweeps) add(w sweep) {
 	*all = append(*all, w)
 }
 
-// historyLocked is the position in s at which the tail of the log begins, or 0.
+// historyLocked returns the position in the segment s at which the newest tailBytes of the log begin, or 0 if all
+// of s is that recent.
 func (l *Log) historyLocked(s *Segment) int64 {
 	tail := int64(tailBytes)
 	for i := len(l.mu.segments) - 1; tail > 0 && l.mu.segments[i] != s; i-- {
@@ -122,8 +126,8 @@ func (l *Log) historyLocked(s *Segment) int64 {
 	return max(0, s.size-max(tail, 0))
 }
 
-// enter comes before a read of at most so many bytes at a position. It drops what the reader has
-// left behind, and finds out whether what comes is in memory, before reading it changes that.
+// enter prepares a read of up to maxBytes at a file position. It drops the reader's earlier data from the page
+// cache, and checks whether the next data is cached before the read itself loads that data.
 func (r *reading) enter(position, maxBytes int64) {
 	if position >= r.history && !r.swept {
 		return
@@ -147,14 +151,15 @@ func (r *reading) enter(position, maxBytes int64) {
 	r.sweep, r.sweeping = w, true
 }
 
-// aheadBytes is the piece in which what is not in memory is asked of the disk. A reader has two of them under way, however large
-// its range is: a sync waits behind all reads that came before it.
+// aheadBytes is the size of one disk request for uncached data. A reader has only two requests in flight, however
+// large its fetch is, because an fsync waits for all earlier reads.
 const aheadBytes = 256 << 10
 
-// quietAfter is how long after the last write a reader has the disk to itself.
+// quietAfter is the time after the last append at which readers no longer need to leave disk capacity for writes.
 const quietAfter = 250 * time.Millisecond
 
-// sharesDisk reports whether records are being written. Otherwise the system's own reading ahead is faster than bringIn.
+// sharesDisk reports whether records were recently appended to any log in the data directory. If not, the kernel's
+// own read-ahead is faster than prefetch.
 func (r *reading) sharesDisk(now time.Time) bool {
 	if r.l.allAppended == nil {
 		return false
@@ -166,22 +171,23 @@ func (r *reading) sharesDisk(now time.Time) bool {
 	return now.Sub(seen.grewAt) < quietAfter
 }
 
-// bringIn waits for a cold range piece by piece, while the disk reads the next one. Behind the last piece that is the beginning
-// of the reader's next range. It comes before the verification, which would ask for all at once.
+// prefetch loads an uncached range into the page cache piece by piece, requesting the next piece while waiting for
+// the current one. The last request covers the start of the reader's next range. Call prefetch before checksum
+// verification, which would request the whole range at once.
 func (s *Segment) bringIn(position, length int64) {
 	var last [1]byte
 	s.readAhead(position, aheadBytes)
 	for end := position + length; position < end; position += aheadBytes {
 		piece := min(aheadBytes, end-position)
 		s.readAhead(position+aheadBytes, piece)
-		_, _ = s.ReadAt(last[:], position+piece-1) // verifying it says what is wrong
+		_, _ = s.ReadAt(last[:], position+piece-1) // the verification that follows reports any read error
 	}
 }
 
-// readAhead has the disk begin with [off, off+n). The caller holds the segment.
+// readAhead starts an asynchronous read of the bytes [off, off+n). The caller must have retained the segment.
 func (s *Segment) readAhead(off, n int64) {
 	s.beforeRead(off, off+n)
-	if f, err := s.open(); err == nil { // else the read says what is wrong
+	if f, err := s.open(); err == nil { // if the open fails, the actual read reports the error
 		f.ReadAhead(off, n)
 		s.done()
 	}
@@ -196,7 +202,7 @@ func (s *Segment) drop(off, n int64) {
 }
 
 func (s *Segment) cached(off int64) bool {
-	s.beforeRead(off, off+1) // asking starts a read
+	s.beforeRead(off, off+1) // probing the page cache starts a disk read
 	f, err := s.open()
 	if err != nil {
 		return true

@@ -9,21 +9,24 @@ import (
 )
 
 const (
-	// History leaves a part of each memory free, so that appends push nothing out before it is given back.
+	// Cached old data must leave 1/headroomPart of memory free, and at least headroomLeast bytes. Appends then
+	// evict nothing before the old data is released.
 	headroomPart  = 8
 	headroomLeast = 64 << 20
-	// keptMax is how many stretches are remembered: with segments of 1 GiB, more than a machine holds.
+	// keptMax is the maximum number of tracked byte ranges. With 1 GiB segments, that covers more memory than a
+	// machine has.
 	keptMax = 4096
 )
 
-// KeptHistory is what readers have brought in from the disk, and what stays in the page cache because memory is free: for all
-// logs of a directory. It is the first to go when memory is needed, for the system would begin with the ends of quiet logs.
-// It is safe for concurrent use, and its mutex is a leaf.
+// KeptHistory tracks the old log data that readers loaded from disk and that stays in the page cache because memory
+// is free. All logs of a data directory share one KeptHistory. This data is dropped first when memory is needed,
+// because the kernel would evict the tails of idle logs instead. KeptHistory is safe for concurrent use, and takes
+// no other lock while holding its mutex.
 type KeptHistory struct {
 	fsys vfs.FS
 
 	mu        sync.Mutex
-	stretches []keptStretch // the oldest first
+	stretches []keptStretch // oldest first
 }
 
 type keptStretch struct {
@@ -31,10 +34,11 @@ type keptStretch struct {
 	stretch
 }
 
-// NewKeptHistory goes by the memory that a file system tells of.
+// NewKeptHistory returns an empty KeptHistory that gets the amount of free memory from fsys.
 func NewKeptHistory(fsys vfs.FS) *KeptHistory { return &KeptHistory{fsys: fsys} }
 
-// room is how many more bytes history may take. It is below zero where some are to be given back.
+// room returns how many more bytes of old data may stay in the page cache. A negative result is the amount that
+// must be dropped.
 func (k *KeptHistory) room() int64 {
 	memories := vfs.Memories(k.fsys)
 	if len(memories) == 0 {
@@ -47,8 +51,9 @@ func (k *KeptHistory) room() int64 {
 	return room
 }
 
-// leave is told what a reader has left behind. Without room that goes, and what was kept stays: readers of more than fits
-// would otherwise each push out what the next one begins with. k may be nil.
+// leave takes a byte range that a reader has finished with, and keeps the range cached if memory is free. Otherwise
+// the new range is dropped rather than an older one, because readers of more data than fits would each evict what
+// the next reader needs first. The receiver may be nil.
 func (k *KeptHistory) leave(l *Log, s stretch) {
 	gone := keptStretch{l, s}
 	if k != nil && k.room() > 0 {
@@ -57,7 +62,8 @@ func (k *KeptHistory) leave(l *Log, s stretch) {
 	gone.drop()
 }
 
-// add returns the stretch that is forgotten instead, or the zero value.
+// add tracks a cached byte range. It returns the oldest range if that had to be evicted from the list, or else the
+// zero value.
 func (k *KeptHistory) add(s keptStretch) (forgotten keptStretch) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -74,14 +80,14 @@ func (k *KeptHistory) add(s keptStretch) (forgotten keptStretch) {
 	return forgotten
 }
 
-// IsEmpty reports whether there is nothing to give back.
+// IsEmpty reports whether no old data is being kept in the page cache.
 func (k *KeptHistory) IsEmpty() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return len(k.stretches) == 0
 }
 
-// GiveBack drops the oldest until the memory has its headroom again.
+// GiveBack drops the oldest kept data from the page cache until enough memory is free again.
 func (k *KeptHistory) GiveBack() {
 	for !k.IsEmpty() {
 		lacking := -k.room()
@@ -92,7 +98,7 @@ func (k *KeptHistory) GiveBack() {
 	}
 }
 
-// take cuts about so many bytes off the oldest stretch.
+// take removes about `bytes` bytes from the start of the oldest range, and returns the removed part.
 func (k *KeptHistory) take(bytes int64) (taken keptStretch) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -110,7 +116,7 @@ func (k *KeptHistory) take(bytes int64) (taken keptStretch) {
 	return taken
 }
 
-// drop takes a stretch out of the page cache, if its segment is still there.
+// drop evicts the byte range from the page cache, if its segment still exists.
 func (s keptStretch) drop() {
 	if s.from >= s.to {
 		return

@@ -10,17 +10,19 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// hole is the first stretch of damaged bytes that a rebuild of the producer table has skipped in a segment with transactions. It
-// may hide an abort marker, and the producer's next commit would then seem to include the aborted records. So the last stable
-// offset waits before it, and the table is not stored, until the segment is repaired or deleted and the table is rebuilt.
+// hole is the first corrupt range that a rebuild of the producer table skipped in a segment with transactions. The
+// range may hide an abort marker, in which case the producer's next commit would appear to include the aborted
+// records. The LSO therefore stays before the hole, and the table is not stored, until the segment is repaired or
+// deleted and the table is rebuilt.
 type hole struct {
 	segment *Segment
-	stable  kafka.Offset // where the hole begins, or the oldest transaction that was open there
+	stable  kafka.Offset // the limit for the LSO: the start of the hole, or of the oldest transaction open there
 	end     kafka.Offset
 	rot     *CorruptionError
 }
 
-// installLocked gives the log a producer table that was read or rebuilt.
+// installLocked gives the log a producer table that was loaded or rebuilt. The parameter `missed` is the corrupt
+// range that the rebuild skipped, or nil.
 func (t *Transactions) installLocked(table *producer.Table, missed *hole) {
 	t.l.mu.table, t.hole = table, missed
 	t.l.countProducersLocked()
@@ -29,7 +31,7 @@ func (t *Transactions) installLocked(table *producer.Table, missed *hole) {
 	}
 }
 
-// Damage is the corruption that holds the last stable offset back, nil where none does.
+// Damage returns the corruption that holds back the last stable offset, or nil if there is none.
 func (t *Transactions) Damage() *CorruptionError {
 	t.l.mu.Lock()
 	defer t.l.mu.Unlock()
@@ -39,8 +41,9 @@ func (t *Transactions) Damage() *CorruptionError {
 	return t.hole.rot
 }
 
-// Resume rebuilds the producer table if it has skipped damage that may be repaired or deleted by now, and reports whether it
-// has. It waits for the disk, and takes the writer's lock only to put the table in place.
+// Resume rebuilds the producer table if the last rebuild skipped corruption that may have been repaired or deleted
+// since. It reports whether the table was rebuilt. The call blocks on disk I/O, and takes the writer's lock only to
+// install the table.
 func (t *Transactions) Resume(writer sync.Locker) (bool, error) {
 	l := t.l
 	l.mu.Lock()
@@ -57,7 +60,7 @@ func (t *Transactions) Resume(writer sync.Locker) (bool, error) {
 	l.mu.Unlock()
 	table, _ := l.loadTable(end, first)
 	r := &rebuild{Table: table, l: l, now: l.now()}
-	for done := false; !done; { // appends go on meanwhile
+	for done := false; !done; { // repeat until caught up, because appends continue meanwhile
 		if err := l.usable(); err != nil {
 			return false, err
 		}
@@ -69,20 +72,21 @@ func (t *Transactions) Resume(writer sync.Locker) (bool, error) {
 		if done = r.through == l.mu.end; done {
 			t.installLocked(table, r.hole)
 			t.skipped = r.skipped
-			l.mu.sinceWindow = windowMinBytes // the next checkpoint writes it
+			l.mu.sinceWindow = windowMinBytes // makes the next checkpoint store the table
 			l.changedLocked()
 		}
 		l.mu.Unlock()
 		writer.Unlock()
 	}
 	if left := cmp.Or(r.hole, r.skipped); left != nil {
-		l.takeDown(left.rot) // a known wound keeps the next call from reading all of it again
+		l.takeDown(left.rot) // registering the corruption stops the next call from reading the whole log again
 	}
 	return true, nil
 }
 
-// forgetTablesBelow removes the stored producer tables below an offset, durably, before markers below it leave the log. Such a
-// table may have a transaction open whose marker no replay would find any more. The caller has the turn.
+// forgetTablesBelow durably removes the stored producer tables below the offset `end`, before markers below that
+// offset are removed from the log. Such a table may show a transaction as open whose marker a replay would not
+// find. The caller must hold the log's turn lock.
 func (t *Transactions) forgetTablesBelow(end kafka.Offset) error {
 	l := t.l
 	l.mu.Lock()

@@ -8,47 +8,50 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// Hollows counts the offsets that a reader gets no record for: markers, a mirror's fillers, what compaction has removed, and for
-// a reader of committed records those that were aborted. Each count is a lower bound: what cannot be read, or not within a Budget, is
-// taken for records. Segments that can have none of these are never read.
+// SkippedOffsets counts the offsets for which a consumer receives no record: transaction markers, a mirror's filler
+// batches, compacted-away records and, for read_committed consumers, aborted records. Each count is a lower bound,
+// because offsets that cannot be read within the Budget are assumed to hold records. Segments that cannot contain
+// such offsets are never read.
 type Hollows struct {
 	l       *Log
-	reading sync.Mutex // guards ahead, and is held across the disk
-	ahead   census     // spares the next count of a long backlog its reads
-	noting  sync.Mutex // is held across the disk
+	reading sync.Mutex // guards `ahead`, and is held during disk I/O
+	ahead   census     // caches the counts for a long consumer lag, so that the next count need not read again
+	noting  sync.Mutex // serialises BeforeRemoval, and is held during disk I/O
 
-	// The log's lock guards these.
-	gone  census       // of what this process has deleted
-	solid kafka.Offset // it has seen that no offset below was hollow
+	// Log.mu guards the following fields.
+	gone  census       // the skipped offsets among the records that this process has deleted
+	solid kafka.Offset // this process has seen that every offset below denseEnd held a record
 }
 
-// Hollows returns those of a log.
+// SkippedOffsets returns the log's counter of the offsets for which consumers receive no record.
 func (l *Log) Hollows() *Hollows { return &l.hollows }
 
-// Budget is how much more may be read.
+// Budget limits how many more batch headers a count may read, and for how long.
 type Budget struct {
 	Headers int
-	IsLate  func() bool // is asked before each read; nil: never
+	IsLate  func() bool // checked before each read; nil means no deadline
 }
 
 func (b *Budget) isSpent() bool { return b.Headers <= 0 || b.IsLate != nil && b.IsLate() }
 
 const (
-	// removalHeaders is the budget of one removal.
+	// removalHeaders is the number of batch headers that one call of BeforeRemoval may read.
 	removalHeaders = 20_000
-	// readHeaders is what each read costs beside its headers. Large batches take a seek each.
+	// readHeaders is the fixed cost of one read, in batch headers. It accounts for the seek that each large batch
+	// needs.
 	readHeaders = 16
-	// shortRange is up to how many offsets nothing is remembered of a count.
+	// shortRange is the number of offsets up to which the result of a count is not cached.
 	shortRange = 1024
 )
 
-// Reader is who a count is for.
+// Reader describes the consumer for which offsets are counted. Committed is true for a read_committed consumer.
 type Reader struct {
 	Committed    bool
-	Stable, High kafka.Offset // of the log; it reads up to High
+	Stable, High kafka.Offset // the log's LSO and high watermark; the count extends to High
 }
 
-// Ahead counts those from an offset on. Behind an open transaction it counts no aborted records. It waits for the disk.
+// CountFrom counts the offsets between `from` and the high watermark for which the consumer receives no record.
+// Aborted records above the LSO are not counted. The call blocks on disk I/O.
 func (h *Hollows) Ahead(from kafka.Offset, r Reader, b *Budget) (n int64, isExact bool) {
 	decided, isExact := h.decided(from, r, b)
 	from = max(from, r.Stable)
@@ -86,7 +89,8 @@ func (h *Hollows) count(from, to kafka.Offset, committed bool, b *Budget) (n int
 	return sum.hollow(committed), reached >= to && !sum.isVague
 }
 
-// Pass returns the first offset from one on that may have a record. It waits for the disk.
+// NextRecord returns the first offset at or after `from` that may hold a record for the consumer. The call blocks
+// on disk I/O.
 func (h *Hollows) Pass(from kafka.Offset, r Reader, b *Budget) kafka.Offset {
 	for step := kafka.Offset(1); from < r.Stable; step *= 2 {
 		to, passed := min(from+step, r.Stable), from
@@ -102,8 +106,9 @@ func (h *Hollows) Pass(from kafka.Offset, r Reader, b *Budget) kafka.Offset {
 	return from
 }
 
-// BeforeRemoval notes those that go when the log start is raised to an offset. It begins with the last ones, which decide whether
-// a reader that had nearly finished has lost anything. It waits for the disk.
+// BeforeRemoval records which offsets without a record will be deleted when the log start offset is raised to
+// `start`. It reads the highest offsets first, because they decide whether a nearly caught-up consumer has missed
+// any record. The call blocks on disk I/O.
 func (h *Hollows) BeforeRemoval(start kafka.Offset) {
 	cuts, first := h.l.cutsSoFar(), h.l.Start()
 	from := h.l.nextHollow(first, start)
@@ -126,7 +131,9 @@ func (h *Hollows) BeforeRemoval(start kafka.Offset) {
 		found = append(part, found...)
 	}
 	c.list, c.end = slices.Clone(c.list), max(c.end, start)
-	if h.l.settings().HasFillers { // one may stand for records that the source deleted before they were copied, which are lost
+	// a mirror's filler may stand for records that the source deleted before they were copied, which are real
+	// losses
+	if h.l.settings().HasFillers {
 		found = slices.DeleteFunc(found, func(s tally) bool { return s.isFiller })
 	}
 	for _, s := range found {
@@ -135,7 +142,8 @@ func (h *Hollows) BeforeRemoval(start kafka.Offset) {
 	h.note(cuts, func() { h.gone = c })
 }
 
-// note keeps what was read, unless the log has been cut or rewritten meanwhile.
+// note calls `keep` under Log.mu to save a result, unless the log was truncated or rewritten since the count `cuts`
+// was taken.
 func (h *Hollows) note(cuts int, keep func()) {
 	h.l.mu.Lock()
 	defer h.l.mu.Unlock()
@@ -144,21 +152,23 @@ func (h *Hollows) note(cuts int, keep func()) {
 	}
 }
 
-// cutLocked forgets what is noted from an offset on: other records may get the same offsets.
+// truncateLocked discards the saved counts if they reach past the offset `end`, because other records may reuse the
+// truncated offsets.
 func (h *Hollows) cutLocked(end kafka.Offset) {
 	if h.solid = min(h.solid, end); end < h.gone.end {
 		h.gone = census{}
 	}
 }
 
-// removed has a list that must not be changed.
+// removed returns the skipped offsets among the deleted records. The caller must not modify the returned list.
 func (h *Hollows) removed() census {
 	h.l.mu.Lock()
 	defer h.l.mu.Unlock()
 	return h.gone
 }
 
-// HadNoTransactions is true only if this process has seen every offset that the log ever had. It does not wait for the disk.
+// HadNoTransactions reports whether the log is known never to have held a transaction. The result can be true only
+// if this process has seen every offset that the log ever had. The call does no disk I/O.
 func (h *Hollows) HadNoTransactions() bool {
 	h.l.mu.Lock()
 	start, end, solid := h.l.mu.start, h.l.mu.end, h.solid
@@ -166,7 +176,8 @@ func (h *Hollows) HadNoTransactions() bool {
 	return solid >= start && h.l.nextHollow(start, end) >= end
 }
 
-// Gone counts those in [from, to) that BeforeRemoval has noted. It does not wait for the disk.
+// CountDeleted counts the deleted offsets in [from, to) that held no record for a consumer, as recorded by
+// BeforeRemoval. The call does no disk I/O.
 func (h *Hollows) Gone(from, to kafka.Offset, committed bool) (n int64) {
 	if from >= to {
 		return 0
@@ -178,7 +189,8 @@ func (h *Hollows) Gone(from, to kafka.Offset, committed bool) (n int64) {
 	return n
 }
 
-// walk tells of each batch with unused offsets in [from, to), and with aborted of each aborted batch. It returns how far it has come.
+// walk calls `tell` for each batch in [from, to) that has unused offsets and, if `aborted` is true, for each
+// aborted batch. It returns the offset that it reached within the budget.
 func (h *Hollows) walk(from, to kafka.Offset, aborted bool, b *Budget, tell func(tally)) kafka.Offset {
 	for from = h.l.nextHollow(from, to); from < to && !b.isSpent(); from = h.l.nextHollow(from, to) {
 		rng, ok := h.l.readPiece(from, to)
@@ -202,7 +214,8 @@ func (h *Hollows) walk(from, to kafka.Offset, aborted bool, b *Budget, tell func
 	return from
 }
 
-// nextHollow is the first offset of [from, to) in a segment that may have hollow ones. Without one it is the greater of both.
+// nextSkippable returns the first offset in [from, to) whose segment may contain offsets without a record. If there
+// is no such offset, it returns the greater of `from` and `to`.
 func (l *Log) nextHollow(from, to kafka.Offset) kafka.Offset {
 	if from >= to {
 		return from

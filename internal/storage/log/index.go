@@ -12,29 +12,31 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// indexes are the two of a segment. A copy stays true while the segment grows and checkpoints pass, so a reader takes one under
-// Log.mu and searches it without.
+// indexes holds the offset index and the time index of a segment. A copy stays valid across appends and
+// checkpoints, so a reader copies the value under Log.mu and searches it without the lock.
 type indexes struct {
 	edition edition
 	offsets column[logfile.IndexEntry]
 	times   column[logfile.TimeEntry]
-	// The stored entries are those of the first storedSize bytes, which end at storedEnd.
+	// The entries in the index files cover the first storedSize bytes of the segment, which end at the offset
+	// storedEnd.
 	storedSize int64
 	storedEnd  kafka.Offset
-	trimmed    bool // the files were seen to end with the stored entries
+	trimmed    bool // true if the index files are known to have no bytes after the stored entries
 }
 
-// column is the entries of a file that only grows. Memory has just those that the file lacks.
+// indexColumn tracks the entries of an append-only index file. Only the entries that are not yet in the file are
+// held in memory, in `tail`.
 type column[E comparable] struct {
-	stored int    // entries that are in the file
-	crc    uint32 // of these
-	last   E      // of these; zero where a start has found the segment sealed
+	stored int    // the number of entries in the file
+	crc    uint32 // the checksum of the stored entries
+	last   E      // the last stored entry; zero if the segment was already sealed at startup
 	tail   []E
 }
 
 func (c *column[E]) len() int { return c.stored + len(c.tail) }
 
-// newest is the last entry of a segment that is not sealed, zero without one.
+// newest returns the last index entry, or zero if there is none. It is valid only for a segment that is not sealed.
 func (c *column[E]) newest() E {
 	if n := len(c.tail); n > 0 {
 		return c.tail[n-1]
@@ -42,7 +44,7 @@ func (c *column[E]) newest() E {
 	return c.last
 }
 
-// noteStored forgets the first n entries of the tail, which the file has got as p.
+// noteStored drops the first n entries of the tail from memory, after they were written to the file as the bytes p.
 func (c *column[E]) noteStored(n int, p []byte) {
 	if n == 0 {
 		return
@@ -51,27 +53,30 @@ func (c *column[E]) noteStored(n int, p []byte) {
 	c.tail = append([]E(nil), c.tail[n:]...)
 }
 
-// entries are whole indexes. Only a cut, a repair and the loss of an index file need them in memory.
+// entries holds the complete offset and time indexes of a segment. They are needed in memory only for a truncation,
+// a repair, or a lost index file.
 type entries struct {
 	offsets []logfile.IndexEntry
 	times   []logfile.TimeEntry
 }
 
-// unstored returns indexes of which the files have nothing. The next checkpoint writes these anew.
+// unstored returns indexes that hold all the given entries in memory only. The next checkpoint rewrites the index
+// files from them.
 func (l *Log) unstored(all entries) indexes {
 	x := indexes{edition: l.cache.newEdition()}
 	x.offsets.tail, x.times.tail = slices.Clip(all.offsets), slices.Clip(all.times)
 	return x
 }
 
-// indexOf returns the indexes of s as they are now.
+// indexOf returns a snapshot of the indexes of the segment s.
 func (l *Log) indexOf(s *Segment) indexes {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return s.index
 }
 
-// lastOf returns the last entry that is wanted. Those that are come before those that are not.
+// lastOf returns the last element for which `wanted` is true. All wanted elements must come before all unwanted
+// elements.
 func lastOf[E any](all []E, wanted func(E) bool) (e E, ok bool) {
 	if i := sort.Search(len(all), func(i int) bool { return !wanted(all[i]) }); i > 0 {
 		return all[i-1], true
@@ -79,7 +84,8 @@ func lastOf[E any](all []E, wanted func(E) bool) (e E, ok bool) {
 	return e, false
 }
 
-// floor is lastOf for one index of s. It reads the disk only for an entry before the last stored one.
+// floor returns the last entry of one index of the segment s for which `wanted` is true. It reads from disk only if
+// the result lies before the last stored entry.
 func (f *indexFile[E]) floor(s *Segment, x *indexes, c *column[E], wanted func(E) bool) (e E, ok bool, err error) {
 	if e, ok := lastOf(c.tail, wanted); ok || c.stored == 0 {
 		return e, ok, nil
@@ -97,34 +103,35 @@ func (f *indexFile[E]) floor(s *Segment, x *indexes, c *column[E], wanted func(E
 	return e, ok, err
 }
 
-// floorEntry returns the last entry of the offset index that is wanted, zero without one.
+// floorEntry returns the last offset index entry for which `wanted` is true, or zero if there is none.
 func (x *indexes) floorEntry(s *Segment, wanted func(logfile.IndexEntry) bool) (logfile.IndexEntry, bool, error) {
 	return offsetFile.floor(s, x, &x.offsets, wanted)
 }
 
-// floorTime returns the last entry of the time index that is wanted.
+// floorTime returns the last time index entry for which `wanted` is true.
 func (x *indexes) floorTime(s *Segment, wanted func(logfile.TimeEntry) bool) (logfile.TimeEntry, bool, error) {
 	return timeFile.floor(s, x, &x.times, wanted)
 }
 
-// floorOffset returns a position at which a batch begins: the one that holds offset, or an earlier one.
+// floorOffset returns the file position of the batch that holds the offset, or of an earlier batch.
 func (x *indexes) floorOffset(s *Segment, offset kafka.Offset) (int64, error) {
 	e, _, err := x.floorEntry(s, endsBy(s, offset))
 	return int64(e.Position), err
 }
 
-// endsBy wants the entries of batches whose last offset is at or below offset.
+// endsBy returns a predicate that accepts the index entries of batches whose last offset is at or below the given
+// offset.
 func endsBy(s *Segment, offset kafka.Offset) func(logfile.IndexEntry) bool {
 	return func(e logfile.IndexEntry) bool { return int64(e.Last) <= int64(offset-s.base) }
 }
 
-// floorPosition returns the last indexed position at or below limit, 0 without one. A batch begins there.
+// floorPosition returns the last indexed batch position at or below `limit`, or 0 if there is none.
 func (x *indexes) floorPosition(s *Segment, limit int64) (int64, error) {
 	e, _, err := x.floorEntry(s, func(e logfile.IndexEntry) bool { return int64(e.Position) <= limit })
 	return int64(e.Position), err
 }
 
-// wholeIndex returns all entries of s. Nobody may change them.
+// wholeIndex returns all index entries of the segment s. The caller must not modify them.
 func (l *Log) wholeIndex(s *Segment) (all entries, err error) {
 	l.mu.Lock()
 	x, size, end := s.index, s.size, s.end
@@ -138,7 +145,8 @@ func (l *Log) wholeIndex(s *Segment) (all entries, err error) {
 	return all, err
 }
 
-// rebuiltIndex takes the place of index files that are missing or wrong, for the first size bytes of s, which end at end.
+// rebuiltIndex returns index entries rebuilt from the batch headers, as a substitute for missing or corrupt index
+// files. The entries cover the first `size` bytes of s, which end at the offset `end`. The result is cached.
 func (l *Log) rebuiltIndex(s *Segment, of edition, size int64, end kafka.Offset) (entries, error) {
 	key := cacheKey{of, rebuiltIndex, size}
 	if all, ok := l.cache.get(key).(entries); ok {
@@ -153,9 +161,9 @@ func (l *Log) rebuiltIndex(s *Segment, of edition, size int64, end kafka.Offset)
 	return all, nil
 }
 
-// reindex makes the indexes of a segment from its headers, but those that nobody needs. It
-// passes by what is wrong: without an entry behind that, everything there would count as wrong.
-// whole says that it has seen every batch.
+// reindex rebuilds the indexes of a segment from its batch headers, omitting the segment's skipped prefix. It
+// continues after corrupt bytes, because without an index entry after the corruption the rest of the segment would
+// count as corrupt too. The result `whole` is true if every batch was seen.
 func (l *Log) reindex(s *Segment, size int64, end kafka.Offset) (fresh segmentState, whole bool, err error) {
 	fresh = segmentState{origin: s.base, end: s.base, maxTimestamp: kafka.NoTimestamp, maxLast: kafka.NoOffset}
 	interval := int64(l.settings().IndexIntervalBytes)
@@ -191,8 +199,9 @@ func (l *Log) reindex(s *Segment, size int64, end kafka.Offset) (fresh segmentSt
 	}
 }
 
-// writeIndexes brings the index files of s up to the entries of k, and forgets these. The files of a closed segment have to be
-// synced: nobody writes them again. The caller has had the turn since it took k.
+// writeIndexes appends the in-memory index entries of the snapshot k to the index files of s, and then frees the
+// entries. The files of a closed segment must be fsynced, because they are never written again. The caller must
+// have held the log's turn lock since taking k.
 func (l *Log) writeIndexes(s *Segment, k *segmentState, durable bool) error {
 	offsets, times := &k.index.offsets, &k.index.times
 	now := l.indexOf(s)

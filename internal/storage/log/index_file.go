@@ -14,22 +14,23 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// An index file has one checksum, in the sidecar or the note. So it is read once from end to end, which leaves an outline: the
-// first entry of each page, and the checksum of all that is before it. From then on a single page can be found and verified.
+// An index file has a single checksum, stored in the segment's sidecar file or in the log's checkpoint file. The
+// index file is therefore read in full once to build an outline, which holds the first entry of each page and the
+// checksum of everything before that page. With the outline, a single page can be located and verified.
 
 const (
 	pageEntries = 512
-	// pagesAtOnce are read with one call.
+	// pagesAtOnce is the number of index pages that one system call reads.
 	pagesAtOnce = 16
 )
 
-// errIndexLost: an index file is missing, or is not what was written. The batches have to tell.
+// errIndexLost means that an index file is missing or corrupt, and must be rebuilt from the batches.
 var errIndexLost = errors.New("the index is lost")
 
-// indexFile is what tells the two kinds of index apart.
+// indexFile describes the format of one kind of index file: the offset index or the time index.
 type indexFile[E comparable] struct {
 	suffix             string
-	diskSize, heapSize int // of an entry
+	diskSize, heapSize int // the size of one entry on disk and in memory
 	outline, page      cacheKind
 	decode             func(b []byte, segmentSize int64) ([]E, error)
 	encode             func(dst []byte, entries []E) []byte
@@ -48,13 +49,13 @@ var timeFile = indexFile[logfile.TimeEntry]{
 	of: func(all entries) []logfile.TimeEntry { return all.times },
 }
 
-// outline is of the first entries of an index file. It never changes.
+// outline is a page directory for a prefix of an index file. An outline is immutable.
 type outline[E any] struct {
 	prefix
 	pages []pageMark[E]
 }
 
-// prefix is so many entries at the beginning of a file, and their checksum.
+// prefix describes the start of an index file by a number of entries and their checksum.
 type prefix struct {
 	entries int
 	crc     uint32
@@ -62,10 +63,11 @@ type prefix struct {
 
 type pageMark[E any] struct {
 	first  E
-	before uint32 // the checksum of the pages before
+	before uint32 // the checksum of all earlier pages
 }
 
-// pageWith returns the page that has the last stored entry that is wanted, nil where none is.
+// pageWith returns the index page that holds the last stored entry for which `wanted` is true, or nil if no entry
+// qualifies.
 func (f *indexFile[E]) pageWith(s *Segment, x *indexes, c *column[E], wanted func(E) bool) ([]E, error) {
 	o, err := f.outlineOf(s, x, c)
 	if err != nil {
@@ -84,7 +86,7 @@ func (f *indexFile[E]) pageWith(s *Segment, x *indexes, c *column[E], wanted fun
 	if ok {
 		return page, nil
 	}
-	// The outline may be of a later checkpoint than x, and have entries beyond x.storedSize.
+	// The outline may come from a later checkpoint than x, so its entries may point beyond x.storedSize.
 	err = f.scan(s, from, to, logfile.SegmentBytesMax, func(p []E, _ uint32) { page = p })
 	if err != nil {
 		return nil, err
@@ -93,7 +95,8 @@ func (f *indexFile[E]) pageWith(s *Segment, x *indexes, c *column[E], wanted fun
 	return page, nil
 }
 
-// outlineOf returns an outline that has at least the stored entries of c. Of a file that has grown it reads only what is new.
+// outlineOf returns an outline that covers at least the stored entries of c. If the file has grown since the cached
+// outline was built, only the new part is read.
 func (f *indexFile[E]) outlineOf(s *Segment, x *indexes, c *column[E]) (*outline[E], error) {
 	cache := s.log.cache
 	old, _ := cache.get(cacheKey{of: x.edition, kind: f.outline}).(*outline[E])
@@ -123,20 +126,21 @@ func (f *indexFile[E]) keep(cache *Cache, of edition, o *outline[E]) {
 	cache.put(cacheKey{of: of, kind: f.outline}, o, cap(o.pages)*(f.heapSize+8))
 }
 
-// resume verifies the stored entries of c, and learns the last of them, so that appends can go on.
+// resume verifies the stored entries of c and loads the last entry, so that appends to the segment can continue.
 func (f *indexFile[E]) resume(s *Segment, x *indexes, c *column[E]) error {
 	o := &outline[E]{prefix: prefix{c.stored, c.crc}}
 	err := f.scan(s, prefix{}, o.prefix, x.storedSize, func(page []E, before uint32) {
 		o.add(page, before)
 		c.last = page[len(page)-1]
 	})
-	if err == nil && len(o.pages) > 1 { // the producer table is rebuilt next, and would have the file read again
+	// cache the outline, because the rebuild of the producer table comes next and would read the file again
+	if err == nil && len(o.pages) > 1 {
 		f.keep(s.log.cache, x.edition, o)
 	}
 	return err
 }
 
-// whole returns all entries of c.
+// whole returns all entries of c, from the file and from memory.
 func (f *indexFile[E]) whole(s *Segment, x *indexes, c *column[E]) ([]E, error) {
 	var all []E
 	add := func(page []E, _ uint32) { all = append(all, page...) }
@@ -146,8 +150,9 @@ func (f *indexFile[E]) whole(s *Segment, x *indexes, c *column[E]) ([]E, error) 
 	return append(all, c.tail...), nil
 }
 
-// scan passes the entries between two prefixes to each, page by page, with the checksum of all before the page. They must
-// ascend, lie in size bytes, and lead from one checksum to the other. Nothing that each has got counts after an error.
+// scan reads the entries between the prefixes `from` and `to`, and passes each page to `each` with the checksum of
+// everything before the page. The entries must be ascending, point into the first `size` bytes of the segment, and
+// match the checksum of `to`. After an error, the caller must discard all pages that it received.
 func (f *indexFile[E]) scan(s *Segment, from, to prefix, size int64, each func(page []E, before uint32)) error {
 	var last []E
 	crc, part := from.crc, filePart{f.suffix, from.entries * f.diskSize, to.entries * f.diskSize}
@@ -171,13 +176,13 @@ func (f *indexFile[E]) scan(s *Segment, from, to prefix, size int64, each func(p
 
 var pageBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// filePart is the bytes [from, to) of a file beside a segment.
+// filePart is the byte range [from, to) of one of a segment's auxiliary files, which is identified by its suffix.
 type filePart struct {
 	suffix   string
 	from, to int
 }
 
-// readPages passes a part to each, pageBytes at a time.
+// readPages reads a part of a segment's auxiliary file, and passes it to `each` in pieces of pageBytes.
 func readPages(s *Segment, part filePart, pageBytes int, each func([]byte) error) error {
 	from, to := part.from, part.to
 	if from >= to {
@@ -206,7 +211,8 @@ func readPages(s *Segment, part filePart, pageBytes int, each func([]byte) error
 	return nil
 }
 
-// unreadIndex tells a file that is lost from one that may be read at the next try.
+// unreadIndex converts a read error to errIndexLost if the index file is missing, too short or on a bad sector.
+// Other errors are wrapped, because a retry may succeed.
 func unreadIndex(err error) error {
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.ErrUnexpectedEOF) || vfs.BadSector(err) {
 		return errIndexLost

@@ -11,23 +11,23 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// cleaning is the ledger as it is on the disk, and what has happened since the log was opened. It is
-// replaced as a whole by the holder of the turn, with the segments that it speaks of.
+// cleaning is the log's compaction state: the ledger as stored on disk, plus counters since the log was opened. The
+// holder of the log's turn lock replaces the value as a whole, together with the segments that it describes.
 type cleaning struct {
 	compaction.Ledger
-	reapings int32 // see compaction.Told
-	// era changes when committed records are cut or exchanged for another replica's: what a round has
-	// read before does not count any more.
+	reapings int32 // how often tombstones or markers were removed; see compaction.PeerState
+	// era is incremented when committed records are truncated or replaced by another replica's records. A change
+	// invalidates any compaction round in progress.
 	era int
 }
 
-// recoverLedger reads the ledger of a log that is being opened. Without a readable one, anything
-// may have been removed.
+// recoverLedger loads the compaction ledger while the log is being opened. If the file is unreadable, the log must
+// assume that compaction may have removed any record.
 func (l *Log) recoverLedger(r *Report) error {
 	if !l.disk.identity.Compacted {
 		return nil
 	}
-	l.tellErased() // the last process may have ended before the journal was erased
+	l.tellErased() // the previous process may have stopped before erasing the journal
 	x, err := logfile.ReadLedger(l.fsys, l.dir, l.key)
 	if _, lost := errors.AsType[*CorruptionError](err); lost {
 		r.Rebuilt = append(r.Rebuilt, logfile.NameLedger)
@@ -37,7 +37,7 @@ func (l *Log) recoverLedger(r *Report) error {
 		return err
 	}
 	l.cleaning.Store(&cleaning{Ledger: x})
-	return l.storeLedger(x.Dirtied(l.mu.end)) // an operator may have given the end of the log up
+	return l.storeLedger(x.Dirtied(l.mu.end)) // an operator may have dropped the end of the log as lost
 }
 
 func (l *Log) cleaned() cleaning {
@@ -47,11 +47,12 @@ func (l *Log) cleaned() cleaning {
 	return cleaning{}
 }
 
-// Ledger says how far the log is compacted.
+// Ledger returns the log's durable compaction state, which says how far the log is compacted.
 func (l *Log) Ledger() compaction.Ledger { return l.cleaned().Ledger }
 
-// Told is what another replica has to know about records that it copies, except for Everywhere. If
-// it is the same before and after a Read, it is true of those records.
+// CompactionState returns the compaction state to send with the records that another replica fetches. ReapableOnAll
+// and CleanTarget are not set. If the result is the same before and after a Read, it applies to the records of that
+// Read.
 func (l *Log) Told() compaction.Told {
 	if c := l.cleaning.Load(); c != nil {
 		return compaction.Told{Used: c.Used, Reaped: c.Reaped, Reapings: c.reapings}
@@ -59,7 +60,8 @@ func (l *Log) Told() compaction.Told {
 	return compaction.Told{}
 }
 
-// ChangeLedger edits the ledger, durably. It waits for the disk if anything changes.
+// ChangeLedger applies `edit` to the compaction ledger and stores the result durably. The call blocks on disk I/O
+// if the ledger changes.
 func (l *Log) ChangeLedger(edit func(compaction.Ledger) compaction.Ledger) error {
 	l.takeTurn()
 	defer l.endTurn()
@@ -72,7 +74,8 @@ func (l *Log) ChangeLedger(edit func(compaction.Ledger) compaction.Ledger) error
 	return nil
 }
 
-// storeLedger makes a ledger durable, and then the log's. The caller has the turn.
+// storeLedger makes the compaction ledger x durable, and then makes x the log's current ledger. The caller must
+// hold the log's turn lock.
 func (l *Log) storeLedger(x compaction.Ledger) error {
 	c := l.cleaned()
 	if x.Equal(c.Ledger) {
@@ -95,10 +98,10 @@ func (l *Log) storeLedger(x compaction.Ledger) error {
 	return nil
 }
 
-// dirty comes before the records from an offset on are cut, or exchanged for others. The caller has
-// the turn.
+// markDirty marks the offsets from `from` on as not compacted, and invalidates any running compaction round. Call
+// it before those records are truncated or replaced. The caller must hold the log's turn lock.
 func (l *Log) dirty(from kafka.Offset) error {
-	if l.cleaning.Load() == nil { // no round has begun
+	if l.cleaning.Load() == nil { // no compaction round has ever begun on this log
 		return nil
 	}
 	if err := l.storeLedger(l.Ledger().Dirtied(from)); err != nil {

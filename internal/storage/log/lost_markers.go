@@ -17,20 +17,23 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// A gap must not swallow a marker: the producer's next marker would decide about two transactions, and readers and the cleaner
-// would take committed records for aborted ones, or the reverse. So the markers among lost records are written again, behind the
-// gap and within the lost offsets. The transaction indexes say what they were; where those are lost too, the operator does.
+// When lost records are replaced by a gap, their transaction markers must survive. Otherwise the producer's next
+// marker would decide two transactions, and consumers and compaction could treat committed records as aborted, or
+// the reverse. The lost markers are therefore written again after the gap, within the lost offsets. The transaction
+// indexes say how each transaction ended. If the indexes are lost too, the operator decides.
 
-// Outcome is what an operator chooses for transactions that nothing else decides. The zero value chooses nothing.
+// Outcome is an operator's choice between abort and commit for transactions whose result cannot be determined. The
+// zero value means that no choice was made.
 type Outcome uint8
 
-// The outcomes.
+// The outcomes that an operator can choose for a transaction.
 const (
 	Abort Outcome = iota + 1
 	Commit
 )
 
-// UndecidedError says that markers may be among lost records, that no index knows them, and that nobody has chosen.
+// UndecidedError reports that lost records may include transaction markers, that no index knows how those
+// transactions ended, and that the operator has not chosen an Outcome.
 type UndecidedError struct{ Transactions []string }
 
 func (e *UndecidedError) Error() string {
@@ -43,16 +46,16 @@ func (e *UndecidedError) Error() string {
 		"): add --undecided abort to hide their records from read_committed consumers, or --undecided commit to show them"
 }
 
-// Unwrap is the code for clients.
+// Unwrap returns the Kafka error code that clients receive.
 func (*UndecidedError) Unwrap() error { return kafka.ErrInvalidTxnState }
 
-// markerSize is the size of a batch with a marker, in bytes.
+// markerSize is the size in bytes of a batch that holds a transaction marker.
 const markerSize = 78
 
-// loss is a range of lost offsets, and the markers that it gets.
+// loss is a range of lost offsets, with the transaction markers that must be written again within the range.
 type loss struct {
 	Lost
-	size    int64 // the bytes that have to be filled; 0: any number
+	size    int64 // the exact number of bytes to fill, or 0 if any size will do
 	markers []lostMarker
 }
 
@@ -61,26 +64,28 @@ type lostMarker struct {
 	commit bool
 }
 
-// unended is a transaction whose marker has not come yet.
+// openTxn is a transaction whose marker the search has not yet found.
 type unended struct {
 	producer kafka.ProducerID
 	epoch    kafka.ProducerEpoch
-	upTo     kafka.Offset // it has no marker below
+	upTo     kafka.Offset // the transaction has no marker below this offset
 }
 
-// String names it for people.
+// String describes the transaction for error messages.
 func (u unended) String() string {
 	return fmt.Sprintf("producer %d, open at offset %d", u.producer, u.upTo)
 }
 
-// mayHold reports whether one more marker fits, and leaves least bytes for the other offsets.
+// mayHold reports whether one more marker fits into the lost range while leaving at least `least` bytes for the
+// remaining offsets.
 func (x *loss) mayHold(least int64) bool {
 	n := int64(len(x.markers) + 1)
 	offsets, bytes := int64(x.To-x.From)-n, x.size-n*markerSize
 	return offsets >= 0 && (x.size == 0 || offsets == 0 && bytes == 0 || offsets > 0 && bytes >= least)
 }
 
-// fill returns the batches that take the place of g: a smaller gap, and then the markers. They have no time and no coordinator.
+// encodeGap returns the batches that replace the lost range g: a correspondingly smaller gap batch, followed by the
+// markers. These markers have no timestamp and no coordinator epoch.
 func fill(g record.Gap, markers []lostMarker) (b []byte, err error) {
 	g.End, g.Size = g.End.Add(-int64(len(markers))), g.Size-len(markers)*markerSize
 	if g.End == g.Base && g.Size != 0 && len(markers) > 0 {
@@ -99,44 +104,48 @@ func fill(g record.Gap, markers []lostMarker) (b []byte, err error) {
 	return b, nil
 }
 
-// isRewritten reports whether a batch is a marker that fill has made.
+// isRewritten reports whether a batch is a transaction marker that encodeGap wrote to replace a lost marker.
 func isRewritten(h *record.Header) bool {
 	return h.Attributes.Control() && h.Attributes.Transactional() && h.MaxTimestamp == kafka.NoTimestamp
 }
 
-// segmentPart is a part of a segment that may have transactional batches.
+// segmentPart is a byte range of a segment that may contain transactional batches.
 type segmentPart struct {
 	from     io.ReaderAt
 	name     string
 	at, size int64
 	base     kafka.Offset
-	wounds   []Wound // are passed by: a batch there may have a right checksum and a wrong offset
+	wounds   []Wound // corrupt ranges, which are skipped because a batch there may have a valid checksum but a wrong offset
 }
 
-// witness is a transaction index that was made while [base, end) was whole. list returns nil where it cannot be read.
+// txnIndexSource gives access to a transaction index that was built while the offsets [base, end) were still
+// intact. The function `list` returns nil if the index is unreadable.
 type witness struct {
 	base, end kafka.Offset
 	list      func() *logfile.TransactionList
 }
 
-// markerSearch finds out which markers are among lost records.
+// markerSearch determines which transaction markers were among a log's lost records.
 type markerSearch struct {
-	losses    []loss    // ascending
-	witnesses []witness // ascending
+	losses    []loss    // in offset order
+	witnesses []witness // in offset order
 	chosen    Outcome
-	// mayGrow: the segments are written anew, so a gap can be larger than its loss.
+	// mayGrow is true if the segments are being rewritten, so that the replacement may take more bytes than the
+	// lost range.
 	mayGrow bool
-	// mayStayOpen reports whether a producer's last transaction can be left to its coordinator, or to `holdfast txn resolve`.
+	// mayStayOpen reports whether a producer's last transaction can be left open, for its coordinator or `holdfast
+	// txn resolve` to end.
 	mayStayOpen func(unended) bool
 
 	open   map[kafka.ProducerID]unended
-	next   kafka.Offset // batches below it were seen
+	next   kafka.Offset // all batches below this offset have been seen
 	wanted []wanted
-	odd    []*CorruptionError // where something is wrong outside the wounds
+	odd    []*CorruptionError // corruption that the search found outside the known corrupt ranges
 	batch  []byte
 }
 
-// begin starts behind a producer table that ends before the first loss. Transactions below the log start do not matter.
+// begin initialises the search with the open transactions of a producer table that ends before the first loss.
+// Transactions below the log start offset are ignored.
 func (m *markerSearch) begin(table *producer.Table, start kafka.Offset) {
 	m.open, m.next = map[kafka.ProducerID]unended{}, table.End()
 	for _, p := range table.Producers() {
@@ -146,13 +155,14 @@ func (m *markerSearch) begin(table *producer.Table, start kafka.Offset) {
 	}
 }
 
-// run reads as far as it has to, and gives each loss its markers.
+// run reads the segment parts until no relevant transaction is open, and then assigns the lost markers to the lost
+// ranges.
 func (m *markerSearch) run(parts []segmentPart) error {
 	for _, s := range parts {
 		if err := m.read(s); err != nil {
 			return err
 		}
-		if m.isBehindLosses() { // no later batch changes what an index says
+		if m.isBehindLosses() { // past the last loss, no later batch can change an outcome that an index knows
 			m.endAll(func(u unended) bool { return m.fateOf(u.producer, u.upTo).outcome != 0 })
 		}
 		if m.isDone() {
@@ -167,7 +177,8 @@ func (m *markerSearch) isBehindLosses() bool { return m.next >= m.losses[len(m.l
 
 func (m *markerSearch) isDone() bool { return m.isBehindLosses() && len(m.open) == 0 }
 
-// endAll judges open transactions as ones that no batch of their producer follows.
+// endAll stops tracking the open transactions that `which` selects, and treats each as its producer's last
+// transaction.
 func (m *markerSearch) endAll(which func(unended) bool) {
 	for _, id := range slices.Sorted(maps.Keys(m.open)) {
 		if u := m.open[id]; which(u) {
@@ -177,11 +188,11 @@ func (m *markerSearch) endAll(which func(unended) bool) {
 	}
 }
 
-// read goes over the batches of a part that are right and not lost.
+// read scans a segment part, and processes each batch that is intact and outside the lost ranges.
 func (m *markerSearch) read(s segmentPart) error {
 	w := logfile.NewWalk(s.from, s.name, s.at, s.size)
 	defer w.Close()
-	behind := int64(-1) // the last batch that was noted: one that stands there must continue it
+	behind := int64(-1) // the position after the last processed batch; a batch at this position must have the next offset
 	sound := border{s.at, s.base}
 	for wounds := s.wounds; !m.isDone(); {
 		for ; len(wounds) > 0 && wounds[0].Position <= w.Position; wounds = wounds[1:] {
@@ -223,7 +234,7 @@ func (m *markerSearch) read(s segmentPart) error {
 	return nil
 }
 
-// note tells of the next batch, whose bytes are in m.batch.
+// note updates the open transactions with the next batch, whose bytes are in m.batch.
 func (m *markerSearch) note(h *record.Header) {
 	m.next = h.End()
 	marker, isMarker := logfile.MarkerOf(h, m.batch)
@@ -250,13 +261,15 @@ func outcomeOf(commit bool) Outcome {
 	return Abort
 }
 
-// fate is what the indexes say of a transaction: its marker is in [from, to), if it has one.
+// markerInfo is what the transaction indexes know about a transaction's marker. If the marker exists, its offset is
+// in [from, to).
 type fate struct {
-	outcome  Outcome // 0: they do not know
+	outcome  Outcome // 0 if the indexes do not know the outcome
 	from, to kafka.Offset
 }
 
-// fateOf asks the indexes about the transaction that a producer has open before an offset.
+// lookUpMarker searches the transaction indexes for the marker of the transaction that a producer has open just
+// below the offset `before`.
 func (m *markerSearch) fateOf(id kafka.ProducerID, before kafka.Offset) fate {
 	f := fate{from: before, to: math.MaxInt64}
 	spans := func(t logfile.Transaction) bool {
@@ -275,10 +288,10 @@ func (m *markerSearch) fateOf(id kafka.ProducerID, before kafka.Offset) fate {
 			f.from = w.end
 			continue
 		}
-		if list.Ended[i].Marker < before { // the producer's first marker here is that of an earlier transaction
+		if list.Ended[i].Marker < before { // the producer's first marker in this segment belongs to an earlier transaction
 			i = slices.IndexFunc(list.Ended, spans)
 		}
-		if i < 0 { // an index leaves out only what was committed in its segment
+		if i < 0 { // an index omits only transactions that were committed within its segment
 			return fate{Commit, before, w.end}
 		}
 		return fate{outcomeOf(list.Ended[i].Commit), list.Ended[i].Marker, list.Ended[i].Marker + 1}
@@ -286,8 +299,9 @@ func (m *markerSearch) fateOf(id kafka.ProducerID, before kafka.Offset) fate {
 	return f
 }
 
-// judge decides whether a transaction needs a marker before the next batch of its producer, which is nil where there is none.
-// outcome is that of this batch if it is a marker.
+// addCandidate records the transaction u as a candidate if its marker may be among the lost records. The parameter
+// `next` is the producer's next batch, or nil if there is none. If that batch is a marker, `outcome` is its
+// outcome.
 func (m *markerSearch) judge(u unended, next *record.Header, outcome Outcome) {
 	before := kafka.Offset(math.MaxInt64)
 	if next != nil {
@@ -301,21 +315,23 @@ func (m *markerSearch) judge(u unended, next *record.Header, outcome Outcome) {
 	if next != nil && outcome == 0 {
 		outcome = m.fateOf(u.producer, next.End()).outcome
 	}
-	if f.outcome == Commit && outcome == Commit && f.to > before { // its marker may well be the later one
+	// the later commit marker may be this transaction's own, and has the same effect
+	if f.outcome == Commit && outcome == Commit && f.to > before {
 		return
 	}
 	f.to = min(f.to, before)
 	m.wanted = append(m.wanted, wanted{u, f, next == nil})
 }
 
-// wanted is a transaction whose marker is lost if it is among the losses that its fate names.
+// markerCandidate is a transaction whose marker is lost if the marker's possible offsets overlap a lost range.
 type wanted struct {
 	unended
 	fate
-	isLast bool // of its producer
+	isLast bool // true if no later batch of the producer was found
 }
 
-// room returns the first loss that can have held the marker, if least bytes are left for the other offsets.
+// room returns the first lost range that could have held the marker and has space for it, leaving `least` bytes for
+// the other offsets. It returns nil if there is none.
 func (m *markerSearch) room(w wanted, least int64) *loss {
 	i := slices.IndexFunc(m.losses, func(x loss) bool { return x.To > w.from && x.From < w.to && x.mayHold(least) })
 	if i < 0 {
@@ -324,9 +340,11 @@ func (m *markerSearch) room(w wanted, least int64) *loss {
 	return &m.losses[i]
 }
 
-// place gives the losses their markers: first those that are known, then those that may have been in what is left.
+// place assigns markers to the lost ranges. Markers with a known outcome are placed first, and markers with an
+// unknown outcome get the remaining space.
 func (m *markerSearch) place() error {
-	slices.SortStableFunc(m.wanted, func(a, b wanted) int { return cmp.Compare(a.to, b.to) }) // who can go elsewhere comes later
+	// place markers with fewer possible ranges first
+	slices.SortStableFunc(m.wanted, func(a, b wanted) int { return cmp.Compare(a.to, b.to) })
 	if err := m.placeAll(func(w wanted) bool { return w.outcome != 0 }); err != nil {
 		return err
 	}
@@ -343,12 +361,15 @@ func (m *markerSearch) place() error {
 	return m.placeAll(unknown)
 }
 
-// mayBeLost does not ask for room where an index has the marker's offset: without the marker, the next one would decide.
+// mayBeLost reports whether a transaction's marker may be among the lost records. If an index gives the marker's
+// exact offset, free space is not required, because without the marker the producer's next marker would decide the
+// transaction.
 func (m *markerSearch) mayBeLost(w wanted) bool {
 	return m.room(w, record.HeaderSize) != nil || m.namedBy(w.fate) != nil
 }
 
-// namedBy is the loss with the very offset of a marker, or nil.
+// lossAtMarker returns the lost range that contains the marker's exact offset, or nil if that offset is unknown or
+// not lost.
 func (m *markerSearch) namedBy(f fate) *loss {
 	i := slices.IndexFunc(m.losses, func(x loss) bool { return x.From <= f.from && f.to <= x.To })
 	if i < 0 || f.outcome == 0 || f.to != f.from+1 {

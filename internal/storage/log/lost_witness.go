@@ -12,14 +12,16 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// CheckWounds returns the *UndecidedError that giving up the known wounds would meet, before anything is changed. It is
-// record.ErrGapSize where a gap and its markers have no room.
+// CheckLostMarkers checks, without changing the log, whether the known corrupt ranges can be replaced by gaps. It
+// returns an *UndecidedError if a transaction needs the operator's decision, and record.ErrGapSize if a gap and its
+// markers do not fit.
 func (t *Transactions) CheckWounds(chosen Outcome) error {
 	_, err := t.searchWounds(t.l.Destroyed(), &markerSearch{chosen: chosen})
 	return err
 }
 
-// markersIn returns the markers that a gap in the place of a wound has to keep.
+// markersIn returns the transaction markers that must be written again when the corrupt range w is replaced by a
+// gap.
 func (t *Transactions) markersIn(w *Wound, chosen Outcome) ([]lostMarker, error) {
 	later := slices.DeleteFunc(t.l.Destroyed(), func(x Wound) bool { return x.From < w.To })
 	losses, err := t.searchWounds(append([]Wound{*w}, later...), &markerSearch{chosen: chosen})
@@ -29,7 +31,7 @@ func (t *Transactions) markersIn(w *Wound, chosen Outcome) ([]lostMarker, error)
 	return losses[0].markers, nil
 }
 
-// searchWounds searches those of an open log.
+// searchCorrupt runs the search for lost transaction markers over the given corrupt ranges of an open log.
 func (t *Transactions) searchWounds(wounds []Wound, m *markerSearch) ([]loss, error) {
 	l := t.l
 	l.takeTurn()
@@ -70,7 +72,8 @@ func (t *Transactions) searchWounds(wounds []Wound, m *markerSearch) ([]loss, er
 	return m.losses, cmp.Or(l.checkNoneNew(known, m.odd), err)
 }
 
-// ErrMoreWounds: the search for markers has found damage that may hide a transaction. It has to be repaired or given up first.
+// ErrMoreCorruption means that the search for lost markers found new corruption, which may hide a transaction. The
+// new corruption must first be repaired or recorded as lost.
 var ErrMoreWounds = errors.New("more damage was found just now: try again")
 
 func (l *Log) checkNoneNew(known []Wound, odd []*CorruptionError) error {
@@ -86,14 +89,15 @@ func (l *Log) checkNoneNew(known []Wound, odd []*CorruptionError) error {
 	return nil
 }
 
-// takesForOpen reports whether the producer table has a transaction open, or will have when it is rebuilt.
+// isOpen reports whether the producer table shows the transaction as open, or will do so once the table is rebuilt.
 func (t *Transactions) takesForOpen(u unended) bool {
 	t.l.mu.Lock()
 	defer t.l.mu.Unlock()
 	return t.hole != nil || slices.ContainsFunc(t.l.mu.table.OpenTxns(), func(o producer.Open) bool { return o.Producer == u.producer })
 }
 
-// testimony is what the index of s said while the segment was whole.
+// intactIndex returns the transaction index of the segment s as it was before the segment was damaged, or nil if
+// that index is unavailable.
 func (t *Transactions) testimony(s *Segment) *logfile.TransactionList {
 	index := t.read(s)
 	t.l.mu.Lock()
@@ -107,16 +111,17 @@ func (t *Transactions) testimony(s *Segment) *logfile.TransactionList {
 	return s.transactions.former
 }
 
-// giveUpLocked forgets the index of a segment that has got a gap. While other wounds keep it from being rebuilt, the old one
-// knows their markers.
+// invalidateLocked discards the transaction index of a segment in which a gap was written. The old content is saved
+// in `former`, because it still knows the markers of other corrupt ranges that may prevent a rebuild.
 func (x *segmentTransactions) giveUpLocked() {
 	if list := x.list(); list != nil {
 		x.former, x.index = list, nil
 	}
 }
 
-// searchMarkers searches the losses of a log that does not open. It returns the first offset from which stored producer tables
-// may have ended a transaction that stays open, NoOffset for none.
+// searchMarkers searches the lost ranges of a log that cannot be opened for transaction markers. The result `stale`
+// is the first offset from which stored producer tables may show a transaction as ended that now stays open, or
+// NoOffset.
 func (x *salvage) searchMarkers(chosen Outcome) (losses []loss, stale kafka.Offset, err error) {
 	v := x.v
 	if stale = kafka.NoOffset; len(x.losses) == 0 || len(v.pieces) == 0 || x.l.transactions.Plants(swallowMarkers) {
@@ -145,8 +150,8 @@ func (x *salvage) searchMarkers(chosen Outcome) (losses []loss, stale kafka.Offs
 	return m.losses, stale, err
 }
 
-// witnesses are the transaction indexes in the directory, also of segments that are gone, and the sidecars that say that their
-// segment has no transactions.
+// indexSources returns the transaction indexes in the log directory, including those of missing segments. A sidecar
+// file that says that its segment has no transactions counts as an empty index.
 func (x *salvage) witnesses() (all []witness) {
 	for _, name := range x.v.inv.Others {
 		_, suffix, _ := logfile.ParseName(name)

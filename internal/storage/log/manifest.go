@@ -9,10 +9,10 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// storeManifest makes the list on disk that of the segments in use.
+// storeManifest updates the manifest, the on-disk list of rewritten segments, to match the segments in use.
 //
-// A segment that goes leaves the list after the log's bounds say so, and before another one can
-// have its offsets. The caller has the turn.
+// A removed segment must leave the manifest after the log's bounds file records the removal, and before another
+// segment can reuse its offsets. The caller must hold the log's turn lock.
 func (l *Log) storeManifest() error {
 	l.mu.Lock()
 	now := manifestOf(l.mu.segments)
@@ -40,7 +40,8 @@ func (l *Log) writeManifest(m logfile.Manifest) error {
 	return nil
 }
 
-// beginManifest makes it count that there is one, before the first segment is replaced.
+// beginManifest writes the manifest file and records in the identity file that the manifest must exist. Call it
+// before the first segment is replaced.
 func (l *Log) beginManifest() error {
 	if l.disk.identity.Replaced {
 		return nil

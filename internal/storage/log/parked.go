@@ -7,17 +7,20 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// The checksums of an open segment's blocks wait for its sidecar, 64 KiB of them for each GiB. Checkpoints park them in a file that
-// only this process believes: it is never synced, and a start removes it as a left-over. Without it, sealing reads the segment.
+// The block checksums of a segment take 64 KiB per GiB until they are written to its sidecar file. To save memory,
+// checkpoints move them to a temporary file, which is called parking. The file is never fsynced, and the next start
+// deletes it. If the file is lost, sealing recomputes the checksums from the segment.
 
 const (
 	parkedSuffix = ".sums" + logfile.SuffixTmp
-	// parkedAtOnce checksums are those of 16 MiB.
+	// parkedAtOnce is the number of block checksums that are moved to the temporary file together. They cover 16
+	// MiB of the segment.
 	parkedAtOnce = 256
 	sumSize      = 4
 )
 
-// handOver moves the checksums of full blocks to where a checkpoint finds them, once there are many. The writer holds Log.mu.
+// handOver moves the checksums of full blocks to the list that the next checkpoint writes, once parkedAtOnce have
+// accumulated. The log's writer calls it while holding Log.mu.
 func (b *blockSums) handOver(to *column[uint32]) {
 	if len(b.full) >= parkedAtOnce {
 		to.tail = append(to.tail, b.full...)
@@ -25,7 +28,8 @@ func (b *blockSums) handOver(to *column[uint32]) {
 	}
 }
 
-// parkSums writes those that were handed over. The caller has the turn.
+// parkSums appends the block checksums from handOver to the segment's temporary checksum file. The caller must hold
+// the log's turn lock.
 func (l *Log) parkSums(s *Segment) error {
 	l.mu.Lock()
 	c := s.parked
@@ -46,8 +50,8 @@ func (l *Log) parkSums(s *Segment) error {
 	return nil
 }
 
-// parkedSums returns all that were handed over in a closed segment. Where the file does not give them back, all checksums
-// of the segment count as missing. The caller has the turn.
+// parkedSums returns all block checksums of a closed segment that went through handOver. If the temporary file is
+// unreadable or corrupt, all checksums of the segment count as missing. The caller must hold the log's turn lock.
 func (l *Log) parkedSums(s *Segment) (sums []uint32) {
 	l.mu.Lock()
 	c := s.parked
@@ -66,7 +70,8 @@ func (l *Log) parkedSums(s *Segment) (sums []uint32) {
 	return append(sums, c.tail...)
 }
 
-// forgetSums leaves no checksum of the size bytes of s in memory or parked. The caller has the turn, and nobody appends to s.
+// forgetSums discards the block checksums of the first `size` bytes of s, both in memory and in the temporary file.
+// The caller must hold the log's turn lock, and no append to s may be running.
 func (l *Log) forgetSums(s *Segment, size int64) {
 	s.position.sums.skip(size)
 	l.removeParked(s)
@@ -75,12 +80,12 @@ func (l *Log) forgetSums(s *Segment, size int64) {
 	s.parked = column[uint32]{}
 }
 
-// removeParked removes the file, where s has one.
+// removeParked deletes the temporary checksum file of the segment s, if there is one.
 func (l *Log) removeParked(s *Segment) {
 	l.mu.Lock()
 	has := s.parked.len() > 0
 	l.mu.Unlock()
 	if has {
-		_ = removeIfThere(l.fsys, s.file(parkedSuffix)) // else the next start does
+		_ = removeIfThere(l.fsys, s.file(parkedSuffix)) // if this fails, the next start removes the file
 	}
 }

@@ -6,15 +6,16 @@ import (
 	"sync"
 )
 
-// One sync of a gigabyte in page-cache mode keeps a volume of 125 MB/s for 8 s. Every other write stands behind it,
-// and nobody can tell that disk from one that hangs. So the disk gets at most pieceBytes of a segment at once. Where
-// hundreds of segments share one sync, each leaves it at most sharedBytes.
+// Dirty data is written back in pieces of at most pieceBytes before an fsync. A single fsync of a gigabyte would
+// occupy a 125 MB/s volume for 8 s, block every other write, and look like a hung disk. When hundreds of segments
+// share one sync, each leaves at most sharedBytes for that sync.
 const (
 	pieceBytes  = 8 << 20
 	sharedBytes = 1 << 20
 )
 
-// dirtyRange covers what was written to a file and not handed to the disk. It is a hint: nothing durable rests on it.
+// dirtyRange covers the bytes of a file that were written to the page cache but not yet written back. The range is
+// only a hint, and durability never depends on it.
 type dirtyRange struct {
 	mu       sync.Mutex
 	from, to int64
@@ -35,7 +36,7 @@ func (d *dirtyRange) bytes() int64 {
 	return d.to - d.from
 }
 
-// take removes up to most bytes from its beginning.
+// take removes up to `most` bytes from the start of the range, and returns their position and length.
 func (d *dirtyRange) take(most int64) (off, n int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -44,16 +45,18 @@ func (d *dirtyRange) take(most int64) (off, n int64) {
 	return off, n
 }
 
-// writePieces comes before a sync, and leaves it about so many bytes. It follows a writer only as long as it gains on it.
+// writePieces writes dirty data back in pieces until about `leave` bytes remain for the fsync that follows. It
+// stops early if concurrent appends add dirty data almost as fast.
 func (s *Segment) writePieces(dirty *dirtyRange, leave int64) error {
 	defer func() { dirty.take(dirty.bytes()) }()
 	if dirty.bytes() <= leave {
 		return nil
 	}
-	// A descriptor hears of an error once. On the segment's own, a sync beside this one would miss it and acknowledge.
+	// Use a separate descriptor, because each descriptor reports a write error only once. On the segment's own
+	// descriptor, a concurrent fsync could miss the error and acknowledge lost records.
 	f, err := s.fsys.OpenFile(s.name, 0)
 	if err != nil {
-		return nil // deleted, or no descriptor is left: the sync does it all
+		return nil // the file was deleted or no descriptor is free, so the fsync writes everything
 	}
 	defer f.Close()
 	for {
@@ -78,8 +81,8 @@ func (s *Segment) writePieces(dirty *dirtyRange, leave int64) error {
 	}
 }
 
-// WritePieces has the disk write most of what a log has in the page cache, before a sync of the whole file system.
-// Errors are those of Segment.SyncData.
+// WritePieces writes back most of the log's dirty data, in preparation for a sync of the whole file system. It
+// returns the same errors as Segment.SyncData.
 func (l *Log) WritePieces() error {
 	for _, s := range l.unsealed() {
 		s.handle.Lock()
@@ -95,7 +98,8 @@ func (l *Log) WritePieces() error {
 	return nil
 }
 
-// BeginSync lets the disk begin with what the next SyncData has to write. It promises nothing, and may wait for the disk.
+// BeginSync starts writeback of data that the next SyncData must write. It guarantees nothing about durability, and
+// may block on disk I/O.
 func (s *Segment) BeginSync() {
 	f, err := s.open()
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// apply reflects a transactional batch in a table.
+// apply updates a producer table with a transactional batch, which may be a marker.
 func (t *Transactions) apply(table *producer.Table, h *record.Header, batch []byte, now kafka.Timestamp) {
 	if marker, ok := logfile.MarkerOf(h, batch); ok && !t.Plants(skipMarker) {
 		table.ApplyEndTxn(*h, marker, now)
@@ -22,8 +22,8 @@ func (t *Transactions) apply(table *producer.Table, h *record.Header, batch []by
 	table.Apply(*h, now)
 }
 
-// reloadTable makes the producer table reflect the log up to end: a table on
-// disk at or below end, and the batches since.
+// reloadTable rebuilds the producer table for the log up to the offset `end`. It loads a stored table at or below
+// `end`, and replays the later batches.
 func (l *Log) reloadTable(end kafka.Offset) error {
 	l.mu.Lock()
 	first := l.mu.segments[0].base
@@ -32,7 +32,8 @@ func (l *Log) reloadTable(end kafka.Offset) error {
 	return l.replay(table)
 }
 
-// replay applies the batches from table.End() on, and makes the table the log's. Nothing is appended meanwhile.
+// replay applies the batches from table.End() on, and installs the result as the log's producer table. No append
+// may run during the call.
 func (l *Log) replay(table *producer.Table) error {
 	r := &rebuild{Table: table, l: l, now: l.now()}
 	if err := r.catchUp(); err != nil {
@@ -42,25 +43,26 @@ func (l *Log) replay(table *producer.Table) error {
 	defer l.mu.Unlock()
 	l.transactions.installLocked(table, r.hole)
 	l.transactions.skipped = r.skipped
-	l.mu.sinceWindow = windowMinBytes // the next checkpoint writes it
+	l.mu.sinceWindow = windowMinBytes // makes the next checkpoint store the table
 	return nil
 }
 
-// rebuild makes a producer table from the headers of batches, and from the whole batches of segments with transactions.
+// tableRebuild rebuilds a producer table from batch headers. In segments with transactions it reads and verifies
+// whole batches.
 type rebuild struct {
 	*producer.Table
 	l       *Log
 	now     kafka.Timestamp
-	through kafka.Offset // it has been over everything below
+	through kafka.Offset // all offsets below this have been scanned
 	hole    *hole
-	skipped *hole // see Transactions
+	skipped *hole // corruption skipped in a segment without transactions
 
-	s             *Segment // that it is in
-	transactional bool     // of s
-	batch         []byte   // the last one that was verified
+	s             *Segment // the segment being scanned
+	transactional bool     // true if that segment has transactions
+	batch         []byte   // the last batch whose checksum was verified
 }
 
-// catchUp applies the batches that the log has from End on.
+// catchUp applies the log's batches from the end offset of the producer table to the log end offset.
 func (t *rebuild) catchUp() error {
 	l := t.l
 	l.mu.Lock()
@@ -98,7 +100,8 @@ func (t *rebuild) catchUp() error {
 	return nil
 }
 
-// missed notes that rot hides the batches from End up to an offset.
+// noteMissed records that corruption hides the batches between the end offset of the producer table and the offset
+// `to`.
 func (t *rebuild) missed(to kafka.Offset, rot *CorruptionError) {
 	switch {
 	case to <= t.End() || t.hole != nil:
@@ -106,7 +109,7 @@ func (t *rebuild) missed(to kafka.Offset, rot *CorruptionError) {
 		if t.skipped == nil && to > t.l.Start() {
 			t.skipped = &hole{segment: t.s, end: to, rot: rot}
 		}
-	case to <= t.l.Start(): // those transactions were decided, and their markers may be in there
+	case to <= t.l.Start(): // transactions below the log start offset have ended, but their markers may be in the corrupt range
 		*t.Table = *producer.NewAt(to)
 	default:
 		t.hole = &hole{segment: t.s, stable: t.End(), end: to, rot: rot}
@@ -116,10 +119,10 @@ func (t *rebuild) missed(to kafka.Offset, rot *CorruptionError) {
 	}
 }
 
-// segment steps over rot to the next batch that is whole: it costs the memory of who
-// wrote there, and not the partition. What a producer sends again of it before a repair is stored
-// again: it cannot be read where it was. The segment is [next, end). Where the walk begins further
-// on, with a batch that the index knows, first is where that one ends.
+// replaySegment applies the batches of the segment with the offsets [next, end) to the table. If the walk starts at
+// an indexed batch within the segment, `first` is the end offset of that batch. Corrupt bytes are skipped, which
+// loses the producer state for those batches but keeps the partition online. A retry of a skipped batch before the
+// repair is appended again, because the original is unreadable.
 func (t *rebuild) segment(w *logfile.Walk, next, first, end kafka.Offset) (rot *CorruptionError, err error) {
 	defer w.Close()
 	for {
@@ -132,7 +135,7 @@ func (t *rebuild) segment(w *logfile.Walk, next, first, end kafka.Offset) (rot *
 			next, first = first.Add(-int64(h.LastOffsetDelta)-1), kafka.NoOffset
 		}
 		if next != kafka.NoOffset {
-			base = next // batches follow each other
+			base = next // the offsets of consecutive batches are contiguous
 		}
 		if err == nil && (!t.believes(w, &h) || base.Add(int64(h.LastOffsetDelta)+1) > end) {
 			w.Position -= int64(h.Size())
@@ -150,7 +153,7 @@ func (t *rebuild) segment(w *logfile.Walk, next, first, end kafka.Offset) (rot *
 		if err != nil {
 			return rot, err
 		}
-		if h.BaseOffset != base { // no checksum covers it
+		if h.BaseOffset != base { // the batch checksum does not cover the base offset
 			rot = &CorruptionError{File: w.Name, Position: w.Position - int64(h.Size()), Offset: base,
 				Cause: fmt.Errorf("the batch says that it begins at %d", h.BaseOffset)}
 			h.BaseOffset = base
@@ -159,13 +162,16 @@ func (t *rebuild) segment(w *logfile.Walk, next, first, end kafka.Offset) (rot *
 			t.missed(h.BaseOffset, rot)
 		}
 		next = h.End()
-		if known := t.End(); h.BaseOffset < known && next > known { // an empty batch took the place of several
+		// one empty batch has replaced several batches, some of which the table already covers
+		if known := t.End(); h.BaseOffset < known && next > known {
 			h.BaseOffset, h.LastOffsetDelta = known, int32(next-known-1)
 		}
 		switch {
 		case h.BaseOffset < t.End():
 		case h.Attributes.Transactional() && !h.Attributes.Control() && next <= t.l.Start():
-			t.ApplyDecided(h, t.now) // it was when the start rose, and the cleaner may have removed its marker since
+			// the transaction had ended when the log start offset rose, and compaction may have removed its marker
+			// since
+			t.ApplyDecided(h, t.now)
 		case h.Attributes.Transactional():
 			t.l.transactions.apply(t.Table, &h, t.batch, t.now)
 		default:
@@ -174,9 +180,9 @@ func (t *rebuild) segment(w *logfile.Walk, next, first, end kafka.Offset) (rot *
 	}
 }
 
-// believes reports whether a header that the walk has passed can be right. A batch has as many
-// records as offsets, unless a cleaner has removed some: then its checksum is asked. So it is
-// wherever one wrong bit could open a transaction or leave one open.
+// isPlausible reports whether the batch header that the walk has just read can be trusted. A batch with as many
+// records as offsets is accepted without reading it, and a compacted batch must pass its checksum. The checksum is
+// also verified wherever one flipped bit could open a transaction or leave one open.
 func (t *rebuild) believes(w *logfile.Walk, h *record.Header) bool {
 	if !t.transactional && !h.Attributes.Transactional() && (h.Count == h.LastOffsetDelta+1 || h.IsGap()) {
 		return true
@@ -186,7 +192,7 @@ func (t *rebuild) believes(w *logfile.Walk, h *record.Header) bool {
 		record.Verify(t.batch) == nil
 }
 
-// removeTables removes producer tables of offsets above end.
+// removeTables deletes the stored producer tables for offsets above `end`.
 func (l *Log) removeTables(end kafka.Offset) error {
 	within := func(list []kafka.Offset, i int) bool { return list[i] <= end }
 	var err error

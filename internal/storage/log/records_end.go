@@ -2,10 +2,11 @@ package log
 
 import "holdfast/internal/protocol/kafka"
 
-// RecordsEnd is the end of the last record in [from, to) that HasRecords counts, or from if there is none. Nearly always that is
-// to, which one read shows. It waits for the disk.
+// RecordsEnd returns the offset after the last record in [from, to) that a read_committed consumer would receive,
+// or `from` if there is none. The result is nearly always `to`, which takes one read. The call blocks on disk I/O.
 func (l *Log) RecordsEnd(from, to kafka.Offset) kafka.Offset {
-	// Nothing lies at or above to. Steps that double find an offset, low, at or above which something does.
+	// Search backwards in doubling steps until [low, to) holds a record. No record lies between `to` and the end of
+	// the original range.
 	low := to
 	for step := kafka.Offset(1); ; step *= 2 {
 		if to <= from {

@@ -9,14 +9,16 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// Replicas that were cleaned apart have different batches, which do not fit into each other's
-// wounds. Then the whole segment is made anew of what another replica has of its offsets.
+// Replicas that were compacted independently have different batches, so one replica's bytes do not fit into a
+// corrupt range of another. In that case the whole segment is rebuilt from the other replica's batches for the same
+// offsets.
 
-// Remake begins to replace the segment of a wound with the records of a replica that has told donor.
-// If one of the two has removed tombstones from there on, the other may hold the values that they
-// deleted. Then it takes everything from the log start on, as far as this log lacks tombstones.
+// Remake starts replacing the segment that contains the corrupt range w with the records of another replica, whose
+// compaction state is `donor`. If either replica has removed tombstones in or after that segment, the other may
+// still hold the deleted values. Remake then replaces everything from the log start offset up to at least this
+// log's last removed tombstone.
 //
-// Errors are those of Rewrite, and ErrChanged where the wound is gone. It waits for the disk.
+// The errors are those of Log.Rewrite, and ErrChanged if w is out of date. The call blocks on disk I/O.
 func (l *Log) Remake(w *Wound, donor compaction.Told) (*Rewrite, error) {
 	l.takeTurn()
 	defer l.endTurn()
@@ -34,7 +36,7 @@ func (l *Log) Remake(w *Wound, donor compaction.Told) (*Rewrite, error) {
 		from, to = floorSegment(l.mu.segments, l.mu.start).base, max(to, floorSegment(l.mu.segments, own-1).end)
 		from = min(from, w.segment)
 	}
-	if own > to { // the other replica's values would stay, and the tombstones that delete them never come
+	if own > to { // the other replica's deleted values would be copied without their tombstones
 		return nil, fmt.Errorf("remake log %s before it has copied what its leader has compacted: %w", l.dir, ErrNotYet)
 	}
 	r, err := l.rewriteLocked(from, to)
@@ -45,13 +47,14 @@ func (l *Log) Remake(w *Wound, donor compaction.Told) (*Rewrite, error) {
 	return r.holdLocked(), nil
 }
 
-// Left are the offsets that are still to be copied. What is below the log start nobody has.
+// Remaining returns the offsets that still have to be copied from the other replica. Offsets below the log start
+// offset are excluded, because no replica has them.
 func (r *Rewrite) Left() Lost { return Lost{From: max(r.next, r.start), To: r.to} }
 
-// AddCopy adds the whole batches of another replica that belong to the segments, and passes by
-// those that only take offsets. They go on where Left begins: what a replica has cleaned it has
-// empty batches for, and what it leaves out may be records. That is ErrOrder. If it has removed
-// tombstones since the copy began, that is ErrChanged.
+// AddCopy adds the whole batches from another replica that fall into the rewritten range, skipping filler batches.
+// The batches must continue at the start of Remaining. A replica has empty batches for compacted offsets, so
+// omitted offsets may be records and cause ErrOrder. If the other replica has removed tombstones since the copy
+// began, the error is ErrChanged.
 func (r *Rewrite) AddCopy(batches []byte, told compaction.Told) error {
 	if told.Reapings != r.donor.Reapings || told.Reaped != r.donor.Reaped {
 		return fmt.Errorf("remake log %s: the other replica has removed tombstones: %w", r.l.dir, ErrChanged)
@@ -60,7 +63,7 @@ func (r *Rewrite) AddCopy(batches []byte, told compaction.Told) error {
 	for len(batches) > 0 && r.next < r.to {
 		h, err := record.ParseHeader(batches)
 		if err != nil || h.Size() > len(batches) {
-			return err // the rest comes later
+			return err // an incomplete batch is not an error, and arrives in full with the next call
 		}
 		if left := r.Left(); h.BaseOffset > left.From {
 			return fmt.Errorf("remake [%d, %d) of log %s: the other replica has sent the batch at %d: %w",
@@ -82,7 +85,8 @@ func (r *Rewrite) AddCopy(batches []byte, told compaction.Told) error {
 	return nil
 }
 
-// setWoundsAside keeps the wrong bytes whose place a gap takes: somebody may make more of them than of the other replica's.
+// setCorruptAside saves the corrupt bytes that a gap from the other replica is about to replace. An operator may be
+// able to recover more from these bytes than from the other replica.
 func (r *Rewrite) setWoundsAside() error {
 	for _, s := range r.old {
 		for _, w := range s.known() {

@@ -11,8 +11,7 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// cutFile cuts the .log file of s to size bytes, durably, and opens it for
-// writing.
+// truncateFile durably truncates the .log file of the segment s to `size` bytes, and opens the file for writing.
 func (l *Log) cutFile(allowed permit.Permit, s *Segment, size int64) error {
 	if err := s.reopenForWriting(); err != nil {
 		return err
@@ -30,7 +29,8 @@ func (l *Log) cutFile(allowed permit.Permit, s *Segment, size int64) error {
 		err = s.readFull(rest, size-int64(len(rest)))
 	}
 	s.position.size, s.position.allocated, s.position.reserved = size, size, false
-	_, rot := errors.AsType[*CorruptionError](err) // it is mended when somebody reads it, and gets no checksum until then
+	// corruption is repaired when a reader hits it, and the block gets no checksum until then
+	_, rot := errors.AsType[*CorruptionError](err)
 	if err != nil && !rot {
 		return err
 	}
@@ -40,7 +40,8 @@ func (l *Log) cutFile(allowed permit.Permit, s *Segment, size int64) error {
 	return l.recountTimestamp(s)
 }
 
-// proveEnd verifies the batches from a position on, and the one that reaches over it.
+// verifyEnd verifies the checksums of all batches from a file position to the end of the segment, including the
+// batch that spans the position.
 func (l *Log) proveEnd(s *Segment, position int64) error {
 	l.mu.Lock()
 	size, skip, index := s.size, s.skip, s.index
@@ -52,8 +53,8 @@ func (l *Log) proveEnd(s *Segment, position int64) error {
 	return l.proveBatches(s, from, size)
 }
 
-// recountTimestamp finds the largest timestamp of a segment that was cut: that
-// of the last time index entry, or of a later batch.
+// recountTimestamp recomputes the largest timestamp of a truncated segment from the last time index entry and the
+// batches after that entry.
 func (l *Log) recountTimestamp(s *Segment) error {
 	l.mu.Lock()
 	known := s.segmentState
@@ -73,7 +74,7 @@ func (l *Log) recountTimestamp(s *Segment) error {
 		if errors.Is(err, io.EOF) {
 			break
 		}
-		if _, rot := errors.AsType[*CorruptionError](err); rot { // it is mended when somebody reads it
+		if _, rot := errors.AsType[*CorruptionError](err); rot { // skip corruption, which is repaired when a reader hits it
 			if found, err := w.Resume(); err != nil || !found {
 				return err
 			}
@@ -92,13 +93,13 @@ func (l *Log) recountTimestamp(s *Segment) error {
 	return nil
 }
 
-// reopenForWriting makes the file of s writable. The read-only file that readers
-// of a sealed segment share stays open for them.
+// reopenForWriting makes the file of the segment s writable. If readers are using the read-only descriptor of a
+// sealed segment, that descriptor stays open for them.
 func (s *Segment) reopenForWriting() error {
 	s.handle.Lock()
 	writable := s.handle.writable
 	if writable {
-		s.countLocked(uncounted) // a cut may have made it the one that is written again
+		s.countLocked(uncounted) // a truncation may have made this segment the active segment again
 	}
 	s.handle.Unlock()
 	if writable {
@@ -123,10 +124,11 @@ func (s *Segment) reopenForWriting() error {
 	return nil
 }
 
-// goOnBehind ends s at the cut and goes on in a new file.
+// rollAtTruncation closes the segment s at the truncation point, and starts a new active segment at the offset
+// `end`. If `position` is 0, the new segment replaces s.
 func (l *Log) goOnBehind(allowed permit.Permit, s *Segment, position int64, end kafka.Offset) error {
 	if position == 0 {
-		// The new file may have the name of the old one.
+		// Rename the old files first, because the new segment may have the same file name.
 		if err := l.buryAll(allowed, []*Segment{s}, l.now()); err != nil {
 			return err
 		}

@@ -8,23 +8,27 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// Bytes go to a reader unverified only while they are trusted (trust.go) and in the page cache. That a page is there now does not
-// say that it has never left: a read brings back its own pages and, by the system's read-ahead, many behind them, and an append
-// brings back the page that it begins in. So whatever touches a segment's file first ends the trust in all that it may bring back.
+// Bytes are sent to a reader without verification only while they are trusted (see trust.go) and in the page cache.
+// A cached page may have been evicted and loaded again: a read loads its own pages and, through read-ahead, many
+// later pages, and an append loads the page in which it starts. Every access to a segment file therefore first
+// revokes the trust in the evicted pages that it could reload.
 
 const (
-	// readAheadMax is how far behind its end a read may bring pages in: twice the largest window that systems are set to.
+	// readAheadMax is how far past its end a read may load pages. The value is twice the largest read-ahead window
+	// that systems are configured with.
 	readAheadMax = 32 << 20
-	// askLeast is the least that the system is asked about. That spares the next small reads the call.
+	// residentCheckMin is the minimum number of bytes whose presence in the page cache is checked at once. Checking
+	// ahead saves the system call for the next small reads.
 	askLeast = 64 << 10
 )
 
 var pageSize = vfs.PageSize()
 
-// uptime is the time that trust goes by.
+// uptime returns the time since the log was opened. The expiry of trusted byte ranges is measured on this clock.
 func (l *Log) uptime() time.Duration { return l.clock.Since(l.opened) }
 
-// beforeRead comes before [from, to) of the file is read or sent. It reports whether all of that is trusted and in memory.
+// beforeRead must be called before the bytes [from, to) of the file are read or sent. It reports whether the whole
+// range is already verified and still in the page cache.
 func (s *Segment) beforeRead(from, to int64) bool {
 	now := s.log.uptime()
 	first, after, fresh := s.trust.doubt(from, to, now)
@@ -33,7 +37,7 @@ func (s *Segment) beforeRead(from, to int64) bool {
 		return true
 	}
 	f, err := s.open()
-	if err != nil { // the read says why
+	if err != nil { // the read that follows reports the error
 		s.trust.revoke(from, to)
 		return false
 	}
@@ -51,7 +55,8 @@ func (s *Segment) beforeRead(from, to int64) bool {
 	return false
 }
 
-// beforeWrite comes before a write at a position of f, which is the segment's file without what waits in memory.
+// beforeWrite must be called before a write at a position of the segment's unbuffered file f. The write may reload
+// its first page from disk, so that page stops being trusted if it was evicted.
 func (s *Segment) beforeWrite(f vfs.File, position int64) {
 	from, now := position-position%pageSize, s.log.uptime()
 	if _, _, fresh := s.trust.doubt(from, position, now); !fresh && from < position {
@@ -59,7 +64,8 @@ func (s *Segment) beforeWrite(f vfs.File, position int64) {
 	}
 }
 
-// revokeEvicted ends the trust in each stretch of [from, to) of which a page is not in memory.
+// revokeEvicted revokes the trust in each verified range within [from, to) that has a page missing from the page
+// cache.
 func (s *Segment) revokeEvicted(f vfs.File, from, to int64, now time.Duration) {
 	for _, x := range s.trust.within(from-from%pageSize, to, now) {
 		if !f.Resident(x.from, x.to-x.from) {
@@ -68,15 +74,16 @@ func (s *Segment) revokeEvicted(f vfs.File, from, to int64, now time.Duration) {
 	}
 }
 
-// revokePages ends the trust in [from, to), and in all that shares a page with it.
+// revokePages revokes the trust in every page that overlaps the bytes [from, to), so that those pages are verified
+// again.
 func (s *Segment) revokePages(from, to int64) {
 	s.trust.revoke(from-from%pageSize, (to+pageSize-1)/pageSize*pageSize)
 }
 
 func (s *Segment) revokeAll() { s.trust.revoke(0, logfile.SegmentBytesMax) }
 
-// Confirm is for who sends a part of a Range later than it was read. What has left memory since then is verified again. After an
-// error the bytes must not be sent, and the next Read says what is wrong.
+// Confirm must be called before sending a part of a Range that was read earlier. It verifies any bytes that have
+// left the page cache since then. After an error the bytes must not be sent, and the next Read reports the problem.
 func (s *Segment) Confirm(position, length int64) error {
 	l, end := s.log, position+length
 	if w := s.woundIn(position, end); w != nil {
@@ -97,7 +104,7 @@ func (s *Segment) Confirm(position, length int64) error {
 	return nil
 }
 
-// ReadConfirmed is Confirm and ReadAt.
+// ReadConfirmed calls Confirm for the bytes at the position `off`, and then reads them into p.
 func (s *Segment) ReadConfirmed(p []byte, off int64) error {
 	if err := s.Confirm(off, int64(len(p))); err != nil {
 		return err
@@ -105,7 +112,7 @@ func (s *Segment) ReadConfirmed(p []byte, off int64) error {
 	return readFull(announced{s}, s.name, p, off)
 }
 
-// announced reads bytes of a segment for which beforeRead has just been called.
+// checkedReader reads bytes of a segment for which the caller has just called beforeRead.
 type announced struct{ s *Segment }
 
 // ReadAt implements io.ReaderAt.
@@ -118,7 +125,7 @@ func (a announced) ReadAt(p []byte, off int64) (int, error) {
 	return f.ReadAt(p, off)
 }
 
-// announcing reads a segment forwards in small steps, and calls beforeRead once for many of them.
+// scanReader reads a segment sequentially in small steps, and calls beforeRead once for many steps.
 type announcing struct {
 	s    *Segment
 	upTo int64

@@ -10,9 +10,9 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// RestartBelow empties the log and lets it begin anew at to, which is below its start.
-// Otherwise it is as TruncateSuffix. Below the start nothing is known to be whole, so
-// what is there does not come back.
+// RestartBelow empties the log and restarts it at the offset `to`, which must be below the log start offset. In
+// other respects it behaves like TruncateSuffix. Records below the old log start offset are not made visible again,
+// because they are not known to be complete.
 func (l *Log) RestartBelow(to kafka.Offset) error {
 	l.takeTurn()
 	defer l.endTurn()
@@ -46,18 +46,17 @@ func (l *Log) RestartBelow(to kafka.Offset) error {
 	return nil
 }
 
-// restartFailed takes the log offline unless there was no space for the first step, which
-// has changed nothing then.
+// restartFailed takes the log offline after a failed reset. The exception is a full disk at the first step, which
+// has changed nothing.
 func (l *Log) restartFailed(to kafka.Offset, err error) {
 	if !harmless(err) || l.disk.bounds.Start == to {
 		l.fail(err)
 	}
 }
 
-// TruncatePrefix makes to the log start: segments below it go at once. Where to
-// is above End, everything goes and the log begins anew at to, as a follower or
-// a Raft log does that is too far behind. It is durable when it returns. A to at
-// or below Start changes nothing.
+// TruncatePrefix raises the log start offset to `to`, and immediately removes the segments below it. If `to` is
+// above the log end offset, the log is emptied and restarts at `to`, as a follower or Raft log needs when it is too
+// far behind. The change is durable on return. An offset at or below the log start offset changes nothing.
 func (l *Log) TruncatePrefix(to kafka.Offset) error {
 	l.takeTurn()
 	defer l.endTurn()
@@ -91,8 +90,8 @@ func (l *Log) TruncatePrefix(to kafka.Offset) error {
 	return nil
 }
 
-// restartAt drops everything and begins anew at the start that b says, which is above
-// End or below every segment.
+// restartAt removes all segments and restarts the log at b.Start, which must be above the log end offset or below
+// every segment.
 func (l *Log) restartAt(allowed permit.Permit, b logfile.Bounds, now kafka.Timestamp) error {
 	to := b.Start
 	if err := l.dirty(0); err != nil {

@@ -15,38 +15,37 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// ErrChanged: the segments that were to be replaced are not what they were. The log was cut,
-// retention took one of them, or one was mended.
+// ErrChanged means that segments changed during an operation on them, because the log was truncated, retention
+// deleted a segment, or a segment was repaired.
 var ErrChanged = errors.New("the segments have changed meanwhile")
 
-// Rewrite makes segments that will take the place of closed ones. Until Replace nobody reads
-// them, and a start removes what a crash leaves of them. It is one caller's. Everything else
-// goes on meanwhile, checkpoints included.
+// Rewrite builds new segments that will replace closed segments. The new segments are invisible until Replace, and
+// the next start removes any that a crash leaves. A Rewrite is not safe for concurrent use. All other operations on
+// the log, including checkpoints, continue meanwhile.
 type Rewrite struct {
 	l        *Log
-	old      []*Segment // held
-	changes  []int      // of old, when it began
+	old      []*Segment // the segments to be replaced, retained until the rewrite ends
+	changes  []int      // the change counters of the old segments when the rewrite began
 	epochs   logfile.Epochs
 	next, to kafka.Offset
-	epoch    kafka.LeaderEpoch // of the last batch
-	mends    bool              // the old ones are damaged, and not read
-	start    kafka.Offset      // of the log, where it mends
-	own      compaction.Told   // of the log, when it began
-	donor    compaction.Told   // what the replica has told whose records it gets
-	gaps     Losses            // what that replica has given up
+	epoch    kafka.LeaderEpoch // the leader epoch of the last added batch
+	mends    bool              // true if the old segments are corrupt, and are not read
+	start    kafka.Offset      // the log start offset; set only for a repair
+	own      compaction.Told   // this log's compaction state when the rewrite began
+	donor    compaction.Told   // the compaction state of the replica that supplies the records for a repair
+	gaps     Losses            // the offsets that the supplying replica has recorded as lost
 
-	made   []*Segment // the last one is being written until it is sealed
-	buffer []byte     // follows what is in its file
+	made   []*Segment // the new segments; the last is written to until it is sealed
+	buffer []byte     // bytes not yet written to the last new segment
 	empty  []byte
 }
 
-// rewriteChunk is how much is written at once.
+// rewriteChunk is the number of bytes that a Rewrite buffers before writing them to the file.
 const rewriteChunk = 1 << 20
 
-// Rewrite begins to replace the closed segments of [from, to): the first begins at from, the
-// last ends at to. Errors: ErrNotYet while Options.MayReplace forbids it, ErrChanged where no
-// segments begin and end there, ErrOpen where one has no sidecar yet, and a *CorruptionError
-// where one has known damage.
+// Rewrite starts replacing the closed segments that cover exactly the offsets [from, to). It returns ErrNotYet
+// while Options.MayReplace forbids replacement, and ErrChanged if the offsets are not segment boundaries. It
+// returns ErrOpen if a segment is not yet sealed, and a *CorruptionError if a segment has known corruption.
 func (l *Log) Rewrite(from, to kafka.Offset) (*Rewrite, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -92,8 +91,8 @@ func (r *Rewrite) holdLocked() *Rewrite {
 	return r
 }
 
-// Add appends one whole batch behind those before it. What it leaves out between them is taken
-// by empty batches, one for each leader epoch.
+// Add appends one whole batch to the new segments. Offsets between the previous batch and this batch are filled
+// with empty batches, one per leader epoch.
 func (r *Rewrite) Add(batch []byte) error {
 	if err := record.Verify(batch); err != nil {
 		return fmt.Errorf("rewrite log %s: %w", r.l.dir, err)
@@ -113,12 +112,12 @@ func (r *Rewrite) Add(batch []byte) error {
 	return r.append(batch, &h)
 }
 
-// skipTo takes the offsets up to one with empty batches.
+// skipTo fills the offsets up to `offset` with empty batches.
 func (r *Rewrite) skipTo(offset kafka.Offset) error {
 	for r.next < offset {
 		end := min(offset, r.next+math.MaxInt32)
 		epoch, known := r.epochs.At(r.next)
-		if !known { // deleted records, of an epoch that the log has forgotten
+		if !known { // the records are deleted, and the log has forgotten their leader epoch
 			epoch = r.epoch
 		}
 		if i := slices.IndexFunc(r.epochs, func(e logfile.EpochStart) bool { return e.Start > r.next }); i >= 0 {
@@ -167,7 +166,7 @@ func (r *Rewrite) append(batch []byte, h *record.Header) error {
 	return r.flush(s)
 }
 
-// begin makes the next file, with a name that no other has.
+// begin creates the next new segment, with a unique file name.
 func (r *Rewrite) begin() error {
 	r.l.mu.Lock()
 	r.l.mu.lastID++
@@ -184,14 +183,15 @@ func (r *Rewrite) flush(s *Segment) error {
 	if _, err := s.writer().WriteAt(r.buffer, s.position.size); err != nil {
 		return r.l.broken(fmt.Errorf("write segment %s: %w", s.name, err))
 	}
-	s.writer().StartWriteback(s.position.size, int64(len(r.buffer))) // one large sync would hold up those of the journal
+	// one large fsync at the end would delay the journal's writes
+	s.writer().StartWriteback(s.position.size, int64(len(r.buffer)))
 	s.position.size += int64(len(r.buffer))
 	r.buffer = r.buffer[:0]
 	return nil
 }
 
-// finish makes a segment durable, with everything that belongs to it. Its age is that of the
-// oldest and the youngest that it takes the place of.
+// finish makes a new segment durable, together with its indexes and sidecar file. The segment inherits the earliest
+// and the latest append time of the old segments that it overlaps.
 func (r *Rewrite) finish(s *Segment) error {
 	if err := r.flush(s); err != nil {
 		return err
@@ -215,10 +215,10 @@ func (r *Rewrite) finish(s *Segment) error {
 	return nil
 }
 
-// From is where the first of the segments begins.
+// From returns the base offset of the first segment being replaced.
 func (r *Rewrite) From() kafka.Offset { return r.old[0].base }
 
-// Size is how many bytes were added so far.
+// Size returns the number of bytes added to the new segments so far.
 func (r *Rewrite) Size() (n int64) {
 	for _, s := range r.made {
 		n += s.size
@@ -226,14 +226,15 @@ func (r *Rewrite) Size() (n int64) {
 	return n
 }
 
-// EndAt lets the segments from an offset on stay as they are. Nothing above it was added. It is
-// ErrChanged where none of the old ones ended there.
+// EndAt shortens the rewrite, so that the old segments from the offset `to` on stay unchanged. No batch above `to`
+// may have been added. It returns ErrChanged if no old segment ended at `to`.
 func (r *Rewrite) EndAt(to kafka.Offset) error {
 	invariant.Check(r.next <= to, "a rewrite of log %s that has come to %d ends at %d", r.l.dir, r.next, to)
 	if to == r.to {
 		return nil
 	}
-	n := slices.IndexFunc(r.old, func(s *Segment) bool { return s.base == to }) // a cut changes ends, and no base
+	// compare base offsets, because a truncation changes only end offsets
+	n := slices.IndexFunc(r.old, func(s *Segment) bool { return s.base == to })
 	if n <= 0 {
 		return fmt.Errorf("rewrite log %s up to %d: %w", r.l.dir, to, ErrChanged)
 	}
@@ -244,8 +245,8 @@ func (r *Rewrite) EndAt(to kafka.Offset) error {
 	return nil
 }
 
-// Written makes the new files complete and durable, and returns their bytes, read from the files.
-// Nothing may be added afterwards.
+// Written completes the new segments, makes them durable, and returns a reader that reads their bytes back from the
+// files. No batch may be added afterwards.
 func (r *Rewrite) Written() (io.Reader, error) {
 	if err := r.skipTo(r.to); err != nil {
 		return nil, err
@@ -262,13 +263,13 @@ func (r *Rewrite) Written() (io.Reader, error) {
 	return io.MultiReader(files...), nil
 }
 
-// Replace puts what was added in the place of the old segments, and empty batches in that of
-// the rest. A crash leaves the old ones or the new ones, whole. Readers that have lost their
-// segment go on in the new one. After an error the old ones are in their place, or the log is
-// offline; the Rewrite is over in any case.
+// Replace swaps the new segments in for the old segments, and fills any remaining offsets with empty batches. A
+// crash leaves either all old or all new segments. Readers of an old segment continue in the new segment. After an
+// error, either the old segments are still in place or the log is offline. The Rewrite cannot be used again.
 func (r *Rewrite) Replace() error {
 	return r.replace(permit.Repaired, r.donor.Reaped > 0, func() error {
-		// What is added may have the values of tombstones that have gone since.
+		// If tombstones were removed since the rewrite began, the new segments may contain the values that those
+		// tombstones deleted.
 		if now := r.l.Told(); now.Reaped != r.own.Reaped || now.Reapings != r.own.Reapings {
 			return fmt.Errorf("replace segments of log %s: %w", r.l.dir, ErrChanged)
 		}
@@ -282,8 +283,8 @@ func (r *Rewrite) Replace() error {
 	})
 }
 
-// replace calls prepare with the turn, when only the exchange is left to do. reaps: tombstones or
-// markers may leave the log with it.
+// replace completes the new segments and swaps them in. It calls `prepare` under the log's turn lock just before
+// the swap. The parameter `reaps` is true if the swap may remove tombstones or markers from the log.
 func (r *Rewrite) replace(cause permit.Cause, reaps bool, prepare func() error) error {
 	defer r.Abandon()
 	if _, err := r.Written(); err != nil {
@@ -326,7 +327,7 @@ func (r *Rewrite) replace(cause permit.Cause, reaps bool, prepare func() error) 
 			slices.Equal(on, l.disk.manifest) {
 			return l.broken(err)
 		}
-		r.made = nil // they may be the log now
+		r.made = nil // keep the new files, because the manifest on disk may already list them
 		l.fail(err)
 		return err
 	}
@@ -336,12 +337,13 @@ func (r *Rewrite) replace(cause permit.Cause, reaps bool, prepare func() error) 
 	gone := l.exchangeLocked(at, at+len(r.old), made...)
 	l.forgetPlacesLocked()
 	l.mu.replaced++
-	if c := l.cleaned(); reaps { // in the same moment: see Told
+	if c := l.cleaned(); reaps { // update the count under the same lock as the swap; see CompactionState
 		c.reapings++
 		l.cleaning.Store(&c)
 	}
 	l.mu.Unlock()
-	// At once, and durably: what is below a later cut must not look like a part of the log.
+	// Rename the old files immediately and durably, so that they cannot be mistaken for a part of the log after a
+	// later truncation.
 	err = l.buryAll(allowed, gone, atOnce)
 	if err == nil {
 		err = l.fsys.SyncDir(l.dir)
@@ -352,7 +354,8 @@ func (r *Rewrite) replace(cause permit.Cause, reaps bool, prepare func() error) 
 	return err
 }
 
-// placeLocked is where the old segments are in the log, -1 where they have changed.
+// oldIndexLocked returns the index of the first old segment in the log's segment list, or -1 if any old segment has
+// changed.
 func (r *Rewrite) placeLocked() int {
 	segments := r.l.mu.segments
 	at := slices.Index(segments, r.old[0])
@@ -367,13 +370,13 @@ func (r *Rewrite) placeLocked() int {
 	return at
 }
 
-// Abandon removes what was made, and lets the old segments go. After Replace it does nothing, and of a closed log it
-// removes nothing.
+// Abandon deletes the new segments and releases the old segments. It does nothing after Replace, and deletes no
+// files if the log is closed.
 func (r *Rewrite) Abandon() {
 	for _, s := range r.made {
 		s.retire()
 		for _, suffix := range logfile.SegmentSuffixes {
-			_ = removeIfThere(r.l.fsys, s.file(suffix)) // else the next start does
+			_ = removeIfThere(r.l.fsys, s.file(suffix)) // if this fails, the next start removes the file
 		}
 	}
 	for _, s := range r.old {

@@ -8,14 +8,16 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// sealing is a closed segment on its way to a sidecar. Whoever has it has the log's turn.
+// sealTask is the state of sealing one closed segment, which ends with writing its sidecar file of checksums. The
+// owner of a sealTask holds the log's turn lock.
 type sealing struct {
 	l   *Log
 	s   *Segment
-	rot *CorruptionError // that was found on the way
+	rot *CorruptionError // corruption found while computing the checksums, or nil
 }
 
-// seal syncs a closed segment for the last time and writes its sidecar.
+// seal fsyncs a closed segment for the last time, and writes its sidecar file with the segment's size, times and
+// checksums.
 func (l *Log) seal(s *Segment, all logfile.Epochs) error {
 	x := sealing{l: l, s: s}
 	sidecar, err := x.write(all, true)
@@ -29,13 +31,14 @@ func (l *Log) seal(s *Segment, all logfile.Epochs) error {
 	return nil
 }
 
-// write writes all that the sidecar speaks of, and returns the sidecar. Unless durable, the caller syncs.
+// write completes the segment file and its indexes, and returns the encoded sidecar that describes them. If
+// `durable` is false, the caller must sync the files.
 func (x *sealing) write(all logfile.Epochs, durable bool) ([]byte, error) {
 	l, s := x.l, x.s
 	l.mu.Lock()
 	known, transactions := s.segmentState, s.transactions.list()
 	l.mu.Unlock()
-	// Give the blocks that were reserved and not used back.
+	// Free the preallocated blocks that the segment did not use.
 	if err := s.writer().Truncate(known.size); err != nil {
 		return nil, fmt.Errorf("trim segment %s: %w", s.name, err)
 	}
@@ -67,14 +70,14 @@ func (x *sealing) write(all logfile.Epochs, durable bool) ([]byte, error) {
 	return side.Encode(), nil
 }
 
-// end notes that the sidecar is durable.
+// end marks the segment as sealed. Call it once the sidecar file is durable.
 func (x *sealing) end() {
 	s := x.s
 	x.l.forgetSums(s, s.position.size)
 	x.l.mu.Lock()
 	s.sealed, s.sidecarLost = true, false
 	s.transactions.drop()
-	if x.rot != nil { // the scrub says so now, and whoever reads there looks again
+	if x.rot != nil { // let the scrub report the corruption, and make readers verify the segment again
 		s.unsaid = x.rot
 		s.revokeAll()
 	}
@@ -84,14 +87,16 @@ func (x *sealing) end() {
 	s.endWriting()
 }
 
-// Unsealed is how many closed segments of a log wait for a checkpoint.
+// Unsealed returns the number of closed segments that are waiting for a checkpoint to seal them.
 func (l *Log) Unsealed() int { return len(l.unsealed()) - 1 }
 
-// sealedAtOnce segments share two syncs. Their logs can neither be cut nor change their role meanwhile.
+// sealedAtOnce is the number of segments that share two file system syncs. Their logs cannot be truncated or change
+// between leader and follower during that time.
 const sealedAtOnce = 1024
 
-// SealAll seals the closed segments of logs that were prepared, synced and renewed, with two syncs of the whole
-// file system in the place of five for each segment. What it leaves, CheckpointSynced seals. The error is of syncAll.
+// SealAll seals the closed segments of many logs with two syncs of the whole file system, instead of five fsyncs
+// per segment. The logs must have passed the prepare, sync and renew steps of a shared checkpoint. CheckpointSynced
+// seals any segment that SealAll skips. Only errors of syncAll are returned.
 func SealAll(logs []*Log, syncAll func() error) error {
 	for len(logs) > 0 {
 		var group sealings
@@ -105,7 +110,8 @@ func SealAll(logs []*Log, syncAll func() error) error {
 	return nil
 }
 
-// sealings are segments whose sidecars are written and have no name yet. It has the turn of their logs.
+// sealGroup is a group of segments whose sidecar files are written under temporary names. The group holds the turn
+// locks of their logs.
 type sealings struct {
 	logs   []*Log
 	drafts []sealing
@@ -133,12 +139,14 @@ func (g *sealings) add(l *Log) {
 	}
 }
 
-// maySeal reports whether what recovery does not look for in a sealed segment is durable elsewhere.
+// maySeal reports whether the log's leader epochs and its list of accepted losses are durable. Recovery does not
+// scan sealed segments for either.
 func (p *snapshot) maySeal(l *Log) bool {
 	return (p.renewed || l.hasEpochs(p.epochs)) && slices.Equal(p.given, l.disk.givenStored)
 }
 
-// finish names the sidecars when all that they speak of is durable, and gives the turns back.
+// finish syncs the file system, renames the sidecar files to their final names, and syncs again. It then releases
+// the logs' turn locks.
 func (g *sealings) finish(syncAll func() error) error {
 	defer func() {
 		for _, l := range g.logs {
@@ -152,7 +160,7 @@ func (g *sealings) finish(syncAll func() error) error {
 		return err
 	}
 	var named []sealing
-	var stuck *Log // a log's sealed segments come before all others
+	var stuck *Log // after a failure, skip the log's later segments, because sealed segments must precede unsealed ones
 	for _, x := range g.drafts {
 		if x.l == stuck {
 			continue
@@ -173,7 +181,8 @@ func (g *sealings) finish(syncAll func() error) error {
 	return nil
 }
 
-// leave has the log's own checkpoint try again, unless the error is final. That checkpoint reports it.
+// abandon leaves a segment that failed to seal to the log's own checkpoint, which retries. A fatal error takes the
+// log offline instead, and that checkpoint reports the error.
 func (x *sealing) leave(err error) {
 	if !harmless(err) {
 		x.l.fail(fmt.Errorf("seal segment %s: %w", x.s.name, err))

@@ -2,19 +2,19 @@ package log
 
 import "holdfast/internal/protocol/kafka"
 
-// droppedMax is after how many forgotten producers the table is stored anew, though nothing was appended. A start would otherwise
-// load all that the broker has forgotten to stay within its memory.
+// droppedMax is the number of evicted producers after which the producer table is stored again even without
+// appends. A restart would otherwise reload all producers that were evicted to save memory.
 const droppedMax = 16
 
-// ProducerBytes is the memory of the producer table.
+// ProducerBytes returns the memory used by the log's producer table.
 func (l *Log) ProducerBytes() int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.mu.table.Bytes()
 }
 
-// ShedProducers forgets the producers without an open transaction that have written nothing after a time, and returns how many. It
-// is the writer's.
+// ShedProducers evicts the producers that have no open transaction and have not written after the time silentSince.
+// It returns the number of evicted producers. Only the log's writer may call it.
 func (l *Log) ShedProducers(silentSince kafka.Timestamp) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -28,7 +28,7 @@ func (l *Log) ShedProducers(silentSince kafka.Timestamp) int {
 	return l.droppedLocked(l.mu.table.Shed(silentSince, old))
 }
 
-// droppedLocked notes that the table has forgotten n producers, and returns n.
+// droppedLocked records that n producers were evicted from the producer table, and returns n.
 func (l *Log) droppedLocked(n int) int {
 	l.countProducersLocked()
 	if l.mu.dropped = min(l.mu.dropped+n, droppedMax); n > 0 && l.mu.dropped == droppedMax {
@@ -37,7 +37,8 @@ func (l *Log) droppedLocked(n int) int {
 	return n
 }
 
-// countProducersLocked brings this log's part of Options.ProducerBytes up to date. A closed log has none.
+// countProducersLocked updates this log's contribution to the shared counter Options.ProducerBytes. A closed log
+// contributes nothing.
 func (l *Log) countProducersLocked() {
 	var bytes int64
 	if !l.mu.closed {

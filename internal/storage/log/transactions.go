@@ -11,26 +11,29 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// ErrUndecided: records were read for a read_committed consumer, and the log has no marker for their transaction.
+// ErrUndecided means that records were read for a read_committed consumer, but the log has no marker for their
+// transaction.
 var ErrUndecided = errors.New("the log has no marker for its transaction")
 
-// Transactions is what a log knows of transactions: how far they are decided, and which were aborted.
+// Transactions holds the transaction state of a log. It provides the last stable offset and the lists of aborted
+// transactions.
 type Transactions struct {
 	plant.None[mutant]
 	l      *Log
 	mutant mutant
-	// seen is false while no transaction can hold the last stable offset back. Then nobody takes a lock to find that out.
+	// seen is false as long as no transaction can hold back the last stable offset. LastStable then needs no lock.
 	seen atomic.Bool
-	hole *hole // guarded by Log.mu; nil while the producer table has missed nothing
-	// skipped is the same in a segment without transactions. It holds no reader back, but a retry of what it hides is not recognised.
+	hole *hole // corruption that the producer table skipped among transactions, or nil; guarded by Log.mu
+	// skipped is corruption that the producer table skipped in a segment without transactions. It does not hold
+	// back the LSO, but retries of the hidden batches are not recognised as duplicates.
 	skipped *hole
 }
 
-// Transactions returns those of a log.
+// Transactions returns the transaction state of the log.
 func (l *Log) Transactions() *Transactions { return &l.transactions }
 
-// LastStable is the last stable offset at a high watermark. A transaction counts as open until its marker is below that.
-// The caller has the writer's lock.
+// LastStable returns the last stable offset for the high watermark `high`. A transaction counts as open until its
+// marker is below the high watermark. The caller must hold the writer's lock.
 func (t *Transactions) LastStable(high kafka.Offset) kafka.Offset {
 	if !t.seen.Load() {
 		return high
@@ -45,7 +48,8 @@ func (t *Transactions) LastStable(high kafka.Offset) kafka.Offset {
 	return stable
 }
 
-// Retainable is how far the log start may rise at a high watermark: up to the oldest open transaction.
+// Retainable returns how far retention may raise the log start offset, given the high watermark. The limit is the
+// start of the oldest open transaction.
 func (t *Transactions) Retainable(high kafka.Offset) kafka.Offset {
 	t.l.mu.Lock()
 	defer t.l.mu.Unlock()
@@ -57,14 +61,16 @@ func (t *Transactions) retainableLocked(high kafka.Offset) kafka.Offset {
 		return high
 	}
 	bound := t.decidedLocked(high)
-	if t.hole != nil && !t.Plants(keepHole) { // what looks open may have its marker in there, and the segment may never be repaired
+	// a transaction that looks open may have its marker in the corrupt segment, which may never be repaired
+	if t.hole != nil && !t.Plants(keepHole) {
 		bound = max(bound, min(t.hole.segment.end, high))
 	}
 	return bound
 }
 
-// decidedLocked is the last stable offset by the producer table alone. What is below the log start was decided when the start
-// rose, though this replica's high watermark may not say so yet.
+// decidedLocked returns the last stable offset according to the producer table alone. The result is not held below
+// the log start offset: transactions there had ended when that offset was raised, even if this replica's high
+// watermark does not show it yet.
 func (t *Transactions) decidedLocked(high kafka.Offset) kafka.Offset {
 	markersBelow := high
 	if t.Plants(trustMarker) {
@@ -76,7 +82,8 @@ func (t *Transactions) decidedLocked(high kafka.Offset) kafka.Offset {
 	return high
 }
 
-// Fenced is compaction.Terms.Fenced of the log's producer table.
+// Fenced returns the current epoch of each producer whose epoch was bumped by a marker and that has written nothing
+// since. Compaction uses the result as Params.Fenced.
 func (t *Transactions) Fenced() map[kafka.ProducerID]kafka.ProducerEpoch {
 	if !t.seen.Load() {
 		return nil
@@ -92,17 +99,21 @@ func (t *Transactions) Fenced() map[kafka.ProducerID]kafka.ProducerEpoch {
 	return epochs
 }
 
-// Aborted is a transaction whose records a read_committed consumer leaves out: those of Producer from First to its next marker.
+// Aborted identifies an aborted transaction. A read_committed consumer skips the records of Producer from the
+// offset First up to the producer's next marker.
 type Aborted struct {
 	Producer kafka.ProducerID
-	// First is its first batch in the segment that was read. It may have begun earlier.
+	// First is the offset of the transaction's first batch in the segment that was read. The transaction may have
+	// begun in an earlier segment.
 	First kafka.Offset
 }
 
-// Aborted lists the aborted transactions that reach into a Range below the last stable offset. It may read the disk.
+// Aborted lists the aborted transactions that overlap a Range, which must lie below the last stable offset. The
+// call may read from disk.
 //
-// After an error the Range must not be served. ErrChanged: its segment is no longer part of the log, and the caller reads again.
-// *CorruptionError: an index is lost, and cannot be rebuilt before its segment is repaired.
+// After an error the Range must not be served. ErrChanged means that the segment has left the log, and the caller
+// should read again. A *CorruptionError means that a transaction index is lost and cannot be rebuilt until its
+// segment is repaired.
 func (t *Transactions) Aborted(rng Range) ([]Aborted, error) {
 	if rng.Source == nil || !rng.transactional {
 		return nil, nil
@@ -121,7 +132,7 @@ func (t *Transactions) Aborted(rng Range) ([]Aborted, error) {
 			var err error
 			x.Commit, err = t.commits(x, segments[1:])
 			if errors.Is(err, ErrUndecided) && x.First < t.l.Start() {
-				continue // all of its batches are deleted, or the cleaner would have kept the marker
+				continue // all batches of the transaction are deleted, or else compaction would have kept its marker
 			}
 			if err != nil {
 				return nil, err
@@ -134,8 +145,9 @@ func (t *Transactions) Aborted(rng Range) ([]Aborted, error) {
 	return aborted, nil
 }
 
-// from returns s and the segments behind it, nil where s is no longer part of the log. A reader of a segment that was replaced
-// must not ask the present ones: the cleaner removes a marker once no segment has its records.
+// segmentsFrom returns s and all later segments, or nil if s has left the log. A reader of a replaced segment must
+// not consult the current segments, because compaction removes a marker once no segment has the transaction's
+// records.
 func (t *Transactions) from(s *Segment) []*Segment {
 	t.l.mu.Lock()
 	defer t.l.mu.Unlock()
@@ -147,7 +159,8 @@ func (t *Transactions) from(s *Segment) []*Segment {
 	return segments[i:]
 }
 
-// commits finds out how a transaction ends that is open at the end of a segment. It looks no further than the marker.
+// commits reports whether a transaction that is open at the end of one segment was committed. It searches the later
+// segments only as far as the transaction's marker.
 func (t *Transactions) commits(open logfile.Transaction, later []*Segment) (commit bool, err error) {
 	if t.Plants(oneSegment) {
 		return true, nil
@@ -161,7 +174,7 @@ func (t *Transactions) commits(open logfile.Transaction, later []*Segment) (comm
 			return commit, nil
 		}
 	}
-	if n := len(later); n > 0 && later[n-1] != t.l.active() { // the log has rolled or was cut meanwhile
+	if n := len(later); n > 0 && later[n-1] != t.l.active() { // the log was rolled or truncated during the search
 		return false, fmt.Errorf("look for a marker in log %s: %w", t.l.dir, ErrChanged)
 	}
 	return false, fmt.Errorf("read the batch of producer %d at offset %d of log %s: %w", open.Producer, open.First, t.l.dir, ErrUndecided)

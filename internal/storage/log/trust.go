@@ -7,34 +7,39 @@ import (
 )
 
 const (
-	// trustFor is how long bytes stay trusted at most. Another program may read a file back into the page cache, and no system
-	// tells such a page from one that has never left.
+	// trustFor is the maximum time for which verified bytes are served without verifying them again. Another
+	// program may reload an evicted page from disk, and the kernel cannot distinguish such a page from one that was
+	// never evicted.
 	trustFor = 5 * time.Minute
-	// joinWithin is how long a trusted stretch grows. All of it ends with its oldest byte.
+	// joinWithin is the time during which a trusted range may be extended. The whole range expires together with
+	// its oldest byte.
 	joinWithin = trustFor / 5
-	// trustedMax is how many stretches of a segment are kept. The oldest gives way, and is verified again.
+	// trustedMax is the maximum number of trusted ranges per segment. Beyond that, the oldest range is dropped and
+	// must be verified again.
 	trustedMax = 16
-	// freshFor is how long bytes that were appended, or seen in the page cache, count as being there without a system call.
+	// freshFor is the time for which bytes that were just appended, or just seen in the page cache, are assumed to
+	// be cached without a system call.
 	freshFor = 50 * time.Millisecond
 )
 
-// trusted is [from, to) of a segment, which this process has written or verified. Times count from the opening of the log.
+// trustedRange is a byte range [from, to) of a segment that this process has written or verified. The time `since`
+// is measured from the opening of the log.
 type trusted struct {
 	from, to int64
 	since    time.Duration
 }
 
-// trust says which bytes of a segment are known to be right for as long as they stay in memory. The zero value trusts nothing.
-// It is safe for concurrent use, and its mutex is a leaf.
+// trust tracks which bytes of a segment are known to be correct for as long as they stay in the page cache. The
+// zero value trusts nothing. The type is safe for concurrent use, and takes no other lock while holding its mutex.
 type trust struct {
 	mu      sync.Mutex
-	list    []trusted // ascending and apart
-	fresh   trusted   // the latest appends
-	seen    trusted   // what the system has last said to be in memory
-	revoked int       // calls of revoke
+	list    []trusted // sorted and not overlapping
+	fresh   trusted   // the most recently appended bytes
+	seen    trusted   // the bytes that the kernel most recently reported as cached
+	revoked int       // the number of calls of revoke so far
 }
 
-// noteWritten trusts an append.
+// noteWritten marks the newly appended bytes [from, to) as trusted.
 func (t *trust) noteWritten(from, to int64, now time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -46,14 +51,14 @@ func (t *trust) noteWritten(from, to int64, now time.Duration) {
 	t.addLocked(from, to, now)
 }
 
-// noteSeen notes that [from, to) is in memory.
+// noteSeen records that the bytes [from, to) were just found in the page cache.
 func (t *trust) noteSeen(from, to int64, now time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.seen.renew(from, to, now)
 }
 
-// renew adds [from, to) to a fresh stretch that it touches, and replaces any other.
+// renew extends x by [from, to) if x is still fresh and touches that range. Otherwise x is replaced by [from, to).
 func (x *trusted) renew(from, to int64, now time.Duration) {
 	if now-x.since >= freshFor || from > x.to || to < x.from {
 		*x = trusted{from, to, now}
@@ -69,14 +74,16 @@ func (x *trusted) growsBy(from int64, now time.Duration) bool {
 	return x.to == from && now-x.since < joinWithin
 }
 
-// revocations is for noteVerified.
+// revocations returns the number of revoke calls so far. Read the number before verifying bytes, and pass it to
+// noteVerified.
 func (t *trust) revocations() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.revoked
 }
 
-// noteVerified trusts what was found right, unless bytes have changed since revocations was called before it was read.
+// noteVerified marks the verified bytes [from, to) as trusted, unless any trust was revoked since the caller
+// obtained the count `revocations`.
 func (t *trust) noteVerified(from, to int64, now time.Duration, revocations int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -113,7 +120,7 @@ func (t *trust) boundLocked() {
 	t.list = slices.Delete(t.list, oldest, oldest+1)
 }
 
-// revoke ends the trust in [from, to): it may come from the disk, or was changed.
+// revoke marks the bytes [from, to) as untrusted, because they were changed or may be reloaded from disk.
 func (t *trust) revoke(from, to int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -140,8 +147,8 @@ func (t *trust) removeLocked(from, to int64) {
 	t.list = slices.DeleteFunc(t.list, func(x trusted) bool { return x.from == x.to })
 }
 
-// doubt is the shortest stretch that holds all bytes of [from, to) which are not trusted; first is not below after if all are.
-// fresh says that [from, to) was in memory a moment ago.
+// unverified returns the shortest range [first, after) that contains all untrusted bytes of [from, to). If all
+// bytes are trusted, first >= after. The result `fresh` is true if [from, to) was in the page cache a moment ago.
 func (t *trust) doubt(from, to int64, now time.Duration) (first, after int64, fresh bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -159,7 +166,7 @@ func (t *trust) doubt(from, to int64, now time.Duration) (first, after int64, fr
 	return first, after, t.fresh.isFresh(from, to, now) || t.seen.isFresh(from, to, now)
 }
 
-// within lists what is trusted of [from, to).
+// within returns the trusted parts of the byte range [from, to).
 func (t *trust) within(from, to int64, now time.Duration) (list []trusted) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

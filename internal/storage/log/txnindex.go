@@ -13,18 +13,20 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// segmentTransactions is the transaction index of a segment. A segment without a transactional batch has none, and no file for it.
-// Sidecar and note say which of the two it is, so that a lost file is not taken for an empty one.
+// segmentTransactions holds the transaction index of a segment. A segment without transactional batches has neither
+// an index nor an index file. The sidecar file or the log's checkpoint file records which case applies, so that a
+// lost index is not mistaken for an empty one.
 type segmentTransactions struct {
-	// index is guarded by Log.mu. It is nil while it has to be read from its file, or rebuilt from the batches. Readers of a
-	// sealed segment leave it nil, and have it from the cache.
+	// index is nil while the index has to be read from its file or rebuilt from the batches. Readers of a sealed
+	// segment leave the field nil and use the shared Cache. Log.mu guards the field.
 	index   *logfile.TransactionIndex
-	loading turn.Turn // a hundred readers rebuild it once
-	// former is what the index said before the segment got a gap. It is guarded by Log.mu.
+	loading turn.Turn // ensures that concurrent readers rebuild the index only once
+	// former is the content of the index before lost records in the segment were replaced by a gap. Log.mu guards
+	// the field.
 	former *logfile.TransactionList
 }
 
-// noteTransactional adds a transactional batch to the index.
+// noteTransactional adds a transactional batch to the segment's transaction index.
 func (s *segmentState) noteTransactional(h *record.Header, batch []byte) {
 	if s.transactions == nil {
 		s.transactions = &segmentTransactions{index: &logfile.TransactionIndex{}}
@@ -34,12 +36,13 @@ func (s *segmentState) noteTransactional(h *record.Header, batch []byte) {
 	}
 }
 
-// isFull reports whether the index has outgrown segment.index.bytes, which bounds its memory, too.
+// isFull reports whether the transaction index exceeds segment.index.bytes. That limit also bounds the memory of
+// the index.
 func (x *segmentTransactions) isFull(c *Config) bool {
 	return x != nil && x.index != nil && x.index.Size() > c.SegmentIndexBytes
 }
 
-// list returns the content of an index that is in memory, and nil for any other.
+// list returns the content of the transaction index, or nil if the index is not in memory.
 func (x *segmentTransactions) list() *logfile.TransactionList {
 	if x == nil || x.index == nil {
 		return nil
@@ -47,7 +50,7 @@ func (x *segmentTransactions) list() *logfile.TransactionList {
 	return new(x.index.List())
 }
 
-// drop forgets what is in memory.
+// drop frees the in-memory transaction index.
 func (x *segmentTransactions) drop() {
 	if x != nil {
 		x.index = nil
@@ -58,7 +61,8 @@ func (t *Transactions) covered(k *segmentState) logfile.Covered {
 	return logfile.Covered{Key: t.l.key, Base: k.origin, End: k.end, Size: k.size}
 }
 
-// consult calls look with the index of s, under Log.mu. It does nothing for a segment without transactions.
+// consult calls `look` with the transaction index of the segment s while holding Log.mu, and loads the index first
+// if necessary. It does nothing for a segment without transactions.
 func (t *Transactions) consult(s *Segment, look func(*logfile.TransactionIndex)) error {
 	t.l.mu.Lock()
 	defer t.l.mu.Unlock()
@@ -86,7 +90,7 @@ func (t *Transactions) consult(s *Segment, look func(*logfile.TransactionIndex))
 	return nil
 }
 
-// check makes sure that the index of s can be had.
+// check returns an error if the transaction index of the segment s can be neither read nor rebuilt.
 func (t *Transactions) check(s *Segment) error {
 	if err := t.consult(s, func(*logfile.TransactionIndex) {}); !errors.Is(err, ErrChanged) {
 		return err
@@ -94,7 +98,8 @@ func (t *Transactions) check(s *Segment) error {
 	return nil
 }
 
-// load brings an index into memory: from its file, or else from the batches, and then it replaces the file.
+// load brings a transaction index into memory from its file. If the file is unusable, load rebuilds the index from
+// the batches and rewrites the file.
 func (t *Transactions) load(s *Segment, held *segmentTransactions) (*logfile.TransactionIndex, error) {
 	held.loading.Take()
 	defer held.loading.End()
@@ -115,12 +120,12 @@ func (t *Transactions) load(s *Segment, held *segmentTransactions) (*logfile.Tra
 	ours := k.sealed && t.l.usableLocked() == nil && slices.Contains(t.l.mu.segments, s)
 	t.l.mu.Unlock()
 	if ours {
-		_ = t.write(s, &k, list, k.closed) // the index in memory is right, and without the file it is only rebuilt again
+		_ = t.write(s, &k, list, k.closed) // a failed write only means that the index is rebuilt again later
 	}
 	return index, nil
 }
 
-// heldLocked returns the index of s if it is in memory.
+// inMemoryLocked returns the transaction index of s if the segment or the Cache holds it, and otherwise nil.
 func (t *Transactions) heldLocked(s *Segment) *logfile.TransactionIndex {
 	if index := s.transactions.loaded(); index != nil || s.transactions == nil || !s.sealed {
 		return index
@@ -129,7 +134,8 @@ func (t *Transactions) heldLocked(s *Segment) *logfile.TransactionIndex {
 	return index
 }
 
-// keepLocked keeps an index for readers: in the cache, unless appends or a checkpoint need it.
+// keepLocked keeps a loaded transaction index for later readers. The index of a sealed segment goes into the Cache.
+// Any other index stays with its segment, because appends and checkpoints need it.
 func (t *Transactions) keepLocked(s *Segment, index *logfile.TransactionIndex) {
 	switch {
 	case !s.sealed:
@@ -139,13 +145,14 @@ func (t *Transactions) keepLocked(s *Segment, index *logfile.TransactionIndex) {
 	}
 }
 
-// read is fetch for a caller who is about to change the segment or its files: the index stays in memory until a checkpoint.
+// read loads the transaction index of s like fetch, and keeps the index in memory until the next checkpoint. Use it
+// before changing the segment or its files.
 func (t *Transactions) read(s *Segment) *logfile.TransactionIndex {
 	return t.fetch(s, func(s *Segment, index *logfile.TransactionIndex) { s.transactions.index = index })
 }
 
-// fetch returns the index of s if it is in memory, or if its file can be read and covers exactly the batches that are there.
-// Then it calls keep, under Log.mu.
+// fetch returns the transaction index of s from memory, or from its file if the file covers exactly the segment's
+// batches. On success it calls `keep` while holding Log.mu. Otherwise it returns nil.
 func (t *Transactions) fetch(s *Segment, keep func(*Segment, *logfile.TransactionIndex)) *logfile.TransactionIndex {
 	t.l.mu.Lock()
 	k, held := s.segmentState, t.heldLocked(s)
@@ -177,8 +184,8 @@ func (x *segmentTransactions) loaded() *logfile.TransactionIndex {
 	return x.index
 }
 
-// rebuild makes the index of s from its batches, and from those that are appended meanwhile. It skips nothing above the log
-// start: damaged bytes may hold a marker.
+// rebuild builds the transaction index of s from its batches, including those appended meanwhile. Corruption above
+// the log start offset makes the rebuild fail, because corrupt bytes may hold a marker.
 func (t *Transactions) rebuild(s *Segment) (*logfile.TransactionIndex, error) {
 	for looks := 0; ; looks++ {
 		index, err := t.tryRebuild(s)
@@ -197,7 +204,8 @@ func (t *Transactions) tryRebuild(s *Segment) (*logfile.TransactionIndex, error)
 	if w := s.woundIn(scan.Position, scan.Size); w != nil {
 		return nil, w.rot(s)
 	}
-	if scan.Position > 0 && scan.Position < scan.Size { // behind deleted batches that are damaged
+	// the scan starts after corrupt batches that are below the log start offset
+	if scan.Position > 0 && scan.Position < scan.Size {
 		w := logfile.NewWalk(s, s.name, scan.Position, scan.Size)
 		h, err := w.Next()
 		w.Close()
@@ -231,8 +239,9 @@ func (t *Transactions) tryRebuild(s *Segment) (*logfile.TransactionIndex, error)
 	}
 }
 
-// restore rebuilds the index of a segment that is not sealed, unless it is in memory: appends extend it there. Corruption
-// leaves it lost until a reader finds the segment repaired. The caller has the turn.
+// restore rebuilds the transaction index of an unsealed segment if the index is not in memory, where appends need
+// it. If the segment is corrupt, the index stays missing until a reader finds the segment repaired. The caller must
+// hold the log's turn lock.
 func (t *Transactions) restore(s *Segment) error {
 	t.l.mu.Lock()
 	lost := s.transactions != nil && s.transactions.index == nil && !s.sealed
@@ -247,7 +256,8 @@ func (t *Transactions) restore(s *Segment) error {
 	return err
 }
 
-// write stores the index of the batches that k describes, durably for a closed segment. The caller has the turn.
+// write stores the transaction index of the batches that the snapshot k describes. For a closed segment the file
+// must be made durable. The caller must hold the log's turn lock.
 func (t *Transactions) write(s *Segment, k *segmentState, list *logfile.TransactionList, durable bool) error {
 	if list == nil {
 		return nil
@@ -255,13 +265,14 @@ func (t *Transactions) write(s *Segment, k *segmentState, list *logfile.Transact
 	return t.l.extend(s, logfile.SuffixTransactions, list.Encode(t.covered(k)), 0, extension{durable: durable})
 }
 
-// remove deletes the file of an index that is no longer true.
+// remove deletes the segment's transaction index file, once the file is out of date.
 func (t *Transactions) remove(s *Segment) error {
 	return removeIfThere(t.l.fsys, s.file(logfile.SuffixTransactions))
 }
 
-// cut makes the index of s end where s ends now. The producer table knows which transactions the cut has opened again, which
-// spares reading the segment, unless table and segment may differ. The caller has the turn, and has reloaded the table.
+// truncateIndex truncates the transaction index of s to the segment's new end offset. The producer table shows
+// which transactions are open again, so the segment is read only if table and segment may disagree. The caller must
+// hold the log's turn lock, and must have reloaded the producer table.
 func (t *Transactions) cut(s *Segment) error {
 	t.l.mu.Lock()
 	if s.transactions != nil {

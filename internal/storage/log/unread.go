@@ -10,8 +10,8 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// ReleasedEnd is the end of what need not wait for the groups of retention.groups: what they have committed, and the segments that
-// are older than retention.groups.max.ms.
+// ReleasedEnd returns the offset below which retention need not wait for the consumer groups in retention.groups.
+// This covers the records that those groups have committed, and the segments older than retention.groups.max.ms.
 func (l *Log) ReleasedEnd(released permit.Released) kafka.Offset {
 	c := l.settings()
 	end := released.Below(l.id(), c.Groups)
@@ -30,14 +30,14 @@ func (l *Log) ReleasedEnd(released permit.Released) kafka.Offset {
 	return end
 }
 
-// Backlog is what retention would take, and is still there.
+// Backlog describes the segments that are due for deletion by retention but are still in the log.
 type Backlog struct {
-	End    kafka.Offset // 0: there is none
+	End    kafka.Offset // the end offset of those segments, or 0 if there are none
 	Bytes  int64
-	Oldest kafka.Timestamp // what the age of its first segment counts from
+	Oldest kafka.Timestamp // the time from which the age of the oldest such segment is measured
 }
 
-// Backlog is that of a time.
+// Backlog returns the segments that are past their retention at the time `now` but are still in the log.
 func (l *Log) Backlog(now kafka.Timestamp, highWatermark kafka.Offset) (b Backlog) {
 	c := l.settings()
 	l.mu.Lock()
@@ -54,14 +54,16 @@ func (l *Log) Backlog(now kafka.Timestamp, highWatermark kafka.Offset) (b Backlo
 	return b
 }
 
-// HasRecords reads in pieces of lookBytes, and gives up after so many: 64 MiB of markers and aborted batches count as records.
+// HasRecords reads at most scanPiecesMax pieces of scanPieceBytes each. After 64 MiB of markers and aborted
+// batches, it assumes that the range has records.
 const (
 	lookBytes  = 64 << 10
 	lookPieces = 1024
 )
 
-// HasRecords reports whether [from, to) has anything that a reader of committed records gets: more than markers, aborted batches
-// and what compaction has emptied. It is true where that cannot be read. It waits for the disk.
+// HasRecords reports whether a read_committed consumer would receive any record from the offsets [from, to).
+// Markers, aborted batches and batches emptied by compaction do not count. The result is true if the range cannot
+// be read. The call blocks on disk I/O.
 func (l *Log) HasRecords(from, to kafka.Offset) bool {
 	for range lookPieces {
 		if from >= to {
@@ -84,20 +86,21 @@ func (l *Log) HasRecords(from, to kafka.Offset) bool {
 	return true
 }
 
-// readPiece reads the first batches of [from, to), and one at least.
+// readPiece reads the first batches of the offsets [from, to), and always at least one batch.
 func (l *Log) readPiece(from, to kafka.Offset) (_ Range, ok bool) {
 	rng, err := l.Read(from, to, lookBytes, true)
-	if err == nil && rng.Source == nil { // to lies inside the batch
+	if err == nil && rng.Source == nil { // the offset `to` lies inside the first batch
 		rng, err = l.Read(from, l.End(), 0, true)
 	}
 	return rng, err == nil && rng.Source != nil
 }
 
-// headersBytes is how much is read with a header, so that small batches do not cost a system call each.
+// headersBytes is the buffer size for reading batch headers, so that small batches do not cost one system call
+// each.
 const headersBytes = 4 << 10
 
-// eachBatch shows the headers of a range while visit returns true, and releases the range. It finds aborted batches only if the
-// range is said to be decided.
+// eachBatch passes each batch header of a Range to `visit` until `visit` returns false, and then releases the
+// Range. Aborted batches are identified only if isDecided is true, which requires the Range to lie below the LSO.
 func (l *Log) eachBatch(rng Range, isDecided bool, visit func(h *record.Header, isAborted bool) bool) (err error) {
 	defer rng.Source.Release()
 	var aborted []Aborted
@@ -122,7 +125,8 @@ func (l *Log) eachBatch(rng Range, isDecided bool, visit func(h *record.Header, 
 		}
 		rest = rest[min(len(rest), h.Size()):]
 		open := slices.IndexFunc(aborted, func(a Aborted) bool { return a.Producer == h.ProducerID && a.First <= h.BaseOffset })
-		if h.Attributes.Control() && open >= 0 { // the producer's next transaction may commit
+		// this marker ends the aborted transaction, and the producer's next transaction may commit
+		if h.Attributes.Control() && open >= 0 {
 			aborted, open = slices.Delete(aborted, open, open+1), -1
 		}
 		if !visit(&h, h.Attributes.Transactional() && open >= 0) {

@@ -11,12 +11,13 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// Somebody may delete the file of a segment under a running broker. What is open the system
-// keeps until it is closed, so that its bytes can be put back; the rest another replica has.
+// A segment file may be deleted by hand while the broker is running. The kernel keeps an open file until it is
+// closed, so the bytes of an open segment can be written back. Other segments must be repaired from another
+// replica.
 
-// Vanished are the segments whose files are not in the directory any more, held: PutBack lets
-// them go. It reads the directory, and no file. Where that is gone as a whole the log may be
-// about to be deleted, and none is listed.
+// Vanished returns the segments whose files are missing from the log directory. The segments are retained, and
+// PutBack releases them. Only the directory listing is read. If the whole directory is missing, the log may be
+// about to be deleted, so no segment is returned.
 func (l *Log) Vanished() ([]*Segment, error) {
 	l.mu.Lock()
 	segments, closed := l.mu.segments, l.mu.closed
@@ -47,10 +48,9 @@ func (l *Log) Vanished() ([]*Segment, error) {
 	return gone, nil
 }
 
-// PutBack makes the files anew that Vanished has found missing. Where one was not open, its
-// records are lost here: the file then has its size, nobody reads from it, and a
-// *CorruptionError for each says what has to be mended. The segment that is being written is
-// left out: it has to be closed first.
+// PutBack recreates the segment files that Vanished found missing. If a file was not open, its records are lost on
+// this replica: the new file only has the right size, is never served, and a *CorruptionError in `lost` says what
+// needs repair. The active segment is skipped, and must be rolled first.
 func (l *Log) PutBack(gone []*Segment) (lost []*CorruptionError, err error) {
 	defer func() {
 		for _, s := range gone {
@@ -81,13 +81,13 @@ func (l *Log) PutBack(gone []*Segment) (lost []*CorruptionError, err error) {
 	return lost, nil
 }
 
-// putBack reports whether the records are in the new file. The caller has the turn: nobody
-// else closes the old one.
+// putBack recreates the file of one segment, and reports whether the records could be copied from the open
+// descriptor. The caller must hold the log's turn lock, so that no other goroutine closes that descriptor.
 func (l *Log) putBack(s *Segment) (whole bool, err error) {
 	l.mu.Lock()
 	size := s.size
 	l.mu.Unlock()
-	s.Retain() // or a spare file could be closed
+	s.Retain() // prevents an idle read-only descriptor from being closed
 	defer s.Release()
 	s.handle.Lock()
 	whole = s.handle.file != nil
@@ -108,12 +108,11 @@ func (l *Log) putBack(s *Segment) (whole bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	defer s.revokeAll() // it was in the old file
+	defer s.revokeAll() // earlier verification applied to the old file
 	return whole, s.moveOver()
 }
 
-// moveOver has the segment use the file that has its name now. Who reads from the one before
-// keeps it.
+// switchFile makes the segment use the new file that now has its name. Current readers keep the old descriptor.
 func (s *Segment) moveOver() error {
 	h := &s.handle
 	h.Lock()

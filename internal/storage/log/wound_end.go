@@ -8,17 +8,19 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// Where no replica fills a wound, all of it is given up: so it ends as early as can be proved. A right checksum is no proof. It
-// does not cover the offset, and a record may hold a batch.
+// If no replica can repair a corrupt range, the whole range is recorded as lost. The range must therefore end at
+// the earliest position that can be proved correct. A valid batch checksum alone is no proof, because the checksum
+// does not cover the base offset, and a record value may itself contain a batch.
 
-// border is where a wound ends: a position, and the offset that belongs there.
+// border is a boundary of a corrupt range: a file position, and the offset that a batch at that position must have.
 type border struct {
 	at   int64
 	next kafka.Offset
 }
 
-// borders are the ends of the wounds that follow each other from a wrong batch on. Where lengths are known, each batch is a wound
-// of its own: replicas may have different ones of them.
+// borders returns the ends of the consecutive corrupt ranges that start at the corrupt batch `from`, and any intact
+// batches within them. If the batch lengths are reliable, each batch is a separate range, because different
+// replicas may be able to repair different batches.
 func (x *examination) borders(from border) ([]border, []island) {
 	size, to := x.untilIndexed(from.at, from.next)
 	limit := border{at: from.at + size, next: to}
@@ -29,7 +31,8 @@ func (x *examination) borders(from border) ([]border, []island) {
 	return []border{end}, islands
 }
 
-// untilIndexed ends a wound at the next batch that the index vouches for, or with the segment.
+// untilIndexed returns the size and end offset of a corrupt range that extends to the next batch that the offset
+// index confirms, or to the end of the segment.
 func (x *examination) untilIndexed(at int64, from kafka.Offset) (size int64, to kafka.Offset) {
 	first := sort.Search(len(x.index), func(i int) bool { return int64(x.index[i].Position) > at })
 	for _, e := range x.index[first:] {
@@ -43,7 +46,8 @@ func (x *examination) untilIndexed(at int64, from kafka.Offset) (size int64, to 
 	return x.size - at, x.end
 }
 
-// unchecked is the zero header where none can be read.
+// uncheckedHeader returns the batch header at a file position without validating it. It returns the zero header if
+// the bytes cannot be read.
 func (x *examination) unchecked(at int64) record.Header {
 	var head [record.HeaderSize]byte
 	if at+record.HeaderSize > x.size || x.s.readFull(head[:], at) != nil {
@@ -52,9 +56,10 @@ func (x *examination) unchecked(at int64) record.Header {
 	return record.UncheckedHeader(head)
 }
 
-// byLengths goes over wrong batches, to the limit or to a right one. It is nil unless their offsets add up to what belongs there.
-// They are counted in two ways, since either field may be the wrong one. Two wrong ones can add up to the right sum, so
-// each step needs a second witness: the other way, or the next header.
+// byLengths follows the length fields of corrupt batches up to `limit` or an intact batch, and returns the end of
+// each batch. It returns nil unless the offset counts add up to the expected offset. Offsets are counted both by
+// last offset delta and by record count, since either field may be corrupt. Two errors can cancel out, so each step
+// must be confirmed by the other count or by the next header.
 func (x *examination) byLengths(from, limit border) []border {
 	ways := [...][]border{{from}, {from}}
 	var isDoubted [len(ways)]bool
@@ -85,13 +90,15 @@ func (x *examination) byLengths(from, limit border) []border {
 	return nil
 }
 
-// offsetCounts are what the two fields of a header say. A batch has at least one offset.
+// offsetCounts returns the number of offsets in a batch according to the last offset delta, and according to the
+// record count. Each result is at least 1.
 func offsetCounts(h record.Header) [2]kafka.Offset {
 	return [...]kafka.Offset{max(kafka.Offset(h.LastOffsetDelta)+1, 1), max(kafka.Offset(h.Count), 1)}
 }
 
-// search reads a wound whose length is not known. It ends at the first right batch whose offset something else confirms: the
-// wrong header before it, or what follows it. The right ones on the way are islands.
+// search scans for the end of a corrupt range whose batch lengths are unreliable. The range ends at the first
+// intact batch whose offset is confirmed by the corrupt header before it or by the data after it. Intact batches
+// without such confirmation are returned as islands.
 func (x *examination) search(from, limit border) (_ border, islands []island) {
 	w := logfile.NewWalk(x.s, x.s.name, from.at, limit.at)
 	defer w.Close()
@@ -110,11 +117,13 @@ func (x *examination) search(from, limit border) (_ border, islands []island) {
 		if isRight {
 			islands = append(islands, island{border{w.Position, h.BaseOffset}, behind})
 		}
-		w.Position = max(w.Position, behind.at-1) // what it holds is no batch of the log
+		// skip the content of this batch, because a batch nested in a record is not a batch of the log
+		w.Position = max(w.Position, behind.at-1)
 	}
 }
 
-// goesOn reports whether the log has an offset at a position, by what stands there.
+// confirms reports whether the bytes at the position from.at confirm that the log continues there with the offset
+// from.next.
 func (x *examination) goesOn(from, limit border) bool {
 	if from.at >= limit.at || from.next >= limit.next {
 		return from == limit

@@ -8,11 +8,12 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// island is a batch between wrong ones. Its checksum and its epoch are right, and nothing confirms its offset. So it belongs to
-// their wound while another replica may have that. But it is not given up with them.
+// island is an intact batch between corrupt batches. Its checksum and leader epoch are valid, but nothing confirms
+// its offset. An island counts as part of the corrupt range while another replica may be able to repair that range,
+// but is not recorded as lost with the range.
 type island struct{ from, to border }
 
-// leavesRoom reports whether a batch can have been between two borders.
+// leavesRoom reports whether there are enough bytes and offsets between two borders for a batch.
 func leavesRoom(from, to border) bool {
 	return to.at-from.at >= record.HeaderSize && to.next > from.next
 }
@@ -22,13 +23,14 @@ func (x *examination) wound(from, to border) Wound {
 		segment: x.s.base, cuts: x.cuts}
 }
 
-// woundAround has parts around those islands whose offsets fit their places.
+// rangeAround returns the corrupt range between two borders, split into parts around the islands (intact batches)
+// whose offsets fit their file positions.
 func (x *examination) woundAround(from, to border, islands []island) Wound {
 	w := x.wound(from, to)
 	for _, i := range islands {
 		if leavesRoom(from, i.from) && leavesRoom(i.to, to) && i.to.next > x.start {
 			part := x.wound(from, i.from)
-			part.From = min(part.From, part.To-1) // the log may start with the island, which needs a gap before it
+			part.From = min(part.From, part.To-1) // the log may start at the island, which still needs a gap batch before it
 			w.parts = append(w.parts, part)
 			from = i.to
 		}
@@ -50,10 +52,12 @@ func partsOf(wounds []Wound) (all []Wound) {
 	return all
 }
 
-// Destroyed is Wounds without the batches in them that look intact. Only that may be given up.
+// Destroyed returns the log's corrupt ranges, excluding the batches within them that look intact. Only these ranges
+// may be recorded as lost.
 func (l *Log) Destroyed() []Wound { return partsOf(l.Wounds()) }
 
-// NarrowWounds lets all be read that is not Destroyed. It is for when no replica has that.
+// NarrowCorruptRanges makes the intact-looking batches within corrupt ranges readable again. Call it when no
+// replica can repair the ranges.
 func (l *Log) NarrowWounds() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -62,7 +66,8 @@ func (l *Log) NarrowWounds() {
 	}
 }
 
-// LacksUpTo is the first offset from one on that the log may have, readable or not; math.MaxInt64 where there is none.
+// LacksUpTo returns the first offset at or after `from` that this log may still have, whether or not it is
+// currently readable. It returns math.MaxInt64 if there is no such offset.
 func (l *Log) LacksUpTo(from kafka.Offset) kafka.Offset {
 	from = max(from, l.Start())
 	for _, w := range l.Destroyed() {
@@ -78,14 +83,14 @@ func (l *Log) LacksUpTo(from kafka.Offset) kafka.Offset {
 
 func (w *Wound) isAt(other Wound) bool { return w.Position == other.Position && w.Size == other.Size }
 
-// rest is what is left of w when it is mended up to a border.
+// rest returns the part of the corrupt range w that remains after a repair up to the given border.
 func (w *Wound) rest(mended border) Wound {
 	r := *w
 	r.From, r.Position, r.Size, r.Deleted, r.parts = mended.next, mended.at, w.end()-mended.at, false, nil
 	for _, part := range w.parts {
 		switch {
 		case part.end() <= mended.at:
-		case part.To <= mended.next: // the other replica contradicts the island behind it
+		case part.To <= mended.next: // the other replica's offsets contradict the intact-looking batch after this part
 			return r
 		case part.Position <= mended.at:
 			r.parts = append(r.parts, part.rest(mended))
@@ -96,7 +101,8 @@ func (w *Wound) rest(mended border) Wound {
 	return r
 }
 
-// withoutMended takes w up to a border out of a list that has it, or has it as a part.
+// withoutRepaired returns the list of corrupt ranges after w has been repaired up to the given border. The range w
+// may be an element of the list or a part of an element.
 func withoutMended(list []Wound, w *Wound, mended border) []Wound {
 	list = slices.Clone(list)
 	if i := slices.IndexFunc(list, func(k Wound) bool { return slices.ContainsFunc(k.parts, w.isAt) }); i >= 0 {

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// check is one run of Check.
+// check holds the state of one call of Check.
 type check struct {
 	fsys   vfs.FS
 	dir    string
@@ -30,18 +30,17 @@ type check struct {
 	newest kafka.LeaderEpoch
 
 	receipt  receiptCheck
-	unsealed bool // the segment before has no sidecar
+	unsealed bool // true if the previous segment has no sidecar file
 }
 
-// errUnlisted: nobody knows which segments are the log, so that nothing can be said of them.
+// errUnlisted ends the check when the manifest is lost. Without the manifest, it is unknown which segment files
+// belong to the log.
 var errUnlisted = errors.New("the list of replaced segments is lost")
 
-// Check verifies everything in a partition's directory, offline: checksums of
-// all batches, offsets and epochs, indexes, sidecars, producer tables, leader
-// epochs. It changes nothing, and it does not know the journal: an incomplete end of
-// a segment that no checkpoint has covered is a warning, because the journal may have the bytes. The
-// error is one of reading, ErrUnfinished or ErrNewerFormat; what is wrong with
-// the bytes goes to report.
+// Check verifies a partition's directory offline: batch checksums, offsets, indexes, sidecar files, producer tables
+// and leader epochs. It changes nothing and does not read the journal. An incomplete segment end after the last
+// checkpoint is therefore only a warning, because the journal may have the bytes. Problems in the data are passed
+// to `report`. The returned error is a read error, ErrUnfinished or ErrNewerFormat.
 func Check(fsys vfs.FS, dir string, report func(Finding)) error {
 	c := &check{fsys: fsys, dir: dir, report: report, newest: kafka.NoLeaderEpoch}
 	if err := c.small(); errors.Is(err, errUnlisted) {
@@ -75,7 +74,8 @@ func (c *check) add(kind FindingKind, severity Severity, name string, position i
 	c.report(f)
 }
 
-// small looks at the files of the log as a whole.
+// checkMetadata reads and checks the files that describe the log as a whole, such as its identity, bounds and
+// manifest.
 func (c *check) small() error {
 	var err error
 	if c.id, err = logfile.ReadIdentity(c.fsys, c.dir); err != nil {
@@ -126,7 +126,7 @@ func (c *check) small() error {
 	return err
 }
 
-// checkListed looks for the files of the segments that have taken the place of others.
+// checkListed reports each segment that the manifest lists but whose file is missing.
 func (c *check) checkListed() {
 	for _, x := range c.listed {
 		if x.End > c.bounds.Start && !c.bounds.Cutting && !slices.Contains(c.inv.Logs, x.SegmentName) {
@@ -159,12 +159,12 @@ func (c *check) checkEpochs() {
 		}
 		severity := Fault
 		if !c.noted || e.Start >= c.note.Point {
-			severity = Warning // appended after the last checkpoint
+			severity = Warning // the epoch began after the last checkpoint
 		}
 		if i := slices.IndexFunc(stored, func(s logfile.EpochStart) bool { return s.Epoch == e.Epoch }); i >= 0 &&
 			stored[i].Start <= e.Start {
-			// The first batch of an epoch may come after its beginning, and the log
-			// start may have been raised after the file was written.
+			// An epoch's first batch may lie after the epoch's stored start offset, and the log start offset may
+			// have been raised after the file was written.
 			continue
 		}
 		err := fmt.Errorf("epoch %d, which begins at offset %d, is %w", e.Epoch, e.Start, logfile.ErrMissing)
@@ -175,7 +175,8 @@ func (c *check) checkEpochs() {
 	}
 }
 
-// tables looks at the producer tables on disk.
+// checkProducerTables checks that each stored producer table can be decoded and does not extend past the log end
+// offset.
 func (c *check) tables() {
 	look := func(ends []kafka.Offset, suffix string, decode func([]byte, kafka.Offset) (*producer.Table, error)) {
 		for _, end := range ends {

@@ -1,6 +1,6 @@
-// Package logcheck verifies the directory of a log while no broker has it open. It is the work
-// behind `holdfast log check`.
+// Package logcheck verifies the files of a log directory while no broker has the log open. It implements `holdfast
+// log check`.
 //
-// What it is not: it repairs nothing and does not read the journal. It does not import package log,
-// so that a fault of recovery cannot hide itself here.
+// The package repairs nothing and does not read the journal. It does not import package log, so that a bug in log
+// recovery cannot also hide itself from the check.
 package logcheck

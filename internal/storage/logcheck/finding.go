@@ -6,27 +6,27 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Severity orders findings.
+// Severity says how serious a finding is.
 type Severity uint8
 
-// The severities.
+// The severities, from least to most serious.
 const (
-	// Note: worth saying; nothing is wrong.
+	// Note marks a finding that is only informational.
 	Note Severity = iota + 1
-	// Warning: what a crash may leave. The next start makes it good, from the
-	// journal or by making the file anew.
+	// Warning marks a state that a crash can leave. The next broker start repairs it from the journal or by
+	// rebuilding the file.
 	Warning
-	// Fault: stored bytes are wrong or missing.
+	// Fault means that stored bytes are corrupt or missing.
 	Fault
 )
 
-// String is the severity in lower case.
+// String returns the name of the severity in lower case.
 func (s Severity) String() string { return [...]string{"", "note", "warning", "fault"}[s%4] }
 
-// FindingKind names what was looked at.
+// FindingKind identifies the kind of file or structure that a finding is about.
 type FindingKind uint8
 
-// The kinds.
+// The kinds of files and structures that Check examines.
 const (
 	KindIdentity FindingKind = iota + 1
 	KindBounds
@@ -44,23 +44,23 @@ const (
 	KindTransactions
 )
 
-// String is the kind in words.
+// String returns the name of the kind as shown to users.
 func (k FindingKind) String() string {
 	return [...]string{"", "identity", "bounds", "batch", "gap", "index", "time index", "sidecar", "producers", "leader epochs",
 		"checkpoint note", "leftover", "replaced segments", "compaction", "transaction index"}[k%15]
 }
 
-// Finding is one thing that Check found.
+// Finding is one problem or remark that Check reports about a log directory.
 type Finding struct {
 	Kind     FindingKind
 	Severity Severity
 	File     string
 	Position int64
-	Offset   kafka.Offset // NoOffset where none is concerned
+	Offset   kafka.Offset // NoOffset if the finding concerns no particular offset
 	Cause    error
 }
 
-// String is one line.
+// String formats the finding as one line of text.
 func (f Finding) String() string {
 	where := fmt.Sprintf("%s at %d", f.File, f.Position)
 	if f.Offset != kafka.NoOffset {

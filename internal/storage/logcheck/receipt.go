@@ -9,14 +9,15 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// receiptCheck counts again what the receipt of the last round of compaction has counted.
+// compactionCheck recounts the batches that the last compaction round kept, for comparison with the counts that the
+// round stored.
 type receiptCheck struct {
 	stated compaction.Summary
 	found  compaction.Tally
-	gap    bool // records were given up, perhaps since
+	gap    bool // true if the range has a gap for lost records, which may be newer than the round
 }
 
-// readReceipt reads the ledger of a log that has one.
+// readCompaction loads the summary of the last compaction round, if the log has a compaction ledger.
 func (c *check) readReceipt() error {
 	if !c.id.Compacted {
 		return nil
@@ -37,7 +38,8 @@ func (r *receiptCheck) note(h *record.Header) {
 	}
 }
 
-// checkReceipt compares, unless the files have changed since for a good reason.
+// checkCompaction compares the segments with the stored summary of the last compaction round. The check is skipped
+// if the segments were legitimately changed since that round.
 func (c *check) checkReceipt() {
 	r := &c.receipt
 	if s := r.stated; s.Stands && !r.gap && c.bounds.Start <= s.From && (s.Records != r.found.Records || s.Sum != r.found.Sum) {

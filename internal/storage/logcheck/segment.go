@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// segment looks at the i-th segment and what lies beside it.
+// segment checks the i-th segment of the log, with its index and sidecar files.
 func (c *check) segment(i int) error {
 	name := c.inv.Logs[i]
 	base := name.Base
@@ -49,7 +49,7 @@ func (c *check) segment(i int) error {
 	return s.run()
 }
 
-// segmentCheck is the check of one segment.
+// segmentCheck holds the state for checking one segment.
 type segmentCheck struct {
 	*check
 	logfile.SegmentName
@@ -65,11 +65,11 @@ type segmentCheck struct {
 	transactions transactionsCheck
 }
 
-// found is what the batches of a segment say so far.
+// batchSummary holds the end offset and the largest timestamp of the batches read so far in a segment.
 type found struct {
 	end          kafka.Offset
 	maxTimestamp kafka.Timestamp
-	maxLast      kafka.Offset // last offset of the batch with MaxTimestamp
+	maxLast      kafka.Offset // the last offset of the batch with maxTimestamp
 }
 
 func (f *found) note(h *record.Header) {
@@ -79,7 +79,7 @@ func (f *found) note(h *record.Header) {
 	f.end = h.End()
 }
 
-// load reads the files beside the segment.
+// load reads the segment's sidecar and index files.
 func (s *segmentCheck) load() error {
 	var err error
 	if s.side, err = logfile.ReadSidecar(s.fsys, s.Path(s.dir, logfile.SuffixSidecar)); err != nil {
@@ -110,8 +110,8 @@ func (s *segmentCheck) load() error {
 	return s.transactions.load(s)
 }
 
-// severity is how bad a wrong index is: that of a segment without a sidecar is
-// made anew at the next start.
+// severity returns the severity of a corrupt index. For a segment without a sidecar file it is only a warning,
+// because the next start rebuilds the index.
 func (s *segmentCheck) severity() Severity {
 	if s.side == nil {
 		return Warning
@@ -133,7 +133,7 @@ func (s *segmentCheck) beside(suffix string, kind FindingKind) ([]byte, error) {
 	return b, nil
 }
 
-// run verifies the batches and compares everything else with them.
+// run verifies the segment's batches, and compares the indexes and the sidecar file with them.
 func (s *segmentCheck) run() error {
 	sc := logfile.Scan{From: s.file, Name: s.file.Name(), Size: s.size, Next: s.Base, Epoch: s.newest}
 	for {
@@ -171,9 +171,9 @@ func (s *segmentCheck) run() error {
 	return s.compareSidecar()
 }
 
-// badBatch reports the first bad batch. In a segment without a sidecar it may be a torn
-// write that recovery will cut, or that the journal will mend, if it is not below
-// what was synced.
+// badBatch reports the first corrupt batch of the segment. The finding is only a warning if the segment has no
+// sidecar file and the batch is not below the fsynced offset. Such a batch may be a torn write, which recovery
+// truncates or repairs from the journal.
 func (s *segmentCheck) badBatch(err error, offset kafka.Offset) {
 	severity := Fault
 	if s.side == nil && s.SegmentName.ID == 0 && (s.last && !s.noted || s.noted && offset >= s.note.Point) {
@@ -182,7 +182,8 @@ func (s *segmentCheck) badBatch(err error, offset kafka.Offset) {
 	s.add(KindBatch, severity, s.SegmentName.File(logfile.SuffixLog), 0, err)
 }
 
-// compare takes the entries for one batch off the indexes.
+// compare checks the offset and time index entries that refer to the batch at the position `at`, and removes them
+// from the lists of unchecked entries.
 func (s *segmentCheck) compare(h record.Header, at int64) {
 	last := int32(h.End() - 1 - s.Base)
 	for len(s.index) > 0 && (s.index[0].Last <= last || int64(s.index[0].Position) <= at) {

@@ -9,15 +9,15 @@ import (
 	"holdfast/internal/storage/logfile"
 )
 
-// transactionsCheck compares the transaction index of a segment with what its batches say.
+// transactionsCheck compares the stored transaction index of a segment with an index rebuilt from the batches.
 type transactionsCheck struct {
 	stored  logfile.TransactionList
 	covered logfile.Covered
-	unread  error // why there is nothing to compare
+	unread  error // the error from reading the index file, or nil
 
 	made     logfile.TransactionIndex
-	any      bool // a batch is transactional
-	compared bool // a batch has ended where the file says
+	any      bool // true if the segment has a transactional batch
+	compared bool // true if a batch ended exactly where the index file's coverage ends
 	differs  bool
 }
 
@@ -29,7 +29,8 @@ func (t *transactionsCheck) load(s *segmentCheck) error {
 	return nil
 }
 
-// note tells of the next batch, which ends at a position. The file of the segment that is being written may cover only the first ones.
+// note adds the next batch, which ends at the file position `end`, to the rebuilt index. The two indexes are
+// compared where the file's coverage ends, because the file of the active segment may cover only the first batches.
 func (t *transactionsCheck) note(h *record.Header, batch []byte, end int64) {
 	t.any = t.any || h.Attributes.Transactional()
 	t.made.Note(h, batch)
@@ -38,7 +39,8 @@ func (t *transactionsCheck) note(h *record.Header, batch []byte, end int64) {
 	}
 }
 
-// finish reports. whole: every batch of the segment could be read.
+// finish reports the findings about the transaction index. The parameter `whole` is true if every batch of the
+// segment was readable.
 func (t *transactionsCheck) finish(s *segmentCheck, whole bool) {
 	add := func(severity Severity, cause error) {
 		s.add(KindTransactions, severity, s.SegmentName.File(logfile.SuffixTransactions), 0, cause)

@@ -9,38 +9,42 @@ import (
 	"holdfast/internal/storage/journal"
 )
 
-// Dates say when the records [Base, End) of one segment were first appended, on whichever replica that was.
-// The zero value says nothing.
+// Dates holds the first and last time at which the records [Base, End) of one segment were originally appended, on
+// whichever replica that happened. The zero value means that the times are unknown.
 type Dates struct {
 	Base, End   kafka.Offset
-	Epoch       kafka.LeaderEpoch // of the last record
+	Epoch       kafka.LeaderEpoch // the leader epoch of the last record
 	First, Last kafka.Timestamp
 }
 
-// IsKnown is false for what a leader of an older version sends, and for a push.
+// IsKnown reports whether d holds append times. The times are missing if the leader runs an older version, or
+// pushed the records instead of answering a fetch.
 func (d Dates) IsKnown() bool { return d.End > d.Base }
 
 const (
 	datesMagic = "HFda"
 	datesSize  = 5 * 8
-	// DatesMax is how many entries the file has at most.
+	// DatesMax is the maximum number of entries in the file of append times.
 	DatesMax = 1024
 )
 
-// StoreDates replaces the file in dir, durably.
+// StoreDates durably replaces the file of append times in the log directory `dir`.
 func StoreDates(fsys vfs.FS, dir string, key journal.Key, all []Dates) error {
 	return vfs.WriteFile(fsys, path.Join(dir, NameDates), encodeDates(key, all))
 }
 
-// ReadDates reads the file in dir. One that is wrong counts as none: records then stay longer.
+// ReadDates reads the file of append times in the log directory `dir`. A missing or corrupt file yields nil, which
+// only makes retention keep the records longer.
 func ReadDates(fsys vfs.FS, dir string, key journal.Key) []Dates {
 	return readDates(fsys, path.Join(dir, NameDates), key)
 }
 
-// EncodeRecovered is the content of NameRecovered.
+// EncodeRecovered returns the content of the file NameRecovered, which holds a lower bound for the time of the last
+// append before a crash.
 func EncodeRecovered(key journal.Key, d Dates) []byte { return encodeDates(key, []Dates{d}) }
 
-// ReadRecovered reads that file in dir. One that is wrong counts as none, which is the zero value.
+// ReadRecovered reads the file NameRecovered in the log directory `dir`. A missing or corrupt file yields the zero
+// Dates.
 func ReadRecovered(fsys vfs.FS, dir string, key journal.Key) Dates {
 	if all := readDates(fsys, path.Join(dir, NameRecovered), key); len(all) == 1 {
 		return all[0]

@@ -1,35 +1,35 @@
-// Package logfile knows the files in the directory of a log: their names, their formats, and how
-// to go over the batches of a segment without trusting them. docs/internals/format/log.md has the bytes.
+// Package logfile defines the names and formats of the files in a log directory, and iterates over the batches of a
+// segment that may be corrupt. The byte layouts are described in docs/internals/format/log.md.
 //
-// What it is not: it keeps no file open, has no lock, and does not decide what is written when, or
-// what follows from wrong bytes. Package log does, and package logcheck reports them.
+// The package keeps no file open and has no locks. Package log decides when each file is written and how to handle
+// corruption, and package logcheck reports corruption offline.
 //
-// Invariants
+// # Invariants
 //
-//  1. A decoder accepts only what its encoder writes. Anything else is a *CorruptionError, or
-//     ErrNewerFormat where the checksum is right and the version is higher.
-//  2. No file is read beyond a fixed limit for its kind.
+//  1. A decoder accepts only what its encoder writes. Any other input gives a *CorruptionError, or ErrNewerFormat
+//     if the checksum is valid and the version is higher.
+//  2. No file is read beyond a fixed size limit for its kind.
 //  3. Lists (Epochs, Manifest, Waivers) are never changed in place, so a copy is a snapshot.
 //
 // # File map
 //
-//	name.go       the names of the files
-//	inventory.go  the files of a directory, sorted by what they are
-//	errors.go     what can be wrong with stored bytes
-//	frame.go      magic, version and checksum around each of our own files
-//	identity.go   whose log a directory holds
-//	bounds.go     the log start, and the last cut
-//	state.go      the note of the last checkpoint
-//	manifest.go   which segments took the place of others
-//	relist.go     making that list anew
-//	ledger.go     how far the log is compacted
-//	given.go      what operators have decided to go on without
-//	dates.go      when copied records were first appended
-//	lost.go       ranges of offsets whose records are missing
-//	sidecar.go    the checksums of a closed segment
-//	index.go      Kafka's offset and time indexes
-//	transactions.go  which transactions of a segment were aborted
-//	epochs.go     where each leader epoch begins
-//	walk.go       going over the headers of a segment
-//	scan.go       verifying batch after batch
+//	name.go          file names
+//	inventory.go     listing and classifying the files of a directory
+//	errors.go        corruption errors
+//	frame.go         the magic, version and checksum around each Holdfast file
+//	identity.go      which partition a directory belongs to
+//	bounds.go        the log start offset and the last truncation
+//	state.go         the state at the last checkpoint
+//	manifest.go      the list of segments that replaced other segments
+//	relist.go        rebuilding a lost manifest
+//	ledger.go        the compaction state
+//	given.go         losses that operators have accepted
+//	dates.go         the original append times of replicated records
+//	lost.go          offset ranges whose records are missing
+//	sidecar.go       the checksums of a closed segment
+//	index.go         Kafka's offset and time indexes
+//	transactions.go  the aborted transactions of a segment
+//	epochs.go        the start offset of each leader epoch
+//	walk.go          iterating over the batch headers of a segment
+//	scan.go          verifying batches in sequence
 package logfile

@@ -7,19 +7,18 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Why a directory cannot be taken for a log.
+// These errors say why a directory cannot be opened as a log.
 var (
-	// ErrUnfinished: the directory holds no log, or one whose creation a crash
-	// interrupted before it held anything. log.Create finishes it.
+	// ErrUnfinished means that the directory holds no log, or that a crash interrupted the creation of the still
+	// empty log. log.Create completes the creation.
 	ErrUnfinished = errors.New("not created yet")
-	// ErrForeign: the directory holds another log than the one asked for.
+	// ErrForeign means that the directory holds a different log than the one requested.
 	ErrForeign = errors.New("directory belongs to another log")
-	// ErrNewerFormat: a newer version of the program wrote the directory.
+	// ErrNewerFormat means that a newer version of Holdfast wrote the directory.
 	ErrNewerFormat = errors.New("written by a newer version of Holdfast, which this one cannot read; use the newer version")
 )
 
-// What can be wrong with stored bytes. A *CorruptionError wraps one of these or
-// one of package record's.
+// These errors are the kinds of corruption. A *CorruptionError wraps one of them, or an error from package record.
 var (
 	ErrChecksum  = errors.New("checksum mismatch")
 	ErrTruncated = errors.New("wrong size")
@@ -28,15 +27,15 @@ var (
 	ErrOrder     = errors.New("out of order")
 )
 
-// CorruptionError says that stored bytes are not what was written. Whoever gets
-// one leaves the bytes alone: they may be all that is left of an acknowledged
-// write.
+// CorruptionError reports that stored bytes differ from what was written. A caller that gets this error must not
+// change the bytes, because they may be all that is left of an acknowledged write.
 type CorruptionError struct {
-	File     string       // the file's name with its directory
-	Position int64        // in bytes
-	Walked   int64        // the wrong bytes may lie up to so many before Position: their lengths led there
-	Offset   kafka.Offset // of the batch concerned, NoOffset where there is none
-	Cause    error
+	File     string // the path of the file
+	Position int64  // the byte position in the file
+	// the corruption may start up to this many bytes before Position, which was reached by following batch lengths
+	Walked int64
+	Offset kafka.Offset // the offset of the affected batch, or NoOffset
+	Cause  error
 }
 
 func (e *CorruptionError) Error() string {
@@ -46,16 +45,16 @@ func (e *CorruptionError) Error() string {
 	return fmt.Sprintf("read %s at %d, offset %d: %v", e.File, e.Position, e.Offset, e.Cause)
 }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause of the corruption.
 func (e *CorruptionError) Unwrap() error { return e.Cause }
 
-// Corrupt makes the error for a place that concerns no batch.
+// Corrupt returns a *CorruptionError for a file position that belongs to no particular batch.
 func Corrupt(file string, position int64, cause error, format string, args ...any) *CorruptionError {
 	return &CorruptionError{File: file, Position: position, Offset: kafka.NoOffset,
 		Cause: fmt.Errorf(format+": %w", append(args, cause)...)}
 }
 
-// InFile names the file in a *CorruptionError that lacks it.
+// InFile sets the file name in err if err is a *CorruptionError without one, and returns err.
 func InFile(name string, err error) error {
 	if c, ok := errors.AsType[*CorruptionError](err); ok && c.File == "" {
 		c.File = name

@@ -13,20 +13,22 @@ import (
 	"holdfast/internal/storage/journal"
 )
 
-// GivenUp are offsets whose records an operator has decided to go on without.
+// AcceptedLoss is a range of offsets whose loss an operator has accepted, with the time and the reason of that
+// decision.
 type GivenUp struct {
 	Lost
-	At     kafka.Timestamp // NoTimestamp: not known
+	At     kafka.Timestamp // NoTimestamp if the time is unknown
 	Reason string
 }
 
-// Waiver is GivenUp as it is stored. In a small gap the text is cut off.
+// Waiver is the stored form of an AcceptedLoss, with the time and the reason in one text. The text is truncated if
+// it comes from a small gap batch.
 type Waiver struct {
 	Lost
 	Text string
 }
 
-// GivenUp takes the text apart.
+// Parse splits the waiver's text into the time and the reason.
 func (d Waiver) GivenUp() GivenUp {
 	g := GivenUp{Lost: d.Lost, At: kafka.NoTimestamp, Reason: d.Text}
 	const sample = "2000-01-01T00:00:00Z"
@@ -41,13 +43,14 @@ func (d Waiver) GivenUp() GivenUp {
 	return g
 }
 
-// Waivers ascend by From. A slice is never changed in place.
+// Waivers lists the accepted losses of a log, sorted by From. The slice is never changed in place.
 type Waivers []Waiver
 
-// waiversMax is how many are kept: the newest offsets.
+// waiversMax is the number of waivers kept per log. The waivers with the highest offsets are kept.
 const waiversMax = 100
 
-// Add notes a waiver. Of two about the same offsets the one stays that says more.
+// Add returns the list with the waiver d added. If one waiver covers the offsets of another and its text is at
+// least as long, only that waiver is kept.
 func (all Waivers) Add(d Waiver) Waivers {
 	covers := func(x, y Waiver) bool { return x.From <= y.From && y.To <= x.To && len(x.Text) >= len(y.Text) }
 	if slices.ContainsFunc(all, func(x Waiver) bool { return covers(x, d) }) {
@@ -57,7 +60,7 @@ func (all Waivers) Add(d Waiver) Waivers {
 	for _, x := range all {
 		switch {
 		case covers(d, x):
-		case x.Text == d.Text && x.From <= d.To && d.From <= x.To: // a long gap has several parts
+		case x.Text == d.Text && x.From <= d.To && d.From <= x.To: // merge the parts of a long gap that spans several batches
 			d.From, d.To = min(x.From, d.From), max(x.To, d.To)
 		default:
 			next = append(next, x)
@@ -68,7 +71,8 @@ func (all Waivers) Add(d Waiver) Waivers {
 	return next[max(0, len(next)-waiversMax):]
 }
 
-// CutSuffix forgets what was decided about offsets from end on: they are given out again.
+// CutSuffix returns the waivers for offsets below `end`. It is used after a truncation, because the higher offsets
+// will be reused.
 func (all Waivers) CutSuffix(end kafka.Offset) (next Waivers) {
 	for _, d := range all {
 		if d.To = min(d.To, end); d.From < d.To {
@@ -78,7 +82,7 @@ func (all Waivers) CutSuffix(end kafka.Offset) (next Waivers) {
 	return next
 }
 
-// Gaps adds what the gaps among whole batches say.
+// Gaps returns the list with a waiver added for each gap batch among the whole batches in b.
 func (all Waivers) Gaps(b []byte) Waivers {
 	for len(b) > 0 {
 		h, err := record.ParseHeader(b)
@@ -88,7 +92,7 @@ func (all Waivers) Gaps(b []byte) Waivers {
 		if h.IsGap() {
 			d := Waiver{Lost{h.BaseOffset, h.End()}, record.GapReason(b[:h.Size()])}
 			if g := d.GivenUp(); g.Reason == "" && g.At == kafka.NoTimestamp {
-				d.Text = "" // the beginning of a time says nothing
+				d.Text = "" // a truncated timestamp carries no information
 			}
 			all = all.Add(d)
 		}
@@ -99,7 +103,7 @@ func (all Waivers) Gaps(b []byte) Waivers {
 
 const givenMagic = "HFgu"
 
-// givenTextMax is how much of a text is kept, in bytes.
+// waiverTextMax is the maximum number of bytes of a waiver's text that are stored.
 const givenTextMax = 400
 
 func (all Waivers) encode(key journal.Key) []byte {
@@ -116,7 +120,8 @@ func (all Waivers) encode(key journal.Key) []byte {
 	})
 }
 
-// ReadGiven reads the file in dir. It only helps: one that is wrong counts as none.
+// ReadWaivers reads the file of accepted losses in the log directory `dir`. The file is only informational, so a
+// missing or corrupt file yields nil.
 func ReadGiven(fsys vfs.FS, dir string, key journal.Key) (all Waivers) {
 	raw, err := vfs.ReadFile(fsys, path.Join(dir, NameGiven), SmallFileMax)
 	if err != nil {
@@ -139,7 +144,7 @@ func ReadGiven(fsys vfs.FS, dir string, key journal.Key) (all Waivers) {
 	return all
 }
 
-// StoreGiven replaces the file in dir, durably.
+// StoreWaivers durably replaces the file of accepted losses in the log directory `dir`.
 func StoreGiven(fsys vfs.FS, dir string, key journal.Key, all Waivers) error {
 	return vfs.WriteFile(fsys, path.Join(dir, NameGiven), all.encode(key))
 }

@@ -8,16 +8,16 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Inventory is what is in a partition's directory, ascending.
+// Inventory lists the files in a partition's directory by kind, each kind in ascending order.
 type Inventory struct {
 	Logs      []SegmentName
 	Windows   []kafka.Offset
 	Snapshots []kafka.Offset
-	Others    []string // index files and sidecars, by name
-	Leftovers []string // files of segments that were replaced among them
+	Others    []string // the names of index and sidecar files
+	Leftovers []string // obsolete files, including the files of replaced segments
 }
 
-// List sorts the files of a directory by what they are. m says which segments count.
+// List classifies the files of a log directory. The manifest m decides which segment files belong to the log.
 func List(fsys vfs.FS, dir string, m Manifest) (Inventory, error) {
 	var inv Inventory
 	entries, err := fsys.ReadDir(dir)
@@ -45,9 +45,9 @@ func List(fsys vfs.FS, dir string, m Manifest) (Inventory, error) {
 	return inv, nil
 }
 
-// SegmentFiles lists the .log files in a directory that are part of its log, in order: those that
-// were replaced by others are not, though a crash may have left them. Files that no log knows of,
-// as in a copy, are all listed.
+// SegmentFiles returns the paths of the .log files that belong to the log in `dir`, in offset order. Replaced
+// segments that a crash left behind are omitted. If the directory has no log metadata, as with copied files, all
+// segments are listed.
 func SegmentFiles(fsys vfs.FS, dir string) (names []string, err error) {
 	id, err := ReadIdentity(fsys, dir)
 	if err != nil && !errors.Is(err, ErrUnfinished) {

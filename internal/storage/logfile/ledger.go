@@ -13,9 +13,9 @@ import (
 	"holdfast/internal/storage/journal"
 )
 
-// The ledger says how far the log is compacted, and what is missing from it for that reason. A log
-// that was never cleaned, and has copied nothing that was, has none. Otherwise its identity says
-// that there must be one.
+// The ledger file records how far the log is compacted and what compaction has removed. A log that was never
+// compacted and has copied no compacted records has no such file. For any other log, the identity file records that
+// the ledger must exist.
 
 const (
 	ledgerMagic = "HFle"
@@ -23,7 +23,7 @@ const (
 	waitSize    = 3 * 8
 )
 
-// ledgerFields are the numbers of the file, in its order.
+// ledgerFields returns pointers to the numeric fields of a compaction ledger, in the order of the file format.
 func ledgerFields(x *compaction.Ledger) []*int64 {
 	s := &x.Last
 	list := []*int64{(*int64)(&x.Cleaned), (*int64)(&x.Used), (*int64)(&x.Reaped), (*int64)(&s.At), &s.Millis,
@@ -35,7 +35,7 @@ func ledgerFields(x *compaction.Ledger) []*int64 {
 	return list
 }
 
-// EncodeLedger returns the file.
+// EncodeLedger returns the content of the compaction ledger file for the log identified by `key`.
 func EncodeLedger(x compaction.Ledger, key journal.Key) []byte {
 	return seal(ledgerMagic, func(dst []byte) []byte {
 		flags := uint64(0)
@@ -50,8 +50,8 @@ func EncodeLedger(x compaction.Ledger, key journal.Key) []byte {
 	})
 }
 
-// decodeLedger reads what EncodeLedger wrote. The error is a *CorruptionError without a file, or
-// ErrNewerFormat.
+// decodeLedger parses the output of EncodeLedger. The error is ErrNewerFormat, or a *CorruptionError without a file
+// name.
 func decodeLedger(b []byte) (x compaction.Ledger, key journal.Key, err error) {
 	body, err := unseal(ledgerMagic, b)
 	if err != nil {
@@ -77,7 +77,8 @@ func decodeLedger(b []byte) (x compaction.Ledger, key journal.Key, err error) {
 	return x, key, nil
 }
 
-// ReadLedger reads the file of a log that has one. One that is missing is a *CorruptionError, too.
+// ReadLedger reads the compaction ledger of a log that must have one. A missing file is therefore reported as a
+// *CorruptionError.
 func ReadLedger(fsys vfs.FS, dir string, key journal.Key) (x compaction.Ledger, err error) {
 	name := path.Join(dir, NameLedger)
 	b, err := vfs.ReadFile(fsys, name, SmallFileMax)

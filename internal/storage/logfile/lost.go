@@ -7,10 +7,10 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Lost are offsets whose records a log lacks: [From, To).
+// Lost is a range of offsets [From, To) whose records are missing from a log.
 type Lost struct{ From, To kafka.Offset }
 
-// String names them for people, with both ends.
+// String formats the range for messages, with an inclusive last offset.
 func (x Lost) String() string {
 	if x.To == x.From+1 {
 		return fmt.Sprintf("offset %d", x.From)
@@ -18,10 +18,10 @@ func (x Lost) String() string {
 	return fmt.Sprintf("offsets %d to %d", x.From, x.To-1)
 }
 
-// Losses are ascending.
+// Losses is a list of lost offset ranges in ascending order.
 type Losses []Lost
 
-// String lists them for people.
+// String formats the ranges as a comma-separated list for messages.
 func (all Losses) String() string {
 	text := make([]string, len(all))
 	for i, x := range all {
@@ -30,7 +30,7 @@ func (all Losses) String() string {
 	return strings.Join(text, ", ")
 }
 
-// Add appends [from, to), unless it is empty.
+// Add appends the offset range [from, to), unless the range is empty.
 func (all *Losses) Add(from, to kafka.Offset) {
 	if to > from {
 		*all = append(*all, Lost{from, to})

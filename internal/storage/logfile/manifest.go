@@ -14,29 +14,31 @@ import (
 	"holdfast/internal/storage/journal"
 )
 
-// A segment that takes the place of others is part of the log when the manifest lists it. What
-// it replaces is not, from the same moment on: one file is renamed, and the files of either side
-// have names of their own. A log in which nothing was ever replaced has no manifest. After the
-// first time the identity says that there must be one: without it, records that a cleaner has
-// removed could come back. One that is lost is made anew where the files leave no doubt (relist.go).
+// The manifest lists the segments that have replaced other segments. Old and new segments have different file
+// names, so renaming the manifest into place swaps them atomically. A log in which no segment was ever replaced has
+// no manifest. After the first replacement, the identity file records that a manifest must exist, because records
+// removed by compaction could otherwise reappear. A lost manifest is rebuilt if the files are unambiguous
+// (relist.go).
 
-// Listed is a segment that took the place of others: it covers [base, end).
+// Listed is a manifest entry for a segment that replaced other segments. The segment covers the offsets [Base,
+// End).
 type Listed struct {
 	SegmentName
 	End kafka.Offset
 }
 
-// Manifest lists such segments, ascending and apart. A slice is never changed in place.
+// Manifest lists the segments that replaced other segments, in offset order and without overlap. The slice is never
+// changed in place.
 type Manifest []Listed
 
 const (
 	manifestMagic = "HFma"
 	listedSize    = 8 + 8 + 4
-	// manifestFileMax bounds the file that is believed, in bytes: 800,000 segments.
+	// manifestFileMax is the largest manifest file that is read, in bytes. It allows about 800,000 segments.
 	manifestFileMax = 16 << 20
 )
 
-// Encode returns the file.
+// Encode returns the content of the manifest file for the log identified by `key`.
 func (m Manifest) Encode(key journal.Key) []byte {
 	return seal(manifestMagic, func(dst []byte) []byte {
 		dst = appendKey(dst, key)
@@ -49,8 +51,8 @@ func (m Manifest) Encode(key journal.Key) []byte {
 	})
 }
 
-// decodeManifest reads what Encode wrote. The error is a *CorruptionError without a file, or
-// ErrNewerFormat.
+// decodeManifest parses the output of Manifest.Encode. The error is ErrNewerFormat, or a *CorruptionError without a
+// file name.
 func decodeManifest(b []byte) (Manifest, journal.Key, error) {
 	body, err := unseal(manifestMagic, b)
 	if err != nil {
@@ -74,8 +76,9 @@ func decodeManifest(b []byte) (Manifest, journal.Key, error) {
 	return m, key, nil
 }
 
-// ReadManifest reads the file in dir. needed: the identity says that there must be one. lost is
-// what was wrong with it where it could be made anew.
+// ReadManifest reads the manifest in the log directory `dir`. The parameter `needed` is true if the identity file
+// says that a manifest must exist. If the file was missing or corrupt but the list could be rebuilt, the result
+// `lost` holds the original error.
 func ReadManifest(fsys vfs.FS, dir string, key journal.Key, needed bool) (m Manifest, lost, err error) {
 	name := path.Join(dir, NameManifest)
 	b, err := vfs.ReadFile(fsys, name, manifestFileMax)
@@ -93,7 +96,7 @@ func ReadManifest(fsys vfs.FS, dir string, key journal.Key, needed bool) (m Mani
 		err = Corrupt("", sealHeaderSize, ErrForeign, "belongs to %v", owner)
 	}
 	if _, bad := errors.AsType[*CorruptionError](err); bad {
-		if !needed { // the first replacement did not come so far that it counted
+		if !needed { // the log's first segment replacement never took effect
 			return nil, nil, nil
 		}
 		lost = fmt.Errorf("read the list of replaced segments: %w", InFile(name, err))
@@ -108,14 +111,14 @@ func ReadManifest(fsys vfs.FS, dir string, key journal.Key, needed bool) (m Mani
 	return m, nil, nil
 }
 
-// Covering returns the place of the segment that covers an offset.
+// Covering returns the index of the listed segment that contains the offset, and whether there is such a segment.
 func (m Manifest) Covering(offset kafka.Offset) (i int, ok bool) {
 	i = sort.Search(len(m), func(i int) bool { return m[i].End > offset })
 	return i, i < len(m) && m[i].Base <= offset
 }
 
-// has reports whether a file that was found belongs to the log: one that was replaced does not,
-// nor does one that never took the place of others.
+// has reports whether a segment file belongs to the log. Two kinds of files do not: segments that were replaced,
+// and rewritten segments that never took effect.
 func (m Manifest) has(of SegmentName) bool {
 	if i, ok := m.Covering(of.Base); ok {
 		return m[i].SegmentName == of
@@ -123,7 +126,8 @@ func (m Manifest) has(of SegmentName) bool {
 	return of.ID == 0
 }
 
-// End is the offset below which everything is in synced segments, because one that is listed is.
+// End returns the end offset of the last listed segment, or 0. A listed segment is fsynced, so all records below
+// this offset are in fsynced segments.
 func (m Manifest) End() kafka.Offset {
 	if len(m) == 0 {
 		return 0
@@ -131,7 +135,7 @@ func (m Manifest) End() kafka.Offset {
 	return m[len(m)-1].End
 }
 
-// CutSuffix is what is left where the log ends at or above end.
+// CutSuffix returns the manifest that remains after the log is truncated to the offset `end`.
 func (m Manifest) CutSuffix(end kafka.Offset) Manifest {
 	n := sort.Search(len(m), func(i int) bool { return m[i].Base >= end })
 	kept := slices.Clone(m[:n])

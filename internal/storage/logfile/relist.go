@@ -9,16 +9,16 @@ import (
 	"holdfast/internal/storage/journal"
 )
 
-// relist makes a manifest anew that was lost. That is certain where no two segments cover the same
-// offset: what is replaced is removed at once, so that this is so but for the moment after a
-// crash. Whether a segment is missing is found out as in any log.
+// relist rebuilds a lost manifest from the segment files. It fails if two segments cover the same offset. Replaced
+// segments are removed immediately, so such an overlap exists only just after a crash. Missing segments are
+// detected later, as in any log.
 func relist(fsys vfs.FS, dir string, key journal.Key) (m Manifest, err error) {
 	entries, err := fsys.ReadDir(dir)
 	if err != nil {
 		return nil, fmt.Errorf("list log %s: %w", dir, err)
 	}
 	next, before := kafka.Offset(0), ""
-	for _, e := range entries { // by name, and so by offset
+	for _, e := range entries { // the entries are sorted by name, and therefore by base offset
 		of, suffix, ok := ParseName(e.Name)
 		if !ok || suffix != SuffixLog {
 			continue
