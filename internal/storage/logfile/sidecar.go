@@ -10,47 +10,48 @@ import (
 	"holdfast/internal/storage/journal"
 )
 
-// BlockSize is how many bytes of a segment share one checksum in its sidecar.
+// BlockSize is the number of segment bytes that one checksum in the segment's sidecar file covers.
 const BlockSize = 64 << 10
 
 const (
 	sidecarMagic = "HFsc"
-	// sidecarHeadSize is the part that opening a log reads: it has a checksum of
-	// its own, so that opening does not read the block checksums.
+	// sidecarHeadSize is the size of the sidecar file's header, the only part that is read when a log is opened.
+	// The header has its own checksum, so that the block checksums need not be read.
 	sidecarHeadSize = 4 + 2 + 24 + 8*7 + 4*6 + 4
 	sidecarFileMax  = sidecarHeadSize + EpochsFileMax + 4*(1<<31/BlockSize+1) + 4
-	sidecarEpochs   = 12 // bytes per epoch
+	sidecarEpochs   = 12 // the size of one leader epoch entry in bytes
 )
 
-// NoSum is in the place of a block's checksum where something was wrong when the segment was
-// closed: its batches verify themselves.
+// NoSum is stored instead of a block's checksum if the block was found corrupt when the segment was sealed. Readers
+// of that block rely on the checksums of its batches.
 const NoSum = 0
 
-// Sidecar is what is known for good of a closed segment. It is written once, at
-// the first checkpoint after the segment was closed and synced.
+// Sidecar is the content of the metadata file that accompanies a closed segment. The file is written once, at the
+// first checkpoint after the segment was closed and fsynced.
 type Sidecar struct {
 	Key          journal.Key
 	Base, End    kafka.Offset
 	Size         int64
-	FirstAppend  kafka.Timestamp // by our clock
+	FirstAppend  kafka.Timestamp // by the brokers' clock, not by record timestamps
 	LastAppend   kafka.Timestamp
-	MaxTimestamp kafka.Timestamp // by the records
-	MaxLast      kafka.Offset    // last offset of the batch with MaxTimestamp
-	Index, Times int32           // entries of the index files
+	MaxTimestamp kafka.Timestamp // the largest record timestamp
+	MaxLast      kafka.Offset    // the last offset of the batch with MaxTimestamp
+	Index, Times int32           // the number of entries in the offset index and in the time index
 	IndexCRC     uint32
 	TimesCRC     uint32
-	// Transactional: the segment may have transactional batches, and has an index of them.
+	// Transactional is true if the segment may contain transactional batches, and therefore has a transaction
+	// index.
 	Transactional bool
 
 	epochCount, blockCount int32
-	// Epochs are those that begin in the segment, and the one that it begins in.
+	// Epochs holds the leader epoch in which the segment starts, and all epochs that begin within the segment.
 	Epochs Epochs
-	// Blocks are CRC32C of each BlockSize bytes, the last of what is left.
+	// Blocks holds the CRC32C of each BlockSize bytes of the segment. The last block may be shorter.
 	Blocks []uint32
 }
 
-// Encode returns the file: the head with its checksum, epochs, block checksums,
-// and a checksum of everything.
+// Encode returns the content of the sidecar file: the header with its checksum, the leader epochs, the block
+// checksums, and a checksum of the whole file.
 func (s *Sidecar) Encode() []byte {
 	out := make([]byte, 0, sidecarHeadSize+len(s.Epochs)*sidecarEpochs+4*len(s.Blocks)+4)
 	out = append(out, sidecarMagic...)
@@ -74,8 +75,8 @@ func (s *Sidecar) Encode() []byte {
 	return binary.BigEndian.AppendUint32(out, crc32.Checksum(out, castagnoli))
 }
 
-// decodeSidecarHead reads the first sidecarHeadSize bytes of the file: all but
-// epochs and blocks.
+// decodeSidecarHead parses the first sidecarHeadSize bytes of a sidecar file, which hold every field except Epochs
+// and Blocks.
 func decodeSidecarHead(b []byte) (*Sidecar, error) {
 	if len(b) < sidecarHeadSize {
 		return nil, Corrupt("", int64(len(b)), ErrTruncated, "%d bytes", len(b))
@@ -99,7 +100,7 @@ func decodeSidecarHead(b []byte) (*Sidecar, error) {
 	return s, nil
 }
 
-// decodeSidecar reads the whole file.
+// decodeSidecar parses and verifies a complete sidecar file.
 func decodeSidecar(b []byte) (*Sidecar, error) {
 	s, err := decodeSidecarHead(b)
 	if err != nil {
@@ -129,7 +130,7 @@ func decodeSidecar(b []byte) (*Sidecar, error) {
 	return s, nil
 }
 
-// ReadSidecarHead reads the head of a sidecar.
+// ReadSidecarHead reads only the header of a segment's sidecar file. The result has no Epochs or Blocks.
 func ReadSidecarHead(fsys vfs.FS, name string) (*Sidecar, error) {
 	f, err := fsys.OpenFile(name, 0)
 	if err != nil {
@@ -148,7 +149,7 @@ func ReadSidecarHead(fsys vfs.FS, name string) (*Sidecar, error) {
 	return s, InFile(name, err)
 }
 
-// ReadSidecar reads and verifies a whole sidecar.
+// ReadSidecar reads and verifies a segment's complete sidecar file.
 func ReadSidecar(fsys vfs.FS, name string) (*Sidecar, error) {
 	b, err := vfs.ReadFile(fsys, name, sidecarFileMax)
 	if err != nil {
@@ -158,7 +159,8 @@ func ReadSidecar(fsys vfs.FS, name string) (*Sidecar, error) {
 	return s, InFile(name, err)
 }
 
-// VerifyBlock checks the bytes of block i against what a sidecar has stored for it, unless that is NoSum.
+// VerifyBlock compares the bytes p of block i with the checksum stored in the sidecar file. A stored value of NoSum
+// always passes.
 func VerifyBlock(i int, stored uint32, p []byte) error {
 	if sum := crc32.Checksum(p, castagnoli); sum != stored && stored != NoSum {
 		return fmt.Errorf("block %d: stored %08x, computed %08x: %w", i, stored, sum, ErrChecksum)

@@ -11,38 +11,40 @@ import (
 	"holdfast/internal/storage/journal"
 )
 
-// Transaction is what one segment holds of a transaction.
+// Transaction describes the part of a transaction that lies in one segment.
 type Transaction struct {
 	Producer kafka.ProducerID
-	First    kafka.Offset // of its first batch in the segment; NoOffset: only the marker is here
-	Marker   kafka.Offset // NoOffset: it is open at the end of the segment
+	First    kafka.Offset // the offset of the first batch in this segment, or NoOffset if only the marker is here
+	Marker   kafka.Offset // the marker's offset, or NoOffset if the transaction is open at the end of the segment
 	Commit   bool
 }
 
-// TransactionList is the content of a segment's transaction index. It follows from the batches of that segment alone, so
-// neither cleaning nor repairing another segment can make it wrong.
+// TransactionList is the content of a segment's transaction index. It is derived from that segment's batches alone,
+// so compacting or repairing another segment cannot invalidate it.
 type TransactionList struct {
-	// Ended are, in the order of their markers, the aborted transactions with batches here, and the first marker of each
-	// producer, which decides about what the segments before have left open.
+	// Ended lists, in marker order, the aborted transactions that have batches in this segment. It also has each
+	// producer's first marker, which ends any transaction that earlier segments left open.
 	Ended []Transaction
-	// Open are those without a marker here, in the order of their first batches.
+	// Open lists the transactions that have no marker in this segment, ordered by their first batch.
 	Open []Transaction
 }
 
-// Equal reports whether two lists say the same.
+// Equal reports whether two lists have the same entries.
 func (l TransactionList) Equal(other TransactionList) bool {
 	return slices.Equal(l.Ended, other.Ended) && slices.Equal(l.Open, other.Open)
 }
 
-// TransactionIndex is a TransactionList that can be extended and searched. The zero value is that of an empty segment.
+// TransactionIndex is a TransactionList that can be extended and searched. The zero value is the index of an empty
+// segment.
 type TransactionIndex struct {
 	list    TransactionList
-	leading map[kafka.ProducerID]bool         // whether its first marker commits
-	open    map[kafka.ProducerID]kafka.Offset // First of list.Open
-	longest kafka.Offset                      // the most offsets between an aborted transaction's first batch and its marker
+	leading map[kafka.ProducerID]bool         // true if the producer's first marker in the segment is a commit
+	open    map[kafka.ProducerID]kafka.Offset // the first offset of each transaction in list.Open
+	// the largest distance in offsets from an aborted transaction's first batch to its marker
+	longest kafka.Offset
 }
 
-// NewTransactionIndex returns the index of a list.
+// NewTransactionIndex builds a searchable index from a TransactionList.
 func NewTransactionIndex(list TransactionList) *TransactionIndex {
 	x := &TransactionIndex{}
 	for _, t := range list.Ended {
@@ -54,7 +56,8 @@ func NewTransactionIndex(list TransactionList) *TransactionIndex {
 	return x
 }
 
-// MarkerOf returns the marker in a batch whose checksum is right. ok is false for any other batch.
+// MarkerOf returns the transaction marker in a batch whose checksum has been verified. The result `ok` is false if
+// the batch is not a valid marker.
 func MarkerOf(h *record.Header, batch []byte) (marker record.EndTxn, ok bool) {
 	if !h.Attributes.Control() || !h.Attributes.Transactional() {
 		return record.EndTxn{}, false
@@ -63,7 +66,7 @@ func MarkerOf(h *record.Header, batch []byte) (marker record.EndTxn, ok bool) {
 	return marker, ok && err == nil
 }
 
-// Note tells of the next batch of the segment.
+// Note updates the index with the next batch of the segment.
 func (x *TransactionIndex) Note(h *record.Header, batch []byte) {
 	if h.Attributes.Transactional() && !h.Attributes.Control() {
 		x.addOpen(h.ProducerID, h.BaseOffset)
@@ -111,24 +114,24 @@ func (x *TransactionIndex) addOpen(id kafka.ProducerID, first kafka.Offset) {
 	x.list.Open = append(x.list.Open, Transaction{Producer: id, First: first, Marker: kafka.NoOffset})
 }
 
-// List returns the content, which later batches do not change.
+// List returns a snapshot of the index, which later batches do not change.
 func (x *TransactionIndex) List() TransactionList {
 	return TransactionList{Ended: slices.Clip(x.list.Ended), Open: slices.Clone(x.list.Open)}
 }
 
-// Size is the size of the file, in bytes.
+// Size returns the size in bytes that the index has as a file.
 func (x *TransactionIndex) Size() int {
 	return sealSize + transactionsHeadSize + (len(x.list.Ended)+len(x.list.Open))*transactionSize
 }
 
-// Memory is about how many bytes of heap the index takes.
+// Memory returns the approximate heap size of the index in bytes.
 func (x *TransactionIndex) Memory() int {
 	const entryBytes, keyBytes = 32, 40
 	return (cap(x.list.Ended)+cap(x.list.Open))*entryBytes + (len(x.leading)+len(x.open))*keyBytes
 }
 
-// Within returns the transactions that reach into [from, to) and are not known to be committed: those that a marker here
-// aborts, and those that a later segment decides.
+// Within returns the transactions that overlap the offsets [from, to) and are not known to be committed. These are
+// the transactions aborted in this segment, and those that end in a later segment.
 func (x *TransactionIndex) Within(from, to kafka.Offset) (found []Transaction) {
 	i, _ := slices.BinarySearchFunc(x.list.Ended, from, func(t Transaction, at kafka.Offset) int { return cmp.Compare(t.Marker, at) })
 	for _, t := range x.list.Ended[i:] {
@@ -148,14 +151,16 @@ func (x *TransactionIndex) Within(from, to kafka.Offset) (found []Transaction) {
 	return found
 }
 
-// FirstMarker reports whether the first marker of a producer commits. ok is false where the segment has none.
+// FirstMarker reports whether the producer's first marker in the segment is a commit. The result `ok` is false if
+// the segment has no marker of that producer.
 func (x *TransactionIndex) FirstMarker(id kafka.ProducerID) (commit, ok bool) {
 	commit, ok = x.leading[id]
 	return commit, ok
 }
 
-// CutSuffix returns the index of the batches below end. begun are the transactions that began in the segment and are open at
-// end: the index has forgotten those that were committed later.
+// CutSuffix returns the index that remains after the segment is truncated to the offset `end`. The caller passes in
+// `begun` the transactions that began in the segment and are open at `end`, because the index omits those that were
+// committed later.
 func (x *TransactionIndex) CutSuffix(end kafka.Offset, begun []Transaction) *TransactionIndex {
 	list := TransactionList{Open: slices.Clone(begun)}
 	for _, t := range slices.Concat(x.list.Ended, x.list.Open) {
@@ -170,7 +175,8 @@ func (x *TransactionIndex) CutSuffix(end kafka.Offset, begun []Transaction) *Tra
 	return NewTransactionIndex(list)
 }
 
-// Covered names the batches that a transaction index was made of: the first Size bytes of a segment, [Base, End).
+// Covered identifies the batches from which a transaction index was built: the first Size bytes of a segment, with
+// the offsets [Base, End).
 type Covered struct {
 	Key       journal.Key
 	Base, End kafka.Offset
@@ -183,7 +189,7 @@ const (
 	transactionSize      = 3*8 + 1
 )
 
-// Encode returns the file.
+// Encode returns the content of the transaction index file for the batches that `of` describes.
 func (l TransactionList) Encode(of Covered) []byte {
 	return seal(transactionsMagic, func(dst []byte) []byte {
 		dst = appendKey(dst, of.Key)
@@ -234,7 +240,8 @@ func decodeTransactions(raw []byte) (list TransactionList, of Covered, err error
 	return list, of, nil
 }
 
-// mayFollow reports whether t can be the next entry of the file.
+// mayFollow reports whether t is valid as the next entry of the index file, given its offsets and the required
+// order.
 func (l TransactionList) mayFollow(t Transaction, of Covered) bool {
 	inside := func(o kafka.Offset) bool { return o >= of.Base && o < of.End }
 	if t.Marker == kafka.NoOffset {
@@ -244,7 +251,7 @@ func (l TransactionList) mayFollow(t Transaction, of Covered) bool {
 		len(l.Open) == 0 && (len(l.Ended) == 0 || l.Ended[len(l.Ended)-1].Marker < t.Marker)
 }
 
-// ReadTransactions reads and verifies a transaction index.
+// ReadTransactions reads and verifies a transaction index file. It also returns which batches the index covers.
 func ReadTransactions(fsys vfs.FS, name string) (TransactionList, Covered, error) {
 	b, err := vfs.ReadFile(fsys, name, SegmentBytesMax)
 	if err != nil {

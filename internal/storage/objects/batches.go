@@ -8,10 +8,11 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// BatchMax is how many objects S3 deletes in one request.
+// BatchMax is the maximum number of objects that S3 deletes in one request.
 const BatchMax = 1000
 
-// InBatches is Store.DeleteAll for a store that can delete up to BatchMax objects at once.
+// InBatches implements Store.DeleteAll for a store that can delete up to BatchMax objects with one call of
+// deleteBatch.
 func InBatches(allowed permit.Objects, names []string, deleteBatch func([]string) (int, error)) (gone int, first error) {
 	for _, name := range names {
 		if err := allowed.Allow(name); err != nil {
@@ -31,12 +32,13 @@ func InBatches(allowed permit.Objects, names []string, deleteBatch func([]string
 	return gone, first
 }
 
-// StopsDeletions reports whether the failure of one deletion is that of the whole store.
+// StopsDeletions reports whether the error of one deletion affects the whole store, so that further deletions are
+// pointless.
 func StopsDeletions(err error) bool {
 	return err != nil && CauseOf(err) != Denied && CauseOf(err) != Failed
 }
 
-// DeleteEach is Store.DeleteAll for a store that deletes one object after the other.
+// DeleteEach implements Store.DeleteAll for a store that deletes one object at a time.
 func DeleteEach(ctx context.Context, s Store, allowed permit.Objects, names []string) (int, error) {
 	return InBatches(allowed, names, func(batch []string) (gone int, first error) {
 		for _, name := range batch {

@@ -14,16 +14,17 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// Directory is a store in a directory that exists: it never makes its root, for that may be a mount that is missing.
-// Its calls wait for the disk whatever their context says, see Guard.
+// Directory is a Store in an existing directory. It never creates the root, because a missing root may be an
+// unmounted volume. Its calls can block on the disk regardless of their context; wrap it in a Guard for timeouts.
 type Directory struct {
 	FS   vfs.FS
 	Root string
-	// DataDir is that of the broker, in which no archive begins; empty: there is none.
+	// DataDir is the broker's data directory, or empty if there is none. No archive may be created inside it.
 	DataDir string
 }
 
-// Put implements Store. It looks at the marker before and after: what is written beside a mount is in no backup.
+// Put implements Store. It checks for the archive's marker file before and after writing, because an object written
+// under an unmounted mount point would not be in the backup.
 func (d Directory) Put(ctx context.Context, name string, content []byte) error {
 	top, rest, _ := strings.Cut(name, "/")
 	proof := path.Join(top, Marker)
@@ -40,13 +41,15 @@ func (d Directory) Put(ctx context.Context, name string, content []byte) error {
 		return d.failure("make the directory of", name, err)
 	}
 	if err := vfs.WritePrivateFile(inPieces{d.FS, ctx}, path.Join(d.Root, name), content); err != nil {
-		_ = d.FS.Remove(path.Join(d.Root, name) + ".tmp") // a full store needs the room; else it goes with its version
+		// free the space for a full store; if this fails, the file is deleted together with its version
+		_ = d.FS.Remove(path.Join(d.Root, name) + ".tmp")
 		return d.failure("write", name, err)
 	}
 	return d.mayWrite(top, proof)
 }
 
-// isInDataDir goes upwards by "..", which follows links.
+// isInDataDir reports whether the store's root lies inside the broker's data directory. It walks up through "..",
+// so symbolic links are resolved.
 func (d Directory) isInDataDir() bool {
 	data, err := d.FS.Stat(d.DataDir)
 	if d.DataDir == "" || err != nil {
@@ -60,7 +63,7 @@ func (d Directory) isInDataDir() bool {
 	return strings.HasPrefix(d.Root+"/", path.Clean(d.DataDir)+"/")
 }
 
-// SharesDisk is the warning of a directory.
+// SharesDisk is the warning that a Directory gives if it is on the same device as the broker's data directory.
 const SharesDisk = "the store is on the disk of the data directory, and is lost with it; mount another disk there, or use S3"
 
 // Warnings implements Warner.
@@ -73,7 +76,8 @@ func (d Directory) Warnings(context.Context) []string {
 	return []string{SharesDisk}
 }
 
-// makeParents syncs them every time. One that exists may have been made by a put that has not come so far.
+// makeParents creates the parent directories of an object, and fsyncs them on every call. An existing directory may
+// have been created by another Put that has not yet fsynced it.
 func (d Directory) makeParents(name string) error {
 	if err := d.FS.MkdirAll(path.Join(d.Root, path.Dir(name))); err != nil {
 		return err
@@ -94,7 +98,8 @@ func (d Directory) mayWrite(top, proof string) error {
 	return err
 }
 
-// hasArchive tells an object that is missing from a mount that is.
+// hasArchive returns an error if the archive `top` is not in the directory. This distinguishes a missing object
+// from a missing mount.
 func (d Directory) hasArchive(top string) error {
 	err := d.isMounted(path.Join(top, Marker))
 	if CauseOf(err) == NoStore && d.isMounted(path.Join(top, PointsDir)) == nil {
@@ -103,7 +108,8 @@ func (d Directory) hasArchive(top string) error {
 	return err
 }
 
-// isMounted looks for the root, or for a name in it.
+// isMounted returns an error if the path `proof` does not exist under the root. An empty `proof` checks the root
+// itself.
 func (d Directory) isMounted(proof string) error {
 	_, err := d.FS.Stat(path.Join(d.Root, proof))
 	switch {
@@ -117,7 +123,7 @@ func (d Directory) isMounted(proof string) error {
 	return Errorf(NoStore, "the directory %s does not have %s", d.Root, proof)
 }
 
-// Get implements Store. It reads from the disk, and not what a put has left in the page cache.
+// Get implements Store. It reads from the disk rather than from pages that an earlier Put left in the page cache.
 func (d Directory) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
 	f, err := d.FS.OpenFile(path.Join(d.Root, name), 0)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -125,7 +131,7 @@ func (d Directory) Get(ctx context.Context, name string, from int64, most int) (
 		if err := d.hasArchive(top); err != nil {
 			return nil, err
 		}
-		_, _ = d.FS.ReadDir(path.Join(d.Root, path.Dir(name))) // NFS remembers a missing file until it has looked at its directory
+		_, _ = d.FS.ReadDir(path.Join(d.Root, path.Dir(name))) // NFS caches the absence of a file until its directory is read
 		f, err = d.FS.OpenFile(path.Join(d.Root, name), 0)
 	}
 	if err != nil {
@@ -175,7 +181,8 @@ func (d Directory) List(ctx context.Context, dir string) ([]Entry, error) {
 	return list, nil
 }
 
-// sizeOf lets no file fail the listing of the others. One may have been deleted since it was listed.
+// sizeOf returns the size of an object, or SizeUnknown, so that one unreadable file does not fail a whole listing.
+// The result isThere is false if the file was deleted after it was listed.
 func (d Directory) sizeOf(name string) (size int64, isThere bool) {
 	info, err := d.FS.Stat(path.Join(d.Root, name))
 	if err != nil {
@@ -190,7 +197,8 @@ func (d Directory) Delete(ctx context.Context, allowed permit.Objects, name stri
 	return err
 }
 
-// DeleteAll implements Store. It is durable, so that no point comes back without its chunks.
+// DeleteAll implements Store. The deletions are durable, so that a crash cannot bring back a restore point whose
+// data chunks are gone.
 func (d Directory) DeleteAll(ctx context.Context, allowed permit.Objects, names []string) (int, error) {
 	return InBatches(allowed, names, func(batch []string) (gone int, first error) {
 		byDir := map[string][]string{}
@@ -209,7 +217,7 @@ func (d Directory) DeleteAll(ctx context.Context, allowed permit.Objects, names 
 	})
 }
 
-// deleteIn syncs the directory once.
+// deleteIn deletes the named objects, which all lie in `dir`, and then fsyncs that directory once.
 func (d Directory) deleteIn(ctx context.Context, dir string, names []string) (gone int, first error) {
 	wasMissing := false
 	for _, name := range names {
@@ -232,7 +240,8 @@ func (d Directory) deleteIn(ctx context.Context, dir string, names []string) (go
 	if err := d.FS.SyncDir(path.Join(d.Root, dir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return 0, d.failure("sync", dir, err)
 	}
-	// The last object of a purged topic takes the directories of its partition and its topic along. One that is not empty refuses.
+	// Remove the partition and topic directories once the last object of a purged topic is gone. Removing a
+	// directory that is not empty fails harmlessly.
 	if strings.Count(dir, "/") > 1 && d.FS.Remove(path.Join(d.Root, dir)) == nil {
 		_ = d.FS.Remove(path.Join(d.Root, path.Dir(dir)))
 	}

@@ -7,13 +7,14 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// A directory moves so many bytes at once. One system call for a whole chunk would hide a slow mount's progress.
+// A Directory writes and reads objects in pieces of these sizes. One system call for a whole object would hide the
+// progress of a slow mount.
 const (
 	writePiece = 1 << 20
 	readPiece  = 256 << 10
 )
 
-// inPieces is a file system whose files tell the progress of the call of a context, and stop when that ends.
+// progressFS is a file system whose files report I/O progress to the Guard through `ctx`, and stop when `ctx` ends.
 type inPieces struct {
 	vfs.FS
 	ctx context.Context
@@ -33,7 +34,8 @@ type fileInPieces struct {
 	ctx context.Context
 }
 
-// WriteAt waits for each piece but the last. The page cache would take them all at once, and leave the time to the sync.
+// WriteAt writes in pieces, and waits for each piece except the last to reach the disk. Otherwise the page cache
+// would accept everything at once, and the fsync would take long without showing progress.
 func (f fileInPieces) WriteAt(content []byte, at int64) (done int, _ error) {
 	for ; len(content)-done > writePiece; done += writePiece {
 		if _, err := f.File.WriteAt(content[done:done+writePiece], at+int64(done)); err != nil {

@@ -8,17 +8,20 @@ import (
 )
 
 const (
-	// CallsMax is how many calls a Guard lets into its store at once.
+	// CallsMax is the maximum number of concurrent calls that a Guard makes to its store.
 	CallsMax = 24
-	// stuckMax bounds the reads that hang and have given up their places. Each keeps a thread.
+	// stuckMax is the maximum number of hung reads that have given up their call slots. Each hung read still
+	// occupies an OS thread.
 	stuckMax = 1000
-	// The same read is not made again for stuckFor. Whoever wants it meanwhile waits for stuckWait whether the first one ends.
+	// A hung read is not repeated for the duration stuckFor. A caller that requests the same read during that time
+	// waits up to stuckWait for the hung read to end.
 	stuckFor  = 5 * time.Minute
 	stuckWait = 10 * time.Second
 )
 
-// places bounds the calls in a store. A write that hangs keeps its place, for it keeps its bytes in memory. A read gives it up:
-// a file system may have lost a single file, and let every read of that hang for good.
+// callSlots limits the concurrent calls to a store. A hung write keeps its slot, because it holds its bytes in
+// memory. A hung read gives up its slot, because a file system that has lost one file may let every read of that
+// file hang forever.
 type places struct {
 	clock clock.Clock
 	free  chan struct{}
@@ -36,7 +39,8 @@ func newPlaces(c clock.Clock) *places {
 	return p
 }
 
-// stuck is nil unless the same call has lately been abandoned, and is still in the store. It is closed when that ends.
+// stuck returns nil unless an identical call was recently abandoned and is still running. In that case it returns a
+// channel that is closed when the abandoned call ends.
 func (p *places) stuck(c call) <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -46,16 +50,16 @@ func (p *places) stuck(c call) <-chan struct{} {
 	return nil
 }
 
-// place is that of one call. Its state is under the lock of all.
+// callSlot is the slot of one call to the store. The mutex of callSlots guards its state.
 type place struct {
 	of       *places
 	call     call
 	ended    chan struct{}
 	hasEnded bool
-	stuckAt  time.Time // zero while it has its place
+	stuckAt  time.Time // when the call gave up its slot, or zero while it holds the slot
 }
 
-// abandon notes that nobody waits for the call any more.
+// abandon records that the caller has stopped waiting for the call. A read gives up its slot at this point.
 func (p *place) abandon() {
 	all := p.of
 	all.mu.Lock()
@@ -69,7 +73,7 @@ func (p *place) abandon() {
 	all.free <- struct{}{}
 }
 
-// leave notes that the call has returned.
+// release records that the call has returned from the store, and frees the slot if the call still holds it.
 func (p *place) leave() {
 	all := p.of
 	all.mu.Lock()

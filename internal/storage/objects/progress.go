@@ -9,22 +9,25 @@ import (
 )
 
 const (
-	// SilenceLimit ends a call of which nothing has moved for so long. One that moves may take as long as it likes.
+	// SilenceLimit is the time without any progress after which a call to the store fails. A call that makes
+	// progress has no time limit.
 	SilenceLimit = 2 * time.Minute
-	// bufferedMax is what the buffers of a connection hide of an upload, and rateLeast its share of 1 Mbit/s beside seven others.
+	// bufferedMax is the number of upload bytes that a connection's buffers can hold. rateMin is the lowest assumed
+	// upload rate in bytes per second: 1 Mbit/s shared by eight uploads.
 	bufferedMax = 4 << 20
 	rateLeast   = 1_000_000 / 8 / 8
 )
 
-// Draining is how long a store may need for bytes that buffers have taken. Nothing is seen to move meanwhile.
+// DrainTime returns how long the store may need to receive the buffered part of an upload of the given size. No
+// progress is visible during that time.
 func Draining(bytes int64) time.Duration {
 	return time.Duration(min(bytes, bufferedMax)/rateLeast) * time.Second
 }
 
-// progress is when something has last moved, in one call or in a whole store.
+// progress records the time of the last progress, either of one call or of a whole store.
 type progress struct {
 	clock clock.Clock
-	whole *progress // of the store, for that of a call
+	whole *progress // for a call, the progress of the whole store; otherwise nil
 
 	mu sync.Mutex
 	at time.Time
@@ -54,15 +57,16 @@ type (
 	patienceKey struct{}
 )
 
-// Moved tells the Guard that a store has got on with the call of that context.
+// ReportProgress tells the Guard that the store call with this context has made progress, which restarts the call's
+// idle timeout.
 func Moved(ctx context.Context) {
 	if p, is := ctx.Value(progressKey{}).(*progress); is {
 		p.note()
 	}
 }
 
-// Impatient has each call of the context give up once the whole store has been silent for so long. Unlike a deadline, it
-// cuts no call that is slow, or that waits beside others which are.
+// WithIdleTimeout returns a context whose store calls fail once the whole store has made no progress for `timeout`.
+// Unlike a deadline, this does not abort a call that is slow, or that is waiting for other slow calls.
 func Impatient(ctx context.Context, patience time.Duration) context.Context {
 	return context.WithValue(ctx, patienceKey{}, patience)
 }

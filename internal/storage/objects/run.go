@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// Guard is a store whose callers can give up, and that ends a call which is silent. A call to a dead NFS server never returns.
+// Guard wraps a Store so that calls return when their context ends or when they stop making progress. Without it, a
+// call to a dead NFS server would never return.
 type Guard struct {
 	store    Store
 	clock    clock.Clock
@@ -17,16 +18,16 @@ type Guard struct {
 	progress *progress
 }
 
-// NewGuard wraps a store.
+// NewGuard wraps a store with timeouts and a limit on concurrent calls.
 func NewGuard(store Store, c clock.Clock) *Guard {
 	return &Guard{store: store, clock: c, places: newPlaces(c), progress: newProgress(c, nil)}
 }
 
-// call is what a Guard knows of one.
+// call describes one call that a Guard makes to its store.
 type call struct {
 	what      string
 	onlyReads bool
-	bytes     int // that it sends
+	bytes     int // the number of bytes that the call uploads
 }
 
 // Put implements Store.
@@ -59,10 +60,10 @@ func (g *Guard) Delete(ctx context.Context, allowed permit.Objects, name string)
 	return err
 }
 
-// DeleteAll implements Store. Each batch is a call.
+// DeleteAll implements Store. Each batch of deletions is a separate call with its own timeout.
 func (g *Guard) DeleteAll(ctx context.Context, allowed permit.Objects, names []string) (int, error) {
 	return InBatches(allowed, names, func(batch []string) (int, error) {
-		batch = slices.Clone(batch) // a call that hangs outlives this one
+		batch = slices.Clone(batch) // copy the names, because a hung call may outlive this function
 		return guarded(ctx, g, call{what: "delete " + batch[0]}, func(ctx context.Context) (int, error) {
 			return g.store.DeleteAll(ctx, allowed, batch)
 		})
@@ -102,7 +103,8 @@ func hangs(c call, silence time.Duration) error {
 	return Errorf(Hangs, "%s: the store has not answered for %v", c.what, silence.Round(time.Second))
 }
 
-// enter waits for a place as long as the calls that have one get on.
+// acquireSlot waits for a free call slot for as long as the store's other calls make progress. It returns false on
+// a timeout, or if the context ends.
 func (g *Guard) enter(ctx context.Context, c call, began time.Time) (*place, bool) {
 	if ended := g.places.stuck(c); ended != nil {
 		if !g.await(ctx, ended, func() time.Duration { return stuckWait - g.clock.Since(began) }) {
@@ -115,7 +117,8 @@ func (g *Guard) enter(ctx context.Context, c call, began time.Time) (*place, boo
 	return &place{of: g.places, call: c, ended: make(chan struct{})}, true
 }
 
-// patienceLeft is how much longer the whole store may be silent.
+// idleTimeLeft returns how much longer the whole store may go without progress before the call fails. The timeout
+// comes from the context, with `otherwise` as the default.
 func (g *Guard) patienceLeft(ctx context.Context, began time.Time, otherwise time.Duration) time.Duration {
 	patience, isSet := ctx.Value(patienceKey{}).(time.Duration)
 	if !isSet {
@@ -124,7 +127,8 @@ func (g *Guard) patienceLeft(ctx context.Context, began time.Time, otherwise tim
 	return patience - min(g.progress.silence(), g.clock.Since(began))
 }
 
-// await reports whether a signal has come while there was time left.
+// await waits for `signal`, and reports whether it arrived before the context ended or the time that `left` returns
+// ran out.
 func (g *Guard) await(ctx context.Context, signal <-chan struct{}, left func() time.Duration) bool {
 	timer := g.clock.NewTimer(left())
 	defer timer.Stop()
@@ -144,9 +148,10 @@ func (g *Guard) await(ctx context.Context, signal <-chan struct{}, left func() t
 	return false
 }
 
-// Warner is a store that can tell what endangers its objects, as the lifecycle rules of a bucket do.
+// Warner is implemented by a store that can report risks to its objects, such as the lifecycle rules of an S3
+// bucket.
 type Warner interface {
-	// Warnings each say what to do.
+	// Warnings returns one message per risk. Each message says what the operator should do.
 	Warnings(ctx context.Context) []string
 }
 

@@ -5,13 +5,15 @@ import (
 	"strings"
 )
 
-// ErrNoObjects refuses the deletion of an object that its permit does not cover.
+// ErrNoObjects is returned for an attempt to delete a backup object that the permit does not cover.
 var ErrNoObjects = errors.New("an object of the archive cannot be deleted without a permit")
 
-// Objects allows objects of an archive to be deleted, below one directory of its store. The zero value allows nothing.
+// Objects is a permit to delete backup objects under one directory of the object store. The zero value allows
+// nothing.
 type Objects struct{ dir string }
 
-// ExpiredIn is for what archive.history.ms has ended. The error is ErrUnconfirmed.
+// ExpiredIn returns a permit to delete the objects in `dir` that have expired under archive.history.ms. It returns
+// ErrUnconfirmed if the settings are not confirmed.
 func ExpiredIn(dir string, confirmed Confirmed) (Objects, error) {
 	if _, err := confirmed.Time(); err != nil {
 		return Objects{}, err
@@ -19,13 +21,14 @@ func ExpiredIn(dir string, confirmed Confirmed) (Objects, error) {
 	return Objects{dir}, nil
 }
 
-// ProbesDir is the directory of an archive in which a check writes its objects. They hold no records.
+// ProbesDir is the directory of an archive in which a check of the store writes its test objects. These objects
+// hold no records.
 const ProbesDir = "probes"
 
-// Probes is for the objects of checks in an archive.
+// Probes returns a permit to delete the test objects that checks of the store have written to an archive.
 func Probes(archive string) Objects { return Objects{archive + "/" + ProbesDir} }
 
-// Allow returns ErrNoObjects for a name that it does not cover.
+// Allow returns ErrNoObjects if the permit does not cover the named object, and otherwise nil.
 func (o Objects) Allow(name string) error {
 	if o.dir == "" || !strings.HasPrefix(name, o.dir+"/") {
 		return ErrNoObjects

@@ -9,25 +9,25 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Offsets are committed offsets of one group and topic that go for one cause.
+// Offsets describes committed offsets of one consumer group and topic that are removed for one cause.
 type Offsets struct {
 	Group     string
 	Topic     string
-	TopicID   kafka.TopicID // zero where they were committed without one
+	TopicID   kafka.TopicID // zero if the offsets were committed without a topic id
 	Cause     Cause
 	Committed []Committed
 }
 
-// Committed is how far a group had come in a partition.
+// Committed is a consumer group's committed offset in one partition.
 type Committed struct {
 	Partition kafka.PartitionIndex
 	Offset    kafka.Offset
 }
 
-// offsetsInLine bounds a line of the broker's log.
+// offsetsInLine is the maximum number of committed offsets in one line of the broker's log.
 const offsetsInLine = 100
 
-// Record says in the broker's log which offsets go, so that an operator can commit them again.
+// Record writes the offsets that are being removed to the broker's log, so that an operator can commit them again.
 func (o Offsets) Record(log *slog.Logger) {
 	for some := range slices.Chunk(o.Committed, offsetsInLine) {
 		pairs := make([]string, len(some))

@@ -7,16 +7,16 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Cause is why something is removed, as the broker's log says it.
+// Cause is the reason for a removal, as it appears in the broker's log.
 type Cause string
 
-// The causes for which records go.
+// The causes for which records are removed.
 const (
 	RetentionMs    Cause = "retention.ms"
 	RetentionBytes Cause = "retention.bytes"
 	Compaction     Cause = "compaction"
-	StartRaised    Cause = "log start raised"    // by DeleteRecords, or by the leader
-	BelowStart     Cause = "below the log start" // segments that nobody could read any more
+	StartRaised    Cause = "log start raised"    // by a DeleteRecords request, or to follow the leader
+	BelowStart     Cause = "below the log start" // segments that consumers could not read any more
 	Truncated      Cause = "truncated to the leader's log"
 	FromScratch    Cause = "copied from scratch"
 	Repaired       Cause = "repaired from another replica"
@@ -25,11 +25,12 @@ const (
 	TopicDeleted   Cause = "topic deleted"
 	ReplicaRemoved Cause = "replica removed"
 	SetAside       Cause = "corrupt log set aside"
-	CopyDropped    Cause = "old copy no longer needed" // of what was set aside
+	CopyDropped    Cause = "old copy no longer needed" // a directory that was set aside earlier
 )
 
-// Removal names records: those of [From, To), or with Compaction some of them. Both are NoOffset for a whole directory
-// whose log is not open, and Topic is empty where only its id is known.
+// Removal describes the records to remove: all records in [From, To), or some of them if the cause is Compaction.
+// Both offsets are NoOffset for a whole directory whose log is not open. Topic is empty if only the topic id is
+// known.
 type Removal struct {
 	Topic    string
 	ID       kafka.TopicIDPartition
@@ -37,7 +38,7 @@ type Removal struct {
 	Cause    Cause
 }
 
-// Permit allows one removal, as long as its scope lasts. The zero Permit allows nothing.
+// Permit authorises one removal for as long as its Scope has not ended. The zero Permit allows nothing.
 type Permit struct {
 	Removal
 	scope *Scope
@@ -45,7 +46,8 @@ type Permit struct {
 
 var errNoPermit = errors.New("records cannot be removed without a permit")
 
-// Grant allows a removal, and says so in the broker's log unless it takes no offset. The error is ErrClosed.
+// Grant returns a permit for a removal, and writes the removal to the broker's log unless its offset range is
+// empty. It returns ErrClosed if the scope has ended.
 func (s *Scope) Grant(r Removal) (Permit, error) {
 	if err := s.enter(); err != nil {
 		return Permit{}, err
@@ -58,7 +60,7 @@ func (s *Scope) Grant(r Removal) (Permit, error) {
 	return Permit{r, s}, nil
 }
 
-// Move renames a file or a directory out of the way.
+// Move renames a file or directory that is being removed or set aside.
 func (p Permit) Move(name, to string) error {
 	return p.do(func(fsys vfs.FS) error { return fsys.Rename(name, to) })
 }
@@ -68,12 +70,12 @@ func (p Permit) Delete(name string) error {
 	return p.do(func(fsys vfs.FS) error { return fsys.Remove(name) })
 }
 
-// DeleteAll removes a directory with all that is in it.
+// DeleteAll removes a directory and all its contents.
 func (p Permit) DeleteAll(dir string) error {
 	return p.do(func(fsys vfs.FS) error { return fsys.RemoveAll(dir) })
 }
 
-// Cut shortens a file.
+// Truncate shortens a file to `size` bytes.
 func (p Permit) Cut(f vfs.File, size int64) error {
 	return p.do(func(vfs.FS) error { return f.Truncate(size) })
 }

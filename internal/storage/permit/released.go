@@ -6,13 +6,14 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Everything lies above every offset.
+// Everything is an offset above all real offsets. As a limit for removal, it allows every record to be removed.
 const Everything kafka.Offset = math.MaxInt64
 
-// Released is how far the groups that a topic names in retention.groups have committed, in one partition. The zero Released allows
-// nothing where groups are named.
+// Released holds the lowest offset that the consumer groups in a topic's retention.groups have committed in one
+// partition. If the topic lists any group, the zero Released allows no removal.
 //
-// The groups have to be asked after the settings were confirmed, and again for each removal: a remembered offset outlives a seek back.
+// The committed offsets must be fetched after the settings were confirmed, and again for each removal, because a
+// cached offset would be wrong after a group seeks backwards.
 type Released struct {
 	Confirmed
 	id        kafka.TopicIDPartition
@@ -21,7 +22,8 @@ type Released struct {
 	overruled bool
 }
 
-// Release takes the least offset of the groups, which are the setting's value as they were asked.
+// Release returns a Released that allows removal below the offset `below`, the lowest committed offset of the
+// groups. The parameter `groups` is the value of retention.groups for which the offsets were fetched.
 func Release(c Confirmed, id kafka.TopicIDPartition, groups string, below kafka.Offset) Released {
 	if !c.valid {
 		return Released{}
@@ -29,10 +31,11 @@ func Release(c Confirmed, id kafka.TopicIDPartition, groups string, below kafka.
 	return Released{Confirmed: c, id: id, groups: groups, below: below}
 }
 
-// Overruled is an operator's decision that no group counts.
+// Overruled returns a Released for an operator's decision to remove records regardless of retention.groups.
 func Overruled() Released { return Released{overruled: true} }
 
-// Below is the end of what may go from a partition that names these groups now.
+// Below returns the offset below which records of the partition may be removed, given the current value of
+// retention.groups. The result is 0 if r was made for another partition or for other groups.
 func (r Released) Below(id kafka.TopicIDPartition, groups string) kafka.Offset {
 	switch {
 	case groups == "" || r.overruled:

@@ -9,28 +9,29 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// ErrClosed refuses what comes after the end of a scope.
+// ErrClosed is returned for any use of a Scope or its permits after the Scope has ended.
 var ErrClosed = errors.New("log is closed")
 
-// Scope is the file system as one open log or data directory has it. After End every use of a path is ErrClosed,
-// while files that are open stay so. A round of compaction may wake minutes after its topic was deleted, and would
-// create, overwrite and remove the files of the next topic of that name. It is safe for concurrent use.
+// Scope is the view of the file system for one open log or data directory. After End, every operation on a path
+// returns ErrClosed, while open files stay usable. Without this, a compaction round that resumes after its topic
+// was deleted could create, overwrite or remove files of the next topic with that name. Scope is safe for
+// concurrent use.
 type Scope struct {
 	fsys vfs.FS
 	log  *slog.Logger
 
 	mu struct {
 		sync.Mutex
-		busy  int // calls that are under way
+		busy  int // the number of file system calls in progress
 		ended bool
-		idle  chan struct{} // closed when the last of them is over; nil: End does not wait
+		idle  chan struct{} // closed when the last call returns; nil unless End has had to wait
 	}
 }
 
-// NewScope begins a scope. Without a logger its permits leave no line.
+// NewScope returns an open Scope on fsys. If `log` is nil, the removals that it permits are not logged.
 func NewScope(fsys vfs.FS, log *slog.Logger) *Scope { return &Scope{fsys: fsys, log: log} }
 
-// End ends the scope and its permits, and waits for the calls that are under way. It may be called again.
+// End invalidates the scope and its permits, and waits for the calls in progress. It may be called more than once.
 func (s *Scope) End() {
 	s.mu.Lock()
 	s.mu.ended = true

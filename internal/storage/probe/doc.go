@@ -1,11 +1,11 @@
-// Package probe measures a broker's disk: once a second it overwrites 4 KiB of a file that nobody reads, and waits until
-// they are on stable storage. Flush rounds would not do: they differ in size, wait for a full journal, and do not happen on
-// an idle broker.
+// Package diskstallsvc measures the write latency of a broker's disk. Once a second it overwrites 4 KiB of a
+// dedicated file, and waits until the write is on stable storage. The journal's flush rounds are unsuitable for
+// this, because they vary in size, may wait for journal space, and do not occur on an idle broker.
 //
-// What it is not: it does nothing about a disk that is slow or hangs (package lifecycle does).
+// The package takes no action on a slow or hung disk. Package lifecycle does that.
 //
 // # Invariants
 //
-//  1. Only the goroutine that writes the file waits for the disk. A Reading comes from memory.
-//  2. A probe that fails stops nothing: the Reading says so, and goes by the flush rounds.
+//  1. Only the goroutine that writes the probe file waits for the disk. A Reading is served from memory.
+//  2. A failed probe stops nothing. The Reading then carries the error, and is based on the flush rounds instead.
 package probe

@@ -6,10 +6,10 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// FileName is that of the probe in a data directory.
+// FileName is the name of the file in a data directory to which the disk probe writes.
 const FileName = "holdfast.probe"
 
-// file is opened by its first write, and again after a failure.
+// file is the probe file. The first write opens it, and the next write reopens it after a failure.
 type file struct {
 	fs    vfs.FS
 	name  string
@@ -29,7 +29,7 @@ func (f *file) write() (err error) {
 			return err
 		}
 	}
-	f.block[0]++ // some storage skips zeroes, and a block that it has already
+	f.block[0]++ // change the content, because some storage skips writes of zeroes or of unchanged blocks
 	if _, err = f.open.WriteAt(f.block, 0); err != nil {
 		f.close()
 	}
@@ -38,7 +38,7 @@ func (f *file) write() (err error) {
 
 func (f *file) close() {
 	if f.open != nil {
-		_ = f.open.Close() // it holds nothing
+		_ = f.open.Close() // the file holds no data, so the error does not matter
 		f.open = nil
 	}
 }

@@ -12,42 +12,43 @@ import (
 )
 
 const (
-	// Late is a delay at which the disk hangs, unless other writes end.
+	// Late is the probe delay at which the disk counts as hung, unless other writes are completing.
 	Late = stall.Limit
-	// every is the time from the beginning of one probe to the next.
+	// probeInterval is the time from the start of one probe write to the start of the next.
 	every = time.Second
-	// rateTicks is over how many ticks bytes per second are averaged.
+	// rateTicks is the number of sampling ticks over which the disk's throughput is averaged.
 	rateTicks = 12
 )
 
-// Options are what a Probe is made of. All fields are set.
+// Options holds the dependencies of a Probe. All fields are required.
 type Options struct {
 	Env env.Env
 	Dir *datadir.Dir
 	Log *slog.Logger
-	// Wanted reports whether there are other brokers. One that is alone lets its disk rest. It never waits.
+	// Wanted reports whether the cluster has other brokers. A single broker does not probe, so that its disk can
+	// stay idle. The function must not block.
 	Wanted func() bool
 }
 
-// Reading is how a disk is.
+// Reading is the measured state of a disk.
 type Reading struct {
-	// Delay is the time of the last probe, or the age of the present one if that is more.
+	// Delay is the duration of the last probe write, or the age of the running probe write if that is longer.
 	Delay time.Duration
-	// Rate is how many bytes the disk reads and writes in a second.
+	// Rate is the disk's throughput of reads and writes in bytes per second.
 	Rate int64
-	// Hangs is for how long it has hung; 0: it does not.
+	// Hangs is how long the disk has been hung, or 0 if it is not hung.
 	Hangs time.Duration
-	// Err is why the last probe has failed.
+	// Err is the error of the last probe write, or nil.
 	Err error
 }
 
-// Probe watches the disk of one data directory.
+// Probe monitors the disk of one data directory for latency and hangs.
 type Probe struct {
 	o      Options
 	device func() vfs.Traffic
-	// The sampler's own.
+	// Only the sampling goroutine uses the next two fields.
 	watch stall.Watch
-	past  []moment // the last rateTicks, the oldest first
+	past  []moment // the counters of the last rateTicks ticks, oldest first
 
 	mu struct {
 		sync.Mutex
@@ -59,34 +60,35 @@ type Probe struct {
 	}
 }
 
-// moment is what had been counted at a tick.
+// tickCounters holds the I/O counters of the data directory and of its device at one sampling tick.
 type moment struct {
 	own    datadir.Activity
 	device vfs.Traffic
 }
 
-// New makes a Probe that does nothing yet.
+// New returns a Probe, which stays idle until Run is called.
 func New(o Options) *Probe {
 	p := &Probe{o: o, device: vfs.Meter(o.Env.FS, o.Dir.Path())}
 	p.mu.hung = make(chan struct{})
 	return p
 }
 
-// Reading is that of the last tick. It never waits.
+// Reading returns the disk's state as of the last sampling tick. It never waits for the disk.
 func (p *Probe) Reading() Reading {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.mu.reading
 }
 
-// Hung is closed as soon as the disk hangs, and is closed already while it does.
+// Hung returns a channel that is closed as soon as the disk hangs. While the disk is hung, the returned channel is
+// already closed.
 func (p *Probe) Hung() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.mu.hung
 }
 
-// measure times one write.
+// measure performs one probe write, records the result, and returns its duration.
 func (p *Probe) measure(f *file) time.Duration {
 	p.mu.Lock()
 	p.mu.lane.Busy = true
@@ -101,7 +103,7 @@ func (p *Probe) measure(f *file) time.Duration {
 	return took
 }
 
-// sample makes the reading of a tick, and returns it with the one before.
+// sample computes the Reading for the current tick, and returns both the previous and the new Reading.
 func (p *Probe) sample() (was, is Reading) {
 	now := moment{p.o.Dir.Activity(), p.device()}
 	p.past = append(p.past[max(0, len(p.past)-rateTicks):], now)

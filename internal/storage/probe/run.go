@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/storage/probe/stall"
 )
 
-// Run probes until ctx ends, and watches the last probe until it has ended too.
+// Run probes the disk until ctx ends. It keeps sampling until the last probe write has returned.
 func (p *Probe) Run(ctx context.Context) {
 	writing, ended := context.WithCancel(context.Background())
 	go func() {

@@ -2,16 +2,17 @@ package producer
 
 import "holdfast/internal/protocol/kafka"
 
-// Why a leader finds by itself that a transaction is in doubt.
+// These are the reasons for which a partition leader itself marks a transaction as in doubt, meaning that its
+// marker may have been lost.
 const (
 	DoubtCut       = "the log lost its end while it was open, and its marker may be lost too"
 	DoubtGap       = "records were given up while it was open, and its marker may be among them"
 	DoubtOvertaken = "its coordinator has gone on to a later transaction"
 )
 
-// Doubt notes that the outcome of a producer's open transaction, which begins at first, is not known.
-// Nothing joins it then, and only its own marker or Resolve ends it. The first reason stays. An empty
-// one withdraws the doubt, unless the log has lost records.
+// MarkInDoubt records that the outcome of the producer's open transaction, which begins at the offset `first`, is
+// unknown. The transaction then accepts no more batches, and only its own marker or Resolve ends it. An earlier
+// reason is kept. An empty reason clears the state, unless the log has lost records.
 func (m *Term) Doubt(t *Table, id kafka.ProducerID, first kafka.Offset, why string) {
 	if s := m.standingOf(t, id); s.open && s.first == first && (s.doubt == "" || why == "") {
 		s.doubt = why
@@ -19,8 +20,8 @@ func (m *Term) Doubt(t *Table, id kafka.ProducerID, first kafka.Offset, why stri
 	}
 }
 
-// Resolve returns the marker that ends a transaction in doubt, to be written without Decide; ok is
-// false if the producer has none that begins at first.
+// Resolve returns the marker that ends an in-doubt transaction. The caller writes the marker without calling
+// Decide. The result `ok` is false if the producer has no in-doubt transaction that begins at the offset `first`.
 func (m *Term) Resolve(t *Table, id kafka.ProducerID, first kafka.Offset, commit bool) (k Marker, ok bool) {
 	s := m.standingOf(t, id)
 	if !s.open || s.first != first || s.doubt == "" {
@@ -31,16 +32,16 @@ func (m *Term) Resolve(t *Table, id kafka.ProducerID, first kafka.Offset, commit
 	return k, true
 }
 
-// Description is an open transaction as its leader knows it.
+// Description describes an open transaction as the partition leader knows it.
 type Description struct {
 	Open
-	TransactionalID string // "" until it has written in this term
-	Number          int64  // 0 likewise
-	Version         int8   // 0 likewise
-	Doubt           string // why it is in doubt; "": it is not
+	TransactionalID string // "" until the transaction has written in this leader epoch
+	Number          int64  // 0 until the transaction has written in this leader epoch
+	Version         int8   // 0 until the transaction has written in this leader epoch
+	Doubt           string // why the transaction is in doubt, or "" if it is not
 }
 
-// Describe lists the open transactions, the oldest first.
+// Describe lists the partition's open transactions, oldest first.
 func (m *Term) Describe(t *Table) []Description {
 	var list []Description
 	for _, o := range t.OpenTxns() {

@@ -2,30 +2,32 @@ package producer
 
 import "holdfast/internal/protocol/kafka"
 
-// Marker is a coordinator's request to end a transaction in one partition.
+// Marker is a transaction coordinator's request to end a transaction in one partition.
 //
-// It counts in one leader epoch only, and a coordinator that has sent it for one epoch no longer takes
-// the answer of an earlier one. So a late copy can only meet the producer's next transaction at a leader
-// that has verified that one itself, and knows its number.
+// A marker is valid in one leader epoch only, and a coordinator that has sent it for one epoch ignores responses
+// from earlier epochs. A delayed duplicate can therefore meet the producer's next transaction only at a leader that
+// has itself verified that transaction and knows its number.
 type Marker struct {
 	Txn
-	MarkerEpoch      kafka.ProducerEpoch // for the batch: Epoch, or the next one
+	MarkerEpoch      kafka.ProducerEpoch // the producer epoch for the marker batch: Epoch or Epoch+1
 	Commit           bool
 	CoordinatorEpoch int32
 	LeaderEpoch      kafka.LeaderEpoch
 }
 
-// Decision is what a leader does with a marker. With a code it does nothing. Otherwise it writes
-// the marker if Write says so, and answers when everything below Await is committed in its epoch.
+// Decision tells the partition leader how to handle a transaction marker. If Code is an error, the leader only
+// returns that error. Otherwise the leader appends the marker if Write is true, and responds once all offsets below
+// Await are committed in its leader epoch.
 type Decision struct {
 	Code  kafka.ErrorCode
 	Write bool
 	Await kafka.Offset
 }
 
-// Decide decides about a marker for a log that ends at end. It changes nothing but for noting a doubt.
-// A marker is written even if nothing is open: an earlier leader may hold a batch that it never
-// replicated, and only a committed record of this epoch makes that leader cut it.
+// Decide determines how the leader handles the marker k in a log that ends at the offset `end`. Its only side
+// effect is that it may mark a transaction as in doubt. A marker is written even if no transaction is open: an
+// earlier leader may hold an unreplicated batch, and only a committed record of this epoch makes that broker
+// truncate the batch.
 func (m *Term) Decide(t *Table, k Marker, end kafka.Offset) Decision {
 	s := m.standingOf(t, k.Producer)
 	write, skip := Decision{Write: true, Await: end + 1}, Decision{Await: end}
@@ -41,7 +43,8 @@ func (m *Term) Decide(t *Table, k Marker, end kafka.Offset) Decision {
 	case s.open:
 		return m.decideOpen(t, s, k, write, skip)
 	case s.ended == k.Txn && s.coordinatorEpoch == k.CoordinatorEpoch:
-		// A new coordinator writes again, which fences the copies that the old one has under way.
+		// The same coordinator has repeated its request. A new coordinator's marker is written again instead, which
+		// fences the old coordinator's requests in flight.
 		return Decision{Await: s.markerEnd}
 	case s.e != nil && s.e.epoch > k.MarkerEpoch, s.ended.isSet() && s.ended.compare(k.Txn) > 0, m.Plants(mutantNoEmptyMarker):
 		return skip
@@ -49,10 +52,11 @@ func (m *Term) Decide(t *Table, k Marker, end kafka.Offset) Decision {
 	return write
 }
 
-// decideOpen decides while the producer has an open transaction, which any marker would end: readers
-// and the cleaner do not look at epochs.
+// decideOpen handles a marker while the producer has an open transaction. Any marker would end that transaction,
+// because consumers and compaction ignore producer epochs.
 func (m *Term) decideOpen(t *Table, s standing, k Marker, write, skip Decision) Decision {
-	// A cut may have taken this transaction's marker and later transactions of the same epoch.
+	// A truncation may have removed this transaction's marker and later transactions of the same producer epoch. A
+	// matching epoch alone then does not prove that the marker belongs to the open transaction.
 	proven := s.doubt == "" || s.verified.isSet() || k.Version >= 2
 	switch order := m.order(s, k.Txn); {
 	case order > 0:
@@ -64,7 +68,7 @@ func (m *Term) decideOpen(t *Table, s standing, k Marker, write, skip Decision) 
 	return Decision{Code: kafka.ErrConcurrentTransactions}
 }
 
-// Marked notes that the log has the marker, and ends at end with it.
+// Marked records that the marker k was appended, and that the log end offset after the marker is `end`.
 func (m *Term) Marked(t *Table, k Marker, end kafka.Offset) {
 	if k.isSet() {
 		m.keep(t, k.Producer, known{first: kafka.NoOffset, ended: k.Txn, coordinatorEpoch: k.CoordinatorEpoch, markerEnd: end})

@@ -6,20 +6,21 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// What a producer costs, in bytes. Each is a multiple of weightUnit.
+// These constants are the memory costs of a producer in bytes. Each is a multiple of weightUnit.
 const (
 	weightUnit = 8
-	// entryBytes is an entry, and its place in a map that has just grown.
+	// entryBytes is the size of a producer entry plus its share of a map that has just grown.
 	entryBytes = 96 + 40
 	olderBytes = 96
-	// txnBytes is what a Term and the lists of transactions keep of a transactional producer.
+	// txnBytes is the additional memory for a transactional producer, in LeaderTxns and in the table's transaction
+	// lists.
 	txnBytes = 320
 )
 
-// Bytes is the memory that the producers take.
+// Bytes returns the estimated memory use of all producers in the table.
 func (t *Table) Bytes() int64 { return t.bytes }
 
-// weigh counts an entry anew after a change.
+// updateWeight recomputes the memory use of a producer entry after a change, and adjusts the table's total.
 func (t *Table) weigh(e *entry) {
 	bytes := entryBytes
 	if e.older != nil {
@@ -32,14 +33,16 @@ func (t *Table) weigh(e *entry) {
 	e.weight = uint8(bytes / weightUnit)
 }
 
-// Shed forgets the producers that have written nothing after a time, and returns how many. A producer with an open transaction stays.
+// Shed evicts the producers that have not written after the time silentSince, and returns their number. A producer
+// with an open transaction is kept.
 //
-// A table that was loaded or copied takes every producer for one that has just written, so the log tells what it knows better:
-// every batch below old was appended at that time or earlier.
+// A table that was loaded or copied treats every producer as having just written. The log therefore supplies the
+// offset `old`, below which every batch was appended at or before silentSince.
 func (t *Table) Shed(silentSince kafka.Timestamp, old kafka.Offset) (n int) {
 	for e := t.first; e != nil; {
 		next := e.next
-		// The offset of a marker is not remembered. It may be anywhere behind the producer's last batch.
+		// The table does not store the offset of a producer's last marker, which may lie anywhere after the
+		// producer's last batch.
 		isOld := t.end <= old || !e.isTransactional() && e.last() < old
 		switch {
 		case e.txnFirst != kafka.NoOffset:
@@ -47,7 +50,7 @@ func (t *Table) Shed(silentSince kafka.Timestamp, old kafka.Offset) (n int) {
 			t.forget(e)
 			n++
 		case !e.isTransactional():
-			next = nil // the others have written later
+			next = nil // all remaining producers have written more recently
 		}
 		e = next
 	}
@@ -55,7 +58,8 @@ func (t *Table) Shed(silentSince kafka.Timestamp, old kafka.Offset) (n int) {
 	return n
 }
 
-// shrink makes the map anew once it is half empty: a map keeps the room of what is deleted.
+// shrink rebuilds the map of producers once it has fallen to half its peak size, because a Go map does not release
+// the memory of deleted entries.
 func (t *Table) shrink() {
 	if t.entries == nil || t.count > t.peak/2 {
 		return
@@ -70,12 +74,12 @@ func (t *Table) shrink() {
 	}
 }
 
-// Sweep drops what the term knows of producers that the table has forgotten.
+// Sweep drops the leader's transaction state for producers that have been evicted from the table.
 func (m *Term) Sweep(t *Table) {
 	before := len(m.known)
 	maps.DeleteFunc(m.known, func(id kafka.ProducerID, _ known) bool { return !t.Knows(id) })
 	if len(m.known) < before {
-		m.known = maps.Collect(maps.All(m.known)) // gives the room back
+		m.known = maps.Collect(maps.All(m.known)) // copying the map releases the memory of deleted entries
 		m.sweeps++
 	}
 }

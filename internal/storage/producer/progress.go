@@ -2,16 +2,17 @@ package producer
 
 import "holdfast/internal/protocol/kafka"
 
-// Progress is how far a producer has come in one of its epochs.
+// Progress describes how far a producer's batches of one producer epoch have been committed in a partition.
 type Progress struct {
-	Epoch     kafka.ProducerEpoch // its newest; NoProducerEpoch: it is not remembered
-	Committed kafka.Sequence      // the last one below the high watermark; NoSequence: none
-	HasMore   bool                // later ones are in the log
-	// MayBeForgotten: it is not remembered, and may have written all the same.
+	Epoch     kafka.ProducerEpoch // the producer's newest epoch, or NoProducerEpoch if the producer is unknown
+	Committed kafka.Sequence      // the last sequence number below the high watermark, or NoSequence
+	HasMore   bool                // true if later batches are in the log but not yet committed
+	// MayBeForgotten is true if the producer is unknown, but may have written and been evicted from the table
+	// since.
 	MayBeForgotten bool
 }
 
-// ProgressOf changes nothing.
+// ProgressOf returns how far the producer's batches of the given epoch are committed. It does not modify the table.
 func (t *Table) ProgressOf(id kafka.ProducerID, epoch kafka.ProducerEpoch, highWatermark kafka.Offset) Progress {
 	e := t.get(id)
 	if e == nil {

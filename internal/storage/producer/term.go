@@ -10,50 +10,51 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// Txn names a transaction as its coordinator does. Epoch and Number together grow with each
+// Txn identifies a transaction as its coordinator does. The pair of Epoch and Number increases with each
 // transaction of a producer id.
 type Txn struct {
 	Producer kafka.ProducerID
-	Epoch    kafka.ProducerEpoch // of its batches
+	Epoch    kafka.ProducerEpoch // the producer epoch of the transaction's batches
 	Number   int64
-	Version  int8 // 1: the producer keeps its epoch; 2: it gets another with each transaction (KIP-890)
+	Version  int8 // the transaction version: 1 keeps the producer epoch, and 2 bumps it per transaction (KIP-890)
 }
 
-// isSet reports whether x names a transaction.
+// isSet reports whether x identifies a transaction, as opposed to being the zero value.
 func (x Txn) isSet() bool { return x.Version != 0 }
 
-// compare orders two transactions of one producer id.
+// compare orders two transactions of one producer id by epoch, and then by number.
 func (x Txn) compare(y Txn) int {
 	return cmp.Or(cmp.Compare(x.Epoch, y.Epoch), cmp.Compare(x.Number, y.Number))
 }
 
-// Guard is the moment at which a verification began.
+// VerificationGuard captures the leader's state when a verification with the coordinator began. The verification is
+// valid only while that state is unchanged.
 type Guard struct {
 	LeaderEpoch kafka.LeaderEpoch
 	sweeps      int64
 }
 
-// Claim is the right of a batch to be part of a transaction.
+// Verification is the evidence that a batch may be appended as part of a transaction.
 type Claim struct {
-	TransactionalID string // its client may use it
+	TransactionalID string // a transactional id that the client is authorised to use
 	Guard           Guard
-	Txn             Txn // the coordinator's answer; zero: it was not asked
+	Txn             Txn // the coordinator's response, or zero if the coordinator was not asked
 }
 
-// Term is what the leader of one epoch knows of transactions beyond its log: which ones it has
-// verified, which markers it has written, and which are in doubt. It decides which batches and
-// markers are written. It is not safe for concurrent use.
+// LeaderTxns is the transaction state that a partition leader keeps in memory during one leader epoch: which
+// transactions it has verified, which markers it has written, and which transactions are in doubt. It decides which
+// transactional batches and markers are appended. It is not safe for concurrent use.
 type Term struct {
 	planted
 	epoch kafka.LeaderEpoch
-	// cutBelow is where the log ended after its last forced recovery; 0: it had none.
+	// recoveryEnd is the log end offset after the partition's last forced recovery, or 0 if there was none.
 	cutBelow kafka.Offset
 	known    map[kafka.ProducerID]known
-	// sweeps counts how often producers were dropped from known.
+	// sweeps counts how often evicted producers were dropped from the map `known`.
 	sweeps int64
 }
 
-// planted has the rules that a test breaks on purpose.
+// planted holds the fault, if any, that a test has injected into these rules.
 type planted struct {
 	plant.None[mutant]
 	broken mutant
@@ -78,43 +79,46 @@ const (
 	mutantAnyTransactionalID
 )
 
-// known is what a term knows of one producer id.
+// txnState is the leader's in-memory transaction state for one producer id.
 type known struct {
-	// Of the transaction that begins at first. It counts while that one is open.
+	// The next four fields describe the transaction that begins at the offset `first`. They are valid only while
+	// that transaction is open.
 	first           kafka.Offset
 	transactionalID string
 	verified        Txn
 	doubt           string
 
-	// Of the latest transaction that got a marker in this term.
+	// The next three fields describe the producer's latest transaction that got a marker in this leader epoch.
 	ended            Txn
 	coordinatorEpoch int32
 	markerEnd        kafka.Offset
 }
 
-// NewTerm begins a leader epoch. A transaction that began below cutBelow is in doubt while it is open.
+// NewLeaderTxns returns the transaction state for a new leader epoch. Any open transaction that began below the
+// offset recoveryEnd is in doubt.
 func NewTerm(epoch kafka.LeaderEpoch, cutBelow kafka.Offset) *Term {
 	return &Term{epoch: epoch, cutBelow: cutBelow, known: map[kafka.ProducerID]known{}}
 }
 
-// Clone returns an independent copy.
+// Clone returns an independent copy of the leader's transaction state.
 func (m *Term) Clone() *Term {
 	c := *m
 	c.known = maps.Clone(m.known)
 	return &c
 }
 
-// standing is one producer as the table and the term have it.
+// producerState combines one producer's entry in the producer table with the leader's transaction state for that
+// producer.
 type standing struct {
 	known
-	e    *entry // nil: the table has nothing transactional of it
+	e    *entry // nil if the table has no transactional state for the producer
 	open bool
 }
 
 func (m *Term) standingOf(t *Table, id kafka.ProducerID) standing {
 	s := standing{known: m.known[id], e: t.get(id)}
 	if s.e != nil && !s.e.isTransactional() && !m.Plants(mutantPlainStateCounts) {
-		s.e = nil // whoever wrote these batches did not have to show the transactional id
+		s.e = nil // ignore non-transactional batches, whose writer did not have to present the transactional id
 	}
 	s.open = s.e != nil && s.e.txnFirst != kafka.NoOffset
 	if !s.open || s.first != s.e.txnFirst {
@@ -132,7 +136,8 @@ func (m *Term) standingOf(t *Table, id kafka.ProducerID) standing {
 	return s
 }
 
-// keep stores what is known of a producer, and now and then drops those that the table has forgotten.
+// keep stores the transaction state of a producer. It occasionally drops the state of producers that were evicted
+// from the table.
 func (m *Term) keep(t *Table, id kafka.ProducerID, k known) {
 	const slack = 64
 	if len(m.known) > 2*t.Len()+slack {
@@ -141,8 +146,8 @@ func (m *Term) keep(t *Table, id kafka.ProducerID, k known) {
 	m.known[id] = k
 }
 
-// Begin returns the claim for a transactional batch, and whether the coordinator has to fill in its
-// Txn first. That is so for a transaction's first batch in this term.
+// Begin returns the Verification for a transactional batch. The result `verify` is true if the caller must first
+// ask the coordinator and fill in Txn, which is the case for a transaction's first batch in this leader epoch.
 func (m *Term) Begin(t *Table, transactionalID string, id kafka.ProducerID, epoch kafka.ProducerEpoch) (c Claim, verify bool) {
 	c = Claim{TransactionalID: transactionalID, Guard: Guard{m.epoch, m.sweeps}}
 	s := m.standingOf(t, id)
@@ -152,12 +157,13 @@ func (m *Term) Begin(t *Table, transactionalID string, id kafka.ProducerID, epoc
 	return c, !c.Txn.isSet() && !m.Plants(mutantUnverified)
 }
 
-// Admit decides whether a batch of a producer's epoch may be part of the transaction that it claims,
-// whatever its sequence. It changes nothing but for noting a doubt. It refuses with
+// Admit decides whether a batch with the given producer id and epoch may join the transaction in the Verification
+// c. Sequence numbers are not checked. The only side effect is that a transaction may be marked as in doubt. The
+// possible errors are:
 //
-//	INVALID_PRODUCER_EPOCH   a newer incarnation of the producer has written
-//	INVALID_TXN_STATE        the transaction has ended here since it was verified
-//	CONCURRENT_TRANSACTIONS  not now: the verification has to be repeated, or a transaction is in doubt
+//	INVALID_PRODUCER_EPOCH   a newer instance of the producer has written
+//	INVALID_TXN_STATE        the transaction has ended in this partition since it was verified
+//	CONCURRENT_TRANSACTIONS  retry later: the verification must be repeated, or a transaction is in doubt
 func (m *Term) Admit(t *Table, c Claim, id kafka.ProducerID, epoch kafka.ProducerEpoch) kafka.ErrorCode {
 	s := m.standingOf(t, id)
 	switch {
@@ -168,7 +174,8 @@ func (m *Term) Admit(t *Table, c Claim, id kafka.ProducerID, epoch kafka.Produce
 	case !c.Txn.isSet() || c.Txn.Producer != id || c.Txn.Epoch != epoch:
 		return kafka.ErrConcurrentTransactions
 	case c.Guard != Guard{m.epoch, m.sweeps} && !m.Plants(mutantVerificationOutlivesLeader):
-		return kafka.ErrConcurrentTransactions // its marker may have come, and the term would not know
+		// the transaction's marker may have arrived without this leader having a record of it
+		return kafka.ErrConcurrentTransactions
 	case s.ended.isSet() && s.ended.compare(c.Txn) >= 0 && !m.Plants(mutantVerificationOutlivesMarker):
 		return kafka.ErrInvalidTxnState
 	case !s.open:
@@ -186,8 +193,9 @@ func (m *Term) Admit(t *Table, c Claim, id kafka.ProducerID, epoch kafka.Produce
 	return kafka.ErrNone
 }
 
-// order compares the open transaction with x. One that an earlier leader verified has no number here,
-// and its epoch decides: a coordinator begins no transaction before the last one's markers are committed.
+// order compares the producer's open transaction with x, like cmp.Compare. If an earlier leader verified the open
+// transaction, its number is unknown and only the producer epochs are compared. That is safe because a coordinator
+// starts no transaction until the previous transaction's markers are committed.
 func (m *Term) order(s standing, x Txn) int {
 	if s.verified.isSet() && !m.Plants(mutantIgnoresNumber) {
 		return s.verified.compare(x)
@@ -195,15 +203,16 @@ func (m *Term) order(s standing, x Txn) int {
 	return cmp.Compare(s.e.epoch, x.Epoch)
 }
 
-// Check is Table.Check for a transactional batch that Admit has let pass. A repetition counts only
-// within the open transaction: the batch of an earlier one may be aborted.
+// Check validates the sequence number of a transactional batch that Admit has accepted, like Table.Check. A retry
+// counts as a duplicate only within the open transaction, because a batch of an earlier transaction may have been
+// aborted.
 func (m *Term) Check(t *Table, c Claim, h record.Header, older kafka.ProducerID) (Verdict, error) {
 	s := m.standingOf(t, h.ProducerID)
 	if !s.open && c.Txn.Version >= 2 && h.BaseSequence != 0 && !m.Plants(mutantAnyFirstSequence) {
 		return Verdict{}, kafka.ErrOutOfOrderSequenceNumber
 	}
 	if s.e == nil && t.Knows(h.ProducerID) {
-		return Verdict{}, nil // plain batches have taken the place of what the table knew
+		return Verdict{}, nil // non-transactional batches have overwritten the table's state for this producer
 	}
 	v, err := t.Check(h, older)
 	if v.Duplicate && (!s.open || v.Base < s.first) && !m.Plants(mutantRetryOfAnother) {
@@ -212,7 +221,8 @@ func (m *Term) Check(t *Table, c Claim, h record.Header, older kafka.ProducerID)
 	return v, err
 }
 
-// Joined notes that the log has a batch with this claim.
+// Joined records that a batch with the Verification c was appended, so that later batches of the transaction need
+// no verification.
 func (m *Term) Joined(t *Table, c Claim) {
 	s := m.standingOf(t, c.Txn.Producer)
 	if s.open && (s.verified != c.Txn || s.transactionalID != c.TransactionalID) {

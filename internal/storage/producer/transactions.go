@@ -7,13 +7,15 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// transactions is what a table keeps beside its entries once its log has had a transaction.
+// transactions is the transaction state that a producer table keeps once its log has had a transaction.
 type transactions struct {
-	open []opened // by first offset
-	// ended are transactions whose markers may not be committed yet. Both offsets ascend: one that
-	// began later and ended earlier than another holds no reader back, and is left out.
+	open []opened // the open transactions, ordered by first offset
+	// ended lists the transactions whose markers may still be above the high watermark, with both offsets
+	// ascending. A transaction that began later and ended earlier than another cannot hold back the LSO, and is
+	// omitted.
 	ended []ended
-	// gapEnd is the end of the last gap. A transaction that is open since before it may have had its marker there.
+	// gapEnd is the end offset of the last gap of lost records. The marker of a transaction that was open before
+	// that offset may have been in the gap.
 	gapEnd kafka.Offset
 }
 
@@ -25,15 +27,15 @@ type opened struct {
 
 type ended struct{ first, marker kafka.Offset }
 
-// endedMax bounds the ended transactions of a table that nobody settles, as in a replay. Past it
-// the two oldest count as one, which can only hold readers back for longer.
+// endedMax limits the list of ended transactions when Settle is not called, as during a replay. Beyond the limit
+// the two oldest entries are merged, which can only hold back the LSO for longer.
 const endedMax = 1024
 
 func (x *transactions) place(first kafka.Offset) (int, bool) {
 	return slices.BinarySearchFunc(x.open, first, func(o opened, first kafka.Offset) int { return cmp.Compare(o.first, first) })
 }
 
-// begin adds an open transaction. It reports false if another one begins at that offset.
+// begin adds an open transaction. It returns false if another transaction already begins at that offset.
 func (x *transactions) begin(o opened) bool {
 	i, taken := x.place(o.first)
 	if !taken {
@@ -56,7 +58,7 @@ func (x *transactions) end(first, marker kafka.Offset) {
 	x.ended = append(x.ended, ended{first, marker})
 }
 
-// settled is how many of the ended transactions have their markers below high.
+// settled returns the number of ended transactions whose markers are below the high watermark `high`.
 func (x *transactions) settled(high kafka.Offset) int {
 	n, _ := slices.BinarySearchFunc(x.ended, high, func(e ended, high kafka.Offset) int { return cmp.Compare(e.marker, high) })
 	return n
@@ -69,7 +71,8 @@ func (x *transactions) clone() *transactions {
 	return &transactions{open: slices.Clone(x.open), ended: slices.Clone(x.ended), gapEnd: x.gapEnd}
 }
 
-// noteTransaction records that the log has had a transaction.
+// noteTransaction returns the table's transaction state, and creates that state when the log has its first
+// transaction.
 func (t *Table) noteTransaction() *transactions {
 	if t.txns == nil {
 		t.txns = &transactions{}
@@ -80,8 +83,8 @@ func (t *Table) noteTransaction() *transactions {
 // HadTransactions reports whether the table has ever seen a transactional batch or a marker.
 func (t *Table) HadTransactions() bool { return t.txns != nil }
 
-// FirstOpenTxn is the lowest base offset of a transaction without a marker; ok is false
-// where there is none.
+// FirstOpenTxn returns the first offset of the oldest transaction that has no marker. The result `ok` is false if
+// no transaction is open.
 func (t *Table) FirstOpenTxn() (first kafka.Offset, ok bool) {
 	if t.txns == nil || len(t.txns.open) == 0 {
 		return 0, false
@@ -89,9 +92,9 @@ func (t *Table) FirstOpenTxn() (first kafka.Offset, ok bool) {
 	return t.txns.open[0].first, true
 }
 
-// FirstUnstable is the lowest base offset of a transaction that has no marker below the high
-// watermark; ok is false where there is none. The last stable offset cannot pass it: the next
-// leader may lack a marker that is not committed, and the records would be undecided again.
+// FirstUnstable returns the first offset of the oldest transaction that has no marker below the high watermark;
+// `ok` is false if there is none. The LSO must not pass this offset, because the next leader may lack an
+// uncommitted marker, which would make the transaction open again.
 func (t *Table) FirstUnstable(high kafka.Offset) (first kafka.Offset, ok bool) {
 	if t.txns == nil {
 		return 0, false
@@ -103,22 +106,22 @@ func (t *Table) FirstUnstable(high kafka.Offset) (first kafka.Offset, ok bool) {
 	return first, ok
 }
 
-// Settle forgets the transactions whose markers are below a high watermark.
+// Settle forgets the ended transactions whose markers are below the high watermark `high`.
 func (t *Table) Settle(high kafka.Offset) {
 	if t.txns != nil {
 		t.txns.ended = slices.Delete(t.txns.ended, 0, t.txns.settled(high))
 	}
 }
 
-// Open is a transaction without a marker.
+// Open describes an open transaction, which has no marker in the log yet.
 type Open struct {
 	Producer kafka.ProducerID
 	Epoch    kafka.ProducerEpoch
 	First    kafka.Offset
-	Since    kafka.Timestamp // our clock at its first batch, or when the table was loaded
+	Since    kafka.Timestamp // the broker's time at the transaction's first batch, or when the table was loaded
 }
 
-// OpenTxns lists the transactions without a marker, the oldest first.
+// OpenTxns lists the transactions that have no marker yet, oldest first.
 func (t *Table) OpenTxns() []Open {
 	if t.txns == nil || len(t.txns.open) == 0 {
 		return nil

@@ -18,7 +18,8 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// pagesMax ends a listing whose pages never do. Amazon's have 1,000 names.
+// pagesMax limits the pages of one listing, in case a server never reports the last page. Amazon returns 1,000
+// names per page.
 const pagesMax = objects.ListMax / 100
 
 type store struct {
@@ -28,7 +29,7 @@ type store struct {
 	client   *s3.Client
 }
 
-// Open does not connect, and does not look for keys yet.
+// Open returns the store for an S3 bucket. It neither connects nor loads credentials until the first call.
 func Open(settings config.Store, e env.Env) (objects.Store, error) {
 	transport, err := newTransport(settings.CAFile, e)
 	if err != nil {
@@ -50,10 +51,11 @@ func Open(settings config.Store, e env.Env) (objects.Store, error) {
 
 func (s *store) key(name string) string { return path.Join(s.settings.Prefix, name) }
 
-// prefix is what the keys in a directory begin with.
+// prefix returns the S3 key prefix of the objects in the directory `dir`.
 func (s *store) prefix(dir string) string { return strings.TrimPrefix(s.key(dir)+"/", "/") }
 
-// Put implements objects.Store. MD5 is the one checksum that every server checks.
+// Put implements objects.Store. It sends an MD5 checksum, because that is the only checksum that every server
+// verifies.
 func (s *store) Put(ctx context.Context, name string, content []byte) error {
 	sum := md5.Sum(content)
 	return s.try(ctx, "put", name, func(as login) error {
@@ -79,7 +81,8 @@ func (s *store) Get(ctx context.Context, name string, from int64, most int) ([]b
 	return content, err
 }
 
-// hasArchiveOf tells an object that is missing from a wrong prefix, or a bucket that was made anew.
+// hasArchiveOf returns an error if the archive that should contain `name` is not in the bucket. This distinguishes
+// a missing object from a wrong prefix or a recreated bucket.
 func (s *store) hasArchiveOf(ctx context.Context, name string) error {
 	top, _, _ := strings.Cut(name, "/")
 	marker := path.Join(top, objects.Marker)
@@ -143,7 +146,8 @@ func (s *store) page(ctx context.Context, dir string, token *string) (page *s3.L
 	return page, err
 }
 
-// listing has each name once: some servers repeat a directory that goes on in the next page.
+// listing collects the entries of a paged listing without duplicates. Some servers repeat a directory that
+// continues on the next page.
 type listing struct {
 	prefix  string
 	entries []objects.Entry
@@ -163,7 +167,7 @@ func (l *listing) add(key string, size int64) {
 	rest, isInside := strings.CutPrefix(key, l.prefix)
 	var e objects.Entry
 	e.Name, _, e.IsDir = strings.Cut(rest, "/")
-	if isInside && e.Name != "" && !l.seen[e] { // a web console makes a folder as an object without a name
+	if isInside && e.Name != "" && !l.seen[e] { // web consoles create a folder as an object with an empty name
 		l.seen[e] = true
 		if !e.IsDir {
 			e.Size = size

@@ -17,7 +17,8 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// verdict is what a failure means.
+// diagnosis classifies a failed S3 request. It holds the cause, how long to keep retrying, and a message for the
+// operator.
 type verdict struct {
 	cause objects.Cause
 	retry time.Duration
@@ -26,12 +27,12 @@ type verdict struct {
 
 func (v verdict) Error() string { return v.text }
 
-// nonsense is an answer that S3 would not give.
+// badResponse returns the diagnosis for a response that an S3 server would not send.
 func nonsense(why string) verdict {
 	return verdict{objects.Failed, briefly, "the answer cannot be used, for " + why + "; check that archive.s3.endpoint is S3's port"}
 }
 
-// broken is a failure of the connection.
+// connError wraps a failure of the network connection to the store.
 type broken struct{ error }
 
 func (b broken) Unwrap() error { return b.error }
@@ -54,7 +55,8 @@ var (
 	failing   = verdict{objects.Failed, long, "the store fails; its own log says why, such as a full disk or a quota"}
 )
 
-// byCode has the codes of Amazon, and of the servers that are named.
+// byCode maps S3 error codes to diagnoses. The codes are Amazon's, unless a comment or the code names another
+// server.
 var byCode = map[string]verdict{
 	"NoSuchKey":         {objects.Missing, never, "there is no such object"},
 	"NoSuchBucket":      noBucket,
@@ -63,7 +65,7 @@ var byCode = map[string]verdict{
 	"PermanentRedirect":                  noRegion,
 	"AuthorizationHeaderMalformed":       noRegion,
 	"IllegalLocationConstraintException": noRegion,
-	"InvalidRegion":                      noRegion, // MinIO
+	"InvalidRegion":                      noRegion, // sent by MinIO
 	"TemporaryRedirect":                  {objects.Unreachable, long, "the bucket is too new for this address; set archive.s3.region"},
 
 	"InvalidAccessKeyId":    wrongKey,
@@ -88,11 +90,11 @@ var byCode = map[string]verdict{
 
 	"XMinioStorageFull":              full,
 	"XMinioAdminBucketQuotaExceeded": full,
-	"QuotaExceeded":                  full, // Ceph
-	"InsufficientCapacity":           full, // Ceph
+	"QuotaExceeded":                  full, // sent by Ceph
+	"InsufficientCapacity":           full, // sent by Ceph
 }
 
-// byMessage is for servers that have one code for several causes.
+// byMessage diagnoses an error by its message text, for servers that use one error code for several causes.
 var byMessage = []struct {
 	words string
 	verdict
@@ -129,7 +131,8 @@ func (r *refusal) meaning() verdict {
 	if v, is := byCode[r.Code]; is {
 		return v
 	}
-	if r.status/100 == 4 && (strings.HasPrefix(r.Code, "KMS.") || strings.HasPrefix(r.Code, "kms:")) { // Amazon, and MinIO
+	// the prefixes that Amazon and MinIO use for KMS errors
+	if r.status/100 == 4 && (strings.HasPrefix(r.Code, "KMS.") || strings.HasPrefix(r.Code, "kms:")) {
 		return noKMSKey
 	}
 	for _, m := range byMessage {
@@ -140,7 +143,8 @@ func (r *refusal) meaning() verdict {
 	switch r.status {
 	case http.StatusUnauthorized, http.StatusForbidden:
 		return noRights
-	case http.StatusNotFound: // without NoSuchKey it may be any web server, and says nothing of an object
+	// a 404 without NoSuchKey may come from any web server, and does not prove that an object is missing
+	case http.StatusNotFound:
 		return verdict{objects.NoStore, never, "the address has no such bucket; check archive.s3.endpoint and archive.s3.addressing"}
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
 		return throttled
@@ -183,7 +187,7 @@ func (b broken) meaning() verdict {
 	return verdict{objects.Unreachable, briefly, fmt.Sprintf("the connection broke: %v; check the store and the network", b)}
 }
 
-// refusal is an answer other than success.
+// errorResponse is an HTTP response with a status other than 2xx, and the S3 error that its body contains.
 type refusal struct {
 	status                int
 	Code, Message, Region string
@@ -197,7 +201,8 @@ func (r *refusal) Error() string {
 	return said
 }
 
-// printable keeps what a server has said from filling a log, or steering a terminal.
+// printable truncates a server's text and replaces unprintable characters, so that the text cannot flood a log or
+// control a terminal.
 func printable(text string) string {
 	return fmt.Sprintf("%.600s", strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {

@@ -16,7 +16,7 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// deleted stands for the code of a key that is gone.
+// deleted is the result code that stands for a successfully deleted key in a batch deletion.
 const deleted = ""
 
 // Delete implements objects.Store.
@@ -32,7 +32,7 @@ func (s *store) deleteOne(ctx context.Context, name string) error {
 		_, err := s.client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &s.settings.Bucket, Key: new(s.key(name))}, as.apply)
 		return err
 	})
-	if objects.CauseOf(err) == objects.Missing { // Google's answer
+	if objects.CauseOf(err) == objects.Missing { // Google Cloud Storage returns an error for an object that is already gone
 		return nil
 	}
 	return err
@@ -43,7 +43,8 @@ func (s *store) DeleteAll(ctx context.Context, allowed permit.Objects, names []s
 	return objects.InBatches(allowed, names, func(batch []string) (int, error) { return s.deleteBatch(ctx, batch) })
 }
 
-// deleteBatch believes only what the answer says of each name. All others are deleted one by one.
+// deleteBatch deletes objects with one batch request, and trusts only the results that the response gives per key.
+// Objects that were neither deleted nor denied are then deleted individually.
 func (s *store) deleteBatch(ctx context.Context, names []string) (gone int, refused error) {
 	answers, err := s.askToDelete(ctx, names)
 	if err != nil {
@@ -64,10 +65,11 @@ func (s *store) deleteBatch(ctx context.Context, names []string) (gone int, refu
 	return gone + n, cmp.Or(err, refused)
 }
 
-// askToDelete returns the code that the server has for each key. One that takes no batches says nothing.
+// requestBatchDelete sends one DeleteObjects request and returns the result code for each key. The map is empty if
+// the batch is small, or if the server does not accept batch deletions.
 func (s *store) askToDelete(ctx context.Context, names []string) (map[string]string, error) {
 	answers := map[string]string{}
-	if len(names) <= deletionsAtOnce/2 { // they take no longer one by one
+	if len(names) <= deletionsAtOnce/2 { // so few objects are deleted just as fast individually
 		return answers, nil
 	}
 	batch := &types.Delete{}
@@ -90,7 +92,8 @@ func (s *store) askToDelete(ctx context.Context, names []string) (map[string]str
 	return answers, err
 }
 
-// unlessDeclined is nil where a server, a proxy or a policy may refuse only batches.
+// unlessDeclined returns nil if the error may only mean that a server, proxy or policy rejects batch deletions. Any
+// other error is returned unchanged.
 func unlessDeclined(err error) error {
 	r, is := errors.AsType[*refusal](err)
 	if is && r.meaning().retry == never && (r.status/100 == 4 || r.status == http.StatusNotImplemented) {
@@ -99,10 +102,11 @@ func unlessDeclined(err error) error {
 	return err
 }
 
-// withMD5 replaces the SDK's checksum, which a batch must have, by the one that every server knows.
+// withMD5 replaces the SDK's default checksum with MD5, which every server supports. A batch deletion must carry a
+// checksum.
 func withMD5(o *s3.Options) {
 	o.APIOptions = append(o.APIOptions, func(stack *middleware.Stack) error {
-		// One that the SDK no longer has is no failure.
+		// Ignore errors, because another SDK version may lack some of these middlewares.
 		_, _ = stack.Initialize.Remove("AWSChecksum:SetupInputContext")
 		_, _ = stack.Build.Remove("AWSChecksum:RequestMetricsTracking")
 		_, _ = stack.Finalize.Remove("AWSChecksum:ComputeInputPayloadChecksum")

@@ -1,12 +1,15 @@
-// Package bucket is a store of objects on S3, or on a server that speaks its protocol.
+// Package bucket implements objects.Store on Amazon S3 and S3-compatible servers, for backups.
 //
-// What it is not: it relies on no ETag and no conditional write, for servers differ in those. It has no multipart upload.
+// The package relies on neither ETags nor conditional writes, because servers differ in both. It does not use
+// multipart uploads.
 //
 // # Invariants
 //
-//  1. The invariants of package objects hold. An answer that is cut short or is not S3's is an error, never fewer bytes or names.
-//  2. No address but the bucket's is asked, unless the keys are to come from the environment.
-//  3. No error has a key or a token in it, also where the server repeats one.
-//  4. A call is tried at most attemptsMax times without getting further. A store that cannot be reached is named within about ten seconds.
-//  5. A get of which nothing comes ends within silenceLimit.
+//  1. The invariants of package objects hold. A truncated or non-S3 response is an error, and never yields fewer
+//     bytes or names.
+//  2. Only the bucket's address is contacted, unless the credentials are configured to come from the environment.
+//  3. No error contains a key or a token, even if the server echoes one.
+//  4. A call makes at most attemptsMax attempts without progress. An unreachable store is reported within about ten
+//     seconds.
+//  5. A Get that receives no data fails within silenceLimit.
 package bucket

@@ -14,13 +14,14 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// A get is made again after its first silence, and ends after its second: a server that has lost an object's data may never answer.
+// These are the idle timeouts of a download. After the first timeout the request is retried, and after the second
+// the download fails, because a server that has lost an object's data may never respond.
 const (
 	getSilenceFirst = 10 * time.Second
 	getSilenceLast  = silenceLimit - getSilenceFirst
 )
 
-// download is one get. Each request goes on where the one before has ended.
+// download holds the state of one Get. Each retry continues where the previous request stopped.
 type download struct {
 	from, most int64
 	content    []byte
@@ -68,7 +69,8 @@ func (s *store) request(ctx context.Context, as login, name string, d *download)
 	return v
 }
 
-// read also takes the whole object, from a server that ignores Range. It keeps what has come before an error.
+// read appends the requested bytes of a response to d.content, and keeps whatever arrived before an error. It also
+// handles a server that ignores the Range header and sends the whole object.
 func (d *download) read(out *s3.GetObjectOutput, moved func()) error {
 	from, end := d.from+int64(len(d.content)), d.from+d.most
 	var first, last, size int64

@@ -19,7 +19,9 @@ func (s *store) askToEncrypt(in *s3.PutObjectInput) {
 	}
 }
 
-// confirmEncrypted does not take silence for it: Garage passes over the request, and stores the object as it is.
+// confirmEncrypted returns an error unless the response confirms the configured server-side encryption. Explicit
+// confirmation is required because some servers, such as Garage, ignore the request and store the object
+// unencrypted.
 func (s *store) confirmEncrypted(out *s3.PutObjectOutput) error {
 	if s.settings.Encryption == "" || string(out.ServerSideEncryption) == s.settings.Encryption {
 		return nil
@@ -28,7 +30,8 @@ func (s *store) confirmEncrypted(out *s3.PutObjectOutput) error {
 		"remove the setting, and let the store encrypt in its own way", s.settings.Encryption, cmp.Or(out.ServerSideEncryption, "none"))}
 }
 
-// explainPut names the settings where they may be the reason. A policy that demands encryption says only that access is denied.
+// explainPut adds a hint about the encryption settings to a Put error that they may have caused. A bucket policy
+// that requires encryption reports only that access is denied.
 func (s *store) explainPut(err error) error {
 	r, is := errors.AsType[*refusal](err)
 	if !is {

@@ -13,7 +13,7 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// login is what one request is signed with.
+// signingKeys holds the credentials and the region with which one request is signed.
 type login struct{ awskeys.Keys }
 
 func (l login) apply(o *s3.Options) {
@@ -21,7 +21,7 @@ func (l login) apply(o *s3.Options) {
 	o.Region = cmp.Or(l.Region, awskeys.DefaultRegion)
 }
 
-// keys is asked before each request.
+// keySource supplies the S3 credentials. It is queried before each request.
 type keys struct {
 	source awskeys.Source
 	region string
@@ -37,7 +37,7 @@ func keysOf(s config.Store, e env.Env) keys {
 	return keys{awskeys.Fixed(s.AccessKey, s.SecretKey, ""), s.Region}
 }
 
-// login fails with a verdict.
+// current returns the credentials for the next request. Any error is a diagnosis.
 func (k keys) login(ctx context.Context) (login, error) {
 	found, err := k.source.Keys(ctx)
 	switch {

@@ -8,23 +8,25 @@ import (
 	"strings"
 )
 
-// warnedMax bounds the warnings of one bucket, which may have 1,000 rules.
+// warnedMax is the maximum number of lifecycle warnings for one bucket, which may have 1,000 rules.
 const warnedMax = 20
 
-// lifecycle is what the rules of a bucket mean for the objects below a prefix.
+// lifecycle summarises how a bucket's lifecycle rules affect the objects under the archive's prefix.
 type lifecycle struct {
 	warnings      []string
 	dropsVersions bool
 }
 
-// element is any of XML. Servers have rules that Amazon has not, and Google's have another form altogether.
+// element is a generic XML element. Rules are parsed generically, because other servers have rule types that Amazon
+// lacks, and Google uses a different format.
 type element struct {
 	XMLName  xml.Name
 	Text     string    `xml:",chardata"`
 	Children []element `xml:",any"`
 }
 
-// judgeRules passes a rule in silence only if it has understood all of it, or that it lies elsewhere.
+// checkRules examines a bucket's lifecycle configuration for rules that endanger the objects under `prefix`. A rule
+// gives no warning only if it is disabled, applies to other keys, or is fully understood and harmless.
 func judgeRules(document []byte, prefix, url string) (l lifecycle) {
 	const lookYourself = "; see for yourself that nothing below %s expires or moves to a class that cannot be read at once"
 	var root element
@@ -59,16 +61,16 @@ func (l *lifecycle) warn(format string, args ...any) {
 	}
 }
 
-// rule is one of them. Each text is empty where there is no such thing.
+// rule is one parsed lifecycle rule of a bucket. A string field is empty if it does not apply.
 type rule struct {
 	id, status, prefix string
-	narrowedBy         string // beside the prefix
+	narrowedBy         string // a filter that the rule has in addition to the prefix
 	harm               string
-	unknown            string // the first that is
+	unknown            string // the first part of the rule that is not understood
 	dropsVersions      bool
 }
 
-// The classes whose objects can be read at once, and those whose objects cannot.
+// warmClasses are the S3 storage classes whose objects can be read immediately. Objects in coldClasses cannot.
 var (
 	warmClasses = []string{"STANDARD", "STANDARD_IA", "ONEZONE_IA", "GLACIER_IR"}
 	coldClasses = []string{"GLACIER", "DEEP_ARCHIVE"}
@@ -84,7 +86,7 @@ func ruleOf(e element) (r rule) {
 			r.id = c.Text
 		case "Status":
 			r.status = strings.TrimSpace(c.Text)
-		case "Prefix", "Filter": // old rules have the first
+		case "Prefix", "Filter": // older rules have a Prefix instead of a Filter
 			r.readFilter(c)
 		case "Expiration":
 			r.readExpiration(c)
@@ -92,7 +94,8 @@ func ruleOf(e element) (r rule) {
 			r.readTransition(c)
 		case "NoncurrentVersionExpiration":
 			r.dropsVersions = true
-		case "NoncurrentVersionTransition", "AbortIncompleteMultipartUpload": // they touch no object that is read
+		// these actions affect no object that Holdfast reads
+		case "NoncurrentVersionTransition", "AbortIncompleteMultipartUpload":
 		default:
 			r.notKnown("the element " + c.XMLName.Local)
 		}
@@ -112,7 +115,7 @@ func (r *rule) readFilter(e element) {
 		}
 	case name == "Prefix":
 		r.prefix = e.Text
-	case name == "Tag": // Holdfast sets none, but another program may
+	case name == "Tag": // Holdfast sets no tags, but another program may
 		r.narrowedBy = "tag"
 	case name == "ObjectSizeGreaterThan", name == "ObjectSizeLessThan":
 		r.narrowedBy = "size"
@@ -125,7 +128,7 @@ func (r *rule) readExpiration(e element) {
 	for _, c := range e.Children {
 		switch c.XMLName.Local {
 		case "Days", "Date":
-			if text := strings.TrimSpace(c.Text); text != "" && text != "0" { // so some servers write one that is not set
+			if text := strings.TrimSpace(c.Text); text != "" && text != "0" { // some servers write an unset value as "" or "0"
 				r.harm = "deletes old objects"
 			}
 		case "ExpiredObjectDeleteMarker":

@@ -14,19 +14,21 @@ const (
 	pauseFirst, pauseMax = 100 * time.Millisecond, 5 * time.Second
 )
 
-// How long after its first failure a request is still made again.
+// These durations say how long a request is retried after its first failure.
 const (
 	never   time.Duration = 0
-	briefly               = 4 * time.Second // with dialLimit, three attempts in ten seconds
+	briefly               = 4 * time.Second // with dialLimit, this allows three attempts in ten seconds
 	long                  = 30 * time.Second
 )
 
-// interrupted is the failure of a request that has brought its call further. The attempts before it no longer count.
+// interrupted wraps the error of a request that made progress before failing. Such an error resets the count of
+// attempts.
 type interrupted struct{ error }
 
 func (i interrupted) Unwrap() error { return i.error }
 
-// try makes a request until it succeeds, or its failure is final. Every request may be repeated, for no object ever changes.
+// try repeats a request until it succeeds or the failure is final. Every request is safe to repeat, because objects
+// never change.
 func (s *store) try(ctx context.Context, verb, name string, request func(login) error) error {
 	var firstFailed time.Time
 	for attempt := 1; ; attempt++ {
@@ -54,7 +56,8 @@ func (s *store) try(ctx context.Context, verb, name string, request func(login) 
 	}
 }
 
-// pause doubles, and half of it is drawn, so that brokers do not come back together.
+// backoff returns the delay after a failed attempt. The delay doubles with each attempt, and half of it is random,
+// so that brokers do not retry at the same moment.
 func (s *store) pause(attempt int) time.Duration {
 	half := min(pauseFirst<<(attempt-1), pauseMax) / 2
 	return half + time.Duration(s.env.Rand.Uint64()%uint64(half))

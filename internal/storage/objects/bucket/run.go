@@ -10,10 +10,12 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// deletionsAtOnce hides the 30 ms that S3 takes for each.
+// deletionsAtOnce is the number of concurrent delete requests. The concurrency hides the 30 ms that S3 takes per
+// deletion.
 const deletionsAtOnce = 16
 
-// deleteSideBySide has a request for each name. It begins no more of them once the store fails.
+// deleteConcurrently deletes each object with its own request. It starts no further requests once the store as a
+// whole fails.
 func (s *store) deleteSideBySide(ctx context.Context, names []string) (gone int, refused error) {
 	var mu sync.Mutex
 	failures := 0
@@ -30,7 +32,7 @@ func (s *store) deleteSideBySide(ctx context.Context, names []string) (gone int,
 			if refused = cmp.Or(refused, err); err == nil {
 				gone++
 			}
-			if objects.CauseOf(err) == objects.Failed { // each has taken all its attempts
+			if objects.CauseOf(err) == objects.Failed { // each such failure may have used up all its retries
 				failures++
 			}
 			if objects.StopsDeletions(err) || failures > gone+deletionsAtOnce {

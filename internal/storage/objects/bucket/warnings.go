@@ -35,7 +35,8 @@ func (s *store) Warnings(ctx context.Context) []string {
 	return rules.warnings
 }
 
-// rules is nil where the bucket has none. It is the answer itself: the SDK drops what it does not know.
+// rules returns the bucket's lifecycle configuration, or nil if it has none. The result is the raw XML, because the
+// SDK drops elements that it does not know.
 func (s *store) rules(ctx context.Context) (document []byte, err error) {
 	err = s.try(ctx, "ask", "", func(as login) error {
 		var kept keeping
@@ -49,7 +50,7 @@ func (s *store) rules(ctx context.Context) (document []byte, err error) {
 	return document, err
 }
 
-// keeping is a client that keeps the body of a good answer.
+// recordingClient is an HTTP client that saves the body of a successful response.
 type keeping struct {
 	s3.HTTPClient
 	document []byte
@@ -60,7 +61,7 @@ func (k *keeping) Do(q *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	k.document, err = io.ReadAll(p.Body) // wire has it in memory
+	k.document, err = io.ReadAll(p.Body) // the underlying httpClient has already read the body into memory
 	p.Body = io.NopCloser(bytes.NewReader(k.document))
 	return p, err
 }
@@ -74,7 +75,8 @@ func (s *store) isVersioned(ctx context.Context) (is bool, err error) {
 	return is, err
 }
 
-// unlessAbsent is nil where the bucket has no such setting, or the server no such feature.
+// unlessAbsent returns nil if the error means that the bucket lacks the setting or the server lacks the feature.
+// Any other error is returned unchanged.
 func unlessAbsent(err error) error {
 	r, is := errors.AsType[*refusal](err)
 	if is && (r.status == http.StatusNotFound && r.Code != "NoSuchBucket" || r.status == http.StatusNotImplemented) {

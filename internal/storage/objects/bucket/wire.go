@@ -26,9 +26,9 @@ import (
 const (
 	dialLimit    = 3 * time.Second
 	silenceLimit = 30 * time.Second
-	fileMax      = 1 << 20 // of keys or CAs
+	fileMax      = 1 << 20 // the size limit for a file of keys or CA certificates
 	refusalMax   = 64 << 10
-	documentMax  = 8 << 20 // a page of 1,000 of the longest names has less than 2 MiB
+	documentMax  = 8 << 20 // the size limit for a response; a page of 1,000 of the longest names is under 2 MiB
 )
 
 func newTransport(caFile string, e env.Env) (*http.Transport, error) {
@@ -50,7 +50,7 @@ func newTransport(caFile string, e env.Env) (*http.Transport, error) {
 	return t, nil
 }
 
-// undialled is a connection that was never made.
+// dialError wraps the failure to establish a connection to the store.
 type undialled struct{ error }
 
 func (u undialled) Unwrap() error { return u.error }
@@ -65,11 +65,12 @@ func dialer(e env.Env) func(context.Context, string, string) (net.Conn, error) {
 	}
 }
 
-// watched is a connection that fails when nothing has moved in either direction. A slow upload may take as long as it likes.
+// idleTimeoutConn is a connection that fails when no bytes pass in either direction for too long. A slow upload has
+// no overall time limit.
 type watched struct {
 	net.Conn
 	clock   clock.Clock
-	sending *atomic.Int64 // the size of the request under way: buffers may hide how that gets on
+	sending *atomic.Int64 // the size of the current request, whose progress socket buffers may hide
 }
 
 func (w watched) extend() error {
@@ -89,16 +90,18 @@ func (w watched) Write(p []byte) (int, error) {
 	}
 	n, err := w.Conn.Write(p)
 	if err == nil {
-		_ = w.extend() // the wait for the answer begins now; a connection that has failed says so there
+		_ = w.extend() // restart the timeout for the response; a failed connection reports its error on the read
 	}
 	return n, err
 }
 
-// withSize has the connection of a request know its size.
+// withSize returns a request that passes its body size to the connection that sends it, so that the connection can
+// extend its idle timeout.
 func withSize(q *http.Request) *http.Request {
 	return q.WithContext(httptrace.WithClientTrace(q.Context(), &httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
 		c := got.Conn
-		for secured, is := c.(*tls.Conn); is; secured, is = c.(*tls.Conn) { // a proxy may have TLS of its own
+		// unwrap every TLS layer, because a proxy may add its own
+		for secured, is := c.(*tls.Conn); is; secured, is = c.(*tls.Conn) {
 			c = secured.NetConn()
 		}
 		if w, is := c.(watched); is {
@@ -107,7 +110,7 @@ func withSize(q *http.Request) *http.Request {
 	}}))
 }
 
-// moving is a body that tells when bytes have passed.
+// progressBody wraps an HTTP body, and calls `moved` whenever bytes are read.
 type moving struct {
 	io.ReadCloser
 	moved func()
@@ -121,7 +124,8 @@ func (m moving) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// wire is the SDK's HTTP client. It follows no redirect, and reads refusals itself: the SDK drops the region that they name.
+// httpClient is the HTTP client given to the AWS SDK. It follows no redirects, and parses error responses itself,
+// because the SDK drops the region that they name.
 type wire struct{ transport http.RoundTripper }
 
 func (w wire) Do(q *http.Request) (*http.Response, error) {
@@ -159,13 +163,14 @@ func (w wire) Do(q *http.Request) (*http.Response, error) {
 func readRefusal(p *http.Response) *refusal {
 	r := &refusal{}
 	if xml.NewDecoder(io.LimitReader(p.Body, refusalMax)).Decode(r) != nil {
-		r = &refusal{} // a proxy's page: the status has to do
+		r = &refusal{} // the body is not S3's XML, such as a proxy's error page, so only the status is used
 	}
 	r.status, r.Region = p.StatusCode, cmp.Or(p.Header.Get("X-Amz-Bucket-Region"), r.Region)
 	return r
 }
 
-// leaveEncodingUnsigned is for Google's front end, which changes Accept-Encoding before the signature is checked.
+// leaveEncodingUnsigned excludes the Accept-Encoding header from the request signature. Google's front end changes
+// that header before the signature is checked.
 func leaveEncodingUnsigned(stack *middleware.Stack) error {
 	return stack.Finalize.Insert(middleware.FinalizeMiddlewareFunc("LeaveEncodingUnsigned",
 		func(ctx context.Context, in middleware.FinalizeInput, next middleware.FinalizeHandler) (

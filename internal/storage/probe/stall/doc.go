@@ -1,10 +1,12 @@
-// Package stall decides whether a disk hangs.
+// Package diskstall decides from periodic samples whether a disk is hung.
 //
-// What it is not: it touches no disk (package probe does), and does not compare brokers.
+// The package does no I/O and does not compare brokers. Package diskstallsvc probes the disk and supplies the
+// samples.
 //
 // # Invariants
 //
-//  1. Ages count in ticks: a process that was paused, or a machine that slept, has not waited for its disk.
-//  2. A disk that ends other writes is slow, and does not hang, until one write is a minute old.
-//  3. A disk that hangs does so until the write has ended, and a later probe was in time.
+//  1. The age of a write is counted in ticks, so a paused process or a suspended machine does not look like a hung
+//     disk.
+//  2. A disk that completes other writes counts as slow rather than hung, until one write is a minute old.
+//  3. A hung disk stays hung until the stuck write has completed and a later probe has finished in time.
 package stall

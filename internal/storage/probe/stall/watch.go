@@ -5,33 +5,35 @@ import "time"
 const (
 	// Tick is the time between two samples.
 	Tick = 250 * time.Millisecond
-	// Limit is how old a probe may get while no other write ends. Cloud volumes stall for a few seconds now and then.
+	// Limit is how long a probe write may take while no other write completes, before the disk counts as hung.
+	// Cloud volumes occasionally stall for a few seconds.
 	Limit = 5 * time.Second
-	// WriteLimit is how old any write may get.
+	// WriteLimit is how long any write may take before the disk counts as hung, even if other writes complete.
 	WriteLimit = time.Minute
-	// deviceStep is so many written bytes as count for one write that has ended. A device with a long queue does that several
-	// times a second. The trickle of other programs must not hide that a device has lost our requests.
+	// deviceStep is the number of bytes written by the device that counts as one completed write. A busy device
+	// writes this much several times a second. The value is large, so that small writes of other programs cannot
+	// hide that the device has lost the broker's requests.
 	deviceStep = 8 << 20
 )
 
-// Lane is a row of writes, one after the other.
+// WriteQueue is the state of a series of writes that run one at a time.
 type Lane struct {
-	Busy  bool  // one is under way
-	Count int64 // differs from one write to the next
+	Busy  bool  // true while a write is in progress
+	Count int64 // changes from one write to the next
 }
 
-// Sample is what a disk is doing at a tick.
+// Sample is the state of a disk's writes at one tick.
 type Sample struct {
-	// Probed: the disk is being probed. Otherwise its flush rounds stand in.
+	// Probed is true if probe writes are being made. Otherwise the journal's flush rounds are used in their place.
 	Probed             bool
 	Probe, Round, Bulk Lane
-	// Progress grows whenever a write of the broker has ended that is no probe.
+	// Progress increases whenever a write of the broker, other than a probe write, completes.
 	Progress int64
-	// Written are the bytes that the device has written, for all programs.
+	// Written is the number of bytes that the device has written for all programs.
 	Written int64
 }
 
-// aging is a lane, and the age of its present write.
+// agedQueue is a WriteQueue together with the age of its current write.
 type aging struct {
 	Lane
 	age time.Duration
@@ -45,17 +47,18 @@ func (a *aging) tick(now Lane) {
 	a.Lane = now
 }
 
-// Watch follows one disk. The zero value has seen nothing wrong.
+// Detector decides from successive samples whether one disk is hung. The zero value reports a healthy disk.
 type Watch struct {
 	probe, round, bulk aging
 	progress           int64
-	quiet              time.Duration // since the last progress
-	hangs              time.Duration // 0: it does not
-	// late is the count of the probes while the disk last stood still. The next one may have waited too.
+	quiet              time.Duration // the time since any write last completed
+	hangs              time.Duration // how long the disk has been hung, or 0
+	// late is the number of completed probes when the disk was last seen stalled. The probe after those may also
+	// have been stalled, so its completion does not prove recovery.
 	late int64
 }
 
-// Observe takes the sample of a tick. The Count of its Probe is that of the probes that have ended.
+// Observe processes the sample of one tick. The field s.Probe.Count must be the number of completed probe writes.
 func (w *Watch) Observe(s Sample) {
 	w.probe.tick(s.Probe)
 	w.round.tick(s.Round)
@@ -75,7 +78,8 @@ func (w *Watch) Observe(s Sample) {
 	}
 }
 
-// Age is that of the probe that is under way, or of the flush round where the disk is not probed.
+// Age returns how long the current probe write has been running. If the disk is not being probed, the age of the
+// current flush round counts too.
 func (w *Watch) Age(probed bool) time.Duration {
 	if probed {
 		return w.probe.age
@@ -83,5 +87,5 @@ func (w *Watch) Age(probed bool) time.Duration {
 	return max(w.probe.age, w.round.age)
 }
 
-// Hangs is for how long the disk has hung; 0: it does not.
+// Hangs returns how long the disk has been hung, or 0 if it is not hung.
 func (w *Watch) Hangs() time.Duration { return w.hangs }
