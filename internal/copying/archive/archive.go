@@ -15,7 +15,7 @@ import (
 	"holdfast/internal/storage/objects/bucket"
 )
 
-// OpenStore does not call the store.
+// OpenStore returns a client for the configured directory or S3 bucket. It sends no request to the store.
 func OpenStore(s config.Store, e env.Env) (objects.Store, error) {
 	store, err := open(s, e, "")
 	if err != nil {
@@ -35,7 +35,7 @@ func open(s config.Store, e env.Env, dataDir string) (*objects.Guard, error) {
 	return objects.NewGuard(store, e.Clock), nil
 }
 
-// Archive is one in a store. It is a value, and safe for concurrent use.
+// Archive is a handle to one cluster's backup in an object store. It can be copied, and is safe for concurrent use.
 type Archive struct {
 	Store objects.Store
 	ID    string
@@ -43,7 +43,8 @@ type Archive struct {
 
 func (a Archive) path(name string) string { return a.ID + "/" + name }
 
-// damaged is the error of an object that was read, and cannot be believed.
+// corruptError returns the error for an object that was read but failed validation. The cause is Corrupt, or Failed
+// if a newer version of Holdfast wrote the object.
 func (a Archive) damaged(name string, err error) error {
 	if errors.Is(err, catalog.ErrNewer) {
 		return objects.Errorf(objects.Failed, "cannot read %s: %v", a.path(name), err)
@@ -51,7 +52,9 @@ func (a Archive) damaged(name string, err error) error {
 	return objects.Errorf(objects.Corrupt, "%s is corrupt: %v", a.path(name), err)
 }
 
-// get says Missing only of an archive that is there. With a wrong prefix, every object of a bucket is missing.
+// get reads up to `most` bytes of an object, starting at byte `from`. It reports the object as Missing only after
+// confirming that the archive exists, because with a wrong prefix every object of a bucket would appear to be
+// missing.
 func (a Archive) get(ctx context.Context, name string, from, most int) ([]byte, error) {
 	content, err := a.Store.Get(ctx, a.path(name), int64(from), most)
 	if objects.CauseOf(err) != objects.Missing {
@@ -63,7 +66,7 @@ func (a Archive) get(ctx context.Context, name string, from, most int) ([]byte, 
 	return nil, objects.Errorf(objects.Missing, "%s is missing in the store", a.path(name))
 }
 
-// names are those of the objects in a directory.
+// names returns the names of the objects in a directory of the archive, without subdirectories.
 func (a Archive) names(ctx context.Context, dir string) (names []string, _ error) {
 	entries, err := a.Store.List(ctx, a.path(dir))
 	for _, e := range entries {
@@ -74,34 +77,38 @@ func (a Archive) names(ctx context.Context, dir string) (names []string, _ error
 	return names, err
 }
 
-// Roll lists its points, claims and conflicts.
+// Inventory lists the archive's restore points, ownership claims and ownership conflicts.
 func (a Archive) Roll(ctx context.Context) (catalog.Roll, error) {
 	names, err := a.names(ctx, catalog.PointsDir)
 	return catalog.RollOf(names), err
 }
 
-// Note stores a claim or a conflict. Only its name counts.
+// PutOwnership stores an object that records an ownership claim or an ownership conflict, depending on `kind`.
+// Readers use only the object's name.
 func (a Archive) Note(ctx context.Context, kind string, generation int64, random uint64, cluster kafka.ClusterID) error {
 	name := catalog.PointName(meta.PointID{Generation: generation, Random: random}, kind)
 	return a.Store.Put(ctx, a.path(name), fmt.Appendf(nil, "by cluster %s\n", cluster))
 }
 
-// NoteJudged says that a point may expire under a later owner. Only the name counts.
+// MarkJudged stores a note that allows the restore point to expire under a later owner of the archive. Readers use
+// only the note's name.
 func (a Archive) NoteJudged(ctx context.Context, id meta.PointID, cluster kafka.ClusterID) error {
 	return a.Store.Put(ctx, a.path(catalog.PointName(id, catalog.KindJudged)), fmt.Appendf(nil, "by cluster %s\n", cluster))
 }
 
-// NoteHeld says that a point may not expire until it is judged. Only the name counts.
+// MarkHeld stores a note that keeps a restore point from expiring until the archive's new owner has checked that it
+// has the point's records. Readers use only the note's name.
 func (a Archive) NoteHeld(ctx context.Context, id meta.PointID) error {
 	return a.Store.Put(ctx, a.path(catalog.PointName(id, catalog.KindHeld)), []byte("held\n"))
 }
 
-// NoteScrubbed says that a later owner has read a point. Only the name counts.
+// MarkScrubbed stores a note that a later owner of the archive has read back the restore point. Readers use only
+// the note's name.
 func (a Archive) NoteScrubbed(ctx context.Context, id meta.PointID) error {
 	return a.Store.Put(ctx, a.path(catalog.PointName(id, catalog.KindScrubbed)), []byte("read\n"))
 }
 
-// PutPoint stores one, and reads it back.
+// PutPoint stores a restore point, and reads it back to verify the write.
 func (a Archive) PutPoint(ctx context.Context, id meta.PointID, p *catalog.Point) error {
 	p.Point = id.String()
 	content, err := p.Encode()
@@ -114,7 +121,7 @@ func (a Archive) PutPoint(ctx context.Context, id meta.PointID, p *catalog.Point
 	return err
 }
 
-// Head reads the first line of a point.
+// Head reads only the header (the first line) of a restore point.
 func (a Archive) Head(ctx context.Context, id meta.PointID) (catalog.Head, error) {
 	h, _, err := a.head(ctx, id)
 	return h, err
@@ -135,7 +142,7 @@ func (a Archive) head(ctx context.Context, id meta.PointID) (h catalog.Head, bod
 	return h, bodyAt, nil
 }
 
-// Point reads all of one.
+// Point reads and validates a whole restore point.
 func (a Archive) Point(ctx context.Context, id meta.PointID) (*catalog.Point, error) {
 	h, bodyAt, err := a.head(ctx, id)
 	if err != nil {
@@ -153,7 +160,7 @@ func (a Archive) Point(ctx context.Context, id meta.PointID) (*catalog.Point, er
 	return p, nil
 }
 
-// listing reads a manifest.
+// readManifest reads and validates the manifest `o` in the partition directory `dir`.
 func (a Archive) listing(ctx context.Context, dir string, o catalog.Object) (catalog.Listing, error) {
 	return a.listingOf(ctx, dir, catalog.Entry{Object: o})
 }
@@ -169,7 +176,8 @@ func (a Archive) listingOf(ctx context.Context, dir string, e catalog.Entry) (l 
 	return l, nil
 }
 
-// page reads those of its chunks that count in a manifest with that start.
+// readPage reads a page (a stored part of a manifest's chunk list). The result omits chunks that end at or below
+// `start`, the manifest's start offset.
 func (a Archive) page(ctx context.Context, dir string, e catalog.Entry, start kafka.Offset) (catalog.Listing, error) {
 	l, err := a.listingOf(ctx, dir, e)
 	if err == nil && (l.Start != e.From || l.End() != e.To || len(l.Pages) > 0) {
@@ -178,7 +186,7 @@ func (a Archive) page(ctx context.Context, dir string, e catalog.Entry, start ka
 	return l.From(start), err
 }
 
-// listed names a manifest with its pages and chunks.
+// listedNames returns the object names of a manifest and of all pages and chunks that the manifest lists.
 func (a Archive) listed(ctx context.Context, dir string, manifest catalog.Object) (map[string]bool, error) {
 	names := map[string]bool{}
 	if manifest.Name == "" {

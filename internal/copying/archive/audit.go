@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/copying/catalog"
 )
 
-// Audit returns the objects of a manifest that are not there with their sizes.
+// Audit returns the objects of a manifest that are missing or damaged. Chunks are checked only for their presence
+// and size.
 func (a Archive) Audit(ctx context.Context, m *meta.Manifest) ([]archivecall.Damage, error) {
 	r, o := reading{a: a, dir: catalog.Dir(m.ID)}, catalog.ObjectOf(m)
 	if o.Name == "" {
@@ -42,14 +43,15 @@ func (a Archive) Audit(ctx context.Context, m *meta.Manifest) ([]archivecall.Dam
 		if sizes[e.Name] == int64(e.Size) {
 			continue
 		}
-		if err := r.unlessDamage(about(e, a.hasSize(ctx, r.dir+"/"+e.Name, e.Size))); err != nil { // a listing may be stale
+		// The directory listing may be stale, so check the object itself.
+		if err := r.unlessDamage(about(e, a.hasSize(ctx, r.dir+"/"+e.Name, e.Size))); err != nil {
 			return nil, err
 		}
 	}
 	return r.Damaged, nil
 }
 
-// hasSize reads the last byte of an object.
+// checkSize returns an error unless the object has exactly `size` bytes. It reads only the last byte.
 func (a Archive) hasSize(ctx context.Context, name string, size int) error {
 	last, err := a.get(ctx, name, size-1, 2)
 	if err == nil && len(last) != 1 {
@@ -58,7 +60,8 @@ func (a Archive) hasSize(ctx context.Context, name string, size int) error {
 	return err
 }
 
-// FindPoints returns the errors of those that are not there with their sizes.
+// AuditPoints checks that the given restore points exist with the right sizes, and returns an error for each
+// damaged point.
 func (a Archive) FindPoints(ctx context.Context, ids []meta.PointID) (map[meta.PointID]error, error) {
 	errs := make([]error, len(ids))
 	failed := each(len(ids), func(i int) error {

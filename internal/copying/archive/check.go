@@ -20,17 +20,21 @@ import (
 
 const (
 	probeBytes = 4096
-	// A store that refuses deletions collects probes. Brokers add none beyond RetryProbesMax, and commands none beyond CommandProbesMax.
+	// RetryProbesMax and CommandProbesMax limit the test objects (probes) that pile up in a store that refuses
+	// deletions. A broker's retries add no probe beyond RetryProbesMax, and commands add none beyond
+	// CommandProbesMax.
 	RetryProbesMax   = 100
 	CommandProbesMax = 1000
-	// probeLife is the age at which a probe is no longer in use.
+	// probeLife is the age after which a probe (the test object of a store check) counts as abandoned and may be
+	// deleted.
 	probeLife = time.Hour
-	// deletePatience leaves a check the time to say that only deletions hang.
+	// deleteTimeout limits the deletion of probe objects, so that a store check has time left to report that only
+	// deletions hang.
 	deletePatience = 5 * time.Second
 )
 
-// Check finds the marker, and tries all four operations on an object of its own. Backups need no deletion, so its failure is only
-// a warning.
+// Check reads the archive's marker object, and then tests put, get, list and delete on a temporary probe object. A
+// failed deletion is only a warning, because backups work without deletions.
 func (a Archive) Check(ctx context.Context, e env.Env, probesMax int) (warnings []string, _ error) {
 	if _, err := a.Marker(ctx); err != nil {
 		return nil, err
@@ -50,7 +54,7 @@ func (a Archive) Check(ctx context.Context, e env.Env, probesMax int) (warnings 
 	}
 	err = a.findProbe(ctx, name, content)
 	if kept := a.deleteProbes(ctx, name); kept != nil && err == nil {
-		why := objects.ErrorOf(kept) // without the probe's name, brokers say the same
+		why := objects.ErrorOf(kept) // The warning omits the probe's name, so that all brokers report the same text.
 		warnings = []string{fmt.Sprintf("the store does not delete (%s), so backups go on, but it grows and erases nothing: %s",
 			why.Cause, strings.ReplaceAll(why.Text, "/"+name, ""))}
 	}
@@ -72,7 +76,8 @@ func (a Archive) deleteProbes(ctx context.Context, names ...string) error {
 	return err
 }
 
-// clearProbes deletes those that earlier checks have left, as far as the store allows, and counts the rest.
+// clearProbes deletes the probe objects that earlier store checks left behind, as far as the store allows. It
+// returns how many probes remain.
 func (a Archive) clearProbes(ctx context.Context, now time.Time) (left int, _ error) {
 	all, err := a.names(ctx, permit.ProbesDir)
 	if err != nil {
@@ -83,17 +88,20 @@ func (a Archive) clearProbes(ctx context.Context, now time.Time) (left int, _ er
 		at, err := strconv.ParseInt(stamp, 10, 64)
 		return err == nil && now.Sub(time.UnixMilli(at)).Abs() < probeLife
 	})
-	// One goes first, so that a store which refuses is not asked for each.
+	// Delete a single probe first, so that a store that refuses deletions does not get a request for every probe.
 	if len(old) == 0 || a.deleteProbes(ctx, old[0]) != nil || a.deleteProbes(ctx, old[1:]...) != nil {
 		return len(all), nil
 	}
 	return len(all) - len(old), nil
 }
 
-// ErrNoWitness is that of a store in which no further probe is stored.
+// ErrNoSentinel means that no sentinel object was stored, because earlier checks have left too many undeleted
+// objects in the store.
 var ErrNoWitness = errors.New("whether all brokers have the same store was not tried, because earlier checks have left too many objects")
 
-// WithWitness stores an object for as long as others look for it. A copy of the store has the marker, too, but not that.
+// WithSentinel stores a temporary sentinel object, calls `look` with its name, and deletes the object. Brokers look
+// for the sentinel to prove that they use the same store: a copy of the store would have the archive's marker, but
+// not the sentinel.
 func (a Archive) WithWitness(ctx context.Context, e env.Env, look func(name string)) error {
 	left, err := a.clearProbes(ctx, e.Clock.Now())
 	if err != nil {
@@ -107,11 +115,12 @@ func (a Archive) WithWitness(ctx context.Context, e env.Env, look func(name stri
 		return err
 	}
 	look(name)
-	_ = a.deleteProbes(ctx, name) // the check of each broker warns of a store that does not delete
+	_ = a.deleteProbes(ctx, name) // Each broker's own check already warns if deletions fail.
 	return nil
 }
 
-// FindWitness looks for it.
+// FindSentinel returns an error unless this broker's store has the sentinel object that another broker has just
+// stored with WithSentinel.
 func (a Archive) FindWitness(ctx context.Context, name string) error {
 	_, err := a.get(ctx, permit.ProbesDir+"/"+name, 0, 1)
 	if objects.CauseOf(err) == objects.Missing {
@@ -120,7 +129,8 @@ func (a Archive) FindWitness(ctx context.Context, name string) error {
 	return err
 }
 
-// FindManifests reads them, and returns the errors of those that are damaged.
+// CheckManifests reads the given manifests, and returns an error for each partition whose manifest is missing or
+// corrupt.
 func (a Archive) FindManifests(ctx context.Context, all map[kafka.TopicIDPartition]catalog.Object) (
 	map[kafka.TopicIDPartition]error, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -141,7 +151,7 @@ func (a Archive) FindManifests(ctx context.Context, all map[kafka.TopicIDPartiti
 		return err
 	})
 	if err != nil {
-		return nil, context.Cause(ctx) // the first: the others were cut off
+		return nil, context.Cause(ctx) // Return the first error; the other reads were cancelled.
 	}
 	damaged := map[kafka.TopicIDPartition]error{}
 	for i, damage := range damages {

@@ -14,22 +14,24 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// searchLimit bounds the search for the last point that had a topic.
+// searchLimit is the time limit for searching the restore points for the newest one that contains a topic.
 const searchLimit = 20 * time.Second
 
-// Chosen is a point with its archive. Nobody changes it.
+// ChosenPoint is a loaded restore point together with its archive. Callers must not modify it.
 type Chosen struct {
 	Archive Archive
 	ID      meta.PointID
 	*catalog.Point
-	// Passed are the first newer points that the choice may have meant, and that cannot be read.
+	// Skipped lists newer restore points that might have matched the choice but cannot be read. The list has a size
+	// limit.
 	Passed []archivecall.Listed
 
-	only catalog.TopicID // see archivecall.Choice.TopicID
+	only catalog.TopicID // onlyTopic, if set, selects among topics of the same name; see archivecall.Choice.TopicID.
 }
 
-// Choose reads the point that is meant. Unless that is named, it is the newest that has the topics. One in which
-// a restore is filling them counts only if there is no other.
+// Choose reads the restore point that `choice` selects. Unless `choice` names a point, the result is the newest
+// point that contains all of `topics`. A point in which one of the topics was still being restored is chosen only
+// if no other point matches.
 func (r *Reader) Choose(ctx context.Context, choice archivecall.Choice, own string, topics []string) (*Chosen, error) {
 	if choice.TopicID != (catalog.TopicID{}) && len(topics) != 1 {
 		return nil, refuse("an id chooses among the topics of one name, so it needs exactly one")
@@ -57,18 +59,19 @@ func (r *Reader) Choose(ctx context.Context, choice archivecall.Choice, own stri
 	return c, nil
 }
 
-// search goes back through the points, for the newest that has some topics.
+// pointSearch goes through restore points from newest to oldest, to find the newest point that contains the given
+// topics.
 type search struct {
 	r      *Reader
 	a      Archive
 	choice archivecall.Choice
 	topics []string
 
-	lacks  string // the topic that the last readable point has lacked
+	lacks  string // missingTopic is a wanted topic that the last readable restore point did not contain.
 	passed []archivecall.Listed
 }
 
-// run returns nil if no point has the topics.
+// run returns the newest of the restore points `ids` that contains all wanted topics, or nil if none does.
 func (s *search) run(ctx context.Context, ids []meta.PointID) (filling *Chosen, _ error) {
 	began := s.r.Clock.Now()
 	for _, id := range slices.Backward(ids) {
@@ -84,7 +87,8 @@ func (s *search) run(ctx context.Context, ids []meta.PointID) (filling *Chosen, 
 			return nil, pointError{s.a.ID, id, fmt.Errorf("read point %s: %w", id, err)}
 		case err != nil:
 			return nil, fmt.Errorf("read point %s: %w", id, err)
-		case s.choice.Time != 0 && read.Finished > s.choice.Time: // its head could not be read a moment ago
+		// This point is too new. It is a candidate only because its header was unreadable a moment ago.
+		case s.choice.Time != 0 && read.Finished > s.choice.Time:
 			continue
 		}
 		c := &Chosen{Archive: s.a, ID: id, Point: read.Point, only: s.choice.TopicID}
@@ -118,7 +122,7 @@ func (s *search) wanted() string {
 	return fmt.Sprintf("topic %.300q", s.lacks)
 }
 
-// failure says why no point was found.
+// failure returns an error that explains why no restore point matched.
 func (s *search) failure() error {
 	switch {
 	case len(s.passed) > 0:
@@ -137,10 +141,13 @@ func (s *search) failure() error {
 		"new, `holdfast archive point` makes a point with it", s.a.ID, s.wanted())
 }
 
-// candidates are the points that a choice allows, the oldest first. There is at least one.
+// candidates returns the restore points that `choice` allows, oldest first. Without an error, the result is never
+// empty.
 func (r *Reader) candidates(ctx context.Context, a Archive, choice archivecall.Choice) ([]meta.PointID, error) {
 	id, isNamed := catalog.ParsePointID(choice.Point)
-	if isNamed { // a verification names its point in each call, and the list of a year takes dozens of requests
+	// Avoid listing the store: a verification names its restore point in every call, and listing a year of points
+	// takes dozens of requests.
+	if isNamed {
 		if _, err := a.Head(ctx, id); objects.CauseOf(err) != objects.Missing && (err == nil || IsDamage(err)) {
 			return []meta.PointID{id}, nil
 		}
@@ -164,7 +171,8 @@ func (r *Reader) candidates(ctx context.Context, a Archive, choice archivecall.C
 	return finishedBy(ctx, a, roll.Points, choice.Time)
 }
 
-// finishedBy returns the points before the first that is known to be later than a time.
+// finishedBy returns the restore points that precede the first point known to have finished after the time `at`. It
+// uses a binary search.
 func finishedBy(ctx context.Context, a Archive, ids []meta.PointID, at kafka.Timestamp) ([]meta.PointID, error) {
 	var later catalog.Head
 	end := len(ids)
@@ -189,7 +197,8 @@ func finishedBy(ctx context.Context, a Archive, ids []meta.PointID, at kafka.Tim
 	return ids[:end], nil
 }
 
-// firstHead is that of the first point that can be read, with its index. That is len(ids) if none can.
+// firstHead returns the index and header of the first readable restore point in `ids`. The index is len(ids) if all
+// are damaged.
 func firstHead(ctx context.Context, a Archive, ids []meta.PointID) (int, catalog.Head, error) {
 	for i, id := range ids {
 		if h, err := a.Head(ctx, id); !IsDamage(err) {
@@ -199,10 +208,11 @@ func firstHead(ctx context.Context, a Archive, ids []meta.PointID) (int, catalog
 	return len(ids), catalog.Head{}, nil
 }
 
-// byName has the topics that can be restored. Without one that is in use, a name means the topic that was deleted last.
+// byName maps each name to the topic that can be restored under that name. If no live topic has a name, the name
+// maps to the most recently deleted topic.
 func (c *Chosen) byName() map[string]*catalog.Topic {
 	all := map[string]*catalog.Topic{}
-	for i := range c.Body.Topics { // deleted ones come first, in the order of their deletion
+	for i := range c.Body.Topics { // Deleted topics come first, in order of deletion, so later entries win.
 		if t := &c.Body.Topics[i]; !t.Excluded && cmp.Or(c.only, t.ID) == t.ID {
 			all[t.Name] = t
 		}
@@ -210,10 +220,11 @@ func (c *Chosen) byName() map[string]*catalog.Topic {
 	return all
 }
 
-// Topic is the one that can be restored under a name, or nil. For many names, use Named.
+// Topic returns the topic that can be restored under `name`, or nil. To look up many names, use Named.
 func (c *Chosen) Topic(name string) *catalog.Topic { return c.byName()[name] }
 
-// Named are the topics of these names, and the registry's, which their records need. With no name, they are all.
+// Named returns the topics with the given names, plus the schema registry's topic, which is needed to decode their
+// records. If `names` is empty, Named returns all topics of the restore point.
 func (c *Chosen) Named(names []string) (list []catalog.Topic) {
 	if len(names) == 0 {
 		return c.Body.Topics

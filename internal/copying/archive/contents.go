@@ -7,14 +7,15 @@ import (
 	"holdfast/internal/copying/catalog"
 )
 
-// contents says what a manifest lists. It reads no more than it must, and is for one goroutine.
+// manifestLookup checks whether a manifest lists a given object, and reads the manifest and its pages only as
+// needed. It is not safe for concurrent use.
 type contents struct {
 	a      Archive
 	dir    string
 	object catalog.Object
 
 	manifest *catalog.Listing
-	page     catalog.Listing // the one that was read last
+	page     catalog.Listing // page caches the page that was read last.
 }
 
 func (c *contents) open(ctx context.Context) error {
@@ -28,7 +29,8 @@ func (c *contents) open(ctx context.Context) error {
 	return err
 }
 
-// lists reports whether it has a chunk or a page. It reads no page whose name is among the flawed, and knows of no chunk there.
+// lists reports whether the manifest lists the chunk or page `e`. Pages named in `damaged` are not read, so their
+// chunks count as not listed.
 func (c *contents) lists(ctx context.Context, e catalog.Entry, flawed []string) (bool, error) {
 	if err := c.open(ctx); err != nil {
 		return false, err

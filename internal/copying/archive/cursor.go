@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// Cursor reads a partition of a point. It remembers the lists that it has read last, and is for one goroutine.
+// Cursor reads the records of one partition of a restore point. It caches the manifest, page and chunk footer that
+// it read last, and is not safe for concurrent use.
 type Cursor struct {
 	a    Archive
 	dir  string
@@ -20,23 +21,24 @@ type Cursor struct {
 	manifest *catalog.Listing
 	page     catalog.Listing
 	chunk    catalog.Entry
-	blocks   []catalog.Block // of chunk
+	blocks   []catalog.Block // blocks is the block index from the footer of `chunk`.
 }
 
-// Cursor does not call the store.
+// Cursor returns a cursor for one partition of a topic in a restore point. It sends no request to the store.
 func (a Archive) Cursor(topic *catalog.Topic, index kafka.PartitionIndex) *Cursor {
 	id := kafka.TopicIDPartition{TopicID: kafka.TopicID(topic.ID), Partition: index}
 	return &Cursor{a: a, dir: catalog.Dir(id), part: topic.Partition(index)}
 }
 
-// Piece is batches without a hole between them. The first may begin below the offset that was asked for.
+// Piece is a run of record batches with contiguous offsets. The first batch may begin below the requested offset.
 type Piece struct {
 	Batches []byte
 	End     kafka.Offset
 	Records int64
 }
 
-// Read returns blocks of one chunk, from an offset of the partition on: about maxBytes of them, and at least one.
+// Read returns the batches from the offset `from` on, out of a single chunk. It reads whole blocks: about
+// `maxBytes` in total, and at least one block.
 func (c *Cursor) Read(ctx context.Context, from kafka.Offset, maxBytes int) (Piece, error) {
 	e, err := c.find(ctx, from)
 	if err != nil {
@@ -46,7 +48,8 @@ func (c *Cursor) Read(ctx context.Context, from kafka.Offset, maxBytes int) (Pie
 	return piece, about(e, err)
 }
 
-// readBlock returns all that the partition has of the block with an offset, and where that begins.
+// readBlock reads the block that contains `offset`, without batches below the partition's start in the restore
+// point. It also returns the offset at which the result begins.
 func (c *Cursor) readBlock(ctx context.Context, offset kafka.Offset) (_ Piece, from kafka.Offset, _ error) {
 	e, err := c.find(ctx, offset)
 	if err != nil {
@@ -73,7 +76,8 @@ func (c *Cursor) blockWith(offset kafka.Offset) int {
 	return sort.Search(len(c.blocks), func(i int) bool { return c.blocks[i].From > offset }) - 1
 }
 
-// readOpened takes what open has returned.
+// readOpened reads blocks from the chunk that open has just opened. `whole` is the chunk's content if open returned
+// it, and otherwise nil.
 func (c *Cursor) readOpened(ctx context.Context, whole []byte, from kafka.Offset, maxBytes int) (_ Piece, err error) {
 	name, first := c.dir+"/"+c.chunk.Name, c.blockWith(from)
 	at, next := c.blocks[first].Position, first+1
@@ -98,7 +102,7 @@ func (c *Cursor) readOpened(ctx context.Context, whole []byte, from kafka.Offset
 	return piece, nil
 }
 
-// find returns the chunk that has an offset.
+// find returns the manifest entry of the chunk that contains `offset`.
 func (c *Cursor) find(ctx context.Context, offset kafka.Offset) (e catalog.Entry, err error) {
 	if offset < c.part.From || offset >= c.part.To {
 		return e, fmt.Errorf("the point has the offsets from %d to below %d, and not %d", c.part.From, c.part.To, offset)
@@ -137,7 +141,8 @@ func holding(list []catalog.Entry, offset kafka.Offset) (catalog.Entry, bool) {
 	return list[i], true
 }
 
-// open reads the footer of a chunk. It returns all of a small one, which saves a call.
+// open loads the footer of a chunk, unless the footer is cached. A small chunk is read in full and returned, which
+// saves a second request to the store.
 func (c *Cursor) open(ctx context.Context, name string, e catalog.Entry) (whole []byte, _ error) {
 	if c.chunk == e {
 		return nil, nil
@@ -160,7 +165,8 @@ func (c *Cursor) open(ctx context.Context, name string, e catalog.Entry) (whole 
 	return content, nil
 }
 
-// pieceOf checks blocks that end at an offset, and leaves out the batches below from.
+// pieceOf verifies the checksums of `blocks`, and that their batches are contiguous up to the offset `end`. The
+// result omits batches that lie entirely below `from`.
 func pieceOf(content []byte, blocks []catalog.Block, from, end kafka.Offset) (Piece, error) {
 	rest := content
 	for _, b := range blocks {

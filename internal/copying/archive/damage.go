@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// damageError is the damage of an object of a partition.
+// damageError is an error that identifies a missing or corrupt manifest, page or chunk.
 type damageError struct {
 	entry catalog.Entry
 	error
@@ -17,7 +17,8 @@ type damageError struct {
 
 func (d damageError) Unwrap() error { return d.error }
 
-// about names the object that an error is about, if that is damage.
+// withEntry attaches the entry `e` to `err` if the error means that an object is damaged. Other errors are returned
+// unchanged.
 func about(e catalog.Entry, err error) error {
 	if !IsDamage(err) {
 		return err
@@ -25,7 +26,8 @@ func about(e catalog.Entry, err error) error {
 	return damageError{e, err}
 }
 
-// DamageOf reports whether an error is about a manifest, a page or a chunk, and which.
+// DamageOf reports whether `err` is about a damaged manifest, page or chunk, and if so returns which object is
+// damaged and why.
 func DamageOf(err error) (archivecall.Damage, bool) {
 	d, is := errors.AsType[damageError](err)
 	if !is {
@@ -34,7 +36,7 @@ func DamageOf(err error) (archivecall.Damage, bool) {
 	return archivecall.Damage{Entry: d.entry, Why: *objects.ErrorOf(d.error)}, true
 }
 
-// pointError is the damage of the object of the point that was chosen.
+// pointError means that the object of the chosen restore point itself is missing or corrupt.
 type pointError struct {
 	archive string
 	id      meta.PointID
@@ -43,7 +45,8 @@ type pointError struct {
 
 func (p pointError) Unwrap() error { return p.error }
 
-// failedChoice names a damaged point, so that its owner records that.
+// failedChoice builds the reply for a failed Choose. If the restore point is damaged, the reply identifies it, so
+// that the archive's owner can record the damage.
 func failedChoice(err error) archivecall.Answer {
 	a := archivecall.Answer{Error: objects.ErrorOf(err)}
 	if p, is := errors.AsType[pointError](err); is {

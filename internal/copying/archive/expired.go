@@ -13,9 +13,12 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// Horizon is what the store tells of the oldest point that an owner has kept: all that compare lower have expired. It may be one
-// point behind the owner. The newest point of a generation tells it, unless that is damaged or may be of a clone. A claim does not
-// undo an expiry, so earlier generations count, too.
+// Horizon determines, from the store alone, the oldest restore point that the archive's owner has retained. All
+// points that compare lower have expired. The result may lag the owner by one point.
+//
+// The value comes from the newest point of an ownership generation, unless that point is damaged or may have been
+// written by a cloned cluster. Earlier generations count too, because a new ownership claim does not undo an
+// expiry.
 func (a Archive) Horizon(ctx context.Context, roll catalog.Roll) (meta.PointID, error) {
 	cleared := roll.Cleared()
 	for points := roll.Points; len(points) > 0 && points[len(points)-1].Compare(cleared) >= 0; {
@@ -33,7 +36,8 @@ func (a Archive) Horizon(ctx context.Context, roll catalog.Roll) (meta.PointID, 
 	return cleared, nil
 }
 
-// HasExpired goes by the store alone. Points are deleted from the oldest on, so one that is gone with all before it counts, too.
+// HasExpired reports whether a restore point has expired, using only the store and no cluster metadata. Points are
+// deleted oldest first, so a point that is older than every listed point also counts as expired.
 func (a Archive) HasExpired(ctx context.Context, id meta.PointID) (bool, error) {
 	roll, err := a.Roll(ctx)
 	if err != nil {
@@ -46,7 +50,8 @@ func (a Archive) HasExpired(ctx context.Context, id meta.PointID) (bool, error) 
 	return id.Compare(horizon) < 0, err
 }
 
-// OrExpired tells an object that went with its point from one that the store has lost. In doubt, it returns err as it is.
+// OrExpired replaces a missing-object error with ExpiredError if the restore point `id` has expired, since the
+// object was then deleted on purpose. Otherwise, or if expiry cannot be determined, it returns `err` unchanged.
 func (a Archive) OrExpired(ctx context.Context, id meta.PointID, err error) error {
 	if objects.CauseOf(err) != objects.Missing {
 		return err
@@ -57,7 +62,7 @@ func (a Archive) OrExpired(ctx context.Context, id meta.PointID, err error) erro
 	return ExpiredError(id)
 }
 
-// ExpiredError stands for a missing object of a point that has expired.
+// ExpiredError returns the error for an object that is missing because its restore point has expired.
 func ExpiredError(id meta.PointID) *objects.Error {
 	return objects.Errorf(archivecall.Expired, "point %s has expired meanwhile, and the archive's owner has deleted its objects", id)
 }
@@ -70,7 +75,8 @@ func blameExpiry(id meta.PointID, notes []archivecall.Note) {
 	}
 }
 
-// HasObjectsOf reports whether the store lists all that a topic of the point needs.
+// HasObjectsOf reports whether the store lists every object that is needed to restore the topic `t` from this
+// restore point.
 func (c *Chosen) HasObjectsOf(ctx context.Context, t *catalog.Topic) (bool, error) {
 	err := each(len(t.Partitions), func(i int) error {
 		dir := catalog.Dir(partitionOf(t, i))
@@ -93,11 +99,13 @@ func (c *Chosen) HasObjectsOf(ctx context.Context, t *catalog.Topic) (bool, erro
 	return err == nil, nil
 }
 
-// markExpired gives that verdict to the listed points below the horizon, such as one whose put has arrived after its time.
+// markExpired sets the verdict "expired" on listed restore points that are older than the oldest retained point. An
+// example is a point whose write reached the store only after the point had expired.
 func (a Archive) markExpired(ctx context.Context, roll catalog.Roll, points []archivecall.Listed) error {
 	horizon, err := a.Horizon(ctx, roll)
 	for i := range points {
-		if id, _ := catalog.ParsePointID(points[i].Point); id.Compare(horizon) < 0 { // it was listed by that name
+		// The name was formatted from a valid id, so it parses.
+		if id, _ := catalog.ParsePointID(points[i].Point); id.Compare(horizon) < 0 {
 			points[i].Proof = &archivecall.Proof{Verdict: archivecall.Outlived}
 		}
 	}

@@ -13,23 +13,28 @@ import (
 )
 
 const (
-	// An object is asked for at least twice and for failingFor, with failingPause in between, before it counts as damaged.
+	// A failing object counts as damaged only after at least two reads that span failingFor. The reads are
+	// failingPause apart.
 	failingFor   = 3 * time.Second
 	failingPause = time.Second
-	// throttledFor is failingFor where the store says that it is busy. MinIO says so of lost data, and S3 of one prefix for a while.
+	// throttledFor replaces failingFor if the store replies that it is busy. MinIO sends that reply for lost data,
+	// but S3 sends it temporarily for a single prefix.
 	throttledFor = time.Minute
-	// witnessesMax is how many of the newest points may vouch for the store. One of them may be damaged, too.
+	// probePointsMax is how many of the newest restore points are read to test whether the store works. One is not
+	// enough, because that point may be damaged too.
 	witnessesMax = 3
 )
 
-// judging is a store that tells the failure of one object from its own. Garage, MinIO and Ceph list objects whose data is gone, and
-// answer for those as in an outage: with 500, 503, or a body that breaks off.
+// diagnosingStore wraps a store, and distinguishes the failure of a single object from an outage of the store.
+// Garage, MinIO and Ceph still list objects whose data is lost, and reply for them as in an outage: with 500, 503,
+// or a truncated body.
 type judging struct {
 	*objects.Guard
 	clock clock.Clock
 }
 
-// Get fails with objects.Failing for an object that keeps failing while others can be read.
+// Get reads an object. If the object keeps failing while other objects can be read, the error has the cause
+// objects.Failing.
 func (j judging) Get(ctx context.Context, name string, from int64, most int) ([]byte, error) {
 	began := j.clock.Now()
 	for tries := 1; ; tries++ {
@@ -58,7 +63,9 @@ func mayBeOfOneObject(err error) bool {
 	return false
 }
 
-// canReadOthers tries the oldest object of the archive and a new one, since a key that encrypts only one of them may be revoked.
+// canReadOthers reports whether objects other than `name` can be read. It tries both the archive's oldest object
+// (the marker) and a recent restore point, because an encryption key that covers only one of the two may have been
+// revoked.
 func (j judging) canReadOthers(ctx context.Context, name string) bool {
 	id, suspect, _ := strings.Cut(name, "/")
 	if suspect == objects.Marker || strings.HasPrefix(suspect, permit.ProbesDir+"/") {

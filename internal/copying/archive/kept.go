@@ -11,15 +11,19 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// Kept is what a sweep goes by: the oldest point that is kept, and the expired ones that linger in the store. Any reader may choose
-// one of those, so it keeps its objects until it is deleted itself.
+// Retained holds the restore points whose objects must not be deleted: the oldest unexpired point, and the expired
+// points that are still in the store. A reader may still choose such an expired point, so its objects stay until
+// the point itself is deleted.
 type Kept struct {
-	oldestID  meta.PointID
-	oldest    map[kafka.TopicID]*catalog.Topic
-	lingering map[meta.PointID]map[kafka.TopicID]*catalog.Topic // nil for one that has gone
+	oldestID meta.PointID
+	oldest   map[kafka.TopicID]*catalog.Topic
+	// lingering has the topics of each expired restore point that was still listed. The value is nil if the point
+	// has since been deleted.
+	lingering map[meta.PointID]map[kafka.TopicID]*catalog.Topic
 }
 
-// Kept reads the points.
+// ReadRetained reads the oldest unexpired restore point, and the expired points in `lingering`, which are still in
+// the store.
 func (a Archive) Kept(ctx context.Context, roll catalog.Roll, oldest meta.PointID, lingering []meta.PointID) (*Kept, error) {
 	point, err := a.ListedPoint(ctx, roll, oldest)
 	if err != nil {
@@ -29,7 +33,8 @@ func (a Archive) Kept(ctx context.Context, roll catalog.Roll, oldest meta.PointI
 	unjudged := roll.UnjudgedBefore(oldest.Generation)
 	for _, id := range lingering {
 		switch point, err := a.Point(ctx, id); {
-		case objects.CauseOf(err) == objects.Missing && !slices.Contains(unjudged, id): // the controller has just deleted it
+		// The controller has just deleted this expired point.
+		case objects.CauseOf(err) == objects.Missing && !slices.Contains(unjudged, id):
 			k.lingering[id] = nil
 		case err != nil:
 			return nil, fmt.Errorf("read the expired point %s, which is still in the store: %w", id, err)
@@ -40,7 +45,8 @@ func (a Archive) Kept(ctx context.Context, roll catalog.Roll, oldest meta.PointI
 	return k, nil
 }
 
-// Covers reports whether a sweep by it spares these points. It does so for all that have expired since it was read.
+// Covers reports whether a deletion based on `k` keeps the objects of all restore points in `lingering`. Points
+// that expired after `k` was read are always covered.
 func (k *Kept) Covers(lingering []meta.PointID) bool {
 	return !slices.ContainsFunc(lingering, func(id meta.PointID) bool {
 		_, wasRead := k.lingering[id]
@@ -48,7 +54,8 @@ func (k *Kept) Covers(lingering []meta.PointID) bool {
 	})
 }
 
-// Of is what Sweep.Partition takes.
+// Partitions returns the partition `id` as the oldest unexpired restore point has it, and as each expired but
+// undeleted point has it. The results are the arguments of Sweep.Partition.
 func (k *Kept) Of(id kafka.TopicIDPartition) (oldest catalog.Partition, lingering []catalog.Partition) {
 	for _, point := range k.lingering {
 		lingering = append(lingering, point[id.TopicID].Partition(id.Partition))
@@ -57,7 +64,7 @@ func (k *Kept) Of(id kafka.TopicIDPartition) (oldest catalog.Partition, lingerin
 	return k.oldest[id.TopicID].Partition(id.Partition), slices.Compact(lingering)
 }
 
-// Lingers reports whether an expired point that is still in the store has a topic.
+// ExpiredHasTopic reports whether the topic is in an expired restore point that is still in the store.
 func (k *Kept) Lingers(id kafka.TopicID) bool {
 	for _, point := range k.lingering {
 		if point[id] != nil {
@@ -67,7 +74,8 @@ func (k *Kept) Lingers(id kafka.TopicID) bool {
 	return false
 }
 
-// ListedPoint reads the oldest point that is kept. One that the store does not list cannot be chosen by any restore.
+// ReadOldest reads the oldest unexpired restore point, `id`. It fails if the store does not list the point, because
+// no restore could choose an unlisted point.
 func (a Archive) ListedPoint(ctx context.Context, roll catalog.Roll, id meta.PointID) (*catalog.Point, error) {
 	if err := a.isListed(roll, id); err != nil {
 		return nil, err
@@ -79,7 +87,7 @@ func (a Archive) ListedPoint(ctx context.Context, roll catalog.Roll, id meta.Poi
 	return point, nil
 }
 
-// FindListed is ListedPoint for who needs only to know that it is there.
+// CheckOldest is like ReadOldest, but reads only the header, to check that the restore point exists.
 func (a Archive) FindListed(ctx context.Context, roll catalog.Roll, id meta.PointID) error {
 	if err := a.isListed(roll, id); err != nil {
 		return err
@@ -98,7 +106,8 @@ func (a Archive) isListed(roll catalog.Roll, id meta.PointID) error {
 	return nil
 }
 
-// FindClaim looks whether the claim of the owner is listed and can be read. A store that has lost it may have lost a later one, too.
+// CheckClaim returns an error unless the owner's claim object is listed and readable. A store that has lost this
+// claim may also have lost a later claim by another cluster.
 func (a Archive) FindClaim(ctx context.Context, roll catalog.Roll, of *meta.Archive) error {
 	const cure = "if it is lost, `holdfast archive init` puts it back"
 	own := meta.PointID{Generation: of.Generation, Random: of.Claim}

@@ -9,15 +9,16 @@ import (
 	"holdfast/internal/copying/catalog"
 )
 
-// Knower is a cluster that may own an archive.
+// MetadataSource provides the metadata of a cluster that may own an archive.
 type Knower interface {
-	// Image is its metadata as this broker has it, and Current that with all that was committed before the call.
+	// Image returns this broker's copy of the metadata. Current returns metadata that includes everything committed
+	// before the call.
 	Image() *meta.Image
 	Current(ctx context.Context) (*meta.Image, error)
 }
 
-// roll also has the points that the owner has stored and keeps, and that the store does not list. Without them, a restore would take
-// an older point in silence.
+// inventory lists the restore points in the store, and adds points that should exist but are not listed, such as
+// those in the owner's metadata. Otherwise a restore would silently use an older point.
 func (r *Reader) roll(ctx context.Context, a Archive) (catalog.Roll, error) {
 	roll, err := a.Roll(ctx)
 	if err != nil {
@@ -31,7 +32,7 @@ func (r *Reader) roll(ctx context.Context, a Archive) (catalog.Roll, error) {
 	if err != nil || len(unlisted(r.Knower.Image(), a.ID, roll)) == 0 {
 		return roll, err
 	}
-	image, err := r.Knower.Current(ctx) // they may just have expired
+	image, err := r.Knower.Current(ctx) // The unlisted points may just have expired.
 	if err != nil {
 		image = r.Knower.Image()
 	}
@@ -40,13 +41,14 @@ func (r *Reader) roll(ctx context.Context, a Archive) (catalog.Roll, error) {
 	return roll, nil
 }
 
-// gapsMax is how many gaps between the numbers of points are looked into, the newest first.
+// gapsMax limits how many gaps in the numbering of restore points are checked for lost points, newest gap first.
 const gapsMax = 100
 
-// withPrevious adds the points that the store has lost in front of those that count. Each names the one before it.
+// withLostPoints adds restore points that the store has lost. At a gap in the numbering, the header of the point
+// after the gap names its predecessor. Only gaps before points for which `counts` returns true are checked.
 func withPrevious(ctx context.Context, a Archive, roll catalog.Roll, counts func(meta.PointID) bool) (catalog.Roll, error) {
 	var gaps []int
-	newest := map[int64]meta.PointID{} // by generation
+	newest := map[int64]meta.PointID{} // The newest point of each generation.
 	for i, id := range slices.Backward(roll.Points) {
 		newest[id.Generation] = cmp.Or(newest[id.Generation], id)
 		if i == 0 || len(gaps) == gapsMax {
@@ -70,12 +72,14 @@ func withPrevious(ctx context.Context, a Archive, roll catalog.Roll, counts func
 	return roll, err
 }
 
-// lostBefore is the point that one names as its previous. It is zero if the newest of their generation says that it has expired.
+// lostBefore returns the predecessor named in the header of the restore point `id`. The result is zero if `newest`,
+// the newest point of the same generation, shows that the predecessor has expired.
 func lostBefore(ctx context.Context, a Archive, id, newest meta.PointID) (meta.PointID, error) {
 	var heads [2]catalog.Head
 	for i, of := range []meta.PointID{id, newest} {
 		var err error
-		if heads[i], err = a.Head(ctx, of); err != nil && !IsDamage(err) { // whoever reads a damaged one is told
+		// Ignore a damaged point here: the damage is reported when the point is read.
+		if heads[i], err = a.Head(ctx, of); err != nil && !IsDamage(err) {
 			return meta.PointID{}, err
 		}
 	}
@@ -99,13 +103,15 @@ func unlisted(image *meta.Image, archive string, roll catalog.Roll) (ids []meta.
 			ids = append(ids, p.ID)
 		}
 	}
-	for f := range image.Flaws() { // of a point from before the claim, nothing else tells
+	// For a restore point of an earlier owner, a damage record may be the only evidence that the point existed.
+	for f := range image.Flaws() {
 		isAdopted := f.IsPoint() && f.In.Generation < image.Archive().Generation && image.Archive().Keeps(f.In)
 		if _, isListed := slices.BinarySearchFunc(roll.Points, f.In, meta.PointID.Compare); isAdopted && !isListed {
 			ids = append(ids, f.In)
 		}
 	}
-	for _, id := range slices.Concat(roll.Judged, roll.StillHeld()) { // the last ones of the owner before, which no later point names
+	// Add the previous owner's last restore points, which no later point names as its predecessor.
+	for _, id := range slices.Concat(roll.Judged, roll.StillHeld()) {
 		if id.Generation == image.Archive().Generation-1 && image.Archive().Keeps(id) && !roll.Lists(id) && !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}

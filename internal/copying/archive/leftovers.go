@@ -9,12 +9,13 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// NamesOf lists the directory of a partition.
+// NamesOf returns the names of all objects in a partition's directory.
 func (a Archive) NamesOf(ctx context.Context, id kafka.TopicIDPartition) ([]string, error) {
 	return a.names(ctx, catalog.Dir(id))
 }
 
-// MadeFor names a manifest, and at least all objects of its own version that it lists. Earlier pages have none of them.
+// NamesOfVersion returns a set of object names that includes the manifest `m` and every listed object that was
+// uploaded for the version of `m`. Pages of earlier versions are not read, because they cannot list such objects.
 func (a Archive) MadeFor(ctx context.Context, m *meta.Manifest) (map[string]bool, error) {
 	dir, manifest := catalog.Dir(m.ID), catalog.ObjectOf(m)
 	if manifest.Name == "" {
@@ -42,7 +43,7 @@ func (a Archive) MadeFor(ctx context.Context, m *meta.Manifest) (map[string]bool
 	return names, nil
 }
 
-// Leftovers deletes them.
+// DeleteOrphans deletes objects that failed uploads have left behind.
 func (s *Sweep) Leftovers(ctx context.Context, l catalog.Leftovers) error {
 	return s.delete(ctx, catalog.Dir(l.ID), l.Names)
 }

@@ -16,32 +16,35 @@ import (
 
 const (
 	markerBytesMax = 4096
-	// archivesMax bounds those of one store.
+	// archivesMax is the maximum number of archives in one store.
 	archivesMax = 1000
-	// oldestTried is how many points are asked for what a lost marker has said.
+	// oldestTried is how many of the oldest restore points are tried when the contents of a lost marker object are
+	// reconstructed.
 	oldestTried = 3
 )
 
-// Begin stores the marker.
+// Begin creates the archive by storing its marker, the object that identifies the archive.
 func (a Archive) Begin(ctx context.Context, cluster kafka.ClusterID, now kafka.Timestamp) error {
 	return a.putMarker(ctx, catalog.Marker{Cluster: cluster.String(), Created: now})
 }
 
 func (a Archive) putMarker(ctx context.Context, m catalog.Marker) error {
 	m.Format, m.ID = catalog.Format, a.ID
-	content, _ := json.Marshal(m) // plain fields
+	content, _ := json.Marshal(m) // Marshalling plain fields cannot fail.
 	return a.Store.Put(ctx, a.path(objects.Marker), append(content, '\n'))
 }
 
-// PutMarkerBack is for a caller that has seen the cause NoMarker, and has found this to be the store that was meant. Without a
-// point that can be read, the marker gets that cluster and time.
+// RestoreMarker rewrites the archive's lost marker object. The caller must have seen the cause NoMarker, and must
+// have confirmed that this is the intended store. The cluster id and creation time come from the oldest restore
+// points, or from `cluster` and `at` if those points are unreadable.
 func (a Archive) PutMarkerBack(ctx context.Context, roll catalog.Roll, cluster kafka.ClusterID, at kafka.Timestamp) error {
 	m := a.markerByPoints(ctx, roll)
 	return a.putMarker(ctx, catalog.Marker{Cluster: cmp.Or(m.Cluster, cluster.String()), Created: cmp.Or(m.Created, at)})
 }
 
-// Marker proves that the store is the one that was meant. The cause is NoMarker if claims or points are there without it. It is
-// never one of damage, which would have partitions uploaded anew.
+// Marker reads the archive's marker object, which proves that the store is the intended one. The error has the
+// cause NoMarker if the marker is lost but ownership claims or restore points exist. The cause never indicates a
+// damaged object, because that would trigger new uploads of partitions.
 func (a Archive) Marker(ctx context.Context) (catalog.Marker, error) {
 	m, err := a.readMarker(ctx)
 	cause := objects.CauseOf(err)
@@ -55,7 +58,9 @@ func (a Archive) Marker(ctx context.Context) (catalog.Marker, error) {
 	case cause != objects.Failed && cause != objects.Throttled || !a.canReadAPoint(ctx):
 		return m, err
 	}
-	if m, err = a.readMarker(ctx); objects.CauseOf(err) == cause { // so a server answers that has lost an object's data
+	// The same error twice, while other objects are readable, is how a server replies that has lost an object's
+	// data.
+	if m, err = a.readMarker(ctx); objects.CauseOf(err) == cause {
 		return m, objects.LostMarker(a.ID, fmt.Sprintf("keeps failing while points can be read (%v)", err))
 	}
 	if err != nil {
@@ -87,7 +92,8 @@ func (a Archive) lostMarker(ctx context.Context, how string) error {
 	return objects.LostMarker(a.ID, how)
 }
 
-// canReadAPoint asks the store itself: a point that is missing would lead back to the marker.
+// canReadAPoint reports whether the newest restore point is readable. It calls the store directly, because
+// Archive.get would read the marker again if the point were missing.
 func (a Archive) canReadAPoint(ctx context.Context) bool {
 	roll, err := a.Roll(ctx)
 	if err != nil || len(roll.Points) == 0 {
@@ -97,7 +103,8 @@ func (a Archive) canReadAPoint(ctx context.Context) bool {
 	return err == nil
 }
 
-// find is nil if the store has the archive, with or without its marker. That is enough to read it.
+// checkExists returns nil if the store has the archive, with or without its marker object. Reading an archive does
+// not require the marker.
 func (a Archive) find(ctx context.Context) error {
 	_, err := a.Marker(ctx)
 	switch {
@@ -109,7 +116,8 @@ func (a Archive) find(ctx context.Context) error {
 	return err
 }
 
-// canReadAny tries the newest claim and points. A gateway that has lost its bucket says of every object that it is missing.
+// canReadAny reports whether any of the newest ownership claims or restore points can be read. A listing is not
+// enough, because a gateway that has lost its bucket reports every object as missing.
 func (a Archive) canReadAny(ctx context.Context) bool {
 	roll, err := a.Roll(ctx)
 	if err != nil {
@@ -134,8 +142,8 @@ func (a Archive) markerByPoints(ctx context.Context, roll catalog.Roll) catalog.
 	return catalog.Marker{ID: a.ID}
 }
 
-// All lists the archives in a store, the oldest first. One that was begun and never taken by a cluster is none. One that cannot be
-// read is listed with the reason, unless that is so for all.
+// All lists the archives in a store, oldest first. It omits archives that were created but never claimed by a
+// cluster. An unreadable archive is listed with the reason; if all are unreadable, All returns the error instead.
 func All(ctx context.Context, store objects.Store) (all []catalog.Marker, _ error) {
 	entries, err := store.List(ctx, "")
 	if err != nil {
@@ -165,7 +173,8 @@ func All(ctx context.Context, store objects.Store) (all []catalog.Marker, _ erro
 	return all, nil
 }
 
-// describe fails with NoStore for a directory that is no archive.
+// describe returns the archive's marker, reconstructed from restore points if the marker is lost. The error has the
+// cause NoStore if the directory is not an archive.
 func (a Archive) describe(ctx context.Context) (m catalog.Marker, _ error) {
 	roll, err := a.Roll(ctx)
 	if err != nil {

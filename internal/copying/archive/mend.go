@@ -11,10 +11,12 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// errNoFit is damage that names no object, and so has the whole partition uploaded anew.
+// errMisaligned means that a damaged object cannot be replaced on its own. The error identifies no object, which
+// causes the whole partition to be uploaded again.
 var errNoFit = objects.Errorf(objects.Corrupt, "a damaged object cannot be replaced alone, for no batch of the log ends where it does")
 
-// mend replaces the damaged objects of the listing by new ones with the same offsets. They stay in the store for the earlier points.
+// repair replaces the damaged chunks and pages of the manifest with new objects for the same offsets. The damaged
+// objects stay in the store, because earlier restore points list them.
 func (u *Upload) mend(ctx context.Context) (err error) {
 	if len(u.Flawed) == 0 {
 		return nil
@@ -28,7 +30,8 @@ func (u *Upload) mend(ctx context.Context) (err error) {
 	return err
 }
 
-// mendPage returns the entry itself for a page that is sound, and lists only sound chunks.
+// repairPage returns the entry of a replacement for the page `e`. It returns `e` unchanged if neither the page nor
+// any of its chunks is damaged.
 func (u *Upload) mendPage(ctx context.Context, e catalog.Entry) (catalog.Entry, error) {
 	entries := []catalog.Entry{e}
 	if !u.isFlawed(e) {
@@ -50,7 +53,7 @@ func (u *Upload) mendPage(ctx context.Context, e catalog.Entry) (catalog.Entry, 
 
 func (u *Upload) isFlawed(e catalog.Entry) bool { return slices.Contains(u.Flawed, e.Name) }
 
-// mendAll has chunks in the place of each damaged entry.
+// repairEntries returns `entries` with each damaged entry replaced by newly uploaded chunks.
 func (u *Upload) mendAll(ctx context.Context, entries []catalog.Entry) (all []catalog.Entry, _ error) {
 	for _, e := range entries {
 		if !u.isFlawed(e) {
@@ -66,7 +69,8 @@ func (u *Upload) mendAll(ctx context.Context, entries []catalog.Entry) (all []ca
 	return all, nil
 }
 
-// uploadAgain stores the records of an entry. It goes on where an earlier Run has stopped.
+// uploadAgain uploads the offset range of the entry `e` from the log, and returns the new chunks. It resumes where
+// an earlier Run stopped.
 func (u *Upload) uploadAgain(ctx context.Context, e catalog.Entry) ([]catalog.Entry, error) {
 	part := u.parts[e.Name]
 	if part == nil {
@@ -87,7 +91,8 @@ func (u *Upload) uploadAgain(ctx context.Context, e catalog.Entry) ([]catalog.En
 	return part.listing.Chunks, err
 }
 
-// within cuts off the batches from the limit of an upload on. What does not parse is left for convert to name.
+// batchesBelow drops the batches that begin at or after the offset `limit`; a limit of 0 drops nothing. Unparsable
+// bytes are kept, so that package mirror reports them.
 func within(batches []byte, limit kafka.Offset) []byte {
 	for rest := batches; limit > 0 && len(rest) >= record.HeaderSize; {
 		h, err := record.ParseHeader(rest)

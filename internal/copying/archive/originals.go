@@ -12,12 +12,14 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// Hiding returns the ids of those topics of the point that hide their original. Such a topic is a partial copy or a mirror. Its
-// original is not in use in this point, and this point or an earlier one may have more of the original than the copy has,
-// in the original itself or in another mirror of it. A copy counts as hiding if the search runs out of time.
+// HidingCopies reports which of `topics` hide a more complete original. Such a topic is a partial copy or a mirror
+// whose original is not a live topic in this restore point, while this point or an earlier one may have more of the
+// original's records, in the original itself or in another mirror of it. If the search times out, a copy whose
+// original has objects in the store counts as hiding.
 func (c *Chosen) Hiding(ctx context.Context, now clock.Clock, topics []*catalog.Topic) (map[catalog.TopicID]bool, error) {
 	hiding, all := map[catalog.TopicID]bool{}, c.ByID()
-	// judge keeps the copies about which the point does not decide.
+	// judge records the result for each copy that this restore point settles, and returns the copies that are still
+	// undecided.
 	judge := func(copies []*catalog.Topic, point map[kafka.TopicID]*catalog.Topic) []*catalog.Topic {
 		mirrors := mirrorsBySource(point)
 		return slices.DeleteFunc(copies, func(t *catalog.Topic) bool {
@@ -43,7 +45,8 @@ func (c *Chosen) Hiding(ctx context.Context, now clock.Clock, topics []*catalog.
 	if err != nil {
 		return nil, fmt.Errorf("look for the original of topic %s: %w", open[0].Name, err)
 	}
-	// This spares most standbys the search. A partial copy of one that has no records may still hide the original of both.
+	// If the store has no topics beyond those in this restore point, mirrors need no search, which covers most
+	// standby clusters. Partial copies are still searched: a copy of an empty copy may hide the original of both.
 	if !slices.ContainsFunc(stored, func(id kafka.TopicID) bool { return all[id] == nil }) {
 		open = slices.DeleteFunc(open, func(t *catalog.Topic) bool { return !t.IsPartial() })
 	}
@@ -58,8 +61,8 @@ func (c *Chosen) Hiding(ctx context.Context, now clock.Clock, topics []*catalog.
 		}
 		earlier, err := c.Archive.Point(ctx, id)
 		switch {
-		case objects.CauseOf(err) == objects.Missing: // it has just expired
-		case IsDamage(err): // nothing can be restored from it
+		case objects.CauseOf(err) == objects.Missing: // The point has just expired.
+		case IsDamage(err): // Nothing can be restored from a damaged point.
 		case err != nil:
 			return nil, fmt.Errorf("look for the original of topic %s in point %s: %w", open[0].Name, id, err)
 		default:
@@ -75,7 +78,7 @@ func (c *Chosen) Hiding(ctx context.Context, now clock.Clock, topics []*catalog.
 	return hiding, nil
 }
 
-// mirrorsBySource has those that can be restored from the point.
+// mirrorsBySource groups the restorable mirror topics of a restore point by the id of their source topic.
 func mirrorsBySource(point map[kafka.TopicID]*catalog.Topic) map[kafka.TopicID][]*catalog.Topic {
 	mirrors := map[kafka.TopicID][]*catalog.Topic{}
 	for _, t := range point {
@@ -86,7 +89,7 @@ func mirrorsBySource(point map[kafka.TopicID]*catalog.Topic) map[kafka.TopicID][
 	return mirrors
 }
 
-// originalOf is zero for a topic that is neither a partial copy nor a mirror.
+// originalOf returns the id of the topic that `t` is a partial copy or a mirror of, or zero if `t` is neither.
 func originalOf(t *catalog.Topic) kafka.TopicID { return kafka.TopicID(cmp.Or(t.PartOf, t.MirrorOf)) }
 
 func endsBefore(mirror, original *catalog.Topic) bool {

@@ -14,17 +14,18 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// surveyLimit bounds the search for the topics that only other points have.
+// topicSearchLimit is the time limit for finding topics that only other restore points contain.
 const surveyLimit = 5 * time.Second
 
-// Others are the topics with records that a point lacks, and that other points have.
+// OtherTopics lists non-empty topics that are absent from one restore point but present in other points.
 type Others struct {
-	Topics []archivecall.Sighting // the newest first
-	// Unsure: there may be more, because points could not be read, or not in time.
+	Topics []archivecall.Sighting // Topics is sorted by restore point, newest first.
+	// Partial is true if more such topics may exist, because some restore points were unreadable or the search
+	// timed out.
 	Unsure bool
 }
 
-// Namesakes looks in all other points for topics of these names.
+// SameNameTopics searches all other restore points for topics that have one of `names` but are not in this point.
 func (c *Chosen) Namesakes(ctx context.Context, now clock.Clock, names map[string]bool) (Others, error) {
 	roll, err := c.Archive.Roll(ctx)
 	if err != nil {
@@ -33,22 +34,24 @@ func (c *Chosen) Namesakes(ctx context.Context, now clock.Clock, names map[strin
 	return (&survey{c: c, points: roll.Points, names: names}).run(ctx, now)
 }
 
-// OnlyIn looks in some other points for topics of any name.
+// TopicsOnlyIn searches the restore points `points` for topics, of any name, that are not in this point.
 func (c *Chosen) OnlyIn(ctx context.Context, now clock.Clock, points []meta.PointID) (Others, error) {
 	return (&survey{c: c, points: points}).run(ctx, now)
 }
 
-// survey halves the stretches between the points that it has read. A topic is in points that follow each other, and has a directory
-// in the store if it has records. So most archives need no point read, and the others a few.
+// topicSearch bisects the list of restore points to find topics that the chosen point lacks. A topic appears in
+// consecutive points, and has a directory in the store if it has records. So for most archives no point has to be
+// read, and for the others only a few.
 type survey struct {
 	c      *Chosen
 	points []meta.PointID
-	names  map[string]bool // nil: all
+	names  map[string]bool // names are the topic names to find; nil means all.
 
-	unseen     map[kafka.TopicID]bool // have a directory, and are in no point that was read
+	// unseen has the topics that have a directory in the store, but have not been found in any restore point yet.
+	unseen     map[kafka.TopicID]bool
 	known      map[kafka.TopicID]*catalog.Topic
 	found      map[catalog.TopicID]sighted
-	holders    map[int]holders // by the index of the point
+	holders    map[int]holders // digests is keyed by the index in `points`.
 	unreadable bool
 }
 
@@ -57,13 +60,14 @@ type sighted struct {
 	index int
 }
 
-// holders sums up which topics are in use under the names in one point.
+// liveTopicsDigest summarizes which undeleted topics have the searched names in one restore point, so that two
+// points can be compared.
 type holders struct {
 	count int
-	ids   catalog.TopicID // all of them, by exclusive or
+	ids   catalog.TopicID // ids is the XOR of all the topic ids.
 }
 
-// stretch is the points between two that were read.
+// pointRange is the restore points between two indexes that have already been read.
 type stretch struct{ low, high int }
 
 func (s stretch) middle() int { return (s.low + s.high) / 2 }
@@ -104,7 +108,8 @@ func newerFirst(x, y sighted) int {
 	return cmp.Or(cmp.Compare(y.index, x.index), cmp.Compare(x.Name, y.Name), slices.Compare(x.ID[:], y.ID[:]))
 }
 
-// isSettled reports whether a stretch has neither a topic that is looked for, nor a newer point of one that was found.
+// isSettled reports whether the range `x` needs no further search: the range can contain neither a missing topic
+// nor a newer restore point of a topic already found.
 func (s *survey) isSettled(x stretch) bool {
 	if x.high-x.low <= 1 {
 		return true
@@ -165,7 +170,7 @@ func (h *holders) add(id catalog.TopicID) {
 	}
 }
 
-// SightingOf is that of a topic in a point.
+// FoundTopicOf describes the topic `t` as found in the restore point with the header `in`.
 func SightingOf(t *catalog.Topic, in catalog.Head) archivecall.Sighting {
 	return archivecall.Sighting{Name: t.Name, ID: t.ID, Offsets: t.Offsets(), Point: in.Point, Finished: in.Finished}
 }

@@ -7,13 +7,15 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// ReadsBack reports whether the cluster of an image reads the points of an archive back.
+// ReadsBack reports whether the cluster verifies the restore points of the archive `id` by reading them back. That
+// requires ownership of the archive and a sufficient feature level.
 func ReadsBack(image *meta.Image, id string) bool {
 	return image.Archive().IsOwned() && image.Archive().ID == id && image.FeatureLevel() >= meta.LevelSound
 }
 
-// ProofOf is what a cluster knows of a point of an archive, with so many notes at most. It is nil where it reads none back.
-// wasScrubbed is asked about an adopted point: the store may have hidden that from the scrub.
+// HealthOf returns the verification state of a restore point, listing at most `notes` damaged objects. It returns
+// nil if the cluster does not read this archive back. For a point of an earlier owner, `wasScrubbed` must confirm
+// the read, because the store may have hidden the point from the scrub.
 func ProofOf(image *meta.Image, archive string, id meta.PointID, notes int, wasScrubbed func(meta.PointID) bool) *archivecall.Proof {
 	if !ReadsBack(image, archive) {
 		return nil
@@ -43,12 +45,13 @@ func ProofOf(image *meta.Image, archive string, id meta.PointID, notes int, wasS
 	return p
 }
 
-// NoteOf names a damaged object for people.
+// DamageError converts the metadata record of a damaged object into an error for display to users.
 func NoteOf(f *meta.Flaw) archivecall.Note {
 	return archivecall.Note{Topic: f.Topic, Partition: f.ID.Partition, Error: objects.Error{Cause: objects.Cause(f.Cause), Text: f.Text}}
 }
 
-// readAt is 0 for a point that is not through. Only a scrub reads those from before a claim.
+// readAt returns when the restore point was last read back completely, or 0 if it never was. Points of an earlier
+// owner are read only by the scrub (the periodic re-read of all points).
 func readAt(image *meta.Image, id meta.PointID) kafka.Timestamp {
 	if a := image.Archive(); id.Generation < a.Generation && a.Keeps(id) {
 		return image.Walk(meta.Scrub).Ended
@@ -59,7 +62,8 @@ func readAt(image *meta.Image, id meta.PointID) kafka.Timestamp {
 	return 0
 }
 
-// PercentRead is 100 only for a point that is through.
+// PercentRead returns how much of a restore point has been read back. The result is 100 only when the read has
+// finished.
 func PercentRead(image *meta.Image, id meta.PointID) int {
 	switch w := image.Walk(meta.ReadBack); {
 	case readAt(image, id) != 0:

@@ -12,13 +12,14 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// pieceBytes is how much of a chunk one request reads back.
+// pieceBytes is how many bytes of a chunk one read-back request fetches.
 const pieceBytes = 4 << 20
 
-// ReadBack does jobs for as long as goOn says, and compares every checksum. Each job that it begins gets on.
+// ReadBack reads the objects of each task and verifies every checksum, for as long as `mayContinue` returns true. A
+// task that is started always makes some progress before it pauses.
 func (a Archive) ReadBack(ctx context.Context, jobs []archivecall.Job, goOn func() bool) []archivecall.Outcome {
 	outcomes := make([]archivecall.Outcome, len(jobs))
-	_ = each(len(jobs), func(i int) error { // each outcome has its own error
+	_ = each(len(jobs), func(i int) error { // Errors are returned per task, in its result.
 		job := jobs[i]
 		r := reading{a: a, dir: catalog.Dir(job.ID), flawed: slices.Clone(job.Flawed), goOn: goOn}
 		r.Next = job.From
@@ -34,11 +35,11 @@ func (a Archive) ReadBack(ctx context.Context, jobs []archivecall.Job, goOn func
 	return outcomes
 }
 
-// reading is one job.
+// manifestReader reads back the objects of one manifest, and collects the damage that it finds.
 type reading struct {
 	a      Archive
 	dir    string
-	beside *contents // nil: nothing was read before
+	beside *contents // baseline is a manifest whose objects were already verified and can be skipped, or nil.
 	flawed []string
 	goOn   func() bool
 	archivecall.Outcome
@@ -52,7 +53,8 @@ func (r *reading) end(err error) {
 	}
 }
 
-// unlessDamage notes it, so that the reading goes on behind that object.
+// recordDamage records `err` and returns nil if the error identifies a damaged object, so that reading continues
+// with the next object. Other errors are returned unchanged.
 func (r *reading) unlessDamage(err error) error {
 	if d, is := DamageOf(err); is {
 		r.Damaged = append(r.Damaged, d)
@@ -72,7 +74,7 @@ func (r *reading) manifest(ctx context.Context, o catalog.Object) error {
 	return r.entries(ctx, slices.Concat(l.Pages, l.Chunks), l.Start)
 }
 
-// entries are of a manifest with that start.
+// entries reads back the pages and chunks in `all`, which belong to a manifest with the start offset `start`.
 func (r *reading) entries(ctx context.Context, all []catalog.Entry, start kafka.Offset) error {
 	for _, e := range all {
 		if e.To <= r.Next || slices.Contains(r.flawed, e.Name) {
@@ -92,7 +94,8 @@ func (r *reading) entries(ctx context.Context, all []catalog.Entry, start kafka.
 	return nil
 }
 
-// wasRead reports whether the other manifest has all of an entry that counts here.
+// wasRead reports whether the entry `e` can be skipped because the already verified baseline manifest covers all of
+// it that is needed here.
 func (r *reading) wasRead(ctx context.Context, e catalog.Entry, start kafka.Offset) (bool, error) {
 	if r.beside == nil {
 		return false, nil
@@ -127,12 +130,13 @@ func (r *reading) entry(ctx context.Context, e catalog.Entry, start kafka.Offset
 	}
 }
 
-// EntryOf is that of a damaged object in its listing.
+// EntryOf rebuilds the manifest entry of a damaged object from its metadata record.
 func EntryOf(f *meta.Flaw) catalog.Entry {
 	return catalog.Entry{Object: catalog.Object{Name: f.Name, Size: f.Size, Sum: f.Sum}, From: f.From, To: f.To, Blocks: f.Blocks}
 }
 
-// Healed returns those of the objects that can be read again.
+// ReadableAgain re-reads objects that are recorded as damaged, and returns the keys of the objects that are intact
+// again.
 func (a Archive) Healed(ctx context.Context, flaws []*meta.Flaw) (healed []meta.FlawKey, _ error) {
 	errs := make([]error, len(flaws))
 	failed := each(len(flaws), func(i int) error {

@@ -16,23 +16,26 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// ListedMax is how many points one answer lists: three weeks at the default interval. Each costs a call to the store.
+// ListedMax is the maximum number of restore points in one reply: three weeks at the default interval. Each listed
+// point costs a request to the store.
 const ListedMax = 2000
 
-// Reader answers the calls that only read a store. It is safe for concurrent use.
+// Reader handles the archive calls that only read a store. It is safe for concurrent use.
 type Reader struct {
 	Store  objects.Store
 	Clock  clock.Clock
-	Knower Knower // nil without a cluster, and for a store that it only restores from
+	Knower Knower // Metadata is nil without a cluster, and for a store that the cluster only restores from.
 
-	last atomic.Pointer[Chosen] // a verification asks for one point again and again
+	// last caches the restore point that was read last, because a verification requests the same point repeatedly.
+	last atomic.Pointer[Chosen]
 }
 
 func refuse(format string, args ...any) error {
 	return objects.Errorf(archivecall.Refused, format, args...)
 }
 
-// Answer answers List, Show and Verify. own is the archive that is meant unless the call names one; empty: the only one.
+// Handle serves a List, Show or Verify call. `own` is the id of the archive to use if the call names none. If `own`
+// is empty too, the store's only archive is used.
 func (r *Reader) Answer(ctx context.Context, call archivecall.Call, own string) (a archivecall.Answer) {
 	var err error
 	if call.Kind == archivecall.List {
@@ -40,7 +43,8 @@ func (r *Reader) Answer(ctx context.Context, call archivecall.Call, own string) 
 		a.Error = objects.ErrorOf(err)
 		return a
 	}
-	if call.Kind == archivecall.Verify && call.Place == (archivecall.Place{}) { // the point itself is verified, too
+	// A new verification drops the cache, so that the restore point's own object is verified too.
+	if call.Kind == archivecall.Verify && call.Place == (archivecall.Place{}) {
 		r.last.Store(nil)
 	}
 	if c := r.last.Load(); call.Kind == archivecall.Verify && c != nil && c.isNamed(call.Choice, own) {
@@ -71,8 +75,9 @@ func (c *Chosen) isNamed(choice archivecall.Choice, own string) bool {
 	return c.Archive.ID == cmp.Or(choice.Archive, own) && c.ID.String() == choice.Point && choice.TopicID == catalog.TopicID{}
 }
 
-// verifyOn lists the points only to tell damage from an expiry. Slow partitions take as many calls as they have points, and a
-// listing for each would cost with the square of that.
+// continueVerify runs the next step of a verification. It lists the restore points only after finding damage, to
+// tell damage from expiry. Slow partitions need as many calls as they have restore points, so a listing in every
+// call would have quadratic cost.
 func (r *Reader) verifyOn(ctx context.Context, c *Chosen, call archivecall.Call, own string) archivecall.Answer {
 	verified, err := c.Verify(ctx, r.Clock, call.Topics, call.Place)
 	if len(verified.Damaged) > 0 {
@@ -87,7 +92,8 @@ func (r *Reader) verifyOn(ctx context.Context, c *Chosen, call archivecall.Call,
 	return archivecall.Answer{Archive: c.Archive.ID, Point: &c.Head, Verified: verified, Error: objects.ErrorOf(err)}
 }
 
-// Archive finds the one that is meant.
+// Archive returns the archive with the id `named`, or else the archive `own`, or else the only archive in the
+// store.
 func (r *Reader) Archive(ctx context.Context, named, own string) (Archive, error) {
 	if named == "" && own != "" {
 		named = own
@@ -113,7 +119,7 @@ func (r *Reader) Archive(ctx context.Context, named, own string) (Archive, error
 	return Archive{r.Store, all[0].ID}, nil
 }
 
-// Describe names the newest archives of a list.
+// Describe formats the five newest archives of `all` for a message.
 func Describe(all []catalog.Marker) string {
 	var parts []string
 	for _, m := range all[max(0, len(all)-5):] {
@@ -153,7 +159,7 @@ func (r *Reader) list(ctx context.Context, named, own string, page archivecall.P
 	return answer, a.markExpired(ctx, roll, answer.Points)
 }
 
-// heads lists points, also those that cannot be read.
+// heads reads the headers of the given restore points. A damaged point is included with its error.
 func (r *Reader) heads(ctx context.Context, a Archive, ids []meta.PointID) ([]archivecall.Listed, error) {
 	listed := make([]archivecall.Listed, len(ids))
 	err := each(len(ids), func(i int) error {
@@ -173,8 +179,8 @@ func unreadable(id meta.PointID, why error) archivecall.Listed {
 	return archivecall.Listed{Head: catalog.Head{Point: id.String()}, Error: objects.ErrorOf(why)}
 }
 
-// withoutExpired leaves out the points that were deleted since they were listed. One that is missing and still listed has lost
-// its data in the store.
+// withoutExpired removes the restore points that were deleted after they were listed. A point that is missing but
+// still listed is kept, because the store has lost its data.
 func (r *Reader) withoutExpired(ctx context.Context, a Archive, points []archivecall.Listed) ([]archivecall.Listed, error) {
 	isMissing := func(l archivecall.Listed) bool { return l.Error != nil && l.Error.Cause == objects.Missing }
 	if !slices.ContainsFunc(points, isMissing) {
@@ -185,13 +191,13 @@ func (r *Reader) withoutExpired(ctx context.Context, a Archive, points []archive
 		return nil, err
 	}
 	return slices.DeleteFunc(points, func(l archivecall.Listed) bool {
-		id, _ := catalog.ParsePointID(l.Point) // it was listed by that name
+		id, _ := catalog.ParsePointID(l.Point) // The name was formatted from a valid id, so it parses.
 		_, isListed := slices.BinarySearchFunc(roll.Points, id, meta.PointID.Compare)
 		return isMissing(l) && !isListed
 	}), nil
 }
 
-// Read reads one point, or has it still.
+// Read returns a restore point, from the cache if that point was the last one read.
 func (r *Reader) Read(ctx context.Context, a Archive, id meta.PointID) (*Chosen, error) {
 	if c := r.last.Load(); c != nil && c.Archive.ID == a.ID && c.ID == id {
 		return c, nil

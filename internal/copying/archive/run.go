@@ -2,10 +2,11 @@ package archive
 
 import "golang.org/x/sync/errgroup"
 
-// readsAtOnce hides the 30 ms that S3 takes for each.
+// readsAtOnce is the number of parallel store requests. Parallelism hides the latency of S3, about 30 ms per
+// request.
 const readsAtOnce = 8
 
-// each calls do for the numbers below n, several at once, and returns the first error.
+// inParallel calls `do` for 0 to n-1, with up to readsAtOnce calls at a time, and returns the first error.
 func each(n int, do func(i int) error) error {
 	var group errgroup.Group
 	group.SetLimit(readsAtOnce)

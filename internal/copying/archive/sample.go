@@ -11,8 +11,9 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// LastBatch samples the last records of a partition. Two histories differ from where they part, so that is where they show.
-// It goes back as far as it must, so it is nil only if the point has no record of the partition.
+// LastBatch returns a fingerprint of the partition's last data batch in a restore point. Two diverged logs differ
+// from the divergence onward, so the last batch reveals a divergence. The result is nil only if the point has no
+// record of the partition.
 func (a Archive) LastBatch(ctx context.Context, t *catalog.Topic, index kafka.PartitionIndex) (*archivecall.Sample, error) {
 	part, cursor := t.Partition(index), a.Cursor(t, index)
 	for end := part.To; end > part.From; {
@@ -29,10 +30,11 @@ func (a Archive) LastBatch(ctx context.Context, t *catalog.Topic, index kafka.Pa
 	return nil, nil
 }
 
-// lastWithRecords is nil if a piece has only fillers, as for aborted transactions.
+// lastWithRecords returns the last batch that contains data records. It returns nil if there are only control
+// batches and empty placeholder batches, such as those for aborted transactions.
 func lastWithRecords(batches []byte) (last []byte) {
 	for len(batches) > 0 {
-		h, _ := record.ParseHeader(batches) // pieceOf has checked it
+		h, _ := record.ParseHeader(batches) // pieceOf has already validated the header.
 		if h.Count > 0 && !h.Attributes.Control() {
 			last = batches[:h.Size()]
 		}
@@ -41,7 +43,8 @@ func lastWithRecords(batches []byte) (last []byte) {
 	return last
 }
 
-// sampleOf is that of the first batch. It leaves out what a copy changes: the epoch and the producer.
+// sampleOf returns a fingerprint of the first batch in `batches`. The fingerprint omits the epoch and the producer,
+// because copying a batch changes them.
 func sampleOf(batches []byte) (archivecall.Sample, error) {
 	h, err := record.ParseHeader(batches)
 	if err != nil || h.Size() > len(batches) {
@@ -54,7 +57,8 @@ func sampleOf(batches []byte) (archivecall.Sample, error) {
 	return s, nil
 }
 
-// Contradicts reports whether a leader has anything else in the place of a sample. What retention or compaction has taken does not.
+// Contradicts reports whether the leader's log has different records at the offsets of the sample `theirs`. Records
+// that retention or compaction has removed do not count as a difference.
 func Contradicts(p *partition.Partition, theirs archivecall.Sample) (bool, error) {
 	if theirs.To <= p.Offsets().LogStart {
 		return false, nil

@@ -11,10 +11,12 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// schemasBytesMax is twice what a registry may hold, so only a forged point reaches it.
+// schemasBytesMax limits the schemas that are read from a restore point. It is twice the schema registry's own
+// limit, so only a forged point can reach it.
 const schemasBytesMax = 512 << 20
 
-// Schemas replays the registry's topic, and returns what the registry held, fit for a merge. It is empty for a point without one.
+// Schemas replays the schema registry's topic from the restore point, and returns the registry's contents in a form
+// that can be merged into another registry. The result is empty if the point has no registry topic.
 func (c *Chosen) Schemas(ctx context.Context) (schema.Bundle, error) {
 	t := c.Registry()
 	if t == nil {
@@ -40,7 +42,7 @@ func replay(m *subjects.Machine, batches []byte) error {
 		if err != nil {
 			return err
 		}
-		batch := batches[:h.Size()] // a cursor returns whole ones
+		batch := batches[:h.Size()] // A Cursor returns only whole batches.
 		if batches = batches[h.Size():]; h.IsEmpty() || h.Attributes.Control() {
 			continue
 		}
@@ -60,7 +62,7 @@ func replay(m *subjects.Machine, batches []byte) error {
 	return nil
 }
 
-// bundleOf puts each schema behind those that it refers to.
+// bundleOf exports the registry state, with each schema placed after the schemas that it references.
 func bundleOf(s *subjects.State) schema.Bundle {
 	b, added := schema.Bundle{Uses: slices.Collect(s.UsesFrom(0, ""))}, map[schema.ID]bool{}
 	var add func(*schema.Schema)

@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// Stores are those that the file of one broker names. The fields are set. It is safe for concurrent use.
+// Stores opens and caches the object stores named in one broker's configuration file. The caller sets the exported
+// fields. Stores is safe for concurrent use.
 type Stores struct {
 	DataDir string
 	Self    kafka.BrokerID
@@ -23,7 +24,8 @@ type Stores struct {
 	readers map[string]*Reader
 }
 
-// Reader is that of archive.url for the empty name. Files that it needs are read again after a failure.
+// Reader returns the reader for the named store; the empty name means archive.url. A failure to open the store is
+// not cached, so the next call reads the required files again.
 func (s *Stores) Reader(name string) (*Reader, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -58,7 +60,7 @@ func (s *Stores) unknown(name string) error {
 	return objects.Errorf(objects.NoSettings, "broker %d has no %s", s.Self, key)
 }
 
-// Archive is one in a store. It does not call that.
+// Archive returns a handle to the archive `id` in the named store. It sends no request to the store.
 func (s *Stores) Archive(store, id string) (Archive, error) {
 	r, err := s.Reader(store)
 	if err != nil {

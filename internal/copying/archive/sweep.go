@@ -13,19 +13,20 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// Sweep deletes what no point that is kept has. The fields are set.
+// Sweep deletes objects that no retained restore point needs. The caller sets the exported fields.
 type Sweep struct {
 	Archive
-	// Of is the archive as the metadata had it when the settings were confirmed.
+	// Of is the archive's metadata record as of the moment when the settings were confirmed.
 	Of        *meta.Archive
 	Confirmed permit.Confirmed
-	// MayGoOn is asked before each batch, and its error ends the deletion. It may be nil.
+	// MayContinue is called before each batch of deletions, and an error from it stops the deletion. It may be nil.
 	MayGoOn func() error
-	// Deleted counts objects.
+	// Deleted is the number of objects deleted so far.
 	Deleted int64
 }
 
-// delete goes on behind objects that the store refuses, and returns the first such error.
+// delete deletes the named objects in `dir`, in batches. If the store refuses individual objects, delete continues
+// with the rest and returns the first such error.
 func (s *Sweep) delete(ctx context.Context, dir string, names []string) (first error) {
 	allowed, err := permit.ExpiredIn(s.path(dir), s.Confirmed)
 	if err != nil {
@@ -50,7 +51,8 @@ func (s *Sweep) delete(ctx context.Context, dir string, names []string) (first e
 	return first
 }
 
-// Points deletes those below the horizon. They go before their chunks.
+// Points deletes the objects of the expired restore points themselves. Restore points are deleted before the chunks
+// that they list.
 func (s *Sweep) Points(ctx context.Context, roll catalog.Roll) error {
 	var names []string
 	for _, id := range roll.Expired(s.Of) {
@@ -62,7 +64,9 @@ func (s *Sweep) Points(ctx context.Context, roll catalog.Roll) error {
 	return s.delete(ctx, catalog.PointsDir, names)
 }
 
-// Partition takes what the point at the horizon has of it, which may be nothing, and what expired points have that are still listed.
+// Partition deletes the objects of a partition that only expired restore points needed. `oldest` is the partition
+// in the oldest unexpired point, and may be zero. `lingering` is the partition in the expired points that the store
+// still lists, whose objects are kept.
 func (s *Sweep) Partition(ctx context.Context, id kafka.TopicIDPartition, oldest catalog.Partition, lingering ...catalog.Partition) error {
 	dir := catalog.Dir(id)
 	names, err := s.names(ctx, dir)
@@ -83,12 +87,12 @@ func (s *Sweep) Partition(ctx context.Context, id kafka.TopicIDPartition, oldest
 	return s.delete(ctx, dir, names)
 }
 
-// Retired deletes all of a partition whose topic no listed point has.
+// Retired deletes all objects of a partition whose topic is not in any listed restore point.
 func (s *Sweep) Retired(ctx context.Context, id kafka.TopicIDPartition) error {
 	return s.Partition(ctx, id, catalog.Partition{Version: catalog.LastVersion(s.Of)})
 }
 
-// Partitions are those of a topic that have a directory in the archive.
+// Partitions returns the partitions of a topic that have a directory in the archive.
 func (a Archive) Partitions(ctx context.Context, id kafka.TopicID) (ids []kafka.TopicIDPartition, _ error) {
 	entries, err := a.Store.List(ctx, a.path(catalog.TopicID(id).String()))
 	for _, e := range entries {
@@ -99,7 +103,7 @@ func (a Archive) Partitions(ctx context.Context, id kafka.TopicID) (ids []kafka.
 	return ids, err
 }
 
-// Topics are those that have a directory in the archive.
+// Topics returns the topics that have a directory in the archive.
 func (a Archive) Topics(ctx context.Context) (ids []kafka.TopicID, _ error) {
 	entries, err := a.Store.List(ctx, a.ID)
 	for _, e := range entries {
@@ -110,5 +114,6 @@ func (a Archive) Topics(ctx context.Context) (ids []kafka.TopicID, _ error) {
 	return ids, err
 }
 
-// IsDamage reports whether an error is about one object, and not about the store.
+// IsDamage reports whether `err` means that a single object is missing, corrupt or unreadable, as opposed to a
+// failure of the whole store.
 func IsDamage(err error) bool { return objects.CauseOf(err).IsDamage() }

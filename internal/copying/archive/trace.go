@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// side is where a point lies to those that list an object. They follow each other, by the invariants of package catalog.
+// side says whether a restore point comes before, among or after the points that list a given object. The
+// invariants of package archive guarantee that those points are consecutive.
 type side uint8
 
 const (
@@ -18,24 +19,28 @@ const (
 	after
 )
 
-// Tracer finds the points that list damaged objects, by halving. Each point that it reads serves all of them.
+// Tracer uses binary search to find the restore points that list damaged objects. Each restore point that is read
+// advances the search for all objects at once.
 type Tracer struct {
 	Archive
-	// Unreadable are the points that it has had to pass over.
+	// Unreadable collects the damaged restore points that the search had to skip.
 	Unreadable map[meta.PointID]error
 }
 
-// edge is the search for the first point that lies on a side of a flaw, or beyond it.
+// boundary is one binary search: for the first restore point whose position relative to a damaged object is `side`
+// or later.
 type edge struct {
 	flaw   *meta.Flaw
 	side   side
 	number int64
 }
 
-// Span has the numbers of the points that list an object: from First to below Until.
+// Span is the range [First, Until) of the numbers of the restore points that list an object.
 type Span struct{ First, Until int64 }
 
-// Trace takes points of one generation, the oldest first, and flaws in the order of their keys. end stands for a point behind the last.
+// Trace returns, for each damaged object, the range of restore points that list it. `points` must be of one
+// ownership generation, oldest first, and the damaged objects must be sorted by key. `end` is the number that
+// stands for "after the last point".
 func (t *Tracer) Trace(ctx context.Context, points []meta.PointID, end int64, flaws []*meta.Flaw) ([]Span, error) {
 	var edges []*edge
 	for _, f := range flaws {
@@ -84,7 +89,8 @@ func (t *Tracer) narrow(ctx context.Context, points []meta.PointID, edges []*edg
 	return t.narrow(ctx, points[middle+1:], later)
 }
 
-// sides reads the manifest of each partition once.
+// sides returns the position of the restore point `id` for each search in `edges`. It reads each partition's
+// manifest only once.
 func (t *Tracer) sides(ctx context.Context, id meta.PointID, topics map[kafka.TopicID]*catalog.Topic, edges []*edge) ([]side, error) {
 	var firsts []int
 	for i, e := range edges {
@@ -108,11 +114,12 @@ func (t *Tracer) sides(ctx context.Context, id meta.PointID, topics map[kafka.To
 	})
 }
 
-// sideOf takes a nil topic for a point that lacks it.
+// sideOf returns whether the restore point `id` comes before, among or after the points that list the damaged
+// object `f`. `topic` is nil if the point does not contain the object's topic.
 func sideOf(ctx context.Context, f *meta.Flaw, id meta.PointID, topic *catalog.Topic, c *contents) (side, error) {
 	made, _ := catalog.VersionOf(f.Name)
 	switch {
-	case topic == nil && id.Number >= f.In.Number: // it was purged
+	case topic == nil && id.Number >= f.In.Number: // The topic was purged before this point.
 		return after, nil
 	case topic.Partition(f.ID.Partition).Version < made:
 		return before, nil
@@ -122,7 +129,7 @@ func sideOf(ctx context.Context, f *meta.Flaw, id meta.PointID, topic *catalog.T
 		return after, nil
 	}
 	lists, err := c.lists(ctx, EntryOf(f), nil)
-	if lists || IsDamage(err) { // a list that cannot be read clears no point
+	if lists || IsDamage(err) { // If the manifest or page is unreadable, assume that it lists the object.
 		return among, nil
 	}
 	return after, err

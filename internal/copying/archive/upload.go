@@ -16,7 +16,8 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// LogOf looks at a replica. ok is false unless it leads in the epoch of that state. m may be nil.
+// LogStateOf returns a snapshot of the replica's log, for planning an upload. `ok` is false unless the replica is
+// the leader in the leader epoch of `state`. The partition's manifest `m` may be nil.
 func LogOf(p *partition.Partition, state meta.Partition, m *meta.Manifest) (l catalog.Log, ok bool) {
 	o := p.Offsets()
 	if !o.Leading || o.Epoch != state.LeaderEpoch {
@@ -34,15 +35,16 @@ func LogOf(p *partition.Partition, state meta.Partition, m *meta.Manifest) (l ca
 	return l, true
 }
 
-// Buffers is the memory of large chunks, which the uploads of one broker share. A sync.Pool would keep a further one for each processor.
+// Buffers is a bounded pool of memory for large chunks, shared by all uploads of a broker. A sync.Pool is not used
+// because it would keep an extra buffer for each processor.
 type Buffers struct {
-	free chan *buffer // nil is one that is not made yet
+	free chan *buffer // A nil element is a buffer not yet allocated.
 }
 
-// buffer has a chunk, and the block that is being read.
+// buffer is the memory for one chunk, and for the block that is being read from the log.
 type buffer struct{ chunk, block []byte }
 
-// NewBuffers lets so many large chunks be made at once.
+// NewBuffers returns a pool that allows `n` large chunks to be built at the same time.
 func NewBuffers(n int) *Buffers {
 	b := &Buffers{free: make(chan *buffer, n)}
 	for range n {
@@ -51,53 +53,60 @@ func NewBuffers(n int) *Buffers {
 	return b
 }
 
-// Replica is what an upload needs of a *partition.Partition.
+// Replica is the part of *partition.Partition that an upload uses.
 type Replica interface {
 	Read(partition.ReadRequest) partition.ReadResult
 }
 
-// Upload is one task of a leader. The fields are set before the first Run.
+// Upload copies a range of a leader's log to the archive as chunks, and stores a new manifest. The caller sets the
+// exported fields before the first Run.
 type Upload struct {
 	Archive
 	Replica  Replica
 	Task     catalog.Task
-	Previous *meta.Manifest // may be nil
-	Next     meta.Manifest  // see catalog.Task.Manifest
-	Flawed   []string       // see catalog.RepairOf
+	Previous *meta.Manifest // Previous is the partition's current manifest, or nil.
+	Next     meta.Manifest  // Next is the new manifest's record, as prepared by archive.Task.Manifest.
+	Flawed   []string       // DamagedNames are the objects to replace; see archive.RepairOf.
 	Rand     env.Rand
 	Buffers  *Buffers
-	// ChunkBytes and PageChunks stand for catalog's where they are set, in a world that is small.
+	// ChunkBytes and PageChunks, if not zero, override the constants of the same names in package archive. Tests
+	// use them to get small objects.
 	ChunkBytes, PageChunks int
 
-	// Stored counts the bytes that were put.
+	// Stored is the number of bytes written to the store.
 	Stored int64
-	// Names are the objects that it has stored. Failed are those whose put has failed: they may exist, and no manifest lists them.
+	// Names lists the objects that the upload has stored. Failed lists the objects whose write failed: they may
+	// exist in the store, but no manifest lists them.
 	Names, Failed []string
 
 	listing catalog.Listing
 	chunks  int
-	place         // of what was read
-	kept    place // of what was stored
+	place         // The progress of reading the log.
+	kept    place // saved is the progress as of the last stored chunk.
 	copy    convert.Copy
 	blocks  []catalog.Block
 	scratch []byte
 	large   *buffer
-	// parts are the uploads that replace damaged objects, by the names of those. Each ends exactly at its limit, which others lack.
+	// parts holds the nested uploads that replace damaged objects, keyed by the damaged object's name. Each nested
+	// upload must end exactly at its offset `limit`. For a normal upload, `limit` is 0.
 	parts map[string]*Upload
 	limit kafka.Offset
 }
 
-// place is how far an upload has come. It goes on to goal, and a manifest is right from floor on.
+// uploadProgress tracks an upload by offsets. The upload has reached `end` and continues to `goal`. A manifest is
+// valid only once `end` has reached `floor`.
 type place struct{ end, goal, floor kafka.Offset }
 
-// ErrOvertaken says that the log has changed under an upload. The next one begins from what is there then.
+// ErrLogChanged means that the log changed during an upload in a way that keeps the upload from continuing. The
+// next upload is planned from the log's new state.
 var ErrOvertaken = errors.New("the log has changed during the upload")
 
-// LogError is a failure of the replica, and not of the store.
+// LogError is an upload error caused by reading the local log, and not by the object store.
 type LogError struct{ error }
 
-// Run stores the chunks and the manifest, and returns the record to offer. An error whose cause is damage is about the previous
-// manifest. After an error it may be called again, and goes on behind the last chunk that it has stored.
+// Run stores the chunks and the manifest, and returns the manifest record to submit to the controller. An error
+// that indicates a damaged object refers to the previous manifest. After an error, Run may be called again, and
+// resumes after the last stored chunk.
 func (u *Upload) Run(ctx context.Context) (meta.Manifest, error) {
 	if u.Task.Action == catalog.Exclude {
 		return u.Next, nil
@@ -108,7 +117,7 @@ func (u *Upload) Run(ctx context.Context) (meta.Manifest, error) {
 	return u.End(ctx)
 }
 
-// fill stores the chunks.
+// fill reads the log and stores chunks until the upload has reached its target offset.
 func (u *Upload) fill(ctx context.Context) error {
 	defer u.giveBack()
 	err := u.begin(ctx)
@@ -117,7 +126,8 @@ func (u *Upload) fill(ctx context.Context) error {
 			err = u.putChunk(ctx)
 		}
 	}
-	if _, isOfLog := errors.AsType[LogError](err); isOfLog && len(u.blocks) > 0 { // the records before the damage are saved
+	// Store the records that were read before the log error.
+	if _, isOfLog := errors.AsType[LogError](err); isOfLog && len(u.blocks) > 0 {
 		err = cmp.Or(u.putChunk(ctx), err)
 	}
 	return err
@@ -125,13 +135,14 @@ func (u *Upload) fill(ctx context.Context) error {
 
 func (u *Upload) isThrough() bool { return u.end >= u.goal || u.limit > 0 && u.end == u.limit }
 
-// HasProgress reports whether a further Run would spare work.
+// HasProgress reports whether the upload has stored chunks that another Run would not have to upload again.
 func (u *Upload) HasProgress() bool { return u.chunks > 0 || len(u.parts) > 0 }
 
-// MayEndEarly reports whether the chunks that a failed Run has stored make a right manifest.
+// MayEndEarly reports whether the chunks that a failed Run has stored are enough for a valid manifest.
 func (u *Upload) MayEndEarly() bool { return u.chunks > 0 && u.kept.end >= u.kept.floor }
 
-// End stores the manifest of the chunks so far, and returns the record to offer. Who calls it after a failure asks MayEndEarly first.
+// End stores a manifest for the chunks uploaded so far, and returns the manifest record to submit to the
+// controller. After a failed Run, the caller must check MayEndEarly first.
 func (u *Upload) End(ctx context.Context) (meta.Manifest, error) {
 	m := u.Next
 	if err := u.putFullPage(ctx); err != nil {
@@ -162,7 +173,8 @@ func (u *Upload) name(kind string) string {
 	return catalog.Name(u.Next.Version, catalog.Random(u.Rand.Uint64()), kind)
 }
 
-// begin takes over what stays of the previous manifest, or what an earlier Run has stored.
+// begin initializes the chunk list from the part of the previous manifest that remains valid, or resumes from the
+// chunks that an earlier Run has stored.
 func (u *Upload) begin(ctx context.Context) error {
 	if u.chunks > 0 {
 		u.place = u.kept
@@ -193,7 +205,8 @@ func (u *Upload) isFull() bool {
 	return len(u.copy.Batches) >= cmp.Or(u.ChunkBytes, catalog.ChunkBytes) || len(u.blocks) == catalog.BlocksMax
 }
 
-// takeLarge comes before the second block of a chunk, so that many small partitions need little memory.
+// takeLarge takes a large buffer from the shared pool, but only once the chunk is about to outgrow one block.
+// Uploads of many small partitions therefore need little memory.
 func (u *Upload) takeLarge(ctx context.Context) error {
 	if u.large != nil || len(u.copy.Batches) < catalog.BlockBytes/2 && u.Task.Log.Backlog(u.Previous) < catalog.BlockBytes {
 		return nil
@@ -210,11 +223,12 @@ func (u *Upload) takeLarge(ctx context.Context) error {
 	return nil
 }
 
-// giveBack leaves an upload that waits for its next Run without memory for records.
+// releaseBuffer returns the large buffer to the pool and drops buffered records, so that an upload holds no record
+// memory while it waits for its next Run.
 func (u *Upload) giveBack() {
 	switch {
 	case u.large == nil:
-	case len(u.copy.Batches) > 0: // a put that has failed may still be reading it
+	case len(u.copy.Batches) > 0: // A failed write may still be reading this buffer, so do not reuse it.
 		u.Buffers.free <- nil
 	default:
 		u.Buffers.free <- u.large
@@ -222,7 +236,8 @@ func (u *Upload) giveBack() {
 	u.large, u.copy, u.blocks, u.scratch = nil, convert.Copy{}, nil, nil
 }
 
-// readBlock adds verified batches to the chunk, as a mirror would have them.
+// readBlock reads one block of batches from the log, verifies and converts them as for a mirror topic, and appends
+// them to the current chunk.
 func (u *Upload) readBlock(ctx context.Context) error {
 	if err := u.takeLarge(ctx); err != nil {
 		return err
@@ -234,7 +249,8 @@ func (u *Upload) readBlock(ctx context.Context) error {
 	if u.Task.Misses(u.end, result.Told, result.Offsets.LogEnd) {
 		return ErrOvertaken
 	}
-	if u.limit > 0 && min(result.Told.Used, result.Offsets.LogEnd) > u.Task.From { // the log may no longer have all that is replaced
+	// Compaction may have removed records from the range that is being repaired.
+	if u.limit > 0 && min(result.Told.Used, result.Offsets.LogEnd) > u.Task.From {
 		return ErrOvertaken
 	}
 	hasRead := len(f.Batches) > 0
@@ -248,7 +264,7 @@ func (u *Upload) readBlock(ctx context.Context) error {
 		return LogError{fmt.Errorf("read its log at offset %d: %s", u.end, unread.Text)}
 	case u.limit > 0 && (end > u.limit || end == u.end && hasRead):
 		return errNoFit
-	case end == u.end: // Used lies beyond what is committed here
+	case end == u.end: // No progress: compaction has used records beyond what this leader knows to be committed.
 		return ErrOvertaken
 	}
 	u.blocks = append(u.blocks, catalog.BlockOf(u.copy.Batches, position, u.copy.Headers))

@@ -14,20 +14,22 @@ import (
 )
 
 const (
-	// verifyFor is how long one call begins new reads, and verifyBytes what one of them has.
+	// verifyFor is how long one Verify call keeps starting new reads. verifyBytes is the size of one read.
 	verifyFor   = 2 * time.Second
 	verifyBytes = 4 << 20
-	// One round of a verification has at most so many reads and bytes.
+	// roundReads and roundBytes limit the number of reads and the bytes in one parallel round of a verification.
 	roundReads = 8 * readsAtOnce
 	roundBytes = 2 * readsAtOnce * verifyBytes
 )
 
-// Verify reads the topics of these names, or all, from a place on and for a while. Damage is no error, and a failing store is.
+// Verify reads and checks the topics in `names` (all topics if empty), starting at the position `at`, for about two
+// seconds. Damaged objects are listed in the result. An error means that the store itself fails.
 func (c *Chosen) Verify(ctx context.Context, now clock.Clock, names []string, at archivecall.Place) (v archivecall.Verified, _ error) {
 	at.Topic, at.Partition = max(at.Topic, 0), max(at.Partition, 0)
 	w := &walk{a: c.Archive, topics: c.Named(names), unopened: at}
 	for began := now.Now(); now.Since(began) < verifyFor && len(v.Damaged) < archivecall.NotesMax && !w.isDone(); {
-		// A round has no more than the call has read so far. On a slow link, a large one would outlast the call.
+		// Limit each round to the bytes that this call has read so far. On a slow network, a larger round would
+		// outlast the call's timeout.
 		round, err := w.nextRound(ctx, min(max(int(v.Bytes), verifyBytes), roundBytes))
 		if err == nil {
 			err = each(len(round), func(i int) error { return round[i].read(ctx) })
@@ -43,21 +45,21 @@ func (c *Chosen) Verify(ctx context.Context, now clock.Clock, names []string, at
 	return v, nil
 }
 
-// walk cuts the partitions of a verification into spans, in their order.
+// verifier splits the partitions of a verification, in order, into offset ranges that can be read in parallel.
 type walk struct {
 	a        Archive
 	topics   []catalog.Topic
-	opened   []span            // the rest of each partition whose manifest was read
-	unopened archivecall.Place // behind those
+	opened   []span            // opened holds the remaining offset range of each partition whose manifest has been read.
+	unopened archivecall.Place // unopened is the position of the first partition after those in `opened`.
 }
 
-// span is offsets of a partition that one read has, or that a damaged object hides.
+// readSpan is an offset range of a partition that one read covers, or that a damaged object makes unreadable.
 type span struct {
 	topic  *catalog.Topic
 	at     archivecall.Place
 	to     kafka.Offset
 	cursor Cursor
-	size   int // in the store
+	size   int // size is in bytes, as stored.
 
 	records, bytes int64
 	damage         error
@@ -93,8 +95,8 @@ func (w *walk) nextRound(ctx context.Context, room int) (round []span, _ error) 
 	return round, nil
 }
 
-// open reads the manifests of the next partitions side by side. One that an earlier call has not finished is opened alone: it may
-// take all of this call, too.
+// open reads the manifests of the next partitions in parallel. A partition that an earlier call left unfinished is
+// opened alone, because it may take up all of this call too.
 func (w *walk) open(ctx context.Context) error {
 	for isAlone := false; !isAlone && len(w.opened) < readsAtOnce && w.unopened.Topic < len(w.topics); {
 		at, t := w.unopened, &w.topics[w.unopened.Topic]
@@ -118,7 +120,8 @@ func (w *walk) open(ctx context.Context) error {
 	})
 }
 
-// unlessDamage keeps damage, and returns any other error.
+// recordDamage saves `err` in the span and returns nil if the error means a damaged object. Other errors are
+// returned unchanged.
 func (s *span) unlessDamage(err error) error {
 	if !IsDamage(err) {
 		return err
@@ -127,7 +130,7 @@ func (s *span) unlessDamage(err error) error {
 	return nil
 }
 
-// cut takes the first span from the rest of a partition.
+// splitFirst removes and returns the range of the first read from `s`, which covers the rest of a partition.
 func (s *span) cut(ctx context.Context) (first span, err error) {
 	first = *s
 	switch {
@@ -142,7 +145,8 @@ func (s *span) cut(ctx context.Context) (first span, err error) {
 	return first, err
 }
 
-// extent says where one read from an offset on ends, and its size. With damage, that is the end of what the object hides.
+// nextRead returns the end offset and the size in bytes of one read that starts at `from`. If an object is damaged,
+// `to` is the end of the offsets that the damage makes unreadable.
 func (c *Cursor) extent(ctx context.Context, from kafka.Offset) (to kafka.Offset, size int, _ error) {
 	e, err := c.find(ctx, from)
 	if err != nil {
@@ -164,7 +168,8 @@ func (c *Cursor) extent(ctx context.Context, from kafka.Offset) (to kafka.Offset
 	return e.To, size, nil
 }
 
-// endOfListing is where the page ends that lists an offset. Without a manifest, it is the end of the partition.
+// endOfPage returns the end offset of the manifest page that covers `offset`. If there is no such page, or the
+// manifest was not loaded, it returns the end of the partition.
 func (c *Cursor) endOfListing(offset kafka.Offset) kafka.Offset {
 	if c.manifest != nil {
 		if page, isPaged := holding(c.manifest.Pages, offset); isPaged {
@@ -201,7 +206,8 @@ func (s *span) addTo(v *archivecall.Verified) {
 	v.Spoiled = append(v.Spoiled, archivecall.Spoiled{ID: id, Version: p.Version, Offset: s.at.Offset, Err: s.damage})
 }
 
-// Incomplete lists the first such partitions of a topic.
+// Incomplete lists the partitions of `t` for which the restore point lacks records, up to archivecall.ItemsMax
+// partitions.
 func Incomplete(t *catalog.Topic) (notes []archivecall.Note) {
 	for i, p := range t.Partitions {
 		if p.Lacks != "" && !t.Excluded && len(notes) < archivecall.NotesMax {

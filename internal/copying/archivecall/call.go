@@ -8,185 +8,230 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// Kind is what a Call wants. The comments name the fields of the Call that count, and those of the Answer.
+// Kind is the operation that a Call requests. The comment on each kind names the fields of Call that it uses, and
+// the fields of Reply that it sets.
 type Kind string
 
-// These only read a store. archive.Reader answers them, in a broker or without one.
+// These calls only read an object store. archivestore.Reader handles them, inside a broker or in a command without
+// a cluster.
 const (
-	List   Kind = "list"   // Choice.Store, Choice.Archive, Page: Archives; and if one is chosen, Archive, Points, Earlier, Conflict
-	Show   Kind = "show"   // Choice, Topics (none for all): Archive, Point, Topics, Groups, Passed
-	Verify Kind = "verify" // Choice with its Point, Topics, Place: Verified, for some seconds' work
+	// List lists archives and restore points. It uses Choice.Store, Choice.Archive and Page. The reply has Archives
+	// and, if an archive is selected, Archive, Points, Earlier and Conflict.
+	List Kind = "list"
+	// Show describes one restore point. It uses Choice and Topics (empty for all). The reply has Archive, Point,
+	// Topics, Groups and Skipped.
+	Show Kind = "show"
+	// Verify reads a restore point for a few seconds. It uses Choice with Point set, Topics and Position. The reply
+	// has Verified.
+	Verify Kind = "verify"
 )
 
-// These need a cluster.
+// These calls need a running cluster.
 const (
-	Init    Kind = "init"    // Beside, DryRun: Archive, Archives, Checks
-	Claim   Kind = "claim"   // Choice.Archive, Force, DryRun: Archive, Points, Conflict, Checks, Lacking, Judged
-	Check   Kind = "check"   // Checks
-	Point   Kind = "point"   // After, 0 the first time: After, and Point once one is stored that began later
-	Restore Kind = "restore" // Choice, Topics, Restore, DryRun: Plan
-	Finish  Kind = "finish"  // Number, DryRun: Lacking, Shortfall. It opens the topics of a restore as they are
+	Init Kind = "init" // Init creates an archive. It uses Beside and DryRun. The reply has Archive, Archives and Checks.
+	// Claim makes the cluster the owner of an existing archive. It uses Choice.Archive, Force and DryRun. The reply
+	// has Archive, Points, Conflict, Checks, Lacking and Judged.
+	Claim Kind = "claim"
+	Check Kind = "check" // Check tests the object store from every broker. The reply has Checks.
+	// Point requests a new restore point. It uses After, which is 0 in the first call. The reply has After for the
+	// next call, and Point once a restore point that began later is stored.
+	Point Kind = "point"
+	// Restore plans and starts a restore. It uses Choice, Topics, Restore and DryRun. The reply has Plan.
+	Restore Kind = "restore"
+	// Finish ends a restore early, and opens its topics with the records copied so far. It uses Number and DryRun.
+	// The reply has Lacking and Shortfall.
+	Finish Kind = "finish"
 
-	Throttle Kind = "throttle" // Throttling
-	Foresee  Kind = "foresee"  // Shorter: Expiring
+	Throttle Kind = "throttle" // Throttle changes the rate limit of a running restore. It uses Throttling.
+	// PreviewExpiry shows what a shorter backup history would delete. It uses HistoryChange. The reply has
+	// Expiring.
+	Foresee Kind = "foresee"
 )
 
-// Only brokers send these.
+// Only brokers send these calls, to other brokers or to the controller.
 const (
-	TellWork   Kind = "work"       // Work
-	TellWatch  Kind = "watch"      // Watch
-	TellMarks  Kind = "marks"      // Number of the point, Metadata that it has to have: Marks, of all that it leads
-	TellGroups Kind = "groups"     // Number, a partition of __consumer_offsets: Groups
-	Reach      Kind = "reach"      // Number of the point, Wants
-	CheckHere  Kind = "check-here" // Choice.Archive, Witness: Checks
-	ReadHere   Kind = "read-here"  // Choice with the newest point, Jobs, NextRestore: Outcomes
-	Compare    Kind = "compare"    // Samples: Compared
-	PointHere  Kind = "point-here" // as Point
+	TellWork  Kind = "work"  // GetBrokerStatus requests a broker's backup status, in Reply.Broker.
+	TellWatch Kind = "watch" // GetControllerStatus requests the active controller's backup status, in Reply.Controller.
+	// GetOffsets requests the offsets of all partitions that the broker leads, in Reply.Offsets. Number is the
+	// restore point being created, and Metadata is the metadata offset that the broker must apply first.
+	TellMarks Kind = "marks"
+	// GetGroups requests the committed offsets in the __consumer_offsets partition Number, in Reply.Groups.
+	TellGroups Kind = "groups"
+	// UploadTo asks a leader to upload partitions as far as Targets says, for the restore point Number.
+	Reach Kind = "reach"
+	// CheckLocal makes the receiver test its own access to the store. It uses Choice.Archive and Sentinel. The
+	// reply has Checks.
+	CheckHere Kind = "check-here"
+	// ReadBack makes a broker read and verify objects. It uses Choice with the newest restore point, Tasks and
+	// NextRestore. The reply has Outcomes.
+	ReadHere  Kind = "read-here"
+	Compare   Kind = "compare"    // Compare makes a leader compare Samples with its logs. The reply has Compared.
+	PointHere Kind = "point-here" // PointLocal is a Point call that was forwarded to the active controller.
 )
 
-// Choice says which point is meant. The zero value is the newest of the cluster's own archive, or of the only one in its store.
+// Choice selects a restore point. The zero value selects the newest point of the cluster's own archive, or of the
+// only archive in the store.
 type Choice struct {
-	Store   string          `json:"store,omitzero"` // NAME of archive.store.NAME.url; empty: archive.url
+	// Store is the NAME in the setting archive.store.NAME.url. Empty means archive.url.
+	Store   string          `json:"store,omitzero"`
 	Archive string          `json:"archive,omitzero"`
 	Point   string          `json:"point,omitzero"`
-	Time    kafka.Timestamp `json:"time,omitzero"` // the newest that was finished by then
-	// TopicID chooses among the topics that have had the one name of the call.
+	Time    kafka.Timestamp `json:"time,omitzero"` // Time selects the newest restore point that had finished by this time.
+	// TopicID selects one of several topics that have had the same name. The call must then name exactly one topic.
 	TopicID catalog.TopicID `json:"topic_id,omitzero"`
-	// PassOver lets the search go on behind points that cannot be read. Only a caller that tells its user of them sets it.
+	// SkipUnreadable lets the search continue past restore points that cannot be read. A caller may set it only if
+	// the caller reports the skipped points to the user.
 	PassOver bool `json:"pass_over,omitzero"`
 }
 
-// Page is the part of the points that a list has. The zero value is the newest, as many as fit into an answer.
+// Page selects which restore points a List call returns. The zero value selects the newest points, as many as fit
+// into one reply.
 type Page struct {
-	Before string `json:"before,omitzero"` // a point
+	Before string `json:"before,omitzero"` // Before is the id of a restore point; only older points are listed.
 	Most   int    `json:"most,omitzero"`
 }
 
-// Call is a question or an order. It is the tag Backup of DescribeCluster.
+// Call is a request about backups or restores. It is sent in the tagged field Backup of DescribeCluster.
 type Call struct {
 	Kind   Kind     `json:"kind"`
 	Choice Choice   `json:"choice,omitzero"`
 	Topics []string `json:"topics,omitzero"`
 	DryRun bool     `json:"dry_run,omitzero"`
 
-	Beside   bool            `json:"beside,omitzero"` // a new archive may begin where there are others
-	Force    bool            `json:"force,omitzero"`  // a cluster may claim an archive whose records it lacks
+	// Beside allows creating a new archive in a store that already has archives.
+	Beside bool `json:"beside,omitzero"`
+	// Force allows claiming an archive even if the cluster lacks some of the archive's records.
+	Force    bool            `json:"force,omitzero"`
 	After    kafka.Timestamp `json:"after,omitzero"`
 	Place    Place           `json:"place,omitzero"`
 	Page     Page            `json:"page,omitzero"`
 	Restore  Wish            `json:"restore,omitzero"`
 	Number   int64           `json:"number,omitzero"`
 	Metadata kafka.Offset    `json:"metadata,omitzero"`
-	Witness  string          `json:"witness,omitzero"` // an object that the sender has just stored
-	Wants    []Want          `json:"wants,omitzero"`
-	Jobs     []Job           `json:"jobs,omitzero"`
-	Samples  []Sample        `json:"samples,omitzero"`
-	Ticket   Ticket          `json:"ticket,omitzero"`
-	// NextRestore is the number of the first restore that the sender does not know. The Jobs pause when that begins; 0: never.
+	// Sentinel names an object that the sender has just stored. A receiver that finds the object uses the same
+	// store.
+	Witness string   `json:"witness,omitzero"`
+	Wants   []Want   `json:"wants,omitzero"`
+	Jobs    []Job    `json:"jobs,omitzero"`
+	Samples []Sample `json:"samples,omitzero"`
+	Ticket  Ticket   `json:"ticket,omitzero"`
+	// NextRestore is the number of the first restore that the sender does not know of. The read-back tasks pause
+	// when that restore begins. With 0 they never pause.
 	NextRestore int64 `json:"next_restore,omitzero"`
 
 	Throttling Throttling `json:"throttling,omitzero"`
 	Shorter    Shorter    `json:"shorter,omitzero"`
 }
 
-// Throttling changes the rate of a restore that runs.
+// ThrottleChange sets a new rate limit for a running restore.
 type Throttling struct {
 	Restore int64 `json:"restore"`
-	Rate    int64 `json:"rate"` // see Wish.Throttle
+	Rate    int64 `json:"rate"` // Rate is in bytes per second for each broker; 0 means no limit.
 }
 
-// Ticket stands for a call that only reads, and that a broker is still working on. The same call with it, sent to that broker, waits
-// for that work.
+// Ticket identifies a read-only call that a broker is still working on. Repeating the call with the ticket, to the
+// same broker, waits for that work instead of starting it again.
 type Ticket struct {
 	Broker kafka.BrokerID `json:"broker"`
 	Number uint64         `json:"number"`
 }
 
-// Wish is how topics are restored.
+// RestoreOptions are the user's options for a restore.
 type Wish struct {
-	All             bool   `json:"all,omitzero"` // every topic, and users, ACLs, quotas and the settings of groups
-	As              string `json:"as,omitzero"`  // the name of the only topic
+	All             bool   `json:"all,omitzero"` // All restores every topic, and also users, ACLs, quotas and group settings.
+	As              string `json:"as,omitzero"`  // As is a new name for the restored topic. It requires exactly one topic.
 	Replicas        int    `json:"replicas,omitzero"`
 	SkipExisting    bool   `json:"skip_existing,omitzero"`
 	AllowIncomplete bool   `json:"allow_incomplete,omitzero"`
-	// Every restore merges the schemas of its point. OnlySchemas stands in place of topics, and SkipSchemas leaves them out.
+	// By default, every restore merges the restore point's schemas into the schema registry. OnlySchemas restores
+	// the schemas and no topics. SkipSchemas restores topics without the schemas.
 	OnlySchemas bool `json:"only_schemas,omitzero"`
 	SkipSchemas bool `json:"skip_schemas,omitzero"`
-	// GroupOffsets gives groups their offsets also in a topic that gets another name.
+	// GroupOffsets restores the committed offsets of groups even if the topic is restored under another name.
 	GroupOffsets bool `json:"group_offsets,omitzero"`
-	// Throttle is the bytes a second that each broker may copy; 0: no limit; nil: that of a restore that is resumed stays.
+	// Throttle is how many bytes per second each broker may copy; 0 means no limit. If it is nil, a resumed restore
+	// keeps its current limit.
 	Throttle *int64 `json:"throttle,omitzero"`
 }
 
-// Place is where a verification goes on. The zero value is its beginning.
+// VerifyPosition is where the verification of a restore point continues. The zero value is the beginning.
 type Place struct {
-	Topic     int                  `json:"topic"` // in the point
+	Topic     int                  `json:"topic"` // Topic is an index into the topics being verified.
 	Partition kafka.PartitionIndex `json:"partition"`
 	Offset    kafka.Offset         `json:"offset"`
 }
 
-// Want is catalog.Want of a partition.
+// PartitionTarget tells a leader how far to upload the partition ID.
 type Want struct {
 	ID kafka.TopicIDPartition `json:"id"`
 	catalog.Want
 }
 
-// Mark is catalog.Mark of a partition.
+// PartitionOffsets holds the offsets that a leader reports for the partition ID while a restore point is created.
 type Mark struct {
 	ID kafka.TopicIDPartition `json:"id"`
 	catalog.Mark
 }
 
-// Sample stands for the batch that a point has at the offsets [From, To). ID is the partition that should have it, too.
+// Sample is a fingerprint of the batch that a restore point has at the offsets [From, To). ID is the live partition
+// that is expected to have the same batch.
 type Sample struct {
 	ID     kafka.TopicIDPartition `json:"id"`
 	From   kafka.Offset           `json:"from"`
 	To     kafka.Offset           `json:"to"`
 	Count  int32                  `json:"count"`
 	Latest kafka.Timestamp        `json:"latest"`
-	Sum    uint32                 `json:"crc32c"` // of its records
+	Sum    uint32                 `json:"crc32c"` // Sum is the checksum of the batch's records.
 }
 
-// Compared is what a leader says of a Sample.
+// SampleResult is a leader's reply to a Sample: whether the leader's log matches the sampled batch.
 type Compared struct {
 	ID     kafka.TopicIDPartition `json:"id"`
 	IsSame bool                   `json:"same"`
 }
 
-// The causes that are not the store's.
+// These are the error causes that do not come from the object store.
 const (
-	Refused    objects.Cause = "refused"    // its text says what to do
-	Incomplete objects.Cause = "incomplete" // a partition of a point
-	Unreadable objects.Cause = "unreadable" // a log here
-	Expired    objects.Cause = "expired"    // a point, while it was read
-	Waits      objects.Cause = "waits"      // for a leader, followers or room here; it is worth asking again
+	Refused    objects.Cause = "refused"    // Refused means that the request is rejected. The error's text says what to do.
+	Incomplete objects.Cause = "incomplete" // Incomplete means that a restore point lacks records of a partition.
+	Unreadable objects.Cause = "unreadable" // Unreadable means that a local log cannot be read.
+	Expired    objects.Cause = "expired"    // Expired means that a restore point expired while it was being read.
+	// Retriable means that the cluster is waiting, for example for a leader, followers or disk space. The call is
+	// worth repeating.
+	Waits objects.Cause = "waits"
 )
 
-// Answer has the fields that the Kind names. With Error it may still have Archives and Checks.
+// Reply is the response to a Call. The call's Kind determines which fields are set. Archives and Checks may be set
+// even if Error is set.
 type Answer struct {
 	Error  *objects.Error `json:"error,omitzero"`
-	Ticket Ticket         `json:"ticket,omitzero"` // only with the cause Waits
+	Ticket Ticket         `json:"ticket,omitzero"` // Ticket is set only if Error has the cause Retriable.
 
 	Archive  string           `json:"archive,omitzero"`
 	Archives []catalog.Marker `json:"archives,omitzero"`
-	Points   []Listed         `json:"points,omitzero"`  // the oldest first
-	Earlier  int              `json:"earlier,omitzero"` // so many points come before them
-	Passed   []Listed         `json:"passed,omitzero"`  // the first points that were passed over, the newest first
-	Conflict bool             `json:"conflict,omitzero"`
-	Point    *catalog.Head    `json:"point,omitzero"`
-	Topics   []catalog.Topic  `json:"topics,omitzero"`
-	Verified Verified         `json:"verified,omitzero"`
-	Mended   []string         `json:"mended,omitzero"` // what Init or Claim has put back: marker, claim
-	Judged   []string         `json:"judged,omitzero"` // points that the owner's first claim had not seen
-	Checks   []Checked        `json:"checks,omitzero"`
-	After    kafka.Timestamp  `json:"after,omitzero"`
-	Plan     *Plan            `json:"plan,omitzero"`
-	Lacking  []Note           `json:"lacking,omitzero"`
+	Points   []Listed         `json:"points,omitzero"`  // Points is sorted oldest first.
+	Earlier  int              `json:"earlier,omitzero"` // Earlier is the number of restore points older than those in Points.
+	// Skipped lists unreadable restore points that the search skipped, newest first, up to ItemsMax.
+	Passed   []Listed        `json:"passed,omitzero"`
+	Conflict bool            `json:"conflict,omitzero"`
+	Point    *catalog.Head   `json:"point,omitzero"`
+	Topics   []catalog.Topic `json:"topics,omitzero"`
+	Verified Verified        `json:"verified,omitzero"`
+	// Repaired names the lost objects that Init or Claim has rewritten: "marker" or "claim".
+	Mended []string `json:"mended,omitzero"`
+	// Judged lists restore points of an earlier owner that the current owner's first claim had not seen, and that
+	// this claim checks.
+	Judged  []string        `json:"judged,omitzero"`
+	Checks  []Checked       `json:"checks,omitzero"`
+	After   kafka.Timestamp `json:"after,omitzero"`
+	Plan    *Plan           `json:"plan,omitzero"`
+	Lacking []Note          `json:"lacking,omitzero"`
 
 	Shortfall Shortfall `json:"shortfall,omitzero"`
 	Expiring  *Expiring `json:"expiring,omitzero"`
 
-	// Proof is that of Point, where the cluster that answers reads it back.
+	// Health is the verification state of Point. It is set if the replying cluster reads that restore point back,
+	// or if the point has expired.
 	Proof *Proof `json:"proof,omitzero"`
 
 	Outcomes []Outcome       `json:"outcomes,omitzero"`
@@ -197,49 +242,50 @@ type Answer struct {
 	Groups   []catalog.Group `json:"groups,omitzero"`
 }
 
-// Listed is a point in a store. With Error, its head has only the name.
+// PointInfo describes one restore point in a listing. If Error is set, the header contains only the point's id.
 type Listed struct {
 	catalog.Head
 	Error *objects.Error `json:"error,omitzero"`
-	// Proof is nil unless the cluster that answers reads the point back, or it has expired.
+	// Health is nil unless the replying cluster reads the restore point back, or the point has expired.
 	Proof *Proof `json:"proof,omitzero"`
 }
 
-// Note is a partition that something is wrong with.
+// PartitionError is an error together with the topic and partition that it concerns.
 type Note struct {
 	Topic     string               `json:"topic"`
 	Partition kafka.PartitionIndex `json:"partition"`
 	objects.Error
 }
 
-// Compare orders notes by their partitions.
+// Compare orders errors by topic name, and then by partition.
 func (n Note) Compare(o Note) int {
 	return cmp.Or(cmp.Compare(n.Topic, o.Topic), cmp.Compare(n.Partition, o.Partition))
 }
 
-// NotesMax bounds each list of notes.
+// ItemsMax is the maximum length of each list of errors, warnings or names in a reply or status.
 const NotesMax = 100
 
-// Verified is a part of a verification. It goes on behind a damaged object, so a partition may have several notes.
+// VerifyResult is the result of one step of a verification. Verification continues after a damaged object, so one
+// partition may have several errors.
 type Verified struct {
 	Next       Place     `json:"next"`
 	Done       bool      `json:"done,omitzero"`
-	Partitions int       `json:"partitions"` // that it has finished
+	Partitions int       `json:"partitions"` // Partitions counts the partitions that this step finished.
 	Records    int64     `json:"records"`
 	Bytes      int64     `json:"bytes"`
 	Damaged    []Note    `json:"damaged,omitzero"`
-	Spoiled    []Spoiled `json:"-"` // one for each of Damaged
+	Spoiled    []Spoiled `json:"-"` // FailedReads has one element for each element of Damaged.
 }
 
-// Spoiled is where the records of a manifest could not be read.
+// FailedRead identifies the partition, manifest version and offset at which a verification could not read records.
 type Spoiled struct {
 	ID      kafka.TopicIDPartition
 	Version int64
 	Offset  kafka.Offset
-	Err     error // of the Cursor
+	Err     error // Err is the error from archivestore.Cursor.
 }
 
-// Checked is how one member has fared with the store.
+// CheckResult is the result of one broker's or controller's test of the object store.
 type Checked struct {
 	Broker   kafka.BrokerID `json:"broker"`
 	URL      string         `json:"url,omitzero"`
@@ -247,74 +293,83 @@ type Checked struct {
 	Warnings []string       `json:"warnings,omitzero"`
 }
 
-// Plan is what a restore does. With Obstacles nothing was done.
+// Plan describes what a restore does, or would do in a dry run. If Obstacles is not empty, nothing was done.
 type Plan struct {
 	Archive string       `json:"archive"`
 	Point   catalog.Head `json:"point"`
-	// Number is that of the restore once it has begun. Resumed: an earlier command had begun it.
+	// Number is the restore's number, once the restore has begun. Resumed is true if an earlier command had begun
+	// the restore.
 	Number  int64 `json:"number,omitzero"`
 	Resumed bool  `json:"resumed,omitzero"`
-	// Throttle is that of Wish, as it will be in force.
+	// Throttle is the rate limit that will apply, in bytes per second for each broker; 0 means no limit.
 	Throttle int64 `json:"throttle,omitzero"`
 
 	Topics []Planned `json:"topics"`
 	Left   []Left    `json:"left,omitzero"`
-	// Namesakes are the first other topics that have had the names of these. Only a dry run looks for them.
+	// SameName lists other backed-up topics that have had the name of a planned topic, up to ItemsMax. Only a dry
+	// run searches for them.
 	Namesakes []Sighting `json:"namesakes,omitzero"`
-	// Groups have offsets in these topics. The others count what is added here; what exists already stays as it is.
+	// Groups counts the groups with committed offsets in the planned topics. Users, ACLs, Quotas and GroupSettings
+	// count only the items that the restore adds; existing items stay unchanged.
 	Groups        int `json:"groups"`
 	Users         int `json:"users"`
 	ACLs          int `json:"acls"`
 	Quotas        int `json:"quotas"`
 	GroupSettings int `json:"group_settings"`
-	// GroupsLeft have offsets in the original, and get none in a copy under another name.
+	// GroupsSkipped counts the groups that have committed offsets in the original topic, but get none because the
+	// topic is restored under another name.
 	GroupsLeft int `json:"groups_left,omitzero"`
-	// Schemas is nil where the point has no registry, or that is left out.
+	// Schemas is nil if the restore point has no schema registry, or if schemas are skipped.
 	Schemas *PlannedSchemas `json:"schemas,omitzero"`
 
-	Warnings  []string `json:"warnings,omitzero"`
-	Obstacles []string `json:"obstacles,omitzero"` // each says what to do
+	Warnings []string `json:"warnings,omitzero"`
+	// Obstacles are the reasons why the restore cannot start. Each text says what to do.
+	Obstacles []string `json:"obstacles,omitzero"`
 }
 
-// PlannedSchemas counts the ids of a point, and the ids and subjects that are added here.
+// PlannedSchemas counts the schema ids in a restore point, and the ids and subjects that the restore adds to this
+// cluster.
 type PlannedSchemas struct {
 	InPoint  int `json:"in_point"`
 	Added    int `json:"added"`
 	Subjects int `json:"subjects_added"`
 }
 
-// AddsAny takes nil, too.
+// AddsAny reports whether the restore adds any schema or subject. `s` may be nil.
 func (s *PlannedSchemas) AddsAny() bool { return s != nil && s.Added+s.Subjects > 0 }
 
-// Shortfall is all that the topics of a restore lack. Answer.Lacking has only the first partitions.
+// Shortfall totals the records that an unfinished restore has not copied. Reply.Lacking gives details, but only for
+// the first ItemsMax partitions.
 type Shortfall struct {
 	Partitions int   `json:"partitions"`
 	Offsets    int64 `json:"offsets"`
-	// Unread says why the point cannot be read. Its ends are then unknown, and no group gets its offsets.
+	// ReadError says why the restore point cannot be read. In that case the end offsets are unknown, and no group
+	// gets its committed offsets.
 	Unread string `json:"unread,omitzero"`
 }
 
-// Planned is a topic that comes back.
+// PlannedTopic describes a topic that a restore will create.
 type Planned struct {
-	ID         catalog.TopicID `json:"id,omitzero"` // in the point
+	ID         catalog.TopicID `json:"id,omitzero"` // ID is the topic's id in the restore point.
 	Name       string          `json:"name"`
 	As         string          `json:"as"`
 	Partitions int             `json:"partitions"`
 	Replicas   int             `json:"replicas"`
 	Offsets    int64           `json:"offsets"`
-	Bytes      int64           `json:"bytes"` // of one copy
-	// Settings are its own, and those defaults of then that differ here.
+	Bytes      int64           `json:"bytes"` // Bytes is the size of one replica.
+	// Settings holds the topic's own settings, plus the defaults at backup time that differ from this cluster's
+	// defaults.
 	Settings   map[string]string `json:"settings,omitzero"`
 	Incomplete []Note            `json:"incomplete,omitzero"`
 }
 
-// Left is a topic of the point that a restore of all leaves out.
+// SkippedTopic is a topic in the restore point that the restore leaves out, with the reason.
 type Left struct {
 	Name string `json:"name"`
 	Why  string `json:"why"`
 }
 
-// Sighting is a topic in the newest point that it was found in.
+// FoundTopic describes a topic as it appears in the newest restore point in which a search found it.
 type Sighting struct {
 	Name     string          `json:"name"`
 	ID       catalog.TopicID `json:"id"`

@@ -7,19 +7,23 @@ import (
 )
 
 const (
-	// PointsKept is how many points are made at their interval within one history. A year at the default interval has 35,040.
+	// PointsKept is how many retained restore points can be created at the configured interval. For comparison, a
+	// year at the default interval has 35,040 points.
 	PointsKept = 40_000
-	// PointsSparse is how many more are made within one history. The controller has room for both.
+	// PointsSparse is how many restore points beyond PointsKept are created, at a longer interval, within one
+	// history period. The controller has room for the sum of both.
 	PointsSparse = 9_000
 )
 
-// PointsNeeded is how many points some settings keep.
+// PointsNeeded returns how many restore points are retained with the given backup interval and history (retention
+// time).
 func PointsNeeded(interval, history time.Duration) int {
 	return int(history / max(interval, time.Millisecond))
 }
 
-// Pace is the time between two points while so many are kept. With too many, backups go on less often: no point expires before
-// its history has passed, and the controller never has to refuse one.
+// EffectiveInterval returns the time between two restore points while `points` points are retained. From PointsKept
+// on, backups are made less often, so that no point has to expire early and the controller never has to refuse a
+// new point.
 func Pace(points int, interval, history time.Duration) time.Duration {
 	if points < PointsKept {
 		return interval
@@ -27,17 +31,18 @@ func Pace(points int, interval, history time.Duration) time.Duration {
 	return max(interval, history/PointsSparse)
 }
 
-// Shorter is a history that somebody is about to set.
+// HistoryChange is a shorter retention time for restore points (archive.history.ms) that a user is about to set.
 type Shorter struct {
 	History time.Duration `json:"history_ns"`
 }
 
-// Expiring is the points whose time would be over with it.
+// ExpiryPreview describes the restore points that would expire with a shorter archive.history.ms.
 type Expiring struct {
 	Points int `json:"points"`
-	// Oldest is when the oldest point began that would be left.
+	// Oldest is the start time of the oldest restore point that would remain.
 	Oldest kafka.Timestamp `json:"oldest,omitzero"`
-	// Topics are the first that only those points have. Unsure: there may be others.
+	// Topics lists up to ItemsMax topics that exist only in the expiring restore points. Partial is true if there
+	// may be more such topics.
 	Topics []Sighting `json:"topics,omitzero"`
 	Unsure bool       `json:"unsure,omitzero"`
 }

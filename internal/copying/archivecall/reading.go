@@ -8,88 +8,101 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// Job is the objects of a manifest that have offsets from one on, and are to be read.
+// ReadTask asks a broker to read back and verify the objects of one partition's manifest, from the offset From on.
 type Job struct {
 	ID       kafka.TopicIDPartition `json:"id"`
 	Manifest catalog.Object         `json:"manifest"`
 	From     kafka.Offset           `json:"from,omitzero"`
-	// Beside is a manifest whose objects were read before, or zero.
+	// Baseline is a manifest whose objects were already verified and can be skipped. It may be zero.
 	Beside catalog.Object `json:"beside,omitzero"`
-	// Flawed are the names of the partition's objects that are known to be damaged.
+	// KnownDamaged names the partition's objects that are already recorded as damaged.
 	Flawed []string `json:"flawed,omitzero"`
 }
 
-// Outcome is how far a Job has come. With Error, what came before it counts.
+// ReadResult reports the progress of a ReadTask. If Error is set, the progress made before the error is still
+// valid.
 type Outcome struct {
 	Next kafka.Offset `json:"next"`
 	Done bool         `json:"done,omitzero"`
-	// Damaged are objects of the manifest, and DamagedBeside those of the other one.
+	// Damaged lists the damaged objects of the task's manifest. DamagedBaseline lists the damaged objects of the
+	// baseline manifest.
 	Damaged       []Damage       `json:"damaged,omitzero"`
 	DamagedBeside []Damage       `json:"damaged_beside,omitzero"`
 	Error         *objects.Error `json:"error,omitzero"`
 }
 
-// Damage is an object of a partition, as its listing names it. The entry of a manifest has no offsets.
+// Damage identifies a damaged chunk, page or manifest by its entry, and gives the reason. The entry of a manifest
+// has no offsets.
 type Damage struct {
 	Entry catalog.Entry `json:"entry"`
 	Why   objects.Error `json:"why"`
 }
 
-// Verdict is what the owner of an archive knows of the objects of a point.
+// Verdict is the state of a restore point's objects, as far as the cluster that owns the archive knows.
 type Verdict string
 
-// The verdicts.
+// The possible verdicts on a restore point.
 const (
-	Sound   Verdict = "sound"   // all were read back, and none was found damaged since
-	Unread  Verdict = "unread"  // not all were read back
-	Doubted Verdict = "doubted" // an object is damaged, and the point may list it
+	Sound   Verdict = "sound"   // VerdictVerified means that all objects were read back, and none has been found damaged since.
+	Unread  Verdict = "unread"  // VerdictUnread means that some objects have not been read back yet.
+	Doubted Verdict = "doubted" // VerdictSuspect means that an object is damaged, and the restore point may list that object.
 	Damaged Verdict = "damaged"
-	// Outlived: it has expired and is still listed, but its objects may be gone.
+	// VerdictExpired means that the restore point has expired. The store still lists the point, but its objects may
+	// be deleted.
 	Outlived Verdict = "expired"
 )
 
-// Proof says how much of a point was read, and what was found.
+// PointHealth reports how much of a restore point has been read back, and what damage was found.
 type Proof struct {
 	Verdict Verdict `json:"verdict"`
-	Percent int     `json:"percent"` // of its bytes
-	// At is when the reading has last ended; 0: it has not.
+	Percent int     `json:"percent"` // Percent is the share of the restore point's bytes that has been read back.
+	// At is when the restore point was last read back completely, or 0 if it never was.
 	At kafka.Timestamp `json:"at,omitzero"`
-	// Flaws counts its damaged objects, and Damage has the first of them. That of the point's own object has no topic.
+	// DamageCount is the number of damaged objects in the restore point, and Damage lists the first few. The error
+	// for the point's own object has no topic.
 	Flaws  int    `json:"flaws,omitzero"`
 	Damage []Note `json:"damage,omitzero"`
 }
 
-// Reading is what the metadata says of all points of this generation.
+// ReadBackStatus summarizes, from the metadata, the verification of all restore points created since the current
+// ownership claim.
 type Reading struct {
-	// Sound is the newest complete point that is sound. SoundAge is how long ago it began, and ReadAge how long ago its reading
-	// ended. They are Never without one.
+	// Verified is the id of the newest restore point that is complete and verified. SoundAge is the time since that
+	// point began, and ReadAge is the time since it was read back. Both ages are Never if no such point exists.
 	Sound    string        `json:"sound,omitzero"`
 	SoundAge time.Duration `json:"sound_age_ns"`
 	ReadAge  time.Duration `json:"read_age_ns"`
-	// Unread counts the points that wait to be read back. Percent is how much of the newest point was.
+	// Unread counts the restore points that wait to be read back. Percent is how much of the newest point has been
+	// read back.
 	Unread  int `json:"unread"`
 	Percent int `json:"percent"`
-	// Next is the one that is being read, or else the newest of them, of which NextPercent were read.
+	// Next is the restore point that is being read back, or else the newest unread point. NextPercent is how much
+	// of that point has been read.
 	Next        string `json:"next,omitzero"`
 	NextPercent int    `json:"next_percent,omitzero"`
 
-	// ProvenAge is the longest time for which an object that was read back may not have been read again, or Never.
+	// ScrubAge is an upper bound on the time since any verified object was last read. It is Never before the first
+	// read-back.
 	ProvenAge     time.Duration `json:"proven_age_ns"`
 	ScrubInterval time.Duration `json:"scrub_interval_ns"`
-	// Scrubs is the point that a scrub has come to; empty: none runs.
+	// ScrubPoint is the restore point that the scrub (the periodic re-read of all objects) has reached. It is empty
+	// if no scrub is running.
 	Scrubs string `json:"scrubs,omitzero"`
 
-	// DamagedPoints list one of so many Flaws, of which Damage has the first. Uncounted: there are more than the metadata names.
+	// DamagedPoints counts the restore points that list a damaged object. DamageCount counts the damaged objects,
+	// and Damage lists the first few. Uncounted is true if more objects are damaged than the metadata can record.
 	DamagedPoints int    `json:"damaged_points"`
 	Flaws         int    `json:"flaws"`
 	Uncounted     bool   `json:"uncounted,omitzero"`
 	Damage        []Note `json:"damage,omitzero"`
 }
 
-// ProvenAgeMax is the highest healthy ProvenAge: a scrub may take as long as its interval.
+// ScrubAgeMax returns the highest ScrubAge that is healthy. It allows for two scrub intervals, because a scrub may
+// take as long as its interval.
 func (r *Reading) ProvenAgeMax() time.Duration { return 2*r.ScrubInterval + Patience }
 
-// SoundExposure is Exposure for the newest sound point. Reading is set.
+// SoundExposure returns the age of the newest verified restore point or, without one, how long the cluster has
+// owned the archive. `o.Reading` must not be nil.
 func (o Outline) SoundExposure() time.Duration {
 	if o.Reading.SoundAge == Never {
 		return o.Owned
@@ -97,5 +110,6 @@ func (o Outline) SoundExposure() time.Duration {
 	return o.Reading.SoundAge
 }
 
-// SoundAgeMax is the highest healthy one: the reading back of a point may take an interval.
+// SoundAgeMax returns the highest healthy age of the newest verified restore point. It is one interval more than
+// AgeMax, because reading a point back may take an interval.
 func (o Outline) SoundAgeMax() time.Duration { return o.AgeMax() + o.Interval }

@@ -1,13 +1,14 @@
 package archivecall
 
-// Right says who may send a call. The zero value is that of a call which this version does not know.
+// Permission says who may send a call. The zero value belongs to calls that this version does not know.
 type Right uint8
 
-// The rights.
+// The classes of senders that a call can require.
 const (
-	Administrators Right = iota + 1 // a restore reads any topic, and brings users and ACLs
+	// Administrators is required for most calls, because a restore can read any topic and adds users and ACLs.
+	Administrators Right = iota + 1
 	Brokers
-	Configurers // whoever may shorten the history is told what that deletes
+	Configurers // Configurers are principals that may shorten the backup history, and so may preview what that deletes.
 )
 
 var rights = map[Kind]Right{
@@ -18,5 +19,6 @@ var rights = map[Kind]Right{
 	Reach: Brokers, CheckHere: Brokers, PointHere: Brokers, ReadHere: Brokers, Compare: Brokers,
 }
 
-// Right is that of the call's row. A call without a row is not answered.
+// Permission returns who may send this kind of call. The result is zero for an unknown kind, and such calls are
+// rejected.
 func (k Kind) Right() Right { return rights[k] }

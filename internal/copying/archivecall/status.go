@@ -8,41 +8,49 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// Never is the age of what has not happened.
+// Never is the value of an age field if the event has not happened.
 const Never time.Duration = -1
 
-// Outline is what the metadata and the settings of one broker say.
+// Summary is the part of the backup status that one broker derives from its metadata and settings, without asking
+// other brokers.
 type Outline struct {
-	URL     string `json:"url,omitzero"`     // archive.url; empty: this broker has none
-	Archive string `json:"archive,omitzero"` // empty: `archive init` has not run, and what follows is zero
-	// Ownership is owner, recovered, conflict or displaced. Only an owner makes backups.
+	URL string `json:"url,omitzero"` // URL is the broker's archive.url, or empty if that is not set.
+	// Archive is the archive's id. It is empty before `archive init`, and the fields about the archive are then
+	// unset.
+	Archive string `json:"archive,omitzero"`
+	// Ownership is "owner", "recovered", "conflict" or "displaced". The cluster makes backups only in the state
+	// "owner".
 	Ownership string        `json:"ownership,omitzero"`
-	Owned     time.Duration `json:"owned_ns,omitzero"` // since `archive init` or the claim
+	Owned     time.Duration `json:"owned_ns,omitzero"` // Owned is the time since `archive init` or `archive claim`.
 	Interval  time.Duration `json:"interval_ns,omitzero"`
 	History   time.Duration `json:"history_ns,omitzero"`
 
-	Points int `json:"points"` // of this generation
-	// Adopted: the store may also have points from before the claim.
+	Points int `json:"points"` // Points counts the restore points stored under the current ownership claim.
+	// Adopted is true if the store may also have restore points from before this cluster claimed the archive.
 	Adopted bool `json:"adopted,omitzero"`
-	// These say how long ago the oldest, the newest and the newest complete point began, or Never.
+	// OldestAge, Age and CompleteAge are the times since the oldest, the newest and the newest complete restore
+	// point began. Each is Never if there is no such point.
 	OldestAge   time.Duration `json:"oldest_age_ns"`
 	Age         time.Duration `json:"age_ns"`
 	CompleteAge time.Duration `json:"complete_age_ns"`
-	// Lacking is meta.Point.Lacking of the newest.
+	// Lacking counts the incomplete partitions of the newest restore point, plus the __consumer_offsets partitions
+	// whose offsets the point could not get.
 	Lacking int `json:"lacking"`
-	// Reading is nil in a cluster that reads nothing back: it is no owner, or has not finalised its upgrade.
+	// Reading is nil if the cluster does not read backups back, because it does not own the archive or has not
+	// finalised its upgrade.
 	Reading *Reading `json:"reading,omitzero"`
-	// Kept says why no point expires; empty: they do.
+	// ExpiryBlocked says why no restore point expires. It is empty if expiry works normally.
 	Kept string `json:"kept,omitzero"`
-	// Restoring counts the restores that run.
+	// Restoring is the number of running restores.
 	Restoring int `json:"restoring,omitzero"`
 }
 
-// AgeMax is the highest healthy age of a point. Each may wait for an interval, and the next one must be able to fail once.
+// AgeMax returns the highest healthy age of the newest restore point. Each point may wait one interval for uploads,
+// and the limit also allows the next point to fail once.
 func (o Outline) AgeMax() time.Duration { return 3*Pace(o.Points, o.Interval, o.History) + time.Minute }
 
-// Exposure is how much a loss of the cluster would take: the age of the newest complete point, and before the first the time
-// for which that has been awaited.
+// Exposure returns how much recent data would be lost with the cluster: the age of the newest complete restore
+// point. Before the first such point, it returns how long the cluster has owned the archive.
 func (o Outline) Exposure() time.Duration {
 	if o.CompleteAge == Never {
 		return o.Owned
@@ -50,33 +58,37 @@ func (o Outline) Exposure() time.Duration {
 	return o.CompleteAge
 }
 
-// Work is what one member does for the archive.
+// BrokerStatus is the backup status of one broker or controller.
 type Work struct {
 	Broker kafka.BrokerID `json:"broker"`
-	// Trouble is its last failure with the store, and Troubled how long that has lasted. Silent: it has not answered.
+	// StoreError is the broker's latest failure to use the object store, and FailingFor is how long the failures
+	// have lasted. Silent is true if the broker did not reply to the status request.
 	Trouble  *objects.Error `json:"trouble,omitzero"`
 	Troubled time.Duration  `json:"troubled_ns,omitzero"`
 	Silent   bool           `json:"silent,omitzero"`
-	// Failing are the first partitions whose last upload or sweep has failed for a reason of their own.
+	// Failing lists up to ItemsMax partitions whose last upload or audit failed for a reason specific to the
+	// partition.
 	Failing []Note `json:"failing,omitzero"`
-	Backlog int64  `json:"backlog"` // about so many bytes are not uploaded yet
-	// Deletions are those that are under way, or fail.
+	Backlog int64  `json:"backlog"` // Backlog estimates the bytes that are not uploaded yet.
+	// Deletions lists the kinds of deletion that are in progress or failing.
 	Deletions []Deletion `json:"deletions,omitzero"`
-	// These count since the broker started: bytes, objects and calls.
+	// Uploaded counts bytes, Deleted counts objects, and Failures counts failed store calls, all since the broker
+	// started.
 	Uploaded int64 `json:"uploaded"`
 	Deleted  int64 `json:"deleted"`
 	Failures int64 `json:"failures"`
-	// ReadBytes were read back or scrubbed here, with ReadRequests.
+	// ReadBytes and ReadRequests count the bytes and requests with which this broker has read back or scrubbed
+	// backups.
 	ReadBytes    int64 `json:"read_bytes"`
 	ReadRequests int64 `json:"read_requests"`
-	// SharesDisk: the store is a directory on the disk of its data directory.
+	// SharesDisk is true if the store is a directory on the same disk as the broker's data directory.
 	SharesDisk bool `json:"shares_disk,omitzero"`
 }
 
-// Chore is a kind of deletion. The words are in reports.
+// DeletionKind says what is being deleted from the archive. The values appear in reports to users.
 type Chore string
 
-// The chores. The first two are the active controller's.
+// The kinds of deletion. The active controller runs the first two, and partition leaders run the others.
 const (
 	ExpiredPoints Chore = "expired points"
 	PurgedTopics  Chore = "purged topics"
@@ -84,76 +96,83 @@ const (
 	Leftovers     Chore = "leftovers of failed uploads"
 )
 
-// Deletion is how far a member is behind with a chore.
+// Deletion reports a broker's backlog and errors for one kind of deletion.
 type Deletion struct {
 	Of Chore `json:"of"`
-	// Left counts points, partitions, or the uploads that have left something. Behind is how long some have been left.
+	// Left counts the remaining items: restore points, partitions or failed uploads, depending on Kind. Behind is
+	// how long the backlog has been non-empty.
 	Left   int           `json:"left"`
 	Behind time.Duration `json:"behind_ns"`
-	// Trouble is the first failure of its last try, and Troubled how long the tries have failed.
+	// Error is the first failure in the last attempt, and FailingFor is how long the attempts have been failing.
 	Trouble  *objects.Error `json:"trouble,omitzero"`
 	Troubled time.Duration  `json:"troubled_ns,omitzero"`
 }
 
-// Patience is how long a store may fail before anybody is told.
+// FailureGrace is how long the object store may fail before the failure is reported as a warning.
 const Patience = time.Minute
 
-// Watch is what the active controller knows.
+// ControllerStatus is the part of the backup status that only the active controller knows.
 type Watch struct {
-	// Trouble is why its last point has failed.
+	// PointError says why the last attempt to create a restore point failed.
 	Trouble *objects.Error `json:"trouble,omitzero"`
 	Newest  *catalog.Head  `json:"newest,omitzero"`
-	// Incomplete are the first such partitions of the newest point.
+	// Incomplete lists up to ItemsMax partitions for which the newest restore point lacks records.
 	Incomplete []Note `json:"incomplete,omitzero"`
-	// Making is how long it has worked on the next point, 0 between two; that waits for so many partitions, of which these are the first.
+	// BuildingFor is how long the controller has been working on the next restore point, or 0 if none is in
+	// progress. Waiting counts the partitions that the point waits for, and WaitsFor lists up to ItemsMax of them.
 	Making   time.Duration `json:"making_ns,omitzero"`
 	Waiting  int           `json:"waiting,omitzero"`
 	WaitsFor []Note        `json:"waits_for,omitzero"`
-	// ReadTrouble is why nothing is read back, and ReadTroubled how long that has lasted.
+	// ReadError says why backups are not being read back, and ReadFailingFor is how long that has lasted.
 	ReadTrouble  *objects.Error `json:"read_trouble,omitzero"`
 	ReadTroubled time.Duration  `json:"read_troubled_ns,omitzero"`
-	// Stalled says why a restore cannot end, by its number.
+	// Stalled maps the number of a restore to the reason why the restore cannot finish.
 	Stalled map[int64]*objects.Error `json:"stalled,omitzero"`
 }
 
-// Restoration is a restore that runs, or one of the last.
+// RestoreStatus describes a running or recently ended restore.
 type Restoration struct {
 	Number  int64  `json:"number"`
 	Store   string `json:"store,omitzero"`
 	Archive string `json:"archive"`
 	Point   string `json:"point"`
-	// Phase is creating or restoring while it is Running, then restored, cut-short or cancelled. It stays at creating
-	// if its command was interrupted, until that is run again.
+	// Phase is "creating" or "restoring" while Running is true, and afterwards "restored", "cut-short" or
+	// "cancelled". If the restore command was interrupted, the phase stays "creating" until the command is run
+	// again.
 	Phase   string          `json:"phase"`
 	Running bool            `json:"running"`
 	Began   kafka.Timestamp `json:"began"`
 	Ended   kafka.Timestamp `json:"ended,omitzero"`
 	Topics  int             `json:"topics"`
 
-	// While it runs: partitions, those that are copied, the bytes here and the offsets that are left, as far as leaders have told.
-	Names      []string `json:"names,omitzero"` // of its first topics
+	// The following fields show the progress of a running restore, as far as leaders have reported it. Copied
+	// counts finished partitions, Bytes is the size copied so far, and Left counts the offsets still to copy.
+	Names      []string `json:"names,omitzero"` // Names has the names of up to ItemsMax topics.
 	Partitions int      `json:"partitions,omitzero"`
 	Copied     int      `json:"copied,omitzero"`
 	Bytes      int64    `json:"bytes,omitzero"`
 	Left       int64    `json:"left,omitzero"`
-	Rate       int64    `json:"rate,omitzero"`     // bytes a second, lately
-	Throttle   int64    `json:"throttle,omitzero"` // see Wish
-	// Troubles are the first partitions that do not copy, and Stopped the longest time for which one has not.
+	Rate       int64    `json:"rate,omitzero"` // Rate is the recent speed in bytes per second.
+	// Throttle is the limit in bytes per second for each broker; 0 means no limit.
+	Throttle int64 `json:"throttle,omitzero"`
+	// Troubles lists up to ItemsMax partitions that are not copying because of an error. Stopped is the longest
+	// time for which one of them has been stopped.
 	Troubles []Note        `json:"troubles,omitzero"`
 	Stopped  time.Duration `json:"stopped_ns,omitzero"`
-	// Stalled is why it cannot end, though that is not for a partition.
+	// Stalled says why the restore cannot finish, if the reason is not specific to a partition.
 	Stalled *objects.Error `json:"stalled,omitzero"`
 
-	// Once it has ended: the groups that got their offsets, and the first of NoteCount lines on what did not come back.
+	// Groups, Notes and NoteCount are set when the restore has ended. Groups counts the groups whose committed
+	// offsets were restored. Notes has the first of NoteCount messages about anything that was not restored.
 	Groups    int      `json:"groups,omitzero"`
 	Notes     []string `json:"notes,omitzero"`
 	NoteCount int      `json:"note_count,omitzero"`
 }
 
-// Status is what the route /v1/archive answers.
+// Status is the response of the admin route /v1/archive.
 type Status struct {
 	Outline
-	Watch    *Watch        `json:"watch,omitzero"` // nil: the controller has not answered
+	Watch    *Watch        `json:"watch,omitzero"` // Watch is nil if the active controller did not reply.
 	Brokers  []Work        `json:"brokers,omitzero"`
 	Restores []Restoration `json:"restores,omitzero"`
 }

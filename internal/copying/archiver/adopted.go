@@ -11,8 +11,9 @@ import (
 	"holdfast/internal/copying/catalog"
 )
 
-// checkAdopted comes before the adopted points expire, and before any is deleted: the store may show one only in between.
-// It applies the rule of a claim to those that no claim has seen.
+// checkAdopted checks that this cluster has the records of an earlier owner's restore points that no ownership
+// claim has checked yet. It runs both before those points expire and before any point is deleted, because the store
+// may reveal such a point only in between.
 func (s *Service) checkAdopted(ctx context.Context, l leave) error {
 	ids := l.roll.UnjudgedBefore(l.Of.Generation)
 	judging, cancel := s.within(ctx, answerLimit)
@@ -23,8 +24,9 @@ func (s *Service) checkAdopted(ctx context.Context, l leave) error {
 	return noteJudged(ctx, l.Archive, ids, l.image)
 }
 
-// holdUnjudged comes with each of the owner's listings. It keeps the objects of the points that no claim has seen, also if the
-// store hides the points again. A store that takes no note must still be read, and the next listing tries again.
+// holdUnjudged marks as held each restore point of an earlier owner that no ownership claim has checked, so that
+// its objects are kept even if the store later hides the point. It runs with each of the owner's listings. A failed
+// write is only logged, because a store that rejects writes must still be readable; the next listing tries again.
 func (s *Service) holdUnjudged(ctx context.Context, a archive.Archive, roll catalog.Roll, generation int64) {
 	for _, id := range roll.UnjudgedBefore(generation) {
 		if slices.Contains(roll.Held, id) {
@@ -37,7 +39,8 @@ func (s *Service) holdUnjudged(ctx context.Context, a archive.Archive, roll cata
 	}
 }
 
-// unlessHeldIsHidden: without such a point, nobody knows which objects to spare.
+// checkHeldListed returns an error if the store does not list a restore point that is marked as held. Without
+// reading that point, it is unknown which objects must be kept.
 func unlessHeldIsHidden(roll catalog.Roll) error {
 	for _, id := range roll.StillHeld() {
 		if !roll.Lists(id) {
@@ -48,7 +51,8 @@ func unlessHeldIsHidden(roll catalog.Roll) error {
 	return nil
 }
 
-// judgeAdopted returns what the cluster lacks of the first point that does not pass.
+// judgeAdopted checks that this cluster has the records of the restore points `ids`, which an earlier owner made.
+// For the first point that fails the check, it returns the missing records and an error.
 func (s *Service) judgeAdopted(ctx context.Context, a archive.Archive, roll catalog.Roll, ids []meta.PointID,
 	image *meta.Image) ([]archivecall.Note, error) {
 	if err := unlessHeldIsHidden(roll); err != nil {
@@ -70,7 +74,8 @@ func (s *Service) judgeAdopted(ctx context.Context, a archive.Archive, roll cata
 	return nil, nil
 }
 
-// sweptTopic names the first topic of an expired point whose objects are not all there. It is empty without one.
+// sweptTopic returns the name of the first topic in the expired restore point `id` that has lost objects. The
+// result is empty if the point has not expired or all objects exist.
 func sweptTopic(ctx context.Context, a archive.Archive, id meta.PointID, image *meta.Image) (string, error) {
 	if has, err := a.HasExpired(ctx, id); err != nil || !has && !image.Archive().HasExpired(id) {
 		return "", err
@@ -88,7 +93,8 @@ func sweptTopic(ctx context.Context, a archive.Archive, id meta.PointID, image *
 	return "", nil
 }
 
-// claimAgain is the claim of the owner. It only judges the points that its first one has not seen.
+// claimAgain handles `archive claim` on a cluster that already owns the archive. It only checks the restore points
+// of earlier owners that the first claim did not see.
 func (s *Service) claimAgain(ctx context.Context, call archivecall.Call, a archive.Archive, roll catalog.Roll,
 	image *meta.Image) (answer archivecall.Answer, err error) {
 	ids := roll.UnjudgedBefore(image.Archive().Generation)

@@ -8,8 +8,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// audit looks whether the objects of the present manifests are listed with their sizes. That finds what a lifecycle rule has taken
-// long before a scrub does.
+// audit checks that the objects of the partitions' current manifests exist with the right sizes, and reports
+// damage. This finds objects deleted by a bucket lifecycle rule long before the scrub (the periodic full re-read)
+// would.
 func (p *sweepPass) audit(ctx context.Context, ids []kafka.TopicIDPartition) error {
 	a, err := p.s.o.Stores.Archive("", p.claim.Archive)
 	if err != nil {
@@ -32,7 +33,8 @@ func (p *sweepPass) audit(ctx context.Context, ids []kafka.TopicIDPartition) err
 		if err := p.s.report(ctx, p.claim, flaws...); err != nil {
 			return err
 		}
-		if len(damaged) > 0 && image.FeatureLevel() < meta.LevelSound { // else the metadata tells of it
+		// At higher feature levels the metadata records the damage, and the status reports it from there.
+		if len(damaged) > 0 && image.FeatureLevel() < meta.LevelSound {
 			p.failing = append(p.failing, noteOf(image, id, &damaged[0].Why))
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// isExcluded: a value that does not parse excludes nothing.
+// isExcluded reports whether the topic has archive.enable=false. An unparsable value does not exclude the topic.
 func isExcluded(t *meta.Topic) bool {
 	text, set := t.Configs[config.ArchiveEnableKey]
 	if !set {
@@ -22,12 +22,14 @@ func isExcluded(t *meta.Topic) bool {
 	return err == nil && !value.Bool
 }
 
-// isArchivable is false for the internal topics of groups and transactions, which a point has in another form or not at all.
+// isArchivable reports whether a topic can be backed up as a log. The internal topics of groups and transactions
+// cannot: a restore point has their data in another form, or not at all.
 func isArchivable(image *meta.Image, t *meta.Topic) bool {
 	return t.Name == kafka.SchemasTopic || !image.IsInternal(t.Name)
 }
 
-// backedUp goes over the partitions that a point has. A deleted topic is among them until it is purged.
+// backedUp iterates over the partitions that belong in a restore point. A deleted topic is included until it is
+// purged.
 func (s *Service) backedUp(image *meta.Image) iter.Seq[kafka.TopicIDPartition] {
 	return func(yield func(kafka.TopicIDPartition) bool) {
 		for t := range image.EachTopic() {
@@ -43,7 +45,8 @@ func (s *Service) backedUp(image *meta.Image) iter.Seq[kafka.TopicIDPartition] {
 	}
 }
 
-// fillBody takes topics and settings from the image that the partitions were listed in. last is the newest one.
+// fillBody fills in the topics, settings, users and ACLs of a restore point. They come from `listed`, the metadata
+// image from which the point's partitions were listed. `last` is the newest image.
 func (s *Service) fillBody(body *catalog.Body, listed, last *meta.Image, settled map[kafka.TopicIDPartition]catalog.Partition) {
 	topics := slices.DeleteFunc(listed.Topics(), func(t *meta.Topic) bool {
 		return !isArchivable(last, t) || last.TopicByID(t.ID) == nil
@@ -54,7 +57,9 @@ func (s *Service) fillBody(body *catalog.Body, listed, last *meta.Image, settled
 			Replicas: replicationFactor(t), Settings: t.Configs, IsRegistry: listed.IsInternal(t.Name)}
 		for _, state := range t.Partitions {
 			p, is := settled[idOf(state)]
-			if m := last.Manifest(idOf(state)); !is && m != nil { // a sweep goes by it
+			// Record the manifest even for an excluded partition, because the deletion of old objects depends on
+			// it.
+			if m := last.Manifest(idOf(state)); !is && m != nil {
 				p = catalog.Partition{Version: m.Version, Manifest: catalog.ObjectOf(m)}
 			}
 			if t.Mirror.IsRestoring() {
@@ -62,7 +67,9 @@ func (s *Service) fillBody(body *catalog.Body, listed, last *meta.Image, settled
 			}
 			x.Excluded, x.Partitions = x.Excluded || !is, append(x.Partitions, p)
 		}
-		switch { // without these marks, the newest point would hide the one that has it all
+		// Mark partial copies and mirrors. Otherwise the newest restore point would hide an older point that has
+		// the complete original.
+		switch {
 		case s.o.Faults.Plants(s.o.Faults.HalfCopyCounts):
 		case t.Mirror.IsPartial():
 			x.PartOf = catalog.TopicID(t.Mirror.SourceID)
@@ -76,12 +83,14 @@ func (s *Service) fillBody(body *catalog.Body, listed, last *meta.Image, settled
 	body.Access = meta.AppendRecords(nil, slices.DeleteFunc(listed.Records(), func(r meta.Record) bool { return !isAccess(r) }))
 }
 
-// hasTakenWrites reports whether a copy was ever open to producers: it was promoted, finished or undeleted.
+// hasTakenWrites reports whether a copied topic was ever open to producers, because it was promoted, its restore
+// was finished, or it was undeleted.
 func hasTakenWrites(t *meta.Topic) bool {
 	return len(t.Mirror.Ends) > 0 || t.Restored && !t.Mirror.IsCopying()
 }
 
-// replicationFactor is the one that the topic is meant to have. After a recovery it has fewer copies for a while.
+// replicationFactor returns the topic's intended replication factor. After a recovery, the topic temporarily has
+// fewer replicas than that.
 func replicationFactor(t *meta.Topic) (most int) {
 	for _, p := range t.Partitions {
 		most = max(most, p.TargetReplicas, p.Regrow)

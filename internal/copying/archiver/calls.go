@@ -18,10 +18,12 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// answerLimit leaves a call, which has a minute, the time to say that the store hangs.
+// handleTimeout limits the handling of a call. It is below the caller's timeout of one minute, which leaves time to
+// reply that the store hangs.
 const answerLimit = 2*askLimit + askLimit/2
 
-// Answer answers a call whose sender has the right to it. submit gives commands in the sender's name.
+// Handle serves an archive call. The caller must already have authorized the sender. `submit` sends commands to the
+// controller on behalf of the sender.
 func (s *Service) Answer(ctx context.Context, call archivecall.Call, submit mirror.Submit) (a archivecall.Answer) {
 	if call.Kind.Right() == 0 {
 		return archivecall.Answer{Error: objects.ErrorOf(s.unknownCall(call))}
@@ -87,7 +89,9 @@ func (s *Service) answerBroker(ctx context.Context, call archivecall.Call) (a ar
 	return a, err
 }
 
-// read records at once what it finds in the cluster's own archive. A list does so in passing: the roll call finds its damage, too.
+// read serves a read-only call, and immediately records any damage that it finds in the cluster's own archive. Only
+// Verify fails if the damage cannot be recorded: the controller's periodic audit also finds the damaged restore
+// points that a listing meets.
 func (s *Service) read(ctx context.Context, call archivecall.Call) archivecall.Answer {
 	if call.Kind == archivecall.ReadHere {
 		outcomes, err := s.reader.run(ctx, call)
@@ -110,7 +114,9 @@ func (s *Service) read(ctx context.Context, call archivecall.Call) archivecall.A
 	}
 	owned := archive.Archive{Store: r.Store, ID: own}
 	if of := image.Archive(); of.Generation > 1 && call.Place == (archivecall.Place{}) {
-		_, _ = s.rollOf(ctx, owned, controller.ClaimOf(of)) // it holds the adopted points that the answer may have shown
+		// Listing marks as held any unchecked restore points of an earlier owner, which the reply may have shown to
+		// the user.
+		_, _ = s.rollOf(ctx, owned, controller.ClaimOf(of))
 	}
 	addProofs(ctx, s.o.Quorum.Image(), owned, &a)
 	return a
@@ -139,9 +145,10 @@ func (s *Service) notController() error {
 	return objects.Errorf(archivecall.Waits, "broker %d is no longer the active controller", s.o.Self)
 }
 
-// marks are made by metadata that is no older than the controller's.
+// leaderOffsets returns the log start offset and high watermark of each partition that this broker leads. It first
+// waits until the local metadata has reached the controller's offset, `call.Metadata`.
 func (s *Service) marks(ctx context.Context, call archivecall.Call) (marks []archivecall.Mark, _ error) {
-	s.uploader.noteMaking(call.Number) // first: a trim from now on uploads what it deletes
+	s.uploader.noteMaking(call.Number) // Do this first, so that from now on DeleteRecords uploads records before deleting them.
 	ctx, cancel := s.within(ctx, startsWait/2)
 	defer cancel()
 	if err := s.o.Broker.AwaitApplied(ctx, call.Metadata); err != nil {
@@ -161,10 +168,10 @@ func (s *Service) marks(ctx context.Context, call archivecall.Call) (marks []arc
 	return marks, nil
 }
 
-// call has a member answer, which may be this one.
+// call sends an archive call to the broker or controller `to`, which may be this process, and returns the reply.
 func (s *Service) call(ctx context.Context, to kafka.BrokerID, call archivecall.Call) archivecall.Answer {
 	limit, purpose := startsWait, peer.Archive
-	switch call.Kind { // a connection answers in order
+	switch call.Kind { // Use separate connections for slow and fast calls, because a connection replies in order.
 	case archivecall.TellWork, archivecall.TellWatch, archivecall.PointHere:
 		purpose = peer.Report
 	case archivecall.CheckHere:

@@ -15,15 +15,19 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// checkers are the active controller's work of having the objects of all points read: each new one once, and all again and again.
-// They are two, so that a new point never waits for an old object that hangs.
+// checkers holds the two loops with which the active controller verifies backups. One has each new restore point
+// read back once, and the other periodically scrubs (re-reads) all points. They are separate so that a new point
+// never waits for an old object whose read hangs.
 type checkers struct {
 	ofNew, ofOld *checker
-	// isReadingBack has the scrub wait, so that new points get the whole budget.
+	// isReadingBack is true while a new restore point is being read back. The scrub of old points waits meanwhile,
+	// so that new points get the whole read rate limit.
 	isReadingBack atomic.Bool
-	// readBackEnded ends that wait. At its next look the scrub would meet the next point, where those are frequent.
+	// readBackEnded wakes the scrub as soon as a read-back ends. If restore points are frequent, the next read-back
+	// would already be running at the scrub's next poll.
 	readBackEnded chan struct{}
-	// healedLists go from the checker of old objects to the other one, see checking.takeHealed.
+	// healedLists passes damaged manifests, pages and restore points that are readable again from the scrub loop to
+	// the read-back loop. See checkerState.takeHealed.
 	healedLists chan meta.FlawKey
 }
 
@@ -34,36 +38,42 @@ func newCheckers(s *Service) *checkers {
 		ofOld: &checker{s: s, works: []work{(*checking).recheck, (*checking).callRoll, (*checking).readOld}}}
 }
 
-// checker does a little of each of its works in turn. Each reports whether it has done anything.
+// checker is a loop that runs a short step of each of its tasks in turn. Each task reports whether it did any work.
 type checker struct {
 	s     *Service
 	works []func(*checking, context.Context) (bool, error)
-	// checking is of its goroutine; nil while it is not the controller of an owner.
+	// state belongs to the checker's goroutine. It is nil unless this process is the active controller of a cluster
+	// that owns its archive.
 	checking *checking
 
 	mu      sync.Mutex
 	trouble *objects.Error
-	since   time.Time // of the trouble
+	since   time.Time // since is when the current run of errors began.
 }
 
-// checking is what a checker remembers for one claim. Each uses the fields of its works.
+// checkerState is a checker's in-memory state for one ownership claim of the archive. Each of the two checkers uses
+// only the fields that its tasks need.
 type checking struct {
 	s     *Service
 	claim controller.Claim
 	a     archive.Archive
-	// adopted are the points from before the claim, the oldest first. Of scrubbed, the store has a note that they were read.
+	// adopted lists the restore points of earlier owners, oldest first. scrubbed lists the points that are marked
+	// in the store as read back by a later owner.
 	adopted, scrubbed []meta.PointID
 
 	readBack, scrub walker
-	looked          looked  // zero: no point was looked at
-	unanswered      []int64 // points that were tried before they counted as stored
-	rounds          int
-	yielding        yielding
+	looked          looked // scanned is zero until the first search for unread restore points.
+	// unconfirmed has the numbers of restore points whose read-back was tried before the metadata showed them as
+	// stored.
+	unanswered []int64
+	rounds     int
+	yielding   yielding
 
-	// rechecked is the flaw that was tried last, and recheckAt when the next are.
+	// rechecked is the damaged object that was retried last, and recheckAt is when the next retries are due.
 	rechecked meta.FlawKey
 	recheckAt time.Time
-	// called is the number that the roll call goes on with, and calledAt when the last one ended.
+	// auditNext is the number of the restore point at which the audit of points continues. auditedAt is when the
+	// last audit ended.
 	called   int64
 	calledAt time.Time
 }
@@ -104,7 +114,8 @@ func (s *Service) beginChecking(ctx context.Context, image *meta.Image) (*checki
 	return c, nil
 }
 
-// listAdopted is repeated for each scrub: the store may have hidden a point.
+// listAdopted adds the restore points of earlier owners that the store lists to `c.adopted`. It is repeated for
+// each scrub, because an earlier listing may have omitted a point.
 func (c *checking) listAdopted(ctx context.Context) error {
 	if c.claim.Generation == 1 || c.image().Archive().Horizon > 0 {
 		return nil
@@ -122,7 +133,8 @@ func (c *checking) listAdopted(ctx context.Context) error {
 
 func (c *checking) image() *meta.Image { return c.s.o.Quorum.Image() }
 
-// turn does each work, whatever becomes of the others.
+// runTasks runs one step of every task, even if some fail. It reports whether any task did work, and returns the
+// first error.
 func (c *checker) turn(ctx context.Context) (isBusy bool, failed error) {
 	for _, work := range c.works {
 		hasWorked, err := work(c.checking, ctx)
@@ -131,7 +143,8 @@ func (c *checker) turn(ctx context.Context) (isBusy bool, failed error) {
 	return isBusy, failed
 }
 
-// show returns the pause before the next try, which grows with the trouble.
+// recordResult saves `err` for the status, and logs it if the cause is new. It returns the backoff before the next
+// attempt, which grows the longer the errors last.
 func (c *checker) show(ctx context.Context, err error) time.Duration {
 	why := objects.ErrorOf(err)
 	c.mu.Lock()

@@ -12,15 +12,19 @@ import (
 )
 
 const (
-	// rechecksAtOnce is how many damaged objects one turn tries again. Each may take as long as the store needs to fail.
+	// rechecksAtOnce is how many damaged objects are retried in one step. It is small because each retry may take
+	// as long as the store needs to fail.
 	rechecksAtOnce = 8
-	// recheckEvery is the least pause after a turn in which none of them was back, unless points come more often.
+	// recheckEvery is the minimum delay after a retry in which no damaged object had recovered. If the backup
+	// interval is shorter, that interval is used.
 	recheckEvery = time.Minute
-	// callsAtOnce is how many points one turn of the roll call asks for.
+	// auditBatch is how many restore points one step of the audit checks.
 	callsAtOnce = 100
 )
 
-// trace finds the points that list damaged objects: all of them for a new flaw, and each new one for a flaw that lasts.
+// trace finds the restore points that list damaged objects, and records them in the metadata. For newly found
+// damage it searches all points. For damage that the newest point still listed, it searches only the points added
+// since.
 func (c *checking) trace(ctx context.Context) (bool, error) {
 	image := c.image()
 	flaws, end := untraced(image)
@@ -55,7 +59,8 @@ func (c *checking) trace(ctx context.Context) (bool, error) {
 	return true, c.s.submit(ctx, command)
 }
 
-// untraced are the first flaws of one generation that have points to look at. end is the number after the newest stored point.
+// untraced returns a batch of damaged objects, all from one ownership generation, for which restore points remain
+// to be searched. `end` is the number after the newest stored point.
 func untraced(image *meta.Image) (flaws []*meta.Flaw, end int64) {
 	if newest := newestStored(image); newest != nil {
 		end = newest.ID.Number + 1
@@ -69,7 +74,8 @@ func untraced(image *meta.Image) (flaws []*meta.Flaw, end int64) {
 	return flaws, end
 }
 
-// traced adds a span to what was known.
+// traced merges `span` into the range of restore points already known to list the damaged object `f`. `lasts` is
+// true if the newest point still lists the object.
 func traced(f *meta.Flaw, span archive.Span, lasts bool) controller.TracedFlaw {
 	t := controller.TracedFlaw{FlawKey: f.FlawKey, Trace: meta.Bounded, First: span.First, Until: max(span.First, span.Until)}
 	if lasts {
@@ -81,7 +87,8 @@ func traced(f *meta.Flaw, span archive.Span, lasts bool) controller.TracedFlaw {
 	return t
 }
 
-// reportPoints leaves out those that may never have reached the store.
+// reportPoints records the given restore points as damaged. It skips points whose write to the store was never
+// confirmed.
 func (c *checking) reportPoints(ctx context.Context, damaged map[meta.PointID]error) error {
 	var flaws []controller.FoundFlaw
 	for id, err := range damaged {
@@ -92,7 +99,8 @@ func (c *checking) reportPoints(ctx context.Context, damaged map[meta.PointID]er
 	return c.s.report(ctx, c.claim, flaws...)
 }
 
-// recheck ends the flaws of objects that were put back, or whose server is.
+// recheck re-reads damaged objects, and clears the damage record of each object that is readable again, because the
+// object was put back or its server has recovered.
 func (c *checking) recheck(ctx context.Context) (bool, error) {
 	began := c.s.now()
 	if began.Before(c.recheckAt) {
@@ -117,7 +125,7 @@ func (c *checking) recheck(ctx context.Context) (bool, error) {
 		if f != nil && !f.IsChunk() {
 			select {
 			case c.s.checkers.healedLists <- key:
-			default: // the next try finds it again
+			default: // The channel is full; the next recheck finds it again.
 			}
 		}
 		return f == nil || !f.IsChunk()
@@ -132,8 +140,10 @@ func (c *checking) recheck(ctx context.Context) (bool, error) {
 	return true, c.heal(ctx, healed)
 }
 
-// takeHealed waits for the point that is being read back: that has passed over what a damaged list names, and would never come back
-// to it. The points that have the list are then read again, so one that is gone again is found again.
+// takeHealed clears the damage records of manifests, pages and restore points that are readable again. It waits
+// until no read-back is running, because a running read-back has skipped the objects that those lists name and
+// would never return to them. The affected points are then read again, which also detects a list that is lost
+// again.
 func (c *checking) takeHealed(ctx context.Context) (bool, error) {
 	var healed []meta.FlawKey
 	for lists := c.s.checkers.healedLists; c.readBack.Stage == meta.Rests && len(lists) > 0 && len(healed) < flawsAtOnce; {
@@ -151,7 +161,8 @@ func (c *checking) heal(ctx context.Context, healed []meta.FlawKey) error {
 	return c.s.submit(ctx, controller.SettleFlaws{Claim: c.claim, Healed: healed})
 }
 
-// callRoll looks whether the points are there with their sizes, as often as leaders do for the present manifests.
+// auditPoints checks that the restore points exist in the store with the right sizes. It runs as often as the
+// leaders audit their current manifests.
 func (c *checking) callRoll(ctx context.Context) (bool, error) {
 	if c.s.now().Sub(c.calledAt) < c.s.sweepEvery() {
 		return false, nil

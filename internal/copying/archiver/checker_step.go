@@ -15,15 +15,17 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// jobsEach is how many partitions a broker gets in a round: at three requests each, the default budget of an errand.
+// tasksPerBroker is how many partitions a broker gets to read back in one round. At three requests per partition,
+// this matches the default request rate limit over one call.
 const jobsEach = 64
 
-// step is what a walk has to read of one point.
+// pointReadPlan lists the partitions that a read-back or scrub still has to read in one restore point.
 type step struct {
 	beside meta.PointID
-	// open are the jobs that were handed out, and waiting the others, in the order of their partitions.
+	// open holds the tasks that have been started, and waiting holds the rest. Both are sorted by partition.
 	open, waiting []job
-	// total is the bytes of the point, and unbegun those of the waiting jobs.
+	// total is the size of the restore point in bytes, and waitingBytes is the size of the tasks that have not
+	// started.
 	total, unbegun int64
 }
 
@@ -33,13 +35,14 @@ type job struct {
 	part  catalog.Partition
 }
 
-// left is about how many bytes of the partition are not through.
+// bytesLeft estimates how many bytes of the partition have not been read back yet.
 func (j job) left() int64 {
 	from := min(max(j.From, j.part.From), j.part.To)
 	return int64(float64(j.part.Bytes) * float64(j.part.To-from) / float64(j.part.To-j.part.From))
 }
 
-// manifestOf is zero where the point restores nothing of a partition. t may be nil.
+// manifestOf returns the manifest of a partition in a restore point, or zero if the point has no records of that
+// partition to restore. `t` may be nil.
 func manifestOf(t *catalog.Topic, index kafka.PartitionIndex) catalog.Object {
 	if p := t.Partition(index); p.From < p.To && !t.Excluded {
 		return p.Manifest
@@ -51,7 +54,8 @@ func comparePartitions(x, y kafka.TopicIDPartition) int {
 	return meta.FlawKey{ID: x}.Compare(meta.FlawKey{ID: y})
 }
 
-// newStep goes on at the place of a walk.
+// newReadPlan plans the reads of a restore point, resuming from the progress saved in `w`. It skips partitions
+// whose manifest is the same in the already verified point `beside`.
 func newStep(point, beside *catalog.Point, besideID meta.PointID, w meta.Walk) *step {
 	s, others, places := &step{beside: besideID, total: point.Bytes}, beside.ByID(), map[kafka.TopicIDPartition]kafka.Offset{}
 	for _, p := range w.Open {
@@ -78,7 +82,7 @@ func newStep(point, beside *catalog.Point, besideID meta.PointID, w meta.Walk) *
 	return s
 }
 
-// handOut opens jobs until so many are open.
+// openTasks starts waiting tasks until `most` tasks are open.
 func (w *walker) handOut(most int) {
 	for s := w.step; len(s.open) < most && len(s.waiting) > 0; s.waiting = s.waiting[1:] {
 		j := s.waiting[0]
@@ -88,7 +92,7 @@ func (w *walker) handOut(most int) {
 	w.markPlace()
 }
 
-// markPlace has the walk say what its step has left.
+// saveProgress copies the progress of the read plan into the walk record, which is what the metadata stores.
 func (w *walker) markPlace() {
 	w.Open, w.Total, w.Bytes = nil, w.step.total, w.step.total-w.step.unbegun
 	for _, j := range w.step.open {
@@ -97,7 +101,7 @@ func (w *walker) markPlace() {
 	w.Total, w.Bytes = max(w.Total, 0), max(w.Bytes, 0)
 }
 
-// readers are the brokers that are up, or else this member.
+// readers returns the unfenced brokers, which share the read-back work. If there are none, it returns this process.
 func (c *checking) readers(image *meta.Image) (ids []kafka.BrokerID) {
 	for _, b := range image.Brokers() {
 		if !b.Fenced && b.Role != kafka.RoleController {
@@ -110,7 +114,8 @@ func (c *checking) readers(image *meta.Image) (ids []kafka.BrokerID) {
 	return ids
 }
 
-// round fails only if no job gets on. What one broker cannot read goes to another in the next.
+// round has the brokers read one batch of partitions back, and records the damage that they find. Read errors are
+// returned only if no task made progress. A task that fails on one broker goes to another broker in the next round.
 func (c *checking) round(ctx context.Context, image *meta.Image, w *walker) error {
 	readers := c.readers(image)
 	w.handOut(min(jobsEach*len(readers), meta.PlacesMax))
@@ -128,13 +133,16 @@ func (c *checking) round(ctx context.Context, image *meta.Image, w *walker) erro
 	if err := c.s.report(ctx, c.claim, flaws...); err != nil {
 		return err
 	}
-	if len(flaws) > 0 && !c.image().Archive().Keeps(w.Point) { // they were not recorded, and later points may list them
+	// The restore point has expired, so the damage was not recorded. Discard this progress, because later points
+	// may list the same objects.
+	if len(flaws) > 0 && !c.image().Archive().Keeps(w.Point) {
 		return nil
 	}
 	return w.take(outcomes)
 }
 
-// take has an outcome for each open job.
+// applyResults updates the open tasks from `outcomes`, which has one result for each. It returns an error only if
+// no task made progress.
 func (w *walker) take(outcomes []archivecall.Outcome) (failed error) {
 	var open []job
 	hasGotOn := false
@@ -155,7 +163,7 @@ func (w *walker) take(outcomes []archivecall.Outcome) (failed error) {
 	return failed
 }
 
-// spread returns an outcome for each open job.
+// dispatch distributes the open tasks over the brokers in `readers`, and returns one result for each task.
 func (c *checking) spread(ctx context.Context, image *meta.Image, readers []kafka.BrokerID, w *walker) []archivecall.Outcome {
 	c.rounds++
 	shares := map[kafka.BrokerID][]int{}
@@ -184,7 +192,8 @@ func (c *checking) spread(ctx context.Context, image *meta.Image, readers []kafk
 	return outcomes
 }
 
-// witness is the newest point that the controller finds in its store.
+// sentinelPoint returns the newest stored restore point, or `otherwise` if there is none, after checking that the
+// controller can read it. Brokers look for this point to confirm that they use the same store.
 func (c *checking) witness(ctx context.Context, image *meta.Image, otherwise meta.PointID) (meta.PointID, error) {
 	id := otherwise
 	for p := image.PointBefore(image.Archive().NextPoint); p != nil; p = image.PointBefore(p.ID.Number) {
@@ -207,7 +216,8 @@ func withFlawed(image *meta.Image, j archivecall.Job) archivecall.Job {
 	return j
 }
 
-// awaitErrand waits for as long as the broker says that it reads. Each of its reads is bounded by the store's own limits.
+// awaitReadBack sends a read-back call, and repeats it for as long as the broker replies that it is still reading.
+// No overall timeout is needed, because the store's own timeouts limit each read.
 func (c *checking) awaitErrand(ctx context.Context, to kafka.BrokerID, call archivecall.Call) archivecall.Answer {
 	for {
 		answer := c.s.call(ctx, to, call)

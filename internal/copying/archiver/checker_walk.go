@@ -15,20 +15,23 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// noteWalkEvery is how much of a long reading a change of the controller can cost.
+// checkpointEvery is how often the progress of a read-back or scrub is saved in the metadata. It limits the work
+// that is repeated after a controller failover.
 const noteWalkEvery = 10 * time.Second
 
-// walker is a walk, which may be ahead of the metadata.
+// walker is the in-memory progress of a read-back or scrub over the restore points. It may be ahead of the progress
+// saved in the metadata.
 type walker struct {
 	meta.Walk
-	step    *step // nil: that of its point is not made yet
+	step    *step // plan is nil until the reads of the current restore point are planned.
 	notedAt time.Time
-	// latest is the point of the last step, which is the neighbour of the next. It is kept until the walk rests.
+	// latest caches the restore point that was planned last, which is usually the baseline for the next point. It
+	// is dropped when the walker becomes idle.
 	latest   *catalog.Point
 	latestID meta.PointID
 }
 
-// moveTo begins a point.
+// moveTo resets the walker to the beginning of the restore point `id`, in the given stage.
 func (w *walker) moveTo(stage meta.WalkStage, id meta.PointID) {
 	w.Stage, w.Point, w.step = stage, id, nil
 	w.Next, w.Open, w.Bytes, w.Total = kafka.TopicIDPartition{}, nil, 0, 0
@@ -37,7 +40,7 @@ func (w *walker) moveTo(stage meta.WalkStage, id meta.PointID) {
 	}
 }
 
-// readNew has one round read back.
+// stepReadBack performs one step of reading back new restore points, and reports whether it did any work.
 func (c *checking) readNew(ctx context.Context) (bool, error) {
 	c.aimReadBack(c.image())
 	if c.readBack.Stage == meta.Rests {
@@ -50,7 +53,8 @@ func (c *checking) readNew(ctx context.Context) (bool, error) {
 	return c.goOn(ctx, &c.readBack)
 }
 
-// readOld has one round scrubbed, unless a new point waits.
+// stepScrub performs one step of the scrub (the periodic re-read of all restore points), unless a new point is
+// being read back.
 func (c *checking) readOld(ctx context.Context) (bool, error) {
 	if c.s.checkers.isReadingBack.Load() {
 		return false, nil
@@ -76,10 +80,12 @@ func isReadable(image *meta.Image, id meta.PointID) bool {
 	return image.Archive().Keeps(id) && image.Flaw(pointKey(id)) == nil
 }
 
-// wasRead reports whether a point of this generation can vouch for the objects that it shares with another.
+// wasRead reports whether the restore point `p` was read back and is still readable. If so, objects that another
+// point shares with `p` need not be read again.
 func wasRead(image *meta.Image, p *meta.Point) bool { return p.Read != 0 && isReadable(image, p.ID) }
 
-// aimReadBack stays with its point, or takes the next that waits.
+// selectReadBack chooses the restore point to read back: the current point if it is unfinished, and otherwise the
+// next unread point.
 func (c *checking) aimReadBack(image *meta.Image) {
 	w := &c.readBack
 	if w.Stage != meta.Rests && waitsForReading(image, image.Point(w.Point.Number)) {
@@ -99,8 +105,9 @@ func waitsForReading(image *meta.Image, p *meta.Point) bool {
 	return p != nil && p.Read == 0 && isReadable(image, p.ID)
 }
 
-// nextUnread takes new points in their order, and then goes back to older ones. So after an upgrade, the newest point does not wait
-// for the whole history. One whose put has had no answer is tried, too, once a later one is stored.
+// nextUnread returns the next restore point to read back, or nil. It takes new points in order, and then goes back
+// to older points, so that after an upgrade the newest point does not wait for the whole history. A point whose
+// write was never confirmed is tried too, once a later point is stored.
 func (c *checking) nextUnread(image *meta.Image) *meta.Point {
 	newest := newestStored(image)
 	if newest == nil {
@@ -132,10 +139,10 @@ func (c *checking) nextUnread(image *meta.Image) *meta.Point {
 	return nil
 }
 
-// looked are the numbers of points that do not wait to be read back: from first to below until.
+// scannedRange is the range [first, until) of restore point numbers that are known not to need a read-back.
 type looked struct{ first, until int64 }
 
-// lookFrom begins at the newest point that was read, or else at the newest.
+// initialRange returns an empty range at the newest restore point that was read back, or at `newest` if none was.
 func lookFrom(image *meta.Image, newest *meta.Point) looked {
 	for p := newest; p != nil; p = image.PointBefore(p.ID.Number) {
 		if p.Read != 0 {
@@ -145,19 +152,21 @@ func lookFrom(image *meta.Image, newest *meta.Point) looked {
 	return looked{newest.ID.Number, newest.ID.Number}
 }
 
-// pass adds a point next to them.
+// include extends the range to cover the adjacent restore point `number`. A zero range stays zero.
 func (l *looked) pass(number int64) {
 	if *l != (looked{}) {
 		l.first, l.until = min(l.first, number), max(l.until, number+1)
 	}
 }
 
-// aimScrub goes from the newest point to the oldest. So what expires on its way is what it needs no more, and what is added is read back.
+// selectScrub starts a scrub when one is due, and chooses the restore point to read. A scrub goes from the newest
+// point to the oldest: points that expire meanwhile need no reading, and points added meanwhile are covered by the
+// read-back.
 func (c *checking) aimScrub(image *meta.Image) {
 	w, now := &c.scrub, c.s.stamp()
 	interval := kafka.Timestamp(c.s.o.Broker.Settings().Archive.ScrubInterval.Milliseconds())
 	firstRead := image.Walk(meta.ReadBack).Began
-	since := now - max(w.Began, firstRead) // far below zero after a wrong clock
+	since := now - max(w.Began, firstRead) // Very negative if the saved time came from a wrong clock.
 	isDue := firstRead != 0 && max(since, -since) >= interval
 	if w.Stage == meta.Rests && !isDue || w.Stage != meta.Rests && isReadable(image, w.Point) {
 		return
@@ -173,14 +182,14 @@ func (c *checking) aimScrub(image *meta.Image) {
 	case w.Stage == meta.Rests:
 		w.Began = now
 		w.moveTo(meta.ReadsAll, newest)
-	case newest.Compare(w.Point) > 0: // it keeps its place
+	case newest.Compare(w.Point) > 0: // Switch to the newer point, but keep the progress within the partitions.
 		w.Point, w.step = newest, nil
 	default:
 		w.moveTo(meta.ReadsAll, newest)
 	}
 }
 
-// passScrubbed goes on to the point before, or ends the scrub.
+// advanceScrub moves the scrub to the next older restore point, or ends the scrub if there is none.
 func (c *checking) passScrubbed(image *meta.Image) {
 	w := &c.scrub
 	if next, exists := c.earlier(image, w.Point); exists {
@@ -191,7 +200,8 @@ func (c *checking) passScrubbed(image *meta.Image) {
 	w.moveTo(meta.Rests, meta.PointID{})
 }
 
-// earlier is the nearest point before one that a scrub takes.
+// earlier returns the nearest restore point before `id` that a scrub covers: a point that was already read back, or
+// a readable point of an earlier owner.
 func (c *checking) earlier(image *meta.Image, id meta.PointID) (meta.PointID, bool) {
 	for p := image.PointBefore(id.Number); p != nil && id.Generation == c.claim.Generation; p = image.PointBefore(p.ID.Number) {
 		if wasRead(image, p) {
@@ -207,7 +217,7 @@ func (c *checking) earlier(image *meta.Image, id meta.PointID) (meta.PointID, bo
 	return meta.PointID{}, false
 }
 
-// later is the nearest one after it.
+// later returns the nearest restore point after `id` that a scrub covers.
 func (c *checking) later(image *meta.Image, id meta.PointID) (meta.PointID, bool) {
 	n, _ := slices.BinarySearchFunc(c.adopted, id, meta.PointID.Compare)
 	for _, adopted := range c.adopted[n:] {
@@ -216,7 +226,7 @@ func (c *checking) later(image *meta.Image, id meta.PointID) (meta.PointID, bool
 		}
 	}
 	for p := range image.PointsFrom(id.Number + 1) {
-		if id.Generation != c.claim.Generation { // generations share no object
+		if id.Generation != c.claim.Generation { // Restore points of different ownership generations share no objects.
 			break
 		}
 		if wasRead(image, p) {
@@ -226,7 +236,7 @@ func (c *checking) later(image *meta.Image, id meta.PointID) (meta.PointID, bool
 	return meta.PointID{}, false
 }
 
-// neighbour is the point whose objects a walk leaves out.
+// baselineFor returns an already verified restore point whose objects the walker `w` can skip, if there is one.
 func (c *checking) neighbour(image *meta.Image, w *walker) (meta.PointID, bool) {
 	if w.Stage == meta.ReadsAll {
 		return meta.PointID{}, false
@@ -237,7 +247,8 @@ func (c *checking) neighbour(image *meta.Image, w *walker) (meta.PointID, bool) 
 	return c.later(image, w.Point)
 }
 
-// goOn reports whether it has done anything, which it has unless it waits for a restore.
+// advance performs the next step of a read-back or scrub: planning a restore point, reading one round, or finishing
+// the point. It returns false only while it yields to a running restore.
 func (c *checking) goOn(ctx context.Context, w *walker) (bool, error) {
 	image := c.image()
 	switch {
@@ -270,7 +281,8 @@ func (c *checking) endStep(ctx context.Context, w *walker) error {
 	return err
 }
 
-// noteScrubbed tells which adopted points a scrub has seen. Without the note a point stays unread, so a full store stops no scrub.
+// markScrubbed records in the store that the scrub has read a restore point of an earlier owner. If the write
+// fails, the point merely stays listed as unread, so a full store does not stop the scrub.
 func (c *checking) noteScrubbed(ctx context.Context, id meta.PointID) {
 	if _, isNoted := slices.BinarySearchFunc(c.scrubbed, id, meta.PointID.Compare); isNoted || id.Generation == c.claim.Generation {
 		return
@@ -287,7 +299,8 @@ func (c *checking) note(ctx context.Context, w *walker, read meta.PointID) error
 	return c.s.submit(ctx, controller.NoteWalk{Claim: c.claim, Walk: w.Walk, Read: read, At: c.s.stamp()})
 }
 
-// makeStep makes none if a point is damaged. The next turn passes over that one.
+// planPoint plans the reads of the walker's current restore point. If that point or its baseline is damaged, no
+// plan is made, and the next step skips the damaged point.
 func (c *checking) makeStep(ctx context.Context, w *walker) error {
 	point, err := c.point(ctx, w.Point)
 	if point == nil {
@@ -309,14 +322,15 @@ func (c *checking) makeStep(ctx context.Context, w *walker) error {
 	return nil
 }
 
-// point is nil without an error where its damage is recorded.
+// point reads a restore point. It returns nil without an error if the point is damaged and the damage was recorded,
+// or if the point never reached the store.
 func (c *checking) point(ctx context.Context, id meta.PointID) (*catalog.Point, error) {
 	point, err := c.a.Point(ctx, id)
 	if !archive.IsDamage(err) {
 		return point, err
 	}
 	if p := c.image().Point(id.Number); p != nil && p.ID == id && p.Stored == 0 && p.Read == 0 && objects.CauseOf(err) == objects.Missing {
-		c.looked.pass(id.Number) // it has never reached the store
+		c.looked.pass(id.Number) // The point never reached the store, so skip it.
 		c.readBack.moveTo(meta.Rests, meta.PointID{})
 		return nil, nil
 	}

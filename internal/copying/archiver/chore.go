@@ -12,16 +12,19 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// The pause of a chore that fails doubles from the first to the last, and is never longer than that between two sweeps.
+// The backoff after a failed deletion doubles from deleteBackoffMin up to deleteBackoffMax. The actual delay never
+// exceeds the sweep interval.
 const (
 	choreFirst = 5 * time.Second
 	choreLast  = time.Hour
 )
 
-// errNotNow puts a deletion off for a reason that passes, or that the status shows anyway.
+// errNotNow postpones a deletion without reporting an error, because the reason is temporary or is already shown in
+// the status.
 var errNotNow = errors.New("nothing may be deleted now")
 
-// chore is one kind of deletion: when it is tried again, and what the status says of it. It is safe for concurrent use.
+// deletionRetry tracks the backoff, the backlog and the last error of one kind of deletion from the archive. It is
+// safe for concurrent use.
 type chore struct {
 	s  *Service
 	of archivecall.Chore
@@ -35,7 +38,7 @@ type chore struct {
 	pause      time.Duration
 }
 
-// isDue reports whether its pause is over. A full store cannot wait for long.
+// isDue reports whether the backoff has elapsed. While the store is full, the delay is at most auditRetryDelay.
 func (c *chore) isDue() bool {
 	c.mu.Lock()
 	since, pause := c.s.now().Sub(c.triedAt), c.pause
@@ -43,7 +46,7 @@ func (c *chore) isDue() bool {
 	return since >= min(pause, c.s.sweepEvery()) || since >= sweepAgain && c.s.isFull()
 }
 
-// noteLeft says how much is still to do.
+// setRemaining records how many items remain to be deleted.
 func (c *chore) noteLeft(n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -53,7 +56,8 @@ func (c *chore) noteLeft(n int) {
 	c.left = n
 }
 
-// noteTry takes the first failure of a try, or nil. It logs a cause once, however often that is met.
+// recordAttempt updates the backoff after a deletion attempt. `err` is the attempt's first error, or nil. Repeated
+// failures with the same cause are logged only once.
 func (c *chore) noteTry(ctx context.Context, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -75,7 +79,8 @@ func (c *chore) noteTry(ctx context.Context, err error) {
 	}
 }
 
-// forget is for a chore that is done, or is no longer this broker's.
+// reset clears the backlog, error and backoff. It is called when the deletion is complete or is not this broker's
+// responsibility.
 func (c *chore) forget() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -97,16 +102,18 @@ func (c *chore) fillStatus(w *archivecall.Work) {
 	}
 }
 
-// failuresInARow is how many items may fail as if the store did, before the others wait for the next try.
+// failuresInARow is how many consecutive items may fail with what looks like a store outage before the remaining
+// items are postponed.
 const failuresInARow = 3
 
-// ofAll is an error that is not about one item.
+// abortError wraps an error that affects all items, so that processAll stops instead of trying the next item.
 type ofAll struct{ error }
 
 func (e ofAll) Unwrap() error { return e.error }
 
-// workOff does each item, whatever becomes of the others. It returns the first error, and the items that are left: first those that it
-// has not come to, so that the same ones never stop it twice. It tells c of its progress, which may be nil.
+// processAll calls `do` for each item, and continues after failures of single items. It returns the first error and
+// the remaining items. Untried items come before failed ones, so that the same failures cannot block the rest
+// twice. Progress is reported to `c`, which may be nil.
 func workOff[T any](todo []T, c *chore, do func(T) error) (left []T, first error) {
 	var failed []T
 	tell := func() {

@@ -22,7 +22,7 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// ownID is empty before `archive init`.
+// ownID returns the id of the cluster's archive, or "" before `archive init`.
 func ownID(image *meta.Image) string {
 	if a := image.Archive(); a != nil {
 		return a.ID
@@ -30,7 +30,8 @@ func ownID(image *meta.Image) string {
 	return ""
 }
 
-// forOrder returns the store and current metadata, to begin or claim an archive with.
+// prepareOwnership returns the store's reader and up-to-date metadata for `archive init` and `archive claim`. It
+// fails if the cluster's feature level does not support archives.
 func (s *Service) forOrder(ctx context.Context) (*archive.Reader, *meta.Image, error) {
 	r, err := s.o.Stores.Reader("")
 	if err != nil {
@@ -44,7 +45,8 @@ func (s *Service) forOrder(ctx context.Context) (*archive.Reader, *meta.Image, e
 	return r, image, err
 }
 
-// begin is `archive init`. A cluster that owns an archive in this store keeps it.
+// initArchive implements `archive init`. If the cluster already owns an archive in this store, that archive is kept
+// and checked.
 func (s *Service) begin(ctx context.Context, call archivecall.Call, submit mirror.Submit) (answer archivecall.Answer, _ error) {
 	r, image, err := s.forOrder(ctx)
 	if err != nil {
@@ -91,7 +93,7 @@ func (s *Service) begin(ctx context.Context, call archivecall.Call, submit mirro
 	return answer, s.take(ctx, a, 1, image, submit)
 }
 
-// claim makes this cluster the owner of an archive that exists.
+// claim implements `archive claim`: it makes this cluster the owner of an existing archive.
 func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirror.Submit) (answer archivecall.Answer, _ error) {
 	r, image, err := s.forOrder(ctx)
 	if err != nil {
@@ -136,7 +138,9 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 		return answer, err
 	}
 	judged := roll.Unjudged()
-	if !call.Force { // the others are judged when they are due to expire
+	// Without --force, only the newest restore point was checked. The others are checked when they are due to
+	// expire.
+	if !call.Force {
 		judged = slices.DeleteFunc(judged, func(id meta.PointID) bool { return id != roll.Points[len(roll.Points)-1] })
 	}
 	if err := noteJudged(ctx, a, judged, image); err != nil {
@@ -145,7 +149,8 @@ func (s *Service) claim(ctx context.Context, call archivecall.Call, submit mirro
 	return answer, s.take(ctx, a, generation+1, image, submit)
 }
 
-// judgeLimit leaves a claim by force the time for its work. It judges only to say what it gives up.
+// claimCheckTimeout returns the time limit for checking that the cluster has the archive's records. A forced claim
+// gets less, to leave time for the claim itself: its check only reports which records are abandoned.
 func judgeLimit(call archivecall.Call) time.Duration {
 	if call.Force {
 		return askLimit / 2
@@ -153,8 +158,9 @@ func judgeLimit(call archivecall.Call) time.Duration {
 	return answerLimit
 }
 
-// checkRestored refuses a cluster that lacks records of the newest point, or would keep it for less time.
-// It returns the records of that point which whole copies lack.
+// checkRestored returns an error if the cluster lacks records of the newest restore point, or has a shorter
+// archive.history.ms than that point. It also returns the partitions that lack records although their topic exists
+// here.
 func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points []meta.PointID,
 	image *meta.Image) ([]archivecall.Note, error) {
 	if len(points) == 0 {
@@ -173,7 +179,8 @@ func (s *Service) checkRestored(ctx context.Context, a archive.Archive, points [
 	return nil, nil
 }
 
-// checkHeld refuses a cluster that lacks topics, records or schemas of the last of some points. A claim would let them expire.
+// checkHasPoint returns an error if the cluster lacks topics, records or schemas of the last restore point in
+// `points`. Claiming the archive would let the backup of that data expire.
 func (s *Service) checkHeld(ctx context.Context, a archive.Archive, points []meta.PointID,
 	image *meta.Image) (*catalog.Point, []archivecall.Note, error) {
 	id := points[len(points)-1]
@@ -224,7 +231,8 @@ func (h holdings) checkTopics(ctx context.Context, point *archive.Chosen) error 
 		len(lacked), point.ID, lacked[0], counted, cure)
 }
 
-// take stores the claim first, so that the former owner has stopped before this one begins.
+// takeOwnership makes this cluster the archive's owner. It writes the claim to the store before updating the
+// metadata, so that the previous owner stops before this cluster starts.
 func (s *Service) take(ctx context.Context, a archive.Archive, generation int64, image *meta.Image, submit mirror.Submit) error {
 	command := controller.TakeArchive{Claim: controller.Claim{Archive: a.ID, Generation: generation},
 		Random: catalog.Random(s.o.Env.Rand.Uint64()), At: s.stamp()}
@@ -238,7 +246,8 @@ func (s *Service) take(ctx context.Context, a archive.Archive, generation int64,
 	return err
 }
 
-// check has every member try an archive, or without one the store. The error is that of the first that fails.
+// check makes every broker and controller test the archive `id`, or only the store if `id` is empty. It returns all
+// results, and the error of the first member that failed.
 func (s *Service) check(ctx context.Context, image *meta.Image, id string) (all []archivecall.Checked, _ error) {
 	call := archivecall.Call{Kind: archivecall.CheckHere, Choice: archivecall.Choice{Archive: id}}
 	a, failed := s.o.Stores.Archive("", id)
@@ -250,7 +259,7 @@ func (s *Service) check(ctx context.Context, image *meta.Image, id string) (all 
 			all = s.askToCheck(ctx, image, call)
 		})
 	}
-	if all == nil { // the checks say better what is wrong
+	if all == nil { // The sentinel object was not stored. Run the checks anyway, because their errors are more specific.
 		all = s.askToCheck(ctx, image, call)
 	}
 	if errors.Is(failed, archive.ErrNoWitness) {
@@ -289,14 +298,15 @@ func (s *Service) askToCheck(ctx context.Context, image *meta.Image, call archiv
 	return all
 }
 
-// checkHere only reads a store in which no archive is named.
+// checkLocal tests this broker's access to the store. If the archive `id` is empty, the test only reads.
 func (s *Service) checkHere(ctx context.Context, id, witness string) archivecall.Checked {
 	ctx, cancel := s.within(ctx, checkLimit)
 	defer cancel()
 	settings, _ := s.o.Stores.Config.Archive.Store("")
 	checked := archivecall.Checked{Broker: s.o.Self, URL: settings.URL}
 	a, err := s.o.Stores.Archive("", id)
-	if err == nil && witness != "" { // first, for a deletion may use up the time
+	// Look for the sentinel first, because a hanging deletion in the check may use up the timeout.
+	if err == nil && witness != "" {
 		err = a.FindWitness(ctx, witness)
 	}
 	switch {
@@ -312,7 +322,7 @@ func (s *Service) checkHere(ctx context.Context, id, witness string) archivecall
 	return checked
 }
 
-// sharesDisk: that is all that a directory warns of.
+// sharesDisk reports whether the store is a directory on the same disk as the broker's data directory.
 func (s *Service) sharesDisk(ctx context.Context) bool {
 	settings, _ := s.o.Stores.Config.Archive.Store("")
 	r, err := s.o.Stores.Reader("")

@@ -14,12 +14,14 @@ import (
 )
 
 const (
-	// samplesAtOnce is how many partitions of a point are read at once, and samplesInACall how many a leader compares in one call.
+	// samplesAtOnce is how many partitions of a restore point are sampled in parallel. samplesInACall is how many
+	// samples a leader compares in one call.
 	samplesAtOnce  = 16
 	samplesInACall = 500
 )
 
-// comparison is a partition of a point, and the topics here that reach its end. One of them has to have the same last batch.
+// comparison pairs a partition of a restore point with the local topics that reach its end offset. At least one of
+// those topics must have the same last batch.
 type comparison struct {
 	listed *catalog.Topic
 	index  kafka.PartitionIndex
@@ -29,7 +31,8 @@ type comparison struct {
 	unread error
 }
 
-// differing names the partitions whose last records are not known to be here. An offset is no proof: another history has it, too.
+// differing returns the partitions whose last batch in the restore point could not be confirmed in this cluster.
+// Comparing end offsets is not enough, because a diverged log can reach the same offset.
 func (h holdings) differing(ctx context.Context, a archive.Archive, all []*comparison) (notes []archivecall.Note) {
 	bounded, cancel := h.s.within(ctx, askLimit)
 	defer cancel()
@@ -55,7 +58,7 @@ func (c *comparison) doubt(isSame map[kafka.TopicIDPartition]bool) *objects.Erro
 	switch {
 	case c.unread != nil:
 		return objects.Errorf(archivecall.Incomplete, "its last records may be others than here, and cannot be read: %v", c.unread)
-	case c.sample == nil: // all of it was read, and it has no record to lose
+	case c.sample == nil: // The restore point has no records in this partition, so nothing can be lost.
 		return nil
 	}
 	why := objects.Errorf(archivecall.Incomplete, "offset %d and perhaps earlier ones, where this cluster has other records", c.sample.To-1)
@@ -70,7 +73,8 @@ func (c *comparison) doubt(isSame map[kafka.TopicIDPartition]bool) *objects.Erro
 	return why
 }
 
-// askLeaders leaves out the partitions that nobody has compared.
+// compareOnLeaders sends the samples to the partition leaders, and returns for each partition whether its log
+// matches. Partitions that no leader compared are absent from the result.
 func (h holdings) askLeaders(ctx context.Context, all []*comparison) map[kafka.TopicIDPartition]bool {
 	byLeader := map[kafka.BrokerID][]archivecall.Sample{}
 	for _, c := range all {
@@ -100,10 +104,11 @@ func (h holdings) askLeaders(ctx context.Context, all []*comparison) map[kafka.T
 	return isSame
 }
 
-// compareHere leaves out what this broker does not lead, or cannot read.
+// compareLocal compares the samples with the local logs. The result omits partitions that this broker does not lead
+// or cannot read.
 func (s *Service) compareHere(samples []archivecall.Sample) (all []archivecall.Compared) {
 	for _, x := range samples {
-		replica, _ := s.o.Broker.ByID(x.ID.TopicID, x.ID.Partition) // health names one that does not open
+		replica, _ := s.o.Broker.ByID(x.ID.TopicID, x.ID.Partition) // Cluster health reports replicas that fail to open.
 		if replica == nil {
 			continue
 		}

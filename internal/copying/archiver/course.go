@@ -14,33 +14,38 @@ import (
 )
 
 const (
-	// The pause of a partition doubles from retryFirst to pauseLast, or to pauseWasted while each try throws chunks away.
+	// The backoff of a partition's upload doubles from storeBackoffMin up to uploadBackoffMax. The limit is
+	// wastedBackoffMax while each attempt discards chunks that it has already uploaded.
 	pauseLast   = 30 * time.Second
 	pauseWasted = 5 * time.Minute
-	// shrinkAgain is how long a whole upload that only makes the backup smaller is put off when it cannot end.
+	// shrinkRetryDelay is the delay after a failed full re-upload whose only purpose was to shrink the backup of a
+	// compacted partition.
 	shrinkAgain = 6 * time.Hour
-	// blameStoreEvery is how often a failed upload stops all others until the store has passed a check.
+	// blameStoreEvery is the minimum time between two occasions on which a failed upload pauses all other uploads
+	// until the store passes a check.
 	blameStoreEvery = time.Minute
 )
 
-// course is what a leader remembers of a partition.
+// uploadState is a leader's in-memory state for the uploads of one partition.
 type course struct {
 	want     catalog.Want
 	isBusy   bool
-	draft    *draft // of its last upload, while it is not busy
+	draft    *draft // pending is the failed upload to resume, if any. It is set only while isBusy is false.
 	shrinkAt time.Time
 	retry
 }
 
-// retry is zero unless the last upload of a partition has failed.
+// retryState is the backoff state of a partition's uploads. It is zero unless the last upload failed.
 type retry struct {
 	failure           *objects.Error
-	since             time.Time // of the first failure in a row
+	since             time.Time // since is the time of the first consecutive failure.
 	failedAt, retryAt time.Time
-	hasWorked         bool // the last upload, though its manifest is not accepted yet
+	// succeeded is true if the last upload finished without an error, even if the controller has not accepted its
+	// manifest yet.
+	hasWorked bool
 }
 
-// fail doubles the pause, up to a limit.
+// fail records a failure and doubles the backoff, up to `limit`.
 func (r *retry) fail(why *objects.Error, now time.Time, limit time.Duration) {
 	if r.failure == nil {
 		r.since = now
@@ -49,7 +54,8 @@ func (r *retry) fail(why *objects.Error, now time.Time, limit time.Duration) {
 	r.failure, r.failedAt, r.retryAt = why, now, now.Add(pause)
 }
 
-// noteWaiting is for a manifest that waits for the controller. An upload that has ended early keeps its own failure.
+// noteWaiting records that the controller has not accepted the uploaded manifest yet. If the upload itself ended
+// early with an error, that error is kept instead of `why`.
 func (r *retry) noteWaiting(why *objects.Error, now time.Time) {
 	if r.failure == nil {
 		r.since = now
@@ -59,14 +65,16 @@ func (r *retry) noteWaiting(why *objects.Error, now time.Time) {
 	}
 }
 
-// noteAccepted keeps the failure and the pause of an upload that has ended early.
+// noteAccepted clears the retry state after the controller has accepted the manifest. If the upload ended early
+// with an error, the error and the backoff are kept.
 func (r *retry) noteAccepted() {
 	if r.hasWorked {
 		*r = retry{}
 	}
 }
 
-// isTold reports whether the status names the partition. Damage is named at once. Other failures may pass, or be those of the store.
+// isReported reports whether the status lists the partition as failing. Damage in the log or the archive is
+// reported at once. Other failures are reported only if they persist, and not while the whole store is failing.
 func (r retry) isTold(now time.Time, storeFails bool) bool {
 	if r.failure == nil {
 		return false
@@ -81,7 +89,8 @@ func (c course) mayShrink(isQuiet bool, now time.Time) bool {
 	return isQuiet && !now.Before(c.shrinkAt)
 }
 
-// rest forgets all but a want that has come since one was met, and an upload that is put off.
+// reset clears the state of a partition that has nothing to upload. It keeps an upload target that differs from
+// `met`, the target just reached, and the due time of a postponed shrinking upload.
 func (c *course) rest(met catalog.Want, now time.Time) {
 	if c.want == met {
 		c.want = catalog.Want{}
@@ -92,10 +101,12 @@ func (c *course) rest(met catalog.Want, now time.Time) {
 	c.retry = retry{}
 }
 
-// overtaken stands for archive.ErrOvertaken. No report has it: a point says what it lacks for that reason.
+// logChanged is the error cause for archivestore.ErrLogChanged. The status never shows this cause, because a
+// restore point itself reports any records that it lacks as a result.
 const overtaken objects.Cause = "overtaken"
 
-// noteFailure sets the pause of the partition. isStored: the upload has ended early, with a manifest.
+// noteFailure classifies an upload error and sets the partition's backoff. `isStored` is true if the upload ended
+// early but still stored a manifest.
 func (u *uploader) noteFailure(ctx context.Context, d *draft, err error, isStored bool) {
 	id, why := d.Next.ID, objects.ErrorOf(err)
 	switch _, isOfLog := errors.AsType[archive.LogError](err); {
@@ -115,8 +126,9 @@ func (u *uploader) noteFailure(ctx context.Context, d *draft, err error, isStore
 	u.change(id, func(c *course) { c.fail(why, u.s.now(), limit) })
 }
 
-// blamesStore decides whether a failed upload stops the others. It does not where another partition has worked since this one failed
-// before, nor again and again: each time the store passes its check, and all others would only get the moments in between.
+// blamesStore reports whether a failed upload should count as a store failure, which pauses all uploads. It does
+// not if another partition has succeeded since this partition began to fail. It also does so at most once in
+// blameStoreEvery: otherwise one bad partition would pause the others again each time the store passed its check.
 func (u *uploader) blamesStore(id kafka.TopicIDPartition) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -128,8 +140,8 @@ func (u *uploader) blamesStore(id kafka.TopicIDPartition) bool {
 	return true
 }
 
-// inTurn orders partitions that have failed, first the one that has waited longest. Of those whose calls hang, only one runs at
-// a time: each keeps a worker and a buffer from the others.
+// orderRetries sorts failed partitions so that the one that has waited longest is retried first. Among partitions
+// whose store calls hang, only one may run at a time, because each ties up a worker and a buffer.
 func (u *uploader) inTurn(ids []kafka.TopicIDPartition) []kafka.TopicIDPartition {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -145,7 +157,7 @@ func (u *uploader) inTurn(ids []kafka.TopicIDPartition) []kafka.TopicIDPartition
 	})
 }
 
-// lacksRoom reports whether the last upload of a partition has found the store full.
+// sawStoreFull reports whether the last upload of any partition failed because the store was full.
 func (u *uploader) lacksRoom() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -1,54 +1,63 @@
-// Package archiver makes the backups of a cluster. The leader of each partition uploads it and deletes its old objects, and
-// the active controller makes restore points and lets them expire.
+// Package archivesvc makes the continuous backups of a cluster, and runs inside every broker. The leader of each
+// partition uploads the partition and deletes its old objects. The active controller creates restore points,
+// verifies them and expires them.
 //
-// What it is not: it decides neither what is uploaded nor what is deleted (catalog does), and restores nothing (restorer does).
+// Package archive decides what is uploaded and what is deleted. Package restoresvc restores.
 //
 // # Invariants
 //
-//  1. Nothing that serves a client waits for the store, but a trim while a point is being made, for trimWait at most.
-//  2. A partition has one upload at a time, until the metadata here shows what became of its manifest.
-//  3. A point notes log starts, then the offsets of groups, then high watermarks. In another order, a job's input would count as
-//     read although its results are not in the point. The high watermark of a registry is noted when all other manifests are fixed.
-//  4. Whoever adds a point or deletes anything has just listed the points, and judged them by metadata that is newer.
-//  5. What the controller remembers may be lost at any time.
-//  6. The flaws of a point are recorded before it counts as read.
-//  7. No point waits for a deletion, and no deletion for another that the store refuses.
+//  1. No client request waits for the object store. The exception is DeleteRecords while a restore point is being
+//     created, which waits for at most trimWait.
+//  2. A partition has one upload at a time, until the local metadata shows whether the upload's manifest was
+//     accepted.
+//  3. A restore point records log start offsets, then the committed offsets of groups, then high watermarks. In any
+//     other order, an application's input could count as consumed although its output is not in the point. The high
+//     watermark of a schema registry's topic is recorded after all other manifests are fixed.
+//  4. Before adding a restore point or deleting anything, the service lists the points, and checks the listing
+//     against metadata that is newer than the listing.
+//  5. The controller's in-memory state may be lost at any time.
+//  6. The damaged objects of a restore point are recorded before the point counts as read back.
+//  7. No restore point waits for a deletion, and no deletion waits for another deletion that the store refuses.
 //
 // # File map
 //
-//	service.go   what all parts share
-//	run.go       their goroutines
-//	reach.go     whether this broker can use the store
-//	uploader.go  which partitions are uploaded now
-//	course.go    what it remembers of a partition, and how long that waits after a failure
-//	draft.go     an upload that has failed goes on where it has stopped
-//	tidier.go    the leftovers of failed uploads are found and deleted
-//	chore.go     the pauses and the status of each kind of deletion
-//	offers.go    manifests go to the controller together
-//	sweeper.go   a leader deletes
-//	keeper.go    the controller's turn: when a point is made, and who owns the archive
-//	expirer.go   it ends old points, and deletes them
-//	emptier.go   it deletes the objects of purged topics
-//	leave.go     what every deletion has to pass
-//	point.go     making one
-//	schemas.go   the topic of a registry is settled last; a claim needs its schemas
-//	readback.go  its manifests are in the controller's store
-//	checker*.go  the controller has the objects of all points read: walks, their steps, and what becomes of flaws
-//	reader.go    a broker reads them, within its budget
-//	yield.go     the reading takes turns with restores
-//	audit.go     a leader compares its manifests with a listing
-//	flaws.go     damage is recorded
-//	proof.go     what was read and found, for people
-//	groups.go    its offsets
-//	body.go      its topics, settings and users
-//	claim.go     archive init, claim and check
-//	mend.go      a lost marker or claim is put back
-//	held.go      which topics of a point a claiming cluster has
-//	compare.go   whether it has the same records at their ends
-//	adopted.go   points that a claim has not seen are judged before they expire or are deleted
-//	history.go   what a shorter history deletes
-//	calls.go     what commands and other brokers ask
-//	readings.go  those that read a slow store for longer than a request lasts
-//	status.go    how the backups are
-//	faults*.go   planted faults, for proving the tests
+//	service.go            the service, and helpers that all its parts share
+//	run.go                all goroutines
+//	store_monitor.go      whether this broker can use the store
+//	uploader.go           which partitions are uploaded next
+//	upload_retry.go       the upload state of a partition, and its backoff after failures
+//	pending_upload.go     resuming a failed upload
+//	orphan_scan.go        finding and deleting the objects of failed uploads
+//	deletion_retry.go     the backoff and status of each kind of deletion
+//	manifest_queue.go     submitting manifests to the controller in batches
+//	sweeper.go            a leader deletes the expired objects of its partitions
+//	point_scheduler.go    when the controller creates a restore point, and who owns the archive
+//	expirer.go            the controller expires and deletes old restore points
+//	topic_purger.go       the controller deletes the objects of purged topics
+//	delete_permit.go      the checks that precede every deletion
+//	point.go              creating a restore point
+//	schemas.go            schema registry topics in restore points and ownership claims
+//	manifest_check.go     checking that a new point's manifests are in the controller's store
+//	checker.go            the controller's loops that have all objects read back
+//	checker_walk.go       which restore point is read back or scrubbed next
+//	checker_step.go       distributing the reads of one restore point over the brokers
+//	checker_damage.go     tracing and rechecking damaged objects
+//	reader.go             a broker reads objects back, within its rate limits
+//	yield.go              pausing the read-back while restores run
+//	audit.go              a leader compares its manifests with a directory listing
+//	damage.go             recording damaged objects in the metadata
+//	point_health.go       reporting what was read back and what was found
+//	groups.go             the committed offsets in a restore point
+//	body.go               the topics, settings and users in a restore point
+//	claim.go              archive init, archive claim and archive check
+//	repair.go             rewriting a lost marker or claim object
+//	claim_topics.go       whether a claiming cluster has the topics of a restore point
+//	compare.go            whether a claiming cluster has the same last records
+//	adopted.go            checking an earlier owner's points before they expire or are deleted
+//	history.go            previewing what a shorter history deletes
+//	calls.go              handling and sending archive calls
+//	background_reads.go   reads of a slow store that outlast their request
+//	status.go             the backup status
+//	faults.go             injected faults, which prove that tests can fail
+//	faults_on.go          enabling the injected faults in builds with the tag "faults"
 package archiver

@@ -13,19 +13,22 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// spareFor is how long an upload that stands still keeps the tombstones of its log. Once one has gone, it has to begin again.
+// tombstoneHoldMax is how long a stalled upload keeps compaction from removing tombstones in its log. If a
+// tombstone is removed afterwards, the upload has to start over.
 const spareFor = time.Hour
 
-// draft is an upload whose manifest was never offered. It outlasts failures, so that no chunk is stored twice. It belongs to the
-// worker while its partition is busy, and otherwise to the uploader.
+// pendingUpload is an upload whose manifest has not been submitted to the controller. It is kept across failures,
+// so that no chunk is uploaded twice. A worker owns it while the partition is busy, and the uploader owns it
+// otherwise.
 type draft struct {
 	*archive.Upload
 	claim    controller.Claim
-	storedAt time.Time // its last chunk
-	unspare  func()    // nil: it keeps no tombstones
+	storedAt time.Time // storedAt is when the last chunk was stored.
+	unspare  func()    // releaseHold lets compaction remove tombstones again. It is nil if no tombstones are held.
 }
 
-// takeDraft returns the upload that has failed if it can go on, and otherwise a new one. It is nil where there is nothing to do now.
+// resumeOrStart returns the partition's failed upload if that can be resumed, and otherwise a new upload. It
+// returns nil if there is nothing to upload.
 func (u *uploader) takeDraft(id kafka.TopicIDPartition) (d *draft) {
 	u.change(id, func(c *course) { d, c.draft = c.draft, nil })
 	if d != nil && u.isCurrent(d) {
@@ -39,7 +42,8 @@ func (u *uploader) takeDraft(id kafka.TopicIDPartition) (d *draft) {
 	return &draft{Upload: x, claim: claim}
 }
 
-// isCurrent reports whether the controller would accept the manifest of a draft.
+// isCurrent reports whether the controller would still accept the upload's manifest: the archive's owner, the
+// leader epoch and the previous manifest are unchanged.
 func (u *uploader) isCurrent(d *draft) bool {
 	image := u.s.o.Quorum.Image()
 	state, exists := image.Partition(d.Next.ID)
@@ -52,14 +56,16 @@ func (u *uploader) isCurrent(d *draft) bool {
 
 func isSame(x, y *meta.Manifest) bool { return x == y || x != nil && y != nil && *x == *y }
 
-// endsAttempt reports whether trying again is unlikely to help, so that a manifest should list what is stored.
+// endsAttempt reports whether retrying after `err` is unlikely to help. In that case the upload should end with a
+// manifest of the chunks stored so far.
 func endsAttempt(err error) bool {
 	_, isOfLog := errors.AsType[archive.LogError](err)
 	return isOfLog || errors.Is(err, archive.ErrOvertaken) || objects.CauseOf(err) == objects.Full
 }
 
-// survives reports whether a draft is kept after a failure. A full store needs its room. And an upload that only shrinks the
-// backup must not wait for damage in old records, because new ones would wait behind it.
+// isResumable reports whether the upload is kept for a retry after `err`. It is dropped if the store is full, to
+// free the space. An upload that only shrinks the backup is also dropped after a log read error, because new
+// records would otherwise wait behind the damaged old ones.
 func (d *draft) survives(err error) bool {
 	if _, isOfLog := errors.AsType[archive.LogError](err); isOfLog {
 		return d.HasProgress() && !d.Task.OnlyShrinks()
@@ -67,7 +73,8 @@ func (d *draft) survives(err error) bool {
 	return d.HasProgress() && !endsAttempt(err)
 }
 
-// keepOrAbandon frees a partition whose upload has failed.
+// keepOrAbandon marks the partition as not busy after a failed upload, and either keeps the upload for a retry or
+// discards it.
 func (u *uploader) keepOrAbandon(d *draft, err error) {
 	id := d.Next.ID
 	if d.survives(err) {
@@ -83,7 +90,7 @@ func (u *uploader) keepOrAbandon(d *draft, err error) {
 	u.change(id, func(c *course) { c.isBusy = false })
 }
 
-// abandon has the objects of a draft deleted. d may be nil.
+// abandon discards an upload, and queues its stored objects for deletion. `d` may be nil.
 func (u *uploader) abandon(d *draft) {
 	if d != nil {
 		d.endSparing()
@@ -91,7 +98,8 @@ func (u *uploader) abandon(d *draft) {
 	}
 }
 
-// own names the objects of a partition that this process may still offer. While it is busy they are not known.
+// pendingObjects returns the partition's stored objects that this process may still put into a manifest. `isKnown`
+// is false while an upload of the partition is running.
 func (u *uploader) own(id kafka.TopicIDPartition) (names []string, isKnown bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -114,7 +122,8 @@ func (d *draft) spareTombstones(clean func(*partition.Partition)) {
 	}
 }
 
-// limitSparing takes nil, too.
+// expireHold lets compaction remove tombstones again if the upload has stored nothing for tombstoneHoldMax. `d` may
+// be nil.
 func (d *draft) limitSparing(now time.Time) {
 	if d != nil && now.Sub(d.storedAt) > spareFor {
 		d.endSparing()

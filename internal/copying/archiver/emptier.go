@@ -15,24 +15,26 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// emptier is the active controller's work of deleting the topics that only the store has. Another controller goes on where it has
-// stopped, since the store lists only what is left.
+// topicPurger runs on the active controller, and deletes the backups of topics that exist only in the store. After
+// a failover the new controller continues the work, because the store lists only what remains.
 type emptier struct {
 	s     *Service
 	chore *chore
 	emptying
 }
 
-// emptying is what its goroutine remembers for one claim.
+// purgeState is the topic purger's in-memory state for one ownership claim of the archive.
 type emptying struct {
 	claim    controller.Claim
-	listedAt time.Time // the topics of the store
-	// unlisted are the topics whose partitions are not known yet, and unemptied the partitions that are left.
+	listedAt time.Time // listedAt is when the store's topics were last listed.
+	// unlisted holds the topics whose partitions have not been listed yet. unemptied holds the partitions whose
+	// objects remain to be deleted.
 	unlisted  []kafka.TopicID
 	unemptied []kafka.TopicIDPartition
-	// left counts those of each topic that it has taken up, or is unknown.
+	// left counts the remaining partitions of each queued topic. The value is unknownCount until the topic's
+	// partitions are listed.
 	left      map[kafka.TopicID]int
-	lingering meta.PointID // see clearing
+	lingering meta.PointID // lingering is the storage for sweepAttempt.seen, kept between attempts.
 }
 
 const unknown = -1
@@ -67,7 +69,7 @@ func (e *emptier) look(ctx context.Context) {
 	e.chore.noteTry(ctx, cmp.Or(err, e.list(ctx, a), e.empty(ctx), e.finish(ctx)))
 }
 
-// retire notes the topics that only the store has.
+// retire records in the metadata the topics that have objects in the store but do not exist in the cluster.
 func (e *emptier) retire(ctx context.Context, a archive.Archive) error {
 	found, err := a.Topics(ctx)
 	if err != nil {
@@ -84,7 +86,7 @@ func (e *emptier) retire(ctx context.Context, a archive.Archive) error {
 	return nil
 }
 
-// takeUp adds the retired topics that no kept point has.
+// enqueueExpired queues for deletion the purged topics that no retained restore point contains.
 func (e *emptier) takeUp(image *meta.Image) {
 	if e.left == nil {
 		e.left = map[kafka.TopicID]int{}
@@ -130,7 +132,7 @@ func (e *emptier) empty(ctx context.Context) (err error) {
 	return err
 }
 
-// finish has the metadata forget the topics that are empty.
+// finish removes from the metadata the purged topics whose objects have all been deleted.
 func (e *emptier) finish(ctx context.Context) error {
 	var emptied []kafka.TopicID
 	for id, n := range e.left {

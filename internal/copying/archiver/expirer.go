@@ -12,16 +12,17 @@ import (
 	"holdfast/internal/copying/archivecall"
 )
 
-// expirer is the active controller's work of ending old points in the metadata, and then deleting them. Points end also while the
-// store refuses to delete them: the metadata has room for only so many. It writes nothing to the store, which may be full.
+// expirer runs on the active controller. It first expires old restore points in the metadata, and then deletes them
+// from the store. Points expire even while the store refuses deletions, because the metadata holds only a limited
+// number. Expiry does not depend on writing to the store, which may be full.
 type expirer struct {
 	s                *Service
 	ending, deleting *chore
 
-	// These are of its goroutine.
+	// The following fields are used only by the expirer's goroutine.
 	claim     controller.Claim
 	lookedAt  time.Time
-	clearedTo int64 // the horizon below which no point is in the store
+	clearedTo int64 // clearedTo is the restore point number below which all points have been deleted from the store.
 	clearedAt time.Time
 }
 
@@ -37,7 +38,8 @@ func (e *expirer) look(ctx context.Context) {
 		e.deleting.forget()
 		return
 	}
-	rest := max(e.s.retryAfter(), time.Duration(image.PointCount())*time.Millisecond) // a look goes over all points
+	// Poll less often with many restore points, because each poll visits them all.
+	rest := max(e.s.retryAfter(), time.Duration(image.PointCount())*time.Millisecond)
 	if e.s.now().Sub(e.lookedAt) < rest || !e.s.mayDelete(e.claim) {
 		return
 	}
@@ -48,7 +50,8 @@ func (e *expirer) look(ctx context.Context) {
 	case e.ending.isDue():
 		e.try(ctx, e.ending, e.end)
 	}
-	if e.claim.Generation > 1 && e.s.now().Sub(e.clearedAt) >= e.s.sweepEvery() { // the store may show an adopted point at any time
+	// The store may reveal a restore point of an earlier owner at any time, so repeat the deletion periodically.
+	if e.claim.Generation > 1 && e.s.now().Sub(e.clearedAt) >= e.s.sweepEvery() {
 		e.clearedTo = 0
 	}
 	image = e.s.o.Quorum.Image()
@@ -57,7 +60,8 @@ func (e *expirer) look(ctx context.Context) {
 	}
 }
 
-// try gives the archive up if that is why nothing may be deleted.
+// try runs `do` and records the result in `c`. If the deletion was postponed, try checks whether another cluster
+// writes to the archive, and if so gives up ownership.
 func (e *expirer) try(ctx context.Context, c *chore, do func(context.Context) error) {
 	err := do(ctx)
 	if errors.Is(err, errNotNow) {
@@ -68,13 +72,14 @@ func (e *expirer) try(ctx context.Context, c *chore, do func(context.Context) er
 	c.noteTry(ctx, err)
 }
 
-// end moves the horizon, and only to a point that it has just read.
+// expire advances the horizon, the number of the oldest retained restore point. It first reads the point that will
+// become the oldest, to be sure that the point is readable.
 func (e *expirer) end(ctx context.Context) error {
 	l, err := e.s.leave(ctx, e.claim)
 	if err != nil {
 		return err
 	}
-	now, _ := l.Confirmed.Time() // it was confirmed
+	now, _ := l.Confirmed.Time() // Cannot fail: the permit has a confirmed time.
 	horizon := controller.Horizon(l.image, e.s.o.Broker.Settings(), now)
 	if horizon <= l.Of.Horizon {
 		return nil
@@ -82,7 +87,7 @@ func (e *expirer) end(ctx context.Context) error {
 	if _, err := l.ListedPoint(ctx, l.roll, l.image.Point(horizon).ID); err != nil {
 		return err
 	}
-	if l.Of.Horizon == 0 { // only the first move ends adopted points
+	if l.Of.Horizon == 0 { // The first expiry also expires all restore points of earlier owners.
 		if err := e.s.checkAdopted(ctx, l); err != nil {
 			return err
 		}
@@ -98,7 +103,9 @@ func (e *expirer) delete(ctx context.Context) error {
 	expired := len(l.roll.Expired(l.Of))
 	e.deleting.noteLeft(expired)
 	held := e.s.checkAdopted(ctx, l)
-	if held != nil { // an incomplete point needs those before it. Sweeps spare the objects of all that stay
+	// Keep all restore points of earlier owners, because an incomplete point depends on the points before it.
+	// Sweeps keep the objects of every point that remains.
+	if held != nil {
 		l.roll.Points = slices.DeleteFunc(l.roll.Points, func(id meta.PointID) bool { return id.Generation < l.Of.Generation })
 	}
 	err = cmp.Or(l.Points(ctx, l.roll), held)

@@ -2,23 +2,28 @@ package archiver
 
 import "holdfast/internal/platform/plant"
 
-// Faults are planted on purpose, to prove that tests can fail. The zero value plants none.
+// Faults selects deliberate bugs, which prove that the tests can detect them. The zero value enables none.
 type Faults struct {
 	plant.None[bool]
-	// HalfCopyCounts takes a copy that a restore has not completed for its original.
+	// HalfCopyCounts treats a partially restored topic as if it were a complete copy of the original.
 	HalfCopyCounts bool
-	// EmptiesEarly deletes the objects of a purged topic before its points have expired.
+	// EmptiesEarly deletes the objects of a purged topic before the restore points that contain the topic have
+	// expired.
 	EmptiesEarly bool
-	// AnyListing believes a list of points that lacks this cluster's claim, and AnyOwner deletes whoever has claimed the archive.
+	// AnyListing trusts a listing of restore points that lacks this cluster's ownership claim. AnyOwner deletes
+	// objects even if another cluster has claimed the archive.
 	AnyListing, AnyOwner bool
-	// ObjectsFirst deletes the objects of expired points that are still listed. SweepsByNewest keeps only what the newest manifest names.
+	// ObjectsFirst deletes the objects of expired restore points that the store still lists. SweepsByNewest keeps
+	// only the objects of a partition's newest manifest.
 	ObjectsFirst, SweepsByNewest bool
-	// DeposedMarkCounts takes the mark of a leader whose epoch has ended meanwhile. No test can notice that: making.marks says why.
+	// StaleOffsetsCount accepts offsets reported by a leader whose leader epoch has since ended. No test can detect
+	// this fault, because a second safeguard exists; see pointBuilder.fetchOffsets.
 	DeposedMarkCounts bool
-	// ChunksUnread takes the name of a partition's manifest for proof of its objects.
+	// ChunksUnread counts a restore point as read back without reading the objects of its partitions.
 	ChunksUnread bool
-	// SchemasSettledEarly settles the topic of a registry together with the others.
+	// SchemasSettledEarly fixes the end offset of a schema registry's topic together with the other topics, instead
+	// of after them.
 	SchemasSettledEarly bool
-	// NoLastCheck announces a stored point without looking whether the archive is still this cluster's.
+	// NoLastCheck records a restore point as stored without checking that this cluster still owns the archive.
 	NoLastCheck bool
 }

@@ -2,5 +2,6 @@
 
 package archiver
 
-// Plants hides that of plant.None: this build has the faults that are asked for.
+// Plants reports whether a fault is active. It overrides the method of plant.None, so that this build enables the
+// requested faults.
 func (Faults) Plants(asked bool) bool { return asked }

@@ -16,13 +16,15 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// flawsAtOnce keeps a command at about 100 KB.
+// damageBatch is the maximum number of damaged objects in one controller command, which keeps the command at about
+// 100 KB.
 const flawsAtOnce = 200
 
-// flawOf is a damaged object of a partition. in is the point that lists it, or zero for the present manifest.
+// objectDamage builds the report for a damaged chunk, page or manifest. `in` is the restore point that lists the
+// object, or zero if the partition's current manifest lists it.
 func flawOf(topic string, id kafka.TopicIDPartition, in meta.PointID, d archivecall.Damage) controller.FoundFlaw {
 	e := d.Entry
-	made, _ := catalog.VersionOf(e.Name) // a listing has no other names
+	made, _ := catalog.VersionOf(e.Name) // Names in a manifest always parse.
 	return controller.FoundFlaw{Made: made, Flaw: meta.Flaw{FlawKey: meta.FlawKey{ID: id, Name: e.Name}, Topic: topic, In: in,
 		Size: e.Size, Sum: e.Sum, From: e.From, To: e.To, Blocks: e.Blocks, Cause: string(d.Why.Cause), Text: d.Why.Text}}
 }
@@ -31,18 +33,19 @@ func pointKey(id meta.PointID) meta.FlawKey {
 	return meta.FlawKey{Name: catalog.PointName(id, catalog.KindPoint)}
 }
 
-// pointFlaw is the damage of a point's own object.
+// pointDamage builds the report for a restore point whose own object is missing or corrupt.
 func pointFlaw(id meta.PointID, err error) controller.FoundFlaw {
 	why := objects.ErrorOf(err)
 	return controller.FoundFlaw{Flaw: meta.Flaw{FlawKey: pointKey(id), In: id, Cause: string(why.Cause), Text: why.Text}}
 }
 
-// presentFlaw is a damaged object of a partition's present manifest.
+// currentDamage builds the report for a damaged object of a partition's current manifest.
 func (s *Service) presentFlaw(id kafka.TopicIDPartition, d archivecall.Damage) controller.FoundFlaw {
 	return flawOf(noteOf(s.o.Quorum.Image(), id, &d.Why).Topic, id, meta.PointID{}, d)
 }
 
-// report has damage recorded and repaired. Below meta.LevelSound nothing can record it, and the whole partition is uploaded anew.
+// reportDamage has the controller record damaged objects, which triggers their repair. At a feature level that
+// cannot record single objects, the whole partition is uploaded again instead.
 func (s *Service) report(ctx context.Context, claim controller.Claim, flaws ...controller.FoundFlaw) error {
 	image := s.o.Quorum.Image()
 	flaws = slices.DeleteFunc(slices.Clone(flaws), func(f controller.FoundFlaw) bool { return image.Flaw(f.FlawKey) != nil })
@@ -71,7 +74,8 @@ func (s *Service) report(ctx context.Context, claim controller.Claim, flaws ...c
 	return nil
 }
 
-// ReportOfRestore records the damage that a restore has met, if that is in the cluster's own archive.
+// ReportRestoreDamage records a damaged object that a restore has found, if the object is in the cluster's own
+// archive.
 func (s *Service) ReportOfRestore(ctx context.Context, d restorer.Damage) {
 	image := s.o.Quorum.Image()
 	damage, is := archive.DamageOf(d.Err)

@@ -19,11 +19,14 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// groupsWait is how long a point waits for a coordinator. It outlasts an election and a load.
+// groupsWait is how long the creation of a restore point waits for a group coordinator. It is longer than a leader
+// election plus the loading of the coordinator's state.
 const groupsWait = 20 * time.Second
 
-// groups asks every coordinator. The groups of one that stays silent keep the offsets of the last point: those are behind,
-// so that work is repeated and none is skipped. since is when the last point began, for each of those groups.
+// groups fetches the committed offsets from all group coordinators. If a coordinator does not reply, its groups
+// keep their offsets from the previous restore point, so a restored consumer may repeat records but skips none.
+// `silent` counts the __consumer_offsets partitions without a reply, and `since` maps each of their groups to the
+// previous point's start time.
 func (s *Service) groups(ctx context.Context, a archive.Archive) (all []catalog.Group, silent int, since map[string]kafka.Timestamp,
 	_ error) {
 	offsets := s.o.Quorum.Image().TopicByName(kafka.OffsetsTopic)
@@ -42,7 +45,9 @@ func (s *Service) groups(ctx context.Context, a archive.Archive) (all []catalog.
 	}
 	if newest := newestStored(s.o.Quorum.Image()); len(untold) > 0 && newest != nil {
 		last, err := a.Point(ctx, newest.ID)
-		if err != nil && !archive.IsDamage(err) { // else the new point has none, and says so
+		// If the previous restore point is damaged, the new point has no offsets for these groups and is marked
+		// incomplete.
+		if err != nil && !archive.IsDamage(err) {
 			return nil, 0, nil, fmt.Errorf("read the offsets of the last point: %w", err)
 		}
 		for i := 0; last != nil && i < len(last.Body.Groups); i++ {
@@ -55,11 +60,13 @@ func (s *Service) groups(ctx context.Context, a archive.Archive) (all []catalog.
 	return all, len(untold), since, nil
 }
 
-// queuesSettle is how long after a cut a leader may still have to hold a share group against its log, in milliseconds.
+// shareSettleMillis is how long after a log truncation a leader may still need to adjust a share group's state to
+// the truncated log.
 const queuesSettle = 5000
 
-// keepBelowCuts lowers the offsets in logs that were cut after these were read, which was when the point began unless since says
-// otherwise. The point has the records that have taken their place.
+// clampToTruncations lowers committed offsets in partitions that were truncated after the offsets were read,
+// because the restore point has different records after the truncation offset. Offsets count as read when the point
+// began, unless `since` has a time for the group.
 func keepBelowCuts(point *catalog.Point, since map[string]kafka.Timestamp, image *meta.Image) {
 	for _, g := range point.Body.Groups {
 		for i := range g.Commits {
@@ -76,7 +83,8 @@ func keepBelowCuts(point *catalog.Point, since map[string]kafka.Timestamp, image
 	}
 }
 
-// askCoordinators takes those out of untold that have answered.
+// fetchCommitted requests the committed offsets of the __consumer_offsets partitions in `pending`. It removes from
+// `pending` each partition whose coordinator replied.
 func (s *Service) askCoordinators(ctx context.Context, untold map[kafka.PartitionIndex]bool) (all []catalog.Group) {
 	byLeader, image := map[kafka.BrokerID][]meta.Partition{}, s.o.Quorum.Image()
 	for _, p := range image.TopicByName(kafka.OffsetsTopic).Partitions {
@@ -101,7 +109,8 @@ func (s *Service) askCoordinators(ctx context.Context, untold map[kafka.Partitio
 	return all
 }
 
-// groupsHere are those of one partition of __consumer_offsets, by a coordinator that knows of every cut that the asker does.
+// localGroups returns the committed offsets stored in one __consumer_offsets partition. It first waits for the
+// caller's metadata offset, so that this coordinator knows of every log truncation that the caller knows of.
 func (s *Service) groupsHere(ctx context.Context, call archivecall.Call) (all []catalog.Group, _ error) {
 	ctx, cancel := s.within(ctx, groupsWait/10)
 	defer cancel()

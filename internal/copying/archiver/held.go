@@ -15,11 +15,13 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// holdings are the topics that a cluster has in use. A name proves nothing: a client may have created an empty topic.
+// localTopics indexes a cluster's live topics by topic id, for comparison with a restore point. Names are not
+// compared, because a client may have created an empty topic with the same name.
 type holdings struct {
-	s        *Service
-	image    *meta.Image
-	copies   map[kafka.TopicID][]*meta.Topic // by the id of their source
+	s     *Service
+	image *meta.Image
+	// copies has the mirrored and restored topics, keyed by the id of their source topic.
+	copies   map[kafka.TopicID][]*meta.Topic
 	progress map[kafka.TopicIDPartition]mirrorcall.Progress
 }
 
@@ -37,7 +39,8 @@ func (s *Service) holdingsOf(ctx context.Context, image *meta.Image) holdings {
 	return h
 }
 
-// lackedTopics are the names of those in the point whose records a claim would let expire.
+// missingTopics returns the names of the restore point's topics that this cluster lacks. Claiming the archive would
+// let their backups expire.
 func (h holdings) lackedTopics(ctx context.Context, point *archive.Chosen) (names []string, _ error) {
 	var copied []*catalog.Topic
 	for i := range point.Body.Topics {
@@ -59,9 +62,9 @@ func (h holdings) lackedTopics(ctx context.Context, point *archive.Chosen) (name
 	return names, err
 }
 
-// widenIncomplete gives each incomplete partition of a point the end that it has in the last earlier point in which it is complete,
-// if that is higher. A partition without a leader has no records in its point, and an empty mirror or an old disk would have
-// all of it.
+// widenIncomplete raises the end offset of each incomplete partition in `point` to the highest end found in the
+// `earlier` restore points, back to the last point in which the partition was complete. Without this, a partition
+// that had no leader would appear empty, and an empty mirror or an old disk would seem to have all its records.
 func widenIncomplete(ctx context.Context, a archive.Archive, point *catalog.Point, earlier []meta.PointID, image *meta.Image) error {
 	isMirrored, open := map[kafka.TopicID]bool{}, map[kafka.TopicIDPartition]*catalog.Partition{}
 	for t := range image.EachTopic() {
@@ -103,7 +106,8 @@ func (h holdings) hasItself(id catalog.TopicID) bool {
 	return h.image.Served().TopicByID(kafka.TopicID(id)) != nil
 }
 
-// hasAllOf reports whether the topic with an id is here, or a copy that stands for it. A mirror must reach the ends of listed.
+// hasAllOf reports whether this cluster has the topic `id`, or a complete copy of that topic. A mirror counts only
+// if it reaches the end offsets of `listed`.
 func (h holdings) hasAllOf(id catalog.TopicID, listed *catalog.Topic) bool {
 	if id == (catalog.TopicID{}) {
 		return false
@@ -116,7 +120,8 @@ func (h holdings) hasAllOf(id catalog.TopicID, listed *catalog.Topic) bool {
 	})
 }
 
-// reaches judges a mirror that still copies, or that was promoted by force.
+// reaches reports whether the mirror `t` has not diverged and has reached all end offsets of `listed`. It is used
+// for mirrors that are still copying or were promoted by force.
 func (h holdings) reaches(t *meta.Topic, listed *catalog.Topic) bool {
 	for i, p := range listed.Partitions {
 		if p.From < p.To && h.endOf(t, kafka.PartitionIndex(i)) < p.To {
@@ -126,8 +131,8 @@ func (h holdings) reaches(t *meta.Topic, listed *catalog.Topic) bool {
 	return len(t.Mirror.Diverged) == 0
 }
 
-// behind names the records of a point that no later point would have: after a restore to an earlier time, on older disks,
-// or in a copy that is not backed up.
+// missingRecords returns the partitions with records in the restore point that no future point would contain. This
+// happens after a restore to an earlier time, with older disks, or if the local copy is excluded from backups.
 func (h holdings) behind(ctx context.Context, point *archive.Chosen) (notes []archivecall.Note) {
 	marks := (&making{s: h.s}).marks(ctx, h.s.backedUp(h.image))
 	var unproven []*comparison
@@ -156,7 +161,8 @@ func (h holdings) behind(ctx context.Context, point *archive.Chosen) (notes []ar
 	return append(notes, h.differing(ctx, point.Archive, unproven)...)
 }
 
-// keepReaching leaves a comparison the topics that reach the end of the point. Without one, it says which offsets are lacking.
+// keepReaching removes from `c.local` the topics that end before the partition's end offset in the restore point.
+// If no topic remains, it returns an error that names the missing offsets.
 func (h holdings) keepReaching(c *comparison, marks map[kafka.TopicIDPartition]catalog.Mark) *objects.Error {
 	p := c.listed.Partition(c.index)
 	highest, cause, why := p.From, archivecall.Incomplete, ""
@@ -180,8 +186,8 @@ func (h holdings) keepReaching(c *comparison, marks map[kafka.TopicIDPartition]c
 	return objects.Errorf(cause, "offsets %d to %d%s", highest, p.To-1, why)
 }
 
-// isProven spares the store a reading: the cluster has restored all of this very point, or has uploaded the partition from the log
-// that it still has.
+// isProven reports whether the partition is known to match the restore point without reading the store. That is so
+// if the cluster has restored this whole point, or has uploaded the partition from the log that it still has.
 func (h holdings) isProven(point *archive.Chosen, c *comparison, marks map[kafka.TopicIDPartition]catalog.Mark) bool {
 	isOfPoint := func(r *meta.Restore) bool { return r.All && r.Archive == point.Archive.ID && r.Point == point.ID }
 	return slices.ContainsFunc(c.here, func(t *meta.Topic) bool {
@@ -194,7 +200,8 @@ func (h holdings) isProven(point *archive.Chosen, c *comparison, marks map[kafka
 	})
 }
 
-// endOf is how far a copy has the records of its source.
+// endOf returns the offset up to which the mirrored or restored topic `t` has its source's records in one
+// partition.
 func (h holdings) endOf(t *meta.Topic, index kafka.PartitionIndex) kafka.Offset {
 	if progress, told := h.progress[kafka.TopicIDPartition{TopicID: t.ID, Partition: index}]; told {
 		return progress.End

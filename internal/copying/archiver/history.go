@@ -10,8 +10,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// foresee says what a shorter history deletes. It goes by the time alone: whatever else keeps a point, such as a pause or a
-// reading that has not ended, keeps it only for a while.
+// previewExpiry returns the restore points and topics that a shorter archive.history.ms would delete. It considers
+// only the age of the points, because anything else that retains a point, such as paused deletion or an unfinished
+// read-back, is temporary.
 func (s *Service) foresee(ctx context.Context, shorter archivecall.Shorter) (*archivecall.Expiring, error) {
 	image, err := s.current(ctx)
 	if err != nil {
@@ -50,5 +51,6 @@ func (s *Service) foresee(ctx context.Context, shorter archivecall.Shorter) (*ar
 	return expiring, err
 }
 
-// foresight is the milliseconds that a person may take to answer. What expires meanwhile counts, too.
+// confirmMillis is the time that a user may take to confirm a shorter history. Restore points that would expire
+// within this time are included in the preview.
 const foresight = 60_000

@@ -17,21 +17,22 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// keeper is the active controller's work of making points. It deletes nothing, so that no point waits for a deletion.
+// pointScheduler creates restore points on the active controller. It never deletes anything, so that no restore
+// point has to wait for a deletion.
 type keeper struct {
 	s    *Service
 	kick chan struct{}
 
-	// These are of its goroutine.
-	claim    controller.Claim // zero while it is not the controller of an owner
-	failedAt time.Time        // its last point
+	// The fields up to `mu` are used only by the scheduler's goroutine.
+	claim    controller.Claim // claim is zero unless this process is the active controller of a cluster that owns its archive.
+	failedAt time.Time        // failedAt is when creating a restore point last failed.
 	found    readBack
 
 	mu     sync.Mutex
 	watch  archivecall.Watch
-	began  time.Time       // the point under way; zero: there is none
-	wanted kafka.Timestamp // somebody waits for a point that begins later
-	// pointTrouble is that of the last point.
+	began  time.Time       // began is the start time of the restore point in progress, or zero if there is none.
+	wanted kafka.Timestamp // wanted is set when a user requests a restore point: the point must begin after this time.
+	// pointError is the error of the last attempt to create a restore point, or nil.
 	pointTrouble *objects.Error
 }
 
@@ -54,7 +55,8 @@ func (k *keeper) watched() archivecall.Watch {
 	return w
 }
 
-// ask wants a point that begins after a time, and returns it if there is one.
+// request returns the newest restore point if it began after the time `after`. Otherwise it asks the scheduler to
+// create a new point, and returns nil.
 func (k *keeper) ask(after kafka.Timestamp) *catalog.Head {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -81,7 +83,8 @@ func (k *keeper) look(ctx context.Context) {
 	}
 }
 
-// controllerClaim is zero unless this is the active controller of an owner.
+// controllerClaim returns the cluster's ownership claim on its archive. The result is zero unless the cluster owns
+// the archive and this process is the active controller.
 func (s *Service) controllerClaim(image *meta.Image) controller.Claim {
 	if image.Archive().IsOwned() && s.isController() {
 		return controller.ClaimOf(image.Archive())
@@ -93,7 +96,7 @@ func (s *Service) retryAfter() time.Duration {
 	return min(s.o.Broker.Settings().Archive.Interval, 5*time.Second)
 }
 
-// newestStored is nil before the first point.
+// newestStored returns the newest restore point that is confirmed to be in the store, or nil if there is none.
 func newestStored(image *meta.Image) *meta.Point {
 	for p := image.PointBefore(math.MaxInt64); p != nil; p = image.PointBefore(p.ID.Number) {
 		if p.Stored != 0 {
@@ -103,7 +106,8 @@ func newestStored(image *meta.Image) *meta.Point {
 	return nil
 }
 
-// goOn makes a point if one is due, and otherwise sees that it knows the newest.
+// makeIfDue creates a restore point if one is due. Otherwise it loads the newest point for the status, unless that
+// point is already loaded.
 func (k *keeper) goOn(ctx context.Context, image *meta.Image) {
 	newest, now := newestStored(image), k.s.stamp()
 	k.mu.Lock()
@@ -115,7 +119,7 @@ func (k *keeper) goOn(ctx context.Context, image *meta.Image) {
 	interval := kafka.Timestamp(archivecall.Pace(image.PointCount(), settings.Interval, settings.History).Milliseconds())
 	switch {
 	case err != nil:
-	// A point that began in the future was made by a wrong clock, which must not stop the backups.
+	// A restore point that began in the future was made with a wrong clock, and must not stop further backups.
 	case newest == nil, now-newest.Began >= interval, newest.Began-now >= interval, newest.Began <= wanted && wanted < now:
 		point, err = k.makePoint(ctx, a)
 	case known == nil || known.Point != newest.ID.String():
@@ -149,13 +153,15 @@ func (k *keeper) show(ctx context.Context, point *catalog.Point, err error) {
 
 var errNotOwner = refuse("this cluster no longer owns the archive")
 
-// judge is judgedRoll for who needs only to know that the cluster is the owner.
+// checkOwner returns an error unless the store's listing confirms that this cluster still owns the archive. See
+// listAsOwner.
 func (s *Service) judge(ctx context.Context, claim controller.Claim) error {
 	_, _, err := s.judgedRoll(ctx, claim)
 	return err
 }
 
-// judgedRoll lists the points, and gives the archive up if another cluster writes there, too. The image is newer than the list.
+// listAsOwner lists the restore points, and gives up ownership of the archive if another cluster also writes to it.
+// The returned metadata image is newer than the listing.
 func (s *Service) judgedRoll(ctx context.Context, claim controller.Claim) (catalog.Roll, *meta.Image, error) {
 	a, err := s.o.Stores.Archive("", claim.Archive)
 	if err != nil {
@@ -178,7 +184,8 @@ func (s *Service) judgedRoll(ctx context.Context, claim controller.Claim) (catal
 	}
 	s.o.Log.Error("another cluster writes to the archive, so this one makes no backups until `holdfast archive claim`",
 		"archive", a.ID, "cause", why.String())
-	if why == meta.Conflicted && !roll.HasConflict() { // first, for the other one has to stop as well
+	// Record the conflict in the store first, because the other cluster has to stop too.
+	if why == meta.Conflicted && !roll.HasConflict() {
 		err = a.Note(ctx, catalog.KindConflict, claim.Generation, catalog.Random(s.o.Env.Rand.Uint64()), image.ClusterID())
 	}
 	if err == nil {
@@ -187,7 +194,8 @@ func (s *Service) judgedRoll(ctx context.Context, claim controller.Claim) (catal
 	return roll, nil, cmp.Or(err, errNotOwner)
 }
 
-// rollOf lists the points. A list without this cluster's own claim would prove nothing about others.
+// inventoryOf lists the restore points and ownership claims in the store. It fails if the listing lacks this
+// cluster's own claim, because such a listing cannot prove that no other cluster has claimed the archive.
 func (s *Service) rollOf(ctx context.Context, a archive.Archive, claim controller.Claim) (catalog.Roll, error) {
 	roll, err := a.Roll(ctx)
 	if err == nil && roll.Generation() < claim.Generation && !s.o.Faults.Plants(s.o.Faults.AnyListing) {

@@ -15,42 +15,48 @@ import (
 )
 
 const (
-	// leaveFor is how long deletions begin by one look at the points.
+	// permitLifetime is how long new deletions may start on the basis of one listing of the restore points.
 	leaveFor = time.Minute
-	// lingeringMax is how many expired points that cannot be deleted a sweep reads and spares. With more, it waits.
+	// lingeringMax is the maximum number of expired but undeleted restore points that a sweep reads in order to
+	// keep their objects. If there are more, the sweep waits.
 	lingeringMax = 8
 )
 
-// leave is the permission to delete, with what it was given by. The image is newer than the roll.
+// deletePermit is the permission to delete from the archive, with the store listing and the metadata that justified
+// it. The metadata image is newer than the listing.
 type leave struct {
 	*archive.Sweep
 	roll  catalog.Roll
 	image *meta.Image
 }
 
-// isFull reports whether the store has no room, if only for large chunks.
+// isFull reports whether the store is out of space, even if only large chunks fail to fit.
 func (s *Service) isFull() bool { return s.reach.isFull() || s.uploader.lacksRoom() }
 
-// mayDelete reports whether the store is worth a try.
+// mayDelete reports whether a deletion is worth attempting: the store either works, or fails only because it is
+// full.
 func (s *Service) mayDelete(claim controller.Claim) bool {
 	_, works := s.reach.archive(claim.Archive)
 	return works || s.reach.isFull()
 }
 
-// isHeld reports whether the metadata lets nothing be deleted. The status says why.
+// isExpiryBlocked reports whether the metadata or the settings currently forbid all deletion from the archive. The
+// backup status shows the reason.
 func (s *Service) isHeld(image *meta.Image) bool {
 	return controller.WhyNothingExpires(image, s.o.Broker.Settings()) != ""
 }
 
-// keepsObjects is isHeld for objects. They also stay while a kept point is damaged, and only the horizon may move beyond that.
-// And they stay while a point is restored that has expired, and could not be deleted so far.
+// keepsObjects reports whether deleting objects is currently forbidden. Besides the cases of isExpiryBlocked,
+// objects stay while a retained restore point is unreadable, although points may still expire then. Objects also
+// stay while a restore reads an expired point that has not been deleted yet.
 func (s *Service) keepsObjects(image *meta.Image) bool {
 	a := image.Archive()
 	needsExpired := func(r *meta.Restore) bool { return r.IsRunning() && r.Archive == a.ID && a.HasExpired(r.Point) }
 	return s.isHeld(image) || image.UnreadablePoint() != 0 || slices.ContainsFunc(image.Restores(), needsExpired)
 }
 
-// leave is what every deletion begins with: it lists the points, has the settings confirmed, and reads the claim.
+// permitDeletion runs the checks that precede every deletion. It lists the restore points, has the settings
+// confirmed, and checks that this cluster's ownership claim is in the store.
 func (s *Service) leave(ctx context.Context, claim controller.Claim) (leave, error) {
 	a, err := s.o.Stores.Archive("", claim.Archive)
 	if err != nil {
@@ -81,7 +87,8 @@ func (s *Service) leave(ctx context.Context, claim controller.Claim) (leave, err
 	return leave{&archive.Sweep{Archive: a, Of: image.Archive(), Confirmed: confirmed, MayGoOn: mayGoOn}, roll, image}, nil
 }
 
-// leaveForObjects is for deleting in the store. All stays while the oldest point that is kept is not there.
+// permitObjects is permitDeletion with further checks for deleting objects from the store. In particular, nothing
+// is deleted while the oldest retained restore point is missing.
 func (s *Service) leaveForObjects(ctx context.Context, claim controller.Claim) (leave, error) {
 	l, err := s.leave(ctx, claim)
 	if err == nil && l.Of.Horizon != 0 {
@@ -90,10 +97,11 @@ func (s *Service) leaveForObjects(ctx context.Context, claim controller.Claim) (
 	return l, err
 }
 
-// oldest is the point at the horizon, which is not 0.
+// oldest returns the id of the oldest retained restore point. The archive's horizon must not be 0.
 func (l leave) oldest() meta.PointID { return l.image.Point(l.Of.Horizon).ID }
 
-// unlessPassed: a point that has expired meanwhile may well be missing.
+// postponeIfExpired turns a missing-object error into errNotNow if more restore points have expired since the
+// permit `l` was granted. The missing point may then have been deleted on purpose.
 func (s *Service) unlessPassed(l leave, err error) error {
 	if objects.CauseOf(err) == objects.Missing && s.o.Quorum.Image().Archive().Horizon != l.Of.Horizon {
 		return errNotNow
@@ -101,11 +109,13 @@ func (s *Service) unlessPassed(l leave, err error) error {
 	return err
 }
 
-// clearing is one try at deleting what only expired points had. Its first fields are set.
+// sweepAttempt is one attempt to delete the objects that only expired restore points needed. The caller sets the
+// fields `s`, `claim` and `seen`.
 type clearing struct {
 	s     *Service
 	claim controller.Claim
-	// seen is the oldest expired point that an earlier try has found listed. The controller may be about to delete any other one.
+	// seen is the oldest expired restore point that an earlier attempt found still listed. If a different point is
+	// the oldest, the attempt is postponed, because the controller may be about to delete that point.
 	seen *meta.PointID
 
 	sweep   *archive.Sweep
@@ -114,7 +124,8 @@ type clearing struct {
 	givenAt time.Time
 }
 
-// renew comes before each partition. Its error is ofAll.
+// renew is called before each partition, and gets a new deletion permit if the current one is too old or used up.
+// Any error is an abortError.
 func (c *clearing) renew(ctx context.Context) error {
 	if c.uses++; c.sweep != nil && c.uses < sweepAtOnce && c.s.now().Sub(c.givenAt) < leaveFor {
 		return nil
@@ -131,7 +142,8 @@ func (c *clearing) renew(ctx context.Context) error {
 	return nil
 }
 
-// readKept stays with the points that it has read where it can: a large one takes long, and the horizon moves with each interval.
+// readRetained loads the restore points whose objects must be kept. It reuses the points already loaded where that
+// is safe, because reading a large point is slow and the oldest retained point changes with every interval.
 func (c *clearing) readKept(ctx context.Context, l leave) (err error) {
 	lingering := l.roll.Expired(l.Of)
 	if c.s.o.Faults.Plants(c.s.o.Faults.ObjectsFirst) {
@@ -154,7 +166,7 @@ func (c *clearing) readKept(ctx context.Context, l leave) (err error) {
 	return c.s.unlessPassed(l, err)
 }
 
-// end counts what was deleted.
+// end adds the objects deleted under the current permit to the service's counter, and drops the permit.
 func (c *clearing) end() {
 	if c.sweep != nil {
 		c.s.deleted.Add(c.sweep.Deleted)

@@ -11,16 +11,17 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// traces are what a store lists of the cluster that owns its archive. Their names are random, so no other archive has them, and
-// neither has the directory below a missing mount.
+// ownerEvidence says which of this cluster's own objects the store lists. Their names are random, so they cannot be
+// in another archive, or in the empty directory below a missing mount.
 type traces struct {
 	roll        catalog.Roll
 	claim       bool
 	anyPoint    bool
-	newestPoint bool // also before the first one
+	newestPoint bool // newestPoint is true if the newest restore point is listed, or if no point has been made yet.
 }
 
-// tracesIn finds none where another cluster has written, too.
+// findOwnerEvidence lists the store, and looks for this cluster's ownership claim and restore points. The result is
+// empty if another cluster has also written to the archive.
 func (s *Service) tracesIn(ctx context.Context, a archive.Archive) (traces, *meta.Image, error) {
 	roll, err := a.Roll(ctx)
 	if err != nil {
@@ -34,16 +35,18 @@ func (s *Service) tracesIn(ctx context.Context, a archive.Archive) (traces, *met
 	if !of.IsOwned() || of.ID != a.ID || roll.Ownership(image) != meta.Owner {
 		return traces{}, image, nil
 	}
-	isOwn := func(id meta.PointID) bool { return id.Generation == of.Generation } // Ownership has compared them
+	// The ownership check above has already matched these points with the metadata.
+	isOwn := func(id meta.PointID) bool { return id.Generation == of.Generation }
 	return traces{roll: roll, claim: slices.Contains(roll.Claims, meta.PointID{Generation: of.Generation, Random: of.Claim}),
 		anyPoint: slices.ContainsFunc(roll.Points, isOwn), newestPoint: !hasLostNewest(roll, image)}, image, nil
 }
 
-// mend is the part of `archive init` that puts the owner's marker and claim back. It says what it has done.
+// repairOwnership is the part of `archive init` that rewrites the owner's lost marker and claim objects. It returns
+// the names of the objects that it rewrote.
 func (s *Service) mend(ctx context.Context, a archive.Archive) (mended []string, _ error) {
 	_, unmarked := a.Marker(ctx)
 	if unmarked != nil && objects.CauseOf(unmarked) != objects.NoMarker {
-		return nil, nil // what `archive init` does next says what is wrong
+		return nil, nil // The next step of `archive init` reports this error.
 	}
 	found, image, err := s.tracesIn(ctx, a)
 	if err != nil {
@@ -60,7 +63,8 @@ func (s *Service) mend(ctx context.Context, a archive.Archive) (mended []string,
 		}
 		mended = append(mended, "marker")
 	}
-	// A later claim that is gone with all its points may be a store that was put back. Then only `archive claim` looks at what it has.
+	// If a claim after the first is gone along with all its restore points, the store may have been rolled back.
+	// The claim is not rewritten then, because only `archive claim` checks the store's contents.
 	isFirst := of.IsOwned() && of.Generation == 1 && found.newestPoint
 	isWhole := found.claim && !archive.IsDamage(a.FindClaim(ctx, found.roll, of))
 	if isWhole || !found.anyPoint && !isFirst {
@@ -72,7 +76,8 @@ func (s *Service) mend(ctx context.Context, a archive.Archive) (mended []string,
 	return append(mended, "claim"), nil
 }
 
-// cureOfLoss is for a store that does not list the cluster's claim. A new claim needs the marker, or another claim or point.
+// lostClaimFix returns advice for a store that does not list this cluster's ownership claim. `archive claim` is
+// suggested only if the store still has the archive's marker, or another claim or restore point.
 func cureOfLoss(ctx context.Context, a archive.Archive) string {
 	const anew = "`holdfast archive init --beside` begins a new archive there, and uploads every partition anew"
 	if _, err := a.Marker(ctx); objects.CauseOf(err) == objects.NoStore {
@@ -81,7 +86,8 @@ func cureOfLoss(ctx context.Context, a archive.Archive) string {
 	return "If it is the right store, and has lost the claim, `holdfast archive claim` goes on with it. Otherwise " + anew
 }
 
-// mendMarker needs no operator where there is no doubt: the store has the owner's newest point, or before the first its claim.
+// repairMarker rewrites a lost marker object without operator action, but only if the store is certainly the right
+// one. The store must list the owner's newest restore point or, before the first point, the owner's claim.
 func (s *Service) mendMarker(ctx context.Context, a archive.Archive) error {
 	found, image, err := s.tracesIn(ctx, a)
 	if err != nil {

@@ -13,10 +13,12 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// offerPause is the least time between two commands of one broker: each is a write on every controller.
+// submitPause is the minimum time between two manifest submissions of one broker. Each submission costs a write on
+// every controller.
 const offerPause = 50 * time.Millisecond
 
-// offers are manifests that are stored, and that the metadata does not name yet. There is one for a partition at most.
+// manifestQueue batches the manifests that are stored but not yet recorded in the metadata, and submits them to the
+// controller. It holds at most one manifest per partition.
 type offers struct {
 	u    *uploader
 	kick chan struct{}
@@ -56,7 +58,9 @@ func (o *offers) send(ctx context.Context) {
 	}
 }
 
-// settle frees the partition, unless its manifest may still be accepted. That one is offered again, and nothing is uploaded twice.
+// settle handles the result of submitting the manifest `m`, and frees the partition for its next upload. If the
+// controller did not reply and may still accept the manifest, settle queues it again instead, so that nothing is
+// uploaded twice.
 func (o *offers) settle(claim controller.Claim, m meta.Manifest, unanswered error) {
 	s := o.u.s
 	image := s.o.Quorum.Image()
@@ -66,7 +70,7 @@ func (o *offers) settle(claim controller.Claim, m meta.Manifest, unanswered erro
 	case now != nil && now.Version == m.Version && now.Random == m.Random && now.Epoch == m.Epoch:
 		s.tidier.noteAccepted(now)
 		o.u.change(m.ID, func(c *course) { c.noteAccepted() })
-	case state.LeaderEpoch != m.Epoch: // the next leadership looks for what is left
+	case state.LeaderEpoch != m.Epoch: // The next leader scans for orphaned objects.
 	case unanswered != nil:
 		why := objects.Errorf(archivecall.Waits, "the controller has not taken its manifest: %v", unanswered)
 		o.u.change(m.ID, func(c *course) { c.noteWaiting(why, s.now()) })

@@ -16,32 +16,38 @@ import (
 )
 
 const (
-	// waitLeast is how long a point waits for uploads, however short the interval is. It outlasts an election.
+	// uploadWaitMin is the minimum time that a restore point waits for uploads, however short the backup interval
+	// is. It is longer than a leader election.
 	waitLeast = 30 * time.Second
-	// startsWait is how long it waits for a leader to tell its log start. Without that it has some deleted records, too.
+	// startsWait is how long a restore point waits for a leader to report its log start offset. Without that
+	// offset, the point also includes some deleted records.
 	startsWait = 5 * time.Second
-	// It looks at the manifests every pollPause, and asks leaders again every askPause. Both are paced, but a leader has to hear of
-	// the point again within makingFor.
+	// While a restore point is created, the controller checks the manifests every pollPause, and repeats its
+	// requests to the leaders every requestPause. Both pauses grow with the number of partitions, but
+	// requestPauseMax ensures that leaders hear of the point again within pointActiveFor.
 	pollPause = 50 * time.Millisecond
 	askPause  = time.Second
 	askLast   = makingFor / 3
-	// wantsAtOnce keeps a call at about a megabyte.
+	// targetsPerCall limits the partitions in one UploadTo call, which keeps the call at about a megabyte.
 	wantsAtOnce = 10_000
-	// pendingKept is how many points that never reached the store stay known, in case their put is only late.
+	// pendingKept is how many restore points that never reached the store stay in the metadata, in case their write
+	// is only delayed.
 	pendingKept = 8
 )
 
-// making is one point on its way.
+// pointBuilder holds the state of a restore point while the controller creates it.
 type making struct {
 	k      *keeper
 	s      *Service
 	number int64
-	// open are the partitions that are not settled yet, and settled those that are complete, or never will be.
+	// open holds the partitions that the restore point still waits for. settled holds the partitions that are
+	// complete, or will not become complete.
 	open    map[kafka.TopicIDPartition]*catalog.Cover
 	settled map[kafka.TopicIDPartition]catalog.Partition
-	// judged has what each open one was last judged by. Judging makes texts, too many for every look at thousands of partitions.
+	// evaluated holds the inputs with which each open partition was last evaluated, so that unchanged partitions
+	// can be skipped. Evaluation formats messages, which is too costly for thousands of partitions in every poll.
 	judged map[kafka.TopicIDPartition]judged
-	// schemas are the partitions of registries, which are settled last.
+	// schemas holds the partitions of schema registry topics, whose end offsets are fixed after all others.
 	schemas map[kafka.TopicIDPartition]*catalog.Cover
 }
 
@@ -69,7 +75,9 @@ func (k *keeper) makePoint(ctx context.Context, a archive.Archive) (*catalog.Poi
 	if point.Body.Groups, point.Silent, carried, err = k.s.groups(ctx, a); err != nil {
 		return nil, err
 	}
-	listed, err := k.s.current(ctx) // it has the topics that the groups have written their results to
+	// Fetch the metadata after the committed offsets, so that it includes the topics to which the groups wrote
+	// their output.
+	listed, err := k.s.current(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -93,11 +101,13 @@ func (k *keeper) makePoint(ctx context.Context, a archive.Archive) (*catalog.Poi
 	return point, m.store(ctx, a, point)
 }
 
-// marks asks the leaders of partitions. One counts if its leader still leads afterwards.
+// fetchOffsets requests log start offsets and high watermarks from the leaders of the given partitions. A reply
+// counts only if the leader epoch is unchanged afterwards.
 //
-// That check is the second of two guards. A leader answers only when it has applied metadata that is newer than what the point has
-// read so far (Service.marks). So even a deposed one has led after that, and its high watermark covers all that the point needs.
-// Records that are lost behind it show in catalog.Cover.Of, by the mark's epoch.
+// That check is the second of two safeguards. A leader replies only after applying metadata that is newer than
+// everything the restore point has read so far (see Service.leaderOffsets). So even a deposed leader was the leader
+// after that moment, and its high watermark covers all that the point needs. archive.Coverage.Evaluate detects
+// records lost later, by the reported leader epoch.
 func (m *making) marks(ctx context.Context, ids func(yield func(kafka.TopicIDPartition) bool)) map[kafka.TopicIDPartition]catalog.Mark {
 	image, leaders := m.s.o.Quorum.Image(), map[kafka.BrokerID]bool{}
 	for id := range ids {
@@ -116,7 +126,7 @@ func (m *making) marks(ctx context.Context, ids func(yield func(kafka.TopicIDPar
 	marks := map[kafka.TopicIDPartition]catalog.Mark{}
 	image, err := m.s.current(ctx)
 	for _, x := range told {
-		if err != nil { // they are asked again
+		if err != nil { // Discard the replies; the leaders are asked again later.
 			break
 		}
 		p, exists := image.Partition(x.ID)
@@ -143,8 +153,8 @@ func (m *making) noteStarts(ctx context.Context, image *meta.Image) map[kafka.To
 	return starts
 }
 
-// awaitOpen notes the high watermarks, and waits until the manifests reach them. It gives up one interval after first, but not
-// within waitLeast.
+// awaitOpen fetches the high watermarks of the open partitions, and waits until their manifests reach those
+// offsets. It stops waiting one backup interval after the time `first`, but waits for at least uploadWaitMin.
 func (m *making) awaitOpen(ctx context.Context, first time.Time) (*meta.Image, error) {
 	began, askedAt, seen := m.s.now(), time.Time{}, kafka.NoOffset
 	m.judged = make(map[kafka.TopicIDPartition]judged, len(m.open))
@@ -172,7 +182,8 @@ func (m *making) awaitOpen(ctx context.Context, first time.Time) (*meta.Image, e
 	}
 }
 
-// ask gets the marks that are missing, and tells the leaders what is wanted. They may be new ones.
+// requestUploads fetches the high watermarks that are still missing, and tells the leaders how far to upload. It is
+// called repeatedly, because leaders may change.
 func (m *making) ask(ctx context.Context) {
 	var unmarked []kafka.TopicIDPartition
 	for id, c := range m.open {
@@ -196,12 +207,15 @@ func (m *making) ask(ctx context.Context) {
 	}
 	sideBySide(wants, func(to kafka.BrokerID, all []archivecall.Want) {
 		for some := range slices.Chunk(all, wantsAtOnce) {
-			m.s.call(ctx, to, archivecall.Call{Kind: archivecall.Reach, Number: m.number, Wants: some}) // who has not heard is asked again
+			// A failed call is repeated in the next round.
+			m.s.call(ctx, to, archivecall.Call{Kind: archivecall.Reach, Number: m.number, Wants: some})
 		}
 	})
 }
 
-// settle takes the first manifest that is complete: retention may spoil a later one while the point waits for others.
+// settle moves each partition whose manifest is complete from `open` to `settled`; if `isLate`, it settles all. The
+// first complete manifest is used, because retention may remove needed records from a later manifest while the
+// restore point waits for other partitions.
 func (m *making) settle(image *meta.Image, isLate bool) {
 	var waitsFor []archivecall.Note
 	for id, c := range m.open {
@@ -226,7 +240,8 @@ func (m *making) settle(image *meta.Image, isLate bool) {
 	m.k.note(func() { m.k.watch.Waiting, m.k.watch.WaitsFor = len(m.open), sortNotes(waitsFor) })
 }
 
-// store names the point in the metadata first: one that is in the store and not there would be a clone's.
+// store writes the restore point to the object store. It records the point's id in the metadata first, because a
+// point that is in the store but not in the metadata is taken as evidence of a cloned cluster.
 func (m *making) store(ctx context.Context, a archive.Archive, point *catalog.Point) error {
 	roll, image, err := m.s.judgedRoll(ctx, m.k.claim)
 	if err != nil {
@@ -264,14 +279,15 @@ func (m *making) store(ctx context.Context, a archive.Archive, point *catalog.Po
 	return m.s.submit(ctx, note)
 }
 
-// adoptLate counts the points as stored whose puts have landed without an answer. They are listed, so they have to be read back.
+// adoptLate marks restore points as stored if their write got no reply but did reach the store. The store lists
+// such points, so they have to be read back like any other.
 func (m *making) adoptLate(ctx context.Context, a archive.Archive, roll catalog.Roll, image *meta.Image) error {
 	for p := range image.PointsFrom(0) {
 		if _, isThere := slices.BinarySearchFunc(roll.Points, p.ID, meta.PointID.Compare); p.Stored != 0 || !isThere {
 			continue
 		}
 		h, err := a.Head(ctx, p.ID)
-		if err != nil && !archive.IsDamage(err) { // reading back names damage
+		if err != nil && !archive.IsDamage(err) { // Ignore damage here; the read-back reports it.
 			return err
 		}
 		late := meta.Point{ID: p.ID, Began: p.Began, Stored: max(m.s.stamp(), 1), Lacking: h.Incomplete + h.Silent}

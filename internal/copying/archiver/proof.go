@@ -58,7 +58,8 @@ func readingOf(image *meta.Image, settings *config.Broker, now kafka.Timestamp) 
 	return r
 }
 
-// whyUnsoundPointsKeep is empty unless points should have expired by a time, and stay for want of a sound one.
+// whyExpiryWaits explains why restore points that should have expired by the time `by` are retained for lack of a
+// newer verified point. It returns "" if no points are retained for that reason.
 func whyUnsoundPointsKeep(image *meta.Image, settings *config.Broker, by kafka.Timestamp) string {
 	switch {
 	case controller.HorizonIfSound(image, settings, by) <= controller.Horizon(image, settings, by):
@@ -69,10 +70,10 @@ func whyUnsoundPointsKeep(image *meta.Image, settings *config.Broker, by kafka.T
 	return "the points that are as old as the history are damaged or not read back, so the last sound one keeps its records beyond that"
 }
 
-// addProofs says what the owner knows of the points in an answer.
+// addPointHealth adds the verification state to each restore point in the reply `a`.
 func addProofs(ctx context.Context, image *meta.Image, from archive.Archive, a *archivecall.Answer) {
 	scrubbed := sync.OnceValue(func() []meta.PointID {
-		roll, _ := from.Roll(ctx) // without it, no adopted point is known to be read
+		roll, _ := from.Roll(ctx) // If the listing fails, points of earlier owners are shown as unread.
 		return roll.Scrubbed
 	})
 	wasScrubbed := func(id meta.PointID) bool {
@@ -80,7 +81,7 @@ func addProofs(ctx context.Context, image *meta.Image, from archive.Archive, a *
 		return was
 	}
 	proofOf := func(h *catalog.Head, notes int) *archivecall.Proof {
-		id, _ := catalog.ParsePointID(h.Point) // it was listed by that name
+		id, _ := catalog.ParsePointID(h.Point) // The name was formatted from a valid id, so it parses.
 		return archive.ProofOf(image, a.Archive, id, notes, wasScrubbed)
 	}
 	for i := range a.Points {
@@ -91,7 +92,8 @@ func addProofs(ctx context.Context, image *meta.Image, from archive.Archive, a *
 	}
 }
 
-// reportFound records the damage that a command has met in the cluster's own archive.
+// reportFound records in the metadata the damaged objects that a List, Show or Verify call has found in the
+// cluster's own archive.
 func (s *Service) reportFound(ctx context.Context, claim controller.Claim, a *archivecall.Answer) error {
 	var flaws []controller.FoundFlaw
 	for _, x := range slices.Concat(a.Points, a.Passed) {

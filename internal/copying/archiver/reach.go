@@ -13,32 +13,35 @@ import (
 )
 
 const (
-	// markerEvery is how often a broker without trouble looks for the marker.
+	// markerEvery is how often a broker checks a healthy store by reading the archive's marker object.
 	markerEvery = time.Minute
-	// checkLimit is how long the store may be silent during that, or during a check of all operations.
+	// checkLimit is how long the store may be unresponsive during a read of the marker, or during a full check of
+	// all operations.
 	checkLimit = 15 * time.Second
-	// The pause after a failure doubles from the first to the last.
+	// The backoff after a store failure doubles from storeBackoffMin up to storeBackoffMax.
 	retryFirst = time.Second
 	retryLast  = 15 * time.Second
 )
 
-// reach is whether this broker can use the store. While it cannot, only a small check calls it: each upload that
-// hangs would keep a chunk in memory.
+// storeMonitor tracks whether this broker can use the object store. While the store fails, uploads pause and only a
+// small check is retried, because each hanging upload would hold a chunk in memory.
 type reach struct {
 	s *Service
 
-	mu         sync.Mutex
-	found      string // the archive whose marker was seen last; empty after a failure
-	trouble    *objects.Error
-	since      time.Time // of the trouble
-	isDoubted  bool      // an upload has failed, and none has worked since. A full store still takes the few bytes of a check
+	mu      sync.Mutex
+	found   string // found is the id of the archive whose marker was read last. It is empty after a failure.
+	trouble *objects.Error
+	since   time.Time // since is when the current run of errors began.
+	// uploadFailed is true from a failed upload until an upload succeeds. A passed check does not clear it, because
+	// a full store still accepts the few bytes of a check.
+	isDoubted  bool
 	next       time.Time
 	pause      time.Duration
 	failures   int64
 	sharesDisk bool
 }
 
-// archive is the one with that id, if this broker may call it now.
+// archive returns the archive `id`, and reports whether the store is currently usable for that archive.
 func (r *reach) archive(id string) (archive.Archive, bool) {
 	r.mu.Lock()
 	found := r.found
@@ -47,7 +50,7 @@ func (r *reach) archive(id string) (archive.Archive, bool) {
 	return a, err == nil && found == id
 }
 
-// probe tries the store when that is due.
+// probe checks the store if a check is due.
 func (r *reach) probe(ctx context.Context) {
 	of := r.s.o.Quorum.Image().Archive()
 	r.mu.Lock()
@@ -62,7 +65,8 @@ func (r *reach) probe(ctx context.Context) {
 	switch {
 	case err != nil:
 	case isTroubled && of.IsOwned():
-		_, err = a.Check(bounded, r.s.o.Env, archive.RetryProbesMax) // a sweep reports a store that does not delete
+		// Ignore the warnings: the sweeper reports a store that refuses deletions.
+		_, err = a.Check(bounded, r.s.o.Env, archive.RetryProbesMax)
 	default:
 		_, err = a.Marker(bounded)
 	}
@@ -76,7 +80,8 @@ func (r *reach) probe(ctx context.Context) {
 	r.find(of.ID, r.s.sharesDisk(bounded))
 }
 
-// mend returns the marker's error, unless that is back.
+// repairMarker tries to rewrite the archive's lost marker object. It returns nil if the marker is readable
+// afterwards. If the repair fails, the result wraps the original error `lost`.
 func (r *reach) mend(ctx context.Context, a archive.Archive, lost error) error {
 	if err := r.s.mendMarker(ctx, a); err != nil {
 		return fmt.Errorf("%w. It is not put back unasked: %s", lost, err.Error())
@@ -96,11 +101,11 @@ func (r *reach) find(id string, sharesDisk bool) {
 	clock.Signal(r.s.uploader.kick)
 }
 
-// markHealthy notes that the store does all that it is asked for.
+// markHealthy clears the store's error state and backoff.
 func (r *reach) markHealthy() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.found == "" { // another upload has just failed
+	if r.found == "" { // Another upload has just failed.
 		return
 	}
 	if r.trouble != nil {
@@ -109,7 +114,8 @@ func (r *reach) markHealthy() {
 	r.trouble, r.isDoubted, r.pause = nil, false, 0
 }
 
-// fail logs a cause once, however often it is tried.
+// fail marks the store as unusable, and schedules the next check. Repeated failures with the same cause are logged
+// only once.
 func (r *reach) fail(ctx context.Context, err error, ofUpload bool) {
 	if ctx.Err() != nil {
 		return
@@ -123,7 +129,7 @@ func (r *reach) fail(ctx context.Context, err error, ofUpload bool) {
 	if r.trouble == nil || r.trouble.Cause != why.Cause {
 		r.s.o.Log.Warn("the store of the archive fails, and backups wait", "cause", why.Cause, "error", why.Text)
 	}
-	if r.found != "" || !ofUpload { // the other workers fail at the same moment
+	if r.found != "" || !ofUpload { // Double the backoff only once if several upload workers fail at the same moment.
 		r.pause = min(max(2*r.pause, retryFirst), retryLast)
 	}
 	r.found, r.trouble, r.isDoubted, r.next = "", why, r.isDoubted || ofUpload, now.Add(r.pause)

@@ -11,18 +11,22 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// readBack are the versions of the manifests that the controller has found in its store. A leader may write to a copy of that, as
-// on a stale mount, or the store may have been put back from a snapshot. Each upload reads the manifest before, so one that is
-// there has its chunks there.
+// foundManifests maps each partition to the manifest version that the controller has found in its own store. The
+// check is needed because a leader may write to a copy of the store, such as a stale mount, or the store may have
+// been rolled back to a snapshot. Each upload reads the previous manifest, so if a manifest is in the store, its
+// chunks are too.
 type readBack map[kafka.TopicIDPartition]int64
 
-// hasLostNewest reports whether the store is older than the metadata.
+// hasLostNewest reports whether the store's listing lacks the newest restore point in the metadata, which means
+// that the store is out of date.
 func hasLostNewest(roll catalog.Roll, image *meta.Image) bool {
 	newest := newestStored(image)
 	return newest != nil && !slices.Contains(roll.Points, newest.ID)
 }
 
-// awaitFound is await, and has what the store lacks uploaded anew. If that is lacking again, the partition is incomplete.
+// awaitFound waits for all uploads, and then checks that the controller can read their manifests. A partition with
+// a missing or corrupt manifest is uploaded once more. If the check fails again, the partition is marked
+// incomplete.
 func (m *making) awaitFound(ctx context.Context, a archive.Archive) (last *meta.Image, err error) {
 	covers := m.open
 	for _, isLast := range []bool{false, true} {
@@ -54,7 +58,8 @@ func (m *making) awaitFound(ctx context.Context, a archive.Archive) (last *meta.
 	return last, nil
 }
 
-// readBack returns the partitions whose manifests are missing or corrupt. An idle one costs no call.
+// checkManifests returns the settled partitions whose manifests are missing or corrupt. A manifest that was found
+// for the previous restore point is not read again, so idle partitions cost no request.
 func (m *making) readBack(ctx context.Context, a archive.Archive) (map[kafka.TopicIDPartition]error, error) {
 	unread, found := map[kafka.TopicIDPartition]catalog.Object{}, readBack{}
 	for id, p := range m.settled {
@@ -73,12 +78,13 @@ func (m *making) readBack(ctx context.Context, a archive.Archive) (map[kafka.Top
 	return damaged, nil
 }
 
-// distrust opens the partitions again.
+// reupload reports the manifests of the `damaged` partitions to the controller, so that the leaders upload them
+// again. The restore point then waits for those partitions again.
 func (m *making) distrust(ctx context.Context, damaged map[kafka.TopicIDPartition]error) error {
 	var all []controller.ManifestVersion
 	var flaws []controller.FoundFlaw
 	for id, why := range damaged {
-		if d, is := archive.DamageOf(why); is { // earlier points may have the same manifest
+		if d, is := archive.DamageOf(why); is { // Record the damage, because earlier restore points may list the same manifest.
 			flaws = append(flaws, m.s.presentFlaw(id, d))
 		}
 		all = append(all, controller.ManifestVersion{ID: id, Version: m.settled[id].Version})

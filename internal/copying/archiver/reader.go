@@ -14,33 +14,35 @@ import (
 )
 
 const (
-	// errandFor is how long a broker begins new reads for one errand.
+	// readBackSlice is how long a broker keeps starting new reads for one ReadBack call.
 	errandFor = 2 * time.Second
-	// errandWait is how long a call waits for the end of its errand, before the controller has to ask again. So it soon knows
-	// of a broker that is gone.
+	// readBackWait is how long a ReadBack call waits for its reads before it replies that the controller must ask
+	// again. The short wait lets the controller notice a dead broker quickly.
 	errandWait = 4 * time.Second
 )
 
 var errYielded = errors.New("a restore has begun")
 
-// reader reads objects back for the controller, within this broker's budget.
+// throttledReader reads archive objects back for the controller, within this broker's limits on bytes and requests
+// per second.
 type reader struct {
 	s *Service
-	// These count since the broker started.
+	// bytes and requests are totals since the broker started.
 	bytes, requests atomic.Int64
 
 	mu sync.Mutex
-	// The budgets are spent up to these times.
+	// bytesUntil and requestsUntil are the times up to which earlier reads have used up the two rate limits.
 	bytesUntil, requestsUntil time.Time
 }
 
-// run first finds the newest point. In a stale copy of the store, sound objects would be missing, and lost ones would be there.
+// run serves a ReadBack call. It first checks that the newest restore point is in this broker's store: in a stale
+// copy of the store, intact objects would seem to be missing, and lost objects would seem to exist.
 func (r *reader) run(ctx context.Context, call archivecall.Call) ([]archivecall.Outcome, error) {
 	a, err := r.archive(call.Choice.Archive)
 	if err != nil {
 		return nil, err
 	}
-	newest, _ := catalog.ParsePointID(call.Choice.Point) // no store has the zero value
+	newest, _ := catalog.ParsePointID(call.Choice.Point) // A bad id becomes zero, which no store has.
 	if _, err := a.Head(ctx, newest); archive.IsDamage(err) {
 		return nil, objects.Errorf(objects.NoStore, "broker %d may have a copy of the store, or a stale mount: %v", r.s.o.Self, err)
 	} else if err != nil {
@@ -50,7 +52,8 @@ func (r *reader) run(ctx context.Context, call archivecall.Call) ([]archivecall.
 	defer cancel()
 	began := r.s.now()
 	outcomes := a.ReadBack(ctx, call.Jobs, func() bool { return r.s.now().Sub(began) < errandFor })
-	if errors.Is(context.Cause(ctx), errYielded) { // each job goes on later, where it has stopped
+	// Yielding to a restore is not an error. Each task resumes later from where it stopped.
+	if errors.Is(context.Cause(ctx), errYielded) {
 		for i := range outcomes {
 			outcomes[i].Error = nil
 		}
@@ -58,13 +61,13 @@ func (r *reader) run(ctx context.Context, call archivecall.Call) ([]archivecall.
 	return outcomes, nil
 }
 
-// archive is one whose reads keep to the budget.
+// archive returns a handle to the archive `id` whose reads are throttled.
 func (r *reader) archive(id string) (archive.Archive, error) {
 	a, err := r.s.o.Stores.Archive("", id)
 	return archive.Archive{Store: budgeted{a.Store, r}, ID: id}, err
 }
 
-// spend returns how long a read has to wait.
+// reserve charges one read of `bytes` bytes to the rate limits, and returns how long that read has to wait.
 func (r *reader) spend(bytes int) time.Duration {
 	budget, now := r.s.o.Broker.Settings().Archive, r.s.now()
 	r.mu.Lock()

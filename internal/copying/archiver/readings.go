@@ -11,31 +11,34 @@ import (
 )
 
 const (
-	// readFor is how long a call waits for its reading, and readSilence how long the whole store may be silent.
+	// readWait is how long a read-only call waits for its result before it returns a ticket. readSilence is how
+	// long the whole store may be unresponsive before the read fails.
 	readFor     = 2 * askLimit
 	readSilence = 30 * time.Second
-	// readingsMax bounds those that no call waits for, and readingKept is how long they wait for the next one.
+	// parkedMax limits the background reads that no call is waiting for. parkedTimeout is how long such a read
+	// waits for the next call before it is cancelled.
 	readingsMax = 16
 	readingKept = 30 * time.Second
 )
 
-// readings are the calls that only read a store, and have outlasted their request. On a slow link, a verification that began
-// anew with each request would never get on.
+// backgroundReads keeps read-only calls running after their request has timed out, so that the next request can
+// collect the result. On a slow network, a verification that restarted with each request would never make progress.
 type readings struct {
 	s *Service
 
 	mu     sync.Mutex
-	parked map[uint64]*reading // by their tickets
+	parked map[uint64]*reading // parked is keyed by ticket number.
 }
 
 type reading struct {
 	cancel context.CancelFunc
 	done   chan struct{}
-	answer archivecall.Answer // once it is done
-	expiry clock.Timer        // while it is parked
+	answer archivecall.Answer // reply is valid once `done` is closed.
+	expiry clock.Timer        // expiry cancels the read if no call collects it.
 }
 
-// answer gives a ticket instead, if the reading is not through in time.
+// handle starts or resumes a read-only call, and returns its reply. If the read does not finish in time, the reply
+// has a ticket with which the caller can continue to wait.
 func (all *readings) answer(ctx context.Context, call archivecall.Call) archivecall.Answer {
 	r := all.take(call.Ticket)
 	if r == nil {
@@ -76,7 +79,7 @@ func (all *readings) park(ticket archivecall.Ticket, r *reading) bool {
 	return true
 }
 
-// take is nil for a ticket that is not known here.
+// take removes and returns the parked read with the given ticket, or nil if the ticket is unknown.
 func (all *readings) take(ticket archivecall.Ticket) *reading {
 	all.mu.Lock()
 	defer all.mu.Unlock()

@@ -11,16 +11,19 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// workers is how many partitions a broker uploads at once. At 30 ms for each of three calls, 10,000 take two minutes.
+// workers is how many partitions a broker uploads in parallel. With three store calls of 30 ms for each partition,
+// 10,000 partitions take two minutes.
 const workers = 8
 
-// restEach is the least pause between two looks for uploads, for each partition: about a hundred times what the look takes.
+// pausePerPartition, times the number of led partitions, is the minimum pause between two scans for due uploads. It
+// is about a hundred times the cost of scanning one partition.
 const restEach = 100 * time.Microsecond
 
-// Run makes backups until ctx ends. It does not wait for calls that hang in the store.
+// Run runs all backup tasks until ctx ends. It returns without waiting for store calls that hang.
 func (s *Service) Run(ctx context.Context) {
 	defer s.readings.cancelParked()
-	for s.o.Quorum.Image().Archive() == nil { // a cluster without backups has one look a second, and not five
+	// Until the cluster has an archive, run only this one poll per second, and start none of the loops.
+	for s.o.Quorum.Image().Archive() == nil {
 		if !s.wait(ctx, clock.ToNext(s.o.Env.Clock, lookEvery), nil) {
 			return
 		}
@@ -46,7 +49,8 @@ func (s *Service) Run(ctx context.Context) {
 	every(s.keeper.look, s.keeper.kick)
 }
 
-// run looks at once when it is asked to, but each accepted manifest asks, and a look goes over all partitions.
+// run scans for due uploads periodically and when signalled. It always pauses between scans, because every accepted
+// manifest sends a signal and each scan visits all partitions.
 func (u *uploader) run(ctx context.Context, group *sync.WaitGroup) {
 	for ok := true; ok; {
 		led := u.look(ctx, group)
@@ -54,7 +58,7 @@ func (u *uploader) run(ctx context.Context, group *sync.WaitGroup) {
 	}
 }
 
-// start has a worker upload a partition, as soon as one is free.
+// start waits for a free worker, and then uploads the partition in a new goroutine.
 func (u *uploader) start(ctx context.Context, group *sync.WaitGroup, id kafka.TopicIDPartition) {
 	select {
 	case u.workers <- struct{}{}:
@@ -68,7 +72,7 @@ func (u *uploader) start(ctx context.Context, group *sync.WaitGroup, id kafka.To
 	})
 }
 
-// start begins a reading that does not end with ctx.
+// start runs a read-only call in a new goroutine, which continues after ctx is cancelled.
 func (all *readings) start(ctx context.Context, call archivecall.Call) *reading {
 	ctx, cancel := context.WithCancel(objects.Impatient(context.WithoutCancel(ctx), readSilence))
 	r := &reading{cancel: cancel, done: make(chan struct{})}
@@ -80,8 +84,9 @@ func (all *readings) start(ctx context.Context, call archivecall.Call) *reading 
 	return r
 }
 
-// untilRestore ends with errYielded once the restore with a number has begun. On a thin link, the reads that are under way would
-// take minutes from it. An older controller sends 0: it would ask again at once.
+// untilRestore returns a context that is cancelled with errYielded once the restore `number` has begun. On a slow
+// network, reads in flight would otherwise delay the restore by minutes. A `number` of 0 never cancels: an older
+// controller sends 0, and would repeat the call immediately.
 func (r *reader) untilRestore(ctx context.Context, number int64) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
@@ -94,7 +99,7 @@ func (r *reader) untilRestore(ctx context.Context, number int64) (context.Contex
 	return ctx, func() { cancel(nil) }
 }
 
-// sideBySide calls do for each key, and returns when all are through.
+// inParallel calls `do` concurrently for each entry of `all`, and returns when all calls have finished.
 func sideBySide[K comparable, V any](all map[K]V, do func(K, V)) {
 	var group sync.WaitGroup
 	for k, v := range all {

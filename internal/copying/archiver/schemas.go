@@ -12,13 +12,15 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// registryTopics are those in which a schema registry keeps what the records of other topics refer to.
+// registryTopics are the topics in which a schema registry stores the schemas that the records of other topics
+// refer to.
 var registryTopics = []string{kafka.SchemasTopic, "_schemas"}
 
 func hasSchemas(t *meta.Topic) bool { return slices.Contains(registryTopics, t.PlainName()) }
 
-// await settles the open partitions within one interval, and then those of registries. A manifest may reach beyond the noted high
-// watermark, so only a mark that is noted after all others are fixed covers the schemas of their records.
+// await waits, within one backup interval, for the uploads of all ordinary partitions, and then for those of schema
+// registry topics. A manifest may extend beyond the recorded high watermark. So the registry's high watermark
+// covers the schemas of all backed-up records only if it is fetched after the other manifests are fixed.
 func (m *making) await(ctx context.Context) (*meta.Image, error) {
 	began := m.s.now()
 	for id := range m.schemas {
@@ -28,14 +30,16 @@ func (m *making) await(ctx context.Context) (*meta.Image, error) {
 	if err != nil || len(m.schemas) == 0 {
 		return image, err
 	}
-	for id, c := range m.schemas { // also those that were settled before others were uploaded anew
+	// Also reopen registry partitions that were settled before other partitions had to be uploaded again.
+	for id, c := range m.schemas {
 		delete(m.settled, id)
 		c.End, m.open[id] = nil, c
 	}
 	return m.awaitOpen(ctx, began)
 }
 
-// hasAllRegistries refuses a point whose topics were listed before a registry made its own.
+// checkRegistries returns an error if a schema registry topic was created after the restore point's topics were
+// listed. The point would lack those schemas.
 func hasAllRegistries(listed, last *meta.Image) error {
 	for _, name := range registryTopics {
 		if t := last.TopicByName(name); t != nil && !isExcluded(t) && listed.TopicByID(t.ID) == nil {
@@ -45,7 +49,8 @@ func hasAllRegistries(listed, last *meta.Image) error {
 	return nil
 }
 
-// checkSchemas goes by ids and not by offsets: a restore or a link has merged them into a topic with another history.
+// checkSchemas returns an error if this cluster lacks schemas of the restore point. It compares schema ids instead
+// of offsets, because a restore or a mirror link merges schemas into a topic with different offsets.
 func (s *Service) checkSchemas(ctx context.Context, point *archive.Chosen) error {
 	switch lacked, err := s.o.Restorer.LackedSchemas(ctx, point); {
 	case err != nil:

@@ -23,19 +23,20 @@ import (
 )
 
 const (
-	// askLimit bounds one question to another broker, and one command.
+	// requestTimeout limits one request to another broker, and one command to the controller.
 	askLimit = 20 * time.Second
-	// lookEvery is how often each part looks whether it has work.
+	// pollInterval is how often each background loop checks for work.
 	lookEvery = time.Second
 )
 
-// paced is the pause between two looks at so many partitions. It grows with their number from 1,000 on. Work takes longer with
-// more partitions, so at a fixed pause the looks during it would cost with their square.
+// scaledPause returns the pause between two scans of `partitions` partitions. Above 1,000 partitions, the pause
+// grows linearly. The work being polled also takes longer with more partitions, so with a fixed pause the total
+// cost of scanning would be quadratic.
 func paced(pause time.Duration, partitions int) time.Duration {
 	return max(pause, pause*time.Duration(partitions)/1000)
 }
 
-// Options are what a service is made of. All are set.
+// Options are the dependencies of a Service. All fields except Faults are required.
 type Options struct {
 	Self     kafka.BrokerID
 	Env      env.Env
@@ -47,13 +48,13 @@ type Options struct {
 	Restorer *restorer.Service
 	Mirrors  *mirror.Service
 	Send     peer.Send
-	// Clean has the cleaner look at a replica again.
+	// Clean asks the log cleaner to check a replica again, after an upload has stopped holding its tombstones.
 	Clean func(*partition.Partition)
-	// Faults is zero, except in tests.
+	// Faults enables deliberate bugs. It is zero except in tests.
 	Faults Faults
 }
 
-// Service is the backups of one broker. It is safe for concurrent use.
+// Service runs one broker's share of the cluster's backups. It is safe for concurrent use.
 type Service struct {
 	o        Options
 	reach    *reach
@@ -69,7 +70,7 @@ type Service struct {
 	deleted  atomic.Int64
 }
 
-// New makes one that does nothing until it runs.
+// New returns a Service, which does no background work until Run is called.
 func New(o Options) *Service {
 	s := &Service{o: o}
 	s.readings = &readings{s: s, parked: map[uint64]*reading{}}
@@ -85,7 +86,7 @@ func refuse(format string, args ...any) error {
 
 func (s *Service) now() time.Time { return s.o.Env.Clock.Now() }
 
-// stamp is the cluster's time.
+// clusterTime returns the cluster's current time, as opposed to this broker's own clock.
 func (s *Service) stamp() kafka.Timestamp { return s.o.Broker.Confirmer().Stamp() }
 
 func (s *Service) wait(ctx context.Context, d time.Duration, signal <-chan struct{}) bool {
@@ -98,7 +99,7 @@ func (s *Service) within(ctx context.Context, d time.Duration) (context.Context,
 
 func (s *Service) isController() bool { return s.o.Quorum.Describe().Leader == s.o.Self }
 
-// submit has the controller decide, and waits until this broker has made the change.
+// submit sends a command to the controller, and waits until this broker has applied the resulting metadata.
 func (s *Service) submit(ctx context.Context, command controller.Command) error {
 	ctx, cancel := s.within(ctx, askLimit)
 	defer cancel()
@@ -109,7 +110,7 @@ func (s *Service) submit(ctx context.Context, command controller.Command) error 
 	return s.o.Broker.AwaitApplied(ctx, reply.Offset)
 }
 
-// current is metadata with all that was committed before the call.
+// current returns a metadata image that includes everything committed before the call.
 func (s *Service) current(ctx context.Context) (*meta.Image, error) {
 	if err := s.o.Broker.Confirmer().AwaitCommitted(ctx); err != nil {
 		return nil, err
@@ -117,22 +118,25 @@ func (s *Service) current(ctx context.Context) (*meta.Image, error) {
 	return s.o.Quorum.Image(), nil
 }
 
-// Image implements archive.Knower.
+// Image returns this broker's copy of the metadata. It implements archivestore.MetadataSource.
 func (s *Service) Image() *meta.Image { return s.o.Quorum.Image() }
 
-// Current implements archive.Knower.
+// Current returns metadata that includes everything committed before the call. It implements
+// archivestore.MetadataSource.
 func (s *Service) Current(ctx context.Context) (*meta.Image, error) {
 	ctx, cancel := s.within(ctx, tellWait)
 	defer cancel()
 	return s.current(ctx)
 }
 
-// isOf reports whether the cluster of an image owns that generation.
+// ownsClaim reports whether, according to `image`, the cluster owns its archive under exactly the given ownership
+// claim.
 func isOf(image *meta.Image, claim controller.Claim) bool {
 	return image.Archive().IsOwned() && controller.ClaimOf(image.Archive()) == claim
 }
 
-// eachLed goes over the partitions that are backed up or could be, and that the metadata has this broker lead.
+// eachLed calls `do` for each partition that this broker leads according to `image`, if the topic can be backed up.
+// Topics with archive.enable=false are included.
 func (s *Service) eachLed(image *meta.Image, do func(*meta.Topic, meta.Partition)) {
 	for t := range image.EachTopic() {
 		if !isArchivable(image, t) {
@@ -150,7 +154,8 @@ func idOf(p meta.Partition) kafka.TopicIDPartition {
 	return kafka.TopicIDPartition{TopicID: p.TopicID, Partition: p.Index}
 }
 
-// noteOf names a partition for people. One that is gone has no name.
+// partitionError attaches the topic name and partition to the error `why`, for display to users. The name is empty
+// if the topic does not exist.
 func noteOf(image *meta.Image, id kafka.TopicIDPartition, why *objects.Error) archivecall.Note {
 	note := archivecall.Note{Partition: id.Partition, Error: *why}
 	if t := image.TopicByID(id.TopicID); t != nil {

@@ -14,10 +14,13 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// tellWait leaves a report, which has 2.5 s in all, the time to say who is silent.
+// statusTimeout limits the wait for other brokers' status. A status report has 2.5 s in total, so this leaves time
+// to report which brokers did not reply.
 const tellWait = 1500 * time.Millisecond
 
-// Outline asks nobody. It is nil for a broker without archive.url, in a cluster without an archive or a restore that runs.
+// Summary returns the backup status that follows from `image` and the local settings, without contacting other
+// brokers. It returns nil if the broker has no archive.url, and the cluster has neither an archive nor a running
+// restore.
 func (s *Service) Outline(image *meta.Image) *archivecall.Outline {
 	settings, of := s.o.Broker.Settings(), image.Archive()
 	store, _ := settings.Archive.Store("")
@@ -61,7 +64,7 @@ func (s *Service) Outline(image *meta.Image) *archivecall.Outline {
 	return o
 }
 
-// Work is what this broker does. It asks nobody.
+// BrokerStatus returns the state of this broker's uploads, deletions and reads. It does not contact other brokers.
 func (s *Service) Work() archivecall.Work {
 	w, image := archivecall.Work{Broker: s.o.Self, Deleted: s.deleted.Load()}, s.o.Quorum.Image()
 	w.ReadBytes, w.ReadRequests = s.reader.bytes.Load(), s.reader.requests.Load()
@@ -86,7 +89,7 @@ func (s *Service) watch() (archivecall.Watch, error) {
 	return w, nil
 }
 
-// Status asks the cluster.
+// Status collects the full backup status from the active controller and all unfenced brokers.
 func (s *Service) Status(ctx context.Context) archivecall.Status {
 	image := s.o.Quorum.Image()
 	var status archivecall.Status

@@ -16,33 +16,37 @@ import (
 )
 
 const (
-	// sweepFirst is how long after its start a broker sweeps, at the latest: it may never run for a day.
+	// firstSweepDelay is the longest time from a broker's start to its first sweep of expired objects. The usual
+	// daily interval is too long, because a broker may never run for a whole day.
 	sweepFirst = 10 * time.Minute
-	// sweepAgain is the pause after an audit that could not end, and the longest between two deletions while the store is full.
+	// auditRetryDelay is the delay before an unfinished audit is retried. While the object store is full, deletion
+	// attempts are also at most this far apart.
 	sweepAgain = time.Minute
-	// sweepAtOnce is how many partitions go by one look at the points.
+	// sweepAtOnce is how many partitions are swept on the basis of one listing of the restore points.
 	sweepAtOnce = 200
 )
 
-// sweeper deletes the old objects of the partitions that are led here, and looks whether their present ones are all there.
+// sweeper deletes the expired archive objects of the partitions that this broker leads. It also audits that their
+// current objects exist.
 type sweeper struct {
 	s     *Service
 	chore *chore
-	// These are of its goroutine.
+	// The fields up to `mu` are used only by the sweeper's goroutine.
 	pass    sweepPass
 	beganAt time.Time
-	rest    time.Duration // from then on, unless the settings make it shorter
-	// unaudited and unswept are the partitions that are left. horizon is the one that unswept was last filled for.
+	rest    time.Duration // delay is the time from beganAt to the next pass, unless the sweep interval is shorter.
+	// unaudited and unswept hold the partitions that remain to be audited and swept. horizon is the number of the
+	// oldest retained restore point when unswept was last filled.
 	unaudited, unswept []kafka.TopicIDPartition
 	auditedAt          time.Time
 	horizon            int64
-	lingering          meta.PointID // see clearing
+	lingering          meta.PointID // lingering is the storage for sweepAttempt.seen, kept between attempts.
 
 	mu      sync.Mutex
 	failing []archivecall.Note
 }
 
-// sweepPass is one audit of all partitions.
+// auditPass is one audit of all partitions that this broker leads.
 type sweepPass struct {
 	s       *Service
 	claim   controller.Claim
@@ -53,7 +57,8 @@ func newSweeper(s *Service) *sweeper {
 	return &sweeper{s: s, chore: &chore{s: s, of: archivecall.OldObjects}}
 }
 
-// sweepEvery is daily by default.
+// sweepEvery returns the interval between two sweeps of expired objects. It is a third of the backup history, but
+// at least the backup interval and at most one day, which is the default.
 func (s *Service) sweepEvery() time.Duration {
 	settings := s.o.Broker.Settings().Archive
 	return min(max(settings.History/3, settings.Interval), 24*time.Hour)
@@ -90,7 +95,8 @@ func (w *sweeper) startAfresh(image *meta.Image) {
 	w.show(nil)
 }
 
-// plan begins a pass when that is due. A full store gets room as soon as points have expired.
+// plan starts a new audit and sweep when they are due. If the store is full, a sweep also starts as soon as more
+// restore points have expired.
 func (w *sweeper) plan(image *meta.Image) {
 	since := w.s.now().Sub(w.beganAt)
 	isDue := since >= min(w.rest, w.s.sweepEvery())
@@ -103,7 +109,8 @@ func (w *sweeper) plan(image *meta.Image) {
 	}
 }
 
-// withLed adds the partitions that are led here to those that are left, which stay first.
+// withLed appends to `left` the partitions that this broker leads, without duplicates. Partitions already in `left`
+// stay at the front.
 func (w *sweeper) withLed(image *meta.Image, left []kafka.TopicIDPartition) []kafka.TopicIDPartition {
 	isLeft := make(map[kafka.TopicIDPartition]bool, len(left))
 	for _, id := range left {
@@ -124,7 +131,7 @@ func (w *sweeper) leads(id kafka.TopicIDPartition) bool {
 
 func (w *sweeper) audit(ctx context.Context) {
 	var failed []archivecall.Note
-	w.unaudited, _ = workOff(w.unaudited, nil, func(id kafka.TopicIDPartition) error { // failed has the errors
+	w.unaudited, _ = workOff(w.unaudited, nil, func(id kafka.TopicIDPartition) error { // Errors are collected in `failed`.
 		if !w.leads(id) {
 			return nil
 		}

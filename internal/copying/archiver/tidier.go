@@ -16,18 +16,21 @@ import (
 )
 
 const (
-	// searchAfter is how long a new leader waits before it looks for leftovers, so that the last put of the former one has arrived.
+	// scanDelay is how long a new leader waits before it scans for orphaned objects, so that the previous leader's
+	// last write has reached the store.
 	searchAfter = time.Minute
-	// foundMax bounds the lists that wait for their deletion. Further leftovers are found again, or go when their version expires.
+	// orphanListsMax limits the lists of orphaned objects that wait for deletion. Orphans beyond the limit are
+	// found by a later scan, or are deleted when their manifest version expires.
 	foundMax = 20_000
 )
 
-// tidier deletes what failed uploads have left in the partitions that are led here. It needs no point to have expired.
-// The uploader tells it of its own leftovers. It searches for those of others in each new leadership, and then with each sweep.
+// orphanCleaner deletes the objects that failed uploads have left in the partitions that this broker leads, without
+// waiting for a restore point to expire. The local uploader reports its own orphans. The cleaner scans for other
+// brokers' orphans in each new leader epoch, and then once per sweep interval.
 type tidier struct {
 	s     *Service
 	chore *chore
-	// restsUntil is of its goroutine.
+	// idleUntil is the earliest time at which due scans are looked for again. Only the cleaner's goroutine uses it.
 	restsUntil time.Time
 
 	mu       sync.Mutex
@@ -35,15 +38,16 @@ type tidier struct {
 	found    []found
 }
 
-// search is what the next look at a partition goes by.
+// orphanScan holds the due time and the inputs of a partition's next scan for orphaned objects.
 type search struct {
 	claim controller.Claim
 	epoch kafka.LeaderEpoch
 	at    time.Time
-	// suspect is the version that leftovers may have; 0: none. accepted is its manifest, which the metadata may have replaced since.
+	// suspect is the manifest version that orphaned objects may have, or 0. accepted is the manifest that the
+	// controller accepted for that version; the metadata may have replaced it since.
 	suspect  int64
 	accepted *meta.Manifest
-	offered  int64 // see catalog.Attempts
+	offered  int64 // offered is a manifest version that was submitted but not accepted; see archive.UploadKnowledge.Offered.
 }
 
 type found struct {
@@ -55,7 +59,9 @@ func newTidier(s *Service) *tidier {
 	return &tidier{s: s, chore: &chore{s: s, of: archivecall.Leftovers}, searches: map[kafka.TopicIDPartition]search{}}
 }
 
-// noteLeadership comes before each upload. An earlier leader may have worked on the version after m.
+// noteLeadership schedules a scan for orphaned objects if the leader epoch or the archive's ownership claim is new.
+// It is called before each upload. An earlier leader may have left objects of the version that follows the manifest
+// `m`.
 func (t *tidier) noteLeadership(a *meta.Archive, id kafka.TopicIDPartition, epoch kafka.LeaderEpoch, m *meta.Manifest) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -73,14 +79,17 @@ func (t *tidier) noteAccepted(m *meta.Manifest) {
 	}
 }
 
-// noteRefused spares the objects of a manifest until its version is taken: an earlier offer of it may have got no answer.
+// noteRefused schedules a scan after the controller has refused the manifest `m`. The manifest's objects are kept
+// until a manifest of that version is accepted, because an earlier submission of `m` may have got no reply and may
+// still succeed.
 func (t *tidier) noteRefused(claim controller.Claim, m meta.Manifest) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.searches[m.ID] = search{claim: claim, epoch: m.Epoch, at: t.s.now().Add(searchAfter), suspect: m.Version, offered: m.Version}
 }
 
-// discard takes objects that this process has put, and that no offered manifest lists.
+// discard queues objects for deletion. This process must have written them, and no submitted manifest may list
+// them.
 func (t *tidier) discard(claim controller.Claim, id kafka.TopicIDPartition, names []string) {
 	t.add(found{catalog.Leftovers{ID: id, Names: names}, claim})
 }
@@ -109,7 +118,7 @@ func (t *tidier) look(ctx context.Context) {
 		if err == nil {
 			err = t.search(ctx, a, claim, id)
 		}
-		if err != nil { // the sweep lists the same directory, and says what is wrong
+		if err != nil { // Retry later without reporting the error. The sweeper lists the same directory, and reports it.
 			t.change(id, func(x *search) { x.at = t.s.now().Add(sweepFirst) })
 		}
 		if !t.s.mayDelete(claim) {
@@ -123,7 +132,8 @@ func (t *tidier) look(ctx context.Context) {
 	}
 }
 
-// due forgets what is no longer this broker's, and returns some of the partitions that are to be searched now.
+// due drops the state of partitions that this broker does not lead any more, and returns a batch of partitions
+// whose orphan scan is due.
 func (t *tidier) due(image *meta.Image) (ids []kafka.TopicIDPartition) {
 	now := t.s.now()
 	t.mu.Lock()
@@ -156,7 +166,8 @@ func (t *tidier) change(id kafka.TopicIDPartition, do func(*search)) {
 	t.searches[id] = x
 }
 
-// search keeps the order that catalog.Attempts needs: the listing, then the uploads of this process, then the metadata.
+// scan finds the orphaned objects of one partition, and queues them for deletion. archive.UploadKnowledge requires
+// this order of reads: the directory listing, then this process's uploads, then the metadata.
 func (t *tidier) search(ctx context.Context, a archive.Archive, claim controller.Claim, id kafka.TopicIDPartition) error {
 	names, err := a.NamesOf(ctx, id)
 	if err != nil {
@@ -174,12 +185,14 @@ func (t *tidier) search(ctx context.Context, a archive.Archive, claim controller
 	if x.Accepted != nil {
 		x.Listed, err = a.MadeFor(ctx, x.Accepted)
 	}
-	if archive.IsDamage(err) { // or it has expired, and its leftovers with it
+	if archive.IsDamage(err) { // The manifest is damaged, or has expired together with its orphans.
 		x.Accepted = nil
 	} else if err != nil {
 		return err
 	}
-	if len(x.Leftovers(names, image).Names) > 0 { // most partitions have none, and cost the controller nothing
+	// Fetch fresh metadata only if there are candidates. Most partitions have none, and then cost the controller
+	// nothing.
+	if len(x.Leftovers(names, image).Names) > 0 {
 		if image, err = t.s.current(ctx); err != nil || !isOf(image, claim) {
 			return errNotNow
 		}
@@ -189,7 +202,9 @@ func (t *tidier) search(ctx context.Context, a archive.Archive, claim controller
 	return nil
 }
 
-// planNext comes after a search that went by was. One that has not seen the suspect version is repeated soon.
+// scheduleNextScan schedules the next scan for orphaned objects, unless the state `x` has changed from `was`, its
+// value when this scan began. If this scan could not decide on the suspect version (`knewNext` is false), the next
+// scan comes soon.
 func (t *tidier) planNext(x *search, was search, knewNext bool) {
 	switch {
 	case *x != was:
@@ -200,7 +215,7 @@ func (t *tidier) planNext(x *search, was search, knewNext bool) {
 	}
 }
 
-// take removes some of the lists that may go now.
+// take removes and returns a batch of the queued orphan lists that are safe to delete.
 func (t *tidier) take() (ready []found) {
 	t.mu.Lock()
 	isEmpty := len(t.found) == 0
@@ -224,7 +239,8 @@ func (t *tidier) take() (ready []found) {
 	return ready
 }
 
-// delete puts what has failed behind the rest, so that it stops no other.
+// delete deletes a batch of queued orphaned objects. Lists that fail move to the end of the queue, so that they do
+// not block others.
 func (t *tidier) delete(ctx context.Context, claim controller.Claim) {
 	ready := t.take()
 	if len(ready) == 0 {

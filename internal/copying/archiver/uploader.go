@@ -19,16 +19,18 @@ import (
 )
 
 const (
-	// largeChunks is how many of them a broker holds in memory at once.
+	// largeChunks is how many large chunks a broker holds in memory at the same time.
 	largeChunks = 2
-	// makingFor is how long a leader believes that a point is being made, unless the metadata shows its end.
+	// pointActiveFor is how long after the controller's last request a leader assumes that a restore point is being
+	// created, unless the metadata shows the point earlier.
 	makingFor = 45 * time.Second
-	// trimWait bounds how long a trim waits for the upload of what it deletes, and trimPause is how often it looks.
+	// trimWait limits how long a DeleteRecords request waits for the upload of the records that it deletes.
+	// trimPause is the polling interval during that wait.
 	trimWait  = 10 * time.Second
 	trimPause = 20 * time.Millisecond
 )
 
-// uploader has the partitions that this broker leads.
+// uploader schedules and runs the uploads of the partitions that this broker leads.
 type uploader struct {
 	s        *Service
 	kick     chan struct{}
@@ -39,10 +41,12 @@ type uploader struct {
 	backlog  atomic.Int64
 
 	mu      sync.Mutex
-	courses map[kafka.TopicIDPartition]course // most partitions have none
-	making  int64                             // the number of the point that a controller has last asked for
-	until   time.Time
-	// failedAt is when an upload has last been taken for a failure of the store, and workedAt when one has last stored anything.
+	courses map[kafka.TopicIDPartition]course // states has no entry for idle partitions, which are the majority.
+	// activePoint is the number of the restore point in the controller's latest request.
+	making int64
+	until  time.Time
+	// failedAt is when a failed upload last counted as a failure of the store. workedAt is when an upload last
+	// stored data successfully.
 	failedAt, workedAt time.Time
 }
 
@@ -71,7 +75,7 @@ func (u *uploader) course(id kafka.TopicIDPartition) course {
 	return u.courses[id]
 }
 
-// want has partitions uploaded so far.
+// addTargets raises the offsets up to which the given partitions must be uploaded, and wakes the uploader.
 func (u *uploader) want(wants []archivecall.Want) {
 	for _, w := range wants {
 		u.change(w.ID, func(c *course) { c.want = catalog.Want{Start: max(c.want.Start, w.Start), End: max(c.want.End, w.End)} })
@@ -91,7 +95,7 @@ func (u *uploader) isMaking(a *meta.Archive) bool {
 	return a.IsOwned() && a.NextPoint == u.making && u.s.now().Before(u.until)
 }
 
-// sight is a partition that is led here, at one moment.
+// partitionView is a snapshot of the log and the manifest of a partition that this broker leads.
 type sight struct {
 	replica  *partition.Partition
 	manifest *meta.Manifest
@@ -101,7 +105,8 @@ type sight struct {
 
 func (s *Service) see(image *meta.Image, state meta.Partition) (x sight, leads bool) {
 	x.manifest = image.Manifest(idOf(state))
-	if x.replica, _ = s.o.Broker.ByID(state.TopicID, state.Index); x.replica != nil { // health names one that does not open
+	// Cluster health reports replicas that fail to open.
+	if x.replica, _ = s.o.Broker.ByID(state.TopicID, state.Index); x.replica != nil {
 		x.log, leads = archive.LogOf(x.replica, state, x.manifest)
 	}
 	if x.manifest != nil && x.manifest.State == meta.Flawed {
@@ -110,12 +115,13 @@ func (s *Service) see(image *meta.Image, state meta.Partition) (x sight, leads b
 	return x, leads
 }
 
-// look starts the uploads that are due: first those that a point waits for, and last those that have failed before.
-// It returns how many partitions it has looked at.
+// poll starts the uploads that are due. Partitions that a restore point waits for go first, and partitions that
+// failed before go last. It returns the number of led partitions that it examined.
 func (u *uploader) look(ctx context.Context, group *sync.WaitGroup) int {
 	image := u.s.o.Quorum.Image()
 	due, led := u.due(image)
-	if len(due) == 0 && u.isIdle() { // the partition whose upload has failed may have another leader by now
+	// Clear any store error: the partition whose upload failed may have moved to another leader.
+	if len(due) == 0 && u.isIdle() {
 		u.s.reach.markHealthy()
 	}
 	for _, id := range due {
@@ -167,7 +173,7 @@ func (u *uploader) due(image *meta.Image) (_ []kafka.TopicIDPartition, led int) 
 	return slices.Concat(wanted, others, u.inTurn(failed)), led
 }
 
-// isIdle reports whether no upload runs, or has failed and is to be tried again.
+// isIdle reports whether no upload is running and none is waiting for a retry.
 func (u *uploader) isIdle() bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -194,7 +200,8 @@ func (u *uploader) forgetOthers(image *meta.Image) {
 	}
 }
 
-// prepare looks again: the partition may have waited for a worker.
+// prepare plans an upload from the partition's current state, which may have changed while the partition waited for
+// a worker. It returns nil if there is nothing to upload.
 func (u *uploader) prepare(id kafka.TopicIDPartition) (*archive.Upload, controller.Claim) {
 	image := u.s.o.Quorum.Image()
 	of := image.Archive()
@@ -258,8 +265,9 @@ func (u *uploader) noteStored(d *draft, bytes int64, err error) {
 	u.workedAt = d.storedAt
 }
 
-// distrust has a damaged object replaced, or else the partition uploaded anew. If the controller does not hear of it, the next upload
-// finds the damage again.
+// requestRepair reports a damaged object so that the object is replaced. If the object is unidentified or was
+// already reported, it requests a full re-upload of the partition. If the controller cannot be reached, the next
+// upload finds the damage again.
 func (s *Service) distrust(ctx context.Context, claim controller.Claim, m *meta.Manifest, damage error) {
 	if d, is := archive.DamageOf(damage); is && s.o.Quorum.Image().Flaw(meta.FlawKey{ID: m.ID, Name: d.Entry.Name}) == nil {
 		if err := s.report(ctx, claim, s.presentFlaw(m.ID, d)); err != nil {
@@ -285,8 +293,9 @@ func (u *uploader) fillStatus(image *meta.Image, w *archivecall.Work) {
 	}
 }
 
-// BeforeTrim uploads what trims will delete, if a point is being made. Kafka Streams purges a repartition topic, and the point
-// would have neither those records nor their results. It waits for at most half of the patience of the client.
+// BeforeTrim uploads the records that a DeleteRecords request is about to delete, if a restore point is being
+// created. Otherwise, when Kafka Streams purges a repartition topic, the point would have neither those records nor
+// their results. BeforeTrim waits for at most half of the client's `timeout`.
 func (s *Service) BeforeTrim(ctx context.Context, patience time.Duration, trims map[*partition.Partition]kafka.Offset) {
 	of := s.o.Quorum.Image().Archive()
 	if !s.uploader.isMaking(of) {

@@ -8,21 +8,24 @@ import (
 )
 
 const (
-	// yieldMax is the longest time for which a checker waits for restores. A shorter interval takes its place.
+	// yieldMax is the longest time for which the read-back of backups pauses for running restores. If the backup
+	// interval is shorter, that interval is used.
 	yieldMax = 4 * time.Minute
-	// turnShare says how much shorter than its wait the turn of a checker is.
+	// yieldToReadRatio is how many times longer the read-back pauses than it reads while a restore is running.
 	turnShare = 4
-	// yieldWithin is how soon a broker ends its reads after a restore has begun.
+	// yieldWithin is how soon a broker cancels its read-back requests after a restore has begun.
 	yieldWithin = 250 * time.Millisecond
 )
 
-// yielding leaves the link to the store to restores. A restore may be stuck for days, so the checker takes turns with it.
-// At most one of the times is set.
+// restoreYield pauses the read-back of backups, so that running restores get the bandwidth to the store. A restore
+// may be stuck for days, so pauses alternate with short periods of reading. At most one of the two times is set.
 type yielding struct {
 	waitEnds, turnEnds time.Time
 }
 
-// mayRead is asked before each round. A turn begins only when it is taken, and a wait only after the last round has ended.
+// mayRead is called before each round of reads, and reports whether the round may run. Reading periods and pauses
+// start only in this call, so an idle checker does not use up its period, and a pause starts only after the last
+// round has ended.
 func (y *yielding) mayRead(image *meta.Image, now time.Time, interval time.Duration) bool {
 	wait := min(interval, yieldMax)
 	switch {
@@ -37,7 +40,7 @@ func (y *yielding) mayRead(image *meta.Image, now time.Time, interval time.Durat
 	return y.waitEnds.IsZero()
 }
 
-// nextRestore is the number that the next one gets.
+// nextRestore returns the number that the next restore will get.
 func nextRestore(image *meta.Image) int64 {
 	if all := image.Restores(); len(all) > 0 {
 		return all[len(all)-1].Number + 1

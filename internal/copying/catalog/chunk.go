@@ -8,16 +8,19 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// A chunk is record batches in blocks, and a footer:
+// A chunk is an object that holds record batches, grouped into blocks. A footer with one index entry for each block
+// follows the blocks:
 //
 //	+---------+---------+-----+---------+---------+-----+-------+--------+
 //	| block 0 | block 1 | ... | entry 0 | entry 1 | ... | count | "HFC1" |
 //	+---------+---------+-----+---------+---------+-----+-------+--------+
 const (
-	// ChunkBytes is the size at which a chunk is closed, and BlockBytes that of a block. A larger batch is a block alone.
+	// ChunkBytes and BlockBytes are the sizes at which a chunk and a block are closed. A batch larger than
+	// BlockBytes gets a block of its own.
 	ChunkBytes = 16 << 20
 	BlockBytes = 1 << 20
-	// BlocksMax bounds those of a chunk, and ChunkBytesMax what a reader believes of its size.
+	// BlocksMax is the maximum number of blocks in a chunk. ChunkBytesMax is the largest chunk size that a reader
+	// accepts.
 	BlocksMax     = 4096
 	ChunkBytesMax = 1 << 30
 
@@ -26,16 +29,17 @@ const (
 	chunkMagic   = "HFC1"
 )
 
-// Block is whole batches, which are read and checked together.
+// Block describes a run of whole record batches in a chunk, which are read and checksummed together.
 type Block struct {
 	From         kafka.Offset
 	MaxTimestamp kafka.Timestamp
-	Position     int // in the chunk
+	Position     int // Position is the byte offset in the chunk.
 	Size         int
 	Sum          uint32
 }
 
-// BlockOf describes the batches at the end of a chunk, from a position on.
+// BlockOf returns the Block for the bytes of `chunk` from `position` to the end. `headers` are the headers of the
+// batches in those bytes.
 func BlockOf(chunk []byte, position int, headers []record.Header) Block {
 	b := Block{From: headers[0].BaseOffset, MaxTimestamp: kafka.NoTimestamp, Position: position, Size: len(chunk) - position,
 		Sum: Sum(chunk[position:])}
@@ -45,10 +49,11 @@ func BlockOf(chunk []byte, position int, headers []record.Header) Block {
 	return b
 }
 
-// FooterBytes is the size of the footer of so many blocks.
+// FooterBytes returns the size of the footer of a chunk with the given number of blocks.
 func FooterBytes(blocks int) int { return blocks*entryBytes + trailerBytes }
 
-// Seal appends the footer to the blocks of a chunk that ends at an offset, and returns its entry, which has no name yet.
+// Seal appends the footer to `chunk`, whose records end at the offset `to`. It returns the finished chunk and its
+// manifest entry, in which the name is not set yet.
 func Seal(chunk []byte, blocks []Block, to kafka.Offset) ([]byte, Entry) {
 	footer := len(chunk)
 	for _, b := range blocks {
@@ -61,12 +66,13 @@ func Seal(chunk []byte, blocks []Block, to kafka.Offset) ([]byte, Entry) {
 	return chunk, Entry{Object: Object{Size: len(chunk), Sum: Sum(chunk[footer:])}, From: blocks[0].From, To: to, Blocks: len(blocks)}
 }
 
-// ErrChecksum says that bytes are not those that were stored.
+// ErrChecksum means that the bytes read from the store differ from the bytes that were written.
 var ErrChecksum = errors.New("its size or its checksum is wrong")
 
 var errFooter = errors.New("its footer does not fit its entry in the manifest")
 
-// ParseFooter reads the last FooterBytes of a chunk.
+// ParseFooter validates a chunk's footer against the chunk's manifest entry `e`, and returns the blocks. `footer`
+// is the last FooterBytes(e.Blocks) bytes of the chunk.
 func ParseFooter(footer []byte, e Entry) ([]Block, error) {
 	if len(footer) != FooterBytes(e.Blocks) || Sum(footer) != e.Sum {
 		return nil, ErrChecksum

@@ -7,23 +7,27 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Mark is what a leader says of its log to a point.
+// LeaderOffsets is the state of a log that its leader reports to the controller while a restore point is created.
 type Mark struct {
 	Epoch kafka.LeaderEpoch `json:"epoch"`
 	Start kafka.Offset      `json:"start"`
-	// High is its high watermark; NoOffset: it is new, and not sure of it (KIP-207).
+	// High is the high watermark. It is NoOffset if the leader is new and does not know the high watermark for
+	// certain yet (KIP-207).
 	High kafka.Offset `json:"high"`
-	// Fits: see the function. It is said of this version of the manifest.
+	// Matches is true if the log has not diverged from the manifest with the version Version. See MatchesLog.
 	Fits    bool  `json:"fits"`
 	Version int64 `json:"version"`
 }
 
-// Cover is one partition while a point is being made. The zero value is one that did not exist when it began.
+// Coverage holds the offset range that a restore point in progress must cover in one partition. The zero value
+// stands for a partition that did not exist when the point began.
 type Cover struct {
-	// Before is the manifest when the point began, and Start the log start that was noted then; 0 where no leader has told it.
+	// Before is the partition's manifest when the restore point began. Start is the log start offset at that time,
+	// or 0 if no leader reported it.
 	Before *meta.Manifest
 	Start  kafka.Offset
-	// End is the mark that was noted after the offsets of the groups; nil: no leader has told it.
+	// End holds the leader's offsets, fetched after the committed offsets of the groups. It is nil until a leader
+	// has reported them.
 	End *Mark
 }
 
@@ -34,7 +38,8 @@ func breakOf(m *meta.Manifest) int64 {
 	return m.Break
 }
 
-// start is the lowest offset that the point needs. What an earlier leader had deleted stays so, though this one has it.
+// start returns the lowest offset that the restore point needs. Records that an earlier leader deleted stay
+// excluded, even if the current leader still has them.
 func (c Cover) start(m *meta.Manifest) kafka.Offset {
 	if c.Before != nil && breakOf(m) == c.Before.Break {
 		return max(c.Start, c.Before.Start)
@@ -42,7 +47,7 @@ func (c Cover) start(m *meta.Manifest) kafka.Offset {
 	return c.Start
 }
 
-// Want is what the leader has to be asked for.
+// Target returns the offset range that the leader must be asked to upload.
 func (c Cover) Want() Want {
 	if c.End == nil {
 		return Want{Start: c.Start}
@@ -50,7 +55,7 @@ func (c Cover) Want() Want {
 	return Want{Start: c.Start, End: c.End.High}
 }
 
-// Asks reports whether the leader has anything to do for it. m may be nil.
+// NeedsUpload reports whether the leader has to update the manifest `m` for this restore point. `m` may be nil.
 func (c Cover) Asks(m *meta.Manifest) bool {
 	w := c.Want()
 	if m == nil {
@@ -59,13 +64,17 @@ func (c Cover) Asks(m *meta.Manifest) bool {
 	return w.End > m.End || w.Start > m.Start
 }
 
-// Of judges a manifest, which may be nil. lostAt is meta.ForcedRecovery.LostAt. isFinal: no upload can complete it.
+// Evaluate returns the partition as a restore point would have it with the manifest `m`, which may be nil. If
+// records are missing, `p.Lacks` gives the reason, and `isFinal` is true if no further upload can supply them.
+// `lostAt` is the first leader epoch after the last forced recovery that may have lost records, or 0.
 func (c Cover) Of(m *meta.Manifest, lostAt kafka.LeaderEpoch) (p Partition, isFinal bool) {
 	start := c.start(m)
 	p = Partition{From: start, To: start}
 	if m != nil {
 		p.Version, p.Manifest = m.Version, ObjectOf(m)
-		if p.From = max(start, m.Start); m.Break != breakOf(c.Before) { // the start that was noted may be of another history
+		// The log has diverged since the restore point began, so the recorded start offset may belong to the old
+		// log.
+		if p.From = max(start, m.Start); m.Break != breakOf(c.Before) {
 			p.From = m.Start
 		}
 		if p.To = max(p.From, m.End); p.From < p.To {

@@ -7,18 +7,21 @@ import (
 	"holdfast/internal/cluster/meta"
 )
 
-// Roll is what lies in PointsDir, the oldest first.
+// Inventory is the parsed listing of PointsDir: the archive's restore points, ownership claims, conflicts and notes
+// on points. Each list is sorted oldest first.
 type Roll struct {
 	Points, Claims, Conflicts []meta.PointID
-	// Judged are the points whose records a claim has found in its cluster, or has given up.
+	// Judged lists the restore points that may expire under a new owner, because `archive claim` found their
+	// records in the claiming cluster or was forced.
 	Judged []meta.PointID
-	// Held are points that a later owner has seen, and its claim has not. They count also while the store hides them.
+	// Held lists restore points that a later owner saw only after claiming the archive. They must be preserved even
+	// while the store's listing omits the points themselves.
 	Held []meta.PointID
-	// Scrubbed are the points that a later owner has read.
+	// Scrubbed lists the restore points that a later owner of the archive has read back.
 	Scrubbed []meta.PointID
 }
 
-// RollOf reads the names there, and passes over those that it does not know.
+// InventoryOf parses the object names in PointsDir, and ignores names that it does not recognize.
 func RollOf(names []string) (r Roll) {
 	lists := map[string]*[]meta.PointID{KindPoint: &r.Points, KindClaim: &r.Claims, KindConflict: &r.Conflicts, KindJudged: &r.Judged,
 		KindHeld: &r.Held, KindScrubbed: &r.Scrubbed}
@@ -34,7 +37,8 @@ func RollOf(names []string) (r Roll) {
 	return r
 }
 
-// Generation is the highest that anything there has.
+// Generation returns the highest ownership generation among the restore points, claims and conflicts. Each claim of
+// the archive starts a new generation.
 func (r Roll) Generation() (highest int64) {
 	for _, id := range slices.Concat(r.Points, r.Claims, r.Conflicts) {
 		highest = max(highest, id.Generation)
@@ -42,25 +46,27 @@ func (r Roll) Generation() (highest int64) {
 	return highest
 }
 
-// HasConflict reports whether two histories have written points, and nobody has claimed the archive since.
+// HasConflict reports whether two clusters have written restore points in the current ownership generation. A new
+// claim ends the conflict.
 func (r Roll) HasConflict() bool {
 	return len(r.Conflicts) > 0 && r.Conflicts[len(r.Conflicts)-1].Generation == r.Generation()
 }
 
-// IsContested reports whether two histories have written points in a generation.
+// IsContested reports whether two clusters have written restore points in the given ownership generation.
 func (r Roll) IsContested(generation int64) bool {
 	return slices.ContainsFunc(r.Conflicts, func(id meta.PointID) bool { return id.Generation == generation })
 }
 
-// Unjudged are the last points of each history that no claim has judged. A generation has one history, unless two points have the
-// same number. Then either of the last such pair may have ended one.
-// A judged point counts also when it has been deleted, unless its generation is contested.
+// Unjudged returns the last restore point of each cluster that wrote to the archive, except points that an
+// ownership claim has already checked (judged). A generation normally has one writer. If two points have the same
+// number there were two, and either point of the last such pair may be a writer's last. A judged point counts as a
+// writer's last even after its deletion, unless its generation had a conflict.
 func (r Roll) Unjudged() (last []meta.PointID) {
 	all := slices.DeleteFunc(slices.Clone(r.Judged), func(id meta.PointID) bool { return r.IsContested(id.Generation) })
 	all = append(all, r.Points...)
 	slices.SortFunc(all, meta.PointID.Compare)
 	all = slices.Compact(all)
-	var pairedIn int64 // the generation
+	var pairedIn int64 // The last generation in which a duplicate number was found.
 	for i, id := range slices.Backward(all) {
 		if i == len(all)-1 || all[i+1].Generation != id.Generation {
 			last = append(last, id)
@@ -72,27 +78,28 @@ func (r Roll) Unjudged() (last []meta.PointID) {
 	return slices.DeleteFunc(slices.Compact(last), func(id meta.PointID) bool { return slices.Contains(r.Judged, id) })
 }
 
-// UnjudgedBefore are those of them that the owner of a generation has adopted, as when the store has hidden them from its claim,
-// and those that are still held.
+// UnjudgedBefore returns the restore points from before `generation` that the owner still has to check, newest
+// first. These are the results of Unjudged, such as points that the store hid during the claim, and of StillHeld.
 func (r Roll) UnjudgedBefore(generation int64) []meta.PointID {
 	all := slices.SortedFunc(slices.Values(append(r.Unjudged(), r.StillHeld()...)), meta.PointID.Compare)
 	slices.Reverse(all)
 	return slices.DeleteFunc(slices.Compact(all), func(id meta.PointID) bool { return id.Generation >= generation })
 }
 
-// StillHeld are the held points that nobody has judged since.
+// StillHeld returns the restore points that are marked as held, and that no ownership claim has checked since.
 func (r Roll) StillHeld() []meta.PointID {
 	return slices.DeleteFunc(slices.Clone(r.Held), func(id meta.PointID) bool { return slices.Contains(r.Judged, id) })
 }
 
-// Lists reports whether the store shows a point.
+// Lists reports whether the store's listing contains the restore point `id`.
 func (r Roll) Lists(id meta.PointID) bool {
 	_, has := slices.BinarySearchFunc(r.Points, id, meta.PointID.Compare)
 	return has
 }
 
-// Cleared is a horizon that the names alone show, or zero. A later owner has deleted the point that it had judged, with all before.
-// So the rest of that generation has expired, too: the store has hidden it.
+// ImpliedHorizon returns an id below which all restore points have expired, derived from object names alone, or
+// zero. If a later owner has deleted the point that it checked at its claim, and all points before that, then the
+// rest of that generation has expired too. Those points survive only because the store hid them.
 func (r Roll) Cleared() meta.PointID {
 	if len(r.Points) == 0 || r.Points[0].Generation == r.Generation() {
 		return meta.PointID{}
@@ -106,8 +113,9 @@ func (r Roll) Cleared() meta.PointID {
 	return next
 }
 
-// Ownership judges a cluster that believes to be the owner. A clone of its machines does, too, and shows only by its points.
-// The image is at least as new as the listing.
+// Ownership checks the listing against the metadata of a cluster that believes it owns the archive. A clone of the
+// cluster's machines believes the same, and can be detected only by restore points that the metadata does not know.
+// `image` must be at least as new as the listing.
 func (r Roll) Ownership(image *meta.Image) meta.Ownership {
 	a := image.Archive()
 	isForeign := func(id meta.PointID) bool {
@@ -124,7 +132,8 @@ func (r Roll) Ownership(image *meta.Image) meta.Ownership {
 	return meta.Owner
 }
 
-// Expired are the points below the horizon. Each keeps its objects for as long as it is there.
+// Expired returns the listed restore points that are older than the oldest retained point. Each keeps its objects
+// for as long as the point is in the store.
 func (r Roll) Expired(a *meta.Archive) []meta.PointID {
 	if a.Horizon == 0 {
 		return nil
@@ -133,13 +142,17 @@ func (r Roll) Expired(a *meta.Archive) []meta.PointID {
 	return r.Points[:i]
 }
 
-// Garbage chooses among the names in a partition's directory. version is that of its manifest in the oldest point that is kept,
-// 0 without one, and listed has that manifest with all that it lists. Deleting what no manifest names would hit uploads in progress.
+// Garbage returns the names in a partition's directory that may be deleted. `version` is the partition's manifest
+// version in the oldest retained restore point, or 0, and `listed` holds that manifest and all its objects. Objects
+// of later versions are never returned, because they may belong to an upload in progress.
 func Garbage(names []string, a *meta.Archive, version int64, listed map[string]bool) (garbage []string) {
-	if a.Horizon == 0 { // points of earlier generations are kept, whose versions are all lower
+	// Nothing has expired yet. Restore points of earlier owners are still retained, and all their objects have
+	// lower versions.
+	if a.Horizon == 0 {
 		return nil
 	}
-	version = max(version, a.NextVersion(nil)-1) // no point of an earlier generation is left
+	// All restore points of earlier owners have expired, so their versions may be deleted too.
+	version = max(version, a.NextVersion(nil)-1)
 	for _, name := range names {
 		if v, ok := VersionOf(name); ok && v <= version && !listed[name] {
 			garbage = append(garbage, name)
@@ -148,5 +161,6 @@ func Garbage(names []string, a *meta.Archive, version int64, listed map[string]b
 	return garbage
 }
 
-// LastVersion is the highest that a generation can have. A retired topic loses all objects up to it.
+// LastVersion returns the highest possible manifest version in the archive's current ownership generation. For a
+// purged topic, all objects up to this version are deleted.
 func LastVersion(a *meta.Archive) int64 { return (a.Generation+1)*meta.VersionsApart - 1 }

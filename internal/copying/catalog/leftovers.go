@@ -8,45 +8,54 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Leftovers are objects of failed uploads. No manifest that this cluster has accepted lists them, and none that it may still accept.
+// Orphans are objects that failed uploads have left in a partition's directory. They are not in any manifest that
+// this cluster has accepted or may still accept.
 type Leftovers struct {
 	ID    kafka.TopicIDPartition
 	Names []string
-	// Until is the number of the first point that is named after they were listed; 0: this process has put them itself.
+	// Until is the number of the first restore point created after the objects were listed. It is 0 if this process
+	// wrote the objects itself.
 	Until int64
 }
 
-// MayGo reports whether they are known to be this cluster's. A clone of its machines makes objects with the same versions, and
-// cannot store a point once this cluster has stored a later one. newest is the number of the newest stored point.
+// MayDelete reports whether the orphans are known to come from this cluster. A clone of the cluster's machines
+// writes objects with the same versions, but cannot store a restore point once this cluster has stored a later one.
+// `newest` is the number of the newest stored point.
 //
-// A full store takes no point. There, objects go at once unless a manifest is among them: without one, no clone has ended its upload.
+// A full store accepts no new point. In that case orphans may be deleted at once unless they include a manifest:
+// without a manifest, no clone has finished its upload.
 func (l Leftovers) MayGo(newest int64, isFull bool) bool {
 	isManifest := func(name string) bool { return strings.HasSuffix(name, KindManifest) }
 	return newest >= l.Until || isFull && !slices.ContainsFunc(l.Names, isManifest)
 }
 
-// Attempts is what a leader knows of the uploads of a partition, after it has listed its directory.
+// UploadKnowledge is what a leader knows about a partition's uploads, gathered after it listed the partition's
+// directory. It is used to identify orphaned objects.
 type Attempts struct {
 	ID    kafka.TopicIDPartition
 	Epoch kafka.LeaderEpoch
-	// Accepted is a manifest that the metadata has or had; nil: none. Listed has it, and the objects of its version that it lists.
+	// Accepted is a manifest that is or was in the metadata, or nil. Listed holds the names of that manifest and of
+	// the listed objects that have its version.
 	Accepted *meta.Manifest
 	Listed   map[string]bool
-	// Own are the objects of its upload that waits for another try. IsBusy: one runs, and its objects are not known.
+	// Own names the objects of this leader's upload that waits for a retry. IsBusy is true if an upload is running,
+	// whose objects are not known.
 	Own    []string
 	IsBusy bool
-	// Offered is the version of a manifest that it has offered, and that was not accepted so far; 0: there is none.
+	// Offered is the version of a manifest that the leader has submitted and the controller has not accepted so
+	// far, or 0.
 	Offered int64
 }
 
-// KnowsNext reports whether the leader knows of all objects that the next manifest can list.
+// KnowsNext reports whether the leader knows every object that the partition's next manifest could list.
 func (x Attempts) KnowsNext(image *meta.Image) bool {
 	state, exists := image.Partition(x.ID)
 	return exists && state.LeaderEpoch == x.Epoch && !x.IsBusy && x.Offered != image.Archive().NextVersion(image.Manifest(x.ID))
 }
 
-// Leftovers chooses among the names in the directory. The image is newer than all else, so no later leader has put any of them, and
-// no earlier one's manifest is accepted any more. An object that the manifest of its own version does not list is in no later one.
+// Orphans returns the orphaned objects among `names`, the listing of the partition's directory. `image` must be
+// newer than all other inputs: then no later leader wrote any of the objects, and no earlier leader's manifest can
+// still be accepted. An object that the manifest of its own version omits cannot be in any later manifest.
 func (x Attempts) Leftovers(names []string, image *meta.Image) Leftovers {
 	l := Leftovers{ID: x.ID, Until: image.Archive().NextPoint}
 	next, knowsNext := image.Archive().NextVersion(image.Manifest(x.ID)), x.KnowsNext(image)

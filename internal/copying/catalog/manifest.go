@@ -10,14 +10,16 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Object names one in a partition's directory. The zero value is none.
+// Object identifies an object in a partition's directory by name, size and checksum. The zero value means no
+// object.
 type Object struct {
 	Name string `json:"name"`
 	Size int    `json:"size"`
-	Sum  uint32 `json:"crc32c"` // of a chunk: of its footer
+	Sum  uint32 `json:"crc32c"` // For a chunk, Sum covers only the footer.
 }
 
-// ObjectOf is the one that the metadata names. m may be nil.
+// ObjectOf returns the stored object that the manifest record `m` refers to. The result is zero if `m` is nil or
+// has no object.
 func ObjectOf(m *meta.Manifest) Object {
 	if m == nil || m.Size == 0 {
 		return Object{}
@@ -25,32 +27,36 @@ func ObjectOf(m *meta.Manifest) Object {
 	return Object{Name: Name(m.Version, m.Random, KindManifest), Size: m.Size, Sum: m.Sum}
 }
 
-// Entry is a chunk or a page, with the offsets [From, To).
+// Entry is an element of a manifest: a chunk, or a page of chunks, that covers the offsets [From, To).
 type Entry struct {
 	Object
 	From   kafka.Offset `json:"from"`
 	To     kafka.Offset `json:"to"`
-	Blocks int          `json:"blocks,omitzero"` // of a chunk
-	Bytes  int64        `json:"bytes,omitzero"`  // of a page: of its chunks that count
+	Blocks int          `json:"blocks,omitzero"` // Blocks is the number of blocks in a chunk, and 0 for a page.
+	// Bytes is set only for a page: the total size of its chunks that are still part of the manifest.
+	Bytes int64 `json:"bytes,omitzero"`
 }
 
-// Listing is a manifest, or a page of one. A page has no pages.
+// ChunkList is the content of a manifest or of a page. A page is a separately stored part of a manifest's chunk
+// list, and never contains further pages.
 type Listing struct {
 	Format int `json:"format"`
-	// Start is the first offset. A chunk of the first page that ends at or below it does not count, and may be gone.
+	// Start is the first offset. Chunks in the first page that end at or below Start are obsolete, and may have
+	// been deleted.
 	Start  kafka.Offset `json:"start"`
 	Pages  []Entry      `json:"pages,omitzero"`
 	Chunks []Entry      `json:"chunks,omitzero"`
 }
 
 const (
-	// PageChunks is how many chunks a page has. A manifest is written for every upload, and a page only once.
+	// PageChunks is how many chunks are moved into one page. Pages keep manifests small: a manifest is written for
+	// every upload, but a page only once.
 	PageChunks = 64
-	// ListingBytesMax is what a reader believes of a listing's size.
+	// ListBytesMax is the largest manifest or page that a reader accepts.
 	ListingBytesMax = 16 << 20
 )
 
-// End is the offset after its last.
+// End returns the offset after the last offset that the list covers.
 func (l Listing) End() kafka.Offset {
 	switch {
 	case len(l.Chunks) > 0:
@@ -61,7 +67,7 @@ func (l Listing) End() kafka.Offset {
 	return l.Start
 }
 
-// Bytes is the size of its chunks.
+// Bytes returns the total size of the listed chunks, including those in pages.
 func (l Listing) Bytes() (sum int64) {
 	for _, e := range l.Pages {
 		sum += e.Bytes
@@ -72,7 +78,8 @@ func (l Listing) Bytes() (sum int64) {
 	return sum
 }
 
-// From leaves out what ends at or below an offset. The Bytes of its first page stay as they were.
+// From returns a copy of the list without the entries that end at or below `start`. It does not adjust the Bytes of
+// the first remaining page.
 func (l Listing) From(start kafka.Offset) Listing {
 	isGone := func(e Entry) bool { return e.To <= start }
 	l.Pages, l.Chunks = slices.DeleteFunc(slices.Clone(l.Pages), isGone), slices.DeleteFunc(slices.Clone(l.Chunks), isGone)
@@ -80,14 +87,15 @@ func (l Listing) From(start kafka.Offset) Listing {
 	return l
 }
 
-// Encode returns its bytes, and an Object for them that has no name yet.
+// Encode returns the list as JSON, and an Object with the size and checksum but no name yet.
 func (l Listing) Encode() ([]byte, Object) {
 	l.Format = Format
-	content, _ := json.Marshal(l) // it has only numbers and names
+	content, _ := json.Marshal(l) // Marshalling numbers and strings cannot fail.
 	return content, Object{Size: len(content), Sum: Sum(content)}
 }
 
-// ParseListing reads one, and demands that its entries follow each other without a hole.
+// ParseChunkList parses a manifest or page, after verifying its size and checksum against `o`. The entries must
+// cover contiguous offsets.
 func ParseListing(content []byte, o Object) (l Listing, _ error) {
 	if len(content) != o.Size || Sum(content) != o.Sum {
 		return l, ErrChecksum

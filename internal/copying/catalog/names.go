@@ -14,42 +14,44 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// Format is the version of every object that this program writes, and the newest that it reads.
+// Format is the format version of all archive objects that this build writes, and the newest version that it can
+// read.
 const Format = 1
 
-// ErrNewer is for an object that a later version has written.
+// ErrNewer means that an object has a newer format version than this build can read.
 var ErrNewer = errors.New("a newer version of Holdfast has written it")
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Sum is the checksum of all objects, CRC32C.
+// Sum returns the CRC32C of `b`, the checksum used for all archive objects.
 func Sum(b []byte) uint32 { return crc32.Checksum(b, castagnoli) }
 
-// Random is the 48 bits that names have of a random number.
+// Random reduces a random number to the 48 bits that object names contain.
 func Random(n uint64) uint64 { return n >> 16 }
 
-// ArchiveID names an archive by a random number.
+// ArchiveID formats the random number `n` as an archive id.
 func ArchiveID(n uint64) string { return fmt.Sprintf("%016x", n) }
 
 var archiveID = regexp.MustCompile(`^[0-9a-f]{16}$`)
 
-// IsArchiveID reports whether a name is one.
+// IsArchiveID reports whether `name` has the form of an archive id: 16 hexadecimal digits.
 func IsArchiveID(name string) bool { return archiveID.MatchString(name) }
 
-// Marker is the first object of an archive.
+// Marker is the first object written to an archive. It identifies the archive, and the cluster that created it.
 type Marker struct {
 	Format  int             `json:"format"`
 	ID      string          `json:"id"`
-	Cluster string          `json:"cluster"` // that has begun it
+	Cluster string          `json:"cluster"` // Cluster is the id of the cluster that created the archive.
 	Created kafka.Timestamp `json:"created"`
-	// Unread is never stored. It says why the marker cannot be read; the other fields are then those of the oldest point, or zero.
+	// ReadError says why the marker could not be read, and is never stored. If it is set, the other fields come
+	// from the oldest restore point or are zero.
 	Unread string `json:"unread,omitzero"`
 }
 
-// TopicID is written in hexadecimal digits, because some file systems ignore case.
+// TopicID is a topic id that is formatted in hexadecimal instead of base64, because some file systems ignore case.
 type TopicID kafka.TopicID
 
-// String is the name of the topic's directory.
+// String returns the id in hexadecimal, which is also the name of the topic's directory in the archive.
 func (id TopicID) String() string { return hex.EncodeToString(id[:]) }
 
 // MarshalText implements encoding.TextMarshaler.
@@ -65,24 +67,25 @@ func (id *TopicID) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Dir is where the objects of a partition lie in an archive.
+// Dir returns the directory of a partition's objects, relative to the archive.
 func Dir(id kafka.TopicIDPartition) string {
 	return fmt.Sprintf("%s/%d", TopicID(id.TopicID), id.Partition)
 }
 
-// The kinds of a partition's objects.
+// The kinds of objects in a partition's directory. Each kind is also the suffix of the object's name.
 const (
 	KindChunk    = "chunk"
 	KindPage     = "page"
 	KindManifest = "manifest"
 )
 
-// Name is that of an object which is made for a version of the manifest.
+// Name returns the name of a chunk, page or manifest that is uploaded for the given manifest version.
 func Name(version int64, random uint64, kind string) string {
 	return fmt.Sprintf("%d-%012x.%s", version, random, kind)
 }
 
-// VersionOf reads a name in a partition's directory, also that of a file which a put has left behind. A sweep reads millions.
+// VersionOf returns the manifest version in the name of a partition's object, including a ".tmp" file left by an
+// interrupted write. It must be fast, because a sweep parses millions of names.
 func VersionOf(name string) (version int64, ok bool) {
 	number, rest, _ := strings.Cut(name, "-")
 	random, kind, _ := strings.Cut(strings.TrimSuffix(rest, ".tmp"), ".")
@@ -94,10 +97,11 @@ func VersionOf(name string) (version int64, ok bool) {
 	return version, err == nil
 }
 
-// PointsDir has the points of an archive, and what says who owns it. One listing shows them all.
+// PointsDir is the directory that holds an archive's restore points and ownership objects, so that a single listing
+// returns them all.
 const PointsDir = objects.PointsDir
 
-// The kinds of objects in PointsDir. A claim and a conflict have the number 0.
+// The kinds of objects in PointsDir. In the ids of claims and conflicts, the point number is 0.
 const (
 	KindPoint    = "point"
 	KindClaim    = "claim"
@@ -107,20 +111,20 @@ const (
 	KindScrubbed = "scrubbed"
 )
 
-// PointName is the name of such an object in an archive.
+// PointName returns the path, relative to the archive, of the object in PointsDir with the given id and kind.
 func PointName(id meta.PointID, kind string) string {
 	return fmt.Sprintf("%s/%s.%s", PointsDir, id, kind)
 }
 
 var pointID = regexp.MustCompile(`^([1-9][0-9]{0,5})-(0|[1-9][0-9]{0,17})-([0-9a-f]{12})$`)
 
-// ParsePointID reads what meta.PointID.String writes.
+// ParsePointID parses a restore point id in the format of meta.PointID.String, such as 1-42-9f3a1c07b2e4.
 func ParsePointID(text string) (id meta.PointID, ok bool) {
 	parts := pointID.FindStringSubmatch(text)
 	if parts == nil {
 		return id, false
 	}
-	id.Generation, _ = strconv.ParseInt(parts[1], 10, 64) // the pattern bounds all three
+	id.Generation, _ = strconv.ParseInt(parts[1], 10, 64) // The pattern ensures that all three numbers parse.
 	id.Number, _ = strconv.ParseInt(parts[2], 10, 64)
 	id.Random, _ = strconv.ParseUint(parts[3], 16, 64)
 	return id, true

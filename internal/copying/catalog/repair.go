@@ -7,21 +7,23 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Records that were damaged in the store more often than repairsAtOnce wait before they are uploaded again: at first for repairPause,
-// and then four times as long each time. A store that loses all that it takes would otherwise get a whole copy with each point.
+// Records that were damaged in the store more than immediateRepairs times are uploaded again only after a backoff.
+// The backoff starts at repairBackoffMin and quadruples each time, up to repairBackoffMax (both in milliseconds).
+// Otherwise a store that loses everything would receive a full copy with every restore point.
 const (
 	repairsAtOnce   = 2
 	repairPause     = 15_000
 	repairPauseLast = 24 * 3600 * 1000
 )
 
-// Repair is what a manifest in the state meta.Flawed needs.
+// Repair says from which offset, and when, the damaged chunks and pages of a manifest are uploaded again.
 type Repair struct {
-	From  kafka.Offset // the lowest of the damaged objects
+	From  kafka.Offset // From is the lowest offset in any damaged object.
 	DueAt kafka.Timestamp
 }
 
-// RepairOf takes all flaws of the partition, and also returns the names of those chunks and pages that the manifest may list.
+// RepairOf plans the repair of the manifest `m`, given all damage records of its partition. It also returns the
+// names of the damaged chunks and pages that the manifest may list.
 func RepairOf(m *meta.Manifest, flaws []*meta.Flaw) (r Repair, names []string) {
 	r.From = math.MaxInt64
 	for _, f := range flaws {
@@ -46,7 +48,8 @@ func repairDueAt(f *meta.Flaw, all []*meta.Flaw) kafka.Timestamp {
 	return f.Found + min(kafka.Timestamp(repairPause)<<(2*min(times-repairsAtOnce-1, 10)), repairPauseLast)
 }
 
-// waits reports whether a repair is not due yet. One that is further away than any pause was found by a wrong clock.
+// waits reports whether the repair is not due yet. A due time further away than the maximum backoff comes from a
+// wrong clock, and is ignored.
 func (r Repair) waits(now kafka.Timestamp) bool {
 	return now < r.DueAt && r.DueAt-now <= repairPauseLast
 }

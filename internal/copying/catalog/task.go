@@ -6,29 +6,31 @@ import (
 	"holdfast/internal/storage/compaction"
 )
 
-// Log is a leader's, at one moment.
+// LogState is a snapshot of a leader's log, from which an upload is planned.
 type Log struct {
 	Epoch                    kafka.LeaderEpoch
 	Start, Stable, High, End kafka.Offset
 	Bytes                    int64
 	Told                     compaction.Told
-	Excluded                 bool   // by archive.enable=false
-	Fits                     bool   // see Fits
-	Repair                   Repair // of a manifest in the state meta.Flawed
+	Excluded                 bool   // Excluded is true if the topic has archive.enable=false.
+	Fits                     bool   // Matches is true if the log has not diverged from the manifest; see MatchesLog.
+	Repair                   Repair // Repair is set if the manifest may list damaged chunks or pages.
 }
 
-// Fits reports whether a log still has the history that a manifest has, which may be nil. lostAt is meta.ForcedRecovery.LostAt, and
-// epochEnd says where a leader epoch ends in the log. After a forced recovery at 900, an archive that ends at 1,000 would never get
-// the next 100 records.
+// MatchesLog reports whether the log has not diverged from the manifest `m`, which may be nil. `lostAt` is the
+// first leader epoch after the last forced recovery that may have lost records, and `epochEnd` returns the end
+// offset of a leader epoch in the log. Without this check, after a forced recovery at offset 900, an archive that
+// ends at 1,000 would never get the next 100 records.
 func Fits(m *meta.Manifest, lostAt kafka.LeaderEpoch, epochEnd func(kafka.LeaderEpoch) kafka.Offset) bool {
 	return m == nil || m.State != meta.Excluded && lostAt <= m.Epoch && epochEnd(m.Epoch) >= m.End
 }
 
-// used and reaped can lie beyond the end after a forced recovery.
+// used and reaped return how far compaction has used newer records and removed tombstones. Both are capped at the
+// log end offset, which they can exceed after a forced recovery.
 func (l Log) used() kafka.Offset   { return min(l.Told.Used, l.End) }
 func (l Log) reaped() kafka.Offset { return min(l.Told.Reaped, l.End) }
 
-// Backlog is about how many bytes an upload would have.
+// Backlog estimates how many bytes of the log are not yet in the manifest `m`, up to the last stable offset.
 func (l Log) Backlog(m *meta.Manifest) int64 {
 	from := l.Start
 	if !l.mustBeginAnew(m) {
@@ -40,61 +42,70 @@ func (l Log) Backlog(m *meta.Manifest) int64 {
 	return int64(float64(l.Bytes) * float64(l.Stable-from) / float64(l.End-l.Start))
 }
 
-// mustBeginAnew: with a tombstone reaped beyond its end, a manifest would keep a deleted value for ever. Where compaction has
-// come to a damaged object, the log may no longer have all its records.
+// needsFullUpload reports whether the manifest `m` cannot be extended, so that the log must be uploaded from its
+// start. For example, if compaction has removed a tombstone beyond the manifest's end, the manifest would keep the
+// deleted value forever. And if compaction has reached the offsets of a damaged object, the log may lack some of
+// that object's records.
 func (l Log) mustBeginAnew(m *meta.Manifest) bool {
 	return m == nil || !l.Fits || m.State == meta.Damaged || l.Start > m.End || l.reaped() > m.End ||
 		m.State == meta.Flawed && max(l.used(), l.reaped()) > l.Repair.From
 }
 
-// Want is what a point asks of a partition: all below End, and nothing below Start any more. That may have been noted
-// before a forced recovery, so what the log still has stays.
+// UploadTarget is what a restore point needs of a partition's manifest: all records below End, and no records below
+// Start. Start may predate a forced recovery, so records that the log still has are kept regardless.
 type Want struct{ Start, End kafka.Offset }
 
-// Action is what a task does to a manifest.
+// Action is what an upload task does to a partition's manifest.
 type Action uint8
 
-// The actions.
+// The actions of an upload task. NoAction means that nothing has to be uploaded.
 const (
 	Rest    Action = iota
-	Exclude        // empties it
-	Extend         // adds chunks, drops those below the start, and replaces those that are damaged
-	Renew          // replaces all chunks
+	Exclude        // Exclude empties the manifest.
+	Extend         // Extend adds chunks, drops chunks below the start offset, and replaces damaged chunks.
+	Renew          // Replace uploads the whole log again.
 )
 
-// Task is one upload, which ends in one version of the manifest.
+// Task describes one upload of a partition, which produces one new version of the manifest.
 type Task struct {
 	Action Action
-	Start  kafka.Offset // of the new manifest
-	From   kafka.Offset // of its first new chunk
-	// It goes on to Until, but may end after so many chunks once it has reached Floor.
+	Start  kafka.Offset // Start is the new manifest's start offset.
+	From   kafka.Offset // From is the first offset to upload.
+	// The upload continues to the offset Until. It may stop earlier, after Chunks chunks, provided that it has
+	// reached the offset Floor.
 	Until, Floor kafka.Offset
 	Chunks       int
 	Log          Log
 }
 
 const (
-	// chunksAtOnce bounds what a change of the leader throws away.
+	// chunksAtOnce is the usual maximum number of chunks in one upload. It limits the work that is lost when the
+	// leader changes.
 	chunksAtOnce = 8
-	// renewEvery is a week, in milliseconds. Else a value that compaction has erased would stay in the store for ever.
+	// replaceEvery is one week in milliseconds. A compacted partition is uploaded again in full after this time,
+	// because a value that compaction has removed would otherwise stay in the store forever.
 	renewEvery = 7 * 24 * 3600 * 1000
 )
 
-// Next is the task of a leader. m may be nil. isQuiet: no point is being made, which a long upload would hold up.
+// NextTask decides what a leader uploads next, given the partition's manifest `m` (which may be nil), its log `l`
+// and the target `w`. `isQuiet` is true if no restore point is being created, so that a long upload would not delay
+// one.
 func Next(m *meta.Manifest, l Log, w Want, isQuiet bool, now kafka.Timestamp) Task {
 	t := Task{Action: Renew, Start: l.Start, From: l.Start, Until: l.Stable, Chunks: chunksAtOnce, Log: l}
 	full := int(min(l.Backlog(m)/ChunkBytes, chunksAtOnce))
 	switch {
 	case l.Excluded && m != nil && m.State != meta.Excluded:
 		return Task{Action: Exclude, Log: l}
-	case l.Excluded, l.Stable < max(l.used(), l.Start): // a new leader does not know yet what is committed
+	// The partition is excluded, or a new leader does not know yet what is committed.
+	case l.Excluded, l.Stable < max(l.used(), l.Start):
 		return Task{}
 	case m != nil && (!l.Fits || m.State == meta.Damaged):
 		return t
 	case m != nil && m.State == meta.Flawed && l.Repair.waits(now):
 		return Task{}
 	case m != nil && m.State == meta.Flawed:
-		if l.Repair.From < l.Start { // what the log has lost cannot be replaced
+		// The damaged records were deleted from the log and cannot be replaced, so advance the manifest's start.
+		if l.Repair.From < l.Start {
 			w.Start = l.Start
 		}
 	case m == nil && w.End > l.Start && l.Stable > l.Start:
@@ -104,7 +115,7 @@ func Next(m *meta.Manifest, l Log, w Want, isQuiet bool, now kafka.Timestamp) Ta
 		return t
 	case m != nil && (min(w.End, l.Stable) > m.End || min(w.Start, l.Start) > m.Start):
 	case full > 0:
-		t.Chunks = full // the rest would make a small chunk
+		t.Chunks = full // Upload only full chunks, to avoid small objects.
 	default:
 		return Task{}
 	}
@@ -114,22 +125,25 @@ func Next(m *meta.Manifest, l Log, w Want, isQuiet bool, now kafka.Timestamp) Ta
 	return t
 }
 
-// Misses reports whether a read from an offset on, with what it told, may lack a tombstone for a value that the manifest has.
+// MayMissTombstone reports whether a read from the offset `from` may lack a tombstone for a value that is already
+// in the manifest. `state` is the compaction state that was returned with the read.
 func (t Task) Misses(from kafka.Offset, told compaction.Told, logEnd kafka.Offset) bool {
 	isOneLog := t.Action == Renew && told.Reapings == t.Log.Told.Reapings
 	return min(told.Reaped, logEnd) > from && !isOneLog
 }
 
-// Least is how far a manifest of the task has to reach. That includes Used: K=v1 may have been removed for a K=v2 beyond its end,
-// and it would have no K.
+// MinEnd returns the lowest end offset at which the task's manifest is valid. The manifest must reach the offset up
+// to which compaction has used records: K=v1 may have been removed in favour of a later K=v2, and a manifest that
+// ended between them would lack the key K.
 func (t Task) Least(told compaction.Told, logEnd kafka.Offset) kafka.Offset {
 	return max(t.Floor, min(told.Used, logEnd))
 }
 
-// OnlyShrinks reports whether the task replaces a manifest that is right, and so can be put off.
+// OnlyShrinks reports whether the task replaces a valid manifest only to drop compacted records, so that the task
+// can be postponed.
 func (t Task) OnlyShrinks() bool { return t.Action == Renew && t.Floor > 0 }
 
-// Goal is how far the task has to go after so many chunks.
+// TargetEnd returns the offset that the upload has to reach, given that it has already produced `chunks` chunks.
 func (t Task) Goal(chunks int, told compaction.Told, logEnd kafka.Offset) kafka.Offset {
 	goal := t.Least(told, logEnd)
 	if chunks < t.Chunks {
@@ -138,7 +152,8 @@ func (t Task) Goal(chunks int, told compaction.Told, logEnd kafka.Offset) kafka.
 	return goal
 }
 
-// Manifest is the record that follows m, without its object, offsets and bytes.
+// Manifest returns the metadata record that will follow the manifest `m`. The upload fills in the object, offsets
+// and size later.
 func (t Task) Manifest(id kafka.TopicIDPartition, version int64, m *meta.Manifest, now kafka.Timestamp) meta.Manifest {
 	next := meta.Manifest{ID: id, Version: version, State: meta.Following, Epoch: t.Log.Epoch,
 		Whole: version, WholeAt: now, Used: t.Log.used()}

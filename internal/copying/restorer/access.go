@@ -14,10 +14,11 @@ import (
 	"holdfast/internal/security/access"
 )
 
-// accessAtOnce is below what each of these commands takes.
+// accessAtOnce is how many ACLs, credentials, quotas or group settings go into one controller command. It is below
+// the limit of each of those commands.
 const accessAtOnce = 200
 
-// lacked is the access of a point that a cluster does not have.
+// missingAccess collects the ACLs, credentials and quotas of a restore point that this cluster does not have.
 type lacked struct {
 	rules       []access.Rule
 	credentials []controller.NewCredential
@@ -25,14 +26,15 @@ type lacked struct {
 	users       map[string]bool
 }
 
-// add relies on the records of one entity following each other.
+// add collects `record` unless the metadata `here` already has an equivalent. The quota records of one entity must
+// be added consecutively.
 func (l *lacked) add(here *meta.Image, record meta.Record) {
 	switch r := record.(type) {
 	case *meta.AccessRule:
 		if !here.Rules().Has(r.Rule) {
 			l.rules = append(l.rules, r.Rule)
 		}
-	case *meta.Credential: // a user who is here keeps his password, and does not get an old one beside it
+	case *meta.Credential: // An existing user keeps the current password, and does not get an old one in addition.
 		if here.Credential(r.User, meta.SCRAMSHA256) == nil && here.Credential(r.User, meta.SCRAMSHA512) == nil {
 			l.users[r.User] = true
 			l.credentials = append(l.credentials, controller.NewCredential{User: r.User, Mechanism: r.Mechanism, Iterations: r.Iterations,
@@ -50,13 +52,14 @@ func (l *lacked) add(here *meta.Image, record meta.Record) {
 	}
 }
 
-// listAccess returns the commands that add what the cluster lacks.
+// listAccess returns the controller commands that add the users, ACLs, quotas and group settings that the cluster
+// lacks. Users, ACLs and quotas are restored only when all topics are.
 func (p *planning) listAccess() ([]controller.Command, error) {
 	records, err := meta.DecodeRecords(p.point.Body.Access)
 	switch {
 	case err != nil && p.call.Restore.All:
 		return nil, fmt.Errorf("read the users, ACLs and settings of groups in point %s: %w", p.Point.Point, err)
-	case err != nil: // the records of topics must not depend on it
+	case err != nil: // A restore of selected topics must not fail because these records are unreadable.
 		p.warn("the settings of groups cannot be read from the point, so set them before workers start: %v", err)
 		return nil, nil
 	case p.call.Restore.All:
@@ -69,7 +72,8 @@ func (p *planning) listAccess() ([]controller.Command, error) {
 	return p.listGroupSettings(records), nil
 }
 
-// listUsers has their ACLs and quotas, too. The rules come first: a user never exists without his.
+// listUsers returns the commands that add the missing ACLs, users and quotas. ACLs come first, so that a user never
+// exists without its ACLs.
 func (p *planning) listUsers(records []meta.Record) (commands []controller.Command) {
 	l := lacked{users: map[string]bool{}}
 	for _, r := range records {
@@ -81,7 +85,9 @@ func (p *planning) listUsers(records []meta.Record) (commands []controller.Comma
 	}
 	for rest := l.credentials; len(rest) > 0; {
 		n := min(len(rest), accessAtOnce)
-		if n < len(rest) && rest[n].User == rest[n-1].User { // after an interruption he would count as here
+		// Keep a user's credentials in one command. After an interruption, a half-restored user would count as
+		// existing.
+		if n < len(rest) && rest[n].User == rest[n-1].User {
 			n++
 		}
 		commands, rest = append(commands, controller.AlterCredentials{Set: rest[:n]}), rest[n:]
@@ -92,7 +98,8 @@ func (p *planning) listUsers(records []meta.Record) (commands []controller.Comma
 	return commands
 }
 
-// warnOfSettings names those of the whole cluster that are not restored. They may name brokers, or lock the operator out.
+// warnOfSettings warns of cluster-wide settings that differ from the restore point. They are not restored, because
+// they may name brokers or lock the operator out.
 func (p *planning) warnOfSettings() {
 	then, here := p.point.Body.Settings, p.image.Config(meta.ClusterResource())
 	for _, key := range slices.Sorted(maps.Keys(then)) {
@@ -103,7 +110,8 @@ func (p *planning) warnOfSettings() {
 	}
 }
 
-// giveAccess goes on after a single item that is refused, and names it.
+// restoreAccess submits the commands that restore users, ACLs, quotas and group settings. If the controller refuses
+// a single item, restoreAccess adds a warning and continues.
 func (p *planning) giveAccess(ctx context.Context, commands []controller.Command) error {
 	for _, command := range commands {
 		reply, err := p.submit(ctx, command)

@@ -11,11 +11,12 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// damagesSaid is how many damaged objects get a warning each.
+// damageWarningsMax is how many damaged objects get a warning of their own in a restore plan.
 const damagesSaid = 10
 
-// checkExpiry allows an expired point only with all its objects. One that could not be deleted has kept them. One whose put has
-// arrived after its time has not.
+// checkExpiry allows restoring from an expired restore point only if the planned topics still have all their
+// objects. An expired point that could not be deleted has kept its objects. A point whose write reached the store
+// only after its expiry has not.
 func (p *planning) checkExpiry(ctx context.Context) error {
 	has, err := p.point.Archive.HasExpired(ctx, p.point.ID)
 	if err != nil || !has && !p.hasExpired() {
@@ -37,9 +38,12 @@ func (p *planning) checkExpiry(ctx context.Context) error {
 	return nil
 }
 
-// warnOfDamage tells what the owner of the archive knows. It is no obstacle: the operator may just have put the object back.
+// warnOfDamage warns of recorded damage that may stop the restore. Damage does not block the plan, because the
+// operator may just have put the object back.
 func (p *planning) warnOfDamage() {
-	if p.call.Choice.Store != "" || !archive.ReadsBack(p.image, p.Archive) { // another store may have a whole copy of the archive
+	// The damage records apply only to the cluster's own store. Another store may have an intact copy of the
+	// archive.
+	if p.call.Choice.Store != "" || !archive.ReadsBack(p.image, p.Archive) {
 		return
 	}
 	planned, topics := map[kafka.TopicID]bool{}, p.point.ByID()
@@ -69,7 +73,8 @@ func stopsText(isSure bool) string {
 	return "may stop at"
 }
 
-// soundPointText also names an earlier point, since a later one may have the mistake that the restore is to undo.
+// verifiedPointHint returns advice that names the newest verified restore point. It also names the newest verified
+// point before the chosen one, because a later point may contain the mistake that the restore is meant to undo.
 func (p *planning) soundPointText() string {
 	newest := p.soundBefore(math.MaxInt64)
 	if newest == nil {

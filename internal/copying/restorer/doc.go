@@ -1,12 +1,15 @@
-// Package restorer brings topics back from a restore point. A restore is a link whose source is the point: package mirror
-// copies its records, and the active controller then commits the offsets of groups and opens the topics.
+// Package restoresvc restores topics from a restore point, and runs inside every broker. A restore is a mirror link
+// whose source is the restore point. Package mirrorsvc copies the records. The active controller then commits the
+// offsets of the groups, and opens the topics for writes. Package archivesvc passes the users' calls to this
+// package.
 //
 // # Invariants
 //
-//  1. A restore only reads its store.
-//  2. Its topics open together, and only when every partition has reached the end that the point names. An operator who opens
-//     them earlier leaves an entry in the loss ledger.
-//  3. It replaces nothing: no topic, user, quota or setting of a group that is here, and no higher offset.
-//  4. All that it needs to go on is in the metadata.
-//  5. The schemas of its point are in the registry before any of its topics exists.
+//  1. A restore never writes to its object store.
+//  2. The topics of a restore open together, and only when every partition has reached its end offset in the
+//     restore point. If an operator opens them earlier, the loss ledger records that.
+//  3. A restore overwrites nothing: no existing topic, user, quota or group setting, and no higher committed
+//     offset.
+//  4. All state that a restore needs to continue is in the metadata.
+//  5. The restore point's schemas are in the schema registry before any restored topic exists.
 package restorer

@@ -23,31 +23,35 @@ import (
 )
 
 const (
-	// trimWait is how long an end waits for the logs to start where the point's did. While deletion is paused they do not,
-	// and begin with offsets that have no record.
+	// trimWait is how long the end of a restore waits for the log start offsets to advance to those of the restore
+	// point. While deletion is paused they do not advance, and the logs then begin with offsets that have no
+	// records.
 	trimWait = 5 * time.Second
-	// endLimit bounds one try to end a restore.
+	// endLimit is the timeout of one attempt to finish a restore.
 	endLimit = 5 * time.Minute
 )
 
-// ending is the controller's watch over one restore.
+// restoreWatcher runs on the active controller, and finishes one restore when all its records are copied.
 type ending struct {
-	s        *Service
-	point    *archive.Chosen
-	copiedAt time.Time // since when it waits only for trims
+	s     *Service
+	point *archive.Chosen
+	// copiedAt is when all records were copied. From then on, the restore waits only for log start offsets to
+	// advance.
+	copiedAt time.Time
 }
 
-// standing is how far the topics of a restore are.
+// restoreProgress is a snapshot of how far the topics of a restore have been copied.
 type standing struct {
 	restore   *meta.Restore
 	topics    []controller.PromotedTopic
-	here      map[kafka.TopicID]string // their names, by their ids in the point
+	here      map[kafka.TopicID]string // localNames maps a topic's id in the restore point to its name in this cluster.
 	lacking   []meta.Range
-	troubles  map[kafka.TopicPartition]*source.Error // why they lack records
+	troubles  map[kafka.TopicPartition]*source.Error // causes says why a partition lacks records, if known.
 	untrimmed int
 }
 
-// standingOf asks the leaders. Without a point, a partition ends where it is.
+// progressOf asks the partition leaders how far the restore has come. If a topic is not in `point`, for example
+// because the restore point is unreadable, its partitions count as incomplete and end at their current offsets.
 func (s *Service) standingOf(ctx context.Context, r *meta.Restore, point map[kafka.TopicID]*catalog.Topic) standing {
 	image := s.o.Quorum.Image()
 	progress, _ := s.o.Mirrors.Progress(ctx, image, r.Link())
@@ -81,7 +85,7 @@ func (s *Service) standingOf(ctx context.Context, r *meta.Restore, point map[kaf
 	return x
 }
 
-// look ends the restore if it is through, or if its topics were deleted.
+// poll ends the restore if all its records are copied, or if all its topics were deleted.
 func (e *ending) look(ctx context.Context, r *meta.Restore) (err error) {
 	s := e.s
 	ctx, cancel := clock.Within(ctx, s.o.Clock, endLimit)
@@ -108,7 +112,8 @@ func (e *ending) look(ctx context.Context, r *meta.Restore) (err error) {
 	return s.end(ctx, e.point, x, controller.EndRestore{}, s.o.Quorum.Submit)
 }
 
-// Finish opens the topics of a restore as they are, and returns what they lack.
+// Finish implements `archive finish`. It ends a restore early, opens the topics with the records copied so far, and
+// returns what they lack.
 func (s *Service) Finish(ctx context.Context, call archivecall.Call, submit mirror.Submit) (a archivecall.Answer, _ error) {
 	all := s.o.Quorum.Image().Restores()
 	i := slices.IndexFunc(all, func(r *meta.Restore) bool { return r.Number == call.Number && r.IsRunning() })
@@ -116,7 +121,8 @@ func (s *Service) Finish(ctx context.Context, call archivecall.Call, submit mirr
 		return a, refuse("restore %d is not running; see `holdfast archive status`", call.Number)
 	}
 	command := controller.EndRestore{Force: true}
-	bounded, cancel := clock.Within(objects.Impatient(ctx, 10*time.Second), s.o.Clock, 35*time.Second) // a call has less than a minute
+	// The whole call must take less than a minute.
+	bounded, cancel := clock.Within(objects.Impatient(ctx, 10*time.Second), s.o.Clock, 35*time.Second)
 	defer cancel()
 	var topics map[kafka.TopicID]*catalog.Topic
 	point, err := s.point(bounded, all[i].Origin)
@@ -140,7 +146,8 @@ func (s *Service) Finish(ctx context.Context, call archivecall.Call, submit mirr
 	return a, s.end(ctx, point, x, command, submit)
 }
 
-// noteOf says what a partition lacks, and why. One without a trouble would be complete if the operator waited.
+// describeMissing says which offsets a partition lacks, and why. A partition without an error would become complete
+// if the operator waited.
 func (x standing) noteOf(r meta.Range) archivecall.Note {
 	text := fmt.Sprintf("offsets %d to %d are not copied", r.From, r.To-1)
 	if r.To <= r.From {
@@ -154,7 +161,8 @@ func (x standing) noteOf(r meta.Range) archivecall.Note {
 	return archivecall.Note{Topic: r.Topic, Partition: r.Partition, Error: objects.Error{Cause: archivecall.Incomplete, Text: text}}
 }
 
-// end gives the groups their offsets first: a consumer without one would start at the end. point may be nil.
+// end commits the groups' offsets, and then has the controller end the restore. The offsets come first, because a
+// consumer without a committed offset would start at the end of the log. `point` may be nil.
 func (s *Service) end(ctx context.Context, point *archive.Chosen, x standing, command controller.EndRestore, submit mirror.Submit) error {
 	r := x.restore
 	command.Number, command.Topics, command.At = r.Number, x.topics, s.o.Broker.Confirmer().Stamp()
@@ -176,8 +184,9 @@ func (s *Service) end(ctx context.Context, point *archive.Chosen, x standing, co
 	return nil
 }
 
-// groupsOf limits the offsets to the starts and ends: one outside of them resets the consumer. A partition that lacks records
-// ends, for now, where they begin.
+// groupsOf returns the committed offsets to restore. Each is clamped to its partition's offset range, because an
+// out-of-range offset would reset the consumer. For an incompletely copied partition, the range ends where the
+// missing records begin.
 func groupsOf(point *archive.Chosen, x standing, isElsewhere bool) (groups []source.Group) {
 	if x.restore.NoGroups {
 		return nil
@@ -208,8 +217,9 @@ func groupsOf(point *archive.Chosen, x standing, isElsewhere bool) (groups []sou
 	return groups
 }
 
-// queuesHere finds the subscriptions that a share group is given. A restore of some topics brings back no group that has offsets
-// only in others, and in the point's own cluster no subscription to others.
+// shareTopicsFunc returns a function that selects which topic subscriptions of a share group are restored. A
+// restore of selected topics does not bring back a group that has offsets only in other topics. In the cluster that
+// made the restore point, it restores no subscription to other topics at all.
 func queuesHere(point *archive.Chosen, x standing, isElsewhere bool) func(g catalog.Group, hasOffsets bool) []string {
 	restored := map[string]string{}
 	for id, t := range point.ByID() {
@@ -227,7 +237,9 @@ func queuesHere(point *archive.Chosen, x standing, isElsewhere bool) func(g cata
 	}
 }
 
-// commit notes the groups that can never take their offsets, and fails for one that may later.
+// commitOffsets commits the restored offsets of the groups. A group that can never accept its offsets gets a note
+// in `command`. If a group may accept them later, commitOffsets returns a retriable error, unless the restore is
+// ended by force.
 func (s *Service) commit(ctx context.Context, r *meta.Restore, groups []source.Group, command *controller.EndRestore) error {
 	for i, m := range s.o.Mirrors.Answer(ctx, mirrorcall.Call{Kind: mirrorcall.MoveGroups, Link: r.Link(), Commits: groups}, nil).Moved {
 		switch {
@@ -249,7 +261,7 @@ func (s *Service) commit(ctx context.Context, r *meta.Restore, groups []source.G
 	return nil
 }
 
-// offsetsText has the first of them, for `group seek`.
+// offsetsText formats up to six committed offsets for a `group seek` hint.
 func offsetsText(commits []source.Commit) string {
 	const shown = 6
 	if len(commits) == 0 {

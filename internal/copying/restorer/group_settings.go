@@ -8,8 +8,8 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// lackedGroupSettings are those of the point that groups have no value for here. A queue without its settings would skip its
-// backlog, or give jobs up. The records of one group follow each other.
+// missingGroupSettings returns the group settings in the restore point that are not set in this cluster. Without
+// its settings, a share group would skip its backlog or drop records. The records of one group must be consecutive.
 func (p *planning) lackedGroupSettings(records []meta.Record) (groups []controller.ResourceChange) {
 	for _, record := range records {
 		r, ok := record.(*meta.Config)
@@ -28,7 +28,8 @@ func (p *planning) lackedGroupSettings(records []meta.Record) (groups []controll
 	return groups
 }
 
-// listGroupSettings returns the commands that set them for all groups: a point does not tell which topics a group will read next.
+// listGroupSettings returns the commands that restore the missing settings of all groups. It cannot be limited to
+// the restored topics, because a restore point does not show which topics a group will read next.
 func (p *planning) listGroupSettings(records []meta.Record) (commands []controller.Command) {
 	groups := p.lackedGroupSettings(records)
 	p.GroupSettings = len(groups)
@@ -38,7 +39,8 @@ func (p *planning) listGroupSettings(records []meta.Record) (commands []controll
 	return commands
 }
 
-// warnOfGroupSettings is for the cluster that made the point. Somebody has removed these settings there since, perhaps on purpose.
+// warnOfGroupSettings warns of missing group settings instead of restoring them. It is used in the cluster that
+// made the restore point, where a user has since removed those settings, perhaps on purpose.
 func (p *planning) warnOfGroupSettings(records []meta.Record) {
 	for _, g := range p.lackedGroupSettings(records) {
 		command := shell.Holdfast("group config set", g.Resource.Name)

@@ -9,11 +9,13 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// namesakesSaid is how many of them get a warning each. A topic that tests make anew every night has many.
+// sameNameWarningsMax is how many topics with the same name as a planned topic get a warning of their own. A topic
+// that tests recreate every night has many such predecessors.
 const namesakesSaid = 10
 
-// warnOfNamesakes names the other topics that have had the name of a planned one. The last of a name is often the empty topic that
-// a client has created after a deletion. And a point of an earlier release has no other sign of a partial copy.
+// warnOfSameName warns, in a dry run, of other backed-up topics that had the name of a planned topic. The latest
+// topic of a name is often an empty one that a client created after a deletion. In restore points from earlier
+// releases, this is also the only hint of a partial copy.
 func (p *planning) warnOfNamesakes(ctx context.Context) {
 	if !p.call.DryRun || len(p.Topics) == 0 {
 		return
@@ -38,7 +40,7 @@ func (p *planning) warnOfNamesakes(ctx context.Context) {
 	if len(p.Namesakes) > namesakesSaid {
 		p.warn("still more topics have had these names; -O json lists up to %d", archivecall.NotesMax)
 	}
-	if err != nil || others.Unsure { // the restore needs none of those points
+	if err != nil || others.Unsure { // Only warn, because the restore does not need the other points.
 		p.warn("not all other points could be searched for other topics of the same name; `holdfast archive list --time TIME` " +
 			"shows the topics of one")
 	}

@@ -13,13 +13,15 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// checkCopies looks for topics that were partial copies or mirrors. Such a topic may be all that is left, and in use for years,
-// so it is an obstacle only while it hides its original.
+// checkCopies warns of planned topics that were partial copies or mirrors. Such a topic may be all that is left,
+// and may have been in use for years. It therefore blocks the restore only if it hides a more complete original in
+// the archive.
 func (p *planning) checkCopies(ctx context.Context) error {
 	all := p.point.ByID()
 	var topics []*catalog.Topic
 	for _, restored := range p.topics {
-		if t := all[restored.SourceID]; !t.IsBeingRestored() { // else it is incomplete, and refused as that
+		// A topic that was being restored is already refused as incomplete.
+		if t := all[restored.SourceID]; !t.IsBeingRestored() {
 			topics = append(topics, t)
 		}
 	}
@@ -45,7 +47,8 @@ func (p *planning) checkCopies(ctx context.Context) error {
 	return nil
 }
 
-// isPartialCopyOf reports whether a topic here may lack records that the point has of t.
+// isPartialCopyOf reports whether the local topic `here` is a partial copy or mirror that may lack records which
+// the restore point has for `t`.
 func isPartialCopyOf(here *meta.Topic, t *catalog.Topic) bool {
 	m := here.Mirror
 	if !m.IsPartial() && !m.IsCopying() || here.ID == kafka.TopicID(t.ID) {
@@ -55,7 +58,8 @@ func isPartialCopyOf(here *meta.Topic, t *catalog.Topic) bool {
 	return !hasAllOfIt
 }
 
-// adviseUndelete names the topic by its id where its name alone may mean another, such as the copy of a cancelled restore.
+// adviseUndelete suggests `topic undelete` if the topic `t` is deleted but not purged yet. The suggestion includes
+// the topic id if the name is ambiguous, for example with the copy left by a cancelled restore.
 func (p *planning) adviseUndelete(t *catalog.Topic) {
 	kept := slices.Collect(p.image.DeletedAs(t.Name))
 	i := slices.IndexFunc(kept, func(deleted *meta.Topic) bool { return deleted.ID == kafka.TopicID(t.ID) })
@@ -64,7 +68,7 @@ func (p *planning) adviseUndelete(t *catalog.Topic) {
 	}
 	command, first := shell.Holdfast("topic undelete", t.Name), ""
 	if len(kept) > 1 || kept[i].Deleted.Reused {
-		command = command.With("--id=" + kept[i].ID.String()) // an id may begin with a dash
+		command = command.With("--id=" + kept[i].ID.String()) // Use "=", because an id may begin with a dash.
 	}
 	if p.image.TopicByName(t.Name) != nil {
 		command = command.With("--as=" + cmp.Or(p.call.Restore.As, t.Name+"-undeleted"))
@@ -74,7 +78,8 @@ func (p *planning) adviseUndelete(t *catalog.Topic) {
 	p.warn("topic %s is deleted and still kept: `%s` brings it back at once, as it was when it was deleted%s", t.Name, command, first)
 }
 
-// markInherited tells the controller which topics are not whole even with all that the point has of them.
+// markIncomplete adds to `command` the restored topics that remain incomplete even with all records from the
+// restore point, because the backed-up topic was itself incomplete or a partial copy.
 func (s *Service) markInherited(ctx context.Context, point *archive.Chosen, x standing, command *controller.EndRestore) error {
 	image, all := s.o.Quorum.Image(), point.ByID()
 	var mirrors []*catalog.Topic
@@ -98,7 +103,8 @@ func (s *Service) markInherited(ctx context.Context, point *archive.Chosen, x st
 		return err
 	}
 	for _, t := range mirrors {
-		if hiding[t.ID] || err != nil { // `archive finish` does not wait for the store
+		// If the store fails, assume a partial copy, because `archive finish` does not wait for the store.
+		if hiding[t.ID] || err != nil {
 			command.FromPartial = append(command.FromPartial, copies[t.ID])
 		}
 	}

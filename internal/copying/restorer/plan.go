@@ -19,13 +19,13 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// What one command creates.
+// topicsAtOnce and partitionsAtOnce limit how many topics and partitions one controller command creates.
 const (
 	topicsAtOnce     = 500
 	partitionsAtOnce = 2000
 )
 
-// planning is one call to restore.
+// planner holds the state of one Restore call while the restore is planned and started.
 type planning struct {
 	archivecall.Plan
 	s       *Service
@@ -33,13 +33,14 @@ type planning struct {
 	submit  mirror.Submit
 	image   *meta.Image
 	point   *archive.Chosen
-	resumed *meta.Restore // may be nil
+	resumed *meta.Restore // resumed is the running restore that this call continues, or nil.
 	topics  []controller.RestoredTopic
 	schemas schema.Bundle
-	partial []string // topics here that are left as they are, and may lack records of the point
+	// partial names existing topics that the restore skips although they may lack records of the restore point.
+	partial []string
 }
 
-// Begin plans a restore, and begins it unless the call is a dry run or something is in the way.
+// Begin plans a restore, and starts it unless the call is a dry run or the plan has obstacles.
 func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirror.Submit) (*archivecall.Plan, error) {
 	switch wish := call.Restore; {
 	case wish.OnlySchemas && (wish.All || wish.SkipSchemas || len(call.Topics) > 0):
@@ -88,10 +89,12 @@ func (s *Service) Begin(ctx context.Context, call archivecall.Call, submit mirro
 	if err := p.throttleResumed(ctx); err != nil {
 		return &p.Plan, err
 	}
-	if err := p.giveAccess(ctx, access); err != nil { // first: no record is here before its ACLs
+	// Restore ACLs first, so that no record exists before the ACLs that protect it.
+	if err := p.giveAccess(ctx, access); err != nil {
 		return &p.Plan, err
 	}
-	if err := p.giveSchemas(ctx); err != nil { // consumers can read a topic while it is filled
+	// Restore schemas before records, because consumers can read a topic while it is being restored.
+	if err := p.giveSchemas(ctx); err != nil {
 		return &p.Plan, err
 	}
 	return &p.Plan, p.create(ctx, false)
@@ -103,7 +106,7 @@ func (p *planning) obstruct(format string, args ...any) {
 	}
 }
 
-// obstructEmpty says why there is nothing to restore.
+// explainEmpty adds an obstacle that explains why there is nothing to restore.
 func (p *planning) obstructEmpty() {
 	if len(p.partial) > 0 {
 		p.obstruct("topic %s exists here as a copy that is not known to be whole; delete it, or restore it under another name with "+
@@ -119,7 +122,7 @@ func (p *planning) warn(format string, args ...any) {
 	}
 }
 
-// begun is the restore that the same call has begun before, or nil.
+// findResumable returns the running restore that an earlier, equivalent call has started, or nil.
 func (p *planning) begun() *meta.Restore {
 	for _, r := range p.image.Restores() {
 		isOfIt := func(name string) bool {
@@ -133,7 +136,8 @@ func (p *planning) begun() *meta.Restore {
 	return nil
 }
 
-// choose takes the point of a restore that was interrupted, although there may be a newer one by now.
+// choose selects and reads the restore point. If the call resumes an interrupted restore and names no point or
+// time, choose keeps that restore's point even if a newer point exists.
 func (p *planning) choose(ctx context.Context) error {
 	choice, begun, own := p.call.Choice, p.begun(), ""
 	if begun != nil && choice.Point == "" && choice.Time == 0 {
@@ -163,7 +167,8 @@ func (p *planning) choose(ctx context.Context) error {
 	return nil
 }
 
-// hasExpired goes by the metadata from before the point was read.
+// hasExpired reports whether the chosen restore point has expired, according to the metadata from before the point
+// was read.
 func (p *planning) hasExpired() bool {
 	a := p.image.Archive()
 	return a != nil && a.ID == p.Archive && a.HasExpired(p.point.ID) && p.image.FeatureLevel() >= meta.LevelSound
@@ -194,7 +199,7 @@ func (p *planning) listTopics() {
 				Why: "it was a copy that was deleted before it was complete; restore the original by its name"})
 		case t.Excluded:
 			p.Left = append(p.Left, archivecall.Left{Name: t.Name, Why: "it had archive.enable=false"})
-		case t.Deleted && wish.All && last[t.Name] != t.ID: // a later topic has its name
+		case t.Deleted && wish.All && last[t.Name] != t.ID: // Skip a deleted topic silently if a later topic has the same name.
 		case t.Deleted && wish.All:
 			p.Left = append(p.Left, archivecall.Left{Name: t.Name, Why: "it was deleted; restore it by its name"})
 		case wish.All && p.image.IsInternal(name):
@@ -231,7 +236,9 @@ func (p *planning) addTopic(t *catalog.Topic, name string, defaults map[string]s
 	}
 	x.Settings = p.settingsOf(t, x.Replicas, defaults)
 	p.adviseUndelete(t)
-	created := maps.Clone(x.Settings) // its groups come at the end: until then they would hold up the trim to its start
+	// retention.groups is set only when the restore ends. Until then it would keep the log start offset from
+	// advancing to that of the restore point.
+	created := maps.Clone(x.Settings)
 	delete(created, config.GroupsKey)
 	delete(created, config.GroupsMaxKey)
 	if named := x.Settings[config.GroupsKey]; named != "" && p.leavesGroups() {
@@ -244,7 +251,9 @@ func (p *planning) addTopic(t *catalog.Topic, name string, defaults map[string]s
 	return x
 }
 
-// settingsOf are those that were in force. The default then may have been to keep records for ever, and here it is a week.
+// settingsOf returns the settings for a restored topic: its own, plus the defaults at backup time that differ from
+// this cluster's. For example, the old default may have been unlimited retention, while this cluster's default is a
+// week.
 func (p *planning) settingsOf(t *catalog.Topic, replicas int, defaults map[string]string) map[string]string {
 	settings := map[string]string{}
 	for key, value := range p.point.Body.Defaults {
@@ -253,7 +262,7 @@ func (p *planning) settingsOf(t *catalog.Topic, replicas int, defaults map[strin
 		}
 	}
 	maps.Copy(settings, t.Settings)
-	delete(settings, "leader.replication.throttled.replicas") // they name the brokers of then
+	delete(settings, "leader.replication.throttled.replicas") // These settings name brokers of the backed-up cluster.
 	delete(settings, "follower.replication.throttled.replicas")
 	if minISR, _ := strconv.Atoi(settings["min.insync.replicas"]); minISR > replicas {
 		delete(settings, "min.insync.replicas")
@@ -281,8 +290,9 @@ func (p *planning) countGroups() {
 	}
 }
 
-// leavesGroups reports whether the topic is a copy under another name, in which nobody has asked for offsets. A group without
-// members may be running, too: Flink and Spark commit without joining, and a nightly job is mostly away.
+// skipsGroups reports whether committed offsets are not restored, because the topic gets another name and the user
+// did not request them. Testing for idle groups would not be safe, since a group without members may be in use:
+// Flink and Spark commit without joining, and a nightly job is usually absent.
 func (p *planning) leavesGroups() bool {
 	if p.resumed != nil {
 		return p.resumed.NoGroups
@@ -291,7 +301,8 @@ func (p *planning) leavesGroups() bool {
 	return wish.As != "" && wish.As != p.call.Topics[0] && !wish.GroupOffsets && p.image.FeatureLevel() >= meta.LevelSound
 }
 
-// create gives the commands in pieces that the controller takes. What that refuses of a topic is an obstacle.
+// create has the controller create the topics, or only validate them, in batches that fit into a command. Each
+// topic that the controller refuses becomes an obstacle in the plan.
 func (p *planning) create(ctx context.Context, validateOnly bool) error {
 	for rest := p.topics; len(rest) > 0; {
 		n, partitions := 1, rest[0].Partitions

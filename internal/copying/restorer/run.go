@@ -8,14 +8,14 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// The controller asks whether a restore is through after lookEvery, or after lookEach for each of its partitions if that is longer.
-// Each look goes over all of them.
+// The controller checks every pollInterval whether a restore is complete. Each check visits all partitions being
+// restored, so the interval is at least pollPerPartition times their number.
 const (
 	lookEvery = 250 * time.Millisecond
 	lookEach  = time.Millisecond
 )
 
-// Run ends the restores that are through, while this is the active controller, until ctx ends.
+// Run finishes completed restores whenever this process is the active controller. It returns when ctx ends.
 func (s *Service) Run(ctx context.Context) {
 	for rest := time.Second; clock.Wait(ctx, s.o.Clock, clock.ToNext(s.o.Clock, rest), nil); {
 		partitions := 0

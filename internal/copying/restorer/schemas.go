@@ -14,10 +14,11 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// schemasSaid is how many schemas and subjects that are not taken get a line each.
+// schemaMessagesMax is how many rejected schemas and subjects get a message of their own in a restore plan.
 const schemasSaid = 10
 
-// planSchemas reads those of the point, and tries to merge them. No point says which ids a topic uses, so every restore takes all.
+// planSchemas reads the restore point's schemas, and merges them as a dry run. Every restore takes all schemas,
+// because a restore point does not record which schema ids a topic uses.
 func (p *planning) planSchemas(ctx context.Context) (err error) {
 	t, wish := p.point.Registry(), p.call.Restore
 	switch {
@@ -53,8 +54,9 @@ func (p *planning) planSchemas(ctx context.Context) (err error) {
 	return p.mergeSchemas(ctx, true)
 }
 
-// planDisputes keeps only the ids that have another meaning here, which a merge marks. Schemas are also skipped because they or
-// the registry cannot be read, so that is no obstacle.
+// planIDConflicts handles --skip-schemas. It keeps only the schema ids that mean a different schema in this
+// cluster, so that the merge marks them as conflicting. Errors are only warnings, because users also skip schemas
+// when the schemas or the registry cannot be read.
 func (p *planning) planDisputes(ctx context.Context) {
 	all, err := p.point.Schemas(ctx)
 	var tried schema.Merged
@@ -75,7 +77,8 @@ func (p *planning) planDisputes(ctx context.Context) {
 	p.schemas.Schemas = slices.DeleteFunc(all.Schemas, func(x schema.Schema) bool { return !refused[x.ID] })
 }
 
-// giveSchemas may meet what the plan has not: an id that was imported since, or a reference whose target the point has lost.
+// restoreSchemas merges the planned schemas into the registry. It can fail on problems that the plan did not show:
+// an id that was imported since, or a reference to a schema that the restore point has lost.
 func (p *planning) giveSchemas(ctx context.Context) error {
 	if p.call.Restore.SkipSchemas {
 		if _, err := p.s.o.Schemas.Merge(ctx, schema.Merge{Bundle: p.schemas, Manner: schema.Restoring}); err != nil {
@@ -127,7 +130,8 @@ func sayFirst(say func(string, ...any), texts []string) {
 	}
 }
 
-// orSkip ends a cure.
+// skipSchemasHint returns a suffix for an error message that suggests --skip-schemas. It is empty if only schemas
+// are restored.
 func (p *planning) orSkip() string {
 	if p.call.Restore.OnlySchemas {
 		return ""
@@ -135,7 +139,7 @@ func (p *planning) orSkip() string {
 	return ", or restore the records alone with --skip-schemas"
 }
 
-// causeOf tells a registry that has refused from one that is worth asking again.
+// causeOf classifies an error of the schema registry as Refused, or as Retriable if repeating the request may help.
 func causeOf(err error) objects.Cause {
 	if e, is := errors.AsType[*schema.Error](err); is && e.Code != schema.Unavailable && e.Code != schema.Unsettled {
 		return archivecall.Refused
@@ -143,7 +147,8 @@ func causeOf(err error) objects.Cause {
 	return archivecall.Waits
 }
 
-// LackedSchemas counts the ids of a point that the registry here lacks, or that have another meaning in it.
+// MissingSchemas counts the schema ids in a restore point that this cluster's registry lacks, or that mean a
+// different schema there.
 func (s *Service) LackedSchemas(ctx context.Context, point *archive.Chosen) (int, error) {
 	all, err := point.Schemas(ctx)
 	if err != nil {

@@ -22,7 +22,7 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// Options are what a service is made of. All are set.
+// Options are the dependencies of a Service. All fields are required.
 type Options struct {
 	Self    kafka.BrokerID
 	Clock   clock.Clock
@@ -32,11 +32,11 @@ type Options struct {
 	Mirrors *mirror.Service
 	Stores  *archive.Stores
 	Schemas schemacopy.Registry
-	// Damaged hears of an object that a restore cannot read. It is told again with each try.
+	// Damaged is called when a restore cannot read an object, and again on every retry.
 	Damaged func(ctx context.Context, d Damage)
 }
 
-// Damage is the error of an object in a partition of a point.
+// Damage describes a damaged object that a restore has found in one partition of a restore point.
 type Damage struct {
 	meta.Origin
 	Topic     *catalog.Topic
@@ -44,30 +44,31 @@ type Damage struct {
 	Err       error
 }
 
-// Service is the restores of one broker. It is safe for concurrent use.
+// Service runs one broker's share of the cluster's restores. It is safe for concurrent use.
 type Service struct {
 	o       Options
-	endings map[int64]*ending // of the controller's goroutine
+	endings map[int64]*ending // watchers is used only by the goroutine of Run.
 
 	mu      sync.Mutex
 	stalled map[int64]*objects.Error
 }
 
-// New makes one that ends no restore until it runs.
+// New returns a Service. Completed restores are finished automatically only once Run is called.
 func New(o Options) *Service { return &Service{o: o} }
 
 func refuse(format string, args ...any) error {
 	return objects.Errorf(archivecall.Refused, format, args...)
 }
 
-// Stalled says why restores cannot end, on the active controller.
+// Stalled returns, by restore number, the errors that keep restores from finishing. Only the active controller has
+// entries.
 func (s *Service) Stalled() map[int64]*objects.Error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return maps.Clone(s.stalled)
 }
 
-// point reads that of a restore.
+// point reads the restore point that `o` identifies.
 func (s *Service) point(ctx context.Context, o meta.Origin) (*archive.Chosen, error) {
 	r, err := s.o.Stores.Reader(o.Store)
 	if err != nil {
@@ -78,7 +79,9 @@ func (s *Service) point(ctx context.Context, o meta.Origin) (*archive.Chosen, er
 	return point, s.orExpired(ctx, a, o, err)
 }
 
-// orExpired leaves a point of the cluster's own archive alone: a restore keeps that from expiring.
+// orExpired replaces a missing-object error with an "expired" error if the restore point has expired. For an
+// unexpired point in the cluster's own archive it returns `err` unchanged, because a running restore keeps that
+// point from expiring.
 func (s *Service) orExpired(ctx context.Context, a archive.Archive, o meta.Origin, err error) error {
 	if own := s.o.Quorum.Image().Archive(); own.IsOwned() && own.ID == o.Archive && o.Store == "" && !own.HasExpired(o.Point) {
 		return err
@@ -86,12 +89,13 @@ func (s *Service) orExpired(ctx context.Context, a archive.Archive, o meta.Origi
 	return a.OrExpired(ctx, o.Point, err)
 }
 
-// topicsOf are those that a restore copies now.
+// topicsOf returns the undeleted topics that the restore `r` is copying.
 func topicsOf(image *meta.Image, r *meta.Restore) []*meta.Topic {
 	return slices.DeleteFunc(slices.Collect(image.TopicsOf(r.Link())), func(t *meta.Topic) bool { return t.Deleted != nil })
 }
 
-// Status asks the leaders how far the restores have come.
+// Status returns the status of the running and recent restores. It asks the partition leaders for the progress of
+// running restores.
 func (s *Service) Status(ctx context.Context, image *meta.Image) (all []archivecall.Restoration) {
 	for _, r := range image.Restores() {
 		x := archivecall.Restoration{Number: r.Number, Store: r.Store, Archive: r.Archive, Point: r.Point.String(), Phase: r.Phase.String(),
@@ -131,7 +135,8 @@ func (s *Service) addProgress(ctx context.Context, image *meta.Image, r *meta.Re
 	}
 }
 
-// stoppedFor leaves out a partition that only waits for its turn.
+// stoppedFor returns how long an error has stopped the copying of a partition. It returns 0 for a partition that is
+// only waiting for its turn.
 func stoppedFor(p mirrorcall.Progress) time.Duration {
 	if p.Trouble == nil {
 		return 0
@@ -139,7 +144,7 @@ func stoppedFor(p mirrorcall.Progress) time.Duration {
 	return p.Stopped
 }
 
-// troubleOf undoes errorOf.
+// storeErrorOf converts an error of the mirror fetcher back into an archive error. It is the inverse of errorOf.
 func troubleOf(e *source.Error) objects.Error {
 	switch e.Cause {
 	case source.NoLeader, source.Refused:

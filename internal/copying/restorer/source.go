@@ -20,17 +20,18 @@ import (
 )
 
 const (
-	// lanes is how many partitions a broker reads from the store at once.
+	// fetcherCount is how many partitions a broker reads from the store in parallel during a restore.
 	lanes = 8
-	// fetchFor is when a fetch begins no further read.
+	// fetchFor is how long one fetch keeps starting new reads from the store.
 	fetchFor = 2 * time.Second
-	// storePatience is how long the whole store may be silent before a restore says so.
+	// storeTimeout is how long the whole store may be unresponsive before a restore reports an error.
 	storePatience = 30 * time.Second
-	// cursorsMax bounds those that a lane keeps. Each has up to two lists of chunks.
+	// cursorsMax limits the partition cursors that one fetcher caches. Each cursor holds up to two chunk lists in
+	// memory.
 	cursorsMax = 128
 )
 
-// pointSource is a point as the source of a link. It is safe for concurrent use.
+// pointSource presents a restore point as the source cluster of a mirror link. It is safe for concurrent use.
 type pointSource struct {
 	s       *Service
 	restore meta.Restore
@@ -42,7 +43,7 @@ type readPoint struct {
 	topics  map[kafka.TopicID]*catalog.Topic
 }
 
-// Source is that of the link of a restore.
+// Source returns the record source for the mirror link of a running restore.
 func (s *Service) Source(link string) (mirror.Records, error) {
 	r := s.o.Quorum.Image().RestoreOf(link)
 	if r == nil {
@@ -51,13 +52,14 @@ func (s *Service) Source(link string) (mirror.Records, error) {
 	return &pointSource{s: s, restore: *r}, nil
 }
 
-// errorOf keeps the cause of the store.
+// errorOf converts an archive error into an error for the mirror fetcher, with the same cause and text.
 func errorOf(err error) *source.Error {
 	e := objects.ErrorOf(err)
 	return &source.Error{Cause: source.Cause(e.Cause), Text: e.Text}
 }
 
-// Describe has the topics under their names here, and a lane in the place of each leader.
+// Describe returns metadata for the restored topics, under their local names. Each partition gets one of
+// fetcherCount pseudo-leaders, which spreads the partitions over parallel fetchers.
 func (p *pointSource) Describe(_ context.Context, names []string) (source.Cluster, error) {
 	image, c := p.s.o.Quorum.Image(), source.Cluster{Topics: map[string]source.Topic{}}
 	for _, name := range names {
@@ -67,7 +69,8 @@ func (p *pointSource) Describe(_ context.Context, names []string) (source.Cluste
 		}
 		described := source.Topic{ID: t.Mirror.SourceID}
 		for _, x := range t.Partitions {
-			// With the remainder alone, one of four brokers would get two lanes.
+			// Add Index/fetcherCount to the sum. With the remainder alone, a broker that leads every fourth
+			// partition would use only two fetchers.
 			lane := (int(t.ID[0]) + int(x.Index) + int(x.Index)/lanes) % lanes
 			described.Partitions = append(described.Partitions, source.Partition{Leader: fmt.Sprint("lane ", lane)})
 		}
@@ -92,17 +95,19 @@ func (p *pointSource) point(ctx context.Context) (*readPoint, error) {
 	return p.read.Load(), nil
 }
 
-// lane reads partitions in turn. It is for one goroutine.
+// pointFetcher serves mirror fetches from a restore point, and reads its partitions round-robin. It is not safe for
+// concurrent use.
 type lane struct {
 	*pointSource
 	turn    int
-	step    int // the bytes that one read may have beyond a block
+	step    int // step is how many bytes one read may request beyond one block. It adapts to the store's speed.
 	cursors map[kafka.TopicIDPartition]*archive.Cursor
 	resting map[kafka.TopicIDPartition]rest
-	// spare is what the last fetch has read, if that was a whole one. A mirror only checks its end by that, and asks for the same again.
+	// cached holds the batches of the last fetch, if that was a full (non-incremental) fetch. The mirror uses a
+	// full fetch only to check its log end, and then requests the same batches again.
 	spare map[place]archive.Piece
 
-	hasExpired bool // the point, when it last looked
+	hasExpired bool // hasExpired is true if the restore point had expired at the last check.
 	lookedAt   time.Time
 }
 
@@ -111,7 +116,8 @@ type place struct {
 	from kafka.Offset
 }
 
-// orExpired lists the points at most once in fetchFor, however many partitions miss an object.
+// orExpired replaces a missing-object error with an "expired" error if the restore point has expired. It checks the
+// store at most once in fetchFor, however many partitions have missing objects.
 func (l *lane) orExpired(ctx context.Context, point *readPoint, err error) error {
 	if objects.CauseOf(err) != objects.Missing {
 		return err
@@ -126,14 +132,15 @@ func (l *lane) orExpired(ctx context.Context, point *readPoint, err error) error
 	return err
 }
 
-// rest is the damage of a partition that took long to show, and until when the store is not asked again. An object that hangs
-// would otherwise take nearly all the time of the other partitions in its lane.
+// damageBackoff suspends reads of a partition whose damaged object was slow to fail, and holds the error to report
+// meanwhile. A hanging object would otherwise use nearly all the time of a fetcher that other partitions share.
 type rest struct {
 	why   *source.Error
 	until time.Time
 }
 
-// restFactor leaves the others nine tenths of the time.
+// backoffFactor is the backoff as a multiple of the failed read's duration. It leaves nine tenths of the time to
+// the other partitions.
 const restFactor = 9
 
 func idOf(w source.Want) kafka.TopicIDPartition {
@@ -150,7 +157,8 @@ func (l *lane) noteDamage(w source.Want, err error, took time.Duration) {
 	l.resting[idOf(w)] = rest{errorOf(err), l.s.o.Clock.Now().Add(restFactor * took)}
 }
 
-// endRests ends those whose time is over, and all when no other partition has records left.
+// expireBackoffs ends the backoffs that have elapsed. It ends all backoffs if no other partition has records left
+// to read.
 func (l *lane) endRests(point *readPoint, wants []source.Want) {
 	now := l.s.o.Clock.Now()
 	maps.DeleteFunc(l.resting, func(_ kafka.TopicIDPartition, r rest) bool { return !now.Before(r.until) })
@@ -162,8 +170,9 @@ func (l *lane) endRests(point *readPoint, wants []source.Want) {
 	}
 }
 
-// Fetch leaves out the partitions without news, as a fetch session does. The reply counts as throttled, because a partition without
-// batches only waits for its turn.
+// Fetch reads batches for the requested partitions from the store. Like an incremental fetch session, it can omit
+// partitions with nothing new. The reply is marked as throttled, because a partition without batches is only
+// waiting for its turn.
 func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) {
 	ctx = objects.Impatient(ctx, storePatience)
 	point, err := l.point(ctx)
@@ -172,7 +181,8 @@ func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) 
 	}
 	reply := mirror.Reply{Answers: map[int]source.Fetched{}, Throttled: true}
 	now := l.s.o.Clock
-	if f.Scope != mirror.Aside { // that has only one of the partitions
+	// A one-off fetch outside the session has only one partition, so it cannot show whether others have work.
+	if f.Scope != mirror.Aside {
 		l.endRests(point, f.Wants)
 	}
 	spare := l.spare
@@ -197,7 +207,7 @@ func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) 
 				l.s.o.Damaged(ctx, Damage{l.restore.Origin, point.topics[w.ID], w.Partition, err})
 				err = l.orExpired(ctx, point, err)
 				l.noteDamage(w, err, took)
-				if answer.Batches == nil { // else the next fetch says it
+				if answer.Batches == nil { // If batches were already read, return them now; the next fetch reports the error.
 					answer.Error = errorOf(err)
 				}
 				break
@@ -224,7 +234,8 @@ func (l *lane) Fetch(ctx context.Context, f mirror.Fetch) (mirror.Reply, error) 
 	return reply, nil
 }
 
-// readPiece asks for about what the link carries in fetchFor. Records arrive only at the end of a read, and are lost with its failure.
+// readPiece reads from the cursor, and adapts the read size to about what the network transfers in fetchFor. Larger
+// reads are avoided because records arrive only when a read ends, and are all lost if the read fails.
 func (l *lane) readPiece(ctx context.Context, cursor *archive.Cursor, from kafka.Offset, room int) (archive.Piece, error) {
 	began := l.s.o.Clock.Now()
 	piece, err := cursor.Read(ctx, from, min(room, catalog.BlockBytes+l.step))

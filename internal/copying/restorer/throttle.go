@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/copying/mirror"
 )
 
-// Throttle changes the rate of a restore that runs.
+// Throttle changes the rate limit of a running restore.
 func (s *Service) Throttle(ctx context.Context, to archivecall.Throttling, submit mirror.Submit) error {
 	if err := checkThrottle(s.o.Quorum.Image()); err != nil {
 		return err
@@ -20,7 +20,8 @@ func (s *Service) Throttle(ctx context.Context, to archivecall.Throttling, submi
 	return nil
 }
 
-// checkThrottle comes before any command: an older controller would restore without the throttle, and not say so.
+// checkThrottle returns an error if the feature level does not support throttled restores. It must run before any
+// command is submitted, because an older controller would silently ignore the throttle.
 func checkThrottle(image *meta.Image) error {
 	if image.FeatureLevel() >= meta.LevelSound {
 		return nil
@@ -36,7 +37,8 @@ func throttleOf(image *meta.Image, r *meta.Restore) int64 {
 	return 0
 }
 
-// planThrottle keeps that of a restore that is resumed, unless the call has one.
+// planThrottle sets the plan's rate limit from the call. If the call has none, a resumed restore keeps its current
+// limit.
 func (p *planning) planThrottle() error {
 	if wished := p.call.Restore.Throttle; wished != nil {
 		if p.Throttle = *wished; p.resumed != nil && throttleOf(p.image, p.resumed) != *wished {

@@ -10,18 +10,21 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// The causes of deletions that do not end.
+// The causes of findings about deletions from the archive: Undeleted if a deletion fails, and Deleting if it is
+// slow.
 const (
 	Undeleted objects.Cause = "undeleted"
 	Deleting  objects.Cause = "deleting"
 )
 
-// behindMax is how long a deletion may take. The next sweep is due by then.
+// behindMax is how long a deletion may take before it becomes a warning. The next sweep of expired objects is due
+// by then.
 const behindMax = 24 * time.Hour
 
 var units = map[archivecall.Chore]string{archivecall.ExpiredPoints: "points", archivecall.Leftovers: "uploads"}
 
-// ofDeletions has one trouble for each chore, that of the broker which is worst off. None is a problem: backups go on.
+// deletionFindings returns one finding for each kind of deletion that is slow or failing, taken from the broker
+// with the highest severity. The severity is at most a warning, because backups continue.
 func ofDeletions(s archivecall.Status) (all []Trouble) {
 	at := map[archivecall.Chore]int{}
 	for _, w := range s.Brokers {

@@ -15,7 +15,8 @@ const readFaster = "If the store works, raise archive.read.bytes.per.second or a
 const endRestore = "While a restore runs, backups are read for only a fifth of the time. If `holdfast archive status` shows that " +
 	"the restore is stuck, mend or cancel it."
 
-// ofReading has what reading back and scrubbing have found, and whether they keep up.
+// readBackFindings reports the damage that reading back and scrubbing the backups have found, and whether those
+// reads are falling behind.
 func ofReading(s archivecall.Status) (all []Trouble) {
 	r := s.Reading
 	if r == nil {
@@ -25,7 +26,8 @@ func ofReading(s archivecall.Status) (all []Trouble) {
 		all = append(all, ofDamage(r))
 	}
 	cure, isOverdue := readFaster, r.ProvenAge > r.ProvenAgeMax()
-	// A scrub that had to wait from its start is not in the metadata yet.
+	// Also test isOverdue, because a scrub that has yielded to the restore from its very start is not in the
+	// metadata yet.
 	if s.Restoring > 0 && (r.Unread > 0 || r.Scrubs != "" || isOverdue) {
 		cure = endRestore
 		all = append(all, Trouble{Severity: trouble.Passing, Cause: Yielding, Cure: "They go on in full when it has ended.",
@@ -76,7 +78,8 @@ func plural(n int, one, many string) string {
 	return fmt.Sprint(n, " ", many)
 }
 
-// DamageText names the first of so many damaged objects.
+// DamageText describes the first damaged object in `notes`, and says how many more of the `count` damaged objects
+// there are.
 func DamageText(notes []archivecall.Note, count int) string {
 	text := notes[0].Text
 	if notes[0].Topic != "" {
@@ -88,7 +91,8 @@ func DamageText(notes []archivecall.Note, count int) string {
 	return text
 }
 
-// StateText says what a point is worth. One that is known to be damaged or expired is never called complete. proof may be nil.
+// StateText returns a short description of a restore point's state, such as "complete" or "expired". A point that
+// is known to be damaged or expired is never called complete. `proof` may be nil.
 func StateText(h catalog.Head, proof *archivecall.Proof) string {
 	switch {
 	case proof != nil && proof.Verdict == archivecall.Outlived:
@@ -105,7 +109,8 @@ func StateText(h catalog.Head, proof *archivecall.Proof) string {
 	return "incomplete: " + plural(h.Incomplete, "partition", "partitions")
 }
 
-// ReadText says how much of a point was read back, and when. ago has the words for an age, such as 5m. proof may be nil.
+// ReadText says how much of a restore point was read back, and when. `ago` formats a time as an age, such as 5m.
+// `proof` may be nil.
 func ReadText(proof *archivecall.Proof, ago func(kafka.Timestamp) string) string {
 	switch {
 	case proof == nil, proof.Verdict == archivecall.Outlived:

@@ -9,10 +9,12 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// TooManyPoints is the cause of settings that need more points than can be kept.
+// TooManyPoints is the cause of the finding that the backup interval and history need more restore points than can
+// be retained.
 const TooManyPoints objects.Cause = "too-many-points"
 
-// OfSettings is the trouble of such settings.
+// SettingsFinding returns a warning, and true, if the backup interval and history need more restore points than can
+// be retained.
 func OfSettings(interval, history time.Duration) (_ Trouble, is bool) {
 	needed := archivecall.PointsNeeded(interval, history)
 	if needed <= archivecall.PointsKept {

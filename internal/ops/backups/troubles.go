@@ -1,5 +1,6 @@
-// Package backups says what is wrong with the backups and restores of a cluster, and what cures it. Health, the doctor, the
-// console and the commands all take it from here. It is pure.
+// Package archivestatus turns the status of a cluster's backups and restores into findings: what is wrong, and how
+// to fix it. Cluster health, the doctor command, the console and the archive commands all use these findings. The
+// package is pure: it does no I/O.
 package backups
 
 import (
@@ -13,7 +14,7 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// The causes that no broker reports, and that follow from a status.
+// These causes are derived from the backup status by this package. Brokers do not report them.
 const (
 	NotBegun    objects.Cause = "not-begun"
 	NotOwner    objects.Cause = "not-owner"
@@ -29,7 +30,7 @@ const (
 	Damaged     objects.Cause = "damaged"
 )
 
-// Trouble is one thing that is wrong.
+// Finding is one problem with backups or restores, with its severity, cause and suggested fix.
 type Trouble = trouble.Trouble[objects.Cause]
 
 const repairs = "The cluster that owns the archive uploads the records again if it still has them, so that its next point is whole."
@@ -57,10 +58,11 @@ var cures = map[objects.Cause]string{
 	archivecall.Waits:      "It goes on by itself; `holdfast cluster health` shows what the cluster lacks.",
 }
 
-// Cure says what to do about a cause, in sentences. It is empty for archivecall.Refused, whose text has that.
+// Fix returns advice for the user on an error cause, in full sentences. It returns "" for archivecall.Refused,
+// because such an error's own text contains the advice.
 func Cure(cause objects.Cause) string { return cures[cause] }
 
-// Troubles lists them, the worst first.
+// Findings returns all problems with the backups and the running restores, most severe first.
 func Troubles(s archivecall.Status) []Trouble {
 	all := ofBackups(s)
 	for _, r := range s.Restores {
@@ -89,7 +91,7 @@ func ofBackups(s archivecall.Status) []Trouble {
 		return []Trouble{{Severity: trouble.Warning, Cause: NotBegun, Text: "archive.url is set, and no backups are made yet",
 			Cure: "`holdfast archive init` begins them, and `holdfast archive claim` goes on with an archive that " +
 				"this cluster was restored from."}}
-	case isReader && s.URL == "": // a rehearsal
+	case isReader && s.URL == "": // Without archive.url, this cluster is probably a disaster recovery drill, so only warn.
 		return []Trouble{{Severity: trouble.Warning, Cause: NotOwner, Text: "no backups are made, because " + why,
 			Cure: "For backups of its own, set archive.url and run `holdfast archive init --beside`."}}
 	case isReader:
@@ -140,7 +142,8 @@ func ofPoints(s archivecall.Status) (all []Trouble) {
 	return all
 }
 
-// ofBrokers has one trouble for each cause, with the text of the first broker.
+// brokerFindings returns one finding for each cause that brokers report, with the affected broker ids and the text
+// of one of those brokers. Each broker with failing partitions gets a further finding.
 func ofBrokers(s archivecall.Status) (all []Trouble) {
 	byCause, first := map[objects.Cause][]string{}, map[objects.Cause]Trouble{}
 	add := func(w archivecall.Work, t Trouble) {
@@ -156,7 +159,8 @@ func ofBrokers(s archivecall.Status) (all []Trouble) {
 		if w.Silent {
 			add(w, Trouble{Severity: trouble.Warning, Cause: Unanswered, Text: "no answer on the backups", Cure: "Ask again."})
 		}
-		if w.SharesDisk { // the doctor tells: it is usual in a first try
+		// Use the lowest severity, because this setup is common in a first trial. The doctor command reports it.
+		if w.SharesDisk {
 			add(w, Trouble{Severity: trouble.Passing, Cause: SharesDisk, Cure: "Mount another disk there, or use S3.",
 				Text: "the store is on the disk of the data directory, and is lost with it"})
 		}
@@ -174,7 +178,8 @@ func ofBrokers(s archivecall.Status) (all []Trouble) {
 	return all
 }
 
-// ofRestore is never less than a warning: its topics take no writes, and have only some of their records.
+// restoreFinding describes a running restore. The severity is at least a warning, because the restore's topics
+// reject writes and have only some of their records.
 func ofRestore(r archivecall.Restoration) Trouble {
 	name := fmt.Sprintf("restore %d", r.Number)
 	giveUp := fmt.Sprintf("Or delete its topics and restore another point, or open them as they are with `holdfast archive finish %d`.",
@@ -204,7 +209,8 @@ func ofRestore(r archivecall.Restoration) Trouble {
 		Text: fmt.Sprintf("%s has copied %d of %d partitions, and its topics take no writes yet", name, r.Copied, r.Partitions)}
 }
 
-// ExpiryOf is nil unless a restore has stopped because its point has expired.
+// ExpiryOf returns the error of a restore that has stopped because its restore point has expired, and otherwise
+// nil.
 func ExpiryOf(r archivecall.Restoration) *objects.Error {
 	if i := slices.IndexFunc(r.Troubles, func(n archivecall.Note) bool { return n.Cause == archivecall.Expired }); i >= 0 {
 		return &r.Troubles[i].Error
@@ -215,13 +221,14 @@ func ExpiryOf(r archivecall.Restoration) *objects.Error {
 	return nil
 }
 
-// ExpiryCure says what to do about such a restore.
+// ExpiryFix returns advice for a restore whose restore point has expired.
 func ExpiryCure(restore int64) string {
 	return fmt.Sprintf("Delete its topics, and restore them again. %s Or open them as they are with `holdfast archive finish %d`.",
 		Cure(archivecall.Expired), restore)
 }
 
-// places names the first of so many partitions, with what is wrong there.
+// partitionsText formats the first partition in `notes` with its error, and says how many more of the `count`
+// partitions are affected.
 func places(notes []archivecall.Note, count int) string {
 	n, more := notes[0], ""
 	if count > 1 {
@@ -230,7 +237,7 @@ func places(notes []archivecall.Note, count int) string {
 	return fmt.Sprintf("%s-%d%s: %s", n.Topic, n.Partition, more, n.Text)
 }
 
-// ageText is 45s, 12m or 3h5m.
+// ageText formats a duration for users, such as 45s, 12m or 3h5m.
 func ageText(d time.Duration) string {
 	if d < 5*time.Minute {
 		return d.Round(time.Second).String()

@@ -1,8 +1,11 @@
-// Package restore asks an archive, through a cluster or in its store, and returns values: plans, verifications and records.
+// Package restore is the client side of listing, verifying and restoring backups, for use by commands. It reaches
+// an archive through a cluster or directly in its object store, and returns values: restore plans, verification
+// results and records.
 //
 // # Invariants
 //
-//  1. What takes several calls names its archive and its point in each, so that a newer point does not slip in.
-//  2. An error of the store or of the cluster has its cure, from package backups.
-//  3. Records returns no error only after every record that was asked for.
+//  1. An operation that takes several calls names its archive and restore point in each call, so that it never
+//     switches to a newer point.
+//  2. Errors from the store or the cluster carry a suggested fix, from package archivestatus.
+//  3. Partition.Records returns nil only after it has delivered every requested record.
 package restore

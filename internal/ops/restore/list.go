@@ -7,7 +7,8 @@ import (
 	"holdfast/internal/copying/catalog"
 )
 
-// List has the newest points that fit into one answer, or all.
+// List returns the newest restore points that fit into one reply. If `all` is true, it fetches further pages until
+// it has every point.
 func List(ctx context.Context, from Source, choice archivecall.Choice, all bool) (archivecall.Answer, error) {
 	call := archivecall.Call{Kind: archivecall.List, Choice: choice}
 	list, err := from.Call(ctx, call)
@@ -15,7 +16,7 @@ func List(ctx context.Context, from Source, choice archivecall.Choice, all bool)
 		call.Choice.Archive, call.Page.Before = list.Archive, list.Points[0].Point
 		var page archivecall.Answer
 		if page, err = from.Call(ctx, call); err == nil && !isBefore(page.Points, call.Page.Before) {
-			return list, nil // a broker of an older version has answered with the newest ones again
+			return list, nil // An older broker ignores paging, and has returned the newest points again.
 		}
 		list.Points, list.Earlier = append(page.Points, list.Points...), page.Earlier
 	}
@@ -26,7 +27,7 @@ func isBefore(points []archivecall.Listed, name string) bool {
 	if len(points) == 0 {
 		return true
 	}
-	last, _ := catalog.ParsePointID(points[len(points)-1].Point) // both were listed by these names
+	last, _ := catalog.ParsePointID(points[len(points)-1].Point) // Both names come from a listing, so they parse.
 	limit, _ := catalog.ParsePointID(name)
 	return last.Compare(limit) < 0
 }

@@ -15,20 +15,20 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// Request is a restore as somebody asks for it.
+// Request is a user's request for a restore: the restore point, the topics and the options.
 type Request struct {
 	Choice archivecall.Choice
 	Topics []string
 	Wish   archivecall.Wish
 }
 
-// Plan is what the cluster would do, and whether that fits on its disks.
+// Plan describes what a restore would do, and whether the data fits on the cluster's disks.
 type Plan struct {
 	archivecall.Plan
 	Room ops.Room `json:"room"`
 }
 
-// Bytes is the size of one copy.
+// Bytes returns the total size of the planned topics, counting one replica of each partition.
 func (p Plan) Bytes() (n int64) {
 	for _, t := range p.Topics {
 		n += t.Bytes
@@ -36,7 +36,7 @@ func (p Plan) Bytes() (n int64) {
 	return n
 }
 
-// Offsets counts those of all partitions.
+// Offsets returns the total number of offsets in all planned partitions.
 func (p Plan) Offsets() (n int64) {
 	for _, t := range p.Topics {
 		n += t.Offsets
@@ -44,15 +44,18 @@ func (p Plan) Offsets() (n int64) {
 	return n
 }
 
-// Hold is how long retention by age and compaction wait after a restore that has ended.
+// Hold returns how long time-based retention and compaction stay suspended on the restored topics after the restore
+// `r` has ended.
 func (p Plan) Hold(r archivecall.Restoration) time.Duration {
 	return max(controller.ForcedHold, time.Duration(r.Ended-p.Point.Began)*time.Millisecond)
 }
 
-// Plan changes nothing. It waits for the brokers that it needs: a new cluster answers before all of its founders have come.
+// Plan runs the restore as a dry run. If the plan has obstacles while brokers are still starting, Plan retries for
+// up to RetryTimeout, because a new cluster replies before all its initial brokers have joined.
 func (c Cluster) Plan(ctx context.Context, r Request) (Plan, error) {
 	for began, tries := c.Conn.Clock.Now(), 0; ; tries++ {
-		isStarting := c.isStarting(ctx) // first: a broker that comes while the plan is made is not in it
+		// Check this before planning, because a broker that joins during the planning is not in the plan.
+		isStarting := c.isStarting(ctx)
 		planned, err := c.restore(ctx, r, true)
 		if err != nil {
 			return Plan{}, err
@@ -69,7 +72,8 @@ func (c Cluster) Plan(ctx context.Context, r Request) (Plan, error) {
 	}
 }
 
-// isStarting is false where the cluster does not tell. The plan then says what is in the way.
+// isStarting reports whether some members of the cluster have not started yet. It returns false if the cluster does
+// not reply; the plan then reports any obstacle.
 func (c Cluster) isStarting(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
 	defer cancel()
@@ -84,12 +88,14 @@ func neededBy(p archivecall.Plan) (bytes int64) {
 	return bytes
 }
 
-// Begin carries a plan out, with the point that it has shown. With obstacles in the result, nothing was done.
+// Begin starts the restore, from the same restore point as the plan `shown`. If the result has obstacles, nothing
+// was done.
 func (c Cluster) Begin(ctx context.Context, r Request, shown Plan) (Plan, error) {
 	r.Choice = archivecall.Choice{Store: r.Choice.Store, Archive: shown.Archive, Point: shown.Point.Point, TopicID: r.Choice.TopicID}
 	begun, err := c.restore(ctx, r, false)
 	added := slices.DeleteFunc(begun.Warnings, func(text string) bool { return slices.Contains(shown.Warnings, text) })
-	begun.Warnings, begun.Namesakes = slices.Concat(shown.Warnings, added), shown.Namesakes // of the search for the point
+	// Keep the warnings and same-name topics that only the dry run's search for the restore point produced.
+	begun.Warnings, begun.Namesakes = slices.Concat(shown.Warnings, added), shown.Namesakes
 	return Plan{begun, shown.Room}, err
 }
 
@@ -104,7 +110,8 @@ func (c Cluster) restore(ctx context.Context, r Request, dryRun bool) (archiveca
 	return *a.Plan, r.checkHeeded(*a.Plan)
 }
 
-// checkHeeded notices a broker of an older version, which ignores what it does not know.
+// checkHonoured returns an error if the plan ignores the requested topic id or throttle. Older brokers silently
+// ignore options that they do not know.
 func (r Request) checkHeeded(p archivecall.Plan) error {
 	isOther := func(t archivecall.Planned) bool { return t.ID != cmp.Or(r.Choice.TopicID, t.ID) }
 	if slices.ContainsFunc(p.Topics, isOther) || r.Wish.Throttle != nil && *r.Wish.Throttle != p.Throttle {

@@ -16,19 +16,20 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// pieceBytes is how much is read from the store at once.
+// pieceBytes is how many bytes are read from the store in one request.
 const pieceBytes = 4 << 20
 
 var errEnough = errors.New("the end of the range is reached")
 
-// Partition is one of a point.
+// Partition identifies one partition of a restore point, whose records can be read directly from the store.
 type Partition struct {
 	Archive archive.Archive
 	Topic   *catalog.Topic
 	Index   kafka.PartitionIndex
 }
 
-// Records hands on those that lie in a range, in their order. It stops at the first error of each.
+// Records calls `each` for every record in the range `span`, in offset order. It stops at the first error that
+// `each` returns.
 func (p Partition) Records(ctx context.Context, span position.OffsetRange, each func(*kgo.Record) error) error {
 	part, cursor := p.Topic.Partition(p.Index), p.Archive.Cursor(p.Topic, p.Index)
 	start, end := int64(part.From), int64(part.To)
@@ -52,12 +53,13 @@ func (p Partition) Records(ctx context.Context, span position.OffsetRange, each 
 	return nil
 }
 
-// reading is one partition on its way out. As for a consumer, a time stands for the first record that is not older.
+// recordReader decodes the batches of one partition, and delivers the records within a range. As in Kafka's
+// ListOffsets, a time bound means the first record whose timestamp is not older than that time.
 type reading struct {
 	topic        string
 	index        kafka.PartitionIndex
 	from, to     kafka.Offset
-	since, until time.Time // zero: no bound, or one that is passed
+	since, until time.Time // A zero time means no bound. `since` is reset to zero once a record has reached it.
 	each         func(*kgo.Record) error
 }
 
@@ -67,7 +69,7 @@ func (r *reading) batches(rest []byte) error {
 		if err != nil {
 			return err
 		}
-		batch := rest[:h.Size()] // a cursor returns whole ones
+		batch := rest[:h.Size()] // A Cursor returns only whole batches.
 		if rest = rest[h.Size():]; h.IsEmpty() || h.IsGap() || h.Attributes.Control() {
 			continue
 		}

@@ -16,19 +16,20 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// Source answers calls. With an error, the answer may still have archives and checks.
+// Source executes archive calls, either through a cluster or directly on an object store. Even with an error, the
+// reply may contain Archives and Checks.
 type Source interface {
 	Call(ctx context.Context, call archivecall.Call) (archivecall.Answer, error)
 }
 
-// Store is a source without a cluster. It answers the calls that only read.
+// Store is a Source that reads an object store directly, without a cluster. It supports only the read-only calls.
 type Store struct{ *archive.Reader }
 
-// Call implements Source.
+// Call executes a read-only call directly on the object store. It implements Source.
 func (s Store) Call(ctx context.Context, call archivecall.Call) (archivecall.Answer, error) {
 	a := s.Answer(ctx, call, "")
 	switch {
-	case ctx.Err() != nil: // the store would be said to hang
+	case ctx.Err() != nil: // Report the cancellation itself, which would otherwise appear as a hanging store.
 		return a, ctx.Err()
 	case a.Error != nil:
 		return a, s.Explain(a.Error)
@@ -36,7 +37,8 @@ func (s Store) Call(ctx context.Context, call archivecall.Call) (archivecall.Ans
 	return a, nil
 }
 
-// Explain adds the cure to an error. No broker is to blame here.
+// Explain adds a suggested fix to a store error. For access errors, the advice refers to this machine, because no
+// broker is involved.
 func (Store) Explain(err error) error {
 	switch objects.CauseOf(err) {
 	case objects.NoSettings, objects.NoStore, objects.Denied, objects.Unreachable:
@@ -54,26 +56,28 @@ func withCure(err error) error {
 }
 
 const (
-	// AwayMax is how long a call is repeated while brokers start, restart or elect a controller.
+	// RetryTimeout is how long a call is retried while brokers start, restart or elect a controller.
 	AwayMax = time.Minute
-	// The pause between two tries doubles from the first to the last.
+	// The backoff between two attempts doubles from backoffMin up to backoffMax.
 	pauseFirst = 100 * time.Millisecond
 	pauseLast  = 2 * time.Second
 )
 
-// Cluster is the source that Conn leads to.
+// Cluster is a Source that sends archive calls to a cluster over Conn.
 type Cluster struct {
 	Conn *ops.Conn
-	// Tell hears why a call is repeated.
+	// OnRetry is called with a message for the user that says why a call is being retried.
 	Tell func(text string)
 }
 
-// Call implements Source. Each call may be repeated: one that has had its effect finds that.
+// Call sends a call to the cluster, and retries temporary errors. It implements Source. Every call is safe to
+// repeat, because the broker detects a call that has already taken effect.
 func (c Cluster) Call(ctx context.Context, call archivecall.Call) (archivecall.Answer, error) {
 	began, told := c.Conn.Clock.Now(), ""
 	for pause := pauseFirst; ; pause = min(2*pause, pauseLast) {
 		a, err := c.Try(ctx, call)
-		if call.Ticket = a.Ticket; a.Ticket != (archivecall.Ticket{}) { // the broker is not away, and its store not silent
+		// A ticket shows that the broker is up and still reading its store, so restart the timeout.
+		if call.Ticket = a.Ticket; a.Ticket != (archivecall.Ticket{}) {
 			began = c.Conn.Clock.Now()
 		}
 		if !mayPass(err) || ctx.Err() != nil || c.Conn.Clock.Since(began) >= AwayMax {
@@ -89,7 +93,7 @@ func (c Cluster) Call(ctx context.Context, call archivecall.Call) (archivecall.A
 	}
 }
 
-// Try calls once. Its error is a failure.Failure where asking again cannot help.
+// Try sends a call once, without retries. The error is a failure.Failure if retrying cannot help.
 func (c Cluster) Try(ctx context.Context, call archivecall.Call) (archivecall.Answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, ops.CallMax+ops.SilenceMax)
 	defer cancel()
@@ -105,7 +109,7 @@ func mayPass(err error) bool {
 	return err != nil && !isFinal && !errors.Is(err, kerr.ClusterAuthorizationFailed)
 }
 
-// Status asks how backups and restores are.
+// Status fetches the status of the cluster's backups and restores.
 func (c Cluster) Status(ctx context.Context) (archivecall.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
 	defer cancel()

@@ -10,19 +10,21 @@ import (
 	"holdfast/internal/copying/catalog"
 )
 
-// Contents are the topics of a point.
+// Contents describes a restore point: its header, topics and groups.
 type Contents struct {
 	Archive string          `json:"archive"`
 	Point   catalog.Head    `json:"point"`
 	Topics  []catalog.Topic `json:"topics"`
 	Groups  []catalog.Group `json:"groups,omitzero"`
-	// Proof is nil unless the cluster that was asked reads the point back.
+	// Health is the restore point's verification state. It is nil unless the cluster reads the point back, or the
+	// point has expired.
 	Proof *archivecall.Proof `json:"proof,omitzero"`
-	// Unreadable are newer points that may have been meant.
+	// Unreadable lists newer restore points that might have matched the choice but cannot be read.
 	Unreadable []archivecall.Listed `json:"unreadable,omitzero"`
 }
 
-// Show reads the point that is meant: the topics of these names, or with none all.
+// Show reads the restore point that `choice` selects. The result has the named topics, or all topics if `topics` is
+// empty.
 func Show(ctx context.Context, from Source, choice archivecall.Choice, topics []string) (Contents, error) {
 	choice.PassOver = true
 	a, err := from.Call(ctx, archivecall.Call{Kind: archivecall.Show, Choice: choice, Topics: topics})
@@ -35,7 +37,7 @@ func Show(ctx context.Context, from Source, choice archivecall.Choice, topics []
 	return Contents{a.Archive, *a.Point, append([]catalog.Topic{}, a.Topics...), a.Groups, a.Proof, a.Passed}, nil
 }
 
-// Names are those of the topics that can be restored, in their order.
+// Names returns the sorted names of the topics that can be restored.
 func (c Contents) Names() (names []string) {
 	for _, t := range c.Topics {
 		if !t.Excluded && !t.IsRegistry {
@@ -45,7 +47,8 @@ func (c Contents) Names() (names []string) {
 	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
-// Incomplete are such partitions, the first of each topic.
+// Incomplete lists the partitions for which the restore point lacks records, up to archivecall.ItemsMax for each
+// topic.
 func (c Contents) Incomplete() (notes []archivecall.Note) {
 	for i := range c.Topics {
 		notes = append(notes, archive.Incomplete(&c.Topics[i])...)
@@ -53,28 +56,31 @@ func (c Contents) Incomplete() (notes []archivecall.Note) {
 	return notes
 }
 
-// Verification is what was found in a point so far.
+// Verification holds the progress and findings of the verification of a restore point.
 type Verification struct {
 	Archive string       `json:"archive"`
 	Point   catalog.Head `json:"point"`
-	// Read counts the partitions that are finished, of so many.
+	// Read is the number of partitions verified so far, out of Partitions.
 	Read       int                `json:"partitions_read"`
 	Partitions int                `json:"partitions"`
 	Records    int64              `json:"records"`
 	Bytes      int64              `json:"bytes"`
 	Damaged    []archivecall.Note `json:"damaged,omitzero"`
 	Incomplete []archivecall.Note `json:"incomplete,omitzero"`
-	// Size is about how many bytes there are to read.
+	// Size estimates the total number of bytes to read.
 	Size int64 `json:"size"`
-	// MoreDamaged counts the notes that Damaged has no room for.
-	MoreDamaged int                  `json:"more_damaged,omitzero"`
-	Unreadable  []archivecall.Listed `json:"unreadable,omitzero"` // see Contents
+	// MoreDamaged counts the errors that were omitted from Damaged because of its size limit.
+	MoreDamaged int `json:"more_damaged,omitzero"`
+	// Unreadable lists newer restore points that were skipped because they cannot be read.
+	Unreadable []archivecall.Listed `json:"unreadable,omitzero"`
 }
 
-// damagedMax bounds the memory of a verification in a store that has lost everything.
+// damagedMax limits the errors that a verification keeps, which bounds its memory if the store has lost every
+// object.
 const damagedMax = 100_000
 
-// Verify reads every byte that a restore of these topics would, and tells its progress between two calls. Damage is no error.
+// Verify reads every byte that a restore of `topics` would read, and calls `onProgress` between two requests.
+// Damaged objects are listed in the result and do not cause an error.
 func Verify(ctx context.Context, from Source, choice archivecall.Choice, topics []string, tell func(Verification)) (Verification, error) {
 	c, err := Show(ctx, from, choice, topics)
 	if err != nil {

@@ -12,31 +12,33 @@ import (
 	"holdfast/internal/storage/objects"
 )
 
-// DamageFor is how long an object must stay missing or corrupt. One bad read, or NFS's memory of a missing file, passes sooner.
+// DamageFor is how long an object must stay missing or corrupt before a restore counts as damaged. A single bad
+// read, or NFS's cached lookup of a missing file, clears up sooner.
 const DamageFor = 8 * time.Second
 
-// Stage is how a restore stands for somebody who waits for it.
+// Stage is the state of a restore, as seen by a command that waits for the restore to end.
 type Stage uint8
 
-// The stages.
+// The stages of a restore.
 const (
-	Unseen    Stage = iota // the broker that was asked has not heard of it yet
-	Running                // also while it waits for something that comes by itself
-	Damaged                // it runs, and cannot end until somebody acts
-	Restored               // completely
-	CutShort               // by `archive finish`
-	Cancelled              // its topics were deleted
+	Unseen    Stage = iota // Unseen means that the queried broker does not know of the restore yet.
+	Running                // Running means that the restore is copying, or is waiting for something that needs no operator.
+	Damaged                // Damaged means that the restore is running, but cannot finish until an operator acts.
+	Restored               // Restored means that all records were copied.
+	CutShort               // CutShort means that `archive finish` ended the restore early.
+	Cancelled              // Cancelled means that the restore's topics were deleted.
 )
 
-// Watcher judges one restore by one status after the other.
+// Watcher derives the Stage of one restore from successive status reports.
 type Watcher struct {
 	Clock  clock.Clock
 	Number int64
 
-	damagedSince time.Time // zero: the last status had no damage
+	damagedSince time.Time // damagedSince is when damage was first reported, or zero if the last status had none.
 }
 
-// See fails for a restore that the cluster has forgotten.
+// Observe returns the watched restore's status and stage from the report `s`. It returns an error if the restore
+// ended so long ago that the cluster has dropped its record.
 func (w *Watcher) See(s archivecall.Status) (archivecall.Restoration, Stage, error) {
 	i := slices.IndexFunc(s.Restores, func(r archivecall.Restoration) bool { return r.Number >= w.Number })
 	if i < 0 {
@@ -70,7 +72,8 @@ func (w *Watcher) running(r archivecall.Restoration) Stage {
 	return Running
 }
 
-// Troubles are why a restore does not go on, each with its partition if it has one.
+// Errors returns the errors that keep a restore from progressing. The text of each error includes the partition, if
+// there is one.
 func Troubles(r archivecall.Restoration) (list []objects.Error) {
 	for _, n := range r.Troubles {
 		list = append(list, objects.Error{Cause: n.Cause, Text: NoteText(n)})
@@ -81,17 +84,19 @@ func Troubles(r archivecall.Restoration) (list []objects.Error) {
 	return list
 }
 
-// Damage are those troubles that are a missing or corrupt object, also one that went with its point.
+// Damage returns the errors of a restore that are due to a missing or corrupt object, including objects deleted
+// because the restore point expired.
 func Damage(r archivecall.Restoration) []objects.Error {
 	return slices.DeleteFunc(Troubles(r), func(e objects.Error) bool { return !e.Cause.IsDamage() && e.Cause != archivecall.Expired })
 }
 
-// NoteText is one line.
+// PartitionErrorText formats an error as one line, in the form "topic-partition: text".
 func NoteText(n archivecall.Note) string {
 	return fmt.Sprintf("%s-%d: %s", n.Topic, n.Partition, n.Text)
 }
 
-// SecondsLeft takes the offsets that are left to be as large as those of the plan. It is 0 where that is not known.
+// SecondsLeft estimates the remaining time of a restore from its current rate and the plan's average bytes per
+// offset. It returns 0 if no estimate is possible.
 func (p Plan) SecondsLeft(r archivecall.Restoration) int64 {
 	if r.Rate <= 0 || p.Offsets() <= 0 {
 		return 0
