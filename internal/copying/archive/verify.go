@@ -45,7 +45,7 @@ func (c *Chosen) Verify(ctx context.Context, now clock.Clock, names []string, at
 	return v, nil
 }
 
-// verifier splits the partitions of a verification, in order, into offset ranges that can be read in parallel.
+// pointVerifier splits the partitions of a verification, in order, into offset ranges that can be read in parallel.
 type walk struct {
 	a        Archive
 	topics   []catalog.Topic

@@ -25,7 +25,7 @@ const (
 	partitionsAtOnce = 2000
 )
 
-// planner holds the state of one Restore call while the restore is planned and started.
+// restorePlanner holds the state of one Restore call while the restore is planned and started.
 type planning struct {
 	archivecall.Plan
 	s       *Service
