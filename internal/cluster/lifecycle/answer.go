@@ -6,8 +6,10 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// whileLeading bounds a question to the controller. The context ends when a whole Patience has passed and another node is known to
-// lead, and after half a session in any case: a distant controller is waited for, and a frozen one only until it has a successor.
+// whileLeading returns a context that limits a request to the controller `leader`. The context is canceled when a
+// periodic check, once per HeartbeatTimeout, finds that `leader` has stopped being the known controller, or that
+// half a session timeout has passed. A distant controller thus has time to reply, while a frozen controller is not
+// waited for after it has been replaced.
 func (l *Lifecycle) whileLeading(ctx context.Context, leader kafka.BrokerID) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	now := l.o.Env.Clock

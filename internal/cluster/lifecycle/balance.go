@@ -12,22 +12,28 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// returnsAtOnce is how many leaders move in one step, so that clients do not look for all their leaders at once.
+// electionBatchSize is the maximum number of preferred leader elections in one step, so that clients do not have to
+// rediscover all their leaders at once.
 const returnsAtOnce = 400
 
-// Balance moves leaders back to the preferred replicas. The controller does that for all topics but __consumer_offsets. A move of
-// one of those in the middle of a rebalance would begin that anew, and its members may wait for a session: so its leader, which
-// coordinates the groups, chooses the moment.
+// LeaderBalancer moves partition leadership back to the preferred replicas. The active controller does so for all
+// topics except __consumer_offsets. For that topic the current leader, which is the group coordinator, chooses the
+// moment: a leader change during a group rebalance would restart the rebalance, and the members might wait for a
+// session timeout.
 type Balance struct {
 	l       *Lifecycle
 	changed chan struct{}
 
-	// These are of its goroutine.
-	homecoming     Homecoming
-	others, groups []kafka.TopicPartition // to be moved
+	// The timer and the two lists below are used only by the goroutine of LeaderBalancer.run.
+	homecoming Homecoming
+	// Partitions that await a preferred leader election. `groups` has those of __consumer_offsets, and `others` has
+	// the rest.
+	others, groups []kafka.TopicPartition
 
-	mu          sync.Mutex
-	unevenSince time.Time // zero: this broker led its share at the last look
+	mu sync.Mutex
+	// imbalancedSince is when a scan first found that this broker leads too few partitions. It is zero if the last
+	// scan found no imbalance.
+	unevenSince time.Time
 }
 
 func (b *Balance) run(ctx context.Context) {
@@ -63,7 +69,8 @@ func (b *Balance) look(image *meta.Image, now time.Time) {
 	}
 }
 
-// moveOthers makes one step of the controller. What is refused waits for the next look.
+// electOrdinary runs one batch of preferred leader elections for topics other than __consumer_offsets, if this node
+// is the active controller. Partitions whose election is refused are tried again after the next scan.
 func (b *Balance) moveOthers(ctx context.Context) {
 	image := b.l.o.Quorum.Image()
 	if len(b.others) == 0 || !b.l.leadsSeveral(image) {
@@ -82,7 +89,8 @@ func (b *Balance) moveOthers(ctx context.Context) {
 	}
 }
 
-// moveGroups gives back the first few partitions of groups that this broker leads, and in which no group is rebalancing.
+// electOffsetsTopic requests preferred leader elections for a few of the __consumer_offsets partitions that this
+// broker leads. It skips partitions in which a group is rebalancing.
 func (b *Balance) moveGroups(ctx context.Context) {
 	image := b.l.o.Quorum.Image()
 	b.groups = slices.DeleteFunc(b.groups, func(tp kafka.TopicPartition) bool {
@@ -104,9 +112,10 @@ func returnable(image *meta.Image, tp kafka.TopicPartition) (p meta.Partition, c
 	return p, can && controller.CanReturn(image, p)
 }
 
-// elect reports whether the controller has decided on them.
+// elect asks the controller for a preferred leader election of the partitions. It reports whether the controller
+// processed the request, even if some elections were refused.
 func (b *Balance) elect(ctx context.Context, partitions []kafka.TopicPartition) bool {
-	if len(partitions) == 0 { // to the controller, none means all
+	if len(partitions) == 0 { // The controller would read an empty list as "all partitions".
 		return true
 	}
 	ctx, cancel := clock.Within(ctx, b.l.o.Env.Clock, upkeepWait)
@@ -123,14 +132,16 @@ func (b *Balance) elect(ctx context.Context, partitions []kafka.TopicPartition) 
 	return true
 }
 
-// Shortfall is how much less a broker leads than it should.
+// LeaderImbalance describes a broker that leads too few of the partitions for which it is the preferred leader.
 type Shortfall struct {
-	Lent, Preferred int    // of the partitions that prefer it, others lead Lent
-	Topic           string // of one of those
+	// The broker is the preferred leader of `Preferred` partitions, and other brokers lead `LedByOthers` of these.
+	Lent, Preferred int
+	Topic           string // Topic is the topic of one partition that another broker leads, as an example.
 	For             time.Duration
 }
 
-// shortfallOf is zero unless others lead more than a tenth of what prefers the broker, which is Kafka's measure.
+// leaderImbalanceOf returns the broker's leader imbalance if other brokers lead more than 10 % of its preferred
+// partitions, which is Kafka's threshold. It returns the zero value otherwise, and for a demoted broker.
 func shortfallOf(image *meta.Image, id kafka.BrokerID) Shortfall {
 	s := Shortfall{Preferred: image.ShareOf(id).Preferred}
 	for t, p := range image.Unsettled() {
@@ -155,10 +166,11 @@ func (b *Balance) noteShare(image *meta.Image, now time.Time) {
 	}
 }
 
-// unevenLimit is how long leaders may take to move back before health tells, at least.
+// imbalanceWarnAfter is the minimum time that a leader imbalance must last before the health check reports it.
 const unevenLimit = 10 * time.Minute
 
-// Uneven is this broker's shortfall if that has lasted, and zero otherwise.
+// Imbalance returns this broker's leader imbalance if it has lasted for both imbalanceWarnAfter and two balance
+// intervals. Otherwise it returns the zero value.
 func (b *Balance) Uneven() Shortfall {
 	b.mu.Lock()
 	since := b.unevenSince

@@ -12,7 +12,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// clocks carries the readings of the brokers' clocks to the controller, and their median back. Both ride on heartbeats.
+// clocks implements the exchange of wall-clock time. Heartbeat requests carry each broker's clock reading to the
+// controller, and heartbeat responses carry the median of all readings back.
 type clocks struct {
 	o  *Options
 	mu struct {
@@ -21,7 +22,7 @@ type clocks struct {
 	}
 }
 
-// tell puts this broker's reading into a heartbeat, and returns when that was.
+// fillRequest adds this broker's clock reading to a heartbeat request, and returns the time of the reading.
 func (c *clocks) tell(q *wire.ReportHeartbeatRequest) (sent time.Time) {
 	if c.o.Time != nil {
 		reading := c.o.Time.Read()
@@ -31,7 +32,9 @@ func (c *clocks) tell(q *wire.ReportHeartbeatRequest) (sent time.Time) {
 	return c.o.Env.Clock.Now()
 }
 
-// answer is the controller's part. A broker of an older version tells nothing, and then there is no median.
+// fillResponse runs on the controller. It records the sender's clock reading and adds the median of all clocks to
+// the heartbeat response. A broker of an older version sends no reading, and there is no median while such a broker
+// is live.
 func (c *clocks) answer(from kafka.BrokerID, q *wire.ReportHeartbeatRequest, out *wire.ReportHeartbeatResponse) {
 	if q.ClockShown < 0 || q.ClockBelieved < 0 || c.o.Quorum.Leader() != c.o.Registration.ID {
 		return
@@ -56,15 +59,16 @@ func (c *clocks) answer(from kafka.BrokerID, q *wire.ReportHeartbeatRequest, out
 	if !q.OnlyClock || c.o.Time == nil {
 		return
 	}
-	// A start cannot wait for all: after a power cut, brokers that are down count as live for a session.
-	if from != c.o.Registration.ID { // just after an election this is the last controller's median
+	// A starting broker cannot wait for the readings of all live brokers: after a power cut, brokers that are down
+	// count as live until their sessions expire.
+	if from != c.o.Registration.ID { // Right after an election, this value is the median that the previous controller computed.
 		out.TimeToStamp = int64(c.o.Time.Stamp(now))
 	} else if m, ok := c.mu.readings.Median(nil, voters, session, now); ok {
 		out.TimeToStamp = int64(m.Stamp)
 	}
 }
 
-// take hears the median, where an answer has one.
+// applyResponse passes the cluster time in a heartbeat response, if there is any, to this broker's wall clock.
 func (c *clocks) take(r *wire.ReportHeartbeatResponse, sent time.Time) {
 	switch judge, stamp := kafka.Timestamp(r.TimeToJudge), kafka.Timestamp(r.TimeToStamp); {
 	case c.o.Time == nil || stamp < 0:
@@ -76,7 +80,8 @@ func (c *clocks) take(r *wire.ReportHeartbeatResponse, sent time.Time) {
 	}
 }
 
-// here is the whole exchange on the node that leads.
+// exchangeLocally performs the clock exchange without a network request. It is used on the active controller
+// itself.
 func (c *clocks) here(q wire.ReportHeartbeatRequest) wire.ReportHeartbeatResponse {
 	out := wire.NewReportHeartbeatResponse()
 	sent := c.tell(&q)
@@ -85,13 +90,15 @@ func (c *clocks) here(q wire.ReportHeartbeatRequest) wire.ReportHeartbeatRespons
 	return out
 }
 
-// askPause is how long a start waits before it asks for the time again.
+// clockRetryDelay is how long a starting broker waits before it requests the cluster time again.
 const askPause = 10 * time.Millisecond
 
-// AskTime waits, for a session at most, until this broker has heard a time besides its own. It opens its logs and
-// begins to copy before its first heartbeat, and both date segments.
+// AwaitClusterTime waits, for at most one session timeout, until this broker has received a time from the cluster.
+// The broker needs that time before its first heartbeat, because opening logs and replicating both put timestamps
+// on segments.
 func (l *Lifecycle) AskTime(ctx context.Context) {
-	if l.o.Quorum.Image().FeatureLevel() < meta.LevelDeletion { // an older controller would take it for a heartbeat
+	// An older controller would treat the time request as a real heartbeat.
+	if l.o.Quorum.Image().FeatureLevel() < meta.LevelDeletion {
 		return
 	}
 	ctx, cancel := clock.Within(ctx, l.o.Env.Clock, l.o.Settings().SessionTimeout)

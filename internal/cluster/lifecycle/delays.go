@@ -13,43 +13,47 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// judgementsPerSecond is how often the controller looks at the reports: a broker that stops waits for that.
+// evaluationsPerSecond is how often the controller evaluates the brokers' latency reports. It is frequent because a
+// broker that is shutting down may be waiting for the result.
 const judgementsPerSecond = 4
 
-// Delays carries the delays of disks and links to the controller, on heartbeats, and there demotes a broker that is slow.
+// SlowBrokerMonitor sends this broker's disk and network latency to the controller in heartbeats. On the active
+// controller, it also demotes slow brokers and promotes them again.
 type Delays struct {
 	l        *Lifecycle
 	nearest  nearest
 	stopping atomic.Bool
-	hanging  sync.Map // kafka.BrokerID to when it last said that its disk hangs
+	hanging  sync.Map // hanging maps a kafka.BrokerID to the time at which that broker last reported a hung disk.
 	mu       struct {
 		sync.Mutex
 		judge slow.Judge
 	}
 }
 
-// RoundTrip is that to the nearest other broker; 0: none has answered.
+// RoundTrip returns the round-trip time to the nearest other broker, or 0 if no broker has replied.
 func (d *Delays) RoundTrip() time.Duration { return time.Duration(d.nearest.roundTrip.Load()) }
 
-// Stopping tells the controller that this broker will not stay, so that a demoted one is let back into the ISRs.
+// Stopping notifies the controller that this broker is about to shut down, so that a demoted broker is allowed back
+// into the ISRs.
 func (d *Delays) Stopping() {
 	d.stopping.Store(true)
 	clock.Signal(d.l.kick)
 }
 
-// Hangs reports whether another member has said a moment ago that its disk does. Unlike one that is frozen, it answers questions.
+// DiskHangs reports whether the broker `id` has reported a hung disk in the last few seconds. Unlike a frozen
+// process, such a broker still replies to requests.
 func (d *Delays) Hangs(id kafka.BrokerID) bool {
 	at, said := d.hanging.Load(id)
 	return said && d.l.o.Env.Clock.Since(at.(time.Time)) < 3*linkEvery
 }
 
-// Findings are the brokers that are slow and not demoted. Only the active controller knows of any.
+// Findings returns the brokers that are slow but not demoted. The list is empty except on the active controller.
 func (d *Delays) Findings() (list []slow.Finding) {
 	d.with(func(j *slow.Judge, m slow.Moment) { list = j.Findings(m) })
 	return list
 }
 
-// with calls f, which does not wait, under the lock.
+// with calls f with the slow broker detector while holding the lock. f must not block.
 func (d *Delays) with(f func(*slow.Judge, slow.Moment)) {
 	o := &d.l.o
 	s := o.Settings()
@@ -59,14 +63,16 @@ func (d *Delays) with(f func(*slow.Judge, slow.Moment)) {
 	f(&d.mu.judge, m)
 }
 
-// tell puts this broker's report into a heartbeat.
+// fillRequest adds this broker's disk latency, disk throughput, round-trip time and shutdown flag to a heartbeat
+// request.
 func (d *Delays) tell(q *wire.ReportHeartbeatRequest) {
 	disk := d.l.o.Disk()
 	q.DiskMicros, q.LinkMicros = disk.Delay.Microseconds(), d.RoundTrip().Microseconds()
 	q.DiskRate, q.Stopping = disk.Rate, d.stopping.Load()
 }
 
-// hear is the controller's part. A broker of an older version tells nothing, and one that hangs is fenced instead.
+// recordReport passes the latencies in a received heartbeat to the slow broker detector. It skips a broker of an
+// older version, which reports no latencies, and a broker with a hung disk, which is fenced instead of demoted.
 func (d *Delays) hear(q *wire.ReportHeartbeatRequest) {
 	if q.WantFence {
 		d.hanging.Store(kafka.BrokerID(q.BrokerID), d.l.o.Env.Clock.Now())
@@ -86,7 +92,7 @@ func (d *Delays) run(ctx context.Context) {
 		if !d.l.sessions.leads() {
 			d.forget()
 			d.l.pauseAsController(ctx, 0)
-			d.forget() // heartbeats come to others than the controller, too
+			d.forget() // Discard the reports that arrived while this node was not the active controller.
 			continue
 		}
 		d.l.Detours.act(ctx)

@@ -13,21 +13,25 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// linksTold is how many links a heartbeat names: it has to fit into a small packet. The other ends name the rest.
+// maxLinksPerHeartbeat limits the peer links that one heartbeat reports, so that the heartbeat fits into a small
+// packet. Omitted links are reported by the brokers at their other ends.
 const linksTold = 48
 
-// Detours carries what brokers know of their links to the controller, on heartbeats, and there acts on it.
+// BrokenLinkHandler sends the state of this broker's links to other brokers to the controller in heartbeats. On the
+// active controller, it also records broken links in the metadata, and moves partition leaders or the controller
+// role because of them.
 type Detours struct {
 	l  *Lifecycle
 	mu struct {
 		sync.Mutex
 		judge detour.Judge
-		// answers are those of this broker that no controller has taken yet.
+		// answers holds this broker's replies to requests to give up leadership. Every heartbeat repeats the
+		// replies until a controller has accepted one.
 		answers []wire.Leadership
 	}
 }
 
-// with calls f, which does not wait, under the lock.
+// with calls f with the evaluator of broken links while holding the lock. f must not block.
 func (d *Detours) with(f func(*detour.Judge, detour.Moment)) {
 	o := &d.l.o
 	m := detour.Moment{Image: o.Quorum.Image(), Now: o.Env.Clock.Now(), Fresh: Mute(o.Settings().HeartbeatInterval)}
@@ -36,7 +40,8 @@ func (d *Detours) with(f func(*detour.Judge, detour.Moment)) {
 	f(&d.mu.judge, m)
 }
 
-// Holds are the leaders that are stranded and do not yield. Only the active controller knows of any.
+// YieldRefusals returns the leaders that reach too few replicas but refuse to give up leadership. The list is empty
+// except on the active controller.
 func (d *Detours) Holds() (list []detour.Hold) {
 	d.with(func(j *detour.Judge, _ detour.Moment) { list = j.Yields.Holds() })
 	return list
@@ -47,7 +52,8 @@ func (d *Detours) cutOff() (ids []kafka.BrokerID) {
 	return ids
 }
 
-// isNeeded reports whether this controller is the one voter that reaches most members.
+// isBestConnected reports whether this controller reaches more members than every other voter, and should therefore
+// keep the controller role.
 func (d *Detours) isNeeded() (is bool) {
 	voters := d.voters()
 	d.with(func(j *detour.Judge, m detour.Moment) { is = j.IsNeeded(m, d.l.self, voters) })
@@ -61,7 +67,8 @@ func (d *Detours) voters() (ids []kafka.BrokerID) {
 	return ids
 }
 
-// tell puts this broker's links and answers into a heartbeat.
+// fillRequest adds the state of this broker's peer links, and its replies to requests to give up leadership, to a
+// heartbeat request.
 func (d *Detours) tell(q *wire.ReportHeartbeatRequest) {
 	links := d.l.Links.All()
 	q.KnowsLinks, q.Links = true, peer.WireLinks(links[:min(len(links), linksTold)])
@@ -70,7 +77,8 @@ func (d *Detours) tell(q *wire.ReportHeartbeatRequest) {
 	q.Answers = d.mu.answers
 }
 
-// hear is the controller's part. It returns the leaderships that the broker is asked to yield.
+// recordReport processes the link states and replies in a heartbeat that the controller has received. It returns
+// the leaderships that the sender is asked to give up next.
 func (d *Detours) hear(q *wire.ReportHeartbeatRequest) (asked []wire.Leadership) {
 	if !q.KnowsLinks || q.WantFence {
 		return nil
@@ -82,7 +90,7 @@ func (d *Detours) hear(q *wire.ReportHeartbeatRequest) (asked []wire.Leadership)
 	}
 	d.with(func(j *detour.Judge, m detour.Moment) {
 		if b := m.Image.Broker(id); b == nil || b.Epoch != kafka.BrokerEpoch(q.BrokerEpoch) {
-			return // what another incarnation has promised does not bind this one
+			return // Consent given by another incarnation of the broker does not bind the registered incarnation.
 		}
 		j.Hear(id, detour.Report{Epoch: kafka.BrokerEpoch(q.BrokerEpoch), At: m.Now, Links: peer.LinksOf(q.Links)})
 		j.Yields.Answered(m.Image, id, answers)
@@ -98,7 +106,8 @@ func leadershipOf(l wire.Leadership) controller.Leadership {
 	return controller.Leadership{ID: id, Epoch: kafka.LeaderEpoch(l.LeaderEpoch)}
 }
 
-// answer takes the question of a controller that has accepted a heartbeat. The next heartbeat leaves at once.
+// handleYieldRequests processes the controller's requests, from a heartbeat response, to give up leadership of some
+// partitions. If there are any, it triggers an immediate heartbeat to carry the replies.
 func (d *Detours) answer(asked []wire.Leadership) {
 	for i := range asked {
 		asked[i].Holds = !d.l.o.Yield(leadershipOf(asked[i]))
@@ -117,7 +126,9 @@ func (d *Detours) forget() {
 	d.mu.judge = detour.Judge{}
 }
 
-// act does what is due. The controller calls it several times a second.
+// act hands the controller role to a better connected voter if that is due. Otherwise it updates the broken links
+// in the metadata and replaces the leaders that have agreed to step down. The active controller calls act several
+// times per second.
 func (d *Detours) act(ctx context.Context) {
 	var heirs []kafka.BrokerID
 	voters := d.voters()
@@ -138,7 +149,7 @@ func (d *Detours) act(ctx context.Context) {
 	}
 }
 
-// handOverWait is longer than an election takes.
+// handOverTimeout limits the handover of the controller role. It is longer than a controller election takes.
 const handOverWait = 3 * time.Second
 
 func (d *Detours) handOver(ctx context.Context, heirs []kafka.BrokerID) {

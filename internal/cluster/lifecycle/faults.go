@@ -2,11 +2,12 @@ package lifecycle
 
 import "holdfast/internal/platform/plant"
 
-// Faults are planted on purpose, to prove that the worlds notice. The zero value plants none.
+// Faults selects bugs that are injected on purpose, to prove that the randomized cluster tests detect them. The
+// zero value injects none.
 type Faults struct {
 	plant.None[bool]
-	// LeadersStay moves no leader that reaches too few replicas.
+	// LeadersStay stops the controller from replacing leaders that reach too few replicas.
 	LeadersStay bool
-	// HidesLinks keeps what a broker knows of its links from health and can-stop.
+	// HidesLinks hides a broker's peer link states from the health check and from the can-stop check.
 	HidesLinks bool
 }

@@ -2,5 +2,6 @@
 
 package lifecycle
 
-// Plants hides that of plant.None: this build has the faults that are asked for.
+// Plants returns `asked`. It overrides the method of plant.None, so that a build with the `faults` tag injects the
+// requested faults.
 func (Faults) Plants(asked bool) bool { return asked }

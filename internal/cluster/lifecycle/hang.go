@@ -9,15 +9,16 @@ import (
 	"holdfast/internal/storage/probe/stall"
 )
 
-// hangs reports whether the disk here does.
+// diskHangs reports whether this broker's disk is hung.
 func (l *Lifecycle) hangs() bool { return l.o.Disk().Hangs > 0 }
 
-// hang is the Lifecycle while it does.
+// hungDisk groups the Lifecycle methods that handle a hung local disk.
 type hang struct{ *Lifecycle }
 
-// run has this broker fenced while its disk hangs. Then its metadata stands still, and names it as the leader of what
-// others have taken over: so clients are turned away, until the disk works and the metadata is fresh. Where most voters hang
-// nobody is fenced, and clients can go on reading.
+// run asks the controller to fence this broker whenever its disk hangs. The fenced broker's metadata stops
+// advancing and still names it as leader of partitions that others have taken over. Clients are therefore
+// disconnected until the disk works and the metadata has caught up. If most voters hang, no broker is fenced and
+// clients can continue to read.
 func (l hang) run(ctx context.Context) {
 	for l.pause(ctx, l.toNext(stall.Tick), nil) {
 		if !l.awaitFencing(ctx) {
@@ -34,8 +35,9 @@ func (l hang) run(ctx context.Context) {
 	}
 }
 
-// awaitFencing asks for it, which is sooner than the end of a session. False: the disk works. One voter after the other is
-// asked, because the member of the quorum here may hang too, and not know who leads.
+// awaitFencing requests fencing of this broker, which is faster than waiting for its session to expire. It returns
+// true once the broker is fenced, and false if the disk works or ctx ends. It tries each voter in turn, because the
+// local quorum member may hang too and not know the active controller.
 func (l hang) awaitFencing(ctx context.Context) bool {
 	for l.hangs() {
 		for _, v := range l.o.Quorum.Describe().Voters {
@@ -50,7 +52,9 @@ func (l hang) awaitFencing(ctx context.Context) bool {
 	return false
 }
 
-// askToBeFenced reports whether the controller has answered that this broker is. A controller does not fence itself: it resigns.
+// askToBeFenced sends a fencing request to `voter`, and reports whether the controller confirmed that this broker
+// is fenced. The request is never sent to this node: an active controller with a hung disk resigns instead of
+// fencing itself.
 func (l hang) askToBeFenced(ctx context.Context, voter kafka.BrokerID) bool {
 	h := l.heartbeat(false)
 	h.WantFence, h.WantShutdown = true, false
@@ -62,7 +66,9 @@ func (l hang) askToBeFenced(ctx context.Context, voter kafka.BrokerID) bool {
 	return false
 }
 
-// tell lets a member know that the disk here hangs. It is no heartbeat, so that a vote is handed over as that of a dead broker is.
+// notifyPeer informs another member that this broker's disk hangs, and reports whether the member replied. The
+// message does not count as a heartbeat, so that this node's vote in the quorum is reassigned like that of a dead
+// broker.
 func (l hang) tell(ctx context.Context, member kafka.BrokerID) bool {
 	ctx, cancel := clock.Within(ctx, l.o.Env.Clock, linkEvery)
 	defer cancel()
@@ -71,7 +77,8 @@ func (l hang) tell(ctx context.Context, member kafka.BrokerID) bool {
 	return l.o.Peers.Do(ctx, member, wire.KeyReportHeartbeat, &q, &answer) == nil
 }
 
-// catchUp reports whether the partitions here have come as far as the controller was when it was asked.
+// catchUp waits until the local partitions have applied the metadata up to the controller's offset at the time of
+// the call. It returns false if the request fails or the wait times out.
 func (l hang) catchUp(ctx context.Context) bool {
 	ctx, cancel := clock.Within(ctx, l.o.Env.Clock, upkeepWait)
 	defer cancel()
@@ -84,8 +91,9 @@ func (l hang) catchUp(ctx context.Context) bool {
 	return err == nil
 }
 
-// runResignation hands the metadata quorum over while this node is unfit to lead it. If the member here waits for the disk,
-// it sends nothing, and the others elect without its help.
+// runResignation resigns as active controller while this node's disk hangs, or while the node is demoted and is not
+// needed as the best connected voter. If the local quorum member is itself blocked on the disk, it sends nothing,
+// and the other voters elect a new controller on their own.
 func (l *Lifecycle) runResignation(ctx context.Context) {
 	for l.pauseAsController(ctx, stall.Tick) {
 		if unfit := l.hangs() || l.o.Quorum.Image().IsDemoted(l.self) && !l.Detours.isNeeded(); !unfit || !l.sessions.leads() {
@@ -94,7 +102,7 @@ func (l *Lifecycle) runResignation(ctx context.Context) {
 		bounded, cancel := clock.Within(ctx, l.o.Env.Clock, upkeepWait)
 		err := l.o.Quorum.Resign(bounded)
 		cancel()
-		if err != nil { // nothing is decided while an heir is being waited for
+		if err != nil { // Pause before retrying, because the controller makes no decisions while it waits for a successor.
 			l.pause(ctx, upkeepWait, nil)
 		}
 	}

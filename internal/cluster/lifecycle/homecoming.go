@@ -9,14 +9,17 @@ import (
 )
 
 const (
-	// settleTime is how long a broker has been back before it leads again, unless the interval ends first.
+	// settleTime is how long a broker must have been back before it regains its preferred leaderships, unless the
+	// regular balance interval ends first.
 	settleTime = 30 * time.Second
-	// catchUpLook is how often the leaders are looked at while such a broker is not in sync everywhere.
+	// catchUpScanInterval is the interval between scans for preferred leader elections while a returned broker is
+	// still catching up on some partitions.
 	catchUpLook = 10 * time.Second
 )
 
-// Homecoming says when to look for leaders that can move back: once in an interval, and soon after a broker has come back or is
-// demoted no longer. One that comes and goes gets that once in an interval. It is pure, and its zero value has seen nothing.
+// PreferredLeaderTimer decides when to scan for preferred leader elections: once per interval, and also soon after
+// a broker has returned or its demotion has ended. A flapping broker triggers such early scans only once per
+// interval. The timer does no I/O, and its zero value is ready to use.
 type Homecoming struct {
 	lookedAt time.Time
 	present  map[kafka.BrokerID]kafka.BrokerEpoch
@@ -27,11 +30,13 @@ type Homecoming struct {
 
 type arrival struct {
 	at time.Time
-	// isFirst: it was never seen before. It may have come back just before the first look, or be new: that is no coming and going.
+	// isFirst is true if the timer has never seen the broker before. The broker may be new, or may have returned
+	// just before the timer started, so this arrival does not count as flapping.
 	isFirst bool
 }
 
-// See notes who has come, and returns when the next look is due.
+// NextScan records which brokers have become available, and returns the time at which the next scan for preferred
+// leader elections is due.
 func (h *Homecoming) See(image *meta.Image, now time.Time, interval time.Duration) time.Time {
 	if h.present == nil {
 		h.met = map[kafka.BrokerID]bool{}
@@ -62,7 +67,8 @@ func (h *Homecoming) See(image *meta.Image, now time.Time, interval time.Duratio
 	return due
 }
 
-// Looked ends the wait for each broker that can lead all that prefers it.
+// RecordScan records that a scan ran at `now`. It ends the early scans for each returned broker that has been back
+// for settleTime and can lead all partitions for which it is the preferred leader.
 func (h *Homecoming) Looked(image *meta.Image, now time.Time) {
 	h.lookedAt = now
 	behind := map[kafka.BrokerID]bool{}

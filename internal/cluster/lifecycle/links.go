@@ -13,35 +13,37 @@ import (
 )
 
 const (
-	// recheckMax is a little longer than a probe takes to be overdue.
+	// recheckMax is the longest that Recheck waits. It is slightly longer than the time after which a probe counts
+	// as overdue.
 	recheckMax  = reach.ProbeEvery + 100*time.Millisecond
 	recheckLook = 10 * time.Millisecond
 )
 
-// Links probes the links of this broker, and knows how they are.
+// PeerLinks probes the network links from this broker to the other brokers, and tracks their state.
 type Links struct {
 	o    *Options
-	kick chan struct{} // holds one: a probe may be due
+	kick chan struct{} // kick wakes the probe loop when a probe may be due. Its capacity is one.
 	mu   struct {
 		sync.Mutex
 		tracker reach.Tracker
 	}
 }
 
-// with calls f, which does not wait, under the lock.
+// with calls f with the link tracker while holding the lock. f must not block.
 func (k *Links) with(f func(t *reach.Tracker, now time.Time)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	f(&k.mu.tracker, k.o.Env.Clock.Now())
 }
 
-// All are those worth telling, see reach.Tracker.Links.
+// All returns the links that are not known to be healthy, and the links to fenced members. See reach.Tracker.Links.
 func (k *Links) All() (list []reach.Link) {
 	k.with(func(t *reach.Tracker, now time.Time) { list = t.Links(now) })
 	return list
 }
 
-// Broken are the broken ones to members that are not fenced. To one that is, a failed probe proves nothing: it may be down.
+// Broken returns the broken links to members that are not fenced. A failed probe of a fenced member says nothing
+// about the link, because the member may be down.
 func (k *Links) Broken() []reach.Link {
 	image := k.o.Quorum.Image()
 	return slices.DeleteFunc(k.All(), func(l reach.Link) bool {
@@ -50,13 +52,13 @@ func (k *Links) Broken() []reach.Link {
 	})
 }
 
-// Own is what the probes of this broker say of one link.
+// Own returns the state of the link to broker `id` according to this broker's own probes.
 func (k *Links) Own(id kafka.BrokerID) (l reach.Link) {
 	k.with(func(t *reach.Tracker, now time.Time) { l = t.Own(id, now) })
 	return l
 }
 
-// Suspect has a link probed soon. It never waits.
+// Suspect schedules an early probe of the link to broker `id`. It never blocks.
 func (k *Links) Suspect(id kafka.BrokerID) {
 	k.with(func(t *reach.Tracker, now time.Time) {
 		if t.Suspect(id, now) {
@@ -65,7 +67,8 @@ func (k *Links) Suspect(id kafka.BrokerID) {
 	})
 }
 
-// Recheck probes every link now, and returns when each is known to be sound or not.
+// Recheck probes every link that has not just passed a probe. It returns when the state of each link is known, or
+// after recheckMax.
 func (k *Links) Recheck(ctx context.Context) {
 	k.with((*reach.Tracker).SuspectAll)
 	clock.Signal(k.kick)
@@ -78,7 +81,8 @@ func (k *Links) Recheck(ctx context.Context) {
 	}
 }
 
-// meet takes the members of an image. A founder that has not come yet has no address.
+// updateMembers gives the tracker the other members in the metadata image. It skips founding members that have not
+// registered yet, because they have no address.
 func (k *Links) meet(image *meta.Image) {
 	var members []reach.Member
 	for _, b := range image.Brokers() {
@@ -89,7 +93,7 @@ func (k *Links) meet(image *meta.Image) {
 	k.with(func(t *reach.Tracker, _ time.Time) { t.Meet(members) })
 }
 
-// run begins the probes that are due. start runs one beside it.
+// run launches link probes as they become due, until ctx ends. `start` runs one probe in its own goroutine.
 func (k *Links) run(ctx context.Context, start func(func())) {
 	said := map[kafka.BrokerID]bool{}
 	began := k.o.Env.Clock.Now()
@@ -122,7 +126,8 @@ func (k *Links) probe(ctx context.Context, p reach.Probe) {
 	}
 }
 
-// say logs each link once when it breaks, and once when it works again. said has the other ends of those in between.
+// logChanges logs a link once when it breaks and once when it works again. `logged` holds the brokers whose link
+// was logged as broken and has not recovered yet.
 func (k *Links) say(said map[kafka.BrokerID]bool) {
 	for _, l := range k.Broken() {
 		if other := l.Other(k.o.Registration.ID); !said[other] {

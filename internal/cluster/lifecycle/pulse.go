@@ -11,25 +11,25 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Pulse is how a broker says that it lives: to whom its heartbeats go, and for how long it
-// may take itself for one that is heard. It decides and does nothing itself. It has no lock.
+// Heartbeater decides where a broker sends its next heartbeat, and whether the connection must be tested first. It
+// does no I/O and is not safe for concurrent use.
 type Pulse struct {
 	self    kafka.BrokerID
-	unheard kafka.BrokerID // did not answer the last heartbeat
+	unheard kafka.BrokerID // unresponsive is the controller that did not reply to the last heartbeat, or NoBroker.
 }
 
-// NewPulse is that of a broker that has sent nothing yet.
+// NewHeartbeater returns the Heartbeater of a broker that has not sent a heartbeat yet.
 func NewPulse(self kafka.BrokerID) Pulse { return Pulse{self: self, unheard: kafka.NoBroker} }
 
-// Whom says to whom the next heartbeat goes, NoBroker: to nobody. leader is who leads as far
-// as is known here. ask: only if that one answers a question first. Where nothing comes from
-// there, heartbeats might still arrive, and would keep a session alive of which this broker
-// hears nothing.
+// Target returns the node to which the next heartbeat goes, or NoBroker for none. `leader` is the active controller
+// as far as this node knows. If `ask` is true, the last heartbeat to that controller failed, and the controller
+// must first reply to a probe. Otherwise, over a link that works in only one direction, heartbeats would keep alive
+// the session of a broker that receives nothing.
 func (p *Pulse) Whom(leader kafka.BrokerID) (to kafka.BrokerID, ask bool) {
 	return leader, leader != kafka.NoBroker && leader == p.unheard
 }
 
-// Told notes what became of a heartbeat that was meant for a leader.
+// RecordResult records whether the heartbeat to the controller `leader` succeeded.
 func (p *Pulse) Told(leader kafka.BrokerID, err error) {
 	p.unheard = kafka.NoBroker
 	if err != nil && leader != p.self {
@@ -37,17 +37,21 @@ func (p *Pulse) Told(leader kafka.BrokerID, err error) {
 	}
 }
 
-// unledMax is a little longer than a voter to which nobody sends entries waits before it pulls them.
+// lastControllerTTL is how long heartbeats still go to the last known controller when the local quorum member knows
+// of none. It is slightly longer than a voter that is sent no entries waits before it pulls them.
 const unledMax = 6 * time.Second
 
-// answered is the controller that has answered every heartbeat since it was last known to lead. One that cannot connect to this
-// voter is taken for gone here, though it is not.
+// lastController remembers the controller that has replied to every heartbeat since it was last known to be active.
+// It is needed because the local voter considers a controller gone if that controller cannot connect to it, even
+// though the controller is still active.
 type answered struct {
 	leader kafka.BrokerID
 	known  time.Time
 }
 
-// or is whom the heartbeat of this moment is for, given who leads as far as the member here knows.
+// target returns the node to which the next heartbeat goes. That is `leader`, the active controller according to
+// the local quorum member, if it is known. Otherwise it is the last known controller, for up to lastControllerTTL,
+// and then NoBroker.
 func (a *answered) or(leader kafka.BrokerID, now time.Time) kafka.BrokerID {
 	if leader != kafka.NoBroker {
 		a.leader, a.known = leader, now
@@ -58,15 +62,15 @@ func (a *answered) or(leader kafka.BrokerID, now time.Time) kafka.BrokerID {
 	return a.leader
 }
 
-// Round is one heartbeat on its way: it goes to whoever leads, and to whom that one names
-// instead.
+// HeartbeatRoute tracks the destination of one heartbeat. The heartbeat goes to the presumed controller, and
+// follows at most one redirect to another node.
 type Round struct {
-	To    kafka.BrokerID // NoBroker: it has found no leader
+	To    kafka.BrokerID // To is the node to try next, or NoBroker if no controller was found.
 	moves int
 }
 
-// Follow takes the answer's word on who leads instead, NoBroker where nobody does. True: the
-// heartbeat goes on to To.
+// Follow handles a reply's redirect to the controller `hint`, which is NoBroker if the reply has no redirect. It
+// reports whether To has changed. A second redirect sets To to NoBroker.
 func (r *Round) Follow(hint kafka.BrokerID) bool {
 	if hint == kafka.NoBroker || hint == r.To {
 		return false
@@ -78,11 +82,12 @@ func (r *Round) Follow(hint kafka.BrokerID) bool {
 	return true
 }
 
-// Patience is how long a leader that says nothing is waited for at a time: the next heartbeat may have another one to go to.
+// HeartbeatTimeout returns how long to wait at a time for a controller that does not reply. It is a fraction of the
+// session timeout, because the next heartbeat may have to go to a new controller.
 func Patience(session, interval time.Duration) time.Duration { return max(session/8, interval) }
 
-// MajorityHeard is since when fewer than a majority of the voters were heard by who leads: a
-// leader that only hears itself may have been replaced.
+// LastMajorityContact returns the latest time since which the controller `self` has had contact with a majority of
+// the voters, including itself. A controller without recent contact may have been replaced.
 func MajorityHeard(self kafka.BrokerID, voters []quorum.Replica, heard func(kafka.BrokerID) time.Time, now time.Time) time.Time {
 	if len(voters) == 0 {
 		return now
@@ -99,48 +104,50 @@ func MajorityHeard(self kafka.BrokerID, voters []quorum.Replica, heard func(kafk
 	return times[len(times)/2]
 }
 
-// IsUrgent reports whether a broker that sees an image had better send a heartbeat now: it is
-// taken for dead.
+// NeedsHeartbeatNow reports whether the metadata shows the broker `self` as fenced, in which case the broker should
+// send a heartbeat immediately.
 func IsUrgent(image *meta.Image, self kafka.BrokerID) bool {
 	b := image.Broker(self)
 	return b != nil && b.Fenced
 }
 
-// IsAwaited reports whether somebody who leaves waits until every broker has come as far as an
-// image, and says so.
+// HasPendingShutdown reports whether any broker is in controlled shutdown. Such a broker waits until all other
+// brokers have reported that they applied the new metadata.
 func IsAwaited(image *meta.Image) bool {
 	return slices.ContainsFunc(image.Brokers(), func(b *meta.Broker) bool { return b.ShuttingDown && !b.Fenced })
 }
 
-// IsAlone reports whether no other broker could take anything over.
+// IsAlone reports whether all other brokers are fenced, so that none could take over from the broker `self`.
 func IsAlone(image *meta.Image, self kafka.BrokerID) bool {
 	return !slices.ContainsFunc(image.Brokers(), func(b *meta.Broker) bool { return b.ID != self && !b.Fenced })
 }
 
 const (
-	// leavePause is how often a broker that leaves asks whether it may go.
+	// shutdownPollInterval is how often a broker in controlled shutdown asks the controller whether it may stop.
 	leavePause = 20 * time.Millisecond
-	// leaveAlone is how long it asks when nobody answers: then nobody can take over.
+	// shutdownReplyTimeout is how long a broker in controlled shutdown keeps trying while no controller replies.
+	// Without a controller, no other broker can take over anyway.
 	leaveAlone = 1500 * time.Millisecond
 )
 
-// Farewell is a controlled shutdown: heartbeats that ask whether this broker may go.
+// ControlledShutdown is the broker's side of a controlled shutdown, during which its heartbeats ask the controller
+// for permission to stop.
 type Farewell struct {
-	heard time.Time // when one was answered last
+	heard time.Time // lastReply is when the controller last replied to a heartbeat.
 }
 
-// NewFarewell begins one.
+// NewControlledShutdown returns the state of a controlled shutdown that begins at `now`.
 func NewFarewell(now time.Time) Farewell { return Farewell{heard: now} }
 
-// Judge takes an answer, or the lack of it. majority is MajorityHeard where this broker leads
-// the quorum, and else now. over: the broker stops now; why says what it did not wait for. Else
-// it asks again after so long.
+// HandleReply evaluates the reply to a shutdown heartbeat, or its error. `majority` is LastMajorityContact if this
+// broker is the active controller, and `now` otherwise. If `over` is true, the broker stops, and a non-nil `why`
+// explains why it stops without permission. Otherwise the broker sends the next heartbeat after the delay `again`.
 func (f *Farewell) Judge(a controller.HeartbeatResult, err error, now, majority time.Time) (again time.Duration, over bool, why error) {
 	switch {
 	case err == nil && a.MayShutDown:
 		return 0, true, nil
 	case err == nil && now.Sub(majority) > leaveAlone:
-		return 0, true, errNoLeader // it leads nobody any more
+		return 0, true, errNoLeader // This controller has lost contact with the majority of the voters.
 	case err == nil:
 		f.heard = now
 	case errors.Is(err, kafka.ErrStaleBrokerEpoch), errors.Is(err, kafka.ErrUnsupportedVersion), now.Sub(f.heard) > leaveAlone:

@@ -9,11 +9,13 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// linkEvery is how often round trips are measured, and how long one may take.
+// roundTripInterval is how often round trips to other brokers are measured. It is also the timeout of each
+// measurement.
 const linkEvery = time.Second
 
-// nearest measures the round trip to the nearest other broker. Against the controller alone, its slow link would accuse everybody
-// else. Each time it asks the nearest one so far, and one of the others in turn: so it finds a broker of its own site.
+// roundTripMeter measures the round-trip time to the nearest other broker. If brokers measured only against the
+// controller, a slow link at the controller would make all of them look slow. Each round pings the nearest broker
+// so far and one other in rotation, which in time finds a broker at the same site.
 type nearest struct {
 	roundTrip atomic.Int64
 }
@@ -23,7 +25,8 @@ func (k *nearest) run(ctx context.Context, l *Lifecycle) {
 	for turn := 0; l.pause(ctx, linkEvery, nil); turn++ {
 		var others []kafka.BrokerID
 		for _, b := range l.o.Quorum.Image().Brokers() {
-			if b.ID != l.self && (!b.Fenced || l.hangs()) { // then the metadata here is stale
+			// While the disk hangs, the local metadata is stale, so fenced brokers are included.
+			if b.ID != l.self && (!b.Fenced || l.hangs()) {
 				others = append(others, b.ID)
 			}
 		}
@@ -39,7 +42,8 @@ func (k *nearest) run(ctx context.Context, l *Lifecycle) {
 	}
 }
 
-// pair chooses the two that are asked.
+// pingTargets returns up to two brokers to ping in this round: the nearest broker so far, and one of the others in
+// rotation.
 func pair(others []kafka.BrokerID, closest kafka.BrokerID, turn int) []kafka.BrokerID {
 	if len(others) <= 2 {
 		return others

@@ -12,33 +12,34 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// purgeRest is the time between two purges for room: some file systems show freed space late.
+// purgeInterval is the minimum time between two purges that are meant to free disk space, because some file systems
+// report freed space late.
 const purgeRest = 2 * time.Second
 
-// Course is what a controller remembers from one look to the next. The zero one is that of a new controller. It does no I/O,
-// so that the seeded world can drive it.
+// Scheduler turns views of the cluster into controller commands, and holds the state that is kept between planning
+// passes. The zero value is the state of a new controller. It does no I/O, so that the simulation can drive it.
 type Course struct {
-	fenced  map[kafka.BrokerID]time.Time // since when
+	fenced  map[kafka.BrokerID]time.Time // fencedSince holds when this controller first saw each fenced broker as fenced.
 	arrived map[planner.Replica]bool
 	watch   planner.Watch
-	// plan is what is left of the last one, and serves until planEnds; nil: there is none.
+	// plan is the remainder of the last plan, or nil. It is reused until planExpiry.
 	plan     *planner.Plan
 	planEnds time.Time
-	// purged is the metadata offset of the last purge, and purgedAt its time.
+	// purgeOffset is the metadata offset of the last purge of deleted topics, and purgedAt is its time.
 	purged   kafka.Offset
 	purgedAt time.Time
 }
 
-// Sight is what one look has seen.
+// View is the state of the cluster as observed by one planning pass.
 type Sight struct {
 	planner.Input
 	Now time.Time
-	// Time is that of the cluster; 0: it is not known.
+	// Time is the cluster time (the median of the brokers' clocks), or 0 if it is unknown.
 	Time   kafka.Timestamp
 	Voters []kafka.BrokerID
 }
 
-// Watch notes which brokers are down, and returns the planner's input without disks.
+// Observe records which brokers are down, and returns the planner's input without disk reports.
 func (c *Course) Watch(image *meta.Image, settings config.Growth, now time.Time) planner.Input {
 	fenced, down := map[kafka.BrokerID]time.Time{}, map[kafka.BrokerID]time.Duration{}
 	for _, b := range image.Hosts() {
@@ -58,10 +59,11 @@ func (c *Course) Watch(image *meta.Image, settings config.Growth, now time.Time)
 	return planner.Input{Image: image, Settings: settings, Down: down, Arrived: c.arrived, Stalls: c.watch.Stalls()}
 }
 
-// Commands are what is to be done now, in this order.
+// Commands makes a new plan and returns the commands to submit now, in order.
 func (c *Course) Commands(s Sight) []controller.Command { return c.commands(s, planOf(s.Input)) }
 
-// planOf is nil where nothing is to move.
+// planOf makes a reassignment plan. It returns nil if there is nothing to reassign, or if the feature level does
+// not allow planned reassignments.
 func planOf(in planner.Input) *planner.Plan {
 	if in.Image.FeatureLevel() < meta.LevelMoves || !planner.HasWork(in) {
 		return nil
@@ -79,14 +81,16 @@ func (c *Course) commands(s Sight, plan *planner.Plan) (list []controller.Comman
 	return slices.Concat(list, removals(s), c.purges(s, cramped), endsOfHolds(s))
 }
 
-// planLife grows with what a plan costs. It is how late sizes and stalls are noticed.
+// planTTL returns how long a plan is reused. It grows with the partition count, as the cost of planning does.
+// Changed partition sizes and stalled reassignments are noticed up to this late.
 func planLife(image *meta.Image) time.Duration {
 	return min(max(time.Duration(image.PartitionCount())*time.Millisecond, lookEvery), time.Minute)
 }
 
 func (c *Course) hasPlan(now time.Time) bool { return c.plan != nil && now.Before(c.planEnds) }
 
-// resume returns the next step of the last plan, or nil if a new one is needed. The sight needs no sizes of replicas.
+// resume returns the remainder of the last plan and the commands for its next step, or nil if a new plan is needed.
+// The view does not have to include replica sizes.
 func (c *Course) resume(s Sight) (*planner.Plan, []controller.Command) {
 	for _, d := range s.Disks {
 		if s.Image.DeletedVolume().Topics > 0 && d.MayPurge(s.Settings) {
@@ -114,7 +118,8 @@ func moves(image *meta.Image, plan *planner.Plan) []controller.Command {
 	return []controller.Command{start}
 }
 
-// removals end the decommission of brokers that are empty, have no vote, and have stopped.
+// unregisterCommands returns the commands that complete a decommission, for each leaving broker that has no
+// replicas, is not a voter, and has stopped.
 func removals(s Sight) (list []controller.Command) {
 	for d := range s.Image.Departures() {
 		b := s.Image.Broker(d.Broker)
@@ -146,7 +151,8 @@ func (c *Course) purges(s Sight, cramped map[kafka.BrokerID]int64) []controller.
 	return []controller.Command{command}
 }
 
-// purgesAtOnce bounds one entry of the metadata log.
+// maxPurgeBatch is the maximum number of topics that one command purges. It limits the size of the metadata log
+// entry.
 const purgesAtOnce = 1000
 
 func endsOfHolds(s Sight) []controller.Command {
@@ -158,7 +164,7 @@ func endsOfHolds(s Sight) []controller.Command {
 	return nil
 }
 
-// Done takes the reply to one of the commands for a sight.
+// Done records the controller's reply to a command that was returned for the view `s`.
 func (c *Course) Done(s Sight, command controller.Command, reply controller.Reply) {
 	switch command := command.(type) {
 	case controller.PurgeTopics:
@@ -176,7 +182,7 @@ func (c *Course) noteArrivals(image *meta.Image, m controller.Move) {
 	if c.arrived == nil {
 		c.arrived = map[planner.Replica]bool{}
 	}
-	p, _ := image.Partition(m.Of) // the move was planned with this image
+	p, _ := image.Partition(m.Of) // The partition exists, because the reassignment was planned from this image.
 	for _, id := range m.To {
 		if !p.HasReplica(id) {
 			c.arrived[planner.Replica{Of: m.Of, Broker: id}] = true

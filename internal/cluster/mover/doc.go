@@ -1,16 +1,20 @@
-// Package mover runs the planner on the active controller: it asks the brokers about their disks, begins the moves that are
-// next, ends a balance, removes decommissioned brokers, and purges deleted topics.
+// Package reassignsvc runs the reassignment planner (package reassign) on the active controller. It collects disk
+// reports from the brokers, starts the next partition reassignments, ends a cluster balance, unregisters
+// decommissioned brokers, and purges deleted topics. Package node runs it.
 //
-// What it is not: it chooses no move (planner does), and changes nothing but by commands, which the controller checks
-// against metadata that may be newer.
+// The package does not choose reassignments itself. It changes the cluster only through commands, which the
+// controller validates against metadata that may be newer.
 //
 // # Invariants
 //
-//  1. What it remembers may be lost at any time. A new controller counts the time that a broker is down from its own election.
-//  2. No deleted topic is purged while deletion is paused, and none by age without the time of the cluster.
-//  3. While nothing is to be done, it asks nobody and looks at no settled partition.
-//  4. A plan serves many steps, for a minute at most. Each step has the free space of its own moment.
+//  1. All in-memory state may be lost at any time. A new controller measures a broker's downtime from its own
+//     election.
+//  2. No deleted topic is purged while deletion is paused, and none is purged by age while the cluster time is
+//     unknown.
+//  3. While there is nothing to do, the service sends no requests and examines no partition that is in its normal
+//     state.
+//  4. A plan is reused for many steps, for at most one minute. Each step checks the current free disk space.
 //
-// Course, which turns what is seen into commands, does no I/O. status.go is for people, outlook.go for health and metrics.
-// drops.go checks the reassignments of operators.
+// Scheduler turns a view of the cluster into commands, and does no I/O. status.go serves operators' status
+// requests, and summary.go serves health checks and metrics. replica_removal.go validates operators' reassignments.
 package mover

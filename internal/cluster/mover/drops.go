@@ -12,8 +12,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// DropRefusals has, by their places in the list, the reassignments that may remove the last good copy of some records. The
-// controller cannot tell: the metadata knows of no rot. Any member may ask.
+// CheckRemovals returns an error for each reassignment that might remove the last intact replica of some records,
+// keyed by the index in `list`. It queries the brokers, because the metadata does not record corruption and the
+// controller therefore cannot check this. It may be called on any node.
 func (m *Mover) DropRefusals(ctx context.Context, list []controller.Reassignment) map[int]*controller.Error {
 	image, drops, stays := m.o.Quorum.Image(), map[int]planner.Drop{}, map[kafka.BrokerID]bool{}
 	for i, r := range list {
@@ -26,7 +27,7 @@ func (m *Mover) DropRefusals(ctx context.Context, list []controller.Reassignment
 			}
 		}
 	}
-	if len(drops) == 0 || image.FeatureLevel() < meta.LevelMoves { // older brokers do not tell of their disks
+	if len(drops) == 0 || image.FeatureLevel() < meta.LevelMoves { // Brokers of older versions do not send disk reports.
 		return nil
 	}
 	staying := slices.DeleteFunc(slices.Clone(image.Hosts()), func(b *meta.Broker) bool { return !stays[b.ID] })

@@ -14,7 +14,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// MoveBack is the command that gives a partition replicas on some more brokers, which keep the files of former ones.
+// ReaddReplicasCommand returns the CLI command that adds replicas of a partition on the brokers `holders`, which
+// still have the files of removed replicas.
 func MoveBack(t *meta.Topic, index kafka.PartitionIndex, keepers ...kafka.BrokerID) shell.Command {
 	var ids []string
 	for _, id := range slices.Concat(t.Partitions[index].Replicas, keepers) {
@@ -23,12 +24,13 @@ func MoveBack(t *meta.Topic, index kafka.PartitionIndex, keepers ...kafka.Broker
 	return shell.Holdfast("topic move", t.Name).With("-p", index).With("--to", strings.Join(ids, ","))
 }
 
-// GiveUpRefusal says why no record of a partition may be given up yet; empty: no broker says that it keeps a removed replica.
-// One that is down sets its files aside when it hears of the loss. Any member may ask.
+// DataLossRefusal explains why records of a partition must not be declared lost yet: some broker may still have
+// them in the files of a removed replica. It returns "" if there is no objection. Brokers that are down are not
+// waited for; they set their files aside when they learn of the loss. It may be called on any node.
 func (m *Mover) GiveUpRefusal(ctx context.Context, id kafka.TopicIDPartition) string {
 	image := m.o.Quorum.Image()
 	state, exists := image.Partition(id)
-	if !exists || image.FeatureLevel() < meta.LevelMoves { // older brokers do not tell of their disks
+	if !exists || image.FeatureLevel() < meta.LevelMoves { // Brokers of older versions do not send disk reports.
 		return ""
 	}
 	disks := m.disks(ctx, image, false)
@@ -43,8 +45,9 @@ func (m *Mover) GiveUpRefusal(ctx context.Context, id kafka.TopicIDPartition) st
 		MoveBack(image.TopicByID(id.TopicID), id.Partition, keepers...))
 }
 
-// oldCopyOf is the refusal for a copy that no repair can use, and an operator can; empty: there is none. A partition without
-// a leader does not wait for that, and the copy outlives its recovery.
+// oldCopyRefusal returns a refusal message if a broker has set aside an old copy of the partition, which an
+// operator can read but automatic repair cannot use. It returns "" otherwise. It also returns "" for a leaderless
+// partition, whose recovery should not wait and does not delete the old copy.
 func oldCopyOf(id kafka.TopicIDPartition, state meta.Partition, disks map[kafka.BrokerID]*planner.Disk) string {
 	for _, b := range slices.Sorted(maps.Keys(disks)) {
 		for _, dir := range slices.Sorted(maps.Keys(disks[b].OldCopies)) {
@@ -57,7 +60,8 @@ func oldCopyOf(id kafka.TopicIDPartition, state meta.Partition, disks map[kafka.
 	return ""
 }
 
-// silenceOf is the refusal for a broker that seems to run and has not answered; empty: there is none.
+// noReportRefusal returns a refusal message if an unfenced broker without a replica of the partition has not sent
+// its disk report, and "" otherwise.
 func silenceOf(image *meta.Image, state meta.Partition, disks map[kafka.BrokerID]*planner.Disk) string {
 	for _, b := range image.Hosts() {
 		if !b.Fenced && !state.HasReplica(b.ID) && disks[b.ID] == nil {

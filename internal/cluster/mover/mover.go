@@ -20,66 +20,71 @@ import (
 )
 
 const (
-	// lookEvery is the pause between two looks. While partitions move, a change of the metadata ends it after restMin.
+	// planInterval is the time between two planning passes. While partitions are being reassigned, a metadata
+	// change starts the next pass earlier, but not before minPlanPause.
 	lookEvery = time.Second
 	restMin   = 50 * time.Millisecond
-	// commandWait bounds one command.
+	// commandTimeout is the timeout of one controller command.
 	commandWait = 5 * time.Second
 )
 
-// Quorum is the metadata; *quorum.Quorum is the real one.
+// Quorum gives access to the cluster metadata. *quorum.Quorum is the production implementation.
 type Quorum interface {
 	Image() *meta.Image
 	Describe() quorum.Description
 	Submit(ctx context.Context, command controller.Command) (controller.Reply, error)
 }
 
-// Options are what a mover is made of. All are set.
+// Options holds the dependencies of a Service. All fields are required.
 type Options struct {
 	Self   kafka.BrokerID
 	Quorum Quorum
 	Clock  clock.Clock
 	Log    *slog.Logger
-	// Config holds the settings of this node's file.
+	// Config holds the settings from this node's configuration file.
 	Config *config.Broker
-	// Time is that of the cluster. With an error nothing may be deleted by it.
+	// Time returns the cluster time. If it returns an error, nothing may be deleted by age.
 	Time func() (kafka.Timestamp, error)
-	// Disk asks a broker, this one too. sizes asks for the bytes of each replica as well.
+	// Disk fetches the disk report of a broker, which may be the local broker. If `sizes` is true, the report
+	// includes the size of each replica.
 	Disk func(ctx context.Context, id kafka.BrokerID, sizes bool) (*planner.Disk, error)
 }
 
-// Mover acts while its node is the active controller. It is safe for concurrent use.
+// Service runs planned reassignments and purges deleted topics while its node is the active controller. It is safe
+// for concurrent use.
 type Mover struct {
 	o       Options
 	changed chan struct{}
-	moving  atomic.Bool   // the last look found something to move
-	asking  chan struct{} // the turn of those who ask for a status: each costs a whole plan
+	moving  atomic.Bool   // moving is true if the last planning pass found reassignment work.
+	asking  chan struct{} // statusLock serializes status requests, because each computes a whole plan.
 	mu      sync.Mutex
 	course  Course
 	outlook atomic.Pointer[Outlook]
 	read    atomic.Pointer[readSettings]
 }
 
-// readSettings saves reading them at every look.
+// settingsCache holds the settings resolved from one metadata image, so that they are not resolved again in every
+// planning pass.
 type readSettings struct {
 	from   *meta.Image
 	growth config.Growth
 }
 
-// New makes one that does nothing until it runs.
+// New returns a Service, which does nothing until Run is called.
 func New(o Options) *Mover {
 	return &Mover{o: o, changed: make(chan struct{}, 1), asking: make(chan struct{}, 1)}
 }
 
-// Changed tells that the metadata has. It never waits.
+// Changed notifies the service of a metadata change. It never blocks.
 func (m *Mover) Changed(delta meta.Delta) {
-	if !m.moving.Load() && len(delta.TopicIDs()) > 0 { // who only creates topics does not wake it
+	// While no reassignment is pending, topic changes such as creations do not wake the service.
+	if !m.moving.Load() && len(delta.TopicIDs()) > 0 {
 		return
 	}
 	clock.Signal(m.changed)
 }
 
-// Run looks again and again until ctx ends.
+// Run performs planning passes until ctx ends, whenever this node is the active controller.
 func (m *Mover) Run(ctx context.Context) {
 	for clock.Wait(ctx, m.o.Clock, clock.ToNext(m.o.Clock, lookEvery), m.changed) {
 		if !m.Leads() {
@@ -88,16 +93,19 @@ func (m *Mover) Run(ctx context.Context) {
 		}
 		began := m.o.Clock.Now()
 		m.look(ctx)
-		if m.moving.Load() { // a large cluster's controller spends at most a third of its time on plans
+		// Pause for twice as long as the pass took, so that the controller of a large cluster spends at most a
+		// third of its time planning.
+		if m.moving.Load() {
 			clock.Wait(ctx, m.o.Clock, max(restMin, 2*min(m.o.Clock.Since(began), commandWait)), nil)
 		}
 	}
 }
 
-// Leads reports whether this node is the active controller.
+// IsController reports whether this node is the active controller.
 func (m *Mover) Leads() bool { return m.o.Quorum.Describe().Leader == m.o.Self }
 
-// Outlook is nil unless this node is the active controller, and has looked.
+// Summary returns the result of the last planning pass. It is nil unless this node is the active controller and has
+// completed a pass.
 func (m *Mover) Outlook() *Outlook { return m.outlook.Load() }
 
 func (m *Mover) forget() {
@@ -108,7 +116,7 @@ func (m *Mover) forget() {
 	m.course = Course{}
 }
 
-// input is the cluster as it is, without disks.
+// input returns the planner's input for the current metadata, without disk reports.
 func (m *Mover) input() planner.Input {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -118,7 +126,8 @@ func (m *Mover) input() planner.Input {
 	return in
 }
 
-// settings come from the image itself: those of this broker may be behind it.
+// settings resolves the planner's settings from the metadata image itself, because the settings that this broker
+// has applied may lag behind the image.
 func (m *Mover) settings(image *meta.Image) config.Growth {
 	if r := m.read.Load(); r != nil && r.from == image {
 		return r.growth
@@ -137,9 +146,12 @@ func (m *Mover) look(ctx context.Context) {
 		return
 	}
 	disks := m.wantedDisks(ctx, in.Image)
-	s := Sight{Input: m.input(), Now: m.o.Clock.Now()} // the reports have taken time
+	// Read the metadata again, because collecting the disk reports took time.
+	s := Sight{Input: m.input(), Now: m.o.Clock.Now()}
 	s.Disks = disks
-	if planner.HasWork(s.Input) && !m.moving.Load() { // it would be planned without sizes
+	// Work appeared in the meantime, and the disk reports may lack replica sizes. Leave the planning to the next
+	// pass.
+	if planner.HasWork(s.Input) && !m.moving.Load() {
 		m.moving.Store(true)
 		return
 	}
@@ -159,7 +171,8 @@ func (m *Mover) look(ctx context.Context) {
 	}
 }
 
-// goOn begins the next moves of the last plan. It is false where that does not serve any more.
+// resumePlan starts the next reassignments of the last plan. It returns false if there is no such plan or the plan
+// is out of date.
 func (m *Mover) goOn(ctx context.Context, image *meta.Image) bool {
 	m.mu.Lock()
 	hasPlan := m.course.hasPlan(m.o.Clock.Now())
@@ -185,7 +198,8 @@ func (m *Mover) goOn(ctx context.Context, image *meta.Image) bool {
 	return true
 }
 
-// wantedDisks asks for as little as this look needs.
+// wantedDisks fetches only the disk reports that this pass needs. It requests replica sizes only if partitions are
+// being reassigned or a deleted topic may have to be purged for space.
 func (m *Mover) wantedDisks(ctx context.Context, image *meta.Image) map[kafka.BrokerID]*planner.Disk {
 	if m.moving.Load() {
 		return m.disks(ctx, image, true)
@@ -202,7 +216,8 @@ func (m *Mover) wantedDisks(ctx context.Context, image *meta.Image) map[kafka.Br
 	return disks
 }
 
-// disksOfLeavers is nil where nobody leaves.
+// disksOfLeavers fetches the disk reports of the brokers that are being decommissioned. It returns nil if there are
+// none.
 func (m *Mover) disksOfLeavers(ctx context.Context, image *meta.Image) map[kafka.BrokerID]*planner.Disk {
 	var leavers []*meta.Broker
 	for d := range image.Departures() {
@@ -216,9 +231,10 @@ func (m *Mover) disksOfLeavers(ctx context.Context, image *meta.Image) map[kafka
 	return m.disksOf(ctx, leavers, false)
 }
 
-// submit carries a command out. What fails is planned again at the next look.
+// submit sends a command to the controller and records the result. A failed command is planned again in the next
+// pass.
 func (m *Mover) submit(ctx context.Context, s Sight, command controller.Command) {
-	if !m.Leads() { // it would be forwarded, and the new controller has a plan of its own
+	if !m.Leads() { // The command would be forwarded to the new controller, which has its own plan.
 		return
 	}
 	ctx, cancel := clock.Within(ctx, m.o.Clock, commandWait)

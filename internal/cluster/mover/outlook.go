@@ -10,16 +10,16 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Outlook is what the last look has found, for health and metrics.
+// Summary is the result of the last reassignment planning pass, for health checks and metrics.
 type Outlook struct {
 	Running, Planned, Stuck int
 	BytesLeft               int64
 	DeletedTopics           int
-	// Warnings say what an operator should do.
+	// Warnings describe problems that need an operator, and what to do about each.
 	Warnings []string
 }
 
-// outlookOf takes a nil plan where nothing is to move.
+// summaryOf builds the Summary of a planning pass. `plan` is nil if there is nothing to reassign.
 func outlookOf(in planner.Input, plan *planner.Plan) *Outlook {
 	o := &Outlook{DeletedTopics: in.Image.DeletedVolume().Topics}
 	if plan != nil {
@@ -42,7 +42,8 @@ func outlookOf(in planner.Input, plan *planner.Plan) *Outlook {
 	return o
 }
 
-// adviceOnEmptied is for a decommissioned broker that runs and has no replicas.
+// adviceOnEmptied returns the operator's next step for a decommissioned broker that is still running and has no
+// replicas.
 func adviceOnEmptied(id kafka.BrokerID, disk *planner.Disk) string {
 	switch {
 	case disk == nil:
@@ -59,7 +60,8 @@ func adviceOnEmptied(id kafka.BrokerID, disk *planner.Disk) string {
 	return fmt.Sprintf("broker %d is decommissioned and empty: stop it, or keep it with `%s --cancel`", id, on("decommission", id))
 }
 
-// adviceOn is empty for most brokers.
+// adviceOn returns a warning for a broker that needs an operator's attention, such as a drained or long-dead
+// broker. It returns "" for all other brokers.
 func adviceOn(in planner.Input, b *meta.Broker, hosts int) string {
 	stage, empty := in.Image.DepartureOf(b.ID).Stage, in.Image.ShareOf(b.ID).Replicas == 0
 	overdue := b.Fenced && in.Settings.ReplaceAfter >= 0 && in.Down[b.ID] >= max(in.Settings.ReplaceAfter, time.Second)
@@ -82,7 +84,8 @@ func adviceOn(in planner.Input, b *meta.Broker, hosts int) string {
 	return ""
 }
 
-// shareMin is from how many replicas for each broker an empty one is worth a warning.
+// minReplicasForWarning is the average number of replicas per broker from which a broker without replicas causes a
+// warning.
 const shareMin = 4
 
 func on(command string, id kafka.BrokerID) string {

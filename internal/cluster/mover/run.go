@@ -11,10 +11,12 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// diskWait leaves a status, which has 2.5 s in all, the time for its plan.
+// diskReportTimeout limits the wait for disk reports. A status request has 2.5 s in total, and needs the rest for
+// planning.
 const diskWait = 1200 * time.Millisecond
 
-// disks asks all brokers that run, side by side. Those that do not answer in time are left out.
+// disks fetches the disk reports of all unfenced brokers in parallel. Brokers that do not reply in time are left
+// out.
 func (m *Mover) disks(ctx context.Context, image *meta.Image, sizes bool) map[kafka.BrokerID]*planner.Disk {
 	return m.disksOf(ctx, image.Hosts(), sizes)
 }

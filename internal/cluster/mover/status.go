@@ -12,10 +12,12 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// ErrNotController is the answer of a node that cannot know for how long brokers are down.
+// ErrNotController is returned by a node that is not the active controller, and therefore does not know how long
+// brokers have been down.
 var ErrNotController = fmt.Errorf("the active controller is changing, ask again: %w", kafka.ErrNotController)
 
-// Status is the plan as it would be after a command, which is not carried out; nil: as it is.
+// Status describes the reassignment plan. If the command `after` is not nil, Status previews the plan as it would
+// be after that command, without executing the command.
 func (m *Mover) Status(ctx context.Context, after controller.Command) (planner.Status, error) {
 	in, done, err := m.survey(ctx, true)
 	if err != nil {
@@ -45,7 +47,8 @@ func (m *Mover) Status(ctx context.Context, after controller.Command) (planner.S
 	return s, nil
 }
 
-// Deletions says whether a topic that is deleted now is kept, and with list which ones are.
+// Deletions reports how long a topic that is deleted now would be kept for undeletion. If `list` is true, it also
+// lists the deleted topics that are being kept.
 func (m *Mover) Deletions(ctx context.Context, list bool) (planner.Deletions, error) {
 	in, done, err := m.survey(ctx, list)
 	if err != nil {
@@ -53,13 +56,14 @@ func (m *Mover) Deletions(ctx context.Context, list bool) (planner.Deletions, er
 	}
 	defer done()
 	d := planner.DescribeDeletions(in, list)
-	if policy.Pauses(in.Image.Config(meta.ClusterResource())) { // nothing is purged for room
+	if policy.Pauses(in.Image.Config(meta.ClusterResource())) { // While deletion is paused, no topic is purged to free space.
 		d.Crowded = d.Crowded[:0]
 	}
 	return d, nil
 }
 
-// survey takes the turn, which done gives back, and asks the brokers.
+// collectInput fetches the brokers' disk reports, acquires the lock for status requests, and returns the planner's
+// input. The caller must call `done` to release the lock.
 func (m *Mover) survey(ctx context.Context, sizes bool) (in planner.Input, done func(), err error) {
 	if !m.Leads() {
 		return in, nil, ErrNotController

@@ -9,10 +9,11 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Send has another member answer one request.
+// Send is a function that sends one request to another cluster member and waits for the response.
 type Send func(ctx context.Context, to kafka.BrokerID, purpose Purpose, request, response wire.Message) error
 
-// Question is a call for another member. It travels as JSON, in that tag of DescribeCluster.
+// CallRequest is an internal call to another cluster member. Call is encoded as JSON and sent in the tagged field
+// `Tag` of a DescribeCluster request.
 type Question struct {
 	To      kafka.BrokerID
 	Purpose Purpose
@@ -20,7 +21,8 @@ type Question struct {
 	Call    any
 }
 
-// Ask has the member answer. The error says that no answer has come; what the member says has failed is in the answer.
+// Ask sends a call to another member and decodes its JSON reply. An error means that no usable reply arrived.
+// Failures that the member itself reports are part of the reply.
 func Ask[Answer any](ctx context.Context, send Send, question Question) (a Answer, _ error) {
 	text, err := json.Marshal(question.Call)
 	if err != nil {
@@ -45,7 +47,7 @@ func Ask[Answer any](ctx context.Context, send Send, question Question) (a Answe
 	if response.ErrorCode != 0 {
 		return a, kafka.ErrorCode(response.ErrorCode)
 	}
-	if len(response.Report) == 0 { // it has ignored the tag
+	if len(response.Report) == 0 { // An older broker ignores the unknown tagged field and returns no report.
 		return a, fmt.Errorf("broker %d runs an older version: %w", question.To, kafka.ErrUnsupportedVersion)
 	}
 	err = json.Unmarshal(response.Report, &a)

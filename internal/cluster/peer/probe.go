@@ -10,13 +10,14 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// padding makes a message longer than a jumbo frame.
+// padding makes a probe message larger than a jumbo frame.
 var padding = make([]byte, 10_000)
 
-// Probe tries the link to a broker: a new connection, a large request, and a large answer. An old connection would prove
-// little, because firewalls let those be. Each step waits for a few seconds at most. The error is what has failed.
+// Probe tests the link to a broker with a new connection, a large request and a large response. An existing
+// connection would prove little, because firewalls leave established connections alone. Each step times out after a
+// few seconds. The error describes the step that failed.
 //
-// A broker of an older version sends no large answer, and no word of its own.
+// A broker of an older version sends neither a large response nor its own view of the link.
 func (p *Peers) Probe(ctx context.Context, broker kafka.BrokerID) (reach.Result, error) {
 	self := p.o.Self().Broker
 	found := func(from, to kafka.BrokerID, s reach.State) reach.Result {
@@ -42,10 +43,12 @@ func (p *Peers) Probe(ctx context.Context, broker kafka.BrokerID) (reach.Result,
 	return found(self, broker, reach.NoConnection), err
 }
 
-// probeDials is how often a probe dials before it fails: the first packet may be lost.
+// probeDials is how many connection attempts may time out before a probe fails. One attempt is not enough, because
+// the first packet may be lost.
 const probeDials = 3
 
-// openProbe makes a connection that tells nobody of itself: other connections are not replaced because of it.
+// openProbe opens and authenticates a connection for a probe. The outcome does not affect the other connections to
+// that broker, which are not replaced because of it.
 func (l *link) openProbe(ctx context.Context) (*connection, error) {
 	at := l.p.Address(l.key.broker)
 	if at == "" {
@@ -70,7 +73,8 @@ func (l *link) openProbe(ctx context.Context) (*connection, error) {
 	return c, nil
 }
 
-// stateAfter is what the failure of a large message says, where the small ones of the proof have just passed.
+// stateAfter returns the link state implied by the failure of a large message, given that the small messages of the
+// authentication have just succeeded.
 func stateAfter(err error) reach.State {
 	if isTimeout(err) {
 		return reach.LosesLargePackets
@@ -82,7 +86,7 @@ func isTimeout(err error) bool {
 	return errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// probe sends one request, and returns what the other end says of the link.
+// probe sends one probe request, and returns the link state that the other broker reports from its own probes.
 func (c *connection) probe(sent []byte, wantsPadding bool) (reach.Link, error) {
 	if err := c.nc.SetDeadline(c.now().Add(proofMax)); err != nil {
 		return reach.Link{}, err
@@ -98,10 +102,11 @@ func (c *connection) probe(sent []byte, wantsPadding bool) (reach.Link, error) {
 	return reach.Link{}, nil
 }
 
-// IsProbe reports whether a request is one of Probe.
+// IsProbe reports whether a FoundingProbe request is a link probe that was sent by Peers.Probe.
 func IsProbe(q *wire.FoundingProbeRequest) bool { return len(q.Padding) > 0 || q.WantsPadding }
 
-// AnswerProbe answers one. own is what this broker's probes say of the link.
+// AnswerProbe builds the response to a link probe. `own` is the state of the link according to this broker's own
+// probes.
 func AnswerProbe(q *wire.FoundingProbeRequest, own reach.Link) *wire.FoundingProbeResponse {
 	out := wire.NewFoundingProbeResponse()
 	if q.WantsPadding {
@@ -110,7 +115,7 @@ func AnswerProbe(q *wire.FoundingProbeRequest, own reach.Link) *wire.FoundingPro
 	return &out
 }
 
-// WireLinks are links as they travel.
+// WireLinks converts link states to their wire format.
 func WireLinks(links []reach.Link) (list []wire.BrokerLink) {
 	for _, l := range links {
 		list = append(list, wire.BrokerLink{From: int32(l.From), To: int32(l.To), State: int8(l.State)})
@@ -118,7 +123,7 @@ func WireLinks(links []reach.Link) (list []wire.BrokerLink) {
 	return list
 }
 
-// LinksOf reads them.
+// LinksOf converts link states from their wire format.
 func LinksOf(list []wire.BrokerLink) (links []reach.Link) {
 	for _, l := range list {
 		links = append(links, reach.Link{From: kafka.BrokerID(l.From), To: kafka.BrokerID(l.To), State: reach.State(l.State)})
@@ -126,7 +131,8 @@ func LinksOf(list []wire.BrokerLink) (links []reach.Link) {
 	return links
 }
 
-// Watch sees to it that the broker's present incarnation has answered on a connection that is still open. It never waits.
+// Watch makes sure that there is an open connection on which the broker's current incarnation has replied, by
+// sending a request if there is none. It never blocks.
 func (p *Peers) Watch(broker kafka.BrokerID) {
 	client := p.For(broker, Control)
 	if c := client.l.ready.Load(); c != nil && kafka.BrokerEpoch(c.epoch.Load()) == p.epoch(broker) {

@@ -8,20 +8,22 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Way leads to a broker by way of a third one.
+// RelayRoute is an indirect route to the broker To through the broker Via.
 type Way struct {
 	Via, To kafka.BrokerID
 	Purpose Purpose
 }
 
-// Through sends a request that way, and waits for its answer. After an error it may have arrived.
+// DoRelayed sends a request through a relaying broker and waits for the response. After an error, the request may
+// still have been delivered.
 func (p *Peers) Through(ctx context.Context, w Way, request, response wire.Message) error {
 	q, out := wire.NewRelayRequest(), wire.NewRelayResponse()
 	q.To, q.Purpose, q.APIKey, q.Body = int32(w.To), int8(w.Purpose), int16(request.Key()), request.Append(nil, 0)
 	if at, has := ctx.Deadline(); has {
 		q.TimeoutMillis = int32(max(1, at.Sub(p.o.Env.Clock.Now()).Milliseconds()))
 	}
-	// A connection answers in order, so what is for the third broker itself has another one.
+	// Responses on a connection arrive in order, so relayed requests use a separate connection and do not delay
+	// requests for the relaying broker itself.
 	client := p.client(linkKey{broker: w.Via, purpose: w.Purpose, relaysTo: w.To, relays: true})
 	if err := client.Do(ctx, wire.KeyRelay, 0, &q, &out); err != nil {
 		return err
@@ -32,7 +34,7 @@ func (p *Peers) Through(ctx context.Context, w Way, request, response wire.Messa
 	return response.Decode(out.Answer, 0)
 }
 
-// Relay is the third broker's part.
+// Relay runs on the relaying broker. It forwards the embedded request to its destination and returns the response.
 func (p *Peers) Relay(ctx context.Context, q *wire.RelayRequest) *wire.RelayResponse {
 	out := wire.NewRelayResponse()
 	answer, err := p.pass(ctx, q)
@@ -57,7 +59,8 @@ func (p *Peers) pass(ctx context.Context, q *wire.RelayRequest) (wire.Message, e
 	return response, p.For(kafka.BrokerID(q.To), purpose).Do(ctx, key, 0, request, response)
 }
 
-// isRelayed is true for what coordinators and leaders ask each other. None of that depends on who has connected.
+// isRelayed reports whether requests with this API key may be relayed. These are the requests that coordinators and
+// partition leaders send each other, none of which depends on the identity of the connected broker.
 func isRelayed(key kafka.APIKey) bool {
 	return key == wire.KeyDescribeCluster || key == wire.KeyReserveWorker ||
 		key >= wire.KeyWriteMarkers && key < wire.KeyRelay && key != wire.KeyBeginPushes

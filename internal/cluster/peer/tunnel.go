@@ -10,14 +10,15 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Tunnel makes a proven connection to a broker, sealed like any other, and gives it up to the guest of a console that
-// the message names. The caller speaks on it as that client, and closes it. A broker of an older version is
-// ErrUnsupportedVersion.
+// Tunnel opens an authenticated connection to a broker, encrypted like any other broker connection, and switches it
+// to the identity of the console user named in the message `guest`. The caller uses the connection as that client
+// and must close it. Tunnel returns ErrUnsupportedVersion for a broker of an older version.
 func (p *Peers) Tunnel(broker kafka.BrokerID, guest []byte) (net.Conn, error) {
 	return p.giveAway(p.ctx, broker, func(c *connection) error { return c.handOver(guest) })
 }
 
-// Pushes makes such a connection, on which the broker has agreed to take the pushes of this one. The caller closes it.
+// DialPush opens a dedicated, authenticated connection on which the follower has agreed to receive records that
+// this broker pushes. The caller must close the connection.
 func (p *Peers) Pushes(ctx context.Context, follower kafka.BrokerID) (net.Conn, error) {
 	return p.giveAway(ctx, follower, func(c *connection) error {
 		var answer wire.BeginPushesResponse
@@ -31,7 +32,8 @@ func (p *Peers) Pushes(ctx context.Context, follower kafka.BrokerID) (net.Conn, 
 	})
 }
 
-// giveAway makes a proven connection that carries no requests after those of agree.
+// dialDedicated opens an authenticated connection to a broker, runs the handshake `agree` on it, and returns the
+// stream to the caller. This package sends no further requests on the connection.
 func (p *Peers) giveAway(ctx context.Context, broker kafka.BrokerID, agree func(*connection) error) (net.Conn, error) {
 	at := p.Address(broker)
 	if at == "" {
@@ -62,7 +64,8 @@ func (c *connection) handOver(guest []byte) error {
 	if err := c.ask(wire.KeySASLAuthenticate, &q, &answer); err != nil {
 		return err
 	}
-	if answer.ErrorCode != int16(kafka.ErrNone) { // the connection is still a broker's, and must not get to the guest
+	// The connection still has a broker's privileges, and must not be handed to the console user.
+	if answer.ErrorCode != int16(kafka.ErrNone) {
 		return fmt.Errorf("broker %d runs an older version, which a console cannot ask: %w", c.other.Broker, kafka.ErrUnsupportedVersion)
 	}
 	return nil

@@ -9,13 +9,16 @@ import (
 )
 
 const (
-	// tolerance is how far from the mean a broker may stay, in percent.
+	// tolerancePercent is how far, in percent, a broker's load may differ from the mean and still count as
+	// balanced.
 	tolerance = 5
-	// relieveAbove is how many percent above move.disk.max.percent a disk is relieved.
+	// relieveAbove is how many percentage points above move.disk.max.percent a disk must be before a balance moves
+	// replicas off it regardless of load.
 	relieveAbove = 5
 )
 
-// awaited is a broker that has to be back, or to report, before a balance goes on; NoBroker: none.
+// blockingBroker returns a broker that a balance has to wait for, or NoBroker. Such a broker is down and has
+// replicas, has sent no disk report, is demoted, or has a broken link.
 func (l *layout) awaited() kafka.BrokerID {
 	for _, h := range l.hosts {
 		isLive, holds := l.in.Image.Broker(h.id).IsLive(), l.in.Image.ShareOf(h.id).Replicas > 0
@@ -26,8 +29,9 @@ func (l *layout) awaited() kafka.BrokerID {
 	return kafka.NoBroker
 }
 
-// balance evens out all brokers, and those of each rack: with a replica in every rack, racks of different sizes have different
-// means. There the racks come first, or a broker would give up more than its share and get it back from the next one.
+// balance evens out the load across all brokers and within each rack. If most partitions have one replica in every
+// rack, racks of different sizes have different means. In that case the racks are balanced first, because a broker
+// would otherwise give up too much and then get replicas back from another broker.
 func (l *layout) balance() {
 	open := slices.DeleteFunc(slices.Clone(l.hosts), func(h *host) bool { return h.standing != open })
 	if len(open) < 2 {
@@ -57,7 +61,7 @@ func (l *layout) balance() {
 	l.electPreferred()
 }
 
-// byRack sorts brokers into their racks; nil if there is only one.
+// byRack groups brokers by rack. It returns nil if there is only one rack.
 func byRack(hosts []*host) (racks [][]*host) {
 	for _, h := range hosts {
 		if at := slices.IndexFunc(racks, func(rack []*host) bool { return rack[0].rack == h.rack }); at >= 0 {
@@ -84,14 +88,16 @@ func isMostlyTied(offers map[*host][]offer) bool {
 	return tied > all/2
 }
 
-// offer is a replica that a balance may move.
+// movableReplica is a replica that a balance may move to another broker.
 type offer struct {
 	weight int64
 	of     *part
-	tied   bool // to its rack: the partition has one replica in each
+	// rackBound is true if the partition has exactly one replica in every rack, so that the replica must stay in
+	// its rack.
+	tied bool
 }
 
-// offers lists those of each broker, the largest first.
+// movableReplicas returns, for each broker, the replicas of class `c` that a balance may move, the largest first.
 func (l *layout) offers(c class, racks int) map[*host][]offer {
 	var free []offer
 	for i := range l.parts {
@@ -111,19 +117,22 @@ func (l *layout) offers(c class, racks int) map[*host][]offer {
 	return offers
 }
 
-// mayGive reports whether a broker had its replica before the balance.
+// mayMoveFrom reports whether the broker already had its replica of `p` before the balance began. Only such
+// replicas may move, so that no replica moves twice.
 func (l *layout) mayGive(p *part, h *host) bool {
 	return (p.cause == meta.NoMove || p.HasReplica(h.id)) && (len(l.in.Arrived) == 0 || !l.in.Arrived[Replica{p.id(), h.id}])
 }
 
-// scale balances one class of partitions among some brokers.
+// balancer evens out the load of one class of partitions among a set of brokers.
 type scale struct {
 	*layout
 	class       class
-	open        []*host // the lightest first
+	open        []*host // open holds the brokers to balance, the least loaded first.
 	offers      map[*host][]offer
 	mean, slack int64
-	acrossRacks bool // it leaves tied replicas to the scales of their racks
+	// acrossRacks is true for the cluster-wide balancer, which leaves rack-bound replicas to the per-rack
+	// balancers.
+	acrossRacks bool
 }
 
 func newScale(l *layout, c class, open []*host, offers map[*host][]offer) *scale {
@@ -137,14 +146,15 @@ func newScale(l *layout, c class, open []*host, offers map[*host][]offer) *scale
 	return s
 }
 
-// manner is how freely a pass gives replicas away.
+// passMode selects how freely a balancing pass moves replicas.
 type manner uint8
 
 const (
-	// striding: a broker that is to lose a third gives every third replica, and not its largest ones. Those are the busy
-	// topics, and would all end on the new brokers.
+	// passStride picks replicas evenly across all sizes: a broker that must shed a third of its load gives up every
+	// third replica. Picking the largest replicas instead would put all busy topics on the new brokers.
 	striding manner = iota
-	// filling: nobody gets more than its share, because it could not give that away again.
+	// passFill does not let a receiving broker exceed its fair share, because the broker could not pass the replica
+	// on in the same balance.
 	filling
 	levelling
 )
@@ -160,8 +170,8 @@ func (s *scale) even() {
 	}
 }
 
-// pass goes once over what the heavier brokers offer, and reports whether anything has moved. Each move lowers the sum of the
-// squared loads.
+// pass goes once over the movable replicas of the brokers above the mean load, and reports whether it moved any.
+// Each move lowers the sum of the squared loads.
 func (s *scale) pass(how manner) (moved bool) {
 	heaviest := slices.Clone(s.open)
 	slices.Reverse(heaviest)
@@ -181,12 +191,13 @@ func (s *scale) pass(how manner) (moved bool) {
 	return moved
 }
 
-// stride is a broker's way through its offers.
+// stride tracks a pass over one broker's movable replicas, and selects an evenly spaced subset to move.
 type stride struct {
-	aim   float64 // the load that it should have by now
-	share float64 // of each offer that it is to lose
-	// phase differs among brokers. Otherwise they would all give the same partitions, and share none with the new brokers,
-	// so that no leadership could pass between them.
+	aim   float64 // aim is the load that the broker should have at this point of the pass.
+	share float64 // share is the fraction of its movable load that the broker must shed.
+	// phase shifts the selection, and differs between brokers. Otherwise all brokers would give up the same
+	// partitions and have none in common with the new brokers, so that no leadership could move between old and new
+	// brokers.
 	phase float64
 }
 
@@ -201,13 +212,14 @@ func (s *scale) strideOf(h *host) stride {
 	return stride{aim: load, share: (load - float64(s.mean)) / float64(offered), phase: float64(1+h.id%3*2) / 6}
 }
 
-// isDue passes an offer, and reports whether to give it.
+// isDue advances the stride past a replica of the given weight, and reports whether that replica should move.
 func (s *stride) isDue(weight, load int64) bool {
 	s.aim -= s.share * float64(weight)
 	return float64(load)-s.aim >= s.phase*float64(weight)
 }
 
-// helps reports whether a weight should go from a broker with one load to a broker with another.
+// helps reports whether moving a replica of the given weight from a broker with load `from` to a broker with load
+// `to` improves the balance enough.
 func (s *scale) helps(weight, from, to int64, how manner) bool {
 	gap := from - to
 	uneven := gap > s.slack && (from > s.mean+s.slack || to < s.mean-s.slack)
@@ -215,7 +227,8 @@ func (s *scale) helps(weight, from, to int64, how manner) bool {
 	return uneven && weight < gap-gap/10 && (fills || how == levelling)
 }
 
-// shift moves a replica to the lightest broker that can take it. Once one is too heavy for wants, so are the rest.
+// shift moves a replica to the least loaded broker that can take it, and reports whether it found one. The search
+// ends at the first broker that `wants` rejects, because the remaining brokers have even more load.
 func (s *scale) shift(p *part, from *host, wants func(*host) bool) bool {
 	n := slices.Index(p.to, from)
 	if n < 0 {
@@ -246,12 +259,14 @@ func (s *scale) mayReplace(p *part, from, to *host) bool {
 	return !crowds(p, from, to) && !slices.Contains(p.to, to) && !p.HasReplica(to.id) && to.fits(p.size, s.in.Settings.MoveFill)
 }
 
-// crowds reports whether more replicas would share a rack after a move.
+// worsensRackSpread reports whether moving the replica from `from` to `to` would make more replicas of the
+// partition share a rack.
 func crowds(p *part, from, to *host) bool {
 	return to.rack != from.rack && neighbours(p.to, to) > neighbours(p.to, from)
 }
 
-// resort is an insertion sort: only two brokers are out of place.
+// resort restores the order of the brokers by load after a move. It uses insertion sort, because only two brokers
+// are out of place.
 func (s *scale) resort() {
 	for i := 1; i < len(s.open); i++ {
 		for k := i; k > 0 && s.open[k].load[s.class] < s.open[k-1].load[s.class]; k-- {

@@ -6,17 +6,20 @@ import (
 	"holdfast/internal/cluster/meta"
 )
 
-// In a large cluster a new broker can take replicas only from its partners, or it would share partitions with everybody. Those get
-// others from theirs in turn. That copies more than giving from all brokers at once would.
+// In a large cluster, a new broker may take replicas only from its partners (nearby brokers on the placement ring),
+// or it would share partitions with every broker. The partners in turn take replicas from their own partners. This
+// diffusion copies more data than moving replicas directly from all brokers would.
 
 const (
-	// triesInTurn is how many of its offers a broker looks at for one move.
+	// maxTriesPerMove is how many of a broker's replicas are examined to find one to move.
 	triesInTurn = 128
-	// stepsInSlack says how much smaller than the tolerance a difference between partners is that still moves a replica.
+	// slackDivisor sets the smallest load difference between partner brokers that still causes a move: the balance
+	// tolerance divided by this number.
 	stepsInSlack = 8
 )
 
-// beyond is by how much a broker is too far from being a partner of the others, one of them apart.
+// excessDistance returns by how many positions on the placement ring this broker is too far from the farthest of
+// `others` to be its partner, or 0 if it is a partner of all. The broker `apart` is ignored.
 func (h *host) beyond(others []*host, apart *host) (places int) {
 	for _, o := range others {
 		if o != nil && o != apart {
@@ -26,12 +29,14 @@ func (h *host) beyond(others []*host, apart *host) (places int) {
 	return places
 }
 
-// isMostlyAmongPartners is false for a cluster that is small, or whose partitions were placed without regard to partners.
+// isMostlyAmongPartners reports whether most partitions have their replicas on brokers that are close together on
+// the placement ring. It is false for a small cluster, and for one whose partitions were placed without regard to
+// the ring.
 func (l *layout) isMostlyAmongPartners() bool {
 	if !l.ring.HasStrangers() {
 		return false
 	}
-	const loose = 5 // brokers that come and go shift the places of others
+	const loose = 5 // Allow some slack, because brokers that join or leave shift the ring positions of the others.
 	among := 0
 	for i := range l.parts {
 		if to := l.parts[i].to; !slices.ContainsFunc(to, func(h *host) bool { return h.beyond(to, h) > loose }) {
@@ -41,7 +46,8 @@ func (l *layout) isMostlyAmongPartners() bool {
 	return among > len(l.parts)/2
 }
 
-// diffuse lets the brokers take turns to give one replica to a lighter partner, until all are within the tolerance or none can.
+// diffuse lets the brokers take turns moving one replica to a less loaded partner on the placement ring. It stops
+// when all brokers are within the tolerance or no move is possible.
 func (s *scale) diffuse() {
 	turns, partners := map[*host]int{}, map[*host][]*host{}
 	for _, h := range s.open {
@@ -58,7 +64,9 @@ func (s *scale) diffuse() {
 	slices.SortFunc(s.open, func(a, b *host) int { return a.compare(b, s.class) })
 }
 
-// giveOne goes on among a broker's offers at a turn. It jumps about: they are sorted by size, and the largest are the busy topics.
+// moveOne tries to move one replica from the broker `from` to a less loaded partner, continuing the search at
+// position `turn`. It visits the replicas in scattered order, because they are sorted by size and the largest
+// belong to the busy topics.
 func (s *scale) giveOne(from *host, partners []*host, turn int) (tries int, gave bool) {
 	slices.SortFunc(partners, func(a, b *host) int { return a.compare(b, s.class) })
 	gapTo := func(to *host) int64 { return from.load[s.class] - to.load[s.class] }

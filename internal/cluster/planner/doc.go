@@ -1,39 +1,45 @@
-// Package planner decides which replicas move where, and which deleted topics are purged. It is pure: the metadata and
-// what brokers report of their disks go in, and a Plan comes out.
+// Package reassign plans partition reassignments, and decides which deleted topics are purged. It does no I/O: the
+// input is the metadata and the brokers' disk reports, and the output is a Plan. Package reassignsvc runs it on the
+// active controller.
 //
-// What it is not: it starts nothing and remembers nothing. The metadata has what operators want and which moves are the
-// planner's, so a new controller plans on from there. Package mover runs it.
+// The package starts no reassignment and keeps no state. The metadata records what operators have requested and
+// which reassignments the planner started, so a new controller can continue from there. In this package, a move is
+// the reassignment of one partition.
 //
 // # Invariants
 //
-//  1. A move keeps the number of replicas, and its target holds only live brokers.
-//  2. A partition without a leader stays, and so does one that an operator is moving, unless its topic is deleted.
-//  3. Only the replacement of a dead broker uses fewer racks.
-//  4. No move fills a disk beyond its limit. All that is on its way there counts, and nothing that is about to leave.
-//     A broker that is asked about its disk, and does not answer, gets nothing.
-//  5. A cancel or a new target never drops a complete copy if fewer than min ISR would be left.
-//  6. A balance ends: it moves no replica twice, and no deleted topic. It waits while a broker is away.
-//  7. Each broker sends or receives at most movesPerBroker large copies at once, or more small ones,
-//     not counting those that wait or stand still.
-//     As many more may begin for partitions below min ISR.
-//  8. Equal inputs give equal plans.
-//  9. A move under way, an operator's too, makes progress or is listed as stuck.
-//  10. Replicas go to partners of the others (package ring) where racks and room allow it.
+//  1. A move keeps the replication factor, and its target contains only live brokers.
+//  2. A leaderless partition is not moved. Neither is a partition that an operator is reassigning, unless its topic
+//     is deleted.
+//  3. Only the replacement of a dead broker may reduce the number of racks that a partition spans.
+//  4. No move fills a disk beyond its limit. Incoming replicas count as used space, and replicas that are about to
+//     be removed do not count as free space. A broker that does not reply to the request for its disk report gets
+//     no replicas.
+//  5. Canceling or retargeting a move never removes a complete replica if fewer than min ISR complete replicas
+//     would remain.
+//  6. A balance terminates: it moves no replica twice, and moves no deleted topic. It pauses while a broker is
+//     unavailable.
+//  7. Each broker sends or receives at most movesPerBroker large partitions at once, or more small ones. Waiting
+//     and stalled moves do not count. The same number of moves may start in addition for partitions below min ISR.
+//  8. Equal inputs produce equal plans.
+//  9. A running move, including an operator's, either makes progress or is listed as stuck.
+//  10. If racks and disk space allow, a new replica goes to a partner of the other replicas' brokers, that is, to a
+//     nearby broker on the placement ring (package placementring).
 //
 // # File map
 //
-//	plan.go     what goes in and comes out
-//	layout.go   the cluster as a plan sees it
-//	vacate.go   brokers that are emptied or replaced
-//	relieve.go  full disks
-//	racks.go    partitions in too few racks
-//	balance.go  a balance
-//	diffuse.go  a balance among partners
-//	leaders.go  preferred leaders
-//	next.go     which moves begin now
-//	resume.go   a plan serves further steps
-//	stalls.go   why a move stands still
-//	drops.go    whether an operator's reassignment may remove the last good copy
-//	purge.go    deleted topics
-//	status.go   the plan for people
+//	plan.go             the input and the resulting plan
+//	layout.go           the planner's model of brokers and partitions
+//	vacate.go           moving replicas off drained and dead brokers
+//	full_disks.go       moving replicas off full disks
+//	racks.go            spreading partitions over more racks
+//	balance.go          balancing replicas across brokers
+//	diffuse.go          balancing between partners on the placement ring
+//	leaders.go          balancing preferred leaders
+//	next.go             which moves start now, and the concurrency limits
+//	resume.go           reusing a plan for further steps
+//	stalls.go           detecting and explaining stalled moves
+//	replica_removal.go  whether an operator's reassignment may remove the last intact replica
+//	purge.go            which deleted topics are purged
+//	status.go           the plan as shown to operators
 package planner

@@ -7,16 +7,17 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Drop is a reassignment that removes whole replicas at once. One that makes a new copy first is none: that copy ends only
-// when it has read every record.
+// Removal describes a reassignment that removes complete replicas immediately. A reassignment that first builds a
+// new replica is not a Removal, because it finishes only after the new replica has read every record.
 type Drop struct {
 	ID kafka.TopicIDPartition
-	// Going are the replicas that are removed, and Staying those that remain and are in sync.
+	// Removed lists the replicas that are removed. Staying lists the in-sync replicas that remain.
 	Going, Staying []kafka.BrokerID
 }
 
-// DropOf reports whether a partition would have one on its way to a target; nil: its move is cancelled. Without a replica that
-// stays in sync, the controller has the reassignment wait or refuses it.
+// RemovalOf reports whether reassigning the partition to `target` would remove complete replicas immediately. A nil
+// target cancels the running reassignment. The result is false if no in-sync replica would remain, because the
+// controller then delays or refuses the reassignment itself.
 func DropOf(p meta.Partition, target []kafka.BrokerID) (d Drop, is bool) {
 	d.ID = kafka.TopicIDPartition{TopicID: p.TopicID, Partition: p.Index}
 	isWhole := func(id kafka.BrokerID) bool {
@@ -37,7 +38,8 @@ func DropOf(p meta.Partition, target []kafka.BrokerID) (d Drop, is bool) {
 	return d, !copies && len(d.Going) > 0 && len(d.Staying) > 0
 }
 
-// Damaged are the staying replicas that say that they cannot read all their records. isKnown is false if none has said anything.
+// Damaged returns the remaining replicas whose brokers report that they may be unable to read all records of the
+// partition. isKnown is false if none of these brokers has sent a disk report.
 func (d Drop) Damaged(disks map[kafka.BrokerID]*Disk) (damaged []kafka.BrokerID, isKnown bool) {
 	for _, id := range d.Staying {
 		disk := disks[id]

@@ -10,61 +10,67 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// class sorts partitions into kinds that are balanced apart. Otherwise a new broker might get only empty partitions, or
-// none of them.
+// class is a category of partitions that is balanced separately from the other categories. Otherwise a new broker
+// might get only empty partitions, or none of the empty ones.
 type class uint8
 
 const (
-	heavy    class = iota // by bytes
-	light                 // by their number
-	internal              // the light ones of internal topics, by their number
-	deleted               // not balanced
+	heavy    class = iota // Heavy partitions hold data, and are balanced by bytes.
+	light                 // Light partitions are nearly empty, and are balanced by count.
+	internal              // Nearly empty partitions of internal topics are balanced by count.
+	deleted               // Partitions of deleted topics are not balanced.
 	classes
 )
 
-// heavyFrom is the size from which a partition counts by its bytes.
+// heavyMinBytes is the size from which a partition is balanced by its bytes rather than by count.
 const heavyFrom = 4 << 10
 
-// standing is what a broker is to the planner.
+// hostState is a broker's availability as the planner sees it.
 type standing uint8
 
 const (
-	open     standing = iota // it is live, and takes replicas
-	away                     // down or stopping: its partitions wait
-	draining                 // whether it is live or not
+	open     standing = iota // The broker is live and accepts replicas.
+	away                     // The broker is down or shutting down, and moves of its partitions wait.
+	draining                 // The broker is being emptied, whether or not it is live.
 	dead
 )
 
 type host struct {
 	id       kafka.BrokerID
-	rack     int // the same for all, unless every broker has one
+	rack     int // rack identifies the broker's rack. It is the same for all brokers unless every broker has a rack configured.
 	standing standing
 	place    ring.Place
-	disk     *Disk // nil: it has not answered
-	silent   bool  // it was asked, and has not: nobody knows whether it has room
-	demoted  bool  // it gets only what nobody else can take
-	// unreached are the brokers to which its link is broken.
+	disk     *Disk // disk is the broker's disk report, or nil if there is none.
+	// noReport is true if the broker did not reply to the request for its disk report, so that its free space is
+	// unknown.
+	silent  bool
+	demoted bool // A demoted broker gets only the replicas that no other broker can take.
+	// unreached lists the brokers to which this broker's network link is broken.
 	unreached []kafka.BrokerID
-	// used is the disk once all that is on its way has come, and freed what leaves it then.
+	// used is the disk usage in bytes after all incoming replicas have arrived. freed is the size of the replicas
+	// that will then be removed.
 	used, freed int64
-	incoming    int64 // bytes left to copy
-	lacking     int64 // of replicas that are behind, and are no moves
-	load        [classes]int64
-	leaders     [classes]int
-	replicas    int
+	incoming    int64 // incoming is the number of bytes that reassignments still have to copy to this broker.
+	// lagBytes is the number of bytes that this broker's lagging replicas still have to fetch, apart from
+	// reassignments.
+	lacking  int64
+	load     [classes]int64
+	leaders  [classes]int
+	replicas int
 }
 
 func (h *host) mustGo() bool { return h.standing >= draining }
 
 func (h *host) isFull() bool { return h.disk != nil && h.disk.Full }
 
-// takes reports whether the broker may get a replica now.
+// acceptsReplicas reports whether the broker may get a new replica now.
 func (h *host) takes() bool { return h.standing == open && !h.silent }
 
-// isAwaited reports whether it may get one once it is back, or answers.
+// mayAcceptLater reports whether the broker could get a new replica once it is back or has sent its disk report.
 func (h *host) isAwaited() bool { return h.standing == away || h.standing == open && h.silent }
 
-// compare puts the broker first that has less of a class.
+// compare orders brokers by their load in class `c`, the least loaded first. Ties are broken by replica count, then
+// by id.
 func (h *host) compare(other *host, c class) int {
 	if h.load[c] != other.load[c] {
 		return cmp.Compare(h.load[c], other.load[c])
@@ -72,23 +78,25 @@ func (h *host) compare(other *host, c class) int {
 	return cmp.Or(h.replicas-other.replicas, cmp.Compare(h.id, other.id))
 }
 
-// fits reports whether so many bytes more leave the disk at most so full.
+// fits reports whether the disk would be at most `percent` full after adding `bytes`. It returns true if the disk's
+// size is unknown.
 func (h *host) fits(bytes int64, percent int) bool {
 	return h.disk == nil || !h.disk.Full && (h.disk.Total <= 0 || h.used+bytes <= h.disk.share(percent))
 }
 
-// part is a partition in the plan.
+// plannedPartition is the planner's working copy of a partition, including its planned replicas `to`.
 type part struct {
 	meta.Partition
 	topic *meta.Topic
-	size  int64 // of its largest replica
-	left  int64 // bytes that its move under way has to copy
+	size  int64 // size is the size of the largest replica in bytes.
+	left  int64 // bytesLeft is how much the running reassignment still has to copy.
 	to    []*host
 	class class
-	calm  bool // no replica is behind, comes or goes
-	// holdUp is why its move under way makes no progress; nil: it does.
+	calm  bool // stable is true if all replicas are in sync and no reassignment is running.
+	// blocker says why the running reassignment makes no progress. It is nil otherwise.
 	holdUp *Stuck
-	// cause is why the plan changes it; NoMove: it does not. cancelled: the change is a cancel.
+	// cause is why the plan changes this partition, or NoMove if it does not. If `cancelled` is true, the change
+	// cancels the running reassignment.
 	cause               meta.MoveCause
 	cancelled, narrowed bool
 }
@@ -104,16 +112,19 @@ func (p *part) id() kafka.TopicIDPartition {
 	return kafka.TopicIDPartition{TopicID: p.TopicID, Partition: p.Index}
 }
 
-// layout is the cluster once the moves under way, and those planned so far, are done.
+// layout models the cluster as it will be after the running reassignments, and those planned so far, have
+// completed.
 type layout struct {
 	in    Input
 	ring  ring.Ring
-	hosts []*host // in the order of ids
+	hosts []*host // hosts is sorted by broker id.
 	byID  map[kafka.BrokerID]*host
 	parts []part
-	// sizes are those of the replicas of partitions that are not calm.
+	// sizes holds the size of each replica, but only for partitions that are being reassigned or have out-of-sync
+	// replicas.
 	sizes map[Replica]int64
-	// diffuses: a balance keeps replicas among partners as far as it can.
+	// diffuses is true if a balance should keep each partition's replicas on nearby brokers of the placement ring,
+	// as far as possible.
 	diffuses bool
 }
 
@@ -135,15 +146,18 @@ func newHosts(in Input) (hosts []*host) {
 	return hosts
 }
 
-// brokersForOneDown is for how many brokers one more may be down and be replaced.
+// brokersPerDeadBroker limits automatic replacement when several brokers are down: at most one in this many brokers
+// may be down.
 const brokersForOneDown = 20
 
-// MayBeCutOff reports whether a broker that is down is not replaced by itself. With many others, or with all of its rack, it may
-// only be cut off, and their copies would fill the other disks.
+// MayBeCutOff reports whether the down broker `of` may only be separated by a network failure, and must therefore
+// not be replaced automatically. That is assumed if several brokers are down, and they are either a large fraction
+// of the cluster or include the broker's whole rack. Recreating all their replicas would fill the other disks.
 func MayBeCutOff(image *meta.Image, of *meta.Broker) bool {
 	hosts, down := image.Hosts(), 0
 	for _, b := range hosts {
-		if b.Fenced && image.ShareOf(b.ID).Replicas > 0 { // one that was replaced a month ago does not count
+		// A down broker without replicas, such as one that was replaced long ago, does not count.
+		if b.Fenced && image.ShareOf(b.ID).Replicas > 0 {
 			down++
 		}
 	}
@@ -166,7 +180,7 @@ func standingOf(in Input, b *meta.Broker) standing {
 	return open
 }
 
-// emptyLayout has the brokers, and no partitions.
+// emptyLayout returns a layout with the brokers but without partitions.
 func emptyLayout(in Input) *layout {
 	l := &layout{in: in, hosts: newHosts(in), byID: map[kafka.BrokerID]*host{}}
 	for _, h := range l.hosts {
@@ -175,7 +189,8 @@ func emptyLayout(in Input) *layout {
 	return l
 }
 
-// host returns a broker. The metadata has no replica on one that it does not know; if it had, the partition would wait.
+// host returns the broker with the given id. The metadata never has a replica on an unknown broker. If it did, the
+// broker would be treated as down, and moves of the partition would wait.
 func (l *layout) host(id kafka.BrokerID) *host {
 	if h := l.byID[id]; h != nil {
 		return h
@@ -223,7 +238,8 @@ func newLayout(in Input) *layout {
 	return l
 }
 
-// weigh gives the partitions their sizes, and returns those of the replicas that may be behind.
+// assignSizes sets each partition's size from the disk reports. It returns the sizes of the individual replicas of
+// partitions that may have lagging replicas.
 func (l *layout) weigh(topics map[kafka.TopicID][]part) (behind map[Replica]int64) {
 	behind = map[Replica]int64{}
 	for _, h := range l.hosts {
@@ -259,7 +275,8 @@ func classOf(p *part) class {
 	return light
 }
 
-// settle counts a replica of the metadata, and returns its broker; nil if it is leaving.
+// countReplica adds an existing replica to its broker's totals. It returns the broker, or nil if a running
+// reassignment is removing the replica.
 func (l *layout) settle(p *part, id kafka.BrokerID, behind map[Replica]int64) *host {
 	h := l.host(id)
 	if adding := slices.Contains(p.Adding, id); adding || !p.calm && !p.InSync(id) {
@@ -272,7 +289,8 @@ func (l *layout) settle(p *part, id kafka.BrokerID, behind map[Replica]int64) *h
 			h.lacking += left
 		}
 	}
-	if slices.Contains(p.Removing, id) { // until then it copies like any other
+	// A replica that is being removed keeps fetching until then, so its missing bytes were counted above.
+	if slices.Contains(p.Removing, id) {
 		h.freed += p.size
 		return nil
 	}
@@ -281,7 +299,8 @@ func (l *layout) settle(p *part, id kafka.BrokerID, behind map[Replica]int64) *h
 	return h
 }
 
-// exchange puts a broker in the place of a partition's nth replica.
+// replaceReplica plans to move the partition's replica at index `n` to the broker `to`, and updates the totals of
+// both brokers.
 func (l *layout) exchange(p *part, n int, to *host, cause meta.MoveCause) {
 	from := p.to[n]
 	from.load[p.class] -= p.weight()
@@ -289,7 +308,7 @@ func (l *layout) exchange(p *part, n int, to *host, cause meta.MoveCause) {
 	from.freed += p.size
 	to.load[p.class] += p.weight()
 	to.replicas++
-	if p.HasReplica(to.id) { // it was about to leave
+	if p.HasReplica(to.id) { // The broker already has a replica, which was about to be removed.
 		to.freed -= p.size
 	} else {
 		to.used += p.size
@@ -302,7 +321,7 @@ func (l *layout) exchange(p *part, n int, to *host, cause meta.MoveCause) {
 	p.to[n], p.cause = to, cmp.Or(p.cause, cause)
 }
 
-// racksOf counts the racks of some brokers.
+// racksOf returns the number of distinct racks among the brokers.
 func racksOf(hosts []*host) (n int) {
 	for i, h := range hosts {
 		if !slices.ContainsFunc(hosts[:i], func(x *host) bool { return x.rack == h.rack }) {
@@ -312,7 +331,7 @@ func racksOf(hosts []*host) (n int) {
 	return n
 }
 
-// neighbours counts those of some brokers that are in the rack of one, itself apart.
+// countInRack returns how many of `hosts` are in the same rack as the broker `of`, not counting that broker itself.
 func neighbours(hosts []*host, of *host) (n int) {
 	for _, h := range hosts {
 		if h.rack == of.rack && h != of {
@@ -322,7 +341,9 @@ func neighbours(hosts []*host, of *host) (n int) {
 	return n
 }
 
-// isFree reports whether a change that is not urgent may be planned for the partition.
+// isMovable reports whether a non-urgent move may be planned for the partition. The partition must have a leader,
+// no running reassignment, no planned move other than for a balance, and only live brokers that are not being
+// emptied.
 func (p *part) isFree() bool {
 	if p.IsReassigning() || p.Leader == kafka.NoBroker || p.cause != meta.NoMove && p.cause != meta.MoveBalance {
 		return false
@@ -330,13 +351,14 @@ func (p *part) isFree() bool {
 	return !slices.ContainsFunc(p.to, func(h *host) bool { return h.standing != open })
 }
 
-// isBack reports whether the changes of a partition have cancelled each other out.
+// isUnchanged reports whether the planned changes to the partition have canceled each other out, so that neither a
+// reassignment nor a leader change is needed.
 func (p *part) isBack() bool {
 	same := slices.EqualFunc(p.to, p.Replicas, func(h *host, id kafka.BrokerID) bool { return h.id == id })
 	return same && !p.IsReassigning() && (p.Leader == p.Replicas[0] || !p.mayLead(p.to[0]))
 }
 
-// moves lists what was planned.
+// moves returns the planned moves, with cancellations first and the rest by urgency.
 func (l *layout) moves() (list []Move) {
 	for i := range l.parts {
 		p := &l.parts[i]

@@ -6,27 +6,32 @@ import (
 	"holdfast/internal/cluster/meta"
 )
 
-// mayLead reports whether a replica can be the leader once it has the partition.
+// mayLead reports whether the broker could lead the partition after the planned move. Its replica must be in sync
+// or newly added, and its disk must not be full.
 func (p *part) mayLead(h *host) bool {
 	return (p.InSync(h.id) || !p.HasReplica(h.id)) && (h.disk == nil || !h.disk.Full)
 }
 
-// relay passes preferred leaderships on by changing the order of replicas. Where two brokers share no partition, those
-// between them each take one and give another.
+// leaderBalancer moves preferred leaderships between brokers by reordering replica lists. If two brokers have no
+// partition in common, it uses a chain of intermediate brokers, each of which gains one leadership and gives up
+// another.
 type relay struct {
 	class class
-	led   map[*host][]*part // what each may give
-	// even are the brokers from which no way leads to one with two fewer. Nothing that happens elsewhere changes that.
+	led   map[*host][]*part // led holds, for each broker, the partitions whose preferred leadership it may give up.
+	// even holds the brokers from which no chain leads to a broker with at least two fewer leaderships. Changes
+	// among the other brokers cannot create such a chain.
 	even map[*host]bool
 }
 
-// handover is the last step of a way: a broker gives the nth of its partitions.
+// handover is one step in a chain of leadership transfers: the broker `from` gives up the partition at index `n` of
+// its list.
 type handover struct {
 	from *host
 	n    int
 }
 
-// evenLeaders leaves no broker the first replica of two partitions more than another, as far as their replicas allow.
+// evenLeaders reorders replicas so that the brokers' counts of preferred leaderships in class `c` differ by at most
+// one, as far as the replica placement allows.
 func (l *layout) evenLeaders(c class, open []*host) {
 	r := relay{class: c, led: map[*host][]*part{}, even: map[*host]bool{}}
 	all := 0
@@ -44,7 +49,8 @@ func (l *layout) evenLeaders(c class, open []*host) {
 			continue
 		}
 		lacks := func(h *host) bool { return h.leaders[c] < all/len(open) && p.mayLead(h) }
-		if n := slices.IndexFunc(p.to, lacks); n > 0 && p.to[0].leaders[c] > all/len(open) { // straight to where they lack
+		// Transfer directly from a broker above the mean to a broker below the mean.
+		if n := slices.IndexFunc(p.to, lacks); n > 0 && p.to[0].leaders[c] > all/len(open) {
 			p.prefer(p.to[n])
 		}
 		r.led[p.to[0]] = append(r.led[p.to[0]], p)
@@ -61,8 +67,9 @@ func (l *layout) evenLeaders(c class, open []*host) {
 	}
 }
 
-// evenTopic passes leaderships from brokers above the mean to those below it, as far as that evens out one topic, too.
-// Otherwise a new broker would lead all of the first topics, and none of the others.
+// evenTopic transfers preferred leaderships of one topic from brokers above the mean to brokers below it, as long
+// as that also evens out the topic's own leaders. Otherwise a new broker would lead all partitions of the first
+// topics and none of the others.
 func evenTopic(parts []part, c class, mean int) {
 	leads := map[*host]int{}
 	for i := range parts {
@@ -89,7 +96,8 @@ func evenTopic(parts []part, c class, mean int) {
 	}
 }
 
-// pass takes one leadership from a broker to the nearest one with two fewer, and reports whether there is one.
+// shiftOne transfers one preferred leadership from `start`, along the shortest chain, to a broker with at least two
+// fewer. It reports whether it found such a broker.
 func (r *relay) pass(start *host) bool {
 	ways := map[*host]handover{start: {}}
 	for queue := []*host{start}; len(queue) > 0; queue = queue[1:] {
@@ -112,7 +120,8 @@ func (r *relay) pass(start *host) bool {
 	return false
 }
 
-// hand goes back along the way to a broker.
+// applyPath transfers one preferred leadership at each step of the chain, working backwards from the final broker
+// `to`.
 func (r *relay) hand(to *host, ways map[*host]handover) {
 	for step := ways[to]; step.from != nil; to, step = step.from, ways[step.from] {
 		list := r.led[step.from]
@@ -123,7 +132,8 @@ func (r *relay) hand(to *host, ways map[*host]handover) {
 	}
 }
 
-// prefer makes a replica the first.
+// setPreferred makes the broker `h` the partition's preferred leader by swapping it to the front of the planned
+// replica list.
 func (p *part) prefer(h *host) {
 	p.to[0].leaders[p.class]--
 	h.leaders[p.class]++
@@ -131,7 +141,8 @@ func (p *part) prefer(h *host) {
 	p.cause = meta.MoveBalance
 }
 
-// electPreferred has the first replica lead, without the wait for leader.imbalance.check.interval.seconds.
+// electPreferred plans a leader change for partitions that are not led by their preferred replica, so that a
+// balance does not have to wait for leader.imbalance.check.interval.seconds.
 func (l *layout) electPreferred() {
 	for i := range l.parts {
 		p := &l.parts[i]

@@ -8,18 +8,21 @@ import (
 )
 
 const (
-	// movesPerBroker is how many large copies a broker sends or receives at once. One that takes less than half a second counts by
-	// its bytes, as at least one of the fullWeight parts of a large one.
+	// movesPerBroker is how many large partitions a broker may send or receive at once. A large partition has the
+	// weight fullWeight. A partition that can be copied in under half a second weighs less, in proportion to its
+	// size, but at least 1.
 	movesPerBroker = 4
 	fullWeight     = 16
 	weightMax      = movesPerBroker * fullWeight
-	// jump is a prime above the number of partitions.
+	// scatterPrime is a prime larger than the number of partitions. Stepping through a list by this amount visits
+	// every element in scattered order.
 	jump = 1_000_003
-	// electionsAtOnce bounds the changes of leaders in one step.
+	// maxElectionsPerStep is the maximum number of leader-only changes that one step starts.
 	electionsAtOnce = 100
 )
 
-// Next are the moves that begin now. Leaders change last, when it is known where the replicas are.
+// Next returns the moves to start now, within the per-broker concurrency limits. Changes of only the leader come
+// last, once the final replica placement is known.
 func (p *Plan) Next() []Move {
 	if p.next == nil {
 		p.next = new(p.chooseNext())
@@ -32,7 +35,8 @@ func (p *Plan) chooseNext() (next []Move) {
 	isDown := func(id kafka.BrokerID) bool { return !p.image.Broker(id).IsLive() }
 	copying := false
 	for _, m := range p.Running {
-		if m.holdUp != nil && m.holdUp.Why != TooSlow { // it copies nothing
+		// A blocked reassignment copies nothing, so it does not count toward the limits.
+		if m.holdUp != nil && m.holdUp.Why != TooSlow {
 			continue
 		}
 		copying = copying || m.Cause != meta.NoMove
@@ -66,8 +70,9 @@ func (p *Plan) chooseNext() (next []Move) {
 	return elections[:min(len(elections), electionsAtOnce)]
 }
 
-// inTurn goes over the moves by their urgency, and jumps about among those of a balance. Only the first few begin before the next
-// plan: in the order of names, the first topics would end on the new brokers with all their replicas.
+// inStartOrder iterates over the moves by urgency, and over the moves of a balance in scattered order. Only the
+// first few moves start before the next plan is made, so in name order all replicas of the first topics would end
+// up on the new brokers.
 func (p *Plan) inTurn(yield func(Move) bool) {
 	urgent := len(p.Moves)
 	for urgent > 0 && p.Moves[urgent-1].rank() == 2*int(meta.MoveBalance) {
@@ -84,7 +89,8 @@ func (p *Plan) inTurn(yield func(Move) bool) {
 	}
 }
 
-// weightOf takes a partition for a large one unless its leader has told its size.
+// weightOf returns how much a move counts toward a broker's concurrency limit. A partition counts as large if its
+// leader has not reported its size.
 func (p *Plan) weightOf(m Move) int {
 	if p.layout.host(m.Partition.Leader).disk == nil {
 		return fullWeight
@@ -92,7 +98,7 @@ func (p *Plan) weightOf(m Move) int {
 	return int(min(fullWeight, 1+m.size/max(1, p.layout.in.Settings.MoveRate/2/fullWeight)))
 }
 
-// busies are the brokers that have work with a move.
+// involvedBrokers returns the brokers that a move puts load on: the new replicas and the partition's leader.
 func (m Move) busies() []kafka.BrokerID {
 	if arrivals := m.Arrivals(); !slices.Contains(arrivals, m.Partition.Leader) {
 		return append(arrivals, m.Partition.Leader)
@@ -100,7 +106,8 @@ func (m Move) busies() []kafka.BrokerID {
 	return m.Arrivals()
 }
 
-// occupy counts one more move for each of the brokers, if all of them can take it.
+// tryReserve adds the weight of a move to each of the brokers, if all of them stay within the concurrency limit. It
+// reports whether it did.
 func occupy(busy map[kafka.BrokerID]int, brokers []kafka.BrokerID, weight int) bool {
 	if slices.ContainsFunc(brokers, func(id kafka.BrokerID) bool { return busy[id]+weight > weightMax }) {
 		return false
@@ -115,7 +122,8 @@ func count(busy map[kafka.BrokerID]int, brokers []kafka.BrokerID, weight int) {
 	}
 }
 
-// endsHalt reports whether writes wait for the move. Such a move waits only for its like: a throttled copy can take hours.
+// unblocksWrites reports whether the partition is below min ISR, so that writes are blocked until the move
+// completes. Such a move queues only behind other such moves, because an ordinary throttled move can take hours.
 func (m Move) endsHalt() bool {
 	return m.Topic.Deleted == nil && len(m.Partition.ISR) < m.Partition.MinISR
 }

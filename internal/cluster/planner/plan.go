@@ -9,90 +9,100 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Input is all that a plan depends on.
+// Input holds everything on which a reassignment plan depends.
 type Input struct {
 	Image    *meta.Image
 	Settings config.Growth
-	// Disks are the reports of the brokers that have answered. Nil: nobody was asked, and partitions count and not bytes.
+	// Disks holds the disk reports of the brokers that replied. If it is nil, no reports were requested, and
+	// partitions are balanced by count instead of by bytes.
 	Disks map[kafka.BrokerID]*Disk
-	// Down is for how long the controller has known each fenced broker to be so.
+	// Down holds, for each fenced broker, how long this controller has known it to be fenced.
 	Down map[kafka.BrokerID]time.Duration
-	// Arrived are the replicas that the present balance has made. Otherwise partitions that grow could keep it going for ever.
+	// Arrived holds the replicas that the current balance has created. They are not moved again, because growing
+	// partitions could otherwise keep the balance running forever.
 	Arrived map[Replica]bool
-	// Stalls are the moves under way that have made no progress for a while; see Watch.
+	// Stalls holds the running reassignments that have made no progress for a while. See ProgressTracker.
 	Stalls map[kafka.TopicIDPartition]Stall
 }
 
-// Replica is a partition on a broker.
+// Replica identifies the replica of a partition on one broker.
 type Replica struct {
 	Of     kafka.TopicIDPartition
 	Broker kafka.BrokerID
 }
 
-// Disk is what a broker reports of its data directory. Brokers send it to each other as JSON.
+// Disk is a broker's report about its data directory. Brokers send it to each other as JSON.
 type Disk struct {
 	Free, Total int64
-	Full        bool         // it takes no writes
-	Wanted      int64        // the free bytes with which a full disk takes writes again; 0 from an older broker
-	LacksFiles  bool         // logs stay closed for the limit of open files
-	Applied     kafka.Offset // the metadata that its logs were brought to before it looked
-	Topics      []TopicSizes // only where they were asked for
-	// Corrupt are the partitions with records that it cannot read and has not repaired; only beside Topics.
+	Full        bool // Full is true if the broker refuses writes for lack of space.
+	// Wanted is the number of free bytes at which a full disk accepts writes again. An older broker reports 0.
+	Wanted     int64
+	LacksFiles bool // LacksFiles is true if the limit on open files prevents the broker from opening some logs.
+	// Applied is the metadata offset that the broker had applied to its logs before it made the report.
+	Applied kafka.Offset
+	Topics  []TopicSizes // Topics holds the replica sizes. It is set only if sizes were requested.
+	// Corrupt lists the partitions with unreadable records that the broker has not repaired. It is set only if
+	// replica sizes were requested.
 	Corrupt []kafka.TopicIDPartition
-	// Doubted are those whose logs do not open, or were corrupt before the start and are not read again yet; likewise.
+	// Unverified lists the partitions that may be damaged: the log cannot be opened, or it was corrupt before the
+	// broker started and has not been read again. It is set only if replica sizes were requested.
 	Doubted []kafka.TopicIDPartition `json:",omitempty"`
-	// Spares are the partitions without a replica there whose files it keeps.
+	// RetainedReplicas lists the partitions whose replica was removed from this broker, but whose files the broker
+	// still retains.
 	Spares []kafka.TopicIDPartition `json:",omitempty"`
-	Strays int                      `json:",omitempty"` // directories that wait for an operator
-	// OldCopies are the directories that replicas have set aside before they began anew.
+	// Strays is the number of stray log directories, which an operator must inspect.
+	Strays int `json:",omitempty"`
+	// OldCopies maps each directory that a replica set aside, before it started again with an empty log, to its
+	// partition.
 	OldCopies map[string]kafka.TopicIDPartition `json:",omitempty"`
 }
 
-// TopicSizes are the bytes of a topic's replicas on one broker.
+// TopicSizes holds the sizes, in bytes, of a topic's replicas on one broker.
 type TopicSizes struct {
 	ID         kafka.TopicID
 	Partitions []kafka.PartitionIndex
 	Bytes      []int64
 }
 
-// Kept counts the copies that a decommission waits for.
+// RetainedCount returns the number of removed replicas and old copies whose files the broker still has. A
+// decommission waits for these to be deleted.
 func (d *Disk) Kept() int { return len(d.Spares) + len(d.OldCopies) }
 
-// Used counts what others have written to the file system, too.
+// Used returns the used bytes of the whole file system, including the files of other programs.
 func (d *Disk) Used() int64 { return d.Total - d.Free }
 
-// share is so many percent of the disk in bytes.
+// bytesAtPercent returns the given percentage of the disk's total size, in bytes.
 func (d *Disk) share(percent int) int64 { return d.Total / 100 * int64(percent) }
 
-// Move is a change of one partition's replicas.
+// Move is the reassignment of one partition.
 type Move struct {
 	Topic     *meta.Topic
-	Partition meta.Partition // as it is now
-	// To is the target, the preferred leader first. Nil cancels the move that is under way.
+	Partition meta.Partition // Partition is the partition's current state.
+	// To is the target replica list, with the preferred leader first. Nil cancels the running reassignment.
 	To       []kafka.BrokerID
 	Cause    meta.MoveCause
 	Narrowed bool
-	Bytes    int64 // left to copy
+	Bytes    int64 // Bytes is the amount of data left to copy.
 
-	holdUp *Stuck // see part
-	size   int64  // of the partition
+	holdUp *Stuck // blocker says why a running reassignment makes no progress. It is nil otherwise.
+	size   int64  // size is the size of the partition in bytes.
 }
 
-// ID names the partition.
+// ID returns the id of the partition that is reassigned.
 func (m Move) ID() kafka.TopicIDPartition {
 	return kafka.TopicIDPartition{TopicID: m.Topic.ID, Partition: m.Partition.Index}
 }
 
-// Arrivals are the brokers that have to copy the partition.
+// NewReplicas returns the target brokers that have to copy the partition.
 func (m Move) Arrivals() []kafka.BrokerID {
 	p := m.Partition
 	return slices.DeleteFunc(slices.Clone(m.To), func(id kafka.BrokerID) bool { return p.HasReplica(id) && !slices.Contains(p.Adding, id) })
 }
 
-// Obstacle is why a partition that should move does not.
+// Obstacle is the reason why a partition that should be reassigned is stuck.
 type Obstacle uint8
 
-// The obstacles. Those from NoLeader on can pass by themselves.
+// These are the values of Obstacle. NoLeader and the values after it can clear up by themselves.
 const (
 	NoBroker Obstacle = iota + 1
 	NoRack
@@ -101,7 +111,7 @@ const (
 	BrokerAway
 	OperatorMoves
 	TooFewCopies
-	// The rest hold up a move that is under way.
+	// DiskFull and the values after it block a reassignment that is already running.
 	DiskFull
 	LacksFiles
 	LeaderCorrupt
@@ -109,32 +119,34 @@ const (
 	TooSlow
 )
 
-// Stuck is such a partition.
+// Stuck describes a partition that should be reassigned but cannot be, or whose reassignment makes no progress.
 type Stuck struct {
 	Topic     *meta.Topic
 	Partition kafka.PartitionIndex
 	Why       Obstacle
-	Broker    kafka.BrokerID // that is in the way; else the one whose replica should move
+	// Broker is the broker that causes the obstacle. If no broker does, it is the broker whose replica should move.
+	Broker kafka.BrokerID
 }
 
-// Plan is everything that is left to do, as far as it can be told now.
+// Plan holds all remaining reassignment work, as far as it can be determined now.
 type Plan struct {
-	// Moves have not begun. Cancels come first, then the most urgent.
+	// Moves holds the reassignments that have not started. Cancellations come first, then the rest by urgency.
 	Moves []Move
-	// Running are under way, those of operators too.
+	// Running holds the reassignments in progress, including those that operators started.
 	Running []Move
 	Stuck   []Stuck
-	// WaitsFor is the broker that holds a balance up; NoBroker: none does.
+	// WaitsFor is the broker that a balance is waiting for, or NoBroker.
 	WaitsFor kafka.BrokerID
-	// Cramped are the brokers that could take the replica of a dead one, if they had so many bytes more.
+	// SpaceNeeded maps each broker that lacks the disk space for an urgent move, such as replacing a dead broker's
+	// replica, to the number of bytes that it lacks.
 	Cramped map[kafka.BrokerID]int64
 
 	layout *layout
-	image  *meta.Image // newer than that of the layout, if the plan was resumed
-	next   *[]Move     // nil: not chosen yet
+	image  *meta.Image // image is the current metadata. It is newer than the layout's image if the plan was resumed.
+	next   *[]Move     // next caches the result of Next. It is nil until the first call.
 }
 
-// Make plans.
+// Make computes a reassignment plan from the metadata and the disk reports.
 func Make(in Input) *Plan {
 	l := newLayout(in)
 	plan := &Plan{WaitsFor: kafka.NoBroker, layout: l, image: in.Image}
@@ -166,13 +178,15 @@ func Make(in Input) *Plan {
 	return plan
 }
 
-// IsBalanced reports whether a balance has nothing left to do.
+// IsBalanced reports whether a balance is complete: it waits for no broker, and the planner has no pending or
+// running moves.
 func (p *Plan) IsBalanced() bool {
 	isPlanned := func(m Move) bool { return m.Cause != meta.NoMove }
 	return p.WaitsFor == kafka.NoBroker && len(p.Moves) == 0 && !slices.ContainsFunc(p.Running, isPlanned)
 }
 
-// HasWork reports whether Make could find anything to do, or to watch. It looks at no settled partition.
+// HasWork reports whether Make could find any reassignment to plan or to monitor. It is cheap, because it skips
+// partitions that are in their normal state.
 func HasWork(in Input) bool {
 	l := emptyLayout(in)
 	for _, h := range l.hosts {

@@ -10,26 +10,29 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// IsCrowded reports whether deleted topics have to leave the disk, if that relieves it.
+// IsOverPurgeLimit reports whether the disk is so full that deleted topics must be purged early, provided that this
+// frees enough space.
 func (d *Disk) IsCrowded(s config.Growth) bool {
 	return d.Full || d.Total > 0 && d.Used() > d.share(s.PurgeFill)
 }
 
-// MayPurge reports whether Crowding needs the sizes of the disk's topics.
+// MayPurge reports whether the disk is full enough that deleted topics may have to be purged. PurgeForSpace then
+// needs the sizes of the disk's topics.
 func (d *Disk) MayPurge(s config.Growth) bool { return d.IsCrowded(s) || d.stopsWaiting(s) }
 
-// stopsWaiting reports whether topics that wait for groups may refuse producers.
+// isOverGroupsLimit reports whether the disk is so full that topics whose retention waits for consumer groups
+// (`retention.groups`) may reject producers.
 func (d *Disk) stopsWaiting(s config.Growth) bool {
 	return d.Total > 0 && d.Used() >= d.share(s.GroupsFill)
 }
 
-// Purge names deleted topics that are to go for good.
+// Purge lists deleted topics that are to be removed permanently, with the reason.
 type Purge struct {
 	Topics []*meta.Topic
 	Reason string
 }
 
-// Expired are the deleted topics whose time is up.
+// Expired returns the deleted topics whose topic.delete.retention.ms has passed.
 func Expired(image *meta.Image, now kafka.Timestamp) Purge {
 	purge := Purge{Reason: "topic.delete.retention.ms has passed"}
 	for t := range image.Held() {
@@ -40,8 +43,9 @@ func Expired(image *meta.Image, now kafka.Timestamp) Purge {
 	return purge
 }
 
-// Crowding are the deleted topics that the first broker in need has to lose, the oldest first. cramped is Plan.Cramped.
-// Only reports from the metadata offset since count: an older one would not show what the last purge has freed.
+// PurgeForSpace returns the deleted topics to purge, oldest first, for the first broker that is short of disk space
+// or open files. `needed` is Plan.SpaceNeeded. Disk reports from before the metadata offset `since` are ignored,
+// because they do not show the space that the last purge freed.
 func Crowding(in Input, cramped map[kafka.BrokerID]int64, since kafka.Offset) Purge {
 	image, disks := in.Image, in.Disks
 	for _, id := range slices.Sorted(maps.Keys(disks)) {
@@ -63,7 +67,8 @@ func Crowding(in Input, cramped map[kafka.BrokerID]int64, since kafka.Offset) Pu
 	return Purge{}
 }
 
-// relieving are the deleted topics without which a disk is not crowded, or else takes writes again.
+// topicsToFreeDisk returns the deleted topics whose purge would bring the disk below the purge limit. If that is
+// impossible or unnecessary, it returns the topics whose purge would let blocked writes resume, if any.
 func relieving(in Input, d *Disk) []*meta.Topic {
 	if !d.IsCrowded(in.Settings) {
 		return reopening(in, d)
@@ -82,7 +87,8 @@ func relieving(in Input, d *Disk) []*meta.Topic {
 	return list
 }
 
-// reopening are the deleted topics without which those on a disk that wait for groups take writes again.
+// topicsToResumeWrites returns the deleted topics whose purge would free enough of the disk for topics with
+// `retention.groups` to accept writes again.
 func reopening(in Input, d *Disk) []*meta.Topic {
 	waits := func(t TopicSizes) bool {
 		topic := in.Image.Served().TopicByID(t.ID)
@@ -94,7 +100,7 @@ func reopening(in Input, d *Disk) []*meta.Topic {
 	return oldestWith(in.Image, d, d.Used()-d.share(in.Settings.GroupsFill-config.ReopenPercent)+1)
 }
 
-// Percent is how full the disk is; 0 if that is not known.
+// Percent returns the disk usage in percent, or 0 if it is unknown.
 func (d *Disk) Percent() int {
 	if d.Total <= 0 {
 		return 0
@@ -102,7 +108,8 @@ func (d *Disk) Percent() int {
 	return int(100 * float64(d.Used()) / float64(d.Total))
 }
 
-// oldestWith are the oldest deleted topics that have so many bytes on a disk together; none if all have fewer.
+// oldestTotaling returns the oldest deleted topics that together occupy at least `bytes` on the disk. It returns
+// nil if all deleted topics together occupy less.
 func oldestWith(image *meta.Image, d *Disk, bytes int64) (list []*meta.Topic) {
 	sizes := d.sizes()
 	for _, t := range image.DeletedTopics() {
@@ -117,7 +124,8 @@ func oldestWith(image *meta.Image, d *Disk, bytes int64) (list []*meta.Topic) {
 	if bytes > 0 {
 		return nil
 	}
-	for n := len(list) - 2; n >= 0; n-- { // 1 MB need not go with the 50 GB that make the room
+	// Keep older topics that are not needed to reach the total, such as 1 MB next to the 50 GB that free the space.
+	for n := len(list) - 2; n >= 0; n-- {
 		if size := sizes[list[n].ID]; bytes+size <= 0 {
 			bytes += size
 			list = slices.Delete(list, n, n+1)
@@ -126,7 +134,7 @@ func oldestWith(image *meta.Image, d *Disk, bytes int64) (list []*meta.Topic) {
 	return list
 }
 
-// sizes are the bytes of each topic.
+// sizes returns the total bytes of each topic on this disk.
 func (d *Disk) sizes() map[kafka.TopicID]int64 {
 	sizes := make(map[kafka.TopicID]int64, len(d.Topics))
 	for _, t := range d.Topics {
@@ -137,7 +145,7 @@ func (d *Disk) sizes() map[kafka.TopicID]int64 {
 	return sizes
 }
 
-// oldestOn is the oldest deleted topic with a replica on a broker, or none.
+// oldestOn returns the oldest deleted topic that has a replica on the broker, or nil if there is none.
 func oldestOn(image *meta.Image, id kafka.BrokerID) []*meta.Topic {
 	for _, t := range image.DeletedTopics() {
 		if slices.ContainsFunc(t.Partitions, func(p meta.Partition) bool { return p.HasReplica(id) }) {

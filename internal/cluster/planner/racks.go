@@ -7,8 +7,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// spread gives partitions more racks: those that were narrowed while a rack was down, and in a balance all. An operator may have
-// chosen the racks of the others.
+// spread plans moves that distribute partitions over more racks. It handles the partitions that the planner placed
+// in fewer racks while a rack was down. Other partitions are handled only if `all` is true, as in a balance,
+// because an operator may have chosen their racks on purpose.
 func (l *layout) spread(all bool) {
 	racks, reach := racksOf(l.hosts), l.openRacks()
 	for i := range l.parts {
@@ -20,7 +21,7 @@ func (l *layout) spread(all bool) {
 		if p.Narrowed {
 			cause = meta.MoveSpread
 		}
-		for n := len(p.to) - 1; n >= 0; n-- { // from the end: the preferred leader stays
+		for n := len(p.to) - 1; n >= 0; n-- { // Start with the last replica, so that the preferred leader stays in place.
 			if neighbours(p.to, p.to[n]) == 0 || !p.Narrowed && !l.mayGive(p, p.to[n]) {
 				continue
 			}
@@ -28,16 +29,17 @@ func (l *layout) spread(all bool) {
 				l.exchange(p, n, h, cause)
 			}
 		}
-		p.narrowed = p.narrowed && racksOf(p.to) < racks // the mark stays for a rack that is still down
+		// Keep the partition marked as narrowed while one of the racks is still down.
+		p.narrowed = p.narrowed && racksOf(p.to) < racks
 	}
 }
 
-// openRacks counts the racks in which a broker is open.
+// openRacks returns the number of racks that have a live broker that is not being emptied.
 func (l *layout) openRacks() int {
 	return racksOf(slices.DeleteFunc(slices.Clone(l.hosts), func(h *host) bool { return h.standing != open }))
 }
 
-// isNarrow reports whether replicas are in fewer racks than they could be, of so many.
+// isNarrow reports whether the replicas span fewer racks than they could, given that `racks` racks are available.
 func (l *layout) isNarrow(replicas []kafka.BrokerID, racks int) bool {
 	return racksOf(l.hostsOf(replicas)) < min(len(replicas), racks)
 }

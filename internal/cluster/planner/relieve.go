@@ -6,8 +6,9 @@ import (
 	"slices"
 )
 
-// relieve takes replicas from disks that are too full, whatever that does to the balance. The disks take turns: one new broker
-// gets each partition only once, and the first of three full disks would use them all up.
+// relieve moves replicas off disks that are too full, even if that worsens the balance. The disks take turns: a new
+// broker can receive each partition only once, so the first of three full disks would otherwise use up all the
+// partitions.
 func (s *scale) relieve() {
 	anywhere := func(*host) bool { return true }
 	for _, from := range slices.Clone(s.open) {
@@ -39,7 +40,7 @@ func (s *scale) isCrowded(h *host) bool {
 	return h.disk != nil && h.disk.Total > 0 && h.used-h.freed > h.disk.share(s.in.Settings.MoveFill+relieveAbove)
 }
 
-// getsRoom reports whether a move that can end is taking bytes from the broker.
+// isFreeingSpace reports whether a running reassignment that is able to complete will remove data from the broker.
 func (l *layout) getsRoom(h *host) bool {
 	for i := range l.parts {
 		if p := &l.parts[i]; p.class == heavy && p.holdUp == nil && slices.Contains(p.Removing, h.id) && p.canEndWithout(nil) {
@@ -49,7 +50,9 @@ func (l *layout) getsRoom(h *host) bool {
 	return false
 }
 
-// canEndWithout reports whether a move can end while full disks stay full, if one with room takes the place of leaving.
+// canEndWithout reports whether enough target replicas can get in sync to complete a reassignment while the full
+// disks stay full. It assumes that a broker with free space replaces `leaving`. With a nil `leaving`, it checks the
+// running reassignment.
 func (p *part) canEndWithout(leaving *host) bool {
 	copies := 0
 	for _, h := range p.to {

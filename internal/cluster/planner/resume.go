@@ -7,9 +7,11 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Resume is what is left of a plan now. It costs what the plan's moves do, and needs no sizes of replicas in the disks' reports.
-// It is nil where the plan has to be made anew: a broker has changed, somebody else moves a partition, a disk may get too full,
-// or it has nothing left to do. Only a new plan tells that a balance has ended.
+// Resume returns the remainder of the plan for the current input. Its cost is proportional to the plan's moves, and
+// it needs no replica sizes in the disk reports.
+//
+// It returns nil if a new plan is needed: a broker has changed, a reassignment outside the plan is running, a disk
+// might get too full, or nothing is left to do. Only a new plan can establish that a balance has ended.
 func (p *Plan) Resume(in Input) *Plan {
 	if !p.layout.holdsFor(in) {
 		return nil
@@ -45,7 +47,8 @@ func countMoving(image *meta.Image) (n int) {
 	return n
 }
 
-// holdsFor reports whether the brokers, the topics and what operators want are still as they were.
+// isValidFor reports whether the brokers, the partition count, the deleted topics, the settings and the balance
+// request in `in` are the same as when the layout was built.
 func (l *layout) holdsFor(in Input) bool {
 	was, is := l.in.Image, in.Image
 	isSame := func(a, b *host) bool {
@@ -56,8 +59,9 @@ func (l *layout) holdsFor(in Input) bool {
 		was.DeletedVolume() == is.DeletedVolume() && slices.EqualFunc(l.hosts, newHosts(in), isSame)
 }
 
-// hasRoom reports whether the moves under way and the next ones fit into the space that is free now. What has arrived of them
-// counts twice, and so does what a broker lacked of its own replicas when the plan was made.
+// hasRoom reports whether the running moves and the next moves fit into the currently free disk space. The estimate
+// is conservative: it counts twice the data that has already been copied, and the data that lagging replicas have
+// fetched since the plan was made.
 func (p *Plan) hasRoom(in Input) bool {
 	coming := map[kafka.BrokerID]int64{}
 	for _, m := range slices.Concat(p.Running, p.Next()) {

@@ -8,38 +8,42 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Stall is how a move under way makes no progress.
+// Stall is the way in which a running reassignment fails to make progress.
 type Stall uint8
 
-// The stalls. The zero one is none.
+// These are the values of Stall. Zero means that the reassignment is not stalled.
 const (
-	Standing Stall = iota + 1 // nothing arrives
-	Losing                    // the partition grows at least as fast as it is copied
+	Standing Stall = iota + 1 // No data arrives at the new replicas.
+	Losing                    // The partition grows at least as fast as it is copied.
 )
 
 const (
-	// StandingAfter is for how long nothing may arrive, besides what the throttle explains.
+	// IdleTimeout is how long a reassignment may copy nothing before it counts as stalled. The delay that the
+	// replication throttle can cause is added to it.
 	StandingAfter = 30 * time.Second
-	// losingAfter is the time in which what is left to copy has to shrink.
+	// outpacedWindow is the period within which the bytes left to copy must decrease. Otherwise the reassignment
+	// counts as too slow.
 	losingAfter = 5 * time.Minute
-	// turnBytes pass the throttle between two fetches of one move: a large batch for each of a broker's moves.
+	// bytesBetweenFetches is how much data may pass the throttle between two fetches of the same reassignment: one
+	// large batch for each of the broker's concurrent reassignments.
 	turnBytes = movesPerBroker << 20
 )
 
-// Watch is what has been seen of the moves under way. The zero one has seen nothing.
+// ProgressTracker holds the observed progress of each running reassignment. The zero value is ready to use.
 type Watch map[kafka.TopicIDPartition]watched
 
 type watched struct {
 	target []kafka.BrokerID
-	held   int64     // bytes of the replicas that the move waits for
-	heldAt time.Time // since when
-	left   int64     // what they lacked at leftAt
+	held   int64     // copied is the total size of the target replicas that are not in sync yet.
+	heldAt time.Time // copiedAt is when `copied` last changed.
+	left   int64     // left is the number of bytes that remained to be copied at the time leftAt.
 	leftAt time.Time
-	losing bool // that was no less than losingAfter before
+	losing bool // outpaced is true if `left` did not decrease during the last outpacedWindow.
 	stall  Stall
 }
 
-// After is the watch once it has seen a plan; nil stands for one without moves.
+// After returns the tracker updated with the replica sizes in `plan`. A nil plan means that no reassignment is
+// running.
 func (w Watch) After(plan *Plan, now time.Time) Watch {
 	if plan == nil {
 		return nil
@@ -85,7 +89,7 @@ func (x watched) after(held, left int64, now time.Time, patience time.Duration) 
 	return x
 }
 
-// Stalls is Input.Stalls.
+// Stalls returns the stalled reassignments, for use as Input.Stalls.
 func (w Watch) Stalls() map[kafka.TopicIDPartition]Stall {
 	stalls := map[kafka.TopicIDPartition]Stall{}
 	for id, x := range w {
@@ -96,12 +100,13 @@ func (w Watch) Stalls() map[kafka.TopicIDPartition]Stall {
 	return stalls
 }
 
-// behind are the brokers of a move's target that are not in sync.
+// laggingTargets returns the brokers in a reassignment's target that are not in the ISR yet.
 func (l *layout) behind(p *part) []*host {
 	return slices.DeleteFunc(l.hostsOf(p.Target()), func(h *host) bool { return p.InSync(h.id) })
 }
 
-// whyStalled is nil for a move that makes progress. Where only full disks are left to copy, it needs no time to tell.
+// whyStalled returns why a running reassignment is stuck, or nil if it makes progress. If all lagging target
+// replicas are on full disks, it reports DiskFull immediately, without waiting for a stall to be observed.
 func (l *layout) whyStalled(p *part) *Stuck {
 	behind, stall := l.behind(p), l.in.Stalls[p.id()]
 	withRoom := slices.DeleteFunc(slices.Clone(behind), (*host).isFull)
@@ -134,7 +139,8 @@ func (l *layout) whyStalled(p *part) *Stuck {
 	return because(NoProgress, withRoom[0])
 }
 
-// listStalled adds the stalled moves to what is stuck, unless the plan changes them or has listed them.
+// listStalled adds the stalled reassignments to plan.Stuck, except those that the plan changes or has already
+// listed.
 func (l *layout) listStalled(plan *Plan) {
 	for i := range l.parts {
 		if p := &l.parts[i]; p.holdUp != nil && p.cause == meta.NoMove && p.urgency() == urgencies {

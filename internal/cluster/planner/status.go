@@ -10,21 +10,22 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// ListedMax bounds each list of partitions in a Status.
+// ListedMax is the maximum length of each list of partitions in a Status.
 const ListedMax = 1000
 
-// Status is what GET /v1/moves answers: a plan for people.
+// Status describes a reassignment plan for operators. It is the response to GET /v1/moves.
 type Status struct {
-	// Available is false below the feature level of moves. Then only the moves of operators run.
+	// Available is false if the feature level is too low for planned reassignments. Only reassignments that
+	// operators start run in that case.
 	Available bool `json:"available"`
 	Balancing bool `json:"balancing"`
-	// Waits says what holds a balance up; empty: nothing.
+	// Waits explains what a balance is waiting for. It is empty if the balance is not blocked.
 	Waits string `json:"balance_waits,omitempty"`
-	// Refusal says why what a preview has asked about cannot be done; empty: it can.
+	// Refusal explains why the previewed change cannot be carried out. It is empty if the change is possible.
 	Refusal string `json:"refusal,omitempty"`
 
 	Brokers []BrokerStatus `json:"brokers"`
-	// Retired are the ids of brokers that were decommissioned.
+	// Retired lists the ids of brokers that were decommissioned.
 	Retired []kafka.BrokerID `json:"decommissioned"`
 
 	Running      []MoveStatus  `json:"running"`
@@ -35,50 +36,53 @@ type Status struct {
 	StuckCount   int           `json:"stuck_count"`
 
 	BytesLeft int64 `json:"bytes_left"`
-	// SecondsLeft is what the busiest broker takes at move.bytes.per.second.
-	SecondsLeft    int64 `json:"seconds_left"`
-	ReplaceAfterMs int64 `json:"replace_after_ms"` // -1: never
+	// SecondsLeft estimates the remaining time: how long the broker with the most incoming data needs at
+	// move.bytes.per.second.
+	SecondsLeft int64 `json:"seconds_left"`
+	// ReplaceAfterMs is how long a broker may be down before its replicas are replaced. -1 means never.
+	ReplaceAfterMs int64 `json:"replace_after_ms"`
 }
 
-// IsStalled reports whether every move under way waits for something, so that SecondsLeft means nothing.
+// IsStalled reports whether every running reassignment is blocked, in which case SecondsLeft is meaningless.
 func (s Status) IsStalled() bool {
 	return len(s.Running) > 0 && !slices.ContainsFunc(s.Running, func(m MoveStatus) bool { return m.Waits == "" })
 }
 
-// BrokerStatus is a broker now, and when the plan is carried out.
+// BrokerStatus describes a broker's current state and load, and its load after the plan has been carried out.
 type BrokerStatus struct {
 	ID    kafka.BrokerID `json:"id"`
 	Rack  string         `json:"rack,omitempty"`
-	State string         `json:"state"` // up, down or dead
-	Stage string         `json:"stage"` // staying, draining or leaving
-	// DownMs is for how long this controller has known it to be down.
+	State string         `json:"state"` // State is "up", "down" or "dead".
+	Stage string         `json:"stage"` // Stage is "staying", "draining" or "leaving".
+	// DownMs is how long this controller has known the broker to be down.
 	DownMs      int64 `json:"down_ms,omitempty"`
-	DiskPercent int   `json:"disk_percent"` // -1: not known
-	// Crowded: its disk is too full to take replicas.
+	DiskPercent int   `json:"disk_percent"` // DiskPercent is the disk usage, or -1 if unknown.
+	// Crowded is true if the broker's disk is too full to take more replicas.
 	Crowded bool `json:"crowded,omitempty"`
-	// Spares are removed replicas whose files it still keeps.
+	// RetainedReplicas is the number of removed replicas and old copies whose files the broker still has.
 	Spares int `json:"spares,omitempty"`
-	// Strays are directories that wait for an operator, and may have the only copy of lost records.
+	// Strays is the number of stray log directories. An operator must inspect them, because they may hold the only
+	// copy of lost records.
 	Strays int   `json:"strays,omitempty"`
 	Now    Share `json:"now"`
 	After  Share `json:"after"`
 }
 
-// Share is what a broker holds. Leaders are the preferred ones.
+// BrokerLoad counts the replicas, preferred leaderships and bytes on one broker.
 type Share struct {
 	Replicas int   `json:"replicas"`
 	Leaders  int   `json:"leaders"`
 	Bytes    int64 `json:"bytes"`
 }
 
-// Place names a partition.
+// Place identifies a partition in a status report.
 type Place struct {
 	Topic     string               `json:"topic"`
 	Deleted   bool                 `json:"deleted,omitempty"`
 	Partition kafka.PartitionIndex `json:"partition"`
 }
 
-// String is "orders/3".
+// String formats the partition as in "orders/3".
 func (p Place) String() string {
 	if p.Deleted {
 		return fmt.Sprintf("%s/%d (deleted)", p.Topic, p.Partition)
@@ -90,24 +94,24 @@ func placeOf(t *meta.Topic, index kafka.PartitionIndex) Place {
 	return Place{Topic: t.PlainName(), Deleted: t.Deleted != nil, Partition: index}
 }
 
-// MoveStatus is one move.
+// MoveStatus describes one running or planned reassignment.
 type MoveStatus struct {
 	Place
 	From      []kafka.BrokerID `json:"from"`
 	To        []kafka.BrokerID `json:"to"`
-	Cause     string           `json:"cause"` // replace, drain, racks, balance, operator or cancel
+	Cause     string           `json:"cause"` // Cause is "replace", "drain", "racks", "balance", "operator" or "cancel".
 	BytesLeft int64            `json:"bytes_left"`
-	// Waits says what a move under way waits for, besides copying.
+	// Waits explains what blocks the reassignment. It is empty if the reassignment only needs time to copy.
 	Waits string `json:"waits,omitempty"`
 }
 
-// StuckStatus is a partition that should move, and cannot.
+// StuckStatus describes a partition that should be reassigned but cannot be.
 type StuckStatus struct {
 	Place
 	Reason string `json:"reason"`
 }
 
-// Status describes the plan.
+// Status describes the plan for operators.
 func (p *Plan) Status() Status {
 	l := p.layout
 	s := Status{Available: l.in.Image.FeatureLevel() >= meta.LevelMoves, Balancing: l.in.Image.IsBalancing(), Brokers: l.brokerStatuses(),
@@ -200,7 +204,7 @@ func (l *layout) brokerStatuses() []BrokerStatus {
 	return list
 }
 
-// Reason says what is in the way, and what to do.
+// Reason explains what blocks the reassignment, and what the operator can do.
 func (s Stuck) Reason() string {
 	if s.Topic != nil && s.Topic.Deleted != nil {
 		return s.obstacle() + ". Its topic is deleted: `holdfast topic purge` gives it up"
@@ -242,7 +246,8 @@ func (s Stuck) obstacle() string {
 	return "another target would drop a complete copy that is needed: wait until more replicas are in sync"
 }
 
-// Refusal says why some brokers cannot be emptied as the cluster is; empty: they can, perhaps after a wait.
+// Refusal explains why the given brokers cannot be emptied in the cluster's current state. It returns "" if they
+// can, possibly after temporary obstacles have cleared.
 func (p *Plan) Refusal(brokers []kafka.BrokerID) string {
 	lasting := slices.DeleteFunc(slices.Clone(p.Stuck),
 		func(s Stuck) bool { return s.Why >= NoLeader || !slices.Contains(brokers, s.Broker) })
@@ -253,31 +258,32 @@ func (p *Plan) Refusal(brokers []kafka.BrokerID) string {
 	return fmt.Sprintf("%d partition(s) cannot move, such as %s: %s", len(lasting), placeOf(first.Topic, first.Partition), first.Reason())
 }
 
-// Deletions is what GET /v1/deleted answers.
+// Deletions describes the deleted topics that are kept for undeletion. It is the response to GET /v1/deleted.
 type Deletions struct {
-	// KeptForMs is how long a topic that is deleted now is kept; 0: not at all.
+	// KeptForMs is how long a topic that is deleted now would be kept. With 0, it is removed immediately.
 	KeptForMs int64 `json:"kept_for_ms"`
-	// Crowded are the brokers from whose disks deleted topics may be purged at once.
+	// Crowded lists the brokers whose disks are so full that deleted topics may be purged immediately.
 	Crowded []kafka.BrokerID `json:"crowded_brokers"`
 	Topics  []DeletedTopic   `json:"topics"`
 }
 
-// DeletedTopic is one that can come back.
+// DeletedTopic describes a deleted topic that can still be undeleted.
 type DeletedTopic struct {
 	Topic      string          `json:"topic"`
 	ID         string          `json:"id"`
 	Partitions int             `json:"partitions"`
-	Bytes      int64           `json:"bytes"` // of all replicas
+	Bytes      int64           `json:"bytes"` // Bytes is the total size of all replicas.
 	DeletedAt  kafka.Timestamp `json:"deleted_ms"`
 	KeptUntil  kafka.Timestamp `json:"kept_until_ms"`
 	By         kafka.Principal `json:"deleted_by,omitempty"`
-	// Reused: another topic has had its name since.
+	// Reused is true if another topic has had the same name since the deletion.
 	Reused bool `json:"name_reused"`
-	// Partial: it began as a copy, and is not known to be whole.
+	// Partial is true if the topic began as a copy of another topic and is not known to be complete.
 	Partial bool `json:"partial_copy,omitzero"`
 }
 
-// DescribeDeletions lists the deleted topics if all is set, the oldest first.
+// DescribeDeletions reports how long deleted topics are kept, and which disks are too full to keep them. If `all`
+// is true, it also lists the deleted topics, oldest first.
 func DescribeDeletions(in Input, all bool) Deletions {
 	out := Deletions{Crowded: []kafka.BrokerID{}, Topics: []DeletedTopic{}}
 	if in.Image.FeatureLevel() >= meta.LevelUndelete {

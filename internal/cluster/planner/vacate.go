@@ -7,16 +7,17 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// repairFill is how full the replacement of a dead broker may make a disk, in percent. A move to a fuller one is cancelled.
+// repairFillPercent is how full a disk may get when it takes over a dead broker's replicas. A planned move to a
+// disk that has become fuller is canceled, unless move.disk.max.percent is higher.
 const repairFill = 90
 
-// The order in which partitions get the room that there is.
+// These urgencies give the order in which partitions get the available disk space, the most urgent first.
 const (
 	belowMinISR = iota
 	onDead
 	onDraining
 	ofDeleted
-	urgencies // it has no replica that must go
+	urgencies // The partition has no replica that must be moved.
 )
 
 func (p *part) urgency() int {
@@ -37,7 +38,8 @@ func (p *part) hasDead() bool {
 	return slices.ContainsFunc(p.to, func(h *host) bool { return h.standing == dead })
 }
 
-// reconsider cancels a move of the planner that nobody wants any more, or whose target is too full.
+// cancelIfObsolete plans to cancel a running reassignment that the planner started, if its drain or balance was
+// called off or a target disk is too full.
 func (l *layout) reconsider(p *part) {
 	if p.Move == meta.NoMove || p.Leader == kafka.NoBroker {
 		return
@@ -57,8 +59,9 @@ func (l *layout) reconsider(p *part) {
 	}
 }
 
-// mayKeepOnly reports whether the controller lets the other replicas go at once: one of the ISR is left to lead, and no complete
-// copy goes unless min ISR of them stay.
+// mayKeepOnly reports whether the controller would allow removing all replicas except those for which `stays` is
+// true. A live ISR member must remain as leader, and complete replicas may be removed only if at least min ISR
+// complete replicas remain.
 func (l *layout) mayKeepOnly(p *part, stays func(kafka.BrokerID) bool) bool {
 	complete := slices.Concat(p.ISR, p.ELR)
 	left := slices.DeleteFunc(slices.Clone(complete), func(id kafka.BrokerID) bool { return !stays(id) })
@@ -66,8 +69,9 @@ func (l *layout) mayKeepOnly(p *part, stays func(kafka.BrokerID) bool) bool {
 	return leads && (len(left) == len(complete) || len(left) >= p.MinISR)
 }
 
-// vacate replaces all of a partition's replicas that must go, in one move: it ends only when its whole target is live.
-// Beside a dead broker a live one that drains stays for now, so that the repair does not depend on a place for both.
+// vacate plans one move that replaces all of the partition's replicas on dead or draining brokers. One move must
+// cover them all, because a move completes only when its whole target is live. If a replica is on a dead broker, a
+// replica on a live draining broker stays for now, so that the repair does not depend on finding room for both.
 func (l *layout) vacate(p *part, plan *Plan) {
 	cause, fill := meta.MoveDrain, l.in.Settings.MoveFill
 	if p.hasDead() {
@@ -109,7 +113,8 @@ func (l *layout) vacate(p *part, plan *Plan) {
 	p.narrowed = p.narrowed || narrows
 }
 
-// best is the broker with room that should get a replica beside the chosen ones, nil if there is none.
+// bestTarget returns the best broker with enough disk space for a new replica in addition to those on `chosen`, or
+// nil if there is none.
 func (l *layout) best(p *part, chosen []*host, fill int) (best *host) {
 	for _, h := range l.hosts {
 		if !h.takes() || best != nil && !p.prefers(h, best, chosen) || slices.Contains(chosen, h) {
@@ -122,8 +127,9 @@ func (l *layout) best(p *part, chosen []*host, fill int) (best *host) {
 	return best
 }
 
-// prefers goes by the rack with the fewest of the chosen brokers, then by who reaches them, then by who has a copy,
-// then by who is their partner, then by who has the least.
+// prefers reports whether broker `a` is a better target than `b` for a new replica. The criteria are, in order:
+// fewer of the `chosen` brokers in its rack, fewer broken links to them, not being demoted, already having the
+// data, being closer to them on the placement ring, and lower load.
 func (p *part) prefers(a, b *host, chosen []*host) bool {
 	if a.rack != b.rack {
 		if x, y := neighbours(chosen, a), neighbours(chosen, b); x != y {
@@ -145,7 +151,7 @@ func (p *part) prefers(a, b *host, chosen []*host) bool {
 	return a.compare(b, p.class) < 0
 }
 
-// unreachedOf counts those of some brokers to which the link of this one is broken.
+// unreachedOf returns the number of brokers in `others` to which this broker's link is broken.
 func (h *host) unreachedOf(others []*host) (n int) {
 	for _, o := range others {
 		if o != nil && slices.Contains(h.unreached, o.id) {
@@ -155,7 +161,7 @@ func (h *host) unreachedOf(others []*host) (n int) {
 	return n
 }
 
-// whyNone says why no broker takes a replica beside the chosen ones.
+// whyNoTarget returns `s` with the reason why no broker can take a replica in addition to those on `chosen`.
 func (l *layout) whyNone(p *part, chosen []*host, s Stuck, plan *Plan) Stuck {
 	s.Why = NoBroker
 	waited := kafka.NoBroker
@@ -177,7 +183,8 @@ func (l *layout) whyNone(p *part, chosen []*host, s Stuck, plan *Plan) Stuck {
 	return s
 }
 
-// noteCramped keeps the least that a broker lacks for any replica.
+// recordSpaceNeeded records that a broker lacks `lacks` bytes to take a replica. It keeps the smallest such amount
+// for each broker.
 func (p *Plan) noteCramped(id kafka.BrokerID, lacks int64) {
 	if p.Cramped == nil {
 		p.Cramped = map[kafka.BrokerID]int64{}
@@ -187,7 +194,7 @@ func (p *Plan) noteCramped(id kafka.BrokerID, lacks int64) {
 	}
 }
 
-// whyNarrow says why no broker in a rack that the target lacks takes a replica.
+// whyFewerRacks returns `s` with the reason why no broker outside the racks of `to` can take a replica.
 func (l *layout) whyNarrow(to []*host, s Stuck) Stuck {
 	s.Why = NoRack
 	for _, h := range l.hosts {
@@ -203,7 +210,8 @@ func (l *layout) whyNarrow(to []*host, s Stuck) Stuck {
 	return s
 }
 
-// whyNotYet says what a move that has its target has to wait for; Why is 0 for nothing.
+// whyDelayed returns `s` with the reason why a move to the target `to` cannot start yet. s.Why stays 0 if the move
+// can start.
 func (l *layout) whyNotYet(p *part, to []*host, s Stuck) Stuck {
 	stays := func(id kafka.BrokerID) bool { return !slices.Contains(p.Adding, id) || slices.Contains(to, l.byID[id]) }
 	switch at := slices.IndexFunc(to, func(h *host) bool { return h.standing == away }); {
@@ -211,7 +219,7 @@ func (l *layout) whyNotYet(p *part, to []*host, s Stuck) Stuck {
 		s.Why = OperatorMoves
 	case p.Leader == kafka.NoBroker:
 		s.Why = NoLeader
-	case p.size == 0 && l.host(p.Leader).silent: // nobody has said how large it is
+	case p.size == 0 && l.host(p.Leader).silent: // No broker has reported the partition's size.
 		s.Why, s.Broker = BrokerAway, p.Leader
 	case at >= 0:
 		s.Why, s.Broker = BrokerAway, to[at].id

@@ -9,18 +9,20 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Values are settings by the names in config.PolicyKeys, as config.PolicyIn writes them.
+// Values maps the setting names in config.PolicyKeys to values, in the canonical form that config.PolicyIn
+// produces.
 type Values = map[string]string
 
-// Host is what one broker says.
+// BrokerValues holds one broker's own retention, compaction, durability and min ISR settings.
 type Host struct {
 	ID      kafka.BrokerID
-	Unheard bool   // it has not stated its file yet
-	File    Values // with flags and environment
-	Dynamic Values // set over the wire for it alone
+	Unheard bool   // Unreported is true if the broker has not yet reported its configuration file to the controller.
+	File    Values // File holds the values from the configuration file, including command-line flags and environment variables.
+	Dynamic Values // Dynamic holds the dynamic configuration that was set for this broker only.
 }
 
-// states is the value that counts as that of the broker's file.
+// configured returns the broker's own value for a setting, and whether it has one. A per-broker dynamic value takes
+// precedence over the file.
 func (h Host) states(key string) (string, bool) {
 	if value, set := h.Dynamic[key]; set {
 		return value, true
@@ -29,7 +31,8 @@ func (h Host) states(key string) (string, bool) {
 	return value, set
 }
 
-// alone is the value that the broker would use if the cluster had no default.
+// standalone returns the value that the broker would use if the cluster had no default: its own value, or else the
+// built-in default.
 func (h Host) alone(key string) string {
 	if value, set := h.states(key); set {
 		return value
@@ -37,16 +40,20 @@ func (h Host) alone(key string) string {
 	return config.BuiltIn(key)
 }
 
-// Defaults is all that decides the policy of a topic that sets none.
+// Defaults holds everything that determines the retention, compaction, durability and min ISR of a topic without
+// overrides.
 type Defaults struct {
-	Cluster Values // dynamic
+	Cluster Values // Cluster holds the cluster-wide dynamic defaults.
 	Hosts   []Host
-	Stored  Values // nil: none yet, and each broker has its own defaults
-	// lowered are the settings whose stored default may fall, because of what a broker has stated since Read or Settled.
+	// Stored holds the defaults that the metadata has derived from the brokers' files. It is nil until the first
+	// are stored, and each broker uses its own defaults until then.
+	Stored Values
+	// lowered lists the settings whose stored default may become less safe, because a broker has lowered its value
+	// since Read or Settled.
 	lowered []string
 }
 
-// Read takes them from an image.
+// Read returns the Defaults in a metadata image.
 func Read(image *meta.Image) Defaults {
 	d := Defaults{Cluster: config.PolicyIn(image.Config(meta.ClusterResource()))}
 	if stored := image.Stored(); stored != nil {
@@ -63,12 +70,13 @@ func Read(image *meta.Image) Defaults {
 	return d
 }
 
-// WithFile returns d after a broker has stated its file.
+// WithFile returns d as it is after broker `id` has reported the values in its configuration file.
 func (d Defaults) WithFile(id kafka.BrokerID, file Values) Defaults {
 	return d.withHost(id, func(h *Host) { h.Unheard, h.File = false, file })
 }
 
-// WithDynamic returns d after a broker has got other dynamic settings of its own.
+// WithDynamic returns d as it is after the per-broker dynamic configuration of broker `id` was replaced by
+// `settings`.
 func (d Defaults) WithDynamic(id kafka.BrokerID, settings map[string]string) Defaults {
 	return d.withHost(id, func(h *Host) { h.Dynamic = config.PolicyIn(settings) })
 }
@@ -92,27 +100,32 @@ func (d Defaults) withHost(id kafka.BrokerID, change func(*Host)) Defaults {
 	return next
 }
 
-// agreedBefore, with the name of a setting, is a note among the stored defaults: what the files said until one of them
-// changed. With a stored -1 from a broker that has left, an hour that is raised or lost, and comes back, is no change.
+// previousPrefix, followed by a setting's name, is a key in the stored defaults that remembers what the brokers'
+// files said before one of them changed. For example, suppose a removed broker left a stored retention of -1 and
+// all files say one hour. If one file's value is raised or lost and then returns to one hour, that must not count
+// as lowering the retention.
 const agreedBefore = "before."
 
 func (d Defaults) allState(key string) bool { return len(d.stated(key)) == len(d.Hosts) }
 
-// outlivesFiles reports whether all brokers state a value, and the stored default keeps more.
+// storedKeepsMore reports whether every broker sets a value for `key`, and the stored default keeps more data than
+// all these values.
 func (d Defaults) outlivesFiles(key string) bool {
 	return d.Stored != nil && key != config.MinISRKey && d.allState(key) && d.fromFiles(key) != safest(key, d.stated(key))
 }
 
-// ofFilesAlone is the safest value that any broker would use if the cluster had no default.
+// safestStandalone returns, among the values that the brokers would use if the cluster had no default, the one that
+// keeps the most data.
 func (d Defaults) ofFilesAlone(key string) string {
 	values, _ := d.opinions(key)
 	return safest(key, values)
 }
 
-// asksForLess reports whether the files together keep less than before a broker's change. With a stored -1, an hour
-// that becomes two hours asks for more, although two hours are less than what is in force.
+// filesKeepLess reports whether the brokers' files, taken together, keep less data than they did before one
+// broker's change. The comparison is not with the stored default: with a stored retention of -1, a change from one
+// hour to two is an increase, although two hours are less than the value in force.
 func (d Defaults) asksForLess(key string, before Defaults) bool {
-	if key == config.MinISRKey { // it deletes nothing, and follows when all files agree
+	if key == config.MinISRKey { // Min ISR deletes nothing, so its default changes as soon as all files agree.
 		return true
 	}
 	now := d.ofFilesAlone(key)
@@ -121,8 +134,9 @@ func (d Defaults) asksForLess(key string, before Defaults) bool {
 	return isBelow(before.ofFilesAlone(key)) && (!noted || isBelow(agreed))
 }
 
-// changedSince lists the settings of which the broker states another value. Its first statement changes nothing:
-// a broker that joins in place of a lost one must not finish what the loss began.
+// changedSince returns the settings whose value on this broker differs from `before`. A broker's first report
+// counts as no change, so that a broker that replaces a lost broker cannot lower a default that the lost broker had
+// kept high.
 func (h Host) changedSince(before Host) []string {
 	return slices.DeleteFunc(config.PolicyKeys(), func(key string) bool {
 		was, wasSet := before.states(key)
@@ -131,7 +145,7 @@ func (h Host) changedSince(before Host) []string {
 	})
 }
 
-// Unheard lists the brokers that have not stated their files.
+// Unreported returns the brokers that have not yet reported their configuration files to the controller.
 func (d Defaults) Unheard() (ids []kafka.BrokerID) {
 	for _, h := range d.Hosts {
 		if h.Unheard {
@@ -141,7 +155,7 @@ func (d Defaults) Unheard() (ids []kafka.BrokerID) {
 	return ids
 }
 
-// stated are the values of the brokers that state one.
+// configuredValues returns the values of `key` on those brokers that set it explicitly.
 func (d Defaults) stated(key string) (values []string) {
 	for _, h := range d.Hosts {
 		if value, set := h.states(key); set {
@@ -151,7 +165,8 @@ func (d Defaults) stated(key string) (values []string) {
 	return values
 }
 
-// InForce are the defaults that every broker obeys once some are stored. A derived min ISR is left out.
+// InForce returns the defaults that every broker applies once stored defaults exist. Min ISR is omitted if it is
+// derived from the replication factor.
 func (d Defaults) InForce() Values {
 	values := Values{}
 	for _, key := range config.PolicyKeys() {
@@ -180,12 +195,14 @@ func (d Defaults) inForce(key string) string {
 	return safest(key, values)
 }
 
-// fromFiles is the default where the cluster has no dynamic one, of a setting other than min ISR.
+// fromFiles returns the default that applies if the cluster has no dynamic default: the safest of the stored
+// default and the brokers' own values. It must not be used for min ISR.
 func (d Defaults) fromFiles(key string) string {
 	return safest(key, append(d.stated(key), d.stored(key)))
 }
 
-// stored keeps everything where a value is missing.
+// stored returns the stored default of a setting. If the value is missing, it returns the value that keeps all
+// data, or "" for min ISR.
 func (d Defaults) stored(key string) string {
 	if value, set := d.Stored[key]; set || key == config.MinISRKey {
 		return value
@@ -199,9 +216,9 @@ func put(values Values, key, value string) {
 	}
 }
 
-// Settled returns d with the defaults that are to be stored now. Nothing changes while a broker is unheard:
-// its file may keep more. minISR is that of the controller's file, or empty; it was in force before the first
-// defaults.
+// Settled returns d with the defaults that should be stored in the metadata now. Nothing changes while any broker
+// has not reported its file, because that file may keep more data. `minISR` is the value in the controller's file,
+// or "", which was in force before the first defaults were stored.
 func (d Defaults) Settled(minISR string) Defaults {
 	if len(d.Hosts) == 0 || len(d.Unheard()) > 0 {
 		return d
@@ -221,7 +238,8 @@ func (d Defaults) Settled(minISR string) Defaults {
 	return d
 }
 
-// first are the safest values that any broker uses.
+// initial returns the first defaults to store: for each setting, the safest value that any broker uses. Min ISR is
+// taken from `minISR`.
 func (d Defaults) first(minISR string) Values {
 	values := Values{}
 	for _, key := range config.PolicyKeys() {
@@ -242,14 +260,16 @@ func (d Defaults) next(key string) string {
 	case len(stated) < len(d.Hosts):
 		return d.stored(key)
 	case key == config.MinISRKey && slices.Min(stated) != slices.Max(stated):
-		return d.stored(key) // one file with a 3 would stop all writes at the next restart of a broker
+		// Wait until all files agree: a single file with min ISR 3 would stop all writes at the next restart of a
+		// broker.
+		return d.stored(key)
 	case !slices.Contains(d.lowered, key):
 		return safest(key, append(stated, d.stored(key)))
 	}
 	return safest(key, stated)
 }
 
-// IsSettled reports whether Settled would store nothing new.
+// IsSettled reports whether the stored defaults are up to date, so that Settled would not change them.
 func (d Defaults) IsSettled() bool {
 	next := d.Settled("").Stored
 	return (next == nil) == (d.Stored == nil) && maps.Equal(next, d.Stored)

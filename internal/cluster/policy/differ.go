@@ -11,8 +11,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Differences has a line for each setting on which brokers disagree, and for each stored default in force that
-// none of them states. It names the value in force, and whose it is.
+// Differences returns one message for each setting on which the brokers disagree, and for each stored default that
+// is in force although no broker's file has that value. A message names the value in force and where it comes from.
 func (d Defaults) Differences() (lines []string) {
 	for _, key := range config.PolicyKeys() {
 		values, who := d.opinions(key)
@@ -38,8 +38,8 @@ func (d Defaults) Differences() (lines []string) {
 	return lines
 }
 
-// isLeftOver reports whether a stored default is in force that keeps more than any broker would alone, as after
-// the one that stated it has left.
+// isLeftOver reports whether the value in force is a stored default that keeps more data than any broker's own
+// value. That happens, for example, after the broker that had this value has left.
 func (d Defaults) isLeftOver(key string) bool {
 	values, _ := d.opinions(key)
 	if d.Stored == nil || len(values) == 0 || d.inForce(key) != d.stored(key) || slices.Contains(values, d.stored(key)) {
@@ -49,7 +49,8 @@ func (d Defaults) isLeftOver(key string) bool {
 	return alone != d.stored(key) && Safer(key, alone, d.stored(key)) == d.stored(key)
 }
 
-// advice says how to keep such a default, and how to lower it to what the brokers would use.
+// advice tells the operator how to keep a leftover stored default, and how to lower it to `alone`, the value that
+// the brokers would use without it.
 func advice(key, alone string) string {
 	lower := "state it in every file, and then lower it in all of them"
 	if k, _ := config.BrokerKey(key); k.Dynamic && (key != config.MinISRKey || alone != "") {
@@ -61,7 +62,8 @@ func advice(key, alone string) string {
 	return "To keep it, set it in every broker's file. To lower it, " + lower
 }
 
-// opinions are the values that brokers would use alone, in the order of the brokers, and who would.
+// standaloneValues returns the distinct values that the brokers would use if the cluster had no default, in broker
+// order, and the brokers that have each value.
 func (d Defaults) opinions(key string) (values []string, who map[string][]kafka.BrokerID) {
 	who = map[string][]kafka.BrokerID{}
 	for _, h := range d.Hosts {
@@ -77,7 +79,7 @@ func (d Defaults) opinions(key string) (values []string, who map[string][]kafka.
 	return values, who
 }
 
-// outcome says what becomes of a difference.
+// outcome returns a sentence that says which value is in force for a setting on which the brokers disagree.
 func (d Defaults) outcome(key string, who map[string][]kafka.BrokerID) string {
 	dynamic, overridden := d.Cluster[key]
 	value := d.inForce(key)
@@ -96,7 +98,7 @@ func (d Defaults) outcome(key string, who map[string][]kafka.BrokerID) string {
 	return fmt.Sprintf("In force is %s, which keeps what any of them keeps", Text(key, value))
 }
 
-// Text is a value for people.
+// Text formats a setting's value for messages, and spells out what an empty value means.
 func Text(key, value string) string {
 	switch {
 	case value != "":
@@ -118,7 +120,8 @@ func brokersText(ids []kafka.BrokerID) string {
 	return "brokers " + strings.Join(words, ", ")
 }
 
-// OfOneBroker is the warning for a policy setting that is changed for a single broker.
+// PerBrokerWarning returns the warning that is shown when a retention, compaction or durability default is changed
+// for a single broker.
 func OfOneBroker(key string) string {
 	return key + " of a single broker counts like a line in its file, and concerns every replica of its topics: set it for all " +
 		"brokers, or for a topic"

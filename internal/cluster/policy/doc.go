@@ -1,20 +1,25 @@
-// Package policy says what a cluster keeps: the retention, compaction, durability and min ISR of each topic, and
-// how long offsets last. It is pure.
+// Package policy resolves the settings that decide how much data the cluster keeps: each topic's retention,
+// compaction, durability and min ISR, and the retention of committed offsets. The controller, the brokers and the
+// operator tools all use it. It does no I/O, deletes nothing, and does not know whether the metadata image that it
+// is given is current.
 //
-// What it is not: it deletes nothing, and does not know whether the image that it is given is the newest.
+// A value is "safer" than another if it keeps more data. Each broker reports the values in its configuration file
+// to the controller, which derives cluster-wide "stored defaults" from them and keeps these in the metadata.
 //
 // # Invariants
 //
-//  1. From meta.LevelDeletion on, policy is a function of the metadata: the topic's value, else the cluster's
-//     dynamic default, else the default from files. A broker's own file can only make it hold deletion, until
-//     the metadata knows what the file says.
-//  2. The default from files is the safest of the stored one and of what the brokers state. Min ISR is the
-//     stored one.
-//  3. The stored default becomes less safe only when every broker states a value, and the safest of them has just fallen.
-//     A limit that is raised, or a member that leaves or joins, never makes the cluster keep less.
-//  4. Until the first defaults are stored, nothing is deleted. They are the safest that any broker used.
-//  5. One broker's dynamic value counts as its file, and outranks the cluster's if it keeps more.
-//  6. Members that hold no partitions do not count.
+//  1. From meta.LevelDeletion on, the policy depends only on the metadata. The topic's own value comes first, then
+//     the cluster's dynamic default, then the default from the configuration files. A broker's own file can only
+//     suspend deletion on that broker, until the file's values are in the metadata.
+//  2. The default from the files is the safest of the stored default and the values that brokers report. For min
+//     ISR, it is the stored default.
+//  3. A stored default becomes less safe only if every broker sets a value, and the safest of these values has just
+//     been lowered. Raising a limit, or adding or removing a member, never makes the cluster keep less.
+//  4. Nothing is deleted until the first defaults are stored. These are the safest values that any broker was
+//     using.
+//  5. A dynamic value for a single broker counts like a value in that broker's file. It overrides the cluster's
+//     dynamic default if it keeps more.
+//  6. Controller-only members are ignored.
 //
-// safer.go says which of two values keeps more, and leave.go what stays when a member leaves.
+// safer.go decides which of two values keeps more. leave.go preserves the defaults when a member leaves.
 package policy

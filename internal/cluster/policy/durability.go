@@ -10,8 +10,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// MayDifferInDurability reports whether two brokers may have a topic in different modes. Until the first defaults
-// are stored, the metadata does not know their files.
+// MayDifferInDurability reports whether two brokers may use different durability modes for the topic. That is
+// possible only until the first defaults are stored, because until then the metadata does not know all brokers'
+// configuration files.
 func MayDifferInDurability(image *meta.Image, t *meta.Topic) bool {
 	if _, own := t.Configs[config.DurabilityKey]; own || image.Stored() != nil {
 		return false
@@ -21,7 +22,8 @@ func MayDifferInDurability(image *meta.Image, t *meta.Topic) bool {
 	return !set || slices.ContainsFunc(d.Hosts, func(h Host) bool { return d.durabilityOn(h) != shared })
 }
 
-// durabilityOn is the default that a broker goes by until the first defaults are stored.
+// durabilityOn returns the default durability mode that a broker uses until the first defaults are stored in the
+// metadata.
 func (d Defaults) durabilityOn(h Host) string {
 	_, own := h.Dynamic[config.DurabilityKey]
 	if shared, set := d.Cluster[config.DurabilityKey]; set && !own {
@@ -30,8 +32,9 @@ func (d Defaults) durabilityOn(h Host) string {
 	return h.alone(config.DurabilityKey)
 }
 
-// Stalls has a line for each broker of an older version that is in page-cache mode by default while another is in
-// fsync mode. Such a follower never syncs, and its leader acknowledges nothing until it has left the ISR.
+// DurabilityWarnings returns one warning for each broker of an older version that defaults to page-cache mode while
+// another broker defaults to fsync. Such a broker never fsyncs as a follower, so the leader acknowledges no writes
+// until the follower has left the ISR.
 func (d Defaults) Stalls(isOlder func(kafka.BrokerID) bool) (lines []string) {
 	fsync := config.DurabilityFsync.String()
 	var waiting, cached []kafka.BrokerID

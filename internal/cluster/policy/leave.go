@@ -9,8 +9,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Leaving returns the records by which the cluster keeps as much as now when these members stop counting: they are
-// removed, lost, or only controllers. The records belong in the same entry.
+// RecordsForDeparture returns the metadata records that make the cluster keep as much data as it does now after the
+// brokers `ids` stop counting, because they are removed, lost, or become controller-only. The records must be
+// committed in the same log entry as that change.
 func Leaving(image *meta.Image, ids ...kafka.BrokerID) (records []meta.Record) {
 	if image.FeatureLevel() < meta.LevelDeletion {
 		return nil
@@ -23,7 +24,8 @@ func Leaving(image *meta.Image, ids ...kafka.BrokerID) (records []meta.Record) {
 	stored := maps.Clone(with.Stored)
 	for _, key := range config.PolicyKeys() {
 		if _, dynamic := with.Cluster[key]; dynamic && without.inForce(key) != with.inForce(key) {
-			set(key, with.inForce(key)) // a value for that broker alone has outranked the cluster's
+			// A departing broker's own dynamic value was overriding the cluster's, so make it the cluster's value.
+			set(key, with.inForce(key))
 		}
 		if stored != nil && key != config.MinISRKey && without.fromFiles(key) != with.fromFiles(key) {
 			stored[key] = with.fromFiles(key)
@@ -33,13 +35,15 @@ func Leaving(image *meta.Image, ids ...kafka.BrokerID) (records []meta.Record) {
 		records = append(records, &meta.StoredDefaults{Values: stored})
 	}
 	if stored == nil && !isPaused(image) && mayKeepMore(image, with, ids) {
-		set(config.DeletionPausedKey, "true") // nothing can be stored yet, and the end of a pause is counted
+		// No defaults can be stored yet, so pause deletion. Ending the pause is checked as a change that deletes
+		// data.
+		set(config.DeletionPausedKey, "true")
 	}
 	return records
 }
 
-// mayKeepMore reports whether the first stored defaults may keep less without these brokers. A founder that
-// never came has kept nothing.
+// mayKeepMore reports whether the brokers `ids` may be configured to keep more data than the others, so that the
+// first stored defaults could keep less without them. A founding member that never registered is ignored.
 func mayKeepMore(image *meta.Image, d Defaults, ids []kafka.BrokerID) bool {
 	leaves := func(id kafka.BrokerID) bool { return slices.Contains(ids, id) && !image.Broker(id).IsExpected() }
 	if slices.ContainsFunc(d.Unheard(), leaves) {

@@ -9,29 +9,36 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Of is the policy of a topic, with its other settings, as a broker with that file obeys it. For many topics,
-// call Settings once and InForce for each.
+// Of returns a topic's effective configuration on the broker `self`, whose configuration file is `file`. For many
+// topics, it is cheaper to call Settings once and InForce for each topic.
 func Of(file *config.Broker, self kafka.BrokerID, image *meta.Image, t *meta.Topic) config.Topic {
-	settings, _ := InForce(Settings(file, self, image), t) // a doubt shows in the limits
+	// Invalid settings can be ignored here, because the returned limits already account for them.
+	settings, _ := InForce(Settings(file, self, image), t)
 	return settings
 }
 
-// InForce is TopicInForce for a topic of the metadata. Nothing is removed from one that is deleted. After an undelete only
-// retention.bytes counts for a while: the records have aged meanwhile, but have not become more. In a compacted topic it waits,
-// too: replaced values pile up during the hold, and would push out keys that are nowhere else.
+// InForce returns the effective configuration of a topic in the metadata, and its invalid settings. It extends
+// config.Broker.TopicInForce as follows.
 //
-// A mirror has no retention of its own: it follows the start of its source. The groups that a standby names are the source's.
+// Nothing is removed from a deleted topic. For a while after an undelete, only retention.bytes applies, because the
+// records have aged in the meantime but have not grown. In a compacted topic retention.bytes is suspended too,
+// because superseded values pile up while compaction is held, and would push out the only records of other keys.
+//
+// A mirror has no retention of its own, and follows its source's log start offset. On a standby, `retention.groups`
+// is ignored, because it names groups of the source cluster.
 func InForce(b *config.Broker, t *meta.Topic) (config.Topic, []config.Doubt) {
 	settings, doubts := b.TopicInForce(t.Configs)
 	if t.IsHeld() {
-		held, _ := b.Holding("the topic is deleted, or was lately").TopicInForce(t.Configs) // the same doubts
+		// The invalid settings are the same as above.
+		held, _ := b.Holding("the topic is deleted, or was lately").TopicInForce(t.Configs)
 		if t.Deleted == nil && !settings.Compact {
 			held.RetentionBytes = settings.RetentionBytes
 		}
 		settings = held
 	}
 	if t.Mirror.IsReturning() {
-		settings, _ = b.Holding("the topic is on its way back to its source").TopicInForce(t.Configs) // the same doubts
+		// The invalid settings are the same as above.
+		settings, _ = b.Holding("the topic is on its way back to its source").TopicInForce(t.Configs)
 	}
 	settings.Mirrored, settings.Copied = t.Mirror != nil, t.Mirror.IsCopying()
 	if t.Mirror.IsCopying() {
@@ -43,7 +50,8 @@ func InForce(b *config.Broker, t *meta.Topic) (config.Topic, []config.Doubt) {
 	return settings, doubts
 }
 
-// Settings are those of a broker with that file, once it has applied the image.
+// Settings returns the effective configuration of the broker `self`, given its configuration file and the metadata
+// image. Deletion is suspended in the result while the metadata lacks stored defaults or this broker's file values.
 func Settings(file *config.Broker, self kafka.BrokerID, image *meta.Image) *config.Broker {
 	d := Read(image)
 	b := d.Over(file.InForce(image.Config(meta.ClusterResource()), image.Config(meta.BrokerResource(self))))
@@ -61,12 +69,14 @@ func Settings(file *config.Broker, self kafka.BrokerID, image *meta.Image) *conf
 	return b
 }
 
-// HoldsAll reports whether the metadata keeps every broker from deleting, whatever its file says.
+// IsDeletionHeld reports whether the metadata forbids all brokers to delete data, regardless of their files:
+// deletion is paused, or the first defaults have yet to be stored.
 func HoldsAll(image *meta.Image) bool {
 	return isPaused(image) || image.FeatureLevel() >= meta.LevelDeletion && image.Stored() == nil
 }
 
-// Over returns a broker's settings with the defaults in force in place of its own, if any are stored.
+// ApplyTo returns a broker's configuration with its own defaults replaced by the cluster's defaults in force. It
+// returns `b` unchanged if no defaults are stored yet.
 func (d Defaults) Over(b *config.Broker) *config.Broker {
 	if d.Stored == nil {
 		return b
@@ -74,8 +84,9 @@ func (d Defaults) Over(b *config.Broker) *config.Broker {
 	return b.WithPolicy(d.InForce(), d.Stored)
 }
 
-// Due reports whether a broker has to state its file: the metadata has another or none, or the stored defaults
-// are behind, as after an unheard broker was removed.
+// MustReportFile reports whether the broker has to report its configuration file to the controller. That is the
+// case if the metadata has different values for the broker or none, or if the stored defaults are out of date, for
+// example after a broker that never reported was removed.
 func Due(file *config.Broker, self kafka.BrokerID, image *meta.Image) bool {
 	if image.FeatureLevel() < meta.LevelDeletion || !isHost(image, self) {
 		return false

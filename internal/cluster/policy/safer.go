@@ -9,8 +9,9 @@ import (
 	"holdfast/internal/config"
 )
 
-// Safer is the value of a policy setting that keeps whatever x or y keeps: the larger limit, fsync, and only
-// the cleanup policies that both name. A value that does not parse counts as keeping everything.
+// Safer returns the value of the setting `key` that keeps all data that either x or y keeps: the larger limit,
+// fsync over page-cache, and only the cleanup policies that both list. An unparsable value counts as keeping
+// everything.
 func Safer(key, x, y string) string {
 	if key == config.MinISRKey {
 		return saferMinISR(x, y)
@@ -32,8 +33,9 @@ func Safer(key, x, y string) string {
 	return y
 }
 
-// saferMinISR takes an empty value for the derived one, a majority of the replicas. That is never less than a
-// default of 1 or 2, which the replicas of a topic bound; a default of 3 is more than a majority of three.
+// saferMinISR returns the safer of two min ISR defaults. An empty value means a majority of the replicas, and ranks
+// between 2 and 3: a default of 1 or 2, capped by the replication factor, never exceeds a majority, while 3 exceeds
+// a majority of three replicas.
 func saferMinISR(x, y string) string {
 	rank := func(text string) float64 {
 		if n, err := strconv.Atoi(text); err == nil {
@@ -47,7 +49,8 @@ func saferMinISR(x, y string) string {
 	return y
 }
 
-// limit orders numbers by what they keep. -1 means no limit, and is beyond every other.
+// limit parses a retention limit so that a larger result keeps more data. The value -1 means unlimited, and yields
+// the largest result.
 func limit(text string) uint64 {
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
@@ -63,7 +66,7 @@ func readable(key, text string) string {
 	return keepsAll(key)
 }
 
-// keepsAll is the safest value of a setting other than min ISR.
+// keepsAll returns the value of a setting that keeps the most data. It must not be used for min ISR.
 func keepsAll(key string) string {
 	switch key {
 	case config.DurabilityKey:
@@ -78,7 +81,7 @@ func keepsAll(key string) string {
 	return strconv.FormatInt(math.MaxInt64, 10)
 }
 
-// safest is Safer of one value or more.
+// safest returns the value that keeps all data that any of `values` keeps. `values` must not be empty.
 func safest(key string, values []string) string {
 	found := values[0]
 	for _, v := range values {

@@ -13,21 +13,21 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Change is a setting of a topic, offsets.retention.minutes, archive.history.ms or deletion.paused, with its value in force before
-// and after.
+// Change is a change of one setting, with its effective value before and after. Key is a topic setting,
+// offsets.retention.minutes, archive.history.ms or deletion.paused.
 type Change struct {
 	Key, From, To string
 }
 
-// DeletesMore lists the settings by which records may go that were kept before. A limit that has no effect
-// under the cleanup policy does not count.
+// DeletesMore returns the changes between two topic configurations that may delete records which were kept before.
+// A lowered limit is ignored if it has no effect under the new cleanup policy.
 func DeletesMore(before, after config.Topic) (list []Change) {
 	expires := func(t config.Topic) bool { return t.Delete && (t.RetentionMs >= 0 || t.RetentionBytes >= 0) }
 	if expires(after) && !before.Delete || after.Compact && !before.Compact {
 		list = append(list, Change{"cleanup.policy", CleanupOf(before), CleanupOf(after)})
 	}
 	lower := func(key string, from, to int64) {
-		if uint64(to) < uint64(from) { // -1 is beyond every limit
+		if uint64(to) < uint64(from) { // As an unsigned number, -1 (unlimited) is larger than every limit.
 			list = append(list, Change{key, strconv.FormatInt(from, 10), strconv.FormatInt(to, 10)})
 		}
 	}
@@ -51,7 +51,7 @@ func DeletesMore(before, after config.Topic) (list []Change) {
 	return list
 }
 
-// CleanupOf is the value of a topic's cleanup.policy.
+// CleanupOf returns the topic's cleanup.policy as a string.
 func CleanupOf(t config.Topic) string {
 	var words []string
 	if t.Compact {
@@ -63,15 +63,20 @@ func CleanupOf(t config.Topic) string {
 	return strings.Join(words, ",")
 }
 
-// Shortening is a change that deletes more.
+// Shortening is a configuration change that makes the cluster delete more data.
 type Shortening struct {
 	Change
-	Topics []string // that it concerns, sorted; none for the expiry of offsets and the end of a pause
+	// Topics lists the affected topics, sorted. It is empty for cluster-wide changes, such as offset retention or
+	// the end of a deletion pause.
+	Topics []string
 }
 
-// Shortened lists what deletes more in the later image, of the topics that both have. A change during a pause
-// counts when it is made. The first stored defaults shorten nothing. touched has at least the topics whose own
-// settings differ; under the same defaults no other is looked at.
+// Shortened returns the configuration changes between two metadata images that make the cluster delete more, for
+// the topics that exist in both. A change during a deletion pause counts when it is made. Storing the first
+// defaults does not count.
+//
+// `touched` must contain at least the topics whose own settings differ. If the defaults are unchanged, no other
+// topic is examined.
 func Shortened(file *config.Broker, self kafka.BrokerID, before, after *meta.Image, touched []kafka.TopicID) (list []Shortening) {
 	if before.Stored() == nil && after.Stored() != nil {
 		return nil
@@ -90,7 +95,8 @@ func Shortened(file *config.Broker, self kafka.BrokerID, before, after *meta.Ima
 		list = append(list, Shortening{Change: c})
 	}
 	changes := func(from, to map[string]string) []Change {
-		x, _ := was.TopicInForce(from) // a doubt shows in the limits
+		// Invalid settings can be ignored here, because the returned limits already account for them.
+		x, _ := was.TopicInForce(from)
 		y, _ := is.TopicInForce(to)
 		return DeletesMore(x, y)
 	}
@@ -120,17 +126,19 @@ func Shortened(file *config.Broker, self kafka.BrokerID, before, after *meta.Ima
 	return list
 }
 
-// KeptForDeleted are the settings that deleted topics need as their own, so that the later image's defaults delete no more of them.
+// KeptForDeleted returns the topic-level overrides that deleted topics need, so that the changed defaults in
+// `after` do not delete more of their records.
 func KeptForDeleted(file *config.Broker, self kafka.BrokerID, before, after *meta.Image) (kept []*meta.Config) {
 	was, is := unpaused(file, self, before), unpaused(file, self, after)
 	if before.Stored() == nil && after.Stored() != nil || maps.Equal(defaultsOf(was), defaultsOf(is)) {
 		return nil
 	}
 	for _, t := range after.DeletedTopics() {
-		old, _ := was.TopicInForce(t.Configs) // a doubt shows in the limits
+		// Invalid settings can be ignored here, because the returned limits already account for them.
+		old, _ := was.TopicInForce(t.Configs)
 		own := map[string]string{}
 		maps.Copy(own, t.Configs)
-		for range 2 { // a cleanup.policy that is kept may give other lowered limits an effect
+		for range 2 { // Run twice, because pinning the old cleanup.policy may make other lowered limits take effect.
 			next, _ := is.TopicInForce(own)
 			for _, c := range DeletesMore(old, next) {
 				if _, isOwn := own[c.Key]; !isOwn {
@@ -143,7 +151,7 @@ func KeptForDeleted(file *config.Broker, self kafka.BrokerID, before, after *met
 	return kept
 }
 
-// byName goes over those of the topics that exist, in the order of their names.
+// byName iterates in name order over those topics in `ids` that exist.
 func byName(image *meta.Image, ids []kafka.TopicID) iter.Seq[*meta.Topic] {
 	var list []*meta.Topic
 	for _, id := range ids {
@@ -155,7 +163,8 @@ func byName(image *meta.Image, ids []kafka.TopicID) iter.Seq[*meta.Topic] {
 	return slices.Values(list)
 }
 
-// defaultsOf is equal for two settings under which every topic has the same policy.
+// defaultsOf returns a broker configuration's topic defaults in comparable form. If two configurations give equal
+// results, every topic has the same policy under both.
 func defaultsOf(b *config.Broker) map[string]string {
 	values := map[string]string{}
 	for _, d := range b.DescribeTopic(nil, 1) {
@@ -177,14 +186,14 @@ func unpaused(file *config.Broker, self kafka.BrokerID, image *meta.Image) *conf
 
 func isPaused(image *meta.Image) bool { return Pauses(image.Config(meta.ClusterResource())) }
 
-// Pauses reports whether the dynamic settings of a cluster pause deletion. A value that does not parse does.
+// Pauses reports whether the cluster's dynamic configuration pauses deletion. An unparsable value counts as paused.
 func Pauses(cluster map[string]string) bool {
 	text, set := cluster[config.DeletionPausedKey]
 	return set && !strings.EqualFold(strings.TrimSpace(text), "false")
 }
 
-// Weakened lists the defaults in force that are less safe after a change than before. Until defaults are
-// stored, that is asked of each broker.
+// Weakened returns the settings whose effective default is less safe in `after` than in `before`. Until defaults
+// are stored, each broker's own default is compared.
 func Weakened(before, after Defaults) (keys []string) {
 	for _, key := range config.PolicyKeys() {
 		was, is := before.used(key), after.used(key)
@@ -197,7 +206,7 @@ func Weakened(before, after Defaults) (keys []string) {
 	return slices.Compact(keys)
 }
 
-// used is the default that each broker obeys.
+// used returns each broker's effective default for a setting, in the order of d.Hosts.
 func (d Defaults) used(key string) (values []string) {
 	for _, h := range d.Hosts {
 		values = append(values, d.UsedBy(h, key))
@@ -205,7 +214,7 @@ func (d Defaults) used(key string) (values []string) {
 	return values
 }
 
-// UsedBy is the default that one of the brokers obeys.
+// UsedBy returns the effective default of a setting on the broker `h`.
 func (d Defaults) UsedBy(h Host, key string) string {
 	_, own := h.Dynamic[key]
 	switch dynamic, set := d.Cluster[key]; {

@@ -8,32 +8,33 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Pair is the two ends of a link, the smaller id first.
+// Pair identifies the link between two brokers by their ids, the smaller id first.
 type Pair struct{ Low, High kafka.BrokerID }
 
-// PairOf takes the ends in any order.
+// PairOf returns the Pair of two brokers, which may be given in any order.
 func PairOf(a, b kafka.BrokerID) Pair { return Pair{Low: min(a, b), High: max(a, b)} }
 
-// Compare orders pairs.
+// Compare orders pairs by Low, then by High.
 func (p Pair) Compare(q Pair) int {
 	return cmp.Or(cmp.Compare(p.Low, q.Low), cmp.Compare(p.High, q.High))
 }
 
-// String is for a sentence.
+// String formats the pair as in "brokers 1 and 2".
 func (p Pair) String() string { return fmt.Sprintf("brokers %d and %d", p.Low, p.High) }
 
-// Broken are the links that do not work, in order and each once. Nobody changes one. Nil: all work.
+// Broken is a set of broken links between brokers, sorted and without duplicates. It must not be modified. Nil
+// means that all links work.
 type Broken []Pair
 
-// With has these links, too.
+// With returns a new set that also contains the links `more`.
 func (b Broken) With(more ...Pair) Broken {
 	return slices.Compact(slices.SortedFunc(slices.Values(slices.Concat(b, more)), Pair.Compare))
 }
 
-// BrokenOf are the broken ones of some links.
+// BrokenOf returns the set of those `links` that are broken.
 func BrokenOf(links []Link) Broken { return pairsOf(links, State.IsBroken) }
 
-// UnprovenOf has the doubtful ones, too.
+// UnprovenOf returns the set of those `links` that are broken or unverified.
 func UnprovenOf(links []Link) Broken { return pairsOf(links, func(s State) bool { return s != Sound }) }
 
 func pairsOf(links []Link, counts func(State) bool) (b Broken) {
@@ -51,7 +52,7 @@ func (b Broken) Has(x, y kafka.BrokerID) bool {
 	return has
 }
 
-// Of are the brokers to which the link of one is broken.
+// Of returns the brokers to which the link of broker `id` is broken.
 func (b Broken) Of(id kafka.BrokerID) (others []kafka.BrokerID) {
 	for _, p := range b {
 		switch id {
@@ -64,7 +65,7 @@ func (b Broken) Of(id kafka.BrokerID) (others []kafka.BrokerID) {
 	return others
 }
 
-// Among are the broken links with both ends in ids.
+// Among returns the broken links that have both ends in `ids`.
 func (b Broken) Among(ids []kafka.BrokerID) (within Broken) {
 	for i, x := range ids {
 		for _, y := range ids[:i] {
@@ -76,12 +77,12 @@ func (b Broken) Among(ids []kafka.BrokerID) (within Broken) {
 	return within.With()
 }
 
-// Reached are those of ids that a broker reaches. It reaches itself.
+// Reached returns the brokers in `ids` that the broker `by` can reach. A broker always reaches itself.
 func (b Broken) Reached(by kafka.BrokerID, ids []kafka.BrokerID) []kafka.BrokerID {
 	return slices.DeleteFunc(slices.Clone(ids), func(id kafka.BrokerID) bool { return b.Has(by, id) })
 }
 
-// Unreached are the others.
+// Unreached returns the brokers in `ids` that the broker `by` cannot reach.
 func (b Broken) Unreached(by kafka.BrokerID, ids []kafka.BrokerID) (list []kafka.BrokerID) {
 	for _, id := range ids {
 		if b.Has(by, id) {
@@ -91,10 +92,12 @@ func (b Broken) Unreached(by kafka.BrokerID, ids []kafka.BrokerID) (list []kafka
 	return list
 }
 
-// exactMax is the most brokers among which Connected tries every way. The work doubles with every other one.
+// maxExactSearch is the largest number of brokers for which Connected does an exhaustive search. The work doubles
+// with every two additional brokers.
 const exactMax = 16
 
-// Connected is the largest part of ids in which each reaches all others. Of very many it may be a smaller one.
+// Connected returns the largest subset of `ids` in which all brokers reach each other. For more than maxExactSearch
+// brokers, the result may not be the largest.
 func (b Broken) Connected(ids []kafka.BrokerID) []kafka.BrokerID {
 	worst, most := 0, 0
 	for i, id := range ids {
@@ -115,7 +118,7 @@ func (b Broken) Connected(ids []kafka.BrokerID) []kafka.BrokerID {
 	return without
 }
 
-// Best are the candidates that reach most of ids.
+// Best returns those `candidates` that reach the greatest number of the brokers in `ids`.
 func (b Broken) Best(candidates, ids []kafka.BrokerID) (best []kafka.BrokerID) {
 	fewest := len(ids)
 	for _, id := range candidates {
@@ -129,13 +132,15 @@ func (b Broken) Best(candidates, ids []kafka.BrokerID) (best []kafka.BrokerID) {
 	return best
 }
 
-// IsCutOff reports whether most of the other members cannot reach one. A single broken link does not say which end is at fault.
+// IsCutOff reports whether most of the other members cannot reach the broker `id`. At least two links must be
+// broken, because a single broken link does not show which end is at fault.
 func (b Broken) IsCutOff(id kafka.BrokerID, members []kafka.BrokerID) bool {
 	unreached := len(b.Unreached(id, members))
 	return unreached >= 2 && 2*unreached > len(members)-1
 }
 
-// CutOff are such members, unless they are half of all: then the fault is the network's, and nobody's own.
+// CutOff returns the members that most other members cannot reach. It returns nil if that applies to half or more
+// of all members, because the fault then lies with the network and not with particular brokers.
 func (b Broken) CutOff(members []kafka.BrokerID) (list []kafka.BrokerID) {
 	if len(b) == 0 {
 		return nil

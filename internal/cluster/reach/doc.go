@@ -1,14 +1,17 @@
-// Package reach says which brokers reach each other: when one broker takes a link for broken, and what follows from a set of
-// broken links.
+// Package reach tracks which brokers can reach each other. It decides when a broker considers its link to another
+// broker broken, and answers questions about a set of broken links.
 //
-// It is pure. What it is not: it sends no probe (package peer does), and it moves nothing (package detour has that done).
+// The package does no I/O. Package lifecycle runs the Tracker, package peer sends the probes, and package
+// unreachable decides how the controller reacts.
 //
 // # Invariants
 //
-//  1. A link is sound only by a probe: a new connection, and a large message in each direction.
+//  1. A link counts as healthy only after a successful probe: a new connection, and a large message in each
+//     direction.
 //  2. A link is broken for both of its ends if the probes of one end fail.
-//  3. A slow probe breaks no link, and neither does a single failure.
-//  4. A broker probes one other a second. More probes need a reason, and each reason is about one link.
+//  3. Neither a slow probe nor a single failure marks a link as broken.
+//  4. A broker routinely probes one other broker per second. Each additional probe needs a reason to suspect that
+//     particular link.
 //
-// link.go has one link, tracker.go the links of one broker, and broken.go the broken ones of a cluster.
+// link.go describes one link, tracker.go the links of one broker, and broken.go the broken links of a cluster.
 package reach

@@ -7,29 +7,32 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// State is how a link is. The numbers travel between brokers.
+// State is the condition of the link between two brokers. The numeric values are part of the protocol between
+// brokers.
 type State int8
 
-// The states.
+// These are the values of State.
 const (
 	Sound State = 0
-	// Doubtful: it has not been tried yet, or its last probe has failed or is overdue.
+	// Unverified means that the link has not been probed yet, or that its last probe failed or is overdue.
 	Doubtful State = 1
-	// NoConnection: From cannot make a new connection to To.
+	// NoConnection means that the broker Link.From cannot open a new connection to Link.To.
 	NoConnection State = 2
-	// LosesLargePackets: small messages pass, and large ones from From do not arrive at To.
+	// LosesLargePackets means that small messages get through, but large messages from Link.From do not arrive at
+	// Link.To.
 	LosesLargePackets State = 3
-	// otherFault is one that only a newer version knows.
+	// otherFault stands for any broken state that only a newer version knows.
 	otherFault State = 4
 )
 
-// Programs read these words.
+// stateNames holds the name of each State. Programs parse these names, so they must not change.
 var stateNames = [...]string{"sound", "doubtful", "no-connection", "loses-large-packets", "broken"}
 
-// IsBroken is also true for a state that this version does not know.
+// IsBroken reports whether the state is neither Healthy nor Unverified. That includes states that this version does
+// not know.
 func (s State) IsBroken() bool { return s != Sound && s != Doubtful }
 
-// String is the state's name in JSON and in metrics.
+// String returns the state's name, as used in JSON and in metrics.
 func (s State) String() string {
 	if s < Sound || s > otherFault {
 		s = otherFault
@@ -49,20 +52,22 @@ func (s *State) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Link is the way between two brokers. If it is broken, From and To are the direction that was seen to fail.
+// Link is the network path between two brokers, with its state. If the link is broken, From and To give the
+// direction that was seen to fail.
 type Link struct {
 	From  kafka.BrokerID `json:"from"`
 	To    kafka.BrokerID `json:"to"`
 	State State          `json:"state"`
 }
 
-// Pair is its ends.
+// Pair returns the link's two ends, regardless of direction.
 func (l Link) Pair() Pair { return PairOf(l.From, l.To) }
 
-// ShowsLife reports whether both ends have answered its last probe, at least with small messages.
+// BothEndsAlive reports whether the link's last probe shows that both brokers are running, because at least small
+// messages got through.
 func (l Link) ShowsLife() bool { return l.State == Sound || l.State == LosesLargePackets }
 
-// Other is the end that is not this one.
+// Other returns the broker at the opposite end of the link from `end`.
 func (l Link) Other(end kafka.BrokerID) kafka.BrokerID {
 	if l.From == end {
 		return l.To
@@ -70,7 +75,7 @@ func (l Link) Other(end kafka.BrokerID) kafka.BrokerID {
 	return l.From
 }
 
-// String is a clause that names both ends.
+// String describes the link's state in a clause that names both brokers.
 func (l Link) String() string {
 	switch l.State {
 	case NoConnection:
@@ -81,7 +86,7 @@ func (l Link) String() string {
 	return fmt.Sprintf("the link between %s is %s", l.Pair(), l.State)
 }
 
-// Advice is where to look for the cause.
+// Advice tells the operator where to look for the cause of a broken link.
 func (l Link) Advice() string {
 	if l.State == LosesLargePackets {
 		return "check the MTU on the way between them"

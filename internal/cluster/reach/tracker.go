@@ -10,63 +10,70 @@ import (
 )
 
 const (
-	// ProbeEvery is how often the next link has its turn, and how often one link is probed at most.
+	// ProbeEvery is the interval of the routine probes, which visit the links in rotation. It is also the minimum
+	// interval between two probes of the same link.
 	ProbeEvery = time.Second
-	// A link is broken when no probe has passed for brokenAfter, and failuresMin have failed. Probes overlap, each on a connection
-	// of its own, so a link that loses one packet in ten passes one in time. A broker that is frozen is fenced sooner.
+	// A link is broken once no probe has succeeded for brokenAfter, and at least failuresMin probes have failed.
+	// Probes overlap and each has its own connection, so a link with 10 % packet loss still passes one in time. A
+	// frozen broker is fenced before its links count as broken.
 	brokenAfter = 4 * time.Second
 	failuresMin = 2
-	// A link that loses most large packets lets a probe through now and then, and no replica keeps up over it. It is broken from
-	// lossesMin of the last eight probes on, until at most one of them has lost its large message.
+	// lossesMin is how many of the last eight probes must have lost their large message for the link to count as
+	// broken. The link recovers when at most one of the eight has. The rule is needed because a link that loses
+	// most large packets passes an occasional probe, although no replica can keep up over it.
 	lossesMin = 4
-	// jitter is by how much a timer may be early for the probe after the one that it began before.
+	// jitter is the tolerance for a timer that fires slightly less than ProbeEvery after the previous probe began.
 	jitter = ProbeEvery / 10
 )
 
-// Member is another broker, as the metadata has it.
+// Member is another broker, as recorded in the metadata.
 type Member struct {
 	ID     kafka.BrokerID
 	Epoch  kafka.BrokerEpoch
 	Fenced bool
 }
 
-// Probe is one try of a link.
+// Probe identifies one attempt to test the link to a member.
 type Probe struct {
 	Member
 	Began time.Time
 }
 
-// Result is what a probe has found.
+// Result is the outcome of a link probe.
 type Result struct {
 	Link Link
-	// Theirs is what the other end has found with its own probes. It counts only if this one has passed.
+	// Theirs is the link's state according to the other broker's own probes. It is valid only if this probe
+	// succeeded.
 	Theirs Link
 }
 
-// Tracker is what one broker knows of its links. It has no lock.
+// Tracker holds the state of one broker's links to the other members, and schedules their probes. It is not safe
+// for concurrent use.
 type Tracker struct {
 	self    kafka.BrokerID
-	watches []*watch // in the order of ids
+	watches []*watch // tracked is sorted by broker id.
 	turn    int
 	turned  time.Time
 }
 
-// watch is what is known of the link to one incarnation.
+// trackedLink holds the probe history of the link to one incarnation (broker epoch) of another broker.
 type watch struct {
 	Member
 	suspected bool
-	began     time.Time // of the last probe
-	passed    time.Time // when the last one began that has; zero: none has
+	began     time.Time // began is when the last probe began.
+	passed    time.Time // lastPassed is when the last successful probe began, or zero if none has succeeded.
 	took      time.Duration
-	waiting   time.Time // when the first one after that began; zero: none has
-	failures  int       // since then
-	fault     Link      // of the last failure
+	waiting   time.Time // pendingSince is when the first probe after the last successful one began, or zero if there is none.
+	failures  int       // failures counts the failed probes since the last successful one.
+	fault     Link      // fault is the result of the last failed probe.
 	theirs    Link
-	losses    uint8 // a bit for each of the last probes, set if it has lost a large message
-	lossy     Link  // the last of those, while they are too many; else sound
+	losses    uint8 // losses has one bit for each of the last eight probes, set if the probe lost a large message.
+	// lossy is the result of the last probe that lost a large message, while too many probes do so. Otherwise it is
+	// the zero Link, which is Healthy.
+	lossy Link
 }
 
-// NewTracker knows no link yet.
+// NewTracker returns a Tracker for the broker `self` that has no links yet.
 func NewTracker(self kafka.BrokerID) Tracker { return Tracker{self: self, turn: max(0, int(self))} }
 
 func (t *Tracker) find(id kafka.BrokerID) *watch {
@@ -77,7 +84,8 @@ func (t *Tracker) find(id kafka.BrokerID) *watch {
 	return t.watches[at]
 }
 
-// Meet takes the other members, in the order of their ids. The links of those that have changed are probed next.
+// SetMembers replaces the list of other members, which must be sorted by id. Links to members that are new, have
+// restarted, or were fenced or unfenced are probed next.
 func (t *Tracker) Meet(members []Member) {
 	next := make([]*watch, len(members))
 	for i, m := range members {
@@ -91,7 +99,8 @@ func (t *Tracker) Meet(members []Member) {
 	t.watches = next
 }
 
-// Suspect has a link probed next, because something else has failed on it. It reports whether that is news.
+// Suspect schedules an early probe of the link to broker `id`, because other traffic on the link has failed. It
+// reports whether it scheduled a probe that was not already scheduled.
 func (t *Tracker) Suspect(id kafka.BrokerID, now time.Time) bool {
 	w := t.find(id)
 	if w == nil || w.suspected || w.isGone(now) {
@@ -101,7 +110,7 @@ func (t *Tracker) Suspect(id kafka.BrokerID, now time.Time) bool {
 	return true
 }
 
-// SuspectAll does so for every link that has not passed a probe within ProbeEvery.
+// SuspectAll schedules an early probe of every link that has not passed a probe within ProbeEvery.
 func (t *Tracker) SuspectAll(now time.Time) {
 	for _, w := range t.watches {
 		if now.Sub(w.passed) >= ProbeEvery {
@@ -110,14 +119,14 @@ func (t *Tracker) SuspectAll(now time.Time) {
 	}
 }
 
-// IsSettled reports whether no probe is due or under way that could change the state of a link to a live member.
+// IsSettled reports whether no probe is due or running that could change the state of a link to a live member.
 func (t *Tracker) IsSettled(now time.Time) bool {
 	return !slices.ContainsFunc(t.watches, func(w *watch) bool {
 		return !w.Fenced && !w.own(t.self, now).State.IsBroken() && (w.suspected || !w.waiting.IsZero())
 	})
 }
 
-// Due begins the probes of this moment.
+// Due returns the probes that the caller must start now, and records them as started.
 func (t *Tracker) Due(now time.Time) (probes []Probe) {
 	if len(t.watches) > 0 && now.Sub(t.turned) >= ProbeEvery-jitter {
 		t.turn, t.turned = (t.turn+1)%len(t.watches), now
@@ -137,7 +146,7 @@ func (t *Tracker) Due(now time.Time) (probes []Probe) {
 	return probes
 }
 
-// Told takes the result of a probe.
+// RecordResult updates a link's state with the result of the probe `p`.
 func (t *Tracker) Told(p Probe, r Result, now time.Time) {
 	w := t.find(p.ID)
 	if w == nil || w.Epoch != p.Epoch {
@@ -150,13 +159,14 @@ func (t *Tracker) Told(p Probe, r Result, now time.Time) {
 		w.pass(p, r.Theirs, now)
 	default:
 		w.failures, w.fault = w.failures+1, r.Link
-		if w.failures == 1 && !w.Fenced && t.failing() >= 2 { // the fault may be here, and the other links have it too
+		// Several links are failing, so the fault may be local and affect the other links too.
+		if w.failures == 1 && !w.Fenced && t.failing() >= 2 {
 			t.SuspectAll(now)
 		}
 	}
 }
 
-// failing counts the live members whose last probe has failed.
+// failing returns the number of unfenced members whose last probe failed.
 func (t *Tracker) failing() (n int) {
 	for _, w := range t.watches {
 		if !w.Fenced && w.failures > 0 {
@@ -166,7 +176,8 @@ func (t *Tracker) failing() (n int) {
 	return n
 }
 
-// Own is what this broker's own probes say of a link. The other end is told that, and not what it has said itself.
+// Own returns the state of the link to broker `id` according to this broker's own probes only. This is the state
+// that is sent to the other end, so that the other broker's findings are not echoed back to it.
 func (t *Tracker) Own(id kafka.BrokerID, now time.Time) Link {
 	if w := t.find(id); w != nil {
 		return w.own(t.self, now)
@@ -174,8 +185,8 @@ func (t *Tracker) Own(id kafka.BrokerID, now time.Time) Link {
 	return Link{From: t.self, To: id, State: Doubtful}
 }
 
-// Links are those worth telling, the broken ones first: each that is not sound, and each to a fenced member. So a sound link says
-// that a fenced member runs.
+// Links returns the links to report, broken links first: every link that is not Healthy, and every link to a fenced
+// member. A Healthy link in the list therefore shows that a fenced member is running.
 func (t *Tracker) Links(now time.Time) (list []Link) {
 	for _, w := range t.watches {
 		if l := w.link(t.self, now); l.State != Sound || w.Fenced {
@@ -186,7 +197,7 @@ func (t *Tracker) Links(now time.Time) (list []Link) {
 	return list
 }
 
-// count notes a result, also one that a later probe has overtaken.
+// recordLoss records whether a probe lost its large message, even if a later probe has already completed.
 func (w *watch) count(found Link) {
 	w.losses <<= 1
 	if found.State == LosesLargePackets {
@@ -212,7 +223,8 @@ func (w *watch) isBroken(now time.Time) bool {
 	return w.failures >= failuresMin && now.Sub(w.waiting) >= brokenAfter-jitter
 }
 
-// isGone reports whether the member is fenced and takes no connections. It is probed only in its turn, and when it has changed.
+// isDown reports whether the member is fenced and accepts no connections. Such a member is probed only in the
+// routine rotation, and when its metadata changes.
 func (w *watch) isGone(now time.Time) bool {
 	return w.Fenced && w.isBroken(now) && w.fault.State == NoConnection
 }

@@ -19,18 +19,22 @@ import (
 )
 
 const (
-	// askWait bounds the questions to one address.
+	// askTimeout limits one attempt to query an address.
 	askWait = 5 * time.Second
-	// askerID is the broker id under which they are asked. Under the directory's own one, its original would not answer.
+	// askerID is the broker id that the recovery tool uses for its queries. The data directory may be a copy, and
+	// the original broker would not reply to a peer that has its own id.
 	askerID = kafka.BrokerID(math.MaxInt32)
 )
 
-// Ask looks for the cluster at every address that the metadata here knows, this broker's own too: the directory may be a
-// copy. Secrets are those that the brokers may share. The answers are in the order of broker ids, one for each.
-// Those of the bootstrap addresses at which the cluster answers follow: all voters may have changed since this broker left.
+// Ask checks whether the cluster is still running, by querying every broker address in this directory's metadata.
+// That includes this broker's own address, because the directory may be a copy. `secrets` are the candidates for
+// the brokers' shared secret.
+//
+// The result has one Answer per broker, in id order. These are followed by the answers of those `bootstrap`
+// addresses at which the cluster replied, because all voters may have changed since this broker left.
 func (d *Directory) Ask(ctx context.Context, secrets []auth.Secret, bootstrap ...string) []survivor.Answer {
 	if len(secrets) == 0 {
-		secrets = []auth.Secret{auth.NewSecret(d.o.Env.Rand)} // a wrong one still shows who runs
+		secrets = []auth.Secret{auth.NewSecret(d.o.Env.Rand)} // Even a wrong secret reveals whether a broker is running.
 	}
 	brokers := d.remains.Image.Brokers()
 	answers := make([]survivor.Answer, len(brokers)+len(bootstrap))
@@ -95,8 +99,9 @@ func (d *Directory) askAt(ctx context.Context, address string, secret auth.Secre
 	return a
 }
 
-// isForeign reports whether a refusal comes from another cluster, which a recovery does not harm. Its code is that of
-// another founding too, and of brokers up to 0.3 only the words tell. Unknown words count as this cluster's.
+// isForeign reports whether a refusal came from a different cluster, which a recovery cannot harm. The error code
+// is the same as for another founding (recovery generation) of this cluster, and brokers up to version 0.3
+// distinguish the two only in the message text. An unrecognized message counts as coming from this cluster.
 func isForeign(refused *auth.RefusedError, own kafka.ClusterID) bool {
 	if !refused.Cluster.IsZero() {
 		return refused.Cluster != own
@@ -104,7 +109,8 @@ func isForeign(refused *auth.RefusedError, own kafka.ClusterID) bool {
 	return strings.Contains(refused.Reason, "belongs to cluster "+own.String()+", and this is broker ")
 }
 
-// mayVote reports whether a directory has a vote. While the voters were being changed, any registered one may.
+// mayVote reports whether the data directory `v` belongs to a voter of the metadata quorum. If the voter set was
+// being changed, any registered directory may.
 func (d *Directory) mayVote(v quorum.Voter) bool {
 	if d.remains.Voters != nil {
 		return slices.Contains(d.remains.Voters, v)
@@ -126,5 +132,6 @@ func whoLeads(ctx context.Context, peers *peer.Peers, broker kafka.BrokerID) (su
 	case doesNotLead:
 		return survivor.Follows, other.Leader
 	}
-	return survivor.Follows, broker // only a leader takes long or fails otherwise; one without a majority steps down in time
+	// Only a quorum leader times out or fails in other ways. A leader without a majority would step down in time.
+	return survivor.Follows, broker
 }

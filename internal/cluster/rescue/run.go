@@ -2,7 +2,7 @@ package rescue
 
 import "sync"
 
-// sideBySide calls f with 0 to n-1, and waits for all.
+// inParallel calls f concurrently for each index from 0 to n-1, and waits for all calls to return.
 func sideBySide(n int, f func(i int)) {
 	var group sync.WaitGroup
 	for i := range n {

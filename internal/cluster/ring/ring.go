@@ -1,8 +1,10 @@
-// Package ring says which brokers are partners, and so should share partitions. It is pure.
+// Package placementring decides which brokers are partners, meaning that they should hold replicas of the same
+// partitions. The controller's replica placement and the reassignment planner use it. It does no I/O.
 //
-// If any three brokers may share a partition, then in a large cluster almost any three do, and any three lost disks lose records.
-// So brokers stand in a ring, and the replicas of a partition stay close together. A broker's place follows from its id: a new one
-// comes to stand between others, and changes the partners of few. The brokers of each rack are spread evenly.
+// If any three brokers may share a partition, then in a large cluster almost every set of three does, and the loss
+// of any three disks loses records. The brokers are therefore arranged in a ring, and the replicas of a partition
+// are kept close together on it. A broker's position is derived from its id, so a new broker is inserted between
+// existing ones and changes the partners of only a few. The brokers of each rack are spread evenly around the ring.
 package ring
 
 import (
@@ -13,21 +15,24 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// reach is how many partners a broker has on each side.
+// partnersPerSide is how many neighbors on each side of a broker in the ring are its partners for replica
+// placement.
 const reach = 10
 
-// Ring has the brokers that hold partitions.
+// Ring is the circular order of the brokers that hold partitions.
 type Ring struct {
 	places map[kafka.BrokerID]Place
 }
 
-// Place is where a broker stands. The zero one is everybody's partner.
+// Position is a broker's position in the ring. A broker with the zero Position is a partner of every broker.
 type Place struct{ at, of int }
 
-// scatter spreads numbers that follow each other, or are equally far apart, evenly from 0 to below 1: by the golden ratio.
+// scatter maps consecutive or evenly spaced integers to evenly distributed values in [0, 1), by multiplying with
+// the golden ratio.
 func scatter(n int) float64 { return float64(uint32(n)*0x9e3779b9) / (1 << 32) }
 
-// Of makes the ring of a cluster. A broker that is down keeps its place.
+// Of builds the ring for a cluster. A broker that is down keeps its position. The ring is empty if the cluster is
+// so small that all brokers are partners.
 func Of(image *meta.Image) Ring {
 	hosts := image.Hosts()
 	if len(hosts) <= 2*reach+1 {
@@ -53,13 +58,14 @@ func Of(image *meta.Image) Ring {
 	return r
 }
 
-// HasStrangers reports whether the cluster is so large that not all brokers are partners.
+// LimitsPlacement reports whether the cluster is so large that not all brokers are partners of each other.
 func (r Ring) HasStrangers() bool { return len(r.places) > 0 }
 
-// PlaceOf finds a broker.
+// PositionOf returns a broker's position, or the zero Position if the broker is not in the ring.
 func (r Ring) PlaceOf(id kafka.BrokerID) Place { return r.places[id] }
 
-// Beyond is by how many places another broker is too far away to be a partner; 0: it is one.
+// ExcessDistance returns by how many ring positions `other` is too far away to be a partner, or 0 if it is a
+// partner.
 func (p Place) Beyond(other Place) int {
 	if p.of == 0 || other.of == 0 {
 		return 0

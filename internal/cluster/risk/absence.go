@@ -8,17 +8,18 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Sickness is why a broker whose process runs is down or not in sync. Neither a start nor waiting cures it.
+// Impairment is the reason why a broker is fenced or out of sync although its process is running. Advising the
+// operator to start the broker or to wait would not help.
 type Sickness uint8
 
-// The sicknesses.
+// These are the values of Impairment.
 const (
 	Sound Sickness = iota
 	Demoted
 	DiskHangs
 )
 
-// whyDown describes members that are down, and says what brings them back.
+// whyDown returns a description of the members that are down, and advice on how to bring them back.
 func (m members) whyDown(down []kafka.BrokerID) (why, advice string) {
 	hangs := func(id kafka.BrokerID) bool { return m[id].Sickness == DiskHangs }
 	var whys, steps []string
@@ -35,7 +36,8 @@ func (m members) whyDown(down []kafka.BrokerID) (why, advice string) {
 	return strings.Join(whys, ", and "), strings.Join(steps, ", and ")
 }
 
-// whyBehind does the same for brokers that run and are not in sync.
+// whyBehind returns a description of running brokers that are out of sync, and advice on how to bring them back
+// into the ISR.
 func (m members) whyBehind(behind []kafka.BrokerID) (why, advice string) {
 	at := slices.IndexFunc(behind, func(id kafka.BrokerID) bool { return m[id].Sickness == Demoted })
 	if at < 0 {

@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Assess works out what can go wrong in a cluster. It keeps nothing, and changes nothing of c.
+// Assess works out which failures would lose records or stop writes in a cluster. It keeps no state and does not
+// modify `c`.
 func Assess(c Cluster) Report {
 	a := newAssessment(c)
 	r := Report{Findings: slices.Concat(a.ofAll, a.ofVoters, c.OfProducers), Unknown: slices.Concat(a.unknown, c.UnknownOfClients),
@@ -28,7 +29,7 @@ func Assess(c Cluster) Report {
 	return r
 }
 
-// margins sums those of topics up to that of their cluster.
+// marginAccumulator combines the margins of all topics into the cluster's Margin, which is their minimum.
 type margins struct {
 	least    Margin
 	topics   int
@@ -53,7 +54,8 @@ func (m *margins) of(a *assessment) Margin {
 	return all
 }
 
-// Settled takes back what a doubt could make smaller. The failure of one broker is known to be enough all the same.
+// WithUncertainty returns the margin to report. If `uncertain` is true, counts above 1 become NotKnown, because the
+// missing information could lower them. A count of 0 or 1 stays, since that failure is known to be enough.
 func (m Margin) Settled(doubtful bool) Margin {
 	settle := func(n int) int {
 		if n == math.MaxInt || doubtful && n > 1 {
@@ -74,19 +76,20 @@ func levelOf(findings []Finding, unknown []string) (level Level) {
 	return level
 }
 
-// assessment is what all topics of a cluster share.
+// assessment holds the cluster-wide state that the assessments of all topics share.
 type assessment struct {
 	members members
 	broken  reach.Broken
-	places  []place // but those that hold the whole cluster
+	places  []place // domains lists the hosts and racks with several members, except those that contain the whole cluster.
 	load    map[kafka.BrokerID]int
-	// majority is the failure that leaves no controller; nil: not known.
+	// majority is the smallest failure that leaves the cluster without an active controller, or nil if it is
+	// unknown.
 	majority *Failure
-	ofAll    []Finding // that touch every topic
-	ofVoters []Finding // that touch the topics which need a controller
+	ofAll    []Finding // clusterFindings holds the findings that apply to every topic.
+	ofVoters []Finding // voterFindings holds the findings that apply to topics that need an active controller for writes.
 	unknown  []string
 
-	// Partitions with the same replicas, state and settings are judged once.
+	// cache ensures that partitions with the same replicas, state and settings are assessed only once.
 	shapes map[string]*shape
 	key    []byte
 }
@@ -117,7 +120,8 @@ func newAssessment(c Cluster) *assessment {
 	return a
 }
 
-// doubtPlaces names the members of which it is not known with whom they fail.
+// noteUnknownDomains records as unknown the members whose host or rack is missing, since it is unclear which other
+// members would fail together with them.
 func (a *assessment) doubtPlaces() {
 	if ids := a.members.where(func(m Member) bool { return m.Host == "" && !m.Down }); len(ids) > 0 {
 		a.unknown = append(a.unknown, "the host of "+brokers(ids, "and")+" is not known")
@@ -140,7 +144,8 @@ func (a *assessment) assumed() []string {
 	return list
 }
 
-// shape is the judgement of a partition, apart from its topic's name and its index.
+// partitionRisk is the assessment of one partition. It does not depend on the topic name or partition index, so
+// equal partitions can share it.
 type shape struct {
 	loses, stops []Failure
 	least        Margin
@@ -190,7 +195,7 @@ func (a *assessment) judge(p Partition, how acking) *shape {
 	}
 	if len(s.loses) == 0 {
 		s.unknown = append(s.unknown, "no replica of a partition is known to have every acknowledged record")
-	} else { // the disk of a broker that is down may be gone already
+	} else { // Count only running brokers, because the disk of a broker that is down may already be lost.
 		s.least.ToLoss = max(1, len(a.members.running(s.loses[0].Of)))
 	}
 	for _, id := range sorted(p.Replicas) {
@@ -201,7 +206,7 @@ func (a *assessment) judge(p Partition, how acking) *shape {
 	return s
 }
 
-// topic also returns its Margin before doubts count.
+// topic assesses one topic. It also returns the topic's Margin before the adjustment for missing information.
 func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
 	how, unknown := ackingOf(t)
 	r = TopicReport{Name: t.Name, Unknown: slices.Concat(t.Unknown, unknown)}
@@ -247,7 +252,8 @@ func (a *assessment) topic(t *Topic) (r TopicReport, least Margin) {
 	return r, least
 }
 
-// forMirror takes back the commands that a mirror refuses.
+// forMirror replaces the advice and removes the commands of retention findings if the topic is a mirror, because a
+// mirror rejects those commands.
 func forMirror(t *Topic, found []Finding) []Finding {
 	for i := range found {
 		if f := &found[i]; t.IsMirror && f.Cause == NearRetention {
@@ -257,7 +263,8 @@ func forMirror(t *Topic, found []Finding) []Finding {
 	return found
 }
 
-// mildestFirst puts what can happen at once before what needs replicas to fall behind.
+// mildestFirst orders failures that can happen immediately before those that first require replicas to fall out of
+// sync, and then by the number of brokers.
 func mildestFirst(f, g Failure) int {
 	switch {
 	case f.Later == g.Later:
@@ -268,15 +275,17 @@ func mildestFirst(f, g Failure) int {
 	return -1
 }
 
-// failures are those of a topic, each once.
+// failureSet collects the distinct failures of a topic.
 type failures struct {
-	list  []Failure
-	index map[string]int // of those behind the first few, which are searched
+	list []Failure
+	// index maps Failure.key to a position in `list`. It omits the first failuresSearched entries, which are
+	// searched linearly.
+	index map[string]int
 }
 
 const failuresSearched = 16
 
-// add takes those of a partition.
+// add merges the failures of one partition into the set.
 func (all *failures) add(more []Failure, partition kafka.PartitionIndex) {
 	for _, f := range more {
 		at := all.placeOf(f)
@@ -286,7 +295,7 @@ func (all *failures) add(more []Failure, partition kafka.PartitionIndex) {
 	}
 }
 
-// placeOf appends f unless it is there.
+// findOrAdd returns the index of `f` in the list, appending it first if it is missing.
 func (all *failures) placeOf(f Failure) int {
 	if at := slices.IndexFunc(all.list[:min(len(all.list), failuresSearched)], f.equals); at >= 0 {
 		return at

@@ -7,13 +7,15 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Chance is how likely three brokers, any three, hold all copies of some partition.
+// Chance is the probability that three randomly chosen brokers hold all complete replicas of some partition,
+// expressed as Losing out of Sets.
 type Chance struct {
 	Losing int `json:"losing_sets"`
-	Sets   int `json:"sets"` // of three brokers
+	Sets   int `json:"sets"` // Sets is the number of possible sets of three brokers.
 }
 
-// ChanceOfThree is nil for up to three brokers, which lose everything, and while anything about brokers or partitions is unknown.
+// ChanceOfThree computes the probability that losing three disks at once loses records. It returns nil for clusters
+// of up to three brokers, which would lose everything, and if information about brokers or partitions is missing.
 func ChanceOfThree(c Cluster) *Chance {
 	var hosts []kafka.BrokerID
 	for _, m := range c.Members {
@@ -42,7 +44,7 @@ func ChanceOfThree(c Cluster) *Chance {
 	return chance
 }
 
-// brokerSet has up to three, sorted.
+// brokerSet is a sorted set of up to three broker ids that can serve as a map key.
 type brokerSet struct {
 	ids  [3]kafka.BrokerID
 	size int
@@ -61,7 +63,7 @@ func addWithSupersets(sets map[brokerSet]bool, ids, hosts []kafka.BrokerID) {
 	}
 }
 
-// String is a sentence.
+// String describes the probability in a sentence.
 func (c *Chance) String() string {
 	if c.Losing == 0 {
 		return "No three brokers hold all copies of a partition"

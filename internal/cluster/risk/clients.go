@@ -13,7 +13,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// ackingOf reads the settings of a topic. What it does not know it takes for the default, and names.
+// ackModeOf derives from a topic's settings what an acknowledgement waits for. An unknown setting is assumed to
+// have its default value, and is listed in `unknown`.
 func ackingOf(t *Topic) (how acking, unknown []string) {
 	how = strict
 	switch t.Durability {
@@ -62,7 +63,7 @@ func ofWriters(t *Topic) []Finding {
 		Commands: []string{set(t.Name, "acks.policy", "reject")}}}
 }
 
-// cures has a sentence for each client library that has used acks=0.
+// clientFixes returns advice with one sentence for each client library that has produced with acks=0.
 func cures(all []Writer) (text string) {
 	byCure := map[string][]Writer{}
 	for _, w := range all {
@@ -76,7 +77,8 @@ func cures(all []Writer) (text string) {
 	return text
 }
 
-// writers names the clients that have used these acks; empty: none has.
+// clientsWithAcks lists, for a message, the clients that have produced with the given acks value. It returns "" if
+// there are none.
 func writers(all []Writer, acks int16) string {
 	var names []string
 	for _, w := range all {
@@ -92,13 +94,16 @@ func writers(all []Writer, acks int16) string {
 	return some(slices.Compact(names), "and")
 }
 
-// warningAt is the share of a limit of retention from which on unread records are in danger: after 5.6 of 7 days.
+// warningAt is the fraction of a retention limit at which unread records cause a warning, for example after 5.6 of
+// 7 days.
 const warningAt = 0.8
 
-// AgeOfWarning is the age in milliseconds from which on a group should have read a record.
+// AgeOfWarning returns the record age, in milliseconds, at which a consumer group that has not read the record
+// causes a warning.
 func AgeOfWarning(retentionMs int64) int64 { return int64(warningAt * float64(retentionMs)) }
 
-// unreadBytes is an estimate: it takes all records of the partition to be of one size.
+// unreadBytes estimates the bytes that the group has not committed yet, assuming that all records of the partition
+// have the same size.
 func (r Reader) unreadBytes() float64 {
 	if r.End <= r.Start {
 		return 0
@@ -114,10 +119,11 @@ func (r Reader) isNearSizeLimit(t *Topic) bool {
 	return t.RetentionBytes >= 0 && r.unreadBytes() > warningAt*float64(t.RetentionBytes)
 }
 
-// retention is the values of retention.ms and retention.bytes.
+// retention holds values for retention.ms and retention.bytes.
 type retention struct{ ms, bytes int64 }
 
-// enoughForAll keeps what any group has yet to read. With a value for each group, the last command would undo the others.
+// suggestedRetention returns retention limits that keep the unread records of all groups, with room to spare. All
+// findings suggest the same limits, because with one value per group the last command would undo the others.
 func enoughForAll(t *Topic) retention {
 	keep := retention{t.RetentionMs, t.RetentionBytes}
 	for _, r := range t.Readers {
@@ -131,7 +137,8 @@ func enoughForAll(t *Topic) retention {
 	return retention{twice(keep.ms), twice(keep.bytes)}
 }
 
-// ofReaders has up to three findings for each group.
+// consumerFindings returns the findings about groups that have lost unread records to retention or are about to, up
+// to three per group.
 func ofReaders(t *Topic) (list []Finding) {
 	rest := slices.SortedFunc(slices.Values(t.Readers), func(a, b Reader) int {
 		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Partition, b.Partition))
@@ -184,7 +191,7 @@ func ofGroup(t *Topic, readers []Reader, enough retention) (list []Finding) {
 	return list
 }
 
-// twice is a limit with room to spare; -1, no limit, where that is too large to write.
+// twice doubles a retention limit. It returns -1 (unlimited) if the result would overflow.
 func twice(limit int64) int64 {
 	if limit > math.MaxInt64/2 {
 		return -1
@@ -192,7 +199,7 @@ func twice(limit int64) int64 {
 	return 2 * max(limit, 1)
 }
 
-// span is milliseconds in the largest unit that fits.
+// formatMillis formats a duration in milliseconds for messages, using days if it is a day or longer.
 func span(ms int64) string {
 	const day = int64(24 * time.Hour / time.Millisecond)
 	if ms >= day {

@@ -8,20 +8,25 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// enoughCopies is the fewest replicas of which one can be missing while two have every record.
+// enoughReplicas is the smallest replication factor at which two replicas still have every record while one is
+// down.
 const enoughCopies = 3
 
-// awaitHealth returns when every replica is in sync and every voter is up.
+// awaitHealth is the CLI command that waits until every replica is in sync and every voter is up.
 var awaitHealth = shell.Holdfast("cluster health").With("--wait", "10m").String()
 
-// flaw is why one failure is too many for a partition.
+// weakness is a reason why a single failure would lose records of a partition or stop its writes.
 type flaw struct {
-	cause     Cause
-	exposures []exposure       // none: writes are stopped
-	target    []kafka.BrokerID // replicas without the flaw; none: there are none, or others would not help
+	cause Cause
+	// exposures lists the single failures that would do harm. It is empty if writes are already stopped.
+	exposures []exposure
+	// target is a replica assignment without this weakness. It is nil if there is none, or if a reassignment would
+	// not help.
+	target []kafka.BrokerID
 }
 
-// exposuresOf are those that the replicas of a partition have with default settings. Other settings have findings of their own.
+// exposuresOf returns the single failures that would lose records of the partition or stop its writes, assuming
+// default durability and acks settings. Other settings get their own findings.
 func (a *assessment) exposuresOf(p Partition, among members) (list []exposure) {
 	for _, f := range losses(p, strict) {
 		list = append(list, exposures(f, CanLose, a.places)...)
@@ -29,7 +34,8 @@ func (a *assessment) exposuresOf(p Partition, among members) (list []exposure) {
 	return append(list, exposures(among.tooFewInSync(p), CanStop, a.places)...)
 }
 
-// whenWell are the exposures that replicas have while all of them run and are in sync.
+// exposuresWhenHealthy returns the single failures that would harm a partition with these replicas even if all of
+// them were running and in sync.
 func (a *assessment) whenWell(replicas []kafka.BrokerID, minISR int) []exposure {
 	all := members{}
 	for _, id := range replicas {
@@ -70,13 +76,13 @@ func (a *assessment) flaws(p Partition) (list []flaw) {
 	return list
 }
 
-// flawed are the partitions of a topic that have the same kind of flaw.
+// weakPartitions groups the partitions of a topic that have the same kind of weakness.
 type flawed struct {
 	cause      Cause
 	stopped    bool
 	exposures  []exposure
 	partitions []Partition
-	targets    [][]kafka.BrokerID // of each partition
+	targets    [][]kafka.BrokerID // targets holds the suggested replica assignment for each entry of `partitions`.
 }
 
 func withFlaws(list []flawed, more []flaw, p Partition) []flawed {
@@ -97,7 +103,7 @@ func withFlaws(list []flawed, more []flaw, p Partition) []flawed {
 	return list
 }
 
-// finding words a flaw.
+// finding turns a weakness of some partitions into a Finding with explanation, advice and commands.
 func (a *assessment) finding(t *Topic, x flawed) Finding {
 	f := Finding{Cause: x.cause, Level: Stopped, What: "writes are stopped"}
 	if !x.stopped {
@@ -146,9 +152,10 @@ func setMinISR(topic string, copies int) string {
 	return set(topic, "min.insync.replicas", Majority(copies))
 }
 
-// moreCopies is the fix of FewCopies.
+// addReplicasFix returns the advice and the commands that fix a replication factor that is too low.
 func (a *assessment) moreCopies(t *Topic, x flawed) (advice string, commands []string) {
-	// The short command gives every partition three replicas, and knows racks but not hosts.
+	// The short `topic alter` command gives every partition three replicas. It is rack-aware, but ignores shared
+	// hosts.
 	commands = []string{shell.Holdfast("topic alter", t.Name).With("-r", enoughCopies).String()}
 	sharesHosts := slices.ContainsFunc(a.places, func(p place) bool { return p.cause == SameHost })
 	if exact := moves(t.Name, x); exact != nil && (sharesHosts || len(x.partitions) < len(t.Partitions)) {
@@ -163,7 +170,8 @@ func (a *assessment) moreCopies(t *Topic, x flawed) (advice string, commands []s
 	return advice, commands
 }
 
-// missing names the replicas that do not count.
+// explainOutOfSync returns an explanation of which replicas of the partitions are down or out of sync, and advice
+// on what to do.
 func (a *assessment) missing(partitions []Partition) (why, advice string) {
 	var down, behind []kafka.BrokerID
 	for _, p := range partitions {
@@ -192,7 +200,8 @@ func (a *assessment) missing(partitions []Partition) (why, advice string) {
 	return "there is no leader, or min.insync.replicas is above the number of replicas", "`holdfast cluster health` says which"
 }
 
-// ofDirectories finds the partitions that only temporary directories hold.
+// tempDirFindings returns a finding if some partition of the topic has all its complete replicas in temporary data
+// directories.
 func (m members) ofDirectories(t *Topic) []Finding {
 	lasts := func(id kafka.BrokerID) bool { return !m[id].Temporary }
 	isExposed := func(p Partition) bool {
@@ -207,7 +216,7 @@ func (m members) ofDirectories(t *Topic) []Finding {
 		Advice: "one broker at a time: stop it, move its whole data directory to a place that lasts, set log.dirs, and start it"}}
 }
 
-// allTogether is the finding of a place that holds the whole cluster.
+// singleDomainFinding returns the finding for a host or rack that contains the whole cluster.
 func allTogether(p place) Finding {
 	what, level := effect([]exposure{{level: CanLose, cause: p.cause, name: p.name}})
 	return Finding{Level: level, Cause: p.cause, What: what, isLocal: p.cause == SameHost && p.name == Localhost,

@@ -9,50 +9,56 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Cluster is what an assessment goes by.
+// Cluster holds the facts about a cluster on which a risk assessment is based.
 type Cluster struct {
 	Members []Member
 	Topics  []Topic
-	// Broken are the links between members that do not work.
+	// Broken lists the network links between members that do not work.
 	Broken reach.Broken
-	// NoController: nobody leads the metadata quorum.
+	// NoController is true if the metadata quorum has no active controller.
 	NoController bool
-	// Unknown says what could not be found out about brokers and partitions, each as a sentence.
+	// Unknown lists, as sentences, the information about brokers and partitions that could not be obtained.
 	Unknown []string
-	// UnknownOfClients says the same of writers, groups and links, on which no Margin depends.
+	// UnknownOfClients lists, as sentences, the information about producers, groups and mirror links that could not
+	// be obtained. It does not affect any Margin.
 	UnknownOfClients []string
-	// OfBackups are the findings about the archive, which concern every topic.
+	// BackupFindings holds the findings about the backup archive, which apply to every topic.
 	OfBackups []Finding
-	// OfProducers are the findings about dropped records whose topic is unknown or gone. They count for no topic.
+	// ProducerFindings holds the findings about records that producers dropped, where the topic is unknown or
+	// deleted. They do not affect any topic's level.
 	OfProducers []Finding
 }
 
-// Member is a broker or a controller.
+// Member describes a broker or a controller of the cluster.
 type Member struct {
 	ID             kafka.BrokerID
-	Host           string // see HostOf; empty: not known
-	Rack           string // empty: it has none
+	Host           string // Host is the member's machine as returned by HostOf, or "" if unknown.
+	Rack           string // Rack is the member's broker.rack, or "" if it has none.
 	OnlyController bool
 	Votes          bool
-	NeverVotes     bool // process.roles=broker
+	NeverVotes     bool // NeverVotes is true if the member has process.roles=broker.
 	Down           bool
 	Sickness       Sickness
-	// Temporary: its data directory is one that the system may empty at boot, or that goes with its container.
+	// Temporary is true if the member's data directory may be emptied at boot, or disappears with its container.
 	Temporary bool
-	// Doubt says why it cannot be counted on although it runs, such as "it does not answer".
+	// Unreliable explains why the member cannot be relied on although it is running, for example "it does not
+	// answer". It is empty otherwise.
 	Doubt string
 }
 
-// Topic is a topic with the settings in force.
+// Topic describes a topic with its effective settings, its partitions and its clients.
 type Topic struct {
 	Name string
-	// The values of durability and acks.policy; empty: not known.
+	// Durability and AcksPolicy are the values of the settings durability and acks.policy, or "" if unknown.
 	Durability, AcksPolicy string
-	// MinISRSet: min.insync.replicas does not follow the number of replicas.
+	// MinISRSet is true if min.insync.replicas is configured explicitly rather than derived from the replication
+	// factor.
 	MinISRSet bool
-	// The limits of retention; -1: none. They matter only for Readers.
+	// RetentionMs and RetentionBytes are the retention limits, with -1 for unlimited. They are needed only to
+	// assess the groups in Readers.
 	RetentionMs, RetentionBytes int64
-	// Waiting is nil where it is not known, or the cluster cannot wait for groups.
+	// Waiting describes how retention waits for consumer groups. It is nil if that is unknown or the cluster does
+	// not support it.
 	Waiting *Waiting
 
 	Partitions []Partition
@@ -62,46 +68,53 @@ type Topic struct {
 	Queues     []Queue
 	Unknown    []string
 
-	// IsMirror: only a link writes to it, and its source decides what it keeps.
+	// IsMirror is true if the topic is a read-only mirror of another cluster's topic, whose retention is decided by
+	// the source.
 	IsMirror bool
-	// OfLink are the findings about the link that copies it, or did.
+	// MirrorFindings holds the findings about the mirror link that copies this topic, or formerly did.
 	OfLink []Finding
-	// OfProducers are the findings about its producers. Those that are Safe are advice.
+	// ProducerFindings holds the findings about the topic's producers. Findings with the level Safe are reported as
+	// advice.
 	OfProducers []Finding
 }
 
-// Partition is a partition as the metadata has it.
+// Partition is a partition's state as recorded in the metadata.
 type Partition struct {
 	Index         kafka.PartitionIndex
-	Leader        kafka.BrokerID // kafka.NoBroker: none
+	Leader        kafka.BrokerID // Leader is kafka.NoBroker if there is none.
 	Replicas, ISR []kafka.BrokerID
-	ELR           []kafka.BrokerID // have every committed record without being in sync
-	MinISR        int              // 0: not known
+	// ELR lists the eligible leader replicas, which are outside the ISR but have every committed record.
+	ELR    []kafka.BrokerID
+	MinISR int // MinISR is 0 if unknown.
 }
 
-// Writer is a client that has written with acks=0 or acks=1.
+// WeakAcksProducer is a client that has produced with acks=0 or acks=1.
 type Writer struct {
-	ClientID string // empty: it has none, or the broker has not kept it
+	ClientID string // ClientID is empty if the client has no id, or the broker did not retain it.
 	Acks     int16
-	Cure     string // of acks=0, as a sentence in the words of its library, without a full stop; empty: not known
+	// Fix tells how to stop using acks=0 in this client's library, as a sentence without the final period. It is
+	// empty if unknown.
+	Cure string
 }
 
-// Reader is the position of a group in a partition.
+// GroupPosition is a consumer group's committed offset in one partition, with the partition's start and end
+// offsets.
 type Reader struct {
 	Group                 string
 	Partition             kafka.PartitionIndex
 	Start, Committed, End kafka.Offset
-	// Young is the first offset whose record is younger than AgeOfWarning; End if there is none.
+	// FirstRecent is the offset of the first record that is younger than AgeOfWarning, or End if there is none.
 	Young kafka.Offset
-	// Oldest is the age of the partition's first record that has a time. It is needed only where Committed is below Young.
+	// Oldest is the age of the partition's first record with a timestamp. It is needed only if Committed is below
+	// FirstRecent.
 	Oldest time.Duration
-	Bytes  int64 // of the partition; needed only with RetentionBytes
+	Bytes  int64 // Bytes is the partition's size. It is needed only if retention.bytes is set.
 }
 
-// Localhost is the host of all loopback addresses.
+// Localhost is the host name that HostOf returns for all loopback addresses.
 const Localhost = "localhost"
 
-// HostOf is the host of the address at which other brokers reach a member.
+// HostOf returns the normalized host part of the address at which other brokers reach a member.
 func HostOf(address string) string {
 	host := strings.Trim(address[:max(0, strings.LastIndex(address, ":"))], "[]")
 	if ip, err := netip.ParseAddr(host); err == nil && ip.IsLoopback() {

@@ -9,14 +9,14 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Kind is how a broker fails. Each kind includes those before it.
+// Kind is the way in which a broker fails. Each kind includes the effects of the kinds before it.
 type Kind int
 
-// The kinds.
+// These are the values of Kind, from the mildest to the worst.
 const (
-	Stop     Kind = iota // its process ends without warning, or it is cut off
-	PowerCut             // what was not synced is gone, too
-	DiskLoss             // everything is gone
+	Stop     Kind = iota // The process crashes, or is cut off from the network.
+	PowerCut             // Data that was not fsynced is lost too.
+	DiskLoss             // All data on the broker is lost.
 )
 
 // MarshalText implements encoding.TextMarshaler.
@@ -24,17 +24,19 @@ func (k Kind) MarshalText() ([]byte, error) {
 	return []byte([...]string{"stop", "power-cut", "disk-loss"}[k]), nil
 }
 
-// Failure is any Count of some brokers failing at one moment. With a Count of 0 it has happened.
+// Failure describes the simultaneous failure of any `Count` of the brokers in `Of`. A Count of 0 means that writes
+// are already stopped.
 type Failure struct {
 	Kind  Kind             `json:"kind"`
 	Count int              `json:"count"`
 	Of    []kafka.BrokerID `json:"of"`
-	// Later: only after the others of them have fallen out of sync.
+	// Later is true if the failure loses records only after the other brokers in `Of` have dropped out of the ISR.
 	Later      bool                   `json:"after_others_fell_behind,omitempty"`
 	Partitions []kafka.PartitionIndex `json:"partitions"`
 }
 
-// String is a clause that can follow "if", unless the failure has happened.
+// String describes the failure in a clause that can follow "if", such as "broker 1 stops". With a Count of 0, it
+// says that writes are already stopped.
 func (f Failure) String() string {
 	if f.Count == 0 {
 		return "they are stopped now"
@@ -55,7 +57,7 @@ func (f Failure) String() string {
 	return text
 }
 
-// happensTo reports whether the failure is complete when these brokers fail.
+// isCausedBy reports whether the brokers `failing` include enough of f.Of to make up this failure.
 func (f Failure) happensTo(failing []kafka.BrokerID) bool {
 	hit := 0
 	for _, id := range f.Of {
@@ -70,7 +72,7 @@ func (f Failure) equals(g Failure) bool {
 	return f.Kind == g.Kind && f.Count == g.Count && f.Later == g.Later && slices.Equal(f.Of, g.Of)
 }
 
-// key is the same for failures that are equal.
+// key returns a map key that is the same for equal failures.
 func (f Failure) key() string {
 	key := strconv.AppendBool([]byte{byte(f.Kind)}, f.Later)
 	key = binary.AppendVarint(key, int64(f.Count))
@@ -80,27 +82,29 @@ func (f Failure) key() string {
 	return string(key)
 }
 
-// acking is what an acknowledgement of a topic waits for.
+// ackMode describes what a topic's acknowledgements wait for.
 type acking struct {
-	// forgets is the mildest failure in which a replica forgets what it has confirmed.
+	// lostOn is the mildest kind of failure in which a replica loses records that it has confirmed.
 	forgets Kind
-	// leaderAlone: acks=1 is answered before the followers have the record.
+	// leaderOnly is true if acks=1 is acknowledged before the followers have the record.
 	leaderAlone bool
 }
 
-// strict is how a topic with default settings acknowledges.
+// defaultAckMode is how a topic with default settings acknowledges: after fsync on all in-sync replicas.
 var strict = acking{forgets: DiskLoss}
 
-// holders are the replicas that are sure to have every committed record. Only they can be elected.
+// completeReplicas returns the ISR and the ELR, which are the replicas that are certain to have every committed
+// record. Only these can be elected leader.
 func holders(p Partition) []kafka.BrokerID { return sorted(slices.Concat(p.ISR, p.ELR)) }
 
-// losses are the smallest failures that lose an acknowledged record of the partition.
+// losses returns the smallest failures that would lose an acknowledged record of the partition.
 func losses(p Partition, a acking) []Failure {
 	all := holders(p)
 	switch {
 	case len(all) == 0:
 		return nil
-	case a.leaderAlone && len(all) > 1 && p.Leader != kafka.NoBroker: // another one is elected, and the old leader cuts its log
+	// If the leader stops, another replica is elected and the old leader later truncates its log.
+	case a.leaderAlone && len(all) > 1 && p.Leader != kafka.NoBroker:
 		return []Failure{{Kind: Stop, Count: 1, Of: []kafka.BrokerID{p.Leader}}}
 	}
 	list := []Failure{{Kind: a.forgets, Count: len(all), Of: all}}
@@ -110,7 +114,7 @@ func losses(p Partition, a acking) []Failure {
 	return list
 }
 
-// tooFewInSync is the failure that leaves the partition below its min ISR.
+// tooFewInSync returns the smallest failure that would leave the partition below its min ISR.
 func (m members) tooFewInSync(p Partition) Failure {
 	live := m.running(p.ISR)
 	if !slices.Contains(live, p.Leader) || len(live) < p.MinISR {
@@ -119,10 +123,11 @@ func (m members) tooFewInSync(p Partition) Failure {
 	return Failure{Count: len(live) - p.MinISR + 1, Of: live}
 }
 
-// happened is the failure of a partition whose writes are stopped.
+// alreadyStopped returns the Failure that stands for writes being stopped already.
 func happened() Failure { return Failure{Of: []kafka.BrokerID{}} }
 
-// needsController reports whether the leader takes no writes without one. It goes on only if nobody could replace it.
+// needsController reports whether the partition's leader refuses writes while there is no active controller. A
+// leader continues without a controller only if no other replica could be elected.
 func needsController(p Partition) bool { return len(p.ISR)+len(p.ELR) > 1 }
 
 func sorted(ids []kafka.BrokerID) []kafka.BrokerID {

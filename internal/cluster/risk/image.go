@@ -9,11 +9,11 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// settingKeys are the settings of a topic that failures depend on.
+// settingKeys lists the topic settings that affect which failures lose records or stop writes.
 var settingKeys = [...]string{"durability", "acks.policy", meta.MinISRKey}
 
-// MembersOf is the cluster as a broker's metadata has it, without its topics, and without what other brokers find in themselves.
-// addressOf is where the broker reaches another.
+// MembersOf builds a Cluster from a broker's metadata image. The result has no topics, and none of the problems
+// that other brokers detect in themselves. `addressOf` returns the address at which this broker reaches another.
 func MembersOf(image *meta.Image, voters []kafka.BrokerID, addressOf func(*meta.Broker) string) (c Cluster) {
 	c.Broken = image.BrokenLinks()
 	for _, b := range image.Brokers() {
@@ -21,17 +21,19 @@ func MembersOf(image *meta.Image, voters []kafka.BrokerID, addressOf func(*meta.
 			Votes: slices.Contains(voters, b.ID), NeverVotes: !b.Role.MayVote(), Down: b.Fenced})
 	}
 	for _, id := range voters {
-		if image.Broker(id) == nil { // it was removed, and keeps its vote
+		if image.Broker(id) == nil { // This voter was unregistered as a member, but is still in the voter set.
 			c.Members = append(c.Members, Member{ID: id, OnlyController: true, Votes: true, Down: true})
 		}
 	}
 	return c
 }
 
-// TopicsOf goes over topics of the metadata, which has no writers and groups. Each is valid until the next one.
+// TopicsOf iterates over metadata topics as input for an assessment, without producers and groups, which the
+// metadata does not record. Each yielded Topic is valid only until the next iteration.
 func TopicsOf(topics []*meta.Topic, settings *config.Broker) iter.Seq[*Topic] {
 	return func(yield func(*Topic) bool) {
-		resolved := map[[len(settingKeys)]string]Topic{} // most topics agree in these few
+		// Cache the resolved settings, because most topics have the same values.
+		resolved := map[[len(settingKeys)]string]Topic{}
 		var partitions []Partition
 		for _, t := range topics {
 			var own [len(settingKeys)]string
@@ -40,7 +42,8 @@ func TopicsOf(topics []*meta.Topic, settings *config.Broker) iter.Seq[*Topic] {
 			}
 			x, known := resolved[own]
 			if !known {
-				inForce, _ := settings.TopicInForce(t.Configs) // an invalid value is not in force, and cluster health names it
+				// An invalid value does not take effect, and `cluster health` reports it.
+				inForce, _ := settings.TopicInForce(t.Configs)
 				x = Topic{Durability: inForce.Durability.String(), AcksPolicy: inForce.AcksPolicy.String(), MinISRSet: inForce.MinISR > 0}
 				resolved[own] = x
 			}

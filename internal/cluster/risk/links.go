@@ -7,7 +7,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// overLinks is the stop that leaves too few of f's brokers, where only those count that reach each other.
+// withBrokenLinks adjusts the write-stopping failure `f` for broken links. It returns the failure that leaves fewer
+// than `need` of f's brokers that all reach each other.
 func (a *assessment) overLinks(f Failure, need int) Failure {
 	if len(a.broken.Among(f.Of)) == 0 {
 		return f
@@ -28,7 +29,7 @@ func (a *assessment) overLinks(f Failure, need int) Failure {
 	return Failure{Count: max(2, connected-need+1), Of: f.Of}
 }
 
-// missingLink names a broken link among some members, and says what to do.
+// explainBrokenLink returns a description of a broken link among the members `ids`, and advice on what to do.
 func (a *assessment) missingLink(ids []kafka.BrokerID) (why, advice string) {
 	links := a.broken.Among(a.members.running(ids))
 	if len(links) == 0 {
@@ -37,7 +38,8 @@ func (a *assessment) missingLink(ids []kafka.BrokerID) (why, advice string) {
 	return fmt.Sprintf("%s do not reach each other", links[0]), "repair that link; `holdfast cluster health` says what is wrong with it"
 }
 
-// votersApart is the finding of voters that a broken link leaves without a spare one.
+// voterLinkFinding returns the finding for a broken link that leaves the voters with no majority, or with a
+// majority that one failure would end.
 func (a *assessment) votersApart(f Failure, up []kafka.BrokerID) Finding {
 	found := Finding{Level: Stopped, Cause: BrokenLink, What: "writes are stopped", Commands: []string{awaitHealth}}
 	if f.Count > 0 {

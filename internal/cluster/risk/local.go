@@ -2,12 +2,13 @@ package risk
 
 import "slices"
 
-// LocalText stands for the finding that ApartFromMachine takes out.
+// LocalText is the note to show in place of the finding that WithoutLocalhost removes.
 const LocalText = "All brokers run on one machine, which is fine for development. If that machine is lost, so are the records"
 
-// ApartFromMachine is for people whose brokers all run on loopback, as under holdfast dev. They know that the brokers share a
-// machine, and "can lose" on every topic would hide what they do not know. If isLocal, the caller must mention the machine.
-// Exit statuses, JSON and metrics go by the whole report.
+// WithoutLocalhost returns the report without the finding that all brokers run on loopback, as they do under
+// `holdfast dev`. Such users know that the brokers share a machine, and "can lose" on every topic would hide the
+// other findings. If `isLocal` is true, the caller must mention the shared machine. Exit statuses, JSON and metrics
+// use the complete report.
 func (r *Report) ApartFromMachine() (rest Report, isLocal bool) {
 	rest = *r
 	if rest.Findings, isLocal = withoutLocal(r.Findings); !isLocal {
@@ -22,7 +23,8 @@ func (r *Report) ApartFromMachine() (rest Report, isLocal bool) {
 	return rest, true
 }
 
-// ApartFromMachine does for a topic what that of a Report does. Only the doubts in t.Unknown count.
+// WithoutLocalhost returns the topic's report without the finding that all brokers run on loopback. The recomputed
+// level accounts for t.Unknown, but not for missing information about the whole cluster.
 func (t *TopicReport) ApartFromMachine() (rest TopicReport, isLocal bool) {
 	rest = *t
 	if rest.Findings, isLocal = withoutLocal(t.Findings); isLocal {

@@ -10,26 +10,30 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Missed is what a group has missed of a topic, and no operator has accepted.
+// Missed describes records of a topic that a consumer group has missed, where no operator has accepted the gap yet.
 type Missed struct {
 	Group   string
 	Offsets int64
 	Causes  []string
-	Seeks   []string // the commands that go back to what it may only have skipped
+	// Seeks holds the commands that reset the group's offsets back to records that it may have skipped and that
+	// still exist.
+	Seeks []string
 }
 
-// Waiting is how a topic's retention waits for groups.
+// GroupRetention describes how a topic's retention waits for consumer groups to commit.
 type Waiting struct {
-	Groups []string // retention.groups
-	Room   int      // for so many more names
-	MaxMs  int64    // retention.groups.max.ms
+	Groups []string // Groups is the value of retention.groups.
+	Room   int      // Room is how many more groups retention.groups can hold.
+	MaxMs  int64    // MaxMs is the value of retention.groups.max.ms.
 }
 
 func (t *Topic) waitsFor(group string) bool {
 	return t.Waiting != nil && slices.Contains(t.Waiting.Groups, group)
 }
 
-// ofMissed leaves out the groups that are still below a log start: BehindRetention says the same, and what to do first.
+// missedFindings returns a finding for each group that has missed records. It omits groups with a committed offset
+// that is still below a log start offset, because their BehindRetention finding says the same and names the first
+// step.
 func ofMissed(t *Topic) (list []Finding) {
 	isBehind := map[string]bool{}
 	for _, r := range t.Readers {
@@ -53,8 +57,9 @@ func ofMissed(t *Topic) (list []Finding) {
 	return list
 }
 
-// groupsToName is retention.groups with the groups that are about to fall behind, as many as it can hold. All findings of a topic
-// suggest the same list, or the last command would undo the others.
+// suggestedGroups returns retention.groups extended by the groups whose unread records are about to expire, as far
+// as the list has room. All findings of a topic suggest the same list, because the last command would otherwise
+// undo the others.
 func groupsToName(t *Topic, sorted []Reader) []string {
 	if t.Waiting == nil || kafka.IsInternalTopic(t.Name) {
 		return nil
@@ -69,14 +74,17 @@ func groupsToName(t *Topic, sorted []Reader) []string {
 	return names
 }
 
-// withWaiting corrects the findings about one group by retention.groups. names are those of groupsToName.
+// adjustForGroupRetention adapts the retention findings about one group to whether the group is, or could be,
+// listed in retention.groups. `names` is the result of suggestedGroups.
 func withWaiting(t *Topic, readers []Reader, names []string, found []Finding) (list []Finding) {
 	group := readers[0].Group
 	for _, f := range found {
 		switch {
 		case t.waitsFor(group) && f.Cause == NearRetention:
 			continue
-		case t.waitsFor(group): // it is sent to the log start, whatever its auto.offset.reset
+		// A group in retention.groups resumes at the log start offset regardless of auto.offset.reset, so it cannot
+		// skip the remaining records.
+		case t.waitsFor(group):
 			f.What = "group " + strconv.QuoteToGraphic(group) + " has missed records"
 		case f.Cause == NearRetention && slices.Contains(names, group):
 			f.Advice += ", or have retention wait for the group"
@@ -90,7 +98,8 @@ func withWaiting(t *Topic, readers []Reader, names []string, found []Finding) (l
 	return list
 }
 
-// ofLongestWait is about a named group for which retention is about to wait no longer.
+// maxWaitFindings returns a warning if a group in retention.groups has unread records whose age is approaching
+// retention.groups.max.ms.
 func ofLongestWait(t *Topic, readers []Reader) []Finding {
 	var old []kafka.PartitionIndex
 	for _, r := range readers {

@@ -7,21 +7,21 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// members are those of a cluster, by id.
+// members holds a cluster's brokers and controllers by id.
 type members map[kafka.BrokerID]Member
 
-// runs is false of a broker that is not registered, too.
+// runs reports whether the member is registered and not down.
 func (m members) runs(id kafka.BrokerID) bool {
 	x, known := m[id]
 	return known && !x.Down
 }
 
-// running are those of the ids that run, sorted.
+// running returns the members in `ids` that are registered and not down, sorted.
 func (m members) running(ids []kafka.BrokerID) []kafka.BrokerID {
 	return slices.DeleteFunc(sorted(ids), func(id kafka.BrokerID) bool { return !m.runs(id) })
 }
 
-// where are the ids of some members, sorted.
+// where returns the sorted ids of the members for which `is` returns true.
 func (m members) where(is func(Member) bool) (ids []kafka.BrokerID) {
 	for id, x := range m {
 		if is(x) {
@@ -31,14 +31,14 @@ func (m members) where(is func(Member) bool) (ids []kafka.BrokerID) {
 	return sorted(ids)
 }
 
-// place is a host or a rack with several members, which fail together.
+// failureDomain is a host or a rack with several members, which can fail together.
 type place struct {
-	cause   Cause // SameHost or SameRack
+	cause   Cause // cause is SameHost or SameRack.
 	name    string
 	members []kafka.BrokerID
 }
 
-// noun is what kind of place a cause is about.
+// domainNoun returns "host" for SameHost, and "rack" otherwise.
 func noun(cause Cause) string {
 	if cause == SameHost {
 		return "host"
@@ -46,7 +46,8 @@ func noun(cause Cause) string {
 	return "rack"
 }
 
-// places are all of them, hosts first. A rack that is only one host is left out.
+// failureDomains returns all hosts and racks with more than one member, hosts first. A rack with exactly the
+// members of one host is omitted.
 func (m members) places() (list []place) {
 	add := func(cause Cause, nameOf func(Member) string) {
 		byName := map[string][]kafka.BrokerID{}
@@ -66,16 +67,16 @@ func (m members) places() (list []place) {
 	return list
 }
 
-// exposure is one broker, host or rack whose failure is enough.
+// exposure is a single broker, host or rack whose failure is enough to lose records or stop writes.
 type exposure struct {
-	level  Level // CanLose or CanStop
-	later  bool  // see Failure.Later
-	cause  Cause // SameHost or SameRack; empty: a broker
+	level  Level // level is CanLose or CanStop.
+	later  bool  // later is true if records are lost only after other replicas have dropped out of the ISR.
+	cause  Cause // cause is SameHost or SameRack, or "" for a single broker.
 	name   string
 	broker kafka.BrokerID
 }
 
-// exposures are the single events that complete a failure.
+// exposures returns the single brokers, hosts or racks whose failure amounts to the failure `f`.
 func exposures(f Failure, level Level, places []place) (list []exposure) {
 	switch f.Count {
 	case 0:
@@ -93,7 +94,7 @@ func exposures(f Failure, level Level, places []place) (list []exposure) {
 	return list
 }
 
-// effect says what the worst of some exposures do, and how bad that is.
+// describeWorst returns a sentence that describes the effect of the worst exposures in `list`, and their level.
 func effect(list []exposure) (what string, level Level) {
 	worst := slices.MaxFunc(list, func(a, b exposure) int { return a.rank() - b.rank() })
 	var ids []kafka.BrokerID
@@ -122,7 +123,8 @@ func effect(list []exposure) (what string, level Level) {
 	return "acknowledged records are lost if " + who + " is lost", CanLose
 }
 
-// rank orders exposures: a stop, a loss that needs replicas to fall behind first, a loss.
+// rank orders exposures by severity: stopped writes, then a loss that requires replicas to fall out of sync first,
+// then an immediate loss.
 func (e exposure) rank() int {
 	switch {
 	case e.level == CanStop:

@@ -9,21 +9,23 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Queue is what is amiss with a share group in a topic.
+// ShareGroup describes the problems of one share group in one topic.
 type Queue struct {
 	Group string
-	// GivenUp counts records, at least. It is 0 for a group that has a dead letter topic now.
+	// Dropped is a lower bound for the number of failed records that the group has dropped. It is 0 if the group
+	// currently has a dead letter topic.
 	GivenUp int64
-	// MissingTopic is its dead letter topic, if that does not exist.
+	// MissingTopic is the name of the group's dead letter topic, if that topic does not exist.
 	MissingTopic string
-	// ExpiredLocks is 0 unless they are more than a mishap. LockMs is how long one lasts; 0: that is not known.
+	// ExpiredLocks is the number of expired acquisition locks, or 0 if there are too few to matter. LockMs is the
+	// lock duration, or 0 if unknown.
 	ExpiredLocks, LockMs int64
 	LacksPause           bool
 	ForbidsRenewal       bool
 	Jams                 []Jam
 }
 
-// Jam is the partitions in which a share group is stuck for one reason.
+// ShareStall lists the partitions in which a share group is stuck for the same reason.
 type Jam struct {
 	What, Why, Cure string
 	Partitions      []kafka.PartitionIndex
@@ -40,7 +42,7 @@ func ofQueues(t *Topic) (list []Finding) {
 		if q.MissingTopic != "" {
 			list = append(list, q.withMissingTopic())
 		}
-		if q.GivenUp > 0 { // for other groups, failures may never come
+		if q.GivenUp > 0 { // Warn only after records were dropped, because other groups may never have failing records.
 			list = append(list, q.withoutLetters("dlq."+t.Name))
 		}
 	}
@@ -70,13 +72,15 @@ func (q *Queue) set(key string, value any) string {
 	return shell.Holdfast("group config set", q.Group, fmt.Sprint(key, "=", value)).String()
 }
 
-// What the advice proposes, in milliseconds.
+// These are the retry backoff and the longest lock duration that the advice suggests, in milliseconds.
 const (
 	advisedPause = 10_000
 	longestLock  = 3_600_000
 )
 
-// adviceOnQueues changes no verdict: no pause is Kafka's default, and the count of expired locks never falls.
+// shareGroupAdvice returns advice about expired acquisition locks and a missing retry backoff. The advice does not
+// affect the topic's level, because having no backoff is Kafka's default and the count of expired locks never
+// decreases.
 func adviceOnQueues(t *Topic) (list []Finding) {
 	for _, q := range t.Queues {
 		if q.ExpiredLocks > 0 {

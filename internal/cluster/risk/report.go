@@ -9,34 +9,34 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Level is how bad it is. The worst one counts.
+// Level is the severity of a risk. A topic or cluster has the highest level of its findings.
 type Level int
 
-// The levels.
+// These are the values of Level, in increasing severity.
 const (
 	Safe    Level = iota
-	Unknown       // something could not be found out
-	Warning       // records can be missed, but none that the promise covers
-	CanStop       // one failure stops writes
-	Stopped       // writes are stopped now
-	CanLose       // one failure can lose an acknowledged record
+	Unknown       // Some information could not be obtained.
+	Warning       // Records can be missed, but the guarantee for acknowledged records holds.
+	CanStop       // A single failure would stop writes.
+	Stopped       // Writes are currently stopped.
+	CanLose       // A single failure can lose an acknowledged record.
 )
 
 var levelNames = [...]string{"safe", "unknown", "warning", "can stop", "stopped", "can lose"}
 
-// Levels are all of them, the best first.
+// Levels returns all levels, from the best to the worst.
 func Levels() []Level { return []Level{Safe, Unknown, Warning, CanStop, Stopped, CanLose} }
 
-// String is the level for people.
+// String returns the level's name, such as "can lose".
 func (l Level) String() string { return levelNames[l] }
 
 // MarshalText implements encoding.TextMarshaler.
 func (l Level) MarshalText() ([]byte, error) { return []byte(l.String()), nil }
 
-// Cause is the kind of a finding.
+// Cause is the machine-readable category of a Finding.
 type Cause string
 
-// The causes.
+// These are the values of Cause.
 const (
 	FewCopies       Cause = "few-copies"
 	LowMinISR       Cause = "low-min-isr"
@@ -71,33 +71,35 @@ const (
 	BackupSharesDisk Cause = "backup-shares-disk"
 )
 
-// Finding is one thing to fix.
+// Finding describes one risk and how to fix it.
 type Finding struct {
 	Level Level  `json:"level"`
 	Cause Cause  `json:"cause"`
-	What  string `json:"what"` // which failure has which effect
+	What  string `json:"what"` // What says which failure has which effect.
 	Why   string `json:"why"`
-	// Advice is what to do that no command does. It comes before the Commands.
+	// Advice describes manual steps for which there is no command. They come before the Commands.
 	Advice   string   `json:"advice,omitempty"`
 	Commands []string `json:"commands,omitempty"`
-	// Partitions are those that it is about; none: the whole topic.
+	// Partitions lists the affected partitions. It is empty if the finding applies to the whole topic.
 	Partitions []kafka.PartitionIndex `json:"partitions,omitempty"`
 
-	isLocal bool // it says that the whole cluster runs on loopback
+	isLocal bool // isLocal is true for the finding that the whole cluster runs on loopback.
 }
 
-// NotKnown is a number of a Margin that could not be worked out.
+// NotKnown is the value of a Margin field that could not be determined.
 const NotKnown = -1
 
-// Margin is the fewest brokers that have to fail at one moment. Brokers that share a host or a rack count one each.
+// Margin holds the smallest numbers of brokers that must fail simultaneously to lose a record or to stop writes.
+// Brokers that share a host or a rack are counted individually.
 type Margin struct {
-	ToLoss int `json:"failures_to_loss"` // to lose an acknowledged record
-	ToStop int `json:"failures_to_stop"` // to stop writes; 0: they are stopped
+	ToLoss int `json:"failures_to_loss"` // ToLoss is the number of failures that can lose an acknowledged record.
+	// ToStop is the number of failures that can stop writes, or 0 if writes are already stopped.
+	ToStop int `json:"failures_to_stop"`
 
 	noTopic bool
 }
 
-// LossText is ToLoss as a sentence.
+// LossText describes in a sentence how many broker failures the acknowledged records survive.
 func (m Margin) LossText() string {
 	switch {
 	case m.noTopic:
@@ -112,7 +114,7 @@ func (m Margin) LossText() string {
 	return fmt.Sprintf("No acknowledged record is lost if any %d brokers fail at once, disks included", m.ToLoss-1)
 }
 
-// StopText is ToStop as a sentence.
+// StopText describes in a sentence how many brokers can fail without stopping writes.
 func (m Margin) StopText() string {
 	switch m.ToStop {
 	case NotKnown:
@@ -125,23 +127,25 @@ func (m Margin) StopText() string {
 	return "Writes go on if any " + counted(m.ToStop-1, "broker stops", "brokers stop")
 }
 
-// TopicReport is the assessment of one topic.
+// TopicReport is the risk assessment of one topic.
 type TopicReport struct {
 	Name  string `json:"topic"`
 	Level Level  `json:"level"`
 	Margin
-	// Loses are the smallest failures that lose an acknowledged record, Stops those that stop writes with acks=all.
+	// Loses lists the smallest failures that lose an acknowledged record. Stops lists the smallest failures that
+	// stop writes with acks=all.
 	Loses []Failure `json:"loses"`
 	Stops []Failure `json:"stops"`
-	// Findings come worst first, and include those of the cluster that touch the topic.
+	// Findings is sorted worst first, and includes the cluster-wide findings that affect the topic.
 	Findings []Finding `json:"findings,omitempty"`
 	Unknown  []string  `json:"unknown,omitempty"`
-	// Advice is what would be better. Its Level is Safe, and it counts for no verdict.
+	// Advice holds suggested improvements. They have the level Safe, and do not affect the topic's level.
 	Advice []Finding `json:"advice,omitempty"`
 }
 
-// OneEvent is what makes a topic CanLose although Loses begins with a failure of several brokers, such as "host a is
-// lost". It can follow "if". It is empty where the topic is not CanLose, or the first of Loses is the reason.
+// OneEvent returns the single event, such as "host a is lost", that gives the topic the level CanLose although the
+// first entry of Loses needs several brokers to fail. The text can follow "if". It is empty if the topic has
+// another level, or if the first entry of Loses is the reason.
 func (t *TopicReport) OneEvent() string {
 	if t.Level != CanLose || len(t.Loses) > 0 && t.Loses[0].Count == 1 {
 		return ""
@@ -154,20 +158,20 @@ func (t *TopicReport) OneEvent() string {
 	return event
 }
 
-// Report is the assessment of a cluster.
+// Report is the risk assessment of a cluster.
 type Report struct {
 	Level Level `json:"level"`
 	Margin
-	// Findings and Unknown are of the cluster as a whole.
+	// Findings and Unknown concern the cluster as a whole, not a single topic.
 	Findings []Finding `json:"findings,omitempty"`
 	Unknown  []string  `json:"unknown,omitempty"`
-	// ThreeDisks is nil unless the caller has asked ChanceOfThree.
+	// ThreeDisks is nil unless the caller sets it to the result of ChanceOfThree.
 	ThreeDisks *Chance       `json:"three_lost_disks,omitempty"`
-	Assumed    []string      `json:"assumed"` // what no broker can tell
-	Topics     []TopicReport `json:"topics"`  // in the order in which they were given
+	Assumed    []string      `json:"assumed"` // Assumed lists the assumptions that no broker can verify.
+	Topics     []TopicReport `json:"topics"`  // Topics is in the same order as the topics in the input.
 }
 
-// Topic is the report of one topic; nil if there is none.
+// Topic returns the report of the named topic, or nil if there is none.
 func (r *Report) Topic(name string) *TopicReport {
 	if at := slices.IndexFunc(r.Topics, func(t TopicReport) bool { return t.Name == name }); at >= 0 {
 		return &r.Topics[at]
@@ -175,7 +179,7 @@ func (r *Report) Topic(name string) *TopicReport {
 	return nil
 }
 
-// Count is how many topics have the level.
+// Count returns the number of topics that have the level `l`.
 func (r *Report) Count(l Level) (count int) {
 	for i := range r.Topics {
 		if r.Topics[i].Level == l {
@@ -185,21 +189,22 @@ func (r *Report) Count(l Level) (count int) {
 	return count
 }
 
-// Shared is a finding that reads the same for some topics. Its Commands and Partitions are those of the first.
+// SharedFinding is a finding with identical text in one or more topics. Its Commands and Partitions are those of
+// the first occurrence.
 type Shared struct {
 	Finding
 	Topics []string
-	Fixes  [][]string // the Commands for each of Topics
-	// OfCluster: its Commands help all topics.
+	Fixes  [][]string // Fixes holds the finding's commands for each entry of Topics.
+	// OfCluster is true for a cluster-wide finding, whose Commands fix it for all topics.
 	OfCluster bool
 }
 
-// Summary has each finding once, the worst first.
+// Summary returns each distinct finding once, with the topics that it affects, the worst first.
 func (r *Report) Summary() []Shared {
 	return r.gather(r.Findings, func(t *TopicReport) []Finding { return t.Findings })
 }
 
-// AllAdvice has each piece of advice once.
+// AllAdvice returns each distinct piece of advice once, with the topics that it applies to.
 func (r *Report) AllAdvice() []Shared {
 	return r.gather(nil, func(t *TopicReport) []Finding { return t.Advice })
 }

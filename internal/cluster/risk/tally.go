@@ -9,17 +9,18 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Tally is the numbers of a Report, without its lists.
+// Tally holds only the numbers of a Report: the cluster's Margin and the topic counts.
 type Tally struct {
 	Margin
-	Topics [len(levelNames)]int // by Level
+	Topics [len(levelNames)]int // Topics counts the topics, indexed by Level.
 }
 
-// shapesKept bounds what TallyOf remembers of partitions that it has judged.
+// maxCached limits the number of partition assessments and samples that TallyOf caches.
 const shapesKept = 20_000
 
-// TallyOf is what Assess says of a cluster that has these topics instead of its own. It keeps no topic, so the caller may use
-// the same memory for each. Of the partitions that differ only in which of equal brokers hold them, it judges one.
+// TallyOf returns the numbers that Assess would report for the cluster `c` with `topics` in place of c.Topics. It
+// retains no topic, so the caller may reuse the same memory for each. Of the partitions that differ only by
+// interchangeable brokers, it assesses just one.
 func TallyOf(c Cluster, topics iter.Seq[*Topic]) (tally Tally) {
 	c.Topics = nil
 	a, sum := newAssessment(c), newMargins()
@@ -40,8 +41,8 @@ func TallyOf(c Cluster, topics iter.Seq[*Topic]) (tally Tally) {
 	return tally
 }
 
-// kindsOfBrokers gives the same number to the members that may take each other's place in a partition without a change of its
-// level or margin. 0 is the kind of those that are not registered.
+// kindsOfBrokers assigns the same number to members that are interchangeable: swapping them in a partition changes
+// neither its level nor its margin. Unregistered members have the number 0.
 func (a *assessment) kindsOfBrokers() map[kafka.BrokerID]int {
 	traits := map[kafka.BrokerID]string{}
 	for id, m := range a.members {
@@ -66,21 +67,22 @@ func (a *assessment) kindsOfBrokers() map[kafka.BrokerID]int {
 	return kinds
 }
 
-// sampler finds one partition to stand for all that are like it.
+// sampler picks one representative for each set of equivalent partitions.
 type sampler struct {
 	kinds   map[kafka.BrokerID]int
 	samples map[string]*sample
-	topics  int // so far
+	topics  int // topics counts the topics seen so far.
 	key     []byte
 	chosen  []Partition
 }
 
 type sample struct {
 	Partition
-	topic int // the last one that had it
+	topic int // topic is the sequence number of the last topic that used this sample.
 }
 
-// samplesOf is valid until the next call.
+// samplesOf returns one representative for each set of equivalent partitions in the topic. The result is valid
+// until the next call.
 func (s *sampler) samplesOf(t *Topic) []Partition {
 	s.topics++
 	s.chosen = s.chosen[:0]
@@ -98,7 +100,8 @@ func (s *sampler) samplesOf(t *Topic) []Partition {
 	return s.chosen
 }
 
-// describe sets the key: the kind of each replica's broker, and which of the replicas have which role.
+// describe sets s.key to a value that is equal for equivalent partitions. It encodes the min ISR, the kind of each
+// replica's broker, and which replicas are leader, in the ISR and in the ELR.
 func (s *sampler) describe(p *Partition) {
 	key := binary.AppendVarint(binary.AppendVarint(s.key[:0], int64(p.MinISR)), int64(len(p.Replicas)))
 	for _, id := range p.Replicas {

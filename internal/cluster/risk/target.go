@@ -10,9 +10,11 @@ import (
 
 func holdsPartitions(m Member) bool { return !m.Down && !m.OnlyController }
 
-// target are replicas for the partition that do not have the flaw; none if the cluster has no such brokers.
+// target returns a replica assignment for the partition that removes the weakness `cause`, or nil if the cluster
+// has no suitable brokers.
 func (a *assessment) target(p Partition, cause Cause) []kafka.BrokerID {
-	// Who has the records already comes first, so that little is copied.
+	// The current replicas are preferred, so that little data is copied. The other brokers follow, the least loaded
+	// first.
 	others := a.members.where(holdsPartitions)
 	slices.SortStableFunc(others, func(x, y kafka.BrokerID) int { return cmp.Compare(a.load[x], a.load[y]) })
 	wanted := slices.DeleteFunc(slices.Concat(p.Replicas, others), func(id kafka.BrokerID) bool { return !a.members.runs(id) })
@@ -28,7 +30,8 @@ func (a *assessment) target(p Partition, cause Cause) []kafka.BrokerID {
 	return nil
 }
 
-// spread chooses so many members, on as many hosts and racks as there are, and else in their order. None: they are too few.
+// spread chooses `count` members from `wanted`, on as many different hosts and racks as possible, and otherwise in
+// the given order. It returns nil if there are too few.
 func (m members) spread(wanted []kafka.BrokerID, count int) (chosen []kafka.BrokerID) {
 	hosts, racks := map[string]int{}, map[string]int{}
 	for left := slices.Clone(wanted); len(chosen) < count; {
@@ -45,7 +48,8 @@ func (m members) spread(wanted []kafka.BrokerID, count int) (chosen []kafka.Brok
 	return chosen
 }
 
-// moves are the commands that bring each partition to its target; none if one has no target.
+// reassignCommands returns the CLI commands that reassign each partition to its suggested replicas. It returns nil
+// if any partition has no suggestion.
 func moves(topic string, x flawed) (commands []string) {
 	var order []string
 	byTarget := map[string][]kafka.PartitionIndex{}

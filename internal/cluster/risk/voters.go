@@ -8,13 +8,14 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// enoughVoters is the fewest of which one can be missing.
+// enoughVoters is the smallest number of voters that tolerates the failure of one.
 const enoughVoters = 3
 
-// Majority is the fewest of so many that are more than half.
+// Majority returns the smallest number that is more than half of `of`.
 func Majority(of int) int { return of/2 + 1 }
 
-// judgeVoters finds the failure that leaves the cluster without a controller.
+// assessVoters determines the smallest failure that leaves the cluster without an active controller, and records
+// the findings about the voters.
 func (a *assessment) judgeVoters(noController bool) {
 	voters := a.members.where(func(m Member) bool { return m.Votes })
 	up := a.members.running(voters)
@@ -44,7 +45,7 @@ func (a *assessment) judgeVoters(noController bool) {
 		}
 	}
 	exposed := exposures(*a.majority, CanStop, a.places)
-	if len(exposed) == 0 || len(a.members) == 1 { // a single broker has one copy, which says it all
+	if len(exposed) == 0 || len(a.members) == 1 { // A single-broker cluster already gets a finding for having only one replica.
 		return
 	}
 	var f Finding
@@ -65,7 +66,7 @@ func (a *assessment) judgeVoters(noController bool) {
 	a.ofVoters = []Finding{f}
 }
 
-// otherVoters is the fix for too few voters, or for too many in one place.
+// votersFix returns the advice or the command that fixes having too few voters, or too many on one host or rack.
 func (a *assessment) otherVoters(voters []kafka.BrokerID) (advice string, commands []string) {
 	wanted := slices.Concat(voters, a.members.where(func(m Member) bool { return !m.Down && !m.NeverVotes }))
 	count := max(enoughVoters, len(voters))

@@ -8,10 +8,11 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// namedMost is how many things a sentence lists.
+// maxListed is the maximum number of items that a message lists.
 const namedMost = 7
 
-// some is "a, b and c", or with more than namedMost "a, b, ... and 12 more".
+// joinNames formats a list as in "a, b and c", with the conjunction `and`. A list longer than maxListed is
+// shortened as in "a, b, ... and 12 more".
 func some(names []string, and string) string {
 	switch n := len(names); {
 	case n < 2:
@@ -31,10 +32,10 @@ func numbers[T ~int32](list []T) []string {
 	return texts
 }
 
-// commas is a list as a flag takes it.
+// commas formats numbers as a comma-separated list for a command-line flag.
 func commas[T ~int32](list []T) string { return strings.Join(numbers(list), ",") }
 
-// brokers is "broker 1", "brokers 1 and 2" or "broker 1 or 2".
+// brokers formats broker ids as in "broker 1", "brokers 1 and 2" or "broker 1 or 2".
 func brokers(ids []kafka.BrokerID, and string) string {
 	if len(ids) > 1 && and == "and" {
 		return "brokers " + some(numbers(ids), and)
@@ -42,7 +43,7 @@ func brokers(ids []kafka.BrokerID, and string) string {
 	return "broker " + some(numbers(ids), and)
 }
 
-// are is "broker 1 is down" or "brokers 1 and 2 are down".
+// brokersAre formats a statement such as "broker 1 is down" or "brokers 1 and 2 are down".
 func are(ids []kafka.BrokerID, state string) string {
 	if len(ids) == 1 {
 		return brokers(ids, "and") + " is " + state
@@ -57,7 +58,7 @@ func counted(n int, one, many string) string {
 	return strconv.Itoa(n) + " " + many
 }
 
-// PartitionsText is "partition 0" or "partitions 0, 3 and 4".
+// PartitionsText formats partition numbers as in "partition 0" or "partitions 0, 3 and 4".
 func PartitionsText(list []kafka.PartitionIndex) string {
 	if len(list) == 1 {
 		return "partition " + commas(list)

@@ -6,11 +6,12 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Absent are brokers that store nothing now, whatever the metadata says. An ISR does not shrink without a
-// controller, and keeps a broker with a full disk for as long as nobody writes.
+// Absent lists brokers that currently cannot store records, even if the metadata shows them in an ISR. An ISR does
+// not shrink without a controller, and it keeps a broker with a full disk as long as nothing is produced.
 type Absent []kafka.BrokerID
 
-// AbsentOf goes by what the brokers have said, or have not.
+// AbsentOf returns the brokers that cannot store records, because they are fenced, do not reply, or report that
+// they cannot write.
 func AbsentOf(brokers []Broker) (absent Absent) {
 	for _, b := range brokers {
 		if b.isAway() || FitnessOf(b.Checks) == Unwritable {
@@ -20,7 +21,7 @@ func AbsentOf(brokers []Broker) (absent Absent) {
 	return absent
 }
 
-// InSync are the members of an ISR that would store a write now. The result must not be changed.
+// InSync returns the members of `isr` that would actually store a write now. The caller must not modify the result.
 func InSync[ID ~int32](isr []ID, absent Absent) []ID {
 	if len(absent) == 0 {
 		return isr
@@ -28,10 +29,10 @@ func InSync[ID ~int32](isr []ID, absent Absent) []ID {
 	return slices.DeleteFunc(slices.Clone(isr), func(id ID) bool { return slices.Contains(absent, kafka.BrokerID(id)) })
 }
 
-// isAbsent reports whether the replica is known to store nothing now.
+// isAbsent reports whether the replica is known to be unable to store records now.
 func (r Replica) isAbsent() bool { return r.Down || r.Silent == Paused || r.Fault != "" }
 
-// Present is the ISR without the replicas that store nothing by their States.
+// Present returns the ISR without the replicas that, according to p.States, cannot store records now.
 func (p *Partition) Present() []kafka.BrokerID {
 	var absent Absent
 	for _, r := range p.States {

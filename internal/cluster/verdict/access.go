@@ -8,10 +8,10 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// accessSettings names the settings on access that each broker takes from its own file, where they
-// differ: a client that one broker refuses is then let in by another. It shows no value.
+// accessSettings adds a warning for each access control setting that differs between the brokers' configuration
+// files, because one broker may then admit a client that another rejects. The warning does not show the values.
 func (h *Health) accessSettings(brokers []Broker) {
-	holders := map[string]map[string][]kafka.BrokerID{} // by setting, then by value
+	holders := map[string]map[string][]kafka.BrokerID{} // holders groups the brokers by setting, then by value.
 	for _, b := range brokers {
 		for key, value := range b.Access {
 			if holders[key] == nil {

@@ -2,8 +2,9 @@ package verdict
 
 import "slices"
 
-// Arriving are the replicas that a reassignment adds in the place of others. The partition lacks nothing while they copy (KIP-352).
-// There are none where the replication factor is being raised: then the new copies are wanted.
+// Arriving returns the replicas that a reassignment adds as replacements for others. They do not make the partition
+// under-replicated while they catch up (KIP-352). It returns nil if the replication factor is being raised, because
+// the additional replicas are then required.
 func Arriving[ID ~int32](adding, removing []ID) []ID {
 	if len(adding) > len(removing) {
 		return nil
@@ -11,7 +12,8 @@ func Arriving[ID ~int32](adding, removing []ID) []ID {
 	return adding
 }
 
-// IsUnderReplicated reports whether a replica is not in sync, other than those that are Arriving.
+// IsUnderReplicated reports whether any replica is out of sync, ignoring the replicas in `arriving`, which a
+// reassignment adds as replacements.
 func IsUnderReplicated[ID ~int32](replicas, inSync, arriving []ID) bool {
 	return len(inSync) < len(replicas) &&
 		slices.ContainsFunc(replicas, func(id ID) bool { return !slices.Contains(inSync, id) && !slices.Contains(arriving, id) })

@@ -2,14 +2,15 @@ package verdict
 
 import "strings"
 
-// Cause is what a check has found, for programs; its Reason is for people. Causes travel in a broker's status, so
-// their values never change. Only a check that some rule goes by needs one.
+// Cause is the machine-readable code for what a check has found; Check.Reason is the text for operators. Causes are
+// sent in a broker's status, so their values must never change. A check needs a cause only if some rule depends on
+// it.
 type Cause string
 
-// The causes.
+// These are the values of Cause.
 const (
-	NotServing    Cause = "not-serving"  // it is starting or stopping
-	NotAdmitted   Cause = "not-admitted" // it has no contact with the controller
+	NotServing    Cause = "not-serving"  // The broker is starting or stopping.
+	NotAdmitted   Cause = "not-admitted" // The broker has no contact with the controller.
 	WaitsToStop   Cause = "waits-to-stop"
 	StorageFailed Cause = "storage-failed"
 	DiskFull      Cause = "disk-full"
@@ -17,43 +18,49 @@ const (
 	LogsClosed    Cause = "logs-closed"
 	CorruptData   Cause = "corrupt-data"
 	Diverged      Cause = "diverged"
-	// TemporaryDirectory: a boot, or the end of its container, can empty the data directory.
+	// TemporaryDirectory means that a reboot, or the removal of the broker's container, can empty the data
+	// directory.
 	TemporaryDirectory Cause = "temporary-directory"
-	// Demoted: the broker is in an ISR only where it is needed.
+	// Demoted means that the broker was demoted, and is kept in an ISR only where it is needed.
 	Demoted Cause = "demoted"
-	// Slow: the broker in Subject is, and is not demoted. With SlowBeforeUpgrade only the feature level is in the way.
+	// Slow means that the broker in Check.Subject is slow but not demoted. SlowBeforeUpgrade means that only the
+	// feature level prevents its demotion.
 	Slow              Cause = "slow"
 	SlowBeforeUpgrade Cause = "slow-before-upgrade"
-	// CutOff: most other members cannot reach the broker.
+	// CutOff means that most other members cannot reach the broker.
 	CutOff Cause = "cut-off"
-	// HoldsWeakAcks: the leader in Subject reaches too few replicas, and has acknowledged records that they lack.
+	// HoldsWeakAcks means that the leader in Check.Subject reaches too few replicas, and has acknowledged records
+	// with acks=1 that they lack.
 	HoldsWeakAcks Cause = "holds-weak-acks"
-	// DeletionHeld: no broker deletes anything.
+	// DeletionHeld means that retention and compaction are suspended on all brokers.
 	DeletionHeld Cause = "deletion-held"
-	// UnknownGroup: a topic waits for a group that does not exist. Subject names both.
+	// UnknownGroup means that a topic's retention waits for a consumer group that does not exist. Check.Subject
+	// names the topic and the group.
 	UnknownGroup Cause = "unknown-group"
-	// LongTransaction: the transaction of the producer in Subject holds readers back.
+	// LongTransaction means that a long-running transaction of the producer in Check.Subject holds back
+	// read_committed consumers.
 	LongTransaction Cause = "long-transaction"
 )
 
-// Fitness is how far the cluster can count on a broker that runs. Later values are worse.
+// Availability says how far the cluster can rely on a running broker. Higher values are worse.
 type Fitness int
 
 const (
-	// Fit brokers are counted on while others are stopped.
+	// Available means that the broker can be relied on while other brokers are stopped.
 	Fit Fitness = iota
-	// Joining ones are not counted on, but are worth waiting for.
+	// Joining means that the broker cannot be relied on yet, but is worth waiting for.
 	Joining
-	// Leaving ones still store what they copy, and are not worth waiting for.
+	// Leaving means that the broker still replicates, but is about to stop and not worth waiting for.
 	Leaving
-	// Unwritable ones store nothing, even where the metadata has them in sync.
+	// Unwritable means that the broker stores no records, even if the metadata shows it in an ISR.
 	Unwritable
 )
 
-// effect is what a cause means for every verdict.
+// causeEffect describes how a Cause affects the evaluation of the broker that reports it.
 type effect struct {
 	fitness Fitness
-	// doubt: the broker may lack records that the metadata gives it, or take no more.
+	// unreliable is true if the broker may lack records that it should have according to the metadata, or may
+	// accept no more.
 	doubt bool
 }
 
@@ -61,7 +68,7 @@ var effects = map[Cause]effect{
 	NotServing:    {fitness: Joining, doubt: true},
 	NotAdmitted:   {fitness: Joining, doubt: true},
 	WaitsToStop:   {fitness: Leaving},
-	CutOff:        {}, // verdicts go by its links
+	CutOff:        {}, // A cut-off broker is evaluated by its broken links instead.
 	StorageFailed: {fitness: Unwritable, doubt: true},
 	DiskFull:      {fitness: Unwritable, doubt: true},
 	DiskHangs:     {fitness: Unwritable, doubt: true},
@@ -70,28 +77,31 @@ var effects = map[Cause]effect{
 	Diverged:      {doubt: true},
 }
 
-// onlyCauses are those of the checks that can fail in one way only. Older brokers send just these names.
+// causeByCheckName maps the name of each check that can fail in only one way to its Cause. Older brokers send only
+// the name.
 var onlyCauses = map[string]Cause{"serving": NotServing, "admitted": NotAdmitted, Stopping: WaitsToStop, "storage": StorageFailed,
 	"disk space": DiskFull, "logs": LogsClosed, "data": CorruptData, "diverged": Diverged}
 
-// Found is the check's cause, also where that follows from its name; empty: it has none.
+// EffectiveCause returns the check's Cause, or the cause implied by its name if the field is not set. It returns ""
+// if there is none.
 func (c Check) Found() Cause {
 	switch {
 	case c.Cause != "":
 		return c.Cause
 	case !c.OK || c.Damage:
 		return onlyCauses[c.Name]
-	case c.Name == "unsafe setting" && strings.Contains(c.Reason, "is a temporary directory"): // brokers up to 0.3 send no causes
+	// Brokers up to version 0.3 send no causes.
+	case c.Name == "unsafe setting" && strings.Contains(c.Reason, "is a temporary directory"):
 		return TemporaryDirectory
 	}
 	return ""
 }
 
-// FitnessOf is that of a broker with these checks.
+// AvailabilityOf returns the worst Availability that any of a broker's checks implies.
 func FitnessOf(checks []Check) (worst Fitness) {
 	for _, c := range checks {
 		e, known := effects[c.Found()]
-		if !known && !c.OK && c.Cause != "" { // a newer broker has found something that this version cannot judge
+		if !known && !c.OK && c.Cause != "" { // A newer broker reports a failure whose cause this version does not know.
 			e.fitness = Joining
 		}
 		worst = max(worst, e.fitness)
@@ -99,7 +109,7 @@ func FitnessOf(checks []Check) (worst Fitness) {
 	return worst
 }
 
-// Has reports whether one of the broker's checks has found that.
+// Has reports whether any of the broker's checks has found `cause`.
 func (b Broker) Has(cause Cause) bool {
 	for _, c := range b.Checks {
 		if c.Found() == cause {
@@ -109,7 +119,8 @@ func (b Broker) Has(cause Cause) bool {
 	return false
 }
 
-// Doubt is why the broker's replicas may not be what the metadata says; empty: there is no reason.
+// WhyUnreliable returns the reason why the broker's replicas may not be in the state that the metadata shows, or ""
+// if there is none.
 func (b Broker) Doubt() string {
 	for _, c := range b.Checks {
 		if effects[c.Found()].doubt {

@@ -11,8 +11,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// FewerCopies warns of partitions that have fewer copies than before the cluster was founded
-// anew.
+// FewerReplicas warns about partitions that have fewer replicas than they had before the cluster was recovered from
+// a surviving data directory.
 func FewerCopies(image *meta.Image) Check {
 	c := Check{Name: "copies", OK: true}
 	short := 0
@@ -28,10 +28,10 @@ func FewerCopies(image *meta.Image) Check {
 	return c
 }
 
-// BoundedMinISR names the topics with fewer copies than the default of min.insync.replicas.
+// BoundedMinISR warns about topics whose replication factor is below the default min.insync.replicas.
 func BoundedMinISR(settings *config.Broker, image *meta.Image) Check {
 	c := Check{Name: "min.insync.replicas", OK: true}
-	byDefault, _ := settings.TopicInForce(nil) // Policy reports the doubts
+	byDefault, _ := settings.TopicInForce(nil) // Invalid settings are reported by the Policy check.
 	if !byDefault.MinISRBounded {
 		return c
 	}
@@ -53,8 +53,8 @@ func BoundedMinISR(settings *config.Broker, image *meta.Image) Check {
 	return c
 }
 
-// BadNames names the topics that are not served for their names: taken are partitions whose
-// directory holds another log.
+// BadNames reports the topics that are not served because their names collide with another log's directory. `taken`
+// lists the partitions whose directory holds a different log.
 func BadNames(image *meta.Image, taken []kafka.TopicIDPartition) Check {
 	c := Check{Name: "topic names", OK: true, Damage: true}
 	var names []string
@@ -75,13 +75,14 @@ func BadNames(image *meta.Image, taken []kafka.TopicIDPartition) Check {
 	return c
 }
 
-// namedMost is how many names a reason lists.
+// maxListed is the maximum number of names that a message lists.
 const namedMost = 5
 
-// Some lists the first names and counts the others.
+// ListNames joins the first maxListed names with commas, and appends the number of remaining names.
 func Some(names []string) string { return someOf(names, len(names)) }
 
-// someOf is Some where the first names are enough, and their number is known.
+// listNamesOf is like ListNames for a list of `count` names, of which `names` needs to hold only the first
+// maxListed.
 func someOf(names []string, count int) string {
 	if more := count - namedMost; more > 0 {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:namedMost], ", "), more)

@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// UnloadedGroups names the partitions of __consumer_offsets whose groups get no answer.
+// UnloadedGroups reports the partitions of __consumer_offsets that the group coordinator has not loaded, so that
+// their groups cannot join or commit.
 func UnloadedGroups(partitions []kafka.PartitionIndex) Check {
 	c := Check{Name: "groups", OK: true, Damage: true}
 	if len(partitions) > 0 {
@@ -18,7 +19,8 @@ func UnloadedGroups(partitions []kafka.PartitionIndex) Check {
 	return c
 }
 
-// UnmadeGroups warns that __consumer_offsets, which does not exist yet, cannot be created.
+// OffsetsTopicCreatable warns if __consumer_offsets, which does not exist yet, cannot be created because its
+// replication factor `copies` exceeds the number of brokers.
 func UnmadeGroups(copies, brokers int) Check {
 	c := Check{Name: "groups", OK: true}
 	if copies > brokers {
@@ -28,8 +30,9 @@ func UnmadeGroups(copies, brokers int) Check {
 	return c
 }
 
-// GroupRoom judges the memory, in bytes, that the groups of a broker hold of what. A request is refused
-// when it does not fit, which is before the last byte is used: of 1 GiB, 16 MiB count as no room.
+// GroupMemory checks the group coordinator's memory use for the kind of state named by `what`: `held` bytes out of
+// at most `most`. Requests are refused before the last byte is used, so less than 1/64 free (16 MiB of 1 GiB)
+// counts as full.
 func GroupRoom(what string, held, most int64) Check {
 	c := Check{Name: "group memory", OK: true}
 	const fix = "delete groups that nobody uses (`holdfast group list`)"
@@ -43,8 +46,9 @@ func GroupRoom(what string, held, most int64) Check {
 	return c
 }
 
-// TokenKeys judges the keys by which a listener checks tokens: how many are known, and whether the
-// last attempt to read them has failed. /readyz shows the reason to everybody, so it names no address.
+// TokenKeys checks the keys with which a listener verifies OAUTHBEARER tokens. `known` is the number of loaded
+// keys, and `failing` is true if the last attempt to fetch them failed. The message contains no address, because
+// anyone can read it at /readyz.
 func TokenKeys(listener string, known int, failing bool) Check {
 	c := Check{Name: "token keys", OK: known > 0}
 	const fix = "check sasl.oauthbearer.jwks.endpoint.url and the provider; the broker's log has the error"
@@ -59,7 +63,8 @@ func TokenKeys(listener string, known int, failing bool) Check {
 	return c
 }
 
-// Alone warns that a broker is a cluster of its own, although some settings suggest other brokers.
+// Alone warns that a broker forms a single-node cluster, although the listed `settings` suggest that it was meant
+// to join other brokers.
 func Alone(settings []string) Check {
 	c := Check{Name: "bootstrap", OK: true}
 	if len(settings) > 0 {

@@ -8,11 +8,12 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// No client needs a deleted topic, so what is wrong with one is a warning, and holds up no restart.
+// deletedAdvice ends every message about deleted topics. No client needs a deleted topic, so its problems are only
+// warnings and do not block a restart.
 
 const deletedAdvice = "`holdfast topic list --deleted` shows them; `holdfast topic purge` gives up one that nobody needs"
 
-// DeletedCopies warns of deleted topics with partitions that have no leader, or fewer copies in sync than they should.
+// DeletedReplicas warns about deleted topics with leaderless or under-replicated partitions.
 func DeletedCopies(image *meta.Image) Check {
 	var names []string
 	leaderless, behind := 0, 0
@@ -37,7 +38,7 @@ func DeletedCopies(image *meta.Image) Check {
 	return c
 }
 
-// DeletedDamage warns of those among the damaged replicas of a broker that belong to deleted topics.
+// DeletedDamage warns about those of a broker's `damaged` replicas that belong to deleted topics.
 func DeletedDamage(image *meta.Image, damaged []kafka.TopicIDPartition) Check {
 	var places []string
 	for _, id := range damaged {

@@ -10,28 +10,28 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// LeftOut is what leaders know of the replicas of a demoted broker that are not in sync.
+// DemotedLag summarizes the out-of-sync replicas of a demoted broker, as seen by their leaders.
 type LeftOut struct {
 	Partitions int `json:"partitions"`
-	// CatchingUp are those of them that have not been at the end of their present leader's log yet.
+	// CatchingUp counts the replicas that have not yet reached the log end offset of their current leader.
 	CatchingUp int `json:"catching_up"`
-	// LagMs is how far the last of the others is behind.
+	// LagMs is the largest lag among the replicas that are not counted in CatchingUp.
 	LagMs int64 `json:"lag_ms"`
 }
 
-// Add counts more of them.
+// Add merges the numbers in `more`, typically from another leader, into l.
 func (l *LeftOut) Add(more LeftOut) {
 	l.Partitions += more.Partitions
 	l.CatchingUp += more.CatchingUp
 	l.LagMs = max(l.LagMs, more.LagMs)
 }
 
-// IsWithin reports whether no replica is further behind than that.
+// IsWithin reports whether no replica is still catching up or more than `lag` behind its leader.
 func (l LeftOut) IsWithin(lag time.Duration) bool {
 	return l.CatchingUp == 0 && l.LagMs <= lag.Milliseconds()
 }
 
-// String ends the line of health.
+// String describes the lag in a clause that ends the health message about the demoted broker.
 func (l LeftOut) String() string {
 	switch text := fmt.Sprintf("%d partition(s) go on without it; it is ", l.Partitions); {
 	case l.Partitions == 0:
@@ -45,7 +45,7 @@ func (l LeftOut) String() string {
 	}
 }
 
-// brief has the digits that matter: 120µs, 210ms, 2.1s.
+// formatDelay formats a duration with only its significant digits, such as 120µs, 210ms or 2.1s.
 func brief(d time.Duration) string {
 	switch {
 	case d >= time.Second:
@@ -56,7 +56,7 @@ func brief(d time.Duration) string {
 	return d.Round(10 * time.Microsecond).String()
 }
 
-// slowPart is the larger part of a delay.
+// slowPart returns the name and the formatted value of the larger of a broker's two latencies, disk or network.
 func slowPart(d meta.Delays) (what, takes string) {
 	if d.Link > d.Disk {
 		return "its round trip to other brokers", brief(d.Link)
@@ -64,7 +64,8 @@ func slowPart(d meta.Delays) (what, takes string) {
 	return "its disk", brief(d.Disk)
 }
 
-// DemotedBroker is what a demoted broker says of itself. now are its delays at this moment.
+// DemotedBroker returns the check that a demoted broker reports about itself. `now` holds the broker's current
+// latencies.
 func DemotedBroker(d *meta.Demotion, dir string, now meta.Delays) Check {
 	what, took := slowPart(d.Delays)
 	why := fmt.Sprintf(": %s took %s, the others %s", what, took, brief(d.Delays.Others))
@@ -85,7 +86,8 @@ func DemotedBroker(d *meta.Demotion, dir string, now meta.Delays) Check {
 		Reason: fmt.Sprintf("broker %d is demoted since %s%s. %s, and %s", d.Broker, since, why, present, until)}
 }
 
-// UnheardDemotion stands for DemotedBroker until the broker's own metadata has it.
+// DemotedWithStaleMetadata returns the check that a demoted broker reports in place of DemotedBroker until its own
+// metadata shows the demotion.
 func UnheardDemotion(id kafka.BrokerID, disk time.Duration) Check {
 	return Check{Name: "demoted", OK: true, Damage: true, Cause: Demoted,
 		Reason: fmt.Sprintf("broker %d is demoted, and its metadata is out of date: its disk takes %s", id, brief(disk))}
@@ -102,7 +104,7 @@ var notDemoted = map[slow.Reason]string{
 	slow.NotUpgraded:    "It will be demoted after `holdfast cluster upgrade`, unless slow.broker.ms is raised",
 }
 
-// SlowBroker is the controller's warning of a broker that is slow and not demoted.
+// SlowBroker returns the controller's warning about a broker that is slow or unreachable but not demoted.
 func SlowBroker(f slow.Finding) Check {
 	what, takes := slowPart(f.Delays)
 	c := Check{Name: "slow broker", OK: true, Cause: Slow, Subject: fmt.Sprint(f.Broker),
@@ -116,7 +118,8 @@ func SlowBroker(f slow.Finding) Check {
 	return c
 }
 
-// noteSick finds the brokers whose own lines say why their replicas are not in sync.
+// collectImpaired records the brokers that are demoted or have a hung disk, whose own messages already explain why
+// their replicas are out of sync. It also sums up the lag of demoted replicas.
 func (h *Health) noteSick(brokers []Broker) {
 	for _, b := range brokers {
 		h.leftOut.Add(b.LeftOut)
@@ -126,7 +129,8 @@ func (h *Health) noteSick(brokers []Broker) {
 	}
 }
 
-// lacksOnlySick reports whether no other replica is missing.
+// lacksOnlyImpaired reports whether all out-of-sync replicas of the partition are on brokers that are demoted or
+// have a hung disk.
 func (h *Health) lacksOnlySick(p Partition, inSync []kafka.BrokerID) bool {
 	sick := those(p.Replicas, func(id kafka.BrokerID) bool { return slices.Contains(h.sick, id) })
 	return !IsUnderReplicated(p.Replicas, union(inSync, sick), p.Arriving)

@@ -1,47 +1,44 @@
-// Package verdict judges a cluster: who refuses writes and why, what is missing, whether a
-// broker may be replaced now, and what its operator should do.
+// Package healthcheck evaluates a cluster's health: which partitions refuse writes and why, what is missing,
+// whether a broker may be stopped or replaced now, and what the operator should do.
 //
-// It is pure: what the cluster says of itself goes in, and reasons for people come out. The
-// command line, the brokers' own checks and their admin listener say the same because they
-// ask here.
-//
-// What it is not: it asks nobody, and it does not wait for a better moment.
+// The package does no I/O and never waits. Its input is the state that the cluster reports, and its output is
+// messages for operators. The command line, the brokers' own checks and the admin listener all use it, and
+// therefore agree.
 //
 // # Invariants
 //
-//  1. What is not known is never called well: it is a reason against health and against replacing
-//     a broker. Only of an older version is it a warning.
-//  2. Each reason names what it is about, its cause and, where there is one, the command that
-//     helps.
-//  3. A reason is one line, however many partitions it is about.
-//  4. Waiting for a better moment is asked for only where there can be one: what stops
-//     whenever the broker does is a pause, and no reason against its replacement.
+//  1. An unknown state never counts as healthy, and it blocks the replacement of a broker. The exception is a
+//     broker of an older version, whose unknown state is only a warning.
+//  2. Each message names its subject, the cause and, if there is one, the command that helps.
+//  3. A message is one line, regardless of how many partitions it concerns.
+//  4. The operator is asked to wait only if waiting can help. An outage that occurs whenever the broker stops is
+//     reported as a pause, and does not block the broker's replacement.
 //
 // # File map
 //
-//	verdict.go   what a verdict goes by, and what it consists of
-//	cause.go     what checks find, as codes, and what each means for a verdict
-//	absent.go    who is in an ISR, and stores nothing now
-//	health.go    whether a cluster is well
-//	arriving.go  which replicas a move adds without a partition lacking them
-//	writes.go    what the writes to one partition wait for
-//	checks.go    what a broker finds in the metadata
-//	disk.go  disks that hang
-//	demoted.go  brokers that are slow or demoted
-//	queues.go    why a share group is stuck, and the cure
-//	access.go    settings on access that differ between brokers
-//	policy.go    settings that cannot be obeyed; deletion that is held
-//	spare_copies.go topics that every restart stops
-//	uneven.go  a broker that leads less than its share
-//	schemas.go   the schema registry
-//	clients.go   what it finds of groups, logins and its settings
-//	replace.go   the view of stop.go for an upgrade
-//	deleted.go   deleted topics that lack copies
-//	stop.go      whether some brokers may be stopped together, and what may fail then
-//	links.go     broken links between brokers
-//	stop_links.go what they mean for a stop
-//	stop_wait.go what a broker that was told to stop gains by waiting
-//	losses.go    losses that nobody has accepted
-//	transactions.go  transactions that are stuck or in doubt, and their coordinators
-//	levels.go    what each feature level brings
+//	types.go            the input of a health check, and the parts of its result
+//	cause.go            codes for what checks find, and the effect of each
+//	absent.go           brokers that are in an ISR but currently store nothing
+//	health.go           whether a cluster is healthy
+//	arriving.go         replicas being added that do not count as under-replicated
+//	writes.go           why writes to one partition wait or are refused
+//	checks.go           problems that a broker finds in the metadata
+//	disk.go             hung and stalled disks
+//	demoted.go          slow and demoted brokers
+//	share_groups.go     why a share group is stuck, and the fix
+//	access.go           access control settings that differ between brokers
+//	policy.go           invalid settings, and suspended deletion
+//	min_isr.go          topics whose writes stop at every broker restart
+//	leader_imbalance.go a broker that leads too few partitions
+//	schemas.go          the schema registry
+//	clients.go          checks of consumer groups, token keys and bootstrap settings
+//	replace.go          whether a broker may be restarted for an upgrade, based on stop.go
+//	deleted.go          deleted topics with missing or damaged replicas
+//	stop.go             whether some brokers may be stopped together, and what may fail then
+//	links.go            broken links between brokers
+//	stop_links.go       how broken links affect stopping a broker
+//	stop_wait.go        whether a broker that is shutting down should wait first
+//	losses.go           data losses that no operator has accepted
+//	transactions.go     transactions that are stuck or in doubt, and their coordinators
+//	levels.go           the features that each feature level enables
 package verdict

@@ -9,31 +9,32 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Health is the verdict over a cluster.
+// Health is the result of a cluster health check.
 type Health struct {
 	Reasons []Reason
-	// Partitions without a leader, those that refuse writes, those with a replica that is not
-	// in sync.
+	// Leaderless, Refusing and UnderReplicated count the partitions that have no leader, that refuse writes, and
+	// that have an out-of-sync replica.
 	Leaderless, Refusing, UnderReplicated int
 
-	// gone are brokers that the metadata counts on and where nobody answers: without a
-	// controller it goes on naming them.
+	// unreachableIDs lists the unfenced brokers at whose address nothing is listening. Without an active
+	// controller, the metadata continues to show such brokers as live.
 	gone []kafka.BrokerID
-	// absent are those, and all others that store nothing.
+	// absent lists all brokers that cannot store records, including the unreachable brokers.
 	absent Absent
-	// said are the checks with a subject that have a line.
+	// reported holds the checks with a Subject that were already processed, so that duplicates from other brokers
+	// are skipped.
 	said []Check
-	// sick are demoted, or their disks hang.
+	// impaired lists the brokers that are demoted or have a hung disk.
 	sick    []kafka.BrokerID
 	leftOut LeftOut
 }
 
-// Well reports whether there is no problem, and no answer is missing.
+// IsHealthy reports whether the check found no problem and no unknown state. Warnings are allowed.
 func (h *Health) Well() bool {
 	return !slices.ContainsFunc(h.Reasons, func(r Reason) bool { return r.Severity != Warning })
 }
 
-// Of are the texts of some severities; never nil.
+// Of returns the messages that have one of the given severities. The result is never nil.
 func (h *Health) Of(severities ...Severity) []string {
 	list := []string{}
 	for _, r := range h.Reasons {
@@ -48,7 +49,8 @@ func (h *Health) add(s Severity, format string, args ...any) {
 	h.Reasons = append(h.Reasons, Reason{s, fmt.Sprintf(format, args...)})
 }
 
-// Judge is the whole verdict: nothing is wrong, nothing is unknown, and any one broker may be stopped.
+// Evaluate runs the complete health check. The cluster is healthy if nothing is wrong, nothing is unknown, and any
+// single broker may be stopped.
 func (c *Cluster) Judge() Health {
 	h := c.Health()
 	for _, text := range c.Unanswered {
@@ -57,13 +59,14 @@ func (c *Cluster) Judge() Health {
 	switch {
 	case c.Foreign:
 		h.add(Warning, "these brokers are not Holdfast's: only their partitions were checked")
-	case h.Well(): // else there is a reason already, and these would repeat it
+	case h.Well(): // Skip this for an unhealthy cluster, where the results would only repeat the known problems.
 		h.nextStop(c)
 	}
 	return h
 }
 
-// nextStop names each reason against stopping a member once, with the first member that it is against.
+// checkStoppable adds a problem for each reason why some member may not be stopped. Each reason is reported once,
+// for the first member that it applies to.
 func (h *Health) nextStop(c *Cluster) {
 	said, sure := map[string]bool{}, c.withoutDoubts()
 	for _, b := range c.Brokers {
@@ -76,7 +79,7 @@ func (h *Health) nextStop(c *Cluster) {
 	}
 }
 
-// Health judges the brokers, the controllers, and then each topic.
+// Health checks the brokers, the links between them, the controllers, and then each topic.
 func (c *Cluster) Health() (h Health) {
 	h.absent = AbsentOf(c.Brokers)
 	h.noteSick(c.Brokers)
@@ -103,8 +106,9 @@ func (h *Health) broker(b Broker) {
 		h.gone = append(h.gone, b.ID)
 	}
 	switch {
-	case b.Has(DiskHangs): // its check says why it is fenced
-	case b.Fenced && b.Address == "": // the controller says which founders it waits for
+	case b.Has(DiskHangs): // The broker's own check explains why it is fenced.
+	// This founding member has never registered, and the controller reports that it waits for it.
+	case b.Fenced && b.Address == "":
 	case b.Fenced && b.Unlisted:
 		h.add(Problem, "%s (%s) is down: the others do not hear from it", b.name(), b.Address)
 	case b.Fenced && b.Listens:
@@ -138,7 +142,8 @@ func (h *Health) broker(b Broker) {
 		case severity == Warning && c.Reason == "", h.repeats(c):
 		case c.Cause == Demoted:
 			h.add(severity, "%s; %s", c.Reason, h.leftOut)
-		case c.Cause == Slow, c.Cause == SlowBeforeUpgrade, c.Cause == HoldsWeakAcks: // the controller says it of another one
+		// The controller reports these about another broker, so the reporter's name is omitted.
+		case c.Cause == Slow, c.Cause == SlowBeforeUpgrade, c.Cause == HoldsWeakAcks:
 			h.add(severity, "%s", c.Reason)
 		case c.isOfCluster():
 			h.addOnce(severity, c)
@@ -151,20 +156,21 @@ func (h *Health) broker(b Broker) {
 	}
 }
 
-// repeats reports whether another broker has found the same about the same subject.
+// repeats reports whether a check with the same cause and subject was already reported, typically by another
+// broker.
 func (h *Health) repeats(c Check) bool {
 	return slices.ContainsFunc(h.said, func(said Check) bool { return said.Cause == c.Cause && said.Subject == c.Subject })
 }
 
-// NoController says which brokers know nobody who leads the metadata quorum; empty: all know. A
-// broker that is cut off from it goes on naming the controller that it knew to clients, so
-// that each one is asked.
+// NoController returns a message that names the brokers that know of no active controller, or "" if all know one.
+// Each broker's own status is needed, because a broker that is cut off from the quorum keeps giving clients the
+// last controller that it knew.
 func NoController(brokers []Broker) string {
 	var without []kafka.BrokerID
 	voters := 0
 	for _, b := range brokers {
 		voters = max(voters, b.Voters)
-		if b.NoController && !b.Has(DiskHangs) { // else what it knows is stale
+		if b.NoController && !b.Has(DiskHangs) { // A broker with a hung disk is ignored, because its view is stale.
 			without = append(without, b.ID)
 		}
 	}
@@ -197,7 +203,7 @@ func (h *Health) controllers(c *Cluster) {
 		switch {
 		case x.Up && at < 0 && x.Address != "":
 			h.add(Warning, "the state of controller %d is unknown: the brokers run an older version", x.ID)
-		case at >= 0 && c.Brokers[at].isAway(): // which its own line says
+		case at >= 0 && c.Brokers[at].isAway(): // This member's outage was already reported with the brokers.
 		case x.Stranded:
 			h.add(Warning, "controller %d was removed, but keeps its vote until another member can take it or `holdfast cluster "+
 				"controllers --set` names the voters. Until then, stopping another voter stops writes and commits", x.ID)
@@ -209,12 +215,13 @@ func (h *Health) controllers(c *Cluster) {
 	}
 }
 
-// isAway reports whether it is known not to take part.
+// isUnavailable reports whether the broker is known not to take part in the cluster: it is fenced, does not reply,
+// or nothing listens at its address.
 func (b Broker) isAway() bool {
 	return b.Fenced || !b.Unlisted && (b.Silent == Paused || b.Silent != "" && !b.Listens)
 }
 
-// topic judges the partitions of a topic; each kind of trouble is one line.
+// topic checks the partitions of one topic, and adds one message for each kind of problem.
 func (h *Health) topic(partitions []Partition) {
 	var leaderless, refusing, suspended, behind []kafka.PartitionIndex
 	shape := ""
@@ -224,7 +231,8 @@ func (h *Health) topic(partitions []Partition) {
 		switch {
 		case p.Leader == kafka.NoBroker, slices.Contains(h.gone, p.Leader):
 			leaderless = append(leaderless, p.Partition)
-		case slices.Contains(h.absent, p.Leader) && len(p.ISR) >= p.MinISR: // which the broker's own line says
+		// The message about the leader's broker already explains this.
+		case slices.Contains(h.absent, p.Leader) && len(p.ISR) >= p.MinISR:
 			h.Refusing++
 		case len(inSync) < p.MinISR:
 			refusing = append(refusing, p.Partition)
@@ -234,7 +242,7 @@ func (h *Health) topic(partitions []Partition) {
 			suspended = append(suspended, p.Partition)
 		case isShort && !h.lacksOnlySick(p, inSync):
 			behind = append(behind, p.Partition)
-		case p.RefusesFor != "": // which the leader's own line says
+		case p.RefusesFor != "": // The leader's own check already reports this.
 			h.Refusing++
 		}
 		if isShort {

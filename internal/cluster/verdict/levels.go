@@ -2,8 +2,8 @@ package verdict
 
 import "holdfast/internal/cluster/meta"
 
-// Brings says what a metadata feature level allows, for people. It is empty for a level that
-// this version does not know.
+// LevelFeatures describes, for operators, the features that a metadata feature level enables. It returns nil for a
+// level that this version does not know.
 func Brings(level int) []string {
 	switch level {
 	case 2:
@@ -92,7 +92,7 @@ func bringsFromUnread(level int) []string {
 	return nil
 }
 
-// BringsCompaction reports whether topics begin to be compacted between two levels.
+// EnablesCompaction reports whether raising the feature level from `from` to `to` turns on log compaction.
 func BringsCompaction(from, to int) bool {
 	return from < int(meta.LevelCompaction) && int(meta.LevelCompaction) <= to
 }

@@ -12,11 +12,11 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// linksShown is how many broken links get a line of their own.
+// linksShown is the maximum number of broken links that are reported individually.
 const linksShown = 8
 
-// BrokenLinks are the broken links between members that run, each once. A member that is down takes no connections either, and
-// has a line of its own.
+// BrokenLinks returns the broken links between running members, each once. Links to a member that is down are
+// omitted, because that outage explains them and is reported separately.
 func (c *Cluster) BrokenLinks() (list []reach.Link) {
 	down := map[kafka.BrokerID]bool{}
 	var told []reach.Link
@@ -35,7 +35,8 @@ func (c *Cluster) BrokenLinks() (list []reach.Link) {
 	return slices.CompactFunc(list, func(a, b reach.Link) bool { return a.Pair() == b.Pair() })
 }
 
-// withoutDoubts is the cluster without the links whose probes are only late. A network that loses some packets always has one.
+// withoutUnverifiedLinks returns a copy of the cluster without the link reports that are merely unverified, such as
+// by a late probe. A network with some packet loss always has such a link.
 func (c *Cluster) withoutDoubts() *Cluster {
 	sure := *c
 	sure.Brokers = slices.Clone(c.Brokers)
@@ -55,7 +56,7 @@ func (h *Health) links(c *Cluster) {
 	}
 }
 
-// Unreached lists some broken links of one broker, for a sentence.
+// DescribeLinks formats some broken links as a list for a message.
 func Unreached(links []reach.Link) string {
 	texts := make([]string, len(links))
 	for i, l := range links {
@@ -64,12 +65,13 @@ func Unreached(links []reach.Link) string {
 	return Some(texts)
 }
 
-// CutOffBroker is what a broker says of itself that most others cannot reach.
+// CutOffBroker returns the check that a broker reports about itself when most other brokers cannot reach it.
 func CutOffBroker(links []reach.Link) Check {
 	return Check{Name: "links", Cause: CutOff, Reason: "its links to most other brokers are broken: " + Unreached(links)}
 }
 
-// HoldingLeader is the controller's word of a leader that is not moved.
+// LeaderRefusesYield returns the controller's check about a leader that reaches too few replicas, but keeps its
+// leadership because it has acknowledged uncommitted records with acks=1.
 func HoldingLeader(image *meta.Image, h detour.Hold) Check {
 	var names []string
 	for _, id := range h.Partitions[:min(len(h.Partitions), namedMost)] {

@@ -7,8 +7,8 @@ import (
 	"holdfast/internal/cluster/meta"
 )
 
-// OpenLosses is a problem until an operator has accepted every loss in the ledger. The broker stays
-// ready: taking it out of service would bring no record back.
+// OpenLosses reports a problem until an operator has accepted every data loss in the loss ledger. The broker stays
+// ready, because taking it out of service would not bring any record back.
 func OpenLosses(image *meta.Image) Check {
 	c := Check{Name: "losses", OK: true}
 	if open, places := openIncidents(image, false); open > 0 {
@@ -25,7 +25,8 @@ const (
 		"If no data directory was restored from a backup or snapshot, these were never acknowledged, and nothing is lost. "
 )
 
-// OpenTails is only a warning: every power cut of a whole busy cluster leaves such records.
+// OpenTails warns about log tails that followers have set aside because their leaders lack those records. It is
+// only a warning, because every power cut of a whole busy cluster leaves such unacknowledged records.
 func OpenTails(image *meta.Image) Check {
 	c := Check{Name: setAside, OK: true}
 	if open, places := openIncidents(image, true); open > 0 {
@@ -34,7 +35,9 @@ func OpenTails(image *meta.Image) Check {
 	return c
 }
 
-// UnreportedTails is for those that the ledger does not have, in the directory kept. restored makes it a problem.
+// UnreportedTails warns about log tails that this broker has set aside in the directory `kept`, and that are not in
+// the loss ledger. If `restored` is true, a leader seems to have been restored from a backup, and the check reports
+// a problem.
 func UnreportedTails(image *meta.Image, places []string, restored bool, kept string) Check {
 	c := Check{Name: setAside + " here", OK: true, Damage: restored}
 	if len(places) == 0 {
@@ -51,7 +54,8 @@ func UnreportedTails(image *meta.Image, places []string, restored bool, kept str
 	return c
 }
 
-// openIncidents counts either the open tails or the other open losses, and names their places.
+// openIncidents counts the unaccepted entries of the loss ledger, and lists their offset ranges. It considers only
+// set-aside log tails if `tails` is true, and only the other losses otherwise.
 func openIncidents(image *meta.Image, tails bool) (count int64, places []string) {
 	for _, x := range image.Losses() {
 		if !x.IsOpen() || (x.Cause == meta.TailSetAside) != tails {

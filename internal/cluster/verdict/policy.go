@@ -11,8 +11,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Policy says which settings cannot be obeyed as they are written, whether deletion is held, and on which
-// defaults the brokers differ. An invalid setting is a problem; the rest are warnings.
+// Policy returns checks about invalid or contradictory settings, suspended deletion, and defaults on which the
+// brokers disagree. An invalid setting is a problem, and the others are warnings.
 func Policy(settings *config.Broker, image *meta.Image, ofTopics map[kafka.TopicID][]config.Doubt) (list []Check) {
 	for _, d := range settings.Doubts() {
 		list = append(list, Check{Name: "invalid setting", OK: true, Damage: true, Reason: d.String()})
@@ -21,7 +21,7 @@ func Policy(settings *config.Broker, image *meta.Image, ofTopics map[kafka.Topic
 	for id, doubts := range ofTopics {
 		switch t := image.Served().TopicByID(id); {
 		case t == nil:
-		case doubts[0].Resolved: // contradictions come last
+		case doubts[0].Resolved: // Contradictions are sorted last, so this topic has no invalid setting.
 			contradicting[t.Name] = doubts[0]
 		default:
 			invalid[t.Name] = doubts[0]
@@ -40,7 +40,8 @@ func Policy(settings *config.Broker, image *meta.Image, ofTopics map[kafka.Topic
 		}
 		list = append(list, c)
 	}
-	if defaults := policy.Read(image); defaults.Stored != nil { // before that, the command line asks each broker
+	// Until defaults are stored, the command line compares the brokers' settings itself.
+	if defaults := policy.Read(image); defaults.Stored != nil {
 		for _, line := range defaults.Differences() {
 			list = append(list, Check{Name: "defaults", OK: true, Reason: line})
 		}
@@ -48,7 +49,8 @@ func Policy(settings *config.Broker, image *meta.Image, ofTopics map[kafka.Topic
 	return list
 }
 
-// firstDoubt names the topics, and says what is wrong with the first one.
+// describeInvalid returns a message that lists the topics with bad settings, and explains the error of the first
+// topic.
 func firstDoubt(byTopic map[string]config.Doubt) string {
 	names := slices.Sorted(maps.Keys(byTopic))
 	if len(names) == 1 {
@@ -57,7 +59,8 @@ func firstDoubt(byTopic map[string]config.Doubt) string {
 	return fmt.Sprintf("topics %s. %s: %s", Some(names), names[0], byTopic[names[0]])
 }
 
-// isOfCluster reports whether every broker would say the same, because the check goes by the metadata alone.
+// isClusterWide reports whether the check depends only on the metadata, so that every broker reports the same
+// result.
 func (c Check) isOfCluster() bool {
 	switch c.Name {
 	case "defaults", "access rules", "losses", setAside, "moves", "spare copies":
@@ -66,7 +69,7 @@ func (c Check) isOfCluster() bool {
 	return c.Cause == DeletionHeld
 }
 
-// addOnce adds the reason of such a check unless another broker has given it.
+// addOnce adds the message of a cluster-wide check, unless another broker has already reported the same message.
 func (h *Health) addOnce(s Severity, c Check) {
 	if r := (Reason{s, c.Name + ": " + c.Reason}); !slices.Contains(h.Reasons, r) {
 		h.Reasons = append(h.Reasons, r)

@@ -9,18 +9,20 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// StuckAfter is how long the trouble of a queue lasts before health tells of it. An election ends sooner.
+// StuckAfter is how long a share-partition must be blocked before the health check reports it. A leader election
+// takes less time.
 const StuckAfter = 30 * time.Second
 
-// Stuck is why a share group does not get on in a partition. Its JSON is that of group describe.
+// Stuck explains why a share group makes no progress in a partition. Its JSON form is part of the output of `group
+// describe`.
 type Stuck struct {
-	Cause string `json:"cause"` // for programs
+	Cause string `json:"cause"` // Cause is a machine-readable code.
 	What  string `json:"what"`
-	Why   string `json:"why"` // in the leader's words
+	Why   string `json:"why"` // Why is the error text from the partition leader.
 	Cure  string `json:"cure"`
 }
 
-// StuckBy puts the trouble that a leader reports into words.
+// DescribeStuck turns the problem that a share-partition's leader reports into an explanation and a suggested fix.
 func StuckBy(kind wire.QueueTrouble, group, why string) Stuck {
 	switch kind {
 	case wire.StateUnstored:
@@ -37,7 +39,8 @@ func StuckBy(kind wire.QueueTrouble, group, why string) Stuck {
 	return Stuck{Cause: "other", What: "the queue does not get on", Why: why, Cure: "A newer version of holdfast can say more"}
 }
 
-// StuckQueue is a line of health about some partitions of a topic. It only warns: no restart is unsafe because of it.
+// StuckShareGroup returns the check about a share group that is stuck in some partitions of a topic. It is only a
+// warning, because it does not make any restart unsafe.
 func StuckQueue(group, topic string, partitions int, since time.Duration, s Stuck) Check {
 	return Check{Name: "queues", OK: true, Reason: fmt.Sprintf("share group %q has been stuck in %d partition(s) of topic %s for %v: "+
 		"%s (%s). %s", group, partitions, topic, since.Round(time.Second), s.What, s.Why, s.Cure)}

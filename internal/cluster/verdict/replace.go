@@ -7,20 +7,21 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Replacement says whether a broker may be stopped now, and another version started in its place.
+// Replacement says whether a broker may be stopped now in order to restart it with another version.
 type Replacement struct {
-	// Reasons are why not now; none: it may.
+	// Reasons explains why the broker may not be stopped now. It is empty if the broker may be stopped.
 	Reasons []string
-	// Advice is what to do about them, each once.
+	// Advice lists what to do about the Reasons, without duplicates.
 	Advice []string
-	// Pauses are what waits while the broker is away, at whatever moment that is.
+	// Pauses lists the outages that occur while the broker is stopped, no matter when that is.
 	Pauses []string
 }
 
-// topicsShown is how many topics one kind of reason names.
+// topicsShown is the maximum number of topics that are listed for one kind of obstacle.
 const topicsShown = 5
 
-// Replace is CanStop for one broker that has to stop some time: it passes what waiting cannot cure.
+// CanReplace is like CanStop for a single broker that has to be restarted eventually. Obstacles that waiting cannot
+// remove do not block the restart, and such problems are listed as Pauses.
 func (c *Cluster) Replace(id kafka.BrokerID) (v Replacement) {
 	for _, o := range c.CanStop([]kafka.BrokerID{id}).Obstacles {
 		switch {
@@ -37,13 +38,15 @@ func (c *Cluster) Replace(id kafka.BrokerID) (v Replacement) {
 	return v
 }
 
-// Strand marks the voters that were removed and whose vote nobody can take. idle is how many live
-// members could vote and do not. Of five or more voters two leave instead, so that none is stranded.
+// MarkStrandedVoters sets Controller.Stranded on voters that were removed from the cluster and whose vote no other
+// member can take over. `idle` is the number of live members that could vote but do not. With five or more voters,
+// the voter set shrinks by two instead, so none is stranded.
 func (c *Cluster) Strand(idle int) {
 	const fewest = 3
 	for i := range c.Controllers {
 		x := &c.Controllers[i]
-		expected := slices.ContainsFunc(c.Brokers, func(b Broker) bool { return b.ID == x.ID }) // a founder has no address either
+		// A founding member that has not registered yet has no address either.
+		expected := slices.ContainsFunc(c.Brokers, func(b Broker) bool { return b.ID == x.ID })
 		if x.Address == "" && !expected && len(c.Controllers) <= fewest {
 			x.Stranded = idle <= 0
 			idle--
@@ -51,7 +54,7 @@ func (c *Cluster) Strand(idle int) {
 	}
 }
 
-// finding is what is found of some partitions of a topic.
+// finding is one message that applies to some partitions of a topic.
 type finding struct {
 	topic, text string
 	partitions  []kafka.PartitionIndex
@@ -70,7 +73,7 @@ func (f *findings) add(p Partition, text string) {
 	(*f)[at].partitions = append((*f)[at].partitions, p.Partition)
 }
 
-// lines says them, one topic a line.
+// lines formats the findings, one line per topic and message, and summarizes those beyond topicsShown.
 func (f findings) lines() (out []string) {
 	for i, x := range f {
 		if i == topicsShown {

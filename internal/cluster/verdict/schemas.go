@@ -6,7 +6,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// SchemaRegistry judges it on the broker that leads __schemas. held and most are bytes; most is 0 elsewhere.
+// SchemaRegistry checks the schema registry on the broker that leads __schemas. `held` is the size of the stored
+// schemas and `most` is the limit, both in bytes. `most` is 0 on other brokers.
 func SchemaRegistry(isUnloaded bool, held, most int64) Check {
 	c := Check{Name: "schemas", OK: true, Damage: isUnloaded}
 	switch {

@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// SpareCopies warns of the topics that need every one of their replicas for a write.
+// MinISRHeadroom warns about topics whose min ISR requires all their replicas, so that every broker restart stops
+// writes.
 func SpareCopies(image *meta.Image) Check {
 	c := Check{Name: "spare copies", OK: true}
 	var names []string

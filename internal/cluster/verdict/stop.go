@@ -10,36 +10,39 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Stop says whether some members may be stopped together now. It is the one rule for that: Replace and Judge are views of it.
+// StopResult says whether a set of members may be stopped together now. It is computed by CanStop, on which
+// CanReplace and Evaluate also rely.
 type Stop struct {
-	// Obstacles stand in the way, unless they are warnings.
+	// Obstacles lists the reasons against the stop. Those with the severity Warning do not prevent it.
 	Obstacles []Obstacle
-	// Strangers were asked about, and are no members.
+	// NonMembers lists the requested ids that do not belong to any cluster member.
 	Strangers []kafka.BrokerID
-	// Headroom is how many more members may fail meanwhile, whichever they are, without halting a write.
-	// Tightest is what halts first. Both are set only where the members may be stopped.
+	// Headroom is how many more members, chosen arbitrarily, may fail during the stop without blocking any write.
+	// Tightest describes what would be blocked first. Both are set only if the members may be stopped.
 	Headroom int
 	Tightest string
 }
 
-// Obstacle is a reason, and what to do about it.
+// Obstacle is a reason against stopping some members, with advice on how to remove it.
 type Obstacle struct {
 	Reason
 	Advice string
-	// Permanent: waiting cannot cure it, as with a topic that has one replica.
+	// Permanent is true if waiting cannot remove the obstacle, as with a topic that has only one replica.
 	Permanent bool
 }
 
-// outlook is what a stop does to something that needs a number of members: an ISR, or the voters.
+// stopImpact is the effect of stopping members on something that needs a minimum number of them: an ISR, or the
+// voters of the metadata quorum.
 type outlook int
 
 const (
 	goesOn      outlook = iota
-	haltsForNow         // until others have caught up
+	haltsForNow         // Too few members remain until others have caught up.
 	haltsAlways
 )
 
-// outlookOf takes the members that count without the stopped ones: now, and once all have caught up that can.
+// stopImpactOf compares the members that remain after a stop with the required number `need`. `now` lists those
+// that count at present, and `later` those that will count once all have caught up that can.
 func outlookOf(now, later []kafka.BrokerID, need int) outlook {
 	switch {
 	case len(now) >= need:
@@ -50,7 +53,7 @@ func outlookOf(now, later []kafka.BrokerID, need int) outlook {
 	return haltsAlways
 }
 
-// Worst is the severity of the worst obstacle. Warning: the members may be stopped.
+// Worst returns the highest severity among the obstacles. If the result is Warning, the members may be stopped.
 func (s *Stop) Worst() (worst Severity) {
 	for _, o := range s.Obstacles {
 		worst = max(worst, o.Severity)
@@ -58,26 +61,26 @@ func (s *Stop) Worst() (worst Severity) {
 	return worst
 }
 
-// stopJudge works out a Stop.
+// stopChecker holds the working state of one CanStop call.
 type stopJudge struct {
 	Stop
 	ids     []kafka.BrokerID
 	members map[kafka.BrokerID]Broker
-	// fit are the members that run, and have found nothing that speaks against counting on them.
+	// available lists the running members whose checks give no reason not to rely on them.
 	fit   []kafka.BrokerID
 	links stopLinks
-	// found is what is found of partitions, in the order of first appearance.
+	// found holds the findings about partitions, grouped by kind in order of first appearance.
 	found []*finds
 }
 
-// kind is an Obstacle without its text.
+// obstacleKind holds the fields of an Obstacle other than its text.
 type kind struct {
 	severity  Severity
 	advice    string
 	permanent bool
 }
 
-// finds are the findings of one kind.
+// findingGroup holds the partition findings that share one severity and advice.
 type finds struct {
 	kind
 	findings
@@ -85,7 +88,8 @@ type finds struct {
 
 var unanswered = kind{severity: Unknown, advice: "ask again; `holdfast cluster health` says more"}
 
-// CanStop judges the stop of some members, under the condition that the others stay as they are.
+// CanStop checks whether the members `ids` may be stopped together, assuming that all other members stay as they
+// are.
 func (c *Cluster) CanStop(ids []kafka.BrokerID) Stop {
 	j := stopJudge{ids: union(ids, nil), members: map[kafka.BrokerID]Broker{}}
 	for _, b := range c.Brokers {
@@ -101,7 +105,8 @@ func (c *Cluster) CanStop(ids []kafka.BrokerID) Stop {
 		j.partition(p)
 	}
 	j.sayFinds()
-	if len(j.ids) > 0 && len(those(j.ids, j.isReplaced)) == len(j.ids) { // all of that is so already
+	// All these brokers are already fenced with hung disks, so stopping them changes nothing.
+	if len(j.ids) > 0 && len(those(j.ids, j.isReplaced)) == len(j.ids) {
 		for i := range j.Obstacles {
 			j.Obstacles[i].Severity, j.Headroom, j.Tightest = Warning, 0, "its disk hangs, so its stop changes nothing"
 		}
@@ -118,23 +123,26 @@ func (j *stopJudge) add(k kind, format string, args ...any) {
 
 func (j *stopJudge) stops(id kafka.BrokerID) bool { return slices.Contains(j.ids, id) }
 
-// isReplaced reports whether a member's disk hangs, and others have taken over all that they can.
+// isReplaced reports whether a member is fenced because its disk hangs, so that other brokers have already taken
+// over all that they can.
 func (j *stopJudge) isReplaced(id kafka.BrokerID) bool {
 	return j.members[id].Fenced && j.members[id].Has(DiskHangs)
 }
 
-// runs reports whether a member takes part now.
+// runs reports whether `id` is a known member that currently takes part in the cluster.
 func (j *stopJudge) runs(id kafka.BrokerID) bool {
 	b, known := j.members[id]
 	return known && !b.isAway()
 }
 
-// stays reports whether a member can be counted on while the others are stopped. What has not answered is an obstacle of its own.
+// stays reports whether a member keeps running during the stop and can be relied on. A member that has not reported
+// its state is a separate obstacle.
 func (j *stopJudge) stays(id kafka.BrokerID) bool {
 	return !j.stops(id) && slices.Contains(j.fit, id)
 }
 
-// answers finds who and what is not known.
+// checkUnknowns adds an obstacle for each missing piece of information, and for each requested id that is not a
+// member.
 func (j *stopJudge) answers(c *Cluster) {
 	if c.Foreign {
 		j.add(kind{severity: Unknown, permanent: true}, "these brokers are not Holdfast's, and do not say how they are")
@@ -143,9 +151,10 @@ func (j *stopJudge) answers(c *Cluster) {
 		j.add(unanswered, "%s", text)
 	}
 	for _, b := range c.Brokers {
-		if !j.stops(b.ID) && !b.Fenced && b.Silent != "" { // the metadata may still count on it
+		// The metadata may still show this unresponsive broker as live and in sync.
+		if !j.stops(b.ID) && !b.Fenced && b.Silent != "" {
 			k := unanswered
-			k.permanent = b.Older && !b.isAway() // only its upgrade lets it answer
+			k.permanent = b.Older && !b.isAway() // An older broker can report its state only after it has been upgraded.
 			j.add(k, "%s has not said how it is: %s", b.name(), b.Silent)
 		}
 	}
@@ -158,7 +167,7 @@ func (j *stopJudge) answers(c *Cluster) {
 	}
 }
 
-// voters judges the majority of the controllers.
+// voters checks that a majority of the controller quorum's voters would remain after the stop.
 func (j *stopJudge) voters(c *Cluster) {
 	if len(c.Controllers) == 0 || c.NoController {
 		j.add(unanswered, "no controller leads, or the cluster does not say which ones vote")
@@ -166,9 +175,9 @@ func (j *stopJudge) voters(c *Cluster) {
 	}
 	var up, missing []kafka.BrokerID
 	for _, x := range c.Controllers {
-		_, listed := j.members[x.ID] // older brokers do not list a member that is only a controller
+		_, listed := j.members[x.ID] // Older brokers do not list controller-only members.
 		switch {
-		case j.stops(x.ID), x.Stranded: // for some seconds after its last fetch, a stranded one still looks up
+		case j.stops(x.ID), x.Stranded: // A removed voter still appears to be up for a few seconds after its last fetch.
 		case x.Up && !x.Behind && (j.stays(x.ID) || !listed && x.Address != ""):
 			up = append(up, x.ID)
 		default:
@@ -190,14 +199,16 @@ func (j *stopJudge) voters(c *Cluster) {
 	j.add(k, "writes and commits would stop: %d of %d controllers would run, and a majority is %d", len(up), all, need)
 }
 
-// tighten notes something that goes on while need of the members are left.
+// updateHeadroom lowers Headroom if needed, for an ISR or quorum that requires `need` of the members `left`. `what`
+// describes the outage that would occur with fewer.
 func (j *stopJudge) tighten(left []kafka.BrokerID, need int, what func() string) {
 	if spare := len(left) - need; j.Tightest == "" || spare < j.Headroom {
 		j.Headroom, j.Tightest = spare, fmt.Sprintf("%s if %s", what(), risk.Failure{Count: spare + 1, Of: union(left, nil)})
 	}
 }
 
-// bringBack is the advice for members that are needed, and are down or behind.
+// recoveryAdvice returns advice on how to bring back members that are needed for the stop, but are down,
+// disconnected or out of sync.
 func (j *stopJudge) bringBack(ids []kafka.BrokerID) string {
 	ids = union(ids, nil)
 	for _, id := range ids {
@@ -218,7 +229,7 @@ func (j *stopJudge) bringBack(ids []kafka.BrokerID) string {
 	return fmt.Sprintf("let broker %s catch up (--wait)", joined(ids, " and "))
 }
 
-// partition judges one partition.
+// partition checks whether one partition would still accept writes after the stop.
 func (j *stopJudge) partition(p Partition) {
 	left := those(p.Present(), j.stays)
 	concerned := slices.ContainsFunc(p.Replicas, j.stops)
@@ -239,12 +250,12 @@ func (j *stopJudge) partition(p Partition) {
 		j.find(p, kind{severity: Warning, advice: "`holdfast cluster health` says why"},
 			"it takes no writes now, and has no replica on these brokers")
 	default:
-		isComplete := len(left) == len(others) // nobody else is to come
+		isComplete := len(left) == len(others) // All remaining replicas are already in sync, so waiting would not help.
 		j.find(p, kind{Problem, j.adviceFor(p, left, others), isLed && isComplete}, halt(p, left))
 	}
 }
 
-// halt says what is wrong with a partition that takes no writes with these replicas in sync.
+// describeOutage explains why a partition would accept no writes with only the replicas `left` in sync.
 func halt(p Partition, left []kafka.BrokerID) string {
 	switch {
 	case p.Leader == kafka.NoBroker:
@@ -260,12 +271,14 @@ func halt(p Partition, left []kafka.BrokerID) string {
 		len(p.Replicas), p.MinISR)
 }
 
-// lastCopies judges what is left of a partition that goes on.
+// checkRemainingReplicas checks a partition that would stay writable after the stop. It reports if all remaining
+// in-sync brokers have corrupt data, or if only one replica would remain.
 func (j *stopJudge) lastCopies(p Partition, left []kafka.BrokerID) {
 	isSound := func(id kafka.BrokerID) bool { return !j.members[id].Has(CorruptData) }
 	switch {
 	case !slices.ContainsFunc(p.Replicas, j.stops):
-	case !slices.ContainsFunc(left, isSound): // one that is behind may have those records, too
+	// Even a stopped replica that is out of sync may have the only intact copy of the corrupt records.
+	case !slices.ContainsFunc(left, isSound):
 		const advice = "`holdfast cluster health` names the damaged partitions: let them be repaired (--wait), or do what it says"
 		j.find(p, kind{severity: Problem, advice: advice},
 			"its last safe copy may be there: the other brokers that are in sync have found damaged records, of this partition or another")
@@ -274,7 +287,7 @@ func (j *stopJudge) lastCopies(p Partition, left []kafka.BrokerID) {
 	}
 }
 
-// adviceFor says how a partition comes to go on without the brokers.
+// adviceFor returns advice on how to keep a partition writable while the requested brokers are stopped.
 func (j *stopJudge) adviceFor(p Partition, left, others []kafka.BrokerID) string {
 	switch outlook := outlookOf(left, others, p.MinISR); {
 	case p.Leader == kafka.NoBroker || outlook == goesOn:
@@ -291,7 +304,8 @@ func (j *stopJudge) adviceFor(p Partition, left, others []kafka.BrokerID) string
 		shell.Holdfast("topic alter", p.Topic).With("-r", max(usual, p.MinISR+1)))
 }
 
-// kindsShown is how many kinds of findings are told apart. Each topic can have an advice of its own.
+// kindsShown limits the number of groups of findings that keep their own advice. A limit is needed because the
+// advice can differ for every topic.
 const kindsShown = 10
 
 func (j *stopJudge) find(p Partition, k kind, text string) {
@@ -306,7 +320,8 @@ func (j *stopJudge) find(p Partition, k kind, text string) {
 	j.found[at].add(p, text)
 }
 
-// sayFinds makes obstacles of the findings, and puts the worst first.
+// flushFindings converts the partition findings into obstacles, and sorts all obstacles by severity, the worst
+// first.
 func (j *stopJudge) sayFinds() {
 	for _, f := range j.found {
 		for _, text := range f.lines() {

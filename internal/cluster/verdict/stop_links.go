@@ -8,14 +8,15 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// stopLinks is what the verdict on a stop knows of links.
+// stopLinks holds the state of the links between brokers, as needed to decide whether members may be stopped.
 type stopLinks struct {
 	broken reach.Broken
-	// unproven are those, and the links whose probes are late.
+	// unproven holds the broken links and the unverified links, such as those whose probes are late.
 	unproven reach.Broken
-	// controllers are the voters of which one will be the active controller. A broker that does not reach it is fenced.
+	// controllers lists the voters that may be the active controller after the stop. A broker that cannot reach the
+	// active controller is fenced.
 	controllers []kafka.BrokerID
-	// holders are leaders that have acknowledged records which no other replica may have.
+	// weakAcksLeaders lists the ids of leaders that have acknowledged records that possibly no other replica has.
 	holders []string
 }
 
@@ -34,7 +35,8 @@ func newStopLinks(c *Cluster) (s stopLinks) {
 	return s
 }
 
-// repair is the advice where some members need a link that is among these.
+// repairAdvice returns the advice to repair one of `links` that the `members` need, either among themselves or to
+// reach a controller.
 func (s *stopLinks) repair(links reach.Broken, members []kafka.BrokerID) string {
 	needed := links.Among(members)
 	if len(needed) == 0 {
@@ -46,7 +48,7 @@ func (s *stopLinks) repair(links reach.Broken, members []kafka.BrokerID) string 
 	return fmt.Sprintf("repair the link between %s: `holdfast cluster health` says what is wrong with it", needed[0])
 }
 
-// connectedVoters judges voters that are enough if they reach each other.
+// connectedVoters checks that, of the voters `up` that remain after the stop, at least `need` reach each other.
 func (j *stopJudge) connectedVoters(up []kafka.BrokerID, need int) {
 	connected := j.links.unproven.Connected(up)
 	switch sure := j.links.broken.Connected(up); {
@@ -63,8 +65,9 @@ func (j *stopJudge) connectedVoters(up []kafka.BrokerID, need int) {
 	}
 }
 
-// together are the replicas that would stay in sync over these links: they reach the controller, the leader and each other. If
-// the leader stops, any of them may be elected.
+// connectedISR returns the replicas in `left` that would stay in sync despite the broken `links`: they reach the
+// controller, the leader and each other. If the leader is stopped, any of them may be elected, so the worst case is
+// returned.
 func (j *stopJudge) together(links reach.Broken, leader kafka.BrokerID, left []kafka.BrokerID) []kafka.BrokerID {
 	if len(links) == 0 {
 		return left
@@ -82,7 +85,8 @@ func (j *stopJudge) together(links reach.Broken, leader kafka.BrokerID, left []k
 	return fewest
 }
 
-// connectedReplicas judges a partition that has enough replicas left if they reach each other.
+// connectedReplicas checks that, of the partition's replicas `left` that remain after the stop, at least min ISR
+// reach each other.
 func (j *stopJudge) connectedReplicas(p Partition, left []kafka.BrokerID, concerned bool) {
 	connected := j.together(j.links.unproven, p.Leader, left)
 	switch {
@@ -100,8 +104,8 @@ func (j *stopJudge) connectedReplicas(p Partition, left []kafka.BrokerID, concer
 	}
 }
 
-// isStranded reports whether the leader reaches too few replicas, while enough of those that stay reach each other, and one of
-// them can be elected. Then the stop of the leader is the cure.
+// isStranded reports whether the partition's leader reaches too few replicas, while enough of the remaining
+// replicas reach each other and one of them can be elected. Stopping the leader then restores writes.
 func (j *stopJudge) isStranded(p Partition) bool {
 	if len(j.links.broken.Reached(p.Leader, p.Replicas)) >= p.MinISR {
 		return false
@@ -114,7 +118,8 @@ func (j *stopJudge) isStranded(p Partition) bool {
 	return len(others) >= p.MinISR && slices.ContainsFunc(others, isElectable)
 }
 
-// strandedLeader judges the stop of such a leader.
+// strandedLeader checks the stop of a leader that reaches too few replicas. The stop is a problem only if the
+// leader has acknowledged records with acks=1 that the other replicas may lack.
 func (j *stopJudge) strandedLeader(p Partition) {
 	if slices.Contains(j.links.holders, fmt.Sprint(p.Leader)) {
 		advice := fmt.Sprintf("repair its links, or give those records up with `holdfast cluster demote %d`", p.Leader)

@@ -10,35 +10,41 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Stopping is the name of the check that fails while a broker waits to stop.
+// Stopping is the name of the check that fails while a broker delays its shutdown.
 const Stopping = "stopping"
 
-// StopWait is what a broker that was told to stop gains by waiting. The zero value: nothing.
+// StopWait describes why a broker that was asked to shut down should wait first. The zero value means that waiting
+// would not help.
 type StopWait struct {
-	// Partitions would refuse writes if it stopped now, and take them without it once others have caught up.
+	// Partitions counts the partitions that would refuse writes if the broker stopped now, but not once other
+	// replicas have caught up.
 	Partitions int
 	First      kafka.TopicPartition
-	// Awaited are the brokers that catch up. CountedOn are those, and the others that must stay for it.
+	// Awaited lists the brokers that are catching up. CountedOn lists these and the other brokers that must stay up
+	// for the wait to help.
 	Awaited, CountedOn []kafka.BrokerID
-	// Links are broken, and the others need them for a majority or for min ISR.
+	// Links lists the broken links that the other members would need for a quorum majority or for min ISR.
 	Links reach.Broken
-	// Holding are partitions in which it has acknowledged records that broken links keep from being committed.
+	// Uncommitted lists the partitions in which this broker has acknowledged records that cannot be committed
+	// because of broken links.
 	Holding []kafka.TopicPartition
 }
 
-// Helps reports whether there is something to wait for.
+// Helps reports whether delaying the shutdown would help.
 func (w StopWait) Helps() bool { return w.Partitions > 0 || len(w.Links) > 0 || len(w.Holding) > 0 }
 
-// Stopper is a broker that was told to stop, and what it knows besides the metadata.
+// StoppingBroker holds what a broker that was asked to shut down knows about the cluster in addition to the
+// metadata.
 type Stopper struct {
 	Self kafka.BrokerID
-	// Unfit are brokers that the metadata takes for live, and that do not answer, are stopping too, or cannot store anything.
+	// Unavailable lists the brokers that are live according to the metadata, but do not reply, are shutting down
+	// too, or cannot store records.
 	Unfit  []kafka.BrokerID
 	Voters []kafka.BrokerID
 	Broken reach.Broken
 }
 
-// Wait says what the broker gains by waiting.
+// Wait works out whether, and for what, the broker should wait before it shuts down.
 func (s Stopper) Wait(image *meta.Image) (w StopWait) {
 	if !image.Broker(s.Self).IsLive() {
 		return w
@@ -52,11 +58,14 @@ func (s Stopper) Wait(image *meta.Image) (w StopWait) {
 		}
 		later := those(p.Replicas, stays)
 		if !slices.ContainsFunc(p.Target(), func(id kafka.BrokerID) bool { return id != s.Self && !stays(id) }) {
-			later = those(p.Target(), stays) // a move ends when these are in sync, and takes the others away
+			// A reassignment completes when its target replicas are in sync, and then removes the other replicas.
+			later = those(p.Target(), stays)
 		}
-		later = s.Broken.Reached(p.Leader, later) // the others do not catch up
+		later = s.Broken.Reached(p.Leader, later) // Replicas that cannot reach the leader will not catch up.
 		need := p.MinISR
-		if slices.ContainsFunc(later, image.IsDemoted) { // slowness must not cost the second copy
+		// Wait for a demoted broker too, so that its slowness does not leave the partition with a single in-sync
+		// replica.
+		if slices.ContainsFunc(later, image.IsDemoted) {
 			need = max(need, min(2, len(later)))
 		}
 		if outlookOf(those(p.ISR, stays), later, need) != haltsForNow {
@@ -72,7 +81,8 @@ func (s Stopper) Wait(image *meta.Image) (w StopWait) {
 	return w
 }
 
-// missedLinks are the broken links that the others would need without this broker.
+// neededLinks returns the broken links that the other members would need, for a quorum majority or for min ISR,
+// once this broker has stopped.
 func (s Stopper) missedLinks(image *meta.Image, stays func(kafka.BrokerID) bool) (missed reach.Broken) {
 	if len(s.Broken) == 0 {
 		return nil
@@ -82,7 +92,8 @@ func (s Stopper) missedLinks(image *meta.Image, stays func(kafka.BrokerID) bool)
 		if !slices.Contains(members, s.Self) || len(left) < need || len(s.Broken.Connected(left)) >= need {
 			return
 		}
-		if len(s.Broken.Reached(s.Self, left))+1 >= need { // else nothing goes on with it, either
+		// Otherwise too few members are connected even with this broker, and waiting would not help.
+		if len(s.Broken.Reached(s.Self, left))+1 >= need {
 			missed = missed.With(s.Broken.Among(left)...)
 		}
 	}
@@ -97,7 +108,7 @@ func (s Stopper) missedLinks(image *meta.Image, stays func(kafka.BrokerID) bool)
 	return missed
 }
 
-// String says why the broker waits.
+// String explains why the broker delays its shutdown.
 func (w StopWait) String() string {
 	if len(w.Holding) > 0 {
 		return fmt.Sprintf("without this broker, records are lost that it has acknowledged with acks=1 in %d partition(s), such as %s-%d: "+
@@ -113,12 +124,12 @@ func (w StopWait) String() string {
 	return fmt.Sprintf("without this broker, %s would refuse writes until broker %s has caught up", which, joined(w.Awaited, " and "))
 }
 
-// those are the ids of which something is true.
+// filterIDs returns a new slice with the ids for which `is` returns true.
 func those(ids []kafka.BrokerID, is func(kafka.BrokerID) bool) []kafka.BrokerID {
 	return slices.DeleteFunc(slices.Clone(ids), func(id kafka.BrokerID) bool { return !is(id) })
 }
 
-// union has each id once, in order.
+// union returns the ids of both lists, sorted and without duplicates.
 func union(a, b []kafka.BrokerID) []kafka.BrokerID {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }

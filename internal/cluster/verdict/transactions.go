@@ -12,7 +12,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// What a loss of records means for transactions.
+// These notices tell the operator how a loss of records, in a data partition or in __transaction_state, affects
+// transactions.
 const (
 	PartitionLoses = "Transactions: one that wrote to a lost part may be incomplete, although it was committed. One whose end\n" +
 		"is lost is in doubt, and holds readers back: `holdfast txn list` shows it, and `holdfast txn resolve` ends it.\n" +
@@ -23,16 +24,18 @@ const (
 		"Brokers need some seconds to find these transactions: until then an empty list, and health, prove nothing about them."
 )
 
-// OffsetsLose is what a loss in __consumer_offsets means. No coordinator can tell a group that it has forgotten from a new one.
+// OffsetsLossNotice tells the operator the consequences of losing records in __consumer_offsets. A coordinator
+// cannot distinguish a group whose offsets were lost from a new group.
 const OffsetsLose = "Groups: committed offsets may be lost with __consumer_offsets. A group without one begins where auto.offset.reset\n" +
 	"says, and with latest skips records. Before consumers start, check `holdfast group describe`, and use `holdfast group seek`."
 
-// SchemasLose is what a loss in __schemas means.
+// SchemasLossNotice tells the operator the consequences of losing records in __schemas.
 const SchemasLose = "Schemas: versions, settings and schemas may be lost with __schemas, and a record without its schema cannot be\n" +
 	"decoded. `holdfast schema check TOPIC` names the ids that are missing. Registering such a schema again brings its\n" +
 	"id back; one that was imported needs the import again."
 
-// What no broker can prevent: a Fetch names no group, and a position that was kept looks like a seek.
+// These notices warn that consumers may skip records after a data loss or a topic deletion. Brokers cannot prevent
+// that, because a Fetch request names no group, and an outdated position looks like a seek.
 const (
 	PositionsAfterLoss = "Consumers: new records may get the offsets of lost ones. A consumer that runs through the loss and validates\n" +
 		"no leader epochs may skip them unnoticed, above all if it has committed nothing. Restart such consumers."
@@ -40,48 +43,52 @@ const (
 		"the new topic's first records unnoticed."
 )
 
-// Transactions is what one broker knows of transactions: as their coordinator, and as the leader of their partitions.
+// Transactions holds one broker's view of transactions, both as transaction coordinator and as partition leader.
 type Transactions struct {
-	// Unloaded are the partitions of the internal topic that it is to lead, and whose ids get no answer.
+	// Unloaded lists the __transaction_state partitions that this broker leads but has not loaded. Their
+	// transactional ids cannot be served.
 	Unloaded []kafka.PartitionIndex `json:"unloaded_coordinators"`
-	// Unwritable are those that are loaded, and refuse what they would have to store.
+	// Unwritable lists the loaded __transaction_state partitions that refuse writes.
 	Unwritable []kafka.PartitionIndex `json:"unwritable_coordinators"`
-	// Full are those that take no new id.
+	// Full lists the __transaction_state partitions whose coordinator has no room for new transactional ids.
 	Full []kafka.PartitionIndex `json:"full_coordinators"`
-	// Fill is the share of its room for ids that the fullest coordinator uses.
+	// Fill is the fraction of its capacity for transactional ids that the fullest coordinator uses.
 	Fill float64 `json:"id_room_used"`
-	// IDs counts the transactional ids, also those that are idle.
+	// IDs counts the transactional ids, including idle ones.
 	IDs int `json:"ids"`
-	// Unfinished are the transactions that are open or ending at their coordinator.
+	// Unfinished lists the transactions that this broker coordinates and that are ongoing or being completed.
 	Unfinished []Transaction `json:"unfinished"`
-	// Open are the transactions without a marker in the partitions that it leads.
+	// Open lists the transactions that have no commit or abort marker yet in the partitions that this broker leads.
 	Open []OpenTransaction `json:"open_in_partitions"`
-	// Pending are the offsets of open transactions in the groups that it coordinates.
+	// Pending lists the offset commits of open transactions in the groups that this broker coordinates.
 	Pending []PendingOffset `json:"pending_offsets"`
-	// Held are the partitions whose last stable offset stays before corrupt records.
+	// Held lists the partitions whose last stable offset cannot advance past corrupt records.
 	Held []kafka.TopicPartition `json:"held_by_corruption"`
-	// MaxTimeoutMs is the setting transaction.max.timeout.ms.
+	// MaxTimeoutMs is the value of transaction.max.timeout.ms.
 	MaxTimeoutMs int64 `json:"max_timeout_ms"`
 }
 
-// Transaction is one that is open or ending, as its coordinator has it.
+// Transaction is the coordinator's view of a transaction that is ongoing or being completed.
 type Transaction struct {
 	ID       string              `json:"transactional_id"`
 	Producer kafka.ProducerID    `json:"producer_id"`
 	Epoch    kafka.ProducerEpoch `json:"producer_epoch"`
 	Version  int8                `json:"version"`
-	Number   int64               `json:"number,omitempty"` // tells it from others of its epoch
-	State    string              `json:"state"`            // by Kafka's name
-	AgeMs    int64               `json:"age_ms"`
-	InDoubt  bool                `json:"in_doubt,omitempty"`
-	// Cut are the partitions that have lost records since they joined it, so that it can only abort.
+	// Number distinguishes the transaction from others with the same producer epoch.
+	Number  int64  `json:"number,omitempty"`
+	State   string `json:"state"` // State is Kafka's name for the transaction's state.
+	AgeMs   int64  `json:"age_ms"`
+	InDoubt bool   `json:"in_doubt,omitempty"`
+	// Truncated lists the partitions that have lost records since they were added to the transaction, which can
+	// therefore only abort.
 	Cut []kafka.TopicPartition `json:"cut_partitions,omitempty"`
-	// Outstanding are the markers that have not been written, and EndingMs is for how long the oldest has been due.
+	// Outstanding lists the transaction markers that have not been written yet. EndingMs is how long the oldest of
+	// them has been pending.
 	Outstanding []Marker `json:"outstanding_markers,omitempty"`
 	EndingMs    int64    `json:"ending_ms,omitempty"`
 }
 
-// PendingOffset is one that counts for a group if its transaction commits.
+// PendingOffset is an offset commit that takes effect for a group only if its transaction commits.
 type PendingOffset struct {
 	Group     string               `json:"group"`
 	Topic     string               `json:"topic"`
@@ -91,14 +98,15 @@ type PendingOffset struct {
 	AgeMs     int64                `json:"age_ms"`
 }
 
-// Marker is one that a transaction waits for.
+// Marker identifies a partition in which a transaction's commit or abort marker has yet to be written.
 type Marker struct {
 	Topic     string               `json:"topic"`
 	Partition kafka.PartitionIndex `json:"partition"`
-	Why       string               `json:"why,omitempty"` // it is not written yet
+	Why       string               `json:"why,omitempty"` // Why explains why the marker has not been written.
 }
 
-// WhyNoMarker puts the last answer to a marker into words. It is empty while there has been none.
+// WhyNoMarker explains the error code of the last attempt to write a transaction marker. It returns "" if there has
+// been no error.
 func WhyNoMarker(code kafka.ErrorCode) string {
 	switch code {
 	case kafka.ErrNone:
@@ -115,48 +123,63 @@ func WhyNoMarker(code kafka.ErrorCode) string {
 	return code.Error()
 }
 
-// OpenTransaction is one without a marker in a partition.
+// OpenTransaction is a partition leader's view of a transaction that has no commit or abort marker in the partition
+// yet.
 type OpenTransaction struct {
 	Topic     string               `json:"topic"`
 	Partition kafka.PartitionIndex `json:"partition"`
-	ID        string               `json:"transactional_id,omitempty"` // empty: the leader does not know it
-	Producer  kafka.ProducerID     `json:"producer_id"`
-	Epoch     kafka.ProducerEpoch  `json:"producer_epoch"`
-	First     kafka.Offset         `json:"first_offset"`
-	AgeMs     int64                `json:"age_ms"`          // at least; a replica that has restarted may not know when it began
-	Doubt     string               `json:"doubt,omitempty"` // why it is in doubt; empty: it is not
-	Weak      bool                 `json:"weak,omitempty"`  // the topic has durability=page-cache
-	// Number and Version are its coordinator's. They are 0 unless it has written since the partition last got a leader.
+	// ID is empty if the leader does not know the transactional id.
+	ID       string              `json:"transactional_id,omitempty"`
+	Producer kafka.ProducerID    `json:"producer_id"`
+	Epoch    kafka.ProducerEpoch `json:"producer_epoch"`
+	First    kafka.Offset        `json:"first_offset"`
+	// AgeMs is a lower bound, because a restarted replica may not know when the transaction began.
+	AgeMs int64 `json:"age_ms"`
+	// Doubt explains why the transaction is in doubt, meaning that its outcome may have been lost. It is empty
+	// otherwise.
+	Doubt string `json:"doubt,omitempty"`
+	Weak  bool   `json:"weak,omitempty"` // Weak is true if the topic has durability=page-cache.
+	// Number and Version are the coordinator's values for the transaction. They are 0 unless the transaction has
+	// written to the partition since the last leader change.
 	Number  int64 `json:"number,omitempty"`
 	Version int8  `json:"version,omitempty"`
-	// Vouched says that a coordinator will end it, or that the leader is about to ask whether one will.
+	// Vouched is true if a coordinator has confirmed that it will end the transaction, or the leader is about to
+	// ask for that confirmation.
 	Vouched bool `json:"vouched,omitempty"`
 }
 
 const (
-	// holdsLong is how long a transaction may hold readers back before it is named.
+	// longTxnAge is how long a transaction may block read_committed consumers before the health check warns about
+	// it.
 	holdsLong = time.Minute
-	// EndsLate is how long markers may take. An election of a leader takes a few seconds.
+	// MarkerDelayLimit is how long writing a transaction's markers may take before the transaction counts as stuck.
+	// It allows for a leader election, which takes a few seconds.
 	EndsLate = 30 * time.Second
-	// timeoutSlack is how long a transaction may outlive the longest timeout although no coordinator vouches for it.
+	// timeoutSlack is how long a transaction that no coordinator has confirmed may exceed
+	// transaction.max.timeout.ms before it counts as stuck.
 	timeoutSlack = time.Minute
-	// TroubleMax is how many transactions of each kind of trouble Checks need.
+	// MaxReportedTxns is the maximum number of transactions with each kind of problem that are collected for
+	// Transactions.Checks.
 	TroubleMax = 1000
 )
 
-// IsStuck reports whether it is decided, and its markers are late.
+// IsStuck reports whether the transaction's outcome is decided, but its markers have been pending for longer than
+// MarkerDelayLimit.
 func (t *Transaction) IsStuck() bool { return !t.InDoubt && t.EndingMs > EndsLate.Milliseconds() }
 
-// IsOverdue reports whether a transaction is older than any timeout explains. A coordinator that vouches for it may
-// have given it its whole timeout again, any number of times.
+// IsOverdue reports whether an open transaction is older than any transaction timeout allows. A transaction that a
+// coordinator has confirmed is never overdue, because the coordinator may have restarted its timeout any number of
+// times.
 func (t *Transactions) IsOverdue(o *OpenTransaction) bool {
 	return o.Doubt == "" && !o.Vouched && o.AgeMs > t.MaxTimeoutMs+timeoutSlack.Milliseconds()
 }
 
-// Sieve keeps the open transactions that Checks speak of, TroubleMax of each kind.
+// TxnFilter selects the open transactions that Transactions.Checks reports: those in doubt, overdue or
+// long-running, up to MaxReportedTxns of each kind.
 type Sieve struct{ doubted, overdue, long int }
 
-// Keeps reports whether o is to be added to t.
+// Keeps reports whether the open transaction `o` should be added to t.Open, and counts it toward the limit of its
+// kind.
 func (s *Sieve) Keeps(t *Transactions, o *OpenTransaction) bool {
 	var count *int
 	switch {
@@ -173,15 +196,16 @@ func (s *Sieve) Keeps(t *Transactions, o *OpenTransaction) bool {
 	return *count <= TroubleMax
 }
 
-// TransactionCounts are the numbers of Transactions that need somebody, or may.
+// TransactionCounts summarizes the transactions that need, or may need, an operator's attention.
 type TransactionCounts struct {
-	// InDoubt and Stuck count a transaction once at its coordinator, and once in each partition that says so.
+	// InDoubt and Stuck count a transaction once at its coordinator, and once more for each partition that reports
+	// it.
 	InDoubt, Stuck int
-	// OldestMs is the age of the oldest transaction that is open in a partition.
+	// OldestMs is the age of the oldest transaction that is open in any partition.
 	OldestMs int64
 }
 
-// Counts counts.
+// Counts returns the numbers of in-doubt and stuck transactions, and the age of the oldest open transaction.
 func (t *Transactions) Counts() (c TransactionCounts) {
 	for i := range t.Unfinished {
 		switch x := &t.Unfinished[i]; {
@@ -204,7 +228,8 @@ func (t *Transactions) Counts() (c TransactionCounts) {
 	return c
 }
 
-// Checks are those that have something to say. Each kind of trouble is one line, which names the oldest transaction.
+// Checks returns the health checks that found a problem or warning about transactions. Each kind of problem is one
+// message, which names the oldest affected transaction.
 func (t *Transactions) Checks() []Check {
 	return slices.Concat(t.ofShards(), t.ofCoordinator(), t.ofPartitions())
 }
@@ -213,7 +238,8 @@ func transactionProblem(format string, args ...any) Check {
 	return Check{Name: "transactions", OK: true, Damage: true, Reason: fmt.Sprintf(format, args...)}
 }
 
-// crowded is the Fill from which health warns. A job that would use up the room in a week leaves three days to act.
+// idFillWarning is the used fraction of a coordinator's capacity for transactional ids at which the health check
+// warns. An application that would exhaust the capacity in a week leaves three days to react.
 const crowded = 0.5
 
 const fewerIDs = "`holdfast txn list --all` shows who makes so many, and " +
@@ -287,7 +313,8 @@ func (t *Transactions) ofPartitions() (list []Check) {
 	return list
 }
 
-// onePerProducer keeps, of the partitions in which a transaction of some kind is open, the one where that has been longest.
+// onePerProducer returns one entry per producer among the open transactions for which `is` returns true: the entry
+// of the partition in which the transaction has been open longest.
 func (t *Transactions) onePerProducer(is func(*OpenTransaction) bool) (list []OpenTransaction) {
 	places := map[kafka.ProducerID]int{}
 	for i := range t.Open {
@@ -304,7 +331,8 @@ func (t *Transactions) onePerProducer(is func(*OpenTransaction) bool) (list []Op
 	return list
 }
 
-// oldest finds the oldest of a kind, nil if there is none, and says in brackets how many more there are.
+// oldest returns the oldest element for which `is` returns true, or nil if there is none. `more` is a parenthesized
+// note on how many others match, or "".
 func oldest[T any](list []T, age func(*T) int64, is func(*T) bool) (first *T, more string) {
 	count := 0
 	for i := range list {
@@ -343,14 +371,16 @@ func waitedFor(markers []Marker) string {
 	return text
 }
 
-// idShown is the longest transactional id that a line names. Clients choose ids of up to 32 KiB.
+// idShown is the length of the longest transactional id that a message shows. Clients may choose ids of up to 32
+// KiB.
 const idShown = 200
 
 func isShown(id string) bool {
 	return id != "" && len(id) <= idShown && shell.Visible(id) == id && !strings.Contains(id, "`")
 }
 
-// called is what a line calls a transaction.
+// txnName returns how a message refers to a transaction: by its transactional id if that can be shown, and by its
+// producer id otherwise.
 func called(id string, producer kafka.ProducerID) string {
 	if isShown(id) {
 		return fmt.Sprintf("transaction %q", id)
@@ -371,8 +401,8 @@ func txnCommand(words, id string, producer kafka.ProducerID) shell.Command {
 
 func spelt(ms int64) time.Duration { return (time.Duration(ms) * time.Millisecond).Round(time.Second) }
 
-// UnmadeTransactions warns that the internal topic of transactions, which does not exist yet, cannot be created.
-// It gets as many replicas as its own setting asks for, or as that of the topic of groups.
+// TxnTopicCreatable warns if __transaction_state, which does not exist yet, cannot be created for lack of brokers.
+// Its replication factor is the larger of its own setting and that of __consumer_offsets.
 func UnmadeTransactions(s *config.Broker, brokers int) Check {
 	c := Check{Name: "transactions", OK: true}
 	setting, copies := "transaction.state.log.replication.factor", s.Transactions.ReplicationFactor

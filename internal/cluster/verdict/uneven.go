@@ -7,7 +7,8 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// UnevenLeaders warns of a broker for which others have led lent of the partitions that prefer it, for so long.
+// LeaderImbalance warns that other brokers have led `ledByOthers` of the `preferred` partitions for which this
+// broker is the preferred leader, for the duration `lasted`.
 func UnevenLeaders(lent, preferred int, topic string, lasted time.Duration, isAutomatic bool) Check {
 	c := Check{Name: "uneven leaders", OK: true}
 	if lent == 0 {

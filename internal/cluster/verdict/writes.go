@@ -8,8 +8,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Writes says what a write to the partition waits for, or why it is refused; empty: writes
-// flow, or no broker tells of its replica.
+// Writes explains why writes to the partition are waiting or refused. It returns "" if writes succeed, or if no
+// broker has reported the state of its replica.
 func (p *Partition) Writes() string {
 	down := func(r Replica) bool { return r.Down }
 	switch {
@@ -55,8 +55,9 @@ func (p *Partition) Writes() string {
 	return ""
 }
 
-// Trouble is the same in fewer words, and also tells of replicas that keep nobody waiting.
-// failed is what the cluster answers when it is asked for the offsets.
+// DescribeProblem returns the partition's most important problem, or "". In addition to the problems that Writes
+// reports, it covers out-of-sync replicas that do not delay writes. `failed` is the error that the cluster returned
+// when asked for the partition's offsets.
 func (p *Partition) Trouble(failed string) string {
 	headless, behind := "", ""
 	if p.Leader == kafka.NoBroker {
@@ -69,7 +70,8 @@ func (p *Partition) Trouble(failed string) string {
 	return cmp.Or(p.Writes(), headless, failed, behind)
 }
 
-// Unsafe says how the settings of the partition break the promise; empty: they keep it.
+// Unsafe returns a warning if the partition's settings allow a single failure to lose acknowledged records, because
+// a replicated partition has min ISR 1. It returns "" otherwise.
 func (p *Partition) Unsafe() string {
 	if p.MinISR == 1 && len(p.Replicas) > 1 {
 		return "UNSAFE: with min.insync.replicas=1 the last in-sync broker acknowledges alone; if it is lost, so are those records"
@@ -77,7 +79,8 @@ func (p *Partition) Unsafe() string {
 	return ""
 }
 
-// because says how the replicas are that are the cause, behind what they cause.
+// describeCauses describes the state of the replicas for which `isCause` returns true, as a suffix for the message
+// about their effect.
 func (p *Partition) because(isCause func(Replica) bool) string {
 	text, sep := "", "; "
 	for _, r := range p.States {
@@ -88,7 +91,7 @@ func (p *Partition) because(isCause func(Replica) bool) string {
 	return text
 }
 
-// condition is how a replica is, for a sentence.
+// condition describes the replica's state in a clause, such as "broker 2 is down".
 func (r Replica) condition() string {
 	text := fmt.Sprintf("broker %d", r.Broker)
 	switch {

@@ -12,50 +12,55 @@ import (
 )
 
 const (
-	// alike is how near to the median a broker goes by its own clock, which is the smoother one: the median moves
-	// with the delay of every heartbeat.
+	// ownClockTolerance is how close to the median a broker's own clock must be for the broker to use its own
+	// clock. The own clock is smoother, because the median varies with the delay of every heartbeat.
 	alike = time.Second
-	// apart is from which difference an operator is warned, and for how long a broker may wait for its first median.
+	// skewWarning is the difference from the cluster time at which the operator is warned. It is also how long a
+	// broker may lack its first median before a warning.
 	apart = time.Minute
 )
 
-// ErrNoMedian says why nothing may expire by age.
+// ErrNoMedian means that the cluster time is not known yet, so nothing may expire by age.
 var ErrNoMedian = errors.New("the controller has not heard the clocks of all live brokers yet")
 
-// ErrForgotten is another reason.
+// ErrLastRunUnknown means that the time stored by the broker's previous run could not be read, so nothing may
+// expire by age for now.
 var ErrForgotten = errors.New("holdfast.last-run was damaged, so this broker cannot tell whether the clocks have jumped since its last " +
 	"run. Check them: they count an hour after its start, or after a clean stop and start")
 
-// Clock is a broker's view of the time of the cluster. It is safe for concurrent use.
+// Clock is a broker's view of the cluster time, which is the median of all brokers' clocks. It is safe for
+// concurrent use.
 type Clock struct {
 	clock    clock.Clock
 	log      *slog.Logger
 	required func() bool
 	began    time.Time
 	calendar clock.Calendar
-	last     atomic.Pointer[answer] // nil: no median yet
-	other    atomic.Pointer[answer] // see HeardOne
-	floor    atomic.Pointer[floor]  // nil: none is known
-	forgot   atomic.Bool            // see Forget
-	// beforeStop is the time before a stop of over shortStop; nil: there was none.
+	last     atomic.Pointer[answer] // last is the latest median from the controller, or nil if none has arrived.
+	other    atomic.Pointer[answer] // other is one other broker's time, which is used until a median arrives. See SetPeerStamp.
+	floor    atomic.Pointer[floor]  // floor is the latest time that the cluster is known to have reached, or nil.
+	forgot   atomic.Bool            // lastRunUnknown is true if the time stored by the previous run could not be read.
+	// beforeStop is the time at which the broker last stopped, if it was down for between shortStop and longStop.
+	// It is nil otherwise.
 	beforeStop atomic.Pointer[floor]
 }
 
-// answer is a median that was true at some moment between sent and received.
+// receivedMedian is a median of the brokers' clocks that was valid at some moment between `sent` and `received`.
 type answer struct {
 	Median
 	sent, received time.Time
 }
 
-// New makes a clock that has heard no median. required reports whether every broker tells what its clock says.
-// Until then a broker without a median goes by its own.
+// New returns a Clock that has not received a median yet. `required` reports whether all brokers send their clock
+// readings, so that a median can be expected. While it returns false, a broker without a median uses its own clock.
 func New(c clock.Clock, log *slog.Logger, required func() bool) *Clock {
 	t := &Clock{clock: c, log: log, required: required, began: c.Now()}
-	t.Read() // a leap is seen from the first look on
+	t.Read() // Take a first reading, so that later clock jumps can be detected.
 	return t
 }
 
-// Read is what this broker tells the controller.
+// Read returns this broker's clock reading, which is sent to the controller. It logs a warning if the system clock
+// has jumped forward.
 func (c *Clock) Read() Reading {
 	shown, believed, leapt := c.calendar.Look(c.clock)
 	if leapt > 0 {
@@ -66,44 +71,51 @@ func (c *Clock) Read() Reading {
 	return Reading{Shown: c.shown(shown), Believed: at, Held: c.held(at, shown)}
 }
 
-// shown is what this broker's clock says, unless it was set back.
+// shown returns the time `now` of this broker's clock. If the clock was set back, it returns the time that the
+// cluster had reached instead.
 func (c *Clock) shown(now time.Time) kafka.Timestamp {
 	return c.floor.Load().lift(kafka.Timestamp(now.UnixMilli()), now)
 }
 
-// Heard takes the controller's answer to what was sent at a time.
+// SetMedian records the median from the controller's response to a heartbeat that was sent at `sent`.
 func (c *Clock) Heard(m Median, sent time.Time) { c.last.Store(&answer{m, sent, c.clock.Now()}) }
 
-// HeardOne takes the Stamp of one other broker. Until there is a median, the later of the two stamps.
+// SetPeerStamp records the stamp time of one other broker. Until a median arrives, Stamp returns the later of that
+// time and this broker's own.
 func (c *Clock) HeardOne(stamp kafka.Timestamp, sent time.Time) {
 	c.other.Store(&answer{Median: Median{Stamp: stamp}, sent: sent})
 }
 
-// Now is the time that age is measured by. With an error it is this broker's own, and nothing may be deleted by it.
+// Now returns the cluster time by which the age of data is measured. With an error, the result is only this
+// broker's own time, and nothing may be deleted based on it.
 func (c *Clock) Now() (kafka.Timestamp, error) {
 	now, held, err := c.judge()
 	return now - held, err
 }
 
-// judge is Now, with the part that a stop holds back set apart.
+// expiryTime returns the components of Now: the time `now`, and the recent downtime `held` that must be subtracted
+// because it does not count toward retention yet.
 func (c *Clock) judge() (now, held kafka.Timestamp, err error) {
 	own, a := c.Read(), c.last.Load()
 	switch {
 	case c.forgot.Load() && c.clock.Since(c.began) < stopTrust:
 		return own.Believed, own.Held, ErrForgotten
 	case a != nil:
-		return nearest(own.Believed, a.Judge+millis(c.clock.Since(a.received))), a.Held, nil // a slow answer makes it earlier
+		// Counting from the receipt means that a slow response can only make the time earlier.
+		return nearest(own.Believed, a.Judge+millis(c.clock.Since(a.received))), a.Held, nil
 	case c.required():
 		return own.Believed, own.Held, ErrNoMedian
 	}
 	return own.Believed, own.Held, nil
 }
 
-// Stamp is the time that is stored with what is written now. now is what the clock has just said.
+// Stamp returns the cluster time to store with data that is written now. `now` is the current reading of the local
+// clock.
 func (c *Clock) Stamp(now time.Time) kafka.Timestamp {
 	own := c.shown(now)
 	if a := c.last.Load(); a != nil {
-		return nearest(own, a.Stamp+millis(now.Sub(a.sent))) // a slow answer makes it later
+		// Counting from the request means that a slow response can only make the time later.
+		return nearest(own, a.Stamp+millis(now.Sub(a.sent)))
 	}
 	if a := c.other.Load(); a != nil {
 		return max(own, nearest(own, a.Stamp+millis(now.Sub(a.sent))))
@@ -111,9 +123,10 @@ func (c *Clock) Stamp(now time.Time) kafka.Timestamp {
 	return own
 }
 
-// RecordTime is what the timestamps of new records are checked against, and their LogAppendTime: this broker's own
-// time, as far as it lies between the two middle clocks. By Stamp, one clock of two that is a month ahead would make
-// the other broker refuse correct producers. now is what the clock has just said.
+// RecordTime returns the time against which the timestamps of new records are validated, and that is used as their
+// LogAppendTime. It is this broker's own time, clamped between the two middle clocks of the cluster. Stamp would
+// not do: if one of two clocks were a month ahead, the other broker would reject correct producers. `now` is the
+// current reading of the local clock.
 func (c *Clock) RecordTime(now time.Time) kafka.Timestamp {
 	own, a := c.shown(now), c.last.Load()
 	if a == nil {
@@ -130,7 +143,8 @@ func nearest(own, median kafka.Timestamp) kafka.Timestamp {
 	return median
 }
 
-// Warning says what an operator has to know of this broker's clock; it is empty where that is nothing.
+// Warning returns a message for the operator if this broker's clock is skewed or the cluster time is unusable, and
+// "" otherwise.
 func (c *Clock) Warning() string {
 	now, _, err := c.judge()
 	a := c.last.Load()

@@ -1,17 +1,20 @@
-// Package walltime is the time that the age of records and offsets is measured by: the median of
-// the brokers' clocks. Each heartbeat tells the controller what a clock says, and its answer
-// carries the median back.
+// Package walltime provides the cluster time, by which the age of records and committed offsets is measured. The
+// cluster time is the median of the brokers' wall clocks. Package lifecycle sends each broker's clock reading to
+// the controller in heartbeats, and the responses carry the median back.
 //
-// What it is not: no session, lease or election depends on it. Those go by monotonic clocks.
+// There are two medians: the expiry time decides how old data is, and the stamp time is stored with newly written
+// data. Sessions, leases and elections use neither; they use monotonic clocks.
 //
 // # Invariants
 //
-//  1. A minority of wrong clocks changes nothing. With as many wrong ones as right ones, on one
-//     side, records stay longer: the earlier middle value judges, and the later one stamps.
-//  2. There is no median before every live broker was heard, and as many brokers as make a
-//     majority of the voters: the first that comes up after a power cut does not decide alone.
-//  3. What judges is what clock.Calendar believes, so a leap of all clocks has its day of grace.
-//     What stamps is what the clocks show, so what is written on that day is not old after it.
-//  4. A clock that was set back, also while its broker was down, stamps by the time that the cluster had reached, for a day.
-//     One that starts over an hour later than that judges by it, for an hour.
+//  1. A minority of wrong clocks has no effect. If exactly half of the clocks are wrong in the same direction,
+//     records are kept longer: the earlier middle value is the expiry time, and the later one is the stamp time.
+//  2. There is no median until readings have arrived from every live broker, and from at least as many brokers as
+//     make a majority of the voters. The first broker to come up after a power cut therefore does not decide alone.
+//  3. The expiry time is based on the time that clock.Calendar trusts, so a forward jump of all clocks is ignored
+//     for a day. The stamp time is based on what the clocks show, so data written during that day is not old when
+//     the day ends.
+//  4. If a clock is set back, even while its broker is down, the broker stamps data with the time that the cluster
+//     had reached, for a day. If a broker starts with a clock more than an hour past that time, it uses that time
+//     for expiry, for an hour.
 package walltime

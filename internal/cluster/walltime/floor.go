@@ -7,20 +7,23 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// KeepEvery is how often a broker stores what Keep returns.
+// CheckpointInterval is how often a broker persists the result of Clock.Checkpoint.
 const KeepEvery = time.Minute
 
-// setBack is how far below the floor a time is taken to be wrong. After a quick restart the floor is up to KeepEvery ahead.
+// setBackTolerance is how far a time may be below the floor before the clock is considered to have been set back.
+// After a quick restart, the floor can be up to CheckpointInterval ahead.
 const setBack = KeepEvery + apart
 
-// floor is a time that the cluster has reached. It goes on by the monotonic clock.
+// floor is a time that the cluster is known to have reached, and serves to detect a clock that was set back. It
+// advances with the monotonic clock.
 type floor struct {
 	reached kafka.Timestamp
 	at      time.Time
-	doubted time.Time // since when the cluster's time is below it; zero: it is not
+	doubted time.Time // belowSince is when the cluster time fell below the floor, or zero if it is not below.
 }
 
-// lift returns t, or the floor where t is far below it. A nil floor lifts nothing.
+// lift returns `t`, or the floor's current value if `t` is more than setBackTolerance below it. A nil floor always
+// returns `t`.
 func (f *floor) lift(t kafka.Timestamp, now time.Time) kafka.Timestamp {
 	if f == nil {
 		return t
@@ -31,15 +34,17 @@ func (f *floor) lift(t kafka.Timestamp, now time.Time) kafka.Timestamp {
 	return t
 }
 
-// A stop looks like a clock that is ahead. One of over shortStop counts after stopTrust, which leaves NTP, or an operator, the time to
-// correct the clock. Only one of over longStop brings a warning, or every laptop would warn each morning.
+// A broker's downtime cannot be distinguished from a clock that is ahead. Downtime longer than shortStop therefore
+// counts toward retention only after downtimeGrace, which gives NTP or an operator time to correct the clock. Only
+// downtime longer than longStop causes a warning, so that laptops do not warn every morning.
 const (
 	shortStop = time.Hour
 	longStop  = 24 * time.Hour
 	stopTrust = time.Hour
 )
 
-// held is how much of a time lies in a stop that does not count yet. It shrinks as the clock is corrected.
+// held returns how much of the time `believed` is downtime that does not count toward retention yet. The amount
+// shrinks if the clock is corrected backwards.
 func (c *Clock) held(believed kafka.Timestamp, now time.Time) kafka.Timestamp {
 	before := c.beforeStop.Load()
 	if before == nil || now.Sub(before.at) >= stopTrust {
@@ -48,7 +53,7 @@ func (c *Clock) held(believed kafka.Timestamp, now time.Time) kafka.Timestamp {
 	return max(believed-before.reached-millis(now.Sub(before.at)), 0)
 }
 
-// Recall takes what Keep returned last before this start.
+// Restore initializes the clock at startup with the last time that Checkpoint returned in the previous run.
 func (c *Clock) Recall(kept kafka.Timestamp) {
 	now := c.clock.Now()
 	c.floor.Store(&floor{reached: kept + millis(KeepEvery), at: now})
@@ -63,11 +68,13 @@ func (c *Clock) Recall(kept kafka.Timestamp) {
 	}
 }
 
-// Forget is for a start that cannot read what Keep returned last. Any clock may be ahead then, as after a long stop.
+// MarkLastRunUnknown is called at startup instead of Restore if the persisted time cannot be read. Any clock might
+// then be ahead, so Now returns an error for downtimeGrace.
 func (c *Clock) Forget() { c.forgot.Store(true) }
 
-// Keep moves the floor to the time of the cluster, and returns it for the next start. A time below the floor has to stand
-// for a day first. One goroutine calls it.
+// Checkpoint advances the floor to the cluster time, and returns the value to persist for the next start. A cluster
+// time below the floor is accepted only after it has stayed below for a day. Checkpoint must not be called
+// concurrently.
 func (c *Clock) Keep() (kafka.Timestamp, error) {
 	judged, err := c.Now()
 	if err != nil {
@@ -85,7 +92,8 @@ func (c *Clock) Keep() (kafka.Timestamp, error) {
 		next.reached = judged
 	}
 	c.floor.Store(&next)
-	if !next.doubted.IsZero() { // or each start would add to it
+	// Restore adds CheckpointInterval, so subtract it here. Otherwise every restart would raise the floor further.
+	if !next.doubted.IsZero() {
 		return next.reached - millis(KeepEvery), nil
 	}
 	return next.reached, nil

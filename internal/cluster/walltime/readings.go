@@ -10,21 +10,27 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Reading is what a broker's clock shows, and what clock.Calendar believes of that.
+// Reading is one reading of a broker's clock. Shown is the time that the clock shows, and Trusted is that time
+// without forward jumps that clock.Calendar does not trust yet.
 type Reading struct {
 	Shown, Believed kafka.Timestamp
-	Held            kafka.Timestamp // so much of Believed is a stop that does not count yet; see Clock.Recall
+	// Held is the part of Trusted that is recent downtime and does not count toward retention yet. See
+	// Clock.Restore.
+	Held kafka.Timestamp
 }
 
-// Median is the time of the cluster.
+// Median is the cluster time, computed from the clock readings of all brokers.
 type Median struct {
-	Judge kafka.Timestamp // how old something is, once nothing is Held
-	Held  kafka.Timestamp // so much of Judge does not count yet; that is no reason for a warning
-	Stamp kafka.Timestamp // when something is written
-	Of    kafka.BrokerID  // whose clock Judge is
+	Judge kafka.Timestamp // Expiry is the time by which the age of data is measured, after Held is subtracted.
+	// Held is the part of Expiry that is recent downtime and does not count toward retention yet. It does not cause
+	// a clock skew warning.
+	Held  kafka.Timestamp
+	Stamp kafka.Timestamp // Stamp is the time to store with newly written data.
+	Of    kafka.BrokerID  // Of is the broker whose clock supplied Expiry.
 }
 
-// Readings are the newest reading of each broker. The zero value has none. It has no clock and no lock.
+// Readings holds the latest clock reading of each broker. The zero value is ready to use. It reads no clock itself
+// and is not safe for concurrent use.
 type Readings struct{ of map[kafka.BrokerID]heard }
 
 type heard struct {
@@ -33,7 +39,8 @@ type heard struct {
 	at     time.Time
 }
 
-// Note takes a reading that has come now. Only differences of such times count, so the controller's own clock does not.
+// Add records a broker's clock reading that arrived at `now`. Only differences between such arrival times are used,
+// so an error in the controller's own wall clock has no effect.
 func (r *Readings) Note(broker kafka.BrokerID, reading Reading, now time.Time) {
 	if r.of == nil {
 		r.of = map[kafka.BrokerID]heard{}
@@ -41,8 +48,8 @@ func (r *Readings) Note(broker kafka.BrokerID, reading Reading, now time.Time) {
 	r.of[broker] = heard{reading, broker, now}
 }
 
-// Median is that of the brokers that were heard within a session. It is false until all live ones are among
-// them, and as many as make a majority of the voters.
+// Median returns the median of the readings that arrived within the last `session`. It returns false until these
+// include all `live` brokers, and at least as many brokers as make a majority of the voters.
 func (r *Readings) Median(live []kafka.BrokerID, voters int, session time.Duration, now time.Time) (Median, bool) {
 	maps.DeleteFunc(r.of, func(_ kafka.BrokerID, h heard) bool { return now.Sub(h.at) > clock.LeapTrust })
 	unheard := func(id kafka.BrokerID) bool {
@@ -68,7 +75,8 @@ func (r *Readings) Median(live []kafka.BrokerID, voters int, session time.Durati
 	return Median{Judge: judge, Held: max(judge-counted, 0), Stamp: present[len(present)/2].Shown, Of: of}, true
 }
 
-// judging returns the earlier middle one of the times, and whose it is. It sorts both lists.
+// lowerMedian returns the lower median of the readings' times, and the broker that supplied it. It sorts both
+// lists.
 func judging(all, present []heard, timeOf func(heard) kafka.Timestamp) (kafka.Timestamp, kafka.BrokerID) {
 	middle := func(list []heard) heard {
 		slices.SortFunc(list, func(x, y heard) int {
@@ -77,7 +85,8 @@ func judging(all, present []heard, timeOf func(heard) kafka.Timestamp) (kafka.Ti
 		return list[(len(list)-1)/2]
 	}
 	earlier := middle(present)
-	// A broker that stops must not leave the judging to a clock that is ahead: for a day, it can still make the time earlier.
+	// When a broker stops, the median must not jump to a clock that is ahead. For a day, the stopped broker's last
+	// reading can therefore still make the result earlier.
 	if with := middle(all); timeOf(with) < timeOf(earlier)-millis(apart) {
 		earlier = with
 	}

@@ -1,16 +1,21 @@
-// Package detour decides, on the active controller, what is done about broken links between brokers: which of them the metadata
-// notes, which leaders are asked to yield, and whether another voter should be the controller.
+// Package unreachable decides how the active controller reacts to broken network links between brokers: which links
+// are recorded in the metadata, which partition leaders are asked to yield (give up leadership), and whether
+// another voter should become the controller. Package lifecycle passes in the reports from heartbeats and submits
+// the resulting commands.
 //
-// It is pure. What it is not: it chooses no leader (package controller does), and demotes nobody (package slow does).
+// The package does no I/O. It does not choose new leaders (package controller does) or demote brokers (package
+// slowbroker does).
 //
 // # Invariants
 //
-//  1. Only links between members whose heartbeats arrive are noted, and only after they were reported for a while. A broker that was
-//     frozen or cut off for a moment comes back with reports that are out of date.
-//  2. No leadership is ended that its leader has not yielded. Questions and answers travel on heartbeats, a few at a time: a
-//     leader that is live gets those through, whatever else it loses.
-//  3. The role of controller goes only to a voter that reaches more members.
-//  4. A new controller has no evidence. It keeps what is noted until it has some.
+//  1. A broken link is recorded only if heartbeats arrive from both of its ends, and only after it has been
+//     reported for a while. The delay is needed because a broker that was briefly frozen or disconnected comes back
+//     with outdated reports.
+//  2. A leader is replaced only after it has agreed to yield. Requests and replies travel in heartbeats, a few at a
+//     time, because a live leader's heartbeats get through even if its other traffic is lost.
+//  3. The controller role moves only to a voter that reaches more members.
+//  4. A new controller starts without reports. It keeps the recorded links until it has evidence of its own.
 //
-// judge.go has the reports and the notes, heir.go the choice of a controller, and yields.go the questions to leaders.
+// evaluator.go handles the reports and the recorded links, successor.go the choice of a new controller, and
+// yields.go the requests to leaders.
 package detour

@@ -10,24 +10,29 @@ import (
 )
 
 const (
-	// heirAfter is for how long another voter must have been the better controller.
+	// handOverDelay is how long another voter must have been better connected before the controller role is handed
+	// to it.
 	heirAfter = time.Second
-	// heirAgain is the time between two tries: nothing is decided while an heir is being waited for.
+	// handOverRetryDelay is the minimum time between two attempts to hand over the controller role. It is long
+	// because the controller makes no decisions during an attempt.
 	heirAgain = 10 * time.Second
 )
 
-// heir is the state of the search for one.
+// successorSearch is the state of the search for a voter that is better connected than the active controller.
 type heir struct {
-	since time.Time // there has been one; zero: there is none
+	since time.Time // since is the time from which a better connected voter has existed, or zero if there is none.
 	tried time.Time
-	// sighted are the members that have run of late, while some link was broken; nil: none is.
+	// seen holds the members that were recently observed running while some link was broken. It is nil while no
+	// link is broken.
 	sighted map[kafka.BrokerID]sighting
 }
 
-// sighting is when a member was seen to run. first is zero for one that ran before any link broke.
+// seenTimes holds when a member was first and last observed running. `first` is zero for a member that was already
+// running before any link broke.
 type sighting struct{ first, last time.Time }
 
-// settled leaves out the members that have just returned: the links to them are still called broken by who knew them down.
+// stableMembers returns `running` without the members that have only just returned. Brokers that saw such a member
+// down still report their links to it as broken.
 func (h *heir) settled(now time.Time, running []kafka.BrokerID) []kafka.BrokerID {
 	first := now
 	if h.sighted == nil {
@@ -44,8 +49,9 @@ func (h *heir) settled(now time.Time, running []kafka.BrokerID) []kafka.BrokerID
 	return slices.DeleteFunc(running, func(id kafka.BrokerID) bool { return now.Sub(h.sighted[id].first) < noteAfter })
 }
 
-// Heirs are the voters to which this controller should hand over now; none: it stays. A broker that cannot reach the controller is
-// fenced, however many others it reaches.
+// Successors returns the voters to which this controller should hand over its role now, or nil if it should keep
+// the role. The controller's connectivity matters because a broker that cannot reach the controller is fenced,
+// however many other brokers it reaches.
 func (j *Judge) Heirs(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) []kafka.BrokerID {
 	better := j.better(m, self, voters)
 	switch {
@@ -60,8 +66,9 @@ func (j *Judge) Heirs(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) []
 	return nil
 }
 
-// IsNeeded reports whether every other voter reaches fewer members than this controller. Then it stays, even if it is demoted.
-// So does a new one until the reports are in.
+// IsBestConnected reports whether every other voter reaches fewer members than this controller, which then keeps
+// its role even if it is demoted. It also returns true on a new controller until the brokers' reports have had time
+// to arrive.
 func (j *Judge) IsNeeded(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) bool {
 	if j.reports == nil || m.Now.Sub(j.began) < m.Fresh {
 		return true
@@ -71,8 +78,8 @@ func (j *Judge) IsNeeded(m Moment, self kafka.BrokerID, voters []kafka.BrokerID)
 	return len(broken) > 0 && slices.Equal(broken.Best(append(j.fit(m, self, voters), self), j.running(m, told)), []kafka.BrokerID{self})
 }
 
-// better are the voters that reach most of the running members, if that is more than this one does. A doubt counts against them,
-// and a demoted one comes last.
+// betterVoters returns the voters that reach the most running members, provided that they reach more than the
+// controller `self`. Unverified links count as broken for these candidates. In a tie, a demoted voter is left out.
 func (j *Judge) better(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) []kafka.BrokerID {
 	told := j.told(m)
 	broken := reach.BrokenOf(told)
@@ -91,7 +98,7 @@ func (j *Judge) better(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) [
 	return best
 }
 
-// fit are the other voters that are live, and report.
+// eligibleVoters returns the voters other than `self` that are live and have sent a recent link report.
 func (j *Judge) fit(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) []kafka.BrokerID {
 	return slices.DeleteFunc(slices.Clone(voters), func(id kafka.BrokerID) bool {
 		_, reports := j.fresh(m, id)
@@ -99,7 +106,7 @@ func (j *Judge) fit(m Moment, self kafka.BrokerID, voters []kafka.BrokerID) []ka
 	})
 }
 
-// running are the members that report now, or have answered somebody's probe.
+// running returns the members that have sent a recent report, or that have replied to another broker's probe.
 func (j *Judge) running(m Moment, told []reach.Link) []kafka.BrokerID {
 	ids := j.heard(m, m.Fresh)
 	for _, l := range told {

@@ -12,41 +12,47 @@ import (
 )
 
 const (
-	// noteAfter is longer than both ends of a link take to learn that it works again.
+	// recordDelay is how long a link must be reported as broken before it is recorded in the metadata. It is longer
+	// than both ends of a link need to notice that the link works again.
 	noteAfter = 3 * time.Second
-	// forgetAfter keeps a link that comes and goes from changing the metadata each time.
+	// clearDelay is how long a broken link stays in the metadata after brokers stop reporting it, so that a
+	// flapping link does not change the metadata each time.
 	forgetAfter = 5 * time.Second
-	// flapsWithin: a broker that is heard this often runs, though it may be fenced in between. One that is frozen or cut off from all
-	// has been silent for longer before its links would be noted.
+	// aliveWindow is the longest gap between heartbeats with which a broker still counts as running, even if it is
+	// fenced in between. A frozen or fully isolated broker has been silent for longer than this by the time its
+	// links would be recorded as broken.
 	flapsWithin = 5 * time.Second
 )
 
-// Report is what a heartbeat says of its broker's links, see reach.Tracker.Links.
+// Report holds the link states that a broker sent in one heartbeat. See reach.Tracker.Links.
 type Report struct {
 	Epoch kafka.BrokerEpoch
 	At    time.Time
 	Links []reach.Link
 }
 
-// Moment is what a judgement depends on besides the reports.
+// Input holds everything besides the brokers' reports on which the Evaluator's decisions depend.
 type Moment struct {
 	Image *meta.Image
 	Now   time.Time
-	Fresh time.Duration // for how long a report counts
+	Fresh time.Duration // MaxReportAge is how long a report stays valid.
 }
 
-// Judge has the evidence. The zero value has none. It has no lock.
+// Evaluator collects the brokers' link reports on the active controller, and decides how to react to broken links.
+// The zero value is ready to use. It is not safe for concurrent use.
 type Judge struct {
 	Yields Yields
 
 	reports map[kafka.BrokerID]Report
-	// differs is since when the reports and the metadata differ about a link.
+	// differsSince holds, for each link on which the reports and the metadata disagree, when the disagreement
+	// began.
 	differs map[reach.Pair]time.Time
 	heir    heir
-	began   time.Time // with the first report
+	began   time.Time // began is when the first report arrived.
 }
 
-// Hear takes a report. What it says of links between others is dropped.
+// AddReport stores the latest link report of broker `id`. It discards entries about links between two other
+// brokers.
 func (j *Judge) Hear(id kafka.BrokerID, r Report) {
 	if j.reports == nil {
 		j.reports, j.began = map[kafka.BrokerID]Report{}, r.At
@@ -55,14 +61,15 @@ func (j *Judge) Hear(id kafka.BrokerID, r Report) {
 	j.reports[id] = r
 }
 
-// fresh is the report of a member that is not fenced, if it still counts.
+// freshReport returns the last report of member `id` and whether it is valid. A report is valid if it is recent,
+// has the current broker epoch, and the member is not fenced.
 func (j *Judge) fresh(m Moment, id kafka.BrokerID) (Report, bool) {
 	r, has := j.reports[id]
 	b := m.Image.Broker(id)
 	return r, has && b != nil && !b.Fenced && r.Epoch == b.Epoch && m.Now.Sub(r.At) <= m.Fresh
 }
 
-// told are the links of all reports that count.
+// reportedLinks returns the links of all valid reports.
 func (j *Judge) told(m Moment) (links []reach.Link) {
 	for id, r := range j.reports {
 		if _, counts := j.fresh(m, id); counts {
@@ -72,7 +79,7 @@ func (j *Judge) told(m Moment) (links []reach.Link) {
 	return links
 }
 
-// heard are the members that have reported within some time.
+// reporters returns the members whose current incarnation has sent a report in the last `within`.
 func (j *Judge) heard(m Moment, within time.Duration) (ids []kafka.BrokerID) {
 	for _, b := range m.Image.Brokers() {
 		if r, has := j.reports[b.ID]; has && r.Epoch == b.Epoch && m.Now.Sub(r.At) <= within {
@@ -82,8 +89,9 @@ func (j *Judge) heard(m Moment, within time.Duration) (ids []kafka.BrokerID) {
 	return ids
 }
 
-// reported are the links between members that run, and that one of them calls broken now. A frozen member takes no connections
-// either, and is not fenced before its session ends.
+// reportedBroken returns the links that are currently reported as broken and whose ends are both running. The
+// second condition excludes a frozen member, which also accepts no connections and is not fenced until its session
+// expires.
 func (j *Judge) reported(m Moment) reach.Broken {
 	broken := reach.BrokenOf(j.told(m))
 	if len(broken) == 0 {
@@ -94,7 +102,8 @@ func (j *Judge) reported(m Moment) reach.Broken {
 	return slices.DeleteFunc(broken, func(p reach.Pair) bool { return isAway(p.Low) || isAway(p.High) })
 }
 
-// Note is the command that brings the metadata in line with the reports; nil: none is due.
+// MetadataUpdate returns the command that updates the broken links in the metadata to match the reports, or nil if
+// no update is due.
 func (j *Judge) Note(m Moment) controller.Command {
 	noted, reported := m.Image.BrokenLinks(), j.reported(m)
 	maps.DeleteFunc(j.reports, func(id kafka.BrokerID, _ Report) bool { return m.Image.Broker(id) == nil })
@@ -120,7 +129,8 @@ func (j *Judge) Note(m Moment) controller.Command {
 	return controller.NoteBrokenLinks{Pairs: next}
 }
 
-// CutOff are the brokers that most other brokers cannot reach, by links that are noted and still reported.
+// CutOff returns the brokers that most other brokers cannot reach. It counts only broken links that are recorded in
+// the metadata and are still being reported.
 func (j *Judge) CutOff(m Moment) []kafka.BrokerID {
 	noted := m.Image.BrokenLinks()
 	if len(noted) == 0 {

@@ -11,43 +11,48 @@ import (
 )
 
 const (
-	// AskedAtOnce is how many leaderships one heartbeat is about: it has to fit into a small packet.
+	// MaxYieldRequests is the maximum number of partitions for which one heartbeat response asks a broker to give
+	// up leadership. The heartbeat must fit into a small packet.
 	AskedAtOnce = 20
-	// askAgain is when a leader is asked again that has not yielded.
+	// yieldRetryDelay is the minimum time between two rounds of requests to a leader that has not given up
+	// leadership.
 	askAgain = time.Second
-	// movesAtOnce is how many leaderships one command ends.
+	// maxLeaderMoves is the maximum number of partitions whose leader one command replaces.
 	movesAtOnce = 1000
 )
 
-// Answer is what a leader says of a leadership.
+// YieldReply is a leader's reply to the controller's request to give up leadership of one partition.
 type Answer struct {
 	controller.Leadership
-	// Holds: it does not yield, because it has acknowledged records that are not committed.
+	// Refused is true if the leader keeps the leadership, because it has acknowledged records that are not
+	// committed yet.
 	Holds bool
 }
 
-// Hold is a leader that does not yield.
+// YieldRefusal lists the partitions whose leadership a broker refuses to give up.
 type Hold struct {
 	Broker     kafka.BrokerID
 	Partitions []kafka.TopicIDPartition
 }
 
-// Yields are the questions to stranded leaders, and their answers.
+// YieldTracker tracks the controller's requests to stranded leaders (leaders that reach too few replicas) to give
+// up leadership, and their replies.
 type Yields struct {
-	offset   kafka.Offset // of the image in which stranded was found
+	offset   kafka.Offset // offset is the metadata offset at which `stranded` was computed.
 	stranded map[kafka.BrokerID][]controller.Leadership
 	rounds   map[kafka.BrokerID]round
 	holds    map[controller.Leadership]bool
 	yielded  map[controller.Leadership]bool
 }
 
-// round asks one leader about each of its stranded leaderships.
+// round is one pass of requests to a broker, covering each partition that it should stop leading.
 type round struct {
 	left  []controller.Leadership
 	began time.Time
 }
 
-// Look finds who is stranded, and begins a round of questions where none is under way.
+// Refresh finds the leaders that reach too few replicas. For each, it starts a new round of requests to give up
+// leadership if the previous round has ended and yieldRetryDelay has passed.
 func (y *Yields) Look(m Moment) {
 	if y.offset != m.Image.Offset() {
 		y.offset, y.stranded = m.Image.Offset(), controller.Stranded(m.Image)
@@ -66,7 +71,7 @@ func (y *Yields) Look(m Moment) {
 	y.rounds = rounds
 }
 
-// Ask is the next question to a broker.
+// NextRequests returns the next batch of leaderships that broker `id` is asked to give up.
 func (y *Yields) Ask(id kafka.BrokerID) []controller.Leadership {
 	r, has := y.rounds[id]
 	if !has {
@@ -77,7 +82,8 @@ func (y *Yields) Ask(id kafka.BrokerID) []controller.Leadership {
 	return r.left[:n]
 }
 
-// Answered takes what a broker says of the leaderships that are its own in the image.
+// RecordReplies records which leaderships broker `id` agrees or refuses to give up. It ignores replies for
+// partitions that the broker does not lead in that leader epoch.
 func (y *Yields) Answered(image *meta.Image, id kafka.BrokerID, answers []Answer) {
 	for _, a := range answers {
 		if p, exists := image.Partition(a.ID); !exists || p.Leader != id || p.LeaderEpoch != a.Epoch {
@@ -100,7 +106,8 @@ func with(set map[controller.Leadership]bool, l controller.Leadership) map[contr
 	return set
 }
 
-// Move is the command that ends what was yielded; nil: nothing is left. It is the same until the image shows that it was done.
+// MoveCommand returns the command that replaces the leaders that have agreed to step down, or nil if there are
+// none. It keeps returning the command until the metadata shows the leader changes.
 func (y *Yields) Move(image *meta.Image) controller.Command {
 	maps.DeleteFunc(y.yielded, func(l controller.Leadership, _ bool) bool {
 		p, exists := image.Partition(l.ID)
@@ -113,7 +120,7 @@ func (y *Yields) Move(image *meta.Image) controller.Command {
 	return controller.MoveLeaders{Yielded: list[:min(len(list), movesAtOnce)]}
 }
 
-// Holds are the leaders that are stranded and do not yield, in the order of their ids.
+// Refusals returns the leaders that reach too few replicas but refuse to give up leadership, sorted by broker id.
 func (y *Yields) Holds() (list []Hold) {
 	for _, id := range slices.Sorted(maps.Keys(y.stranded)) {
 		h := Hold{Broker: id}

@@ -1,12 +1,15 @@
-// Package slow decides, on the active controller, which broker is demoted for being slow or cut off, and when that ends.
+// Package slowbroker decides, on the active controller, which broker is demoted for being slow or unreachable, and
+// when the demotion ends. A demoted broker leads partitions and stays in ISRs only where it is needed. Package
+// lifecycle passes in the reports from heartbeats and submits the resulting commands.
 //
-// What it is not: it takes nobody out of an ISR. Leaders do, where enough others stay (package isr), so a wrong judgement
-// costs speed or a spare copy, and never a record.
+// The package does not shrink any ISR. Partition leaders do that, and only if enough other replicas remain (package
+// isr). A wrong decision therefore costs speed or redundancy, but never a record.
 //
 // # Invariants
 //
-//  1. A broker is slow only beside at least two others that are ten times as fast: where all are slow, a copy would be
-//     given up for nothing.
-//  2. A broker whose disk moves many bytes is busy. Demoted, it would write the same, and never catch up.
-//  3. A new controller has no evidence, for a demotion or for its end.
+//  1. A broker counts as slow only if at least two other brokers are ten times as fast. If all brokers are slow, a
+//     demotion would reduce redundancy for no gain.
+//  2. A broker with high disk throughput counts as busy, not slow. After a demotion it would have to write just as
+//     much, and would never catch up.
+//  3. A new controller starts without evidence, both for demoting a broker and for ending a demotion.
 package slow

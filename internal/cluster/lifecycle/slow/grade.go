@@ -8,19 +8,23 @@ import (
 )
 
 const (
-	// factor is how many times the delay of the others a slow broker has.
+	// slowFactor is how many times higher than the other brokers' median a broker's latency must be for it to count
+	// as slow.
 	factor = 10
-	// busyRate is the bytes a second above which a disk is busy. Above busierRate it is if no other moves half as much.
+	// busyRate is the throughput, in bytes per second, above which a disk counts as busy rather than slow. Above
+	// relativeBusyRate, a disk counts as busy if it has more than twice the throughput of every other broker's
+	// disk.
 	busyRate   = 50_000_000
 	busierRate = 10_000_000
 )
 
-// Reason says why a broker whose delay is above the limit is not demoted. Programs read these words.
+// Reason says why a broker whose latency is above the limit is not demoted. Programs parse these values, so they
+// must not change.
 type Reason string
 
-// The reasons.
+// These are the values of Reason.
 const (
-	Due            Reason = "due" // there is none
+	Due            Reason = "due" // Due means that nothing prevents the demotion.
 	Busy           Reason = "busy"
 	OthersSlow     Reason = "others_slow"
 	TooFew         Reason = "too_few_brokers"
@@ -30,11 +34,14 @@ const (
 	NotUpgraded    Reason = "not_upgraded"
 )
 
-// grade is how a broker was in one second. The zero value: it has not reported.
+// sample is the evaluation of one broker's latency for one second. The zero value means that the broker sent no
+// report.
 type grade struct {
 	delays meta.Delays
-	over   Reason // empty: its delay was within the limit
-	calm   bool   // it was below half of what makes a broker slow
+	// over is empty if the latency was within the limit. Otherwise it is Due, or the reason not to demote the
+	// broker.
+	over   Reason
+	calm   bool // healthy is true if the latency was below half of the threshold for a slow broker.
 	cutOff bool
 }
 

@@ -10,18 +10,21 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// window says that a broker is slow if it was in so many of the last seconds.
+// window is a rule for detection: a broker is slow if it was slow in at least `slow` of the last `seconds` seconds.
 type window struct{ slow, seconds int }
 
-// The long one is for a disk that stalls again and again, such as for 3 s of every 6.
+// The short window detects continuous slowness. The long window detects a disk that stalls repeatedly, for example
+// for 3 s out of every 6 s.
 var short, long = window{8, 10}, window{20, 60}
 
-// over are the grades in it whose delay was above the limit.
+// over returns the samples within the window whose latency was above the limit.
 func (w window) over(grades []grade) []grade {
 	return slices.DeleteFunc(slices.Clone(last(grades, w.seconds)), func(g grade) bool { return g.over == "" })
 }
 
-// judge gives Due, or the last excuse; empty: the broker was fast enough.
+// evaluate returns Due if the broker was slow often enough in the window to be demoted, and "" if it was fast
+// enough. If too many of the slow seconds had a reason not to demote, such as a busy disk, it returns the latest
+// such reason.
 func (w window) judge(grades []grade) Reason {
 	over := w.over(grades)
 	excused := slices.DeleteFunc(slices.Clone(over), func(g grade) bool { return g.over == Due })
@@ -34,44 +37,48 @@ func (w window) judge(grades []grade) Reason {
 	return Due
 }
 
-// Report is what a heartbeat says.
+// Report holds the latency measurements that a broker sent in one heartbeat.
 type Report struct {
 	Epoch kafka.BrokerEpoch
 	At    time.Time
-	// Disk is the time of its probe, and Link the round trip to its nearest other broker.
+	// Disk is the latency of the broker's disk probe. Link is the round-trip time to its nearest other broker.
 	Disk, Link time.Duration
-	Rate       int64 // bytes a second that its disk moves
-	Going      bool  // it is full, or waits to stop
+	Rate       int64 // Rate is the disk's throughput in bytes per second.
+	Going      bool  // Leaving is true if the broker's disk is full or the broker is waiting to shut down.
 }
 
-// Moment is what a judgement depends on besides the reports.
+// Input holds everything besides the brokers' reports on which the Detector's decisions depend.
 type Moment struct {
 	Image *meta.Image
 	Now   time.Time
-	Limit time.Duration // slow.broker.ms; 0: nobody is slow
-	Fresh time.Duration // for how long a report counts
-	// CutOff are the brokers that most others cannot reach. They count like slow ones.
+	Limit time.Duration // Limit is the setting slow.broker.ms. With 0, no broker counts as slow.
+	Fresh time.Duration // MaxReportAge is how long a report stays valid.
+	// CutOff lists the brokers that most other brokers cannot reach. They are treated like slow brokers.
 	CutOff []kafka.BrokerID
 }
 
 func (m Moment) stamp() kafka.Timestamp { return kafka.Timestamp(m.Now.UnixMilli()) }
 
-// Finding is a broker whose delay is above the limit, and that is not demoted.
+// Finding describes a broker that is slow or unreachable, but is not demoted.
 type Finding struct {
 	Broker kafka.BrokerID
 	Delays meta.Delays
 	Reason Reason
-	CutOff bool // and not slow
+	CutOff bool // CutOff is true if the broker is unreachable rather than slow.
 }
 
-// Judge has the evidence. The zero value has none. It has no lock.
+// Detector collects the brokers' latency reports, and decides on demotions and promotions. The zero value is ready
+// to use. It is not safe for concurrent use.
 type Judge struct {
-	reports   map[kafka.BrokerID]Report
-	grades    map[kafka.BrokerID][]grade // of the long window, also while a broker is fenced
+	reports map[kafka.BrokerID]Report
+	// samples holds one sample per second and broker for the length of the long window. It is kept while a broker
+	// is fenced.
+	grades    map[kafka.BrokerID][]grade
 	probation probation
 }
 
-// probation is the last seconds of one demotion: true for each that was calm.
+// probation tracks whether a demoted broker has recovered. For each of the most recent seconds, it records whether
+// the broker's latency was healthy.
 type probation struct {
 	broker kafka.BrokerID
 	since  kafka.Timestamp
@@ -87,7 +94,8 @@ func (p *probation) note(d *meta.Demotion, calm bool) {
 	p.calm = last(append(p.calm, calm), int(d.Probation/time.Second))
 }
 
-// isOver wants nine of ten seconds calm, and the last one.
+// isOver reports whether the demotion can end: a full probation period has been observed, and the broker was
+// healthy in at least 90 % of its seconds, including the last.
 func (p *probation) isOver(d *meta.Demotion) bool {
 	all, calm := len(p.calm), 0
 	for _, is := range p.calm {
@@ -100,7 +108,7 @@ func (p *probation) isOver(d *meta.Demotion) bool {
 
 func last[T any](list []T, n int) []T { return list[max(0, len(list)-max(n, 1)):] }
 
-// Hear takes a report.
+// AddReport stores the latest latency report of broker `id`.
 func (j *Judge) Hear(id kafka.BrokerID, r Report) {
 	if j.reports == nil {
 		j.reports = map[kafka.BrokerID]Report{}
@@ -108,14 +116,15 @@ func (j *Judge) Hear(id kafka.BrokerID, r Report) {
 	j.reports[id] = r
 }
 
-// fresh is the report of a live broker, if it still counts.
+// freshReport returns the last report of a broker and whether it is valid. A report is valid if it is recent, has
+// the current broker epoch, and the broker is live.
 func (j *Judge) fresh(m Moment, b *meta.Broker) (Report, bool) {
 	r, has := j.reports[b.ID]
 	return r, has && b.IsLive() && r.Epoch == b.Epoch && m.Now.Sub(r.At) <= m.Fresh
 }
 
-// Second grades every broker. It is called once a second. Members that are only controllers are no measure for others:
-// their disks are idle.
+// Tick records one latency sample for every broker, and must be called once per second. Controller-only nodes are
+// not used as a baseline for comparison, because their disks are idle.
 func (j *Judge) Second(m Moment) {
 	grades, hosts := map[kafka.BrokerID][]grade{}, m.Image.Hosts()
 	for _, b := range m.Image.Brokers() {
@@ -126,7 +135,7 @@ func (j *Judge) Second(m Moment) {
 		if slices.Contains(m.CutOff, b.ID) {
 			g = grade{over: Due, cutOff: true}
 		}
-		if m.Image.IsDemoted(b.ID) { // the next demotion needs new evidence
+		if m.Image.IsDemoted(b.ID) { // Drop a demoted broker's samples, so that another demotion needs new evidence.
 			j.probation.note(m.Image.Demoted(), g.calm)
 			continue
 		}
@@ -144,7 +153,7 @@ func (j *Judge) others(m Moment, hosts []*meta.Broker, but kafka.BrokerID) (list
 	return list
 }
 
-// Findings has the slowest first.
+// Findings returns the brokers that are slow or unreachable but not demoted, the slowest first.
 func (j *Judge) Findings(m Moment) (list []Finding) {
 	for _, b := range m.Image.Brokers() {
 		grades := j.grades[b.ID]
@@ -162,7 +171,7 @@ func (j *Judge) Findings(m Moment) (list []Finding) {
 	return list
 }
 
-// obstacle is what the metadata has against the demotion of a slow broker.
+// obstacle returns the reason why the metadata forbids demoting a slow broker, or Due if there is none.
 func obstacle(m Moment, b *meta.Broker) Reason {
 	switch {
 	case !b.Role.HoldsPartitions():
@@ -177,7 +186,8 @@ func obstacle(m Moment, b *meta.Broker) Reason {
 	return Due
 }
 
-// Next is what the controller should do now; nil: nothing.
+// Next returns the next command that the controller should run to demote or promote a broker or to update a
+// demotion, or nil if there is none.
 func (j *Judge) Next(m Moment) controller.Command {
 	if d := m.Image.Demoted(); d != nil {
 		if d.Rank.IsAutomatic() && (m.Limit == 0 || j.probation.isOver(d)) {
@@ -201,7 +211,8 @@ func (j *Judge) Next(m Moment) controller.Command {
 	return nil
 }
 
-// going goes by the record for brokers that have not reported to this controller yet.
+// leavingBrokers returns the unfenced brokers, other than the demoted one, that have a full disk or are about to
+// shut down. For a broker without a valid report at this controller, it relies on the demotion record `d`.
 func (j *Judge) going(m Moment, d *meta.Demotion) (ids []kafka.BrokerID) {
 	for _, b := range m.Image.Hosts() {
 		r, has := j.fresh(m, b)

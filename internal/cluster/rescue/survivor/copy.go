@@ -9,26 +9,30 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// CopyID is the id of the copy of a cluster that begins with that founding. Every survivor works it out for itself. Of the
-// copy's id it gives the original's back, which an interrupted recovery needs to read its old metadata.
+// CopyID derives the cluster id of an independent copy of the cluster `of` that starts with the given founding.
+// Every surviving broker computes the same id by itself. Applied to the copy's id, CopyID returns the original id,
+// which an interrupted recovery needs to read its old metadata.
 func CopyID(of kafka.ClusterID, founding kafka.Founding) (id kafka.ClusterID) {
 	mask := sha256.Sum256([]byte("holdfast copy " + founding.String()))
 	subtle.XORBytes(id[:], of[:], mask[:])
 	return id
 }
 
-// Copy is the image of a cluster that has nothing to do with the original any more. It has another id, so that their brokers
-// refuse each other, and knows no address. It deletes nothing until an operator says so: retention would empty an old backup.
+// Copy returns the metadata image of an independent copy of a cluster. The copy has a different cluster id, so that
+// its brokers and the original's reject each other, and it has no broker addresses. Deletion is paused until an
+// operator resumes it, because retention would otherwise empty an old backup.
 func Copy(image *meta.Image, id kafka.ClusterID) (*meta.Image, error) {
 	records := image.Records()
 	for i, r := range records {
 		switch r := r.(type) {
-		case *meta.Cluster: // a program that does not know the pause must not open it
+		// Raise the feature level, so that a version that does not support deletion.paused cannot open the copy.
+		case *meta.Cluster:
 			records[i] = &meta.Cluster{ID: id, FeatureLevel: max(r.FeatureLevel, meta.LevelDeletion)}
 		case *meta.Broker:
 			nowhere := *r
 			nowhere.Endpoints = nil
-			nowhere.Starts = min(r.Starts, 1) // its backup may be from before its last start, and is all there is
+			// The broker's backup may predate its last start, and must be accepted because no newer data exists.
+			nowhere.Starts = min(r.Starts, 1)
 			records[i] = &nowhere
 		}
 	}
@@ -37,7 +41,8 @@ func Copy(image *meta.Image, id kafka.ClusterID) (*meta.Image, error) {
 	return copied, err
 }
 
-// IsCopy reports whether an image that no broker has run on yet was made by Copy.
+// IsCopy reports whether a metadata image was produced by Copy. It works only before any broker has run on that
+// image.
 func IsCopy(image *meta.Image, self kafka.BrokerID) bool {
 	b := image.Broker(self)
 	return b != nil && len(b.Endpoints) == 0

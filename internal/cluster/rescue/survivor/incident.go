@@ -8,9 +8,10 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// incident is the founding as the loss ledger has it. Every partition that goes on counts: the lost
-// brokers may have acknowledged records that the metadata here knows nothing of. Users' topics are
-// named first, and among them those that lack records for certain.
+// incident returns the loss ledger entry that records the recovery of the cluster from a surviving directory. It
+// covers every partition that continues, because the lost brokers may have acknowledged records of which the
+// surviving metadata knows nothing. User topics are listed first, and among them the partitions that certainly lack
+// records.
 func incident(image *meta.Image, o Options, plan *Plan) *meta.Incident {
 	cuts := map[kafka.TopicPartition]kafka.Offset{}
 	for _, r := range plan.Records {

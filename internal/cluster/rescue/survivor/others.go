@@ -7,43 +7,50 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// State is what a broker of the old metadata has turned out to be.
+// State is the result of querying a broker from the old metadata before a cluster recovery.
 type State uint8
 
-// The states, in the order of their weight: a broker with several addresses has the last one that any of them shows.
+// These are the values of State, in increasing order of significance. A broker with several addresses gets the
+// highest state found at any of them.
 const (
-	// Silent: nothing of this cluster answers. That proves nothing.
+	// Silent means that no broker of this cluster replies at the address. It does not prove that the broker is
+	// down.
 	Silent State = iota
-	// Waiting: it runs and takes no part, like an older copy that waits for a cluster that works without it.
+	// Waiting means that the broker runs but does not take part in the quorum, such as one on an outdated data
+	// directory that waits for the cluster to work without it.
 	Waiting
-	// Leaderless: it runs, and knows no controller that leads.
+	// Leaderless means that the broker runs and knows of no active controller.
 	Leaderless
-	// Locked: it runs, and cannot be asked without its secret.
+	// Locked means that the broker runs, but cannot be queried without the brokers' shared secret.
 	Locked
-	// Refuses: it belongs to another founding of the cluster, which cannot be shown to be a later one.
+	// Refuses means that the broker belongs to a different founding (recovery generation) of the cluster, which
+	// cannot be shown to be a later one.
 	Refuses
-	// Follows: it names another broker as the one that leads.
+	// Follows means that the broker names another node as the active controller.
 	Follows
-	// Recovered: it belongs to a later founding of the cluster.
+	// Recovered means that the broker belongs to a later founding: the cluster has already been recovered.
 	Recovered
-	// Leads: it has confirmed that a majority follows it.
+	// Leads means that the broker is the active controller, and has confirmed that a majority of the voters follows
+	// it.
 	Leads
 )
 
-// Answer is what was found at the address of a broker.
+// Answer is the result of querying one broker address before a cluster recovery.
 type Answer struct {
-	Broker   kafka.BrokerID // whose address it was
+	Broker   kafka.BrokerID // Broker is the broker to which the address belonged.
 	Address  string
 	State    State
-	Leader   kafka.BrokerID // of Follows and Leads
-	Founding kafka.Founding // of Recovered
-	Reason   string         // of Refuses, in its own words
-	// Vote is the directory that a Leaderless broker runs on, if that has a vote. A broker on a new disk has none.
+	Leader   kafka.BrokerID // Leader is the active controller. It is set for the states Follows and Leads.
+	Founding kafka.Founding // Founding identifies the later recovery. It is set for the state Recovered.
+	Reason   string         // Reason is the broker's error message. It is set for the state Refuses.
+	// Vote is the id of the broker's data directory, if that directory belongs to a voter. It is used for the state
+	// Leaderless. A broker on a new disk has no vote.
 	Vote kafka.DirectoryID
 }
 
-// Needless refuses a recovery while the cluster works, or may: it would end the brokers that have newer records.
-// Voters is how many directories have a vote. With zero it is not known, and one that runs may be a majority.
+// CheckClusterDown returns an error if the cluster works or might work, because a recovery would then exclude
+// brokers that have newer records. `voters` is the number of voters. With 0 the number is unknown, and a single
+// running voter is treated as a possible majority.
 func Needless(answers []Answer, voters int) error {
 	var most Answer
 	for _, a := range answers {
@@ -81,7 +88,7 @@ func Needless(answers []Answer, voters int) error {
 	return nil
 }
 
-// votersAt has one address for each voter that runs.
+// votersAt returns one address for each voter that is running without an active controller.
 func votersAt(answers []Answer) (addresses []string) {
 	counted := map[kafka.DirectoryID]bool{}
 	for _, a := range answers {
