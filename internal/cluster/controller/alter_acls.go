@@ -10,29 +10,30 @@ import (
 	"holdfast/internal/security/access"
 )
 
-// Limits of access rules. A command that would remove more is given again, until its reply
-// says that nothing is left.
+// These constants limit ACL commands. If the filters match more ACLs than one command may remove, the caller
+// repeats the command until the reply reports that none remain.
 const (
-	ACLStep      = 1_000   // rules or filters of one command, and rules that it removes
-	ACLBroadStep = 10      // filters of one command that look at every rule
-	ACLsMax      = 200_000 // of the cluster
-	ACLTextMax   = 1_000   // bytes of a name, a principal or a host
-	aclStepBytes = 1 << 20 // of text that one command removes
+	// ACLStep is the maximum number of ACLs that one command adds or removes, and of filters that it has.
+	ACLStep      = 1_000
+	ACLBroadStep = 10      // ACLBroadStep is the maximum number of filters per command that require a scan of all ACLs.
+	ACLsMax      = 200_000 // ACLsMax is the maximum number of ACLs in the cluster.
+	ACLTextMax   = 1_000   // ACLTextMax is the maximum length in bytes of an ACL's resource name, principal or host.
+	aclStepBytes = 1 << 20 // aclStepBytes limits the total size of the names, principals and hosts that one command removes.
 )
 
-// AlterACLs adds access rules and removes those that any of the filters chooses.
+// AlterACLs is the command that adds the ACLs in Add and removes every ACL that matches a filter in Remove.
 type AlterACLs struct {
 	Add    []access.Rule
 	Remove []access.Filter
 }
 
-// ACLResult is the outcome for one rule that was to be added.
+// ACLResult is the outcome of adding one ACL.
 type ACLResult struct {
 	Code    kafka.ErrorCode
 	Message string
 }
 
-// check refuses what would keep the controller busy.
+// check rejects a command with so many ACLs or filters that processing it would block the controller.
 func (c AlterACLs) check() error {
 	const code = kafka.ErrPolicyViolation
 	broad := 0
@@ -66,7 +67,7 @@ func (c AlterACLs) decide(d *decision) (Reply, error) {
 		switch err := d.checkNewACL(rule); {
 		case err != nil:
 			result.Code, result.Message = err.Code, err.Message
-		case !rules.Add(rule): // it is there
+		case !rules.Add(rule): // The ACL already exists.
 		case count >= ACLsMax:
 			rules.Remove(rule)
 			result.Code = kafka.ErrPolicyViolation
@@ -80,7 +81,8 @@ func (c AlterACLs) decide(d *decision) (Reply, error) {
 	return reply, nil
 }
 
-// removeACLs removes what the filters choose, up to the limits of one command.
+// removeACLs removes the ACLs that match the filters, up to the limits of one command. `more` is true if it stopped
+// at a limit.
 func (d *decision) removeACLs(rules *access.Edit, filters []access.Filter) (removed []access.Rule, more bool) {
 	text := 0
 	for _, f := range filters {
@@ -89,7 +91,7 @@ func (d *decision) removeACLs(rules *access.Edit, filters []access.Filter) (remo
 				return removed, true
 			}
 			if !rules.Remove(rule) {
-				continue // another filter chose it, too
+				continue // An earlier filter already removed this ACL.
 			}
 			d.emit(&meta.RemoveAccessRule{Rule: rule})
 			removed = append(removed, rule)
@@ -99,7 +101,8 @@ func (d *decision) removeACLs(rules *access.Edit, filters []access.Filter) (remo
 	return removed, false
 }
 
-// checkNewACL refuses a rule that would not count. One that is stored stays as good as it was.
+// checkNewACL rejects an ACL that is malformed or would have no effect. An ACL that is already stored only has to
+// be well formed.
 func (d *decision) checkNewACL(r access.Rule) *Error {
 	if err := checkACL(r); err != nil || d.image.Rules().Has(r) {
 		return err
@@ -113,7 +116,7 @@ func (d *decision) checkNewACL(r access.Rule) *Error {
 	return nil
 }
 
-// checkACL refuses a rule that says nothing.
+// checkACL rejects an ACL with a missing or malformed field.
 func checkACL(r access.Rule) *Error {
 	const code = kafka.ErrInvalidRequest
 	for _, text := range []struct{ what, value string }{{"name", r.Name}, {"principal", string(r.Principal)}, {"host", r.Host}} {

@@ -11,24 +11,25 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Limits of users.
+// These constants limit SCRAM users and their credentials.
 const (
-	CredentialStep = 1_000   // changes of one command
-	CredentialsMax = 100_000 // of the cluster; a user has up to two
-	UserBytesMax   = 255     // of a name
+	CredentialStep = 1_000   // CredentialStep is the maximum number of credential changes in one command.
+	CredentialsMax = 100_000 // CredentialsMax is the maximum number of credentials in the cluster. A user has up to two.
+	UserBytesMax   = 255     // UserBytesMax is the maximum length of a user name in bytes.
 	IterationsMin  = 4_096
-	IterationsMax  = 16_384 // each login costs as much, on a client and for PLAIN here
-	saltBytesMax   = 1_024
+	// IterationsMax limits the cost of a login. SCRAM clients run the iterations, and for PLAIN the broker does.
+	IterationsMax = 16_384
+	saltBytesMax  = 1_024
 )
 
-// AlterCredentials sets and deletes what passwords are checked against. Each user is decided
-// by himself: all of his changes or none.
+// AlterCredentials is the command that sets and deletes SCRAM credentials. The changes of each user are applied
+// atomically, independently of other users.
 type AlterCredentials struct {
 	Set    []NewCredential
 	Delete []CredentialRef
 }
 
-// NewCredential replaces what the user had for the mechanism.
+// NewCredential is a SCRAM credential that replaces the user's existing credential for the same mechanism.
 type NewCredential struct {
 	User       string
 	Mechanism  meta.Mechanism
@@ -44,20 +45,20 @@ type CredentialRef struct {
 	Mechanism meta.Mechanism
 }
 
-// Hidden are bytes that would help to guess a password. They are for the codec only: no log
-// and no error shows them.
+// SecretBytes holds a salt or key that would help to guess a password. Only the codec sees the bytes; logs and
+// errors show just the length.
 type Hidden []byte
 
-// String tells how many there are.
+// String returns only the number of bytes, never the contents.
 func (h Hidden) String() string { return fmt.Sprintf("(%d bytes)", len(h)) }
 
-// GoString is String.
+// GoString returns the same text as String, so that %#v does not reveal the bytes.
 func (h Hidden) GoString() string { return h.String() }
 
-// Format is String for every verb: %x and %d print no byte either.
+// Format prints the result of String for every verb, so that %x and %d do not reveal the bytes.
 func (h Hidden) Format(f fmt.State, _ rune) { _, _ = f.Write([]byte(h.String())) }
 
-// UserResult is the outcome for one user.
+// UserResult is the outcome of one user's credential changes.
 type UserResult struct {
 	User    string
 	Code    kafka.ErrorCode
@@ -87,14 +88,14 @@ func (c AlterCredentials) decide(d *decision) (Reply, error) {
 	return reply, nil
 }
 
-// userChange is what a command wants of one user.
+// userChange collects the credential changes that a command requests for one user.
 type userChange struct {
 	name   string
 	set    []*NewCredential
 	delete []meta.Mechanism
 }
 
-// byUser sorts the changes by user, in the order in which the users are first named.
+// byUser groups the changes by user, in the order in which the users first appear.
 func (c AlterCredentials) byUser() (users []*userChange) {
 	known := map[string]*userChange{}
 	of := func(name string) *userChange {
@@ -115,7 +116,8 @@ func (c AlterCredentials) byUser() (users []*userChange) {
 	return users
 }
 
-// alterUser returns the records of one user's changes and how many credentials there are more.
+// alterUser returns the metadata records for one user's changes. `more` is the net change in the number of
+// credentials.
 func (d *decision) alterUser(u *userChange, count int) (records []meta.Record, more int, refused *Error) {
 	if refused := checkUserName(u.name, len(u.set) > 0); refused != nil {
 		return nil, 0, refused
@@ -150,8 +152,8 @@ func (d *decision) alterUser(u *userChange, count int) (records []meta.Record, m
 	return records, more, nil
 }
 
-// checkUserName refuses names under which nobody could log in. One that is to be deleted may
-// have any.
+// checkUserName rejects a user name with which no client could log in. If credentials are only deleted (`set` is
+// false), any non-empty name is accepted.
 func checkUserName(name string, set bool) *Error {
 	const code = kafka.ErrUnacceptableCredential
 	switch {
@@ -170,7 +172,8 @@ func checkUserName(name string, set bool) *Error {
 	return nil
 }
 
-// checkMechanism refuses what is unknown, and what the command changes twice for a user.
+// checkMechanism rejects an unknown SCRAM mechanism, and a mechanism that the command changes twice for the same
+// user.
 func checkMechanism(m meta.Mechanism, named *[]meta.Mechanism) *Error {
 	if m != meta.SCRAMSHA256 && m != meta.SCRAMSHA512 {
 		return refuse(kafka.ErrUnsupportedSaslMechanism, "%s is unknown; expected %s or %s", m, meta.SCRAMSHA256, meta.SCRAMSHA512)

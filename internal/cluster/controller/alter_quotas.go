@@ -8,21 +8,21 @@ import (
 	"holdfast/internal/security/quota"
 )
 
-// Limits of quotas.
+// These constants limit client quotas.
 const (
-	QuotaStep    = 1_000   // entities and values of one command, each
-	QuotasMax    = 100_000 // values of the cluster
-	QuotaTextMax = 1_000   // bytes of a user or a client id
+	QuotaStep    = 1_000   // QuotaStep is the maximum number of entities, and also of quota values, in one command.
+	QuotasMax    = 100_000 // QuotasMax is the maximum number of quota values in the cluster.
+	QuotaTextMax = 1_000   // QuotaTextMax is the maximum length in bytes of a user name or client id in a quota.
 )
 
-// AlterQuotas changes how much clients may use. Each entity is decided by itself: all of its
-// changes or none.
+// AlterQuotas is the command that changes client quotas. The changes of each entity are applied atomically,
+// independently of other entities.
 type AlterQuotas struct {
 	Entities     []QuotaChange
 	ValidateOnly bool
 }
 
-// QuotaChange lists what changes for one entity.
+// QuotaChange lists the quota changes for one entity (a user, a client id, both, or an address).
 type QuotaChange struct {
 	Of     quota.Entity
 	Values []QuotaValue
@@ -35,7 +35,7 @@ type QuotaValue struct {
 	Remove bool
 }
 
-// QuotaResult is the outcome for one entity.
+// QuotaResult is the outcome of one entity's quota changes.
 type QuotaResult struct {
 	Code    kafka.ErrorCode
 	Message string
@@ -73,7 +73,8 @@ func (c AlterQuotas) decide(d *decision) (Reply, error) {
 	return reply, nil
 }
 
-// alterQuota returns the records of one entity's changes and how many quotas there are more.
+// alterQuota returns the metadata records for one entity's changes. `more` is the net change in the number of
+// quotas.
 func (d *decision) alterQuota(x QuotaChange, count int) (records []meta.Record, more int, refused *Error) {
 	for _, kind := range quota.Types() {
 		if text := x.Of.Part(kind).Text; len(text) > QuotaTextMax || !utf8.ValidString(text) {
@@ -92,7 +93,7 @@ func (d *decision) alterQuota(x QuotaChange, count int) (records []meta.Record, 
 		named[v.Key] = true
 		kind, known := quota.KindOf(v.Key)
 		switch {
-		case v.Remove && (!known || now[kind] == 0): // it is not there
+		case v.Remove && (!known || now[kind] == 0): // The quota to remove does not exist.
 		case v.Remove:
 			records, more = append(records, &meta.Quota{Of: x.Of, Limits: kind}), more-1
 		case !known || !kind.Suits(x.Of):

@@ -6,79 +6,86 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Limits of the archive.
+// These constants limit the metadata of the archive (the cluster's continuous backup).
 const (
-	// PointsMax is more than a year at the default interval. Points are made less often before it is reached: see archivecall.Pace.
+	// PointsMax is the maximum number of restore points, enough for more than a year at the default interval.
+	// Restore points are created less often as the limit approaches; see archivecall.Pace.
 	PointsMax = 50_000
-	// ArchiveStep is how many manifests, points or topics one command has.
+	// ArchiveStep is the maximum number of manifests, restore points or topics in one command.
 	ArchiveStep = 2_000
 )
 
-// Claim is a generation of an archive. Only commands that name the present one count, and only while the cluster owns it.
+// Claim identifies one ownership generation of a backup archive. An archive command is accepted only if it names
+// the current claim and this cluster still owns the archive.
 type Claim struct {
 	Archive    string
 	Generation int64
 }
 
-// ClaimOf is the present one.
+// ClaimOf returns the current claim (id and generation) of the archive.
 func ClaimOf(a *meta.Archive) Claim { return Claim{a.ID, a.Generation} }
 
-// TakeArchive begins a generation: the first of a new archive, or that of a claim. Everything is uploaded anew.
+// TakeArchive is the command that starts a new archive generation, either for a new archive or when this cluster
+// claims an existing archive. All partitions are then uploaded again.
 type TakeArchive struct {
 	Claim
 	Random   uint64
-	Replaces Claim // what the cluster had when the operator asked
+	Replaces Claim // Replaces is the cluster's claim at the time of the operator's request.
 	At       kafka.Timestamp
 }
 
-// GiveUpArchive ends the ownership.
+// GiveUpArchive is the command that ends this cluster's ownership of the archive.
 type GiveUpArchive struct {
 	Claim
 	Why meta.Ownership
 }
 
-// OfferManifests replaces manifests by their next versions. One that is not accepted is left out in silence: the leader
-// sees that in the metadata.
+// OfferManifests is the command with which partition leaders replace their archive manifests with the next
+// versions. A rejected manifest is skipped without an error; the leader notices the rejection in the metadata.
 type OfferManifests struct {
 	Claim
 	Manifests []meta.Manifest
 }
 
-// DistrustManifests has partitions uploaded anew, because an object that these manifests list is damaged. Later ones list it, too,
-// unless the partition was uploaded anew since.
+// DistrustManifests is the command that forces partitions to be uploaded again because the given manifests list a
+// damaged object. Later manifest versions list the same object, unless the partition has been fully uploaded again
+// since.
 type DistrustManifests struct {
 	Claim
 	Manifests []ManifestVersion
 }
 
-// ManifestVersion names one manifest.
+// ManifestVersion identifies one version of a partition's archive manifest.
 type ManifestVersion struct {
 	ID      kafka.TopicIDPartition
 	Version int64
 }
 
-// NotePoint names the next point before it is stored, or says that one was read back.
+// NotePoint is the command that registers the next restore point before it is written to the object store, or
+// confirms that a registered point was found there.
 type NotePoint struct {
 	Claim
 	Point meta.Point
-	// Forget are points that never reached the store.
+	// Forget lists the numbers of restore points that never reached the object store.
 	Forget []int64
 }
 
-// ExpirePoints ends the points before one.
+// ExpirePoints is the command that removes all restore points with a number below Horizon.
 type ExpirePoints struct {
 	Claim
 	Horizon int64
-	At      kafka.Timestamp // the cluster's time, confirmed
+	At      kafka.Timestamp // At is the confirmed cluster time.
 }
 
-// RetireTopics notes topics that only the store has, and forgets those whose objects are gone.
+// RetireTopics is the command that records topics that exist only in the object store (Found), and forgets topics
+// whose objects have all been deleted (Emptied).
 type RetireTopics struct {
 	Claim
 	Found, Emptied []kafka.TopicID
 }
 
-// owned is a copy of the archive.
+// ownedArchive returns a copy of the archive record. It fails unless this cluster owns the archive under claim c
+// and `items` is at most ArchiveStep.
 func (d *decision) owned(c Claim, items int) (*meta.Archive, *Error) {
 	a := d.image.Archive()
 	switch {
@@ -139,7 +146,8 @@ func (c OfferManifests) decide(d *decision) (Reply, error) {
 	return Reply{}, nil
 }
 
-// keepsDamage reports whether the successor of a manifest, which may be nil, may list an object that is known to be damaged.
+// keepsDamage reports whether the new manifest m may still list an object that is known to be damaged. The previous
+// manifest `old` may be nil.
 func keepsDamage(old *meta.Manifest, m meta.Manifest) bool {
 	if old == nil {
 		return m.Flaws != 0
@@ -147,7 +155,7 @@ func keepsDamage(old *meta.Manifest, m meta.Manifest) bool {
 	return m.Flaws != old.Flaws || old.State == meta.Damaged && m.Whole != m.Version
 }
 
-// isWellFormed reports whether the metadata can hold a manifest.
+// isWellFormed reports whether all fields of the manifest are within the ranges that the metadata format can store.
 func isWellFormed(m meta.Manifest) bool {
 	return (m.State == meta.Following || m.State == meta.Excluded) && 0 <= m.Start && m.Start <= m.End &&
 		m.Size >= 0 && m.Size < 1<<31 && m.Bytes >= 0 && m.Break >= 0 && m.Whole >= 0 && m.Used >= 0
@@ -194,12 +202,13 @@ func (c NotePoint) decide(d *decision) (Reply, error) {
 	return Reply{}, nil
 }
 
-// WhyNothingExpires is empty where points may expire, and objects may be deleted. settings are those in force.
+// ExpiryBlocker returns the reason why restore points may not expire and archive objects may not be deleted, or ""
+// if they may. `settings` are the effective broker settings.
 func WhyNothingExpires(image *meta.Image, settings *config.Broker) string {
 	switch {
 	case !image.Archive().IsOwned():
 		return "this cluster does not own the archive"
-	case image.OpenLosses() > 0: // a point may have the records
+	case image.OpenLosses() > 0: // A restore point may hold the lost records.
 		return "a loss is open; see `holdfast loss list --open`"
 	}
 	return settings.Held()
@@ -234,7 +243,7 @@ func (c RetireTopics) decide(d *decision) (Reply, error) {
 	}
 	for _, id := range c.Found {
 		if d.image.TopicByID(id) == nil && !d.image.IsRetired(id) {
-			d.emit(&meta.Retired{ID: id, Since: a.NextPoint + 1}) // the point that is under way may have it
+			d.emit(&meta.Retired{ID: id, Since: a.NextPoint + 1}) // The restore point in progress may still include the topic.
 		}
 	}
 	for _, id := range c.Emptied {

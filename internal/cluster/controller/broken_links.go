@@ -11,25 +11,27 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// NoteBrokenLinks replaces the broken links of the metadata. Leaders then leave out of their ISRs whom they do not reach, and
-// MoveLeaders moves those that reach too few.
+// NoteBrokenLinks is the command that replaces the stored list of broker pairs that cannot reach each other.
+// Leaders then shrink their ISRs to exclude unreachable followers, and MoveLeaders replaces leaders that reach too
+// few replicas.
 type NoteBrokenLinks struct {
 	Pairs []reach.Pair
 }
 
-// Leadership is one leader epoch of one partition.
+// Leadership identifies one leader epoch of one partition.
 type Leadership struct {
 	ID    kafka.TopicIDPartition
 	Epoch kafka.LeaderEpoch
 }
 
-// Compare orders them by partition.
+// Compare orders leaderships by topic id and partition index.
 func (l Leadership) Compare(m Leadership) int {
 	return cmp.Or(bytes.Compare(l.ID.TopicID[:], m.ID.TopicID[:]), cmp.Compare(l.ID.Partition, m.ID.Partition))
 }
 
-// MoveLeaders ends leaderships that are Stranded, and that their leaders have yielded: each has said that it has acknowledged
-// nothing above its high watermark, and will not in that epoch.
+// MoveLeaders is the command that replaces leaders that reach too few replicas (see Stranded) and have agreed to
+// step down. Each such leader has promised that it has acknowledged nothing above its high watermark, and will not
+// do so in that leader epoch.
 type MoveLeaders struct {
 	Yielded []Leadership
 }
@@ -48,14 +50,15 @@ func (c NoteBrokenLinks) decide(d *decision) (Reply, error) {
 	d.noted = &meta.BrokenLinks{Pairs: pairs}
 	d.emit(d.noted)
 	for t, p := range d.image.Reshaping() {
-		if p.IsReassigning() { // it may have waited for a link
+		if p.IsReassigning() { // The reassignment may have been waiting for a peer link to recover.
 			d.transition(t, p).settle()
 		}
 	}
 	return Reply{}, nil
 }
 
-// brokenLinks are those of the image, or of this decision's own record.
+// brokenPeerLinks returns the broker pairs that cannot reach each other, including a change that this decision has
+// already emitted.
 func (d *decision) brokenLinks() reach.Broken {
 	if d.noted != nil {
 		return d.noted.Pairs
@@ -63,7 +66,8 @@ func (d *decision) brokenLinks() reach.Broken {
 	return d.image.BrokenLinks()
 }
 
-// areApart reports whether broken links would keep some replicas from taking writes by themselves.
+// areDisconnected reports whether broken peer links leave none of the given replicas able to reach enough of the
+// others to accept writes as leader.
 func (x *transition) areApart(replicas []kafka.BrokerID) bool {
 	broken, need := x.d.brokenLinks(), min(x.next.MinISR, len(replicas))
 	canLead := func(id kafka.BrokerID) bool { return len(broken.Reached(id, replicas)) >= need }
@@ -81,7 +85,9 @@ func (c MoveLeaders) decide(d *decision) (Reply, error) {
 		seen[l.ID] = true
 		t := d.image.TopicByID(l.ID.TopicID)
 		x := d.transition(t, p)
-		x.renew = true // also if the leader may stay after all: its promise ends with its epoch
+		// Bump the leader epoch even if the leader stays, because its promise to step down ends only with the
+		// epoch.
+		x.renew = true
 		if x.moveAround() {
 			result := resultOf(t, p, nil)
 			result.Message = fmt.Sprintf("broker %d leads instead of broker %d", x.next.Leader, p.Leader)
@@ -92,7 +98,8 @@ func (c MoveLeaders) decide(d *decision) (Reply, error) {
 	return reply, nil
 }
 
-// moveStrandedOf ends a broker's stranded leaderships without its consent. That takes an operator's word.
+// replaceStrandedLeader elects other leaders for the partitions in which the broker is a stranded leader (see
+// Stranded), without the broker's consent. Only an operator's command may trigger this.
 func (d *decision) moveStrandedOf(id kafka.BrokerID) {
 	if len(d.image.BrokenLinks()) == 0 {
 		return
@@ -104,7 +111,8 @@ func (d *decision) moveStrandedOf(id kafka.BrokerID) {
 	})
 }
 
-// Stranded lists the leaderships that should end because of broken links, by leader.
+// Stranded returns, by leader, the leaderships that should move to another replica because the leader cannot reach
+// enough other brokers.
 func Stranded(image *meta.Image) map[kafka.BrokerID][]Leadership {
 	if demoted := image.Demoted(); len(image.BrokenLinks()) == 0 && (demoted == nil || demoted.Rank != meta.DemotedAsCutOff) {
 		return nil
@@ -124,21 +132,23 @@ func Stranded(image *meta.Image) map[kafka.BrokerID][]Leadership {
 	return all
 }
 
-// moveAround has the successor lead, and reports whether there is one.
+// electSuccessor makes the replica that `successor` chooses the leader. It returns false if there is no such
+// replica.
 func (x *transition) moveAround() bool {
 	next := x.successor()
 	if next == kafka.NoBroker {
 		return false
 	}
-	if !x.old.InSync(next) { // as in elect: the others have every committed record, too, and become the ELR
+	if !x.old.InSync(next) { // As in elect, the old ISR members also have every committed record, and become the ELR.
 		x.next.ISR = []kafka.BrokerID{next}
 	}
 	x.lead(next)
 	return true
 }
 
-// successor is the replica that should lead instead of one that reaches too few, or that most brokers cannot reach. It has every
-// committed record, because it is in the ISR or the ELR. NoBroker: the leader stays.
+// successor returns the replica that should replace a leader that reaches too few replicas or that most brokers
+// cannot reach, or NoBroker if the leader should stay. The successor comes from the ISR or the ELR, so it has every
+// committed record.
 func (x *transition) successor() kafka.BrokerID {
 	leader := x.next.Leader
 	if leader == kafka.NoBroker {
@@ -148,8 +158,8 @@ func (x *transition) successor() kafka.BrokerID {
 	if takesWrites && x.d.image.DemotionOf(leader).Rank != meta.DemotedAsCutOff {
 		return kafka.NoBroker
 	}
-	// Where nobody reaches enough, a demoted leader gives way all the same: it may be able to follow, which takes only small
-	// packets from it.
+	// A demoted leader steps down even if no replica reaches enough others. The demoted broker may still work as a
+	// follower, because a follower only sends small packets.
 	givesWay := x.isCutOff(leader) && x.d.image.IsDemoted(leader)
 	canLead := func(id kafka.BrokerID) bool {
 		return id != leader && (x.reachesEnough(id) || givesWay && x.reached(id) > x.reached(leader))
@@ -161,12 +171,13 @@ func (x *transition) successor() kafka.BrokerID {
 	return x.firstLive(func(id kafka.BrokerID) bool { return slices.Contains(x.next.ELR, id) && canLead(id) })
 }
 
-// reachesEnough reports whether a replica could keep min ISR in sync as the leader, and at least one follower.
+// reachesEnough reports whether the replica, as leader, would reach enough live replicas to satisfy min ISR,
+// including at least one follower.
 func (x *transition) reachesEnough(id kafka.BrokerID) bool {
 	return x.reached(id) >= max(x.next.MinISR, 2)
 }
 
-// reached counts the live replicas that one reaches, and itself.
+// reachableCount returns the number of live replicas that the given replica can reach, including itself.
 func (x *transition) reached(id kafka.BrokerID) (n int) {
 	for _, other := range x.next.Replicas {
 		if other == id || x.d.isLive(other) && !x.d.brokenLinks().Has(id, other) {
@@ -176,7 +187,8 @@ func (x *transition) reached(id kafka.BrokerID) (n int) {
 	return n
 }
 
-// isCutOff reports whether a replica reaches too few, and has a broken link to a live one.
+// isCutOff reports whether the replica reaches too few replicas and has a broken peer link to at least one live
+// replica.
 func (x *transition) isCutOff(id kafka.BrokerID) bool {
 	return slices.ContainsFunc(x.d.brokenLinks().Unreached(id, x.next.Replicas), x.d.isLive) && !x.reachesEnough(id)
 }

@@ -9,11 +9,12 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Releases up to meta.LevelCompaction drop all settings of a broker or a topic if they reject one of them, and
-// then delete by the defaults. While one of them may still come back, nothing is stored that it rejects.
+// If a release up to meta.LevelCompaction rejects one setting of a broker or topic, it drops all of that resource's
+// settings and then deletes data according to the defaults. While a downgrade to such a release is possible, the
+// controller stores no setting that the release would reject.
 
-// dynamicSince is the level from which every release takes a setting over the wire. Those that are not listed
-// are known to the release of meta.LevelReleased.
+// dynamicSince maps a setting to the feature level from which every release accepts it as a dynamic setting.
+// Settings that are not listed are known since meta.LevelReleased.
 var dynamicSince = map[string]meta.FeatureLevel{
 	config.SecurityModeKey:        meta.LevelSecurity,
 	"log.cleaner.enable":          meta.LevelCompaction,
@@ -38,7 +39,7 @@ var dynamicSince = map[string]meta.FeatureLevel{
 	config.DeadLettersKey:         meta.LevelShareGroups,
 }
 
-// checkKnown refuses what a release of the level in force rejects.
+// checkKnown rejects settings that the oldest release allowed at the current feature level would reject.
 func (d *decision) checkKnown(set map[string]string) *Error {
 	for _, key := range slices.Sorted(maps.Keys(set)) {
 		if err := d.needLevel(dynamicSince[key], key); err != nil {
@@ -58,7 +59,8 @@ func (d *decision) checkKnown(set map[string]string) *Error {
 	return nil
 }
 
-// withCapping adds to a warning that a value is above what has an effect, if it is.
+// withCapWarning returns `warning`, extended by a note if the setting's value is above the highest value that has
+// an effect.
 func withCapping(warning, key, value string) string {
 	capping := config.Capping(key, value)
 	if warning == "" || capping == "" {
@@ -71,8 +73,8 @@ func isCleanupPolicy(key string) bool {
 	return key == "cleanup.policy" || key == config.CleanupPolicyKey
 }
 
-// newlySet are the settings that get another value. Only they are judged: whatever is stored can be removed, and
-// keeps no other setting from being changed.
+// newlySet returns the settings that were added or changed. Only these are validated, so that an invalid stored
+// setting can always be removed and never blocks changes to other settings.
 func newlySet(before, after map[string]string) map[string]string {
 	set := maps.Clone(after)
 	maps.DeleteFunc(set, func(key, value string) bool {
@@ -82,7 +84,7 @@ func newlySet(before, after map[string]string) map[string]string {
 	return set
 }
 
-// checkTopicSettings judges a change of a topic's settings, and returns those in force after it.
+// checkTopicSettings validates a change of a topic's settings and returns the effective settings after the change.
 func (d *decision) checkTopicSettings(before, after map[string]string) (config.Topic, *Error) {
 	set := newlySet(before, after)
 	if err := config.ValidateTopic(set); err != nil {
@@ -96,12 +98,12 @@ func (d *decision) checkTopicSettings(before, after map[string]string) (config.T
 			return config.Topic{}, refusedSetting(err)
 		}
 	}
-	settings, _ := d.settings().TopicInForce(after) // what doubts are left were there before
+	settings, _ := d.settings().TopicInForce(after) // Any remaining invalid settings predate this change.
 	return settings, nil
 }
 
-// standpoints are the settings of the brokers that may see a topic's compaction lags differently. Of their
-// files, only this node's is known.
+// brokerViews returns the effective settings of each broker that may resolve the topic's compaction lags
+// differently. Only this node's configuration file is known, so it is used for all brokers.
 func (d *decision) standpoints(before, after map[string]string) []*config.Broker {
 	list := []*config.Broker{d.settings()}
 	if d.image.FeatureLevel() >= meta.LevelDeletion || !hasLag(before) && !hasLag(after) {
@@ -117,7 +119,7 @@ func hasLag(topic map[string]string) bool {
 	return topic["min.compaction.lag.ms"] != "" || topic["max.compaction.lag.ms"] != ""
 }
 
-// contradiction is the error of two settings that contradict each other, or nil.
+// contradiction returns an error if two of the topic's effective settings contradict each other, and nil otherwise.
 func contradiction(b *config.Broker, topic map[string]string) error {
 	_, doubts := b.TopicInForce(topic)
 	for _, doubt := range doubts {
@@ -128,7 +130,7 @@ func contradiction(b *config.Broker, topic map[string]string) error {
 	return nil
 }
 
-// checkBrokerSettings judges a change of the settings of a broker or of the cluster.
+// checkBrokerSettings validates a change of the dynamic settings of one broker or of the whole cluster.
 func (d *decision) checkBrokerSettings(r meta.Resource, before, after map[string]string) *Error {
 	set := newlySet(before, after)
 	if err := config.ValidateBroker(set); err != nil {
@@ -169,8 +171,8 @@ func (d *decision) checkBrokerSettings(r meta.Resource, before, after map[string
 	return nil
 }
 
-// checkLags refuses defaults of compaction lags that begin to contradict each other, or, while an older
-// release may come back, a topic's.
+// checkLags rejects a change that makes the default minimum and maximum compaction lags contradict each other.
+// While a downgrade is possible, it also rejects defaults that would contradict a topic's own lag setting.
 func (d *decision) checkLags(before, after *config.Broker) *Error {
 	if err := contradiction(after, nil); err != nil && contradiction(before, nil) == nil {
 		return refusedSetting(err)
@@ -190,8 +192,8 @@ func (d *decision) checkLags(before, after *config.Broker) *Error {
 	return nil
 }
 
-// obeyed are the settings of a topic as brokers obey them. The error is of one that is invalid: then nothing
-// may be concluded from them, least of all a lower min ISR.
+// effectiveTopicSettings returns a topic's settings as the brokers apply them. It returns an error if a setting is
+// invalid; the caller must then not act on the result, and especially must not lower min ISR.
 func obeyed(b *config.Broker, topic map[string]string) (config.Topic, error) {
 	settings, doubts := b.TopicInForce(topic)
 	for _, doubt := range doubts {

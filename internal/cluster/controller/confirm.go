@@ -2,28 +2,30 @@ package controller
 
 import "holdfast/internal/protocol/kafka"
 
-// Confirm is the command that changes nothing, and asks what is committed. Its reply is a Confirmation.
-// It has no type of its own, so that a controller of any version answers it.
+// Confirm returns a no-op command that asks the controller how far the metadata log is committed.
+// Reply.Confirmation reads the result. The command is an empty CreateTopics, so that controllers of every version
+// can answer it.
 func Confirm() Command { return CreateTopics{ValidateOnly: true} }
 
-// IsConfirm reports whether a command is Confirm.
+// IsConfirm reports whether the command is the no-op command that Confirm returns.
 func IsConfirm(command Command) bool {
 	c, ok := command.(CreateTopics)
 	return ok && c.ValidateOnly && len(c.Topics) == 0
 }
 
-// Confirmation says what was committed before Confirm was given.
+// Confirmation reports how far the metadata log was committed when a Confirm command was submitted.
 type Confirmation struct {
-	// Committed is at or above every such entry.
+	// Committed is at or above the offset of every metadata entry that was committed before the request.
 	Committed kafka.Offset
-	// Settings is at or above every such entry that changed a setting. Who deletes by settings needs no later one.
+	// Settings is at or above the offset of every settings change that was committed before the request. A broker
+	// that deletes data based on settings only needs metadata up to this offset.
 	Settings kafka.Offset
-	// ByMajority: a majority of the voters has acknowledged the controller since. Controllers below feature
-	// level 9 answer alone, also when another one has taken their place.
+	// ByMajority is true if a majority of the voters acknowledged the controller after the request arrived.
+	// Controllers below feature level 9 reply without that check, even if they have been deposed.
 	ByMajority bool
 }
 
-// Confirmation reads the reply to Confirm.
+// Confirmation extracts the result from the reply to a Confirm command.
 func (r Reply) Confirmation() Confirmation {
 	if r.Confirmed == nil {
 		return Confirmation{Committed: r.Offset, Settings: r.Offset}

@@ -9,11 +9,13 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// MinISRStep is how many partitions one entry gives the default min ISR, from meta.LevelScale on.
+// MinISRStep is the maximum number of partitions that one metadata entry updates to a new default min ISR. The
+// limit applies from meta.LevelScale on.
 const MinISRStep = 10_000
 
-// FollowUp is the next step of a change that is too large for one entry: that of the default min ISR. Whoever decides gives it
-// after changes of the image, until it makes no records. It needs no state but the image.
+// FollowUp is the command that continues a change of the default min ISR that is too large for one metadata entry.
+// The active controller submits it after each image change until it produces no records. It needs no state besides
+// the image.
 type FollowUp struct{}
 
 func (FollowUp) decide(d *decision) (Reply, error) {
@@ -23,15 +25,16 @@ func (FollowUp) decide(d *decision) (Reply, error) {
 	return Reply{}, nil
 }
 
-// followMinISR gives the default min ISR of these settings to partitions that have another. It leaves those out that have a replica
-// on the broker decided, which may be NoBroker.
+// applyDefaultMinISR updates the partitions whose min ISR differs from the default in the settings b. It skips
+// partitions with a replica on the broker `decided`, which may be NoBroker.
 func (d *decision) followMinISR(b *config.Broker, decided kafka.BrokerID) {
 	settings, err := obeyed(b, nil)
-	if err != nil { // min ISR stays as it was
+	if err != nil { // With invalid settings, min ISR stays unchanged.
 		return
 	}
 	left := MinISRStep
-	if d.image.FeatureLevel() < meta.LevelScale { // an older controller would not make the other steps
+	// Update all partitions at once, because an older controller would not run the remaining steps.
+	if d.image.FeatureLevel() < meta.LevelScale {
 		left = math.MaxInt
 	}
 	for t, p := range d.image.OffDefaultMinISR(settings.EffectiveMinISR) {

@@ -8,32 +8,36 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// A probation doubles with each demotion that comes within probationKept of the one before: a volume that earns burst credit
-// while it rests would come and go every minute.
+// The probation is how long a demoted broker must be fast again before it is promoted. It doubles with each
+// demotion within probationMemory of the previous one. Otherwise a cloud volume that earns burst credit while idle
+// would be demoted and promoted every minute.
 const (
 	probationMin  = time.Minute
 	probationMax  = time.Hour
 	probationKept = 24 * time.Hour
 )
 
-// DemoteBroker marks a broker as one that writes should not wait for. RelieveLeaders or MoveLeaders moves the leaders, and
-// those take it out of their ISRs. By hand, it also ends the broker's stranded leaderships, whether it yields them or not.
+// DemoteBroker is the command that marks a slow or unreachable broker so that writes do not wait for it.
+// RelieveLeaders or MoveLeaders then moves its leaderships, and the leaders shrink their ISRs to exclude it. A
+// manual demotion also replaces the broker, without its consent, wherever it is a stranded leader (see Stranded).
 type DemoteBroker struct {
 	Broker kafka.BrokerID
 	ByHand bool
 	Delays meta.Delays
 	Going  []kafka.BrokerID
-	// CutOff: most others cannot reach it. Else it is slow.
+	// CutOff is true if the broker is demoted because most other brokers cannot reach it, and false if it is slow.
 	CutOff bool `json:",omitzero"`
 }
 
-// PromoteBroker ends the mark. The controller ends only its own, and a promotion whose hour is over.
+// PromoteBroker is the command that ends a broker's demotion. Without ByHand, it ends only an automatic demotion,
+// or clears a manual promotion whose hour of protection has passed.
 type PromoteBroker struct {
 	Broker kafka.BrokerID
 	ByHand bool
 }
 
-// NoteGoing sets meta.Demotion.Going of the broker that is demoted, if one is.
+// NoteGoing is the command that records which brokers are full or about to stop, in meta.Demotion.Departing of the
+// demoted broker. It does nothing if no broker is demoted.
 type NoteGoing struct {
 	Brokers []kafka.BrokerID
 }
@@ -51,7 +55,8 @@ func (d *decision) checkRanked(id kafka.BrokerID) *Error {
 	return nil
 }
 
-// IsDemotionTaken reports whether another broker keeps this one from being demoted. One that is down or drained does not.
+// IsDemotionBlocked reports whether broker `id` cannot be demoted because another broker already is. A demoted
+// broker that is fenced or drained does not block the demotion.
 func IsDemotionTaken(image *meta.Image, id kafka.BrokerID) bool {
 	other := image.Demoted()
 	if other == nil || image.Broker(other.Broker).Fenced {
@@ -117,7 +122,8 @@ func (d *decision) endDemotion(old meta.Demotion, rank meta.Rank) {
 	d.emit(&meta.Demotion{Broker: old.Broker, Rank: rank, Since: d.in.Now, Probation: old.Probation})
 }
 
-// going are the registered ones of some brokers, in order.
+// registeredBrokers returns the brokers among `ids` that are registered to hold partitions, in order and at most
+// ReplicasMax.
 func (d *decision) going(ids []kafka.BrokerID) (list []kafka.BrokerID) {
 	for _, b := range d.image.Hosts() {
 		if slices.Contains(ids, b.ID) {
@@ -137,7 +143,8 @@ func (c NoteGoing) decide(d *decision) (Reply, error) {
 		return Reply{}, nil
 	}
 	d.emit(&next)
-	// A proposal to leave the demoted broker out may be on its way, and count on one that goes. A new partition epoch voids it.
+	// An in-flight ISR shrink that removes the demoted broker may rely on a broker that is about to leave. Bumping
+	// the partition epoch invalidates that proposal.
 	isNew := func(id kafka.BrokerID) bool {
 		return slices.Contains(next.Going, id) && !slices.Contains(old.Going, id)
 	}
@@ -149,7 +156,8 @@ func (c NoteGoing) decide(d *decision) (Reply, error) {
 	return Reply{}, nil
 }
 
-// forgetDemotion gives a broker a fresh start that has come with another disk, or holds no partitions any more.
+// forgetDemotion clears the demotion state of a broker that registers with a different disk or with a role that
+// holds no partitions.
 func (c RegisterBroker) forgetDemotion(d *decision, old *meta.Broker) {
 	was := d.image.DemotionOf(c.ID)
 	if was.Rank == meta.Regular && was.Since == 0 {

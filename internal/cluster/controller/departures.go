@@ -11,14 +11,15 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// MarkBrokers says what is to become of brokers: all of them, or none. The planner does the rest. Staying takes a drain or a
-// decommission back, also one that is over: the broker's data directory may then register again.
+// MarkBrokers is the command that atomically marks brokers for draining or decommissioning; the reassignment
+// planner then moves the replicas. The stage meta.Staying cancels a drain or decommission, even a finished one, so
+// that the broker's data directory may register again.
 type MarkBrokers struct {
 	Brokers []kafka.BrokerID
 	Stage   meta.Stage
 }
 
-// SetBalancing begins or ends a balance.
+// SetBalancing is the command that starts or stops the rebalancing of replicas across brokers.
 type SetBalancing struct {
 	On bool
 }
@@ -61,7 +62,7 @@ func (c MarkBrokers) mark(d *decision, id kafka.BrokerID) *Error {
 		return refuse(kafka.ErrBrokerIDNotRegistered, "the cluster has no broker %d: `holdfast cluster info` lists its brokers", id)
 	case b == nil && c.Stage == meta.Staying:
 		d.emit(&meta.Departure{Broker: id})
-	case b == nil: // it is decommissioned already
+	case b == nil: // The broker is already decommissioned.
 	case c.Stage == meta.Draining && !b.Role.HoldsPartitions():
 		return refuse(kafka.ErrInvalidRequest, "%d runs with process.roles=%s, and holds no partitions", id, b.Role)
 	case c.Stage > old.Stage, c.Stage == meta.Staying && old.Stage != meta.Staying:
@@ -70,7 +71,8 @@ func (c MarkBrokers) mark(d *decision, id kafka.BrokerID) *Error {
 	return nil
 }
 
-// checkStaying refuses to leave fewer brokers than a partition has replicas. An empty broker may be what an earlier drain needs.
+// checkStaying rejects the command if fewer brokers would remain than some partition has replicas. It also checks
+// brokers that were marked earlier, because their drain may need a broker that is still empty.
 func (c MarkBrokers) checkStaying(image *meta.Image) *Error {
 	goes := func(id kafka.BrokerID) bool {
 		return slices.Contains(c.Brokers, id) || image.DepartureOf(id).Stage != meta.Staying
@@ -97,7 +99,8 @@ func topicWords(t *meta.Topic) string {
 	return "topic " + t.Name
 }
 
-// otherWay does without another broker. Fewer copies come last, and never of an internal topic.
+// alternativeHint returns a suggestion, for the error message, of how to proceed without adding a broker. Lowering
+// the replication factor is the last resort, and is never suggested for an internal topic.
 func (c MarkBrokers) otherWay(image *meta.Image, t *meta.Topic, staying int) string {
 	if t.Deleted != nil {
 		return ", or run `" + shell.Holdfast("topic purge", t.PlainName()).String() + "`"
@@ -113,7 +116,7 @@ func (c MarkBrokers) otherWay(image *meta.Image, t *meta.Topic, staying int) str
 	return ". Fewer copies would do, and are less safe: `" + shell.Holdfast("topic alter", t.Name).With("-r", staying).String() + "`"
 }
 
-// checkVotes refuses to decommission the last members that may vote.
+// checkVotes rejects a decommission that would leave no node with the controller role.
 func (c MarkBrokers) checkVotes(image *meta.Image) *Error {
 	stays := func(b *meta.Broker) bool {
 		return b.Role.MayVote() && !slices.Contains(c.Brokers, b.ID) && image.DepartureOf(b.ID).Stage != meta.Leaving
@@ -124,7 +127,8 @@ func (c MarkBrokers) checkVotes(image *meta.Image) *Error {
 	return refuse(kafka.ErrPolicyViolation, "no controller would stay: start one with controller in its process.roles first")
 }
 
-// checkEmpty refuses to unregister a broker that has replicas. Kafka's tools do not see those of deleted topics.
+// checkEmpty rejects unregistering a broker that still has replicas. The error counts replicas of deleted topics
+// separately, because Kafka's tools do not show them.
 func (d *decision) checkEmpty(id kafka.BrokerID) *Error {
 	all, deleted := 0, 0
 	d.hosted(id, func(t *meta.Topic, _ meta.Partition) { all, deleted = all+1, deleted+btoi(t.Deleted != nil) })
@@ -139,8 +143,9 @@ func (d *decision) checkEmpty(id kafka.BrokerID) *Error {
 	return nil
 }
 
-// retirement is what stays of a broker that is unregistered: if it was decommissioned, its directories are remembered.
-// Otherwise a supervisor would start it again, and it would be filled again.
+// retirementRecords returns the records that remember a decommissioned broker's data directories after it is
+// unregistered. Without them, a process supervisor could restart the broker, and it would be assigned replicas
+// again.
 func retirement(image *meta.Image, b *meta.Broker) []meta.Record {
 	d := image.DepartureOf(b.ID)
 	if d.Stage != meta.Leaving {
@@ -150,10 +155,11 @@ func retirement(image *meta.Image, b *meta.Broker) []meta.Record {
 	return []meta.Record{&meta.Departure{Broker: b.ID, Retired: retired[max(0, len(retired)-meta.FormerMax):]}}
 }
 
-// ErrDecommissioned is the code with which no other registration is refused.
+// ErrDecommissioned is the error code for registering with a decommissioned data directory. No other registration
+// failure uses this code.
 const ErrDecommissioned = kafka.ErrBrokerIDNotRegistered
 
-// checkRetired refuses a directory that was decommissioned.
+// checkRetired rejects the registration if one of the broker's data directories was decommissioned.
 func (c RegisterBroker) checkRetired(image *meta.Image) error {
 	retired := image.DepartureOf(c.ID).Retired
 	if !slices.ContainsFunc(c.Directories, func(id kafka.DirectoryID) bool { return slices.Contains(retired, id) }) {
@@ -163,8 +169,9 @@ func (c RegisterBroker) checkRetired(image *meta.Image) error {
 		"an empty directory, or run `%s --cancel` first", c.ID, shell.Holdfast("cluster decommission", fmt.Sprint(c.ID)))
 }
 
-// offAfterUpgrade are the settings that a cluster gets with a level if it was founded below it. Its operator has not asked
-// for copying that begins by itself, and may delete topics for legal reasons.
+// offAfterUpgrade lists settings that disable a feature when an existing cluster is upgraded to the feature's
+// level. The operator of such a cluster has not asked for automatic reassignments, and may rely on immediate topic
+// deletion for legal reasons.
 var offAfterUpgrade = []struct {
 	level      meta.FeatureLevel
 	key, value string
@@ -173,7 +180,8 @@ var offAfterUpgrade = []struct {
 	{meta.LevelUndelete, config.DeletedKeptForKey, "0"},
 }
 
-// switchOff emits them, unless the operator has chosen already.
+// disableAfterUpgrade emits the offAfterUpgrade settings for an upgrade to level `to`, except for settings that the
+// operator has set in the configuration file.
 func (d *decision) switchOff(to meta.FeatureLevel) {
 	for _, s := range offAfterUpgrade {
 		if d.image.FeatureLevel() < s.level && s.level <= to && !d.in.Config.IsInFile(s.key) {

@@ -8,11 +8,11 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// FinalizeLevel brings a feature level into force that every registered broker knows. It
-// never falls again: a program that does not know it cannot read the metadata any more.
+// FinalizeLevel is the command that raises the cluster's feature level to a level that every registered broker
+// supports. The level can never be lowered, because older versions can no longer read the metadata.
 type FinalizeLevel struct {
 	Level meta.FeatureLevel
-	// ValidateOnly changes nothing, and is refused as the command itself would be.
+	// ValidateOnly runs all checks without changing the feature level.
 	ValidateOnly bool `json:",omitzero"`
 }
 
@@ -54,8 +54,8 @@ func (c FinalizeLevel) decide(d *decision) (Reply, error) {
 	return Reply{}, nil
 }
 
-// levelWith is the feature level once a broker is registered that knows levels up to newest.
-// It never falls.
+// levelAfterRegistration returns the cluster's feature level after registering a broker that supports levels up to
+// `newest`. It fails if `newest` is below the current level, because the level is never lowered.
 func levelWith(image *meta.Image, id kafka.BrokerID, newest meta.FeatureLevel) (meta.FeatureLevel, error) {
 	newest = max(newest, meta.FeatureLevelMin)
 	if level := image.FeatureLevel(); newest < level {
@@ -66,8 +66,9 @@ func levelWith(image *meta.Image, id kafka.BrokerID, newest meta.FeatureLevel) (
 	return levelBeside(image, id, newest), nil
 }
 
-// levelBeside is the feature level of a cluster where every registered broker but one is left,
-// and who else counts knows newest. Beyond meta.LevelReleased only FinalizeLevel raises it.
+// levelExcluding returns the highest feature level that is at most `newest` and is supported by all registered
+// brokers except `but`. The result is never below the current level. Only FinalizeLevel raises the level beyond
+// meta.LevelReleased.
 func levelBeside(image *meta.Image, but kafka.BrokerID, newest meta.FeatureLevel) meta.FeatureLevel {
 	newest = min(newest, meta.LevelReleased)
 	for _, b := range image.Brokers() {

@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// warnOfCopies is what an operator should know about partitions that get so many replicas.
+// replicationWarning returns the warnings that an operator should see for partitions with this replication factor,
+// or "" if there are none.
 func (d *decision) warnOfCopies(settings config.Topic, factor int) string {
 	var warnings []string
 	if hosts := len(d.image.Hosts()); factor == 1 && hosts > 1 {
@@ -22,9 +23,9 @@ func (d *decision) warnOfCopies(settings config.Topic, factor int) string {
 	return strings.Join(warnings, "; ")
 }
 
-// checkDropped refuses to drop complete copies at once where fewer than min ISR would stay. With
-// replicas 1, 2, 3 of which two are dead, a move to 4 lets 1 and 4 acknowledge writes; cancelling
-// it would leave those on 1 alone.
+// checkDropped rejects a reassignment that immediately drops ISR or ELR members and keeps fewer than min ISR of
+// them. For example, if replicas 2 and 3 of 1, 2, 3 are dead, a reassignment to broker 4 lets 1 and 4 acknowledge
+// writes. Cancelling it would leave those writes on broker 1 alone.
 func (x *transition) checkDropped(stays []kafka.BrokerID) *Error {
 	complete := slices.Concat(x.old.ISR, x.old.ELR)
 	left := inOrder(complete, func(id kafka.BrokerID) bool { return slices.Contains(stays, id) })

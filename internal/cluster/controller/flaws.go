@@ -7,46 +7,52 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// FlawsMax is how many damaged objects of partitions the metadata names. Further ones put all points in doubt, until a scrub
-// finds none of them.
+// DamagedObjectsMax is the maximum number of damaged archive objects of partitions that the metadata lists
+// individually. If there are more, all restore points count as unverified until a scrub finds no unlisted damage.
 const FlawsMax = 10_000
 
-// NoteFlaws records damaged objects, and has the partitions repaired whose present manifests may list them.
+// NoteFlaws is the command that records damaged archive objects. It also marks for repair the partitions whose
+// current manifests may list those objects.
 type NoteFlaws struct {
 	Claim
 	Flaws []FoundFlaw
 }
 
-// FoundFlaw is one without its Version and its trace. In is zero where it was not found in a point.
+// FoundDamage is a newly found damaged archive object; the controller fills in Version and Trace. The field In is
+// zero if the object was not found through a restore point.
 type FoundFlaw struct {
 	meta.Flaw
-	Made int64 // the version in its name
+	Made int64 // Made is the manifest version in the object's name.
 }
 
-// SettleFlaws says which points list damaged objects, and which objects can be read again.
+// SettleFlaws is the command that records which restore points list damaged objects (Traced), and which objects
+// have become readable again (Healed).
 type SettleFlaws struct {
 	Claim
 	Traced []TracedFlaw
 	Healed []meta.FlawKey
 }
 
-// TracedFlaw has those fields of a meta.Flaw.
+// TracedDamage holds new values for the fields of a meta.DamagedObject that say which restore points list the
+// object.
 type TracedFlaw struct {
 	meta.FlawKey
 	Trace        meta.Trace
 	First, Until int64
 }
 
-// NoteWalk says how far the reading has come. The flaws that it has found are noted before.
+// NoteWalk is the command that saves the progress of an archive verification pass. The caller must first record the
+// damaged objects that the pass has found.
 type NoteWalk struct {
 	Claim
 	Walk meta.Walk
-	// Read is a point that is through At a time, or zero.
+	// Read is a restore point whose verification finished at time At, or zero if there is none.
 	Read meta.PointID
 	At   kafka.Timestamp
 }
 
-// ownedForReading is owned at the level that has these records.
+// ownedForVerify is like ownedArchive, but also requires the feature level that introduced the verification
+// records.
 func (d *decision) ownedForReading(c Claim, items int) (*meta.Archive, *Error) {
 	if err := d.needLevel(meta.LevelSound, "reading backups back"); err != nil {
 		return nil, err
@@ -54,7 +60,8 @@ func (d *decision) ownedForReading(c Claim, items int) (*meta.Archive, *Error) {
 	return d.owned(c, items)
 }
 
-// mayList reports whether a manifest that is not given up yet may list an object that was made for a version.
+// mayList reports whether manifest m is still in use and may list an object that was uploaded for manifest version
+// `made`.
 func mayList(m *meta.Manifest, made int64) bool {
 	return m.Whole <= made && (m.State == meta.Following || m.State == meta.Flawed)
 }
@@ -69,7 +76,8 @@ func (c NoteFlaws) decide(d *decision) (Reply, error) {
 		room--
 	}
 	for _, x := range c.Flaws {
-		hasExpired := x.In != (meta.PointID{}) && !a.Keeps(x.In) // then its objects may well be missing
+		// Objects of an expired restore point are expected to be missing.
+		hasExpired := x.In != (meta.PointID{}) && !a.Keeps(x.In)
 		if hasExpired || seen[x.FlawKey] || d.image.Flaw(x.FlawKey) != nil || !isWellFormedFlaw(x.Flaw) {
 			continue
 		}
@@ -98,7 +106,9 @@ func isWellFormedFlaw(f meta.Flaw) bool {
 		f.In.Generation >= 0 && f.In.Number >= 0
 }
 
-// withFlaw is nil where the manifest, which may be nil, has nothing to do with the object. A leader can replace only what is named.
+// withDamage returns a copy of manifest m that is marked for repair, or nil if m is nil or does not list the
+// object. A leader can re-upload a single object only if the metadata lists it (`isNamed`); otherwise the whole
+// partition is uploaded again.
 func withFlaw(m *meta.Manifest, x FoundFlaw, isNamed bool) *meta.Manifest {
 	switch {
 	case m == nil || !mayList(m, x.Made), x.IsManifest() && x.Made != m.Version, !x.IsManifest() && x.To <= m.Start:
@@ -152,7 +162,8 @@ func (c SettleFlaws) decide(d *decision) (Reply, error) {
 	return Reply{}, nil
 }
 
-// heal has the points read again where the object is a list: what it names was out of reach.
+// clearDamage removes the record of a damaged object that is readable again. If the object lists other objects,
+// those could not be checked, so the affected restore points are marked for another verification.
 func (d *decision) heal(f *meta.Flaw) {
 	d.emit(&meta.RemoveFlaw{FlawKey: f.FlawKey})
 	if f.IsChunk() {
@@ -191,7 +202,8 @@ func (c NoteWalk) decide(d *decision) (Reply, error) {
 		return Reply{}, refuse(kafka.ErrInvalidRequest, "the metadata cannot hold that place of the reading: %v", err)
 	}
 	d.emit(&w)
-	// A scrub goes by the points that were read back, so it makes no other one count as read.
+	// A scrub covers only restore points that were already verified, so it must not mark any other point as
+	// verified.
 	if p := d.image.Point(c.Read.Number); p != nil && p.ID == c.Read && (w.Of == meta.ReadBack || p.Read != 0) {
 		read := *p
 		read.Read = max(c.At, 1)

@@ -7,13 +7,15 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// A machine that starts once without its volume registers an empty directory. Its replicas leave ISR and ELR, and a
-// recovery election ignores them, because the partitions name another directory. They are not marked lost: when that one is
-// back, it counts as any directory does whose broker was down. A backup of it must not, so its start number is kept here, and
-// the voters keep what they recall of it.
+// A broker that starts once without its volume registers an empty data directory. Its replicas leave the ISR and
+// the ELR, and a recovery election ignores them, because the partitions name a different directory. The replicas
+// are not marked lost: when the original directory is back, it counts like the directory of any broker that was
+// down. A restored backup of that directory must not count, so the controller keeps the directory's start number,
+// and the voters keep what they remember about its contents.
 
-// formerDirectories are those that the broker had, and in which a replica that counts was last in sync. Of too many, the
-// earliest stay: the volume is the first that went.
+// formerDirectories returns the broker's earlier data directories that partitions still rely on for a replica that
+// is not lost. If there are too many, the oldest are kept, because the real volume is the first directory that
+// disappeared.
 func (d *decision) formerDirectories(old, next *meta.Broker) (former []meta.FormerDirectory) {
 	if old == nil || d.image.FeatureLevel() < meta.LevelDeletion {
 		return nil
@@ -29,7 +31,8 @@ func (d *decision) formerDirectories(old, next *meta.Broker) (former []meta.Form
 	return former[:min(len(former), meta.FormerMax)]
 }
 
-// countsOn reports whether a partition names the directory for a replica that is not marked lost.
+// reliesOnDirectory reports whether some partition has a replica in this data directory of the broker that is not
+// marked lost.
 func (d *decision) countsOn(broker kafka.BrokerID, directory kafka.DirectoryID) (counts bool) {
 	d.hosted(broker, func(_ *meta.Topic, p meta.Partition) {
 		counts = counts || p.Directories[slices.Index(p.Replicas, broker)] == directory && !slices.Contains(p.Lost, broker)
@@ -37,7 +40,8 @@ func (d *decision) countsOn(broker kafka.BrokerID, directory kafka.DirectoryID) 
 	return counts
 }
 
-// returnsUncompared reports whether a directory comes back after another one, and nobody could tell it from its backup.
+// isUnverifiedComeback reports whether the broker registers with a data directory other than its current one, and
+// the controller cannot rule out that the directory was restored from a backup.
 func (d *decision) returnsUncompared(broker kafka.BrokerID, directory kafka.DirectoryID) bool {
 	old := d.image.Broker(broker)
 	if old == nil || old.HasDirectory(directory) {

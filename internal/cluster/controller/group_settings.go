@@ -10,19 +10,21 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// The bounds of the settings of single groups.
+// These constants limit per-group settings.
 const (
-	GroupsWithSettingsMax = 10_000 // of the cluster
-	GroupNameBytesMax     = 1_000  // of a group that has settings
+	// GroupsWithSettingsMax is the maximum number of groups in the cluster that have their own settings.
+	GroupsWithSettingsMax = 10_000
+	GroupNameBytesMax     = 1_000 // GroupNameBytesMax is the maximum name length of a group that has its own settings.
 )
 
-// groupSettings decides on the groups of one AlterConfigs.
+// groupSettings processes the group resources of one AlterConfigs command.
 type groupSettings struct {
 	d     *decision
-	count int // groups that have settings after the records so far
+	count int // count is the number of groups with their own settings, including the changes emitted so far.
 }
 
-// alter decides on one group. kept is the warning of keepUnnamed.
+// alter validates and emits the settings changes of one group. `kept` is the warning from keepUnnamed about
+// settings that a replacement did not remove.
 func (g *groupSettings) alter(r ResourceChange, replace bool) (kept string, _ *Error) {
 	if err := g.d.needLevel(meta.LevelTransactions, "a setting of a single group"); err != nil {
 		return "", err
@@ -58,7 +60,8 @@ func (g *groupSettings) alter(r ResourceChange, replace bool) (kept string, _ *E
 	return kept, nil
 }
 
-// checkOfShareGroups judges what config cannot: the feature level, and the name of the dead letter topic, which need not exist yet.
+// checkShareSettings runs the checks on share group settings that package config cannot run: the required feature
+// level, and the name of the dead letter topic. That topic does not have to exist yet.
 func (g *groupSettings) checkOfShareGroups(set map[string]string) *Error {
 	for _, key := range slices.Sorted(maps.Keys(set)) {
 		if err := g.d.needLevel(meta.LevelShareGroups, key); err != nil && config.IsShareGroupKey(key) {

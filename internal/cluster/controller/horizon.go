@@ -8,21 +8,23 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Horizon is the number of the oldest point that has to be kept at a time; 0 while nothing has expired. A point is kept for
-// the history after the next complete and sound one was stored: counted from its own time, all good ones would expire after a long
-// outage. And after a recovery, the partitions that have no replica left are only in the points before.
+// Horizon returns the number of the oldest restore point that must be kept at time `now`, or 0 if none has expired.
+// A point expires when the next complete and verified point is older than the archive's history setting. If a
+// point's own age counted, all good points would expire during a long outage. Also, after a recovery, partitions
+// that lost all replicas exist only in the earlier points.
 func Horizon(image *meta.Image, settings *config.Broker, now kafka.Timestamp) int64 {
-	if image.FeatureLevel() < meta.LevelSound { // nothing can say that it was read back
+	if image.FeatureLevel() < meta.LevelSound { // Below this feature level, restore points are never marked as verified.
 		return HorizonIfSound(image, settings, now)
 	}
 	horizon := horizonBy(image, settings, now, image.Soundness().IsSound)
-	if horizon <= image.UnreadablePoint() { // what it needs is not known
+	// An unreadable restore point would be kept, and the objects that it needs are unknown.
+	if horizon <= image.UnreadablePoint() {
 		return image.Archive().Horizon
 	}
 	return horizon
 }
 
-// HorizonIfSound is what Horizon would be if every point were sound.
+// HorizonIfVerified returns what Horizon would return if every restore point were verified.
 func HorizonIfSound(image *meta.Image, settings *config.Broker, now kafka.Timestamp) int64 {
 	return horizonBy(image, settings, now, func(*meta.Point) bool { return true })
 }

@@ -11,27 +11,29 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// The incidents of a decision are read off its records, and are committed with them. So a new
-// command that deletes a topic or forces a recovery cannot forget the ledger.
+// Incidents (entries of the loss ledger) are derived from a decision's metadata records and are committed together
+// with them. A new command that deletes a topic or forces a recovery therefore cannot forget to update the ledger.
 
-// WithPrincipal returns the command with who asked for it, where the ledger may want to know. Below
-// LevelDeletion it stays as it is: an older controller would refuse the field.
+// WithPrincipal returns the command with the requesting principal set, if the loss ledger records the principal for
+// that command type. Below meta.LevelDeletion the command is unchanged, because an older controller would reject
+// the field.
 func WithPrincipal(command Command, by kafka.Principal, level meta.FeatureLevel) Command {
 	if level < meta.LevelDeletion {
 		return command
 	}
-	command, _ = swapPrincipal(command, kafka.Principal(strings.ToValidUTF8(string(by), "?"))) // JSON carries nothing else
+	// JSON can carry only valid UTF-8.
+	command, _ = swapPrincipal(command, kafka.Principal(strings.ToValidUTF8(string(by), "?")))
 	return command
 }
 
-// principalOf is what WithPrincipal has set.
+// principalOf returns the principal that WithPrincipal set on the command.
 func principalOf(command Command) kafka.Principal {
 	_, by := swapPrincipal(command, "")
 	return by
 }
 
-// swapPrincipal returns a copy of the command with another principal, and the one that it had. It is the one list of
-// the commands that have one.
+// swapPrincipal returns a copy of the command with the principal `by`, and the previous principal. Its switch is
+// the only list of the commands that carry a principal.
 func swapPrincipal(command Command, by kafka.Principal) (_ Command, old kafka.Principal) {
 	switch c := command.(type) {
 	case DeleteTopics:
@@ -46,7 +48,7 @@ func swapPrincipal(command Command, by kafka.Principal) (_ Command, old kafka.Pr
 	case ForceRecovery:
 		c.By, old = by, c.By
 		return c, old
-	case UnregisterBroker: // the default in force may have been that of its file
+	case UnregisterBroker: // Unregistering can shorten retention if the default came from that broker's file.
 		c.By, old = by, c.By
 		return c, old
 	case GiveUpRecords:
@@ -65,8 +67,8 @@ func swapPrincipal(command Command, by kafka.Principal) (_ Command, old kafka.Pr
 	return command, ""
 }
 
-// incidentsOf lists what the records destroy: at most one incident for each cause, however many
-// partitions there are. One for each partition would let a single command flush a ring.
+// incidentsOf returns the loss ledger entries for the destructive changes in the records, at most one entry per
+// cause. With one entry per partition, a single command could push all older entries out of the ledger.
 func incidentsOf(image *meta.Image, records []meta.Record) []meta.Incident {
 	deleted, forced := meta.Incident{Cause: meta.TopicDeleted}, meta.Incident{Cause: meta.RecoveryForced}
 	var replaced meta.Incident
@@ -92,7 +94,7 @@ func incidentsOf(image *meta.Image, records []meta.Record) []meta.Incident {
 			}
 		}
 	}
-	if topics := len(deleted.Ranges); topics > 1 { // not all names may fit
+	if topics := len(deleted.Ranges); topics > 1 { // The entry may be too small to list every topic.
 		deleted.Reason = fmt.Sprintf("%d topics in one request", topics)
 	}
 	var list []meta.Incident
@@ -109,7 +111,8 @@ func addTopic(x *meta.Incident, t *meta.Topic) {
 	x.Ranges = append(x.Ranges, meta.WholeTopic(t.PlainName()))
 }
 
-// purgedTopics lists one incident for the deleted topics that the records remove, or none.
+// purgedTopics returns one loss ledger entry for all deleted topics that this decision removes permanently, or nil
+// if it removes none.
 func (d *decision) purgedTopics() []meta.Incident {
 	x := meta.Incident{Cause: meta.TopicPurged, Statement: meta.Statement{Reason: d.purgedFor}}
 	for _, r := range d.records {
@@ -120,13 +123,14 @@ func (d *decision) purgedTopics() []meta.Incident {
 	switch topics := len(x.Ranges); {
 	case topics == 0:
 		return nil
-	case topics > 1: // not all names may fit
+	case topics > 1: // The entry may be too small to list every topic.
 		x.Reason = fmt.Sprintf("%d topics: %s", topics, x.Reason)
 	}
 	return []meta.Incident{x}
 }
 
-// replacedDirectory is no loss: its replicas are copied again, or wait for an operator.
+// replacedDirectory returns the loss ledger entry for a broker that registered with a different data directory. The
+// entry does not count as a loss, because the replicas are copied again or wait for an operator.
 func replacedDirectory(image *meta.Image, old, next *meta.Broker) meta.Incident {
 	x := meta.Incident{Cause: meta.DirectoryReplaced}
 	x.Reason = fmt.Sprintf("broker %d has data directory %s in place of %s", next.ID, next.Directories[0], old.Directories[0])
@@ -136,8 +140,8 @@ func replacedDirectory(image *meta.Image, old, next *meta.Broker) meta.Incident 
 	return x
 }
 
-// mayShorten reports whether the record can change the policy of a topic that exists. Most cannot,
-// and comparing policies may mean looking at every topic.
+// mayShorten reports whether the record can change the policy (retention, compaction, durability or min ISR) of an
+// existing topic. It is a cheap filter, because comparing policies may visit every topic.
 func mayShorten(image *meta.Image, r meta.Record) bool {
 	switch r := r.(type) {
 	case *meta.Config:
@@ -149,8 +153,8 @@ func mayShorten(image *meta.Image, r meta.Record) bool {
 	return false
 }
 
-// shortenedPolicy compares what is in force before and after the records, wherever it comes from:
-// a topic, the cluster, or the brokers' files. It lists one incident, or none.
+// shortenedPolicy returns one loss ledger entry if this decision weakens the effective retention or another policy
+// of any topic, and nil otherwise. It covers topic settings, cluster settings and the brokers' configuration files.
 func (d *decision) shortenedPolicy() ([]meta.Incident, error) {
 	if !slices.ContainsFunc(d.records, func(r meta.Record) bool { return mayShorten(d.image, r) }) {
 		return nil, nil
@@ -173,13 +177,13 @@ func (d *decision) shortenedPolicy() ([]meta.Incident, error) {
 		x.Partitions += len(after.TopicByName(name).Partitions)
 		x.Ranges = append(x.Ranges, meta.WholeTopic(name))
 	}
-	if x.Reason = strings.Join(changes, "; "); len(x.Ranges) > 1 { // not all names may fit
+	if x.Reason = strings.Join(changes, "; "); len(x.Ranges) > 1 { // The entry may be too small to list every topic.
 		x.Reason = fmt.Sprintf("%d topics: %s", len(x.Ranges), x.Reason)
 	}
 	return []meta.Incident{x}, nil
 }
 
-// noteIncidents ends a decision.
+// noteIncidents emits the loss ledger entries for the decision's records. It runs at the end of a decision.
 func (d *decision) noteIncidents(by kafka.Principal) error {
 	if d.image.FeatureLevel() < meta.LevelDeletion {
 		return nil

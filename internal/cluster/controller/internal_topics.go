@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// CreateOffsetsTopic makes the internal topic of consumer groups.
+// CreateOffsetsTopic returns the command that creates __consumer_offsets.
 func CreateOffsetsTopic(settings *config.Broker) CreateTopics {
 	topic := internalTopic(kafka.OffsetsTopic, settings.OffsetsPartitions, settings.OffsetsSegmentBytes)
 	if settings.OffsetsReplicationFactor > 0 {
@@ -21,12 +21,14 @@ func CreateOffsetsTopic(settings *config.Broker) CreateTopics {
 	return CreateTopics{Topics: []NewTopic{topic}}
 }
 
-// CreateTransactionsTopic makes the internal topic of transactions. The controller chooses its replication factor and min ISR.
+// CreateTransactionsTopic returns the command that creates __transaction_state. The controller chooses the
+// replication factor and min ISR.
 func CreateTransactionsTopic(settings config.Transactions) CreateTopics {
 	return CreateTopics{Topics: []NewTopic{internalTopic(kafka.TransactionsTopic, settings.Partitions, settings.SegmentBytes)}, Own: true}
 }
 
-// internalTopic is synced whatever the default is: a decision that a power cut takes would leave a transaction half committed.
+// internalTopic returns the definition of a compacted internal topic. The topic always uses fsync, because losing a
+// commit decision in a power failure would leave a transaction half committed.
 func internalTopic(name string, partitions int, segmentBytes int64) NewTopic {
 	setting := func(key, value string) Setting { return Setting{Key: key, Value: &value} }
 	return NewTopic{Name: name, Partitions: partitions, ReplicationFactor: Default,
@@ -34,22 +36,25 @@ func internalTopic(name string, partitions int, segmentBytes int64) NewTopic {
 			setting(config.DurabilityKey, config.DurabilityFsync.String()), setting("segment.bytes", strconv.FormatInt(segmentBytes, 10))}}
 }
 
-// keepSynced gives the settings of an internal topic a durability of their own, so that no later default reaches it.
+// pinDurability adds durability=fsync to an internal topic's own settings, unless durability is set there, so that
+// a later change of the default cannot affect the topic.
 func (d *decision) keepSynced(name string, overrides map[string]string) {
 	if _, own := overrides[config.DurabilityKey]; d.image.IsInternal(name) && !own {
 		overrides[config.DurabilityKey] = config.DurabilityFsync.String()
 	}
 }
 
-// syncOldOffsets does that for a topic of groups that an older version has made. Brokers of that version obey it, too.
+// pinOffsetsDurability sets durability=fsync on a __consumer_offsets topic that an older version created without
+// it. Brokers of that version also honour the setting.
 func (d *decision) syncOldOffsets() {
 	if t := d.image.TopicByName(kafka.OffsetsTopic); t != nil && t.Configs[config.DurabilityKey] == "" {
 		d.emitSettings(meta.TopicResource(t.Name), map[string]string{config.DurabilityKey: config.DurabilityFsync.String()})
 	}
 }
 
-// raiseMinISR gives the topic of transactions transaction.state.log.min.isr, as far as it has replicas, and reports whether it
-// did. Only a higher value counts, because many files for Kafka say 1. One that an operator has set on the topic stays.
+// raiseMinISR applies transaction.state.log.min.isr, capped at the replication factor, to the settings of
+// __transaction_state, and reports whether it changed them. It never lowers min ISR, because many Kafka
+// configuration files say 1. A value that an operator set on the topic is kept.
 func (d *decision) raiseMinISR(overrides map[string]string, settings *config.Topic, factor int) bool {
 	want := min(d.settings().Transactions.MinISR, factor)
 	if _, own := overrides[minISRKey]; own || want <= settings.EffectiveMinISR(factor) {
@@ -60,8 +65,9 @@ func (d *decision) raiseMinISR(overrides map[string]string, settings *config.Top
 	return true
 }
 
-// ensureMinISR is raiseMinISR for a topic that has grown, or is older than the setting. It waits until all replicas are in sync
-// and an upgrade is finalised: otherwise it could stop transactions in the middle of a rolling restart.
+// ensureMinISR applies raiseMinISR to an existing __transaction_state topic that has gained replicas or predates
+// the setting. It waits until all replicas are in sync and any upgrade is finalised, because raising min ISR during
+// a rolling restart could block transactions.
 func (d *decision) ensureMinISR() {
 	t := d.image.TopicByName(kafka.TransactionsTopic)
 	if t == nil || d.image.FeatureLevel() < meta.FeatureLevelMax {
@@ -79,7 +85,7 @@ func (d *decision) ensureMinISR() {
 	d.emitMinISR(t, settings)
 }
 
-// contentOf says what an internal topic holds.
+// contentOf describes the contents of an internal topic, for error messages.
 func contentOf(name string) string {
 	switch name {
 	case kafka.TransactionsTopic:
@@ -90,9 +96,8 @@ func contentOf(name string) string {
 	return "the offsets of consumer groups"
 }
 
-// checkInternal refuses settings under which what the brokers remember would be
-// forgotten. Kafka takes them, and the groups' positions go with the next
-// retention.
+// checkInternal rejects settings under which an internal topic could lose coordinator state. Kafka accepts such
+// settings, and retention then deletes the committed offsets.
 func (d *decision) checkInternal(name string, settings config.Topic) *Error {
 	switch {
 	case !d.image.IsInternal(name):
@@ -111,11 +116,11 @@ func (d *decision) checkInternal(name string, settings config.Topic) *Error {
 	return nil
 }
 
-// reservation is the name of an internal topic that older versions let clients take.
+// reservation is the name of an internal topic that clients could still use for their own topics in older versions.
 type reservation struct {
 	topic string
 	from  meta.FeatureLevel
-	noun  string // of what is kept there
+	noun  string // noun names what the topic stores, for error messages.
 }
 
 var reservations = []reservation{{kafka.TransactionsTopic, meta.LevelTransactions, "transaction"},
@@ -125,8 +130,8 @@ func (d *decision) isReservedNow(name string) bool {
 	return slices.ContainsFunc(reservations, func(r reservation) bool { return r.topic == name && d.image.FeatureLevel() >= r.from })
 }
 
-// checkReserved keeps these names free for the brokers, and the names that would be in their way. A client's topic may
-// have one replica, and would hold the outcome of every transaction.
+// checkReserved stops clients from creating a topic with a reserved internal name, or with a name that collides
+// with one. A client's topic might have a single replica, and would then hold the outcome of every transaction.
 func (d *decision) checkReserved(name string, own bool) *Error {
 	for _, r := range reservations {
 		switch {
@@ -141,7 +146,8 @@ func (d *decision) checkReserved(name string, own bool) *Error {
 	return nil
 }
 
-// checkNameIsFree refuses a level while a client's topic has a name that it needs.
+// checkNameIsFree rejects an upgrade to `level` while a client's topic has a name that this level reserves for an
+// internal topic.
 func (d *decision) checkNameIsFree(level meta.FeatureLevel) *Error {
 	for _, r := range reservations {
 		t := cmp.Or(d.image.TopicByName(r.topic), d.image.TopicLike(r.topic))
@@ -154,7 +160,8 @@ func (d *decision) checkNameIsFree(level meta.FeatureLevel) *Error {
 	return nil
 }
 
-// offsetsFactor is the replication factor of the internal topic of groups, among so many brokers.
+// offsetsFactor returns the replication factor of __consumer_offsets for a cluster with the given number of
+// brokers.
 func offsetsFactor(s *config.Broker, brokers int) int {
 	if s.OffsetsReplicationFactor > 0 {
 		return s.OffsetsReplicationFactor
@@ -162,13 +169,15 @@ func offsetsFactor(s *config.Broker, brokers int) int {
 	return s.EffectiveReplicationFactor(brokers)
 }
 
-// transactionsFactor is that of the topic of transactions. Many files for Kafka say 1, whatever
-// their cluster: the outcome of a transaction must be as safe as the offsets that it commits.
+// transactionsFactor returns the replication factor of __transaction_state. It is at least that of
+// __consumer_offsets, because many Kafka configuration files say 1, and a transaction's outcome must be as safe as
+// the offsets that it commits.
 func transactionsFactor(s *config.Broker, brokers int) int {
 	return max(s.Transactions.ReplicationFactor, offsetsFactor(s, brokers))
 }
 
-// offsetsCopies is how many replicas the internal topic of groups has, or is being given, whatever the settings say.
+// offsetsReplicaCount returns the actual replication factor of __consumer_offsets, or the target of its
+// reassignment, regardless of the settings.
 func offsetsCopies(image *meta.Image) (most int) {
 	if t := image.TopicByName(offsetsTopic); t != nil {
 		for _, p := range t.Partitions {
@@ -178,7 +187,7 @@ func offsetsCopies(image *meta.Image) (most int) {
 	return most
 }
 
-// internalFactor is the replication factor that an internal topic should have.
+// internalFactor returns the replication factor that an internal topic should have with `live` live brokers.
 func (d *decision) internalFactor(topic string, live int) int {
 	switch topic {
 	case kafka.TransactionsTopic:

@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// partitionsMax is how many partitions the cluster may have.
+// partitionsMax returns the maximum number of partitions in the cluster at its feature level.
 func partitionsMax(image *meta.Image) int {
 	if image.FeatureLevel() < meta.LevelScale {
 		return BrokerReplicasMax
@@ -16,7 +16,7 @@ func partitionsMax(image *meta.Image) int {
 	return ClusterPartitionsMax
 }
 
-// checkCount refuses more partitions than one command may add.
+// checkCount rejects new partitions that would exceed the limit per command or the limit of the cluster.
 func (d *decision) checkCount(partitions int) *Error {
 	have := d.image.PartitionCount() - yielding(d.image).Partitions + d.added
 	switch most := partitionsMax(d.image); {
@@ -31,7 +31,8 @@ func (d *decision) checkCount(partitions int) *Error {
 	return refuse(kafka.ErrPolicyViolation, "the cluster has %d partitions and may have at most %d", have, ClusterPartitionsMax)
 }
 
-// checkShares refuses records that give a broker more replicas than one entry can fence.
+// checkReplicaLimits rejects a decision that gives a broker more than BrokerReplicasMax replicas. Fencing a broker
+// must update all of its partitions in one metadata entry.
 func (d *decision) checkShares() error {
 	if d.image.PartitionCount()+len(d.records) <= BrokerReplicasMax {
 		return nil

@@ -13,65 +13,76 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Limits of links.
+// These constants limit links, which are the connections to source clusters for mirroring.
 const (
 	LinksMax       = 32
 	PatternMax     = 4096
 	SkipOffsetsMax = 1 << 40
 )
 
-// ForcedHold is how long retention by age and compaction wait after a forced promotion. With an hour of retention and a
-// decision after five, the first pass would delete all that is unread.
+// ForcedHold is how long time-based retention and compaction are suspended after a mirror is promoted by force.
+// Otherwise, with one hour of retention and a promotion five hours into an outage, the first retention pass would
+// delete all unread records.
 const ForcedHold = 24 * time.Hour
 
-// SetLink makes a link, or changes one. What is nil stays.
+// SetLink is the command that creates or changes a link to a source cluster. Fields that are nil stay unchanged.
 type SetLink struct {
 	Link     string
-	Source   string // the cluster id that it was seen to lead to
+	Source   string // Source is the cluster id that was found at the link's address.
 	Pattern  *string
 	Throttle *int64
-	At       kafka.Timestamp // the cluster's time; 0: the controller's own
+	At       kafka.Timestamp // At is the cluster time. If it is 0, the controller uses its own clock.
 }
 
-// RemoveLink ends a link whose topics are promoted or deleted.
+// RemoveLink is the command that removes a link to a source cluster. All mirror topics of the link must be promoted
+// or deleted first.
 type RemoveLink struct{ Link string }
 
-// EndRound stores when a round began.
+// EndRound is the command that records a finished synchronization round of a link, together with the round's start
+// time.
 type EndRound struct {
 	Link, Pattern string
-	After         int64 // Link.Rounds when it began
+	After         int64 // After is the value of Link.Rounds when the round began.
 	Began         kafka.Timestamp
 	Listed        int
 }
 
-// PromoteMirrors makes ordinary topics of mirrors, all of them or none.
+// PromoteMirrors is the command that atomically turns read-only mirror topics into ordinary writable topics.
 type PromoteMirrors struct {
 	Link   string
 	Topics []PromotedTopic
-	// All promotes every mirror of the link, and ends its pattern. With Force, that includes those which Topics lacks.
+	// All promotes every mirror of the link and clears the link's topic pattern. With Force, this includes mirrors
+	// that are missing from Topics.
 	All bool
-	// Force is for a source that is lost or has diverged. Skip offsets are then left free behind each end.
+	// Force promotes the mirrors although the source cluster is lost or has diverged. Skip is then the number of
+	// offsets to leave unused after the end of each partition.
 	Force bool
 	Skip  int64
-	// SkipIn are the only topics that skip offsets, from LevelCutover on; none: all do.
+	// SkipIn restricts Skip to these topics. If it is empty, all topics skip offsets. It requires
+	// meta.LevelCutover.
 	SkipIn []kafka.TopicID `json:",omitzero"`
-	At     kafka.Timestamp // the cluster's time; 0: the controller's own
-	By     kafka.Principal // see WithPrincipal
+	At     kafka.Timestamp // At is the cluster time. If it is 0, the controller uses its own clock.
+	By     kafka.Principal // By is the requesting principal; see WithPrincipal.
 }
 
-// PromotedTopic has the ends that were checked, one for each partition. With Force, one that is not known is NoOffset.
+// PromotedTopic is a mirror topic to promote, with the verified end offset of each partition. In a forced
+// promotion, an unknown end offset is NoOffset.
 type PromotedTopic struct {
 	ID   kafka.TopicID
 	Ends []kafka.Offset
-	// Hold gives it the hold of a forced promotion: retention would at once delete records that a group has not read.
+	// Hold suspends retention for ForcedHold, as a forced promotion does. It is set if retention would otherwise
+	// immediately delete records that a group has not read.
 	Hold bool
-	// Groups and GroupsMax are its source's retention.groups, which it goes on waiting for, and their limit.
+	// Groups and GroupsMax are the source topic's retention.groups and retention.groups.max.ms. Retention on the
+	// promoted topic keeps waiting for these groups.
 	Groups, GroupsMax string
-	// SourceEnds are those that the source has last told, with Force and from LevelCutover on.
+	// SourceEnds are the end offsets that the source cluster last reported. They are set only with Force, from
+	// meta.LevelCutover on.
 	SourceEnds []kafka.Offset `json:",omitzero"`
 }
 
-// linkTo is a copy of the link, or a new one. It refuses another source than the link has.
+// editableLink returns a copy of the named link, or a new link if none exists. It fails if the existing link points
+// to a source cluster other than `source`.
 func (d *decision) linkTo(name, source string) (*meta.Link, *Error) {
 	if err := config.CheckLinkName(name); err != nil {
 		return nil, refuse(kafka.ErrInvalidRequest, "%v", err)
@@ -139,7 +150,9 @@ func (c RemoveLink) decide(d *decision) (Reply, error) {
 	return Reply{}, nil
 }
 
-// detach lets a topic outlive its link. One that was copying is deleted, so it gets new leader epochs if it comes back.
+// detachFromLink removes the link from a topic's mirror state, so that the topic can outlive the link. A topic that
+// is still copying is marked as promoted by force. Such a topic is always deleted, so it gets new leader epochs if
+// it is undeleted.
 func (d *decision) detach(t *meta.Topic) {
 	m := *t.Mirror
 	if m.Link = ""; m.IsCopying() {
@@ -225,13 +238,14 @@ func (c PromoteMirrors) check(t *meta.Topic, ends []kafka.Offset) *Error {
 	return checkAccepted(t)
 }
 
-// adoptGroups adds the source's named groups to those of the topic. Its limit comes along only where the topic names none.
+// adoptGroups merges the source topic's retention.groups into the promoted topic's setting. The source's
+// retention.groups.max.ms is adopted only if the topic had no groups of its own.
 func (d *decision) adoptGroups(t *meta.Topic, asked PromotedTopic) *Error {
 	own := t.Configs[config.GroupsKey]
 	if asked.Groups == "" {
 		return nil
 	}
-	after := map[string]string{} // a topic without settings has no map
+	after := map[string]string{} // t.Configs is nil for a topic without settings.
 	maps.Copy(after, t.Configs)
 	after[config.GroupsKey] = string(config.ParseGroups(own + "," + asked.Groups))
 	if own == "" && asked.GroupsMax != "" {
@@ -244,7 +258,8 @@ func (d *decision) adoptGroups(t *meta.Topic, asked PromotedTopic) *Error {
 	return nil
 }
 
-// promote begins new leader epochs, so that no copy and no trim that is under way meets a producer's records.
+// promote makes a mirror topic writable. It bumps the leader epochs, so that no in-flight copy or DeleteRecords
+// from the link can touch a producer's records.
 func (c PromoteMirrors) promote(d *decision, t *meta.Topic, asked PromotedTopic) {
 	m := *t.Mirror
 	m.Phase, m.Ends, m.Skip, m.Since = meta.Promoted, asked.Ends, c.skipOf(t), d.since(c.At)
@@ -261,7 +276,8 @@ func (c PromoteMirrors) promote(d *decision, t *meta.Topic, asked PromotedTopic)
 	d.beginEpochs(t, 0)
 }
 
-// forcedPromotion lists one incident for the mirrors that the records promote without their checks, or none.
+// forcedPromotion returns one loss ledger entry for all mirrors that this decision promotes by force, or nil if
+// there are none.
 func (d *decision) forcedPromotion() []meta.Incident {
 	x := meta.Incident{Cause: meta.RecoveryForced}
 	for _, r := range d.records {

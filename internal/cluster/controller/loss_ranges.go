@@ -9,38 +9,42 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// NoteRanges stores what is known of a loss with the mirrors. What is stored already stays as it is.
+// NoteRanges is the command that records offset ranges in which mirror partitions lack or may lack source records.
+// Ranges that are already stored stay unchanged.
 type NoteRanges struct {
 	Ranges []PartitionRange
 }
 
-// SettleRanges says that an operator has accepted offsets, that their records are saved, or that the source has lost them.
+// SettleRanges is the command that changes the state of a mirror's loss ranges: an operator accepted the loss, the
+// records were saved, or the source has lost them.
 type SettleRanges struct {
 	Ranges []PartitionRange
 	State  meta.RangeState
 }
 
-// NoteSaving stores from which offset on a partition is about to get saved records.
+// NoteSaving is the command that records the local offset from which a partition is about to receive records
+// salvaged from the source cluster.
 type NoteSaving struct {
 	ID   kafka.TopicIDPartition
 	From kafka.Offset
 }
 
-// PartitionRange is the source's offsets [From, To) of a partition.
+// PartitionRange is the offset range [From, To) of one mirrored partition, in the source cluster's offsets.
 type PartitionRange struct {
 	ID       kafka.TopicIDPartition
 	Cause    meta.RangeCause
 	From, To kafka.Offset
-	// Recreated is the id of the source's topic, where a range of meta.RangeRecreated is noted or saved.
+	// Recreated is the id of the source's recreated topic. It is set when a meta.RangeRecreated range is recorded
+	// or saved.
 	Recreated kafka.TopicID
-	// IsRewound notes offsets that the source has lost, and Witness is the last record of a late range that is saved.
-	// In NoteRanges, a Witness replaces the stored one.
+	// IsRewound marks offsets that the source cluster has lost. Witness is the last saved record of a
+	// meta.RangeLate range; in NoteRanges it replaces the stored sentinel record.
 	IsRewound bool
 	Witness   meta.Witness
-	Doubted   kafka.Offset // of a range that becomes rewound; see meta.LossRanges
+	Doubted   kafka.Offset // Doubted applies to a range that becomes rewound; see meta.LossRanges.UnverifiedBelow.
 }
 
-// RangesAtOnce is how many ranges fit into one command.
+// RangesAtOnce is the maximum number of ranges in one command.
 const RangesAtOnce = 10_000
 
 const theRanges = "a stored range"
@@ -49,7 +53,8 @@ func (r PartitionRange) in(state meta.RangeState, at kafka.Timestamp) meta.LossR
 	return meta.LossRange{Cause: r.Cause, State: state, From: r.From, To: r.To, At: at}
 }
 
-// changeRanges emits the partitions for which change gives other ranges. Topics that are gone are left out.
+// changeRanges applies `change` to each range's partition and emits a record for every partition whose loss ranges
+// changed. It skips topics that no longer exist.
 func (d *decision) changeRanges(ranges []PartitionRange, change func(meta.LossRanges, PartitionRange) meta.LossRanges) error {
 	if err := d.needLevel(meta.LevelCutover, theRanges); err != nil {
 		return err
@@ -89,7 +94,8 @@ func (c NoteRanges) decide(d *decision) (Reply, error) {
 		if r.Witness.End > 0 && r.Recreated == l.Recreated {
 			l.Witness = r.Witness
 		}
-		if r.Cause == meta.RangeLate && d.image.TopicByID(r.ID.TopicID).Mirror.IsClosed() { // the look began before it was closed
+		// The check that found this range began before the topic was closed for failback.
+		if r.Cause == meta.RangeLate && d.image.TopicByID(r.ID.TopicID).Mirror.IsClosed() {
 			return l
 		}
 		if r.IsRewound {
@@ -106,8 +112,10 @@ func (c SettleRanges) decide(d *decision) (Reply, error) {
 	return Reply{}, d.changeRanges(c.Ranges, func(l meta.LossRanges, r PartitionRange) meta.LossRanges {
 		after := l.Settled(r.in(c.State, 0))
 		switch {
-		case slices.Equal(l.List, after.List): // a repeated command must not end a later saving
-		case c.State == meta.RangeSaved && r.Cause == meta.RangeRecreated && r.Recreated != l.Recreated: // it has outlasted its topic
+		// Nothing changed. A retried command must not reset SavingFrom of a later salvage.
+		case slices.Equal(l.List, after.List):
+		// The command refers to a source topic that has since been recreated.
+		case c.State == meta.RangeSaved && r.Cause == meta.RangeRecreated && r.Recreated != l.Recreated:
 			return l
 		case c.State == meta.RangeSaved:
 			if after.SavingFrom = kafka.NoOffset; r.Cause == meta.RangeLate && r.Witness.End > l.Witness.End {
@@ -134,7 +142,8 @@ func (c NoteSaving) decide(d *decision) (Reply, error) {
 		})
 }
 
-// noteEarlier stores where the source's partitions start, so that whatever is skipped beyond that counts as lost.
+// noteSourceStarts records the source's log start offsets when a mirror is created, so that only offsets skipped
+// above them count as lost.
 func (d *decision) noteEarlier(id kafka.TopicID, starts []kafka.Offset) {
 	for i, start := range starts {
 		l := meta.LossRanges{ID: kafka.TopicIDPartition{TopicID: id, Partition: kafka.PartitionIndex(i)}, SavingFrom: kafka.NoOffset}
@@ -144,7 +153,8 @@ func (d *decision) noteEarlier(id kafka.TopicID, starts []kafka.Offset) {
 	}
 }
 
-// noteUncopied stores what the source was known to have at a forced promotion. The operator has accepted that by forcing it.
+// noteUncopied records the offsets that the source was known to have but that were not copied before a forced
+// promotion. The ranges count as accepted, because the operator chose to force the promotion.
 func (d *decision) noteUncopied(t *meta.Topic, asked PromotedTopic) {
 	for i, end := range asked.SourceEnds[:min(len(asked.SourceEnds), len(asked.Ends), len(t.Partitions))] {
 		if from := asked.Ends[i]; from != kafka.NoOffset && from < end && d.image.FeatureLevel() >= meta.LevelCutover {
@@ -154,7 +164,8 @@ func (d *decision) noteUncopied(t *meta.Topic, asked PromotedTopic) {
 	}
 }
 
-// checkAccepted refuses a promotion that would hand unchecked records to retention.
+// checkAccepted rejects a promotion while the mirror has records that could not be checked against the source and
+// that no operator has accepted. After the promotion, retention could delete those records.
 func checkAccepted(t *meta.Topic) *Error {
 	for l := range t.AllLossRanges() {
 		if _, open := l.FirstOpen(meta.RangeUnchecked); open {
@@ -165,12 +176,14 @@ func checkAccepted(t *meta.Topic) *Error {
 	return nil
 }
 
-// ledgerCauses has the causes of ranges that get an entry of their own. A forced promotion has one already.
+// ledgerCauses maps the causes of a mirror's loss ranges to the causes of loss ledger entries. Ranges from a forced
+// promotion are absent, because the promotion has its own entry.
 var ledgerCauses = map[meta.RangeCause]meta.Cause{meta.RangeSkipped: meta.MirrorSkipped, meta.RangeUnchecked: meta.MirrorUnchecked,
 	meta.RangeTombstones: meta.MirrorTombstones, meta.RangeLate: meta.MirrorLate, meta.RangeRecreated: meta.MirrorLate,
 	meta.RangeUncertain: meta.MirrorLate}
 
-// rangeIncidents lists one incident for each link and cause that the ledger has none for. One for each range would flush it.
+// rangeIncidents returns one loss ledger entry per link and cause for new loss ranges, unless the ledger already
+// has such an entry. One entry per range would push older entries out of the ledger.
 func (d *decision) rangeIncidents() (list []meta.Incident) {
 	for _, record := range d.records {
 		l, is := record.(*meta.LossRanges)

@@ -8,22 +8,22 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Losses that only a broker sees, and their acceptance.
+// This file handles data losses that only a broker can detect, and their acceptance by an operator.
 
-// Span is the offsets [From, To). To is NoOffset where nobody knows it.
+// Span is the offset range [From, To). To is NoOffset if the end is unknown.
 type Span struct{ From, To kafka.Offset }
 
-// ShortCopy is the only replica of a partition, whose log ends before what was acknowledged.
-// Nobody could lead in its place, so it goes on once the ledger has the loss.
+// ShortReplica describes the only replica of a partition whose log ends below the acknowledged offsets. No other
+// replica could lead, so this replica resumes as soon as the loss is in the loss ledger.
 type ShortCopy struct {
 	ID      kafka.TopicIDPartition
 	Missing Span
-	// Cached: the topic was in page-cache mode when the broker died.
+	// Cached is true if the topic was in page-cache mode (no fsync before acknowledging) when the broker died.
 	Cached bool
 }
 
-// GiveUpRecords puts into the ledger that a leader is about to go on without records that no
-// replica can read. It needs LevelDeletion.
+// GiveUpRecords is the command that records in the loss ledger that a leader is about to skip records that no
+// replica can read. It requires meta.LevelDeletion.
 type GiveUpRecords struct {
 	Broker  kafka.BrokerID
 	Epoch   kafka.BrokerEpoch
@@ -33,8 +33,8 @@ type GiveUpRecords struct {
 	By      kafka.Principal
 }
 
-// AcceptLosses says that an operator has seen these incidents. Those that are not open stay as
-// they are; a number that the ledger does not have refuses all.
+// AcceptLosses is the command with which an operator acknowledges entries of the loss ledger. Entries that are not
+// open stay unchanged. An unknown entry number fails the whole command.
 type AcceptLosses struct {
 	Numbers []int64
 	Reason  string
@@ -43,7 +43,8 @@ type AcceptLosses struct {
 
 const theLedger = "the loss ledger"
 
-// noteShortCopies makes one incident of the copies in page-cache mode, and one of the others.
+// noteShortReplicas records in the loss ledger that sole replicas have lost their tails. It emits one entry for
+// topics in page-cache mode and one for all other topics.
 func (d *decision) noteShortCopies(b *meta.Broker, copies []ShortCopy) {
 	lost, cached := meta.Incident{Cause: meta.RecordsLost}, meta.Incident{Cause: meta.CacheLost}
 	lost.Reason = fmt.Sprintf("at start %d of broker %d, the only copy ended before what was acknowledged", b.Starts, b.ID)
@@ -51,7 +52,7 @@ func (d *decision) noteShortCopies(b *meta.Broker, copies []ShortCopy) {
 	seen := map[kafka.TopicIDPartition]bool{}
 	for _, c := range copies {
 		t := d.image.TopicByID(c.ID.TopicID)
-		if t == nil { // deleted meanwhile
+		if t == nil { // The topic was deleted in the meantime.
 			continue
 		}
 		x := &lost
@@ -71,11 +72,12 @@ func (d *decision) noteShortCopies(b *meta.Broker, copies []ShortCopy) {
 	}
 }
 
-// goOnShort has an only copy go on from end as after a forced recovery, in a new leader epoch. What it has lost may be a
-// marker, or the batch of an undecided transaction: leaders and coordinators learn from this which transactions to doubt.
+// resumeAfterLoss lets a sole replica continue from offset `end` in a new leader epoch, as after a forced recovery.
+// The lost tail may have held transaction markers or batches of open transactions, so leaders and coordinators use
+// the record to find the transactions that are in doubt.
 func (x *transition) goOnShort(end kafka.Offset, reason string) {
 	if old := x.old.Forced; old != nil {
-		if old.Reason == reason { // it names the start: this report came before
+		if old.Reason == reason { // The reason includes the broker's start number, so this is a duplicate report.
 			return
 		}
 		end = min(end, old.Cut)
@@ -88,7 +90,8 @@ func (x *transition) goOnShort(end kafka.Offset, reason string) {
 	x.settle()
 }
 
-// notesShortCopies reports whether records are those of noteShortCopies, and have their incident already.
+// hasLossIncident reports whether the records come from noteShortReplicas, and so already include their loss ledger
+// entry.
 func notesShortCopies(records []meta.Record) bool {
 	return slices.ContainsFunc(records, func(r meta.Record) bool {
 		x, ok := r.(*meta.Incident)
@@ -96,7 +99,8 @@ func notesShortCopies(records []meta.Record) bool {
 	})
 }
 
-// noteOnce emits a loss unless the ledger has it: a broker whose answer got lost reports again.
+// noteOnce emits a loss ledger entry unless an identical entry exists. A broker repeats its report if the reply was
+// lost.
 func (d *decision) noteOnce(loss meta.Incident) {
 	loss.At = d.in.Now
 	x := loss.Fitted()

@@ -11,46 +11,52 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// CreateMirrors makes topics that only a link writes to. One that is this mirror already counts as made.
+// CreateMirrors is the command that creates mirror topics, which are read-only copies of a source cluster's topics.
+// A topic that already is the requested mirror counts as created.
 type CreateMirrors struct {
 	Link   string
-	Source string // the cluster id that the topics were listed at
-	// Pattern is that of the standby whose round this is; empty: an operator asks.
+	Source string // Source is the id of the cluster from which the topics were listed.
+	// Pattern is the topic pattern of the standby link whose synchronization round sends this command. It is empty
+	// if an operator sends the command.
 	Pattern      string
 	Topics       []SourceTopic
-	Replicas     int // or Default
+	Replicas     int // Replicas is the replication factor, or Default.
 	ValidateOnly bool
 }
 
-// SourceTopic is a topic as the source has it.
+// SourceTopic describes a topic in the source cluster.
 type SourceTopic struct {
 	Name       string
 	SourceID   kafka.TopicID
 	Partitions int
-	// Settings are those in effect there; nil: they are not known.
+	// Settings are the topic's effective settings in the source cluster, or nil if they are unknown.
 	Settings map[string]string
-	// Starts are those of its logs, for a new mirror from LevelCutover on. One that is not known is NoOffset.
+	// Starts are the log start offsets of the source partitions, or NoOffset where unknown. They are set for a new
+	// mirror, from meta.LevelCutover on.
 	Starts []kafka.Offset `json:",omitzero"`
 }
 
-// FollowSource gives mirrors the partitions and the settings of their sources, and the source's id to one that has none.
+// FollowSource is the command that updates mirror topics to the partition count and settings of their source
+// topics. It also stores the source topic id if the mirror has none.
 type FollowSource struct {
 	Link   string
 	Topics []FollowedTopic
 }
 
-// FollowedTopic names a mirror by its own id.
+// FollowedTopic pairs the local id of a mirror topic with the current state of its source topic.
 type FollowedTopic struct {
 	ID kafka.TopicID
 	SourceTopic
 }
 
-// ReportDiverged stops partitions of mirrors for good.
+// ReportDiverged is the command that permanently stops mirroring the partitions whose records differ from the
+// source's.
 type ReportDiverged struct {
 	Partitions []DivergedPartition
 }
 
-// DivergedPartition is the finding of a leader in its epoch.
+// DivergedPartition is a leader's report that its mirror partition differs from the source. Epoch is the reporting
+// leader's epoch.
 type DivergedPartition struct {
 	ID    kafka.TopicID
 	Epoch kafka.LeaderEpoch
@@ -65,7 +71,7 @@ func (c CreateMirrors) decide(d *decision) (Reply, error) {
 	switch {
 	case err != nil:
 		return Reply{}, err
-	case c.Pattern != "" && c.Pattern != l.Pattern: // a round that has outlasted a promotion
+	case c.Pattern != "" && c.Pattern != l.Pattern: // The synchronization round began before a promotion.
 		return Reply{}, refuse(kafka.ErrPolicyViolation, "link %s is no longer a standby of that pattern", c.Link)
 	case d.image.Link(c.Link) == nil:
 		d.emit(l)
@@ -111,7 +117,7 @@ func (c CreateMirrors) create(d *decision, t SourceTopic, n *naming, result *Top
 	for _, key := range slices.Sorted(maps.Keys(settings)) {
 		topic.Configs = append(topic.Configs, Setting{Key: key, Value: new(settings[key])})
 	}
-	if t.Partitions < 1 { // which could mean the default
+	if t.Partitions < 1 { // createTopic could read such a count as "use the default".
 		return refuse(kafka.ErrInvalidPartitions, "topic %s has no partitions at the source", clip(t.Name))
 	}
 	if err := d.createTopic(&topic, n, result); err != nil {
@@ -122,7 +128,8 @@ func (c CreateMirrors) create(d *decision, t SourceTopic, n *naming, result *Top
 	return nil
 }
 
-// since is the Since of a mirror that is made or promoted at a time of the cluster; 0: now.
+// mirrorTimestamp returns the value of Mirror.Since for a mirror that is created or promoted at cluster time `at`.
+// An `at` of 0 means now. The result is 0 below meta.LevelCutover.
 func (d *decision) since(at kafka.Timestamp) kafka.Timestamp {
 	if d.image.FeatureLevel() < meta.LevelCutover {
 		return 0
@@ -130,7 +137,8 @@ func (d *decision) since(at kafka.Timestamp) kafka.Timestamp {
 	return cmp.Or(at, d.in.Now)
 }
 
-// checkMirrorOf refuses to take a topic over that is anything but the mirror of that topic of the source.
+// checkMirrorOf returns an error unless the existing topic t is a mirror of the given source topic on the given
+// link.
 func checkMirrorOf(t *meta.Topic, link string, sourceID kafka.TopicID) *Error {
 	switch m := t.Mirror; {
 	case !m.IsCopying() || m.Link != link:
@@ -181,12 +189,14 @@ func (d *decision) follow(t *meta.Topic, link string, source SourceTopic) *Error
 	return d.growTopic(t, &MorePartitions{Topic: t.Name, Count: source.Partitions}, &TopicResult{})
 }
 
-// Compacts reports whether a mirror with these settings is compacted. It always has a policy of its own.
+// Compacts reports whether a mirror topic with these settings is compacted. A mirror always has its own
+// cleanup.policy, so defaults do not matter.
 func Compacts(settings map[string]string) bool {
 	return strings.Contains(settings["cleanup.policy"], "compact")
 }
 
-// WithFollowed are the settings of a mirror once it has those of its source.
+// WithSourceSettings returns the settings that the mirror topic has after adopting the mirrored settings of its
+// source topic.
 func WithFollowed(t *meta.Topic, ofSource map[string]string) map[string]string {
 	after := config.Followed(ofSource, t.Mirror.IsStandby())
 	followed := config.FollowedKeys(t.Mirror.IsStandby())
@@ -198,7 +208,7 @@ func WithFollowed(t *meta.Topic, ofSource map[string]string) map[string]string {
 	return after
 }
 
-// checkUnfollowed keeps clients from changing what a mirror takes from its source.
+// checkMirroredSettings rejects a client's change to a setting that the mirror topic takes from its source topic.
 func checkUnfollowed(t *meta.Topic, before, after map[string]string) *Error {
 	if !t.Mirror.IsCopying() {
 		return nil
@@ -228,7 +238,8 @@ func (c ReportDiverged) decide(d *decision) (Reply, error) {
 		if t == nil || !t.Mirror.IsCopying() {
 			continue
 		}
-		// A deposed leader may have compared records that its successor has cut. That one checks for itself.
+		// A deposed leader may have compared records that the new leader has since truncated. The new leader runs
+		// its own check.
 		if p, ok := t.Partition(x.Partition); !ok || p.LeaderEpoch != x.Epoch {
 			continue
 		}

@@ -9,26 +9,31 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Limits of omissions.
+// These constants limit omissions: the topics, partitions and groups that a standby cluster's last synchronization
+// round did not cover.
 const (
-	// OmissionsMax bounds what the rounds of all links store. Link.Listed counts the rest, too.
+	// OmissionsMax is the maximum number of omissions stored for all links together. Link.Listed also counts
+	// omissions that were not stored.
 	OmissionsMax = 100_000
-	// OmissionsAtOnce is how many fit into one command.
+	// OmissionsAtOnce is the maximum number of omissions in one command.
 	OmissionsAtOnce = 1000
-	// SubjectNameMax is how many bytes of a name are stored.
+	// SubjectNameMax is the maximum length in bytes of a topic or group name in an omission.
 	SubjectNameMax = 1000
 )
 
-// NoteOmissions stores what the loss window of a standby does not hold for, and what it holds for again.
+// NoteOmissions is the command that records which topics, partitions and groups are exceptions to a standby's
+// reported replication lag (RPO), and which are covered again.
 type NoteOmissions struct {
 	Link, Pattern string
 	Omitted       []Omitted
-	// Covered are subjects that a round has copied. One whose omission was noted since the metadata at Seen keeps it.
+	// Covered lists the topics, partitions and groups that the round has copied. Their omissions are removed,
+	// unless they were recorded at or after the metadata offset Seen.
 	Covered []meta.Subject
 	Seen    kafka.Offset
 }
 
-// Omitted is what meta.Omission has of the same names.
+// Omitted describes one topic, partition or group that a standby's round did not copy. The fields have the same
+// meaning as in meta.Omission.
 type Omitted struct {
 	meta.Subject
 	Cause, Text string
@@ -62,8 +67,8 @@ func (c NoteOmissions) decide(d *decision) (Reply, error) {
 	return Reply{}, nil
 }
 
-// omit keeps the time of an earlier omission, and takes the place of those of a topic's partitions: a subject that goes from one
-// trouble to the next has had no copy since the first.
+// omit records that a standby has no current copy of x. The new omission replaces the omissions of the given
+// partitions and keeps the earliest start time, because the subject has had no copy since its first problem.
 func (d *decision) omit(l *meta.Link, x Omitted, partitions ...meta.Partition) {
 	if d.image.FeatureLevel() < meta.LevelCutover {
 		d.countOmission(l)
@@ -83,7 +88,8 @@ func (d *decision) omit(l *meta.Link, x Omitted, partitions ...meta.Partition) {
 		Noted: d.image.Offset()})
 }
 
-// countOmission is for one that cannot be stored. A count above what is stored makes the window unknown until the next round.
+// countOmission counts an omission that cannot be stored. While Link.Listed exceeds the stored omissions, the
+// standby's replication lag is unknown until the next round.
 func (d *decision) countOmission(l *meta.Link) {
 	if slices.ContainsFunc(d.records, func(r meta.Record) bool { x, is := r.(*meta.Link); return is && x.Name == l.Name }) {
 		return
@@ -93,7 +99,8 @@ func (d *decision) countOmission(l *meta.Link) {
 	d.emit(&next)
 }
 
-// omitChanged notes the topics that the records take out of a standby's last round, in the same entry: no restart can come between.
+// omitChanged records omissions for standby topics that this decision creates, deletes, undeletes or marks as
+// diverged. They go into the same metadata entry, so that no restart can separate the change from its omission.
 func (d *decision) omitChanged() {
 	made := map[kafka.TopicID]string{}
 	for _, record := range d.records {
@@ -148,7 +155,8 @@ func (d *decision) omitTopic(m *meta.Mirror, name, cause, text string, partition
 	}
 }
 
-// standbyOf is the link whose rounds copy a topic, or nil. m may be nil.
+// standbyOf returns the standby link that copies the topic with mirror state m, or nil if there is none. m may be
+// nil.
 func (d *decision) standbyOf(m *meta.Mirror) *meta.Link {
 	if !m.IsStandby() {
 		return nil
@@ -159,13 +167,14 @@ func (d *decision) standbyOf(m *meta.Mirror) *meta.Link {
 	return nil
 }
 
-// beginPattern changes a copy of a link. The last round says nothing about the topics that match now, and the time without a
-// complete copy goes on.
+// beginPattern sets a new topic pattern on l, which must be a copy of the stored link. The last round does not
+// cover the topics that match now, so it is discarded, but the replication lag keeps counting from that round's
+// start.
 func (d *decision) beginPattern(l *meta.Link, pattern string, at kafka.Timestamp) {
 	if l.Pattern != "" {
 		at = cmp.Or(l.RoundAt, l.Since)
 	} else {
-		for o := range d.image.Omissions(l.Name) { // those of a standby that has ended
+		for o := range d.image.Omissions(l.Name) { // Remove the omissions left from an earlier standby on this link.
 			d.emit(&meta.Omission{Link: l.Name, Subject: o.Subject})
 		}
 	}

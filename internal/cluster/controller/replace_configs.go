@@ -11,9 +11,9 @@ import (
 	"holdfast/internal/config"
 )
 
-// keepUnnamed puts back what a replacement of settings would remove in passing,
-// where that opens the cluster or keeps less. A refusal would break a tool that knows only its own setting
-// for good. It returns a warning that says what was kept.
+// keepUnnamed restores settings that a non-incremental AlterConfigs would remove as a side effect, if removing them
+// would weaken security or keep less data. It returns a warning that lists the kept settings. Rejecting the request
+// instead would permanently break tools that know only their own setting.
 func (d *decision) keepUnnamed(r meta.Resource, before, after map[string]string) string {
 	var kept []string
 	for _, key := range slices.Sorted(maps.Keys(before)) {
@@ -29,12 +29,12 @@ func (d *decision) keepUnnamed(r meta.Resource, before, after map[string]string)
 		"IncrementalAlterConfigs removes them", strings.Join(kept, ", "))
 }
 
-// protects reports whether something would be less safe without one of a resource's settings.
+// protects reports whether removing the setting `key` from the resource would weaken security or put data at risk.
 func (d *decision) protects(r meta.Resource, settings map[string]string, key string) bool {
 	switch {
-	case r.Type == meta.ResourceTopic: // a tool sets segment.ms, and a month of unread records would go
+	case r.Type == meta.ResourceTopic: // Otherwise a tool that sets only segment.ms could cause unread records to be deleted.
 		return key == config.GroupsKey || key == config.GroupsMaxKey || key == config.ArchiveEnableKey || key == config.DeadLettersKey
-	case r.Type == meta.ResourceGroup: // a tool sets the lock's duration, and rejected records would be dropped
+	case r.Type == meta.ResourceGroup: // Otherwise a tool that sets only the lock duration could disable the dead letter topic.
 		return key == config.DeadLetterTopicKey || key == config.DeadLetterCopyKey
 	case key == config.SecurityModeKey, key == config.ReplaceAfterKey, key == config.DeletedKeptForKey,
 		key == config.ArchiveHistoryKey, key == config.ArchiveIntervalKey:
@@ -49,7 +49,7 @@ func (d *decision) protects(r meta.Resource, settings map[string]string, key str
 	with := policy.Read(d.image)
 	if with.Stored == nil {
 		with = with.WithFile(d.in.Config.NodeID, d.in.Config.Stated())
-		if len(with.Unheard()) > 0 { // any file may keep less
+		if len(with.Unheard()) > 0 { // A broker that has not reported its configuration file yet may have a weaker default.
 			return true
 		}
 	}
@@ -70,7 +70,8 @@ func (d *decision) protects(r meta.Resource, settings map[string]string, key str
 	return slices.Contains(policy.Weakened(with, without), key)
 }
 
-// warnOfOneBroker is what the operator should know about a policy that was set for a single broker.
+// warnOfOneBroker returns a warning if the change sets a topic policy default, such as retention, on a single
+// broker and not on the cluster.
 func warnOfOneBroker(r ResourceChange) string {
 	for _, c := range r.Changes {
 		if c.Op != ConfigDelete && config.IsPolicy(c.Key) && !r.Resource.IsCluster() {

@@ -11,14 +11,15 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Limits of restores.
+// These constants limit restores from the archive.
 const (
-	RestoresMax = 8  // that run at once
-	NotesMax    = 20 // that an ended one keeps
+	RestoresMax = 8  // RestoresMax is the maximum number of restores that run at the same time.
+	NotesMax    = 20 // NotesMax is the maximum number of notes kept for a finished restore.
 )
 
-// BeginRestore creates topics as mirrors of a restore point. Many topics take several commands, of which the first has no Number.
-// A topic that is this mirror already counts as made. If one cannot be made, none of the command is.
+// BeginRestore is the command that creates topics as read-only mirrors of a restore point. A large restore takes
+// several commands, of which the first has Number 0. A topic that already is the requested mirror counts as
+// created. If one topic cannot be created, the command creates none.
 type BeginRestore struct {
 	Number int64
 	Origin meta.Origin
@@ -29,43 +30,47 @@ type BeginRestore struct {
 
 	ValidateOnly bool
 
-	// These need meta.LevelSound, and count only in the first command.
-	Throttle int64 `json:",omitzero"` // see meta.Link
-	NoGroups bool  `json:",omitzero"` // see meta.Restore
-	// Expired: the point was read from the store after it had expired, as in a bucket that refuses deletions.
+	// The following fields require meta.LevelSound and are read only from the first command of a restore.
+	Throttle int64 `json:",omitzero"` // Throttle is in bytes per second; see meta.Link.
+	NoGroups bool  `json:",omitzero"` // NoGroups skips restoring committed offsets; see meta.Restore.
+	// Expired allows a restore point that has expired but could still be read from the object store, for example in
+	// a bucket that forbids deletions.
 	Expired bool `json:",omitzero"`
 }
 
-// ThrottleRestore changes the throttle of one that runs.
+// ThrottleRestore is the command that changes the throttle of a running restore.
 type ThrottleRestore struct {
 	Number, Throttle int64
 }
 
-// RestoredTopic is a topic of the point, under the name that it gets.
+// RestoredTopic describes a topic of a restore point. Name is the name under which it is restored.
 type RestoredTopic struct {
 	Name       string
 	SourceID   kafka.TopicID
 	Partitions int
-	Replicas   int // or Default
+	Replicas   int // Replicas is the replication factor, or Default.
 	Settings   map[string]string
 }
 
-// EndRestore opens the topics of a restore for writes.
+// EndRestore is the command that finishes a restore and makes its topics writable.
 type EndRestore struct {
 	Number int64
 	Topics []PromotedTopic
-	// Force is for topics that have not reached these ends, and lack these offsets.
+	// Force ends the restore although some topics have not reached their end offsets. Lacking lists the missing
+	// offset ranges.
 	Force   bool
 	Lacking []meta.Range
-	// These topics are not whole even at their ends: the point lacks records of them, or has them as partial copies.
+	// FromIncomplete and FromPartial list topics that lack records even when fully restored. Either the restore
+	// point is missing some of their records, or it was taken from a partial copy of the topic.
 	FromIncomplete []kafka.TopicID `json:",omitzero"`
 	FromPartial    []kafka.TopicID `json:",omitzero"`
-	// Hold is how long retention by age and compaction wait, if that is longer than after a forced promotion.
+	// Hold is how long time-based retention and compaction stay suspended after the restore. ForcedHold applies if
+	// it is longer.
 	Hold   time.Duration
 	Groups int
 	Notes  []string
 	At     kafka.Timestamp
-	By     kafka.Principal // see WithPrincipal
+	By     kafka.Principal // By is the requesting principal; see WithPrincipal.
 }
 
 func (d *decision) runningRestore(number int64) (*meta.Restore, *Error) {
@@ -157,7 +162,7 @@ func (d *decision) createRestored(r *meta.Restore, t RestoredTopic, n *naming, r
 		result.ID, result.Partitions, result.ReplicationFactor = have.ID, len(have.Partitions), have.Partitions[0].TargetReplicas
 		return nil
 	}
-	if t.Partitions < 1 { // which could mean the default
+	if t.Partitions < 1 { // createTopic could read such a count as "use the default".
 		return refuse(kafka.ErrInvalidPartitions, "topic %s has no partitions in the point", clip(t.Name))
 	}
 	topic := NewTopic{Name: t.Name, Partitions: t.Partitions, ReplicationFactor: t.Replicas}
@@ -220,8 +225,8 @@ func (c EndRestore) incident(r *meta.Restore, now kafka.Timestamp) *meta.Inciden
 	return x.Fitted()
 }
 
-// shortPartitions are those of a topic that may lack records of its original. They stay in the metadata, so that no backup takes
-// the topic for its original.
+// incompletePartitions returns the partitions of a restored topic that may lack records of the original topic. They
+// are kept in the metadata, so that no later backup mistakes the topic for the original.
 func (c EndRestore) shortPartitions(t *meta.Topic) (list []meta.Divergence) {
 	for _, p := range t.Partitions {
 		i := slices.IndexFunc(c.Lacking, func(r meta.Range) bool { return r.Topic == t.Name && r.Partition == p.Index })
@@ -236,7 +241,7 @@ func (c EndRestore) shortPartitions(t *meta.Topic) (list []meta.Divergence) {
 	switch {
 	case len(list) > 0:
 		return list
-	case len(c.Lacking) >= ArchiveStep: // the command has no room for more
+	case len(c.Lacking) >= ArchiveStep: // The list in the command is full, so it may omit this topic.
 		return []meta.Divergence{{Reason: "cut short, perhaps"}}
 	case slices.Contains(c.FromIncomplete, t.ID):
 		return []meta.Divergence{{Reason: "its point was incomplete"}}
@@ -246,7 +251,8 @@ func (c EndRestore) shortPartitions(t *meta.Topic) (list []meta.Divergence) {
 	return nil
 }
 
-// open begins new leader epochs, as a promotion does, and lets the topic outlive the link.
+// open makes a restored topic writable and detaches it from the restore's link. It bumps the leader epochs, as
+// promoting a mirror does.
 func (c EndRestore) open(d *decision, t *meta.Topic, asked PromotedTopic) *Error {
 	if len(asked.Ends) != len(t.Partitions) || slices.Min(asked.Ends) < 0 || len(t.Mirror.Diverged) > 0 && !c.Force {
 		return refuse(kafka.ErrPolicyViolation, "topic %s is not complete", t.Name)

@@ -8,44 +8,49 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// ReturnTopics takes promoted topics one step on their way back to the source, all of them or none.
+// ReturnTopics is the command that atomically moves promoted topics to the next phase of their failback to the
+// source cluster.
 type ReturnTopics struct {
 	Link   string
 	To     meta.ReturnPhase
 	Topics []ReturnedTopic
-	// Producer is the source's producer id for the topics that are closed for the first time.
+	// Producer is the producer id, issued by the source cluster, for topics whose first failback attempt begins
+	// with this command.
 	Producer kafka.ProducerID
-	// Force opens topics that have gone back.
+	// Force allows reopening topics for writes although their failback has completed.
 	Force bool
-	// Staying replace meta.Mirror.Even in promoted topics that do not go back.
+	// Staying holds new values of meta.Mirror.GroupMarks for promoted topics that are not part of the failback.
 	Staying []StayingTopic
 }
 
-// StayingTopic has the marks of meta.Mirror.Even.
+// StayingTopic holds the new meta.Mirror.GroupMarks (in Even) for a promoted topic that is not failing back.
 type StayingTopic struct {
 	ID   kafka.TopicID
 	Even []uint64
 }
 
-// JudgeReturned stores whether the source still has what has gone back. Verdicts on an earlier attempt are left out.
+// JudgeReturned is the command that records whether the source cluster still has the records that a failback wrote
+// to it. Verdicts about another failback attempt are ignored.
 type JudgeReturned struct {
 	Verdicts []ReturnedVerdict
 }
 
-// ReturnedVerdict is meta.ReturnedEnd.IsLost of one partition.
+// FailbackVerdict is the new value of meta.FailbackEnd.IsLost for one partition.
 type ReturnedVerdict struct {
 	ID      kafka.TopicIDPartition
 	Attempt int64
 	IsLost  bool
 }
 
-// ReturnedTopic names the attempt that its sender has seen; 0: none. Ends are those of meta.Return, as far as they are known.
+// FailbackTopic is one topic of a failback command. Attempt is the attempt number that the sender last saw, or 0 if
+// none. Ends holds the known values for meta.Failback.Ends.
 type ReturnedTopic struct {
 	ID      kafka.TopicID
 	Attempt int64
 	Ends    []meta.ReturnedEnd
-	// IsLost begins another attempt, although the topic has gone back. With IsAllLost that has the new producer id: a source that
-	// has lost all those records may have forgotten that it gave out the old one.
+	// IsLost starts another attempt although the failback has completed. With IsAllLost, that attempt uses the
+	// command's new producer id, because a source cluster that lost all failed-back records may also have forgotten
+	// issuing the old id.
 	IsLost, IsAllLost bool
 }
 
@@ -110,7 +115,8 @@ func (c ReturnTopics) step(d *decision, t *meta.Topic, asked ReturnedTopic) *Err
 	back.Phase, back.Ends = c.To, furthest(back.Ends, asked.Ends)
 	m.Return = &back
 	d.emit(&m)
-	if m.IsClosed() != t.Mirror.IsClosed() { // a leader that tells the new epoch has heard of it
+	// Bump the leader epochs, so that a leader that reports the new epoch is known to have seen this change.
+	if m.IsClosed() != t.Mirror.IsClosed() {
 		d.beginEpochs(t, 0)
 	}
 	return nil
@@ -120,7 +126,8 @@ func isNoEnd(e meta.ReturnedEnd) bool {
 	return e.There < 0 || e.Here < 0 || e.Last < kafka.NoOffset || e.Last >= e.There
 }
 
-// furthest has for each partition the end that has more of its records behind it, or else the newer one.
+// furthestEnds merges two lists of failback end offsets. For each partition it keeps the entry with the higher
+// local offset, or the newer entry if they are equal.
 func furthest(stored, newer []meta.ReturnedEnd) []meta.ReturnedEnd {
 	all := slices.Clone(stored)
 	for i, e := range newer {
@@ -159,7 +166,7 @@ func (c JudgeReturned) decide(d *decision) (Reply, error) {
 	return Reply{}, nil
 }
 
-// refuseForReturn is for a change that would spoil a way back that is under way.
+// refuseForFailback returns the error for a change that would disrupt an unfinished failback of the topic.
 func refuseForReturn(t *meta.Topic) *Error {
 	command := shell.Holdfast("mirror move-back", t.Mirror.Link)
 	if t.Mirror.IsLostAtSource() {

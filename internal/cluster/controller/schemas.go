@@ -11,19 +11,21 @@ import (
 
 const (
 	schemasSegmentBytes = 64 << 20
-	// schemasBatchBytes has room for all versions of a subject, which change together.
+	// schemasBatchBytes is large enough for all schema versions of a subject, which are written in one batch.
 	schemasBatchBytes = 16 << 20
 )
 
-// CreateSchemasTopic makes the internal topic of the schema registry. The controller chooses its replication factor.
+// CreateSchemasTopic returns the command that creates the schema registry's internal topic. The controller chooses
+// the replication factor.
 func CreateSchemasTopic() CreateTopics {
 	topic := internalTopic(kafka.SchemasTopic, 1, schemasSegmentBytes)
 	topic.Configs = append(topic.Configs, Setting{Key: "max.message.bytes", Value: new(strconv.Itoa(schemasBatchBytes))})
 	return CreateTopics{Topics: []NewTopic{topic}, Own: true}
 }
 
-// schemasFactor is its replication factor among so many brokers. Many files for Kafka give the offsets one replica, whatever
-// their cluster: a schema must be as safe as the records that need it.
+// schemasFactor returns the replication factor of the schema registry's topic for the given number of brokers. It
+// can exceed that of __consumer_offsets, which many Kafka configuration files set to 1, because a schema must be as
+// safe as the records that use it.
 func (d *decision) schemasFactor(brokers int) int {
 	const enough = 3
 	want := max(offsetsFactor(d.settings(), brokers), offsetsCopies(d.image), d.settings().EffectiveReplicationFactor(brokers))
@@ -33,7 +35,7 @@ func (d *decision) schemasFactor(brokers int) int {
 	return want
 }
 
-// NoteErasure puts into the ledger that the schema of an id is about to be erased.
+// NoteErasure is the command that records in the loss ledger that the schema with this id is about to be erased.
 type NoteErasure struct {
 	ID     int32
 	Reason string

@@ -7,20 +7,23 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// StartMoves carries out what the planner has chosen. Each move is decided by itself.
+// StartMoves is the command that starts the reassignments chosen by the automatic planner. Each reassignment is
+// accepted or rejected independently.
 type StartMoves struct {
 	Moves []Move
 }
 
-// Move gives a partition another target, or its replicas another order.
+// PlannedReassignment gives a partition a new replica set, or reorders its replicas.
 type Move struct {
 	Of kafka.TopicIDPartition
-	// Epoch is the state of the partition that was planned with. In any other, the move is refused.
+	// Epoch is the partition epoch on which the plan was based. The reassignment is rejected if the epoch has
+	// changed.
 	Epoch kafka.PartitionEpoch
-	// To is the target, the preferred leader first. Nil cancels the planner's move that is under way.
+	// To is the target replica list, with the preferred leader first. Nil cancels the planner's reassignment in
+	// progress.
 	To       []kafka.BrokerID
 	Cause    meta.MoveCause
-	Narrowed bool // see meta.PartitionRecord
+	Narrowed bool // Narrowed is copied to meta.PartitionRecord.Narrowed.
 }
 
 func (c StartMoves) decide(d *decision) (Reply, error) {
@@ -52,17 +55,20 @@ func (m Move) start(x *transition) *Error {
 		return x.aim(originals(p), nil)
 	}
 	removing := inOrder(originals(p), func(id kafka.BrokerID) bool { return !slices.Contains(m.To, id) })
-	if !p.IsReassigning() && len(removing) == 0 && p.InSync(m.To[0]) { // only the order changes
+	if !p.IsReassigning() && len(removing) == 0 && p.InSync(m.To[0]) { // Only the replica order changes.
 		x.lead(m.To[0])
 	}
 	return x.aim(slices.Concat(m.To, removing), removing)
 }
 
-// check holds the planner to its rules, on metadata that may be newer than what it saw.
+// check validates a planned reassignment against the current metadata, which may be newer than the metadata that
+// the planner saw.
 func (m Move) check(d *decision, t *meta.Topic, p meta.Partition) *Error {
 	const code = kafka.ErrInvalidReplicaAssignment
 	switch {
-	case p.IsReassigning() && p.Move == meta.NoMove && t.Deleted == nil: // nobody could cancel that of a deleted topic
+	// The planner may override an operator's reassignment of a deleted topic, because the operator can no longer
+	// cancel it.
+	case p.IsReassigning() && p.Move == meta.NoMove && t.Deleted == nil:
 		return refuse(code, "an operator is moving the partition")
 	case p.Leader == kafka.NoBroker:
 		return refuse(code, "the partition has no leader")

@@ -10,12 +10,13 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// StateDefaults tells what the file of a broker's incarnation says of the policy of topics. The stored defaults
-// follow in the same entry. It can be given again.
+// StateDefaults is the command with which a broker reports the topic policy defaults, such as retention, from its
+// configuration file. The cluster's stored defaults are updated in the same metadata entry. The command is
+// idempotent.
 type StateDefaults struct {
 	Broker kafka.BrokerID
 	Epoch  kafka.BrokerEpoch
-	Values map[string]string // see config.Broker.Stated
+	Values map[string]string // Values is the result of config.Broker.Stated.
 }
 
 func (c StateDefaults) decide(d *decision) (Reply, error) {
@@ -43,7 +44,8 @@ func (c StateDefaults) decide(d *decision) (Reply, error) {
 	return Reply{}, nil
 }
 
-// store emits the defaults that are to be stored if they are new, and reports whether they are.
+// storeDefaults emits next.Stored as the cluster's stored topic defaults if they have changed, and reports whether
+// it did.
 func (d *decision) store(next policy.Defaults) bool {
 	if old := d.image.Stored(); next.Stored == nil || old != nil && maps.Equal(old.Values, next.Stored) {
 		return false
@@ -52,18 +54,19 @@ func (d *decision) store(next policy.Defaults) bool {
 	return true
 }
 
-// keepDefaultsOf has the cluster keep as much as now, although the broker's file will not count any more.
+// keepDefaultsOf emits the records that keep the cluster's topic defaults from weakening when this broker's
+// configuration file stops counting.
 func (d *decision) keepDefaultsOf(id kafka.BrokerID) {
 	for _, r := range policy.Leaving(d.image, id) {
 		d.emit(r)
 	}
 }
 
-// storeAfter follows a change of one broker's dynamic settings, which count as its file. Min ISR is not among
-// them, and moves only with StateDefaults.
+// refreshStoredDefaults updates the cluster's stored topic defaults after a change of a broker's dynamic settings,
+// which count like that broker's configuration file. Min ISR is excluded and changes only through StateDefaults.
 func (d *decision) storeAfter() {
 	before := policy.Read(d.image)
-	if before.Stored == nil || !before.IsSettled() { // a broker is about to state again
+	if before.Stored == nil || !before.IsSettled() { // A broker is about to report its defaults again.
 		return
 	}
 	next := before
@@ -73,7 +76,7 @@ func (d *decision) storeAfter() {
 	d.store(next.Settled(""))
 }
 
-// configAfter are the settings of a resource once the records so far are applied.
+// configAfter returns the resource's settings with the records that this decision has emitted so far applied.
 func (d *decision) configAfter(r meta.Resource) map[string]string {
 	settings := map[string]string{}
 	maps.Copy(settings, d.image.Config(r))

@@ -7,30 +7,32 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Arrival is how a registration has reached the controller. The controller's own process fills it in, so it is never on
-// the wire. The zero value is that of a broker that leads the quorum itself.
+// Arrival describes how a broker registration reached the controller. The controller's process fills it in, so it
+// is never sent over the wire. The zero value means that the registering broker is itself the quorum leader.
 type Arrival struct {
 	Forwarded bool
-	// InPlaceOf is the incarnation at whose address the controller has found the newcomer instead; zero: none.
+	// InPlaceOf is the previous incarnation at whose address the controller found the registering process, or zero
+	// if there is none.
 	InPlaceOf kafka.UUID
 }
 
-// Rival is the incarnation of the same data directory that may still be running, nil where there is none. A forwarded
-// registration replaces it only from its address (Arrival.InPlaceOf): anywhere else the newcomer may be a copy.
+// LiveIncarnation returns the registration of an earlier process with the same data directory that may still be
+// running, or nil. A forwarded registration may replace that process only from the same address
+// (Arrival.InPlaceOf), because at another address the new process may be running on a copy of the directory.
 func (c RegisterBroker) Rival(image *meta.Image) *meta.Broker {
 	old := image.Broker(c.ID)
 	switch {
 	case old == nil || old.Fenced || old.Incarnation == c.Incarnation:
 		return nil
 	case !slices.ContainsFunc(c.Directories, old.HasDirectory):
-		return nil // checkIdentity refuses it, wherever it is
+		return nil // checkIdentity rejects this registration, regardless of its address.
 	case c.PreviousEpoch == old.Epoch:
-		return nil // that one wrote the mark of its own stop into this directory
+		return nil // The old process left its shutdown marker in this directory, so it has stopped.
 	}
 	return old
 }
 
-// checkRival refuses to end an incarnation that may be running.
+// checkLiveIncarnation rejects a registration that would replace a broker process that may still be running.
 func (c RegisterBroker) checkRival(image *meta.Image) error {
 	rival := c.Rival(image)
 	if rival == nil || !c.Arrival.Forwarded || c.Arrival.InPlaceOf == rival.Incarnation {

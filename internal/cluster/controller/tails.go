@@ -7,18 +7,19 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// ReportTails puts into the loss ledger what the followers on a broker have set aside. It needs LevelKeepsKnown.
+// ReportTails is the command that records in the loss ledger the log tails that a broker's followers saved to files
+// before truncating them. It requires meta.LevelKeepsKnown.
 type ReportTails struct {
 	Broker kafka.BrokerID
 	Epoch  kafka.BrokerEpoch
 	Tails  []Tail
 }
 
-// Tail is what a leader lacks, and cannot prove to be unacknowledged.
+// Tail is a range of a follower's records that the leader lacks, and that may have been acknowledged.
 type Tail struct {
 	ID   kafka.TopicIDPartition
 	Span Span
-	// Restored: there are signs that a leader ran on a backup.
+	// Restored is true if there is evidence that a leader ran on a data directory restored from a backup.
 	Restored bool
 }
 

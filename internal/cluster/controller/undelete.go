@@ -11,37 +11,41 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// UndeleteTopic brings a deleted topic back, under its name or another.
+// UndeleteTopic is the command that restores a deleted topic, under its old name or a new name.
 type UndeleteTopic struct {
 	ID   kafka.TopicID
 	Name string
-	// Force takes its old name although another topic has had that since.
+	// Force restores the topic under its old name even though another topic has used that name since the deletion.
 	Force        bool
 	ValidateOnly bool
-	At           kafka.Timestamp // the cluster's time; 0: the controller's own
+	At           kafka.Timestamp // At is the cluster time. If it is 0, the controller uses its own clock.
 }
 
-// PurgeTopics removes deleted topics for good. It never removes one that has come back.
+// PurgeTopics is the command that permanently removes deleted topics. It never removes a topic that has been
+// undeleted.
 type PurgeTopics struct {
 	Topics []DeletedTopic
-	Reason string          // for the ledger
-	By     kafka.Principal `json:",omitzero"` // see WithPrincipal
-	// UnlessPaused is for the controller itself: deletion may have been paused just now.
+	Reason string          // Reason is recorded in the loss ledger.
+	By     kafka.Principal `json:",omitzero"` // By is the requesting principal; see WithPrincipal.
+	// UnlessPaused makes the command fail while deletion is paused. The controller sets it on its own purges,
+	// because an operator may have just paused deletion.
 	UnlessPaused bool `json:",omitzero"`
 }
 
-// DeletedTopic names one deletion of a topic: it may have been undeleted and deleted again since.
+// DeletedTopic identifies one deletion of a topic by its time, because the topic may have been undeleted and
+// deleted again.
 type DeletedTopic struct {
 	ID kafka.TopicID
 	At kafka.Timestamp
 }
 
-// EndHolds lets retention and compaction go on in topics that were undeleted, where that is due at a time.
+// EndHolds is the command that resumes retention and compaction in topics whose suspension, for example after an
+// undelete, has expired by the time At.
 type EndHolds struct {
 	At kafka.Timestamp
 }
 
-// hide is the deletion of a topic that can come back.
+// softDelete marks the topic as deleted and renames it, but keeps its data so that it can be undeleted.
 func (d *decision) hide(t *meta.Topic, c DeleteTopics) {
 	at := cmp.Or(c.At, d.in.Now)
 	until := at + kafka.Timestamp(d.settings().Growth.DeletedKeptFor.Milliseconds())
@@ -50,12 +54,13 @@ func (d *decision) hide(t *meta.Topic, c DeleteTopics) {
 	d.emit(&meta.TopicFate{ID: t.ID, Name: meta.WithID(t.Name, t.ID), Fate: fate})
 }
 
-// keepsDeleted reports whether a deletion can be undone.
+// keepsDeleted reports whether deleted topics are kept so that they can be undeleted.
 func (d *decision) keepsDeleted() bool {
 	return d.image.FeatureLevel() >= meta.LevelUndelete && d.settings().Growth.DeletedKeptFor > 0
 }
 
-// directoryOf is TopicRecord.Directory for a new topic.
+// directoryOf returns TopicRecord.Directory for a new topic. The result is empty unless another topic's directories
+// already use the name.
 func directoryOf(image *meta.Image, name string, id kafka.TopicID) string {
 	if !image.IsDirectoryTaken(name) {
 		return ""
@@ -63,7 +68,7 @@ func directoryOf(image *meta.Image, name string, id kafka.TopicID) string {
 	return meta.WithID(name[:min(len(name), TopicNameMax-len(meta.WithID("", id)))], id)
 }
 
-// noteReused marks the deleted topics whose name another one takes.
+// noteReused marks the deleted topics that had this name as reused, because the topic `by` is taking the name.
 func (d *decision) noteReused(name string, by kafka.TopicID) {
 	for t := range d.image.DeletedAs(name) {
 		if t.ID == by || t.Deleted.Reused {
@@ -85,24 +90,29 @@ func (c UndeleteTopic) decide(d *decision) (Reply, error) {
 	if c.ValidateOnly {
 		return reply, nil
 	}
-	// With an hour of retention and an undelete after five, the first pass would delete everything. So it waits for five
-	// hours, and for what was left of an earlier hold.
+	// Suspend retention for as long as the topic was deleted, plus the remainder of any earlier suspension.
+	// Otherwise, with one hour of retention and an undelete after five hours, the first retention pass would delete
+	// everything.
 	at := max(cmp.Or(c.At, d.in.Now), t.Deleted.At)
 	held := at + (at - t.Deleted.At) + max(0, t.HeldUntil-t.Deleted.At)
 	d.noteReused(c.Name, t.ID)
 	d.emit(&meta.TopicFate{ID: t.ID, Name: c.Name, Fate: meta.Fate{HeldUntil: held, Restored: true}})
-	// The source of a link has no topic of another name. That of a restore goes by ids.
+	// A mirror that is undeleted under a new name no longer matches a source topic, so it is detached from its
+	// link. A restore matches topics by id and is not affected.
 	if t.Mirror != nil && c.Name != t.PlainName() && !meta.IsRestoreLink(t.Mirror.Link) {
 		renamed := *t
 		renamed.Mirror = new(*t.Mirror)
-		renamed.Mirror.Return = nil // no client of the source knows the new name, so it need not be closed
+		// No client of the source cluster knows the new name, so the topic need not stay closed for failback.
+		renamed.Mirror.Return = nil
 		d.detach(&renamed)
 	}
-	d.beginEpochs(t, d.image.FirstLeaderEpoch()) // clients ignore metadata with a lower epoch than they have seen under this name
+	// Clients ignore metadata with a lower leader epoch than they have seen under this topic name.
+	d.beginEpochs(t, d.image.FirstLeaderEpoch())
 	return reply, nil
 }
 
-// beginEpochs gives every partition of a topic a new leader epoch, and keeps its leader.
+// bumpLeaderEpochs raises the leader epoch of every partition of the topic, to at least `least`, without changing
+// the leaders.
 func (d *decision) beginEpochs(t *meta.Topic, least kafka.LeaderEpoch) {
 	for _, p := range t.Partitions {
 		change := changeOf(p.PartitionRecord)
@@ -154,7 +164,8 @@ func (d *decision) purge(topics []*meta.Topic, reason string) {
 	d.raiseEpochs(topics)
 }
 
-// yielding is how much deleted topics give up for new ones: all that they have, unless deletion is paused.
+// purgeableTotals returns how many topics, partitions and replicas could be freed by purging deleted topics. The
+// result is zero while deletion is paused.
 func yielding(image *meta.Image) meta.Volume {
 	if policy.Pauses(image.Config(meta.ClusterResource())) {
 		return meta.Volume{}
@@ -162,7 +173,8 @@ func yielding(image *meta.Image) meta.Volume {
 	return image.DeletedVolume()
 }
 
-// giveWay purges the oldest deleted topics until the new partitions of a decision are within the limits beside the rest.
+// purgeToMakeRoom purges the oldest deleted topics until this decision's new partitions fit within the cluster's
+// partition and replica limits.
 func (d *decision) giveWay() {
 	kept := yielding(d.image)
 	if d.added == 0 || kept.Topics == 0 {
@@ -201,8 +213,9 @@ func (d *decision) endHold(t *meta.Topic) {
 	d.emit(&meta.TopicFate{ID: t.ID, Name: t.Name, Fate: meta.Fate{Restored: true}})
 }
 
-// keepPoliciesOfDeleted gives deleted topics, as their own settings, the defaults that the records lower. Whoever lowers one is shown
-// only the topics that clients see, and has agreed to nothing for a topic that comes back later.
+// keepPoliciesOfDeleted copies each topic default that this decision lowers, such as retention, into the settings
+// of deleted topics at its old value. The operator who lowers a default is shown only the visible topics, and has
+// not agreed to lose data in a topic that is undeleted later.
 func (d *decision) keepPoliciesOfDeleted() error {
 	if !slices.ContainsFunc(d.records, func(r meta.Record) bool { return mayShorten(d.image, r) }) || d.image.DeletedVolume().Topics == 0 {
 		return nil

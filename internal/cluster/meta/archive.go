@@ -10,44 +10,47 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Ownership says whether a cluster writes to its archive. The numbers are on disk.
+// Ownership says whether this cluster may write to its backup archive. The numeric values are stored on disk.
 type Ownership uint8
 
-// Only an owner writes and deletes. `archive claim` makes one of each of the others.
+// Only in the state Owner does the cluster write to the archive and delete from it. `archive claim` turns each of
+// the other states into Owner.
 const (
 	Owner      Ownership = 1
-	Recovered  Ownership = 2 // by `cluster recover`
-	Conflicted Ownership = 3 // the store has points of another history
-	Displaced  Ownership = 4 // another cluster has claimed the archive
+	Recovered  Ownership = 2 // Recovered means that the cluster was rebuilt by `cluster recover`.
+	Conflicted Ownership = 3 // Conflicted means that the object store has restore points from a different history.
+	Displaced  Ownership = 4 // Displaced means that another cluster has claimed the archive.
 )
 
-// String is the word that users see.
+// String returns the name of the state as shown to users.
 func (o Ownership) String() string {
 	return [...]string{"", "owner", "recovered", "conflict", "displaced"}[min(o, Displaced)]
 }
 
-// Archive is where the backups of a cluster go. Its store is in the brokers' files. A record of another id or generation
-// ends all manifests, points, retired topics and walks. Only another id ends flaws.
+// Archive is the metadata record of the cluster's continuous backup. The object store's address is in the brokers'
+// configuration files. Applying a record with a different id or generation clears all manifests, restore points,
+// retired topics and verification progress. Only a different id also clears the damaged objects.
 type Archive struct {
 	ID string
-	// Generation counts the claims, from 1. Claim tells this one from another cluster's with the same number.
+	// Generation counts how often the archive has been claimed, starting at 1. Claim is a random number that
+	// distinguishes this claim from another cluster's claim of the same generation.
 	Generation int64
 	Claim      uint64
-	Since      kafka.Timestamp // of the claim
+	Since      kafka.Timestamp // Since is the time of the claim.
 	Ownership  Ownership
 	NextPoint  int64
-	// Horizon is the number of the oldest point that is kept, once earlier ones have expired; 0: none has. Points of earlier
-	// generations expire with the first.
+	// Horizon is the number of the oldest retained restore point, or 0 if no point has expired yet. The first
+	// expiry also expires all points of earlier generations.
 	Horizon int64
 }
 
-// IsOwned reports whether this cluster writes to it. a may be nil.
+// IsOwned reports whether this cluster owns the archive and may write to it. a may be nil.
 func (a *Archive) IsOwned() bool { return a != nil && a.Ownership == Owner }
 
-// VersionsApart is how many manifest versions of a partition one generation has.
+// VersionsPerGeneration is the size of the range of manifest version numbers that each archive generation uses.
 const VersionsApart = 1_000_000_000_000
 
-// NextVersion is that of the manifest after m, which may be nil.
+// NextVersion returns the version number of the manifest that follows m. m is nil for a partition's first manifest.
 func (a *Archive) NextVersion(m *Manifest) int64 {
 	if m == nil {
 		return a.Generation*VersionsApart + 1
@@ -55,77 +58,92 @@ func (a *Archive) NextVersion(m *Manifest) int64 {
 	return m.Version + 1
 }
 
-// ManifestState says what a manifest is worth. The numbers are on disk.
+// ManifestState says whether a partition's archive manifest is usable. The numeric values are stored on disk.
 type ManifestState uint8
 
-// The states.
+// These are the states of a manifest. Following is the normal state, in which the archive follows the partition's
+// log.
 const (
 	Following ManifestState = 1
-	Excluded  ManifestState = 2 // it is empty, because the topic is not backed up
-	Damaged   ManifestState = 3 // it, or an object that it lists, is missing or corrupt: all is uploaded anew
-	Flawed    ManifestState = 4 // it may list damaged chunks or pages, which are uploaded again
+	Excluded  ManifestState = 2 // Excluded means that the manifest is empty because the topic is not backed up.
+	// Damaged means that the manifest or a listed object is missing or corrupt. The whole partition is uploaded
+	// again.
+	Damaged ManifestState = 3
+	// PartlyDamaged means that the manifest may list damaged chunks or pages. Only those are uploaded again.
+	Flawed ManifestState = 4
 )
 
-// Manifest names the object that lists what the archive has of a partition. It replaces the partition's earlier one.
+// Manifest is the metadata record that points to a partition's manifest object, which lists the partition's
+// archived data. It replaces the partition's previous Manifest record.
 type Manifest struct {
 	ID      kafka.TopicIDPartition
 	Version int64
-	// Random ends the object's name. One without records has no object, and Size 0.
+	// Random is the suffix of the manifest object's name. A manifest without records has no object, and its Size is
+	// 0.
 	Random uint64
 	Size   int
 	Sum    uint32
 
 	State      ManifestState
 	Start, End kafka.Offset
-	Bytes      int64             // of its chunks
-	Epoch      kafka.LeaderEpoch // of the leader that has offered it
-	// Break is the last version that began anew because the log no longer had what was archived; 0: there was none.
+	Bytes      int64             // Bytes is the total size of the listed chunks.
+	Epoch      kafka.LeaderEpoch // Epoch is the leader epoch of the leader that submitted the manifest.
+	// Break is the last manifest version that started over because the log no longer had the archived records, or 0
+	// if that never happened.
 	Break int64
-	// Whole is the last version for which the log was uploaded from its start. Used is how far compaction had come by then.
+	// Whole is the last manifest version for which the log was uploaded from its start, and WholeAt is the time of
+	// that upload. Used is the offset that compaction had reached by then.
 	Whole   int64
 	WholeAt kafka.Timestamp
 	Used    kafka.Offset
-	// Flaws counts those that the partition's manifests have had. A leader offers it with the next one, to show that it knew them all.
+	// Flaws counts the damaged objects found so far in the partition's manifests. A leader repeats the count in its
+	// next manifest to prove that it knew about all of them.
 	Flaws int64
 }
 
-// PointID names a restore point. Random tells it from that of a clone.
+// PointID identifies a restore point. Random distinguishes it from a point with the same number made by a clone of
+// the cluster.
 type PointID struct {
 	Generation, Number int64
 	Random             uint64
 }
 
-// Compare orders points, the oldest first.
+// Compare orders restore points from oldest to newest.
 func (p PointID) Compare(q PointID) int {
 	return cmp.Or(cmp.Compare(p.Generation, q.Generation), cmp.Compare(p.Number, q.Number), cmp.Compare(p.Random, q.Random))
 }
 
-// String is the name that users see, such as 1-42-9f3a1c07b2e4.
+// String returns the restore point's name as shown to users, such as 1-42-9f3a1c07b2e4.
 func (p PointID) String() string { return fmt.Sprintf("%d-%d-%012x", p.Generation, p.Number, p.Random) }
 
-// Point is a restore point of this generation. It replaces the one with its number.
+// Point is the metadata record of a restore point of the current archive generation. It replaces the record with
+// the same number.
 type Point struct {
 	ID    PointID
 	Began kafka.Timestamp
-	// Stored is when its own object was found in the store; 0: it may be in the store, or not.
+	// Stored is the time at which the restore point's object was confirmed to be in the object store. If it is 0,
+	// the object may or may not exist.
 	Stored kafka.Timestamp
-	// Lacking counts its incomplete partitions, and the coordinators whose offsets are older than it.
+	// Lacking counts the restore point's incomplete partitions, plus the group coordinators whose saved offsets are
+	// older than the point.
 	Lacking int
-	// Read is when the reading of all that it lists has last ended; 0: it has not.
+	// Read is the time at which all objects of the restore point were last read back for verification, or 0 if that
+	// has not happened.
 	Read kafka.Timestamp
 }
 
-// RemovePoint ends one.
+// RemovePoint is the metadata record that removes a restore point.
 type RemovePoint struct{ Number int64 }
 
-// Retired is a topic that the store has objects of, and the cluster no longer has. No point from number Since on has it.
-// With Since 0 the record ends it.
+// Retired is the metadata record of a topic that no longer exists in the cluster but still has objects in the
+// archive. Restore points numbered Since or higher do not include the topic. A record with Since 0 removes the
+// entry.
 type Retired struct {
 	ID    kafka.TopicID
 	Since int64
 }
 
-// backups is what an image has of its archive.
+// backups holds the archive state of a metadata image.
 type backups struct {
 	archive   *Archive
 	manifests ordered.Map[kafka.TopicIDPartition, *Manifest]
@@ -141,10 +159,10 @@ func newBackups(a *Archive) backups {
 		flaws: ordered.New[FlawKey, *Flaw](FlawKey.Compare)}
 }
 
-// Archive is nil before `archive init`.
+// Archive returns the cluster's archive record, or nil before `archive init`.
 func (i *Image) Archive() *Archive { return i.backups.archive }
 
-// Manifest is nil for a partition of which nothing was uploaded.
+// Manifest returns the partition's archive manifest, or nil if nothing of the partition has been uploaded.
 func (i *Image) Manifest(id kafka.TopicIDPartition) *Manifest {
 	m, _ := ordered.Get(i.backups.manifests, id)
 	return m
@@ -153,10 +171,10 @@ func (i *Image) Manifest(id kafka.TopicIDPartition) *Manifest {
 // Points lists the restore points, the oldest first.
 func (i *Image) Points() []*Point { return slices.Collect(ordered.Values(i.backups.points)) }
 
-// PointCount is how many there are.
+// PointCount returns the number of restore points.
 func (i *Image) PointCount() int { return i.backups.points.Len() }
 
-// PointsFrom goes over those from a number on.
+// PointsFrom iterates over the restore points numbered `number` or higher, oldest first.
 func (i *Image) PointsFrom(number int64) iter.Seq[*Point] {
 	return func(yield func(*Point) bool) {
 		for _, p := range ordered.From(i.backups.points, number) {
@@ -167,7 +185,7 @@ func (i *Image) PointsFrom(number int64) iter.Seq[*Point] {
 	}
 }
 
-// PointBefore is the newest one below a number, or nil.
+// PointBefore returns the newest restore point numbered below `number`, or nil.
 func (i *Image) PointBefore(number int64) *Point {
 	if before, is := ordered.Below(i.backups.points, number); is {
 		return i.Point(before)
@@ -175,22 +193,23 @@ func (i *Image) PointBefore(number int64) *Point {
 	return nil
 }
 
-// Point is nil where there is none with the number.
+// Point returns the restore point with the given number, or nil.
 func (i *Image) Point(number int64) *Point {
 	p, _ := ordered.Get(i.backups.points, number)
 	return p
 }
 
-// Retired goes over the topics whose objects are still to be deleted.
+// Retired iterates over the topics that no longer exist but whose archive objects have not been deleted yet.
 func (i *Image) Retired() iter.Seq[*Retired] { return ordered.Values(i.backups.retired) }
 
-// IsRetired reports whether a topic is among them.
+// IsRetired reports whether the topic no longer exists but is recorded as still having archive objects.
 func (i *Image) IsRetired(id kafka.TopicID) bool {
 	_, is := ordered.Get(i.backups.retired, id)
 	return is
 }
 
-// appendRecords comes after the topics.
+// appendRecords appends the records that recreate the archive state. They must follow the topic records, because
+// manifests refer to partitions.
 func (b backups) appendRecords(out []Record) []Record {
 	if b.archive == nil {
 		return out
@@ -221,7 +240,8 @@ func (a *applier) applyBackup(r Record) error {
 	if x, is := r.(*Archive); is {
 		if old := b.archive; old == nil || old.ID != x.ID || old.Generation != x.Generation {
 			flaws := b.flaws
-			if *b = newBackups(x); old != nil && old.ID == x.ID { // a claim adopts the points that they spoil
+			// A new claim of the same archive inherits the older restore points, so it keeps their damaged objects.
+			if *b = newBackups(x); old != nil && old.ID == x.ID {
 				b.flaws = flaws
 			}
 			clear(a.manifests)
@@ -256,7 +276,8 @@ func (a *applier) applyBackup(r Record) error {
 	return nil
 }
 
-// setManifest takes effect at the end of the entry, which may have thousands. Nil removes it.
+// setManifest queues a manifest change, which is applied at the end of the metadata entry because one entry may
+// hold thousands. A nil m removes the manifest.
 func (a *applier) setManifest(id kafka.TopicIDPartition, m *Manifest) {
 	if a.manifests == nil {
 		a.manifests = map[kafka.TopicIDPartition]*Manifest{}

@@ -10,10 +10,11 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// BrokenLinksMax is how many a record holds: all links of 200 brokers.
+// BrokenPeerLinksMax is the maximum number of broker pairs in one record, enough for all pairs of 200 brokers.
 const BrokenLinksMax = 20_000
 
-// BrokenLinks are all links between live members that do not work. Each such record replaces the one before.
+// BrokenPeerLinks is the metadata record that lists all pairs of live brokers that cannot reach each other. Each
+// record replaces the previous one.
 type BrokenLinks struct {
 	Pairs reach.Broken
 }
@@ -46,10 +47,11 @@ func decodeBrokenLinks(r *bin.Reader) *BrokenLinks {
 	return b
 }
 
-// String is one line.
+// String describes the record on one line.
 func (b *BrokenLinks) String() string { return fmt.Sprintf("broken links %v", b.Pairs) }
 
-// BrokenLinks are those that the controller has noted. One may name a broker that has been fenced or removed since.
+// BrokenPeerLinks returns the pairs of brokers that the controller has recorded as unable to reach each other. A
+// pair may include a broker that has since been fenced or removed.
 func (i *Image) BrokenLinks() reach.Broken { return i.brokenLinks }
 
 func (a *applier) applyBrokenLinks(r *BrokenLinks) error {
@@ -63,7 +65,7 @@ func (a *applier) applyBrokenLinks(r *BrokenLinks) error {
 	return nil
 }
 
-// isSameReach reports whether a broker has the same broken links in both.
+// isSameReach reports whether the broker has the same broken peer links in `from` and `to`.
 func isSameReach(from, to reach.Broken, id kafka.BrokerID) bool {
 	return slices.Equal(from.Of(id), to.Of(id))
 }

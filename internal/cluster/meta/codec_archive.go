@@ -29,7 +29,8 @@ func (*Archive) version() uint8     { return 1 }
 func (*RemovePoint) version() uint8 { return 1 }
 func (*Retired) version() uint8     { return 1 }
 
-// version 2 has the body of 1, and says NoGroups by itself.
+// version returns 2 if NoGroups is set. Both versions have the same body, so the version number alone encodes the
+// flag.
 func (x *Restore) version() uint8 {
 	if x.NoGroups {
 		return 2
@@ -76,7 +77,7 @@ func decodeBackup(kind Kind, version uint8, r *bin.Reader) Record {
 
 func timestamp(r *bin.Reader) kafka.Timestamp { return kafka.Timestamp(r.Varlong()) }
 
-// numbered reads one of the values from 1 to last.
+// readEnum reads an enum value and fails the reader unless the value is between 1 and `last`.
 func numbered[T ~uint8](r *bin.Reader, last T) T {
 	v := T(bounded(r, uint32(last)))
 	if r.OK() && v == 0 {

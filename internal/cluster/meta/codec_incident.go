@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// partitionsMax bounds Incident.Partitions.
+// partitionsMax is the largest value of Incident.Partitions that can be encoded.
 const partitionsMax = math.MaxInt32
 
 // Kind implements Record.

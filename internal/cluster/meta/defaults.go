@@ -10,31 +10,33 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// StatedDefaults is what a broker's file says of the policy of topics. It replaces what the broker stated
-// before, and ends with its registration.
+// StatedDefaults is the metadata record of the topic policy defaults, such as retention, in one broker's
+// configuration file. It replaces the broker's previous record and is removed when the broker is unregistered.
 type StatedDefaults struct {
 	Broker kafka.BrokerID
-	Values map[string]string // by the names of broker settings; nil: the file says nothing
+	Values map[string]string // Values is keyed by broker setting name. It is nil if the file sets no defaults.
 }
 
-// StoredDefaults are the defaults that the cluster remembers, whatever becomes of the files.
+// StoredDefaults is the metadata record of the topic policy defaults that the cluster remembers, even if the
+// brokers' configuration files change or disappear.
 type StoredDefaults struct {
 	Values map[string]string
 }
 
-// DefaultsMax bounds the values of one of these records.
+// DefaultsMax is the maximum number of values in a StatedDefaults or StoredDefaults record.
 const DefaultsMax = 100
 
-// defaults is what an image keeps of them.
+// defaults holds the topic policy defaults of a metadata image: each broker's reported values and the cluster's
+// stored values.
 type defaults struct {
 	stated map[kafka.BrokerID]*StatedDefaults
 	stored *StoredDefaults
 }
 
-// Stated is what a broker has stated last, nil when it never has.
+// Stated returns the defaults that the broker last reported from its configuration file, or nil if it never has.
 func (i *Image) Stated(id kafka.BrokerID) *StatedDefaults { return i.defaults.stated[id] }
 
-// Stored is nil until the first defaults are stored.
+// Stored returns the topic policy defaults that the cluster remembers, or nil if none are stored yet.
 func (i *Image) Stored() *StoredDefaults { return i.defaults.stored }
 
 // Kind implements Record.
@@ -91,7 +93,7 @@ func (a *applier) applyStored(r *StoredDefaults) error {
 	return nil
 }
 
-// without forgets what a broker has stated.
+// without returns a copy of d without the defaults reported by the given broker.
 func (d defaults) without(id kafka.BrokerID) defaults {
 	if d.stated[id] == nil {
 		return d
@@ -122,7 +124,8 @@ func (d defaults) picture(b *strings.Builder) {
 	}
 }
 
-// isSameDefaults compares what is stated and stored, and whether the level goes by it.
+// isSameDefaults reports whether two images have the same reported and stored defaults. Images below LevelDeletion
+// do not use these defaults, so they equal each other and differ from all later images.
 func isSameDefaults(from, to *Image) bool {
 	if from.FeatureLevel() < LevelDeletion || to.FeatureLevel() < LevelDeletion {
 		return from.FeatureLevel() < LevelDeletion && to.FeatureLevel() < LevelDeletion
@@ -134,7 +137,8 @@ func isSameDefaults(from, to *Image) bool {
 	return maps.EqualFunc(x.stated, y.stated, func(s, t *StatedDefaults) bool { return s == t || maps.Equal(s.Values, t.Values) })
 }
 
-// isSameHosts reports whether the same brokers hold partitions, of those that are named.
+// isSameHosts reports whether each broker in `changed` has a partition-holding role either in both images or in
+// neither.
 func isSameHosts(from, to *Image, changed []kafka.BrokerID) bool {
 	hosts := func(i *Image, id kafka.BrokerID) bool {
 		return i.Broker(id) != nil && i.Broker(id).Role.HoldsPartitions()
@@ -142,7 +146,7 @@ func isSameHosts(from, to *Image, changed []kafka.BrokerID) bool {
 	return !slices.ContainsFunc(changed, func(id kafka.BrokerID) bool { return hosts(from, id) != hosts(to, id) })
 }
 
-// movesDefaults reports whether the defaults in force may be others after the delta.
+// changesDefaults reports whether the delta may change the effective topic policy defaults.
 func (d Delta) movesDefaults() bool {
 	return !isSameDefaults(d.from, d.to) || d.to.FeatureLevel() >= LevelDeletion && !isSameHosts(d.from, d.to, d.brokers)
 }

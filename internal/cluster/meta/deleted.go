@@ -12,33 +12,38 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// A deleted topic stays in the image until it is purged, under a name that no client can give a topic. So whatever goes
-// over all topics repairs, moves and recovers it like any other. Clients get their answers from Served.
+// A deleted topic stays in the image until it is purged, under a name that is invalid for clients. Code that
+// iterates over all topics therefore repairs, reassigns and recovers it like any other topic. Client requests are
+// answered from Served, which hides deleted topics.
 
-// idMark stands between a name and an id. No topic of a client has it in its name.
+// idSeparator separates a topic name from an appended topic id. It is not allowed in the topic names of clients.
 const idMark = "~"
 
-// WithID is the name of a deleted topic, and the directory name of a topic whose own is taken.
+// WithID returns the name with the topic id appended. The result is the internal name of a deleted topic, or the
+// directory name of a topic whose plain name is taken on disk.
 func WithID(name string, id kafka.TopicID) string { return name + idMark + id.String() }
 
-// Deletion is when a topic was deleted, and until when it can come back.
+// Deletion records when and by whom a topic was deleted, and until when it can be undeleted.
 type Deletion struct {
 	At, Until kafka.Timestamp
 	By        kafka.Principal
-	// Reused: another topic has had its name since.
+	// Reused is true if another topic has used the name since the deletion.
 	Reused bool
 }
 
-// Fate is what deleting and undeleting have left on a topic. For most it is the zero value.
+// Lifecycle is a topic's state from deletion and undeletion. It is the zero value for most topics.
 type Fate struct {
-	Deleted *Deletion // nil: it is not
-	// HeldUntil is when retention.ms and compaction go on after an undelete; 0: they do. A record ends it, not the time.
+	Deleted *Deletion // Deleted is nil unless the topic is deleted.
+	// HeldUntil is the time until which retention.ms and compaction are suspended, for example after an undelete,
+	// or 0 if they are not. The suspension ends only when a metadata record clears this field, not when the time
+	// passes.
 	HeldUntil kafka.Timestamp
-	// Restored: it was undeleted once, so its groups may have offsets under another name.
+	// Restored is true if the topic was ever undeleted, in which case groups may have committed offsets for it
+	// under another name.
 	Restored bool
 }
 
-// IsHeld reports whether the topic is spared retention by age and compaction.
+// IsHeld reports whether time-based retention and compaction are suspended for the topic.
 func (f Fate) IsHeld() bool { return f.Deleted != nil || f.HeldUntil != 0 }
 
 func (f Fate) equal(g Fate) bool {
@@ -46,7 +51,8 @@ func (f Fate) equal(g Fate) bool {
 	return sameDeletion && f.HeldUntil == g.HeldUntil && f.Restored == g.Restored
 }
 
-// TopicFate gives a topic another name and fate. Its directories stay where they are.
+// TopicLifecycle is the metadata record that changes a topic's name and deletion state. The topic's directories are
+// not renamed.
 type TopicFate struct {
 	ID   kafka.TopicID
 	Name string
@@ -82,16 +88,17 @@ func decodeTopicFate(r *bin.Reader) *TopicFate {
 	return t
 }
 
-// Dir is what the directories of the topic's partitions are named after. It never changes.
+// Dir returns the name on which the topic's partition directories are based. It never changes.
 func (t *Topic) Dir() string { return cmp.Or(t.Directory, t.Name) }
 
-// PlainName is the name that clients know the topic by, or knew it by until it was deleted.
+// PlainName returns the topic name as clients know it, without the id suffix that a deleted topic has.
 func (t *Topic) PlainName() string {
 	name, _, _ := strings.Cut(t.Name, idMark)
 	return name
 }
 
-// fateText is for pictures; empty for most topics.
+// lifecycleText describes the topic's directory name and deletion state for text dumps of an image. It is empty for
+// most topics.
 func (t *Topic) fateText() (s string) {
 	if t.Directory != "" {
 		s += " in " + t.Directory
@@ -126,21 +133,22 @@ func (a *applier) applyTopicFate(r *TopicFate) error {
 	}
 	t.Name = r.Name
 	a.put(t)
-	for n := range t.Partitions { // they are indexed by its name
+	for n := range t.Partitions { // Partitions are indexed by topic name, so a rename changes all of them.
 		a.note(t.ID, kafka.PartitionIndex(n))
 	}
 	return nil
 }
 
-// Volume is how much of the cluster some topics take.
+// TopicTotals counts a set of topics, their partitions and their replicas.
 type Volume struct {
 	Topics, Partitions, Replicas int
 }
 
-// DeletedVolume is that of the deleted topics.
+// DeletedTotals returns the totals of the topics that are deleted but not yet purged.
 func (i *Image) DeletedVolume() Volume { return i.deleted }
 
-// oddKey is where Image.odd has a topic; empty: it has no place there.
+// oddKey returns the topic's key in Image.odd, which indexes topics that are deleted, have retention suspended or
+// use a special directory name. It returns "" for all other topics.
 func oddKey(t *Topic) string {
 	if t == nil || t.Directory == "" && !t.IsHeld() {
 		return ""
@@ -148,12 +156,13 @@ func oddKey(t *Topic) string {
 	return strings.ToLower(t.Dir()) + "/" + t.ID.String()
 }
 
-// indexFates brings Image.odd and the number of deleted topics up to date.
+// indexLifecycles updates the index Image.odd and the count of deleted topics for the changed topics.
 func (a *applier) indexFates() {
 	var changes []ordered.Change[string, kafka.TopicID]
 	for id, t := range a.topics {
 		old := a.old.TopicByID(id)
-		if was, is := oddKey(old), oddKey(t); was != is { // the directory never changes: one of them is empty
+		// A topic's directory name never changes, so one of the two keys is empty.
+		if was, is := oddKey(old), oddKey(t); was != is {
 			changes = append(changes, ordered.Change[string, kafka.TopicID]{Key: was + is, Value: id, Gone: is == ""})
 		}
 		if old != nil && old.Deleted != nil {
@@ -166,7 +175,7 @@ func (a *applier) indexFates() {
 	a.next.odd = ordered.With(a.next.odd, changes)
 }
 
-// Held goes over the topics that are deleted, or held after an undelete.
+// Held iterates over the topics whose retention is suspended, which includes deleted and recently undeleted topics.
 func (i *Image) Held() iter.Seq[*Topic] {
 	return func(yield func(*Topic) bool) {
 		for id := range ordered.Values(i.odd) {
@@ -177,14 +186,14 @@ func (i *Image) Held() iter.Seq[*Topic] {
 	}
 }
 
-// DeletedTopics lists them, the first that was deleted first.
+// DeletedTopics returns the topics that are deleted but not yet purged, ordered by deletion time.
 func (i *Image) DeletedTopics() []*Topic {
 	list := slices.DeleteFunc(slices.Collect(i.Held()), func(t *Topic) bool { return t.Deleted == nil })
 	slices.SortStableFunc(list, func(a, b *Topic) int { return cmp.Compare(a.Deleted.At, b.Deleted.At) })
 	return list
 }
 
-// DeletedAs goes over the deleted topics that had a name.
+// DeletedAs iterates over the deleted topics that had the given name.
 func (i *Image) DeletedAs(name string) iter.Seq[*Topic] {
 	return func(yield func(*Topic) bool) {
 		for other, t := range ordered.From(i.topics, name+idMark) {
@@ -195,7 +204,8 @@ func (i *Image) DeletedAs(name string) iter.Seq[*Topic] {
 	}
 }
 
-// IsDirectoryTaken reports whether a topic of another name has its directories under this one. Case does not count, as on macOS.
+// IsDirectoryTaken reports whether a topic with a different name uses `name` for its partition directories. The
+// comparison ignores case, as macOS file systems do.
 func (i *Image) IsDirectoryTaken(name string) bool {
 	prefix := strings.ToLower(name) + "/"
 	first := ordered.Seek(i.odd, prefix)
@@ -203,10 +213,10 @@ func (i *Image) IsDirectoryTaken(name string) bool {
 	return found && strings.HasPrefix(key, prefix)
 }
 
-// Served are the topics of an image that clients may know of: all but the deleted ones.
+// Served is the view of an image's topics that clients see. It hides deleted topics.
 type Served struct{ image *Image }
 
-// Served are those of this image.
+// Served returns the view of the image's topics that hides deleted topics.
 func (i *Image) Served() Served { return Served{i} }
 
 func unlessDeleted(t *Topic) *Topic {
@@ -216,16 +226,16 @@ func unlessDeleted(t *Topic) *Topic {
 	return t
 }
 
-// TopicByName returns the topic, nil when there is none.
+// TopicByName returns the topic, or nil if it does not exist or is deleted.
 func (s Served) TopicByName(name string) *Topic { return unlessDeleted(s.image.TopicByName(name)) }
 
-// TopicByID returns the topic, nil when there is none.
+// TopicByID returns the topic, or nil if it does not exist or is deleted.
 func (s Served) TopicByID(id kafka.TopicID) *Topic { return unlessDeleted(s.image.TopicByID(id)) }
 
-// Topics lists them in the order of their names.
+// Topics returns the topics that are not deleted, sorted by name.
 func (s Served) Topics() []*Topic {
 	return slices.DeleteFunc(s.image.Topics(), func(t *Topic) bool { return t.Deleted != nil })
 }
 
-// TopicCount is how many they are.
+// TopicCount returns the number of topics that are not deleted.
 func (s Served) TopicCount() int { return s.image.TopicCount() - s.image.deleted.Topics }

@@ -11,49 +11,54 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Rank says whether writes wait for a broker, and who has decided that. The numbers are on disk.
+// Rank says whether a broker is demoted, so that writes do not wait for it, and whether the controller or an
+// operator decided that. The numeric values are stored on disk.
 type Rank uint8
 
-// The ranks.
+// These are the demotion states of a broker.
 const (
 	Regular        Rank = 0
 	DemotedAsSlow  Rank = 1
 	DemotedByHand  Rank = 2
-	PromotedByHand Rank = 3 // like Regular, and the controller leaves it alone for PromotionLasts
-	// DemotedAsCutOff is for a broker that most others cannot reach, from LevelReach on.
+	PromotedByHand Rank = 3 // PromotedByHand is like Regular, but the controller does not demote the broker for PromotionGrace.
+	// DemotedAsCutOff marks a broker that most other brokers cannot reach. It requires LevelReach.
 	DemotedAsCutOff Rank = 4
 )
 
-// PromotionLasts is how long the controller does not demote a broker that an operator has promoted.
+// PromotionGrace is how long the controller refrains from demoting a broker after an operator has promoted it.
 const PromotionLasts = time.Hour
 
-// IsDemoted reports whether the broker leads, and is in an ISR, only where it is needed.
+// IsDemoted reports whether the rank is a demotion. A demoted broker is a leader or ISR member only where the
+// partition cannot do without it.
 func (r Rank) IsDemoted() bool { return r.IsAutomatic() || r == DemotedByHand }
 
-// IsAutomatic reports whether it is a demotion that the controller has begun, and ends.
+// IsAutomatic reports whether the rank is a demotion that the controller starts and ends by itself.
 func (r Rank) IsAutomatic() bool { return r == DemotedAsSlow || r == DemotedAsCutOff }
 
-// String is for people.
+// String returns a human-readable name of the rank.
 func (r Rank) String() string {
 	return [...]string{"regular", "demoted as slow", "demoted by hand", "promoted by hand", "demoted as cut off"}[min(r, DemotedAsCutOff)]
 }
 
-// Delays are why a broker counts as slow.
+// Delays holds the measured disk and network latencies that made a broker count as slow.
 type Delays struct {
 	Disk, Link time.Duration
-	Others     time.Duration // the median of both together, on the other brokers
+	Others     time.Duration // Others is the median of disk plus network latency on the other brokers.
 }
 
-// Demotion stands beside a broker's registration, which each of its starts replaces. It stays when the broker is back, for
-// its Probation. At most one broker is demoted.
+// Demotion is the metadata record of a broker's demotion state. It is separate from the registration, which every
+// restart replaces. The record remains after a promotion, to remember Probation. At most one broker is demoted at a
+// time.
 type Demotion struct {
 	Broker kafka.BrokerID
 	Rank   Rank
-	Since  kafka.Timestamp // it has this rank; 0 with Regular removes the record
-	// Probation is how long the broker has to be fast again, or had to the last time.
+	Since  kafka.Timestamp // Since is when the broker got this rank. A record with rank Regular and Since 0 removes the entry.
+	// Probation is how long the demoted broker must be fast before it is promoted. After a promotion it keeps the
+	// last value.
 	Probation time.Duration
 	Delays    Delays
-	// Going are other brokers that are full or wait to stop. No leader counts on them when it leaves this one out.
+	// Departing lists other brokers that have a full disk or are about to stop. Leaders do not count these brokers
+	// when they decide whether to shrink the ISR to exclude the demoted broker.
 	Going []kafka.BrokerID
 }
 
@@ -82,23 +87,24 @@ func decodeDemotion(r *bin.Reader) *Demotion {
 	return d
 }
 
-// String is one line.
+// String describes the record on one line.
 func (d *Demotion) String() string {
 	return fmt.Sprintf("broker %d is %s since %d, probation %v, delays %v, going %v", d.Broker, d.Rank, d.Since, d.Probation,
 		d.Delays, d.Going)
 }
 
-// IsWithin reports whether the rank is younger than some time. A clock that was set back makes it no younger for long.
+// IsWithin reports whether the broker got its rank less than `age` ago. It uses the absolute time difference, so
+// that setting the clock back cannot keep the result true for long.
 func (d Demotion) IsWithin(age time.Duration, now kafka.Timestamp) bool {
 	return int64(max(now-d.Since, d.Since-now)) < age.Milliseconds()
 }
 
-// IsProtected reports whether an operator's promotion still counts.
+// IsProtected reports whether an operator promoted the broker so recently that the controller may not demote it.
 func (d Demotion) IsProtected(now kafka.Timestamp) bool {
 	return d.Rank == PromotedByHand && d.IsWithin(PromotionLasts, now)
 }
 
-// DemotionOf is the rank of a broker. Most are Regular.
+// DemotionOf returns the broker's demotion state. A broker without a record has the rank Regular.
 func (i *Image) DemotionOf(id kafka.BrokerID) Demotion {
 	if d, has := ordered.Get(i.demotions, id); has {
 		return *d
@@ -106,10 +112,10 @@ func (i *Image) DemotionOf(id kafka.BrokerID) Demotion {
 	return Demotion{Broker: id}
 }
 
-// Demoted is the record of the broker that is; nil: none is.
+// Demoted returns the record of the demoted broker, or nil if no broker is demoted.
 func (i *Image) Demoted() *Demotion { return i.demoted }
 
-// IsDemoted reports whether that is this broker.
+// IsDemoted reports whether the given broker is demoted.
 func (i *Image) IsDemoted(id kafka.BrokerID) bool { return i.demoted != nil && i.demoted.Broker == id }
 
 func (a *applier) applyDemotion(r *Demotion) error {

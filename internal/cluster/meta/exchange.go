@@ -6,8 +6,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// CopiesToEndMove is how many of a target of the same size must be in sync before the old replicas go. Min ISR
-// counts only where one of those is in sync: otherwise their going stops no write.
+// InSyncToFinish returns how many target replicas must be in sync before a reassignment that keeps the replication
+// factor may remove the replicas in `going`. Min ISR applies only if one of those is in sync; otherwise removing
+// them cannot block writes.
 func (p *PartitionRecord) CopiesToEndMove(going ...kafka.BrokerID) int {
 	if !slices.ContainsFunc(going, p.InSync) {
 		return min(2, p.TargetReplicas)
@@ -15,8 +16,9 @@ func (p *PartitionRecord) CopiesToEndMove(going ...kafka.BrokerID) int {
 	return min(max(p.MinISR, 2), p.TargetReplicas)
 }
 
-// IsExchanged reports whether a move has put an in-sync replica in the place of each that leaves, and enough of its target are
-// in sync. It need not wait for the others: one on a full disk catches up only after some move has ended.
+// IsExchanged reports whether a reassignment has an in-sync replacement for each replica that it removes, and
+// enough target replicas are in sync. The reassignment need not wait for the other target replicas, because a
+// replica on a full disk may catch up only after some reassignment has finished.
 func (p *PartitionRecord) IsExchanged() bool {
 	if !p.IsReassigning() || len(p.Adding) != len(p.Removing) || p.Regrow > 0 {
 		return false

@@ -9,38 +9,43 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// FlawKey names an object of the archive. That of a point has no partition.
+// DamageKey identifies a damaged object in the archive. ID is zero if the object is a restore point.
 type FlawKey struct {
 	ID   kafka.TopicIDPartition
 	Name string
 }
 
-// FurtherFlaws is the key of the one record that stands for all flaws beyond their limit.
+// DamageOverflow is the key of the single record that represents all damaged objects beyond the limit on individual
+// records.
 var FurtherFlaws = FlawKey{Name: "further"}
 
-// IsPoint reports whether the object is a point itself.
+// IsPoint reports whether the key identifies the object of a restore point.
 func (k FlawKey) IsPoint() bool { return k.ID.TopicID.IsZero() && k != FurtherFlaws }
 
-// Compare orders keys by their partitions.
+// Compare orders keys by partition and then by object name.
 func (k FlawKey) Compare(o FlawKey) int {
 	return cmp.Or(comparePartitions(k.ID, o.ID), strings.Compare(k.Name, o.Name))
 }
 
-// Trace says how much is known of the points that list a damaged object. The numbers are on disk.
+// Trace says how precisely it is known which restore points list a damaged object. The numeric values are stored on
+// disk.
 type Trace uint8
 
-// The points from Flaw.First to below Flaw.Until list it.
+// In every trace state, the restore points numbered [DamagedObject.First, DamagedObject.Until) are known to list
+// the damaged object.
 const (
-	Untraced Trace = 1 // and any other may
-	Lasting  Trace = 2 // and any later one may
-	Bounded  Trace = 3 // and no other
+	Untraced Trace = 1 // Any other restore point may also list the object.
+	Lasting  Trace = 2 // Any later restore point may also list the object.
+	Bounded  Trace = 3 // No other restore point lists the object.
 )
 
-// Flaw is an object that was found damaged. It replaces the one with its key.
+// DamagedObject is the metadata record of an archive object that was found missing or corrupt. It replaces the
+// record with the same key.
 type Flaw struct {
 	FlawKey
-	Topic string // the name that it had
-	// These are its entry in the listing that names it, so that it can be read again.
+	Topic string // Topic is the topic's name at the time.
+	// Size, Sum, From, To and Blocks are copied from the listing that refers to the object, so that the object can
+	// be checked again.
 	Size     int
 	Sum      uint32
 	From, To kafka.Offset
@@ -48,26 +53,27 @@ type Flaw struct {
 
 	Cause, Text string
 	Found       kafka.Timestamp
-	// Version is that of the partition's manifest when it was found.
+	// Version is the version of the partition's manifest when the damage was found.
 	Version int64
-	// In is the point that it was found in. Where that was the present manifest, it has the number of the next point.
+	// In is the restore point in which the damage was found. If it was found through the current manifest, In has
+	// the number of the next restore point.
 	In           PointID
 	Trace        Trace
-	First, Until int64 // numbers in the generation of In
+	First, Until int64 // First and Until are restore point numbers in the generation of In.
 }
 
-// IsChunk reports whether the object has records, and is no list of others.
+// IsChunk reports whether the object holds record batches, as opposed to a list of other objects.
 func (f *Flaw) IsChunk() bool { return f.Blocks > 0 }
 
-// IsManifest reports whether it is one.
+// IsManifest reports whether the damaged object is a partition's manifest.
 func (f *Flaw) IsManifest() bool { return !f.ID.TopicID.IsZero() && f.To == 0 }
 
-// Spoils reports whether a point is known to list it.
+// IsListedBy reports whether the restore point is known to list the damaged object.
 func (f *Flaw) Spoils(id PointID) bool {
 	return f.FlawKey != FurtherFlaws && id.Generation == f.In.Generation && f.First <= id.Number && id.Number < f.Until
 }
 
-// MaySpoil reports whether a point is not known to be free of it.
+// MayBeListedBy reports whether the restore point lists or might list the damaged object.
 func (f *Flaw) MaySpoil(id PointID) bool {
 	first, until := f.doubts()
 	return id.Generation == f.In.Generation && first <= id.Number && id.Number < until
@@ -84,19 +90,21 @@ func (f *Flaw) doubts() (first, until int64) {
 	return f.First, f.Until
 }
 
-// RemoveFlaw ends one: the object can be read again, or no kept point lists it.
+// RemoveDamage is the metadata record that removes a DamagedObject, because the object is readable again or no
+// retained restore point lists it.
 type RemoveFlaw struct{ FlawKey }
 
-// Flaws goes over all, in the order of their keys.
+// DamagedObjects iterates over all damaged archive objects in key order.
 func (i *Image) Flaws() iter.Seq[*Flaw] { return ordered.Values(i.backups.flaws) }
 
-// Flaw is nil for an object of which no damage is known.
+// DamagedObject returns the record for the key, or nil if the object is not known to be damaged.
 func (i *Image) Flaw(key FlawKey) *Flaw {
 	f, _ := ordered.Get(i.backups.flaws, key)
 	return f
 }
 
-// FlawsOf lists those of a partition. The zero value has those of points.
+// DamagedObjectsOf returns the damaged archive objects of a partition. With a zero id, it returns the damaged
+// objects of restore points.
 func (i *Image) FlawsOf(id kafka.TopicIDPartition) (all []*Flaw) {
 	for key, f := range ordered.From(i.backups.flaws, FlawKey{ID: id}) {
 		if key.ID != id {
@@ -107,7 +115,8 @@ func (i *Image) FlawsOf(id kafka.TopicIDPartition) (all []*Flaw) {
 	return all
 }
 
-// UnreadablePoint is the number of the newest kept point whose own object is damaged; 0: there is none.
+// UnreadablePoint returns the number of the newest retained restore point whose own object is damaged, or 0 if
+// there is none.
 func (i *Image) UnreadablePoint() (number int64) {
 	for _, f := range i.FlawsOf(kafka.TopicIDPartition{}) {
 		if f.IsPoint() && f.In.Generation == i.Archive().Generation && i.Archive().Keeps(f.In) {
@@ -117,10 +126,11 @@ func (i *Image) UnreadablePoint() (number int64) {
 	return number
 }
 
-// HasExpired reports whether a point lies below the horizon. One of a later generation does not.
+// HasExpired reports whether the restore point is older than the oldest retained point. A point of a later
+// generation has not expired.
 func (a *Archive) HasExpired(id PointID) bool { return !a.Keeps(id) && id.Generation <= a.Generation }
 
-// Keeps reports whether a point has not expired.
+// Keeps reports whether the archive still retains the restore point.
 func (a *Archive) Keeps(id PointID) bool {
 	return a.Horizon == 0 || id.Generation == a.Generation && id.Number >= a.Horizon
 }

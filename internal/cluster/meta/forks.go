@@ -6,8 +6,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// ForkedAt is the first leader epoch after the last recovery that may have put another log in the place of the one that had led.
-// Earlier leaders may have had other records from Forced.Cut on. It is 0 if there was none.
+// ForkedAt returns the first leader epoch after the last forced recovery that may have replaced the leader's log
+// with a different log, or 0 if there was none. Leaders of earlier epochs may have had different records from
+// offset Forced.Cut on.
 func (i *Image) ForkedAt(p *PartitionRecord) kafka.LeaderEpoch {
 	if p.Forced != nil && i.hasOnlyLostItsTail(p) {
 		return p.Forced.ForkedBefore
@@ -15,16 +16,18 @@ func (i *Image) ForkedAt(p *PartitionRecord) kafka.LeaderEpoch {
 	return p.Forced.LostAt()
 }
 
-// hasOnlyLostItsTail reports whether the last recovery was that of an only copy which went on by itself. No other log has led there.
-// In page-cache mode that happens at every power cut, and Cut is the lowest of them all.
+// hasOnlyLostItsTail reports whether the partition's last recovery was a sole replica resuming after losing its
+// tail, so that no different log took over. In page-cache mode this happens at every power failure, and Forced.Cut
+// is the lowest offset of all these recoveries.
 func (i *Image) hasOnlyLostItsTail(p *PartitionRecord) bool {
 	return len(p.Replicas) == 1 && slices.ContainsFunc(i.Losses(), func(x *Incident) bool {
 		return x.At == p.Forced.At && (x.Cause == RecordsLost || x.Cause == CacheLost)
 	})
 }
 
-// CutSince is the lowest offset from which a forced recovery or a forced promotion since a time may have given a partition other
-// records than groups had read.
+// TruncatedSince returns the lowest offset from which the partition may hold different records than consumer groups
+// have read, because of a forced recovery or forced promotion at or after `since`. The second result is false if
+// there was no such event.
 func (i *Image) CutSince(id kafka.TopicIDPartition, since kafka.Timestamp) (cut kafka.Offset, isCut bool) {
 	p, exists := i.Partition(id)
 	if !exists {

@@ -7,21 +7,23 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// FormerDirectory is a data directory that a broker has not registered with since, and the last start that it did.
+// FormerDirectory is a data directory that a broker used before its current one. Starts is the last start number
+// that the broker registered with that directory.
 type FormerDirectory struct {
 	ID     kafka.DirectoryID
 	Starts uint64
 }
 
-// FormerMax bounds those of one broker.
+// FormerMax is the maximum number of former data directories remembered per broker.
 const FormerMax = 8
 
-// HadDirectory reports whether the directory is a former one of the broker.
+// HadDirectory reports whether `id` is one of the broker's former data directories.
 func (b *Broker) HadDirectory(id kafka.DirectoryID) bool {
 	return slices.ContainsFunc(b.Former, func(f FormerDirectory) bool { return f.ID == id })
 }
 
-// StartsOf is the last start that the broker has registered of a directory, a former one too.
+// StartsOf returns the last start number that the broker registered with a current or former data directory.
+// `known` is false for any other directory.
 func (b *Broker) StartsOf(id kafka.DirectoryID) (starts uint64, known bool) {
 	for _, f := range b.Former {
 		if f.ID == id {
@@ -43,7 +45,7 @@ func decodeFormer(r *bin.Reader) (list []FormerDirectory) {
 	for range count(r, FormerMax, 17) {
 		list = append(list, FormerDirectory{ID: kafka.DirectoryID(r.UUID()), Starts: r.Uvarlong()})
 	}
-	if r.OK() && len(list) == 0 { // an earlier version holds that
+	if r.OK() && len(list) == 0 { // An empty list must be encoded with an earlier record version.
 		r.Fail(errValue)
 	}
 	return list

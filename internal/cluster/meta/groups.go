@@ -8,13 +8,14 @@ import (
 	"holdfast/internal/platform/ordered"
 )
 
-// GroupConfigs goes over the groups for which something was set, in the order of their names.
+// GroupConfigs iterates over the groups that have their own settings, sorted by name.
 func (i *Image) GroupConfigs() iter.Seq2[string, map[string]string] { return ordered.All(i.groups) }
 
-// GroupConfigCount is how many they are.
+// GroupConfigCount returns the number of groups that have their own settings.
 func (i *Image) GroupConfigCount() int { return i.groups.Len() }
 
-// applyGroupConfig takes any name: groups live in their own topic, and have their settings before and after.
+// applyGroupConfig applies a setting of a group without checking that the group exists. Groups are stored in
+// __consumer_offsets, and their settings may predate and outlive them.
 func (a *applier) applyGroupConfig(r *Config) error {
 	if level := a.next.cluster.FeatureLevel; level < LevelTransactions {
 		return fmt.Errorf("settings of a group at feature level %d: %w", level, errLevel)
@@ -31,7 +32,7 @@ func (a *applier) applyGroupConfig(r *Config) error {
 	return nil
 }
 
-// isSameGroups compares the settings of groups in two images.
+// isSameGroups reports whether two images have the same group settings.
 func isSameGroups(from, to *Image) bool {
 	for name, settings := range ordered.All(from.groups) {
 		if !maps.Equal(settings, to.Config(GroupResource(name))) {

@@ -9,47 +9,51 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// The loss ledger is two rings of incidents: one for losses and forced decisions, one for
-// destructive changes. In a single ring, the topics that a test suite deletes would push out the
-// only loss.
+// The loss ledger consists of two ring buffers of entries (incidents): one for data losses and forced decisions,
+// and one for destructive changes. In a single ring, the topic deletions of a test suite could push out the only
+// real loss.
 
-// RingSize is how many incidents each ring keeps. It is part of the format: every broker has to
-// drop the same ones.
+// RingSize is the number of entries in each of the loss ledger's two rings. It is part of the metadata format,
+// because every broker must drop the same entries.
 const RingSize = 500
 
-// Cause says what an incident was. The numbers are on disk.
+// Cause is the kind of a loss ledger entry. The numeric values are stored on disk.
 type Cause uint8
 
-// The causes of the first ring.
+// These causes are data losses and forced decisions, which go into the loss ledger's first ring.
 const (
-	// RecordsLost: the only copy of a partition lacks acknowledged records, and goes on.
+	// RecordsLost means that a partition continues without acknowledged records, for example because its only
+	// replica lost them.
 	RecordsLost Cause = 1
-	// CacheLost: the same for a topic in page-cache mode, which may lack them after a crash.
+	// CacheLost means that the only replica of a partition in page-cache mode may have lost acknowledged records in
+	// a crash.
 	CacheLost Cause = 2
-	// RecordsGivenUp: an operator goes on without records that no replica can read.
+	// RecordsDeclaredLost means that an operator chose to continue without records that no replica can read.
 	RecordsGivenUp Cause = 3
-	// RecoveryForced: an operator has chosen a leader that may lack records.
+	// RecoveryForced means that an operator chose a leader that may lack records.
 	RecoveryForced Cause = 4
-	// ClusterRecovered: an operator has founded the cluster anew from what survived.
+	// ClusterRecovered means that an operator rebuilt the cluster from a surviving data directory.
 	ClusterRecovered Cause = 5
-	// EarlierLosses stands for losses that nobody had accepted when the ring overflowed.
+	// EarlierLosses is a summary of unaccepted losses that were merged when the ring overflowed.
 	EarlierLosses Cause = 6
-	// TailSetAside: a follower has cut records of which nobody knows whether they were acknowledged. From LevelKeepsKnown on.
+	// TailSetAside means that a follower saved and truncated records that may have been acknowledged. It requires
+	// LevelKeepsKnown.
 	TailSetAside Cause = 11
-	// These point to the ranges that are stored with the mirrors of a link; see RangeCause. From LevelCutover on.
+	// The Mirror causes point to loss ranges that are stored with a link's mirror topics; see RangeCause. They
+	// require LevelCutover.
 	MirrorSkipped    Cause = 12
 	MirrorUnchecked  Cause = 13
 	MirrorTombstones Cause = 14
 	MirrorLate       Cause = 15
 )
 
-// The causes of the second ring.
+// These causes are destructive changes, which go into the loss ledger's second ring.
 const (
 	TopicDeleted      Cause = 7
 	PolicyShortened   Cause = 8
 	DirectoryReplaced Cause = 9
-	TopicPurged       Cause = 10 // from LevelUndelete on
-	SchemaErased      Cause = 16 // from LevelSchemas on
+	TopicPurged       Cause = 10 // TopicPurged requires LevelUndelete.
+	SchemaErased      Cause = 16 // SchemaErased requires LevelSchemas.
 )
 
 var causeNames = map[Cause]string{
@@ -60,58 +64,61 @@ var causeNames = map[Cause]string{
 	MirrorSkipped: "mirror-skipped", MirrorUnchecked: "mirror-unchecked", MirrorTombstones: "mirror-tombstones", MirrorLate: "mirror-late",
 }
 
-// String is the name that users see.
+// String returns the name of the cause as shown to users.
 func (c Cause) String() string { return cmp.Or(causeNames[c], "unknown") }
 
-// IsLoss reports whether a partition went on without acknowledged records, or may have.
+// IsLoss reports whether the cause means that a partition lost, or may have lost, acknowledged records.
 func (c Cause) IsLoss() bool { return c < TopicDeleted || c >= TailSetAside && c != SchemaErased }
 
-// needsAcceptance is false where an operator has decided it, or has chosen the page cache.
+// needsAcceptance reports whether an operator must acknowledge an entry with this cause. That is not needed if the
+// operator made the decision or chose page-cache mode.
 func (c Cause) needsAcceptance() bool {
 	return c == RecordsLost || c == EarlierLosses || c == TailSetAside
 }
 
-// NextIncident in Incident.Number stands for the next free number.
+// NextIncident is a placeholder for Incident.Number. Applying the record replaces it with the next free number.
 const NextIncident = 0
 
-// Incident is one entry of the loss ledger. Whoever makes one calls Fitted.
+// Incident is one entry of the loss ledger, the cluster's list of data losses and destructive changes. Call Clipped
+// before writing it to the metadata log.
 type Incident struct {
-	// Number counts from 1, through both rings. In an image it is never NextIncident.
+	// Number identifies the entry. Numbers start at 1 and are shared by both rings. In an image, Number is never
+	// NextIncident.
 	Number int64
 	Cause  Cause
 	Statement
-	// Partitions is how many were affected; Ranges names only the first.
+	// Partitions is the number of affected partitions. Ranges lists only as many of them as fit in the record.
 	Partitions int
 	Ranges     []Range
-	// Folded is how many losses an incident of EarlierLosses stands for; otherwise 0.
+	// Folded is the number of losses merged into an EarlierLosses entry. It is 0 for other causes.
 	Folded int64
-	// Accepted is nil until an operator accepts a loss that needs it.
+	// Accepted is nil until an operator acknowledges the loss.
 	Accepted *Statement
 }
 
-// Statement is who did something, when and why.
+// Attribution records who did something, when and why.
 type Statement struct {
 	At     kafka.Timestamp
-	By     kafka.Principal // empty: nobody asked for it, or it is not known who
+	By     kafka.Principal // By is empty if no user requested the action or the user is unknown.
 	Reason string
 }
 
-// EveryPartition in Range.Partition stands for the whole topic.
+// EveryPartition is the value of Range.Partition that means the whole topic.
 const EveryPartition kafka.PartitionIndex = -1
 
-// Range is the offsets [From, To) of a partition. An end that is not known is NoOffset.
+// Range is the offset range [From, To) of a partition. An unknown bound is NoOffset.
 type Range struct {
 	Topic     string
 	Partition kafka.PartitionIndex
 	From, To  kafka.Offset
 }
 
-// WholeTopic is the range of everything in a topic.
+// WholeTopic returns the Range that covers all partitions and offsets of a topic.
 func WholeTopic(name string) Range {
 	return Range{Topic: name, Partition: EveryPartition, From: kafka.NoOffset, To: kafka.NoOffset}
 }
 
-// String is "orders", "orders-0", "orders-0 from offset 7" or "orders-0 offsets 7 to 9".
+// String formats the range as "orders", "orders-0", "orders-0 from offset 7" or "orders-0 offsets 7 to 9".
 func (r Range) String() string {
 	switch {
 	case r.Partition == EveryPartition:
@@ -124,7 +131,7 @@ func (r Range) String() string {
 	return fmt.Sprintf("%s-%d offsets %d to %d", r.Topic, r.Partition, r.From, r.To-1)
 }
 
-// Add counts one more partition, and names it.
+// Add adds one affected partition and its offset range to the entry.
 func (x *Incident) Add(r Range) {
 	x.Partitions++
 	x.Ranges = append(x.Ranges, r)
@@ -133,10 +140,10 @@ func (x *Incident) Add(r Range) {
 // IsOpen reports whether the incident is a loss that waits for an operator to accept it.
 func (x *Incident) IsOpen() bool { return x.Cause.needsAcceptance() && x.Accepted == nil }
 
-// losses is how many incidents this one stands for.
+// losses returns the number of losses that the entry represents, which is more than 1 if entries were merged.
 func (x *Incident) losses() int64 { return max(1, x.Folded) }
 
-// String is one line.
+// String describes the entry on one line.
 func (x *Incident) String() string {
 	s := fmt.Sprintf("incident %d %s at %d by %q: %q, %d partitions %v", x.Number, x.Cause, x.At, x.By, x.Reason, x.Partitions, x.Ranges)
 	if x.Folded > 0 {
@@ -148,15 +155,15 @@ func (x *Incident) String() string {
 	return s
 }
 
-// Bounds in bytes that keep an incident below 1 KB, also once it is accepted.
+// These byte limits keep a loss ledger entry below 1 KB, even after it is accepted.
 const (
 	principalMax    = 128
 	reasonMax       = 256
 	AcceptReasonMax = 128
-	rangesBytesMax  = 300 // the longest name of a topic fits
+	rangesBytesMax  = 300 // This fits the longest topic name.
 )
 
-// Fitted returns the incident with its texts and its ranges cut to what a record may hold.
+// Clipped returns a copy of the entry with its texts and ranges shortened to the limits of the record format.
 func (x Incident) Fitted() *Incident {
 	x.Statement = x.fitted(reasonMax)
 	var encoded []byte
@@ -175,7 +182,7 @@ func (s Statement) fitted(most int) Statement {
 	return Statement{At: s.At, By: kafka.Principal(cutText(string(s.By), principalMax)), Reason: cutText(s.Reason, most)}
 }
 
-// cutText leaves valid UTF-8 of at most so many bytes.
+// clipText returns s as valid UTF-8 of at most `most` bytes. Shortened text ends with "...".
 func cutText(s string, most int) string {
 	const more = "..."
 	if s = strings.ToValidUTF8(s, "?"); len(s) <= most {
@@ -184,38 +191,40 @@ func cutText(s string, most int) string {
 	return strings.ToValidUTF8(s[:most-len(more)], "") + more
 }
 
-// Acceptance says that an operator has seen a loss that was open.
+// Acceptance is the metadata record with which an operator acknowledges an open entry of the loss ledger.
 type Acceptance struct {
 	Number int64
 	Statement
 }
 
-// Fitted returns the acceptance with its texts cut to what a record may hold.
+// Clipped returns a copy of the acceptance with its texts shortened to the limits of the record format.
 func (c Acceptance) Fitted() *Acceptance {
 	c.Statement = c.fitted(AcceptReasonMax)
 	return &c
 }
 
-// incidents are the two rings, each the oldest first. The lists are replaced, never changed.
+// incidents holds the loss ledger's two rings, each ordered oldest first. The slices are replaced, never modified
+// in place.
 type incidents struct {
 	losses, changes []*Incident
-	last            int64 // the number of the newest, which no ring drops
+	last            int64 // last is the number of the newest entry, which is always still in its ring.
 }
 
-// Incidents lists both rings in the order of their numbers.
+// Incidents returns all entries of the loss ledger, sorted by number.
 func (i *Image) Incidents() []*Incident {
 	all := slices.Concat(i.incidents.losses, i.incidents.changes)
 	slices.SortFunc(all, func(a, b *Incident) int { return cmp.Compare(a.Number, b.Number) })
 	return all
 }
 
-// Losses lists the first ring, the oldest first.
+// Losses returns the loss ledger's entries for data losses and forced decisions, oldest first.
 func (i *Image) Losses() []*Incident { return i.incidents.losses }
 
-// LastIncident is the number of the newest incident, and so how many there ever were.
+// LastIncident returns the number of the newest loss ledger entry, which is also the total number of entries ever
+// added.
 func (i *Image) LastIncident() int64 { return i.incidents.last }
 
-// OpenLosses is how many losses wait for an operator to accept them.
+// OpenLosses returns the number of losses that an operator has yet to accept.
 func (i *Image) OpenLosses() (n int64) {
 	for _, x := range i.incidents.losses {
 		if x.IsOpen() {
@@ -244,8 +253,9 @@ func (a *applier) applyIncident(r *Incident) error {
 	return nil
 }
 
-// roomForLoss returns a copy of the ring with a free place. The oldest incident that is not open
-// goes. Where all are open, the two oldest become one, which is open too: no loss vanishes unseen.
+// roomForLoss returns a copy of the ring with room for one more entry. It drops the oldest entry that is not
+// waiting for acceptance. If all entries are waiting, it merges the two oldest into one open entry, so that no loss
+// disappears unseen.
 func roomForLoss(ring []*Incident) []*Incident {
 	ring = slices.Clone(ring)
 	if len(ring) < RingSize {
@@ -255,7 +265,8 @@ func roomForLoss(ring []*Incident) []*Incident {
 		return slices.Delete(ring, at, at+1)
 	}
 	first, second := ring[0], ring[1]
-	// It takes the later number: whoever accepts the earlier one has not seen all of it.
+	// The merged entry takes the later number, because an operator who accepts the earlier number has not seen both
+	// losses.
 	ring[1] = Incident{Number: second.Number, Cause: EarlierLosses, Statement: Statement{At: first.At},
 		Partitions: int(min(int64(first.Partitions)+int64(second.Partitions), partitionsMax)),
 		Ranges:     slices.Concat(first.Ranges, second.Ranges), Folded: first.losses() + second.losses()}.Fitted()
@@ -276,7 +287,8 @@ func (a *applier) applyAcceptance(r *Acceptance) error {
 	return nil
 }
 
-// isSameIncidents compares the rings of two images of one cluster. Incidents are only added, and accepted.
+// isSameIncidents reports whether two images of the same cluster have the same loss ledger. Comparing counts is
+// enough, because entries are only added or accepted.
 func isSameIncidents(from, to *Image) bool {
 	return from.LastIncident() == to.LastIncident() && from.OpenLosses() == to.OpenLosses()
 }

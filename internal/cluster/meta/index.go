@@ -10,11 +10,11 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// MinISRKey is the setting of a topic that says how many replicas a write needs.
+// MinISRKey is the name of the topic setting for the minimum number of in-sync replicas.
 const MinISRKey = "min.insync.replicas"
 
-// TopicsBelow is how many topics have a replication factor below the given one, and no
-// min.insync.replicas of their own.
+// TopicsBelow returns the number of topics that have a replication factor below `factor` and do not set
+// min.insync.replicas themselves.
 func (i *Image) TopicsBelow(factor int) (n int) {
 	for _, topics := range i.factors[:max(0, min(factor, len(i.factors)))] {
 		n += topics
@@ -22,8 +22,8 @@ func (i *Image) TopicsBelow(factor int) (n int) {
 	return n
 }
 
-// WithoutSpareCopy goes over the served topics whose first partition needs every one of its replicas for a write, in the
-// order of their names. It costs nothing for the others.
+// NeedingAllReplicas iterates, in name order, over the non-deleted topics whose first partition needs all of its
+// replicas in sync to accept a write. It uses an index and does not visit other topics.
 func (i *Image) WithoutSpareCopy() iter.Seq[*Topic] {
 	return func(yield func(*Topic) bool) {
 		for name := range ordered.All(i.tight) {
@@ -34,13 +34,13 @@ func (i *Image) WithoutSpareCopy() iter.Seq[*Topic] {
 	}
 }
 
-// Share is what is assigned to a broker.
+// BrokerLoad counts the replicas and preferred leaderships that are assigned to a broker.
 type Share struct {
 	Replicas  int
-	Preferred int // partitions of which it is the first replica, without those of deleted topics
+	Preferred int // Preferred is the number of partitions whose preferred leader is the broker, excluding deleted topics.
 }
 
-// ShareOf says that of one broker.
+// LoadOf returns the number of replicas and preferred leaderships assigned to the broker.
 func (i *Image) ShareOf(id kafka.BrokerID) Share { return i.shares[id] }
 
 // ReplicaCount is the number of replicas of all partitions.
@@ -51,8 +51,8 @@ func (i *Image) ReplicaCount() (n int) {
 	return n
 }
 
-// Folded is what the names of two topics must not have in common: metrics write both '.' and
-// '_' as '_'.
+// Folded returns the topic name with '.' replaced by '_'. No two topics may have the same folded name, because
+// metric names do not distinguish these characters.
 func Folded(name string) string { return strings.ReplaceAll(name, ".", "_") }
 
 // TopicLike returns the topic whose name has the same Folded form, nil when there is none.
@@ -63,9 +63,9 @@ func (i *Image) TopicLike(name string) *Topic {
 	return i.TopicByName(Folded(name))
 }
 
-// index brings what the methods above say up to date with the changed topics.
+// index updates the image's derived indexes and counts for the topics that the metadata entry changed.
 func (a *applier) index() {
-	for id, indexes := range a.changed { // each partition counts once
+	for id, indexes := range a.changed { // Deduplicate the changed partitions.
 		slices.Sort(indexes)
 		a.changed[id] = slices.Compact(indexes)
 	}
@@ -80,9 +80,10 @@ func (a *applier) index() {
 	a.indexFates()
 }
 
-// indexNames is for TopicLike. One entry may remove a topic and make one with a like name.
+// indexNames updates the index of folded topic names that TopicLike uses. One metadata entry may remove a topic and
+// create another with the same folded name.
 func (a *applier) indexNames() {
-	names := map[string]string{} // empty: gone
+	names := map[string]string{} // An empty value means removal.
 	for name, t := range a.names {
 		switch was := a.old.TopicByName(name) != nil; {
 		case !strings.Contains(name, "."):
@@ -99,7 +100,7 @@ func (a *applier) indexNames() {
 	a.next.dotted = ordered.With(a.next.dotted, changes)
 }
 
-// indexTight is for WithoutSpareCopy.
+// indexNeedingAll updates the index of topics that NeedingAllReplicas iterates over.
 func (a *applier) indexTight() {
 	var changes []ordered.Change[string, struct{}]
 	for name, t := range a.names {
@@ -111,7 +112,8 @@ func (a *applier) indexTight() {
 	a.next.tight = ordered.With(a.next.tight, changes)
 }
 
-// count counts a topic, or counts it no more.
+// countFactor adds n (1 or -1) to the count of topics with t's replication factor. It ignores deleted topics and
+// topics that set their own min ISR.
 func (a *applier) count(t *Topic, n int) {
 	if t == nil || t.Deleted != nil || t.hasOwnMinISR() {
 		return

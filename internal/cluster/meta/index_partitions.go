@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// partitionSet names partitions of an image, in the order of topic names and indexes.
+// partitionSet is a set of partitions, ordered by topic name and partition index.
 type partitionSet = ordered.Map[kafka.TopicPartition, struct{}]
 
 type setChange = ordered.Change[kafka.TopicPartition, struct{}]
@@ -38,30 +38,32 @@ func (i *Image) partitionsIn(set partitionSet) iter.Seq2[*Topic, Partition] {
 	}
 }
 
-// isUnsettled reports whether a partition is not as it is meant to be. p may be nil.
+// isUnsettled reports whether the partition is under-replicated, is not led by its preferred leader, is changing
+// its replicas, or spans fewer racks than it should. p may be nil.
 func (p *PartitionRecord) isUnsettled() bool {
 	return p != nil && (len(p.ISR) != len(p.Replicas) || p.Leader != p.Replicas[0] || p.isReshaping() || p.Narrowed)
 }
 
-// isReshaping reports whether a partition is to have other replicas. p may be nil.
+// isReshaping reports whether the partition is being reassigned or must regain replicas after a cluster recovery. p
+// may be nil.
 func (p *PartitionRecord) isReshaping() bool { return p != nil && (p.IsReassigning() || p.Regrow != 0) }
 
-// Unsettled goes over the partitions of which something is not as it is meant to be, in the
-// order of topic names and indexes: a replica is not in sync, comes or goes, another than the
-// preferred one leads, or none, or there are fewer copies or racks than before a loss.
-// It costs nothing for the others.
+// Unsettled iterates over the partitions that are not in their intended state, ordered by topic name and index.
+// These partitions have an out-of-sync replica, a reassignment in progress, no leader or a non-preferred leader, or
+// fewer replicas or racks than before a failure. It uses an index and does not visit other partitions.
 func (i *Image) Unsettled() iter.Seq2[*Topic, Partition] { return i.partitionsIn(i.unsettled) }
 
-// Reshaping is that part of Unsettled which is being reassigned, or has copies to get back after a recovery of the cluster.
+// Reshaping iterates over the partitions that are being reassigned or must regain replicas after a cluster
+// recovery. They are a subset of Unsettled.
 func (i *Image) Reshaping() iter.Seq2[*Topic, Partition] { return i.partitionsIn(i.reshaping) }
 
-// Hosted goes over the partitions that have a replica on the broker, in the order of topic names and indexes. Those of deleted topics
-// are among them. It costs nothing for the others.
+// Hosted iterates over the partitions that have a replica on the broker, including those of deleted topics, ordered
+// by topic name and index. It uses an index and does not visit other partitions.
 func (i *Image) Hosted(id kafka.BrokerID) iter.Seq2[*Topic, Partition] {
 	return i.partitionsIn(i.hosted[id])
 }
 
-// minISRGroup is those partitions of a topic that have one replication factor and one min ISR.
+// minISRGroup identifies the partitions of one topic that share a replication factor and a min ISR.
 type minISRGroup struct {
 	factor, minISR int
 	topic          string
@@ -71,7 +73,8 @@ func (g minISRGroup) compare(h minISRGroup) int {
 	return cmp.Or(cmp.Compare(g.factor, h.factor), cmp.Compare(g.minISR, h.minISR), cmp.Compare(g.topic, h.topic))
 }
 
-// groupOf is zero where the default of min ISR does not count. p may be nil.
+// groupOf returns the partition's minISRGroup, or the zero value if the default min ISR does not apply to the
+// partition. p may be nil.
 func groupOf(t *Topic, p *PartitionRecord) minISRGroup {
 	if p == nil || p.Regrow != 0 || t.hasOwnMinISR() {
 		return minISRGroup{}
@@ -84,8 +87,8 @@ func (t *Topic) hasOwnMinISR() bool {
 	return own
 }
 
-// OffDefaultMinISR goes over the partitions that go by the default of min ISR, and have another value than byDefault gives for their
-// replication factor. It costs nothing for topics without such a partition.
+// OffDefaultMinISR iterates over the partitions that should use the default min ISR but whose current value differs
+// from byDefault(replication factor). It does not visit topics without such a partition.
 func (i *Image) OffDefaultMinISR(byDefault func(factor int) int) iter.Seq2[*Topic, Partition] {
 	return func(yield func(*Topic, Partition) bool) {
 		groups := ordered.Seek(i.minISRs, minISRGroup{})
@@ -104,19 +107,21 @@ func (i *Image) OffDefaultMinISR(byDefault func(factor int) int) iter.Seq2[*Topi
 	}
 }
 
-// reindexing gathers what an entry changes in the indexes of partitions.
+// indexUpdate collects the changes that one metadata entry makes to the partition indexes.
 type reindexing struct {
 	*applier
 	unsettled, reshaping []setChange
 	hosted               map[kafka.BrokerID][]setChange
-	minISRs              map[minISRGroup]int // partitions more than before
+	minISRs              map[minISRGroup]int // minISRs is the change in the number of partitions in each group.
 	shares               map[kafka.BrokerID]Share
 }
 
-// indexPartitions goes by names, as the indexes do: after one entry a name may be that of another topic.
+// indexPartitions updates the partition indexes. It works by topic name, as the indexes do, because one metadata
+// entry can give a name to a different topic.
 func (a *applier) indexPartitions() {
 	x := reindexing{applier: a, hosted: map[kafka.BrokerID][]setChange{}, minISRs: map[minISRGroup]int{}}
-	for _, name := range slices.Sorted(maps.Keys(a.names)) { // changes that are in order need no sorting
+	// Visiting names in order produces changes that are already sorted.
+	for _, name := range slices.Sorted(maps.Keys(a.names)) {
 		old, next := a.old.TopicByName(name), a.names[name]
 		if old != nil && next != nil && old.ID == next.ID && old.hasOwnMinISR() == next.hasOwnMinISR() {
 			for _, n := range a.changed[next.ID] {
@@ -131,7 +136,7 @@ func (a *applier) indexPartitions() {
 	x.store()
 }
 
-// recordOf is nil where there is no such topic or partition.
+// recordOf returns partition n of the topic, or nil if the topic or partition does not exist.
 func recordOf(t *Topic, n kafka.PartitionIndex) *PartitionRecord {
 	if int(n) >= partitionsOf(t) {
 		return nil
@@ -146,7 +151,8 @@ func replicasOf(p *PartitionRecord) []kafka.BrokerID {
 	return p.Replicas
 }
 
-// compare notes the difference of one partition between the topics that have its name before and after the entry.
+// compare collects the index changes for one partition. `old` and `next` are the topics that have the name at.Topic
+// before and after the metadata entry.
 func (x *reindexing) compare(at kafka.TopicPartition, old, next *Topic) {
 	was, is := recordOf(old, at.Partition), recordOf(next, at.Partition)
 	if was.isUnsettled() != is.isUnsettled() {
@@ -160,7 +166,8 @@ func (x *reindexing) compare(at kafka.TopicPartition, old, next *Topic) {
 		x.minISRs[to]++
 	}
 	from, to := replicasOf(was), replicasOf(is)
-	if slices.Equal(from, to) { // the name says whether a topic is deleted, so the shares stay
+	// The broker loads are unchanged. Deleting a topic renames it, so the deletion state cannot differ here.
+	if slices.Equal(from, to) {
 		return
 	}
 	x.share(old, from, -1)
@@ -169,7 +176,8 @@ func (x *reindexing) compare(at kafka.TopicPartition, old, next *Topic) {
 	x.host(to, from, setChange{Key: at})
 }
 
-// host notes a change for those of the brokers that are not among the others.
+// updateHosted queues `change` for the per-broker partition index of every broker in `brokers` that is not in
+// `others`.
 func (x *reindexing) host(brokers, others []kafka.BrokerID, change setChange) {
 	for _, id := range brokers {
 		if !slices.Contains(others, id) {
@@ -178,7 +186,7 @@ func (x *reindexing) host(brokers, others []kafka.BrokerID, change setChange) {
 	}
 }
 
-// share counts the replicas of a partition, or counts them no more.
+// countLoad adds n (1 or -1) to the replica and preferred leader counts of the brokers in `replicas`.
 func (x *reindexing) share(t *Topic, replicas []kafka.BrokerID, n int) {
 	if len(replicas) == 0 {
 		return
@@ -211,7 +219,7 @@ func (x *reindexing) store() {
 		groups = append(groups, ordered.Change[minISRGroup, int]{Key: g, Value: had + more, Gone: had+more == 0})
 	}
 	next.minISRs = ordered.With(next.minISRs, groups)
-	if x.shares == nil { // no replica has come or gone
+	if x.shares == nil { // No replica was added or removed.
 		return
 	}
 	next.shares, next.hosted = x.shares, map[kafka.BrokerID]partitionSet{}

@@ -2,13 +2,14 @@ package meta
 
 import "holdfast/internal/protocol/kafka"
 
-// IsInternal is kafka.IsInternalTopic, but for a topic __schemas that a client has made below LevelSchemas. Another registry
-// may keep its schemas there, and goes on working.
+// IsInternal reports whether the name is that of an internal topic. Below LevelSchemas, __schemas counts as a
+// client's topic, so that an external schema registry that uses it keeps working.
 func (i *Image) IsInternal(name string) bool {
 	return kafka.IsInternalTopic(name) && (name != kafka.SchemasTopic || i.FeatureLevel() >= LevelSchemas)
 }
 
-// InternalTopic is TopicByName for a coordinator, which must not load such a topic.
+// InternalTopic returns an internal topic for a coordinator to load, or nil if it does not exist. It also returns
+// nil for a __schemas topic that belongs to a client.
 func (i *Image) InternalTopic(name string) *Topic {
 	if name == kafka.SchemasTopic && !i.IsInternal(name) {
 		return nil

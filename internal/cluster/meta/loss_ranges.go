@@ -12,32 +12,39 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// RangeCause says what is known of some offsets of a mirror. The numbers are on disk.
+// RangeCause says why a mirror topic lacks, or may differ from, a range of the source's offsets. The numeric values
+// are stored on disk.
 type RangeCause uint8
 
-// The causes of ranges.
+// These are the causes of a mirror's loss ranges.
 const (
-	// RangeEarlier: the source had deleted them when the mirror was made. That is no loss.
+	// RangeEarlier marks offsets that the source had already deleted when the mirror was created. They are not a
+	// loss.
 	RangeEarlier RangeCause = 1
-	// RangeSkipped: the source deleted them before they were copied.
+	// RangeSkipped marks offsets that the source deleted before the mirror copied them.
 	RangeSkipped RangeCause = 2
-	// RangeUnchecked: the source no longer had the copy's last record, so it may have had other records than these.
+	// RangeUnchecked marks copied records that could not be checked, because the source no longer had the mirror's
+	// last record. The source may have had different records at these offsets.
 	RangeUnchecked RangeCause = 3
-	// RangeTombstones: the source may have removed tombstones there before they were copied.
+	// RangeTombstones marks offsets at which the source may have removed tombstones before the mirror copied them.
 	RangeTombstones RangeCause = 4
-	// RangeUncopied: the source was known to have them at a forced promotion.
+	// RangeUncopied marks offsets that the source was known to have, but the mirror had not copied, at a forced
+	// promotion.
 	RangeUncopied RangeCause = 5
-	// RangeLate: the source has records there that the promoted topic lacks.
+	// RangeLate marks offsets at which the source has records that the promoted topic lacks.
 	RangeLate RangeCause = 6
-	// RangeRecreated: the same in a topic that the source has made anew.
+	// RangeRecreated marks records that the promoted topic lacks and that are in a deleted and recreated source
+	// topic.
 	RangeRecreated RangeCause = 7
-	// RangeDeleted: late records that nobody had saved when the source made their topic anew.
+	// RangeDeleted marks source records that the promoted topic lacks and that had not been saved when the source
+	// topic was recreated.
 	RangeDeleted RangeCause = 8
-	// RangeUncertain: the source differs behind them, and the promoted topic no longer has these records to compare.
+	// RangeUncertain marks offsets that cannot be compared, because the promoted topic no longer has these records.
+	// The source is known to differ after them.
 	RangeUncertain RangeCause = 9
 )
 
-// String is the word that users see.
+// String returns the name of the cause as shown to users.
 func (c RangeCause) String() string {
 	names := [...]string{"unknown", "earlier", "skipped", "unchecked", "tombstones", "uncopied", "late", "recreated", "deleted",
 		"uncertain"}
@@ -47,68 +54,75 @@ func (c RangeCause) String() string {
 	return names[c]
 }
 
-// IsValid reports whether it is one of the causes.
+// IsValid reports whether c is a defined cause.
 func (c RangeCause) IsValid() bool { return RangeEarlier <= c && c <= RangeUncertain }
 
-// IsAtSource reports whether the source has the records, so that they can be saved.
+// IsAtSource reports whether the source cluster still has the range's records, so that they can be salvaged.
 func (c RangeCause) IsAtSource() bool { return c == RangeLate || c == RangeRecreated }
 
-// RangeState says what an operator has done about a range. The numbers are on disk.
+// RangeState says how a mirror's loss range has been dealt with. The numeric values are stored on disk.
 type RangeState uint8
 
-// The states of ranges.
+// These are the states of a mirror's loss range.
 const (
 	RangeOpen     RangeState = 0
 	RangeAccepted RangeState = 1
 	RangeSaved    RangeState = 2
-	// RangeRewound: the source has lost these offsets after they were copied, accepted or saved. It may give them to other records.
+	// RangeRewound means that the source lost these offsets after they were copied, accepted or saved. The source
+	// may reuse the offsets for other records.
 	RangeRewound RangeState = 3
 )
 
-// String is the word that users see.
+// String returns the name of the state as shown to users.
 func (s RangeState) String() string {
 	return [...]string{"open", "accepted", "saved", "rewound"}[min(s, RangeRewound)]
 }
 
-// LossRange is the source's offsets [From, To) of one partition.
+// LossRange is a range [From, To) of source offsets that a mirror partition lacks or could not verify.
 type LossRange struct {
 	Cause    RangeCause
 	State    RangeState
 	From, To kafka.Offset
-	// Offsets is how many of them it is about: fewer than all once ranges were joined.
+	// Offsets is the number of affected offsets. It is less than To-From if separate ranges were merged.
 	Offsets int64
-	At      kafka.Timestamp // the last of them became known
+	At      kafka.Timestamp // At is when the most recent part of the range was detected.
 }
 
-// IsSettled reports whether an operator has dealt with the records that the source has there.
+// IsSettled reports whether an operator has accepted the loss of the range or saved its records.
 func (r LossRange) IsSettled() bool { return r.State == RangeAccepted || r.State == RangeSaved }
 
-// RangesMax is how many ranges of one cause and state a partition keeps apart. Beyond that, the nearest two are joined.
+// RangesMax is the maximum number of separate loss ranges per partition, cause and state. Beyond this limit, the
+// two closest ranges are merged.
 const RangesMax = 8
 
-// LossRanges are those of one partition of a mirror. As a record they replace the partition's earlier ones.
+// LossRanges is the metadata record that holds all loss ranges of one mirror partition. It replaces the partition's
+// previous record.
 type LossRanges struct {
 	ID   kafka.TopicIDPartition
-	List []LossRange // by cause, then by From
-	// SavingFrom is the offset here from which saved records may be that no range accounts for yet; NoOffset: there are none.
+	List []LossRange // List is sorted by cause, then by From.
+	// SavingFrom is the local offset from which the partition may hold salvaged records that no range is marked as
+	// saved for yet. It is NoOffset if there are none.
 	SavingFrom kafka.Offset
-	// Recreated is the id of the source's topic that the ranges of RangeRecreated are about.
+	// Recreated is the id of the source topic to which the RangeRecreated ranges refer.
 	Recreated kafka.TopicID
-	// Rewinds counts how often the source has begun to use late offsets again.
+	// Rewinds counts how often the source has started to reuse the offsets of records that it took after the
+	// promotion.
 	Rewinds int64
-	// Witness is the last late record that was saved. A source that has another one there has used the offsets again.
+	// Sentinel is the last record that was salvaged from the source after the promotion. If the source has a
+	// different record at that offset, it has reused the offsets.
 	Witness Witness
-	// Doubted: late records below it may have been saved before the last rewind.
+	// UnverifiedBelow is the source offset below which records may have been salvaged before the source last reused
+	// its offsets.
 	Doubted kafka.Offset
 }
 
-// Witness is a record of the source. The zero value is none.
+// SentinelRecord identifies one record of the source cluster by offset and digest. The zero value means no record.
 type Witness struct {
-	End kafka.Offset // behind it
-	Sum uint64       // see convert.Digest
+	End kafka.Offset // End is the record's offset plus one.
+	Sum uint64       // Sum is the record's digest; see mirror.Digest.
 }
 
-// LossRangesOf has an empty list for a partition without any.
+// LossRangesOf returns the loss ranges of a mirror partition. The list is empty if the partition has none.
 func (t *Topic) LossRangesOf(index kafka.PartitionIndex) LossRanges {
 	if r, has := ordered.Get(t.losses, index); has {
 		return *r
@@ -116,10 +130,10 @@ func (t *Topic) LossRangesOf(index kafka.PartitionIndex) LossRanges {
 	return LossRanges{ID: kafka.TopicIDPartition{TopicID: t.ID, Partition: index}, SavingFrom: kafka.NoOffset}
 }
 
-// AllLossRanges goes over the partitions that have some, in their order.
+// AllLossRanges iterates over the loss range records of the topic's partitions, in partition order.
 func (t *Topic) AllLossRanges() iter.Seq[*LossRanges] { return ordered.Values(t.losses) }
 
-// FirstOpen is the lowest range of a cause that waits for an operator.
+// FirstOpen returns the lowest range with the given cause that an operator has not dealt with yet.
 func (l LossRanges) FirstOpen(cause RangeCause) (LossRange, bool) {
 	for _, r := range l.List {
 		if r.Cause == cause && r.State == RangeOpen {
@@ -129,9 +143,10 @@ func (l LossRanges) FirstOpen(cause RangeCause) (LossRange, bool) {
 	return LossRange{}, false
 }
 
-// Uncovered are the parts of a range that none of the list tells of.
+// Uncovered returns the parts of r that no stored range already covers.
 func (l LossRanges) Uncovered(r LossRange) (parts []LossRange) {
-	for _, known := range l.List { // what is earlier lies below what is skipped, so they come in ascending order
+	// RangeEarlier ranges lie below RangeSkipped ranges, so the relevant ranges come in ascending order.
+	for _, known := range l.List {
 		tells := known.Cause == r.Cause || known.Cause == RangeEarlier && r.Cause == RangeSkipped
 		if !tells || known.State == RangeRewound || known.To <= r.From || r.To <= known.From {
 			continue
@@ -152,13 +167,14 @@ func (r LossRange) part(from, to kafka.Offset) LossRange {
 	return r
 }
 
-// With adds what is new of a range.
+// With returns the loss ranges with the parts of r added that are not already covered.
 func (l LossRanges) With(r LossRange) LossRanges {
 	l.List = tidied(slices.Concat(l.List, l.Uncovered(r)))
 	return l
 }
 
-// Settled gives the offsets of a range the state of that range, as far as they are in a lower one.
+// Settled returns the loss ranges with the offsets in `done` advanced to done.State. Only ranges with the same
+// cause and a lower state are changed.
 func (l LossRanges) Settled(done LossRange) LossRanges {
 	var list []LossRange
 	for _, r := range l.List {
@@ -179,13 +195,15 @@ func (l LossRanges) Settled(done LossRange) LossRanges {
 	return l
 }
 
-// Rewound notes that the source uses late offsets again.
+// Rewound returns the loss ranges updated for a source that has started to reuse offsets. It counts the rewind and
+// clears the salvage progress.
 func (l LossRanges) Rewound() LossRanges {
 	l.Rewinds, l.SavingFrom, l.Witness = l.Rewinds+1, kafka.NoOffset, Witness{}
 	return l
 }
 
-// InTopic ends the late ranges if the source's topic is another one than they are about.
+// InTopic returns the loss ranges updated for the source topic `id`. If that is a newly recreated topic, the
+// unsaved records of the previous source topic are marked RangeDeleted.
 func (l LossRanges) InTopic(id kafka.TopicID) LossRanges {
 	if id == l.Recreated {
 		return l
@@ -202,7 +220,7 @@ func (l LossRanges) InTopic(id kafka.TopicID) LossRanges {
 	return l.Rewound()
 }
 
-// tidied sorts ranges, and joins those that touch or are too many.
+// normalizeRanges sorts the ranges and merges those of the same cause and state that touch or exceed RangesMax.
 func tidied(list []LossRange) (tidy []LossRange) {
 	slices.SortFunc(list, func(a, b LossRange) int {
 		return cmp.Or(cmp.Compare(a.Cause, b.Cause), cmp.Compare(a.State, b.State), cmp.Compare(a.From, b.From))
@@ -218,7 +236,8 @@ func tidied(list []LossRange) (tidy []LossRange) {
 	return tidy
 }
 
-// joined takes ascending ranges of one cause and state.
+// mergeRanges merges ranges that touch, and then the closest ranges until at most RangesMax remain. The input must
+// be sorted and share one cause and state.
 func joined(alike []LossRange) []LossRange {
 	for len(alike) > 1 {
 		nearest := 1

@@ -12,80 +12,89 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Link is another cluster, the source, from which topics are mirrored. Its address and login are in the brokers' files.
+// Link is the metadata record of a connection to a source cluster from which topics are mirrored. The address and
+// credentials are in the brokers' configuration files.
 type Link struct {
 	Name     string
-	Source   string // its cluster id; empty: it tells none
-	Throttle int64  // bytes a second that each broker may copy; 0: no limit
-	// Pattern chooses the topics of a standby, now and later; empty: the link is none.
+	Source   string // Source is the source's cluster id, or empty if the source reports none.
+	Throttle int64  // Throttle is the number of bytes per second that each broker may copy, or 0 for no limit.
+	// Pattern selects the existing and future source topics that a standby link mirrors. It is empty if the link is
+	// not a standby.
 	Pattern string
-	Since   kafka.Timestamp // it is a standby, or the last round of its earlier pattern began
-	// Rounds counts the finished rounds: of a standby, or those that read the settings of compacted mirrors.
-	// The last began at RoundAt, which is 0 before the first of this pattern,
-	// and left out so many topics, partitions and groups.
+	// Since is when the link became a standby or, after a pattern change, when the old pattern's last round began.
+	Since kafka.Timestamp
+	// Rounds counts the finished synchronization rounds, which either update a standby or read the settings of
+	// compacted mirrors. RoundAt is when the last round began, or 0 before the first round with the current
+	// pattern. Listed is the number of topics, partitions and groups that the last round omitted.
 	Rounds  int64
 	RoundAt kafka.Timestamp
 	Listed  int
 }
 
-// RemoveLink ends a link that no topic names.
+// RemoveLink is the metadata record that removes a link to a source cluster. No topic may still refer to the link.
 type RemoveLink struct{ Name string }
 
-// MirrorPhase says who writes a topic that was created as a mirror. The numbers are on disk.
+// MirrorPhase says whether a topic that was created as a mirror is still written by its link or has been promoted
+// for producers. The numeric values are stored on disk.
 type MirrorPhase uint8
 
-// The phases. A promotion is for good.
+// These are the phases of a mirror topic. A promotion is permanent.
 const (
 	Copying  MirrorPhase = 1
-	Standby  MirrorPhase = 2 // copying, with the offsets of its groups
+	Standby  MirrorPhase = 2 // Standby is like Copying, but committed group offsets are copied too.
 	Promoted MirrorPhase = 3
-	Forced   MirrorPhase = 4 // promoted without the checks
+	Forced   MirrorPhase = 4 // Forced means promoted without the safety checks.
 )
 
-// String is the word that users see.
+// String returns the name of the phase as shown to users.
 func (p MirrorPhase) String() string {
 	return [...]string{"", "mirror", "standby", "promoted", "forced"}[min(p, Forced)]
 }
 
-// Divergence is a partition that has stopped, because the source no longer has what was copied from it.
+// Divergence describes a mirror partition that has stopped copying, because the source no longer has the records
+// that were copied from it.
 type Divergence struct {
 	Partition kafka.PartitionIndex
-	At        kafka.Offset // the first offset that is known to differ
+	At        kafka.Offset // At is the first offset that is known to differ.
 	Reason    string
 }
 
-// Mirror is what a topic has that was created as a mirror. As a record it replaces the topic's earlier one.
+// Mirror is the metadata record of a topic that was created as a copy of a source cluster's topic. It replaces the
+// topic's previous Mirror record.
 type Mirror struct {
 	ID       kafka.TopicID
-	Link     string        // empty: the topic has outlived its link
-	SourceID kafka.TopicID // zero: the source tells none
+	Link     string        // Link is empty if the topic has been detached from its link.
+	SourceID kafka.TopicID // SourceID is zero if the source reports no topic id.
 	Phase    MirrorPhase
-	// Ends are where the partitions ended at the promotion; NoOffset where that is not known. Their first own record comes
-	// Skip offsets later.
+	// Ends holds each partition's end offset at the promotion, or NoOffset if it is unknown. The first locally
+	// produced record comes Skip offsets after that end.
 	Ends     []kafka.Offset
 	Skip     int64
-	Diverged []Divergence // ascending; after a restore, the mark of a partial copy: see IsPartial
-	// WasCompacted: the source has compacted it, and no longer does. The copy may still have missed a tombstone.
+	Diverged []Divergence // Diverged is sorted by partition. After a restore, it marks an incomplete copy; see IsPartial.
+	// WasCompacted is true if the source topic was compacted earlier but is not now. The mirror may still have
+	// missed a tombstone.
 	WasCompacted bool
 
-	// What follows is for LevelCutover, and in version 2.
+	// The following fields require LevelCutover and are encoded in record version 2.
 
-	// Since is when it was made, and after its promotion when that was; 0: not known.
+	// Since is when the mirror was created or, once promoted, when it was promoted. It is 0 if unknown.
 	Since kafka.Timestamp
-	// Return is its way back to the source; nil: none was begun.
+	// Failback is the state of the topic's failback to the source cluster, or nil if none was started.
 	Return *Return
-	// Even has a mark for each group that was not further at the source than here when other topics went back. The mark is of
-	// its name and its offsets here. While it fits, a higher offset there means that the group has gone on there.
+	// GroupMarks has a hash of the name and local committed offsets of each group that was not ahead at the source
+	// when other topics failed back. While a group's hash still matches, a higher offset at the source means that
+	// the group has continued consuming there.
 	Even []uint64
 }
 
-// IsCopying reports whether only the link writes to the topic. m may be nil.
+// IsCopying reports whether the topic is still a read-only mirror to which only the link writes. m may be nil.
 func (m *Mirror) IsCopying() bool { return m != nil && m.Phase <= Standby }
 
-// IsStandby reports whether the topic's groups belong to the source, too. m may be nil.
+// IsStandby reports whether the topic is a mirror whose committed group offsets are also copied from the source. m
+// may be nil.
 func (m *Mirror) IsStandby() bool { return m != nil && m.Phase == Standby }
 
-// End is where a partition ended at the promotion; NoOffset where that is not known. m may be nil.
+// End returns the partition's end offset at the promotion, or NoOffset if it is unknown. m may be nil.
 func (m *Mirror) End(index kafka.PartitionIndex) kafka.Offset {
 	if m == nil || int(index) >= len(m.Ends) {
 		return kafka.NoOffset
@@ -93,7 +102,8 @@ func (m *Mirror) End(index kafka.PartitionIndex) kafka.Offset {
 	return m.Ends[index]
 }
 
-// FirstOwn is the lowest offset that a producer may get in a partition. m may be nil.
+// FirstOwn returns the lowest offset that a producer's record may get in a partition of a promoted mirror. m may be
+// nil.
 func (m *Mirror) FirstOwn(index kafka.PartitionIndex) kafka.Offset {
 	if end := m.End(index); end != kafka.NoOffset {
 		return end.Add(m.Skip)
@@ -101,7 +111,8 @@ func (m *Mirror) FirstOwn(index kafka.PartitionIndex) kafka.Offset {
 	return 0
 }
 
-// DivergenceOf is that of a partition, if it has diverged.
+// DivergenceOf returns where the partition diverged from the source. The second result is false if it has not
+// diverged.
 func (m *Mirror) DivergenceOf(index kafka.PartitionIndex) (Divergence, bool) {
 	i, found := slices.BinarySearchFunc(m.Diverged, index, func(d Divergence, index kafka.PartitionIndex) int {
 		return int(d.Partition - index)
@@ -116,16 +127,17 @@ func (m *Mirror) equal(o *Mirror) bool {
 	return m == o || m != nil && o != nil && bytes.Equal(m.body(nil), o.body(nil))
 }
 
-// Link returns the link, nil when there is none.
+// Link returns the named link to a source cluster, or nil if there is none.
 func (i *Image) Link(name string) *Link {
 	l, _ := ordered.Get(i.links, name)
 	return l
 }
 
-// Links goes over them in the order of their names.
+// Links iterates over all links to mirror sources, sorted by name.
 func (i *Image) Links() iter.Seq[*Link] { return ordered.Values(i.links) }
 
-// TopicsOf goes over the topics that name a link, deleted and promoted ones too. It looks at every topic.
+// TopicsOf iterates over the topics that refer to the link, including deleted and promoted topics. It scans all
+// topics.
 func (i *Image) TopicsOf(link string) iter.Seq[*Topic] {
 	return func(yield func(*Topic) bool) {
 		for t := range ordered.Values(i.topics) {
@@ -261,13 +273,13 @@ func decodeMirror(version uint8, r *bin.Reader) *Mirror {
 	return m
 }
 
-// String is one line.
+// String describes the link on one line.
 func (l *Link) String() string {
 	return fmt.Sprintf("link %s to %q throttle %d pattern %q since %d, %d rounds, the last at %d listed %d", l.Name, l.Source,
 		l.Throttle, l.Pattern, l.Since, l.Rounds, l.RoundAt, l.Listed)
 }
 
-// text is for pictures; empty for most topics.
+// text describes the mirror state for text dumps of an image. It is empty if m is nil, as for most topics.
 func (m *Mirror) text() string {
 	if m == nil {
 		return ""

@@ -9,56 +9,66 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// ReturnPhase says how far a promoted topic has come on its way back to the source. The numbers are on disk.
+// FailbackPhase is the progress of a promoted topic's failback to its source cluster. The numeric values are stored
+// on disk.
 type ReturnPhase uint8
 
-// The phases of a way back.
+// These are the phases of a failback.
 const (
-	Returning ReturnPhase = 1 // closed here, and the source may lack some of its records
-	Returned  ReturnPhase = 2 // closed here, and the source has its records and groups
-	Reopened  ReturnPhase = 3 // open again; the source may have some of its records
+	// FailingBack means that the topic rejects writes, and the source may still lack some of its records.
+	Returning ReturnPhase = 1
+	// FailedBack means that the topic rejects writes, and the source has its records and group offsets.
+	Returned ReturnPhase = 2
+	Reopened ReturnPhase = 3 // Reopened means that the topic accepts writes again. The source may have some of its records.
 )
 
-// String is the word that users see.
+// String returns the name of the phase as shown to users.
 func (p ReturnPhase) String() string {
 	return [...]string{"", "returning", "returned", "reopened"}[min(p, Reopened)]
 }
 
-// Return is the way back of a promoted topic.
+// Failback is the state of a promoted topic that is being moved back to its source cluster.
 type Return struct {
 	Phase ReturnPhase
-	// Attempt counts how often the topic was closed. An order names it, so that a late one changes nothing.
+	// Attempt counts how often the topic was closed for a failback. Commands carry the attempt number, so that a
+	// delayed command has no effect.
 	Attempt int64
-	// Producer is the source's producer id with which every run writes there, also in later attempts.
+	// Producer is the producer id with which the failback writes to the source cluster. Later attempts use the same
+	// id.
 	Producer kafka.ProducerID
-	// Ends are those of the first partitions, as far as a run has compared them.
+	// Ends holds the progress by partition index. It covers only the partitions that have been compared with the
+	// source.
 	Ends []ReturnedEnd
 }
 
-// ReturnedEnd is where the returned records of a partition end, at the source and here.
+// FailbackEnd is the end of a partition's failed-back records, as an offset in the source cluster (There) and a
+// local offset (Here).
 type ReturnedEnd struct {
 	There, Here kafka.Offset
-	// Last is the source's offset of the last record that both sides had, and Sum its digest; NoOffset: there was none.
+	// Last is the source offset of the last record that both clusters had, or NoOffset if there was none. Sum is
+	// that record's digest.
 	Last kafka.Offset
 	Sum  uint64
-	// IsLost: the source was found to lack that record since.
+	// IsLost is true if the source cluster was later found to lack the record at offset Last.
 	IsLost bool
 }
 
-// EvenMax is how many groups Mirror.Even tells of.
+// GroupMarksMax is the maximum number of groups in Mirror.GroupMarks.
 const EvenMax = 256
 
-// IsReturning reports whether records are still to be returned, or again, so that none may be removed. m may be nil.
+// IsFailingBack reports whether records still have to be copied back to the source, for the first time or again. No
+// record may be deleted meanwhile. m may be nil.
 func (m *Mirror) IsReturning() bool {
 	return m != nil && m.Return != nil && m.Return.Phase == Returning || m.IsLostAtSource()
 }
 
-// IsLostAtSource reports whether the topic has gone back, and the source has lost records of it since. m may be nil.
+// IsLostAtSource reports whether the failback completed but the source cluster has since lost some of the topic's
+// records. m may be nil.
 func (m *Mirror) IsLostAtSource() bool {
 	return m.IsClosed() && m.Return.Phase == Returned && slices.ContainsFunc(m.Return.Ends, func(e ReturnedEnd) bool { return e.IsLost })
 }
 
-// ReturnedEndOf is that of a partition, if it is known. m may be nil.
+// FailbackEndOf returns the end of the partition's failed-back records, if it is known. m may be nil.
 func (m *Mirror) ReturnedEndOf(index kafka.PartitionIndex) (_ ReturnedEnd, isKnown bool) {
 	if m == nil || m.Return == nil || index < 0 || int(index) >= len(m.Return.Ends) {
 		return ReturnedEnd{}, false
@@ -66,12 +76,12 @@ func (m *Mirror) ReturnedEndOf(index kafka.PartitionIndex) (_ ReturnedEnd, isKno
 	return m.Return.Ends[index], true
 }
 
-// IsClosed reports whether the topic takes no writes, because it is going back to its source or has gone. What the source takes
-// then is no late write. m may be nil.
+// IsClosed reports whether the topic rejects writes because a failback is in progress or complete. New records at
+// the source are then expected, and are not reported as RangeLate. m may be nil.
 func (m *Mirror) IsClosed() bool { return m != nil && m.Return != nil && m.Return.Phase != Reopened }
 
-// SharedEnd is where the source's records end that this topic has, too: End, or beyond it what a way back has written there.
-// It is NoOffset where that is not known. m may be nil.
+// SharedEnd returns the source offset up to which this topic also has the source's records: the end at the
+// promotion, or the end of the records that a failback wrote. It returns NoOffset if that is unknown. m may be nil.
 func (m *Mirror) SharedEnd(index kafka.PartitionIndex) kafka.Offset {
 	if e, isKnown := m.ReturnedEndOf(index); isKnown && !e.IsLost {
 		return max(m.End(index), e.There)
@@ -79,7 +89,7 @@ func (m *Mirror) SharedEnd(index kafka.PartitionIndex) kafka.Offset {
 	return m.End(index)
 }
 
-// appendTo takes a nil r, too.
+// appendTo appends the encoded failback state to dst. r may be nil.
 func (r *Return) appendTo(dst []byte) []byte {
 	if r == nil {
 		return bin.AppendUvarint(dst, 0)
@@ -106,7 +116,7 @@ func decodeReturn(r *bin.Reader) *Return {
 	return back
 }
 
-// text is for pictures; empty for a nil r.
+// text describes the failback state for text dumps of an image. It is empty if r is nil.
 func (r *Return) text() string {
 	if r == nil {
 		return ""

@@ -11,45 +11,50 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// MoveCause says why the planner has begun the reassignment of a partition. The numbers are on disk.
+// ReassignCause says why the automatic planner started a partition's reassignment. The numeric values are stored on
+// disk.
 type MoveCause uint8
 
-// The causes, the most urgent first.
+// These are the causes of a planned reassignment, the most urgent first.
 const (
-	NoMove      MoveCause = 0 // none is under way, or it is an operator's
-	MoveReplace MoveCause = 1 // a broker is dead
+	NoMove      MoveCause = 0 // NotPlanned means that no reassignment is in progress, or that an operator started it.
+	MoveReplace MoveCause = 1 // ReassignReplace replaces a replica on a dead broker.
 	MoveDrain   MoveCause = 2
-	MoveSpread  MoveCause = 3 // back into the racks that a replacement had to do without
+	MoveSpread  MoveCause = 3 // ReassignSpread restores the rack diversity that an earlier replacement could not keep.
 	MoveBalance MoveCause = 4
 )
 
-// String is the word that users see.
+// String returns the name of the cause as shown to users.
 func (c MoveCause) String() string {
 	return [...]string{"operator", "replace", "drain", "racks", "balance"}[min(c, MoveBalance)]
 }
 
-// Stage is what an operator wants of a broker. The numbers are on disk.
+// Stage says whether an operator wants a broker to stay, be drained or be decommissioned. The numeric values are
+// stored on disk.
 type Stage uint8
 
-// The stages.
+// These are the stages of removing a broker.
 const (
 	Staying  Stage = 0
-	Draining Stage = 1 // it is to hold no replicas
-	Leaving  Stage = 2 // nor a vote, and is removed once it has stopped
+	Draining Stage = 1 // Draining means that all replicas are to be moved off the broker.
+	// Leaving is like Draining, but the broker also loses its quorum vote and is unregistered once it has stopped.
+	Leaving Stage = 2
 )
 
-// String is the word that users see.
+// String returns the name of the stage as shown to users.
 func (s Stage) String() string { return [...]string{"staying", "draining", "leaving"}[min(s, Leaving)] }
 
-// Departure stands beside a broker's registration, which each of its starts replaces.
+// Departure is the metadata record of a broker's drain or decommission. It is separate from the registration, which
+// every restart replaces.
 type Departure struct {
 	Broker kafka.BrokerID
 	Stage  Stage
-	// Retired are the data directories that were decommissioned under this id, at most FormerMax. They do not register again.
+	// Retired lists the data directories that were decommissioned under this broker id, at most FormerMax. They may
+	// not register again.
 	Retired []kafka.DirectoryID
 }
 
-// Balancing begins or ends a balance of the cluster.
+// Balancing is the metadata record that starts or stops the rebalancing of replicas across brokers.
 type Balancing struct {
 	On bool
 }
@@ -76,12 +81,12 @@ func decodeDeparture(r *bin.Reader) *Departure {
 		Retired: decodeDirectories(r)}
 }
 
-// String is one line.
+// String describes the record on one line.
 func (d *Departure) String() string {
 	return fmt.Sprintf("broker %d is %s, retired directories %v", d.Broker, d.Stage, d.Retired)
 }
 
-// DepartureOf is what is wanted of a broker. Most are Staying.
+// DepartureOf returns the broker's drain or decommission state. A broker without a record has the stage Staying.
 func (i *Image) DepartureOf(id kafka.BrokerID) Departure {
 	if d, marked := ordered.Get(i.departures, id); marked {
 		return *d
@@ -89,10 +94,11 @@ func (i *Image) DepartureOf(id kafka.BrokerID) Departure {
 	return Departure{Broker: id}
 }
 
-// Departures goes over those that say something, in the order of their brokers.
+// Departures iterates, in broker id order, over the brokers that are draining, leaving or have decommissioned
+// directories.
 func (i *Image) Departures() iter.Seq[*Departure] { return ordered.Values(i.departures) }
 
-// IsBalancing reports whether a balance was asked for and has not ended.
+// IsBalancing reports whether a rebalancing of replicas was requested and has not ended.
 func (i *Image) IsBalancing() bool { return i.balancing }
 
 func (a *applier) applyDeparture(r *Departure) error {
@@ -107,7 +113,7 @@ func (a *applier) applyDeparture(r *Departure) error {
 	return nil
 }
 
-// isSameWishes compares what operators want in two images.
+// isSameDepartures reports whether two images have the same drains, decommissions and rebalancing request.
 func isSameWishes(from, to *Image) bool {
 	for d := range from.Departures() {
 		if other := to.DepartureOf(d.Broker); other.Stage != d.Stage || !slices.Equal(other.Retired, d.Retired) {
@@ -117,7 +123,7 @@ func isSameWishes(from, to *Image) bool {
 	return from.balancing == to.balancing && from.departures.Len() == to.departures.Len()
 }
 
-// Target are the replicas that the partition has once its reassignment is done.
+// Target returns the replicas that the partition will have when its reassignment is complete.
 func (p *PartitionRecord) Target() []kafka.BrokerID {
 	if len(p.Removing) == 0 {
 		return p.Replicas

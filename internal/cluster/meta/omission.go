@@ -11,28 +11,33 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Subject is a topic, one of its partitions, or a group.
+// Subject identifies what an Omission is about: a topic, a single partition or a consumer group.
 type Subject struct {
 	Topic     string
-	Partition kafka.PartitionIndex // -1: the whole topic, or a group
+	Partition kafka.PartitionIndex // Partition is -1 for a whole topic or a group.
 	Group     string
 }
 
-// Omission is something that the last round of a standby does not vouch for. As a record it replaces the earlier one of its
-// link and subject, and without a cause it removes that.
+// Omission is the metadata record of a topic, partition or group that a standby's last synchronization round did
+// not cover. It replaces the record with the same link and subject. A record with an empty Cause removes the
+// omission.
 type Omission struct {
 	Link string
 	Subject
 	Cause, Text string
-	// Gone: the standby lacks nothing of it. The source has no such topic, or no records up to that offset of a group.
+	// Gone is true if the standby is not missing any data, because the source has no such topic, or has no records
+	// up to the group's offset.
 	Gone bool
-	// Since is when the last round began that vouched for the subject, or else when the standby began.
+	// Since is the start of the last round that covered the subject or, if no round did, the time at which the link
+	// became a standby.
 	Since kafka.Timestamp
-	// Noted is the offset of the metadata that it was noted after. Only a round that has seen more may remove it.
+	// Noted is the metadata offset after which the omission was recorded. Only a round that has seen later metadata
+	// may remove the omission.
 	Noted kafka.Offset
 }
 
-// The causes that the controller notes by itself. Rounds note others, too.
+// These are the causes of omissions that the controller records by itself. A standby's synchronization rounds also
+// record other causes.
 const (
 	OmittedFirstCopy = "first-copy"
 	OmittedDeleted   = "deleted-here"
@@ -49,13 +54,14 @@ func (a omissionKey) compare(b omissionKey) int {
 		cmp.Compare(a.Partition, b.Partition))
 }
 
-// Omission is that of a subject, or nil.
+// Omission returns the link's omission for a topic, partition or group, or nil if there is none.
 func (i *Image) Omission(link string, of Subject) *Omission {
 	o, _ := ordered.Get(i.omissions, omissionKey{link, of})
 	return o
 }
 
-// Omissions goes over those of a link: topics in the order of their names, and then groups.
+// Omissions iterates over everything that the link's last round did not cover: first topics sorted by name, then
+// groups.
 func (i *Image) Omissions(link string) iter.Seq[*Omission] {
 	return func(yield func(*Omission) bool) {
 		for key, o := range ordered.From(i.omissions, omissionKey{link, Subject{Partition: -1}}) {
@@ -66,7 +72,7 @@ func (i *Image) Omissions(link string) iter.Seq[*Omission] {
 	}
 }
 
-// OmissionCount is the number of those of all links.
+// OmissionCount returns the total number of stored omissions of all links.
 func (i *Image) OmissionCount() int { return i.omissions.Len() }
 
 func (a *applier) applyOmission(r *Omission) error {
@@ -81,7 +87,7 @@ func (a *applier) applyOmission(r *Omission) error {
 	return nil
 }
 
-// dropOmissions removes those of a link that ends.
+// dropOmissions removes all omissions of a link that is being removed.
 func (a *applier) dropOmissions(link string) {
 	for o := range a.next.Omissions(link) {
 		a.next.omissions = ordered.Delete(a.next.omissions, omissionKey{link, o.Subject})

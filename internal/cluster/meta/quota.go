@@ -9,11 +9,11 @@ import (
 	"holdfast/internal/security/quota"
 )
 
-// Quota sets how much a client may use of one thing.
+// Quota is the metadata record that sets one client quota of one entity.
 type Quota struct {
 	Of     quota.Entity
 	Limits quota.Kind
-	Value  float64 // 0: there is no such quota any more
+	Value  float64 // A Value of 0 removes the quota.
 }
 
 // Kind implements Record.
@@ -50,7 +50,7 @@ func (a *applier) applyQuota(q *Quota) error {
 	return nil
 }
 
-// isSameQuotas compares the quotas of two images.
+// isSameQuotas reports whether two images have the same client quotas.
 func isSameQuotas(from, to *Image) bool {
 	if from.quotas == to.quotas {
 		return true

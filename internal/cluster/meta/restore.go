@@ -9,63 +9,65 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// RestorePhase says how far a restore has come. The numbers are on disk.
+// RestorePhase is the progress of a restore from the archive. The numeric values are stored on disk.
 type RestorePhase uint8
 
-// The phases, in their order. The last three are ends.
+// These are the phases of a restore, in order. The last three are final.
 const (
-	Creating  RestorePhase = 1 // not all of its topics exist yet
+	Creating  RestorePhase = 1 // Creating means that some of the topics do not exist yet.
 	Restoring RestorePhase = 2
 	Restored  RestorePhase = 3
-	CutShort  RestorePhase = 4 // an operator has opened its topics before they were complete
-	Cancelled RestorePhase = 5 // its topics were deleted
+	CutShort  RestorePhase = 4 // EndedEarly means that an operator made the topics writable before they were complete.
+	Cancelled RestorePhase = 5 // Cancelled means that the restore's topics were deleted.
 )
 
-// String is the word that users see.
+// String returns the name of the phase as shown to users.
 func (p RestorePhase) String() string {
 	return [...]string{"", "creating", "restoring", "restored", "cut-short", "cancelled"}[min(p, Cancelled)]
 }
 
-// Origin is a restore point, wherever it lies.
+// Origin identifies a restore point together with the object store and archive that hold it.
 type Origin struct {
-	Store   string // its name in the brokers' files; empty: that of archive.url
+	Store   string // Store is the store's name in the brokers' configuration files. It is empty for the store in archive.url.
 	Archive string
 	Point   PointID
 }
 
-// Restore brings topics back from a point. Until it ends, they are mirrors of a link of its own. It replaces the one with
-// its number.
+// Restore is the metadata record of a restore of topics from a restore point. While it runs, the topics are mirrors
+// on a dedicated link. The record replaces the one with the same number.
 type Restore struct {
 	Number int64
 	Origin
 	Phase        RestorePhase
-	All          bool // it was asked for the whole cluster
-	NoGroups     bool // no group gets offsets, and retention waits for none
+	All          bool // All is true if the whole cluster is restored.
+	NoGroups     bool // NoGroups is true if no committed offsets are restored and retention waits for no group.
 	Began, Ended kafka.Timestamp
-	// Topics were opened at its end, and Groups got their offsets. Notes are the first lines on what did not come back.
+	// Topics is the number of topics made writable at the end, and Groups the number of groups whose offsets were
+	// restored. NoteCount counts the notes about data that was not restored; Notes holds the first of them.
 	Topics, Groups, NoteCount int
 	Notes                     []string
 }
 
-// RestoresKept is how many restores an image remembers beyond those that run. It is part of the format.
+// RestoresKept is the number of finished restores that an image remembers. It is part of the metadata format.
 const RestoresKept = 8
 
-// restoreLink begins the links of restores. No link in a broker's file has a dot.
+// restoreLinkPrefix starts the names of the links that restores use. Configured link names cannot contain a dot, so
+// they never collide.
 const restoreLink = "restore."
 
-// Link is the name of its link.
+// Link returns the name of the link through which the restore fills its topics.
 func (r *Restore) Link() string { return fmt.Sprint(restoreLink, r.Number) }
 
-// IsRunning reports whether it has not ended.
+// IsRunning reports whether the restore is still in progress.
 func (r *Restore) IsRunning() bool { return r.Phase <= Restoring }
 
-// IsRestoreLink reports whether a link's source is a restore point.
+// IsRestoreLink reports whether the named link reads from a restore point and not from another cluster.
 func IsRestoreLink(name string) bool { return strings.HasPrefix(name, restoreLink) }
 
-// Restores lists them, the oldest first.
+// Restores returns the running and recently finished restores, oldest first.
 func (i *Image) Restores() []*Restore { return i.restores }
 
-// RestoreOf is the restore of a link, or nil.
+// RestoreOf returns the restore that uses the named link, or nil.
 func (i *Image) RestoreOf(link string) *Restore {
 	for _, r := range i.restores {
 		if r.Link() == link {
@@ -75,7 +77,7 @@ func (i *Image) RestoreOf(link string) *Restore {
 	return nil
 }
 
-// ClusterLinks is Links without those of restores.
+// ClusterLinks iterates over the links to other clusters. Unlike Links, it skips the links that restores use.
 func (i *Image) ClusterLinks() iter.Seq[*Link] {
 	return slices.Values(slices.DeleteFunc(slices.Collect(i.Links()), func(l *Link) bool { return IsRestoreLink(l.Name) }))
 }

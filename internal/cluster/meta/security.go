@@ -14,34 +14,35 @@ import (
 	"holdfast/internal/security/credential"
 )
 
-// AccessRule adds a rule about who may do what.
+// ACL is the metadata record that adds an access control entry.
 type AccessRule struct{ access.Rule }
 
-// RemoveAccessRule ends one.
+// RemoveACL is the metadata record that removes an access control entry.
 type RemoveAccessRule struct{ access.Rule }
 
-// Mechanism is a way to prove a password.
+// Mechanism is a SCRAM mechanism.
 type Mechanism = credential.Mechanism
 
-// The mechanisms.
+// These are the supported SCRAM mechanisms.
 const (
 	SCRAMSHA256 = credential.SCRAMSHA256
 	SCRAMSHA512 = credential.SCRAMSHA512
 )
 
-// Credential sets a user's credential for one mechanism.
+// Credential is the metadata record that sets a user's SCRAM credential for one mechanism.
 type Credential credential.Credential
 
-// Stored is what passwords are checked against; nil for nil.
+// Stored returns the record as the credential.Credential that logins are checked against. It returns nil if c is
+// nil.
 func (c *Credential) Stored() *credential.Credential { return (*credential.Credential)(c) }
 
-// String leaves out what would help to guess the password.
+// String describes the credential without the values that would help to guess the password.
 func (c *Credential) String() string { return c.Stored().String() }
 
-// GoString is String: %#v prints no key either.
+// GoString returns the same text as String, so that %#v does not reveal the keys.
 func (c *Credential) GoString() string { return c.String() }
 
-// RemoveCredential ends a user's credential for one mechanism.
+// RemoveCredential is the metadata record that removes a user's SCRAM credential for one mechanism.
 type RemoveCredential struct {
 	User      string
 	Mechanism Mechanism
@@ -93,7 +94,7 @@ func decodeRule(r *bin.Reader) access.Rule {
 	return rule
 }
 
-// keyMax bounds salts and keys.
+// keyMax is the maximum length in bytes of a SCRAM salt or key.
 const keyMax = 1 << 10
 
 func (c *Credential) body(dst []byte) []byte {
@@ -128,8 +129,8 @@ func mechanism(r *bin.Reader) Mechanism {
 	return m
 }
 
-// editRules is the next set of rules while the entry is applied. A snapshot brings many at
-// once.
+// editRules returns the editable ACL set for the metadata entry being applied. All changes of an entry share one
+// edit, because a snapshot adds many ACLs at once.
 func (a *applier) editRules() *access.Edit {
 	if a.rules == nil {
 		a.rules = a.next.rules.Edit()
@@ -169,7 +170,7 @@ func (a *applier) applyRemoveCredential(c *RemoveCredential) error {
 	return nil
 }
 
-// isSameSecurity compares the rules and credentials of two images.
+// isSameSecurity reports whether two images have the same ACLs and credentials.
 func isSameSecurity(from, to *Image) bool {
 	return (from.rules == to.rules || slices.Equal(slices.Collect(from.rules.All()), slices.Collect(to.rules.All()))) &&
 		slices.EqualFunc(from.Credentials(), to.Credentials(), func(a, b *Credential) bool {
@@ -177,14 +178,14 @@ func isSameSecurity(from, to *Image) bool {
 		})
 }
 
-// Permissions are the rules of an image, with the broker's settings that go with them.
+// Permissions combines an image's ACLs with the broker's authorization settings.
 type Permissions struct {
 	Image       *Image
 	SuperUsers  []kafka.Principal
-	OpenUnruled bool // everybody may use what no rule names
+	OpenUnruled bool // AllowIfNoACL allows everyone to use a resource that has no ACL.
 }
 
-// Allow reports whether the answer to q is yes. decide is Rules.Decide or Rules.DecideAnywhere.
+// Allow reports whether the request q is authorized. `decide` is Rules.Decide or Rules.DecideAnywhere.
 func (p Permissions) Allow(q access.Question, decide func(*access.Rules, access.Question) access.Answer) bool {
 	if slices.Contains(p.SuperUsers, q.Principal) {
 		return true

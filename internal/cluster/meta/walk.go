@@ -8,52 +8,58 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// WalkKind says why the objects of points are read. The numbers are on disk.
+// WalkKind is the kind of a walk, a pass that reads the objects of restore points to verify them. The numeric
+// values are stored on disk.
 type WalkKind uint8
 
-// The kinds.
+// These are the kinds of archive verification pass.
 const (
-	ReadBack WalkKind = 1 // what each new point has added
-	Scrub    WalkKind = 2 // all of the newest point that was read back, and then what only earlier ones have
+	ReadBack WalkKind = 1 // ReadBack reads the objects that each new restore point added.
+	// Scrub reads all of the newest verified restore point, then the objects that only earlier points list.
+	Scrub WalkKind = 2
 )
 
-// WalkStage is what a walk does with its point. The numbers are on disk.
+// WalkStage says which objects of its current restore point a verification pass reads. The numeric values are
+// stored on disk.
 type WalkStage uint8
 
-// The stages.
+// These are the stages of an archive verification pass.
 const (
 	Rests        WalkStage = 1
 	ReadsAll     WalkStage = 2
-	ReadsChanges WalkStage = 3 // it leaves out what a neighbour has, which was read before
+	ReadsChanges WalkStage = 3 // ReadsChanges skips objects shared with an adjacent restore point that was already read.
 )
 
-// Walk is how far the reading has come, so that another controller goes on there. It replaces the one of its kind.
+// Walk is the metadata record of an archive verification pass's progress, from which a new controller can resume.
+// It replaces the record of the same kind.
 type Walk struct {
 	Of    WalkKind
 	Stage WalkStage
-	// Began is when the last scrub did, or the first reading back.
+	// Began is when the latest scrub began or, for ReadBack, when the first pass began.
 	Began kafka.Timestamp
-	// Proven and Ended are when the last whole scrub began and ended; 0: there was none.
+	// Proven and Ended are the start and end times of the last complete scrub, or 0 if none has completed.
 	Proven, Ended kafka.Timestamp
 
 	Point PointID
-	// The partitions of the point below Next are through, except those in Open.
+	// Next marks the progress within the restore point: all partitions below Next have been read, except those in
+	// Open.
 	Next kafka.TopicIDPartition
 	Open []Place
-	// Bytes are those of the point that are through, of Total.
+	// Bytes is how much of the restore point has been read, out of Total bytes.
 	Bytes, Total int64
 }
 
-// Place is where the reading of a partition goes on.
+// WalkCursor is the offset at which the verification of a partly read partition resumes.
 type Place struct {
 	ID     kafka.TopicIDPartition
 	Offset kafka.Offset
 }
 
-// PlacesMax bounds Walk.Open.
+// WalkCursorsMax is the maximum length of Walk.Open.
 const PlacesMax = 512
 
-// Walk rests where none has begun.
+// Walk returns the progress of the archive verification pass of this kind. The stage is WalkIdle if no pass has
+// begun.
 func (i *Image) Walk(kind WalkKind) Walk {
 	if w := i.backups.walks[kind-1]; w != nil {
 		return *w
@@ -61,10 +67,12 @@ func (i *Image) Walk(kind WalkKind) Walk {
 	return Walk{Of: kind, Stage: Rests}
 }
 
-// Soundness judges the points of the present generation by their flaws.
+// Verification tells which restore points of the current archive generation are verified or damaged, based on the
+// known damaged objects.
 type Soundness struct{ damaged, doubted spans }
 
-// Soundness costs as much as there are flaws.
+// Verification computes which restore points are affected by damaged objects. Its cost grows with the number of
+// damaged objects.
 func (i *Image) Soundness() (s Soundness) {
 	for f := range i.Flaws() {
 		if f.In.Generation != i.Archive().Generation {
@@ -79,17 +87,18 @@ func (i *Image) Soundness() (s Soundness) {
 	return Soundness{s.damaged.joined(), s.doubted.joined()}
 }
 
-// IsSound reports whether all that a point lists was read back, and nothing of it may have been found damaged since.
+// IsVerified reports whether all objects of the restore point were read back, and no object that the point might
+// list has been found damaged.
 func (s Soundness) IsSound(p *Point) bool { return p.Read != 0 && !s.doubted.has(p.ID.Number) }
 
-// IsDamaged reports whether it is known to list a damaged object.
+// IsDamaged reports whether the restore point is known to list a damaged object.
 func (s Soundness) IsDamaged(p *Point) bool { return s.damaged.has(p.ID.Number) }
 
 type span struct{ first, until int64 }
 
 type spans []span
 
-// joined has them in order, and apart.
+// merged returns the spans sorted, with overlapping and adjacent spans merged.
 func (all spans) joined() (out spans) {
 	slices.SortFunc(all, func(x, y span) int { return cmp.Compare(x.first, y.first) })
 	for _, s := range all {

@@ -12,25 +12,30 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// After each start the only voter asks every broker that it knows what that one has committed, until it has an answer. If
-// that is not here, the directory is an older copy. See lineage.go for the observer's side.
+// After each start, a sole voter asks every known broker how much metadata that broker has committed, and retries
+// until it gets a reply. If a broker has committed entries that the voter lacks, the voter's data directory is an
+// older copy. See fork_check.go for the observer's side.
 const (
-	// canvassWait bounds how long a start waits for the brokers that it has reached a moment ago. It waits for no other.
+	// observerCheckWait is the longest time that a sole voter's startup waits for replies from brokers that it has
+	// just reached. Startup does not wait for other brokers.
 	canvassWait = time.Second
-	// canvassStops is how long after its start an older copy stops. Later, both may have records that the other lacks: then
-	// it only says so, and the operator chooses.
+	// staleStopWindow is how long after startup a sole voter stops itself on finding that its directory is an older
+	// copy. Later, each side may have records that the other lacks, so the voter only reports the fork and the
+	// operator decides.
 	canvassStops    = 30 * time.Second
 	canvassPauseMin = 50 * time.Millisecond
 	canvassPauseMax = time.Second
 )
 
-// canvass is what the only voter has heard of its observers.
+// observerCheck is the state of a sole voter's startup check that no observer has committed metadata that the voter
+// lacks.
 type canvass struct {
-	waits bool                      // the start does, see IsCompared
-	ahead map[kafka.BrokerID]string // what to tell the operator of those that have more
+	waits bool // blocksStart is true while startup waits for the check; see IsCompared.
+	// ahead holds the operator message for each observer that has metadata that this voter lacks.
+	ahead map[kafka.BrokerID]string
 }
 
-// fork is what to tell the operator; empty: nothing.
+// forkMessage returns the operator message about an observer that is ahead of this voter, or "" if there is none.
 func (v *canvass) fork() string {
 	if len(v.ahead) == 0 {
 		return ""
@@ -38,7 +43,8 @@ func (v *canvass) fork() string {
 	return v.ahead[slices.Min(slices.Collect(maps.Keys(v.ahead)))]
 }
 
-// askObservers returns when all have answered. opened is where the log here ended at the start.
+// checkObservers compares this sole voter's log with every observer's log, and returns when all checks are settled.
+// `opened` is where the local log ended at startup.
 func (q *Quorum) askObservers(ctx context.Context, opened kafka.Offset) {
 	var others []kafka.BrokerID
 	if q.call(ctx, func(c *core) { others = c.observersOfSelf() }) != nil {
@@ -69,11 +75,11 @@ func (q *Quorum) askObservers(ctx context.Context, opened kafka.Offset) {
 		case <-patience.Done():
 		}
 	}
-	_ = q.call(ctx, func(c *core) { c.canvass.waits = false }) // it fails when the quorum has stopped
+	_ = q.call(ctx, func(c *core) { c.canvass.waits = false }) // The call fails only if the quorum has stopped.
 	all.Wait()
 }
 
-// observersOfSelf are the other brokers, where this member is the only voter.
+// observersOfSelf returns the other registered brokers if this member is the sole voter, and nil otherwise.
 func (c *core) observersOfSelf() (list []kafka.BrokerID) {
 	if !c.store.membership.isAlone(c.id) {
 		return nil
@@ -86,9 +92,11 @@ func (c *core) observersOfSelf() (list []kafka.BrokerID) {
 	return list
 }
 
-// askObserver pulls from opened, or from the other's last entry if that is earlier. It reports whether that settles it.
+// checkObserver pulls an observer's metadata log from `opened`, or from the observer's last entry if that is
+// earlier, and compares it with the local log. It reports whether the observer needs no further check.
 func (q *Quorum) askObserver(ctx context.Context, node kafka.BrokerID, opened kafka.Offset, began time.Time) (settled bool) {
-	// Every member has the first entry only in its snapshot, so this answer comes at once. Its first piece is enough.
+	// Every member has the first entry only in its snapshot, so this pull returns immediately. The first piece of
+	// the snapshot is enough to learn the committed offset.
 	from := kafka.Offset(foundingIndex)
 	p, err := q.o.Puller.Pull(ctx, node, from, 0)
 	if err == nil && p.Committed > from {
@@ -97,7 +105,8 @@ func (q *Quorum) askObserver(ctx context.Context, node kafka.BrokerID, opened ka
 	}
 	early := q.o.Env.Clock.Since(began) < canvassStops
 	callErr := q.call(ctx, func(c *core) {
-		if !slices.Contains(c.observersOfSelf(), node) { // it was removed, or others vote and may be ahead
+		// The observer was removed, or there are other voters now, so it may rightly be ahead.
+		if !slices.Contains(c.observersOfSelf(), node) {
 			delete(c.canvass.ahead, node)
 			settled = true
 		} else if err == nil {
@@ -107,7 +116,8 @@ func (q *Quorum) askObserver(ctx context.Context, node kafka.BrokerID, opened ka
 	return callErr == nil && settled
 }
 
-// takeObserved reports whether an observer's answer shows nothing that is missing here.
+// compareObserver reports whether the local log has everything in an observer's reply. If entries are missing, it
+// stops this member when `early` is true, and otherwise logs an error.
 func (c *core) takeObserved(node kafka.BrokerID, from kafka.Offset, p Pulled, early bool) bool {
 	h, err := c.holdings()
 	if err == nil {
@@ -122,7 +132,7 @@ func (c *core) takeObserved(node kafka.BrokerID, from kafka.Offset, p Pulled, ea
 	lacks := fmt.Errorf("broker %d has committed metadata that is not here (%w)", node, err)
 	older := fmt.Errorf("this directory of the only controller is an older copy: %w. %s", lacks, sayWayOut(c.o.Self, node))
 	switch leader := p.Leader(); {
-	case early && leader != kafka.NoBroker && leader != c.o.Self: // the cluster has other voters by now
+	case early && leader != kafka.NoBroker && leader != c.o.Self: // The cluster has since moved on to other voters.
 		c.failed = c.rolledBack(lacks)
 	case early:
 		c.failed = older

@@ -8,30 +8,30 @@ import (
 	"holdfast/internal/platform/vfs"
 )
 
-// snapshotEveryBytes is how much entries may hold, or snapshotEveryEntries how
-// many there may be, before a snapshot is taken. A snapshot costs as much as it is
-// large: with a large image it waits for as many bytes of entries.
+// A metadata snapshot is taken when the log entries exceed snapshotEveryBytes or snapshotEveryEntries. A snapshot's
+// cost grows with its size, so for a large image the byte threshold rises to the size of the last snapshot.
 const (
 	snapshotEveryBytes   = 4 << 20
 	snapshotEveryEntries = 10_000
-	snapshotTicks        = 50 // after one that was prevented
+	snapshotTicks        = 50 // snapshotRetryTicks is the delay before a failed snapshot is retried.
 )
 
-// checkpoint is a snapshot of this member's own on its way to the disk. It is encoded and written beside the loop: with a million
-// partitions that takes as long as the other voters wait for a heartbeat. There is one at a time, and nothing else touches the files
-// of snapshots meanwhile.
+// checkpoint is a metadata snapshot that this member is writing to disk. It is encoded and written outside the Raft
+// loop, because with a million partitions this takes as long as the other voters wait for a heartbeat. Only one
+// checkpoint exists at a time, and nothing else touches the snapshot files meanwhile.
 type checkpoint struct {
 	snapshot
-	remember bool          // core.remember, which holds again if this one fails
-	written  chan struct{} // closed: encoded and err belong to the loop
+	remember bool          // remember saves core.remember, which is restored if the write fails.
+	written  chan struct{} // written is closed when the write ends. From then on the Raft loop owns encoded and err.
 	encoded  []byte
 	err      error
 }
 
-// errSnapshotSize: no start could read the snapshot.
+// errSnapshotSize reports a snapshot that would be too large to load at the next start.
 var errSnapshotSize = errors.New("the metadata is larger than a snapshot may be: delete topics")
 
-// isPrevented reports whether a snapshot has failed without harm. The entries stay, and it is tried again.
+// isRetriableSnapshot reports whether a snapshot failed harmlessly, for example for lack of disk space. The log
+// entries are kept, and the snapshot is retried later.
 func isPrevented(err error) bool {
 	return errors.Is(err, vfs.ErrNoSpace) || vfs.NoDescriptor(err) || errors.Is(err, errSnapshotSize)
 }
@@ -48,7 +48,7 @@ func (c *core) maybeSnapshot() error {
 	return c.beginSnapshot()
 }
 
-// trySnapshot is takeSnapshot, or nothing where that is prevented.
+// trySnapshot takes a snapshot synchronously. After a harmless failure it schedules a retry and returns nil.
 func (c *core) trySnapshot() error { return c.unlessPrevented(c.takeSnapshot()) }
 
 func (c *core) unlessPrevented(err error) error {
@@ -60,7 +60,7 @@ func (c *core) unlessPrevented(err error) error {
 	return err
 }
 
-// takeSnapshot makes the present image durable and lets go of what it covers.
+// takeSnapshot writes the current image to disk and drops the log entries that the snapshot covers.
 func (c *core) takeSnapshot() error {
 	if err := c.awaitSnapshot(); err != nil {
 		return err
@@ -71,15 +71,15 @@ func (c *core) takeSnapshot() error {
 	return c.awaitSnapshot()
 }
 
-// beginSnapshot begins to write the present image.
+// beginSnapshot starts writing a snapshot of the current image.
 func (c *core) beginSnapshot() error {
 	applied := uint64(c.image.Offset())
 	term, err := c.store.Term(applied)
 	if err != nil {
 		return fmt.Errorf("snapshot at %d: %w", applied, err)
 	}
-	// The vote file never names an end below a snapshot of our own: that is how
-	// remake tells one of another member.
+	// Save the vote file first, so that its log end is never below a locally written snapshot. `remake` relies on
+	// this to recognize a snapshot that came from another member.
 	if err := c.store.saveWitness(); err != nil {
 		return err
 	}
@@ -111,7 +111,8 @@ func (c *core) writeCheckpoint(x *checkpoint) {
 	c.beside(write)
 }
 
-// snapshotWritten is closed when endSnapshot is due; nil while none is being written.
+// snapshotWritten returns a channel that is closed when the snapshot write has ended and endSnapshot must be
+// called. It returns nil if no snapshot is being written.
 func (c *core) snapshotWritten() <-chan struct{} {
 	if c.store.checkpoint == nil {
 		return nil
@@ -119,7 +120,8 @@ func (c *core) snapshotWritten() <-chan struct{} {
 	return c.store.checkpoint.written
 }
 
-// endSnapshot lets go of what the written snapshot covers. One that lacks space may begin again with the reserve.
+// endSnapshot drops the log entries that the written snapshot covers. If the write ran out of disk space, it may
+// restart the write using the reserved space.
 func (c *core) endSnapshot() error {
 	x := c.store.checkpoint
 	c.store.checkpoint = nil
@@ -134,7 +136,7 @@ func (c *core) endSnapshot() error {
 	return x.err
 }
 
-// awaitSnapshot ends the snapshot that is being written, if there is one.
+// awaitSnapshot waits for the snapshot that is being written, if any, and completes it.
 func (c *core) awaitSnapshot() error {
 	for c.store.checkpoint != nil {
 		<-c.snapshotWritten()
@@ -145,7 +147,8 @@ func (c *core) awaitSnapshot() error {
 	return nil
 }
 
-// closeSnapshot leaves nothing that still writes. A failed core does not let go of entries.
+// closeSnapshot waits for any snapshot write at shutdown, and takes a final snapshot if the log is large. If the
+// core has failed, it only waits and drops no entries.
 func (c *core) closeSnapshot(failed bool) error {
 	if failed {
 		if written := c.snapshotWritten(); written != nil {
@@ -162,6 +165,6 @@ func (c *core) closeSnapshot(failed bool) error {
 	return c.trySnapshot()
 }
 
-// closingSnapshotBytes is how much a start would have to read of entries before a
-// stop in order takes a snapshot.
+// closingSnapshotBytes is the size of the log entries from which a clean shutdown takes a snapshot, to speed up the
+// next start.
 const closingSnapshotBytes = 64 << 10

@@ -16,25 +16,32 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// A registration uses up a start number of the directory. If a stale copy got that far, the original would take itself
-// for the copy at its next start. So a directory is compared before it registers (Options.ComparesFirst). The voters do
-// not know yet where the process is, so they answer on the connection that asks. These answers can only refute: the right
-// to vote still comes from the answers of recall.go, which reach nobody but the process that the voters take for the node.
+// Each broker registration uses up a start number of the data directory. If a stale copy of the directory
+// registered, the original would look like the copy at its next start. A directory is therefore compared with what
+// the voters remember of it before it registers (Options.ComparesFirst).
+//
+// The voters do not know the process's address yet, so they reply on the requesting connection. These replies can
+// only prove a directory stale. The right to vote still comes from the replies in recall.go, which reach only the
+// process that the voters know as the node.
 
-// Asker takes a question to a voter and returns what Recall said there. No answer and no error: it runs a version that
-// does not answer this way.
+// RecallSender sends a recall request (what does the voter remember of this data directory?) and returns the reply
+// of the voter's Quorum.Recall. An empty reply without an error means that the voter's version does not support the
+// request.
 type Asker func(ctx context.Context, voter kafka.BrokerID, question []byte) (answer []byte, err error)
 
 const (
-	// compareWait bounds the wait for the voters that are silent, comparePause is the time between two rounds of questions.
+	// compareWait is the timeout for voters that do not reply. comparePause is the delay between two rounds of
+	// requests.
 	compareWait  = time.Second
 	comparePause = 20 * time.Millisecond
-	// compareLook is how often one looks whether the other answers have come meanwhile.
+	// comparePoll is how often sendRecalls checks whether the comparison has already finished through other
+	// replies.
 	compareLook = 2 * time.Millisecond
 )
 
-// Compare returns when this directory may register: every voter was asked, a majority has answered, and nobody recalls
-// more than it has. Otherwise the quorum stops, and the error wraps ErrOlderCopy.
+// Compare blocks until this data directory may register: every voter was asked, a majority replied, and no voter
+// remembers the directory holding more than it does. If the directory is stale, the quorum stops and the error
+// wraps ErrOlderCopy.
 func (q *Quorum) Compare(ctx context.Context, ask Asker) error {
 	for {
 		var questions []Message
@@ -53,7 +60,8 @@ func (q *Quorum) Compare(ctx context.Context, ask Asker) error {
 	}
 }
 
-// askAll asks side by side and hands the answers to the loop. Nobody is waited for once the member may vote.
+// sendRecalls sends the requests concurrently and passes the replies to the Raft loop. It stops waiting as soon as
+// this member may vote.
 func (q *Quorum) askAll(ctx context.Context, ask Asker, questions []Message) {
 	asking, cancel := clock.Within(ctx, q.o.Env.Clock, compareWait)
 	defer cancel()
@@ -62,7 +70,8 @@ func (q *Quorum) askAll(ctx context.Context, ask Asker, questions []Message) {
 		group.Go(func() {
 			answer, err := ask(asking, m.To, m.Bytes)
 			if err == nil {
-				_ = q.call(ctx, func(c *core) { c.takeAnswer(answer) }) // Compare's next call fails as well
+				// On failure, the next call in Compare fails too and reports the error.
+				_ = q.call(ctx, func(c *core) { c.takeAnswer(answer) })
 			}
 		})
 	}
@@ -75,7 +84,8 @@ func (q *Quorum) askAll(ctx context.Context, ask Asker, questions []Message) {
 	group.Wait()
 }
 
-// Recall answers the question of an Asker.
+// Recall serves a request from a RecallSender. The reply says what this voter remembers of the requester's data
+// directory.
 func (q *Quorum) Recall(ctx context.Context, question []byte) (answer []byte, err error) {
 	if callErr := q.call(ctx, func(c *core) { answer, err = c.answerQuestion(question) }); callErr != nil {
 		return nil, callErr
@@ -96,10 +106,12 @@ func (c *core) answerQuestion(question []byte) ([]byte, error) {
 	return c.recallFor(q).encode(), nil
 }
 
-// takeAnswer takes what an Asker has brought. What cannot be read is asked for again.
+// handleRecallReply processes a voter's reply to a recall request. A reply that cannot be decoded is ignored, and
+// the request is sent again.
 func (c *core) takeAnswer(answer []byte) {
 	if len(answer) == 0 {
-		c.memory.comparing = false // an older voter answers only to the address of a registration
+		// A voter of an older version replies only to registered addresses, so the comparison is skipped.
+		c.memory.comparing = false
 		return
 	}
 	if a, err := decodeRecall(answer); err == nil && a.kind == recallAnswer && a.to == c.id && c.bearsOut(a) {
@@ -107,8 +119,8 @@ func (c *core) takeAnswer(answer []byte) {
 	}
 }
 
-// mayRegister reports whether the comparison before the registration is over. From then on the voters may recall this
-// very start.
+// mayRegister reports whether the check for a stale data directory has finished, so that the broker may register.
+// From then on, the voters may remember the current start.
 func (c *core) mayRegister() bool {
 	if c.failed != nil {
 		return false
@@ -119,13 +131,13 @@ func (c *core) mayRegister() bool {
 	return !c.memory.comparing
 }
 
-// Questions are what Compare would ask now.
+// RecallRequests returns the requests that Quorum.Compare would send to the voters now.
 func (s *Stepped) Questions() []Message { return s.c.questions(s.c.memory.answered) }
 
-// Recall is Quorum.Recall.
+// Recall is the simulation's equivalent of Quorum.Recall.
 func (s *Stepped) Recall(question []byte) ([]byte, error) { return s.c.answerQuestion(question) }
 
-// TakeAnswer takes what Recall has said at a voter.
+// HandleRecallReply processes the reply that a voter's Recall returned.
 func (s *Stepped) TakeAnswer(answer []byte) error {
 	if s.err != nil {
 		return s.err
@@ -134,10 +146,12 @@ func (s *Stepped) TakeAnswer(answer []byte) error {
 	return s.settle()
 }
 
-// MayRegister reports whether Compare would return now.
+// MayRegister reports whether the check for a stale data directory has finished, as Quorum.Compare would by
+// returning.
 func (s *Stepped) MayRegister() bool { return s.c.mayRegister() }
 
-// Registrations are the newest ones that are stored here, also in entries that are not applied yet. It is for before Start.
+// Registrations returns the newest locally stored registration of each broker, including those in entries that are
+// not applied yet. It must be called before Start.
 func (q *Quorum) Registrations() (map[kafka.BrokerID]*meta.Broker, error) {
 	invariant.Check(!q.started, "read the entries of a quorum that runs")
 	newest := map[kafka.BrokerID]*meta.Broker{}
@@ -164,7 +178,8 @@ func (q *Quorum) Registrations() (map[kafka.BrokerID]*meta.Broker, error) {
 	return newest, nil
 }
 
-// forwarded notes in a registration that it has come from another process, and whether that one is where its rival was.
+// markForwarded marks a RegisterBroker command as coming from another process. It also records whether that process
+// has taken over the address of the broker's previous incarnation.
 func (q *Quorum) forwarded(ctx context.Context, command controller.Command) controller.Command {
 	r, ok := command.(controller.RegisterBroker)
 	if !ok {

@@ -14,23 +14,25 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// confirmations are the controller.Confirm commands that wait at the leader for a majority to acknowledge it. That is
-// Raft's ReadIndex: one round of heartbeats, and no write to any disk.
+// confirmations holds the controller.Confirm commands that wait until a majority has acknowledged this leader. This
+// is Raft's ReadIndex, which needs one round of heartbeats and no disk write.
 type confirmations struct {
-	last    uint64 // the id of the newest
+	last    uint64 // last is the id of the newest request.
 	waiting []confirmation
-	// settings is the newest entry that changed a setting, or the snapshot that this member started with.
+	// settings is the offset of the newest entry that changed a setting, or of the snapshot with which this member
+	// started.
 	settings kafka.Offset
 }
 
 type confirmation struct {
 	id    uint64
-	index kafka.Offset // what was committed when it came; NoOffset until a majority has answered
+	index kafka.Offset // index is the commit index when the request arrived. It is NoOffset until a majority has replied.
 	s     *submission
 }
 
-// ConfirmAt returns what was committed before the call, by the word of a controller that a majority has acknowledged
-// since. It is one try at one node, for a caller whose own member does not run. *NotLeaderError says whom to ask instead.
+// ConfirmAt asks one controller how far the metadata log is committed; the controller checks its leadership with a
+// majority before it replies. ConfirmAt makes a single attempt, and is for callers whose own quorum member is not
+// running. A *NotLeaderError names the node to ask instead.
 func ConfirmAt(ctx context.Context, via Forwarder, node kafka.BrokerID) (controller.Confirmation, error) {
 	command, err := controller.EncodeCommand(controller.Confirm())
 	if err != nil {
@@ -44,10 +46,12 @@ func ConfirmAt(ctx context.Context, via Forwarder, node kafka.BrokerID) (control
 	return reply.Confirmation(), err
 }
 
-// confirm asks the voters. This member leads and has applied an entry of its own term.
+// confirm starts a ReadIndex round for a Confirm command. This member must be the leader and have applied an entry
+// of its own term.
 func (c *core) confirm(s *submission) {
 	switch {
-	case c.store.membership.isAlone(c.id): // also while it waits for disk space, which retention may bring
+	// A sole voter replies even while its disk is full, because retention needs the reply to free space.
+	case c.store.membership.isAlone(c.id):
 		c.answerConfirmed(s)
 	case c.stalled != nil:
 		s.answer(controller.Reply{}, ErrNoSpace)
@@ -59,7 +63,8 @@ func (c *core) confirm(s *submission) {
 	}
 }
 
-// noteAcknowledged answers those for whom a majority has spoken, once what was committed then is applied.
+// noteAcknowledged records finished ReadIndex rounds, and replies to each waiting Confirm command whose read index
+// has been applied.
 func (c *core) noteAcknowledged(states []raft.ReadState) {
 	y := &c.confirmations
 	for _, state := range states {
@@ -79,7 +84,8 @@ func (c *core) answerConfirmed(s *submission) {
 	s.answer(controller.Reply{Offset: confirmed.Committed, Confirmed: &confirmed}, nil)
 }
 
-// failConfirmations ends them with the leadership. Nothing was done, so they may be tried elsewhere.
+// failConfirmations fails all waiting Confirm commands when this member stops leading. The commands change nothing,
+// so callers may retry them at another node.
 func (c *core) failConfirmations(err error) {
 	if errors.Is(err, ErrLeadershipLost) {
 		err = &NotLeaderError{Leader: c.leaderNode()}
@@ -90,8 +96,9 @@ func (c *core) failConfirmations(err error) {
 	c.confirmations.waiting = nil
 }
 
-// noteSettings is a subscriber. A broker with a full disk stores no more entries, and must still be able to expire
-// records: so only changes of settings count, not those of leaders, replicas, or which topics there are.
+// noteSettings is a metadata subscriber that records the offset of the last settings change. Changes of leaders,
+// replicas or the set of topics do not count, because a broker with a full disk cannot store new entries and must
+// still be able to run retention.
 func (y *confirmations) noteSettings(d meta.Delta, to *meta.Image) {
 	from := d.From()
 	altered := func(id kafka.TopicID) bool {

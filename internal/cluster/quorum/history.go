@@ -13,9 +13,10 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Two voters of three that are restored together vouch for each other (recall.go), and write other entries at offsets that the
-// third has committed. The library takes equal terms for equal logs, and would join the two histories. So a voter compares what a
-// leader sends with what it has. An append also carries, in its context, a sum of the entries before it:
+// If two of three voters are restored from backups together, they pass each other's checks (recall.go) and write
+// different entries at offsets that the third voter has committed. The Raft library assumes that equal terms mean
+// equal logs, and would splice the two histories. A voter therefore compares the leader's messages with its own
+// log. Each append also carries, in its context field, a checksum of the preceding entries:
 //
 //	+---------+--------+
 //	| entries | crc32c |
@@ -23,11 +24,13 @@ import (
 //	+---------+--------+
 const (
 	summedEntries = 32
-	// summedBytes of an entry reach the random number of a registration.
+	// summedBytes is how many leading bytes of each entry are checksummed, enough to include the random number in a
+	// broker registration.
 	summedBytes = 128
 )
 
-// sumBefore is the context for the last entries up to index, at most so many; nil where none of them is here.
+// historyChecksum returns the encoded count and checksum of at most `most` entries that end at `index`. It returns
+// nil if `entries` does not contain that index.
 func sumBefore(entries []*pb.Entry, index uint64, most int) []byte {
 	if len(entries) == 0 || index < entries[0].GetIndex() || index > entries[len(entries)-1].GetIndex() {
 		return nil
@@ -41,20 +44,22 @@ func sumBefore(entries []*pb.Entry, index uint64, most int) []byte {
 	return binary.BigEndian.AppendUint32([]byte{byte(len(entries))}, sum)
 }
 
-// historyHolds reports whether the entry before an append is stored here, with its term.
+// hasPreviousEntry reports whether the local log has the entry that precedes the append message m, with the same
+// term.
 func (c *core) historyHolds(m *pb.Message) bool {
 	term, err := c.store.Term(m.GetIndex())
 	return err == nil && term == m.GetLogTerm()
 }
 
-// signHistory adds the sum to an append that leaves.
+// addHistoryChecksum adds the checksum of the preceding entries to an outgoing append message.
 func (c *core) signHistory(m *pb.Message) {
 	if m.GetType() == pb.MsgApp && c.historyHolds(m) {
 		m.Context = sumBefore(c.store.entries, m.GetIndex(), summedEntries)
 	}
 }
 
-// admitsHistory reports whether a message may be of this member's history. If not, the member takes no more.
+// admitsHistory reports whether a leader's message is consistent with this member's log. If the histories have
+// forked, it records and logs the fork, and the member accepts no further metadata.
 func (c *core) admitsHistory(m *pb.Message) bool {
 	why := c.compareHistory(m)
 	if !isFork(why) {
@@ -65,7 +70,8 @@ func (c *core) admitsHistory(m *pb.Message) bool {
 	return false
 }
 
-// compareHistory looks for what no leader of this history sends. One of an earlier term may lack entries in order.
+// compareHistory returns a forkError if the append or snapshot contradicts the local log. Messages from earlier
+// terms are not checked, because a deposed leader may legitimately lack entries.
 func (c *core) compareHistory(m *pb.Message) error {
 	if kind := m.GetType(); kind != pb.MsgApp && kind != pb.MsgSnap || m.GetTerm() < c.store.hard.term {
 		return nil
@@ -103,8 +109,8 @@ func sayTwoHistories(other kafka.BrokerID, why error) string {
 		"start the other brokers on empty directories", other, why)
 }
 
-// SaveCommit notes durably how far the log is committed, which otherwise trails by a second. A member that has forgotten its own
-// registration would let the leader of another history overwrite it.
+// SaveCommit persists the commit index immediately; normally it is saved up to a second late. A member that forgot
+// that its own registration was committed would let the leader of a forked history overwrite it.
 func (q *Quorum) SaveCommit(ctx context.Context) error {
 	var err error
 	callErr := q.call(ctx, func(c *core) {

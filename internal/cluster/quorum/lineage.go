@@ -12,32 +12,39 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Nobody compares the only voter before it leads (recall.go). Restored from a backup, it writes other entries at offsets
-// that observers have committed, perhaps in the same terms. So an observer looks at two places of the voter's log before it
-// takes anything from a start of that voter:
+// No other voter checks a sole voter before it leads (recall.go). If it was restored from a backup, it writes
+// different entries at offsets that observers have committed, possibly in the same terms. After each start of that
+// voter, an observer therefore checks two offsets of the voter's log before it accepts any metadata:
 //
-//   - the voter's newest registration. It holds a random number, so two logs that share it are the same up to there.
-//   - its own last committed entry. A backup from after that registration goes on in a later term.
+//   - The voter's newest registration. It contains a random number, so two logs that share it are identical up to
+//     that entry.
+//   - The observer's last committed entry. A backup taken after that registration continues in a later term.
 //
-// Where the voter has only a snapshot left of these, the observer looks for what cannot follow from its own image.
+// If the voter has these offsets only in a snapshot, the observer looks for state that cannot follow from its own
+// image.
 //
-// Several voters may be restored together (history.go). Of them, an observer compares its own last entries.
+// Several voters may also be restored together (history.go). With several voters, an observer compares its own last
+// entries.
 
-// lineage is what an observer has found out about the log of its only voter.
+// forkCheck is the result of an observer's comparison of its own metadata log with the voter's log.
 type lineage struct {
-	checked bool   // since this start, it has once held what is committed here
-	fork    string // what to tell the operator while it does not; empty: nothing
+	// checked is true if the voter's log was found, since this process started, to contain all locally committed
+	// entries.
+	checked bool
+	fork    string // fork is the operator message while the voter's log lacks locally committed entries, and otherwise empty.
 }
 
-// holdings is what a member has, for a comparison outside the loop.
+// logView is a copy of a member's metadata log state, so that it can be compared with another log outside the Raft
+// loop.
 type holdings struct {
-	voter   kafka.BrokerID // the only one
-	image   *meta.Image    // committed
-	term    uint64         // of the image's last entry
-	entries []*pb.Entry    // without gaps; the last ones may not be known to be committed
+	voter   kafka.BrokerID // voter is the sole voter that this member observes, or NoBroker.
+	image   *meta.Image    // image is the committed metadata.
+	term    uint64         // term is the term of the image's last entry.
+	entries []*pb.Entry    // entries are contiguous. The last of them may not be known to be committed.
 }
 
-// guardedVoter is the only voter, where this member observes it; otherwise NoBroker.
+// observedSoleVoter returns the quorum's only voter if this member is an observer and there is exactly one voter.
+// Otherwise it returns NoBroker.
 func (c *core) guardedVoter() kafka.BrokerID {
 	if _, member := c.store.membership.find(c.id); member || c.o.Puller == nil {
 		return kafka.NoBroker
@@ -55,7 +62,7 @@ func (c *core) holdings() (holdings, error) {
 	return holdings{voter: c.guardedVoter(), image: c.image, term: term, entries: slices.Clone(c.store.entries)}, err
 }
 
-// places are the offsets at which the voter's log is looked at.
+// probeOffsets returns the offsets at which an observer compares the voter's log with its own, highest first.
 func (h holdings) places() []kafka.Offset {
 	if b := h.image.Broker(h.voter); b != nil && !b.IsExpected() && kafka.Offset(b.Epoch) < h.image.Offset() {
 		return []kafka.Offset{h.image.Offset(), kafka.Offset(b.Epoch)}
@@ -68,16 +75,16 @@ func (h holdings) places() []kafka.Offset {
 	return []kafka.Offset{h.image.Offset()}
 }
 
-// forkError says why two logs are not of one history.
+// forkError explains why two metadata logs have different histories.
 type forkError string
 
-// Error is the reason.
+// Error returns the explanation.
 func (e forkError) Error() string { return string(e) }
 
 func forked(format string, args ...any) error { return forkError(fmt.Sprintf(format, args...)) }
 
-// within judges what a node has answered to a pull from one of the places. forkError: its log lacks what is committed here.
-// After another error nobody knows.
+// checkContainedIn checks a node's reply to a pull from one of the probeOffsets. It returns a forkError if the
+// node's log lacks locally committed entries. Any other error means that the check was inconclusive.
 func (h holdings) within(node kafka.BrokerID, from kafka.Offset, p Pulled) error {
 	if p.Snapshot != nil {
 		snap, err := decodeSnapshot(p.Snapshot)
@@ -109,7 +116,7 @@ func (h holdings) within(node kafka.BrokerID, from kafka.Offset, p Pulled) error
 	return nil
 }
 
-// registers reports whether the entry has this registration.
+// registers reports whether the log entry contains the registration of this incarnation of the broker.
 func registers(x *pb.Entry, b *meta.Broker) bool {
 	if x.GetType() != pb.EntryNormal {
 		return false
@@ -121,7 +128,8 @@ func registers(x *pb.Entry, b *meta.Broker) bool {
 	})
 }
 
-// agreesWith compares committed entries of another member with those that are here.
+// checkEntries compares another member's committed entries with the local entries, and returns a forkError if they
+// differ.
 func (h holdings) agreesWith(theirs []*pb.Entry) error {
 	committed := uint64(h.image.Offset())
 	for _, x := range theirs {
@@ -134,7 +142,7 @@ func (h holdings) agreesWith(theirs []*pb.Entry) error {
 		}
 		own := h.entries[at-h.entries[0].GetIndex()]
 		if own.GetTerm() != x.GetTerm() && at > committed {
-			return nil // a later leader may replace what is not committed
+			return nil // A later leader may replace uncommitted entries.
 		}
 		if own.GetTerm() != x.GetTerm() || !bytes.Equal(own.GetData(), x.GetData()) {
 			return forked("the two logs differ in entry %d", at)
@@ -143,7 +151,8 @@ func (h holdings) agreesWith(theirs []*pb.Entry) error {
 	return nil
 }
 
-// leadsTo looks in a snapshot from one of the places or later for what no entries could have made of the image here.
+// checkSnapshot returns a forkError if another member's snapshot holds state that no sequence of entries could have
+// produced from the local image. The snapshot must be at or after one of the probeOffsets.
 func (h holdings) leadsTo(snap snapshot) error {
 	committed := h.image.Offset()
 	own, other := h.image.Broker(h.voter), snap.image.Broker(h.voter)
@@ -163,7 +172,8 @@ func (h holdings) leadsTo(snap snapshot) error {
 		later := snap.image.TopicByID(t.ID)
 		for _, p := range t.Partitions {
 			if later == nil {
-				// A deletion raises the first leader epoch above those of the topic.
+				// Deleting a topic raises the cluster's first leader epoch above all epochs of that topic. If it is
+				// not higher, the other log never had the topic.
 				if h.image.FeatureLevel() >= meta.LevelRemade && p.LeaderEpoch >= snap.image.FirstLeaderEpoch() {
 					return forked("it has never had topic %q", t.Name)
 				}
@@ -175,8 +185,8 @@ func (h holdings) leadsTo(snap snapshot) error {
 	return nil
 }
 
-// covers judges, for the only voter, what another broker has answered to a pull. Whatever is committed anywhere was stored
-// here first. forkError: not so.
+// checkContains is a sole voter's check of another broker's pull reply. Every committed entry was stored by the
+// voter first, so it returns a forkError if the reply shows an entry that the voter lacks.
 func (h holdings) covers(from kafka.Offset, p Pulled) error {
 	last := h.image.Offset()
 	if n := len(h.entries); n > 0 {
@@ -186,7 +196,7 @@ func (h holdings) covers(from kafka.Offset, p Pulled) error {
 		return forked("its log goes to entry %d, and this one to %d", p.Committed-1, last)
 	}
 	if p.Snapshot == nil && len(p.Entries) == 0 {
-		return nil // it is joining
+		return nil // The other broker is still joining and has no metadata.
 	}
 	if p.Snapshot == nil {
 		theirs, err := p.decode(from)
@@ -211,7 +221,8 @@ func isFork(err error) bool {
 	return is
 }
 
-// sayWayOut is what to do when the only voter lacks what an observer has committed.
+// recoveryAdvice returns the operator's instructions for a sole voter that lacks metadata that an observer has
+// committed.
 func sayWayOut(voter, observer kafka.BrokerID) string {
 	return fmt.Sprintf("Stop all brokers, run `holdfast cluster recover` on the directory of broker %d and start it, "+
 		"then start broker %d on an empty directory. To keep the older copy instead, and lose what it lacks, "+
