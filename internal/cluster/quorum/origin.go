@@ -9,17 +9,18 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// origin is one start of a node that answers pulls. The zero value is none.
+// pullSource identifies one process run of a node from which an observer pulls metadata. The zero value means none.
 type origin struct {
 	node  kafka.BrokerID
-	start int64 // see Pulled.Start
+	start int64 // start identifies the process run; see Pulled.Start.
 	known bool
 }
 
 var errOtherStart = errors.New("the node has started again since its log was compared")
 
-// pullFrom pulls once, and takes the answer. trusted is the origin whose log is known to hold what is committed here; so is
-// the result. After an error there is none: of an older version, a broken connection is all that shows a new start.
+// pullFrom pulls metadata from the node once and applies the reply. `trusted` and the returned source identify a
+// process whose log is known to contain all locally committed entries. After an error no source is trusted, because
+// for an older version a broken connection is the only indication of a restart.
 func (q *Quorum) pullFrom(ctx context.Context, node kafka.BrokerID, s sight, trusted origin, patience time.Duration) (
 	origin, pullResult, error,
 ) {
@@ -53,7 +54,8 @@ func (q *Quorum) holdings(ctx context.Context) (h holdings, err error) {
 	return h, err
 }
 
-// checkOrigin finds out whether the node's log holds what is committed here, and tells the loop.
+// checkPullSource checks that the node's log contains all locally committed entries, and reports the result to the
+// Raft loop.
 func (q *Quorum) checkOrigin(ctx context.Context, node kafka.BrokerID, patience time.Duration) (origin, error) {
 	h, err := q.holdings(ctx)
 	if err != nil {
@@ -76,7 +78,7 @@ func (q *Quorum) checkOrigin(ctx context.Context, node kafka.BrokerID, patience 
 		} else if err != nil {
 			return origin{}, err
 		}
-		if p.Snapshot != nil { // so it is at every earlier place
+		if p.Snapshot != nil { // The remaining offsets are lower, so they would return the same snapshot.
 			break
 		}
 	}
@@ -98,7 +100,8 @@ func (c *core) noteFork(voter kafka.BrokerID, why error) {
 	}
 }
 
-// noteLineage takes a comparison that has found nothing. A snapshot hides much, so only entries take a refusal back.
+// noteNoFork records a log comparison that found no difference. A previously detected fork is cleared only if log
+// entries were compared (`byEntries`), because a snapshot can hide differences.
 func (c *core) noteLineage(byEntries bool) error {
 	if c.lineage.fork != "" {
 		if !byEntries {

@@ -15,24 +15,26 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// A large snapshot travels in pieces, because it may not fit one frame. A leader sends each as a message:
+// A large snapshot is sent in pieces, because it may not fit in one frame. The leader sends each piece as a message
+// of this form:
 //
 //	+------+---------+------+-----+--------+--------------------------+------+
 //	| 0xfe | version | size | at  | length | the library's message,   | data |
 //	| u8   | u8      | u32  | u32 | u32    | without the snapshot     |      |
 //	+------+---------+------+-----+--------+--------------------------+------+
 //
-// No message of the library begins with that mark. An observer asks for one piece after the other.
+// No message of the Raft library begins with 0xfe. An observer requests the pieces one at a time.
 const (
 	pieceMark    = 0xfe
 	pieceVersion = 1
 	pieceHead    = 2 + 3*4
 	pieceBytes   = PullBytesMax
-	// assemblyTicks is how long a snapshot of which no further piece comes takes memory.
+	// assemblyTicks is how long a partly received snapshot is kept in memory after its last piece arrived.
 	assemblyTicks = 600
 )
 
-// Pieces are what carries the message. They must reach Receive in their order; after a gap, the leader sends all of them again.
+// Pieces iterates over the frames that carry the message; only a large snapshot has several. The frames must reach
+// Receive in order. If one is lost, the leader sends all of them again.
 func (m Message) Pieces() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		if m.data == nil {
@@ -53,15 +55,15 @@ func (m Message) Pieces() iter.Seq[[]byte] {
 	}
 }
 
-// piece is a part of a leader's snapshot.
+// piece is one decoded part of a snapshot that the leader is sending.
 type piece struct {
 	message  *pb.Message
-	head     []byte // the encoding of message, which names sender, term and index
+	head     []byte // head is the encoded form of `message`, which identifies the sender, term and index.
 	size, at int
 	data     []byte
 }
 
-// decodePiece keeps nothing of b.
+// decodePiece decodes one snapshot piece. The result does not share memory with b.
 func decodePiece(b []byte) (*piece, error) {
 	if len(b) < pieceHead || b[1] != pieceVersion {
 		return nil, fmt.Errorf("piece of a snapshot of %d bytes: %w", len(b), errValue)
@@ -82,16 +84,17 @@ func decodePiece(b []byte) (*piece, error) {
 	return &piece{message: m, head: rest[:length], size: int(size), at: int(at), data: rest[length:]}, nil
 }
 
-// assembly is the snapshot that is arriving. The zero value has none.
+// assembly collects the pieces of an incoming snapshot. The zero value means that no snapshot is arriving.
 type assembly struct {
 	head   []byte
 	size   int
 	parts  [][]byte
 	have   int
-	grewAt uint64 // tick
+	grewAt uint64 // grewAt is the tick at which the last piece arrived.
 }
 
-// add returns the leader's message when its last piece has come, and nil before. A piece that is not the next one is dropped.
+// add appends a snapshot piece. It returns the leader's complete message after the last piece, and nil before that.
+// An out-of-order piece is dropped.
 func (a *assembly) add(p *piece, tick uint64) *pb.Message {
 	if p.at == 0 {
 		*a = assembly{head: p.head, size: p.size}
@@ -108,14 +111,15 @@ func (a *assembly) add(p *piece, tick uint64) *pb.Message {
 	return p.message
 }
 
-// expire gives up a snapshot whose sender has.
+// expire discards a partly received snapshot if no piece has arrived for assemblyTicks.
 func (a *assembly) expire(tick uint64) {
 	if tick > a.grewAt+assemblyTicks {
 		*a = assembly{}
 	}
 }
 
-// Piece is the answer for an observer that has the bytes of the snapshot below at. It shares them with p.
+// Piece returns the reply for an observer that already has the first `at` bytes of the snapshot. The result shares
+// memory with p.
 func (p Pulled) Piece(at int) Pulled {
 	if size := len(p.Snapshot); size > pieceBytes {
 		at = min(max(at, 0), size)
@@ -125,7 +129,8 @@ func (p Pulled) Piece(at int) Pulled {
 	return p
 }
 
-// pullWhole pulls from a node, with all pieces of a snapshot. The patience is for each request, so a snapshot of any size gets through.
+// pullWhole pulls metadata from a node and, if the reply is a snapshot, fetches all of its pieces. The timeout
+// applies to each request, so a snapshot of any size can be transferred.
 func (q *Quorum) pullWhole(ctx context.Context, node kafka.BrokerID, from kafka.Offset, patience time.Duration) (Pulled, error) {
 	ask := func(at int) (Pulled, error) {
 		ctx, cancel := clock.Within(ctx, q.o.Env.Clock, patience)

@@ -11,18 +11,19 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// scoutPause is the time between two questions of a scout.
+// discoveryInterval is the time between two requests of voterDiscovery.
 const scoutPause = time.Second
 
-// scout finds the voters when all that this member knows of were replaced while it was away. It runs beside the pulls from the
-// known voters, so that it never delays the first answer of one that was only down.
+// voterDiscovery finds the current voters if all voters that this member knows were replaced while it was down. It
+// runs alongside the pulls from the known voters, so it never delays the first reply of a voter that was merely
+// down.
 type scout struct {
 	q *Quorum
-	// unserved: the last pull from a known voter has failed, or that one knew no leader.
+	// unserved is true if the last pull from a known voter failed, or if that voter knew no leader.
 	unserved atomic.Bool
 }
 
-// search asks the other brokers in turn, until ctx ends.
+// search polls the other brokers in turn while no known voter serves this member. It runs until ctx ends.
 func (x *scout) search(ctx context.Context) {
 	o := x.q.o
 	for turn := 0; o.Others != nil && clock.Wait(ctx, o.Env.Clock, clock.ToNext(o.Env.Clock, scoutPause), nil); turn++ {
@@ -41,10 +42,12 @@ func (x *scout) search(ctx context.Context) {
 	}
 }
 
-// ask takes metadata from a node only if that follows a leader who has no vote here. Otherwise two observers of one restored
-// voter would vouch for it to each other (lineage.go).
+// tryNode pulls metadata from the node only if the node follows a leader that this member does not know as a voter.
+// Otherwise two observers of a voter that was restored from a backup would confirm its log to each other
+// (fork_check.go).
 func (x *scout) ask(ctx context.Context, node kafka.BrokerID, s sight) error {
-	head, err := x.q.pullWhole(ctx, node, math.MaxInt64, pullPatienceMax) // a snapshot would not name the leader
+	// Pull beyond the log end, because a reply with a snapshot would not name the leader.
+	head, err := x.q.pullWhole(ctx, node, math.MaxInt64, pullPatienceMax)
 	if err != nil || head.Leader() == kafka.NoBroker || slices.Contains(s.voters, head.Leader()) || head.Committed <= s.from {
 		return err
 	}

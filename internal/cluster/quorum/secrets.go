@@ -5,9 +5,8 @@ import (
 	"holdfast/internal/config"
 )
 
-// HoldsSecret reports whether the value of a record is an entry of the metadata log that
-// nobody should see: one with keys that passwords are checked against, or with the value of a
-// sensitive setting.
+// HoldsSecret reports whether a record value is a metadata log entry that must not be displayed, because it
+// contains SCRAM keys or the value of a sensitive setting.
 func HoldsSecret(value []byte) bool {
 	if len(value) <= entryHead || value[0] != entryVersion || value[1] != 0 {
 		return false

@@ -10,39 +10,45 @@ import (
 )
 
 const (
-	// pullPatience is how long an observer waits for an answer before it asks another voter. One comes after pullTicks at
-	// the latest, unless the voter is frozen or cut off. Then the others elect a leader, who gives this broker one session.
+	// pullTimeout is how long an observer waits for a reply before it tries another voter. A healthy voter replies
+	// within pullTicks. If the voter hangs or is unreachable, the others elect a new leader, which allows this
+	// broker one session timeout to get in touch.
 	pullPatience = electionTicks * tickInterval
-	// pullPatienceMax is more than a Puller waits by itself.
+	// pullTimeoutMax is the longest pull timeout. It exceeds the Puller's own timeout.
 	pullPatienceMax = 16 * pullPatience
-	// setbackCounts is how long a voter stays behind the others while those answer: longer than an election takes.
+	// pullPenalty is how long a voter is tried last after a failed pull, while other voters reply. It is longer
+	// than an election.
 	setbackCounts = 4 * pullPatience
 )
 
-// pullResult is what has become of a pull. The better one is less.
+// pullResult is the outcome of a metadata pull. Lower values are better.
 type pullResult int
 
 const (
-	pullServed     pullResult = iota
-	pullLeaderless            // the node knows no leader: there is an election, or the node is cut off from the voters
+	pullServed pullResult = iota
+	// pullLeaderless means that the node knows no leader, because of an election or because it cannot reach the
+	// voters.
+	pullLeaderless
 	pullFailed
 )
 
-// setback is the last pull from a node, where that was not served.
+// failedPull records the result and time of the last pull from a node that failed or knew no leader.
 type setback struct {
 	result pullResult
 	at     time.Time
 }
 
-// sources decides whom an observer pulls from, and for how long it waits. The zero value has asked nobody.
+// sources chooses the node from which an observer pulls metadata, and the timeout. The zero value is ready to use.
 type sources struct {
 	setbacks map[kafka.BrokerID]setback
-	failures int // in a row, since the patience grew
-	// slow is the patience while that is more than pullPatience: an answer may be large, and the network slow.
+	failures int // failures counts consecutive failed pulls since the timeout was last raised.
+	// raisedTimeout replaces pullTimeout after repeated failures, because a reply may be large and the network
+	// slow. It is 0 otherwise.
 	slow time.Duration
 }
 
-// next chooses among the nodes of a sight: the first without a setback, else the one with the smallest and oldest.
+// next returns the node to pull from and the timeout. It picks the first node in v.nodes without a recent failure,
+// or else the node with the mildest and oldest failure.
 func (s *sources) next(v sight) (node kafka.BrokerID, patience time.Duration) {
 	node = slices.MinFunc(v.nodes, func(a, b kafka.BrokerID) int {
 		x, y := s.setbacks[a], s.setbacks[b]
@@ -52,13 +58,14 @@ func (s *sources) next(v sight) (node kafka.BrokerID, patience time.Duration) {
 		s.failures = 0
 		s.slow = min(2*max(s.slow, pullPatience), pullPatienceMax)
 	}
-	if len(v.nodes) == 1 || v.empty { // there is nobody else to ask, or no session to keep
+	// Use the longest timeout if there is no other node to try, or no broker session to keep alive.
+	if len(v.nodes) == 1 || v.empty {
 		return node, pullPatienceMax
 	}
 	return node, max(s.slow, pullPatience)
 }
 
-// told notes what has become of a pull.
+// noteResult records the outcome of a pull from the node, for the choice of the next node and timeout.
 func (s *sources) told(node kafka.BrokerID, result pullResult, began, now time.Time) {
 	if s.setbacks == nil {
 		s.setbacks = map[kafka.BrokerID]setback{}

@@ -11,26 +11,31 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// A loop that has not moved for standInAfter waits for its disk. After standInMax that disk is no help to a leader.
+// A Raft loop that has made no progress for respondAfter is assumed to be blocked on its disk, and
+// heartbeatResponder replies for it. After respondUntil the replies stop, because so slow a follower is of no use
+// to the leader.
 const (
 	standInAfter = 3 * tickInterval
 	standInMax   = 10 * time.Second
 )
 
-// standIn answers a leader's heartbeats for a follower whose loop waits for its disk. An entry is three requests in a row:
-// with 500 ms for each, a leader that needs this vote would step down before every commit.
+// heartbeatResponder replies to the leader's heartbeats while a follower's Raft loop is blocked on its disk.
+// Storing an entry takes three sequential disk operations. At 500 ms each, a leader that needs this follower for
+// its majority would otherwise step down before every commit.
 //
-// The answer only says that the follower is there. It acknowledges no entry and no Confirm, and its term is durable.
+// The reply only shows that the follower is alive. It acknowledges no entry and no Confirm, and its term is already
+// on disk.
 type standIn struct{ follows atomic.Pointer[following] }
 
-// following is what the loop last knew.
+// followerState is the leader and term that the Raft loop last published, with the time of publication.
 type following struct {
 	self, leader, term uint64
-	node               kafka.BrokerID // of the leader
+	node               kafka.BrokerID // node is the leader's node id.
 	at                 time.Time
 }
 
-// brief is called by the loop for each Ready, when its term is stored. A leader's heartbeat makes one every tick.
+// update publishes the current leader and term. The Raft loop calls it for each Ready, after the term is stored.
+// The leader's heartbeats cause a Ready on every tick.
 func (s *standIn) brief(c *core) {
 	node := c.store.membership.node(c.leader)
 	if c.leading || c.leader == raft.None || node == kafka.NoBroker || c.stalled != nil {
@@ -42,7 +47,8 @@ func (s *standIn) brief(c *core) {
 
 func (s *standIn) dismiss() { s.follows.Store(nil) }
 
-// answer is called beside the loop, which gets the message as well.
+// respond replies to the heartbeat m if the Raft loop appears to be blocked. It runs outside the loop, which also
+// receives the message.
 func (s *standIn) answer(m *pb.Message, o *Options) {
 	f := s.follows.Load()
 	if f == nil || m.GetType() != pb.MsgHeartbeat || m.GetTo() != f.self || m.GetFrom() != f.leader || m.GetTerm() != f.term {

@@ -11,14 +11,14 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// logBytes are the stored bytes of the batches in [from, to) of a log.
+// logReader reads the raw bytes of a log's batches in the offset range [from, to).
 type logBytes struct {
 	l        *log.Log
 	from, to kafka.Offset
 }
 
-// Read implements io.Reader for a buffer that holds any batch; with a smaller one it returns
-// a *needsRoom.
+// Read implements io.Reader and returns only whole batches. If p is too small for the next batch, it returns a
+// *shortBufferError.
 func (r *logBytes) Read(p []byte) (int, error) {
 	if r.from >= r.to {
 		return 0, io.EOF
@@ -41,29 +41,29 @@ func (r *logBytes) Read(p []byte) (int, error) {
 	return int(rng.Length), nil
 }
 
-// needsRoom says how large the next batch is.
+// shortBufferError reports the buffer size that the next batch needs.
 type needsRoom struct{ bytes int }
 
 func (e *needsRoom) Error() string { return fmt.Sprintf("a batch of %d bytes", e.bytes) }
 
-// wrongBytes says that batches do not verify.
+// corruptBatchError reports that a batch in the offset range [from, to) is unreadable or invalid.
 type wrongBytes struct{ from, to kafka.Offset }
 
 func (e *wrongBytes) Error() string { return fmt.Sprintf("the batch at offset %d is damaged", e.from) }
 
-// batches implements compaction.Batches. What it gives has a right checksum, and covers the offsets
-// up to its end without a hole.
+// batchReader implements compaction.Batches. It verifies each batch's checksum, and that the batches cover the
+// offsets up to `end` without a gap.
 type batches struct {
 	source    io.Reader
 	next, end kafka.Offset
-	begun     bool // the first batch may begin before next
+	begun     bool // begun is false until the first batch is read, which may start before `next`.
 	pace      func(bytes int) error
 	buffer    []byte
-	rest      []byte // of buffer: read, and not given yet
+	rest      []byte // rest is the part of `buffer` that has been read but not yet returned.
 	header    record.Header
 }
 
-// open begins with other bytes, which hold [from, to).
+// open resets the reader to a new source that holds the offsets [from, to).
 func (b *batches) open(source io.Reader, from, to kafka.Offset) *batches {
 	b.source, b.next, b.end, b.begun, b.rest = source, from, to, false, nil
 	return b
@@ -99,8 +99,8 @@ func (b *batches) wrong(cause error) error {
 	return fmt.Errorf("%w: %w", &wrongBytes{b.next, b.end}, cause)
 }
 
-// fill reads until rest has so many bytes. The buffer grows with what was read, not with what a
-// header claims.
+// fill reads until b.rest holds at least n bytes. The buffer grows with the bytes actually read, so a corrupt
+// length in a header cannot cause a huge allocation.
 func (b *batches) fill(n int) error {
 	for room := 1; len(b.rest) < n; {
 		held := copy(b.buffer, b.rest)
@@ -123,7 +123,7 @@ func (b *batches) fill(n int) error {
 	return nil
 }
 
-// each calls fn with every batch that is left.
+// each calls fn for every remaining batch and stops at the first error.
 func (b *batches) each(fn func(batch []byte, h *record.Header) error) error {
 	for {
 		batch, h, err := b.Next()

@@ -20,16 +20,16 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// Disk is where the logs lie; *datadir.Dir is the real one.
+// Disk is the data directory that holds the logs. *datadir.Dir implements it.
 type Disk interface {
-	// Spare is how many bytes compaction may write.
+	// WritableBytes returns how many bytes compaction may write to the disk.
 	Spare() (int64, error)
-	// Appended is a count that grows while records are written.
+	// Appended returns a counter that grows whenever records are appended to any log.
 	Appended() int64
 	Full() bool
 }
 
-// Options are what a cleaner is made of. All but Faults are set.
+// Options holds the dependencies of a Cleaner. All fields except Faults are required.
 type Options struct {
 	Env      env.Env
 	Log      *slog.Logger
@@ -37,42 +37,44 @@ type Options struct {
 	Settings func() config.Cleaner
 	// Allowed reports whether the feature level allows compaction. Once it is true, it stays so.
 	Allowed func() bool
-	// Confirmer returns what says when a round may act.
+	// Confirmer returns the source of the cluster time and of the controller's confirmation, which a round needs
+	// before it removes records.
 	Confirmer func() Confirmer
 	Faults    Faults
 }
 
-// Confirmer has the time, and the word of the controller; broker.Confirmer is the real one.
+// Confirmer provides the cluster time and asks the controller to confirm that this broker's settings are current.
+// broker.Confirmer implements it.
 type Confirmer interface {
 	Now() (kafka.Timestamp, error)
 	Stamp() kafka.Timestamp
 	Confirm(ctx context.Context, at kafka.Timestamp) (permit.Confirmed, error)
 }
 
-// Cleaner compacts the replicas that it is told of. Its methods are safe for concurrent use.
+// Cleaner compacts the replicas that are registered with Watch. Its methods are safe for concurrent use.
 type Cleaner struct {
 	o          Options
 	kick       chan struct{}
 	counts     counts
-	estimating chan struct{} // the turn of Estimate
-	known      atomic.Int64  // see now
+	estimating chan struct{} // estimating is a semaphore that lets one Estimate run at a time.
+	known      atomic.Int64  // lastNow is the last known cluster time; see now.
 
 	mu struct {
-		sync.Mutex // never held while a partition is called
+		sync.Mutex // The mutex is never held during a call into a partition.
 		all        map[*partition.Partition]*entry
-		stirred    []*entry            // have changed since their last look
-		timed      map[*entry]struct{} // have a plan that time changes
-		next       kafka.Timestamp     // none of those before then
-		due        map[*entry]struct{} // wait for a round, or are in one
-		unrolled   map[*entry]struct{} // wait for room to close a segment
-		full       bool                // the disk was, at the last look
+		stirred    []*entry            // stirred lists the replicas that have changed since they were last planned.
+		timed      map[*entry]struct{} // timed holds the replicas whose compaction plan must be recomputed at a set time.
+		next       kafka.Timestamp     // next is the earliest time at which a replica in `timed` needs a new plan.
+		due        map[*entry]struct{} // due holds the replicas that are waiting for compaction or being compacted.
+		unrolled   map[*entry]struct{} // unrolled holds the replicas whose segment roll waits for the open file limit.
+		full       bool                // full is true if the disk was full at the last check.
 		running    int
-		settings   config.Cleaner // when the cleaner was last woken for them
-		paid       time.Time      // until then the throttle is used up
+		settings   config.Cleaner // settings are the cleaner settings that Reconciled last saw.
+		paid       time.Time      // paid is the time until which the throttle's byte budget is used up.
 	}
 }
 
-// entry is a replica of a compacted topic. It implements partition.Subscriber.
+// entry tracks one replica of a compacted topic. It implements partition.Subscriber.
 type entry struct {
 	c       *Cleaner
 	p       *partition.Partition
@@ -80,20 +82,20 @@ type entry struct {
 	state   // guarded by Cleaner.mu
 }
 
-// state is what the cleaner remembers of a replica.
+// state is the cleaner's scheduling state for one replica.
 type state struct {
 	asked       kafka.Offset
-	next        kafka.Timestamp // of its plan
+	next        kafka.Timestamp // next is when the replica's plan must be recomputed.
 	ratio       float64
-	since       time.Time // it has been due; zero: it is not
+	since       time.Time // dueSince is when compaction became due, or zero if it is not due.
 	running     bool
-	failures    int  // in a row
-	interrupted bool // the last round was
+	failures    int  // failures counts consecutive failed rounds.
+	interrupted bool // interrupted is true if the last round was interrupted.
 	failure     error
-	retry       time.Time // no round begins before
+	retry       time.Time // retry is the earliest time for the next round.
 }
 
-// New makes a cleaner that knows no replica.
+// New returns a Cleaner with no registered replicas.
 func New(o Options) *Cleaner {
 	c := &Cleaner{o: o, kick: make(chan struct{}, 1), estimating: make(chan struct{}, 1)}
 	c.mu.all, c.mu.timed, c.mu.due = map[*partition.Partition]*entry{}, map[*entry]struct{}{}, map[*entry]struct{}{}
@@ -101,7 +103,7 @@ func New(o Options) *Cleaner {
 	return c
 }
 
-// Watch tells of a replica that was opened, or may have other settings. It never waits.
+// Watch registers a replica that was just opened or whose settings may have changed. It never blocks.
 func (c *Cleaner) Watch(p *partition.Partition) {
 	c.mu.Lock()
 	e := c.mu.all[p]
@@ -119,7 +121,8 @@ func (c *Cleaner) Watch(p *partition.Partition) {
 	}
 }
 
-// Changed implements partition.Subscriber. All but the first change between two looks cost one load.
+// Changed implements partition.Subscriber and queues the replica for a new compaction plan. While the replica is
+// queued, further calls cost only one atomic load.
 func (e *entry) Changed(partition.Change) {
 	if e.stirred.Load() || e.stirred.Swap(true) {
 		return
@@ -132,13 +135,13 @@ func (e *entry) Changed(partition.Change) {
 // Waits implements partition.Subscriber.
 func (e *entry) Waits() bool { return false }
 
-// ErrNotAllowed is why nothing is compacted in a cluster that was upgraded.
+// ErrNotAllowed reports that compaction is disabled until the cluster's upgrade is finalised.
 var ErrNotAllowed = errors.New("the upgrade of the cluster is not finalised; see `holdfast cluster upgrade`")
 
-// ErrPaused is why nothing is compacted on a broker that was told so.
+// ErrPaused reports that the broker's settings disable compaction.
 var ErrPaused = errors.New("compaction is paused; it needs log.cleaner.enable=true and log.cleaner.threads above 0")
 
-// stopped is why no round runs at all, nil where they do.
+// stopped returns the reason why compaction is disabled on this broker, or nil if it is enabled.
 func (c *Cleaner) stopped() error {
 	switch {
 	case !c.o.Allowed():
@@ -149,8 +152,8 @@ func (c *Cleaner) stopped() error {
 	return nil
 }
 
-// Ask has the records of a replica below an offset compacted as soon as they may be, whatever
-// min.cleanable.dirty.ratio says. Report tells when that is done.
+// Request schedules compaction of the replica's records below the given offset as soon as possible, regardless of
+// min.cleanable.dirty.ratio. Report shows when it has finished.
 func (c *Cleaner) Ask(p *partition.Partition, below kafka.Offset) error {
 	if err := c.stopped(); err != nil {
 		return err
@@ -170,7 +173,7 @@ func (c *Cleaner) Ask(p *partition.Partition, below kafka.Offset) error {
 	return nil
 }
 
-// Reconciled tells that the settings may have changed. It never waits.
+// Reconciled wakes the cleaner if its settings have changed. It never blocks.
 func (c *Cleaner) Reconciled() {
 	now := c.o.Settings()
 	c.mu.Lock()
@@ -183,8 +186,8 @@ func (c *Cleaner) Reconciled() {
 
 func (c *Cleaner) wake() { clock.Signal(c.kick) }
 
-// now is the time that age is measured by. While that is not known it is the last one that was, and at first 0,
-// by which nothing is old.
+// now returns the cluster time by which record age is measured. While the cluster time is unknown, it returns the
+// last known value. That value starts at 0, so that no record counts as old.
 func (c *Cleaner) now() kafka.Timestamp {
 	now, err := c.o.Confirmer().Now()
 	if err != nil {
@@ -199,7 +202,8 @@ func (c *Cleaner) job(asked kafka.Offset) Job {
 		Stamp: c.o.Confirmer().Stamp, Full: c.o.Disk.Full(), Faults: c.o.Faults}
 }
 
-// takeStirred returns the replicas whose plan may have changed.
+// takeChanged dequeues the replicas that need a new compaction plan, because they changed, their planned time has
+// come, or the disk has just become full.
 func (c *Cleaner) takeStirred() []*entry {
 	now, full := c.now(), c.o.Disk.Full()
 	c.mu.Lock()
@@ -227,10 +231,10 @@ func (c *Cleaner) takeStirred() []*entry {
 	return list
 }
 
-// consider makes the plan of a replica, and notes when it has to be looked at again. It reports
-// whether somebody waits for that.
+// replan recomputes a replica's compaction plan and schedules the next check. It reports whether a requested
+// compaction is pending but not yet due.
 func (c *Cleaner) consider(e *entry) (awaited bool) {
-	e.stirred.Store(false) // before the look: what changes from here on stirs it again
+	e.stirred.Store(false) // Clear the flag before planning, so that any later change queues the replica again.
 	c.mu.Lock()
 	job, known := c.job(e.asked), c.mu.all[e.p] == e
 	c.mu.Unlock()
@@ -246,8 +250,8 @@ func (c *Cleaner) consider(e *entry) (awaited bool) {
 	if err != nil {
 		next = compaction.Never
 	}
-	// Nobody tells when a log is closed, or how far a replica has come that is not in sync. The look
-	// waits for its time: the end of every round would cause one at all such replicas.
+	// No notification arrives when a log is closed or an out-of-sync replica makes progress, so such replicas are
+	// polled. The poll uses a timer, because otherwise every finished round would replan all of them.
 	if err != nil || x.behind != kafka.NoBroker {
 		next = min(next, c.now()+kafka.Timestamp(job.Settings.Backoff.Milliseconds()/2))
 	}
@@ -260,7 +264,7 @@ func (c *Cleaner) consider(e *entry) (awaited bool) {
 	if e.next, e.ratio = next, x.plan.Ratio(); e.next != compaction.Never {
 		c.mu.timed[e], c.mu.next = struct{}{}, min(c.mu.next, e.next)
 	}
-	// A segment that cannot be closed makes the round fail, so that it is seen.
+	// If the active segment cannot be rolled, schedule a round anyway, so that the failure is reported.
 	switch due := err == nil && x.plan.Run != "" || errors.Is(err, errNotClosed); {
 	case due && e.since.IsZero():
 		e.since, c.mu.due[e] = c.o.Env.Clock.Now(), struct{}{}
@@ -274,8 +278,8 @@ func (c *Cleaner) consider(e *entry) (awaited bool) {
 	return e.asked > 0 && err == nil && e.since.IsZero()
 }
 
-// rollWaiting closes the segments that wait for room, as far as there is some, and reports whether any is left.
-// The bound is one for all logs, so a pass without room costs one look, however many wait.
+// rollWaiting rolls the segments that were waiting for the open file limit, as far as the limit allows, and reports
+// whether any still wait. All logs share the limit, so it stops at the first log that may not roll.
 func (c *Cleaner) rollWaiting() (left bool) {
 	for e := c.anyUnrolled(); e != nil; e = c.anyUnrolled() {
 		if !e.p.Log().MayRoll() {
@@ -298,11 +302,13 @@ func (c *Cleaner) anyUnrolled() *entry {
 	return nil
 }
 
-// forget drops a replica that is closed, or not compacted any more.
+// forget unregisters a replica whose log is closed or whose topic is no longer compacted, and reports whether it
+// did.
 func (c *Cleaner) forget(e *entry) bool {
 	closed := errors.Is(e.p.Log().Layout(&compaction.View{}), log.ErrClosed)
 	c.mu.Lock()
-	if e.running || !closed && e.p.Config().Compact { // Watch has found it still here
+	// Check under the lock, because a concurrent Watch may have seen the entry and relies on it.
+	if e.running || !closed && e.p.Config().Compact {
 		c.mu.Unlock()
 		return false
 	}
@@ -315,8 +321,9 @@ func (c *Cleaner) forget(e *entry) bool {
 	return true
 }
 
-// takeDue returns the replicas whose rounds begin now: first those that somebody waits for, then
-// those that have waited longest. On a full disk, those that give back most for the room they need.
+// takeDue returns the replicas to compact now, and marks them as running. Requested compactions come first, then
+// the replicas that have waited longest. On a full disk, the highest dirty ratio comes first, because it frees the
+// most space for the space that it needs.
 func (c *Cleaner) takeDue() (list []*entry) {
 	now, full, threads := c.o.Env.Clock.Now(), c.o.Disk.Full(), c.o.Settings().Threads
 	c.mu.Lock()
@@ -343,10 +350,11 @@ func (c *Cleaner) takeDue() (list []*entry) {
 	return list
 }
 
-// The pause after a round that has failed doubles, from log.cleaner.backoff.ms up to retryMost.
+// retryBackoffMax caps the delay after a failed compaction round. The delay starts at log.cleaner.backoff.ms and
+// doubles with each failure.
 const retryMost = 10 * time.Minute
 
-// ended notes how a round has ended.
+// finishRound records the outcome of a compaction round and sets the retry time after a failure or interruption.
 func (c *Cleaner) ended(e *entry, failure error, interrupted bool) {
 	now, backoff := c.o.Env.Clock.Now(), min(c.o.Settings().Backoff, retryMost)
 	c.mu.Lock()

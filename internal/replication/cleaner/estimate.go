@@ -12,15 +12,17 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// An estimate divides the offsets of a log into ranges of about rangeBytes, at least rangesMin, and remembers so many keys.
+// An estimate divides a log's offsets into ranges of about rangeBytes, and into at least rangesMin ranges. It
+// tracks at most estimateKeys keys.
 const (
 	rangeBytes   = 512 << 10
 	rangesMin    = 256
 	estimateKeys = 1 << 20
 )
 
-// Estimate says about how many records of a log below high a round would remove, whatever its topic's
-// settings are. It reads until it has seen all or the time is over, and one caller at a time does.
+// Estimate estimates how many records below the offset `high` compaction would remove from the log, regardless of
+// the topic's settings. It reads until it has seen the whole log or the deadline `until` passes. Only one estimate
+// runs at a time.
 func (c *Cleaner) Estimate(ctx context.Context, l *log.Log, high kafka.Offset, until time.Time) (compaction.Estimate, error) {
 	select {
 	case c.estimating <- struct{}{}:
@@ -32,8 +34,9 @@ func (c *Cleaner) Estimate(ctx context.Context, l *log.Log, high kafka.Offset, u
 	return job.Estimate(l, high, func() bool { return ctx.Err() == nil && c.o.Env.Clock.Now().Before(until) })
 }
 
-// Estimate reads ranges of a log as long as goOn says so, in a random order. Ranges at even distances would not do:
-// in a table that was loaded twice, each would hold the same keys as another one.
+// Estimate samples offset ranges of the log in random order while keepGoing returns true. Evenly spaced ranges
+// would be biased: in a topic into which the same table was loaded twice, each range would hold the same keys as
+// another range.
 func (j *Job) Estimate(l *log.Log, high kafka.Offset, goOn func() bool) (compaction.Estimate, error) {
 	start := l.Start()
 	all, covered := max(high-start, 0), kafka.Offset(0)
@@ -52,7 +55,7 @@ func (j *Job) Estimate(l *log.Log, high kafka.Offset, goOn func() bool) (compact
 	return s.sample.Estimate(int64(covered), int64(all)), nil
 }
 
-// sampler reads records into a sample.
+// sampler reads a log's records into a compaction.Sample.
 type sampler struct {
 	l      *log.Log
 	high   kafka.Offset
@@ -62,8 +65,8 @@ type sampler struct {
 	cursor record.Cursor
 }
 
-// read notes the records of [from, to), and says how far it came. Where most of a log's bytes are in few
-// of its offsets a range is large, and time may end within it.
+// read adds the records in [from, to) to the sample and returns the offset that it reached. It may stop early when
+// time runs out, because a range can be large if most of the log's bytes are in a few offsets.
 func (s *sampler) read(from, to kafka.Offset) (reached kafka.Offset, err error) {
 	unasked := 0
 	err = s.in.open(&logBytes{s.l, from, s.high}, from, s.high).each(func(batch []byte, h *record.Header) error {
@@ -89,10 +92,11 @@ func (s *sampler) read(from, to kafka.Offset) (reached kafka.Offset, err error) 
 	return reached, err
 }
 
-// deck deals the numbers below left in a random order. Its memory grows with those that were dealt.
+// shuffler returns the numbers below the initial value of `left` in random order. Its memory grows only with the
+// count of numbers drawn.
 type deck struct {
 	left  uint64
-	moved map[uint64]uint64 // the number at a place, where that is another than the place's own
+	moved map[uint64]uint64 // moved maps a position to its number, for positions whose number has been swapped.
 }
 
 func (d *deck) at(place uint64) uint64 {

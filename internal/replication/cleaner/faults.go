@@ -7,26 +7,29 @@ import (
 	"holdfast/internal/storage/compaction"
 )
 
-// Faults are planted on purpose, to prove that tests and receipts can fail. The zero value plants none.
+// Faults selects deliberately injected compaction bugs, which prove that the tests and the output verification can
+// fail. The zero value injects none.
 type Faults struct {
 	plant.None[bool]
-	// Collide has a round take different keys for one. NoReceipt lets it count without a comparison,
-	// and ReceiptFromMap has the receipt see the keys as the round does.
+	// Collide makes the key hashes of different keys collide. NoReceipt ignores the verification of the compacted
+	// output. ReceiptFromMap makes the verification use the same key hashes as the compaction.
 	Collide, NoReceipt, ReceiptFromMap bool
-	// AbortedSupersede has round and receipt know of no aborted transaction, and ForgetBatches of no
-	// batch that a producer may send again.
+	// AbortedSupersede makes compaction and its verification ignore that transactions were aborted. ForgetBatches
+	// makes them ignore which batches an idempotent producer may still retry.
 	AbortedSupersede, ForgetBatches bool
-	// OwnHorizon removes a tombstone when its time is over, whatever other replicas have.
+	// OwnHorizon removes a tombstone as soon as its retention time has passed, even if other replicas lack it.
 	OwnHorizon bool
-	// PassOpen cleans as if open transactions were committed. DropMarkers removes markers whose records stay.
+	// PassOpen compacts as if open transactions were committed. DropMarkers removes transaction markers whose
+	// records are retained.
 	PassOpen, DropMarkers bool
-	// Of a round with several passes: SkipClean marks nothing in the clean part, and MarkNeighbour the wrong record there.
-	// ForgetUnmarked begins another pass although the marks are full. UnusedAhead does not tell the ledger of
-	// records that supersede others from beyond the end of the round.
+	// These faults affect compactions with several passes. SkipClean marks no superseded records in the clean part
+	// of the log, and MarkNeighbour marks the wrong record there. ForgetUnmarked starts another pass although the
+	// table of marks is full. UnusedAhead fails to record in the compaction ledger that records beyond the round's
+	// end superseded others.
 	SkipClean, MarkNeighbour, ForgetUnmarked, UnusedAhead bool
 }
 
-// bend edits what a round and its receipt go by.
+// inject applies the selected faults to the parameters of a compaction round and of its verification.
 func (f Faults) bend(round, receipt *compaction.Terms) {
 	round.Secret.Blurred = f.Collide
 	if f.ReceiptFromMap {
@@ -47,7 +50,8 @@ func (f Faults) everywhere(told, high kafka.Offset) kafka.Offset {
 	return told
 }
 
-// stable is up to where a round may clean.
+// stable returns the offset up to which a round may compact: the start of the oldest open transaction, unless
+// PassOpen is injected.
 func (f Faults) stable(t *compaction.Transactions) kafka.Offset {
 	if f.Plants(f.PassOpen) {
 		return t.Below
@@ -55,7 +59,7 @@ func (f Faults) stable(t *compaction.Transactions) kafka.Offset {
 	return t.Stable(t.Below)
 }
 
-// neighbour is the record that a round is shown.
+// neighbour returns x, or a record with the next offset if MarkNeighbour is injected.
 func (f Faults) neighbour(x *record.Record) *record.Record {
 	if f.Plants(f.MarkNeighbour) {
 		return &record.Record{Key: x.Key, Offset: x.Offset + 1}

@@ -2,5 +2,5 @@
 
 package cleaner
 
-// Plants hides that of plant.None: this build has the faults that are asked for.
+// Plants overrides the method of plant.None, so that builds with the faults tag enable the requested faults.
 func (Faults) Plants(asked bool) bool { return asked }

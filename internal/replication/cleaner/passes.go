@@ -6,11 +6,13 @@ import (
 	"holdfast/internal/storage/compaction"
 )
 
-// passes tells round and receipt of the dirty records below limit, and sets how far the round cleans.
+// passes feeds the dirty records below `limit` into the key maps of the round and its verification, and sets
+// r.cleaned to the offset up to which the round compacts.
 //
-// A pass takes in keys until the table is full, and reads on for later records of those keys. Then all that they
-// supersede is marked, and the next pass begins at the first key that found no room. So 5 million keys with
-// room for 1.7 million are read three times and rewritten once. Where the marks are full too, the round ends at that key.
+// A pass adds keys until the map is full, and keeps reading for later records of those keys. All records that they
+// supersede are then marked, and the next pass starts at the first key that did not fit. With room for 1.7 million
+// keys, a log of 5 million keys is read three times but rewritten only once. If the table of marks is also full,
+// the round ends at that key.
 func (r *Round) passes(limit kafka.Offset, unknown func(*record.Header) bool) error {
 	faults, dirty := r.job.Faults, r.began.plan.Dirty
 	reach := dirty + min(limit-dirty, r.round.Reach())
@@ -29,11 +31,12 @@ func (r *Round) passes(limit kafka.Offset, unknown func(*record.Header) bool) er
 	}
 }
 
-// pass notes the records of [from, limit). Behind the first one that finds no room it goes on up to reach.
+// pass adds the records in [from, limit) to the key maps. After the first key that does not fit, it reads only up
+// to `reach`, looking for later records of known keys.
 func (r *Round) pass(from, limit, reach kafka.Offset, unknown func(*record.Header) bool) error {
 	r.Passes++
 	r.cleaned = limit
-	ahead := kafka.Offset(0) // the end of the last record that may supersede others
+	ahead := kafka.Offset(0) // ahead is the offset after the last record that may supersede others.
 	err := r.records(from, limit, unknown, func(h *record.Header, x *record.Record) bool {
 		if r.cleaned < limit && (x.Offset >= reach || !r.round.HasMarkedAll()) {
 			return false
@@ -54,13 +57,14 @@ func (r *Round) pass(from, limit, reach kafka.Offset, unknown func(*record.Heade
 	return err
 }
 
-// markClean marks the records that earlier rounds have left, and that the keys of this pass supersede.
+// markClean marks the records in the already compacted part of the log that are superseded by the keys of the
+// current pass.
 func (r *Round) markClean() error {
 	f := r.job.Faults
 	if !r.round.HasMarkedAll() || f.Plants(f.SkipClean) {
 		return nil
 	}
-	start := r.p.Log().Start() // retention goes on meanwhile
+	start := r.p.Log().Start() // Retention may have moved the log start.
 	return r.records(start, r.began.plan.Dirty, nil, func(h *record.Header, x *record.Record) bool {
 		if r.round.Mark(h, f.neighbour(x)) {
 			r.receipt.Mark(h, x)

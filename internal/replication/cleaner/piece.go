@@ -11,25 +11,26 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// What is replaced at once is at most so many segments. It ends with the segment in which it reaches
-// so many bytes, or half of segment.bytes of what stays: until the exchange, that needs room twice.
+// A group of segments that is replaced at once has at most groupSegmentsMax segments. The group also ends once its
+// input reaches groupBytesMax or its output reaches half of segment.bytes, because the output needs extra disk
+// space until the swap.
 const (
 	pieceSegments = 256
 	pieceBytes    = 1 << 30
 )
 
-// piece is segments that are replaced at once.
+// segmentGroup is a run of consecutive segments that compaction replaces in one swap.
 type piece struct {
-	rewrite  *log.Rewrite // nil: there was no room
+	rewrite  *log.Rewrite // rewrite is nil if the disk had no room for the output.
 	from, to kafka.Offset
 	segments int
-	bytes    int64 // of the old ones
-	changed  bool  // something is removed
+	bytes    int64 // bytes is the size of the old segments.
+	changed  bool  // changed is true if compaction removes anything.
 }
 
-// piece cleans the first segments of todo, and takes them off.
+// compactGroup compacts the next group of segments and removes them from r.todo.
 func (r *Round) piece() error {
-	start := r.p.Log().Start() // retention goes on meanwhile
+	start := r.p.Log().Start() // Retention may have moved the log start.
 	if r.todo = slices.DeleteFunc(r.todo, func(s compaction.Segment) bool { return s.End <= start }); len(r.todo) == 0 {
 		return nil
 	}
@@ -42,8 +43,9 @@ func (r *Round) piece() error {
 	}
 	r.todo = r.todo[x.segments:]
 	r.Summary.Before += x.bytes
-	if x.rewrite == nil || !x.changed && x.segments == 1 { // it stays, and is only counted
-		if x.changed { // older values may stay, and so must their tombstones
+	// The segment is kept unchanged, and is only counted for the summary.
+	if x.rewrite == nil || !x.changed && x.segments == 1 {
+		if x.changed { // Superseded values remain in this segment, so their tombstones must remain too.
 			r.skipped = true
 			r.reapOnlyBelow(0)
 		}
@@ -69,7 +71,8 @@ func (r *Round) piece() error {
 	return r.replace(x.rewrite)
 }
 
-// written are the batches of new files: what is wrong with them is no damage of the log.
+// outputReader reads the batches of newly written segments. It reports corruption as a verification mismatch,
+// because the log itself is not damaged.
 type written struct{ *batches }
 
 // Next implements compaction.Batches.
@@ -81,7 +84,8 @@ func (w written) Next() ([]byte, *record.Header, error) {
 	return batch, h, err
 }
 
-// replace makes the exchange, unless a reason against it has come up since the round began.
+// replace swaps the rewritten segments into the log. It fails if, since the round began, the settings have changed
+// to keep more or a replica has fallen behind the removed tombstones.
 func (r *Round) replace(rewrite *log.Rewrite) error {
 	now, err := r.lookAgain()
 	if err != nil {
@@ -97,7 +101,8 @@ func (r *Round) replace(rewrite *log.Rewrite) error {
 	return r.p.Log().SweepReplaced()
 }
 
-// write writes what stays of the first segments of todo, from the log start on.
+// write writes the retained records of the next group of segments in r.todo to new files, skipping offsets below
+// the log start `start`.
 func (r *Round) write(start kafka.Offset) (x piece, err error) {
 	spare, err := r.job.Spare()
 	if err != nil {
@@ -121,7 +126,8 @@ func (r *Round) write(start kafka.Offset) (x piece, err error) {
 			if x.changed = x.changed || changed; err != nil || left == nil || x.rewrite == nil {
 				return err
 			}
-			if x.rewrite.Size()+int64(len(left)) > spare { // the rest is read to see whether that matters
+			// The disk has no room. Keep reading to find out whether the segment would change at all.
+			if x.rewrite.Size()+int64(len(left)) > spare {
 				x.rewrite.Abandon()
 				x.rewrite = nil
 				return nil
@@ -140,9 +146,9 @@ func (r *Round) write(start kafka.Offset) (x piece, err error) {
 	return x, nil
 }
 
-// sameAge returns the first segments as far as they may become one. Retention deletes a segment when
-// its youngest record is old enough: old records that are merged with young ones again and again
-// would stay for ever.
+// sameAge returns the leading segments that are close enough in age to be merged. Retention deletes a segment only
+// when its newest record has expired, so old records that were repeatedly merged with new records would never be
+// deleted.
 func (r *Round) sameAge(list []compaction.Segment) []compaction.Segment {
 	c := r.p.Config()
 	if !c.Delete {

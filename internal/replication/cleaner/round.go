@@ -17,7 +17,7 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// Replica is what is cleaned; *partition.Partition is the real one.
+// Replica is the partition replica that a round compacts. *partition.Partition implements it.
 type Replica interface {
 	Log() *log.Log
 	Config() *config.Topic
@@ -27,45 +27,48 @@ type Replica interface {
 	Unreadable(error)
 }
 
-// Job is what a round needs besides its replica.
+// Job holds the settings and callbacks for one compaction round.
 type Job struct {
 	Settings config.Cleaner
 	Rand     env.Rand
-	// Now is the time that retention believes.
+	// Now returns the cluster time, which retention also uses.
 	Now func() kafka.Timestamp
-	// Stamp is the time from which the tombstones of a round wait; nil: Now.
+	// Stamp returns the time from which delete.retention.ms counts for the round's tombstones. If it is nil, Now is
+	// used.
 	Stamp func() kafka.Timestamp
-	// Confirm is called when a round has chosen its range, with the time at which it did. While it says
-	// permit.ErrUnconfirmed the round does not move, and its next Step calls it again.
+	// Confirm asks the controller to confirm the settings with which the round chose its range at the given time.
+	// While it returns permit.ErrUnconfirmed, the round makes no progress, and the next Step calls it again.
 	Confirm func(kafka.Timestamp) (permit.Confirmed, error)
-	// Spare is how many bytes may be written.
+	// WritableBytes returns how many bytes the round may write to the disk.
 	Spare func() (int64, error)
-	// Pace is told of bytes that were read or written. It may wait, and its error ends the round.
+	// Throttle is called with the number of bytes read or written. It may block, and an error from it ends the
+	// round.
 	Pace func(bytes int) error
-	// Asked and Full are compaction.View's.
+	// Requested is the offset below which compaction was explicitly requested, and Full is true if the disk is
+	// full. Both are passed to compaction.View.
 	Asked  kafka.Offset
 	Full   bool
 	Faults Faults
 }
 
-// Reasons for which a round ends early. None says that something is wrong with the log.
+// These errors end a compaction round early. None of them means that the log is damaged.
 var (
 	ErrNotCompacted    = errors.New("the topic is not compacted")
 	ErrOpenTransaction = errors.New("a transaction is open in the oldest segment that is to be compacted")
 	ErrNoRoom          = errors.New("the disk has no room for the compacted copy of a segment; free some space")
 )
 
-// look is a replica at one moment, and what is to be done with it.
+// assessment is a snapshot of a replica's state together with the compaction plan derived from it.
 type look struct {
 	compaction.View
 	settings compaction.Settings
 	plan     compaction.Plan
-	behind   kafka.BrokerID // see partition.Cleanable
-	// rollWaits: the segment that is being written is due, and too many closed ones have their files open.
+	behind   kafka.BrokerID // behind is the replica that delays tombstone removal; see partition.Cleanable.
+	// rollWaits is true if the active segment should be rolled, but too many closed segments still have open files.
 	rollWaits bool
 }
 
-// look makes the plan for the segments that begin at or below an offset.
+// assess computes the compaction plan for the replica's segments whose base offset is at most `sealed`.
 func (j *Job) look(p Replica, sealed kafka.Offset) (x look, err error) {
 	c := p.Config()
 	if !c.Compact {
@@ -88,10 +91,10 @@ func (j *Job) look(p Replica, sealed kafka.Offset) (x look, err error) {
 	return x, held
 }
 
-// everything is above every offset.
+// maxOffset is higher than any real offset.
 const everything kafka.Offset = 1<<63 - 1
 
-// prepare looks at a replica, after it has closed the segment that is being written if that is due.
+// prepare computes the replica's compaction plan, after rolling the active segment if that is due.
 func (j *Job) prepare(p Replica) (look, error) {
 	writes := p.Log().Writes()
 	x, err := j.look(p, everything)
@@ -101,7 +104,8 @@ func (j *Job) prepare(p Replica) (look, error) {
 	if x.rollWaits = !p.Log().MayRoll(); x.rollWaits {
 		return x, nil
 	}
-	if err := p.CloseSegment(writes); err != nil && x.plan.Run == "" { // else the closed ones are worth a round
+	// A failed roll is ignored if the closed segments need compaction anyway.
+	if err := p.CloseSegment(writes); err != nil && x.plan.Run == "" {
 		return x, fmt.Errorf("%w: %w", errNotClosed, err)
 	}
 	return j.look(p, everything)
@@ -109,13 +113,14 @@ func (j *Job) prepare(p Replica) (look, error) {
 
 var errNotClosed = errors.New("cannot close the segment that is being written")
 
-// Round is one round of compaction. It is one caller's. Between its steps it holds nothing but memory.
+// Round is one compaction of one log. It is not safe for concurrent use. Between calls to Step it holds no locks or
+// files.
 type Round struct {
-	// Why it is due.
+	// Why is the reason why the compaction was due.
 	Why string
-	// Passes is how many went over the dirty records, to find those that are superseded.
+	// Passes is the number of passes over the dirty records that were needed to find the superseded records.
 	Passes int
-	// Summary is complete when Step has said done.
+	// Summary holds the round's statistics. It is complete once Step has returned done.
 	Summary compaction.Summary
 
 	job      Job
@@ -123,21 +128,22 @@ type Round struct {
 	cleaning log.Cleaning
 	began    look
 	todo     []compaction.Segment
-	// confirmed allows nothing until Job.Confirm has answered.
+	// confirmed is the controller's permission to remove records. It is invalid until Job.Confirm has succeeded.
 	confirmed permit.Confirmed
-	// Records in [began.plan.Dirty, cleaned) were noted, and those below used were relied on.
+	// The keys of the records in [began.plan.Dirty, cleaned) have been collected. Records below `used` may have
+	// been the reason for removing others.
 	cleaned, used kafka.Offset
-	// Tombstones below reapBelow go.
+	// reapBelow is the offset below which tombstones are removed.
 	reapBelow kafka.Offset
-	skipped   bool // a segment stays as it is for want of room
+	skipped   bool // skipped is true if a segment was left uncompacted for lack of disk space.
 
 	round   *compaction.Round
 	receipt *compaction.Receipt
 	in, out batches
-	unpaid  int // bytes that were written, and that Pace has not heard of
+	unpaid  int // unthrottled counts written bytes that have not been reported to Job.Throttle yet.
 }
 
-// Begin begins a round, and reads the records that no round has seen. It returns nil where none is due.
+// Begin starts a compaction round and reads the keys of the dirty records. It returns nil if no compaction is due.
 func Begin(p Replica, j Job) (*Round, error) {
 	if x, err := j.prepare(p); err != nil || x.plan.Run == "" {
 		return nil, err
@@ -169,8 +175,9 @@ func Begin(p Replica, j Job) (*Round, error) {
 	return r, nil
 }
 
-// decide finds out how the transactions end that no round has seen; an earlier one has removed what was aborted before them.
-// Where more were aborted than keys fit, the round ends with that segment.
+// resolveTransactions reads the dirty part of the log to learn which transactions were aborted. Earlier rounds have
+// removed the aborted records before that part. If there are more aborted transactions than the key map has
+// entries, the round ends at the current segment.
 func (r *Round) decide(t *compaction.Transactions) error {
 	err := r.read(r.began.plan.Dirty, r.began.HighWatermark).each(func(batch []byte, h *record.Header) error {
 		if t.Decided(h.BaseOffset) {
@@ -198,7 +205,7 @@ func (j *Job) secret() compaction.Secret {
 	return compaction.Secret{K0: j.Rand.Uint64(), K1: j.Rand.Uint64()}
 }
 
-// read returns the batches of the log from the one that holds from.
+// read returns a reader for the log's batches, from the batch that contains `from` up to `to`.
 func (r *Round) read(from, to kafka.Offset) *batches {
 	return r.in.open(&logBytes{r.p.Log(), from, to}, from, to)
 }
@@ -208,8 +215,9 @@ var (
 	errEnough       = errors.New("no more keys fit")
 )
 
-// note tells round and receipt of the records that they have to know first. Without t it fails with
-// errTransactions when it meets one: most logs have none, and are not searched for them.
+// buildKeyMaps reads the records that the round and its verification need before they can filter. If t is nil, it
+// fails with errTransactions at the first transactional batch, so that the usual log without transactions is never
+// scanned for markers.
 func (r *Round) note(t *compaction.Transactions) error {
 	plan, limit := r.began.plan, r.began.plan.Limit
 	terms := compaction.Terms{Keys: r.job.keys(), Repeatable: r.p.Log().Repeatable(), ReapFrom: plan.ReapFrom, ReapBelow: plan.ReapBelow}
@@ -240,13 +248,13 @@ func (r *Round) note(t *compaction.Transactions) error {
 	unknown := func(h *record.Header) bool { return t == nil && h.Attributes.Transactional() }
 	err = r.passes(limit, unknown)
 	r.todo = slices.DeleteFunc(r.todo, func(s compaction.Segment) bool { return s.Base >= r.cleaned })
-	r.used = max(r.used, r.cleaned) // the markers that were read count, too
+	r.used = max(r.used, r.cleaned) // Keep r.used if transaction markers were read beyond r.cleaned.
 	r.Why, r.Summary = plan.Run, compaction.Summary{From: r.began.Start, To: r.todo[len(r.todo)-1].End}
 	return err
 }
 
-// records calls fn with the records of [from, to) until it returns false. A batch of which unknown
-// says true is errTransactions.
+// records calls fn for each record in [from, to) until fn returns false. It fails with errTransactions at a batch
+// for which `unknown` returns true.
 func (r *Round) records(from, to kafka.Offset, unknown func(*record.Header) bool, fn func(*record.Header, *record.Record) bool) error {
 	if from >= to {
 		return nil
@@ -278,8 +286,9 @@ func (r *Round) reapOnlyBelow(offset kafka.Offset) {
 	r.round.ReapOnlyBelow(offset)
 }
 
-// Step cleans the next few segments. After the last ones it notes the round in the ledger, and says
-// done. After an error other than permit.ErrUnconfirmed the round is over, and what it has replaced stays.
+// Step compacts the next group of segments. After the last group it records the round in the log's compaction
+// ledger and returns done. Any error except permit.ErrUnconfirmed ends the round; segments that were already
+// replaced stay replaced.
 func (r *Round) Step() (done bool, err error) {
 	if err := r.confirm(); err != nil {
 		return false, err
@@ -301,10 +310,11 @@ func (r *Round) Step() (done bool, err error) {
 	return err == nil, err
 }
 
-// IsStale reports whether the log was cut or made anew under the round. Its error then says nothing about the log.
+// IsStale reports whether the log was truncated or recreated during the round. An error from the round then does
+// not indicate a problem with the log.
 func (r *Round) IsStale() bool { return r.cleaning.Check() != nil }
 
-// confirm makes sure, once, that the range was chosen by the newest settings.
+// confirm checks with the controller, once per round, that the round chose its range based on the latest settings.
 func (r *Round) confirm() error {
 	if _, err := r.confirmed.Time(); err == nil {
 		return nil
@@ -321,7 +331,8 @@ func (r *Round) confirm() error {
 	return err
 }
 
-// lookAgain is a look that fails where the settings keep more now than when the round began.
+// reassess recomputes the replica's compaction plan. It fails if min.compaction.lag.ms or delete.retention.ms was
+// raised since the round began.
 func (r *Round) lookAgain() (look, error) {
 	now, err := r.job.look(r.p, everything)
 	was := r.began.settings
@@ -331,10 +342,12 @@ func (r *Round) lookAgain() (look, error) {
 	return now, err
 }
 
-// explain has damage that a round has met repaired, and gives what others have changed one name.
+// handleReadError reports corruption that a round ran into, so that the replica gets repaired. It also wraps an
+// out-of-range offset in log.ErrChanged, the common error for concurrent changes to the log.
 func explain(p Replica, err error) error {
 	if wrong, ok := errors.AsType[*wrongBytes](err); ok {
-		rng, rot := p.Log().ReadVerified(wrong.from, wrong.to, 0, true) // the log finds out what is wrong
+		// A verified read makes the log diagnose the corruption.
+		rng, rot := p.Log().ReadVerified(wrong.from, wrong.to, 0, true)
 		if rng.Source != nil {
 			rng.Source.Release()
 		}

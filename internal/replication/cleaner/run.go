@@ -13,14 +13,14 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// awaitedEvery is how often the cleaner looks while somebody waits for a round that is not due yet,
-// because the last records are not committed here, and while a segment waits for room to be closed.
+// requestPollInterval is how often the cleaner replans while a requested compaction waits for its last records to
+// be committed, or while a segment roll waits for the open file limit.
 const awaitedEvery = 50 * time.Millisecond
 
-// timePause is how often the cleaner looks whether the time of the cluster is known.
+// clockPollInterval is how often the cleaner checks whether the cluster time has become known.
 const timePause = 250 * time.Millisecond
 
-// Run compacts until ctx ends, and waits for the rounds that this interrupts.
+// Run compacts logs until ctx ends, and then waits for the interrupted rounds to stop.
 func (c *Cleaner) Run(ctx context.Context) {
 	var rounds sync.WaitGroup
 	for wait := c.o.Settings().Backoff; clock.Wait(ctx, c.o.Env.Clock, wait, c.kick); {
@@ -52,7 +52,8 @@ func (c *Cleaner) Run(ctx context.Context) {
 	rounds.Wait()
 }
 
-// forgetClosed is all that is done for the replicas while the feature level allows no compaction.
+// forgetClosed unregisters closed replicas. It is the cleaner's only work while the feature level does not allow
+// compaction.
 func (c *Cleaner) forgetClosed() {
 	for _, e := range c.takeStirred() {
 		if e.stirred.Store(false); !c.forget(e) {
@@ -61,7 +62,7 @@ func (c *Cleaner) forgetClosed() {
 	}
 }
 
-// clean is the goroutine of one round.
+// clean runs one compaction round for the replica and logs the outcome. It runs in its own goroutine.
 func (c *Cleaner) clean(ctx context.Context, e *entry) {
 	c.mu.Lock()
 	job := c.job(e.asked)
@@ -79,7 +80,8 @@ func (c *Cleaner) clean(ctx context.Context, e *entry) {
 	say := c.o.Log.With("topic", e.p.Topic(), "partition", e.p.ID().Partition)
 	_, mismatch := errors.AsType[*compaction.MismatchError](err)
 	_, held := e.p.Cleanable(job.Settings.ReplicaWait)
-	// What changed under a round may look like anything to it.
+	// A concurrent change to the log can cause any error, so such errors count as an interruption and not as a
+	// failure.
 	interrupted := err != nil && (r != nil && r.IsStale() || held != nil || ctx.Err() != nil ||
 		errors.Is(err, log.ErrChanged) || errors.Is(err, log.ErrClosed) || errors.Is(err, ErrPaused) || errors.Is(err, ErrNotCompacted))
 	switch {
@@ -100,10 +102,11 @@ func (c *Cleaner) clean(ctx context.Context, e *entry) {
 	c.ended(e, err, interrupted)
 }
 
-// confirmPause is how long a round waits before it asks the controller again.
+// confirmPause is how long a compaction round waits before it retries a request to the controller.
 const confirmPause = time.Second
 
-// awaitConfirmed asks until a controller answers. No other round could go on without one, and this one has read its keys.
+// awaitConfirmed retries the confirmation request until a controller replies. The round waits because it has
+// already read its keys, and no other round could proceed without a controller either.
 func (c *Cleaner) awaitConfirmed(ctx context.Context, e *entry, at kafka.Timestamp) (permit.Confirmed, error) {
 	for first := true; ; first = false {
 		confirmed, err := c.o.Confirmer().Confirm(ctx, at)
@@ -119,14 +122,14 @@ func (c *Cleaner) awaitConfirmed(ctx context.Context, e *entry, at kafka.Timesta
 	}
 }
 
-// paceBurst is how much unused time the throttle remembers, and paceStep how long a round waits
-// before it looks at the settings again.
+// throttleBurst is how much unused time the compaction throttle accumulates. throttleStep is the step in which a
+// round waits, so that it notices changed settings.
 const (
 	paceBurst = 100 * time.Millisecond
 	paceStep  = time.Second
 )
 
-// pace waits until the throttle allows so many more bytes.
+// throttle blocks until the compaction I/O rate limit allows the given number of bytes.
 func (c *Cleaner) pace(ctx context.Context, bytes int) error {
 	c.counts.bytes.Add(int64(bytes))
 	for left := float64(bytes); ; {

@@ -10,10 +10,10 @@ import (
 	"holdfast/internal/storage/compaction"
 )
 
-// lateAfter is for how long a round may be due before it begins.
+// lateAfter is how long a due compaction may wait to start before the replica is reported as late.
 const lateAfter = 15 * time.Minute
 
-// Report describes a replica. It is false for one that is not compacted.
+// Report returns the compaction status of a replica. The second result is false if the topic is not compacted.
 func (c *Cleaner) Report(p *partition.Partition) (compaction.Report, bool) {
 	var e state
 	c.mu.Lock()
@@ -35,7 +35,7 @@ func (c *Cleaner) Report(p *partition.Partition) (compaction.Report, bool) {
 	switch _, unknown := c.o.Confirmer().Now(); {
 	case held != nil:
 		s.Stuck, s.State = true, held.Error()
-	case unknown != nil: // for a moment after each start; health warns if it lasts
+	case unknown != nil: // The cluster time is unknown briefly after each start. The health check warns if that persists.
 		s.Busy, s.State = true, "compaction waits: "+unknown.Error()
 	case e.running:
 		s.Busy, s.State = true, "a round is running"
@@ -52,7 +52,7 @@ func (c *Cleaner) Report(p *partition.Partition) (compaction.Report, bool) {
 	return s, true
 }
 
-// waitsFor says why no round is due.
+// idleReason explains to the operator why no compaction is due.
 func (x *look) waitsFor(ratio float64) string {
 	switch p := &x.plan; {
 	case p.Unreaped && x.behind != kafka.NoBroker:
@@ -71,7 +71,8 @@ func (c *Cleaner) isLate(e *state) bool {
 	return e.failure != nil || (!e.running || e.interrupted) && !e.since.IsZero() && c.o.Env.Clock.Since(e.since) > lateAfter
 }
 
-// Late lists the replicas whose rounds have failed or been due for too long. It visits no other.
+// Late returns the replicas whose compaction has failed or has been due for too long. It visits only replicas that
+// are due.
 func (c *Cleaner) Late() (list []*partition.Partition) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -98,17 +99,18 @@ func (n *counts) add(s compaction.Summary) {
 	n.millis.Add(s.Millis)
 }
 
-// Counts are what the cleaner has done since the broker started.
+// Counts holds the cleaner's statistics since the broker started.
 type Counts struct {
-	// Rounds came to their end. FailedReceipts were abandoned by their receipt, FailedRounds for
-	// another reason.
+	// Rounds counts the completed compaction rounds. FailedReceipts counts rounds whose output failed verification,
+	// and FailedRounds counts rounds that failed for another reason.
 	Rounds, FailedRounds, FailedReceipts int64
-	// Of the receipts of Rounds: bytes of the logs before, and records.
+	// These are totals of the completed rounds. Bytes is the log size before compaction. Kept and Removed count
+	// records, and Reaped counts removed tombstones.
 	Bytes, Kept, Removed, Reaped int64
 	Took                         time.Duration
-	Moved                        int64 // bytes read and written
-	Looks                        int64 // plans that were made without being asked for
-	Due, Late                    int   // replicas, now
+	Moved                        int64 // Moved is the number of bytes read and written.
+	Looks                        int64 // Plans counts the compaction plans computed in the background.
+	Due, Late                    int   // Due and Late are the current numbers of due and late replicas.
 }
 
 // Counts returns the counters.

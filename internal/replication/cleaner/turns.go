@@ -7,14 +7,15 @@ import (
 	"holdfast/internal/platform/clock"
 )
 
-// A round works for turnMin at least before it gives way, and then waits as long as it has worked, but at
-// most pauseMax: so it keeps half of a processor, and waits for the disk or the throttle are not doubled.
+// A compaction round works for at least workSliceMin, and then pauses for as long as it worked, but at most
+// pauseMax. The round thus keeps half a CPU, and time spent waiting for the disk or the throttle is not doubled.
 const (
 	turnMin  = time.Millisecond
 	pauseMax = 4 * time.Millisecond
 )
 
-// turns lets a round pause while records are written. Without pauses, requests wait for a processor.
+// cpuYielder pauses a compaction round regularly while records are being appended. Without the pauses, client
+// requests would wait for a CPU.
 type turns struct {
 	clock    clock.Clock
 	appended func() int64

@@ -2,9 +2,10 @@ package fetcher
 
 import "sync"
 
-// budget bounds what all leaders together are asked for at once, and so the memory of their answers. Half of it is divided evenly
-// among their lanes, so that a leader with which this broker is in sync never waits for one that it catches up with. The other half
-// is lent to the sessions whose last answers were large. A batch that is larger than what was asked for comes whole.
+// budget limits the total bytes that this broker's replica fetches request at once, and thus the memory for the
+// responses. Half is divided evenly among the leaders, so that fetching from one leader never waits for a catch-up
+// with another. The other half is lent to the fetch sessions whose last response was large. A batch that exceeds
+// the requested size is still returned whole.
 type budget struct {
 	total int
 
@@ -16,11 +17,11 @@ type budget struct {
 
 const (
 	budgetDefault = 64 << 20
-	// leastAsked is what a lane may ask for, however many leaders there are.
+	// fetchBytesMin is the size that a fetch may always request, however many leaders share the budget.
 	leastAsked = 64 << 10
 )
 
-// loan is what one session has of the second half.
+// loan is the number of bytes that one fetch session has borrowed from the shared half of the budget.
 type loan struct {
 	isOpen bool
 	bytes  int
@@ -32,7 +33,7 @@ func (b *budget) countLeaders(n int) {
 	b.leaders = n
 }
 
-// own is what each of a leader's two lanes for records may ask for without a loan.
+// baseShare returns how many bytes each of a leader's two fetch connections may request without borrowing.
 func (b *budget) own() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -41,7 +42,8 @@ func (b *budget) own() int {
 
 func (b *budget) ownLocked() int { return max(leastAsked, b.total/4/max(1, b.leaders)) }
 
-// renew returns what a session may ask for next, up to most, after an answer with so many bytes.
+// renew repays the session's loan and returns the size limit for its next fetch, at most `most`. The session
+// borrows again if its last response, of `answered` bytes, was large.
 func (b *budget) renew(x *loan, answered, most int) int {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -7,18 +7,22 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// One goroutine verifies and appends under a gigabyte a second, and all that a leader has comes through one session. So a large
-// answer is taken over by several hands, each partition by one of them.
+// One goroutine verifies and appends less than a gigabyte per second, and all of a leader's partitions arrive
+// through one fetch session. A large fetch response is therefore applied by several goroutines, with each partition
+// handled by one of them.
 const (
-	// bytesPerHand take ten times as long as it takes to wake a thread.
+	// bytesPerWorker is the response size that justifies another goroutine. Appending it takes ten times as long as
+	// waking a thread.
 	bytesPerHand = 256 << 10
 	handsMax     = 8
 )
 
-// handsOfMachine leaves half of the processors to other leaders and to clients.
+// workerCount returns how many goroutines may apply one fetch response. It leaves half of the CPUs for other
+// leaders and for clients.
 func handsOfMachine() int { return min(max(2, runtime.GOMAXPROCS(0)/2), handsMax) }
 
-// applyAll is apply for every answer of the session, whose caller has the flush round begun.
+// applyAll applies each partition's part of a fetch response, in parallel if the response is large. The caller must
+// start the flush afterwards.
 func (l *leader) applyAll(q *wire.FetchRequest, answers []answer) {
 	bytes := 0
 	for i := range answers {

@@ -8,26 +8,30 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// touchEvery is how often partitions are looked for that have lost touch with their leaders.
+// contactCheckInterval is how often the fetcher looks for follower replicas that no longer get responses from their
+// leader.
 const touchEvery = time.Second
 
-// touch is which followers of one leader hear from it. Only an answer that has arrived whole counts: a link that loses large
-// packets takes requests, and never brings the records. leader.mu guards it.
+// leaderContact tracks which local follower replicas get fetch responses from one leader. Only complete responses
+// count, because a network that drops large packets delivers requests but never the records. It is guarded by
+// leader.mu.
 type touch struct {
-	answered time.Time // the session's last answer, which speaks for all partitions in the session
-	silent   bool      // that was too long ago, and the partitions have been told
-	// outside are the followers for which the session does not speak, since when.
+	// lastResponse is the time of the fetch session's last response, which counts for all partitions in the
+	// session.
+	answered time.Time
+	silent   bool // silent is true if the last response is too old and the partitions have been notified.
+	// outside maps each follower replica that is not in the fetch session to the time at which it left.
 	outside map[*follower]time.Time
 }
 
-// left notes that a follower waits outside the session.
+// leftSession records that a follower replica is waiting outside the fetch session.
 func (t *touch) left(n *follower, now time.Time) {
 	if _, known := t.outside[n]; !known {
 		t.outside[n] = now
 	}
 }
 
-// heard notes that a follower has taken an answer over.
+// gotResponse records that a follower replica has applied a fetch response.
 func (t *touch) heard(n *follower) {
 	delete(t.outside, n)
 	n.setOutOfTouch(t.silent)
@@ -40,8 +44,8 @@ func (n *follower) setOutOfTouch(out bool) {
 	}
 }
 
-// judgeTouchLocked tells the partitions whether they are in touch. It looks at those in the session only when the session
-// falls silent or is answered again.
+// checkContactLocked tells each partition whether it has lost contact with the leader. It visits the partitions in
+// the fetch session only when the whole session goes silent or recovers.
 func (l *leader) judgeTouchLocked(now time.Time) {
 	t, limit := &l.mu.touch, l.f.o.Wait+partition.OutOfTouchAfter
 	if silent := now.Sub(t.answered) > limit; silent != t.silent {

@@ -7,24 +7,30 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// copiesMin is how many replicas stay in sync when a demoted one is left out, however low min ISR is.
+// shrinkFloor is the minimum number of replicas that remain when the leader shrinks the ISR to exclude a demoted or
+// unreachable replica, even if min ISR is lower.
 const copiesMin = 2
 
-// Demotion names a replica that is in the ISR only while it is needed. Nobody changes it.
+// Demotion identifies a slow or unreachable broker that stays in the ISR only while it is needed. A Demotion is
+// immutable.
 type Demotion struct {
 	Broker kafka.BrokerID
-	// Kept: the metadata has a reason why it is needed, such as its rack.
+	// Kept is true if the metadata gives a reason to keep the replica in the ISR, such as its rack.
 	Kept bool
-	// Going are brokers that will not stay in the ISR.
+	// Departing lists brokers that are about to leave the ISR.
 	Going []kafka.BrokerID
 }
 
-// IsDemoted reports whether a replica is.
+// IsDemoted reports whether the given replica's broker is demoted.
 func (l *Leader) IsDemoted(id kafka.BrokerID) bool {
 	return l.demotion != nil && l.demotion.Broker == id
 }
 
-// spares reports whether r is demoted or behind a broken link, and enough others are in sync and stay.
+// shouldShrinkOut reports whether the leader should shrink the ISR to exclude r, or not expand it to include r,
+// regardless of lag. That is the case if r is demoted or unreachable and enough other replicas stay in sync.
+//
+// Leader.propose makes every ISR shrink and expand decision. It also shrinks the ISR when a follower lags, and
+// expands it when Leader.joins accepts a follower.
 func (l *Leader) spares(r *replica, now time.Time) bool {
 	unwanted := l.IsDemoted(r.id) && !l.demotion.Kept || slices.Contains(l.unreached, r.id)
 	if !unwanted || r.id == l.self {
@@ -41,13 +47,15 @@ func (l *Leader) spares(r *replica, now time.Time) bool {
 	return others >= max(l.minISR, copiesMin)
 }
 
-// stays reports whether a replica can be counted on when another one is left out.
+// staysInISR reports whether the leader can rely on this replica to remain in the ISR when it shrinks the ISR to
+// exclude another replica.
 func (l *Leader) stays(id kafka.BrokerID) bool {
 	return !slices.Contains(l.unreached, id) && (l.demotion == nil || !slices.Contains(l.demotion.Going, id))
 }
 
-// joinMaxOf is joinMax, and longer for a demoted replica: with a disk that takes 500 ms it is always two seconds behind, and
-// would join only after writes were refused.
+// expandWindow returns how recently r must have been caught up for the leader to expand the ISR with it, and how
+// long the high watermark may wait for r. A demoted replica gets longer than joinMax: with a disk latency of 500 ms
+// it is always two seconds behind, and would otherwise rejoin only after writes were rejected.
 func (l *Leader) joinMaxOf(r *replica) time.Duration {
 	if l.IsDemoted(r.id) {
 		return l.lagMax / 2

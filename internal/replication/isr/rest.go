@@ -2,8 +2,8 @@ package isr
 
 import "time"
 
-// Rests reports whether time alone changes nothing: until the next event, Tick would do
-// nothing, however late it came. So it is with a partition that nobody writes to.
+// IsIdle reports whether no ISR shrink or expand can become due through time alone, so that Tick would do nothing
+// until the next event. This is the usual state of a partition without writes.
 func (l *Leader) Rests(now time.Time) bool {
 	if l.Defers(now) {
 		return false
@@ -13,19 +13,19 @@ func (l *Leader) Rests(now time.Time) bool {
 		switch {
 		case !r.holdUntil.IsZero():
 			return false
-		case l.pending, r.id == l.self: // no proposal is made, or not for its sake
+		case l.pending, r.id == l.self: // No ISR change is proposed while another is pending, and none for the leader itself.
 		case r.committed:
 			if !r.candidate || l.trailOf(r).end < l.end || l.spares(r, now) {
 				return false
 			}
 		case r.candidate && l.isNear(r, now) && !l.spares(r, now):
-			return false // it may join, or is being waited for
+			return false // The ISR may expand to include this replica, or the high watermark is waiting for it.
 		}
 	}
 	return true
 }
 
-// Defers reports whether a proposal may have to wait because one was refused a moment ago. Then
-// also a fetch that repeats the last one of its follower brings something about: the proposal,
-// when its time has come. Otherwise one by a follower that has everything changes nothing.
+// IsBackingOff reports whether ISR shrink and expand proposals are delayed because the controller just rejected
+// one. During the backoff, even a repeated fetch matters, because it may trigger the delayed proposal. At other
+// times, a repeated fetch from a caught-up follower changes nothing.
 func (l *Leader) Defers(now time.Time) bool { return !l.pending && now.Before(l.quietUntil) }

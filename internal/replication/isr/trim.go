@@ -6,40 +6,42 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Trim is a deletion of the records below Start, which the leader has carried out in its own log.
+// Trim is a DeleteRecords operation that the leader has applied to its own log. It deletes the records below Start.
 type Trim struct {
 	Epoch kafka.LeaderEpoch
 	Start kafka.Offset
-	// End is where the leader's log ended then. Followers move their start before they take records,
-	// so one that lacks the trim has nothing from End on.
+	// End is the leader's log end offset at the time of the deletion. Followers advance their log start offset
+	// before they append, so a follower that has not applied the deletion has no records at or above End.
 	End kafka.Offset
 }
 
-// TrimState is how far a trim has come.
+// TrimState is the replication progress of a DeleteRecords operation.
 type TrimState uint8
 
 const (
-	// TrimWaits: an election could still undo it.
+	// TrimPending means that a leader election could still bring the deleted records back.
 	TrimWaits TrimState = iota
-	// TrimHolds: whoever is elected has it.
+	// TrimCommitted means that every replica that could be elected has applied the deletion.
 	TrimHolds
-	// TrimLacksReplicas: it cannot hold before more replicas are in sync.
+	// TrimLacksReplicas means that the deletion cannot be committed until more replicas are in sync.
 	TrimLacksReplicas
 )
 
-// Trimmed tells that the own log starts at start or later, durably. From here on nobody joins
-// the ISR whose log starts earlier.
+// Trimmed records that the leader has durably raised its log start offset to at least `start`. From then on, the
+// leader does not expand the ISR with a replica whose log starts earlier.
 func (l *Leader) Trimmed(start kafka.Offset) Trim {
 	own := l.replica(l.self)
 	own.start = max(own.start, start)
 	return Trim{Epoch: l.epoch, Start: start, End: l.end}
 }
 
-// TrimState judges a trim of this leadership, much as the high watermark judges a write.
+// TrimState returns whether a DeleteRecords operation of this leader epoch is committed, much as the high watermark
+// does for a write.
 //
-// The ELR needs no look: it is empty while min ISR are in sync, and is filled from the ISR.
-// A recovery election hears one of those min ISR. Once they have all below End, no log that
-// lacks the trim is longer than theirs, and of equal logs the later start wins.
+// The ELR need not be checked, because it is empty while min ISR replicas are in sync and is filled only from the
+// ISR. A recovery election gets a report from at least one of those replicas. Once they have all records below
+// t.End, no log without the deletion is longer than theirs, and among equal logs the election prefers the higher
+// log start offset.
 func (l *Leader) TrimState(t Trim) TrimState {
 	lacks := func(r replica) bool { return r.start < t.Start }
 	counts := func(r replica) bool { return (r.committed || r.proposed) && lacks(r) }
@@ -54,5 +56,6 @@ func (l *Leader) TrimState(t Trim) TrimState {
 	return TrimHolds
 }
 
-// lacksTrim reports whether a replica would serve records that may have been deleted for good.
+// lacksTrim reports whether the replica's log starts before the leader's, so that it could serve deleted records.
+// The leader does not expand the ISR with such a replica.
 func (l *Leader) lacksTrim(r *replica) bool { return r.start < l.replica(l.self).start }

@@ -12,26 +12,32 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// reaping is what a replica knows of tombstones beyond its own log. Most partitions have none.
+// tombstoneState is what a replica needs to know about the other replicas before it may remove tombstones. It is
+// allocated on demand, because most partitions do not need it.
 type reaping struct {
-	// everywhere and wanted are compaction.Told's: counted here by a leader, and heard by a follower.
+	// everywhere is the offset below which all replicas allow tombstones to be removed, and wanted is how far the
+	// leader wants followers to compact. The leader computes both and sends them to followers in compaction.Told.
 	everywhere, wanted kafka.Offset
-	epoch              kafka.LeaderEpoch // in which they were counted
-	ripe               kafka.Offset      // of this replica, at the cleaner's last look; NoOffset before the first
-	ripes              map[kafka.BrokerID]ripeIn
-	behind             map[kafka.BrokerID]laggard
-	// began is where a follower's copy came from.
+	epoch              kafka.LeaderEpoch // epoch is the leader epoch in which the leader computed these offsets.
+	// expiredBelow is the offset below which this replica's tombstones have outlived delete.retention.ms, or
+	// NoOffset before the first check.
+	ripe   kafka.Offset
+	ripes  map[kafka.BrokerID]ripeIn
+	behind map[kafka.BrokerID]laggard
+	// began identifies the state of the leader's log from which this follower started copying.
 	began compaction.Source
-	// inherited is the last epoch in which a follower has taken over its leader's ledger.
+	// inherited is the last leader epoch in which this follower adopted the leader's compaction ledger.
 	inherited kafka.LeaderEpoch
-	// orphaned is the Reaped that a leader tells at least, if its ledger could not be stored.
+	// orphaned is the minimum Reaped offset that the leader reports to followers. It is set if the compaction
+	// ledger could not be written.
 	orphaned kafka.Offset
-	// spared counts the backups that are reading the log.
+	// pins counts the backups that are reading the log. No tombstone is removed while it is positive.
 	spared int
 }
 
-// laggard is where a replica fetches that is not in sync, and since when. That goes back when it begins
-// anew, which what it has reported does not.
+// laggingReplica is the fetch offset of an out-of-sync replica, and the time since which that offset has not
+// changed. Unlike the replica's reported progress, the fetch offset goes back when the replica discards its log and
+// starts over.
 type laggard struct {
 	at    kafka.Offset
 	since time.Time
@@ -58,23 +64,24 @@ func (p *Partition) wantedLocked() kafka.Offset {
 	return p.mu.reaping.wanted
 }
 
-// Reasons for which a replica is not cleaned now.
+// These errors say why a replica may not be compacted at the moment.
 var (
 	ErrNoRole      = errors.New("the partition has no leader")
 	ErrSurrendered = errors.New("the replica has not followed the forced recovery of its partition yet")
 )
 
-// Cleanable is what the cleaner has to know of a replica besides its log.
+// Cleanable holds the replication state that limits how far the log cleaner may compact a replica.
 type Cleanable struct {
 	HighWatermark, LastStable, Everywhere kafka.Offset
-	// Wanted is how far the leader wants this replica to be compacted.
+	// Wanted is the offset up to which the leader wants this follower to compact.
 	Wanted kafka.Offset
-	// Behind is the replica that has least, where a leader waits for one; otherwise NoBroker.
+	// Behind is the slowest replica for which the leader delays tombstone removal, or NoBroker if there is none.
 	Behind kafka.BrokerID
 }
 
-// Cleanable returns that, or why the log must be left alone. A leader counts what every replica
-// has, and tells its followers. It leaves out those that have copied nothing for as long as patience.
+// Cleanable returns the offsets that limit compaction of this replica, or an error if the log must not be compacted
+// now. On a leader it also recomputes how far tombstones may be removed, for the followers to fetch. Out-of-sync
+// replicas that have made no progress for `replicaWait` are not waited for.
 func (p *Partition) Cleanable(patience time.Duration) (Cleanable, error) {
 	var a after
 	p.mu.Lock()
@@ -106,7 +113,8 @@ func (p *Partition) Cleanable(patience time.Duration) (Cleanable, error) {
 	return c, nil
 }
 
-// countLocked finds out below where every replica lets tombstones go, and returns the one that holds them up.
+// updateHorizonLocked computes, on the leader, the offset below which all replicas allow tombstones to be removed.
+// It returns the replica that holds this offset back, or NoBroker.
 func (p *Partition) countLocked(high kafka.Offset, patience time.Duration) kafka.BrokerID {
 	r, now, slowest := p.reapingLocked(), p.clock.Now(), kafka.NoBroker
 	before := r.behind
@@ -117,13 +125,14 @@ func (p *Partition) countLocked(high kafka.Offset, patience time.Duration) kafka
 	if own := p.ripeLocked(); own != kafka.NoOffset {
 		r.everywhere = min(high, own)
 	}
-	r.everywhere = min(r.everywhere, p.releasedLocked()) // a group that has read K=v1 must learn that K was deleted
+	// A group in retention.groups that has read a key's value must also see the key's tombstone.
+	r.everywhere = min(r.everywhere, p.releasedLocked())
 	for _, x := range p.mu.lead.Describe() {
 		if x.ID == p.self {
 			continue
 		}
 		patient := true
-		if !x.InSync { // else it has all that is committed
+		if !x.InSync { // An in-sync replica has all committed records and needs no such check.
 			l, known := before[x.ID]
 			if !known {
 				l = laggard{x.FetchEnd, now}
@@ -142,7 +151,7 @@ func (p *Partition) countLocked(high kafka.Offset, patience time.Duration) kafka
 		}
 		if ripe, counts := p.ripeOfLocked(x); counts && ripe < r.everywhere && (patient || p.mayLeadLocked(x)) {
 			r.everywhere = ripe
-			if ripe < r.wanted { // else no tombstone waits for it
+			if ripe < r.wanted { // The replica counts as slowest only if a tombstone is waiting for it.
 				slowest = x.ID
 			}
 		}
@@ -150,8 +159,8 @@ func (p *Partition) countLocked(high kafka.Offset, patience time.Duration) kafka
 	return slowest
 }
 
-// SpareTombstones keeps them all on this replica, until the function that it returns is called. A backup that had read K=v1
-// would never learn that K was deleted.
+// PinTombstones stops this replica from removing tombstones until the returned function is called. Otherwise a
+// backup that has already read a key's value could miss the key's deletion.
 func (p *Partition) SpareTombstones() (end func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -163,15 +172,17 @@ func (p *Partition) SpareTombstones() (end func()) {
 	}
 }
 
-// Unreadable tells that somebody else could not read stored records.
+// ReportUnreadable reports that another component, such as the log cleaner, failed to read this replica's records.
 func (p *Partition) Unreadable(err error) { p.tellUnreadable(err) }
 
-// readTold is a read of another replica, with what that has to know about compaction.
+// readWithCompaction serves a follower's fetch and adds the leader's compaction state, which the follower needs in
+// order to detect missed tombstones.
 func (p *Partition) readTold(r ReadRequest) ReadResult {
 	for {
 		told := p.log.Told()
 		result := p.read(r)
-		if told != p.log.Told() { // once or twice in a round
+		// Compaction changed the log during the read, so retry. This happens once or twice per compaction.
+		if told != p.log.Told() {
 			if result.Range.Source != nil {
 				result.Range.Source.Release()
 			}
@@ -192,25 +203,27 @@ func (p *Partition) readTold(r ReadRequest) ReadResult {
 	}
 }
 
-// standing is whether elections count on a follower's copy. One that is electable has all that is
-// committed, so it has seen every tombstone that was removed, and must never be made to begin anew.
+// electability says whether a leader election may rely on a follower's log. An electable follower has all committed
+// records, so it has seen every removed tombstone, and must never be told to discard its log.
 type standing uint8
 
 const (
-	// perhapsElectable: it has started again, and may have lost records. It waits until the metadata says.
+	// perhapsElectable means that the follower is in the ISR or ELR but has restarted and may have lost records. If
+	// it fetches below removed tombstones, it gets no records until the metadata settles its status.
 	perhapsElectable standing = iota + 1
 	electable
 )
 
-// hearFollowerLocked notes where a follower is, and adds to the answer what the leader knows of compaction.
+// noteFollowerFetchLocked records a follower's fetch offset, and adds the leader's tombstone state and the
+// follower's electability to the result.
 func (p *Partition) hearFollowerLocked(r ReadRequest, result *ReadResult) {
 	result.Told.Everywhere, result.Told.Wanted = p.everywhereLocked(), p.wantedLocked()
 	if t := p.mu.term; slices.Contains(t.ISR, r.Replica) || slices.Contains(t.ELR, r.Replica) {
 		switch {
 		case !slices.Contains(t.Candidates, isr.Candidate{ID: r.Replica, Epoch: r.ReplicaEpoch}):
 			result.standing = perhapsElectable
-		// What was cleaned here is committed, also where a crash has taken the high watermark back. A follower
-		// that asks for less has lost records, perhaps without knowing, and hears what any other does.
+		// Compacted records are committed, even if a crash has moved the high watermark back. A follower that
+		// fetches below them has lost records, possibly without knowing, and is treated as not electable.
 		case r.From >= max(p.highLocked(), p.log.Ledger().Cleaned):
 			result.standing = electable
 		}
@@ -223,8 +236,9 @@ func (p *Partition) hearFollowerLocked(r ReadRequest, result *ReadResult) {
 	}
 }
 
-// ownLedger comes before a replica leads. After a forced recovery its copy may end below what it has
-// inherited; the records that follow are new. The caller has the turn.
+// adoptLedger adjusts the compaction ledger before this replica becomes leader. After a forced recovery, the log
+// may end below the offsets in the ledger inherited from the old leader, and new records will reuse those offsets.
+// The caller holds the partition's turn lock.
 func (p *Partition) ownLedger() {
 	end := p.log.End()
 	if p.log.Told().Used <= end {
@@ -234,11 +248,12 @@ func (p *Partition) ownLedger() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		r := p.reapingLocked()
-		r.orphaned = max(r.orphaned, end+1) // the disk is full
+		r.orphaned = max(r.orphaned, end+1) // The disk is full, so keep the value in memory.
 	}
 }
 
-// isCompacted reports whether the leader's compaction or this replica's matters for an answer.
+// isCompacted reports whether compaction on the leader or on this replica affects how the fetch response r must be
+// applied.
 func (p *Partition) isCompacted(r Replicated) bool {
 	return r.Told.Used > 0 || r.From < p.log.Told().Used
 }
@@ -249,8 +264,8 @@ func (p *Partition) copyLocked() compaction.Copy {
 		Overtaken: rules.Surrenders(history{p.log}) && r.inherited < rules.Forced()}
 }
 
-// MustPrepare reports whether Replicate has to wait for the disk before it takes these records,
-// because of compaction or of their age.
+// MustPrepare reports whether Replicate must do blocking disk I/O before it can append these records, because of
+// compaction or because of the records' age.
 func (p *Partition) MustPrepare(r Replicated) bool {
 	if r.hasOldDates(p) {
 		return true
@@ -265,14 +280,19 @@ func (p *Partition) MustPrepare(r Replicated) bool {
 	return anew || !inherited(own).Equal(own)
 }
 
-// copyRulesLocked says whether a copy has to begin anew, and what it inherits if not. Planted faults edit both.
+// copyRulesLocked decides whether the follower must discard its log and copy the partition again (`anew`). If not,
+// `inherited` merges the leader's compaction state into the follower's ledger. Injected faults can alter both
+// results.
 func (p *Partition) copyRulesLocked(c compaction.Copy, r Replicated) (anew bool, inherited func(compaction.Ledger) compaction.Ledger) {
 	_, matched := p.mu.following.rules.Progress(0)
-	// Only when it comes back: a leader of release 0.1.0 reaps behind a copy that is under way, which would never end.
+	// Check for deleted keys only when the follower first reconnects. A leader of release 0.1.0 removes tombstones
+	// while a follower is still copying, so a continuous check would restart the copy forever.
 	returns := !matched && !p.mu.following.electable
 	anew = c.MustBeginAnew(r.Told, r.Epoch) && !p.planted.ForgetReaped || c.LacksKeys() || returns && c.ServesDeleted(r.Told)
 	if matched && c.End >= r.HighWatermark {
-		anew = false // by what it has reported, the leader may be taking it into the ISR at this moment
+		// Keep the log, because the leader may be expanding the ISR with this follower based on its reported
+		// progress.
+		anew = false
 	}
 	if p.planted.InheritNothing {
 		r.Told.Reaped = 0
@@ -280,9 +300,9 @@ func (p *Partition) copyRulesLocked(c compaction.Copy, r Replicated) (anew bool,
 	return anew, func(own compaction.Ledger) compaction.Ledger { return c.Inherited(own, r.Told) }
 }
 
-// prepare comes before a follower takes records of a log that is compacted. anew: it may hold a
-// value whose tombstone is gone, or lack one that its leader has, and has to begin with nothing. The
-// caller has the turn.
+// prepare updates a follower's compaction ledger before it appends records of a compacted log. It returns anew=true
+// if the follower must discard its log, because it may hold a value whose tombstone is gone or lack a value that
+// the leader has. The caller holds the partition's turn lock.
 func (p *Partition) prepare(r Replicated) (anew bool, err error) {
 	if !p.isCompacted(r) {
 		return false, nil
@@ -303,12 +323,14 @@ func (p *Partition) prepare(r Replicated) (anew bool, err error) {
 	return false, p.log.ChangeLedger(inherited)
 }
 
-// ErrStillElectable says that a follower has to begin anew, and that elections still count on its copy.
+// ErrStillElectable reports that a follower must discard its log but cannot do so yet, because it could still be
+// elected leader.
 var ErrStillElectable = errors.New("this replica has missed deleted keys, and copies its partition anew " +
 	"as soon as the controller knows that it cannot lead")
 
-// beginAnew empties the log of a follower that has missed tombstones. One that can be elected keeps what it has
-// until the metadata says otherwise: as a leader it would have nothing. The caller has the turn.
+// resetLog empties the log of a follower that has missed tombstones. A follower that can still be elected keeps its
+// log until the metadata rules that out, because it would otherwise lead with an empty log. The caller holds the
+// partition's turn lock.
 func (p *Partition) beginAnew(r Replicated, a *after) error {
 	p.mu.Lock()
 	electable, copies := p.mu.following.electable, p.mu.following.copies
@@ -320,7 +342,8 @@ func (p *Partition) beginAnew(r Replicated, a *after) error {
 	return p.giveUp(func() (func() error, error) { return p.storage.Renew(p.log, r.Epoch, copies) })
 }
 
-// hearLocked notes what the leader has told with its records.
+// noteHorizonLocked stores the limits for compaction and tombstone removal that the leader sent in a fetch
+// response.
 func (p *Partition) hearLocked(told compaction.Told) {
 	if told.Everywhere == 0 && told.Wanted == 0 && p.mu.reaping == nil {
 		return
@@ -329,7 +352,7 @@ func (p *Partition) hearLocked(told compaction.Told) {
 	r.everywhere, r.wanted = told.Everywhere, told.Wanted
 }
 
-// CompactionOf is the part of a topic's settings that says when it is cleaned.
+// CompactionOf returns the topic settings that determine when the log is compacted.
 func CompactionOf(c *config.Topic) compaction.Settings {
 	return compaction.Settings{MinLag: c.MinCompactionLagMs, MaxLag: c.MaxCompactionLagMs,
 		DeleteRetention: c.DeleteRetentionMs, SegmentAge: c.SegmentMs, Ratio: c.MinDirtyRatio}

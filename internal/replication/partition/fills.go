@@ -10,30 +10,32 @@ import (
 	"holdfast/internal/storage/datadir"
 )
 
-// Fills are those of this broker's disk and of its followers'. Nil has only roomy ones. It is safe for concurrent use.
+// DiskFills tracks how full this broker's disk and its followers' disks are, for topics with retention.groups. A
+// nil *DiskFills reports that all disks have room. It is safe for concurrent use.
 type Fills struct {
 	room    datadir.Room
 	percent func() int
-	own     atomic.Int32 // the unread.Fill at the last look
+	own     atomic.Int32 // own is the local disk's groupretention.Fill at the last check.
 
-	mu     sync.Mutex // of writers
+	mu     sync.Mutex // mu serializes writers.
 	others atomic.Pointer[map[kafka.BrokerID]unread.Fill]
 }
 
-// NewFills takes the data directory, and retention.groups.disk.max.percent.
+// NewDiskFills returns a DiskFills for the data directory `room`. `percent` returns
+// retention.groups.disk.max.percent.
 func NewFills(room datadir.Room, percent func() int) *Fills {
 	f := &Fills{room: room, percent: percent}
 	f.others.Store(&map[kafka.BrokerID]unread.Fill{})
 	return f
 }
 
-// Disk is this broker's.
+// Disk returns the size, free space and limits of this broker's disk.
 func (f *Fills) Disk() unread.Disk {
 	free, total := f.room.Space()
 	return unread.Disk{Free: free, Total: total, Reserve: datadir.ReserveOf(f.room), Percent: f.percent()}
 }
 
-// Own is the fill of this broker's disk. It never waits.
+// Own recomputes and returns the fill level of this broker's disk. It never blocks.
 func (f *Fills) Own() unread.Fill {
 	was := unread.Fill(f.own.Load())
 	is := was.Next(f.Disk())
@@ -43,7 +45,7 @@ func (f *Fills) Own() unread.Fill {
 	return is
 }
 
-// Heard takes what a follower's fetch says.
+// SetFollower records the disk fill level that a follower reported in its fetch request.
 func (f *Fills) Heard(id kafka.BrokerID, fill unread.Fill) {
 	if (*f.others.Load())[id] == fill {
 		return
@@ -57,12 +59,12 @@ func (f *Fills) Heard(id kafka.BrokerID, fill unread.Fill) {
 	f.others.Store(&next)
 }
 
-// AreRoomy reports whether all disks are.
+// AllHaveRoom reports whether this broker's disk and all followers' disks are below their fill limits.
 func (f *Fills) AreRoomy() bool {
 	return f == nil || f.Own() == unread.Roomy && len(*f.others.Load()) == 0
 }
 
-// worst is the fill of this disk or of one of the brokers'.
+// worst returns the highest fill level among this broker's disk and the disks of the given brokers.
 func (f *Fills) worst(brokers []kafka.BrokerID) unread.Fill {
 	if f == nil {
 		return unread.Roomy

@@ -9,17 +9,18 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// Ending is what became of a marker. With ErrNone the transaction has ended in this partition as
-// soon as Partition.Outcome(Receipt, WaitISR) says so, and no earlier.
+// MarkerResult is the result of writing a transaction marker. If Code is ErrNone, the transaction has ended in this
+// partition once Partition.Outcome(Receipt, WaitISR) reports success, and not before.
 type Ending struct {
 	Code    kafka.ErrorCode
 	Receipt Receipt
-	Waiting bool // the waiter was registered
-	Written bool // this call has appended a marker, at Receipt.Base
+	Waiting bool // Waiting is true if the waiter was registered.
+	Written bool // Written is true if this call appended a marker, at offset Receipt.Base.
 }
 
-// End takes a coordinator's marker. A repeated request writes no second one. w, which may be nil, is told
-// when the outcome is known. The caller has the flush round begun, so that many partitions share one.
+// End appends a transaction marker for the coordinator. A retried request does not write a second marker. The
+// waiter w, which may be nil, is notified when the outcome is known. The caller must start the flush, so that many
+// partitions can share one.
 func (t Transactions) End(m producer.Marker, w *purgatory.Waiter) Ending {
 	var a after
 	p := t.p
@@ -45,7 +46,8 @@ func (t Transactions) End(m producer.Marker, w *purgatory.Waiter) Ending {
 	return Ending{Receipt: Receipt{Epoch: p.mu.epoch, Base: d.Await, End: d.Await}, Waiting: waiting}
 }
 
-// Resolve is End for a producer's transaction in doubt, which begins at first. For any other the code is INVALID_TXN_STATE.
+// Resolve is like End, but for a transaction in doubt that starts at offset `first`. It returns INVALID_TXN_STATE
+// for any other transaction.
 func (t Transactions) Resolve(id kafka.ProducerID, first kafka.Offset, commit bool, w *purgatory.Waiter) Ending {
 	var a after
 	t.p.mu.Lock()

@@ -10,17 +10,19 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// Mirror is a partition as the link uses it that copies into it, in one leader epoch. A promotion begins another, so that
-// nothing of the link reaches a producer's records. Its methods are safe for concurrent use.
+// Mirror is the handle through which a link copies a source cluster's records into a partition during one leader
+// epoch. A promotion bumps the epoch, so that a stale handle cannot touch producers' records. Its methods are safe
+// for concurrent use.
 type Mirror struct {
 	p     *Partition
 	epoch kafka.LeaderEpoch
 }
 
-// Mirror costs nothing.
+// Mirror returns the handle for copying a source cluster's records into the partition in the given leader epoch. It
+// does not allocate.
 func (p *Partition) Mirror(epoch kafka.LeaderEpoch) Mirror { return Mirror{p, epoch} }
 
-// MirrorRefusal is why clients cannot change the records of a mirror.
+// MirrorRefusal is the error message for a client that tries to change the records of a mirror topic.
 const MirrorRefusal = "the topic is a mirror, and only its link writes to it; use the source, or run holdfast mirror promote. " +
 	"If it is being restored, holdfast archive status shows how far that has come"
 
@@ -32,14 +34,14 @@ func (m Mirror) leadsLocked() bool {
 	return p.mu.role == leads && p.mu.epoch == m.epoch && p.mu.term.IsMirror && !p.Name().IsDeleted()
 }
 
-// Leads reports whether this replica leads a mirror in the epoch.
+// Leads reports whether this replica leads the partition in the handle's epoch, and the topic is still a mirror.
 func (m Mirror) Leads() bool {
 	m.p.mu.Lock()
 	defer m.p.mu.Unlock()
 	return m.leadsLocked()
 }
 
-// Admits says how an append would be refused now; its code is ErrNone if it would not.
+// Admits returns the error with which Append would be rejected now. The code is ErrNone if it would be accepted.
 func (m Mirror) Admits() AppendResult {
 	m.p.mu.Lock()
 	defer m.p.mu.Unlock()
@@ -54,9 +56,10 @@ func (m Mirror) admitLocked() AppendResult {
 	return refusal
 }
 
-// Append writes verified batches that follow each other from the end of the log on, and gives them the epoch. No limit
-// on their size, times or keys applies: the source has accepted them. After a refusal, some may be in the log. The waiter is
-// registered if the result says so, and Outcome then says whether they are committed. It does not wait for the disk.
+// Append writes verified, contiguous source batches at the log end and stamps them with the local leader epoch.
+// Size, timestamp and key limits do not apply, because the source already accepted the batches. After an error,
+// some batches may be in the log. If the result has Waiting set, w is registered and Outcome tells whether the
+// batches were committed. Append does not wait for the disk.
 func (m Mirror) Append(batches []byte, headers []record.Header, w *purgatory.Waiter) AppendResult {
 	p, at := m.p, m.p.clock.Now()
 	var a after
@@ -82,7 +85,8 @@ func (m Mirror) Append(batches []byte, headers []record.Header, w *purgatory.Wai
 	return result
 }
 
-// fitting is how many of the first batches go into one segment, and their bytes. It is at least one.
+// batchesThatFit returns the number and total size of the leading batches that fit in one segment. It always
+// includes the first batch.
 func fitting(headers []record.Header, segmentBytes int64) (n, size int) {
 	for n < len(headers) {
 		h := &headers[n]
@@ -94,7 +98,8 @@ func fitting(headers []record.Header, segmentBytes int64) (n, size int) {
 	return n, size
 }
 
-// storeCopyLocked writes batches that have their offsets already.
+// storeCopyLocked appends batches that already have their offsets assigned, and stamps them with the current leader
+// epoch.
 func (p *Partition) storeCopyLocked(batches []byte, headers []record.Header, now kafka.Timestamp) AppendResult {
 	records, at := int64(0), 0
 	for i := range headers {
@@ -111,17 +116,19 @@ func (p *Partition) storeCopyLocked(batches []byte, headers []record.Header, now
 		return refusal
 	}
 	p.countIn(records, span.Length)
-	Pushes{p}.appendedLocked(span, batches, true) // nobody waits for the microseconds that a push saves
+	// Let followers fetch these batches, because no producer benefits from the lower latency of a push.
+	Pushes{p}.appendedLocked(span, batches, true)
 	return AppendResult{}
 }
 
-// Trim raises the log start towards that of the source: as far as is committed, and as named groups have released.
-// The confirmation says that the topic is not held. It waits for the disk.
+// Trim raises the mirror's log start offset towards the source's (`before`), but not beyond the high watermark or
+// the offset that the groups in retention.groups have released. `confirmed` proves that retention is not suspended
+// for the topic. Trim blocks on disk I/O.
 func (m Mirror) Trim(confirmed permit.Confirmed, before kafka.Offset, released permit.Released) kafka.ErrorCode {
 	if _, err := confirmed.Time(); err != nil {
 		return kafka.ErrPolicyViolation
 	}
-	m.p.takeTurn() // the epoch cannot end meanwhile
+	m.p.takeTurn() // Holding the turn lock keeps the leader epoch from changing.
 	defer m.p.endTurn()
 	if !m.Leads() {
 		return kafka.ErrNotLeaderOrFollower
@@ -134,10 +141,11 @@ func (m Mirror) Trim(confirmed permit.Confirmed, before kafka.Offset, released p
 	return code
 }
 
-// admitOthersLocked answers whether anybody but a link may take an offset. After a promotion it first fills the log up to
-// where the source had ended.
+// admitNonMirrorLocked reports whether producers and coordinators may append, which they may not while the topic is
+// a mirror. After a promotion, it first pads the log with filler batches up to the first offset that producers may
+// use.
 func (p *Partition) admitOthersLocked(a *after) (AppendResult, bool) {
-	if p.mu.term.IsMirror && p.mu.suspended { // it may have missed the promotion
+	if p.mu.term.IsMirror && p.mu.suspended { // This replica may have missed the promotion, so return a retriable error.
 		return AppendResult{Code: kafka.ErrNotLeaderOrFollower}, false
 	}
 	if p.mu.term.IsMirror {
@@ -157,28 +165,29 @@ func (p *Partition) admitOthersLocked(a *after) (AppendResult, bool) {
 	return AppendResult{}, true
 }
 
-// IsMirror reports whether this replica leads a partition that only its link writes to.
+// IsMirror reports whether this replica leads a partition of a read-only mirror topic.
 func (p *Partition) IsMirror() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.mu.term.IsMirror
 }
 
-// IsClosed reports whether this replica leads a partition whose topic is closed for a way back.
+// IsClosed reports whether this replica leads a partition whose topic rejects writes because of a failback.
 func (p *Partition) IsClosed() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.mu.term.IsClosed
 }
 
-// sourcePolicy is how far a replica of a mirror may be compacted. The source may have changed to cleanup.policy=delete, and
-// then keeps every record that it has taken since. So records count once its settings were read after they had arrived.
+// sourcePolicy tracks how far a replica of a mirror topic may be compacted. The source topic may have switched to
+// cleanup.policy=delete, after which it keeps every new record. A record may therefore be compacted only once the
+// source's settings have been read after the record arrived.
 type sourcePolicy struct {
 	confirmed, seen kafka.Offset
 	seenAt          kafka.Timestamp
 }
 
-// stampsApart is by how many milliseconds the cluster's time may differ on two brokers.
+// clockSkewMillis is the assumed maximum difference between two brokers' views of the cluster time.
 const stampsApart = 2000
 
 func (s *sourcePolicy) confirmedEnd() kafka.Offset {
@@ -188,8 +197,8 @@ func (s *sourcePolicy) confirmedEnd() kafka.Offset {
 	return s.confirmed
 }
 
-// NotePolicyRead tells a replica of a mirror when the reading of the settings began that it goes by. Both times are the cluster's.
-// It reports whether more may be compacted now.
+// NotePolicyRead tells a mirror's replica that its current settings come from a read of the source that began at
+// `readAt`. Both arguments are in cluster time. It reports whether more records may now be compacted.
 func (p *Partition) NotePolicyRead(readAt, now kafka.Timestamp) (more bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -1,18 +1,20 @@
 package partition
 
-// Name is what the topic of a partition is called. It changes when the topic is deleted, and when it is undeleted.
+// Name holds the name of a partition's topic. It changes when the topic is deleted or undeleted.
 type Name struct {
-	Topic string // in the metadata
-	Plain string // for clients, now or until the topic was deleted
+	Topic string // Topic is the name in the metadata, which has an id suffix while the topic is deleted.
+	Plain string // Plain is the name that clients use, or used before the deletion.
 }
 
-// IsDeleted reports whether the topic is deleted. Its partitions go on replicating, and take markers but no records.
+// IsDeleted reports whether the topic is deleted but not yet purged. Its partitions keep replicating and accept
+// transaction markers, but no records.
 func (n Name) IsDeleted() bool { return n.Topic != n.Plain }
 
-// Name is that of a partition now.
+// Name returns the current name of the partition's topic.
 func (p *Partition) Name() Name { return *p.name.Load() }
 
-// SetName gives a partition another name. Every request that waits looks again, and no longer finds it under the old one.
+// SetName changes the partition's topic name. It wakes all waiting requests, which then no longer find the
+// partition under the old name.
 func (p *Partition) SetName(to Name) {
 	if p.Name() == to {
 		return

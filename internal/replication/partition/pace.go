@@ -8,38 +8,40 @@ import (
 )
 
 const (
-	// paceWindow is how much unused time the pace of moves remembers. A whole second of it, copied at once, would hold
-	// producers up.
+	// reassignBurst is how much unused time the reassignment throttle accumulates. Copying a whole second's worth
+	// of bytes at once would delay producers.
 	paceWindow = 50 * time.Millisecond
-	// pieceMin keeps fetches worth their cost where the rate is low.
+	// throttledFetchMin is the minimum size of a throttled fetch, so that fetches stay efficient at low rates.
 	pieceMin = 16 << 10
 )
 
-// NewPace returns the throttle of the planner's moves.
+// NewReassignThrottle returns the throttle for reassignments that the automatic planner started.
 func NewPace(c clock.Clock, rate func() int64) *Throttle {
 	return &Throttle{clock: c, rate: rate, bucket: bucket{window: paceWindow}}
 }
 
-// pacing is a follower that copies for a move of the planner. As many offsets as the leader gains meanwhile cost nothing:
-// otherwise a partition that is written faster than the rate would never be copied.
+// reassignThrottle is the throttle state of a follower that is catching up for a planned reassignment. The follower
+// may copy as many offsets as the leader appends meanwhile without being charged. Otherwise it could never catch up
+// on a partition whose write rate exceeds the throttle.
 type pacing struct {
 	state paceState
-	high  kafka.Offset // the leader's high watermark in its last answer
-	free  int64        // offsets
+	high  kafka.Offset // high is the leader's high watermark in the last fetch response.
+	free  int64        // free is the number of offsets that may still be copied without charge.
 }
 
 type paceState uint8
 
 const (
 	unpaced  paceState = iota
-	starting           // no answer has come
+	starting           // No fetch response has arrived yet.
 	copying
-	// arrived lasts for the epoch: the leader may count this replica, and acknowledgements wait for it, before the
-	// metadata here says so.
+	// arrived means that the follower has caught up, and is not throttled again in this leader epoch. The leader
+	// may expand the ISR, making acknowledgements wait for this replica, before the local metadata shows that.
 	arrived
 )
 
-// want takes what the metadata says.
+// setEnabled turns throttling on or off according to the metadata. It has no effect once the follower has caught
+// up.
 func (c *pacing) want(paced bool) {
 	switch {
 	case c.state == arrived:
@@ -50,7 +52,7 @@ func (c *pacing) want(paced bool) {
 	}
 }
 
-// limit has a fetch wait for its turn, and ask for one piece.
+// limit applies the throttle to the next fetch, by setting its delay and its maximum size in pos.
 func (c *pacing) limit(t *Throttle, pos *FetchPosition) {
 	if t == nil || c.state == unpaced || c.state == arrived {
 		return
@@ -63,7 +65,8 @@ func (c *pacing) limit(t *Throttle, pos *FetchPosition) {
 	}
 }
 
-// pay takes an answer that has brought the log to end.
+// charge charges the throttle for a fetch response that extended the log to `end`, and stops throttling once the
+// follower reaches the high watermark.
 func (c *pacing) pay(t *Throttle, r Replicated, end kafka.Offset) {
 	if t == nil || c.state == unpaced || c.state == arrived {
 		return

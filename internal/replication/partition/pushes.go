@@ -9,21 +9,26 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// A leader pushes small batches to an in-sync follower instead of answering its fetch (decisions/0028). It begins at a
-// fetch that has matched and finds nothing to read, and that fetch stays parked at its old position meanwhile. Whatever is
-// out of the ordinary ends the pushing: the fetch is answered, and goes on from where the follower is.
+// A leader can push small batches to an in-sync follower instead of answering its fetch (decisions/0028). Pushing
+// starts at a fetch that matches the leader's log and finds no new records; that fetch then stays parked at its old
+// offset. Any unusual event stops the pushing. The parked fetch is then answered, and the follower resumes fetching
+// from its log end.
 
-// Pusher is the way to one follower. Its methods are called under the partition's lock: they never wait, and call nobody.
+// Pusher sends a leader's batches to one follower. Its methods are called under the partition's lock, so they must
+// not block or call back into the partition.
 type Pusher interface {
-	// Begin reports whether the way is open for the partition, whose follower has everything below at.From.
+	// Begin starts pushing the partition to a follower that has all records below at.From. It returns false if the
+	// stream to the follower is not open.
 	Begin(p *Partition, at Piece) bool
-	// Push copies a batch that ends at end, and reports whether there was room for it.
+	// Push copies a batch that ends at offset `end` into the send buffer. It returns false if the buffer has no
+	// room.
 	Push(p *Partition, batch Piece, end kafka.Offset) bool
-	// Tell has a high watermark reach the follower soon.
+	// SendHighWatermark arranges for the new high watermark to reach the follower soon.
 	Tell(p *Partition, highWatermark kafka.Offset)
 }
 
-// Piece is what a leader pushes: whole batches from an offset on, or none.
+// Piece is the unit that a leader pushes to a follower: zero or more whole batches starting at offset From, and the
+// high watermark.
 type Piece struct {
 	Epoch         kafka.LeaderEpoch
 	From          kafka.Offset
@@ -31,28 +36,30 @@ type Piece struct {
 	Records       []byte
 }
 
-// Pushing is worth its beginning and its end after pushAfter appends of at most PushedMax bytes, each within pushWithin of
-// the one before. Larger ones are cheaper to send from the file.
+// The leader starts pushing after pushAfter consecutive appends of at most PushedMax bytes, each within pushWithin
+// of the previous one. Only then is pushing worth the cost of starting and stopping it. Larger batches are cheaper
+// to send from the segment file.
 const (
 	PushedMax  = 32 << 10
 	pushAfter  = 3
 	pushWithin = 250 * time.Millisecond
 )
 
-// pushes is what a leader knows of pushing in one epoch.
+// pushState is a leader's state for pushing batches to its followers during one leader epoch.
 type pushes struct {
-	run  int       // small appends in a row, up to pushAfter
-	last time.Time // of them
+	run  int       // run counts consecutive small appends, up to pushAfter.
+	last time.Time // last is the time of the latest append.
 	list []pushed
 }
 
-// pushed is one follower, from the beginning of the pushing until its fetch has caught up with that.
+// pushTarget tracks one follower from the start of pushing until its fetch offset has caught up with the pushed
+// batches.
 type pushed struct {
 	replica kafka.BrokerID
-	by      Pusher       // nil: the pushing has ended
-	asked   kafka.Offset // the position of the fetch that was parked; NoOffset once that is answered
-	next    kafka.Offset // the end of what was pushed
-	start   kafka.Offset // of the follower's log
+	by      Pusher       // by is nil once pushing has stopped.
+	asked   kafka.Offset // parkedAt is the offset of the follower's parked fetch, or NoOffset once that fetch is answered.
+	next    kafka.Offset // next is the offset after the last pushed batch.
+	start   kafka.Offset // start is the follower's log start offset.
 }
 
 func (s *pushes) of(replica kafka.BrokerID) *pushed {
@@ -69,21 +76,23 @@ func (x *pushed) end(a *after) {
 	a.change |= Unpushed
 }
 
-// Pushes is the side of a partition that has to do with pushing, as a leader and as a follower.
+// Pushes groups the partition's methods for push replication, for both the leader and the follower role.
 type Pushes struct{ p *Partition }
 
-// Pushes returns that side.
+// Pushes returns the partition's methods for push replication.
 func (p *Partition) Pushes() Pushes { return Pushes{p} }
 
-// suits reports whether a piece says all that the topic's followers have to know. In page-cache mode a leader
-// counts fetches, and the records of a compacted log come with what compaction has done to it.
+// isPushable reports whether the topic can be replicated by pushing. Topics in page-cache mode cannot, because the
+// leader counts their fetches as progress. Compacted topics cannot, because their followers need the compaction
+// state in fetch responses.
 func (x Pushes) suits() bool {
 	c := x.p.config.Load()
 	return !c.Compact && !x.p.pageCache(c)
 }
 
-// appendedLocked pushes a batch that the leader has just written. Where it does not, changedLocked ends the pushing.
-// Markers are fetched, as those of a group's offsets have to be: in one answer, all of them take one flush.
+// appendedLocked pushes a batch that the leader has just appended. If a follower does not get the batch,
+// changedLocked stops pushing to that follower. Transaction markers are never pushed: markers in __consumer_offsets
+// must be fetched anyway, and markers in one fetch response share one flush.
 func (x Pushes) appendedLocked(span log.Span, batch []byte, marker bool) {
 	p := x.p
 	small := span.Length <= PushedMax && !marker && len(p.mu.term.ISR) > 1 && x.suits()
@@ -106,16 +115,19 @@ func (x Pushes) appendedLocked(span log.Span, batch []byte, marker bool) {
 	piece := Piece{Epoch: p.mu.epoch, From: span.Base, HighWatermark: p.highLocked(), Records: batch}
 	for i := range s.list {
 		to := &s.list[i]
-		// A log that lacks a trim must not grow: a recovery election would prefer it to those that have the trim.
+		// Do not push to a follower that has missed a DeleteRecords. Its log would grow, and a recovery election
+		// would prefer it to replicas that applied the deletion.
 		follows := to.by != nil && to.next == span.Base && to.start >= p.log.Start()
-		// Only a fetch tells where a segment begins.
+		// The first batch of a segment is not pushed, because only a fetch response tells the follower about a
+		// segment roll.
 		if small && follows && span.Position > 0 && to.by.Push(p, piece, span.End) {
 			to.next = span.End
 		}
 	}
 }
 
-// changedLocked passes a moved high watermark on, and leaves all other news to the fetch, and records that were not pushed.
+// changedLocked sends a new high watermark to the followers that get pushes. After any other change, or a batch
+// that was not pushed, it stops pushing so that the follower fetches.
 func (x Pushes) changedLocked(a *after) {
 	s := x.p.mu.pushes
 	if s == nil {
@@ -132,17 +144,21 @@ func (x Pushes) changedLocked(a *after) {
 	}
 }
 
-// readTurn is what pushing makes of a follower's read.
+// pushVerdict says how push replication affects the handling of a follower's fetch.
 type readTurn uint8
 
 const (
-	fetches   readTurn = iota // nothing
-	isPushed                  // there is nothing to say
-	overtaken                 // the position is older than the pushes: an answer without records has the follower ask anew
-	caughtUp                  // it has all pushes: it is told everything, because it has dropped the answers since
+	fetches  readTurn = iota // The fetch is served normally.
+	isPushed                 // The fetch stays parked, because pushes deliver everything.
+	// The fetch offset is behind the pushes. An empty response makes the follower fetch again from its log end.
+	overtaken
+	// The follower has all pushed batches. It gets a full response, because it discarded the responses sent
+	// meanwhile.
+	caughtUp
 )
 
-// fetchedLocked comes before a follower's read.
+// fetchedLocked runs before a follower's fetch is read. It updates the push state and returns how to handle the
+// fetch.
 func (x Pushes) fetchedLocked(r ReadRequest, a *after) readTurn {
 	s := x.p.mu.pushes
 	if s == nil || r.CurrentEpoch != x.p.mu.epoch {
@@ -156,7 +172,7 @@ func (x Pushes) fetchedLocked(r ReadRequest, a *after) readTurn {
 	if to.by != nil && to.by == r.Pusher && parked {
 		return isPushed
 	}
-	if to.by != nil { // another session, or a follower that has lost records
+	if to.by != nil { // The fetch comes from a new session, or the follower has lost records.
 		to.end(a)
 	}
 	to.asked = kafka.NoOffset
@@ -170,7 +186,8 @@ func (x Pushes) fetchedLocked(r ReadRequest, a *after) readTurn {
 	return fetches
 }
 
-// beginLocked comes after a read whose position has matched, and reports whether pushing has begun.
+// beginLocked tries to start pushing to a follower whose fetch matched the leader's log, and reports whether
+// pushing started.
 func (x Pushes) beginLocked(r ReadRequest, now time.Time) bool {
 	p, s := x.p, x.p.mu.pushes
 	if r.Pusher == nil || s == nil || s.run < pushAfter || now.Sub(s.last) > pushWithin || s.of(r.Replica) != nil {
@@ -188,8 +205,8 @@ func (x Pushes) beginLocked(r ReadRequest, now time.Time) bool {
 	return true
 }
 
-// End has a follower fetch again: a piece or a report was refused or may be lost, or nothing is written any more.
-// Its fetch is answered in any case, so that it repeats its progress.
+// End stops pushing to the follower, after a rejected or possibly lost push or report, or when the partition is
+// idle. The follower's fetch is always answered, so that the follower reports its progress again.
 func (x Pushes) End(replica kafka.BrokerID) {
 	p := x.p
 	var a after
@@ -206,7 +223,8 @@ func (x Pushes) End(replica kafka.BrokerID) {
 	s.of(replica).end(&a)
 }
 
-// Reported is Partition.ReplicaDurable for a follower that does not fetch: the report is its position, too.
+// Reported is like Partition.ReplicaDurable, for a follower that gets pushes and does not fetch. The reported
+// offset also counts as the follower's fetch offset.
 func (x Pushes) Reported(r isr.Report, epoch kafka.LeaderEpoch) kafka.ErrorCode {
 	p := x.p
 	var a after
@@ -219,7 +237,8 @@ func (x Pushes) Reported(r isr.Report, epoch kafka.LeaderEpoch) kafka.ErrorCode 
 	return p.reportedLocked(r, epoch, now, &a)
 }
 
-// Awaits reports whether the leader of that epoch still waits for a follower to have everything below end.
+// Awaits reports whether this replica leads in `epoch` and the follower has not yet reported all records below
+// `end` as durable.
 func (x Pushes) Awaits(replica kafka.BrokerID, epoch kafka.LeaderEpoch, end kafka.Offset) bool {
 	p := x.p
 	p.mu.Lock()
@@ -230,11 +249,13 @@ func (x Pushes) Awaits(replica kafka.BrokerID, epoch kafka.LeaderEpoch, end kafk
 	return slices.ContainsFunc(p.mu.lead.Describe(), func(r isr.ReplicaState) bool { return r.ID == replica && r.DurableEnd < end })
 }
 
-// Reporter hears of a follower's progress in the place of Options.Progressed, and never waits.
+// Reporter is notified of a follower's durable progress instead of Options.Progressed while batches are pushed. It
+// must not block.
 type Reporter interface{ Progressed(*Partition) }
 
-// Take is Partition.Replicate for a piece, and reports whether it was taken: from the leader of the present epoch, at the end of
-// a log that a fetch has matched in it. The caller has the flush round begun. Progress goes to the reporter from here on.
+// Take appends a pushed piece on a follower, like Partition.Replicate, and reports whether it was accepted. The
+// piece must come from the current leader and start at the log end, and a fetch must have matched the log in this
+// epoch. The caller must start the flush. Later progress is reported to `to`.
 func (x Pushes) Take(leader kafka.BrokerID, piece Piece, to Reporter) bool {
 	p := x.p
 	r := Replicated{Epoch: piece.Epoch, From: piece.From, Records: piece.Records, HighWatermark: piece.HighWatermark,
@@ -259,7 +280,8 @@ func (x Pushes) Take(leader kafka.BrokerID, piece Piece, to Reporter) bool {
 	return taken
 }
 
-// Recall has progress go to Options.Progressed again. The caller repeats what the reporter may have lost.
+// ResetReporter sends the follower's progress to Options.Progressed again. The caller must repeat any report that
+// the previous Reporter may have lost.
 func (x Pushes) Recall() {
 	x.p.mu.Lock()
 	defer x.p.mu.Unlock()

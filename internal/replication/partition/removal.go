@@ -5,30 +5,34 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// Removal is the offsets [From, To) that a leader has given up by raising its log start. To is the end of the last record among them:
-// a group that has missed only a marker has missed nothing.
+// Removal is the offset range [From, To) that a leader deleted by raising its log start offset. To is the end of
+// the last data record in the range, because a group that missed only a transaction marker has missed nothing.
 type Removal struct {
 	ID       kafka.TopicIDPartition
 	From, To kafka.Offset
-	ByTrim   bool // otherwise by retention
-	// IsLoss: neither, an operator goes on without them. If that raises the log start, an empty one follows at the new start.
+	ByTrim   bool // ByTrim is true for DeleteRecords and false for retention.
+	// IsLoss is true if the records were not deleted, but an operator declared them lost. If that raises the log
+	// start offset, an empty Removal at the new start follows.
 	IsLoss bool
 }
 
-// Listener hears of removals; *notice.Courier is the real one. Neither method waits.
+// Listener is notified when a leader deletes records. The courier in package groupgaps implements it. Its methods
+// must not block.
 type Listener interface {
-	// Listens is false while nobody cares, which spares the disk a read.
+	// Listens reports whether notifications are wanted. If not, the partition saves the disk read that prepares
+	// them.
 	Listens() bool
 	Removed(Removal)
 }
 
-// removing is a removal that is about to happen. Its records are looked at before, while they can be read.
+// pendingRemoval is a Removal that is prepared before the deletion, while the records can still be read.
 type removing struct {
 	Removal
-	start kafka.Offset // that the log is to get; 0: nobody is told
+	start kafka.Offset // start is the new log start offset, or 0 if no notification is to be sent.
 }
 
-// beforeRemoval comes before the log start is raised to start. It waits for the disk.
+// beforeRemoval prepares the notification for raising the log start offset to `start`, and must be called before
+// that happens. It blocks on disk I/O.
 func (p *Partition) beforeRemoval(start kafka.Offset, byTrim bool) removing {
 	from := p.log.Start()
 	if start <= from || !p.isListenedTo() {
@@ -43,20 +47,22 @@ func (p *Partition) isListenedTo() bool {
 	return l != nil && !kafka.IsInternalTopic(p.Topic()) && l.Listens()
 }
 
-// beforeRetention is beforeRemoval for what RetainReleased will take.
+// beforeRetention calls beforeRemoval for the records that RetainReleased is about to delete.
 func (p *Partition) beforeRetention(at kafka.Timestamp, below kafka.Offset, released permit.Released) removing {
 	return p.beforeRemoval(p.log.Due(at, min(below, p.log.ReleasedEnd(released))), false)
 }
 
-// afterRemoval tells what has gone, which after an error may be less.
+// afterRemoval notifies the listener of the records that were actually deleted, which may be fewer than planned
+// after an error.
 func (p *Partition) afterRemoval(r removing) {
 	if r.To = min(r.To, p.log.Start()); r.start > 0 && r.To > r.From {
 		p.outward.listener.Removed(r.Removal)
 	}
 }
 
-// RestBehind is the offsets that a group has yet to read whose offset this is: none if they have no record, and kafka.NoOffset
-// where another broker leads. It waits for the disk.
+// RemainingAfter returns the offset range that a group with this committed offset has yet to read. The range is
+// empty if it holds no data records, and both results are kafka.NoOffset if this replica is not the leader. It
+// blocks on disk I/O.
 func (p *Partition) RestBehind(offset kafka.Offset) (from, to kafka.Offset) {
 	o := p.snapshot()
 	if !o.Leading {

@@ -10,28 +10,29 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// likeness says how a batch compares with the stored one that has its numbers: the same
-// producer id, epoch and sequences.
+// duplicateMatch is the result of comparing a produced batch with the stored batch that has the same producer id,
+// epoch and sequence numbers.
 type likeness uint8
 
 const (
 	notCompared likeness = iota
 	alike
-	different  // somebody guessed the producer id, or a client uses its numbers twice
-	gone       // the stored one was deleted or given up, or lacks records since it was compacted
-	unreadable // the stored one is damaged, and may be repaired
+	different  // The records differ: another client guessed the producer id, or the producer reused its sequence numbers.
+	gone       // The stored batch was deleted, declared lost, or lost records to compaction.
+	unreadable // The stored batch is corrupt, and may yet be repaired.
 )
 
-// twin is that stored batch. What was found out about it holds for a leader epoch, because
-// a log is cut only while its replica follows.
+// storedDuplicate identifies the stored batch that has the same producer id, epoch and sequence numbers as a
+// produced batch. The comparison result stays valid for one leader epoch, because only a follower truncates its
+// log.
 type twin struct {
 	epoch      kafka.LeaderEpoch
 	base, last kafka.Offset
 	likeness   likeness
 }
 
-// compare reads the twin of the batch in sent. It is called without the lock: the disk may
-// be slow, and both batches may have to be decompressed.
+// compareDuplicate reads the stored batch t, compares it with the produced batch `sent`, and returns t with the
+// result. It runs without the partition lock, because the disk may be slow and both batches may need decompression.
 func (p *Partition) compare(t twin, sent []byte, rules record.Rules) twin {
 	stored, err := p.readBatch(t)
 	equal := false
@@ -54,8 +55,8 @@ func (p *Partition) compare(t twin, sent []byte, rules record.Rules) twin {
 	return t
 }
 
-// readBatch returns the bytes of the stored batch that holds t's last offset. Damage must not
-// look like another batch, so they are verified.
+// readBatch returns the stored batch that contains t.last. It verifies the bytes, so that corruption is not
+// mistaken for a different batch.
 func (p *Partition) readBatch(t twin) ([]byte, error) {
 	rng, err := p.log.ReadVerified(max(t.base, p.log.Start()), t.last+1, 0, true)
 	if err != nil {
@@ -72,8 +73,8 @@ func (p *Partition) readBatch(t twin) ([]byte, error) {
 	return b, nil
 }
 
-// isTwin reports whether the stored batch still is what the producer table remembers, with
-// all of its records.
+// hasSameSequences reports whether the stored batch has the same producer id, epoch, base sequence and record count
+// as the batch `sent`.
 func isTwin(stored, sent []byte) bool {
 	a, err := record.ParseHeader(stored)
 	b, err2 := record.ParseHeader(sent)
@@ -81,9 +82,9 @@ func isTwin(stored, sent []byte) bool {
 		a.BaseSequence == b.BaseSequence && a.Count == b.Count
 }
 
-// repeatedLocked answers a batch whose numbers the log has already. If it is a retry, the
-// answer has the first offsets, and waits until they are committed. The result may ask for a
-// comparison instead, after which the batch is tried again with r.twin set.
+// duplicateLocked handles a produced batch whose sequence numbers are already in the log. For a true retry, it
+// returns the original offsets, and the response waits until they are committed. The result may instead ask the
+// caller to run compareDuplicate and to repeat the append with the outcome in the request.
 func (p *Partition) repeatedLocked(r AppendRequest, c *config.Topic, h record.Header, v producer.Verdict) AppendResult {
 	producers, epoch := p.producersLocked(), p.mu.lead.Epoch()
 	if r.twin.likeness == notCompared || r.twin.epoch != epoch || r.twin.base != v.Base {
@@ -93,7 +94,8 @@ func (p *Partition) repeatedLocked(r AppendRequest, c *config.Topic, h record.He
 	switch {
 	case r.twin.likeness == different, r.twin.likeness == gone && !known:
 		return p.refuseProducer("another batch has this producer id, epoch and sequence")
-	case r.twin.likeness == unreadable: // whoever asks: it may be the only copy
+	// Fail even for the producer id's known owner, because the corrupt batch may be the only copy.
+	case r.twin.likeness == unreadable:
 		return AppendResult{Code: kafka.ErrKafkaStorageError,
 			Message: "the batch may be a retry, and the stored one that it has to be compared with is damaged"}
 	}
@@ -109,20 +111,20 @@ func (p *Partition) repeatedLocked(r AppendRequest, c *config.Topic, h record.He
 	return result
 }
 
-// ownerKnown reports whether a producer's epoch is known to be somebody's, or nobody is asked
-// about it. After a fail-over it is not known.
+// ownerKnown reports whether `who` is known to own the batch's producer id and epoch, or is empty so that no check
+// applies. After a failover the owner is unknown.
 func ownerKnown(producers *producer.Table, h record.Header, who producer.Owner) bool {
 	return who == producer.Owner{} || producers.Owns(h, who)
 }
 
-// isBegun reports whether the first batch of a producer's epoch is out of order: there is another
-// first one.
+// isEpochInUse reports whether a batch with sequence 0 was rejected as out of order, which means that this producer
+// epoch already has batches.
 func isBegun(h record.Header, err error) bool {
 	return h.BaseSequence == 0 && errors.Is(err, kafka.ErrOutOfOrderSequenceNumber)
 }
 
-// refuseProducer refuses a batch with a code that clients answer with a new producer id or
-// epoch, if they hear where the log starts.
+// refuseProducer rejects a batch with UNKNOWN_PRODUCER_ID. The result includes the log start offset, which clients
+// need before they recover with a new producer id or epoch.
 func (p *Partition) refuseProducer(why string) AppendResult {
 	return AppendResult{Code: kafka.ErrUnknownProducerID, LogStart: p.log.Start(), Message: why}
 }

@@ -6,9 +6,10 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// lastSent is where the records began that a leader has sent to each follower last. A follower that asks for them again could
-// not use them, so the leader verifies them first, and has what is corrupt repaired. The fetch session cannot tell: a
-// follower takes a partition out of it after an error.
+// lastSent holds, for each follower, the first offset of the records that the leader last sent. A follower that
+// fetches the same offset again could not use those records, so the leader verifies them and triggers a repair if
+// they are corrupt. The fetch session cannot track this, because a follower removes a partition from its session
+// after an error.
 type lastSent []sentTo
 
 type sentTo struct {
@@ -25,7 +26,8 @@ func (s *lastSent) note(r ReadRequest) {
 	*s = append(others, sentTo{r.Replica, r.From})
 }
 
-// readForReplica reads to the end of the log, and notes what the follower gets.
+// readForReplica serves a follower's fetch up to the log end offset, and records the offset from which records were
+// sent.
 func (p *Partition) readForReplica(r ReadRequest, result ReadResult) ReadResult {
 	result = p.readTo(result.Offsets.LogEnd, r, result)
 	if result.Range.Length > 0 && !p.planted.ResendsUnverified {

@@ -10,14 +10,14 @@ import (
 	"holdfast/internal/storage/datadir"
 )
 
-// FullFollowers are the brokers whose last fetch has said that their disk is full. The zero value has none, and so has
-// nil. It is safe for concurrent use.
+// FullFollowers is the set of brokers whose last fetch reported a full disk. The zero value and nil are empty sets.
+// It is safe for concurrent use.
 type FullFollowers struct {
-	mu  sync.Mutex // of writers
+	mu  sync.Mutex // mu serializes writers.
 	ids atomic.Pointer[[]kafka.BrokerID]
 }
 
-// Set takes what a fetch says.
+// Set records whether the broker's latest fetch reported a full disk.
 func (f *FullFollowers) Set(id kafka.BrokerID, full bool) {
 	if slices.Contains(f.list(), id) == full {
 		return
@@ -38,12 +38,13 @@ func (f *FullFollowers) list() []kafka.BrokerID {
 	return *f.ids.Load()
 }
 
-// diskReserve decides what may use the reserves of full followers. A marker is committed only with everything before it, and
-// only on min ISR replicas. So a full follower that is needed for that copies the leader's uncommitted tail, and the leader
-// lets no plain record lengthen it. One that is not needed leaves the ISR with its reserve untouched.
+// diskReserve decides which records may use the reserved disk space of a follower whose disk is full. A transaction
+// marker commits only when min ISR replicas have it and all earlier records. A full follower that is needed for min
+// ISR therefore copies the leader's uncommitted tail, while the leader rejects ordinary records that would extend
+// the tail. A full follower that is not needed leaves the ISR without using its reserve.
 type diskReserve struct{ p *Partition }
 
-// isNeededLocked reports whether a leader has fewer than min ISR in-sync replicas without its full followers.
+// isNeededLocked reports whether the leader needs a follower with a full disk to reach min ISR.
 func (x diskReserve) isNeededLocked() bool {
 	p, full := x.p, x.p.outward.full.list()
 	if len(full) == 0 || p.planted.CopiesSpendReserve {
@@ -59,13 +60,16 @@ func (x diskReserve) isNeededLocked() bool {
 	return withRoom < p.mu.term.MinISR && slices.ContainsFunc(p.mu.term.Replicas, isFull)
 }
 
-// refusesPlainLocked reports whether a leader refuses records that end no transaction. Those that wait for no follower are
-// refused only where they would get in front of a marker.
+// refusesPlainLocked reports whether the leader must reject ordinary records to protect a full follower's disk
+// reserve. Writes that do not wait for the ISR are rejected only if the partition has had transactions, where they
+// could delay a marker.
 func (x diskReserve) refusesPlainLocked(needISR bool) bool {
 	return x.isNeededLocked() && (needISR || x.p.log.Producers().HadTransactions())
 }
 
-// isKeptByLocked is ReadResult.KeepReserve. A follower that lacks committed records may lack any amount.
+// keepReserveLocked computes ReadResult.KeepReserve, which forbids a full follower to use its disk reserve. The
+// flag is set while the leader accepts ordinary records, or if the follower lacks committed records, because the
+// amount to copy is then unbounded.
 func (x diskReserve) isKeptByLocked(r ReadRequest) bool {
 	if !slices.Contains(x.p.outward.full.list(), r.Replica) {
 		return false
@@ -74,7 +78,8 @@ func (x diskReserve) isKeptByLocked(r ReadRequest) bool {
 	return takesPlain || r.From < x.p.highLocked()
 }
 
-// takes reports whether a follower with a full disk appends what it has received all the same. The caller has the turn.
+// mayAppend reports whether a follower with a full disk may use its reserve to append the fetched records. The
+// caller holds the partition's turn lock.
 func (x diskReserve) takes(r Replicated) bool {
 	p := x.p
 	ofCoordinator := p.Topic() == kafka.TransactionsTopic

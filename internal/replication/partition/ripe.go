@@ -7,8 +7,8 @@ import (
 	"holdfast/internal/replication/isr"
 )
 
-// Ripen notes which tombstones have had their time here, for the leader to count. now is the time
-// that retention believes.
+// UpdateTombstoneExpiry recomputes the offset below which this replica's tombstones have outlived
+// delete.retention.ms. A follower reports a change to its leader. `now` is the cluster time that retention uses.
 func (p *Partition) Ripen(now kafka.Timestamp) {
 	var a after
 	p.mu.Lock()
@@ -18,7 +18,8 @@ func (p *Partition) Ripen(now kafka.Timestamp) {
 	r.ripe = ripe
 }
 
-// ripeLocked is compaction.Ledger.Ripe of this replica; NoOffset where the topic is not compacted.
+// expiredBelowLocked returns the offset below which this replica is compacted and its tombstones have expired, or
+// NoOffset if the topic is not compacted.
 func (p *Partition) ripeLocked() kafka.Offset {
 	switch {
 	case !p.config.Load().Compact:
@@ -26,11 +27,11 @@ func (p *Partition) ripeLocked() kafka.Offset {
 	case p.mu.reaping == nil:
 		return 0
 	}
-	// The log may have been cut or repaired since the last look.
+	// Limit the cached value, because the log may have been truncated or repaired since it was computed.
 	return max(0, min(p.mu.reaping.ripe, max(p.log.Ledger().Cleaned, p.log.Start())))
 }
 
-// hearRipeLocked notes what a follower says of its tombstones.
+// noteFollowerExpiryLocked records the offset below which a follower reports that its tombstones have expired.
 func (p *Partition) hearRipeLocked(replica kafka.BrokerID, ripe kafka.Offset, a *after) {
 	if ripe < 0 && p.mu.reaping == nil {
 		return
@@ -41,18 +42,18 @@ func (p *Partition) hearRipeLocked(replica kafka.BrokerID, ripe kafka.Offset, a 
 	}
 	if heard := (ripeIn{p.mu.epoch, ripe}); r.ripes[replica] != heard {
 		r.ripes[replica] = heard
-		a.change |= Altered // the cleaner counts again
+		a.change |= Altered // Make the log cleaner recompute how far tombstones may be removed.
 	}
 }
 
-// ripeIn is what a follower has said in a leader epoch.
+// expiryReport is a follower's report, in one leader epoch, of the offset below which its tombstones have expired.
 type ripeIn struct {
 	epoch kafka.LeaderEpoch
 	ripe  kafka.Offset
 }
 
-// ripeOfLocked is below where a follower lets tombstones go. It is false for one that has no say:
-// it reports progress, but nothing of this, as a broker of release 0.1.0 does.
+// followerExpiryLocked returns the offset below which a follower allows tombstones to be removed. `counts` is false
+// for a follower that reports its progress but no such offset, as brokers of release 0.1.0 do.
 func (p *Partition) ripeOfLocked(x isr.ReplicaState) (ripe kafka.Offset, counts bool) {
 	if x.DurableEnd == kafka.NoOffset {
 		return 0, p.config.Load().Compact
@@ -61,7 +62,8 @@ func (p *Partition) ripeOfLocked(x isr.ReplicaState) (ripe kafka.Offset, counts 
 	return heard.ripe, ok && heard.epoch == p.mu.epoch && heard.ripe >= 0
 }
 
-// mayLeadLocked reports whether an election can choose a replica as it is, now or in a moment.
+// mayLeadLocked reports whether the replica could be elected leader now or soon: it is in the ISR or the ELR, or in
+// a pending ISR expand proposal.
 func (p *Partition) mayLeadLocked(x isr.ReplicaState) bool {
 	return x.InSync || x.Proposed || slices.Contains(p.mu.term.ELR, x.ID)
 }

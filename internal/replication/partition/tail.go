@@ -5,33 +5,36 @@ import (
 	"holdfast/internal/replication/isr"
 )
 
-// Tail is the side of a partition that decides about records which its leader lacks.
+// Tail groups the partition's methods that deal with a follower's records that the leader lacks.
 type Tail struct{ p *Partition }
 
-// Tail returns that side.
+// Tail returns the partition's methods for a follower's records that the leader lacks.
 func (p *Partition) Tail() Tail { return Tail{p} }
 
-// BlindSpot is that of this replica.
+// BlindSpot returns the leader epochs for which this replica cannot prove that it has every acknowledged record.
 func (t Tail) BlindSpot() isr.BlindSpot {
 	t.p.mu.Lock()
 	defer t.p.mu.Unlock()
 	return t.p.mu.blind
 }
 
-// AllInSync ends the blind spot: no replica has a tail from before any more.
+// AllInSync clears the replica's BlindSpot once all replicas are in sync, because no replica can then hold old
+// records that the leader lacks.
 func (t Tail) AllInSync() {
 	t.p.mu.Lock()
 	defer t.p.mu.Unlock()
 	t.p.mu.blind = isr.BlindSpot{}
 }
 
-// mayBeAcknowledged reports whether a cut needs setAside.
+// mayBeAcknowledged reports whether truncating at `from` could drop acknowledged records, in which case the
+// follower must use setAside.
 func (t Tail) mayBeAcknowledged(from kafka.Offset, leader isr.BlindSpot) bool {
 	p := t.p
 	return from < p.log.End() && leader.Hides(p.log.EpochAt(from, kafka.NoLeaderEpoch)) && !p.planted.CutsInSilence
 }
 
-// setAside keeps the records from an offset on in a file, and cuts them. The caller has the turn.
+// setAside saves the records from offset `from` on to a separate file and then truncates the log. The caller holds
+// the partition's turn lock.
 func (t Tail) setAside(from kafka.Offset, leader isr.BlindSpot) error {
 	p := t.p
 	return p.giveUp(func() (cut func() error, err error) {

@@ -6,36 +6,38 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Subscriber is told whenever a fetch could get another answer than before, so that nobody has
-// to look at partitions of which there is nothing to say.
+// Subscriber is notified whenever a fetch of the partition could return a different response, so that fetch
+// sessions need not poll unchanged partitions.
 type Subscriber interface {
-	// Changed is called after the change can be seen, without any lock of the partition, and
-	// never waits.
+	// Changed is called after the change is visible, with no partition lock held. It must not block.
 	Changed(Change)
-	// Waits reports whether a fetch waits for that. It is called under a lock of the partition,
-	// for people who look.
+	// Waits reports whether a fetch is currently waiting for a change. It is used only for diagnostics, and is
+	// called under a partition lock.
 	Waits() bool
 }
 
-// Change says what has changed.
+// Change is a bit set of the kinds of change to a partition.
 type Change uint8
 
 const (
-	// Grown: the log is longer, which only followers read.
+	// Grown means that the log end offset has advanced, which matters only to followers.
 	Grown Change = 1 << iota
-	// Committed: the high watermark has moved.
+	// Committed means that the high watermark has advanced.
 	Committed
-	// Altered is everything else: the role, its epoch, who belongs to it, the start of the
-	// log, a failure.
+	// Altered is any other change, such as to the role, leader epoch, replica set or log start offset, or a
+	// failure.
 	Altered
-	// Unpushed: the pushing to a follower has ended. While it lasts, Grown and Committed are no news to that follower's fetch.
+	// Unpushed means that the leader has stopped pushing batches to a follower. While pushing lasts, that
+	// follower's fetch ignores Grown and Committed.
 	Unpushed
 )
 
-// IsPushed reports whether pushes tell a follower all of the change.
+// IsPushed reports whether push replication conveys the whole change, so that a follower that gets pushes needs no
+// fetch response.
 func (c Change) IsPushed() bool { return c&^(Grown|Committed) == 0 }
 
-// face is what the answer to a fetch depends on, and what subscribers were told of last.
+// fetchView is the partition state on which a fetch response depends. Comparing two views shows what to report to
+// subscribers.
 type face struct {
 	start, high, end   kafka.Offset
 	stable             kafka.Offset
@@ -45,21 +47,24 @@ type face struct {
 	failed, stranded   bool
 }
 
-// Subscribe has s told of every change from here on. Who reads after it misses none.
+// Subscribe registers s for all later changes of the partition. A caller that reads the partition after subscribing
+// misses no change.
 func (p *Partition) Subscribe(s Subscriber) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.mu.subscribers) == 0 {
 		p.mu.shown = p.faceLocked()
 	}
-	p.mu.subscribers = append(p.mu.subscribers, s) // who reads the list as it was does not see this
+	// Appending is safe, because concurrent readers of the old slice do not see the new element.
+	p.mu.subscribers = append(p.mu.subscribers, s)
 }
 
-// Unsubscribe ends that. Whoever is telling s at this moment may still do so.
+// Unsubscribe removes s from the partition's subscribers. A notification that is already in progress may still
+// reach s.
 func (p *Partition) Unsubscribe(s Subscriber) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	// In another list: somebody may be telling those on this one.
+	// Modify a copy, because another goroutine may be notifying the subscribers in the current slice.
 	p.mu.subscribers = slices.DeleteFunc(slices.Clone(p.mu.subscribers), func(x Subscriber) bool { return x == s })
 }
 
@@ -69,26 +74,28 @@ func (p *Partition) faceLocked() face {
 		stranded: p.isStrandedLocked()}
 }
 
-// release ends a change of the partition: it unlocks mu and tells everybody who waits for what
-// has changed, or is to hear of it.
+// release completes a change of the partition. It unlocks p.mu and then notifies the affected waiters and
+// subscribers.
 func (p *Partition) release(a *after) {
 	p.noticeLocked(a)
 	p.mu.Unlock()
 	p.finish(a)
 }
 
-// tell has subscribers hear of what does not show in the marks, and of what does.
+// notify sends change c to the subscribers even if no offset has moved, together with any change that it detects.
 func (p *Partition) tell(c Change) {
 	a := after{change: c}
 	p.mu.Lock()
-	a.wake = p.mu.readers.TakeAll(a.wake) // a repair moves the last stable offset without the high watermark
+	// Wake consumers, because a repair can move the LSO without moving the high watermark.
+	a.wake = p.mu.readers.TakeAll(a.wake)
 	p.release(&a)
 }
 
-// noticeLocked finds out what subscribers are to hear. Every change of the partition ends with it.
+// detectChangesLocked compares the partition with the state last reported to subscribers, and adds the differences
+// to a.change. It runs at the end of every change.
 func (p *Partition) noticeLocked(a *after) {
 	if len(p.mu.subscribers) == 0 {
-		a.change |= Altered // no session is left that pushes would stand in for
+		a.change |= Altered // Stop pushing, because no follower has a fetch session any more.
 		Pushes{p}.changedLocked(a)
 		return
 	}

@@ -2,8 +2,8 @@ package partition
 
 import "sync/atomic"
 
-// Totals count what all partitions of a broker have taken from producers and coordinators, and given to consumers.
-// Reading them visits no partition, and they do not fall when one leaves.
+// Totals holds broker-wide counters of the data appended by producers and coordinators and served to consumers.
+// Reading them visits no partition, and they do not decrease when a partition leaves the broker.
 type Totals struct {
 	RecordsIn, BytesIn, BytesOut atomic.Int64
 }

@@ -6,14 +6,15 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// A follower is out of touch when its leader's answer is overdue by OutOfTouchAfter. A leader sends it no more consumers
-// after InTouchWithin. That is shorter, so that a consumer whom the follower has sent back is not sent there again.
+// A follower has lost contact when its leader's fetch response is overdue by OutOfTouchAfter. The leader stops
+// choosing a silent follower as the preferred read replica after InTouchWithin. The leader's limit is shorter, so
+// that a consumer that the follower redirected to the leader is not sent back.
 const (
 	OutOfTouchAfter = 5 * time.Second
 	InTouchWithin   = 2 * time.Second
 )
 
-// SetOutOfTouch says whether this follower has stopped hearing from its leader.
+// SetOutOfTouch records whether this follower has stopped getting fetch responses from its leader.
 func (p *Partition) SetOutOfTouch(out bool) {
 	var a after
 	p.mu.Lock()
@@ -22,8 +23,9 @@ func (p *Partition) SetOutOfTouch(out bool) {
 	p.wakeStrandedLocked(&a)
 }
 
-// SendsBackTo is the leader to which this follower sends the consumers that it has no more records for. It is NoBroker where they
-// may wait here: the replica is in the ISR and hears from its leader, or it is no follower.
+// RedirectTarget returns the leader to which this follower redirects consumers that have read all of its records.
+// It returns NoBroker if consumers may wait here, because the replica is in the ISR and in contact with its leader,
+// or is not a follower.
 func (p *Partition) SendsBackTo() kafka.BrokerID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -33,12 +35,14 @@ func (p *Partition) SendsBackTo() kafka.BrokerID {
 	return p.mu.following.leader
 }
 
-// isStrandedLocked reports whether this follower may not learn of new records in time.
+// mustRedirectLocked reports whether this replica is a follower that may not get new records promptly, because it
+// is out of the ISR or has lost contact with its leader.
 func (p *Partition) isStrandedLocked() bool {
 	return p.mu.role == follows && (p.mu.outOfTouch || !p.mu.following.inSync)
 }
 
-// wakeStrandedLocked ends the wait of consumers without a session. Those with one hear of the partition's new face.
+// wakeRedirectedLocked wakes the waiting consumer fetches that have no fetch session, if they must be redirected to
+// the leader. Fetch sessions are notified as subscribers.
 func (p *Partition) wakeStrandedLocked(a *after) {
 	if p.isStrandedLocked() {
 		a.wake = p.mu.readers.TakeAll(a.wake)

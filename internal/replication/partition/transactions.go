@@ -10,14 +10,15 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// Transactions is a partition as transactions use it. What is written is decided by the
-// producer.Term of the leader epoch. Its methods are safe for concurrent use and never wait.
+// Transactions groups the partition's methods for transactions. The producer.Term of the current leader epoch
+// decides which batches and markers are written. The methods are safe for concurrent use and never block.
 type Transactions struct{ p *Partition }
 
-// Transactions costs nothing.
+// Transactions returns the partition's methods for transactions. It does not allocate.
 func (p *Partition) Transactions() Transactions { return Transactions{p} }
 
-// termLocked is the term of a leader, and the table that it decides with.
+// termLocked returns the leader's transaction state for the current leader epoch, created on first use, and the
+// log's producer state table.
 func (t Transactions) termLocked() (*producer.Term, *producer.Table) {
 	p := t.p
 	if p.mu.txns == nil {
@@ -32,9 +33,9 @@ func (t Transactions) termLocked() (*producer.Term, *producer.Table) {
 
 func (t Transactions) leadsLocked() bool { return t.p.mu.role == leads && !t.p.mu.suspended }
 
-// Begin returns the claim for a transactional batch whose client may use the transactional id. If verify
-// is set, the caller asks the coordinator and puts the answer into the claim's Txn. A marker that
-// comes meanwhile, or another leader epoch, makes the claim void.
+// Begin returns the producer.Claim that a transactional batch needs in order to be appended. The caller must have
+// authorized the transactional id. If `verify` is true, the caller must check the transaction with its coordinator
+// and store the reply in claim.Txn. A marker or a new leader epoch in the meantime invalidates the claim.
 func (t Transactions) Begin(transactionalID string, id kafka.ProducerID, epoch kafka.ProducerEpoch) (
 	claim producer.Claim, verify bool, code kafka.ErrorCode) {
 	t.p.mu.Lock()
@@ -50,8 +51,8 @@ func (t Transactions) Begin(transactionalID string, id kafka.ProducerID, epoch k
 	return claim, verify, kafka.ErrNone
 }
 
-// Admit says whether the broker may append a transactional batch of its own for a producer; the codes are
-// those of producer.Term.Admit. The caller sees to it that no marker is written before that batch.
+// Admit checks whether the broker itself may append a transactional batch on behalf of a producer, and returns the
+// codes of producer.Term.Admit. The caller must ensure that no marker is written before that batch.
 func (t Transactions) Admit(claim producer.Claim, id kafka.ProducerID, epoch kafka.ProducerEpoch) kafka.ErrorCode {
 	t.p.mu.Lock()
 	defer t.p.mu.Unlock()
@@ -62,7 +63,7 @@ func (t Transactions) Admit(claim producer.Claim, id kafka.ProducerID, epoch kaf
 	return term.Admit(table, claim, id, epoch)
 }
 
-// Admits is Partition.Admits for what may use the disk's reserve.
+// Admits is like Partition.Admits, for transaction writes that may use the reserved disk space.
 func (t Transactions) Admits() kafka.ErrorCode {
 	t.p.mu.Lock()
 	defer t.p.mu.Unlock()
@@ -70,7 +71,7 @@ func (t Transactions) Admits() kafka.ErrorCode {
 	return refusal.Code
 }
 
-// appendLocked appends a batch with a claim.
+// appendLocked validates and appends a transactional batch. r.Claim must be set.
 func (t Transactions) appendLocked(r AppendRequest, c *config.Topic, h record.Header, sums log.Sums, now kafka.Timestamp) AppendResult {
 	if !h.Attributes.Transactional() {
 		return AppendResult{Code: kafka.ErrInvalidRecord, Message: "the batch is not transactional"}
@@ -102,7 +103,8 @@ var whyNotAdmitted = map[kafka.ErrorCode]string{
 		"if this lasts, see holdfast cluster health",
 }
 
-// checkSequenceLocked is checkSequence for a transactional batch.
+// checkSequenceLocked validates the sequence numbers of a transactional batch, as checkSequence does for other
+// batches.
 func (t Transactions) checkSequenceLocked(h record.Header, r *AppendRequest) (producer.Verdict, error) {
 	term, table := t.termLocked()
 	switch {
@@ -119,23 +121,27 @@ func (t Transactions) checkSequenceLocked(h record.Header, r *AppendRequest) (pr
 	return verdict, err
 }
 
-// lastStableLocked is where those stop who read committed records only.
+// lastStableLocked returns the last stable offset (LSO), at which read_committed consumers stop.
 func (p *Partition) lastStableLocked() kafka.Offset {
 	return p.log.Transactions().LastStable(p.highLocked())
 }
 
-// readTries is how often a read begins again because its segment was replaced meanwhile.
+// readTries is the maximum number of attempts for a read whose segment is replaced while it is being read.
 const readTries = 4
 
-// read is readTo for committed records only: they come with the aborted transactions of the same segment.
+// read serves a read_committed fetch. It reads up to the LSO and adds the aborted transactions from the same
+// segment.
 func (t Transactions) read(r ReadRequest, empty ReadResult) ReadResult {
 	if o := &empty.Offsets; o.LastStable < o.HighWatermark && r.From >= o.LastStable && !r.Mends {
-		if rot := t.p.log.Transactions().Damage(); rot != nil { // clients take an empty answer for the end of the partition
+		// Corruption holds the LSO back. Return an error, because clients take an empty response for the end of the
+		// partition.
+		if rot := t.p.log.Transactions().Damage(); rot != nil {
 			t.p.tellUnreadable(rot)
 			empty.Code = kafka.ErrKafkaStorageError
 			return empty
 		}
-		o.LastStable = min(t.p.snapshot().LastStable, o.HighWatermark) // it may have been held a moment ago
+		// Reload the LSO, because a repair may have just released it.
+		o.LastStable = min(t.p.snapshot().LastStable, o.HighWatermark)
 	}
 	for range readTries {
 		result := t.p.readTo(empty.Offsets.LastStable, r, empty)
@@ -157,10 +163,10 @@ func (t Transactions) read(r ReadRequest, empty ReadResult) ReadResult {
 	return empty
 }
 
-// OpenTransaction is a transaction without a marker.
+// OpenTransaction describes a transaction that has no commit or abort marker in the partition yet.
 type OpenTransaction = producer.Description
 
-// Open lists the open transactions of a partition that is led here, the oldest first.
+// Open returns the partition's open transactions, oldest first. It returns nil if this replica is not the leader.
 func (t Transactions) Open() []OpenTransaction {
 	t.p.mu.Lock()
 	defer t.p.mu.Unlock()
@@ -177,14 +183,16 @@ func (t Transactions) Open() []OpenTransaction {
 	return open
 }
 
-// HiddenMarker is why nobody may choose the outcome of a transaction while the partition is Held: the repair would overrule that.
+// HiddenMarker explains why an operator may not commit or abort a transaction while IsLSOBlocked is true. Repairing
+// the corrupt records could reveal a marker with the opposite outcome.
 const HiddenMarker = "corrupt records may hide its marker; first wait for their repair, or run `holdfast topic recover`"
 
-// Held reports whether corruption, which may hide a marker, holds the last stable offset back.
+// IsLSOBlocked reports whether the last stable offset is held back by corrupt records that may hide a transaction
+// marker.
 func (t Transactions) Held() bool { return t.p.log.Transactions().Damage() != nil }
 
-// Doubt says why the outcome of a producer's open transaction, which begins at first, is not known; an empty
-// reason withdraws that. It counts for the leader epoch.
+// MarkInDoubt records `why` the outcome of a producer's open transaction, which starts at offset `first`, is
+// unknown. An empty reason clears the mark. The mark lasts for the current leader epoch.
 func (t Transactions) Doubt(id kafka.ProducerID, first kafka.Offset, why string) {
 	t.p.mu.Lock()
 	defer t.p.mu.Unlock()

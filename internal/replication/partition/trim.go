@@ -6,10 +6,11 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// Trim is DeleteRecords for a client: TrimOutcome says when it may be acknowledged. A topic that is
-// only compacted refuses, because its oldest records may be the newest of their keys. REQUEST_TIMED_OUT says
-// that a transaction below before has not ended, and nothing was done: ask again. POLICY_VIOLATION is also for more than named groups
-// have released.
+// Trim executes a client's DeleteRecords request; TrimOutcome tells when it may be acknowledged. REQUEST_TIMED_OUT
+// means that a transaction below `before` is still open, so nothing was deleted and the caller should retry.
+// POLICY_VIOLATION is returned for a compact-only topic, whose oldest records may be the latest values of their
+// keys, for a mirror or a topic closed for failback, and for records that the groups in retention.groups have not
+// released.
 func (p *Partition) Trim(before kafka.Offset, released permit.Released) (isr.Trim, kafka.ErrorCode) {
 	if p.config.Load().IsOnlyCompacted() && p.snapshot().Leading || p.IsMirror() || p.IsClosed() {
 		return isr.Trim{}, kafka.ErrPolicyViolation
@@ -17,8 +18,9 @@ func (p *Partition) Trim(before kafka.Offset, released permit.Released) (isr.Tri
 	return p.trim(before, released)
 }
 
-// TrimOutcome is ErrNone when no election can undo the trim any more. REQUEST_TIMED_OUT says that
-// followers are still at it: ask again. The other codes end the wait, and clients retry them.
+// TrimOutcome returns ErrNone once no leader election can undo the DeleteRecords operation t. REQUEST_TIMED_OUT
+// means that followers have not applied it yet, and the caller should poll again. Any other code ends the wait, and
+// clients retry the request.
 func (p *Partition) TrimOutcome(t isr.Trim) kafka.ErrorCode {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -35,9 +37,9 @@ func (p *Partition) TrimOutcome(t isr.Trim) kafka.ErrorCode {
 	}
 }
 
-// DeleteRecords raises the log start offset to before, exclusive, never above
-// the high watermark or past an open transaction; before -1 means as far as that. It waits until the new
-// start is durable here, and returns it.
+// DeleteRecords raises the log start offset to `before`, which may not exceed the high watermark or the start of an
+// open transaction. A value of -1 means as far as allowed. It returns the new log start offset once that is durable
+// on this replica.
 func (p *Partition) DeleteRecords(before kafka.Offset) (kafka.Offset, kafka.ErrorCode) {
 	if _, code := p.trim(before, permit.Released{}); code != kafka.ErrNone {
 		return kafka.NoOffset, code
@@ -55,7 +57,8 @@ func (p *Partition) trim(before kafka.Offset, released permit.Released) (isr.Tri
 		before = decided
 	case before < 0 || before > o.HighWatermark:
 		return isr.Trim{}, kafka.ErrOffsetOutOfRange
-	case before > decided && !p.planted.Plants(p.planted.TrimsOpen): // it would commit records that nobody can read
+	// Otherwise the open transaction could commit records that are already deleted.
+	case before > decided && !p.planted.Plants(p.planted.TrimsOpen):
 		return isr.Trim{}, kafka.ErrRequestTimedOut
 	}
 	if before > max(o.LogStart, p.log.ReleasedEnd(released)) {
@@ -72,17 +75,21 @@ func (p *Partition) trim(before kafka.Offset, released permit.Released) (isr.Tri
 	if p.mu.role != leads {
 		return isr.Trim{}, kafka.ErrNotLeaderOrFollower
 	}
-	a.wake = p.mu.fetchers.TakeAll(a.wake) // the followers hear of it at once
+	// Wake parked follower fetches, so that followers learn the new log start offset immediately.
+	a.wake = p.mu.fetchers.TakeAll(a.wake)
 	return p.mu.lead.Trimmed(before), kafka.ErrNone
 }
 
-// followStart moves a follower's log start up to its leader's, as far as its own log reaches.
+// followStart raises a follower's log start offset to the leader's, but not beyond the high watermark or the
+// follower's log end.
 func (p *Partition) followStart(r Replicated) error {
 	start := min(r.LogStart, r.HighWatermark, p.log.End())
 	if start <= p.log.Start() {
 		return nil
 	}
-	if p.isListenedTo() { // it may be the leader when a share group next looks
+	// Followers record this too, because this replica may be the leader when a share group next checks for missed
+	// records.
+	if p.isListenedTo() {
 		p.log.Hollows().BeforeRemoval(start)
 	}
 	return p.log.SetStart(start)

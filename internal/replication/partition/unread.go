@@ -10,24 +10,28 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// heeded is what the last pass of retention has heard of the groups in retention.groups. Only tombstones and the refusal of
-// producers go by it; whatever raises the log start asks anew.
+// groupHold caches what the last retention pass learned about the groups in retention.groups. It is used only for
+// tombstone removal and for rejecting producers. Anything that raises the log start offset queries the groups
+// again.
 type heeded struct {
 	epoch   kafka.LeaderEpoch
 	groups  config.GroupList
-	below   kafka.Offset // log.ReleasedEnd
-	from    kafka.Offset // where what is kept for the groups begins
-	group   string       // that is furthest behind
-	overdue bool         // records are kept only for it
+	below   kafka.Offset // below is the offset below which the groups allow deletion (log.ReleasedEnd).
+	from    kafka.Offset // from is the first offset that is retained for the groups.
+	group   string       // group is the group that is furthest behind.
+	overdue bool         // overdue is true if records are kept past their retention only for that group.
 }
 
-// Question asks for the groups that the topic names. It is false where it names none, or another broker leads.
+// OffsetQuery returns the query for the committed offsets of the groups in the topic's retention.groups. The second
+// result is false if the setting is empty or this replica is not the leader.
 func (p *Partition) Question() (unread.Question, bool) {
 	groups := p.config.Load().Groups
 	return unread.Question{ID: p.id, Groups: groups.Names()}, groups != "" && p.snapshot().Leading
 }
 
-// Release judges the answer to a Question that was asked after the confirmation. It returns what may go, and who holds the rest.
+// Release returns the permit to delete the records that all groups in retention.groups have committed, and the
+// offset of the group that is furthest behind. `positions` must answer an OffsetQuery that was sent after
+// `confirmed` was obtained.
 func (p *Partition) Release(confirmed permit.Confirmed, positions []unread.Position) (permit.Released, unread.Position) {
 	groups := make([]string, len(positions))
 	for i, x := range positions {
@@ -37,14 +41,14 @@ func (p *Partition) Release(confirmed permit.Confirmed, positions []unread.Posit
 	return permit.Release(confirmed, p.id, string(config.GroupsOf(groups)), least.Offset), least
 }
 
-// readLog is a leader's log as package unread wants it.
+// retentionLog adapts a leader's log to the interface groupretention.Log.
 type readLog struct{ p *Partition }
 
-// Start implements unread.Log.
+// Start implements groupretention.Log.
 func (l readLog) Start() kafka.Offset { return l.p.log.Start() }
 
-// EndOf implements unread.Log. The epoch counts only where records that consumers had read may have been cut since: sarama goes on
-// committing the epoch with which it began.
+// EndOf implements groupretention.Log. It honours the epoch only if records that consumers had read may have been
+// truncated since, because the sarama client keeps committing the leader epoch with which it started.
 func (l readLog) EndOf(epoch kafka.LeaderEpoch) kafka.Offset {
 	l.p.mu.Lock()
 	mayBeCut := epoch < l.p.mu.term.Forced || l.p.config.Load().Durability == config.DurabilityPageCache
@@ -59,8 +63,9 @@ func (l readLog) EndOf(epoch kafka.LeaderEpoch) kafka.Offset {
 	return end.End
 }
 
-// Heed ends a pass of retention, after Expire: tombstones may go as far as is released. It returns what is kept only for the
-// group of least, and whether that has records. It waits for the disk.
+// RecordGroupHold ends a retention pass, after Expire, by caching how far the groups have released the log;
+// tombstones may be removed up to that offset. It returns the data that is kept only for the slowest group,
+// `least`, and whether that data includes records. It blocks on disk I/O.
 func (p *Partition) Heed(released permit.Released, least unread.Position) (backlog log.Backlog, overdue bool) {
 	at, err := released.Time()
 	o, groups := p.snapshot(), p.config.Load().Groups
@@ -69,20 +74,23 @@ func (p *Partition) Heed(released permit.Released, least unread.Position) (backl
 	}
 	below := p.log.ReleasedEnd(released)
 	backlog = p.log.Backlog(at, o.HighWatermark)
-	// A consumer that has read a whole transaction commits 10, and the marker at 10 holds its segment until the next commit.
+	// A group is overdue only if data records remain. A consumer that has read a whole transaction commits the
+	// marker's offset, and the marker then holds its segment until the next commit.
 	from := max(below, p.log.Start())
 	overdue = backlog.End > from && (p.isOverdueFrom(from) || p.log.HasRecords(from, backlog.End))
 	var a after
 	p.mu.Lock()
 	defer p.release(&a)
 	if below != p.releasedLocked() && p.config.Load().Compact {
-		a.change |= Altered // the cleaner counts again
+		a.change |= Altered // Make the log cleaner recompute how far tombstones may be removed.
 	}
 	p.mu.heeded = &heeded{epoch: o.Epoch, groups: groups, below: below, from: from, group: least.Group, overdue: overdue}
 	return backlog, overdue
 }
 
-// isOverdueFrom saves reading the disk again for a group that stands still. Only compaction takes records from in between.
+// isOverdueFrom reports whether the last retention pass already found overdue records from the same offset, which
+// saves a disk read for a stalled group. It is false for compacted topics, where those records may have been
+// removed since.
 func (p *Partition) isOverdueFrom(from kafka.Offset) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -90,7 +98,8 @@ func (p *Partition) isOverdueFrom(from kafka.Offset) bool {
 	return h != nil && h.overdue && h.from == from && !p.config.Load().Compact
 }
 
-// heededLocked is nil until this leader has asked the groups that are named now.
+// groupHoldLocked returns the cached state of the groups in retention.groups, or nil if the leader epoch or the
+// setting has changed since the last retention pass.
 func (p *Partition) heededLocked() *heeded {
 	if h := p.mu.heeded; h != nil && h.epoch == p.mu.epoch && h.groups == p.config.Load().Groups {
 		return h
@@ -98,7 +107,8 @@ func (p *Partition) heededLocked() *heeded {
 	return nil
 }
 
-// releasedLocked is below where a leader lets tombstones go.
+// releasedLocked returns the offset below which the groups in retention.groups allow the leader to remove
+// tombstones.
 func (p *Partition) releasedLocked() kafka.Offset {
 	if p.config.Load().Groups == "" {
 		return permit.Everything
@@ -109,7 +119,8 @@ func (p *Partition) releasedLocked() kafka.Offset {
 	return 0
 }
 
-// RefusesFor names the group for which this leader refuses producers; empty: it does not.
+// RefusesFor returns a description of the group whose unread records make this leader reject producers on a nearly
+// full disk. It returns "" if producers are accepted.
 func (p *Partition) RefusesFor() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -8,15 +8,19 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Yields are the leaderships that a broker has agreed to give up. In those, acks=1 waits for the ISR like acks=all: whoever leads
-// next has every committed record, and no other. The broker keeps them, because it may be asked about a partition that its
-// metadata does not have yet. Nil has none.
+// Yields is the set of partition leaderships that this broker has agreed to hand over. In these, acks=1 waits for
+// the ISR like acks=all, because the next leader is only guaranteed to have the committed records. The set is kept
+// per broker, because the request may name a partition that the local metadata does not have yet. A nil *Yields is
+// empty.
 type Yields struct {
-	used   atomic.Bool
-	epochs sync.Map // kafka.TopicIDPartition to kafka.LeaderEpoch: that one and all before it
+	used atomic.Bool
+	// epochs maps a kafka.TopicIDPartition to the highest yielded kafka.LeaderEpoch. All earlier epochs count as
+	// yielded too.
+	epochs sync.Map
 }
 
-// Add begins one, and reports whether it is new. Only one goroutine at a time calls it.
+// Add records that the broker agrees to hand over this leadership, and reports whether the entry is new. It must
+// not be called concurrently.
 func (y *Yields) Add(id kafka.TopicIDPartition, epoch kafka.LeaderEpoch) (isNew bool) {
 	if y.has(id, epoch) {
 		return false
@@ -26,12 +30,12 @@ func (y *Yields) Add(id kafka.TopicIDPartition, epoch kafka.LeaderEpoch) (isNew 
 	return true
 }
 
-// Withdraw takes back what Add has begun, and nobody was told.
+// Withdraw undoes an Add. It may be used only if the agreement has not been reported to the controller.
 func (y *Yields) Withdraw(id kafka.TopicIDPartition, epoch kafka.LeaderEpoch) {
 	y.epochs.CompareAndDelete(id, epoch)
 }
 
-// Settle forgets one that an epoch has ended.
+// ForgetEnded removes the partition's entry if the yielded leader epoch is older than `epoch`.
 func (y *Yields) Settle(id kafka.TopicIDPartition, epoch kafka.LeaderEpoch) {
 	if !y.used.Load() {
 		return
@@ -49,7 +53,8 @@ func (y *Yields) has(id kafka.TopicIDPartition, epoch kafka.LeaderEpoch) bool {
 	return has && yielded.(kafka.LeaderEpoch) >= epoch
 }
 
-// waitLocked is what an acknowledgement has to stand for now.
+// effectiveWaitLocked returns what a produce request must wait for. It upgrades acks=1 to a wait for the ISR if the
+// broker has agreed to hand over this leadership.
 func (p *Partition) waitLocked(asked Wait) Wait {
 	if asked == WaitLocal && p.outward.yields.has(p.id, p.mu.epoch) {
 		return WaitISR
@@ -57,8 +62,8 @@ func (p *Partition) waitLocked(asked Wait) Wait {
 	return asked
 }
 
-// presumeWeakLocked is for a leadership that begins: nothing says which of the records that it finds were acknowledged by one
-// replica alone.
+// presumeWeakLocked runs when this replica becomes leader. If the topic allows acks=1, it assumes that any existing
+// record may have been acknowledged by one replica alone, because the log does not record that.
 func (p *Partition) presumeWeakLocked(c *config.Topic) {
 	p.mu.weakEnd = min(p.mu.weakEnd, p.log.End())
 	if c.AcksPolicy == config.AcksAllow || c.AcksPolicy == config.AcksWarn {
@@ -66,7 +71,8 @@ func (p *Partition) presumeWeakLocked(c *config.Topic) {
 	}
 }
 
-// HoldsWeakAcks reports whether this replica leads, and may have acknowledged records that are not committed.
+// HoldsWeakAcks reports whether this replica is the leader and may have acknowledged records above the high
+// watermark, as with acks=1.
 func (p *Partition) HoldsWeakAcks() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -1,21 +1,26 @@
-// Package push carries small batches from leaders to their in-sync followers without a fetch, and the followers' progress
-// back: one stream for each leader and follower, with all of their partitions (decisions/0028).
+// Package push sends small batches from leaders to their in-sync followers without waiting for a fetch, and carries
+// the followers' progress reports back. There is one stream per pair of leader and follower, shared by all their
+// partitions (decisions/0028).
 //
-// What it is not: it does not decide what is pushed or taken (partition does), and it repairs nothing. Whatever goes
-// wrong here ends the pushing, and the follower's fetch goes on from where its log ends.
+// Package partition decides which batches are pushed and accepted, and calls this package through partition.Pusher.
+// This package does no error recovery: any failure stops the pushing, and the follower resumes fetching from its
+// log end.
 //
 // # Invariants
 //
-//  1. An append never waits for a socket. It is copied into the stream's buffer, which has a bound; what finds no room is fetched.
-//  2. A report is partition.Progress: on stable storage, and matched in the epoch that it names. It does not wait for records.
-//  3. A partition that is being pushed has a slot. Its pushing is ended when the follower refuses a piece, the leader refuses
-//     a report, the stream is lost, or nothing was pushed between two sweeps.
-//  4. A stream is lost when a piece has no report at the second sweep after it.
+//  1. An append never waits for a socket. The batch is copied into the stream's bounded buffer; if it does not fit,
+//     the follower fetches it.
+//  2. A report is a partition.Progress: the offset is durable and matches the leader's log in the named epoch.
+//     Reports do not wait for records.
+//  3. Every partition that is being pushed has a slot in the Sender. Pushing stops when the follower rejects a
+//     piece, the leader rejects a report, the stream is lost, or nothing was pushed between two calls of Sweep.
+//  4. A stream counts as lost if a piece is still unreported at the second Sweep after it was pushed.
 //
-// Sender and Receiver send nothing and wait for nothing. Streams drives them with goroutines, package sim with one event
-// after the other.
+// Sender and Receiver do no I/O and never block. Streams drives them with goroutines, and package sim drives them
+// one event at a time.
 //
 // # Lock order
 //
-// The partition's, then that of a Sender or a Receiver, which is a leaf.
+// The partition's lock comes first, then the lock of a Sender or Receiver. No other lock is taken while the latter
+// is held.
 package push

@@ -9,33 +9,36 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// The leader sends pieces, and the follower reports. Numbers are big-endian.
+// The leader sends piece frames, and the follower sends report frames. The layouts below give sizes in bytes.
+// Numbers are big-endian.
 //
-//	piece:   topic id 16, partition 4, leader epoch 4, first offset 8, high watermark 8, length 4, so many bytes of batches
-//	report:  topic id 16, partition 4, leader epoch 4, broker epoch 8, durable end 8
+//	piece:  topic id 16, partition 4, leader epoch 4, first offset 8, high watermark 8, length 4, `length` bytes of batches
+//	report: topic id 16, partition 4, leader epoch 4, broker epoch 8, durable end 8
 //
-// A report with the durable end -1 refuses a piece. Frames of another form need another version of BeginPushes.
+// A report with a durable end offset of -1 rejects a piece. Changing these layouts requires a new version of the
+// BeginPushes request.
 const (
 	pieceHead  = 44
 	atHigh     = 32
 	atLength   = 40
 	reportSize = 40
-	// recordsMax bounds the batches of one piece, in bytes: as many as a write of the journal takes of one log.
+	// recordsMax is the maximum size in bytes of the batches in one pushed frame. It equals what one journal write
+	// accepts from a single log.
 	recordsMax = 256 << 10
 )
 
-// piece is a partition.Piece with its address.
+// piece is a frame from the leader: a partition.Piece and the partition to which it belongs.
 type piece struct {
 	id kafka.TopicIDPartition
 	partition.Piece
 }
 
-// report is what a follower has on stable storage.
+// report is a frame from the follower that gives the offset up to which a partition is on stable storage.
 type report struct {
 	id      kafka.TopicIDPartition
 	epoch   kafka.LeaderEpoch
 	broker  kafka.BrokerEpoch
-	durable kafka.Offset // NoOffset: a piece was refused
+	durable kafka.Offset // durable is NoOffset if the follower rejected a piece.
 }
 
 func appendPlace(dst []byte, id kafka.TopicIDPartition, epoch kafka.LeaderEpoch) []byte {
@@ -56,7 +59,8 @@ func (p piece) append(dst []byte) []byte {
 	return append(dst, p.Records...)
 }
 
-// extend adds the batches of next to the last piece of dst, which begins at at and ends where next begins.
+// extend appends the batches of `next` to the last frame in dst, and updates that frame's length and high
+// watermark. The frame starts at byte `at`, and its records must end at next.From.
 func extend(dst []byte, at int, next partition.Piece) []byte {
 	dst = append(dst, next.Records...)
 	binary.BigEndian.PutUint64(dst[at+atHigh:], uint64(next.HighWatermark))
@@ -64,7 +68,8 @@ func extend(dst []byte, at int, next partition.Piece) []byte {
 	return dst
 }
 
-// readPiece reads the piece that b begins with; its records are a part of b. size is 0 while it is not whole.
+// readPiece decodes the piece frame at the start of b. The returned records share memory with b. `size` is 0 if the
+// frame is incomplete.
 func readPiece(b []byte) (p piece, size int, err error) {
 	if len(b) < pieceHead {
 		return piece{}, 0, nil
@@ -89,7 +94,7 @@ func (r report) append(dst []byte) []byte {
 	return bin.AppendInt64(dst, int64(r.durable))
 }
 
-// readReport reads the report that b begins with, and has whole.
+// readReport decodes the report frame at the start of b, which must hold at least reportSize bytes.
 func readReport(b []byte) (x report) {
 	r := bin.NewReader(b)
 	x.id, x.epoch = readPlace(&r)

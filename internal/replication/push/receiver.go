@@ -8,44 +8,46 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// Follower is the broker at the far end of streams.
+// Follower gives a Receiver access to the local broker, on which the pushed batches are appended.
 type Follower struct {
-	// Find returns a partition of this broker, nil where there is none. It never waits.
+	// Find returns the local replica of a partition, or nil if there is none. It must not block.
 	Find func(kafka.TopicIDPartition) *partition.Partition
-	// Epoch is the broker's present incarnation. It never waits.
+	// Epoch returns the broker's current broker epoch. It must not block.
 	Epoch func() kafka.BrokerEpoch
 }
 
-// refusalsMax bounds the refusals that wait to be sent, in bytes.
+// refusalsMax is the maximum size in bytes of the rejection reports that are waiting to be sent to the leader.
 const refusalsMax = 1 << 20
 
 var errUnread = errors.New("the leader sends pieces, and does not read the refusals")
 
-// Receiver is the follower's end of one stream. It implements partition.Reporter.
+// Receiver is the follower's end of one push stream. It implements partition.Reporter.
 type Receiver struct {
 	self   Follower
 	leader kafka.BrokerID
-	send   func() // has Next called; it never waits
+	send   func() // send asks the stream's driver to call Next. It must not block.
 
 	mu struct {
 		sync.Mutex
-		hushed   bool // whoever has called Hush calls Next
+		hushed   bool // hushed is true after SuppressWakeups, whose caller will call Next itself.
 		dirty    []*partition.Partition
-		listed   map[*partition.Partition]struct{} // in dirty
+		listed   map[*partition.Partition]struct{} // listed is the set of partitions in `dirty`.
 		refusals []byte
 	}
-	reporting []*partition.Partition // belongs to who calls Next
+	reporting []*partition.Partition // reporting is owned by the goroutine that is calling Next.
 }
 
-// NewReceiver makes the end of a stream that a leader has opened. send has Next called, and never waits.
+// NewReceiver returns the follower's end of a push stream that `leader` has opened. `send` must arrange for Next to
+// be called, and must not block.
 func NewReceiver(self Follower, leader kafka.BrokerID, send func()) *Receiver {
 	r := &Receiver{self: self, leader: leader, send: send}
 	r.mu.listed = map[*partition.Partition]struct{}{}
 	return r
 }
 
-// Take hands the whole pieces that b begins with to their partitions. It returns how many bytes they have, and how many of
-// these are records that were taken: the caller has their flush round begun, also after an error, which ends the stream.
+// Take appends the complete frames at the start of b to their partitions. It returns the bytes consumed (`used`)
+// and the bytes of accepted records (`taken`). The caller must start a flush for those records even after an error,
+// which ends the stream.
 func (r *Receiver) Take(b []byte) (used, taken int, err error) {
 	for {
 		x, size, err := readPiece(b[used:])
@@ -56,7 +58,7 @@ func (r *Receiver) Take(b []byte) (used, taken int, err error) {
 		switch p := r.self.Find(x.id); {
 		case p != nil && p.Pushes().Take(r.leader, x.Piece, r):
 			taken += len(x.Records)
-		case len(x.Records) == 0: // a fetch has overtaken a high watermark, and had it
+		case len(x.Records) == 0: // The frame held only a high watermark, which a later fetch response has already delivered.
 		case !r.refuse(x):
 			return used, taken, errUnread
 		}
@@ -84,14 +86,15 @@ func (r *Receiver) Progressed(p *partition.Partition) {
 	}
 }
 
-// Hush says that the caller is about to flush, and then calls Next: nobody need be woken for that progress.
+// SuppressWakeups stops progress from waking the reporting goroutine until the next call of Next. The caller must
+// be about to flush and then call Next itself.
 func (r *Receiver) Hush() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.mu.hushed = true
 }
 
-// Next appends the reports that are to be sent, which may be none. Callers take turns.
+// Next appends the pending reports for the leader, if any, to dst. It must not be called concurrently.
 func (r *Receiver) Next(dst []byte) []byte {
 	r.mu.Lock()
 	r.reporting, r.mu.dirty = r.mu.dirty, r.reporting[:0]

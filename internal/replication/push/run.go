@@ -14,25 +14,26 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// Flusher begins flush rounds; *datadir.Dir is the real one.
+// Flusher makes appended records durable. *datadir.Dir implements it.
 type Flusher interface {
-	// Flush has a round begun.
+	// Flush starts a flush in the background.
 	Flush()
-	// FlushHere runs one on the caller's goroutine, unless one is under way: then it is as Flush.
+	// FlushHere flushes on the caller's goroutine. If a flush is already running, it behaves like Flush.
 	FlushHere()
 }
 
-// Options are what a broker's streams are made of. All are set.
+// Options holds the dependencies of Streams. All fields are required.
 type Options struct {
 	Follower
-	// Dial returns a proven connection on which a follower has agreed to take pushes.
+	// Dial returns an authenticated connection on which the follower has agreed to receive pushed batches.
 	Dial    func(context.Context, kafka.BrokerID) (net.Conn, error)
 	Flusher Flusher
 	Clock   clock.Clock
 	Log     *slog.Logger
 }
 
-// Streams are those of one broker: to its followers, and from its leaders. It is safe for concurrent use.
+// Streams manages one broker's push streams, both to its followers and from its leaders. It is safe for concurrent
+// use.
 type Streams struct {
 	o      Options
 	ctx    context.Context
@@ -47,7 +48,7 @@ type Streams struct {
 	}
 }
 
-// New makes them without a connection. Close ends them.
+// New returns a Streams without any connection. The caller must call Close.
 func New(o Options) *Streams {
 	s := &Streams{o: o}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -55,7 +56,8 @@ func New(o Options) *Streams {
 	return s
 }
 
-// Close ends the streams to followers, and waits for their goroutines. Those from leaders end with their connections.
+// Close closes the streams to followers and waits for their goroutines. Streams from leaders end when their
+// connections close.
 func (s *Streams) Close() {
 	s.mu.Lock()
 	s.cancel()
@@ -63,10 +65,10 @@ func (s *Streams) Close() {
 	s.group.Wait()
 }
 
-// Taken is how many bytes of records this broker has got by pushes.
+// Taken returns the total bytes of records that this broker has accepted through pushes.
 func (s *Streams) Taken() int64 { return s.taken.Load() }
 
-// To is the way to a follower that takes pushes.
+// To returns the Pusher for a follower that supports pushes, and creates it on first use.
 func (s *Streams) To(follower kafka.BrokerID) partition.Pusher {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -82,11 +84,13 @@ func (s *Streams) To(follower kafka.BrokerID) partition.Pusher {
 	return s.mu.to[follower]
 }
 
-// outgoing drives a Sender: one goroutine writes, and another one reads and sweeps.
+// outgoing connects a Sender to the network. One goroutine writes frames, and another reads reports and calls
+// Sweep.
 type outgoing struct {
-	s             *Streams
-	sender        *Sender
-	wanted, ready chan struct{} // capacity 1: a stream; something to send
+	s      *Streams
+	sender *Sender
+	// wanted signals that a stream should be opened, and ready that there is data to send. Both have capacity 1.
+	wanted, ready chan struct{}
 	alarm         clock.Timer
 }
 
@@ -121,7 +125,7 @@ func (l *outgoing) run() {
 	}
 }
 
-// serve pushes until the stream ends, and says why it has.
+// serve pushes batches over the connection until the stream ends, and returns the cause.
 func (l *outgoing) serve(nc net.Conn) error {
 	defer context.AfterFunc(l.s.ctx, func() { _ = nc.Close() })()
 	l.sender.Opened()
@@ -130,7 +134,7 @@ func (l *outgoing) serve(nc net.Conn) error {
 	go func() {
 		defer close(ended)
 		unheard = l.listen(nc)
-		_ = nc.Close() // a write may wait
+		_ = nc.Close() // Closing unblocks a pending write.
 	}()
 	var out []byte
 	for unsent == nil {
@@ -139,7 +143,7 @@ func (l *outgoing) serve(nc net.Conn) error {
 		case <-ended:
 			return unheard
 		}
-		l.alarm.Stop() // the news go with this
+		l.alarm.Stop() // This write includes the pending high watermarks.
 		if out = l.sender.Next(out); len(out) > 0 {
 			_, unsent = nc.Write(out)
 		}
@@ -149,7 +153,8 @@ func (l *outgoing) serve(nc net.Conn) error {
 	return errors.Join(unsent, unheard)
 }
 
-// listen hears reports. The deadline of its reads is the timer of the sweeps.
+// readReports reads the follower's progress reports until the stream fails. The read deadline also serves as the
+// timer for Sweep.
 func (l *outgoing) listen(nc net.Conn) error {
 	in, have := make([]byte, 128*reportSize), 0
 	for {
@@ -168,8 +173,8 @@ func (l *outgoing) listen(nc net.Conn) error {
 	}
 }
 
-// Serve takes what a leader pushes, until the connection ends. That leader's earlier stream ends now: its machine may have
-// vanished without a word.
+// Serve receives the batches that a leader pushes until the connection ends. It first closes any earlier stream
+// from that leader, whose machine may have died without closing the connection.
 func (s *Streams) Serve(leader kafka.BrokerID, nc net.Conn) {
 	s.mu.Lock()
 	earlier := s.mu.from[leader]
@@ -194,21 +199,23 @@ func (s *Streams) Serve(leader kafka.BrokerID, nc net.Conn) {
 	})
 	err := l.listen()
 	s.o.Log.Debug("a leader has stopped pushing", "broker", leader, "error", err)
-	_ = nc.Close() // a write may wait
+	_ = nc.Close() // Closing unblocks a pending write.
 	close(over)
 	reporter.Wait()
 }
 
-// incoming drives a Receiver: one goroutine reads, and another one reports what that has not flushed itself.
+// incoming connects a Receiver to the network. One goroutine reads frames, and another reports the progress of
+// flushes that the reader did not run itself.
 type incoming struct {
 	s        *Streams
 	nc       net.Conn
 	receiver *Receiver
-	turn     chan struct{} // capacity 1: to report
-	out      []byte        // the turn's
+	turn     chan struct{} // turn is a semaphore of capacity 1 that serializes sending reports.
+	out      []byte        // out is guarded by `turn`.
 }
 
-// A stream's buffer grows when a read fills it: most of many leaders push little.
+// A stream's read buffer starts small and grows when a read fills it, because a broker may have many leaders that
+// each push little.
 const (
 	inFirst = 16 << 10
 	inMost  = pieceHead + recordsMax
@@ -230,7 +237,7 @@ func (l *incoming) listen() error {
 			l.receiver.Hush()
 			l.s.o.Flusher.FlushHere()
 			l.report()
-		case used > 0: // more is coming, or a refused piece was written in part
+		case used > 0: // Flush in the background, because more data is coming or a rejected piece was partly written.
 			l.s.o.Flusher.Flush()
 		}
 		if err = errors.Join(err, unread); err != nil {
@@ -246,6 +253,6 @@ func (l *incoming) report() {
 		return
 	}
 	if _, err := l.nc.Write(l.out); err != nil {
-		_ = l.nc.Close() // the next read says so
+		_ = l.nc.Close() // The next read reports the failure.
 	}
 }

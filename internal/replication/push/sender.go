@@ -12,29 +12,33 @@ import (
 )
 
 const (
-	// SweepEvery is how often the driver of an open stream calls Sweep.
+	// SweepEvery is how often the driver of an open push stream calls Sender.Sweep to detect idle partitions and a
+	// silent follower.
 	SweepEvery = 500 * time.Millisecond
-	// NewsWait is how long a high watermark waits for records to go with.
+	// HighWatermarkDelay is how long a new high watermark waits to be sent together with records before it is sent
+	// alone.
 	NewsWait = 5 * time.Millisecond
-	// RetryAfter is the pause before a stream is opened again.
+	// RetryAfter is the delay before a failed push stream is opened again.
 	RetryAfter = time.Second
-	// queuedMax bounds what waits to be sent, in bytes. As much again may be in the driver's hands.
+	// queuedMax is the maximum number of bytes queued for one follower. The driver may be writing up to the same
+	// amount in addition.
 	queuedMax = 1 << 20
 )
 
-// ErrSilent says that a follower does not report what was pushed: the stream is broken, or its disk is slow.
+// ErrSilent means that a follower has not acknowledged pushed batches in time, because the stream is broken or its
+// disk is slow.
 var ErrSilent = errors.New("the follower has not reported what was pushed to it")
 
-// Driver moves the bytes of a Sender. Its methods never wait.
+// Driver does the network I/O for a Sender. Its methods must not block.
 type Driver interface {
-	// Open has a stream opened, and then Opened or Lost called.
+	// Open asks the driver to open a stream, and then to call Sender.Opened or Sender.Lost.
 	Open()
-	// Send has Next called now, and SendSoon within NewsWait.
+	// Send asks the driver to call Sender.Next now. SendSoon asks for the call within HighWatermarkDelay.
 	Send()
 	SendSoon()
 }
 
-// state is that of a stream, as its leader sees it.
+// state is the connection state of a push stream on the leader's side.
 type state uint8
 
 const (
@@ -43,7 +47,8 @@ const (
 	open
 )
 
-// Sender is the leader's end of the stream to one follower, and outlives it. It implements partition.Pusher.
+// Sender is the leader's end of the push stream to one follower. It is reused across reconnections, and implements
+// partition.Pusher.
 type Sender struct {
 	follower kafka.BrokerID
 	driver   Driver
@@ -52,25 +57,26 @@ type Sender struct {
 		sync.Mutex
 		state  state
 		queued []byte
-		last   *slot // whose piece is the last one in queued, at lastAt
+		last   *slot // last is the partition of the last frame in `queued`. That frame starts at byte lastAt.
 		lastAt int
 		slots  map[kafka.TopicIDPartition]*slot
-		order  []*slot // the same, the oldest first
-		news   []*slot // those whose high watermark may be untold
+		order  []*slot // order holds the same slots as the map, oldest first.
+		news   []*slot // news lists the slots whose high watermark may not have been sent yet.
 	}
 }
 
-// slot is a partition that is being pushed, or was a moment ago.
+// slot is the Sender's state for a partition that is being pushed or was pushed recently.
 type slot struct {
 	p          *partition.Partition
 	epoch      kafka.LeaderEpoch
-	end        kafka.Offset // of what was pushed
-	swept      kafka.Offset // that end at the last sweep; NoOffset before the first
-	high, told kafka.Offset // high watermarks
-	listed     bool         // in news
+	end        kafka.Offset // end is the offset after the last pushed batch.
+	swept      kafka.Offset // swept is the value of `end` at the last Sweep, or NoOffset before the first.
+	high, told kafka.Offset // high is the current high watermark, and sentHigh the last value sent to the follower.
+	listed     bool         // listed is true if the slot is in Sender.mu.news.
 }
 
-// NewSender makes one without a stream. It asks for one when a partition wants to push.
+// NewSender returns a Sender without a connection. The Sender asks the driver to connect when a partition first
+// wants to push.
 func NewSender(follower kafka.BrokerID, d Driver) *Sender {
 	return &Sender{follower: follower, driver: d}
 }
@@ -96,7 +102,7 @@ func (s *Sender) Begin(p *partition.Partition, at partition.Piece) bool {
 		x.swept = kafka.NoOffset
 	}
 	x.p, x.epoch, x.end, x.told = p, at.Epoch, at.From, kafka.NoOffset
-	s.mu.last = nil // what was fetched since lies between
+	s.mu.last = nil // Do not extend the last queued frame, because the follower may have fetched records in between.
 	s.tellLocked(x, at.HighWatermark)
 	return true
 }
@@ -122,7 +128,7 @@ func (s *Sender) Push(p *partition.Partition, batch partition.Piece, end kafka.O
 	return true
 }
 
-// Tell implements partition.Pusher.
+// SendHighWatermark implements partition.Pusher.
 func (s *Sender) Tell(p *partition.Partition, highWatermark kafka.Offset) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -143,14 +149,15 @@ func (s *Sender) tellLocked(x *slot, highWatermark kafka.Offset) {
 	}
 }
 
-// Opened says that the follower has agreed to a stream.
+// Opened tells the Sender that the follower has accepted the stream.
 func (s *Sender) Opened() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.mu.state, s.mu.slots = open, map[kafka.TopicIDPartition]*slot{}
 }
 
-// Next returns what is to be sent, which may be nothing. It keeps spare, which is what it has returned before.
+// Next returns the bytes to send to the follower, which may be empty. The Sender takes over `spare`, the result of
+// the previous call, as its next buffer.
 func (s *Sender) Next(spare []byte) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -166,13 +173,13 @@ func (s *Sender) Next(spare []byte) []byte {
 	return out
 }
 
-// Hear takes the whole reports that b begins with, and returns how many bytes they have.
+// HandleReports processes the complete report frames at the start of b, and returns the number of bytes consumed.
 func (s *Sender) Hear(b []byte) (used int) {
 	for ; len(b)-used >= reportSize; used += reportSize {
 		r := readReport(b[used:])
 		p := s.partition(r.id)
 		if p == nil {
-			continue // its pushing has ended, and the follower repeats this with its fetch
+			continue // Pushing has stopped for this partition, and the follower repeats the report when it fetches.
 		}
 		x, progress := p.Pushes(), isr.Report{Replica: s.follower, Epoch: r.broker, Durable: r.durable}
 		if r.durable == kafka.NoOffset || x.Reported(progress, r.epoch) != kafka.ErrNone {
@@ -191,8 +198,8 @@ func (s *Sender) partition(id kafka.TopicIDPartition) *partition.Partition {
 	return nil
 }
 
-// Sweep ends the pushing of partitions to which nothing was written since the last call. After ErrSilent the driver
-// closes the stream.
+// Sweep stops pushing the partitions that had no writes since the last call. It returns ErrSilent if the follower
+// has not acknowledged the batches pushed before that call; the driver must then close the stream.
 func (s *Sender) Sweep() error {
 	var before []slot
 	var idle []*partition.Partition
@@ -217,7 +224,8 @@ func (s *Sender) Sweep() error {
 	return nil
 }
 
-// Lost says that the stream has ended, or did not open: everything is fetched. Nobody asks for another one before Retry.
+// Lost tells the Sender that the stream has ended or failed to open, so all partitions fall back to fetching. No
+// new stream is requested until Retry is called.
 func (s *Sender) Lost() {
 	s.mu.Lock()
 	all := make([]*partition.Partition, len(s.mu.order))
@@ -230,7 +238,7 @@ func (s *Sender) Lost() {
 	s.end(all)
 }
 
-// Retry lets the next partition that wants to push ask for a stream.
+// Retry allows a new stream to be opened when a partition next wants to push.
 func (s *Sender) Retry() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

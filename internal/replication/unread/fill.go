@@ -7,27 +7,31 @@ import (
 	"holdfast/internal/config"
 )
 
-// Fill is how full a disk is, for topics that name groups. Followers tell their leaders, so the values never change.
+// Fill is the fill level of a disk, as it affects topics with retention.groups. Followers send the value to their
+// leaders, so the numbers must not change.
 type Fill int8
 
-// The fills, each worse than the one before.
+// These are the fill levels of a disk, from emptiest to fullest.
 const (
 	Roomy   Fill = 0
-	Crowded Fill = 1 // partitions that keep records only for a group refuse producers
-	Cramped Fill = 2 // every partition that names groups does: the rest of the room is for commits, which free it
+	Crowded Fill = 1 // At OverLimit, partitions that keep expired records only for a group reject producers.
+	// At NearlyFull, all partitions with retention.groups reject producers. The remaining space is for offset
+	// commits, which free space.
+	Cramped Fill = 2
 )
 
-// Disk is a data directory's file system, in bytes.
+// Disk describes the file system of a data directory. Sizes are in bytes.
 type Disk struct {
 	Free, Total int64
-	Reserve     int64 // below it, nothing is written
-	Percent     int   // retention.groups.disk.max.percent
+	Reserve     int64 // Reserve is the free space below which writes are rejected.
+	Percent     int   // Percent is retention.groups.disk.max.percent.
 }
 
-// freeAt is what is free of the disk when so many percent are used.
+// freeAt returns the free bytes of the disk when it is `percent` percent full.
 func (d Disk) freeAt(percent int) int64 { return d.Total - d.Total/100*int64(percent) }
 
-// Next is the fill of a disk that had f at the last look.
+// Next returns the disk's current fill level, given its previous level f. The thresholds have hysteresis, so that
+// the level does not flap.
 func (f Fill) Next(d Disk) Fill {
 	switch {
 	case d.Total <= 0:
@@ -40,16 +44,18 @@ func (f Fill) Next(d Disk) Fill {
 	return Roomy
 }
 
-// Refuses reports whether a partition that names groups refuses producers.
+// Refuses reports whether a partition with retention.groups rejects producers at this fill level. `overdue` is true
+// if the partition keeps expired records only for a group.
 func (f Fill) Refuses(overdue bool) bool { return f >= Cramped || f == Crowded && overdue }
 
-// Refusal is what such a producer is told. group is the one that is furthest behind, or all of them where that is not known.
+// Refusal returns the error message for a producer that is rejected because of retention.groups. `group` describes
+// the group that is furthest behind, or all groups if that is unknown.
 func Refusal(group string) string {
 	return fmt.Sprintf("a disk is nearly full, and this topic keeps its records until %s has committed them (retention.groups); "+
 		"writes are accepted again when there is room", group)
 }
 
-// Trend follows how fast a disk fills. It goes by the last one or two hours.
+// Trend estimates how fast a disk is filling, based on the last one to two hours.
 type Trend struct{ older, newer sample }
 
 type sample struct {
@@ -57,13 +63,15 @@ type sample struct {
 	free int64
 }
 
-// What a disk does in less than trendLeast says nothing of the next hours.
+// Trend keeps a disk sample every trendSpan. It makes no forecast from less than trendMin of data, which says
+// nothing about the next hours.
 const (
 	trendSpan  = time.Hour
 	trendLeast = time.Minute
 )
 
-// Left notes a look at the disk, and returns how long it will take until overdue partitions refuse producers; 0: it does not fill.
+// TimeLeft records a disk sample and estimates the time until partitions that keep expired records for a group
+// start to reject producers. It returns 0 if the disk is not filling.
 func (t *Trend) Left(now time.Time, d Disk) time.Duration {
 	switch s := (sample{now, d.Free}); {
 	case t.older.at.IsZero() || d.Free > t.older.free:

@@ -1,10 +1,14 @@
-// Package unread has the rules of retention that waits for the groups in a topic's retention.groups: how far they have released a
-// partition, when a disk is too full to wait, and what an operator is told. It is pure.
+// Package groupretention holds the rules for retention that waits for the consumer groups in a topic's
+// retention.groups. It computes how far the groups' committed offsets allow deletion, when a disk is too full to
+// accept more records, and the warnings for operators. The package is pure; packages partition and broker call it
+// during retention passes.
 //
 // # Invariants
 //
-//  1. In doubt about one group, a partition releases nothing.
-//  2. A full disk never ends a wait. It refuses the producers of the topic that waits, and of no other.
+//  1. If the committed offset of any listed group is unknown or invalid, the groups release no records of the
+//     partition.
+//  2. A full disk never causes unread records to be deleted. Instead, producers of the waiting topic, and of no
+//     other topic, are rejected.
 package unread
 
 import (
@@ -13,44 +17,51 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Standing is what is known of a group in a partition.
+// OffsetStatus says whether a group has a usable committed offset for a partition and, if not, why.
 type Standing uint8
 
-// The standings. All but Committed are doubts.
+// These are the statuses of a group's offset. Every status except Committed blocks retention for the whole
+// partition.
 const (
-	Silent    Standing = iota // its coordinator has not answered
-	NoGroup                   // there is no group of that name
-	NoOffset                  // it has committed nothing for this partition of this topic id
-	BeyondLog                 // its offset is of records that a forced recovery has given up
+	Silent    Standing = iota // The group's coordinator has not replied.
+	NoGroup                   // No group with that name exists.
+	NoOffset                  // The group has no committed offset for this partition and topic id.
+	BeyondLog                 // The committed offset refers to records lost in a forced recovery.
 	Committed
 )
 
-// Position is where one group stands. The zero Position is a doubt.
+// GroupOffset is one group's committed offset in a partition. The zero value has the status NoResponse, which
+// blocks retention.
 type Position struct {
 	Group    string
 	Standing Standing
-	// Offset is committed, or pending in a transaction if that is lower. Epoch is kafka.NoLeaderEpoch if the client has named none.
+	// Offset is the committed offset, or an offset pending in a transaction if that is lower. Epoch is the leader
+	// epoch of the commit, or kafka.NoLeaderEpoch if the client sent none.
 	Offset kafka.Offset
 	Epoch  kafka.LeaderEpoch
 }
 
-// Question asks where some groups stand in a partition. Its answer is a Position for each, in their order.
+// OffsetQuery asks for the committed offsets of some groups in one partition. The reply has one GroupOffset per
+// group, in the same order.
 type Question struct {
 	ID     kafka.TopicIDPartition
 	Groups []string
 }
 
-// Log is the partition that positions are in.
+// Log is the partition log against which committed offsets are validated.
 type Log interface {
 	Start() kafka.Offset
-	// EndOf is the end of a leader epoch, that of the log for kafka.NoLeaderEpoch, and kafka.NoOffset for an epoch that is still to come.
+	// EndOf returns the end offset of a leader epoch. It returns the log end offset for kafka.NoLeaderEpoch, and
+	// kafka.NoOffset for a future epoch.
 	EndOf(kafka.LeaderEpoch) kafka.Offset
 }
 
-// Least is the position that holds most of the log back. With a doubt its Offset is 0.
+// Slowest returns the offset of the group that holds back the most records. A group without a usable committed
+// offset counts as being at offset 0.
 func Least(positions []Position, log Log) (least Position) {
 	for i, p := range positions {
-		// A forced recovery cuts the log to 90, and it grows again: an offset of 120 would release 30 records that nobody has read.
+		// Reject an offset beyond the end of its leader epoch. If a forced recovery truncates the log to 90 and it
+		// grows again, an old commit of 120 would release 30 unread records.
 		if p.Standing == Committed && p.Offset > max(log.Start(), log.EndOf(p.Epoch)) {
 			p.Standing = BeyondLog
 		}
@@ -64,7 +75,7 @@ func Least(positions []Position, log Log) (least Position) {
 	return least
 }
 
-// Why says in a clause what the group has to do with the wait.
+// Why returns a clause for operator messages that explains why retention is waiting for the group.
 func (p Position) Why() string {
 	switch p.Standing {
 	case Silent:
@@ -80,7 +91,8 @@ func (p Position) Why() string {
 	return fmt.Sprintf("group %q has not committed them", p.Group)
 }
 
-// Unanswered is the answer of coordinators that are all silent.
+// Unanswered returns the replies to the queries as if no coordinator had responded: every group has the status
+// NoResponse.
 func Unanswered(questions []Question) [][]Position {
 	answers := make([][]Position, len(questions))
 	for i, q := range questions {

@@ -9,33 +9,35 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// Wait is what the partitions of a topic that one broker leads keep only for one group.
+// Wait sums up the data that a topic keeps past its retention only for one group, over the partitions that one
+// broker leads.
 type Wait struct {
 	Topic      string
-	For        Position // without an offset
+	For        Position // For gives the group and its status. Its offset is not set.
 	Partitions int
 	Bytes      int64
-	Age        time.Duration // of the oldest segment
+	Age        time.Duration // Age is the age of the oldest segment.
 }
 
-// Name is a group that a topic names.
+// TopicGroup is a topic together with one group from its retention.groups.
 type Name struct{ Topic, Group string }
 
-// Report is what a pass of retention has found.
+// Report summarizes what a retention pass found out about the topics with retention.groups.
 type Report struct {
-	Waits   []Wait // the largest first
-	Unknown []Name // there are no such groups
-	// Left is how long until the disk here makes the topics of Waits refuse producers; 0: it does not fill.
+	Waits   []Wait // Waits is sorted by size, largest first.
+	Unknown []Name // Unknown lists the groups in retention.groups that do not exist.
+	// Left is the estimated time until the local disk is so full that the topics in Waits reject producers. It is 0
+	// if the disk is not filling.
 	Left time.Duration
 }
 
-// Tally adds up a Report. The zero Tally is empty.
+// Tally accumulates the per-partition results of a retention pass into a Report. The zero value is ready to use.
 type Tally struct {
 	waits   map[Name]*Wait
 	unknown map[Name]bool
 }
 
-// Heard takes the positions of one partition.
+// AddOffsets processes the group offsets of one partition, and records the groups that do not exist.
 func (t *Tally) Heard(topic string, positions []Position) {
 	for _, p := range positions {
 		if p.Standing != NoGroup {
@@ -48,7 +50,7 @@ func (t *Tally) Heard(topic string, positions []Position) {
 	}
 }
 
-// Overdue takes a partition that keeps records only for a group.
+// AddOverdue records a partition that keeps records past their retention only for the group in `least`.
 func (t *Tally) Overdue(topic string, least Position, bytes int64, age time.Duration) {
 	if t.waits == nil {
 		t.waits = map[Name]*Wait{}
@@ -59,10 +61,11 @@ func (t *Tally) Overdue(topic string, least Position, bytes int64, age time.Dura
 	}
 	w := t.waits[name]
 	w.Partitions, w.Bytes, w.Age = w.Partitions+1, w.Bytes+bytes, max(w.Age, age)
-	w.For.Standing = min(w.For.Standing, least.Standing) // a doubt needs the operator more than a slow group does
+	// Keep the worst status, because a missing offset needs the operator's attention more than a slow group does.
+	w.For.Standing = min(w.For.Standing, least.Standing)
 }
 
-// Report is the sum.
+// Report returns the accumulated results, sorted. `left` becomes Report.Left.
 func (t *Tally) Report(left time.Duration) Report {
 	r := Report{Left: left}
 	for _, w := range t.waits {
@@ -78,7 +81,7 @@ func (t *Tally) Report(left time.Duration) Report {
 	return r
 }
 
-// Text is the warning of health. left is Report.Left.
+// Text returns the cluster health warning about records that are kept for the group. `left` is Report.Left.
 func (w Wait) Text(left time.Duration) string {
 	text := fmt.Sprintf("topic %s keeps %s past its retention in %d partition(s), up to %s old, because %s",
 		w.Topic, sizeText(w.Bytes), w.Partitions, timeText(w.Age), w.For.Why())
@@ -96,13 +99,14 @@ func (w Wait) Text(left time.Duration) string {
 	return text
 }
 
-// Text is the warning of health.
+// Text returns the cluster health warning about a group in retention.groups that does not exist.
 func (n Name) Text() string {
 	return fmt.Sprintf("topic %s deletes nothing, because retention.groups names %q, and there is no such group: start its consumers, "+
 		"or correct the name", n.Topic, n.Group)
 }
 
-// RefusedText is the problem of a topic that refuses producers for a group.
+// RefusedText returns the cluster health message for a topic that rejects producers because it keeps records for a
+// group on a nearly full disk.
 func (r Report) RefusedText(topic, group string, partitions int) string {
 	var kept int64
 	for _, w := range r.Waits {
