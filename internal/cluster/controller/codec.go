@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"holdfast/internal/platform/invariant"
 	"holdfast/internal/protocol/kafka"
 )
 
@@ -102,6 +103,18 @@ var decoders = map[string]func(json.RawMessage) (Command, error){
 	"UnregisterBroker":    decodeBody[UnregisterBroker],
 }
 
+// commandNames has the name under which each type of command is sent to another broker. The names are the keys of
+// decoders, so renaming a Go type does not change the wire format.
+var commandNames = func() map[reflect.Type]string {
+	names := map[reflect.Type]string{}
+	for name, decode := range decoders {
+		command, err := decode([]byte("{}"))
+		invariant.Check(err == nil, "decode an empty %s: %v", name, err)
+		names[reflect.TypeOf(command)] = name
+	}
+	return names
+}()
+
 // envelope is what an encoded command begins with.
 type envelope struct {
 	Version int             `json:"version"`
@@ -131,7 +144,7 @@ func Refuses(reply Reply) bool { return slices.ContainsFunc(reply.ISR, ISRResult
 // EncodeCommand is what DecodeCommand reads. An *Error refuses what is too large or
 // cannot be told exactly, such as text that is no UTF-8.
 func EncodeCommand(command Command) ([]byte, error) {
-	name := reflect.TypeOf(command).Name()
+	name := commandNames[reflect.TypeOf(command)]
 	decode, known := decoders[name]
 	if !known {
 		return nil, fmt.Errorf("encode command of type %T: it has no decoder", command)

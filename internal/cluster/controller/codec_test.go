@@ -23,6 +23,10 @@ func TestCodec_EveryCommandHasADecoder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	decoded := map[string]bool{}
+	for command := range commandNames {
+		decoded[command.Name()] = true
+	}
 	found := 0
 	for _, f := range packages["controller"].Files {
 		for _, d := range f.Decls {
@@ -35,7 +39,7 @@ func TestCodec_EveryCommandHasADecoder(t *testing.T) {
 				continue
 			}
 			found++
-			if decoders[name.Name] == nil {
+			if !decoded[name.Name] {
 				t.Errorf("%s has no decoder", name.Name)
 			}
 		}
