@@ -23,14 +23,14 @@ const (
 
 // AlterACLs is the command that adds the ACLs in Add and removes every ACL that matches a filter in Remove.
 type AlterACLs struct {
-	Add    []access.Rule
-	Remove []access.Filter
+	Add    []access.Rule   `json:"Add"`
+	Remove []access.Filter `json:"Remove"`
 }
 
 // ACLResult is the outcome of adding one ACL.
 type ACLResult struct {
-	Code    kafka.ErrorCode
-	Message string
+	Code    kafka.ErrorCode `json:"Code"`
+	Message string          `json:"Message"`
 }
 
 // check rejects a command with so many ACLs or filters that processing it would block the controller.

@@ -25,24 +25,24 @@ const (
 // AlterCredentials is the command that sets and deletes SCRAM credentials. The changes of each user are applied
 // atomically, independently of other users.
 type AlterCredentials struct {
-	Set    []NewCredential
-	Delete []CredentialRef
+	Set    []NewCredential `json:"Set"`
+	Delete []CredentialRef `json:"Delete"`
 }
 
 // NewCredential is a SCRAM credential that replaces the user's existing credential for the same mechanism.
 type NewCredential struct {
-	User       string
-	Mechanism  meta.Mechanism
-	Iterations int
-	Salt       Hidden
-	StoredKey  Hidden
-	ServerKey  Hidden
+	User       string         `json:"User"`
+	Mechanism  meta.Mechanism `json:"Mechanism"`
+	Iterations int            `json:"Iterations"`
+	Salt       Hidden         `json:"Salt"`
+	StoredKey  Hidden         `json:"StoredKey"`
+	ServerKey  Hidden         `json:"ServerKey"`
 }
 
 // CredentialRef names a user's credential for one mechanism.
 type CredentialRef struct {
-	User      string
-	Mechanism meta.Mechanism
+	User      string         `json:"User"`
+	Mechanism meta.Mechanism `json:"Mechanism"`
 }
 
 // SecretBytes holds a salt or key that would help to guess a password. Only the codec sees the bytes; logs and
@@ -60,9 +60,9 @@ func (h Hidden) Format(f fmt.State, _ rune) { _, _ = f.Write([]byte(h.String()))
 
 // UserResult is the outcome of one user's credential changes.
 type UserResult struct {
-	User    string
-	Code    kafka.ErrorCode
-	Message string
+	User    string          `json:"User"`
+	Code    kafka.ErrorCode `json:"Code"`
+	Message string          `json:"Message"`
 }
 
 func (c AlterCredentials) decide(d *decision) (Reply, error) {

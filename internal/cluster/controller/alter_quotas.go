@@ -18,27 +18,27 @@ const (
 // AlterQuotas is the command that changes client quotas. The changes of each entity are applied atomically,
 // independently of other entities.
 type AlterQuotas struct {
-	Entities     []QuotaChange
-	ValidateOnly bool
+	Entities     []QuotaChange `json:"Entities"`
+	ValidateOnly bool          `json:"ValidateOnly"`
 }
 
 // QuotaChange lists the quota changes for one entity (a user, a client id, both, or an address).
 type QuotaChange struct {
-	Of     quota.Entity
-	Values []QuotaValue
+	Of     quota.Entity `json:"Of"`
+	Values []QuotaValue `json:"Values"`
 }
 
 // QuotaValue sets or removes a quota.
 type QuotaValue struct {
-	Key    string
-	Value  float64
-	Remove bool
+	Key    string  `json:"Key"`
+	Value  float64 `json:"Value"`
+	Remove bool    `json:"Remove"`
 }
 
 // QuotaResult is the outcome of one entity's quota changes.
 type QuotaResult struct {
-	Code    kafka.ErrorCode
-	Message string
+	Code    kafka.ErrorCode `json:"Code"`
+	Message string          `json:"Message"`
 }
 
 func (c AlterQuotas) decide(d *decision) (Reply, error) {

@@ -18,8 +18,8 @@ const (
 // Claim identifies one ownership generation of a backup archive. An archive command is accepted only if it names
 // the current claim and this cluster still owns the archive.
 type Claim struct {
-	Archive    string
-	Generation int64
+	Archive    string `json:"Archive"`
+	Generation int64  `json:"Generation"`
 }
 
 // ClaimOf returns the current claim (id and generation) of the archive.
@@ -29,22 +29,22 @@ func ClaimOf(a *meta.Archive) Claim { return Claim{a.ID, a.Generation} }
 // claims an existing archive. All partitions are then uploaded again.
 type TakeArchive struct {
 	Claim
-	Random   uint64
-	Replaces Claim // Replaces is the cluster's claim at the time of the operator's request.
-	At       kafka.Timestamp
+	Random   uint64          `json:"Random"`
+	Replaces Claim           `json:"Replaces"` // Replaces is the cluster's claim at the time of the operator's request.
+	At       kafka.Timestamp `json:"At"`
 }
 
 // GiveUpArchive is the command that ends this cluster's ownership of the archive.
 type GiveUpArchive struct {
 	Claim
-	Why meta.Ownership
+	Why meta.Ownership `json:"Why"`
 }
 
 // OfferManifests is the command with which partition leaders replace their archive manifests with the next
 // versions. A rejected manifest is skipped without an error; the leader notices the rejection in the metadata.
 type OfferManifests struct {
 	Claim
-	Manifests []meta.Manifest
+	Manifests []meta.Manifest `json:"Manifests"`
 }
 
 // DistrustManifests is the command that forces partitions to be uploaded again because the given manifests list a
@@ -52,36 +52,37 @@ type OfferManifests struct {
 // since.
 type DistrustManifests struct {
 	Claim
-	Manifests []ManifestVersion
+	Manifests []ManifestVersion `json:"Manifests"`
 }
 
 // ManifestVersion identifies one version of a partition's archive manifest.
 type ManifestVersion struct {
-	ID      kafka.TopicIDPartition
-	Version int64
+	ID      kafka.TopicIDPartition `json:"ID"`
+	Version int64                  `json:"Version"`
 }
 
 // NotePoint is the command that registers the next restore point before it is written to the object store, or
 // confirms that a registered point was found there.
 type NotePoint struct {
 	Claim
-	Point meta.Point
+	Point meta.Point `json:"Point"`
 	// Forget lists the numbers of restore points that never reached the object store.
-	Forget []int64
+	Forget []int64 `json:"Forget"`
 }
 
 // ExpirePoints is the command that removes all restore points with a number below Horizon.
 type ExpirePoints struct {
 	Claim
-	Horizon int64
-	At      kafka.Timestamp // At is the confirmed cluster time.
+	Horizon int64           `json:"Horizon"`
+	At      kafka.Timestamp `json:"At"` // At is the confirmed cluster time.
 }
 
 // RetireTopics is the command that records topics that exist only in the object store (Found), and forgets topics
 // whose objects have all been deleted (Emptied).
 type RetireTopics struct {
 	Claim
-	Found, Emptied []kafka.TopicID
+	Found   []kafka.TopicID `json:"Found"`
+	Emptied []kafka.TopicID `json:"Emptied"`
 }
 
 // ownedArchive returns a copy of the archive record. It fails unless this cluster owns the archive under claim c

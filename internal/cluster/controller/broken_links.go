@@ -15,13 +15,13 @@ import (
 // Leaders then shrink their ISRs to exclude unreachable followers, and MoveLeaders replaces leaders that reach too
 // few replicas.
 type NoteBrokenLinks struct {
-	Pairs []reach.Pair
+	Pairs []reach.Pair `json:"Pairs"`
 }
 
 // Leadership identifies one leader epoch of one partition.
 type Leadership struct {
-	ID    kafka.TopicIDPartition
-	Epoch kafka.LeaderEpoch
+	ID    kafka.TopicIDPartition `json:"ID"`
+	Epoch kafka.LeaderEpoch      `json:"Epoch"`
 }
 
 // Compare orders leaderships by topic id and partition index.
@@ -33,7 +33,7 @@ func (l Leadership) Compare(m Leadership) int {
 // step down. Each such leader has promised that it has acknowledged nothing above its high watermark, and will not
 // do so in that leader epoch.
 type MoveLeaders struct {
-	Yielded []Leadership
+	Yielded []Leadership `json:"Yielded"`
 }
 
 func (c NoteBrokenLinks) decide(d *decision) (Reply, error) {

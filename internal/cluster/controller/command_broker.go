@@ -13,56 +13,56 @@ import (
 // again after a Heartbeat that shows that it has caught up; the only broker of a
 // cluster begins unfenced. (KIP-631, 841, 903)
 type RegisterBroker struct {
-	ID kafka.BrokerID
+	ID kafka.BrokerID `json:"ID"`
 	// Incarnation is drawn at random when the process starts. Registering the same
 	// one again changes no epoch.
-	Incarnation kafka.UUID
+	Incarnation kafka.UUID `json:"Incarnation"`
 	// Starts counts the starts of the broker's data directory, this one included;
 	// it was made durable before.
-	Starts      uint64
-	Directories []kafka.DirectoryID
-	Endpoints   []meta.Endpoint
-	Rack        string
+	Starts      uint64              `json:"Starts"`
+	Directories []kafka.DirectoryID `json:"Directories"`
+	Endpoints   []meta.Endpoint     `json:"Endpoints"`
+	Rack        string              `json:"Rack"`
 	// PreviousEpoch is the epoch in the marker that the last incarnation wrote when
 	// everything was closed in order; -1 where there is no such marker. Anything
 	// but the epoch of the last registration is an unclean stop. (KIP-966)
-	PreviousEpoch kafka.BrokerEpoch
+	PreviousEpoch kafka.BrokerEpoch `json:"PreviousEpoch"`
 	// CacheKept says of a stop that was none in order that nothing but the process has
 	// ended: what it had left to the page cache is all there, and synced. It counts
 	// from LevelRemade on, and older controllers refuse it.
-	CacheKept bool `json:",omitzero"`
+	CacheKept bool `json:"CacheKept,omitzero"`
 	// Features is the newest feature level that the broker's program knows; 0 is
 	// the first one.
-	Features meta.FeatureLevel
-	Role     kafka.Role `json:",omitzero"`
-	Arrival  Arrival    `json:"-"`
+	Features meta.FeatureLevel `json:"Features"`
+	Role     kafka.Role        `json:"Role,omitzero"`
+	Arrival  Arrival           `json:"-"`
 }
 
 // Heartbeat says that an incarnation is alive, how far it is, and what it wants.
 // It emits records only where something changes.
 type Heartbeat struct {
-	Broker kafka.BrokerID
-	Epoch  kafka.BrokerEpoch
+	Broker kafka.BrokerID    `json:"Broker"`
+	Epoch  kafka.BrokerEpoch `json:"Epoch"`
 	// Applied is the metadata offset that the broker has applied, and to which it
 	// has brought its partitions.
-	Applied kafka.Offset
+	Applied kafka.Offset `json:"Applied"`
 	// WantFence asks to be fenced, or to stay so.
-	WantFence bool
+	WantFence bool `json:"WantFence"`
 	// WantShutdown begins or continues a controlled shutdown: leaderships move,
 	// the broker leaves every ISR that has another member and joins none.
-	WantShutdown bool
+	WantShutdown bool `json:"WantShutdown"`
 }
 
 // HeartbeatResult is how the broker stands once the reply's offset is applied.
 type HeartbeatResult struct {
-	Fenced bool
+	Fenced bool `json:"Fenced"`
 	// CaughtUp: Applied reaches the broker's registration.
-	CaughtUp bool
+	CaughtUp bool `json:"CaughtUp"`
 	// MayShutDown: the controlled shutdown has nothing left to wait for: the broker
 	// leads nothing that another replica could lead, now or after catching up.
 	// Clients of a broker that has not applied the reply's offset do not know that
 	// yet.
-	MayShutDown bool
+	MayShutDown bool `json:"MayShutDown"`
 }
 
 // FenceBroker ends the session of an incarnation that was silent for too long,
@@ -70,18 +70,18 @@ type HeartbeatResult struct {
 // elected. An incarnation that is fenced already changes nothing; nor does the
 // only broker, which nobody could replace.
 type FenceBroker struct {
-	Broker kafka.BrokerID
-	Epoch  kafka.BrokerEpoch
-	Reason string // for people
+	Broker kafka.BrokerID    `json:"Broker"`
+	Epoch  kafka.BrokerEpoch `json:"Epoch"`
+	Reason string            `json:"Reason"` // for people
 }
 
 // UnregisterBroker removes the registration of a broker that is fenced and hosts
 // nothing. (KIP-500)
 type UnregisterBroker struct {
-	Broker kafka.BrokerID
-	By     kafka.Principal `json:",omitzero"` // see WithPrincipal
+	Broker kafka.BrokerID  `json:"Broker"`
+	By     kafka.Principal `json:"By,omitzero"` // see WithPrincipal
 	// IfLeaving is for the controller itself: the decommission may have been cancelled just now.
-	IfLeaving bool `json:",omitzero"`
+	IfLeaving bool `json:"IfLeaving,omitzero"`
 }
 
 // ReportLost says which replicas of the broker have lost records that were
@@ -90,13 +90,13 @@ type UnregisterBroker struct {
 // empty ones until they are in the ISR again. Naming one twice, or one that is
 // marked, changes nothing.
 type ReportLost struct {
-	Broker   kafka.BrokerID
-	Epoch    kafka.BrokerEpoch
-	Replicas []kafka.TopicIDPartition
+	Broker   kafka.BrokerID           `json:"Broker"`
+	Epoch    kafka.BrokerEpoch        `json:"Epoch"`
+	Replicas []kafka.TopicIDPartition `json:"Replicas"`
 	// Damaged is named from LevelRoles on.
-	Damaged []DamagedReplica `json:",omitzero"`
+	Damaged []DamagedReplica `json:"Damaged,omitzero"`
 	// Short are not marked, but put into the loss ledger. They are named from LevelDeletion on.
-	Short []ShortCopy `json:",omitzero"`
+	Short []ShortCopy `json:"Short,omitzero"`
 }
 
 // Count is how many replicas the report names.
@@ -105,10 +105,10 @@ func (r ReportLost) Count() int { return len(r.Replicas) + len(r.Damaged) + len(
 // DamagedReplica has a log that does not open, though its records were durable. It is
 // marked only where somebody else could lead.
 type DamagedReplica struct {
-	ID kafka.TopicIDPartition
+	ID kafka.TopicIDPartition `json:"ID"`
 	// Followed is the last epoch in which it may have told its leader how far it is. It is
 	// made anew in a later one, or the leader would take an empty log back for what that said.
-	Followed kafka.LeaderEpoch
+	Followed kafka.LeaderEpoch `json:"Followed"`
 }
 
 // isMarked reports whether the replica of a broker counts for nothing: who leads has not

@@ -16,13 +16,13 @@ func IsConfirm(command Command) bool {
 // Confirmation reports how far the metadata log was committed when a Confirm command was submitted.
 type Confirmation struct {
 	// Committed is at or above the offset of every metadata entry that was committed before the request.
-	Committed kafka.Offset
+	Committed kafka.Offset `json:"Committed"`
 	// Settings is at or above the offset of every settings change that was committed before the request. A broker
 	// that deletes data based on settings only needs metadata up to this offset.
-	Settings kafka.Offset
+	Settings kafka.Offset `json:"Settings"`
 	// ByMajority is true if a majority of the voters acknowledged the controller after the request arrived.
 	// Controllers below feature level 9 reply without that check, even if they have been deposed.
-	ByMajority bool
+	ByMajority bool `json:"ByMajority"`
 }
 
 // Confirmation extracts the result from the reply to a Confirm command.

@@ -21,25 +21,25 @@ const (
 // RelieveLeaders or MoveLeaders then moves its leaderships, and the leaders shrink their ISRs to exclude it. A
 // manual demotion also replaces the broker, without its consent, wherever it is a stranded leader (see Stranded).
 type DemoteBroker struct {
-	Broker kafka.BrokerID
-	ByHand bool
-	Delays meta.Delays
-	Going  []kafka.BrokerID
+	Broker kafka.BrokerID   `json:"Broker"`
+	ByHand bool             `json:"ByHand"`
+	Delays meta.Delays      `json:"Delays"`
+	Going  []kafka.BrokerID `json:"Going"`
 	// CutOff is true if the broker is demoted because most other brokers cannot reach it, and false if it is slow.
-	CutOff bool `json:",omitzero"`
+	CutOff bool `json:"CutOff,omitzero"`
 }
 
 // PromoteBroker is the command that ends a broker's demotion. Without ByHand, it ends only an automatic demotion,
 // or clears a manual promotion whose hour of protection has passed.
 type PromoteBroker struct {
-	Broker kafka.BrokerID
-	ByHand bool
+	Broker kafka.BrokerID `json:"Broker"`
+	ByHand bool           `json:"ByHand"`
 }
 
 // NoteGoing is the command that records which brokers are full or about to stop, in meta.Demotion.Departing of the
 // demoted broker. It does nothing if no broker is demoted.
 type NoteGoing struct {
-	Brokers []kafka.BrokerID
+	Brokers []kafka.BrokerID `json:"Brokers"`
 }
 
 func (d *decision) checkRanked(id kafka.BrokerID) *Error {

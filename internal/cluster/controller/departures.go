@@ -15,13 +15,13 @@ import (
 // planner then moves the replicas. The stage meta.Staying cancels a drain or decommission, even a finished one, so
 // that the broker's data directory may register again.
 type MarkBrokers struct {
-	Brokers []kafka.BrokerID
-	Stage   meta.Stage
+	Brokers []kafka.BrokerID `json:"Brokers"`
+	Stage   meta.Stage       `json:"Stage"`
 }
 
 // SetBalancing is the command that starts or stops the rebalancing of replicas across brokers.
 type SetBalancing struct {
-	On bool
+	On bool `json:"On"`
 }
 
 func (c SetBalancing) decide(d *decision) (Reply, error) {

@@ -11,9 +11,9 @@ import (
 // FinalizeLevel is the command that raises the cluster's feature level to a level that every registered broker
 // supports. The level can never be lowered, because older versions can no longer read the metadata.
 type FinalizeLevel struct {
-	Level meta.FeatureLevel
+	Level meta.FeatureLevel `json:"Level"`
 	// ValidateOnly runs all checks without changing the feature level.
-	ValidateOnly bool `json:",omitzero"`
+	ValidateOnly bool `json:"ValidateOnly,omitzero"`
 }
 
 func (c FinalizeLevel) decide(d *decision) (Reply, error) {

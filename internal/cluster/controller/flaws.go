@@ -15,40 +15,41 @@ const FlawsMax = 10_000
 // current manifests may list those objects.
 type NoteFlaws struct {
 	Claim
-	Flaws []FoundFlaw
+	Flaws []FoundFlaw `json:"Flaws"`
 }
 
 // FoundDamage is a newly found damaged archive object; the controller fills in Version and Trace. The field In is
 // zero if the object was not found through a restore point.
 type FoundFlaw struct {
 	meta.Flaw
-	Made int64 // Made is the manifest version in the object's name.
+	Made int64 `json:"Made"` // Made is the manifest version in the object's name.
 }
 
 // SettleFlaws is the command that records which restore points list damaged objects (Traced), and which objects
 // have become readable again (Healed).
 type SettleFlaws struct {
 	Claim
-	Traced []TracedFlaw
-	Healed []meta.FlawKey
+	Traced []TracedFlaw   `json:"Traced"`
+	Healed []meta.FlawKey `json:"Healed"`
 }
 
 // TracedDamage holds new values for the fields of a meta.DamagedObject that say which restore points list the
 // object.
 type TracedFlaw struct {
 	meta.FlawKey
-	Trace        meta.Trace
-	First, Until int64
+	Trace meta.Trace `json:"Trace"`
+	First int64      `json:"First"`
+	Until int64      `json:"Until"`
 }
 
 // NoteWalk is the command that saves the progress of an archive verification pass. The caller must first record the
 // damaged objects that the pass has found.
 type NoteWalk struct {
 	Claim
-	Walk meta.Walk
+	Walk meta.Walk `json:"Walk"`
 	// Read is a restore point whose verification finished at time At, or zero if there is none.
-	Read meta.PointID
-	At   kafka.Timestamp
+	Read meta.PointID    `json:"Read"`
+	At   kafka.Timestamp `json:"At"`
 }
 
 // ownedForVerify is like ownedArchive, but also requires the feature level that introduced the verification

@@ -27,58 +27,62 @@ const ForcedHold = 24 * time.Hour
 
 // SetLink is the command that creates or changes a link to a source cluster. Fields that are nil stay unchanged.
 type SetLink struct {
-	Link     string
-	Source   string // Source is the cluster id that was found at the link's address.
-	Pattern  *string
-	Throttle *int64
-	At       kafka.Timestamp // At is the cluster time. If it is 0, the controller uses its own clock.
+	Link     string          `json:"Link"`
+	Source   string          `json:"Source"` // Source is the cluster id that was found at the link's address.
+	Pattern  *string         `json:"Pattern"`
+	Throttle *int64          `json:"Throttle"`
+	At       kafka.Timestamp `json:"At"` // At is the cluster time. If it is 0, the controller uses its own clock.
 }
 
 // RemoveLink is the command that removes a link to a source cluster. All mirror topics of the link must be promoted
 // or deleted first.
-type RemoveLink struct{ Link string }
+type RemoveLink struct {
+	Link string `json:"Link"`
+}
 
 // EndRound is the command that records a finished synchronization round of a link, together with the round's start
 // time.
 type EndRound struct {
-	Link, Pattern string
-	After         int64 // After is the value of Link.Rounds when the round began.
-	Began         kafka.Timestamp
-	Listed        int
+	Link    string          `json:"Link"`
+	Pattern string          `json:"Pattern"`
+	After   int64           `json:"After"` // After is the value of Link.Rounds when the round began.
+	Began   kafka.Timestamp `json:"Began"`
+	Listed  int             `json:"Listed"`
 }
 
 // PromoteMirrors is the command that atomically turns read-only mirror topics into ordinary writable topics.
 type PromoteMirrors struct {
-	Link   string
-	Topics []PromotedTopic
+	Link   string          `json:"Link"`
+	Topics []PromotedTopic `json:"Topics"`
 	// All promotes every mirror of the link and clears the link's topic pattern. With Force, this includes mirrors
 	// that are missing from Topics.
-	All bool
+	All bool `json:"All"`
 	// Force promotes the mirrors although the source cluster is lost or has diverged. Skip is then the number of
 	// offsets to leave unused after the end of each partition.
-	Force bool
-	Skip  int64
+	Force bool  `json:"Force"`
+	Skip  int64 `json:"Skip"`
 	// SkipIn restricts Skip to these topics. If it is empty, all topics skip offsets. It requires
 	// meta.LevelCutover.
-	SkipIn []kafka.TopicID `json:",omitzero"`
-	At     kafka.Timestamp // At is the cluster time. If it is 0, the controller uses its own clock.
-	By     kafka.Principal // By is the requesting principal; see WithPrincipal.
+	SkipIn []kafka.TopicID `json:"SkipIn,omitzero"`
+	At     kafka.Timestamp `json:"At"` // At is the cluster time. If it is 0, the controller uses its own clock.
+	By     kafka.Principal `json:"By"` // By is the requesting principal; see WithPrincipal.
 }
 
 // PromotedTopic is a mirror topic to promote, with the verified end offset of each partition. In a forced
 // promotion, an unknown end offset is NoOffset.
 type PromotedTopic struct {
-	ID   kafka.TopicID
-	Ends []kafka.Offset
+	ID   kafka.TopicID  `json:"ID"`
+	Ends []kafka.Offset `json:"Ends"`
 	// Hold suspends retention for ForcedHold, as a forced promotion does. It is set if retention would otherwise
 	// immediately delete records that a group has not read.
-	Hold bool
+	Hold bool `json:"Hold"`
 	// Groups and GroupsMax are the source topic's retention.groups and retention.groups.max.ms. Retention on the
 	// promoted topic keeps waiting for these groups.
-	Groups, GroupsMax string
+	Groups    string `json:"Groups"`
+	GroupsMax string `json:"GroupsMax"`
 	// SourceEnds are the end offsets that the source cluster last reported. They are set only with Force, from
 	// meta.LevelCutover on.
-	SourceEnds []kafka.Offset `json:",omitzero"`
+	SourceEnds []kafka.Offset `json:"SourceEnds,omitzero"`
 }
 
 // editableLink returns a copy of the named link, or a new link if none exists. It fails if the existing link points

@@ -12,36 +12,37 @@ import (
 // NoteRanges is the command that records offset ranges in which mirror partitions lack or may lack source records.
 // Ranges that are already stored stay unchanged.
 type NoteRanges struct {
-	Ranges []PartitionRange
+	Ranges []PartitionRange `json:"Ranges"`
 }
 
 // SettleRanges is the command that changes the state of a mirror's loss ranges: an operator accepted the loss, the
 // records were saved, or the source has lost them.
 type SettleRanges struct {
-	Ranges []PartitionRange
-	State  meta.RangeState
+	Ranges []PartitionRange `json:"Ranges"`
+	State  meta.RangeState  `json:"State"`
 }
 
 // NoteSaving is the command that records the local offset from which a partition is about to receive records
 // salvaged from the source cluster.
 type NoteSaving struct {
-	ID   kafka.TopicIDPartition
-	From kafka.Offset
+	ID   kafka.TopicIDPartition `json:"ID"`
+	From kafka.Offset           `json:"From"`
 }
 
 // PartitionRange is the offset range [From, To) of one mirrored partition, in the source cluster's offsets.
 type PartitionRange struct {
-	ID       kafka.TopicIDPartition
-	Cause    meta.RangeCause
-	From, To kafka.Offset
+	ID    kafka.TopicIDPartition `json:"ID"`
+	Cause meta.RangeCause        `json:"Cause"`
+	From  kafka.Offset           `json:"From"`
+	To    kafka.Offset           `json:"To"`
 	// Recreated is the id of the source's recreated topic. It is set when a meta.RangeRecreated range is recorded
 	// or saved.
-	Recreated kafka.TopicID
+	Recreated kafka.TopicID `json:"Recreated"`
 	// IsRewound marks offsets that the source cluster has lost. Witness is the last saved record of a
 	// meta.RangeLate range; in NoteRanges it replaces the stored sentinel record.
-	IsRewound bool
-	Witness   meta.Witness
-	Doubted   kafka.Offset // Doubted applies to a range that becomes rewound; see meta.LossRanges.UnverifiedBelow.
+	IsRewound bool         `json:"IsRewound"`
+	Witness   meta.Witness `json:"Witness"`
+	Doubted   kafka.Offset `json:"Doubted"` // Doubted applies to a range that becomes rewound; see meta.LossRanges.UnverifiedBelow.
 }
 
 // RangesAtOnce is the maximum number of ranges in one command.

@@ -11,34 +11,37 @@ import (
 // This file handles data losses that only a broker can detect, and their acceptance by an operator.
 
 // Span is the offset range [From, To). To is NoOffset if the end is unknown.
-type Span struct{ From, To kafka.Offset }
+type Span struct {
+	From kafka.Offset `json:"From"`
+	To   kafka.Offset `json:"To"`
+}
 
 // ShortReplica describes the only replica of a partition whose log ends below the acknowledged offsets. No other
 // replica could lead, so this replica resumes as soon as the loss is in the loss ledger.
 type ShortCopy struct {
-	ID      kafka.TopicIDPartition
-	Missing Span
+	ID      kafka.TopicIDPartition `json:"ID"`
+	Missing Span                   `json:"Missing"`
 	// Cached is true if the topic was in page-cache mode (no fsync before acknowledging) when the broker died.
-	Cached bool
+	Cached bool `json:"Cached"`
 }
 
 // GiveUpRecords is the command that records in the loss ledger that a leader is about to skip records that no
 // replica can read. It requires meta.LevelDeletion.
 type GiveUpRecords struct {
-	Broker  kafka.BrokerID
-	Epoch   kafka.BrokerEpoch
-	ID      kafka.TopicIDPartition
-	Missing []Span
-	Reason  string
-	By      kafka.Principal
+	Broker  kafka.BrokerID         `json:"Broker"`
+	Epoch   kafka.BrokerEpoch      `json:"Epoch"`
+	ID      kafka.TopicIDPartition `json:"ID"`
+	Missing []Span                 `json:"Missing"`
+	Reason  string                 `json:"Reason"`
+	By      kafka.Principal        `json:"By"`
 }
 
 // AcceptLosses is the command with which an operator acknowledges entries of the loss ledger. Entries that are not
 // open stay unchanged. An unknown entry number fails the whole command.
 type AcceptLosses struct {
-	Numbers []int64
-	Reason  string
-	By      kafka.Principal
+	Numbers []int64         `json:"Numbers"`
+	Reason  string          `json:"Reason"`
+	By      kafka.Principal `json:"By"`
 }
 
 const theLedger = "the loss ledger"

@@ -14,52 +14,52 @@ import (
 // CreateMirrors is the command that creates mirror topics, which are read-only copies of a source cluster's topics.
 // A topic that already is the requested mirror counts as created.
 type CreateMirrors struct {
-	Link   string
-	Source string // Source is the id of the cluster from which the topics were listed.
+	Link   string `json:"Link"`
+	Source string `json:"Source"` // Source is the id of the cluster from which the topics were listed.
 	// Pattern is the topic pattern of the standby link whose synchronization round sends this command. It is empty
 	// if an operator sends the command.
-	Pattern      string
-	Topics       []SourceTopic
-	Replicas     int // Replicas is the replication factor, or Default.
-	ValidateOnly bool
+	Pattern      string        `json:"Pattern"`
+	Topics       []SourceTopic `json:"Topics"`
+	Replicas     int           `json:"Replicas"` // Replicas is the replication factor, or Default.
+	ValidateOnly bool          `json:"ValidateOnly"`
 }
 
 // SourceTopic describes a topic in the source cluster.
 type SourceTopic struct {
-	Name       string
-	SourceID   kafka.TopicID
-	Partitions int
+	Name       string        `json:"Name"`
+	SourceID   kafka.TopicID `json:"SourceID"`
+	Partitions int           `json:"Partitions"`
 	// Settings are the topic's effective settings in the source cluster, or nil if they are unknown.
-	Settings map[string]string
+	Settings map[string]string `json:"Settings"`
 	// Starts are the log start offsets of the source partitions, or NoOffset where unknown. They are set for a new
 	// mirror, from meta.LevelCutover on.
-	Starts []kafka.Offset `json:",omitzero"`
+	Starts []kafka.Offset `json:"Starts,omitzero"`
 }
 
 // FollowSource is the command that updates mirror topics to the partition count and settings of their source
 // topics. It also stores the source topic id if the mirror has none.
 type FollowSource struct {
-	Link   string
-	Topics []FollowedTopic
+	Link   string          `json:"Link"`
+	Topics []FollowedTopic `json:"Topics"`
 }
 
 // FollowedTopic pairs the local id of a mirror topic with the current state of its source topic.
 type FollowedTopic struct {
-	ID kafka.TopicID
+	ID kafka.TopicID `json:"ID"`
 	SourceTopic
 }
 
 // ReportDiverged is the command that permanently stops mirroring the partitions whose records differ from the
 // source's.
 type ReportDiverged struct {
-	Partitions []DivergedPartition
+	Partitions []DivergedPartition `json:"Partitions"`
 }
 
 // DivergedPartition is a leader's report that its mirror partition differs from the source. Epoch is the reporting
 // leader's epoch.
 type DivergedPartition struct {
-	ID    kafka.TopicID
-	Epoch kafka.LeaderEpoch
+	ID    kafka.TopicID     `json:"ID"`
+	Epoch kafka.LeaderEpoch `json:"Epoch"`
 	meta.Divergence
 }
 

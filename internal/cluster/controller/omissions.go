@@ -24,20 +24,22 @@ const (
 // NoteOmissions is the command that records which topics, partitions and groups are exceptions to a standby's
 // reported replication lag (RPO), and which are covered again.
 type NoteOmissions struct {
-	Link, Pattern string
-	Omitted       []Omitted
+	Link    string    `json:"Link"`
+	Pattern string    `json:"Pattern"`
+	Omitted []Omitted `json:"Omitted"`
 	// Covered lists the topics, partitions and groups that the round has copied. Their omissions are removed,
 	// unless they were recorded at or after the metadata offset Seen.
-	Covered []meta.Subject
-	Seen    kafka.Offset
+	Covered []meta.Subject `json:"Covered"`
+	Seen    kafka.Offset   `json:"Seen"`
 }
 
 // Omitted describes one topic, partition or group that a standby's round did not copy. The fields have the same
 // meaning as in meta.Omission.
 type Omitted struct {
 	meta.Subject
-	Cause, Text string
-	Gone        bool
+	Cause string `json:"Cause"`
+	Text  string `json:"Text"`
+	Gone  bool   `json:"Gone"`
 }
 
 func (c NoteOmissions) decide(d *decision) (Reply, error) {

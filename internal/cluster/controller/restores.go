@@ -21,56 +21,57 @@ const (
 // several commands, of which the first has Number 0. A topic that already is the requested mirror counts as
 // created. If one topic cannot be created, the command creates none.
 type BeginRestore struct {
-	Number int64
-	Origin meta.Origin
-	All    bool
-	Topics []RestoredTopic
-	Last   bool
-	At     kafka.Timestamp
+	Number int64           `json:"Number"`
+	Origin meta.Origin     `json:"Origin"`
+	All    bool            `json:"All"`
+	Topics []RestoredTopic `json:"Topics"`
+	Last   bool            `json:"Last"`
+	At     kafka.Timestamp `json:"At"`
 
-	ValidateOnly bool
+	ValidateOnly bool `json:"ValidateOnly"`
 
 	// The following fields require meta.LevelSound and are read only from the first command of a restore.
-	Throttle int64 `json:",omitzero"` // Throttle is in bytes per second; see meta.Link.
-	NoGroups bool  `json:",omitzero"` // NoGroups skips restoring committed offsets; see meta.Restore.
+	Throttle int64 `json:"Throttle,omitzero"` // Throttle is in bytes per second; see meta.Link.
+	NoGroups bool  `json:"NoGroups,omitzero"` // NoGroups skips restoring committed offsets; see meta.Restore.
 	// Expired allows a restore point that has expired but could still be read from the object store, for example in
 	// a bucket that forbids deletions.
-	Expired bool `json:",omitzero"`
+	Expired bool `json:"Expired,omitzero"`
 }
 
 // ThrottleRestore is the command that changes the throttle of a running restore.
 type ThrottleRestore struct {
-	Number, Throttle int64
+	Number   int64 `json:"Number"`
+	Throttle int64 `json:"Throttle"`
 }
 
 // RestoredTopic describes a topic of a restore point. Name is the name under which it is restored.
 type RestoredTopic struct {
-	Name       string
-	SourceID   kafka.TopicID
-	Partitions int
-	Replicas   int // Replicas is the replication factor, or Default.
-	Settings   map[string]string
+	Name       string            `json:"Name"`
+	SourceID   kafka.TopicID     `json:"SourceID"`
+	Partitions int               `json:"Partitions"`
+	Replicas   int               `json:"Replicas"` // Replicas is the replication factor, or Default.
+	Settings   map[string]string `json:"Settings"`
 }
 
 // EndRestore is the command that finishes a restore and makes its topics writable.
 type EndRestore struct {
-	Number int64
-	Topics []PromotedTopic
+	Number int64           `json:"Number"`
+	Topics []PromotedTopic `json:"Topics"`
 	// Force ends the restore although some topics have not reached their end offsets. Lacking lists the missing
 	// offset ranges.
-	Force   bool
-	Lacking []meta.Range
+	Force   bool         `json:"Force"`
+	Lacking []meta.Range `json:"Lacking"`
 	// FromIncomplete and FromPartial list topics that lack records even when fully restored. Either the restore
 	// point is missing some of their records, or it was taken from a partial copy of the topic.
-	FromIncomplete []kafka.TopicID `json:",omitzero"`
-	FromPartial    []kafka.TopicID `json:",omitzero"`
+	FromIncomplete []kafka.TopicID `json:"FromIncomplete,omitzero"`
+	FromPartial    []kafka.TopicID `json:"FromPartial,omitzero"`
 	// Hold is how long time-based retention and compaction stay suspended after the restore. ForcedHold applies if
 	// it is longer.
-	Hold   time.Duration
-	Groups int
-	Notes  []string
-	At     kafka.Timestamp
-	By     kafka.Principal // By is the requesting principal; see WithPrincipal.
+	Hold   time.Duration   `json:"Hold"`
+	Groups int             `json:"Groups"`
+	Notes  []string        `json:"Notes"`
+	At     kafka.Timestamp `json:"At"`
+	By     kafka.Principal `json:"By"` // By is the requesting principal; see WithPrincipal.
 }
 
 func (d *decision) runningRestore(number int64) (*meta.Restore, *Error) {

@@ -11,47 +11,48 @@ import (
 // ReturnTopics is the command that atomically moves promoted topics to the next phase of their failback to the
 // source cluster.
 type ReturnTopics struct {
-	Link   string
-	To     meta.ReturnPhase
-	Topics []ReturnedTopic
+	Link   string           `json:"Link"`
+	To     meta.ReturnPhase `json:"To"`
+	Topics []ReturnedTopic  `json:"Topics"`
 	// Producer is the producer id, issued by the source cluster, for topics whose first failback attempt begins
 	// with this command.
-	Producer kafka.ProducerID
+	Producer kafka.ProducerID `json:"Producer"`
 	// Force allows reopening topics for writes although their failback has completed.
-	Force bool
+	Force bool `json:"Force"`
 	// Staying holds new values of meta.Mirror.GroupMarks for promoted topics that are not part of the failback.
-	Staying []StayingTopic
+	Staying []StayingTopic `json:"Staying"`
 }
 
 // StayingTopic holds the new meta.Mirror.GroupMarks (in Even) for a promoted topic that is not failing back.
 type StayingTopic struct {
-	ID   kafka.TopicID
-	Even []uint64
+	ID   kafka.TopicID `json:"ID"`
+	Even []uint64      `json:"Even"`
 }
 
 // JudgeReturned is the command that records whether the source cluster still has the records that a failback wrote
 // to it. Verdicts about another failback attempt are ignored.
 type JudgeReturned struct {
-	Verdicts []ReturnedVerdict
+	Verdicts []ReturnedVerdict `json:"Verdicts"`
 }
 
 // FailbackVerdict is the new value of meta.FailbackEnd.IsLost for one partition.
 type ReturnedVerdict struct {
-	ID      kafka.TopicIDPartition
-	Attempt int64
-	IsLost  bool
+	ID      kafka.TopicIDPartition `json:"ID"`
+	Attempt int64                  `json:"Attempt"`
+	IsLost  bool                   `json:"IsLost"`
 }
 
 // FailbackTopic is one topic of a failback command. Attempt is the attempt number that the sender last saw, or 0 if
 // none. Ends holds the known values for meta.Failback.Ends.
 type ReturnedTopic struct {
-	ID      kafka.TopicID
-	Attempt int64
-	Ends    []meta.ReturnedEnd
+	ID      kafka.TopicID      `json:"ID"`
+	Attempt int64              `json:"Attempt"`
+	Ends    []meta.ReturnedEnd `json:"Ends"`
 	// IsLost starts another attempt although the failback has completed. With IsAllLost, that attempt uses the
 	// command's new producer id, because a source cluster that lost all failed-back records may also have forgotten
 	// issuing the old id.
-	IsLost, IsAllLost bool
+	IsLost    bool `json:"IsLost"`
+	IsAllLost bool `json:"IsAllLost"`
 }
 
 func (c ReturnTopics) decide(d *decision) (Reply, error) {

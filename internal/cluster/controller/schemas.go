@@ -37,9 +37,9 @@ func (d *decision) schemasFactor(brokers int) int {
 
 // NoteErasure is the command that records in the loss ledger that the schema with this id is about to be erased.
 type NoteErasure struct {
-	ID     int32
-	Reason string
-	By     kafka.Principal
+	ID     int32           `json:"ID"`
+	Reason string          `json:"Reason"`
+	By     kafka.Principal `json:"By"`
 }
 
 func (c NoteErasure) decide(d *decision) (Reply, error) {

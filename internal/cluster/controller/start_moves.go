@@ -10,20 +10,20 @@ import (
 // StartMoves is the command that starts the reassignments chosen by the automatic planner. Each reassignment is
 // accepted or rejected independently.
 type StartMoves struct {
-	Moves []Move
+	Moves []Move `json:"Moves"`
 }
 
 // PlannedReassignment gives a partition a new replica set, or reorders its replicas.
 type Move struct {
-	Of kafka.TopicIDPartition
+	Of kafka.TopicIDPartition `json:"Of"`
 	// Epoch is the partition epoch on which the plan was based. The reassignment is rejected if the epoch has
 	// changed.
-	Epoch kafka.PartitionEpoch
+	Epoch kafka.PartitionEpoch `json:"Epoch"`
 	// To is the target replica list, with the preferred leader first. Nil cancels the planner's reassignment in
 	// progress.
-	To       []kafka.BrokerID
-	Cause    meta.MoveCause
-	Narrowed bool // Narrowed is copied to meta.PartitionRecord.Narrowed.
+	To       []kafka.BrokerID `json:"To"`
+	Cause    meta.MoveCause   `json:"Cause"`
+	Narrowed bool             `json:"Narrowed"` // Narrowed is copied to meta.PartitionRecord.Narrowed.
 }
 
 func (c StartMoves) decide(d *decision) (Reply, error) {

@@ -14,9 +14,9 @@ import (
 // configuration file. The cluster's stored defaults are updated in the same metadata entry. The command is
 // idempotent.
 type StateDefaults struct {
-	Broker kafka.BrokerID
-	Epoch  kafka.BrokerEpoch
-	Values map[string]string // Values is the result of config.Broker.Stated.
+	Broker kafka.BrokerID    `json:"Broker"`
+	Epoch  kafka.BrokerEpoch `json:"Epoch"`
+	Values map[string]string `json:"Values"` // Values is the result of config.Broker.Stated.
 }
 
 func (c StateDefaults) decide(d *decision) (Reply, error) {

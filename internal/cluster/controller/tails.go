@@ -10,17 +10,17 @@ import (
 // ReportTails is the command that records in the loss ledger the log tails that a broker's followers saved to files
 // before truncating them. It requires meta.LevelKeepsKnown.
 type ReportTails struct {
-	Broker kafka.BrokerID
-	Epoch  kafka.BrokerEpoch
-	Tails  []Tail
+	Broker kafka.BrokerID    `json:"Broker"`
+	Epoch  kafka.BrokerEpoch `json:"Epoch"`
+	Tails  []Tail            `json:"Tails"`
 }
 
 // Tail is a range of a follower's records that the leader lacks, and that may have been acknowledged.
 type Tail struct {
-	ID   kafka.TopicIDPartition
-	Span Span
+	ID   kafka.TopicIDPartition `json:"ID"`
+	Span Span                   `json:"Span"`
 	// Restored is true if there is evidence that a leader ran on a data directory restored from a backup.
-	Restored bool
+	Restored bool `json:"Restored"`
 }
 
 func (c ReportTails) decide(d *decision) (Reply, error) {

@@ -13,36 +13,36 @@ import (
 
 // UndeleteTopic is the command that restores a deleted topic, under its old name or a new name.
 type UndeleteTopic struct {
-	ID   kafka.TopicID
-	Name string
+	ID   kafka.TopicID `json:"ID"`
+	Name string        `json:"Name"`
 	// Force restores the topic under its old name even though another topic has used that name since the deletion.
-	Force        bool
-	ValidateOnly bool
-	At           kafka.Timestamp // At is the cluster time. If it is 0, the controller uses its own clock.
+	Force        bool            `json:"Force"`
+	ValidateOnly bool            `json:"ValidateOnly"`
+	At           kafka.Timestamp `json:"At"` // At is the cluster time. If it is 0, the controller uses its own clock.
 }
 
 // PurgeTopics is the command that permanently removes deleted topics. It never removes a topic that has been
 // undeleted.
 type PurgeTopics struct {
-	Topics []DeletedTopic
-	Reason string          // Reason is recorded in the loss ledger.
-	By     kafka.Principal `json:",omitzero"` // By is the requesting principal; see WithPrincipal.
+	Topics []DeletedTopic  `json:"Topics"`
+	Reason string          `json:"Reason"`      // Reason is recorded in the loss ledger.
+	By     kafka.Principal `json:"By,omitzero"` // By is the requesting principal; see WithPrincipal.
 	// UnlessPaused makes the command fail while deletion is paused. The controller sets it on its own purges,
 	// because an operator may have just paused deletion.
-	UnlessPaused bool `json:",omitzero"`
+	UnlessPaused bool `json:"UnlessPaused,omitzero"`
 }
 
 // DeletedTopic identifies one deletion of a topic by its time, because the topic may have been undeleted and
 // deleted again.
 type DeletedTopic struct {
-	ID kafka.TopicID
-	At kafka.Timestamp
+	ID kafka.TopicID   `json:"ID"`
+	At kafka.Timestamp `json:"At"`
 }
 
 // EndHolds is the command that resumes retention and compaction in topics whose suspension, for example after an
 // undelete, has expired by the time At.
 type EndHolds struct {
-	At kafka.Timestamp
+	At kafka.Timestamp `json:"At"`
 }
 
 // softDelete marks the topic as deleted and renames it, but keeps its data so that it can be undeleted.

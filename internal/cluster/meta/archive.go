@@ -76,36 +76,38 @@ const (
 // Manifest is the metadata record that points to a partition's manifest object, which lists the partition's
 // archived data. It replaces the partition's previous Manifest record.
 type Manifest struct {
-	ID      kafka.TopicIDPartition
-	Version int64
+	ID      kafka.TopicIDPartition `json:"ID"`
+	Version int64                  `json:"Version"`
 	// Random is the suffix of the manifest object's name. A manifest without records has no object, and its Size is
 	// 0.
-	Random uint64
-	Size   int
-	Sum    uint32
+	Random uint64 `json:"Random"`
+	Size   int    `json:"Size"`
+	Sum    uint32 `json:"Sum"`
 
-	State      ManifestState
-	Start, End kafka.Offset
-	Bytes      int64             // Bytes is the total size of the listed chunks.
-	Epoch      kafka.LeaderEpoch // Epoch is the leader epoch of the leader that submitted the manifest.
+	State ManifestState     `json:"State"`
+	Start kafka.Offset      `json:"Start"`
+	End   kafka.Offset      `json:"End"`
+	Bytes int64             `json:"Bytes"` // Bytes is the total size of the listed chunks.
+	Epoch kafka.LeaderEpoch `json:"Epoch"` // Epoch is the leader epoch of the leader that submitted the manifest.
 	// Break is the last manifest version that started over because the log no longer had the archived records, or 0
 	// if that never happened.
-	Break int64
+	Break int64 `json:"Break"`
 	// Whole is the last manifest version for which the log was uploaded from its start, and WholeAt is the time of
 	// that upload. Used is the offset that compaction had reached by then.
-	Whole   int64
-	WholeAt kafka.Timestamp
-	Used    kafka.Offset
+	Whole   int64           `json:"Whole"`
+	WholeAt kafka.Timestamp `json:"WholeAt"`
+	Used    kafka.Offset    `json:"Used"`
 	// Flaws counts the damaged objects found so far in the partition's manifests. A leader repeats the count in its
 	// next manifest to prove that it knew about all of them.
-	Flaws int64
+	Flaws int64 `json:"Flaws"`
 }
 
 // PointID identifies a restore point. Random distinguishes it from a point with the same number made by a clone of
 // the cluster.
 type PointID struct {
-	Generation, Number int64
-	Random             uint64
+	Generation int64  `json:"Generation"`
+	Number     int64  `json:"Number"`
+	Random     uint64 `json:"Random"`
 }
 
 // Compare orders restore points from oldest to newest.
@@ -119,17 +121,17 @@ func (p PointID) String() string { return fmt.Sprintf("%d-%d-%012x", p.Generatio
 // Point is the metadata record of a restore point of the current archive generation. It replaces the record with
 // the same number.
 type Point struct {
-	ID    PointID
-	Began kafka.Timestamp
+	ID    PointID         `json:"ID"`
+	Began kafka.Timestamp `json:"Began"`
 	// Stored is the time at which the restore point's object was confirmed to be in the object store. If it is 0,
 	// the object may or may not exist.
-	Stored kafka.Timestamp
+	Stored kafka.Timestamp `json:"Stored"`
 	// Lacking counts the restore point's incomplete partitions, plus the group coordinators whose saved offsets are
 	// older than the point.
-	Lacking int
+	Lacking int `json:"Lacking"`
 	// Read is the time at which all objects of the restore point were last read back for verification, or 0 if that
 	// has not happened.
-	Read kafka.Timestamp
+	Read kafka.Timestamp `json:"Read"`
 }
 
 // RemovePoint is the metadata record that removes a restore point.

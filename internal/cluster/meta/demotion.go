@@ -42,8 +42,9 @@ func (r Rank) String() string {
 
 // Delays holds the measured disk and network latencies that made a broker count as slow.
 type Delays struct {
-	Disk, Link time.Duration
-	Others     time.Duration // Others is the median of disk plus network latency on the other brokers.
+	Disk   time.Duration `json:"Disk"`
+	Link   time.Duration `json:"Link"`
+	Others time.Duration `json:"Others"` // Others is the median of disk plus network latency on the other brokers.
 }
 
 // Demotion is the metadata record of a broker's demotion state. It is separate from the registration, which every

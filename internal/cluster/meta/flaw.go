@@ -11,8 +11,8 @@ import (
 
 // DamageKey identifies a damaged object in the archive. ID is zero if the object is a restore point.
 type FlawKey struct {
-	ID   kafka.TopicIDPartition
-	Name string
+	ID   kafka.TopicIDPartition `json:"ID"`
+	Name string                 `json:"Name"`
 }
 
 // DamageOverflow is the key of the single record that represents all damaged objects beyond the limit on individual
@@ -43,23 +43,26 @@ const (
 // record with the same key.
 type Flaw struct {
 	FlawKey
-	Topic string // Topic is the topic's name at the time.
+	Topic string `json:"Topic"` // Topic is the topic's name at the time.
 	// Size, Sum, From, To and Blocks are copied from the listing that refers to the object, so that the object can
 	// be checked again.
-	Size     int
-	Sum      uint32
-	From, To kafka.Offset
-	Blocks   int
+	Size   int          `json:"Size"`
+	Sum    uint32       `json:"Sum"`
+	From   kafka.Offset `json:"From"`
+	To     kafka.Offset `json:"To"`
+	Blocks int          `json:"Blocks"`
 
-	Cause, Text string
-	Found       kafka.Timestamp
+	Cause string          `json:"Cause"`
+	Text  string          `json:"Text"`
+	Found kafka.Timestamp `json:"Found"`
 	// Version is the version of the partition's manifest when the damage was found.
-	Version int64
+	Version int64 `json:"Version"`
 	// In is the restore point in which the damage was found. If it was found through the current manifest, In has
 	// the number of the next restore point.
-	In           PointID
-	Trace        Trace
-	First, Until int64 // First and Until are restore point numbers in the generation of In.
+	In    PointID `json:"In"`
+	Trace Trace   `json:"Trace"`
+	First int64   `json:"First"`
+	Until int64   `json:"Until"` // First and Until are restore point numbers in the generation of In.
 }
 
 // IsChunk reports whether the object holds record batches, as opposed to a list of other objects.

@@ -108,9 +108,10 @@ const EveryPartition kafka.PartitionIndex = -1
 
 // Range is the offset range [From, To) of a partition. An unknown bound is NoOffset.
 type Range struct {
-	Topic     string
-	Partition kafka.PartitionIndex
-	From, To  kafka.Offset
+	Topic     string               `json:"Topic"`
+	Partition kafka.PartitionIndex `json:"Partition"`
+	From      kafka.Offset         `json:"From"`
+	To        kafka.Offset         `json:"To"`
 }
 
 // WholeTopic returns the Range that covers all partitions and offsets of a topic.

@@ -118,8 +118,8 @@ type LossRanges struct {
 
 // SentinelRecord identifies one record of the source cluster by offset and digest. The zero value means no record.
 type Witness struct {
-	End kafka.Offset // End is the record's offset plus one.
-	Sum uint64       // Sum is the record's digest; see mirror.Digest.
+	End kafka.Offset `json:"End"` // End is the record's offset plus one.
+	Sum uint64       `json:"Sum"` // Sum is the record's digest; see mirror.Digest.
 }
 
 // LossRangesOf returns the loss ranges of a mirror partition. The list is empty if the partition has none.

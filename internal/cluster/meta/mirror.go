@@ -54,9 +54,9 @@ func (p MirrorPhase) String() string {
 // Divergence describes a mirror partition that has stopped copying, because the source no longer has the records
 // that were copied from it.
 type Divergence struct {
-	Partition kafka.PartitionIndex
-	At        kafka.Offset // At is the first offset that is known to differ.
-	Reason    string
+	Partition kafka.PartitionIndex `json:"Partition"`
+	At        kafka.Offset         `json:"At"` // At is the first offset that is known to differ.
+	Reason    string               `json:"Reason"`
 }
 
 // Mirror is the metadata record of a topic that was created as a copy of a source cluster's topic. It replaces the

@@ -44,13 +44,14 @@ type Return struct {
 // FailbackEnd is the end of a partition's failed-back records, as an offset in the source cluster (There) and a
 // local offset (Here).
 type ReturnedEnd struct {
-	There, Here kafka.Offset
+	There kafka.Offset `json:"There"`
+	Here  kafka.Offset `json:"Here"`
 	// Last is the source offset of the last record that both clusters had, or NoOffset if there was none. Sum is
 	// that record's digest.
-	Last kafka.Offset
-	Sum  uint64
+	Last kafka.Offset `json:"Last"`
+	Sum  uint64       `json:"Sum"`
 	// IsLost is true if the source cluster was later found to lack the record at offset Last.
-	IsLost bool
+	IsLost bool `json:"IsLost"`
 }
 
 // GroupMarksMax is the maximum number of groups in Mirror.GroupMarks.

@@ -13,9 +13,9 @@ import (
 
 // Subject identifies what an Omission is about: a topic, a single partition or a consumer group.
 type Subject struct {
-	Topic     string
-	Partition kafka.PartitionIndex // Partition is -1 for a whole topic or a group.
-	Group     string
+	Topic     string               `json:"Topic"`
+	Partition kafka.PartitionIndex `json:"Partition"` // Partition is -1 for a whole topic or a group.
+	Group     string               `json:"Group"`
 }
 
 // Omission is the metadata record of a topic, partition or group that a standby's last synchronization round did

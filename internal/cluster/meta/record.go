@@ -254,9 +254,9 @@ func (b *Broker) FeatureLevel() FeatureLevel { return max(FeatureLevelMin, b.Fea
 
 // Endpoint is an address of a broker under a listener's name.
 type Endpoint struct {
-	Listener string
-	Host     string
-	Port     int32
+	Listener string `json:"Listener"`
+	Host     string `json:"Host"`
+	Port     int32  `json:"Port"`
 }
 
 // Endpoint returns the broker's address for the listener of that name.

@@ -19,8 +19,8 @@ const (
 // Resource is what settings belong to: a topic or a group by name, a broker by its id in
 // decimal, or every broker where a broker's name is empty.
 type Resource struct {
-	Type ResourceType
-	Name string
+	Type ResourceType `json:"Type"`
+	Name string       `json:"Name"`
 }
 
 // TopicResource is the topic of that name.

@@ -28,9 +28,9 @@ func (p RestorePhase) String() string {
 
 // Origin identifies a restore point together with the object store and archive that hold it.
 type Origin struct {
-	Store   string // Store is the store's name in the brokers' configuration files. It is empty for the store in archive.url.
-	Archive string
-	Point   PointID
+	Store   string  `json:"Store"` // Store is the store's name in the brokers' configuration files. It is empty for the store in archive.url.
+	Archive string  `json:"Archive"`
+	Point   PointID `json:"Point"`
 }
 
 // Restore is the metadata record of a restore of topics from a restore point. While it runs, the topics are mirrors

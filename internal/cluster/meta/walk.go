@@ -33,26 +33,28 @@ const (
 // Walk is the metadata record of an archive verification pass's progress, from which a new controller can resume.
 // It replaces the record of the same kind.
 type Walk struct {
-	Of    WalkKind
-	Stage WalkStage
+	Of    WalkKind  `json:"Of"`
+	Stage WalkStage `json:"Stage"`
 	// Began is when the latest scrub began or, for ReadBack, when the first pass began.
-	Began kafka.Timestamp
+	Began kafka.Timestamp `json:"Began"`
 	// Proven and Ended are the start and end times of the last complete scrub, or 0 if none has completed.
-	Proven, Ended kafka.Timestamp
+	Proven kafka.Timestamp `json:"Proven"`
+	Ended  kafka.Timestamp `json:"Ended"`
 
-	Point PointID
+	Point PointID `json:"Point"`
 	// Next marks the progress within the restore point: all partitions below Next have been read, except those in
 	// Open.
-	Next kafka.TopicIDPartition
-	Open []Place
+	Next kafka.TopicIDPartition `json:"Next"`
+	Open []Place                `json:"Open"`
 	// Bytes is how much of the restore point has been read, out of Total bytes.
-	Bytes, Total int64
+	Bytes int64 `json:"Bytes"`
+	Total int64 `json:"Total"`
 }
 
 // WalkCursor is the offset at which the verification of a partly read partition resumes.
 type Place struct {
-	ID     kafka.TopicIDPartition
-	Offset kafka.Offset
+	ID     kafka.TopicIDPartition `json:"ID"`
+	Offset kafka.Offset           `json:"Offset"`
 }
 
 // WalkCursorsMax is the maximum length of Walk.Open.

@@ -33,35 +33,36 @@ type Replica struct {
 
 // Disk is a broker's report about its data directory. Brokers send it to each other as JSON.
 type Disk struct {
-	Free, Total int64
-	Full        bool // Full is true if the broker refuses writes for lack of space.
+	Free  int64 `json:"Free"`
+	Total int64 `json:"Total"`
+	Full  bool  `json:"Full"` // Full is true if the broker refuses writes for lack of space.
 	// Wanted is the number of free bytes at which a full disk accepts writes again. An older broker reports 0.
-	Wanted     int64
-	LacksFiles bool // LacksFiles is true if the limit on open files prevents the broker from opening some logs.
+	Wanted     int64 `json:"Wanted"`
+	LacksFiles bool  `json:"LacksFiles"` // LacksFiles is true if the limit on open files prevents the broker from opening some logs.
 	// Applied is the metadata offset that the broker had applied to its logs before it made the report.
-	Applied kafka.Offset
-	Topics  []TopicSizes // Topics holds the replica sizes. It is set only if sizes were requested.
+	Applied kafka.Offset `json:"Applied"`
+	Topics  []TopicSizes `json:"Topics"` // Topics holds the replica sizes. It is set only if sizes were requested.
 	// Corrupt lists the partitions with unreadable records that the broker has not repaired. It is set only if
 	// replica sizes were requested.
-	Corrupt []kafka.TopicIDPartition
+	Corrupt []kafka.TopicIDPartition `json:"Corrupt"`
 	// Unverified lists the partitions that may be damaged: the log cannot be opened, or it was corrupt before the
 	// broker started and has not been read again. It is set only if replica sizes were requested.
-	Doubted []kafka.TopicIDPartition `json:",omitempty"`
+	Doubted []kafka.TopicIDPartition `json:"Doubted,omitempty"`
 	// RetainedReplicas lists the partitions whose replica was removed from this broker, but whose files the broker
 	// still retains.
-	Spares []kafka.TopicIDPartition `json:",omitempty"`
+	Spares []kafka.TopicIDPartition `json:"Spares,omitempty"`
 	// Strays is the number of stray log directories, which an operator must inspect.
-	Strays int `json:",omitempty"`
+	Strays int `json:"Strays,omitempty"`
 	// OldCopies maps each directory that a replica set aside, before it started again with an empty log, to its
 	// partition.
-	OldCopies map[string]kafka.TopicIDPartition `json:",omitempty"`
+	OldCopies map[string]kafka.TopicIDPartition `json:"OldCopies,omitempty"`
 }
 
 // TopicSizes holds the sizes, in bytes, of a topic's replicas on one broker.
 type TopicSizes struct {
-	ID         kafka.TopicID
-	Partitions []kafka.PartitionIndex
-	Bytes      []int64
+	ID         kafka.TopicID          `json:"ID"`
+	Partitions []kafka.PartitionIndex `json:"Partitions"`
+	Bytes      []int64                `json:"Bytes"`
 }
 
 // RetainedCount returns the number of removed replicas and old copies whose files the broker still has. A

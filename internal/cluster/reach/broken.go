@@ -9,7 +9,10 @@ import (
 )
 
 // Pair identifies the link between two brokers by their ids, the smaller id first.
-type Pair struct{ Low, High kafka.BrokerID }
+type Pair struct {
+	Low  kafka.BrokerID `json:"Low"`
+	High kafka.BrokerID `json:"High"`
+}
 
 // PairOf returns the Pair of two brokers, which may be given in any order.
 func PairOf(a, b kafka.BrokerID) Pair { return Pair{Low: min(a, b), High: max(a, b)} }

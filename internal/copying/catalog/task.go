@@ -53,7 +53,10 @@ func (l Log) mustBeginAnew(m *meta.Manifest) bool {
 
 // UploadTarget is what a restore point needs of a partition's manifest: all records below End, and no records below
 // Start. Start may predate a forced recovery, so records that the log still has are kept regardless.
-type Want struct{ Start, End kafka.Offset }
+type Want struct {
+	Start kafka.Offset `json:"Start"`
+	End   kafka.Offset `json:"End"`
+}
 
 // Action is what an upload task does to a partition's manifest.
 type Action uint8

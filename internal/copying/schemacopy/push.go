@@ -258,7 +258,9 @@ func (p *Push) register(ctx context.Context, at place, v schema.Version) error {
 	if p.there[at].ID != 0 {
 		return nil
 	}
-	var got struct{ ID schema.ID }
+	var got struct {
+		ID schema.ID `json:"ID"`
+	}
 	if err := p.to.Do(ctx, http.MethodPost, routeOf("/subjects", at.subject)+"/versions", body, &got); err != nil {
 		return fmt.Errorf("register id %d: %w", x.ID, err)
 	}

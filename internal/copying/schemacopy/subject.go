@@ -141,7 +141,9 @@ var foreignSettings = []string{"defaultRuleSet", "overrideRuleSet", "defaultMeta
 
 func (ask Registry) readSettings(ctx context.Context, l *listing) error {
 	var config map[string]any
-	var mode struct{ Mode schema.Mode }
+	var mode struct {
+		Mode schema.Mode `json:"Mode"`
+	}
 	if err := ask.getIfAny(ctx, routeOf("/config", l.name), &config); err != nil {
 		return err
 	}

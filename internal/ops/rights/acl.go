@@ -95,7 +95,7 @@ type ACLRow struct {
 	Result     string `json:"result,omitempty"` // created, exists, deleted, would-..., failed
 	Error      string `json:"error,omitempty"`
 	// Shown is the name as people write it.
-	Shown string
+	Shown string `json:"Shown"`
 }
 
 // ACLWord is one of Kafka's names as a flag takes it.

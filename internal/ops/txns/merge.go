@@ -41,7 +41,7 @@ type Transaction struct {
 	places map[place]*Partition
 	number int64 // its coordinator's; 0: unknown
 	// Behind says that its coordinator is in doubt about another transaction of the same producer epoch.
-	Behind bool
+	Behind bool `json:"Behind"`
 }
 
 // Partition is one that a transaction has joined.
@@ -61,7 +61,7 @@ type Partition struct {
 	// Ended is nil unless FindMarkers has looked there.
 	Ended *Ended `json:"ended,omitempty"`
 
-	Joined bool // its coordinator lists it
+	Joined bool `json:"Joined"` // its coordinator lists it
 }
 
 type place struct {

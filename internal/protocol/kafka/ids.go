@@ -89,8 +89,8 @@ func (d DirectoryID) String() string { return UUID(d).String() }
 
 // TopicPartition names a partition by the topic's name.
 type TopicPartition struct {
-	Topic     string
-	Partition PartitionIndex
+	Topic     string         `json:"Topic"`
+	Partition PartitionIndex `json:"Partition"`
 }
 
 // String is the directory name that Kafka gives the partition: topic-0.
@@ -99,8 +99,8 @@ func (tp TopicPartition) String() string { return fmt.Sprintf("%s-%d", tp.Topic,
 // TopicIDPartition names a partition by the topic's id, which a deletion and
 // re-creation of the topic changes.
 type TopicIDPartition struct {
-	TopicID   TopicID
-	Partition PartitionIndex
+	TopicID   TopicID        `json:"TopicID"`
+	Partition PartitionIndex `json:"Partition"`
 }
 
 // String is the id's text and the index.

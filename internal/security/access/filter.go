@@ -10,13 +10,13 @@ import (
 
 // Filter chooses rules. Nil texts and the values called Any choose every one.
 type Filter struct {
-	Resource   Resource
-	Pattern    Pattern
-	Name       *string
-	Principal  *kafka.Principal
-	Host       *string
-	Operation  Operation
-	Permission Permission
+	Resource   Resource         `json:"Resource"`
+	Pattern    Pattern          `json:"Pattern"`
+	Name       *string          `json:"Name"`
+	Principal  *kafka.Principal `json:"Principal"`
+	Host       *string          `json:"Host"`
+	Operation  Operation        `json:"Operation"`
+	Permission Permission       `json:"Permission"`
 }
 
 // Everything chooses every rule.

@@ -77,13 +77,13 @@ const (
 
 // Rule allows or denies one operation on the resources that it names.
 type Rule struct {
-	Resource   Resource
-	Pattern    Pattern // Literal or Prefixed
-	Name       string
-	Principal  kafka.Principal // with its type: User:alice
-	Host       string          // an address, a network, or Wildcard
-	Operation  Operation
-	Permission Permission
+	Resource   Resource        `json:"Resource"`
+	Pattern    Pattern         `json:"Pattern"` // Literal or Prefixed
+	Name       string          `json:"Name"`
+	Principal  kafka.Principal `json:"Principal"` // with its type: User:alice
+	Host       string          `json:"Host"`      // an address, a network, or Wildcard
+	Operation  Operation       `json:"Operation"`
+	Permission Permission      `json:"Permission"`
 }
 
 // String is one line.

@@ -19,8 +19,8 @@ const (
 
 // Name is a user, a client id or an address that a quota is for.
 type Name struct {
-	Scope Scope
-	Text  string // of Named
+	Scope Scope  `json:"Scope"`
+	Text  string `json:"Text"` // of Named
 }
 
 // Everybody is the default.
@@ -30,7 +30,11 @@ func Everybody() Name { return Name{Scope: Default} }
 func Only(text string) Name { return Name{Scope: Named, Text: text} }
 
 // Entity is whom a quota is for: a user, a client id, both together, or an address.
-type Entity struct{ User, ClientID, IP Name }
+type Entity struct {
+	User     Name `json:"User"`
+	ClientID Name `json:"ClientID"`
+	IP       Name `json:"IP"`
+}
 
 // The names of the parts in Kafka's protocol.
 const (

@@ -88,7 +88,9 @@ func latestWithMetadata(ctx context.Context, r *request) (any, error) {
 		return nil, err
 	}
 	for _, v := range slices.Backward(r.Versions(subject, r.scope())) {
-		var metadata struct{ Properties map[string]string }
+		var metadata struct {
+			Properties map[string]string `json:"Properties"`
+		}
 		if x := r.Schema(v.ID); x == nil || json.Unmarshal(x.Metadata, &metadata) != nil {
 			continue
 		}

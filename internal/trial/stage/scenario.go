@@ -14,8 +14,8 @@ type Scenario struct {
 	Title   string `json:"title"`
 	Summary string `json:"summary"`
 	// Loses says how it should end: with acknowledged records lost, or with none.
-	Loses bool `json:"loses"`
-	Setup setup
+	Loses bool  `json:"loses"`
+	Setup setup `json:"Setup"`
 	steps []step
 }
 
