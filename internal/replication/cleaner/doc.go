@@ -1,7 +1,7 @@
 // Package compactionsvc runs log compaction in a broker. It finds the replicas that are due, reads their logs,
 // writes the retained records to new segments, verifies the result, and swaps the new segments in. Every replica
-// compacts its own log. The broker registers replicas with Cleaner.Watch, and the simulation drives a Round
-// directly.
+// compacts its own log. A broker process registers its replicas with Cleaner.Watch, and the simulation drives a
+// Round directly.
 //
 // The package makes no decision about individual records. Package compaction decides when a round is due, which
 // records stay and whether the result is correct. Package log makes the segment swap durable.
