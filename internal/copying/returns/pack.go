@@ -6,20 +6,22 @@ import (
 )
 
 const (
-	// packMax bounds the records of a batch that has several.
+	// packMax limits the uncompressed size of a batch that holds more than one record.
 	packMax = 512 << 10
-	// The most that the format adds to a record, and to each of its headers.
+	// These are the most bytes that the batch format adds to a record, and to each of its headers.
 	recordOverhead, headerOverhead = 36, 10
 )
 
-// Batch is records for the source, which has to give the first of them the offset At.
+// Batch is an encoded record batch to produce to the source. The source must assign the offset At to its first
+// record.
 type Batch struct {
 	Bytes []byte
 	At    kafka.Offset
 	Count int
 }
 
-// packBytes leaves room, because a codec can make records larger.
+// packBytes returns the target size of a batch. It is at most half of the source's limit, because compression can
+// make records larger.
 func (l Limits) packBytes() int { return int(min(l.BatchBytes/2, packMax)) }
 
 func sizeOf(x Record) int {
@@ -30,7 +32,8 @@ func sizeOf(x Record) int {
 	return size
 }
 
-// optionsFor keeps the codec of a record, without which it may not fit.
+// optionsFor returns the batch options for a record. Unless the source topic sets a codec, the record keeps its
+// original codec, without which it might be too large.
 func (l Limits) optionsFor(x Record) record.Options {
 	if l.Codec != nil {
 		return record.Options{Compression: record.Compression{Codec: *l.Codec}}
@@ -38,7 +41,8 @@ func (l Limits) optionsFor(x Record) record.Options {
 	return record.Options{Compression: record.Compression{Codec: x.Codec}}
 }
 
-// sizeAlone is that of a batch with only this record; 0 where that fits with ease.
+// sizeAlone returns the size of a batch that holds only the record x. It returns 0, without building the batch, if
+// the record is clearly small enough.
 func (l Limits) sizeAlone(x Record) (int64, error) {
 	if record.HeaderSize+sizeOf(x) <= l.packBytes() {
 		return 0, nil
@@ -49,8 +53,8 @@ func (l Limits) sizeAlone(x Record) (int64, error) {
 	return int64(len(built)), err
 }
 
-// Send hands the records from a place on that the source lacks to write, batch by batch. It returns the place up to which the
-// source is known to have them, also with an error.
+// Send packs the records that the source lacks, starting at the cursor `from`, into batches and passes each batch
+// to `write`. It returns the cursor up to which the source is known to have the records, also after an error.
 func (p Partition) Send(from Place, l Limits, write func(Batch) error) (Place, error) {
 	b, reached, packed := record.NewBuilder(record.Options{}), from, from
 	flush := func() error {
@@ -71,7 +75,8 @@ func (p Partition) Send(from Place, l Limits, write func(Batch) error) (Place, e
 	err := p.Walk(from, func(x Record) error {
 		behind := Place{Here: x.Offset + 1, There: x.There + 1, Epoch: reached.Epoch}
 		if x.IsPresent {
-			behind.Epoch = x.Epoch // an earlier version has used 0
+			// Continue in the producer epoch of the source's batch, because an older version wrote with epoch 0.
+			behind.Epoch = x.Epoch
 			reached = behind
 			return nil
 		}

@@ -12,43 +12,51 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// Side is a partition in one cluster.
+// Side is a partition's log in one cluster: its offset range and a way to read it.
 type Side struct {
-	Start, End kafka.Offset // here, End is the last stable offset
-	Fetch      Fetch        // here, with read_committed
+	Start, End kafka.Offset // for the local cluster, End is the last stable offset
+	Fetch      Fetch        // uses read_committed for the local cluster
 }
 
-// Partition is one that was promoted, or added since.
+// Partition is a partition of a promoted topic, as it exists in this cluster and at the source. It may have been
+// added after the promotion.
 type Partition struct {
-	// Base is where the source had ended at the promotion, and First the lowest offset that a producer here could get.
+	// Base is the source's end offset at the promotion. First is the lowest offset that a local producer could get
+	// after the promotion.
 	Base, First kafka.Offset
 	Here, There Side
-	// Producer is that of all runs; NoProducerID before the first.
+	// Producer is the producer id with which every run of the failback writes to the source. It is NoProducerID
+	// before the first run.
 	Producer kafka.ProducerID
 }
 
-// Place is an offset here, and the one at the source that gets the first committed record from there on.
+// Cursor is a position in a failback: a local offset (Here), and the source offset (There) that the first committed
+// record from Here on gets.
 type Place struct {
 	Here, There kafka.Offset
-	// Epoch is the producer's, in the batch that ends there. Sequence numbers go on only within one epoch.
+	// Epoch is the producer epoch of the source's batch that ends at There. Sequence numbers continue only within
+	// one epoch.
 	Epoch kafka.ProducerEpoch
 }
 
-// firstEpoch is one that no client has. A source that returns with an older disk can give the producer id to a client, and would
-// acknowledge and drop that client's first batch as a duplicate of ours. With this epoch it refuses the batch.
+// firstEpoch is the producer epoch with which a failback starts, chosen so high that no client has it. A source
+// that comes back with an older disk can give the failback's producer id to a client. With the same epoch, the
+// source would acknowledge and drop that client's first batch as a duplicate. With this epoch, it rejects the
+// batch.
 const firstEpoch kafka.ProducerEpoch = 30_000
 
-// Beginning is the place of the promotion.
+// Beginning returns the cursor at the promotion, where a failback starts.
 func (p Partition) Beginning() Place { return Place{p.First, p.Base, firstEpoch} }
 
-// Record is a committed record since the promotion.
+// Record is a committed local record that was written after the promotion. There is the offset that it gets at the
+// source.
 type Record struct {
 	record.Record
 	There     kafka.Offset
-	IsPresent bool                // the source has it
-	Epoch     kafka.ProducerEpoch // of the source's batch, if it is present
+	IsPresent bool                // true if the source already has the record
+	Epoch     kafka.ProducerEpoch // producer epoch of the source's batch, if IsPresent
 	Codec     record.Codec
-	Bytes     int // its share of the batch that it is stored in
+	Bytes     int // the record's share of the size of its local batch
 }
 
 func (p Partition) sequenceAt(there kafka.Offset) kafka.Sequence {
@@ -67,7 +75,8 @@ func written(at kafka.Offset) error {
 	return source.Errorf(Written, "somebody else has written at the source since the promotion, at offset %d or just before", at)
 }
 
-// checkEnds judges by the offsets alone.
+// checkEnds returns an error if the start and end offsets of the two logs alone rule out a failback from the cursor
+// `from`.
 func (p Partition) checkEnds(from Place) error {
 	switch {
 	case p.There.End < p.Base:
@@ -84,7 +93,8 @@ func (p Partition) checkEnds(from Place) error {
 	return nil
 }
 
-// Walk visits the committed records from a place on, in order. It compares those that the source has.
+// Walk calls `visit` for each committed local record from the cursor `from` on, in order. Records that the source
+// already has are compared with the source's records first.
 func (p Partition) Walk(from Place, visit func(Record) error) error {
 	if err := p.checkEnds(from); err != nil {
 		return err
@@ -100,7 +110,9 @@ func (p Partition) Walk(from Place, visit func(Record) error) error {
 			return written(there)
 		case !more:
 			return nil
-		case b.BaseOffset > due, int64(b.Count) <= int64(b.LastOffsetDelta) && !b.IsGap(): // the loss ledger has a gap's records
+		// Missing offsets mean that records were removed. A gap batch is exempt, because the loss ledger already
+		// records its offsets as lost.
+		case b.BaseOffset > due, int64(b.Count) <= int64(b.LastOffsetDelta) && !b.IsGap():
 			return removed(due)
 		}
 		records, err := recordsOf(b, due, p.Here.End)
@@ -121,18 +133,20 @@ func (p Partition) Walk(from Place, visit func(Record) error) error {
 	}
 }
 
-// tail is what the source has behind the promotion.
+// sourceTail reads the records that the source has after the promotion's end offset.
 type tail struct {
 	of  Partition
 	log log
-	// The offsets below proven were written by a way back. records are those of them that are left, and not compared yet.
+	// The source's offsets below `proven` are known to have been written by a failback. `records` holds the records
+	// at those offsets that still exist and have not been compared yet.
 	proven     kafka.Offset
 	records    []record.Record
-	isRestamps bool // the source has given them its own time
+	isRestamps bool // true if the source replaced the timestamps (LogAppendTime)
 	epoch      kafka.ProducerEpoch
 }
 
-// compare accepts a record that compaction has removed at the source, if the sequence number of a later batch counts it.
+// compare checks that the source's record at x.There equals the local record x. A record that compaction has
+// removed at the source is accepted if the sequence number of a later batch accounts for it.
 func (t *tail) compare(x *Record) error {
 	for x.IsPresent && t.proven <= x.There {
 		if err := t.read(x.There); err != nil {
@@ -180,11 +194,11 @@ func isSame(a, b record.Record) bool {
 
 func isSameBytes(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }
 
-// anchorSpan is how many offsets below the promotion are compared.
+// anchorSpan is how many offsets just below the promotion's end are compared between the two clusters.
 const anchorSpan = 16
 
-// CheckAnchor compares the last records from before the promotion that both sides still have. A source that has lost records and
-// taken as many others has the same end.
+// CheckAnchor compares the last records from before the promotion that both clusters still have. Equal end offsets
+// are not enough, because the source may have lost records and accepted just as many new ones.
 func (p Partition) CheckAnchor() error {
 	from := max(p.Here.Start, p.There.Start, p.Base-anchorSpan)
 	if from >= min(p.Base, p.There.End) {
@@ -203,7 +217,7 @@ func (p Partition) CheckAnchor() error {
 	return err
 }
 
-// recordsIn are those of one fetch in [from, end).
+// recordsIn returns the committed records in [from, end) that a single fetch from s yields.
 func recordsIn(s Side, from, end kafka.Offset) (list []record.Record, _ error) {
 	f, err := s.Fetch(from)
 	if err != nil {
@@ -225,7 +239,8 @@ func recordsIn(s Side, from, end kafka.Offset) (list []record.Record, _ error) {
 	return list, nil
 }
 
-// FirstOnlyHere is the first record from an offset on that the source has deleted and this cluster has; NoOffset: there is none.
+// FirstOnlyHere returns the first offset at or after `from` whose record this cluster has and the source has
+// deleted, or NoOffset if there is none.
 func (p Partition) FirstOnlyHere(from kafka.Offset) (kafka.Offset, error) {
 	here := log{fetch: p.Here.Fetch, next: max(from, p.Here.Start), end: min(p.There.Start, p.Base), gone: func(at kafka.Offset) error {
 		return source.Errorf(source.Failed, "offset %d has just been deleted here", at)
@@ -245,17 +260,18 @@ func (p Partition) FirstOnlyHere(from kafka.Offset) (kafka.Offset, error) {
 	}
 }
 
-// Survey is what a walk over a whole partition has found.
+// Survey is the result of comparing a whole partition with the source before a failback writes to it.
 type Survey struct {
 	Tally
-	// Matches has the source's offset for each offset here that was asked for.
+	// Matches maps each requested local offset to the corresponding offset at the source.
 	Matches map[kafka.Offset]kafka.Offset
-	// End is that of the records which are present.
+	// End says where the records that the source already has end.
 	End End
 }
 
-// Survey compares all that the source has, counts the rest, and finds the places of some offsets here. After an error, Present
-// counts the records that were found at the source before it.
+// Survey compares all records that the source already has, counts the remaining records, and translates the given
+// local offsets to source offsets. After an error, the result's Present counts the records that were found at the
+// source before the error.
 func (p Partition) Survey(l Limits, offsets []kafka.Offset) (Survey, error) {
 	s := Survey{Matches: map[kafka.Offset]kafka.Offset{}}
 	offsets = slices.Sorted(slices.Values(offsets))
@@ -281,7 +297,8 @@ func (p Partition) Survey(l Limits, offsets []kafka.Offset) (Survey, error) {
 
 var errNotPresent = errors.New("the source's records end here")
 
-// Present is the End of the records that the source is found to have. After an error, it is that of those before it.
+// Present returns the End of the failed-back records that the source is found to have. After an error, the End
+// covers the records verified before the error.
 func (p Partition) Present() (End, error) {
 	var last *Record
 	err := p.Walk(p.Beginning(), func(x Record) error {

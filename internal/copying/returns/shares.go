@@ -7,7 +7,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// awaited are the topics that a share group reads here and not at the source, and gets no offset in.
+// missingSubscriptions returns the topics that a share group reads in this cluster but not at the source, and in
+// which it gets no offset.
 func awaited(here, there source.Group, given []Offset) (topics []string) {
 	has := map[string]bool{}
 	for _, x := range given {
@@ -21,7 +22,7 @@ func awaited(here, there source.Group, given []Offset) (topics []string) {
 	return topics
 }
 
-// Queues are the topics that the share groups among the moves read, each once.
+// ShareTopics returns the sorted, distinct topics that the share groups among the given resets read.
 func (g Groups) Queues(moves []Move) (topics []string) {
 	here := byName(g.Here)
 	for _, m := range moves {
@@ -30,9 +31,10 @@ func (g Groups) Queues(moves []Move) (topics []string) {
 	return slices.Compact(slices.Sorted(slices.Values(topics)))
 }
 
-// AddStarts has the share groups begin at the source's log start wherever they would have no offset there. Here they read a partition
-// that comes later from its start, and at the source they would take it for one that was there before them, and begin at "latest".
-// starts are those of the Queues that the source has.
+// AddStarts makes share groups start at the source's log start offset in every partition where they would have no
+// offset there. In this cluster a share group reads a newly added partition from its start, but the source would
+// treat the partition as older than the group and start at "latest". `starts` holds the source's log start offsets
+// for the topics from ShareTopics.
 func (g Groups) AddStarts(moves []Move, starts source.Offsets) {
 	here, there := byName(g.Here), byName(g.There)
 	for i := range moves {

@@ -1,10 +1,13 @@
-// Package rounds is the order in which a standby copies the offsets of groups. It is pure.
+// Package mirrorrounds is the state machine of a sync round, in which a standby link copies the committed offsets
+// of the source's groups. The package is pure. Package mirrorsvc drives it on the active controller.
 //
 // # Invariants
 //
-//  1. The offsets are read before the ends, and committed only when the ends are reached here. So no group is ahead of
-//     its results: what a job wrote before it committed an offset lies below the ends.
-//  2. A round that has ended vouches for all that the source had committed when it began, but for what it lists.
+//  1. Committed offsets are read before the source's high watermarks, and are committed locally only when the
+//     mirrors have reached those high watermarks. So no group is ahead of its output: whatever an application wrote
+//     before it committed an offset has been copied.
+//  2. After a round has ended, the standby has everything that the source had committed when the round began,
+//     except for the items that the round lists.
 package rounds
 
 import (
@@ -16,52 +19,58 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Step is what a round needs next.
+// Step is the next action that a sync round needs from its caller.
 type Step uint8
 
-// The steps, in their order. AwaitEnds may go back to ReadEnds.
+// These are the steps of a sync round, in order. AwaitEnds may go back to ReadEnds.
 const (
-	ReadOffsets  Step = iota // the committed offsets of the source's groups; not only stable ones, for a busy job always has one pending
-	FollowTopics             // create the topics and partitions that the source has
-	ReadEnds                 // its high watermarks
+	// ReadOffsets reads the committed offsets of the source's groups. It does not require stable offsets, because a
+	// busy transactional application always has one pending.
+	ReadOffsets  Step = iota
+	FollowTopics      // create the topics and partitions that the source has
+	ReadEnds          // read the source's high watermarks
 	AwaitEnds
-	CopySchemas // a schema is registered before its first record is written, so the source now has all that the copies need
+	// CopySchemas copies the source's schemas. A schema is registered before its first record is written, so at
+	// this step the source has every schema that the copied records need.
+	CopySchemas
 	CommitOffsets
-	Ended // store when the round began
+	Ended // the caller stores the round's start time in the metadata
 )
 
-// answerWithin is how much later than it was asked a leader answers.
+// replyDelayMax is the assumed maximum delay between a progress request and a leader's reply.
 const answerWithin = 2 * time.Second
 
-// Topic is a mirror of the standby.
+// Topic is one mirror topic of the standby.
 type Topic struct {
 	Name       string
 	ID         kafka.TopicID
 	Partitions int
 }
 
-// Round is one. The zero value is at its first step. Each method but Step is for one step, and ends it.
+// Round is the state of one sync round. The zero value is at the first step. The caller performs the action that
+// Step returns, and then calls the method that finishes that step.
 type Round struct {
 	step           Step
 	groups         []source.Group
 	topics         []Topic
 	ends           source.Offsets
-	began          time.Time // before the offsets were read
-	wasInterrupted bool      // a partition has resumed since
-	readAt         time.Time // when the ends had been read
+	began          time.Time // a time before the committed offsets were read
+	wasInterrupted bool      // true if a partition has resumed copying since the round began
+	readAt         time.Time // a time after the source's high watermarks were read
 	seen           map[kafka.TopicIDPartition]*standing
 	listed         []mirrorcall.Note
 	limited        []mirrorcall.Note
-	// unchecked is where the records begin that the source may never have had.
+	// unchecked holds, per partition, the first offset of local records that could not be compared with the source,
+	// and that the source may never have had.
 	unchecked map[kafka.TopicIDPartition]kafka.Offset
 }
 
-// standing is a partition while the round waits for its end.
+// partitionWait is the state of one partition while the round waits for it to reach the source's high watermark.
 type standing struct {
 	epoch   kafka.LeaderEpoch
 	skipped int64
 	state   state
-	end     kafka.Offset // here, when it had reached the source's
+	end     kafka.Offset // the local high watermark when the partition had caught up
 }
 
 type state uint8
@@ -72,17 +81,18 @@ const (
 	leftOut
 )
 
-// Step is the one that is due.
+// Step returns the step that the caller must perform next.
 func (r *Round) Step() Step { return r.step }
 
-// Begin comes before the offsets are read.
+// Begin records the round's start time. Call it before reading the source's committed offsets.
 func (r *Round) Begin(now time.Time) { r.began = now }
 
-// WasInterrupted reports whether the source may have lost records since the offsets were read. Then Lower comes before Commits.
+// WasInterrupted reports whether the source may have lost records since the committed offsets were read. If so, the
+// caller must read the offsets again and call Lower before Commits.
 func (r *Round) WasInterrupted() bool { return r.wasInterrupted }
 
-// Lower limits the offsets to those that the source has now. A higher one may be of records that it has lost, and would skip
-// those that it has taken in their place.
+// Lower caps the round's committed offsets at the offsets that the source's groups have now. A higher offset may
+// refer to records that the source has lost, and the group would skip the records that replaced them.
 func (r *Round) Lower(now []source.Group) {
 	type place struct {
 		group     string
@@ -106,26 +116,27 @@ func (r *Round) Lower(now []source.Group) {
 	}
 }
 
-// TookOffsets ends ReadOffsets.
+// SetOffsets finishes the ReadOffsets step with the source's groups and their committed offsets.
 func (r *Round) TookOffsets(groups []source.Group) { r.groups, r.step = groups, FollowTopics }
 
-// Followed ends FollowTopics, with the mirrors whose topics the source has.
+// SetTopics finishes the FollowTopics step with the mirrors whose topics exist at the source.
 func (r *Round) Followed(topics []Topic) { r.topics, r.step = topics, ReadEnds }
 
-// Groups are those that TookOffsets was told.
+// Groups returns the source's groups that were passed to SetOffsets.
 func (r *Round) Groups() []source.Group { return r.groups }
 
-// Topics are those that Followed was told.
+// Topics returns the mirrors that were passed to SetTopics.
 func (r *Round) Topics() []Topic { return r.topics }
 
-// TookEnds ends ReadEnds.
+// SetEnds finishes the ReadEnds step with the source's high watermarks.
 func (r *Round) TookEnds(ends source.Offsets, now time.Time) {
 	r.ends, r.readAt, r.step = ends, now, AwaitEnds
 	r.seen, r.listed = map[kafka.TopicIDPartition]*standing{}, nil
 }
 
-// Look is AwaitEnds, with what the leaders have said when they were asked at some time. It returns the partitions that are
-// behind, and goes on to another step if there is none or the ends have to be read again.
+// CheckProgress performs the AwaitEnds step with the progress that was requested from the leaders at askedAt. It
+// returns the partitions that the round still waits for. The round advances if there are none, and returns to
+// ReadEnds if the high watermarks must be read again.
 func (r *Round) Look(progress map[kafka.TopicIDPartition]mirrorcall.Progress, askedAt time.Time) (waitsFor []mirrorcall.Note) {
 	next := CopySchemas
 	for _, t := range r.topics {
@@ -149,7 +160,8 @@ func (r *Round) Look(progress map[kafka.TopicIDPartition]mirrorcall.Progress, as
 	return waitsFor
 }
 
-// judge says why the round waits for a partition, and whether the ends that it has may be of no use any more.
+// checkPartition returns why the round must still wait for a partition, or nil. `again` is true if the source's
+// high watermarks may be outdated and must be read again.
 func (r *Round) judge(topic string, id kafka.TopicIDPartition, p mirrorcall.Progress, askedAt time.Time) (why *source.Error, again bool) {
 	s := r.seen[id]
 	if s == nil && p.State != mirrorcall.Unknown {
@@ -168,7 +180,9 @@ func (r *Round) judge(topic string, id kafka.TopicIDPartition, p mirrorcall.Prog
 		return nil, false
 	case end == kafka.NoOffset:
 		return source.Errorf(source.NoLeader, "the source does not tell its end"), true
-	case p.Epoch != s.epoch || p.Skipped != s.skipped: // what was skipped is in the results of records beyond the ends
+	// Read the high watermarks again: the output for skipped records may lie beyond the high watermarks that were
+	// read.
+	case p.Epoch != s.epoch || p.Skipped != s.skipped:
 		return source.Errorf(source.Failed, "it has a new leader, or has skipped offsets"), true
 	case p.HasReached(end, askedAt.Sub(r.readAt)):
 		s.state, s.end = reached, p.End
@@ -180,7 +194,7 @@ func (r *Round) judge(topic string, id kafka.TopicIDPartition, p mirrorcall.Prog
 		}
 		return nil, false
 	case p.Trouble != nil:
-		return p.Trouble, true // the source may have a new leader, with a lower end
+		return p.Trouble, true // the source may have a new leader with a lower high watermark
 	case p.Withheld > 0 && p.SourceEnd >= end:
 		return source.Errorf(source.Failed, "the source sends no records from offset %d on", p.End), false
 	case p.Blocked > 0:
@@ -190,23 +204,26 @@ func (r *Round) judge(topic string, id kafka.TopicIDPartition, p mirrorcall.Prog
 	return source.Errorf(source.Failed, "%d offsets are left to copy", max(0, end-p.End)), hasShrunk
 }
 
-// IsLasting reports whether waiting would hold the other topics up for good.
+// IsPermanent reports whether a partition with this cause will not catch up by itself, so that waiting for it would
+// block the other topics forever.
 func IsLasting(c source.Cause) bool {
 	return c == source.Diverged || c == source.Missing || c == source.Recreated
 }
 
-// TookSchemas ends CopySchemas. gap is why an id may be missing, or nil.
+// SetSchemaGap finishes the CopySchemas step. `gap` is the reason why a schema id may be missing locally, or nil.
 func (r *Round) TookSchemas(gap *source.Error) {
 	if r.step = CommitOffsets; gap != nil {
 		r.listed = append(r.listed, mirrorcall.Note{Topic: kafka.SchemasTopic, Partition: -1, Error: *gap})
 	}
 }
 
-// KeepBelow comes before Commits, with the first unchecked offset of each partition that has one. No group passes it.
+// KeepBelow sets, per partition, the first offset whose record could not be compared with the source. Commits
+// raises no group beyond that offset. Call KeepBelow before Commits.
 func (r *Round) KeepBelow(unchecked map[kafka.TopicIDPartition]kafka.Offset) { r.unchecked = unchecked }
 
-// Commits is CommitOffsets: the offsets that were read, for the partitions that have reached their ends. None lies beyond
-// our end, where it would reset its consumer.
+// Commits performs the CommitOffsets step. It returns the offsets to commit, for the partitions that have caught
+// up. Each offset is capped at the local high watermark, because a higher offset would be out of range and reset
+// the consumer.
 func (r *Round) Commits() (groups []source.Group) {
 	ids := map[string]kafka.TopicID{}
 	for _, t := range r.topics {
@@ -229,11 +246,13 @@ func (r *Round) Commits() (groups []source.Group) {
 	return groups
 }
 
-// Listed are the partitions and groups that the round does not vouch for.
+// Listed returns the partitions and groups that the round has not copied completely.
 func (r *Round) Listed() []mirrorcall.Note { return r.listed }
 
 func (r *Round) limit(group string, c source.Commit, id kafka.TopicIDPartition, end kafka.Offset) kafka.Offset {
-	if from, has := r.unchecked[id]; has && from < min(end, c.Offset) { // it would repeat more than the window says
+	// List the group as left out, because after a failover it would repeat more records than the replication lag
+	// says.
+	if from, has := r.unchecked[id]; has && from < min(end, c.Offset) {
 		why := source.Errorf(mirrorcall.UncheckedRecords, "it stays at offset %d of %s-%d, in front of unchecked records", from, c.Topic,
 			c.Partition)
 		r.listed = append(r.listed, mirrorcall.Note{Group: group, Partition: -1, Error: *why})
@@ -246,5 +265,5 @@ func (r *Round) limit(group string, c source.Commit, id kafka.TopicIDPartition, 
 	return min(c.Offset, end)
 }
 
-// Limited are the offsets that Commits has lowered.
+// Limited returns a note for each offset that Commits has lowered to the local high watermark.
 func (r *Round) Limited() []mirrorcall.Note { return r.limited }

@@ -2,17 +2,22 @@ package rounds
 
 import "holdfast/internal/protocol/kafka"
 
-// Trim is how far a partition of a standby may follow the start of its source. Kafka Streams purges to 1,000 once it has
-// committed that; while our copy of its offset is 900, the results of those 100 records are only at the source. So a start
-// counts when a round has ended that began after it was seen. The zero value allows nothing.
+// Trim decides how far a standby's partition may follow the source's log start offset. A new start offset is
+// allowed only after a sync round has ended that began after the offset was seen. The zero value allows no
+// trimming.
+//
+// For example, Kafka Streams purges a repartition topic up to offset 1,000 once it has committed that offset. While
+// the copied committed offset is still 900, the output for those 100 records may exist only at the source, so the
+// standby must keep them.
 type Trim struct {
 	allowed kafka.Offset
 	seen    kafka.Offset
-	after   int64 // rounds had ended when it was seen
+	after   int64 // number of finished rounds when `seen` was observed
 }
 
-// Allowed takes the source's start, and the number of ended rounds in metadata that is newer than that start. The next round
-// may have begun already, so it takes two.
+// Allowed returns the offset up to which the partition may be trimmed. `start` is the source's log start offset,
+// and `rounds` is the number of finished sync rounds in metadata that is newer than `start`. Two more rounds must
+// finish, because the next round may already have begun.
 func (t *Trim) Allowed(start kafka.Offset, rounds int64) kafka.Offset {
 	if rounds >= t.after+2 {
 		t.allowed = t.seen

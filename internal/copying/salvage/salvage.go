@@ -1,10 +1,13 @@
-// Package salvage decides which of the records that a source took after a promotion are appended here. It is pure.
+// Package mirrorsalvage decides which late records are appended to a promoted topic. Late records are records that
+// the source accepted after the promotion. The package is pure. Package mirrorsvc calls it on the partition's
+// leader.
 //
 // # Invariants
 //
-//  1. Records are saved in their order, and one that is here already is not saved again.
-//  2. In a compacted topic, a key that a client has written or deleted here since the promotion is not touched. Clocks of
-//     two sites cannot tell which write was meant to be the last. What a way back has returned is older than any late record.
+//  1. Late records are saved in their original order, and a record that already exists locally is not saved again.
+//  2. In a compacted topic, a key that a client has written or deleted locally since the promotion is not touched,
+//     because the clocks of two sites cannot show which write was meant to be last. A local record that a failback
+//     wrote to the source is older than any late record.
 package salvage
 
 import (
@@ -20,47 +23,51 @@ import (
 	"holdfast/internal/protocol/record"
 )
 
-// Header marks a saved record. Its value is the partition and the offset at the source, such as orders-2@2000.
+// Header is the key of the record header that marks a saved late record. Its value is the partition and the offset
+// at the source, such as orders-2@2000.
 const Header = "__mirror.saved.from"
 
-// placeHeader comes before it in a compacted topic, with Target.Rewinds and the record's offset here, such as 0@2417. A client
-// that writes a record back with its headers gets another offset.
+// localOffsetHeader is the key of a second header that saved records get in a compacted topic, just before Header.
+// Its value is Target.Rewinds and the record's local offset, such as 0@2417. This exposes a copy that a client
+// writes back with the same headers, because the copy has another offset.
 const placeHeader = "__mirror.saved.as"
 
 const (
-	// pieceBytes is how much of the records a Piece holds, and one batch more.
+	// chunkBytes limits the memory for the records of a Chunk. The limit may be exceeded by one batch.
 	pieceBytes = 8 << 20
-	// recordBytes is what a record takes in memory besides its key, value and headers.
+	// recordBytes is the estimated memory of a record, apart from its key, value and headers.
 	recordBytes = 150
 	batchBytes  = 256 << 10
 )
 
-// Target is the partition here.
+// Target describes the local partition into which late records are saved.
 type Target struct {
 	Partition  kafka.TopicPartition
-	Promoted   kafka.Offset // records from here on are those of its own clients
-	IsKeyed    bool         // it is compacted
-	Rewinds    int64        // see meta.LossRanges
-	KeepsTimes bool         // a saved record has its own timestamp
-	// Returner is the producer with which a way back has written records of this partition to the source; nil: none has.
-	// A source that returns with an older disk gives that id to others, so it only tells which records to look for here.
+	Promoted   kafka.Offset // local clients wrote the records from this offset on
+	IsKeyed    bool         // true if the topic is compacted
+	Rewinds    int64        // how often the source has begun to reuse late offsets
+	KeepsTimes bool         // true if a saved record keeps its timestamp (CreateTime)
+	// FailbackProducer is the producer id with which a failback wrote this partition's records to the source, or
+	// nil if there was no failback. A source that comes back with an older disk can give that id to other
+	// producers, so the id only says which records to look for locally.
 	Returner *kafka.ProducerID
-	Returned kafka.Offset // the records here below it have gone back
+	Returned kafka.Offset // local records below this offset have been failed back
 }
 
-// Piece is the first late records of a range.
+// Chunk holds the first late records of an offset range in memory while they are being saved.
 type Piece struct {
 	Target
-	From, To kafka.Offset // at the source
-	// Saved counts the records that were appended, and Present those that were here already.
+	From, To kafka.Offset // the chunk's offsets [From, To) at the source
+	// Saved counts the records that were appended. Present counts the records that already existed locally.
 	Saved, Present int
-	// Superseded are the offsets of records whose keys have a newer state here.
+	// Superseded holds the source offsets of records that are not saved because their keys have a newer value or
+	// tombstone locally.
 	Superseded []kafka.Offset
 
 	records []late
 	byKey   map[string][]int
-	bySum   map[uint64][]int // those of the Returner
-	next    int              // the first that no batch has taken
+	bySum   map[uint64][]int // indexes of FailbackProducer's records, by record hash
+	next    int              // index of the first record that has not been appended yet
 }
 
 type late struct {
@@ -68,7 +75,8 @@ type late struct {
 	isDue, isOfReturner bool
 }
 
-// NewPiece takes the committed records of an answer in [from, to). Its To is from if no batch has arrived.
+// NewChunk collects the committed records in [from, to) of a fetch response, up to chunkBytes. The chunk's To
+// equals `from` if the response has no batch.
 func NewPiece(t Target, f source.Fetched, from, to kafka.Offset) (*Piece, *source.Error) {
 	p, size := &Piece{Target: t, From: from, byKey: map[string][]int{}, bySum: map[uint64][]int{}}, 0
 	returned := t.returnedIn(f)
@@ -95,7 +103,8 @@ func NewPiece(t Target, f source.Fetched, from, to kafka.Offset) (*Piece, *sourc
 	return p, err
 }
 
-// returnedIn are the batches that may have come from here. One that cannot be read ends the piece, too.
+// failbackBatches returns the headers of the fetched batches that a failback may have written. An unreadable batch
+// is ignored here, because NewChunk stops at that batch too.
 func (t Target) returnedIn(f source.Fetched) (list []record.Header) {
 	for b, err := range convert.EachBatch(f) {
 		if err == nil && t.Returner != nil && b.ProducerID == *t.Returner {
@@ -109,7 +118,8 @@ func (p *Piece) mark(at kafka.Offset) string {
 	return p.Partition.String() + "@" + strconv.FormatInt(int64(at), 10)
 }
 
-// savedFrom is the source's offset of a record here that was saved into this partition, or NoOffset.
+// savedFrom returns the source offset from which the local record r was saved into this partition, or NoOffset if r
+// is not a saved record.
 func (p *Piece) savedFrom(r record.Record) kafka.Offset {
 	if len(r.Headers) == 0 || r.Headers[len(r.Headers)-1].Key != Header {
 		return kafka.NoOffset
@@ -126,7 +136,8 @@ func (p *Piece) savedFrom(r record.Record) kafka.Offset {
 	return kafka.Offset(at)
 }
 
-// rewindsOf is the Target.Rewinds with which a record here was saved into a compacted topic.
+// rewindsOf returns the value of Target.Rewinds with which a local record was saved into a compacted topic. isSaved
+// is false if the record is not such a record.
 func rewindsOf(r record.Record) (rewinds int64, isSaved bool) {
 	if len(r.Headers) < 2 || r.Headers[len(r.Headers)-2].Key != placeHeader {
 		return 0, false
@@ -139,7 +150,7 @@ func rewindsOf(r record.Record) (rewinds int64, isSaved bool) {
 
 func placeOf(rewinds int64, at kafka.Offset) string { return fmt.Sprintf("%d@%d", rewinds, at) }
 
-// twin is the late record that is the same as one here; nil: there is none.
+// findDuplicate returns the late record that is the same as the local record r, or nil if there is none.
 func (p *Piece) twin(r record.Record) *late {
 	if x := p.original(r); x != nil {
 		return x
@@ -147,7 +158,8 @@ func (p *Piece) twin(r record.Record) *late {
 	return p.returnedCopy(r)
 }
 
-// returnedCopy is the first due record that a way back has made of one here. It has no higher offset.
+// failbackCopy returns the first unsaved late record that is a failback's copy of the local record r, or nil. Such
+// a copy never has a higher offset than r.
 func (p *Piece) returnedCopy(r record.Record) *late {
 	if len(p.bySum) == 0 {
 		return nil
@@ -166,12 +178,14 @@ func (p *Piece) returnedCopy(r record.Record) *late {
 	return nil
 }
 
-// SeeksReturned reports whether records are due that a way back may have written. They can be at any higher offset here.
+// HasFailbackRecords reports whether some unsaved records may have been written by a failback. Their local
+// originals can be at any higher offset.
 func (p *Piece) SeeksReturned() bool {
 	return slices.ContainsFunc(p.records, func(x late) bool { return x.isDue && x.isOfReturner })
 }
 
-// original is the late record that one here is a copy of, by the link or by an earlier saving.
+// original returns the late record from which the local record r was copied, by mirroring or by an earlier save, or
+// nil.
 func (p *Piece) original(r record.Record) *late {
 	at := p.savedFrom(r)
 	isCopied := at == kafka.NoOffset
@@ -190,27 +204,32 @@ func (p *Piece) original(r record.Record) *late {
 	return x
 }
 
-// supersedes reports whether a record here is newer than a late one of its key.
+// supersedes reports whether the local record r is newer than the late record x, which has the same key.
 func (p *Piece) supersedes(r record.Record, x late) bool {
-	if rewinds, isSaved := rewindsOf(r); isSaved && rewinds < p.Rewinds { // the source took it before all that it has now
+	// r was saved before the source's log was last truncated, so r is older than every late record that the source
+	// has now.
+	if rewinds, isSaved := rewindsOf(r); isSaved && rewinds < p.Rewinds {
 		return false
 	}
 	if at := p.savedFrom(r); at != kafka.NoOffset {
 		return at > x.Offset
 	}
-	if p.Promoted <= r.Offset && r.Offset < p.Returned { // but x may have gone back before it, and be compacted away here
+	// r was failed back, so it is older than any true late record. But x may itself have been failed back before r,
+	// and then compacted away locally.
+	if p.Promoted <= r.Offset && r.Offset < p.Returned {
 		return x.isOfReturner && r.Timestamp >= x.Timestamp
 	}
-	return r.Offset >= p.Promoted || r.Timestamp >= x.Timestamp // below the promotion: one that the source has lost
+	// A local record below the promotion is one that the source has lost, and the timestamps decide.
+	return r.Offset >= p.Promoted || r.Timestamp >= x.Timestamp
 }
 
-// Concerns reports whether a record here could change what is due.
+// IsAffectedBy reports whether the local record r could change which late records must be saved.
 func (p *Piece) Concerns(r record.Record) bool {
 	x := p.twin(r)
 	return x != nil && x.isDue || slices.ContainsFunc(p.byKey[string(r.Key)], func(i int) bool { return p.records[i].isDue })
 }
 
-// See takes a committed record of the partition here.
+// Observe processes a committed local record. Late records that it duplicates or supersedes are not saved.
 func (p *Piece) See(r record.Record) {
 	twin := p.twin(r)
 	if twin != nil && twin.isDue {
@@ -226,7 +245,8 @@ func (p *Piece) See(r record.Record) {
 	}
 }
 
-// Last is the offset behind its last record, with that record's sum; 0: it has none.
+// Last returns the offset after the chunk's last record, and that record's hash. Both are 0 if the chunk has no
+// record.
 func (p *Piece) Last() (end kafka.Offset, sum uint64) {
 	if len(p.records) == 0 {
 		return 0, 0
@@ -240,8 +260,8 @@ func (p *Piece) HasDue() bool {
 	return slices.ContainsFunc(p.records[p.next:], func(x late) bool { return x.isDue })
 }
 
-// Batch has the next records that are due, or is nil. In a compacted topic it has to get the offset at. Once it is in the
-// log, call appended.
+// Batch builds a batch of the next records to save, or returns nil if none is left. In a compacted topic, the batch
+// must be appended at the offset `at`. The caller must call `appended` once the batch is in the log.
 func (p *Piece) Batch(at kafka.Offset) (batch []byte, appended func(), _ error) {
 	b, end := record.NewBuilder(record.Options{}), p.next
 	for ; end < len(p.records) && b.Size() < batchBytes; end++ {

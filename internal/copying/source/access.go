@@ -1,15 +1,17 @@
 package source
 
-// Access is who may do what at a source. A part that the link's user may not see has its error instead.
+// Access holds the ACLs, users and quotas of a source cluster. For a part that the link's user may not read, the
+// matching error field is set instead.
 type Access struct {
 	ACLs   []ACL    `json:"acls,omitzero"`
-	Users  []string `json:"users,omitzero"` // with SCRAM; their passwords cannot be read
+	Users  []string `json:"users,omitzero"` // names of SCRAM users; their passwords cannot be read
 	Quotas []Quota  `json:"quotas,omitzero"`
-	// Unreadable are the topics that the link's user may see and not read, as far as the source tells.
+	// Unreadable names the topics that the link's user may describe but not read, as far as the source reports
+	// that.
 	Unreadable []string `json:"unreadable,omitzero"`
-	// Open: it has no authorizer, so everybody may do everything.
+	// Open is true if the source has no authorizer, so that every client may do everything.
 	Open bool `json:"open,omitzero"`
-	// Broker has the BrokerKeys that one of its brokers tells; nil: none does.
+	// Broker holds the configs in BrokerKeys as one source broker reports them, or nil if they could not be read.
 	Broker map[string]string `json:"broker,omitzero"`
 
 	ACLsError   *Error `json:"acls_error,omitzero"`
@@ -17,15 +19,17 @@ type Access struct {
 	QuotasError *Error `json:"quotas_error,omitzero"`
 }
 
-// BrokerKeys are the settings of a broker that say who gets in, and how much it keeps by default.
+// BrokerKeys are the broker configs that control access, and the default retention of records, offsets and producer
+// state.
 var BrokerKeys = []string{"security.mode", "authorizer.class.name", "allow.everyone.if.no.acl.found", "super.users",
 	"log.retention.ms", "log.retention.minutes", "log.retention.hours", "log.retention.bytes", "log.cleaner.delete.retention.ms",
 	"offsets.retention.minutes", "transactional.id.expiration.ms", "producer.id.expiration.ms", "transaction.max.timeout.ms"}
 
-// Hidden stands for the value of a setting that is set, and not told. Kafka hides those of its authorizer.
+// Hidden replaces the value of a config that is set but sensitive, so that the source does not report it. Kafka
+// treats its authorizer's configs this way.
 const Hidden = "(hidden)"
 
-// ACL has the numbers of Kafka's protocol.
+// ACL is one ACL of the source. Its numeric fields use the values of Kafka's protocol.
 type ACL struct {
 	Resource   int8   `json:"resource"`
 	Name       string `json:"name"`
@@ -36,7 +40,8 @@ type ACL struct {
 	Permission int8   `json:"permission"`
 }
 
-// Quota is the limits of a user, a client id or an address, or of a pair. A nil name stands for the default.
+// Quota holds the client quotas of a user, a client id, an IP address, or a pair of user and client id. A nil name
+// in Entity means the default entity.
 type Quota struct {
 	Entity map[string]*string `json:"entity"`
 	Values map[string]float64 `json:"values"`

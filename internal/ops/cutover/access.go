@@ -21,12 +21,13 @@ import (
 	"holdfast/internal/security/quota"
 )
 
-// grants are the users, rules and quotas of a cluster.
+// grants holds the users, ACLs and quotas of a cluster.
 type grants struct {
 	users  []string
 	rules  []access.Rule
 	quotas map[quota.Entity]map[string]float64
-	// foreign says of each rule and quota that cannot be had here, why. denies: one of them keeps somebody out.
+	// unsupported explains each ACL and quota that this cluster cannot express. denies is true if one of those ACLs
+	// is a DENY ACL.
 	foreign []string
 	denies  bool
 }
@@ -50,14 +51,14 @@ func grantsOf(a source.Access) grants {
 	return g
 }
 
-// ruleFields are the resources that a file can name.
+// ruleFields maps each ACL resource type that an access file supports to its field name in the file.
 var ruleFields = map[access.Resource]string{access.Topic: "topic", access.Group: "group", access.TransactionalID: "transactional_id",
 	access.Cluster: "cluster"}
 
-// textMax is the longest name that a file may have.
+// textMax is the maximum length of a name in an access file.
 const textMax = 1000
 
-// whyForeign is empty for a rule that a file can state with the same meaning.
+// whyUnsupported returns why an access file cannot express the ACL with the same meaning, or "" if it can.
 func whyForeign(r access.Rule) string {
 	name, user := access.Name{Pattern: r.Pattern, Text: r.Name}, strings.TrimPrefix(string(r.Principal), "User:")
 	switch {
@@ -102,7 +103,7 @@ func (g *grants) addQuota(q source.Quota) {
 	}
 }
 
-// without is what g has and here lacks.
+// without returns the users, ACLs and quotas that g has and `here` lacks.
 func (g grants) without(here grants) (users, rules, quotas []string) {
 	for _, name := range g.users {
 		if _, has := slices.BinarySearch(here.users, name); !has {
@@ -124,7 +125,8 @@ func (g grants) without(here grants) (users, rules, quotas []string) {
 	return users, rules, quotas
 }
 
-// onCluster gives a rule for every cluster the name that a file gives it.
+// onCluster gives an ACL on the cluster resource the standard cluster name, which is the name that the ACL gets
+// from an access file.
 func onCluster(r access.Rule) access.Rule {
 	if r.Resource == access.Cluster {
 		r.Name = access.ClusterName
@@ -163,30 +165,32 @@ func (l Link) grantsHere(ctx context.Context) (grants, error) {
 	return g, nil
 }
 
-// AccessFile is what `holdfast user apply` reads.
+// AccessFile is the file of users, ACLs and quotas that `holdfast user apply` reads.
 type AccessFile struct {
 	Users  []FileUser       `json:"users,omitzero"`
 	Quotas []map[string]any `json:"quotas,omitzero"`
 }
 
-// FileUser has no password: the source keeps only a proof of it.
+// FileUser is one user in an AccessFile. It has no password, because the source stores only a SCRAM hash.
 type FileUser struct {
 	Name   string             `json:"name"`
 	ACLs   []map[string]any   `json:"acls,omitzero"`
 	Quotas map[string]float64 `json:"quotas,omitzero"`
 }
 
-// Export is the access of a source.
+// Export holds the source's users, ACLs and quotas as an access file, with what the file cannot carry.
 type Export struct {
 	File AccessFile
-	// Passwords are the users who need one here.
+	// Passwords names the users who need a new password in this cluster.
 	Passwords []string
-	// Left says what is not in the file, and why. Opens: without it, somebody may do more here than at the source.
+	// NotExported explains what the file leaves out. WidensAccess is true if a DENY ACL is left out, so that a
+	// principal may be allowed more here than at the source.
 	Left  []string
 	Opens bool
 }
 
-// ExportAccess fails if the source hides its ACLs, as a file without them would look like a source that has none.
+// ExportAccess exports the source's users, ACLs and quotas. It fails if the ACLs cannot be read, because the file
+// would then look as if the source had none.
 func (l Link) ExportAccess(ctx context.Context) (Export, error) {
 	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AskAccess})
 	if err != nil {
@@ -221,7 +225,7 @@ func (g grants) file() (f AccessFile) {
 	for _, name := range g.users {
 		userOf(name)
 	}
-	entries := map[access.Rule]map[string]any{} // by the rule without its operation
+	entries := map[access.Rule]map[string]any{} // keyed by the ACL without its operation
 	for _, r := range g.rules {
 		operation, permission := rights.ACLWord(r.Operation), rights.ACLWord(r.Permission)
 		r.Operation = access.All
@@ -234,7 +238,8 @@ func (g grants) file() (f AccessFile) {
 		u.ACLs = append(u.ACLs, entries[r])
 	}
 	for _, e := range slices.SortedFunc(maps.Keys(g.quotas), quota.Entity.Compare) {
-		if u := users[e.User.Text]; u != nil && e == (quota.Entity{User: quota.Only(e.User.Text)}) { // a file lists nobody twice
+		// Put the quota into the user's own entry, because a file must not list a user twice.
+		if u := users[e.User.Text]; u != nil && e == (quota.Entity{User: quota.Only(e.User.Text)}) {
 			u.Quotas = g.quotas[e]
 			continue
 		}

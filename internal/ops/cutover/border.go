@@ -13,53 +13,62 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// A promotion of some topics draws a border. The application that writes to them reads others, which stay mirrors or were
-// promoted earlier, and needs its offsets there. No broker knows which group belongs to a producer. So the operator names the
-// groups, or else every group that is at rest comes along.
+// This file handles the promotion of only some of a link's topics. An application that writes to those topics also
+// reads other topics, which stay mirrors or were promoted earlier, and needs its committed offsets there. No broker
+// knows which group belongs to which producer. So the operator names the groups to migrate, or else every idle
+// group is migrated.
 
-// Border is who works on both sides of a promotion.
+// PartialImpact lists the groups and producers that are affected when only some of a link's topics are promoted.
 type Border struct {
-	// Mirrors are the topics that stay mirrors.
+	// Mirrors holds the link's topics that stay mirrors.
 	Mirrors Sample     `json:"mirrors,omitzero"`
 	Groups  []Crossing `json:"groups,omitzero"`
 	Writers []Writing  `json:"writers,omitzero"`
-	// Straddlers are transactional ids that have written to both sides.
+	// SplitProducers holds the transactional ids that have written both to promoted topics and to topics that stay
+	// mirrors.
 	Straddlers []Straddler `json:"straddlers,omitzero"`
 }
 
-// Crossing is a group that reads topics of the link.
+// AffectedGroup is a source group that reads topics of the link.
 type Crossing struct {
 	Group string `json:"group"`
-	// Promoted are its topics that this run promotes, and Others the rest of those in the link.
+	// Promoted holds the group's topics that this run promotes. Others holds the group's remaining topics in the
+	// link.
 	Promoted []string `json:"reads_promoted,omitzero"`
 	Others   []string `json:"reads_others,omitzero"`
-	// Stays is why its offsets in Others do not move; nil: they do.
+	// Stays is the reason why the group's offsets in Others are not migrated, or nil if they are.
 	Stays *source.Error `json:"stays,omitzero"`
-	// Arrived: it has read on here, and needs none of these offsets.
+	// AlreadyMigrated is true if the group has already consumed further in this cluster, and needs none of the
+	// source's offsets.
 	Arrived bool `json:"arrived,omitzero"`
 }
 
-// Writing is what the source remembers of the producers of a promoted topic.
+// TopicProducers holds the producers that the source remembers for a topic that is being promoted.
 type Writing struct {
 	Topic string `json:"topic"`
 	source.Writers
 }
 
-// Straddler is a producer that cannot work in either cluster after the promotion.
+// SplitProducer is a transactional producer that writes both to promoted topics and to topics that stay mirrors. It
+// cannot work in either cluster after the promotion.
 type Straddler struct {
 	ID       string   `json:"transactional_id"`
 	Promoted []string `json:"promoted"`
 	Mirrors  []string `json:"mirrors"`
 }
 
-// Unnamed is why a group stays although it could move: the operator has named others.
+// Unnamed is the cause for a group that could be migrated but is not, because the operator named other groups with
+// --groups.
 const Unnamed source.Cause = "unnamed"
 
-// unnamedWait is how long a promotion waits for the inputs of a group that nobody has named. It may be another application's.
+// unnamedWait is how long a promotion waits for the input topics of a group that the operator did not name to catch
+// up. The wait is short because the group may belong to another application.
 const unnamedWait = 10 * time.Second
 
-// others are the topics of the link outside the scope. The groups of a standby's are left to its rounds. After a promotion by
-// force, an offset at the source may stand for results that never came here, and after a way back for other records.
+// others returns the link's topics that are not being promoted, but in which groups may get their offsets migrated.
+// Standby topics are excluded, because sync rounds copy their offsets. Topics promoted by force are excluded,
+// because a source offset may stand for output that was never copied. Topics closed by a failback are excluded,
+// because a source offset may refer to other records.
 func (s scope) others() []mirrorcall.Topic {
 	inside := copiesOf(s.topics)
 	return slices.DeleteFunc(Choice{}.here(s.status), func(t mirrorcall.Topic) bool {
@@ -67,12 +76,13 @@ func (s scope) others() []mirrorcall.Topic {
 	})
 }
 
-// inputs are the names of the topics that stay mirrors.
+// inputs returns the names of the link's topics that stay mirrors in this promotion.
 func (s scope) inputs() []string { return namesOf(copying(s.others())) }
 
 func (s scope) isNamed(group string) bool { return slices.Contains(s.named, group) }
 
-// crossings judges the groups by two sights. The earlier was complete so long before the status was asked for.
+// affectedGroups decides, from two snapshots of the source, which groups can be migrated with the promoted topics.
+// The snapshot `before` was complete `ago` before the link's status was requested.
 func (s scope) crossings(before, now sight, ago time.Duration) (list []Crossing) {
 	inside, outside := copiesOf(s.topics), copiesOf(s.others())
 	for _, g := range now.groups {
@@ -91,7 +101,8 @@ func (s scope) crossings(before, now sight, ago time.Duration) (list []Crossing)
 	return list
 }
 
-// unrest is why the offsets of a group in these topics may not match its results; nil: they are stable, and have not changed.
+// whyNotIdle returns why a group's offsets in these topics may not match its output. It returns nil if the group
+// has no members and its offsets are stable and unchanged between `was` and `is`.
 func (c copies) unrest(was, is source.Group) *source.Error {
 	switch {
 	case is.Members > 0:
@@ -106,7 +117,8 @@ func (c copies) unrest(was, is source.Group) *source.Error {
 	return nil
 }
 
-// ofNamed is what keeps the named groups from going on here, in all that they read.
+// namedGroupObstacles returns what prevents the groups that the operator named from continuing in this cluster, in
+// any topic that they read.
 func (s scope) ofNamed(now sight, crossings []Crossing) (list []Obstacle) {
 	left := unmirrored(now.cluster, s.status)
 	for _, name := range s.named {
@@ -127,7 +139,8 @@ func (s scope) ofNamed(now sight, crossings []Crossing) (list []Obstacle) {
 	return list
 }
 
-// worthAMoment is what a group waits for that would come along soon, or empty.
+// briefWaitReason returns what a group is waiting for that could probably be migrated soon. It returns "" if there
+// is no such group, or once unnamedWait has passed.
 func worthAMoment(crossings []Crossing, ago time.Duration) string {
 	for _, x := range crossings {
 		if x.Stays != nil && x.Stays.Cause != Unnamed && !isLasting(x.Stays.Cause) && ago < unnamedWait {
@@ -137,8 +150,8 @@ func worthAMoment(crossings []Crossing, ago time.Duration) string {
 	return ""
 }
 
-// moves are those of the groups as the plan's sight has them. Rounds copy the offsets in the topics of a standby, so for those
-// there are only the changes.
+// groupMigrations returns the offset migration of each affected group, based on the plan's snapshot of the source.
+// For a standby's topics it reports only the adjusted offsets, because sync rounds copy those offsets.
 func (p PromotionPlan) moves() (moves []Move) {
 	inside, known := copiesOf(p.scope.topics), copiesOf(p.scope.status.Topics)
 	all := copiesOf(slices.Concat(p.scope.topics, p.scope.others()))
@@ -159,7 +172,8 @@ func (p PromotionPlan) moves() (moves []Move) {
 	return moves
 }
 
-// dropBystanders takes the moves out that cannot be made, or need not be, of groups that only came along. Those stop nothing.
+// dropOptionalGroups removes the failed or unnecessary migrations of groups that read no promoted topic and were
+// not named by the operator. Such groups never block a promotion.
 func (p *PromotionPlan) dropBystanders() {
 	for i := range p.Border.Groups {
 		x := &p.Border.Groups[i]
@@ -179,7 +193,8 @@ func (p *PromotionPlan) dropBystanders() {
 	}
 }
 
-// dropRestless leaves the groups behind that have gone on at the source since the plan was made.
+// dropActiveGroups handles unnamed groups that have become active at the source since the plan was made. Their
+// offsets in topics outside this promotion are not migrated.
 func (p *PromotionPlan) dropRestless(now sight) {
 	inside, outside := copiesOf(p.scope.topics), copiesOf(p.scope.others())
 	for i := range p.Border.Groups {
@@ -200,12 +215,14 @@ func (p *PromotionPlan) dropRestless(now sight) {
 	}
 }
 
-// Staying are the groups that have not come along, without those that the operator has left out.
+// Staying returns the groups whose offsets could not be migrated, except for those that the operator left out of
+// --groups.
 func (b Border) Staying() []Crossing {
 	return slices.DeleteFunc(slices.Clone(b.Groups), func(x Crossing) bool { return x.Stays == nil || x.Stays.Cause == Unnamed })
 }
 
-// WouldStarve reports whether the promotion of some topics is refused for a group that still reads them at the source.
+// WouldStarve reports whether a promotion of only some topics is refused because a group still reads those topics
+// at the source.
 func (p PromotionPlan) WouldStarve() bool {
 	return p.Border.Mirrors.Count > 0 && slices.ContainsFunc(p.Border.Groups, func(x Crossing) bool {
 		return len(x.Promoted) > 0 && slices.ContainsFunc(p.Obstacles, func(o Obstacle) bool {
@@ -214,7 +231,9 @@ func (p PromotionPlan) WouldStarve() bool {
 	})
 }
 
-// writers asks who has written on each side. It only informs, so a source or a broker that does not tell stops nothing.
+// writers returns the source's producers of the promoted topics, and the transactional producers that also write to
+// topics that stay mirrors. The result is only informational, so an error is reported in the result and does not
+// stop the promotion.
 func (l Link) writers(ctx context.Context, promoted, mirrors []string) (list []Writing, both []Straddler) {
 	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AskWriters, Topics: slices.Concat(promoted, mirrors)})
 	byID := map[string]*Straddler{}

@@ -7,15 +7,16 @@ import (
 	"holdfast/internal/copying/source"
 )
 
-// Among are the chosen topics of a link, sorted.
+// Among returns the link's topics that the selector matches, sorted by name.
 func (c Choice) Among(s mirrorcall.Status) []mirrorcall.Topic { return c.here(s) }
 
-// Await is await, for the way back.
+// Await calls `look` until it has nothing left to wait for, or until Link.Wait has elapsed. It exports await for
+// the failback code.
 func (l Link) Await(ctx context.Context, look func() (waits string, _ error)) (string, error) {
 	return l.await(ctx, look)
 }
 
-// StepBack stores a step of a way back.
+// StoreFailbackStep stores one step of a failback in the cluster's metadata.
 func (l Link) StepBack(ctx context.Context, step mirrorcall.ReturnStep) error {
 	_, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.StepBack, Step: &step})
 	return err
@@ -23,7 +24,8 @@ func (l Link) StepBack(ctx context.Context, step mirrorcall.ReturnStep) error {
 
 func isClosed(t mirrorcall.Topic) bool { return t.Back.IsClosed() }
 
-// closedError is for a step forward with a topic that is on its way back, or has gone.
+// closedError returns the error for a migration step on a topic that a running or finished failback has closed for
+// writes.
 func closedError(t mirrorcall.Topic) *source.Error {
 	if t.Back.Phase == mirrorcall.Returning {
 		return source.Errorf(source.Refused, "topic %s is closed here for a way back; finish that, or give it up", t.Name)

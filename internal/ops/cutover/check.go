@@ -17,55 +17,57 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// Level is how bad a finding is.
+// Level is the severity of a Finding.
 type Level string
 
-// The levels.
+// These are the values of Level.
 const (
-	Problem Level = "problem" // the move does not work so
-	Warning Level = "warning" // it works, and something is then otherwise than at the source
+	Problem Level = "problem" // the migration will not work until this is fixed
+	Warning Level = "warning" // the migration works, but something will differ from the source
 	Fine    Level = "ok"
 )
 
-// Finding is one result of a check.
+// Finding is one result of the pre-migration check.
 type Finding struct {
-	Level Level  `json:"level"`
-	About string `json:"about"` // source, topics, settings, disks, groups, users, acls, quotas, readers or defaults
+	Level Level `json:"level"`
+	// About is one of: source, topics, settings, disks, groups, users, acls, quotas, readers or defaults.
+	About string `json:"about"`
 	Text  string `json:"text"`
-	// Names are all the topics, groups, users or rules that it is about.
+	// Names lists all topics, groups, users or ACLs that the finding is about.
 	Names []string `json:"names,omitzero"`
 	Cure  string   `json:"cure,omitzero"`
 }
 
-// Report is what would not work here.
+// Report is the result of the pre-migration check, which looks for anything that would not work in this cluster.
 type Report struct {
 	Link     string    `json:"link"`
 	Findings []Finding `json:"findings"`
 	Topics   []Copy    `json:"topics,omitzero"`
 }
 
-// Count is how many findings have a level.
+// Count returns the number of findings with the given level.
 func (r Report) Count(level Level) int {
 	return len(slices.DeleteFunc(slices.Clone(r.Findings), func(f Finding) bool { return f.Level != level }))
 }
 
 func (r *Report) add(f Finding) { r.Findings = append(r.Findings, f) }
 
-// addIfAny adds a finding that has names.
+// addIfAny adds the finding only if its Names list is not empty.
 func (r *Report) addIfAny(f Finding) {
 	if len(f.Names) > 0 {
 		r.add(f)
 	}
 }
 
-// conclude says that all is well, unless something was found.
+// conclude adds an "ok" finding for the area `about`, unless the report already has a finding for that area.
 func (r *Report) conclude(about, format string, args ...any) {
 	if !slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.About == about }) {
 		r.add(Finding{Level: Fine, About: about, Text: fmt.Sprintf(format, args...)})
 	}
 }
 
-// refused makes a finding of what the source has answered, and returns any other error.
+// addSourceError adds an error from the source to the report as a problem, and returns nil. Any other error is
+// returned unchanged.
 func (r *Report) refused(about string, err error) error {
 	why, is := errors.AsType[*source.Error](err)
 	if !is {
@@ -79,7 +81,8 @@ func (r *Report) refused(about string, err error) error {
 	return nil
 }
 
-// Check changes nothing. What is wrong with the source is a finding, and what is wrong with this cluster an error.
+// Check reports what would not work if the selected topics were migrated to this cluster. It changes nothing. A
+// failure of the source becomes a finding, while a failure of this cluster is returned as an error.
 func (l Link) Check(ctx context.Context, topics Choice) (Report, error) {
 	r := Report{Link: l.Name}
 	plan, err := l.PlanCopy(ctx, Creation{Topics: topics})
@@ -243,13 +246,15 @@ func (l Link) checkGroups(ctx context.Context, r *Report, topics []string) error
 // usualMetadataMax is the default of offset.metadata.max.bytes.
 const usualMetadataMax = 4096
 
-// ofGroups takes sorted topics, and the groups here with whether they have members.
+// checkGroups adds findings about the source's groups. `topics` must be sorted. `here` maps each local group to
+// whether it has members.
 func (r *Report) ofGroups(groups []source.Group, topics []string, here map[string]bool) {
 	var hidden, split, taken, sharing, wordy, streams []string
 	moving, running := 0, 0
 	for _, g := range groups {
 		inside := 0
-		for _, topic := range g.Pending { // it has an offset there, which is not told yet
+		// The group has an offset in this topic, although an open transaction hides its value.
+		for _, topic := range g.Pending {
 			g.Commits = append(g.Commits, source.Commit{Topic: topic})
 		}
 		for _, x := range g.Commits {

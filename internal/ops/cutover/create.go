@@ -14,61 +14,62 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// Step is what becomes of a topic.
+// TopicResult says what creating mirrors does, or would do, with one source topic.
 type Step string
 
-// The steps.
+// These are the values of TopicResult.
 const (
 	ToCreate Step = "would-create"
 	Created  Step = "created"
-	Exists   Step = "exists" // as this mirror
+	Exists   Step = "exists" // the mirror already exists
 	Promoted Step = "promoted"
 	Refused  Step = "refused"
 )
 
-// Copy is one topic of the source.
+// PlannedMirror is the entry for one source topic in a CopyPlan.
 type Copy struct {
 	Topic      string        `json:"topic"`
 	Result     Step          `json:"result"`
 	Partitions int           `json:"partitions"`
 	Replicas   int           `json:"replicas,omitzero"`
-	Bytes      int64         `json:"bytes"` // of one replica at the source, or NotKnown
+	Bytes      int64         `json:"bytes"` // size of one replica at the source, or NotKnown
 	Warning    string        `json:"warning,omitzero"`
 	Error      *source.Error `json:"error,omitzero"`
 }
 
-// Creation asks for mirrors.
+// CreateRequest holds the options for creating mirrors or a standby.
 type Creation struct {
 	Topics   Choice
-	Replicas int    // 0: the default
-	Throttle *int64 // nil: it stays
-	Standby  bool   // the offsets of groups are then the source's
+	Replicas int    // replication factor; 0 means the default
+	Throttle *int64 // nil leaves the link's throttle unchanged
+	Standby  bool   // Standby is true for a standby link, whose groups always get the source's committed offsets.
 }
 
-// CopyPlan is what a Creation would do, or has done.
+// CopyPlan is what a CreateRequest would do, or has done.
 type CopyPlan struct {
 	Link   string   `json:"link"`
-	Source string   `json:"source"` // its cluster id
+	Source string   `json:"source"` // the source's cluster id
 	Topics []Copy   `json:"topics"`
 	Room   ops.Room `json:"room"`
-	// Unidentified are the topics that have no id at the source.
+	// Unidentified names the topics that have no topic id at the source.
 	Unidentified []string `json:"without_ids,omitzero"`
-	// Pattern is the one that the link is a standby of already.
+	// Pattern is the link's current topic pattern, if the link is already a standby.
 	Pattern string `json:"standby_of,omitzero"`
-	// Replaces is the pattern that a standby gives up.
+	// Replaces is the standby's previous topic pattern, which the new pattern replaces.
 	Replaces string `json:"replaces,omitzero"`
-	// Unmatched are the source's topics that do not match, and have no mirror. Doubts are warnings about parts of the pattern.
+	// Unmatched holds the source topics that do not match the pattern and have no mirror. PatternWarnings names
+	// parts of the pattern that look like mistakes.
 	Unmatched Sample   `json:"unmatched,omitzero"`
 	Doubts    []string `json:"pattern_warnings,omitzero"`
-	// Groups get the offsets that they had in deleted mirrors of these topics.
+	// Groups holds the committed offsets that groups inherit from deleted mirrors of these topics.
 	Groups []Move `json:"groups,omitzero"`
 
 	cluster source.Cluster
 	status  mirrorcall.Status
-	left    []mirrorcall.Position // what Groups were made of
+	left    []mirrorcall.Position // the offsets in deleted mirrors from which Groups was computed
 }
 
-// Named are the topics with a result.
+// NamesWith returns the names of the plan's topics that have the given result.
 func (p CopyPlan) Named(result Step) (names []string) {
 	for _, t := range p.Topics {
 		if t.Result == result {
@@ -78,11 +79,11 @@ func (p CopyPlan) Named(result Step) (names []string) {
 	return names
 }
 
-// UnidentifiedWarning is what a source without topic ids means.
+// UnidentifiedWarning is the warning for a source that reports no topic ids.
 const UnidentifiedWarning = "the source tells no topic ids. If a topic is deleted there and created again during the copy, that may go " +
 	"unnoticed; run `holdfast mirror verify` before the promotion"
 
-// PlanCopy has the controller check the topics, and changes nothing.
+// PlanCopy plans the creation of mirrors, and has the controller validate the topics. It changes nothing.
 func (l Link) PlanCopy(ctx context.Context, c Creation) (CopyPlan, error) {
 	cluster, err := l.cluster(ctx)
 	if err != nil {
@@ -120,7 +121,7 @@ func (l Link) PlanCopy(ctx context.Context, c Creation) (CopyPlan, error) {
 	return plan, ctx.Err()
 }
 
-// sizes is nil with an error.
+// sizes returns the size of one replica of each topic at the source. The map is nil if there is an error.
 func (l Link) sizes(ctx context.Context, topics []string) (map[string]int64, error) {
 	sizes := map[string]int64{}
 	if len(topics) == 0 {
@@ -136,7 +137,8 @@ func (l Link) sizes(ctx context.Context, topics []string) (map[string]int64, err
 	return sizes, nil
 }
 
-// planOf also returns the bytes that all replicas still need.
+// planOf builds a plan from the controller's dry-run results. It also returns how many more bytes all replicas
+// together will need.
 func planOf(cluster source.Cluster, status mirrorcall.Status, results []mirrorcall.Result,
 	sizes map[string]int64) (p CopyPlan, needed int64) {
 	p = CopyPlan{Source: cluster.ID, Topics: []Copy{}, Pattern: status.Pattern, cluster: cluster, status: status}
@@ -179,10 +181,11 @@ func (c *Copy) take(r mirrorcall.Result, ifNew Step) {
 	}
 }
 
-// inheritWait is how long the coordinators may take to hear of a new mirror.
+// inheritWait is how long to wait for the brokers to learn of a new mirror before its groups inherit their offsets.
 const inheritWait = 10 * time.Second
 
-// Create makes the mirrors that a plan has shown, and no others, and notes in it what became of them.
+// Create creates exactly the mirrors in the plan, gives groups the offsets that they inherit from deleted mirrors,
+// and records the results in the plan.
 func (l Link) Create(ctx context.Context, c Creation, plan *CopyPlan) error {
 	if err := l.checkInheritance(ctx, plan, "No mirror was created"); err != nil {
 		return err
@@ -197,7 +200,8 @@ func (l Link) Create(ctx context.Context, c Creation, plan *CopyPlan) error {
 	if err := l.expectInherited(ctx, plan.Groups); err != nil {
 		return err
 	}
-	// Only a comparison from after that shows that the copies expect the history in which the offsets count.
+	// Check again: only a comparison made after the expected records were stored proves that those records belong
+	// to the log in which the inherited offsets are valid.
 	if err := l.checkInheritance(ctx, plan, "The mirrors exist, and their groups have no offsets yet"); err != nil {
 		return err
 	}
@@ -206,7 +210,7 @@ func (l Link) Create(ctx context.Context, c Creation, plan *CopyPlan) error {
 		moves := slices.Clone(plan.Groups)
 		err := l.raise(ctx, moves, false)
 		for _, m := range moves {
-			if m.Error != nil && !isLasting(m.Error.Cause) { // its coordinator may not know the topic yet
+			if m.Error != nil && !isLasting(m.Error.Cause) { // the group's coordinator may not know the new topic yet
 				waits = "group " + m.Group + ": " + m.Error.Text
 			}
 		}
@@ -239,19 +243,20 @@ func (l Link) createMirrors(ctx context.Context, c Creation, plan *CopyPlan) err
 	return nil
 }
 
-// Stand makes the link a standby. Its controller creates the mirrors.
+// SetStandby makes the link a standby for the selected topics. The controller then creates the mirrors.
 func (l Link) Stand(ctx context.Context, c Creation) error {
 	_, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.Stand, Pattern: c.Topics.String(), Throttle: c.Throttle})
 	return err
 }
 
-// Throttle sets the bytes a second that each broker may copy; 0: no limit.
+// Throttle sets how many bytes per second each broker may copy over the link. A rate of 0 means no limit.
 func (l Link) Throttle(ctx context.Context, rate int64) error {
 	_, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.Throttle, Throttle: &rate})
 	return err
 }
 
-// PlanRemoval is the status of a link that may be removed. It is not found if that was done before.
+// PlanRemoval checks that the link may be removed, and returns its status. found is false if the link was already
+// removed.
 func (l Link) PlanRemoval(ctx context.Context) (_ mirrorcall.Status, found bool, _ error) {
 	s, found, err := l.find(ctx)
 	if names := namesOf(copying(s.Topics)); len(names) > 0 {
@@ -264,7 +269,7 @@ func (l Link) PlanRemoval(ctx context.Context) (_ mirrorcall.Status, found bool,
 	return s, found, err
 }
 
-// Remove ends the link. Its promoted topics stay.
+// Remove removes the link. Its promoted topics are kept.
 func (l Link) Remove(ctx context.Context) error {
 	_, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.Remove})
 	return err

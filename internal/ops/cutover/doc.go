@@ -1,40 +1,43 @@
-// Package cutover moves topics and groups in from another cluster: it checks, creates, compares and promotes mirrors.
-// It is a client of this cluster only, whose brokers ask the source with the link's login.
+// Package cutover migrates topics and groups from another cluster: it checks, creates, verifies and promotes
+// mirrors for the `holdfast mirror` commands. It is a client of this cluster only. The brokers query the source
+// with the link's credentials.
 //
 // # Invariants
 //
-//  1. Every step can be repeated, and a later run finishes what an interrupted one has left.
-//  2. A promotion without force makes its entry only if the source still is as it was judged: the same topics, settings,
-//     ends and offsets, and no member in their groups.
-//  3. The offsets of groups are only raised, and never beyond the end of a copy. Each that is changed on its way is a Change.
-//  4. A comparison says which offsets it has left out.
-//  5. An offset goes to another log only as far as both are known to have one history. In doubt a group repeats records.
+//  1. Every step can be repeated, and a later run finishes the work of an interrupted run.
+//  2. A promotion without force is committed only if the source is still as it was when checked: the same topics,
+//     settings, end offsets and committed offsets, and no members in the groups that read the topics.
+//  3. Committed offsets are only raised, and never beyond the end of a mirror. Every offset that is adjusted during
+//     the migration is reported as a Change.
+//  4. A comparison reports which offsets it has left out.
+//  5. A committed offset is carried to another log only as far as both logs are known to have the same records. If
+//     that is uncertain, the group reads records again instead of skipping them.
 //
 // # File map
 //
-//	link.go       Link: calls, its status, and waiting
-//	borrowed.go   what the way back uses of it, and the topics that it has closed
-//	sight.go      what the source says of some topics at one time
-//	check.go      what would not work here
-//	settings.go   which settings of the source do not come along
-//	access.go     users, ACLs and quotas that are missing, and their file
-//	readers.go    who may read on one side only, and defaults that keep less here
-//	room.go       how many bytes have to fit
-//	create.go     mirrors and standbys; the throttle; the end of a link
-//	omitted.go    topics of the source that a pattern or a link leaves out
-//	verify.go     compares both sides
-//	losses.go     stored ranges: accepting them, and saving late records
-//	tally.go      judges the digests of one partition
-//	groups.go     moves the offsets of groups
-//	group_settings.go and their settings
-//	history.go    up to where an offset means the same on both sides
-//	starts.go     raises them to the starts after a promotion by force
-//	positions.go  the offsets in deleted mirrors: for a new copy, or for the source
-//	border.go     groups and producers on both sides of a promotion of some topics
-//	obstacles.go  judges whether mirrors may be promoted
-//	left_out.go   what the loss window of a standby does not hold for
-//	schemas.go    the copy of the schemas that a promotion waits for
-//	promote.go    the order of a promotion
-//	leaders.go    what the leaders here say of promoted partitions
-//	overdue.go    unread records that retention would take at a promotion
+//	link.go            Link: calls to the brokers, the link's status, and waiting
+//	failback.go        what a failback uses of a Link, and topics that a failback has closed
+//	snapshot.go        the source's state of some topics at one time
+//	check.go           the pre-migration check: what would not work in this cluster
+//	settings.go        which topic configs of the source are not copied
+//	access.go          missing users, ACLs and quotas, and their export file
+//	readers.go         who may read in only one cluster, and defaults that retain less here
+//	disk_space.go      how much disk space the topics need
+//	create.go          creating mirrors and standbys, the throttle, removing a link
+//	omitted.go         source topics that a pattern or a link leaves out
+//	verify.go          comparing mirrors with the source
+//	losses.go          accepting loss ranges, and saving late records
+//	comparison.go      comparing the record digests of one partition
+//	groups.go          migrating the committed offsets of groups
+//	group_settings.go  migrating the settings of groups
+//	history.go         up to which offset both clusters have the same records
+//	starts.go          raising committed offsets to the log start after a forced promotion
+//	group_offsets.go   committed offsets in deleted mirrors, for a new mirror or for the source
+//	partial.go         groups and producers affected by promoting only some topics
+//	obstacles.go       deciding whether mirrors may be promoted
+//	left_out.go        what a standby's replication lag (RPO) does not cover
+//	schemas.go         the schema copy that a promotion waits for
+//	promote.go         the sequence of a promotion
+//	leaders.go         the state of promoted partitions at their local leaders
+//	overdue.go         unread records that retention would delete at a promotion
 package cutover

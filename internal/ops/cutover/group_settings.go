@@ -8,8 +8,8 @@ import (
 	"holdfast/internal/copying/source"
 )
 
-// settleGroups gives the groups that move the settings that they lack here. Where that fails, it stops no move, and says so of
-// each share group.
+// copyGroupSettings gives the migrated groups the source's settings that they lack locally. If the call fails, the
+// migration continues, and the failure is reported for each share group.
 func (l Link) settleGroups(ctx context.Context, moves []Move, call mirrorcall.Call) (settled []mirrorcall.Settled) {
 	moves = slices.DeleteFunc(slices.Clone(moves), func(m Move) bool { return m.Error != nil })
 	for _, m := range moves {
@@ -31,7 +31,7 @@ func (l Link) settleGroups(ctx context.Context, moves []Move, call mirrorcall.Ca
 	return settled
 }
 
-// settleMoves notes in each move what became of its group's settings.
+// attachGroupSettings copies the settings of the migrated groups, and stores each result in the group's migration.
 func (l Link) settleMoves(ctx context.Context, moves []Move, dryRun bool) {
 	for _, settled := range l.settleGroups(ctx, moves, mirrorcall.Call{DryRun: dryRun}) {
 		if i := slices.IndexFunc(moves, func(m Move) bool { return m.Group == settled.Group }); i >= 0 {

@@ -18,46 +18,54 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Move is what becomes of the offsets of a group.
+// GroupMigration is the plan or the result of copying one group's committed offsets to this cluster.
 type Move struct {
 	Group string `json:"group"`
-	// Offsets are those that it is given, unless it has them or higher ones. Raised counts the rest.
+	// Offsets holds the offsets to commit. An offset is skipped if the group already has the same or a higher one
+	// locally. Raised counts the offsets that are not skipped.
 	Offsets []source.Commit `json:"offsets"`
 	Raised  int             `json:"raised"`
-	// Higher are offsets that it has here already, and keeps.
+	// Higher holds the group's local offsets that are already higher than the source's, and are kept.
 	Higher []source.Commit `json:"higher,omitzero"`
-	// Left are topics that it has offsets for at the source, and that are not copied.
+	// Left names the topics in which the group has offsets at the source, but that are not mirrored.
 	Left []string `json:"left,omitzero"`
-	// Changes are all offsets that do not arrive as they are.
+	// Changes lists every offset that is adjusted or dropped instead of being copied unchanged.
 	Changes []Change `json:"changes,omitzero"`
-	// Settings is nil if it has none to copy, and in a promotion, whose plan has them.
+	// Settings is the result of copying the group's settings. It is nil if the group has none to copy, and in a
+	// promotion, where PromotionPlan.Settings holds the results.
 	Settings *mirrorcall.Settled `json:"settings,omitzero"`
-	// Streams: it is a streams group at the source, and a consumer group here.
+	// Streams is true if the group is a streams group at the source. It becomes a consumer group in this cluster.
 	Streams bool          `json:"streams,omitzero"`
 	Share   bool          `json:"share,omitzero"`
 	Error   *source.Error `json:"error,omitzero"`
 }
 
-// ChangeKind says how an offset is changed on its way.
+// ChangeKind says how a committed offset is adjusted during a migration.
 type ChangeKind string
 
-// The kinds.
+// These are the values of ChangeKind.
 const (
-	Limited     ChangeKind = "limited"          // to where the source's records end here
-	ToStart     ChangeKind = "raised"           // to the start of the log
-	NoPartition ChangeKind = "left-out"         // this cluster lacks the partition, or does not know where the source's records end
-	NoMetadata  ChangeKind = "metadata-dropped" // the group has the same offset here, with other metadata
-	Parted      ChangeKind = "diverged"         // to where both sides are known to have one history
-	Unproven    ChangeKind = "unproven"         // it is from an earlier copy, and the new one ends too early to vouch for it
+	Limited ChangeKind = "limited" // lowered to the end of the copied records
+	ToStart ChangeKind = "raised"  // raised to the log start offset
+	// NoPartition means that the offset is dropped, because this cluster lacks the partition or does not know where
+	// the copied records end.
+	NoPartition ChangeKind = "left-out"
+	// NoMetadata means that the source's offset metadata is dropped, because the group already has the same offset
+	// locally with other metadata.
+	NoMetadata ChangeKind = "metadata-dropped"
+	Parted     ChangeKind = "diverged" // lowered to where both logs are known to have the same records
+	// Unproven means that the offset was inherited from a deleted mirror, and the new mirror ends too early to
+	// confirm it.
+	Unproven ChangeKind = "unproven"
 )
 
-// Change is one such offset.
+// Change describes one committed offset that is adjusted or dropped during a migration.
 type Change struct {
 	Kind      ChangeKind           `json:"kind"`
 	Topic     string               `json:"topic"`
 	Partition kafka.PartitionIndex `json:"partition"`
 	From      kafka.Offset         `json:"from"`
-	To        kafka.Offset         `json:"to"` // NoOffset: it gets none
+	To        kafka.Offset         `json:"to"` // NoOffset if the group gets no offset in this partition
 }
 
 var changeTexts = map[ChangeKind]string{
@@ -70,7 +78,7 @@ var changeTexts = map[ChangeKind]string{
 		"skips those that took their place: to be sure, `group seek` it to the start",
 }
 
-// String is one line.
+// String describes the change in one line.
 func (c Change) String() string {
 	return fmt.Sprintf("%s: %s", at(c.Topic, c.Partition), fmt.Sprintf(changeTexts[c.Kind], c.From, c.To))
 }
@@ -79,7 +87,7 @@ func changeOf(kind ChangeKind, x source.Commit, to kafka.Offset) Change {
 	return Change{Kind: kind, Topic: x.Topic, Partition: x.Partition, From: x.Offset, To: to}
 }
 
-// StreamsCure is what a streams group needs.
+// StreamsFix is the advice for migrating a streams group, a group type that Holdfast does not support.
 const StreamsCure = "Holdfast has none: start the application with group.protocol=classic, and it goes on at these offsets"
 
 func byName(a, b source.Group) int { return strings.Compare(a.Name, b.Name) }
@@ -88,7 +96,7 @@ func byPlace(a, b source.Commit) int {
 	return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
-// copies are the topics of a link by name.
+// topicSet holds some of a link's topics, keyed by name.
 type copies map[string]mirrorcall.Topic
 
 func copiesOf(topics []mirrorcall.Topic) copies {
@@ -99,19 +107,19 @@ func copiesOf(topics []mirrorcall.Topic) copies {
 	return c
 }
 
-// of are the offsets of a group in these topics, sorted.
+// commitsOf returns the group's committed offsets in the set's topics, sorted by topic and partition.
 func (c copies) of(g source.Group) []source.Commit {
 	commits := slices.DeleteFunc(slices.Clone(g.Commits), func(x source.Commit) bool { return c[x.Topic].Name == "" })
 	slices.SortFunc(commits, byPlace)
 	return commits
 }
 
-// among are those of the names that are such topics, sorted and each once.
+// among returns the given topic names that are in the set, sorted and without duplicates.
 func (c copies) among(names []string) []string {
 	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(names))), func(name string) bool { return c[name].Name == "" })
 }
 
-// topicsOf are all that a group has offsets in, pending ones too, or that its members read.
+// topicsOf returns all topics in which a group has committed or pending offsets, or to which its members subscribe.
 func topicsOf(g source.Group) []string {
 	names := slices.Concat(g.Pending, g.Subscribed, g.Shares)
 	for _, x := range g.Commits {
@@ -120,7 +128,8 @@ func topicsOf(g source.Group) []string {
 	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
-// unknown is why the offsets of a group in these topics are not known; nil: they are, whatever is pending in others.
+// unknown returns why a group's offsets in the set's topics are unknown, or nil if they are known. Offsets that are
+// pending in other topics do not matter.
 func (c copies) unknown(g source.Group) *source.Error {
 	switch pending := c.among(g.Pending); {
 	case len(pending) > 0:
@@ -131,7 +140,8 @@ func (c copies) unknown(g source.Group) *source.Error {
 	return g.Error
 }
 
-// areReadBy reports whether members of a consumer group may be reading these topics. Offsets alone may be those of last year.
+// areReadBy reports whether members of a consumer group may be reading the set's topics. The members' subscriptions
+// decide if they are known, because committed offsets may be long outdated.
 func (c copies) areReadBy(g source.Group) bool {
 	if len(g.Subscribed) > 0 {
 		return len(c.among(g.Subscribed)) > 0
@@ -139,7 +149,8 @@ func (c copies) areReadBy(g source.Group) bool {
 	return g.Members > 0 && len(c.of(g)) > 0
 }
 
-// end is where the source's records end here, or NoOffset. Behind a promotion the same offsets have other records.
+// end returns the local offset at which the records copied from the source end in x's partition, or NoOffset. After
+// a promotion, higher offsets hold other records than at the source.
 func (c copies) end(x source.Commit) kafka.Offset {
 	switch t := c[x.Topic]; {
 	case x.Partition < 0:
@@ -151,7 +162,8 @@ func (c copies) end(x source.Commit) kafka.Offset {
 	return kafka.NoOffset
 }
 
-// moveOf limits the offsets of a group to our ends: one beyond would reset its consumer.
+// migrationOf plans a group's migration. It caps each offset at the end of the copied records, because a higher
+// offset would be out of range and reset the consumer.
 func (c copies) moveOf(g source.Group) Move {
 	m := Move{Group: g.Name, Offsets: []source.Commit{}, Streams: g.Streams, Share: g.IsShare()}
 	for _, x := range c.of(g) {
@@ -174,8 +186,9 @@ func (c copies) moveOf(g source.Group) Move {
 	return m
 }
 
-// behind says why the copies do not have what a group has read; nil: they do. Its offsets were read so long before their status
-// was asked for, and the source's ends after its offsets.
+// behind returns why the mirrors do not yet have all records that the group has consumed, or nil if they do. The
+// group's offsets were read `ago` before the mirrors' status was requested. The source's end offsets `ends` were
+// read after the group's offsets.
 func (c copies) behind(g source.Group, ends source.Offsets, ago time.Duration) *source.Error {
 	for _, x := range c.of(g) {
 		t, end := c[x.Topic], ends.Of(x.Topic, x.Partition)
@@ -191,19 +204,21 @@ func (c copies) behind(g source.Group, ends source.Offsets, ago time.Duration) *
 	return nil
 }
 
-// unmovable is why the offsets of a group may not be copied, however long is waited; nil: they may.
+// whyNotMigratable returns why a group's offsets cannot be copied no matter how long the command waits, or nil if
+// they can.
 func (c copies) unmovable(g source.Group, membersHere bool) *source.Error {
 	commits := c.of(g)
 	standby := slices.IndexFunc(commits, func(x source.Commit) bool { return c[x.Topic].Phase == standbyPhase })
 	closed := slices.IndexFunc(commits, func(x source.Commit) bool { return isClosed(c[x.Topic]) })
 	switch {
-	case closed >= 0: // it would get nothing new here
+	case closed >= 0: // A failback has closed the topic, so the group would get no new records in this cluster.
 		return closedError(c[commits[closed].Topic])
 	case c.unknown(g) != nil:
 		return c.unknown(g)
 	case g.Members > 0:
 		return source.Errorf(source.HasMembers, "it has members at the source; stop them first")
-	case len(commits) == 0 && (len(g.Commits) > 0 || len(g.Queues) == 0): // a share group may only wait for its topics
+	// A share group without any offsets can still be migrated, because it may just be waiting for its topics.
+	case len(commits) == 0 && (len(g.Commits) > 0 || len(g.Queues) == 0):
 		return source.Errorf(source.Missing, "the source has no offsets of this group in the topics of the link")
 	case standby >= 0:
 		return source.Errorf(source.Refused, "topic %s belongs to a standby, which copies the offsets of groups by itself",
@@ -216,13 +231,14 @@ func (c copies) unmovable(g source.Group, membersHere bool) *source.Error {
 
 var errMembersHere = source.Errorf(source.HasMembers, "it has members in this cluster; stop them first")
 
-// The phases of mirrorcall.Topic that rules go by.
+// These are the values of mirrorcall.Topic.Phase that this package treats specially.
 const (
 	standbyPhase = "standby"
 	forcedPhase  = "forced"
 )
 
-// PlanMoves waits until the mirrors have what the groups have read, and changes nothing.
+// PlanGroups plans the migration of the named groups, and waits until the mirrors have all records that those
+// groups have consumed. It changes nothing.
 func (l Link) PlanMoves(ctx context.Context, names []string) ([]Move, error) {
 	status, err := l.Status(ctx)
 	if err != nil {
@@ -271,7 +287,8 @@ func (l Link) PlanMoves(ctx context.Context, names []string) ([]Move, error) {
 	return moves, l.raise(ctx, moves, true)
 }
 
-// MoveGroups does what PlanMoves has found, for the groups that are still as they were at the source.
+// MigrateGroups commits the offsets of the groups that PlanGroups found no error for. It plans those groups again
+// first, so it migrates only the groups that still pass the checks.
 func (l Link) MoveGroups(ctx context.Context, planned []Move) ([]Move, error) {
 	moves := slices.DeleteFunc(slices.Clone(planned), func(m Move) bool { return m.Error != nil })
 	if len(moves) > 0 {
@@ -280,7 +297,8 @@ func (l Link) MoveGroups(ctx context.Context, planned []Move) ([]Move, error) {
 			names = append(names, m.Group)
 		}
 		var err error
-		if moves, err = l.PlanMoves(ctx, names); err != nil { // a person may have taken minutes to confirm
+		// Plan again, because the operator may have taken minutes to confirm.
+		if moves, err = l.PlanMoves(ctx, names); err != nil {
 			return nil, err
 		}
 	}
@@ -291,7 +309,7 @@ func (l Link) MoveGroups(ctx context.Context, planned []Move) ([]Move, error) {
 	return append(moves, slices.DeleteFunc(slices.Clone(planned), func(m Move) bool { return m.Error == nil })...), err
 }
 
-// activeHere has all groups of this cluster, and says which have members.
+// activeHere maps the name of every group in this cluster to whether the group has members.
 func (l Link) activeHere(ctx context.Context) (map[string]bool, error) {
 	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
 	defer cancel()
@@ -306,10 +324,12 @@ func (l Link) activeHere(ctx context.Context) (map[string]bool, error) {
 	return active, nil
 }
 
-// commitsAtOnce keeps a call below its limit, although each offset may have 4 KiB of metadata that JSON escapes.
+// commitsAtOnce limits the offsets per call, so that a call stays below its size limit even if each offset has 4
+// KiB of metadata that JSON must escape.
 const commitsAtOnce = 300
 
-// raise commits the offsets of the moves that have no error, and notes in each what became of it.
+// raiseOffsets commits the offsets of the migrations that have no error, and records the result in each migration.
+// It never lowers an offset.
 func (l Link) raise(ctx context.Context, moves []Move, dryRun bool) error {
 	var batch []source.Group
 	var into []*Move

@@ -19,12 +19,13 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// An offset means the same on both sides only as far as they have one history. A source can lose records and give their offsets
-// to others before the link notices, so a record that both sides have is the proof, and no state or end.
+// An offset means the same in both clusters only as far as their logs have the same records. A source can lose
+// records and reuse their offsets before the link notices. So only a record that both clusters have is proof, and
+// neither a partition's state nor its end offset is.
 
-// history is what a comparison has found of one partition of a copy.
+// history is the result of searching one mirror partition for the last record that it shares with the source.
 type history struct {
-	job    job // its end is where the search has begun
+	job    job // job.end is the offset at which the backward search began
 	start  kafka.Offset
 	search convert.Parting
 	err    error
@@ -34,7 +35,8 @@ func historyOf(t mirrorcall.Topic, index kafka.PartitionIndex) *history {
 	return &history{job: job{topic: t, partition: index}}
 }
 
-// trace searches the partitions backwards, each from the lower of the two ends.
+// trace searches each partition backwards for a record that both clusters have, starting from the lower of the two
+// end offsets.
 func (l Link) trace(ctx context.Context, all []*history) {
 	if len(all) == 0 {
 		return
@@ -90,7 +92,7 @@ func (h *history) trace(ctx context.Context, s sides) error {
 	return nil
 }
 
-// safeThere is the highest offset below which the source has no record that the copy lacks.
+// safeThere returns the highest offset below which the source has no record that the local partition lacks.
 func (h *history) safeThere() kafka.Offset {
 	if _, there, found := h.search.Shared(); found && h.err == nil {
 		return there
@@ -98,7 +100,7 @@ func (h *history) safeThere() kafka.Offset {
 	return max(0, h.start)
 }
 
-// safeHere is the highest offset below which a promoted topic has no record that the source never had.
+// safeHere returns the highest offset below which a promoted partition has no record that the source never had.
 func (h *history) safeHere() kafka.Offset {
 	t := h.job.topic
 	here, _, found := h.search.Shared()
@@ -108,12 +110,15 @@ func (h *history) safeHere() kafka.Offset {
 	case found:
 		return here
 	case h.search.At() == kafka.NoOffset && t.Phase != forcedPhase && partedAt(t, h.job.partition) >= h.job.end:
-		return h.job.end // one side has deleted all that the promotion has checked
+		// No record is left to compare, because one cluster has deleted them all, but the promotion had checked
+		// them.
+		return h.job.end
 	}
 	return 0
 }
 
-// partedAt is from where on the stored ranges doubt that the source had the records here; the highest offset if they do not.
+// divergedFrom returns the first offset from which the stored loss ranges say that the source's records may differ
+// from the local ones. It returns math.MaxInt64 if there is no such range.
 func partedAt(t mirrorcall.Topic, index kafka.PartitionIndex) kafka.Offset {
 	from := kafka.Offset(math.MaxInt64)
 	for _, x := range t.Losses {
@@ -125,8 +130,9 @@ func partedAt(t mirrorcall.Topic, index kafka.PartitionIndex) kafka.Offset {
 	return from
 }
 
-// keepToHistory lowers the offsets of moves to what both sides are known to share. A mirror that has reached an offset has
-// compared its end itself. A promoted topic has not, and its late ranges may be yet to come.
+// capToSharedHistory lowers the migrations' offsets to the point up to which both clusters are known to have the
+// same records. Only promoted topics are compared again. A mirror has passed its own divergence check, but a
+// promoted topic's late records may not have been detected yet.
 func (l Link) keepToHistory(ctx context.Context, here copies, moves []Move) {
 	byPlace := map[kafka.TopicPartition]*history{}
 	var all []*history
@@ -161,14 +167,16 @@ func (l Link) keepToHistory(ctx context.Context, here copies, moves []Move) {
 	if len(doubts) == 0 {
 		return
 	}
-	doors, _ := ops.ListDoors(ctx, l.Conn) // without them no leader tells its start
+	// On an error no leader reports its log start offset, and the affected migrations fail in lower.
+	doors, _ := ops.ListDoors(ctx, l.Conn)
 	starts, _ := replicas(ctx, doors, slices.Compact(slices.Sorted(slices.Values(topics))))
 	for _, d := range doubts {
 		d.move.lower(d.offset, d.limit, starts)
 	}
 }
 
-// uncompared is nil also for a topic that the source no longer has: it shares nothing with the copy.
+// uncompared returns why the partition could not be compared with the source, or nil. A topic that the source has
+// deleted or recreated is no error, because it simply shares no record with the mirror.
 func (h *history) uncompared() *source.Error {
 	why := causeOf(h.err)
 	if why == nil || why.Cause == source.Missing || why.Cause == source.Recreated {
@@ -177,7 +185,8 @@ func (h *history) uncompared() *source.Error {
 	return source.Errorf(why.Cause, "%s could not be compared with the source: %s", at(h.job.topic.Name, h.job.partition), why.Text)
 }
 
-// lower stays within the log: below its start, auto.offset.reset would skip to the end.
+// lower lowers the offset x to `to` and records the change. It never goes below the local log start offset, where
+// auto.offset.reset could make the consumer skip to the end.
 func (m *Move) lower(x *source.Commit, to kafka.Offset, starts leaders) {
 	place := at(x.Topic, x.Partition)
 	leader, told := starts[place]
@@ -190,22 +199,25 @@ func (m *Move) lower(x *source.Commit, to kafka.Offset, starts leaders) {
 	}
 	change := changeOf(Parted, *x, to)
 	if i := slices.IndexFunc(m.Changes, func(c Change) bool { return at(c.Topic, c.Partition) == place }); i >= 0 {
-		change.From = m.Changes[i].From // one line, from its offset at the source
+		change.From = m.Changes[i].From // merge both changes into one that starts from the source's offset
 		m.Changes = slices.Delete(m.Changes, i, i+1)
 	}
 	m.Changes, x.Offset = append(m.Changes, change), to
 }
 
-// histories are those of the copies that some positions lie in.
+// histories holds a history for each mirror partition in which some groups have committed offsets.
 type histories map[kafka.TopicIDPartition]*history
 
 func (all histories) of(p mirrorcall.Position) *history {
 	return all[kafka.TopicIDPartition{TopicID: p.ID, Partition: p.Partition}]
 }
 
-// safeThere is the highest offset that a position may get at the source, or in a new copy.
+// safeThere returns the highest offset that the group of p may get at the source, or in a new mirror of the same
+// topic.
 func (all histories) safeThere(p mirrorcall.Position) kafka.Offset {
-	if p.Doubted { // the copy may have joined two histories, so its end proves nothing
+	// The mirror may mix records from before and after a loss at the source, so a matching record at its end proves
+	// nothing.
+	if p.Doubted {
 		return max(0, all.of(p).start)
 	}
 	return all.of(p).safeThere()
@@ -230,10 +242,12 @@ func (l Link) historiesOf(ctx context.Context, positions []mirrorcall.Position) 
 	return all
 }
 
-// heardLately is how old a mirror's own check may be, for a login that may not compare.
+// recentFetchAge is the maximum age of a mirror's last fetch for its own divergence check to be trusted, when the
+// command's user lacks the permission to compare the logs.
 const heardLately = 10 * time.Second
 
-// SafeAtSource has, for some partitions of the link, the highest offset that a group which has read them here may get at the source.
+// SafeAtSource returns, for each given partition of the link, the highest offset that a group which consumed the
+// partition in this cluster may get at the source.
 func (l Link) SafeAtSource(ctx context.Context, status mirrorcall.Status,
 	places []kafka.TopicPartition) map[kafka.TopicPartition]kafka.Offset {
 	here, safe := copiesOf(status.Topics), map[kafka.TopicPartition]kafka.Offset{}
@@ -246,7 +260,8 @@ func (l Link) SafeAtSource(ctx context.Context, status mirrorcall.Status,
 	l.trace(ctx, all)
 	for i, h := range all {
 		t, index, limit := h.job.topic, h.job.partition, h.safeThere()
-		if errors.Is(h.err, kerr.ClusterAuthorizationFailed) { // only an administrator compares; the link does so by itself, too
+		// Only administrators may compare the logs. Rely on the link's own divergence check instead.
+		if errors.Is(h.err, kerr.ClusterAuthorizationFailed) {
 			if !t.IsCopying() || int(index) < len(t.Partitions) && t.Partitions[index].HasReached(0, heardLately) {
 				limit = here.end(source.Commit{Topic: t.Name, Partition: index})
 			}

@@ -15,16 +15,18 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// leaders are what the leaders here say of their partitions. One without a leader that answers has no entry.
+// leaderStatuses holds the status of each local partition as its leader reports it. A partition whose leader did
+// not reply has no entry.
 type leaders map[kafka.TopicPartition]admin.PartitionStatus
 
 func at(topic string, index kafka.PartitionIndex) kafka.TopicPartition {
 	return kafka.TopicPartition{Topic: topic, Partition: index}
 }
 
-// replicas also counts the replicas of each topic, by the partition that has most.
+// readLeaders returns the leaders' statuses for the topics' partitions. It also returns each topic's replication
+// factor, taken from the partition with the most replicas.
 func replicas(ctx context.Context, doors []ops.Door, topics []string) (_ leaders, factors map[string]int) {
-	all, _ := ops.ReplicaStatuses(ctx, doors, topics) // who is silent leads nothing
+	all, _ := ops.ReplicaStatuses(ctx, doors, topics) // a broker that does not reply counts as leading no partition
 	found, factors := leaders{}, map[string]int{}
 	for _, list := range all {
 		for _, p := range list {
@@ -37,7 +39,7 @@ func replicas(ctx context.Context, doors []ops.Door, topics []string) (_ leaders
 	return found, factors
 }
 
-// closed says why a partition of the promoted topics takes no write yet; empty: all do.
+// whyNotWritable returns why some partition of the promoted topics does not accept writes yet, or "" if all do.
 func (all leaders) closed(topics []mirrorcall.Topic) string {
 	for _, t := range topics {
 		for i, end := range t.Ends {
@@ -57,7 +59,8 @@ func (all leaders) closed(topics []mirrorcall.Topic) string {
 	return ""
 }
 
-// unaware names a broker for which one of the topics is still a mirror. As the coordinator of a transaction it would refuse it.
+// unawareBroker describes a broker that does not reply or still treats one of the topics as a mirror, or returns
+// "". As a transaction coordinator, such a broker would refuse transactions on the topic.
 func (l Link) unaware(ctx context.Context, doors []ops.Door, topics []string) string {
 	behind := map[int32]string{}
 	ops.AskDoors(ctx, doors, admin.MirrorsRoute+"?link="+url.QueryEscape(l.Name), func(d ops.Door, body []byte, why string) {

@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/ops/mirrored"
 )
 
-// listed is what the last round of a standby does not vouch for.
+// omissions returns an obstacle for each item that the standby's last sync round did not copy completely.
 func (s scope) listed() (list []Obstacle) {
 	if s.pattern == nil {
 		return nil
@@ -32,7 +32,8 @@ func (s scope) listed() (list []Obstacle) {
 	return list
 }
 
-// outside are the mirrors that a fail-over promotes, although they are no part of the standby.
+// outside returns an obstacle for each mirror that a failover promotes although the standby's pattern does not
+// cover it.
 func (s scope) outside() (list []Obstacle) {
 	if s.pattern == nil {
 		return nil

@@ -22,30 +22,30 @@ import (
 )
 
 const (
-	// The pause between two looks doubles from the first to the last.
+	// While waiting for the cluster, the pause between two polls doubles from pauseFirst to pauseLast.
 	pauseFirst = 50 * time.Millisecond
 	pauseLast  = time.Second
-	// tellEvery is how often a long step says where it stands.
+	// progressEvery is how often a long step reports its progress.
 	tellEvery = 5 * time.Second
 )
 
-// Link is one link of the cluster that Conn leads to.
+// Link is a client for one mirror link of the cluster that Conn is connected to.
 type Link struct {
 	Conn *ops.Conn
 	Name string
-	// Wait bounds each wait for the cluster.
+	// Wait is the timeout for each wait for the cluster.
 	Wait time.Duration
-	// Tell hears what a long step is doing; nil: nobody does.
+	// OnProgress receives progress messages and warnings during long steps. It may be nil.
 	Tell func(text string)
 }
 
-// Choice is some topics. The zero value is all.
+// TopicSelector selects topics by a pattern. The zero value selects all topics except internal ones.
 type Choice struct {
 	text    string
 	pattern mirrorcall.Pattern
 }
 
-// Choose reads a pattern.
+// ParseSelector parses a regular expression for topic names.
 func Choose(text string) (Choice, error) {
 	pattern, err := mirrorcall.ParsePattern(text)
 	if err != nil {
@@ -55,7 +55,7 @@ func Choose(text string) (Choice, error) {
 	return Choice{text, pattern}, nil
 }
 
-// Without leaves the topics out that match another pattern.
+// Without returns a selector that also excludes the topics matching the pattern `text`.
 func (c Choice) Without(text string) (Choice, error) {
 	if _, err := Choose(text); err != nil {
 		return Choice{}, err
@@ -67,7 +67,8 @@ func (c Choice) Without(text string) (Choice, error) {
 	return Choose(both)
 }
 
-// Quoted is a pattern as it was typed, for a terminal. %q would double its backslashes.
+// Quoted returns a pattern in quotes, as the user typed it and safe for a terminal. Formatting with %q would double
+// its backslashes.
 func Quoted(pattern string) string {
 	chosen, excluded := mirrorcall.SplitPattern(pattern)
 	if excluded == "" {
@@ -79,7 +80,7 @@ func Quoted(pattern string) string {
 // IsAll reports whether no pattern was given.
 func (c Choice) IsAll() bool { return c.text == "" }
 
-// String is the pattern.
+// String returns the pattern, or "" if all topics are selected.
 func (c Choice) String() string { return c.text }
 
 func (c Choice) has(name string, t source.Topic) bool {
@@ -89,7 +90,7 @@ func (c Choice) has(name string, t source.Topic) bool {
 	return c.pattern.Chooses(name, t)
 }
 
-// atSource are the names of the source's topics, sorted.
+// atSource returns the sorted names of the source's topics that the selector matches.
 func (c Choice) atSource(cluster source.Cluster) (names []string) {
 	for name, t := range cluster.Topics {
 		if c.has(name, t) {
@@ -100,7 +101,7 @@ func (c Choice) atSource(cluster source.Cluster) (names []string) {
 	return names
 }
 
-// here are the topics of a link, sorted.
+// here returns the link's local topics that the selector matches, sorted by name.
 func (c Choice) here(s mirrorcall.Status) []mirrorcall.Topic {
 	topics := slices.DeleteFunc(slices.Clone(s.Topics), func(t mirrorcall.Topic) bool { return !c.has(t.Name, source.Topic{}) })
 	slices.SortFunc(topics, func(a, b mirrorcall.Topic) int { return strings.Compare(a.Name, b.Name) })
@@ -124,7 +125,8 @@ func hasPolicy(settings map[string]string, policy string) bool {
 
 func isCompacted(t mirrorcall.Topic) bool { return hasPolicy(t.Settings, "compact") }
 
-// call adds the cure to what is wrong with the source.
+// call sends a call about the link to a broker. If the source cannot be used, the returned error includes advice on
+// how to fix that.
 func (l Link) call(ctx context.Context, call mirrorcall.Call) (mirrorcall.Answer, error) {
 	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.CallMax+ops.SilenceMax)
 	defer cancel()
@@ -146,8 +148,8 @@ func (l Link) call(ctx context.Context, call mirrorcall.Call) (mirrorcall.Answer
 	return a, err
 }
 
-// Unknown is the error for a name that is no link of this cluster. It is nil if it is one, or if the cluster does not say:
-// it only explains what has failed already.
+// Unknown returns an error that lists the existing links if the cluster has no link with this name. It returns nil
+// if the link exists or the cluster does not reply, because it only serves to explain an earlier failure.
 func (l Link) Unknown(ctx context.Context) error {
 	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
 	defer cancel()
@@ -164,7 +166,7 @@ func (l Link) Unknown(ctx context.Context) error {
 	return nil
 }
 
-// find is the status of the link, if the cluster has it.
+// find returns the link's status, and whether the cluster has the link.
 func (l Link) find(ctx context.Context) (_ mirrorcall.Status, found bool, _ error) {
 	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
 	defer cancel()
@@ -175,7 +177,7 @@ func (l Link) find(ctx context.Context) (_ mirrorcall.Status, found bool, _ erro
 	return all.Links[0], true, nil
 }
 
-// Status fails for a link that copies nothing.
+// Status returns the link's status. It fails if the link is unknown or has not been used to copy anything.
 func (l Link) Status(ctx context.Context) (mirrorcall.Status, error) {
 	s, found, err := l.find(ctx)
 	if err == nil && !found {
@@ -185,7 +187,7 @@ func (l Link) Status(ctx context.Context) (mirrorcall.Status, error) {
 	return s, err
 }
 
-// StatusCommand is the one that shows a link.
+// StatusCommand returns the command that shows the status of a link.
 func StatusCommand(link string) shell.Command { return shell.Holdfast("mirror status", link) }
 
 func (l Link) tell(format string, args ...any) {
@@ -194,8 +196,9 @@ func (l Link) tell(format string, args ...any) {
 	}
 }
 
-// await looks at least once, and until look waits for nothing. It returns what that still waits for when the time is over.
-// A look that fails is repeated, as during an election, unless waiting cannot help.
+// await calls `look` at least once, and repeats it until it returns an empty `waits`. When Link.Wait has elapsed,
+// await returns the last `waits`. A failed call is also repeated, for example during a leader election, unless
+// waiting cannot fix the error.
 func (l Link) await(ctx context.Context, look func() (waits string, _ error)) (string, error) {
 	now := l.Conn.Clock
 	began := now.Now()

@@ -24,7 +24,8 @@ func lossesOf(topics []mirrorcall.Topic) []mirrorcall.Loss {
 	return list
 }
 
-// Losses are the stored ranges of some topics. For a link that was removed, they are those of all topics without a link.
+// Losses returns the stored loss ranges of the selected topics. If the link was removed, it returns the ranges of
+// the selected topics among all that have no link.
 func (l Link) Losses(ctx context.Context, topics Choice) ([]mirrorcall.Loss, error) {
 	asked, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
 	defer cancel()
@@ -41,7 +42,8 @@ func (l Link) Losses(ctx context.Context, topics Choice) ([]mirrorcall.Loss, err
 	return slices.DeleteFunc(all.Unlinked, func(x mirrorcall.Loss) bool { return !topics.has(x.Topic, source.Topic{}) }), nil
 }
 
-// Accept ends the warnings about these very ranges. One that has grown meanwhile stays open for the rest.
+// Accept marks exactly these loss ranges as accepted, which ends their warnings. If a range has grown meanwhile,
+// the new part stays open.
 func (l Link) Accept(ctx context.Context, list []mirrorcall.Loss) error {
 	for some := range slices.Chunk(list, controller.RangesAtOnce/2) {
 		if _, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.Accept, Losses: some}); err != nil {
@@ -51,7 +53,7 @@ func (l Link) Accept(ctx context.Context, list []mirrorcall.Loss) error {
 	return nil
 }
 
-// sourceEnds are those that the leaders have last heard.
+// sourceEnds returns the source's high watermark for each partition, as last seen by the local leaders.
 func sourceEnds(t mirrorcall.Topic) (ends []kafka.Offset) {
 	for _, p := range t.Partitions {
 		ends = append(ends, p.SourceEnd)
@@ -59,7 +61,8 @@ func sourceEnds(t mirrorcall.Topic) (ends []kafka.Offset) {
 	return ends
 }
 
-// uncheckedOf says for each partition which of its records wait for an operator.
+// uncheckedOf returns an error for each partition that has an open range of unchecked records, which could not be
+// compared with the source and wait for an operator.
 func uncheckedOf(list []mirrorcall.Loss) map[kafka.TopicPartition]*source.Error {
 	all := map[kafka.TopicPartition]*source.Error{}
 	for _, x := range list {
@@ -71,22 +74,24 @@ func uncheckedOf(list []mirrorcall.Loss) map[kafka.TopicPartition]*source.Error 
 	return all
 }
 
-// Salvage is a range of late records, and what has become of it.
+// Salvage is a range of late records (written at the source after the promotion), with the result of saving them.
 type Salvage struct {
 	mirrorcall.Loss
 	Compacted bool `json:"compacted,omitzero"`
 	Saved     int  `json:"saved"`
-	Present   int  `json:"present,omitzero"` // were here already
-	// Superseded are the offsets of records that were left out, because their keys have a newer state here.
+	Present   int  `json:"present,omitzero"` // number of records that already existed locally
+	// Superseded holds the source offsets of records that were not saved because their keys have a newer value or
+	// tombstone locally.
 	Superseded []kafka.Offset `json:"superseded,omitzero"`
-	// Gone counts the offsets that the source no longer has. They stay open.
+	// Gone counts the offsets that the source no longer has. Their loss range stays open.
 	Gone int64 `json:"gone,omitzero"`
-	// Uncertain counts the offsets that were left out, because they may have been saved before.
+	// Uncertain counts the offsets that were not saved because they may have been saved before.
 	Uncertain int64         `json:"uncertain,omitzero"`
 	Error     *source.Error `json:"error,omitzero"`
 }
 
-// PlanSalvage lists the late records that the link has noticed, and changes nothing.
+// PlanSalvage lists the late records (written at the source after the promotion) that the link has detected. It
+// changes nothing.
 func (l Link) PlanSalvage(ctx context.Context, topics Choice) ([]Salvage, error) {
 	status, err := l.watched(ctx)
 	if err != nil {
@@ -114,7 +119,8 @@ func (l Link) PlanSalvage(ctx context.Context, topics Choice) ([]Salvage, error)
 	return plan, ctx.Err()
 }
 
-// watched is the status once the controller has looked at the source anew, and has compared all promoted partitions.
+// awaitLateCheck returns the link's status once the controller has polled the source again and has compared all
+// promoted partitions with it.
 func (l Link) watched(ctx context.Context) (status mirrorcall.Status, _ error) {
 	if _, err := l.cluster(ctx); err != nil {
 		return status, err
@@ -155,8 +161,8 @@ func (l Link) saveStep(ctx context.Context, x mirrorcall.Loss, dryRun bool) (mir
 	return a.Saving, err
 }
 
-// Save appends the records of a plan here, and notes in it what became of each range. One that fails stops only the later
-// ones of its partition, which would overtake it.
+// Save appends the plan's late records to the local topics, and records the result of each range in the plan. A
+// failed range stops only the later ranges of the same partition, which would otherwise be saved out of order.
 func (l Link) Save(ctx context.Context, plan []Salvage) error {
 	stopped := map[string]*source.Error{}
 	for i := range plan {
@@ -169,7 +175,7 @@ func (l Link) Save(ctx context.Context, plan []Salvage) error {
 	return ctx.Err()
 }
 
-// saveRange waits anew after each step that gets on.
+// saveRange saves one range of late records step by step. The timeout restarts after each step that makes progress.
 func (l Link) saveRange(ctx context.Context, s *Salvage) *source.Error {
 	for rest, seen := s.Loss, kafka.NoOffset; rest.From < rest.To; {
 		var step mirrorcall.Saving

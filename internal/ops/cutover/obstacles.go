@@ -14,25 +14,28 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// The causes of obstacles, besides those of a link that pauses.
+// These are the causes that can block a promotion, in addition to the causes for which a link pauses.
 const (
-	Written   source.Cause = "written"   // the source's end has moved
-	Consumed  source.Cause = "consumed"  // a group has members at the source, or has committed there
-	Behind    source.Cause = "behind"    // a copy lacks offsets
-	Unequal   source.Cause = "unequal"   // topics, partitions or settings that the controller has yet to follow
-	Untrimmed source.Cause = "untrimmed" // a compacted copy has keys below the source's start
-	Differs   source.Cause = "differs"   // by the comparison
-	Unmoved   source.Cause = "unmoved"   // the offsets of a group cannot be committed here
-	// Unmirrored: a named group reads a topic that has no mirror. NoGroup: the source has no offsets of it.
+	Written   source.Cause = "written"   // producers are still writing at the source
+	Consumed  source.Cause = "consumed"  // a group has members at the source, or has just committed there
+	Behind    source.Cause = "behind"    // a mirror has not copied all offsets yet
+	Unequal   source.Cause = "unequal"   // the controller has not copied some topics, partitions or settings yet
+	Untrimmed source.Cause = "untrimmed" // a compacted mirror still has records below the source's log start offset
+	Differs   source.Cause = "differs"   // the comparison with the source found differences
+	Unmoved   source.Cause = "unmoved"   // the offsets of a group cannot be committed locally
+	// Unmirrored means that a group named by the operator reads a topic that has no mirror. NoGroup means that the
+	// source has no offsets of such a group.
 	Unmirrored source.Cause = "unmirrored"
 	NoGroup    source.Cause = "no-group"
-	// Uninherited: the offsets of a group are still in the deleted mirror of a topic that was copied anew.
+	// Uninherited means that a group's offsets are still in the deleted mirror of a topic that has been mirrored
+	// again.
 	Uninherited source.Cause = "uninherited"
-	// Unfinished: the topic at the source is itself being restored, or a mirror.
+	// Unfinished means that the source topic is itself being restored, or is itself a mirror.
 	Unfinished source.Cause = "unfinished"
 )
 
-// NoLink is the cause of an error: the cluster has neither a link of that name nor its settings.
+// NoLink is the cause of the error for a link name that is neither in the cluster's metadata nor in the broker's
+// settings.
 const NoLink source.Cause = "no-link"
 
 var cures = map[source.Cause]string{
@@ -57,7 +60,7 @@ var cures = map[source.Cause]string{
 	mirrored.NoRound: "`holdfast mirror status LINK` says what the round waits for; --wait waits longer",
 }
 
-// Cure says what to do about a cause.
+// Fix returns the advice for the operator on how to resolve a cause on the named link.
 func Cure(link string, cause source.Cause) string {
 	if mirrorcall.IsSchemaGap(cause) {
 		return mirrored.Cure(link, cause) + ". --allow-missing-schemas promotes without them"
@@ -65,28 +68,30 @@ func Cure(link string, cause source.Cause) string {
 	return strings.ReplaceAll(cmp.Or(cures[cause], mirrored.Cure(link, cause)), "LINK", link)
 }
 
-// Obstacle stands in the way of a promotion. With force, it is something that is known to be missing.
+// Obstacle is a reason why a promotion cannot proceed. In a forced promotion, it describes data that is known to be
+// missing.
 type Obstacle struct {
 	Cause source.Cause `json:"cause"`
-	Place string       `json:"place,omitzero"` // a topic, a partition or a group; empty: the link
+	Place string       `json:"place,omitzero"` // a topic, partition or group; empty for the whole link
 	Text  string       `json:"text"`
 }
 
-// String is one line.
+// String formats the obstacle as one line.
 func (o Obstacle) String() string { return strings.TrimPrefix(o.Place+": "+o.Text, ": ") }
 
 func obstacle(cause source.Cause, place, format string, args ...any) Obstacle {
 	return Obstacle{Cause: cause, Place: place, Text: fmt.Sprintf(format, args...)}
 }
 
-// isLasting reports whether waiting cannot help.
+// isPermanent reports whether waiting cannot resolve an obstacle with this cause.
 func isLasting(c source.Cause) bool {
 	return slices.Contains([]source.Cause{source.Diverged, source.Missing, source.Recreated, source.OtherCluster, source.Forbidden,
 		source.OldFormat, source.NameTaken, source.HasMembers, mirrored.LeftOut, Written, Consumed, Unfinished, Unmirrored, NoGroup,
 		mirrored.UncheckedRecords, mirrorcall.SchemasHidden, mirrorcall.SchemasRefused}, c)
 }
 
-// worthWaiting is the first of the obstacles if all may pass by themselves, and else empty.
+// waitReason returns the text of the first obstacle if waiting may resolve all of them. It returns "" if there is
+// no obstacle, or if one is permanent.
 func worthWaiting(list []Obstacle) string {
 	if len(list) == 0 || slices.ContainsFunc(list, func(o Obstacle) bool { return isLasting(o.Cause) }) {
 		return ""
@@ -94,7 +99,7 @@ func worthWaiting(list []Obstacle) string {
 	return list[0].String()
 }
 
-// lagOf says why a partition has not reached an offset.
+// lagOf returns the reason why a mirror partition has not reached the given offset.
 func lagOf(p mirrorcall.Progress, offset kafka.Offset) *source.Error {
 	switch {
 	case p.Withheld > 0:
@@ -112,17 +117,18 @@ func lagOf(p mirrorcall.Progress, offset kafka.Offset) *source.Error {
 	return source.Errorf(Behind, "the source has not answered its leader lately")
 }
 
-// scope is what a promotion is about.
+// promotionScope holds the topics and groups that one promotion covers.
 type scope struct {
 	status mirrorcall.Status
-	topics []mirrorcall.Topic // that are copying
-	// pattern is that of a standby which ends; nil: none does.
+	topics []mirrorcall.Topic // the selected topics that are still mirrors
+	// pattern is the topic pattern of the standby that this promotion ends, or nil if it ends none.
 	pattern *Choice
-	// named are the groups that have to move with the topics, sorted.
+	// named holds the sorted names of the groups that must be migrated with the topics.
 	named []string
 }
 
-// obstacles judges the copies against a sight of the source, which was complete so long before the status was asked for.
+// obstacles compares the mirrors with a snapshot of the source, and returns what blocks the promotion. The snapshot
+// was complete `ago` before the link's status was requested.
 func (s scope) obstacles(there sight, ago time.Duration) (list []Obstacle) {
 	here := copiesOf(s.topics)
 	if s.pattern != nil {
@@ -137,7 +143,8 @@ func (s scope) obstacles(there sight, ago time.Duration) (list []Obstacle) {
 	}
 	for _, g := range there.groups {
 		switch why := here.unknown(g); {
-		case len(here) == 0 && s.pattern == nil: // a command that is repeated
+		// The command is being repeated after the promotion, so no topic is left to protect.
+		case len(here) == 0 && s.pattern == nil:
 		case here.areReadBy(g):
 			list = append(list, obstacle(Consumed, "group "+g.Name, "it has members at the source"))
 		case why != nil:
@@ -155,7 +162,7 @@ func (s scope) ofTopic(t mirrorcall.Topic, there sight, ago time.Duration) (list
 	switch {
 	case gone != nil:
 		return []Obstacle{obstacle(gone.Cause, t.Name, "%s", gone.Text)}
-	case !told: // it may be compacted
+	case !told: // without its settings, it is unknown whether the topic is compacted
 		return []Obstacle{obstacle(source.Forbidden, t.Name, "the source does not tell its settings")}
 	case settings[mirrorcall.CopyingKey] != "":
 		return []Obstacle{obstacle(Unfinished, t.Name, "a %.20s is still copying into it at the source", settings[mirrorcall.CopyingKey])}
@@ -182,14 +189,16 @@ func (s scope) ofTopic(t mirrorcall.Topic, there sight, ago time.Duration) (list
 			list = append(list, obstacle(why.Cause, place, "%s", why.Text))
 		case p.End > end:
 			list = append(list, obstacle(source.Shorter, place, "it ends at %d at the source, and at %d here", end, p.End))
-		case p.Start < start && isCompacted(t) && !hasPolicy(t.Settings, "delete"): // no retention would ever remove them
+		// Without the delete policy, retention would never remove the records that the source has deleted.
+		case p.Start < start && isCompacted(t) && !hasPolicy(t.Settings, "delete"):
 			list = append(list, obstacle(Untrimmed, place, "it starts at %d at the source, and at %d here", start, p.Start))
 		}
 	}
 	return list
 }
 
-// changes are what clients have done at the source between two sights.
+// changes returns an obstacle for each write or offset commit that clients made at the source between two
+// snapshots.
 func (s scope) changes(before, after sight) (list []Obstacle) {
 	for _, t := range s.topics {
 		for i, end := range after.ends[t.Name] {
@@ -209,15 +218,18 @@ func (s scope) changes(before, after sight) (list []Obstacle) {
 	return list
 }
 
-// hasChanged reports whether the offsets of a group in these topics are known to differ between two sights.
+// hasChanged reports whether a group's offsets in the set's topics are known to differ between two snapshots of the
+// group.
 func (c copies) hasChanged(was, is source.Group) bool {
 	return c.unknown(was) == nil && c.unknown(is) == nil && !slices.Equal(c.of(was), c.of(is))
 }
 
-// clockSlack is how far the clocks of two brokers may differ for the age of a round.
+// clockSlack is the clock difference between two brokers that is tolerated when computing the age of a sync round.
 const clockSlack = time.Second
 
-// ofRound is what keeps a standby from vouching for a sight, at which it had finished so many rounds.
+// roundObstacles returns what blocks a standby's promotion: no sync round has both begun and finished since the
+// snapshot of the source, or that round left something out. At the time of the snapshot, `ago` in the past,
+// `rounds` rounds had finished.
 func (s scope) ofRound(rounds int64, ago time.Duration) (list []Obstacle) {
 	isNew := s.status.Rounds > rounds+1 ||
 		s.status.Rounds > rounds && s.status.Window != mirrorcall.Never && s.status.Window+clockSlack < ago
@@ -230,10 +242,11 @@ func (s scope) ofRound(rounds int64, ago time.Duration) (list []Obstacle) {
 	return withoutSchemas(s.listed())
 }
 
-// justNow is longer than a source that lives leaves a fetch unanswered.
+// justNow is longer than a running source takes to respond to a fetch.
 const justNow = 5 * time.Second
 
-// hearsSource reports whether all partitions copy, and have just had an answer.
+// isSourceResponding reports whether all partitions are copying and have just received a fetch response from the
+// source.
 func (s scope) hearsSource() bool {
 	isDeaf := func(p mirrorcall.Progress) bool {
 		return p.State != mirrorcall.Copying || p.Heard == mirrorcall.Never || p.Heard > justNow
@@ -242,7 +255,7 @@ func (s scope) hearsSource() bool {
 	return len(s.topics) > 0 && !slices.ContainsFunc(s.topics, hasDeaf)
 }
 
-// missing is what the copies are known to lack, without a word from the source.
+// missing returns the data that the mirrors are known to lack. It does not contact the source.
 func (s scope) missing() (list []Obstacle) {
 	for _, t := range s.topics {
 		for _, p := range t.Partitions {
@@ -256,7 +269,7 @@ func (s scope) missing() (list []Obstacle) {
 			}
 		}
 	}
-	// The round lists what has diverged, too.
+	// The sync round also lists diverged partitions, so avoid reporting them twice.
 	said := map[string]bool{}
 	for _, o := range list {
 		said[o.Place] = o.Cause == source.Diverged

@@ -16,10 +16,10 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// sampleMax bounds the names of a Sample.
+// sampleMax is the maximum number of names in a Sample.
 const sampleMax = 100
 
-// Sample is how many topics there are, and the first of them.
+// Sample holds the size of a list of topics and the first names in the list.
 type Sample struct {
 	Count int      `json:"count"`
 	First []string `json:"first"`
@@ -32,7 +32,7 @@ func sampleOf(names []string) Sample {
 	return Sample{len(names), names[:min(len(names), sampleMax)]}
 }
 
-// String names a few.
+// String returns the first few names, followed by the number of remaining names.
 func (s Sample) String() string {
 	if s.Count <= display.SomeShown {
 		return strings.Join(s.First, ", ")
@@ -40,13 +40,14 @@ func (s Sample) String() string {
 	return fmt.Sprintf("%s and %d more", strings.Join(s.First[:display.SomeShown], ", "), s.Count-display.SomeShown)
 }
 
-// unmirrored are the topics of the source that the link neither copies nor has promoted, sorted.
+// unmirrored returns the sorted names of the source's topics that the link neither copies nor has promoted.
 func unmirrored(cluster source.Cluster, status mirrorcall.Status) []string {
 	here := copiesOf(status.Topics)
 	return slices.DeleteFunc(Choice{}.atSource(cluster), func(name string) bool { return here[name].Name != "" })
 }
 
-// CopyMore says how a link gets more topics. standbyOf is its pattern, if it has one.
+// CopyMore returns advice on how to add topics to a link. standbyOf is the link's topic pattern if it is a standby,
+// and otherwise empty.
 func CopyMore(link, standbyOf string) string {
 	if standbyOf != "" {
 		return fmt.Sprintf("If you need them, widen the pattern with `%s`",
@@ -55,10 +56,11 @@ func CopyMore(link, standbyOf string) string {
 	return fmt.Sprintf("If you need them, copy them with `%s`", shell.Holdfast("mirror create", link).With("--topics", "PATTERN"))
 }
 
-// glanceMax bounds a question that a command can do without.
+// optionalTimeout is the timeout for a request whose result a command can do without.
 const glanceMax = 3 * time.Second
 
-// Unmirrored asks the source for its topics that have no mirror, and gives a silent one up soon.
+// Unmirrored returns the source's topics that have no mirror. It gives up after a short timeout if the source does
+// not respond.
 func (l Link) Unmirrored(ctx context.Context, status mirrorcall.Status) (Sample, error) {
 	ctx, cancel := clock.Within(ctx, l.Conn.Clock, glanceMax)
 	defer cancel()
@@ -66,7 +68,8 @@ func (l Link) Unmirrored(ctx context.Context, status mirrorcall.Status) (Sample,
 	return sampleOf(unmirrored(cluster, status)), err
 }
 
-// parts are what the commas of a pattern divide. Those in a{1,3} or (a,b) divide nothing.
+// parts splits the pattern at its commas. A pattern whose commas belong to its syntax, as in a{1,3} or (a,b), is
+// returned whole.
 func (c Choice) parts() (parts []Choice) {
 	if strings.Contains(c.text, "{") {
 		return []Choice{c}
@@ -83,11 +86,11 @@ func (c Choice) parts() (parts []Choice) {
 
 var globSigns = strings.NewReplacer(`\*`, ".*", `\?`, ".")
 
-// doubts has a warning for each part of a pattern that seems to be a slip.
+// patternWarnings returns a warning for each part of the pattern that matches no source topic or looks like a glob.
 func (c Choice) doubts(cluster source.Cluster) (warnings []string) {
 	chosen, excluded := mirrorcall.SplitPattern(c.text)
 	for _, text := range []string{chosen, excluded} {
-		if half, err := Choose(text); err == nil { // there may be none
+		if half, err := Choose(text); err == nil { // the pattern may have no exclusion
 			warnings = append(warnings, half.slips(cluster)...)
 		}
 	}

@@ -10,8 +10,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// overdue finds the topics in which a group has not read records that are older than retention.ms. The source has kept them,
-// perhaps because its deletion is paused, and here they would go at once. A partition that does not answer counts as one.
+// overdue returns the topics in which a group has unread records that are older than retention.ms. The source has
+// kept those records, perhaps because its deletion is paused, but local retention would delete them right after the
+// promotion. A partition whose leader does not reply counts as overdue.
 func (l Link) overdue(ctx context.Context, topics []mirrorcall.Topic, s sight) map[string]bool {
 	byAge := map[int64][]string{}
 	for _, t := range topics {
@@ -30,7 +31,7 @@ func (l Link) overdue(ctx context.Context, topics []mirrorcall.Topic, s sight) m
 	for _, g := range s.groups {
 		for _, c := range g.Commits {
 			partitions, expires := firstYoung[c.Topic]
-			// One that stands below the start has been gone for long.
+			// A group whose offset is below the log start offset has long been inactive, and is ignored.
 			if !expires || c.Offset < s.starts.Of(c.Topic, c.Partition) || c.Offset >= s.ends.Of(c.Topic, c.Partition) {
 				continue
 			}

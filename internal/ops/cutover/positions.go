@@ -15,16 +15,18 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// A group that has moved has offsets in a mirror which the source does not have. If that mirror is deleted, a new copy needs
-// them, or else the source does. The deleted topic holds them for as long as the cluster keeps it.
+// A migrated group commits offsets in a mirror, and the source does not have those offsets. If the mirror is
+// deleted, either a new mirror or the source needs them. The deleted topic keeps the offsets until it is purged.
 
-// positions are those of the groups here in some topics of the link, or with none in all. They are sorted by group.
+// groupOffsets returns the local committed offsets in the given topics of the link, or in all its topics if the
+// list is empty. The result is sorted by group.
 func (l Link) positions(ctx context.Context, topics []string) ([]mirrorcall.Position, error) {
 	a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AskPositions, Topics: topics})
 	return a.Positions, err
 }
 
-// moveFor is the last of the moves if it is that of the group, and else a new one.
+// migrationFor returns the last migration in the list if it belongs to the group. Otherwise it appends a new
+// migration for the group and returns that.
 func moveFor(moves *[]Move, group string) *Move {
 	if n := len(*moves); n == 0 || (*moves)[n-1].Group != group {
 		*moves = append(*moves, Move{Group: group, Offsets: []source.Commit{}})
@@ -32,7 +34,7 @@ func moveFor(moves *[]Move, group string) *Move {
 	return &(*moves)[len(*moves)-1]
 }
 
-// leftIn are the positions that lie only in deleted mirrors of some topics.
+// offsetsInDeleted returns the committed offsets that exist only in deleted mirrors of the given topics.
 func (l Link) leftIn(ctx context.Context, status mirrorcall.Status, topics []string) ([]mirrorcall.Position, error) {
 	deleted := slices.DeleteFunc(slices.Clone(status.Deleted), func(name string) bool { return !slices.Contains(topics, name) })
 	if len(deleted) == 0 {
@@ -42,7 +44,8 @@ func (l Link) leftIn(ctx context.Context, status mirrorcall.Status, topics []str
 	return slices.DeleteFunc(all, func(p mirrorcall.Position) bool { return !p.Deleted }), err
 }
 
-// fitting keeps the positions in topics that the source still has. In a new topic of the same name they mean nothing.
+// stillAtSource keeps the committed offsets whose topic and partition the source still has. The offsets mean
+// nothing in a recreated topic with the same name.
 func fitting(positions []mirrorcall.Position, cluster source.Cluster) []mirrorcall.Position {
 	return slices.DeleteFunc(positions, func(p mirrorcall.Position) bool {
 		t, gone := cluster.Find("", p.Topic, p.SourceID)
@@ -51,8 +54,9 @@ func fitting(positions []mirrorcall.Position, cluster source.Cluster) []mirrorca
 	})
 }
 
-// planInheritance finds what the groups get in new copies. It refuses a topic whose group cannot get its offset: running consumers
-// would begin the new copy at its start.
+// planInheritance computes the offsets that groups inherit from deleted mirrors into new mirrors. It refuses a
+// topic if one of its groups cannot get its offset, because running consumers would then read the new mirror from
+// the start.
 func (l Link) planInheritance(ctx context.Context, plan *CopyPlan) error {
 	left, err := l.leftIn(ctx, plan.status, slices.Concat(plan.Named(ToCreate), plan.Named(Exists)))
 	if left = fitting(left, plan.cluster); err != nil || len(left) == 0 {
@@ -86,7 +90,8 @@ func (l Link) planInheritance(ctx context.Context, plan *CopyPlan) error {
 	return nil
 }
 
-// checkInheritance refuses a plan whose offsets the source no longer bears out. A person may have taken minutes to confirm.
+// checkInheritance compares the deleted mirrors with the source again, and fails if the planned offsets are no
+// longer safe. The operator may have taken minutes to confirm the plan.
 func (l Link) checkInheritance(ctx context.Context, plan *CopyPlan, done string) error {
 	if len(plan.left) == 0 {
 		return nil
@@ -104,7 +109,8 @@ func (l Link) checkInheritance(ctx context.Context, plan *CopyPlan, done string)
 	return nil
 }
 
-// expectInherited has each new copy check, when it gets there, that the source still has the records below the inherited offsets.
+// expectInherited makes each new mirror verify, when it reaches the inherited offsets, that the source still has
+// the same records below them.
 func (l Link) expectInherited(ctx context.Context, moves []Move) error {
 	highest := map[kafka.TopicPartition]kafka.Offset{}
 	for _, m := range moves {
@@ -116,7 +122,7 @@ func (l Link) expectInherited(ctx context.Context, moves []Move) error {
 		maps.DeleteFunc(highest, func(place kafka.TopicPartition, to kafka.Offset) bool {
 			call := mirrorcall.Call{Kind: mirrorcall.Expect, Topics: []string{place.Topic}, Partition: place.Partition, To: to}
 			_, err := l.call(ctx, call)
-			if err != nil { // its leader may not know the topic yet
+			if err != nil { // the partition's leader may not know the new topic yet
 				waits = fmt.Sprintf("%s: %v", place, err)
 			}
 			return err == nil
@@ -130,7 +136,7 @@ func (l Link) expectInherited(ctx context.Context, moves []Move) error {
 	return err
 }
 
-// offsetOf is that of a position's group and partition at the source, or NoOffset.
+// offsetOf returns the source's committed offset for the group and partition of p, or NoOffset.
 func (s sight) offsetOf(p mirrorcall.Position) kafka.Offset {
 	for _, c := range s.group(p.Group).Commits {
 		if byPlace(c, p.Commit) == 0 {
@@ -140,7 +146,8 @@ func (s sight) offsetOf(p mirrorcall.Position) kafka.Offset {
 	return kafka.NoOffset
 }
 
-// inherited limits positions to the records that the source has, too. In doubt a group repeats records, and skips none.
+// inherited computes the offsets that groups inherit from deleted mirrors, capped at the records that the source
+// has too. If that is uncertain, a group reads records again and never skips any.
 func inherited(left []mirrorcall.Position, there sight, known histories) (moves []Move) {
 	for _, p := range left {
 		m := moveFor(&moves, p.Group)
@@ -157,8 +164,8 @@ func inherited(left []mirrorcall.Position, there sight, known histories) (moves 
 	return moves
 }
 
-// uninherited has an obstacle for each group that the source's offsets would set back, because a command that copied a topic
-// anew was interrupted.
+// uninherited returns an obstacle for each group whose offsets are still in a deleted mirror, because the command
+// that mirrored the topic again was interrupted. Copying the source's offsets would rewind such a group.
 func (l Link) uninherited(ctx context.Context, status mirrorcall.Status, topics []mirrorcall.Topic) (list []Obstacle) {
 	left, err := l.leftIn(ctx, status, namesOf(topics))
 	if err != nil {
@@ -173,23 +180,25 @@ func (l Link) uninherited(ctx context.Context, status mirrorcall.Status, topics 
 	return slices.Compact(list)
 }
 
-// Lead is a partition in which a group has read further here than at the source.
+// Lead describes a partition in which a group's committed offset is higher in this cluster than at the source.
 type Lead struct {
 	Group     string               `json:"group"`
 	Topic     string               `json:"topic"`
 	Partition kafka.PartitionIndex `json:"partition"`
 	Here      kafka.Offset         `json:"here"`
-	Source    kafka.Offset         `json:"source"` // NoOffset: it has none there
-	// Doubted: the source may have other records below Here, so it must not get that offset.
+	Source    kafka.Offset         `json:"source"` // the group's offset at the source, or NoOffset if it has none
+	// Unverified is true if the source may have other records below the offset Here, so that the group must not get
+	// that offset at the source.
 	Doubted bool `json:"doubted,omitzero"`
-	// Uncompared: it is doubted only because the comparison has failed.
+	// Uncompared is true if Unverified is set only because the comparison with the source failed.
 	Uncompared bool `json:"uncompared,omitzero"`
 	Share      bool `json:"share,omitzero"`
-	Deleted    bool `json:"deleted,omitzero"` // the mirror is
-	Running    bool `json:"running,omitzero"` // the group has members here
+	Deleted    bool `json:"deleted,omitzero"` // true if the offset is in a deleted mirror
+	Running    bool `json:"running,omitzero"` // true if the group has members in this cluster
 }
 
-// Leads are the offsets that the source needs if the move is given up. Promoted topics have other ways back.
+// Leads returns the local committed offsets that must be set at the source if the migration is abandoned. It
+// ignores promoted topics, for which there is the failback.
 func (l Link) Leads(ctx context.Context, topics Choice) ([]Lead, error) {
 	status, err := l.Status(ctx)
 	if err != nil {
@@ -242,7 +251,8 @@ func leadsOf(positions []mirrorcall.Position, there sight, active map[string]boo
 	return leads, nil
 }
 
-// checkNothingLeft refuses to end a link whose deleted mirrors hold offsets that the source lacks. Nobody could ask for them then.
+// checkNothingLeft refuses to remove a link whose deleted mirrors hold committed offsets that the source lacks,
+// because those offsets could not be queried afterwards.
 func (l Link) checkNothingLeft(ctx context.Context, status mirrorcall.Status) error {
 	if len(status.Deleted) == 0 {
 		return nil

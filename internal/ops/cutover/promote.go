@@ -18,37 +18,41 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Promotion asks for mirrors to become ordinary topics.
+// Promotion holds the options for turning mirrors into ordinary, writable topics.
 type Promotion struct {
 	Topics Choice
-	// Groups have to move with the topics, with their offsets in all topics of the link. None: those do that are at rest.
+	// Groups names the groups that must be migrated with the topics, including their offsets in all other topics of
+	// the link. If it is empty, every idle group is migrated.
 	Groups []string
-	// Idle is how long the source must have taken no write and no commit.
+	// Idle is how long the source must have received no write and no offset commit before the promotion.
 	Idle time.Duration
-	// VerifiedAt is when a comparison began that has found the topics equal; zero: there was none.
+	// VerifiedAt is the start time of a verification that found the mirrors equal to the source, or zero if there
+	// was none.
 	VerifiedAt time.Time
-	// Force asks the source nothing. Skip offsets then stay free behind each end.
+	// Force promotes without contacting the source. Skip is the number of offsets that a forced promotion leaves
+	// unused after the end of each partition.
 	Force bool
 	Skip  int64
-	// SkipIn are the topics that skip them.
+	// SkipIn selects the topics to which Skip applies.
 	SkipIn Choice
-	// AllowsMissingSchemas makes warnings of the obstacles about schemas.
+	// AllowsMissingSchemas turns obstacles about missing schemas into warnings.
 	AllowsMissingSchemas bool
 }
 
-// Opening is a topic that is promoted.
+// PromotedTopic is the entry for one topic in a PromotionPlan.
 type Opening struct {
 	Topic string         `json:"topic"`
 	Ends  []kafka.Offset `json:"ends"`
-	Bytes int64          `json:"bytes"` // of one replica
+	Bytes int64          `json:"bytes"` // size of one replica
 	// Skipped counts offsets that the source had deleted before they were copied.
 	Skipped   int64 `json:"skipped,omitzero"`
 	Compacted bool  `json:"compacted,omitzero"`
-	// Unused offsets stay free behind each end.
+	// Unused is the number of offsets that are left unused after the end of each partition.
 	Unused int64 `json:"unused,omitzero"`
-	// Overdue: a group has not read records that are older than retention.ms, so the topic is held for a day.
+	// Overdue is true if a group has unread records that are older than retention.ms. The topic's retention is then
+	// suspended for a day.
 	Overdue bool `json:"overdue,omitzero"`
-	// Groups are the source's retention.groups, which it goes on waiting for.
+	// Groups is the source topic's retention.groups. The promoted topic's retention keeps waiting for those groups.
 	Groups string `json:"retention_groups,omitzero"`
 }
 
@@ -56,43 +60,52 @@ type Opening struct {
 type PromotionPlan struct {
 	Link   string    `json:"link"`
 	Topics []Opening `json:"topics"`
-	// Before are the chosen topics that an earlier run has promoted.
+	// Before names the selected topics that an earlier run has promoted.
 	Before []string `json:"promoted_before,omitzero"`
-	// Closed are those that a way back has closed since.
+	// Closed names the selected topics that a failback has closed for writes since their promotion.
 	Closed []string `json:"closed,omitzero"`
-	// Unskipped are those of them that have skipped fewer offsets than this run asks for. That cannot be made up for.
+	// Unskipped names the topics in Before whose promotion skipped fewer offsets than this run asks for. That
+	// cannot be corrected afterwards.
 	Unskipped []string   `json:"unskipped,omitzero"`
 	Obstacles []Obstacle `json:"obstacles,omitzero"`
 	Groups    []Move     `json:"groups,omitzero"`
-	// Border is empty unless topics stay mirrors, or groups read topics that were promoted earlier.
+	// Partial describes the effects of promoting only some topics. It is empty unless topics stay mirrors, or
+	// groups read topics that were promoted earlier.
 	Border Border `json:"border,omitzero"`
-	// Room is what the topics can grow by before retention catches up.
+	// Room compares the free disk space with how much the topics can grow before retention catches up.
 	Room ops.Room `json:"room"`
-	// Standby is the pattern that ends. Window is its loss window, or mirrorcall.Never.
+	// Standby is the topic pattern of the standby that this promotion ends. Window is that standby's replication
+	// lag (RPO), or mirrorcall.Never.
 	Standby string        `json:"standby,omitzero"`
 	Window  time.Duration `json:"window_ns"`
-	// Rest is the window of what Missing does not name, while Window is not known; 0: there is none.
+	// PartialWindow is the replication lag of everything that Missing does not name, while Window is unknown. It is
+	// 0 if there is no such lag.
 	Rest time.Duration `json:"rest_window_ns,omitzero"`
-	// Missing is what a forced promotion is known to lose.
+	// Missing lists the data that a forced promotion is known to lose.
 	Missing []Obstacle `json:"missing,omitzero"`
-	// Limited are the offsets of groups that a standby has lowered to the ends.
+	// Limited lists the committed offsets that the standby has lowered to the end of their partitions.
 	Limited []mirrorcall.Note `json:"limited,omitzero"`
-	// Settings are those of groups that are copied, or cannot be. A forced promotion knows what a standby could not copy.
+	// Settings says which group settings are copied and which cannot be. For a forced promotion, it lists the
+	// settings that the standby could not copy.
 	Settings []mirrorcall.Settled `json:"group_settings,omitzero"`
-	// Schemas is what their last copy has found; nil: that is not known.
+	// Schemas is the result of the most recent schema copy, or nil if that is unknown.
 	Schemas *mirrorcall.Schemas `json:"schemas,omitzero"`
-	// Losses are all stored ranges of the topics.
+	// Losses holds all stored loss ranges of the topics.
 	Losses []mirrorcall.Loss `json:"losses,omitzero"`
-	// Unmirrored are the source's topics that stay behind. A forced promotion does not know them.
+	// Unmirrored holds the source's topics that have no mirror. It is empty in a forced promotion, which does not
+	// contact the source.
 	Unmirrored Sample `json:"unmirrored,omitzero"`
-	// SourceAnswers: a forced promotion is about partitions that have all just heard from the source.
+	// SourceResponds is true if the promotion is forced although all its partitions have just received a fetch
+	// response from the source.
 	SourceAnswers bool `json:"source_answers,omitzero"`
-	// Entered: the cluster has taken the promotion. Open: its leaders take writes.
+	// Promoted is true once the controller has committed the promotion. Open is true once all leaders accept
+	// writes.
 	Entered bool `json:"promoted"`
 	Open    bool `json:"open"`
-	// Raised are the groups whose offsets lie below the starts, at a forced promotion.
+	// Raised holds the groups whose offsets a forced promotion raises, because they are below the log start
+	// offsets.
 	Raised []Move `json:"raised,omitzero"`
-	// Held are the topics whose retention waits for a day.
+	// Held names the topics whose retention is suspended for a day.
 	Held []string `json:"held,omitzero"`
 
 	scope    scope
@@ -104,12 +117,14 @@ type PromotionPlan struct {
 // IsDue reports whether anything is left to promote.
 func (p PromotionPlan) IsDue() bool { return len(p.Topics) > 0 || p.Standby != "" }
 
-// MovesGroups reports whether offsets are left to commit. A repeated command brings along the groups that have stopped since.
+// MigratesGroups reports whether any group offsets are left to commit. A repeated command migrates the groups that
+// have stopped at the source since the last run.
 func (p PromotionPlan) MovesGroups() bool {
 	return slices.ContainsFunc(p.Groups, func(m Move) bool { return m.Raised > 0 })
 }
 
-// needsSource reports whether topics or groups are left to move. After the last promotion the source may be gone.
+// needsSource reports whether topics or groups are left to migrate. If not, the source is not contacted, because it
+// may be gone after the last promotion.
 func (s scope) needsSource() bool {
 	return len(s.topics) > 0 || s.pattern != nil || len(s.named) > 0 || len(s.inputs()) > 0
 }
@@ -121,7 +136,8 @@ func (r Promotion) skipOf(t mirrorcall.Topic) int64 {
 	return r.Skip
 }
 
-// skipping is what the controller is told. Without ids, all topics skip.
+// skipArguments returns the Skip and SkipIn values for the controller's command. An empty list of topic ids means
+// that all topics skip the offsets.
 func (r Promotion) skipping(topics []mirrorcall.Topic) (offsets int64, only []kafka.TopicID) {
 	if r.SkipIn.IsAll() {
 		return r.Skip, nil
@@ -165,7 +181,8 @@ func (l Link) scope(ctx context.Context, r Promotion) (scope, error) {
 	return r.scopeOf(status)
 }
 
-// PlanPromotion makes all checks, and changes nothing. A plan with obstacles cannot be carried out.
+// PlanPromotion runs all checks for a promotion and changes nothing. A plan that has obstacles cannot be carried
+// out.
 func (l Link) PlanPromotion(ctx context.Context, r Promotion) (p PromotionPlan, err error) {
 	p.compared = map[kafka.TopicID]bool{}
 	if p.scope, err = l.scope(ctx, r); err != nil {
@@ -253,7 +270,8 @@ func (l Link) roomAfter(ctx context.Context, r Promotion, topics []mirrorcall.To
 	return ops.RoomFor(ctx, l.Conn, needed)
 }
 
-// check goes on to the dearer checks only while nothing is in the way.
+// check runs the checks of a promotion without force. It stops at the first check that finds an obstacle, so that
+// the more expensive checks run only if needed.
 func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err error) {
 	if err = l.settle(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
 		return err
@@ -274,7 +292,9 @@ func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 	}
 	active, err := l.activeHere(ctx)
 	for i, m := range p.Groups {
-		if m.Raised > 0 && active[m.Group] { // one that has moved before needs nothing
+		// A group with local members is an error only if it still needs offsets. A group that was migrated earlier
+		// needs none.
+		if m.Raised > 0 && active[m.Group] {
 			p.Groups[i].Error = errMembersHere
 		}
 	}
@@ -284,12 +304,14 @@ func (l Link) check(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 	return err
 }
 
-// settle waits until the copies have all of a source that is at rest.
+// awaitCaughtUp waits until the source is idle and the mirrors have all of its records. It stores any remaining
+// obstacles in the plan.
 func (l Link) settle(ctx context.Context, r Promotion, p *PromotionPlan) (err error) {
 	if p.sight, err = l.see(ctx, namesOf(p.scope.topics), p.scope.inputs()...); err != nil {
 		return err
 	}
-	if p.scope, err = l.scope(ctx, r); err != nil { // a round that ends from now on counts
+	// Read the round count after the snapshot, so that only sync rounds that end from now on count.
+	if p.scope, err = l.scope(ctx, r); err != nil {
 		return err
 	}
 	rounds := p.scope.status.Rounds
@@ -317,7 +339,9 @@ func (l Link) settle(ctx context.Context, r Promotion, p *PromotionPlan) (err er
 		}
 		p.Border.Groups = s.crossings(p.sight, now, ago)
 		p.Obstacles = slices.Concat(s.changes(p.sight, now), s.obstacles(now, ago), s.ofRound(rounds, ago))
-		if len(p.Obstacles) == 0 && !s.covers(p.sight, now) { // what the first sight lacked has not been watched
+		// Restart with the newer snapshot, because anything that the first snapshot lacked has not been watched for
+		// changes.
+		if len(p.Obstacles) == 0 && !s.covers(p.sight, now) {
 			p.Obstacles = []Obstacle{obstacle(Unequal, "", "the source has only just told all of its ends and offsets")}
 			p.sight, rounds = now, s.status.Rounds
 		}
@@ -329,13 +353,13 @@ func (l Link) settle(ctx context.Context, r Promotion, p *PromotionPlan) (err er
 	return err
 }
 
-// withOthers adds the obstacles that a list does not have yet.
+// withOthers appends the obstacles in `more` that `list` does not contain yet.
 func withOthers(list, more []Obstacle) []Obstacle {
 	return append(list, slices.DeleteFunc(more, func(o Obstacle) bool { return slices.Contains(list, o) })...)
 }
 
-// covers reports whether a later sight has the same ends as the first, and whether that has all offsets which have to move and
-// are known now.
+// covers reports whether the first snapshot of the source is still sufficient: the later snapshot has the same end
+// offsets, and the first has all group offsets that must be migrated and are known by now.
 func (s scope) covers(first, later sight) bool {
 	for topic, ends := range later.ends {
 		if !slices.Equal(ends, first.ends[topic]) {
@@ -349,14 +373,16 @@ func (s scope) covers(first, later sight) bool {
 	})
 }
 
-// needsComparison reports whether the source may have removed a tombstone that neither the copy nor a comparison has seen.
+// needsComparison reports whether the topic must be compared with the source before its promotion, because the
+// source may have removed a tombstone that neither the mirror nor a recent verification has seen.
 func (r Promotion) needsComparison(t mirrorcall.Topic, now time.Time) bool {
 	kept, compacts := mirrorcall.TombstonesKept(t.Settings)
 	isRecent := !r.VerifiedAt.IsZero() && !r.VerifiedAt.After(now) && now.Sub(r.VerifiedAt).Milliseconds() < kept
 	return compacts && !isRecent || t.WasCompacted
 }
 
-// compareCompacted begins after the last write. The time to confirm comes on top of VerifiedAt, so Promote asks again.
+// compareCompacted compares the compacted mirrors with the source, key by key, after the last write. Promote calls
+// it again, because Promotion.VerifiedAt may become too old while the operator confirms.
 func (l Link) compareCompacted(ctx context.Context, r Promotion, p *PromotionPlan) (list []Obstacle, _ error) {
 	var jobs []job
 	for _, t := range p.scope.topics {
@@ -391,8 +417,8 @@ func unmoved(moves []Move) (list []Obstacle) {
 	return list
 }
 
-// Promote carries a plan out, or what an earlier run has left of it, and notes in it how far it has come. If it meets new
-// obstacles, nothing is promoted.
+// Promote carries out a plan, or the part that an earlier run left unfinished, and records its progress in the
+// plan. If it finds new obstacles, it stores them in the plan and promotes nothing.
 func (l Link) Promote(ctx context.Context, r Promotion, p *PromotionPlan) error {
 	if p.scope.needsSource() && !r.Force && len(p.Obstacles) == 0 {
 		if err := l.prepare(ctx, r, p); err != nil {
@@ -411,7 +437,8 @@ func (l Link) Promote(ctx context.Context, r Promotion, p *PromotionPlan) error 
 	return l.open(ctx, r, p)
 }
 
-// prepare moves the groups between two last looks at the source. A person may have taken minutes to confirm.
+// prepare migrates the groups, and checks the source again both before and after that. The operator may have taken
+// minutes to confirm the plan.
 func (l Link) prepare(ctx context.Context, r Promotion, p *PromotionPlan) (err error) {
 	if p.Obstacles, err = l.compareCompacted(ctx, r, p); err != nil || len(p.Obstacles) > 0 {
 		return err
@@ -433,7 +460,8 @@ func (l Link) prepare(ctx context.Context, r Promotion, p *PromotionPlan) (err e
 	return l.lookAgain(ctx, r, p)
 }
 
-// lookAgain asks the source last, so that as little as possible can be written between its answer and the entry.
+// recheck verifies that the source has not changed since the plan was made. It queries the source last, so that as
+// little as possible can be written between that reply and the promotion.
 func (l Link) lookAgain(ctx context.Context, r Promotion, p *PromotionPlan) error {
 	_, err := l.await(ctx, func() (waits string, _ error) {
 		ago := l.Conn.Clock.Since(p.sight.at)
@@ -462,7 +490,9 @@ func (l Link) lookAgain(ctx context.Context, r Promotion, p *PromotionPlan) erro
 func isSame(a, b mirrorcall.Topic) bool { return a.ID == b.ID && isCompacted(a) == isCompacted(b) }
 
 func (l Link) enter(ctx context.Context, r Promotion, p *PromotionPlan) (err error) {
-	if r.Force { // a source that lives has been copied further, and offsets are skipped from the end
+	// Read the end offsets again: if the source is still running, more has been copied since the plan, and the
+	// skipped offsets start at the new end.
+	if r.Force {
 		if p.scope, err = l.scope(ctx, r); err != nil {
 			return err
 		}
@@ -480,7 +510,9 @@ func (l Link) enter(ctx context.Context, r Promotion, p *PromotionPlan) (err err
 	return nil
 }
 
-// open waits for the leaders, because clients do not repeat a write that a mirror has refused.
+// awaitWritable waits until all leaders of the promoted topics accept writes, because clients do not retry a write
+// that a mirror has refused. After a forced promotion, it also raises committed offsets that are below the log
+// start offsets.
 func (l Link) open(ctx context.Context, r Promotion, p *PromotionPlan) error {
 	var promoted []mirrorcall.Topic
 	var all leaders
@@ -513,7 +545,8 @@ func (l Link) open(ctx context.Context, r Promotion, p *PromotionPlan) error {
 		}
 	}
 	forced := slices.DeleteFunc(promoted, func(t mirrorcall.Topic) bool { return t.Phase != forcedPhase })
-	if err == nil && len(forced) > 0 { // also while one partition is down: the consumers of the others may start
+	// Raise the offsets even while a partition is down, because the consumers of the other partitions may start.
+	if err == nil && len(forced) > 0 {
 		if p.Raised, err = l.belowStarts(ctx, forced, all); err == nil {
 			err = l.raise(ctx, p.Raised, false)
 		}

@@ -23,11 +23,11 @@ import (
 const (
 	everyoneKey = "allow.everyone.if.no.acl.found"
 	supersKey   = "super.users"
-	// anybody stands for a login that no rule names.
+	// wildcardPrincipal represents any principal that no ACL names explicitly.
 	anybody = kafka.Principal("User:" + access.Wildcard)
 )
 
-// settingsHere are those of one broker of this cluster.
+// settingsHere returns the configs of one broker of this cluster.
 func (l Link) settingsHere(ctx context.Context) (map[string]string, error) {
 	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
 	defer cancel()
@@ -52,12 +52,13 @@ func (l Link) settingsHere(ctx context.Context) (map[string]string, error) {
 	return settings, nil
 }
 
-// enforces reports whether a broker with these settings goes by its ACLs.
+// enforces reports whether a broker with these configs enforces its ACLs.
 func enforces(settings map[string]string) bool {
 	return settings[config.SecurityModeKey] == config.SecurityEnforce || settings["authorizer.class.name"] != ""
 }
 
-// gate is who gets into a cluster that goes by its ACLs.
+// readPolicy holds what decides read access in a cluster that enforces ACLs: the ACLs, super.users and
+// allow.everyone.if.no.acl.found.
 type gate struct {
 	rules    *access.Rules
 	supers   []kafka.Principal
@@ -77,21 +78,22 @@ func gateOf(g grants, settings map[string]string) gate {
 	return x
 }
 
-// reader is a login at an address.
+// reader is a principal that connects from a given host.
 type reader struct {
 	who  kafka.Principal
 	host string
 }
 
 func (g gate) lets(r reader, topic string) bool {
-	host, _, _ := strings.Cut(r.host, "/") // the first address of a network stands for it
+	host, _, _ := strings.Cut(r.host, "/") // a network is represented by its first address
 	answer := g.rules.Decide(access.Question{Principal: r.who, Host: host, Operation: access.Read, Resource: access.Topic, Name: topic,
 		Networks: true})
 	return slices.Contains(g.supers, r.who) || answer == access.Allowed || answer == access.Unruled && g.everyone
 }
 
-// beyond names those whom g lets read one of the topics, while other does not. Only the readers of a rule that one side lacks
-// can differ, and anybody.
+// extraReaders lists the principals that g allows to read one of the topics while `other` does not. It tests only
+// those that can differ: g's super users, the principals of ACLs that one cluster lacks, and the wildcard
+// principal.
 func (g gate) beyond(other gate, topics []string) (names []string) {
 	readers := map[reader]bool{{anybody, access.Wildcard}: true}
 	for _, who := range g.supers {
@@ -118,7 +120,7 @@ func (g gate) beyond(other gate, topics []string) (names []string) {
 	return names
 }
 
-// ofReaders compares who may read the topics on both sides.
+// checkReaders adds findings that compare who may read the topics at the source and in this cluster.
 func (r *Report) ofReaders(told source.Access, here grants, settings map[string]string, topics []string) {
 	const about = "readers"
 	isRefused := told.ACLsError != nil && told.ACLsError.Cause == source.Forbidden
@@ -156,7 +158,8 @@ func (r *Report) ofGates(there, here gate, topics []string) {
 		Names: there.beyond(here, topics), Cure: "Give them ACLs here"})
 }
 
-// ofLogins names what no broker tells: passwords, and the logins that a source keeps outside its users.
+// checkLogins adds findings about credentials that no broker reveals: passwords, and principals that have ACLs at
+// the source but are not SCRAM users.
 func (r *Report) ofLogins(there, here grants) {
 	both := slices.DeleteFunc(slices.Clone(there.users), func(name string) bool { return !slices.Contains(here.users, name) })
 	if len(both) > 0 {
@@ -174,7 +177,8 @@ func (r *Report) ofLogins(there, here grants) {
 		Cure:  "Make those with a password here, with `holdfast user create`. For certificates or tokens, set up the listener"})
 }
 
-// keeping are the defaults for which a lower number keeps less, with what they are for.
+// retentionDefaults lists the broker defaults for which a lower value retains less, each with a description of what
+// it affects.
 var keeping = []struct{ key, of string }{
 	{"log.retention.ms", "new topics"}, {"log.retention.bytes", "new topics"},
 	{"log.cleaner.delete.retention.ms", "tombstones in new topics"}, {"offsets.retention.minutes", "offsets of groups that pause"},
@@ -182,7 +186,8 @@ var keeping = []struct{ key, of string }{
 	{"transaction.max.timeout.ms", "long transactions"},
 }
 
-// limitOf is the largest number for "no limit". Retention by age has three keys.
+// limitOf returns the numeric value of a broker config, with math.MaxInt64 for "no limit". For log.retention.ms, it
+// falls back to log.retention.minutes and log.retention.hours.
 func limitOf(settings map[string]string, key string) (_ int64, told bool) {
 	units := []struct {
 		key    string
@@ -203,7 +208,8 @@ func limitOf(settings map[string]string, key string) (_ int64, told bool) {
 	return 0, false
 }
 
-// ofDefaults names the brokers' defaults that keep less here. Mirrors bring their own settings, and later topics do not.
+// checkDefaults warns about broker defaults that retain less in this cluster than at the source. Mirrors copy their
+// own configs, but topics created later use the defaults.
 func (r *Report) ofDefaults(there, here map[string]string) {
 	if there == nil {
 		r.add(Finding{Level: Warning, About: "defaults", Text: "those of the source's brokers are not known", Cure: accessRights})

@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/ops"
 )
 
-// NotKnown stands for a size that nobody has told.
+// NotKnown is the value of a size that could not be determined.
 const NotKnown = ops.NotKnown
 
 func bytesOf(t mirrorcall.Topic) (n int64) {
@@ -19,8 +19,9 @@ func bytesOf(t mirrorcall.Topic) (n int64) {
 	return n
 }
 
-// growthOf is how much one copy of a topic can grow after its promotion, if it is written to as before and nothing expires
-// during the hold. Old records age from the day of their copy, so they may all stay for another retention.ms.
+// growthOf estimates how many bytes one replica of a topic can grow after its promotion, if the write rate stays
+// the same and retention is suspended for `hold`. Copied records age from the time they were copied, so they may
+// all stay for another retention.ms.
 func growthOf(t mirrorcall.Topic, hold time.Duration) int64 {
 	kept, err := strconv.ParseInt(t.Settings["retention.ms"], 10, 64)
 	if err != nil || kept <= 0 || !hasPolicy(t.Settings, "delete") {

@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/copying/source"
 )
 
-// copySchemas waits for a copy of the schemas that begins now, when the records are here.
+// copySchemas waits for a schema copy that begins now, after the records have been copied. It returns an obstacle
+// for each reason why schemas may be missing.
 func (l Link) copySchemas(ctx context.Context, r Promotion, p *PromotionPlan) ([]Obstacle, error) {
 	if len(p.scope.topics) == 0 && p.scope.pattern == nil {
 		return nil, nil
@@ -28,7 +29,8 @@ func (l Link) copySchemas(ctx context.Context, r Promotion, p *PromotionPlan) ([
 	return gapsOf(p.Schemas), nil
 }
 
-// askSchemas returns nil for brokers of a version that copies none.
+// requestSchemas returns the result of a schema copy that began after `since`. It returns nil if the brokers run a
+// version that copies no schemas.
 func (l Link) askSchemas(ctx context.Context, since time.Time) (*mirrorcall.Schemas, error) {
 	status, err := l.Status(ctx)
 	switch {
@@ -58,7 +60,8 @@ func gapsOf(s *mirrorcall.Schemas) (list []Obstacle) {
 	return list
 }
 
-// withoutSchemas drops what the last round of a standby says of them. A promotion has a newer copy made.
+// withoutSchemas removes the obstacles about schemas that a standby's last sync round reported, because a promotion
+// triggers a newer schema copy.
 func withoutSchemas(list []Obstacle) []Obstacle {
 	return slices.DeleteFunc(list, func(o Obstacle) bool { return mirrorcall.IsSchemaGap(o.Cause) })
 }

@@ -10,8 +10,8 @@ import (
 	"holdfast/internal/copying/mirrorcall"
 )
 
-// uncopied says what becomes of the settings of a topic that do not come along, a sentence for each. The source tells all
-// that are in effect, so most are its defaults, and those are left out where they change nothing.
+// uncopied returns one sentence for each config of a source topic that is not copied unchanged. The source reports
+// all effective configs, so most are defaults, and these are left out if they make no difference.
 func uncopied(ofSource map[string]string) (texts []string) {
 	followed, keys := config.Followed(ofSource, false), config.FollowedKeys(false)
 	for _, name := range slices.Sorted(maps.Keys(ofSource)) {
@@ -41,14 +41,14 @@ func uncopied(ofSource map[string]string) (texts []string) {
 	return texts
 }
 
-// isHarmless knows the settings for which Holdfast keeps at least as much without being told.
+// isHarmless reports whether a source config need not be copied, because Holdfast is at least as safe without it.
 func isHarmless(name, value string) bool {
 	switch name {
 	case "flush.messages", "flush.ms", "message.format.version", "remote.log.copy.disable", "remote.log.delete.on.disable":
 		return true
-	case config.GroupsKey, config.GroupsMaxKey: // they come along at the promotion
+	case config.GroupsKey, config.GroupsMaxKey: // these configs are copied at the promotion
 		return true
-	case "max.decompressed.message.bytes": // the defaults of Kafka 4.4
+	case "max.decompressed.message.bytes": // This case and the next match the defaults of Kafka 4.4.
 		return value == "2147483639"
 	case "remote.copy.lag.ms":
 		return value == "0"
@@ -58,7 +58,7 @@ func isHarmless(name, value string) bool {
 	return false
 }
 
-// isOldFormat reads a message.format.version, such as 0.10.2-IV0.
+// isOldFormat reports whether a message.format.version, such as 0.10.2-IV0, is older than 0.11.
 func isOldFormat(version string) bool {
 	return strings.HasPrefix(version, "0.") && !strings.HasPrefix(version, "0.11")
 }

@@ -9,17 +9,18 @@ import (
 	"holdfast/internal/copying/source"
 )
 
-// sight is what the source has said of some topics and of all groups.
+// sourceSnapshot is the source's state of some topics and of all groups, read at about one time.
 type sight struct {
 	cluster      source.Cluster
 	settings     map[string]map[string]string
 	groups       []source.Group
 	starts, ends source.Offsets
-	inputs       source.Offsets // the ends of mirrors that stay, which go on moving
-	at           time.Time      // when all of it had arrived
+	inputs       source.Offsets // end offsets of the topics that stay mirrors, which keep growing
+	at           time.Time      // when the last reply arrived
 }
 
-// see asks by name, and then for the ids: an answer counts only if the topic is still the one that was copied.
+// snapshotSource reads the source's state by topic name, and reads the topic ids last. The ids then show whether
+// the earlier replies were about the topics that were copied.
 func (l Link) see(ctx context.Context, topics []string, inputs ...string) (s sight, err error) {
 	if s.settings, err = l.settings(ctx, topics); err != nil {
 		return s, err
@@ -43,7 +44,7 @@ func (l Link) see(ctx context.Context, topics []string, inputs ...string) (s sig
 	return s, err
 }
 
-// group is the zero value for one that the source does not have.
+// group returns the named source group, or the zero value if the source has no such group.
 func (s sight) group(name string) source.Group {
 	if i, found := slices.BinarySearchFunc(s.groups, source.Group{Name: name}, byName); found {
 		return s.groups[i]
@@ -72,10 +73,11 @@ func (l Link) offsets(ctx context.Context, topics []string, mark source.Mark) (s
 	return a.Offsets, err
 }
 
-// groupTries is how often a group is asked for. One that commits in transactions has stable offsets only between two of them.
+// groupTries is the number of attempts to read a group's offsets. A group that commits in transactions has stable
+// offsets only between two transactions.
 const groupTries = 10
 
-// groups are those of the source with these names; none: all.
+// groups returns the named groups of the source, or all groups if names is empty, sorted by name.
 func (l Link) groups(ctx context.Context, names []string) (all []source.Group, _ error) {
 	for try := 1; ; try++ {
 		a, err := l.call(ctx, mirrorcall.Call{Kind: mirrorcall.AskGroups, Groups: names})

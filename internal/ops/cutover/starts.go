@@ -19,14 +19,17 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// raising are the topics whose groups a run brings up to the starts: those that it promotes by force, or an earlier run has.
+// forcedTopics returns the topics that this run or an earlier run promotes by force. In these topics, committed
+// offsets are raised to the log start offsets.
 func (r Promotion) raising(status mirrorcall.Status) []mirrorcall.Topic {
 	return slices.DeleteFunc(r.Topics.here(status), func(t mirrorcall.Topic) bool {
 		return t.Phase != forcedPhase && !(r.Force && t.IsCopying())
 	})
 }
 
-// planRaising fails only for want of a login. A broker that is down stops no fail-over: belowStarts asks again, and reports it.
+// planRaiseToStarts plans which committed offsets a forced promotion raises to the log start offsets. It fails only
+// if the user may not read the offsets. A broker that is down must not block a failover, and belowStarts tries
+// again and reports it.
 func (l Link) planRaising(ctx context.Context, topics []mirrorcall.Topic) ([]Move, error) {
 	positions, err := l.positions(ctx, namesOf(topics))
 	if err != nil {
@@ -40,21 +43,26 @@ func (l Link) planRaising(ctx context.Context, topics []mirrorcall.Topic) ([]Mov
 	return toStarts(positions, topics, all), nil
 }
 
-// belowStarts are the moves that bring the groups here up to the starts of some topics. Their consumers would otherwise
-// follow auto.offset.reset, and mostly skip to the end.
+// belowStarts returns the migrations that raise local committed offsets to the log start offsets of the topics. The
+// consumers would otherwise apply auto.offset.reset, which usually skips to the end.
 func (l Link) belowStarts(ctx context.Context, topics []mirrorcall.Topic, all leaders) ([]Move, error) {
 	var unread []Move
 	positions, err := l.positions(ctx, namesOf(topics))
-	if err != nil && l.Conn.Secret.IsZero() { // an older broker. The secret would be told of no group
+	// Fall back to OffsetFetch for an older broker. This needs a user login, because a connection that uses the
+	// broker secret would see no groups.
+	if err != nil && l.Conn.Secret.IsZero() {
 		positions, unread, err = l.fetchPositions(ctx)
 	}
 	return append(toStarts(positions, topics, all), unread...), err
 }
 
-// toStarts takes positions that are sorted by group. A share group finds the start by itself.
+// toStarts returns the migrations that raise committed offsets to the log start offsets. The offsets must be sorted
+// by group. Share groups are not raised, because they move to the log start by themselves.
 func toStarts(positions []mirrorcall.Position, topics []mirrorcall.Topic, all leaders) (moves []Move) {
 	here := copiesOf(topics)
-	isUnproven := map[kafka.TopicPartition]bool{} // a new copy checks its source when it reaches the highest offset of a group
+	// A new mirror verifies inherited offsets only when it reaches the highest one, so they are unproven while any
+	// lies beyond its end.
+	isUnproven := map[kafka.TopicPartition]bool{}
 	for _, p := range positions {
 		if end := here.end(p.Commit); !p.Deleted && here[p.Topic].IsCopying() && 0 <= end && end < p.Offset {
 			isUnproven[at(p.Topic, p.Partition)] = true
@@ -62,7 +70,8 @@ func toStarts(positions []mirrorcall.Position, topics []mirrorcall.Topic, all le
 	}
 	for _, p := range positions {
 		start := all[at(p.Topic, p.Partition)].LogStart
-		if !p.Deleted && isUnproven[at(p.Topic, p.Partition)] && p.Offset > start { // its coordinator lowers it
+		// Only report the change. The group's coordinator lowers the offset itself.
+		if !p.Deleted && isUnproven[at(p.Topic, p.Partition)] && p.Offset > start {
 			m := moveFor(&moves, p.Group)
 			m.Changes = append(m.Changes, changeOf(Unproven, p.Commit, min(p.Offset, here.end(p.Commit))))
 		}
@@ -77,7 +86,8 @@ func toStarts(positions []mirrorcall.Position, topics []mirrorcall.Topic, all le
 	return moves
 }
 
-// fetchPositions reads them as any client does. unread are the groups that have not answered.
+// fetchGroupOffsets reads the local committed offsets with OffsetFetch, like any Kafka client. unread holds the
+// groups whose offsets could not be read.
 func (l Link) fetchPositions(ctx context.Context) (list []mirrorcall.Position, unread []Move, _ error) {
 	fetched, err := l.offsetsHere(ctx)
 	for _, name := range slices.Sorted(maps.Keys(fetched)) {
@@ -94,7 +104,7 @@ func (l Link) fetchPositions(ctx context.Context) (list []mirrorcall.Position, u
 	return list, unread, err
 }
 
-// offsetsHere are those of all groups of this cluster.
+// offsetsHere fetches the committed offsets of all groups in this cluster.
 func (l Link) offsetsHere(ctx context.Context) (kadm.FetchOffsetsResponses, error) {
 	active, err := l.activeHere(ctx)
 	if err != nil || len(active) == 0 {
@@ -105,14 +115,18 @@ func (l Link) offsetsHere(ctx context.Context) (kadm.FetchOffsetsResponses, erro
 	return kadm.NewClient(l.Conn.Client).FetchManyOffsets(ctx, slices.Sorted(maps.Keys(active))...), nil
 }
 
-// mayReadOffsets refuses a login that could promote by force, and then not finish with fetchPositions.
+// mayReadOffsets returns an error if the user could promote by force but could not read the groups' offsets
+// afterwards with fetchGroupOffsets.
 func (l Link) mayReadOffsets(ctx context.Context) error {
-	if !l.Conn.Secret.IsZero() { // it would be told of no group, and take that for nothing to raise
+	// With the broker secret, the command would see no groups and wrongly conclude that no offset needs raising.
+	if !l.Conn.Secret.IsZero() {
 		return needsLogin("the broker's secret may not")
 	}
 	ctx, cancel := clock.Within(ctx, l.Conn.Clock, ops.AnswerMax)
 	defer cancel()
-	fetched, _ := l.offsetsHere(ctx) // a broker that is down stops no fail-over; belowStarts asks again, and reports it
+	// Ignore the error: a broker that is down must not block a failover, and belowStarts tries again and reports
+	// it.
+	fetched, _ := l.offsetsHere(ctx)
 	var hidden []string
 	for _, name := range slices.Sorted(maps.Keys(fetched)) {
 		if errors.Is(fetched[name].Err, kerr.GroupAuthorizationFailed) {

@@ -11,10 +11,10 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Kind says how two sides differ at an offset.
+// DifferenceKind says how a mirror and its source differ at an offset.
 type Kind string
 
-// The kinds. The last three are of compacted topics.
+// These are the values of DifferenceKind. The last three apply only to compacted topics.
 const (
 	OtherRecord Kind = "other-record"
 	OnlyHere    Kind = "only-here"
@@ -33,39 +33,40 @@ var kindTexts = map[Kind]string{
 	OtherValue:  "the key of this record has another newest value at the source",
 }
 
-// Difference is one record or key.
+// Difference is one record or key in which a mirror differs from its source.
 type Difference struct {
 	Offset kafka.Offset `json:"offset"`
 	Kind   Kind         `json:"kind"`
 }
 
-// String is one line.
+// String describes the difference in one line.
 func (d Difference) String() string { return fmt.Sprintf("offset %d: %s", d.Offset, kindTexts[d.Kind]) }
 
-// Removal is offsets that were not compared, because one side has deleted them and the other has not.
+// Removal is an offset range that was not compared, because only one of the two clusters has deleted it.
 type Removal struct {
 	From     kafka.Offset `json:"from"`
 	To       kafka.Offset `json:"to"`
-	AtSource bool         `json:"at_source"` // or here
+	AtSource bool         `json:"at_source"` // true if the source deleted the offsets, false if this cluster did
 }
 
-// Comparison is the result for one partition.
+// Comparison is the result of comparing one mirror partition with the source.
 type Comparison struct {
 	Topic     string               `json:"topic"`
 	Partition kafka.PartitionIndex `json:"partition"`
 	Compacted bool                 `json:"compacted,omitzero"`
-	// To is the offset below which it was compared. Records counts those that both sides have, and Keys those with a value.
+	// To is the offset below which the partition was compared. Records counts the records that are equal in both
+	// clusters. Keys counts the keys that have the same latest value in both.
 	To          kafka.Offset `json:"to"`
 	Records     int64        `json:"records"`
 	Keys        int64        `json:"keys,omitzero"`
 	Differences int64        `json:"differences"`
 	First       []Difference `json:"first_differences,omitzero"`
 	Removed     []Removal    `json:"removed,omitzero"`
-	// Unfinished says why not all offsets were compared.
+	// Unfinished is the reason why not all offsets were compared, or nil.
 	Unfinished *source.Error `json:"unfinished,omitzero"`
 }
 
-// differencesShown bounds Comparison.First.
+// differencesShown is the maximum length of Comparison.First.
 const differencesShown = 5
 
 func (c *Comparison) differs(offset kafka.Offset, kind Kind) {
@@ -78,7 +79,8 @@ func (c *Comparison) differs(offset kafka.Offset, kind Kind) {
 	c.First = c.First[:min(len(c.First), differencesShown)]
 }
 
-// removed keeps one range for each side, so that retention which runs ahead of the comparison cannot make the list long.
+// removed records an offset range that one cluster has deleted. It merges the ranges per cluster, so that the list
+// stays short even if retention runs ahead of the comparison.
 func (c *Comparison) removed(r Removal) {
 	i := slices.IndexFunc(c.Removed, func(x Removal) bool { return x.AtSource == r.AtSource })
 	switch {
@@ -90,19 +92,21 @@ func (c *Comparison) removed(r Removal) {
 	}
 }
 
-// tally is one pass over a partition. A compacted one takes as many as it needs to keep its keys within bounds.
+// comparisonPass is the state of one pass over a partition. A compacted partition takes as many passes as are
+// needed to keep its key table within the memory limit.
 type tally struct {
 	into *Comparison
-	keys *keys // nil: every record counts
-	// isRepeated: an earlier pass has counted the records.
+	keys *keys // nil unless the partition is compared key by key (compacted topics)
+	// isRepeated is true if an earlier pass has already counted the records.
 	isRepeated bool
-	// isWhole: the copy deletes nothing that the source has, so a key below its start is missing.
+	// isWhole is true while the topic is a mirror, which deletes nothing that the source has. A source key below
+	// the mirror's log start offset then counts as missing.
 	isWhole bool
-	floor   kafka.Offset // nothing below it is compared
+	floor   kafka.Offset // offsets below this are not compared
 }
 
-// take judges what both sides have said of the offsets from one on, and returns where to go on. That is the same offset if
-// one of them has told nothing.
+// compareDigests compares the digests that both clusters returned from the offset `from` on, and returns the offset
+// at which to continue. The result equals `from` if one cluster returned nothing.
 func (t *tally) take(from kafka.Offset, here, there convert.Side) kafka.Offset {
 	if t.keys != nil && t.isWhole {
 		here.From = min(here.From, there.From)
@@ -121,7 +125,8 @@ func (t *tally) take(from kafka.Offset, here, there convert.Side) kafka.Offset {
 			t.into.Records++
 		case x != nil && y != nil:
 			t.into.differs(x.Offset, OtherRecord)
-		case t.keys != nil: // the two sides compact at their own pace
+		// A record that only one cluster has is no difference, because each cluster compacts at its own pace.
+		case t.keys != nil:
 		case x != nil:
 			t.into.differs(x.Offset, OnlyHere)
 		default:
@@ -131,15 +136,16 @@ func (t *tally) take(from kafka.Offset, here, there convert.Side) kafka.Offset {
 	return max(from, here.From, there.From, min(here.To, there.To))
 }
 
-// keys are the newest values of the keys whose hashes lie in [first, last]. Equal offsets have equal records, or the pass
-// has found a difference already.
+// keyTable holds the offsets of the latest values of the keys whose hashes lie in [first, last]. Offsets are
+// enough, because the pass has already reported any offset at which the records differ.
 type keys struct {
 	first, last uint64
 	most        int
 	newest      map[uint64]newest
 }
 
-// newest has the offset of a key's value on each side; NoOffset: it has none.
+// newest holds the offset of a key's latest value locally (here) and at the source (there). NoOffset means that the
+// key has no value in that cluster.
 type newest struct{ here, there kafka.Offset }
 
 func newKeys(first uint64, most int) *keys {
@@ -177,7 +183,7 @@ func (k *keys) update(key uint64, change func(*newest)) {
 	}
 }
 
-// narrow leaves the upper quarter of the hashes to a later pass.
+// narrow shrinks the table by leaving the upper quarter of its hash range to a later pass.
 func (k *keys) narrow() {
 	k.last -= (k.last-k.first)/4 + 1
 	for key := range k.newest {
@@ -187,11 +193,13 @@ func (k *keys) narrow() {
 	}
 }
 
-// settle counts and forgets the keys that are equal, and reports whether others are left.
+// dropEqualKeys counts and removes the keys whose latest values are equal in both clusters, and reports whether any
+// keys remain.
 func (t *tally) settle() (suspects bool) {
 	for key, n := range t.keys.newest {
 		switch {
-		case max(n.here, n.there) < t.floor: // deleted on both sides, or in offsets that one has removed meanwhile
+		// The key is deleted in both clusters, or its values lie in offsets that one cluster has removed meanwhile.
+		case max(n.here, n.there) < t.floor:
 			delete(t.keys.newest, key)
 		case n.here == n.there:
 			t.into.Keys++
@@ -201,14 +209,15 @@ func (t *tally) settle() (suspects bool) {
 	return len(t.keys.newest) > 0
 }
 
-// excuse forgets the keys that were written again behind the end: compaction may have removed their values below it.
+// dropRewritten removes the keys that were written again after the compared range, because compaction may have
+// removed their values inside that range.
 func (k *keys) excuse(later convert.Side) {
 	for _, d := range later.Records {
 		delete(k.newest, d.Key)
 	}
 }
 
-// convict makes differences of the keys that are left.
+// reportKeys records a difference for each key that remains in the key table.
 func (t *tally) convict() {
 	for _, n := range t.keys.newest {
 		switch {

@@ -23,39 +23,42 @@ import (
 )
 
 const (
-	// partitionsAtOnce are compared side by side. Each keeps at most keysMax keys, of about 50 bytes.
+	// partitionsAtOnce is the number of partitions that are compared concurrently. Each holds at most keysMax keys
+	// in memory, of about 50 bytes each.
 	partitionsAtOnce = 4
 	keysMax          = 1_500_000
-	// endedTries is how often the source has to say that it ends early. A new leader there may not know its end yet.
+	// endedTries is how many times the source must report that its log ends early before that is believed. A new
+	// leader at the source may not know its high watermark yet.
 	endedTries = 3
-	// excuseRounds bounds how often a comparison follows a source that is being written. Each round is shorter than the last.
+	// rewriteRounds limits how many times a comparison catches up with a source that is still being written. Each
+	// round is shorter than the previous one.
 	excuseRounds = 4
-	// callTries is how often one range is asked for. A leader may change on either side.
+	// callTries is the number of attempts to read one offset range, since the leader may change in either cluster.
 	callTries = 8
 )
 
-// Verification is the result for some topics.
+// Verification is the result of comparing some mirror topics with the source.
 type Verification struct {
 	Link       string       `json:"link"`
 	Began      time.Time    `json:"began"`
 	Partitions []Comparison `json:"partitions"`
-	// Losses are the open ranges of these topics, which a comparison cannot see.
+	// Losses holds the open loss ranges of these topics, which a comparison cannot detect.
 	Losses []mirrorcall.Loss `json:"losses,omitzero"`
 }
 
-// job is one partition to compare below an offset.
+// comparisonJob names one partition to compare with the source, below the offset `end`.
 type job struct {
 	topic     mirrorcall.Topic
 	partition kafka.PartitionIndex
 	end       kafka.Offset
-	byKey     bool // also if the topic is no longer compacted
-	byID      bool // the topic may be deleted
-	// unfinished is why that is not all.
+	byKey     bool // compare key by key even if the topic is no longer compacted
+	byID      bool // address the topic by id, because it may be deleted
+	// unfinished is the reason why the job does not cover the whole partition, or nil.
 	unfinished *source.Error
 }
 
-// Verify notes the source's ends, waits until the copies have reached them, and compares all below. A promoted topic is
-// compared up to its promotion.
+// Verify reads the source's last stable offsets, waits until the mirrors have reached them, and compares all
+// records below. A promoted topic is compared up to its end offsets at the promotion.
 func (l Link) Verify(ctx context.Context, topics Choice) (v Verification, _ error) {
 	v = Verification{Link: l.Name, Began: l.Conn.Clock.Now()}
 	status, err := l.Status(ctx)
@@ -94,7 +97,9 @@ func (l Link) Verify(ctx context.Context, topics Choice) (v Verification, _ erro
 	if v.Partitions, err = l.compareAll(ctx, jobs); err != nil {
 		return v, err
 	}
-	v.Losses, err = l.Losses(ctx, topics) // after the comparison: a range is stored before its offsets are filled
+	// Read the loss ranges after the comparison. A range is stored before the mirror moves past it, so none in the
+	// compared offsets is missed.
+	v.Losses, err = l.Losses(ctx, topics)
 	v.Losses = slices.DeleteFunc(v.Losses, func(x mirrorcall.Loss) bool { return !x.IsOpen() })
 	unchecked := uncheckedOf(v.Losses)
 	for i, c := range v.Partitions {
@@ -103,7 +108,8 @@ func (l Link) Verify(ctx context.Context, topics Choice) (v Verification, _ erro
 	return v, err
 }
 
-// jobsOf has one for each partition that either side has. stable was read so long before the topic's status.
+// jobsOf returns a job for each partition of the topic that either cluster has. `stable` holds the source's last
+// stable offsets, read `ago` before the topic's status.
 func jobsOf(t mirrorcall.Topic, stable []kafka.Offset, ago time.Duration) (jobs []job) {
 	for i := range max(len(t.Partitions), len(t.Ends), len(stable)) {
 		j := job{topic: t, partition: kafka.PartitionIndex(i), end: kafka.NoOffset}
@@ -151,7 +157,7 @@ func (l Link) compareAll(ctx context.Context, jobs []job) ([]Comparison, error) 
 	return all, nil
 }
 
-// meter tells how far a long comparison is.
+// progressMeter periodically reports how far a long comparison has come.
 type meter struct {
 	link       Link
 	partitions int
@@ -171,15 +177,17 @@ func (m *meter) add(partitions, records int) {
 	}
 }
 
-// sides are the two logs of a partition.
+// logPair reads the local log and the source's log of one partition.
 type sides interface {
-	// digests are those of the first records in [from, to). It fails where the source sends nothing, though it has more.
+	// digests returns the digests of the first records in [from, to) from both logs. It fails if the source sends
+	// no records although it has more.
 	digests(ctx context.Context, from, to kafka.Offset) (here, there convert.Side, _ error)
-	// end is the higher of their ends now.
+	// end returns the higher of the two logs' current end offsets.
 	end(ctx context.Context) (kafka.Offset, error)
 }
 
-// compare returns what it has found also if it cannot finish.
+// compare compares one partition with the source. If it cannot finish, it returns the results so far with
+// Comparison.Unfinished set.
 func compare(ctx context.Context, j job, s sides, keysMax int) Comparison {
 	c := Comparison{Topic: j.topic.Name, Partition: j.partition, Compacted: j.byKey || isCompacted(j.topic), To: max(0, j.end),
 		Unfinished: j.unfinished}
@@ -207,10 +215,11 @@ func (t *tally) pass(ctx context.Context, s sides) error {
 		if here.Short && here.To == here.From {
 			return source.Errorf(Behind, "its leader here has changed, and does not know yet what is committed from offset %d on", from)
 		}
-		if there.To == there.From { // the source has said that it ends there, or starts behind the end
+		// The source has confirmed that its log ends here, or its log starts after the compared range.
+		if there.To == there.From {
 			there.To = max(there.From, end)
 		}
-		if here.To == here.From && here.From < there.To { // the copy has nothing more either
+		if here.To == here.From && here.From < there.To { // the local log has no more records in the range either
 			here.To = max(here.From, end)
 		}
 		from = t.take(from, here, there)
@@ -225,8 +234,9 @@ func (t *tally) pass(ctx context.Context, s sides) error {
 	return nil
 }
 
-// excuseRewritten reads behind the compared offsets. It asks for the end again afterwards: a key may have been written once
-// more meanwhile, and compaction may have removed the record that would have excused it.
+// dropRewrittenKeys reads past the compared range and drops the differing keys that were written again there. It
+// then requests the end offset again, because a key may have been written once more meanwhile, and compaction may
+// have removed the earlier rewrite.
 func (t *tally) excuseRewritten(ctx context.Context, s sides) error {
 	from := t.into.To
 	for range excuseRounds {
@@ -252,7 +262,7 @@ func (t *tally) excuseRewritten(ctx context.Context, s sides) error {
 	return nil
 }
 
-// partitionAsked has the leader here read both sides.
+// leaderLogPair implements logPair by having the partition's local leader read both logs.
 type partitionAsked struct {
 	link  Link
 	job   job

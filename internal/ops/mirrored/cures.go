@@ -21,7 +21,7 @@ const (
 	siteDown  = "When it is back, the link names the records that only it has. If it is gone for good, `holdfast mirror remove LINK`"
 )
 
-// LINK stands for the name of the link.
+// fixes holds the advice for each cause. LINK is a placeholder for the link's name.
 var cures = map[source.Cause]string{
 	source.NoSettings:   "Give every broker and controller the same mirror.link.LINK settings, and restart them one by one",
 	source.Unreachable:  "Check the source, mirror.link.LINK.bootstrap.servers, and that the addresses which it advertises can be reached",
@@ -68,17 +68,19 @@ var cures = map[source.Cause]string{
 	Held:       "Make room, or end the hold by lowering the retention: `holdfast topic alter TOPIC --set retention.ms=MS`",
 }
 
-// Cure says what to do about a cause on a link.
+// Fix returns the advice for the operator on how to resolve a cause on the named link.
 func Cure(link string, cause source.Cause) string {
 	return named(cmp.Or(cures[cause], seeStatus), link)
 }
 
 func named(cure, link string) string { return strings.ReplaceAll(cure, "LINK", link) }
 
-// commandsHere leaves out `holdfast txn list`, which is for the source.
+// commandsHere matches the quoted commands that are meant for this cluster. It leaves out `holdfast txn list`,
+// which is meant for the source.
 var commandsHere = regexp.MustCompile("`holdfast (archive|mirror|topic|cluster|user|acl|schema) [^`]*`")
 
-// Aimed adds flags, such as "-b b.example:9092", to the commands in a text that are for the cluster with the copy.
+// WithTargetFlags appends flags, such as "-b b.example:9092", to each command in `text` that is meant for the
+// cluster with the mirrors.
 func Aimed(text, flags string) string {
 	if flags == "" {
 		return text

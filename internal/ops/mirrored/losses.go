@@ -11,7 +11,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// The causes of troubles that follow from stored ranges, and from the watch on promoted topics.
+// These causes of problems come from stored loss ranges, and from the controller's monitoring of the source of
+// promoted topics.
 const (
 	SkippedRecords   source.Cause = "skipped"
 	UncheckedRecords              = mirrorcall.UncheckedRecords
@@ -21,11 +22,12 @@ const (
 const (
 	acceptThem = "`holdfast mirror losses LINK` lists the offsets, and `holdfast mirror accept LINK` ends this warning"
 	saveLate   = "Move the producers that still write there, and run `holdfast mirror save LINK`"
-	// saveCompacted warns of the pipeline that an operator would think of.
+	// saveCompacted is the advice for late records in a compacted topic. It warns against piping consume into
+	// produce, which an operator might try.
 	saveCompacted = saveLate + ". Do not copy the records of a compacted topic by hand: older values would win, and deleted keys return"
 )
 
-// Meaning says what is known of the offsets of a range.
+// Meaning returns a sentence that explains what happened to the offsets of a loss range with the given cause.
 func Meaning(cause mirrorcall.LossCause) string {
 	switch cause {
 	case mirrorcall.Skipped:
@@ -48,15 +50,15 @@ func Meaning(cause mirrorcall.LossCause) string {
 	return "a newer version of holdfast knows this cause"
 }
 
-// Offsets is a range for people.
+// Offsets formats the offsets of a loss range for display, with an inclusive end.
 func Offsets(x mirrorcall.Loss) string { return fmt.Sprintf("%d to %d", x.From, x.To-1) }
 
-// PlaceOf is the partition of a range.
+// PartitionOf returns the name of a loss range's partition, such as orders-2.
 func PlaceOf(x mirrorcall.Loss) string {
 	return kafka.TopicPartition{Topic: x.Topic, Partition: x.Partition}.String()
 }
 
-// SkippedOf counts the offsets of a topic that the source has deleted before they were copied.
+// SkippedOf returns the number of a topic's offsets that the source deleted before they were copied.
 func SkippedOf(t mirrorcall.Topic) int64 {
 	stored, counted := int64(0), int64(0)
 	for _, x := range t.Losses {
@@ -64,7 +66,9 @@ func SkippedOf(t mirrorcall.Topic) int64 {
 			stored += x.Offsets
 		}
 	}
-	for _, p := range t.Partitions { // all that there is until the upgrade is finalised
+	// The leaders' counters are the only information until the feature level is raised to one that stores loss
+	// ranges.
+	for _, p := range t.Partitions {
 		counted += p.Skipped
 	}
 	return max(stored, counted)
@@ -74,7 +78,8 @@ func isCompacted(t mirrorcall.Topic) bool {
 	return strings.Contains(t.Settings["cleanup.policy"], "compact")
 }
 
-// ofLosses has the ranges that wait for an operator, but for late writes.
+// lossFindings returns findings for the loss ranges that wait for an operator. Late writes at the source are
+// reported by promotedFindings instead.
 func ofLosses(s mirrorcall.Status) (found []finding) {
 	for _, t := range s.Topics {
 		for _, x := range t.Losses {
@@ -90,7 +95,8 @@ func ofLosses(s mirrorcall.Status) (found []finding) {
 				f.predicate, f.cure = doubtIn(t)
 			case x.Cause == mirrorcall.Unchecked:
 				f.cause = UncheckedRecords
-			case x.Cause == mirrorcall.Tombstones && (t.IsCopying() || t.Phase == "forced"): // any other promotion compares the keys
+			// A promotion without force compares all keys, so missed tombstones no longer matter after it.
+			case x.Cause == mirrorcall.Tombstones && (t.IsCopying() || t.Phase == "forced"):
 				f.cause = Tombstones
 			default:
 				continue
@@ -101,7 +107,8 @@ func ofLosses(s mirrorcall.Status) (found []finding) {
 	return found
 }
 
-// doubtIn says what uncertain offsets put at risk in a topic, and what to do.
+// uncertainAdvice returns what an uncertain offset range puts at risk in the topic's current phase, and what the
+// operator should do.
 func doubtIn(t mirrorcall.Topic) (predicate, cure string) {
 	switch {
 	case t.IsCopying():
@@ -115,7 +122,8 @@ func doubtIn(t mirrorcall.Topic) (predicate, cure string) {
 	return Meaning(mirrorcall.Uncertain), "Look at them at the source with `holdfast consume`, and copy what is new. " + acceptThem
 }
 
-// ofTombstones finds the compacted topics whose source may remove a tombstone now that was never copied.
+// tombstoneFindings warns about a standby's compacted topics whose replication lag has exceeded
+// delete.retention.ms, so that the source may remove a tombstone that was never copied.
 func ofTombstones(s mirrorcall.Status) (found []finding) {
 	window := s.Exposure()
 	if s.Watch != nil {

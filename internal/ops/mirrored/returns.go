@@ -6,13 +6,14 @@ import (
 	"holdfast/internal/ops/trouble"
 )
 
-// Closed is the cause of a way back that has not ended.
+// Closed is the cause of the warning for a topic that an unfinished failback has closed for writes.
 const Closed source.Cause = "closed"
 
-// LostAtSource is the cause of records that have gone back, and that the source no longer has.
+// LostAtSource is the cause of the problem that the source has lost records which a failback wrote to it.
 const LostAtSource source.Cause = "lost-at-source"
 
-// ofReturns finds the topics that nobody can write to on either side, and the closed ones that may be the only copy.
+// failbackFindings reports the topics that an unfinished failback keeps closed for writes, and the failed-back
+// topics of which this cluster may have the only copy.
 func ofReturns(s mirrorcall.Status) (found []finding) {
 	for _, t := range s.Topics {
 		if t.Back.Phase == mirrorcall.Returning {

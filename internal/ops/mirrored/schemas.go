@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// SchemasOf is nil if the controller has not told, and after the last promotion, when the source's registry may be switched off.
+// SchemasOf returns the state of the link's schema copy. It returns nil if the controller did not reply, and also
+// after the last promotion, when the source's registry may be switched off.
 func SchemasOf(s mirrorcall.Status) *mirrorcall.Schemas {
 	if s.Watch == nil || s.Pattern == "" && !slices.ContainsFunc(s.Topics, mirrorcall.Topic.IsCopying) {
 		return nil
@@ -27,7 +28,8 @@ func ofSchemas(s mirrorcall.Status) (found []finding) {
 		f := finding{severity: trouble.Warning, cause: t.Cause, topic: kafka.SchemasTopic, detail: t.Text,
 			predicate: fmt.Sprintf("not all schemas are copied (%s)", t.Cause)}
 		switch {
-		case i > 0 && x.Troubles[i-1].Cause == t.Cause, t.Cause == mirrorcall.SchemasUnread && isSourceSilent: // another line says it
+		// another finding already reports this
+		case i > 0 && x.Troubles[i-1].Cause == t.Cause, t.Cause == mirrorcall.SchemasUnread && isSourceSilent:
 			continue
 		case t.Cause == mirrorcall.SchemasUnread:
 			f.severity = after(x.Failing)

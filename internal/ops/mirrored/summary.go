@@ -1,6 +1,7 @@
-// Package mirrored sums the status of a link up, for `mirror status`, health, the doctor and the console. It is pure.
+// Package mirrorstatus summarizes the status of a mirror link for `mirror status`, the health report, the doctor
+// and the console. The package is pure.
 //
-// Names and texts may come from the source, so whoever prints one makes it fit for its place first.
+// Names and texts may come from the source cluster, so callers must sanitize them before displaying them.
 package mirrored
 
 import (
@@ -11,13 +12,13 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// State is one word for a topic or a link: that of its worst partition.
+// State is the overall state of a topic or a link, which is the state of its worst partition.
 type State string
 
-// The states, from the best to the worst.
+// These are the values of State, from best to worst.
 const (
 	Promoted State = "promoted"
-	CaughtUp State = "caught-up" // has all that the source had at its last answer
+	CaughtUp State = "caught-up" // has everything that the source had at its last fetch response
 	Copying  State = "copying"
 	Checking State = "checking"
 	Unknown  State = "unknown"
@@ -27,66 +28,72 @@ const (
 
 var ranks = map[State]int{Promoted: 1, CaughtUp: 2, Copying: 3, Checking: 4, Unknown: 5, Paused: 6, Diverged: 7}
 
-// NotKnown stands for a number of bytes or a time that cannot be estimated.
+// NotKnown is the value of a byte count or a duration that cannot be estimated.
 const NotKnown = -1
 
-// Totals are the sums over some partitions.
+// Totals holds the copy progress summed over the partitions of a topic or a link.
 type Totals struct {
 	State      State `json:"state"`
 	Partitions int   `json:"partitions"`
-	// Lag is how many offsets are left to copy, without those of the Untold partitions, whose end at the source is not known.
+	// Lag is the number of offsets left to copy. It excludes the partitions whose end offset at the source is
+	// unknown, which UnknownEnds counts.
 	Lag    int64 `json:"lag"`
 	Untold int   `json:"untold_partitions,omitzero"`
-	// Offsets and Bytes are what one copy here has, and Skipped what the source deleted before it was copied.
+	// Offsets and Bytes are the size of one local replica of each partition. Skipped counts the offsets that the
+	// source deleted before they were copied.
 	Offsets int64 `json:"offsets"`
 	Bytes   int64 `json:"bytes"`
 	Skipped int64 `json:"skipped,omitzero"`
-	// BytesLeft is Lag at the size of what has been copied, or NotKnown.
+	// BytesLeft estimates the size of Lag from the average size of the copied offsets, or is NotKnown.
 	BytesLeft int64 `json:"bytes_left"`
-	// LateOffsets were written at the source after the promotion.
+	// LateOffsets counts the offsets that were written at the source after the promotion.
 	LateOffsets int64 `json:"late_offsets,omitzero"`
 }
 
-// IsStopped reports whether some partition does not copy.
+// IsStopped reports whether any partition is checking, paused, diverged or in an unknown state.
 func (t Totals) IsStopped() bool { return ranks[t.State] > ranks[Copying] }
 
-// KnowsLag reports whether Lag is all that is left. A partition that has stopped does not hear what the source takes.
+// KnowsLag reports whether Lag is complete. It is not if a partition has stopped, because that partition does not
+// learn of new writes at the source.
 func (t Totals) KnowsLag() bool { return t.Untold == 0 && !t.IsStopped() }
 
-// Topic is a mirror, or what was one.
+// Topic is the summary of a mirror topic, or of a promoted topic that used to be a mirror.
 type Topic struct {
 	Name  string `json:"name"`
-	Phase string `json:"phase"` // see mirrorcall.Topic
+	Phase string `json:"phase"` // "mirror", "standby", "promoted" or "forced"
 	Totals
 	HeldUntil kafka.Timestamp `json:"held_until,omitzero"`
-	// Back is the phase of its way back, if one was begun.
+	// Failback is the phase of the topic's failback, or empty if none was started.
 	Back mirrorcall.ReturnPhase `json:"back,omitzero"`
 }
 
-// Link is the summary of a mirrorcall.Status.
+// Link is the summary of one link's mirrorcall.Status.
 type Link struct {
 	Name     string `json:"name"`
 	Source   string `json:"source,omitzero"`
-	Pattern  string `json:"pattern,omitzero"` // of a standby
+	Pattern  string `json:"pattern,omitzero"` // topic pattern of a standby; empty for other links
 	Throttle int64  `json:"throttle,omitzero"`
 	Totals
-	Rate int64 `json:"rate"` // bytes a second, lately
-	// TimeLeft is BytesLeft at that rate, or NotKnown. What the source gets meanwhile comes on top.
+	Rate int64 `json:"rate"` // recent copy rate in bytes per second
+	// TimeLeft is the time needed to copy BytesLeft at the current Rate, or NotKnown. It ignores records that the
+	// source receives meanwhile.
 	TimeLeft time.Duration `json:"time_left_ns"`
-	// Window is the loss window of a standby; mirrorcall.Never for other links, and while it is not known.
+	// Window is the replication lag (RPO) of a standby. It is mirrorcall.Never for other links, and while the lag
+	// is unknown.
 	Window    time.Duration `json:"window_ns"`
 	WindowMax time.Duration `json:"window_max_ns,omitzero"`
-	// Omitted and Rest are those of the status, and Outside is what the function of that name returns.
+	// Omitted and PartialWindow are copied from mirrorcall.Status. Outside names the link's mirrors that the
+	// standby's pattern does not cover.
 	Omitted  []mirrorcall.Omitted `json:"omitted,omitzero"`
 	Rest     time.Duration        `json:"rest_window_ns,omitzero"`
 	Outside  []string             `json:"outside_standby,omitzero"`
 	Topics   []Topic              `json:"topics"`
 	Late     []mirrorcall.Late    `json:"late,omitzero"`
 	Schemas  *mirrorcall.Schemas  `json:"schemas,omitzero"`
-	Troubles []Trouble            `json:"troubles"` // the worst first
+	Troubles []Trouble            `json:"troubles"` // the link's problems, most severe first
 }
 
-// All sums each link up.
+// All returns the summary of each link.
 func All(all mirrorcall.Links) (list []Link) {
 	for _, s := range all.Links {
 		list = append(list, Summarize(s))
@@ -94,7 +101,7 @@ func All(all mirrorcall.Links) (list []Link) {
 	return list
 }
 
-// Summarize sums a status up.
+// Summarize returns the summary of one link's status.
 func Summarize(s mirrorcall.Status) Link {
 	l := Link{Name: s.Name, Source: s.Source, Pattern: s.Pattern, Throttle: s.Throttle, Rate: s.Rate, Window: s.Window,
 		WindowMax: s.WindowMax, Omitted: s.Omitted, Rest: s.Rest, Outside: Outside(s), Topics: []Topic{}, Troubles: troublesOf(s)}
@@ -119,7 +126,8 @@ func Summarize(s mirrorcall.Status) Link {
 	return l
 }
 
-// estimate gives a topic that has copied nothing yet the size of the others' records.
+// estimate sets the link's BytesLeft and TimeLeft. For a topic that has copied nothing yet, it assumes the average
+// record size of the other topics.
 func (l *Link) estimate() {
 	left := 0.0
 	for _, t := range l.Topics {
@@ -164,7 +172,7 @@ func stateOf(p mirrorcall.Progress) State {
 	switch state := State(p.State); {
 	case state == Copying && p.SourceEnd != kafka.NoOffset && p.Lag() == 0:
 		return CaughtUp
-	case ranks[state] == 0: // of a newer broker
+	case ranks[state] == 0: // a state that only a newer broker knows
 		return Unknown
 	default:
 		return state
@@ -183,7 +191,7 @@ func (t *Totals) add(more Totals) {
 	t.Skipped += more.Skipped
 }
 
-// bytesOf is the size of so many offsets, if they are like those that were copied.
+// bytesOf estimates the size of a number of offsets from the average size of the offsets in `like`.
 func bytesOf(offsets int64, like Totals) int64 {
 	switch {
 	case offsets == 0:

@@ -12,12 +12,12 @@ import (
 	"holdfast/internal/ops/trouble"
 )
 
-// The causes that no broker reports, and that follow from a status.
+// These causes are not reported by any broker. This package derives them from a link's status.
 const (
-	Unanswered      source.Cause = "unanswered" // by a leader here, or by the controller
+	Unanswered      source.Cause = "unanswered" // a local leader or the controller did not reply
 	Unchecked       source.Cause = "unchecked"
 	OpenTransaction source.Cause = "open-transaction"
-	Withheld        source.Cause = "withheld" // the source answers without records, below its end
+	Withheld        source.Cause = "withheld" // the source sends no records although it has more
 	WideWindow      source.Cause = "wide-window"
 	UnknownWindow   source.Cause = "unknown-window"
 	NoRound         source.Cause = "no-round"
@@ -27,18 +27,19 @@ const (
 	Held            source.Cause = "held"
 )
 
-// Trouble is all that is wrong with a link for one cause. Its text does not name the link.
+// Problem describes everything that is wrong with a link for one cause. Its text does not include the link's name.
 type Trouble = trouble.Trouble[source.Cause]
 
-// finding is a trouble of one place. Those of one severity, cause and predicate make a Trouble, with the detail of the first.
+// finding is a problem with one topic, partition or group. Findings with the same severity, cause and predicate are
+// merged into one Problem, which uses the detail of the first.
 type finding struct {
 	severity  trouble.Severity
 	cause     source.Cause
 	predicate string
 	topic     string
-	place     string // empty: the link
+	place     string // empty if the finding is about the whole link
 	detail    string
-	cure      string // empty: that of the cause
+	cure      string // empty to use the default advice for the cause
 }
 
 func troublesOf(s mirrorcall.Status) []Trouble {
@@ -103,7 +104,8 @@ func ofPartition(p mirrorcall.Progress) finding {
 	switch state := stateOf(p); {
 	case state == Diverged:
 		return finding{severity: trouble.Problem, cause: source.Diverged, predicate: "diverged from the source", detail: why.Text}
-	case state == Unknown: // it may have found anything
+	// This counts as severe, because the leader that did not reply may have detected anything, even a divergence.
+	case state == Unknown:
 		return finding{severity: trouble.Problem, cause: Unanswered, predicate: "no leader here has said how far the copy is"}
 	case p.Withheld >= mirrorcall.Patience:
 		return finding{severity: trouble.Warning, cause: Withheld, predicate: "the source sends no records, although it has more offsets",
@@ -114,14 +116,15 @@ func ofPartition(p mirrorcall.Progress) finding {
 	case state == Paused, state == Checking:
 		return finding{severity: after(p.Stopped), cause: why.Cause, predicate: fmt.Sprintf("paused (%s)", why.Cause),
 			detail: fmt.Sprintf("%s; nothing was copied for %s", why.Text, rounded(p.Stopped))}
-	case p.Blocked >= mirrorcall.Patience: // shorter ones are the rule
+	case p.Blocked >= mirrorcall.Patience: // shorter waits for a transaction are normal
 		return finding{severity: trouble.Warning, cause: OpenTransaction, predicate: "waiting for a transaction at the source",
 			detail: fmt.Sprintf("it has been open at offset %d for %s", p.End, rounded(p.Blocked))}
 	}
 	return finding{}
 }
 
-// ofWatch is what the controller knows, without what the leaders have said already.
+// controllerFindings returns the problems that the controller reports, except for those that the findings in
+// `known` already cover.
 func ofWatch(s mirrorcall.Status, known []finding) (found []finding) {
 	w := s.Watch
 	if w == nil {
@@ -156,7 +159,9 @@ func ofWatch(s mirrorcall.Status, known []finding) (found []finding) {
 			found = append(found, f)
 		}
 	}
-	if s.Pattern != "" && s.Listed > max(len(w.Listed), len(s.Omitted)) { // not all are stored, and the list is cut or its controller gone
+	// Not all omissions are stored in the metadata, and the controller's own list is truncated or was lost when the
+	// controller changed.
+	if s.Pattern != "" && s.Listed > max(len(w.Listed), len(s.Omitted)) {
 		found = append(found, finding{severity: trouble.Warning, cause: LeftOut,
 			predicate: fmt.Sprintf("the last round has left out %d topics, partitions or groups", s.Listed)})
 	}

@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/ops/trouble"
 )
 
-// ofWindow fails a standby of which anything has had no complete copy for longer than the limit.
+// lagFindings reports a standby whose replication lag (RPO) is unknown or too large. The finding is severe if any
+// topic or group has had no complete copy for longer than mirror.window.max.ms.
 func ofWindow(s mirrorcall.Status) []finding {
 	var f finding
 	isWide := s.Exposure() > s.WindowMax
@@ -44,7 +45,8 @@ func ofWindow(s mirrorcall.Status) []finding {
 	return []finding{f}
 }
 
-// lacking names what is omitted, the oldest first.
+// describeOmitted returns a sentence that names the topics and groups that the standby has not copied completely,
+// oldest omission first.
 func lacking(s mirrorcall.Status) string {
 	if len(s.Omitted) == 0 {
 		return "some topics or groups are outside the last round"
@@ -58,7 +60,8 @@ func lacking(s mirrorcall.Status) string {
 		s.WindowMax)
 }
 
-// leftOut is what a link cannot follow: all that is stored, and what only the controller knows.
+// leftOut returns what a link cannot follow: the omissions stored in the metadata, and those that only the
+// controller knows. Omissions that the next sync round clears are not included.
 func leftOut(s mirrorcall.Status) (notes []mirrorcall.Note) {
 	stored := map[string]bool{}
 	for _, o := range s.Omitted {
@@ -76,8 +79,8 @@ func endsByItself(c source.Cause) bool {
 	return c == mirrorcall.FirstCopy || c == mirrorcall.DeletedHere
 }
 
-// Outside are the mirrors on a standby's link that its pattern has never matched. A fail-over promotes them, but no round
-// waits for their records or copies their groups.
+// Outside returns the mirrors of a standby link that its pattern has never matched. A failover promotes them, but
+// no sync round waits for their records or copies their groups' offsets.
 func Outside(s mirrorcall.Status) (topics []string) {
 	for _, t := range s.Topics {
 		if s.Pattern != "" && t.Phase == "mirror" {

@@ -13,9 +13,11 @@ import (
 )
 
 const (
-	// partitionsAtOnce are read and written side by side. Each holds a fetch and one unpacked batch of both sides.
+	// partitionsAtOnce is the number of partitions that are processed concurrently. Each holds one fetch response
+	// and one decompressed batch from both clusters in memory.
 	partitionsAtOnce = 8
-	// checkEvery is how often a copy says where it stands, and asks whether the topics are still closed.
+	// checkEvery is how often the record copy reports its progress and verifies that the topics are still closed
+	// for writes.
 	checkEvery = 5 * time.Second
 )
 
@@ -32,18 +34,19 @@ func sideBySide(n int, do func(i int)) {
 	workers.Wait()
 }
 
-// copying is the writing of the records that a plan has found to be missing at the source.
+// recordCopier writes the records that a plan found missing at the source.
 type copying struct {
 	Way
 	plan *Plan
 	due  int64
 
 	written   atomic.Int64
-	checkedAt time.Time // under mu
+	checkedAt time.Time // guarded by mu
 	mu        sync.Mutex
 }
 
-// copyRecords returns what has stopped some partitions. The others are copied all the same.
+// copyRecords writes the missing records to the source, and returns an obstacle for each partition that failed. A
+// failed partition does not stop the others.
 func (w Way) copyRecords(ctx context.Context, p *Plan) (stopped []returns.Obstacle, _ error) {
 	c := &copying{Way: w, plan: p, due: p.recordsDue(), checkedAt: w.Link.Conn.Clock.Now()}
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -59,7 +62,8 @@ func (w Way) copyRecords(ctx context.Context, p *Plan) (stopped []returns.Obstac
 	return stopped, context.Cause(ctx)
 }
 
-// copyPart goes on as long as each wait brings it further. After any failure it compares first what the source has got.
+// copyPart copies one partition, and keeps retrying as long as it makes progress within each timeout. After a
+// failure, it first compares what the source has received before it writes again.
 func (c *copying) copyPart(ctx context.Context, x part, end context.CancelCauseFunc) error {
 	s := &c.plan.sight
 	p, at := c.partition(ctx, s, x), s.targetThere(x)
@@ -98,8 +102,8 @@ func (c *copying) copyPart(ctx context.Context, x part, end context.CancelCauseF
 	return nil
 }
 
-// check fails once somebody has given the way back up. A cluster that does not answer stops nothing: the records are the right
-// ones in any case.
+// check returns an error if the failback has been aborted meanwhile. If this cluster does not reply, the copy
+// continues, because the records being written are correct in any case.
 func (c *copying) check(ctx context.Context) error {
 	c.mu.Lock()
 	now := c.Link.Conn.Clock.Now()

@@ -12,20 +12,23 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Opening is what giving up a way back would do, or has done.
+// AbortPlan is what aborting a failback would do, or has done. Aborting reopens the local topics for writes.
 type Opening struct {
 	Link string `json:"link"`
-	// Topics are opened, or were by an earlier run. Returned of them had gone back.
+	// Topics names the topics that are reopened, by this run or an earlier one. Returned names those among them
+	// whose failback had finished.
 	Topics   []string `json:"topics"`
 	Returned []string `json:"returned,omitzero"`
-	// Present is how many of their records the source has got, and keeps; -1: it was not asked.
+	// Present is the number of the topics' records that the source has received and keeps, or -1 if the source was
+	// not queried.
 	Present int64 `json:"present"`
 	Open    bool  `json:"open"`
 
 	topics []mirrorcall.Topic
 }
 
-// PlanOpening changes nothing. Topics that have gone back count only with force: their clients may be writing at the source.
+// PlanAbort plans reopening the topics, and changes nothing. Topics whose failback has finished are included only
+// with force, because their clients may already be writing at the source.
 func (w Way) PlanOpening(ctx context.Context, force bool) (Opening, error) {
 	o := Opening{Link: w.Link.Name, Topics: []string{}, Present: -1}
 	_, chosen, err := w.promoted(ctx)
@@ -50,8 +53,9 @@ func (w Way) PlanOpening(ctx context.Context, force bool) (Opening, error) {
 	return o, nil
 }
 
-// Open lets the topics take writes again. It first notes how far the source has their records, so that the link does not take those
-// for late writes. They stay there, and a later way back goes on behind them.
+// Abort reopens the local topics for writes. It first records which of their records the source already has, so
+// that the link does not mistake those for late writes. The records stay at the source, and a later failback
+// continues after them.
 func (w Way) Open(ctx context.Context, o *Opening) error {
 	if len(o.topics) == 0 {
 		return nil
@@ -79,7 +83,8 @@ func (w Way) Open(ctx context.Context, o *Opening) error {
 	return nil
 }
 
-// presentEnds go as far as the source's records are found to be those of this cluster.
+// presentEnds returns, for each partition, how far the source's records are verified to be copies of the local
+// records, and the total number of such records.
 func (w Way) presentEnds(ctx context.Context) (ends returnedEnds, present int64, _ error) {
 	s, err := w.see(ctx, false)
 	if err != nil {
@@ -106,7 +111,8 @@ func (w Way) presentEnds(ctx context.Context) (ends returnedEnds, present int64,
 	return ends, present, nil
 }
 
-// stillClosed names a leader that would refuse a write. Clients do not repeat that.
+// stillClosed describes a broker or leader that would still refuse a write, or returns "". The command must wait
+// for these, because clients do not retry such a write.
 func (w Way) stillClosed(ctx context.Context, opened []mirrorcall.Topic) (waits string, _ error) {
 	status, err := w.Link.Status(ctx)
 	if err != nil {

@@ -11,8 +11,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// lostOf names those of some topics that have gone back, and whose records the source no longer has. It looks for itself, because
-// the link may not have noticed yet. It notes in the sight which topics it could not check.
+// lostOf returns the failed-back topics among `chosen` whose records the source no longer has. It checks the source
+// directly, because the link may not have noticed the loss yet. Topics that could not be checked are recorded in
+// the snapshot s.
 func (w Way) lostOf(ctx context.Context, s *sight, chosen []mirrorcall.Topic) (lost []string, _ error) {
 	var parts []part
 	counts := map[string]int{}
@@ -56,7 +57,7 @@ func (w Way) lostOf(ctx context.Context, s *sight, chosen []mirrorcall.Topic) (l
 	return slices.Compact(slices.Sorted(slices.Values(lost))), cmp.Or(failures...)
 }
 
-// returnedEnds has those of the partitions of each topic, in their order.
+// failbackEnds holds, by topic and in partition order, where the failed-back records end.
 type returnedEnds map[string][]mirrorcall.ReturnedEnd
 
 func (all returnedEnds) add(topic string, e returns.End) {

@@ -14,11 +14,12 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// roundsMax bounds the looks of one run. It needs three: for the partitions, the records and the groups. A late marker costs more.
+// roundsMax limits how often one run plans again. A run needs three rounds, for adding partitions, copying records
+// and committing offsets. A late transaction marker costs extra rounds.
 const roundsMax = 8
 
-// MoveBack carries a plan out, or what an earlier run has left of it. It replaces the plan by what it finds once the topics are
-// closed. If that has obstacles, the topics stay closed.
+// Execute carries out a failback plan, or the part that an earlier run left unfinished. Once the topics are closed
+// for writes, it replaces the plan with a new one. If the new plan has obstacles, the topics stay closed.
 func (w Way) MoveBack(ctx context.Context, p *Plan) error {
 	if len(p.Obstacles) > 0 {
 		return nil
@@ -36,7 +37,9 @@ func (w Way) MoveBack(ctx context.Context, p *Plan) error {
 		if err = w.settle(ctx, closed, p); err != nil || len(p.Obstacles) > 0 {
 			break
 		}
-		if round == 0 { // the topics take no more records, and none has gone back without its schema
+		// Copy the schemas now: the topics accept no more records, and no record has been written to the source
+		// without its schema.
+		if round == 0 {
 			err = w.repeat(ctx, func() (err error) {
 				schemas, err = w.returnSchemas(ctx, p, false)
 				return err
@@ -48,7 +51,8 @@ func (w Way) MoveBack(ctx context.Context, p *Plan) error {
 		switch isGrowing := slices.ContainsFunc(p.Topics, func(t Topic) bool { return t.Adds > 0 }); {
 		case isGrowing:
 			w.growTopics(ctx, p)
-		case p.recordsDue() > 0 && len(stopped) > 0: // the look has found no better reason
+		// The new plan found no better explanation, so report the errors that stopped the copy.
+		case p.recordsDue() > 0 && len(stopped) > 0:
 			p.Obstacles = stopped
 		case p.recordsDue() > 0:
 			stopped, err = w.copyRecords(ctx, p)
@@ -70,7 +74,8 @@ func (w Way) moveOnlyGroups(ctx context.Context, p *Plan) (err error) {
 	return err
 }
 
-// stayingTopics are those whose marks change. A group that finds no room among them is set back later, with a line in that plan.
+// stayingTopics returns the topics that are not failed back and whose stored group offset digests change. If a
+// group's digest exceeds the limit and is dropped, a later failback rewinds that group and says so in its plan.
 func (p *Plan) stayingTopics() (list []mirrorcall.StayingTopic) {
 	for _, t := range p.sight.status.Topics {
 		even, stays := p.even[t.Name]
@@ -81,7 +86,8 @@ func (p *Plan) stayingTopics() (list []mirrorcall.StayingTopic) {
 	return list
 }
 
-// close returns the topics with the attempt in which they are closed, by this run or by another.
+// close closes the plan's topics for writes. It returns each topic with the failback attempt in which it is closed,
+// whether by this run or by another.
 func (w Way) close(ctx context.Context, p *Plan) (closed []mirrorcall.Topic, _ error) {
 	step := mirrorcall.ReturnStep{To: mirrorcall.Returning}
 	if err := w.repeat(ctx, func() (err error) {
@@ -106,7 +112,8 @@ func (w Way) close(ctx context.Context, p *Plan) (closed []mirrorcall.Topic, _ e
 	return closed, nil
 }
 
-// settle waits until nothing in the closed topics or their groups is undecided, and plans anew.
+// drainAndReplan waits until the closed topics and their groups have no open transaction or uncommitted record, and
+// then replaces the plan with a new one.
 func (w Way) settle(ctx context.Context, closed []mirrorcall.Topic, p *Plan) error {
 	waits, err := w.Link.Await(ctx, func() (string, error) {
 		ends, waits, err := w.drainedNow(ctx, closed)
@@ -135,7 +142,7 @@ func (w Way) settle(ctx context.Context, closed []mirrorcall.Topic, p *Plan) err
 	return err
 }
 
-// drainedNow is drained by the leader epochs of a status that has the topics closed.
+// drainedNow calls drained with the leader epochs from a fresh status that shows the topics as closed.
 func (w Way) drainedNow(ctx context.Context, closed []mirrorcall.Topic) (_ source.Offsets, waits string, _ error) {
 	status, err := w.Link.Status(ctx)
 	if err != nil {
@@ -155,7 +162,8 @@ func (w Way) drainedNow(ctx context.Context, closed []mirrorcall.Topic) (_ sourc
 	return w.drained(ctx, topics)
 }
 
-// unsettled says why a sight is not one of the closed topics with all their records.
+// whyNotDrained returns why the snapshot does not show the topics closed and ending at the offsets `ends`, or "" if
+// it does.
 func (s *sight) unsettled(closed []mirrorcall.Topic, ends source.Offsets) (waits string, _ error) {
 	if err := checkAttempts(s.status, closed); err != nil {
 		return "", err
@@ -175,7 +183,7 @@ func (s *sight) unsettled(closed []mirrorcall.Topic, ends source.Offsets) (waits
 	return "", nil
 }
 
-// growTopics returns when the source tells the new partitions.
+// growTopics adds the missing partitions at the source, and waits until the source's metadata shows them.
 func (w Way) growTopics(ctx context.Context, p *Plan) {
 	for _, t := range p.Topics {
 		if t.Adds == 0 {
@@ -194,14 +202,14 @@ func (w Way) growTopics(ctx context.Context, p *Plan) {
 	}
 }
 
-// refuse notes an obstacle, unless err is nil.
+// refuse adds err to the plan as an obstacle, unless err is nil.
 func (p *Plan) refuse(place string, err error) {
 	if why := source.ErrorOf(err); why != nil {
 		p.Obstacles = append(p.Obstacles, returns.Obstaclef(why.Cause, place, "%s", why.Text))
 	}
 }
 
-// commitGroups reports whether all have their offsets.
+// commitGroups commits the groups' offsets at the source, and reports whether all commits succeeded.
 func (w Way) commitGroups(ctx context.Context, p *Plan) bool {
 	failures := make([]error, len(p.Groups))
 	sideBySide(len(p.Groups), func(i int) {
@@ -213,8 +221,9 @@ func (w Way) commitGroups(ctx context.Context, p *Plan) bool {
 	return len(p.Obstacles) == 0
 }
 
-// finish moves the groups of a plan in which the source lacks no record. If a side has changed since, it leaves the rest to the
-// next look. That is also how it ends after another run has: the consumers may have gone on at the source.
+// finish commits the groups' offsets and marks the topics as failed back, once the source has every record. If
+// either cluster has changed since the plan, it returns so that the next round plans again. The same happens if
+// another run has already finished, since consumers may have continued at the source.
 func (w Way) finish(ctx context.Context, p *Plan) error {
 	if len(p.Topics) == 0 {
 		p.Returned = true
@@ -231,7 +240,8 @@ func (w Way) finish(ctx context.Context, p *Plan) error {
 	return err
 }
 
-// isAsPlanned reports whether the topics are still on their way, both sides end where they did, and the groups here have not gone on.
+// isAsPlanned reports whether the plan is still valid: the topics are still being failed back, both clusters have
+// the same end offsets as planned, and the local groups have not committed new offsets.
 func (w Way) isAsPlanned(ctx context.Context, p *Plan) (isSame bool, _ error) {
 	then := &p.sight
 	err := w.repeat(ctx, func() error {
@@ -263,7 +273,7 @@ func isSameHere(a, b returns.Move) bool {
 	})
 }
 
-// keepsAll reports whether the source has deleted nothing since an earlier sight.
+// keepsAll reports whether the source's log start offsets are unchanged since an earlier snapshot.
 func (s *sight) keepsAll(earlier *sight) bool {
 	for topic, starts := range earlier.there.starts {
 		for i, start := range starts {

@@ -18,57 +18,66 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Way is the way back of some topics of a link.
+// Failback fails some promoted topics of a link back to the source cluster.
 type Way struct {
 	Link cutover.Link
-	// Source has the login that may write there, and waits for all in-sync replicas. Only giving up does without.
+	// Source is a client of the source cluster that may write there and uses acks=all. It may be nil only for
+	// aborting a failback.
 	Source *kgo.Client
 	Topics cutover.Choice
-	// Groups go back, although they read none of the topics.
+	// Groups names groups to fail back even if they read none of the topics.
 	Groups []string
 }
 
-// Plan is what a way back would do, or has done.
+// Plan is what a failback would do, or has done.
 type Plan struct {
 	Link   string  `json:"link"`
 	Topics []Topic `json:"topics"`
-	// Before are the chosen topics that an earlier run has returned.
+	// Before names the selected topics that an earlier run has failed back.
 	Before []string `json:"returned_before,omitzero"`
-	// Lost had gone back, and the source has lost records of them since.
+	// Lost names the topics that were failed back earlier, and of which the source has lost records since.
 	Lost []string `json:"lost_at_source,omitzero"`
-	// Unchecked had gone back, and the source has deleted or compacted the last record by which that could be checked.
+	// Unchecked names the topics that were failed back earlier and cannot be checked for losses, because the source
+	// has deleted or compacted the last failed-back record.
 	Unchecked []string       `json:"unchecked,omitzero"`
 	Groups    []returns.Move `json:"groups,omitzero"`
-	// Staying are groups that keep their offsets in mirrors here: they have members, or others were named.
+	// Staying names the groups whose offsets in mirrors are not copied to the source, because they have members or
+	// the operator named other groups.
 	Staying   []string           `json:"staying,omitzero"`
 	Obstacles []returns.Obstacle `json:"obstacles,omitzero"`
 	Schemas   Schemas            `json:"schemas,omitzero"`
-	// Closed: some of the topics take no writes here. Returned: the source has everything, and clients can start there.
+	// Closed is true if some of the topics are closed for local writes. Returned is true once the source has
+	// everything, so that clients can start there.
 	Closed   bool `json:"closed"`
 	Returned bool `json:"returned"`
 
 	sight sight
-	// ends are those of the records that the source has, and even is that of returns.Choice.
+	// ends says where the failed-back records that the source already has end. groupDigests is copied from
+	// failback.GroupPlan.
 	ends returnedEnds
 	even map[string][]uint64
-	// undecided are the groups that open transactions have offsets of. They are waited for, once the topics are closed.
+	// undecided holds the groups that have offsets pending in open transactions. The failback waits for those
+	// transactions after it has closed the topics.
 	undecided []returns.Obstacle
 }
 
-// Topic is one that goes back.
+// Topic is the entry for one topic in a failback Plan.
 type Topic struct {
 	Topic string `json:"topic"`
-	// Records were committed since the promotion. Present of them are at the source.
+	// Records counts the records committed since the promotion. Present counts how many of them the source already
+	// has.
 	Records int64 `json:"records"`
 	Present int64 `json:"present"`
 	Bytes   int64 `json:"bytes"`
-	// Adds is how many partitions the source gets. Surplus is how many it has that this cluster lacks.
+	// Adds is the number of partitions that the failback adds at the source. Surplus is the number of source
+	// partitions that this cluster lacks.
 	Adds       int    `json:"adds_partitions,omitzero"`
 	Surplus    int    `json:"surplus_partitions,omitzero"`
 	Partitions []Span `json:"partitions"`
 }
 
-// Span is the offsets [From, To) of a partition here, whose records get [SourceFrom, SourceTo).
+// Span maps the local offsets [From, To) of a partition to the offsets [SourceFrom, SourceTo) that their records
+// get at the source.
 type Span struct {
 	Partition  kafka.PartitionIndex `json:"partition"`
 	From       kafka.Offset         `json:"from"`
@@ -77,10 +86,11 @@ type Span struct {
 	SourceTo   kafka.Offset         `json:"source_to"`
 }
 
-// Differs reports whether a record gets another offset, or the log another end.
+// Differs reports whether the local offset range differs from the range at the source, so that a record or the log
+// end gets another offset.
 func (s Span) Differs() bool { return s.From != s.SourceFrom || s.To != s.SourceTo }
 
-// IsDue reports whether anything is left to do.
+// IsDue reports whether any topic or group is left to fail back.
 func (p Plan) IsDue() bool { return len(p.Topics)+len(p.Groups) > 0 }
 
 var cures = map[source.Cause]string{
@@ -107,15 +117,15 @@ var cures = map[source.Cause]string{
 	source.OldFormat:    "Raise message.format.version at the source",
 }
 
-// Cure says what to do about an obstacle.
+// Fix returns the advice for the operator on how to resolve a failback obstacle with the given cause.
 func Cure(link string, cause source.Cause) string {
 	return strings.ReplaceAll(cmp.Or(cures[cause], "Run the command again; --wait waits longer"), "LINK", link)
 }
 
-// isLasting reports whether another try cannot help.
+// isPermanent reports whether retrying cannot resolve an error with this cause.
 func isLasting(cause source.Cause) bool { return cures[cause] != "" }
 
-// lasting is the cause of an error that another try cannot help with, or nil.
+// permanentError returns err with its cause if retrying cannot resolve it, and otherwise nil.
 func lasting(err error) *source.Error {
 	if why, is := errors.AsType[*source.Error](err); is && isLasting(why.Cause) {
 		return why
@@ -123,7 +133,7 @@ func lasting(err error) *source.Error {
 	return nil
 }
 
-// repeat tries until there is no error, or a lasting one, or the time is over.
+// retry calls `try` until it succeeds, fails permanently, or the link's timeout has elapsed.
 func (w Way) repeat(ctx context.Context, try func() error) (last error) {
 	_, err := w.Link.Await(ctx, func() (string, error) {
 		if last = try(); lasting(last) != nil {
@@ -134,7 +144,8 @@ func (w Way) repeat(ctx context.Context, try func() error) (last error) {
 	return cmp.Or(err, last)
 }
 
-// Plan makes all checks, and changes nothing. It counts the records that are committed now; open transactions may add more.
+// Plan runs all checks for a failback and changes nothing. It counts the records that are committed now, and open
+// transactions may add more.
 func (w Way) Plan(ctx context.Context) (p Plan, _ error) {
 	if !w.Link.Conn.Secret.IsZero() {
 		return p, failure.WithFix(errors.New("a way back reads records and groups here, which the broker's secret may not"),
@@ -153,7 +164,8 @@ func (w Way) Plan(ctx context.Context) (p Plan, _ error) {
 	return p, err
 }
 
-// look reads the groups before the records, and those from the promotion on, on both sides.
+// buildPlan makes one attempt to plan the failback. It reads the groups of both clusters first, and then their
+// records from the promotion on.
 func (w Way) look(ctx context.Context) (p Plan, err error) {
 	p = Plan{Link: w.Link.Name, Topics: []Topic{}, ends: returnedEnds{}}
 	s := &p.sight
@@ -237,7 +249,8 @@ func (w Way) addStarts(ctx context.Context, groups returns.Groups, moves []retur
 	return err
 }
 
-// checkGroupRights refuses early what the commits would, with the topics closed and all records written.
+// checkGroupPermissions adds an obstacle for each group that the user may not commit for at the source. Otherwise
+// this would surface only after the topics are closed and all records are written.
 func (w Way) checkGroupRights(ctx context.Context, p *Plan) error {
 	var due []string
 	for _, m := range p.Groups {
@@ -267,7 +280,7 @@ func (w Way) checkShares(ctx context.Context, p *Plan) error {
 	return err
 }
 
-// position is an offset of a group in the plan.
+// groupOffset points to one committed offset of a group in the plan.
 type position struct {
 	group string
 	*returns.Offset
@@ -284,7 +297,7 @@ func (p *Plan) offsetsByPlace() map[kafka.TopicPartition][]position {
 	return all
 }
 
-// finding is what a look has found in one partition.
+// partitionPlan is the result of comparing one partition in both clusters while planning a failback.
 type finding struct {
 	returns.Tally
 	span      Span
@@ -293,7 +306,8 @@ type finding struct {
 	err       error
 }
 
-// survey also gives the positions their offsets at the source.
+// survey compares one partition in both clusters and checks its records against the source's limits. It also
+// translates the groups' offsets in that partition to source offsets.
 func (w Way) survey(ctx context.Context, s *sight, x part, positions []position) (f finding) {
 	p, limits := w.partition(ctx, s, x), s.limits[x.topic.Name]
 	refuse := func(why *source.Error) {
@@ -333,7 +347,7 @@ func (w Way) survey(ctx context.Context, s *sight, x part, positions []position)
 	return f
 }
 
-// add takes the parts of a topic in their order.
+// add adds the result for one partition to the plan. It must be called for each topic's partitions in order.
 func (p *Plan) add(x part, f finding) {
 	name := x.topic.Name
 	here, there := len(p.sight.here.ends[name]), len(p.sight.there.ends[name])

@@ -13,24 +13,26 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// Schemas is what a way back does about those of this cluster.
+// Schemas describes which of this cluster's schemas a failback copies to the source.
 type Schemas struct {
-	// IDs counts those that the source gets.
+	// IDs is the number of schema ids that the source gets.
 	IDs int `json:"ids,omitzero"`
-	// Left says what does not go back, or may not.
+	// Left has a warning for each set of schemas that is not, or may not be, copied to the source.
 	Left []string `json:"left,omitzero"`
 }
 
 const exportThem = "Before consumers start there, run `holdfast schema export URL` for their registry"
 
-// returnSchemas gives the source all ids that it lacks, since a record may name any, and the subjects of the topics.
+// failBackSchemas copies every schema id that the source lacks, because a record may use any id. It also copies the
+// subjects of the failed-back topics.
 func (w Way) returnSchemas(ctx context.Context, p *Plan, isDry bool) (out Schemas, _ error) {
 	status, err := w.Link.Status(ctx)
 	watch := status.Watch
 	switch {
 	case err != nil:
 		return out, err
-	case len(p.Topics) == 0, watch != nil && watch.Schemas == nil: // brokers of a version without a registry
+	// Nothing is copied if there is no topic, or if the brokers run a version without a schema registry.
+	case len(p.Topics) == 0, watch != nil && watch.Schemas == nil:
 		return out, nil
 	case watch == nil:
 		return out, errors.New("the controller has not said which schema registry the link follows")

@@ -23,14 +23,14 @@ import (
 const (
 	fetchBytes = 1 << 20
 	fetchWait  = 250 * time.Millisecond
-	// routeAge is how old the metadata may be that says who leads.
+	// metadataMaxAge is the maximum age of the cached metadata that is used to find a partition's leader.
 	routeAge = 500 * time.Millisecond
 )
 
-// side is one of the two clusters, as the command's own login sees it.
+// clusterClient sends requests to one of the two clusters of a failback, with the command's own credentials.
 type side struct {
 	name   string
-	at     string // its name as a place
+	at     string // location phrase for messages: "here" or "at the source"
 	client *kgo.Client
 	clock  clock.Clock
 }
@@ -38,7 +38,8 @@ type side struct {
 func (w Way) here() side  { return side{"this cluster", "here", w.Link.Conn.Client, w.Link.Conn.Clock} }
 func (w Way) there() side { return side{"the source", "at the source", w.Source, w.Link.Conn.Clock} }
 
-// ask bounds one question.
+// queryCluster runs one mirrorclient query against the cluster with a timeout, and rewords its error for that
+// cluster.
 func ask[T any](ctx context.Context, s side, question func(context.Context, *remote.Source) (T, error)) (T, error) {
 	ctx, cancel := clock.Within(ctx, s.clock, ops.AnswerMax)
 	defer cancel()
@@ -49,7 +50,8 @@ func ask[T any](ctx context.Context, s side, question func(context.Context, *rem
 	return answer, nil
 }
 
-// reworded is an error of package remote, which speaks of a link and its source.
+// reworded adapts an error text from package mirrorclient, which speaks of a link and its source, to this command
+// and this cluster.
 func (s side) reworded(err *source.Error) *source.Error {
 	if err == nil {
 		return nil
@@ -58,7 +60,8 @@ func (s side) reworded(err *source.Error) *source.Error {
 	return source.Errorf(err.Cause, "%s", words.Replace(err.Text))
 }
 
-// failed gives the failure of a request its cause. One that may pass is source.Failed.
+// failed converts a request's error to an error with a cause: Forbidden for an authorization failure, and otherwise
+// Failed, which is retried.
 func (s side) failed(what string, err error) *source.Error {
 	cause := source.Failed
 	if errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.GroupAuthorizationFailed) ||
@@ -78,7 +81,7 @@ func (s side) cluster(ctx context.Context, topics []string) (source.Cluster, err
 	return ask(ctx, s, func(ctx context.Context, r *remote.Source) (source.Cluster, error) { return r.Describe(ctx, topics) })
 }
 
-// offsets fails unless every leader has told its mark.
+// offsets returns the offset that `mark` selects for each partition. It fails unless every leader has replied.
 func (s side) offsets(ctx context.Context, mark source.Mark, counts map[string]int) (source.Offsets, error) {
 	all, err := ask(ctx, s, func(ctx context.Context, r *remote.Source) (source.Offsets, error) {
 		return r.Offsets(ctx, mark, counts)
@@ -101,7 +104,8 @@ func (s side) groups(ctx context.Context) ([]source.Group, error) {
 	return all, err
 }
 
-// rights are the operations that the login may do with each topic, as bits. A cluster that does not tell them allows all.
+// topicPermissions returns the user's authorized operations on each topic, as a bit set. If the cluster does not
+// report them, all operations count as allowed.
 func (s side) rights(ctx context.Context, topics []string) (map[string]int32, error) {
 	q := metadataOf(topics...)
 	q.IncludeTopicAuthorizedOperations = true
@@ -121,7 +125,8 @@ func (s side) rights(ctx context.Context, topics []string) (map[string]int32, er
 	return all, nil
 }
 
-// unwritable are those of some groups that the login may not commit for, as far as the cluster tells.
+// unwritable returns the groups for which the user may not commit offsets, as far as the cluster reports its
+// permissions.
 func (s side) unwritable(ctx context.Context, groups []string) (list []string, _ error) {
 	ctx, cancel := clock.Within(ctx, s.clock, ops.AnswerMax)
 	defer cancel()
@@ -152,13 +157,14 @@ func metadataOf(topics ...string) *kmsg.MetadataRequest {
 	return q
 }
 
-// target is a partition of the topic that had this id when it was checked.
+// target identifies a partition, with the topic id that the topic had when the failback checked it.
 type target struct {
 	kafka.TopicPartition
 	id kafka.TopicID
 }
 
-// toLeader sends a request once. Whoever repeats a write has to look first what became of it.
+// toLeader sends a request to the partition's leader once, without retries. Before repeating a write, the caller
+// must find out whether the first attempt was appended.
 func (s side) toLeader(ctx context.Context, at target, q kmsg.Request) (kmsg.Response, error) {
 	ctx, cancel := clock.Within(ctx, s.clock, ops.AnswerMax)
 	defer cancel()
@@ -176,7 +182,7 @@ func (s side) toLeader(ctx context.Context, at target, q kmsg.Request) (kmsg.Res
 	return nil, kerr.LeaderNotAvailable
 }
 
-// The isolation levels of a fetch.
+// These are the isolation levels of a Fetch request.
 const readUncommitted, readCommitted int8 = 0, 1
 
 func (s side) fetcher(ctx context.Context, at target, isolation int8) returns.Fetch {

@@ -17,29 +17,32 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// sight is what both clusters have said of the topics that go back.
+// failbackSnapshot is the state of the topics to fail back in both clusters, read at about one time.
 type sight struct {
 	status mirrorcall.Status
-	// topics are those of the chosen ones that nothing is wrong with so far, and before those that have gone back already.
+	// topics holds the selected topics that have passed all checks so far. before names the selected topics that
+	// are already failed back.
 	topics []mirrorcall.Topic
 	before []string
-	// lost had gone back, and the source no longer has all their records. They go back again.
+	// lost names the topics that were failed back, but whose records the source no longer has completely. They are
+	// failed back again.
 	lost        []string
-	unchecked   []string // as in Plan
+	unchecked   []string // failed-back topics that cannot be checked for losses
 	here, there view
 	limits      map[string]returns.Limits
-	safe        map[kafka.TopicPartition]kafka.Offset // as in returns.Groups
+	safe        map[kafka.TopicPartition]kafka.Offset // the highest offset that a group may get at the source, per partition
 	obstacles   []returns.Obstacle
 }
 
-// view is one side of a sight.
+// clusterView is one cluster's part of a failbackSnapshot.
 type view struct {
 	cluster      source.Cluster
 	starts, ends source.Offsets
 	groups       []source.Group
 }
 
-// promoted are the chosen topics that can go back, or have.
+// promoted returns the link's status and the selected topics that have been promoted, including those already
+// failed back.
 func (w Way) promoted(ctx context.Context) (mirrorcall.Status, []mirrorcall.Topic, error) {
 	status, err := w.Link.Status(ctx)
 	if err != nil {
@@ -70,7 +73,8 @@ func (s *sight) isDone(t mirrorcall.Topic) bool {
 	return hasReturned(t) && !slices.Contains(s.lost, t.Name)
 }
 
-// hasParted reports whether the source is known to have other records below the promotion than this cluster.
+// hasDiverged reports whether the source is known to have other records than this cluster below the promotion's end
+// offsets.
 func hasParted(t mirrorcall.Topic) bool {
 	return t.Back.Diverged || slices.ContainsFunc(t.Losses, func(x mirrorcall.Loss) bool {
 		return x.Cause == mirrorcall.LateWrites && int(x.Partition) < len(t.Ends) && x.From < t.Ends[x.Partition]
@@ -81,8 +85,10 @@ func (s *sight) refuse(cause source.Cause, place, format string, args ...any) {
 	s.obstacles = append(s.obstacles, returns.Obstaclef(cause, place, format, args...))
 }
 
-// see asks the source for its ends first, and for the status last. So whatever another run has written there meanwhile lies
-// within the ends here, and has the producer id that the status tells. Without returnsAgain, it leaves out all that has gone back.
+// takeSnapshot reads the source's end offsets first, then the local end offsets, and the link's status last. So
+// anything that another run has written to the source lies within the local end offsets, and has the producer id in
+// the status. Topics that are already failed back are left out, unless includeLost is true and the source has lost
+// their records.
 func (w Way) see(ctx context.Context, returnsAgain bool) (s sight, err error) {
 	var chosen []mirrorcall.Topic
 	if s.status, chosen, err = w.promoted(ctx); err != nil {
@@ -143,7 +149,8 @@ func (w Way) renewPhases(ctx context.Context, s *sight, chosen []mirrorcall.Topi
 	return nil
 }
 
-// checkTopics takes those out that cannot go back, whatever their records are.
+// checkTopics removes the topics that cannot be failed back regardless of their records from the snapshot, and adds
+// an obstacle for each.
 func (w Way) checkTopics(ctx context.Context, s *sight) error {
 	names := namesOf(s.topics)
 	if s.limits = map[string]returns.Limits{}; len(names) == 0 {
@@ -202,7 +209,8 @@ func (w Way) unfit(s *sight, t mirrorcall.Topic, rights int32) *source.Error {
 	return nil
 }
 
-// standings says what the way back makes of each topic. The others count only while they have the offsets of the source's topic.
+// topicStates returns the role of each of the link's topics in the failback. Offsets in a topic that is not failed
+// back count only while that topic has the same offsets as the source's topic.
 func (s *sight) standings() (returns.Groups, *source.Error) {
 	all, shared, even := map[string]returns.Standing{}, source.Offsets{}, map[string][]uint64{}
 	for _, t := range s.status.Topics {
@@ -211,7 +219,7 @@ func (s *sight) standings() (returns.Groups, *source.Error) {
 		switch hidden := s.here.cluster.Topics[t.Name].Error; {
 		case s.isDone(t):
 			all[t.Name] = returns.WentBack
-		case hidden != nil: // its offsets would be left out in silence
+		case hidden != nil: // Fail, because the groups' offsets in this topic would otherwise be left out silently.
 			return returns.Groups{}, source.Errorf(hidden.Cause, "the login here cannot describe topic %s", t.Name)
 		case gone != nil && !returns.IsGone(gone):
 			return returns.Groups{}, source.Errorf(gone.Cause, "the login at the source cannot describe topic %s", t.Name)
@@ -229,7 +237,7 @@ func (s *sight) standings() (returns.Groups, *source.Error) {
 	return returns.Groups{Topics: all, Shared: shared, Even: even}, nil
 }
 
-// part is one partition of a topic that goes back.
+// part is one partition of a topic that is being failed back.
 type part struct {
 	topic mirrorcall.Topic
 	index kafka.PartitionIndex
@@ -239,7 +247,7 @@ func (x part) place() kafka.TopicPartition {
 	return kafka.TopicPartition{Topic: x.topic.Name, Partition: x.index}
 }
 
-// parts has those of both sides: somebody may have added partitions to either.
+// parts returns every partition that either cluster has, because partitions may have been added in either one.
 func (s *sight) parts() (list []part) {
 	for _, t := range s.topics {
 		for i := range max(len(s.here.ends[t.Name]), len(s.there.ends[t.Name])) {
@@ -253,7 +261,8 @@ func (s *sight) targetThere(x part) target {
 	return target{x.place(), s.there.cluster.Topics[x.topic.Name].ID}
 }
 
-// partition takes one that a side lacks for an empty one.
+// partition returns the failback.Partition that reads x in both clusters. A partition that one cluster lacks is
+// treated as empty there.
 func (w Way) partition(ctx context.Context, s *sight, x part) returns.Partition {
 	marksOf := func(v view, fetch returns.Fetch) returns.Side {
 		return returns.Side{Start: max(0, v.starts.Of(x.topic.Name, x.index)), End: max(0, v.ends.Of(x.topic.Name, x.index)), Fetch: fetch}

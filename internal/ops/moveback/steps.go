@@ -14,7 +14,8 @@ import (
 	"holdfast/internal/serving/admin"
 )
 
-// step stores a phase for topics in the attempts that they were seen in.
+// step stores a new failback phase for the topics. It names the attempt in which each topic was seen, so that a
+// late step changes nothing.
 func (w Way) step(ctx context.Context, step mirrorcall.ReturnStep, topics []mirrorcall.Topic, ends returnedEnds) error {
 	for _, t := range topics {
 		step.Topics = append(step.Topics, mirrorcall.ReturnedTopic{ID: t.ID, Attempt: t.Back.Attempt, Ends: ends[t.Name]})
@@ -29,7 +30,7 @@ func (w Way) store(ctx context.Context, step mirrorcall.ReturnStep) error {
 	return nil
 }
 
-// current is a topic as a later status has it.
+// current returns the topic t as it appears in a newer status. It fails if the topic was deleted.
 func current(status mirrorcall.Status, t mirrorcall.Topic) (mirrorcall.Topic, error) {
 	i := slices.IndexFunc(status.Topics, func(x mirrorcall.Topic) bool { return x.ID == t.ID })
 	if i < 0 {
@@ -38,7 +39,8 @@ func current(status mirrorcall.Status, t mirrorcall.Topic) (mirrorcall.Topic, er
 	return status.Topics[i], nil
 }
 
-// checkAttempts fails if the attempt in which topics were closed has been given up. A broker that is behind tells an earlier one.
+// checkAttempts returns an error if the failback attempt in which the topics were closed has been aborted. An
+// earlier attempt in the status is no error, because the broker's metadata may lag.
 func checkAttempts(status mirrorcall.Status, closed []mirrorcall.Topic) error {
 	for _, t := range closed {
 		now, err := current(status, t)
@@ -53,13 +55,14 @@ func checkAttempts(status mirrorcall.Status, closed []mirrorcall.Topic) error {
 	return nil
 }
 
-// leaders has the leader of each partition of some topics, once all have heard of the topics' phases. Else it says who has not.
+// leaders returns the leader's status for each partition of the topics, once all leaders know the topics' failback
+// phase. Otherwise `waits` names a partition whose leader does not know it yet.
 func (w Way) leaders(ctx context.Context, topics []mirrorcall.Topic) (list []admin.PartitionStatus, waits string, _ error) {
 	doors, err := ops.ListDoors(ctx, w.Link.Conn)
 	if err != nil {
 		return nil, "", err
 	}
-	all, _ := ops.ReplicaStatuses(ctx, doors, namesOf(topics)) // who is silent leads nothing
+	all, _ := ops.ReplicaStatuses(ctx, doors, namesOf(topics)) // a broker that does not reply counts as leading no partition
 	found := map[kafka.TopicPartition]admin.PartitionStatus{}
 	for _, replicas := range all {
 		for _, p := range replicas {
@@ -82,7 +85,8 @@ func (w Way) leaders(ctx context.Context, topics []mirrorcall.Topic) (list []adm
 	return list, "", nil
 }
 
-// drained are the ends of closed topics, once every record in them is committed or aborted. Else it says what they wait for.
+// drained returns the log end offsets of the closed topics, once every record in them is committed or aborted.
+// Otherwise `waits` says what is still outstanding.
 func (w Way) drained(ctx context.Context, closed []mirrorcall.Topic) (ends source.Offsets, waits string, _ error) {
 	leaders, waits, err := w.leaders(ctx, closed)
 	ends = source.Offsets{}

@@ -18,7 +18,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// refused is failed for a write: what the source will refuse again gets the given cause.
+// refused converts the error code of a write to an error, or to nil for success. An error that is neither retriable
+// nor an authorization failure gets the given cause.
 func (s side) refused(what string, cause source.Cause, code int16, message *string) error {
 	err := kerr.TypedErrorForCode(code)
 	if err == nil {
@@ -44,7 +45,8 @@ func (s side) newProducer(ctx context.Context) (kafka.ProducerID, error) {
 	return kafka.ProducerID(given.ProducerID), s.refused(what, returns.Unfit, given.ErrorCode, nil)
 }
 
-// grow accepts that another run has been faster. The next look counts the partitions.
+// grow raises the topic's partition count at the source to `count`. It is no error if another run has already done
+// so, and the next plan counts the partitions again.
 func (s side) grow(ctx context.Context, topic string, count int) error {
 	what := "add partitions to " + topic
 	q := kmsg.NewPtrCreatePartitionsRequest()
@@ -61,7 +63,8 @@ func (s side) grow(ctx context.Context, topic string, count int) error {
 	return nil
 }
 
-// produce waits for all in-sync replicas, as the client is set to.
+// produce writes one batch to the source and checks that it got the expected offset. It waits for all in-sync
+// replicas, because the client is configured with acks=all.
 func (s side) produce(ctx context.Context, at target, b returns.Batch) error {
 	what := fmt.Sprintf("write offset %d of %s", b.At, at.TopicPartition)
 	q := kmsg.NewPtrProduceRequest()
@@ -86,11 +89,13 @@ func (s side) produce(ctx context.Context, at target, b returns.Batch) error {
 	return nil
 }
 
-// commit gives a group without members the offsets and subscriptions that it lacks.
+// commit gives a group the offsets and share group subscriptions that it lacks at the source. The group must have
+// no members there.
 func (s side) commit(ctx context.Context, m returns.Move) error {
 	const what = "commit its offsets"
 	due := append(m.Due(), m.Starts...)
-	slices.SortStableFunc(due, func(a, b returns.Offset) int { return cmp.Compare(a.Topic, b.Topic) }) // a request names each once
+	// sort by topic, because a request must list each topic only once
+	slices.SortStableFunc(due, func(a, b returns.Offset) int { return cmp.Compare(a.Topic, b.Topic) })
 	if len(due)+len(m.Awaited) == 0 {
 		return nil
 	}
@@ -118,7 +123,8 @@ func (s side) commit(ctx context.Context, m returns.Move) error {
 	return s.failed(what, err)
 }
 
-// commitOffsets names no leader epoch: those of this cluster mean nothing there.
+// commitOffsets commits a consumer group's offsets at the source. It omits the leader epoch, because this cluster's
+// epochs mean nothing there.
 func (s side) commitOffsets(ctx context.Context, group string, due []returns.Offset) error {
 	var offsets kadm.Offsets
 	for _, x := range due {
@@ -154,7 +160,8 @@ func (s side) commitStarts(ctx context.Context, group string, due []returns.Offs
 	return kerr.ErrorForCode(code)
 }
 
-// subscribe joins a share group and leaves it, without a fetch: no other request tells a group of a topic that does not exist.
+// subscribe joins a share group and leaves it again without fetching. No other request can subscribe a group to a
+// topic that does not exist.
 func (s side) subscribe(ctx context.Context, group string, topics []string) error {
 	const join, leave = 0, -1
 	for _, epoch := range []int32{join, leave} {
@@ -171,7 +178,8 @@ func (s side) subscribe(ctx context.Context, group string, topics []string) erro
 	return nil
 }
 
-// takesStarts reports whether it has the request that sets the start offsets of a share group.
+// supportsShareOffsets reports whether the cluster supports AlterShareGroupOffsets, which sets the start offsets of
+// a share group.
 func (s side) takesStarts(ctx context.Context) (bool, error) {
 	answer, err := s.request(ctx, s.client, &kmsg.ApiVersionsRequest{ClientSoftwareName: "holdfast", ClientSoftwareVersion: "1"})
 	if err != nil {
