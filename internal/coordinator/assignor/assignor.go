@@ -1,43 +1,46 @@
 package assignor
 
-// The names of the assignors.
+// These are the assignor names that clients can set in group.remote.assignor.
 const (
 	NameUniform = "uniform"
 	NameRange   = "range"
 )
 
-// Topic is a topic that somebody subscribes to.
+// Topic describes a topic that at least one member subscribes to.
 type Topic struct {
 	Partitions int
-	// Racks has, for each partition, the racks of its replicas. It may be nil.
+	// Racks lists the racks of each partition's replicas, indexed by partition. Racks may be nil.
 	Racks [][]string
 }
 
-// Partition is a partition of the topic at that place in Group.Topics.
+// Partition identifies a partition by the topic's index in Group.Topics and by the partition number.
 type Partition struct {
 	Topic, Index int32
 }
 
-// Member is a member as an assignor sees it.
+// Member describes one group member in the input of an assignor.
 type Member struct {
 	ID       string
-	Instance string // of a static member
+	Instance string // group.instance.id; empty unless the member is static
 	Rack     string
-	// Topics are places in Group.Topics, ascending.
+	// Topics lists the member's subscribed topics as indexes into Group.Topics, in ascending order.
 	Topics []int32
-	// Holds are the partitions that it reads now. Those that do not exist, or are not of its topics, count for nothing.
+	// Owned lists the partitions that the member currently reads. Assignors ignore partitions that do not exist or
+	// that belong to a topic to which the member does not subscribe.
 	Holds []Partition
-	// Promised are partitions that the last result gave it and that it has not got yet.
+	// Promised lists the partitions that the previous target assignment gave the member and that the member does
+	// not own yet.
 	Promised []Partition
 }
 
-// Group is what an assignor decides on. The order of topics and members breaks ties.
+// Group is the input of an assignor. Ties are broken by the order of Topics and Members.
 type Group struct {
 	Topics  []Topic
 	Members []Member
 }
 
-// Assign returns the partitions of each member, in the order of g.Members. Any name but NameRange means NameUniform.
+// Assign runs the assignor called `name` and returns each member's partitions, in the order of g.Members. Every
+// name other than NameRange selects the uniform assignor.
 func Assign(name string, g Group) [][]Partition {
 	if name == NameRange {
 		return assignRange(g)

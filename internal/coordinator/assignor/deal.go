@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// deal gives out again the partitions that move to the members of a pool. Each member gets as many as before, so the
-// balance stands: first those that it was promised, then those of its rack, then any.
+// redistribute reshuffles the partitions that are moving to members of the pool p. Each member keeps the same
+// partition count, so the balance is preserved. A member first gets the partitions that the previous target
+// assignment promised, then partitions with a replica in the member's rack, and then any others.
 func (t *table) deal(p *pool) {
 	seats := slices.SortedFunc(slices.Values(p.seats), func(a, b *seat) int { return a.order - b.order })
 	moving := map[Partition]bool{}
@@ -34,14 +35,15 @@ func (t *table) deal(p *pool) {
 	for p := range moving {
 		left = append(left, p)
 	}
-	// What has the fewest racks to choose from goes first.
+	// Assign first the partitions whose replicas are in the fewest racks.
 	slices.SortFunc(left, func(a, b Partition) int {
 		return cmp.Or(len(t.racks(a))-len(t.racks(b)), int(a.Topic-b.Topic), int(a.Index-b.Index))
 	})
 	t.dealByRack(left, turns(seats, room))
 }
 
-// turns lists each seat as often as it has room, in rounds: a, b, c, a, b. So each gets some of every topic.
+// roundRobinSlots lists each member m room[m] times, in round-robin order such as a, b, c, a, b. Assigning
+// partitions in this order gives each member a part of every topic.
 func turns(seats []*seat, room map[*seat]int) (all []*seat) {
 	for len(seats) > 0 {
 		seats = slices.DeleteFunc(seats, func(s *seat) bool { return room[s] == 0 })
@@ -53,9 +55,11 @@ func turns(seats []*seat, room map[*seat]int) (all []*seat) {
 	return all
 }
 
-// dealByRack gives one partition to each turn. Of the racks of a partition, that with the most turns left gets it.
+// assignByRack assigns one partition to each entry of `turns`. Among the racks that have a replica of a partition,
+// the rack with the most unfilled entries gets the partition. Partitions with no such rack fill the remaining
+// entries.
 func (t *table) dealByRack(partitions []Partition, turns []*seat) {
-	waiting := map[string][]int{} // places in turns
+	waiting := map[string][]int{} // for each rack, the indexes of unfilled entries in turns
 	for i, s := range turns {
 		if s.Rack != "" {
 			waiting[s.Rack] = append(waiting[s.Rack], i)

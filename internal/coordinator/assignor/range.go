@@ -5,15 +5,17 @@ import (
 	"slices"
 )
 
-// assignRange cuts each topic into one run of partitions for each subscriber: 7 partitions and 3 members give 0-2, 3-4 and
-// 5-6. Static members come first and go by their instance ids, which a restart does not change.
+// assignRange splits each topic into one contiguous range of partitions per subscriber: 7 partitions and 3 members
+// give 0-2, 3-4 and 5-6. Static members come first and are ordered by instance id, which does not change on a
+// restart.
 func assignRange(g Group) [][]Partition {
 	order := make([]int, len(g.Members))
 	for i := range order {
 		order[i] = i
 	}
 	slices.SortFunc(order, func(a, b int) int { return comparePlaces(&g.Members[a], &g.Members[b]) })
-	passed := make([]int, len(g.Members)) // how many of its topics have been cut
+	// passed counts, for each member, how many of the member's subscribed topics have been assigned so far.
+	passed := make([]int, len(g.Members))
 	result := make([][]Partition, len(g.Members))
 	var members []int
 	for t := range g.Topics {

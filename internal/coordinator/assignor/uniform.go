@@ -7,21 +7,24 @@ import (
 	"slices"
 )
 
-// seat is a member while partitions are given out.
+// memberState is the working state of one member during a run of the uniform assignor.
 type seat struct {
 	*Member
 	order int
-	has   []Partition // what it gives up first is at the end
+	has   []Partition // assigned lists the member's partitions. Balancing takes partitions away from the end first.
 	pool  *pool
-	place int // in its pool
+	place int // the member's index in pool.members
 }
 
-// lighter orders those who take: the least loaded, then who was promised more, which keeps one result close to the last.
+// lessLoaded reports whether member a should get the next partition before member b. The member with fewer
+// partitions comes first. On a tie, the member that had more owned and promised partitions comes first, which keeps
+// the result close to the previous one.
 func lighter(a, b *seat) bool {
 	return cmp.Or(len(a.has)-len(b.has), len(b.Holds)+len(b.Promised)-len(a.Holds)-len(a.Promised), a.order-b.order) < 0
 }
 
-// pool is the members with one subscription, as a heap with the lightest first. Most groups have one pool.
+// pool is a heap of the members that have the same subscription, with the least loaded member first. Most groups
+// have a single pool.
 type pool struct{ seats []*seat }
 
 // Len implements heap.Interface.
@@ -50,15 +53,16 @@ func (p *pool) Pop() any {
 	return last
 }
 
-// table is the state of one run of uniform.
+// uniformRun holds the state of one run of the uniform assignor.
 type table struct {
 	topics []Topic
 	seats  []*seat
 	pools  []*pool
-	takers [][]*pool // by topic
-	// light remembers lightest, by topic, until a partition moves. Most members have nothing to give, and all ask.
+	takers [][]*pool // for each topic, the pools of members that subscribe to it
+	// leastLoadedCache caches the result of leastLoaded for each topic until a partition moves. Every member needs
+	// this lookup during balancing, although most members have no partition to give away.
 	light  map[int32]*seat
-	holder [][]*seat // by topic and partition, before the run
+	holder [][]*seat // each partition's owner before the run, by topic and partition
 }
 
 func assignUniform(g Group) [][]Partition {
@@ -68,7 +72,9 @@ func assignUniform(g Group) [][]Partition {
 	for _, p := range t.pools {
 		t.deal(p)
 	}
-	t.balance() // with several pools, dealing may have put a partition where it can move on
+	// Balance again: with several pools, redistribute may have given a partition to a member that can pass it on to
+	// a less loaded subscriber.
+	t.balance()
 	result := make([][]Partition, len(t.seats))
 	for i, s := range t.seats {
 		result[i] = s.has
@@ -76,7 +82,8 @@ func assignUniform(g Group) [][]Partition {
 	return result
 }
 
-// newTable seats every member with what it may keep.
+// newUniformRun groups the members into pools by subscription, and starts each member with the owned partitions
+// that the member may keep.
 func newTable(g Group) *table {
 	t := &table{topics: g.Topics, takers: make([][]*pool, len(g.Topics)), holder: make([][]*seat, len(g.Topics))}
 	for i, topic := range g.Topics {
@@ -114,11 +121,12 @@ func (t *table) keep(s *seat) {
 			s.has = append(s.has, p)
 		}
 	}
-	// By number first, so that a member gives up some of each topic and not one topic whole.
+	// Sort by partition number first, so that an overloaded member gives up a part of each topic rather than one
+	// whole topic.
 	slices.SortFunc(s.has, func(a, b Partition) int { return int(cmp.Or(a.Index-b.Index, a.Topic-b.Topic)) })
 }
 
-// lightest is the subscriber of a topic that takes its next partition.
+// leastLoaded returns the subscriber of the topic that should get the topic's next partition.
 func (t *table) lightest(topic int32) *seat {
 	var best *seat
 	for _, p := range t.takers[topic] {
@@ -134,7 +142,8 @@ func (s *seat) take(p Partition) {
 	heap.Fix(s.pool, s.place)
 }
 
-// giveFree gives out what nobody holds, beginning with the topics that have the fewest subscribers to choose from.
+// assignUnowned assigns the partitions that no member owns, starting with the topics that have the fewest
+// subscribers.
 func (t *table) giveFree() {
 	var order []int32
 	subscribers := make([]int, len(t.topics))
@@ -156,14 +165,15 @@ func (t *table) giveFree() {
 	}
 }
 
-// balance moves partitions until none can go to a subscriber with two fewer. The heaviest members give first, one
-// partition each, so nobody gives one up that it would have been left.
+// balance moves partitions until no partition can go to a subscriber that has two partitions fewer than the owner.
+// The most loaded members give first, one partition each per round, so that no member loses a partition that it
+// could have kept.
 func (t *table) balance() {
 	for moved := true; moved; {
 		moved, t.light = false, map[int32]*seat{}
 		givers := slices.Clone(t.seats)
 		slices.SortStableFunc(givers, func(a, b *seat) int { return len(b.has) - len(a.has) })
-		var level []*seat // who has as many as the heaviest that can still give
+		var level []*seat // level holds the most loaded members among those that can still give a partition away.
 		for len(level)+len(givers) > 0 {
 			for len(givers) > 0 && (len(level) == 0 || len(givers[0].has) >= len(level[0].has)) {
 				level, givers = append(level, givers[0]), givers[1:]
@@ -174,10 +184,12 @@ func (t *table) balance() {
 	}
 }
 
-// rackChoices is among how many of its partitions a member looks for one in the rack of the taker.
+// rackChoices limits how many of a member's partitions are searched for one with a replica in the receiving
+// member's rack.
 const rackChoices = 64
 
-// shed moves one partition of s to a subscriber that has at least two fewer, if there is any.
+// moveOne moves one partition from member s to a subscriber that has at least two partitions fewer. It reports
+// whether a partition was moved.
 func (t *table) shed(s *seat) bool {
 	var taker *seat
 	at := len(s.has) - 1
@@ -202,7 +214,8 @@ func (t *table) shed(s *seat) bool {
 	return true
 }
 
-// nearer is the place of the partition that s gives to taker: at, unless racks speak for another one of its topic.
+// pickByRack returns the index in s.assigned of the partition that s should give to `taker`. The result is `at`,
+// unless another partition that `taker` may read gives better rack locality.
 func (t *table) nearer(s *seat, at int, taker *seat) int {
 	if taker.Rack == "" || t.moves(s, s.has[at]) {
 		return at
@@ -218,7 +231,7 @@ func (t *table) nearer(s *seat, at int, taker *seat) int {
 	return best
 }
 
-// moves reports whether s would be a new holder of p.
+// isNewOwner reports whether member s did not own partition p before this run.
 func (t *table) moves(s *seat, p Partition) bool { return t.holder[p.Topic][p.Index] != s }
 
 func (t *table) racks(p Partition) []string {
@@ -228,7 +241,7 @@ func (t *table) racks(p Partition) []string {
 	return nil
 }
 
-// near is 1 if p has a replica in the rack of s.
+// rackScore returns 1 if partition p has a replica in the rack of member s, and 0 otherwise.
 func (t *table) near(s *seat, p Partition) int {
 	if s.Rack != "" && slices.Contains(t.racks(p), s.Rack) {
 		return 1

@@ -7,19 +7,21 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// ClassicMember is a member that speaks the classic protocol.
+// ClassicMember describes a member that uses the classic protocol (JoinGroup and SyncGroup).
 type ClassicMember struct {
 	ID       string
 	Instance *string
 	Caller   Caller
-	// SessionTimeout and RebalanceTimeout are in ms.
+	// SessionTimeout and RebalanceTimeout are in milliseconds.
 	SessionTimeout, RebalanceTimeout int32
-	// Protocols have different names. They are kept, and never changed.
+	// Protocols lists the member's protocols, whose names must be distinct. The group retains the slice and never
+	// modifies it.
 	Protocols  []wire.JoinGroupRequestProtocol
-	Assignment []byte // only in a conversion
+	Assignment []byte // set only when a group is upgraded or downgraded
 }
 
-// profile reads the member's subscription, and the partitions that it says it holds.
+// profile decodes the subscription in the member's first protocol. It returns the member's profile and the
+// partitions that the member claims to own. ok is false if there is no valid subscription.
 func (c *ClassicMember) profile(metadata Metadata) (p profile, owned []partition, ok bool) {
 	if len(c.Protocols) == 0 {
 		return profile{}, nil, false
@@ -31,8 +33,9 @@ func (c *ClassicMember) profile(metadata Metadata) (p profile, owned []partition
 	}, sub.owned, ok
 }
 
-// Join handles the JoinGroup of a classic member, and returns its member epoch as the generation. Nobody waits and nobody
-// leads: to such a member, a rebalance is one step towards its target. fresh says that c.ID was drawn for this request.
+// Join handles the JoinGroup request of a classic member, and returns the member epoch as the generation. The
+// request never waits for other members, and no member is made the leader: for a classic member, a rebalance is one
+// step towards its target assignment. `fresh` is true if c.ID was generated for this request.
 func (g *Group) Join(s *Step, c ClassicMember, fresh bool) (generation int32, code kafka.ErrorCode) {
 	p, owned, ok := c.profile(s.Metadata)
 	m := g.members[c.ID]
@@ -49,7 +52,8 @@ func (g *Group) Join(s *Step, c ClassicMember, fresh bool) (generation int32, co
 	switch {
 	case !ok, !g.sharesProtocol(old, &p), old == nil && !s.Upgrade && !s.Downgrade:
 		return 0, kafka.ErrInconsistentGroupProtocol
-	case !s.Current: // a topic that is not known here yet would count as given up
+	// With stale metadata, owned partitions of a topic that this broker does not know yet would count as revoked.
+	case !s.Current:
 		return 0, kafka.ErrCoordinatorLoadInProgress
 	case !s.Writable:
 		return 0, kafka.ErrCoordinatorNotAvailable
@@ -67,8 +71,9 @@ func (g *Group) Join(s *Step, c ClassicMember, fresh bool) (generation int32, co
 	return m.epoch, kafka.ErrNone
 }
 
-// sharesProtocol reports whether the classic members still have a protocol in common when old, perhaps nil, becomes p.
-// Without one the group could never be a classic one again.
+// sharesProtocol reports whether all classic members would still have a protocol in common if the member `old` had
+// the profile p. `old` is nil for a new member. Without a common protocol, the group could never be downgraded to a
+// classic group.
 func (g *Group) sharesProtocol(old *member, p *profile) bool {
 	others, own := g.classics, tally{}
 	if old != nil && old.isClassic() {
@@ -93,7 +98,8 @@ func (g *Group) identifyClassic(id string, instance *string) (*member, kafka.Err
 	return m, kafka.ErrNone
 }
 
-// visit is the check that SyncGroup and Heartbeat begin with. It renews the session.
+// checkClassic validates the member id, instance id and generation of a SyncGroup or Heartbeat request, and renews
+// the member's session.
 func (g *Group) visit(s *Step, id string, instance *string, generation int32) (*member, kafka.ErrorCode) {
 	m, code := g.identifyClassic(id, instance)
 	switch {
@@ -114,9 +120,11 @@ func (g *Group) Sync(s *Step, q *wire.SyncGroupRequest) (*wire.SyncGroupResponse
 		return nil, code
 	case q.ProtocolType != nil && *q.ProtocolType != ProtocolType:
 		return nil, kafka.ErrInconsistentGroupProtocol
-	case !s.Current: // a topic that is not known here yet would be left out
+	case !s.Current: // With stale metadata, the assignment would omit topics that this broker does not know yet.
 		return nil, kafka.ErrCoordinatorLoadInProgress
-	case len(m.revoking) == 0 && g.summons(s, m): // with something to give up, it must first hear what
+	// A member with partitions to revoke is not asked to rejoin yet, because it must first receive the reduced
+	// assignment.
+	case len(m.revoking) == 0 && g.summons(s, m):
 		return nil, kafka.ErrRebalanceInProgress
 	}
 	reply := wire.NewSyncGroupResponse()
@@ -137,8 +145,9 @@ func (g *Group) ClassicHeartbeat(s *Step, q *wire.HeartbeatRequest) kafka.ErrorC
 	return code
 }
 
-// summons reports whether a classic member must join again, and gives it its rebalance timeout to do so. It is left alone
-// while a join would change nothing, since most such members stop reading for one.
+// needsRejoin reports whether the classic member m must rejoin, and if so starts the member's rebalance timeout. A
+// member is not asked to rejoin while a join would change nothing, because most classic consumers stop reading
+// during a rebalance.
 func (g *Group) summons(s *Step, m *member) bool {
 	moves := m.behind && (m.holdsUp() || len(g.withFree(m, m.assigned, 0)) > len(m.assigned))
 	lags := g.mayBecomeClassic(s) && m.epoch != g.assignmentEpoch
@@ -152,7 +161,8 @@ func (g *Group) summons(s *Step, m *member) bool {
 	return true
 }
 
-// Leave handles one member of a LeaveGroup. An administrator may name a static member of either protocol by its instance id.
+// Leave handles one member of a LeaveGroup request. An administrator may remove a static member of either protocol
+// by giving only the instance id.
 func (g *Group) Leave(s *Step, id string, instance *string) kafka.ErrorCode {
 	if m := g.static[text(instance)]; m != nil && id == "" {
 		id = m.id
@@ -164,7 +174,8 @@ func (g *Group) Leave(s *Step, id string, instance *string) kafka.ErrorCode {
 	case !s.Writable:
 		return kafka.ErrCoordinatorNotAvailable
 	case !g.remove(s, m):
-		return kafka.ErrCoordinatorLoadInProgress // come again for the rest
+		// The batch is full. This retriable error makes the client repeat the request for the remaining members.
+		return kafka.ErrCoordinatorLoadInProgress
 	}
 	return kafka.ErrNone
 }

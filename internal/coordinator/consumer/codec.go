@@ -11,28 +11,29 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// The kinds of records, by the number that their key starts with. They are Kafka's, so its tools can print them.
+// These are the record types, identified by the number at the start of the key. The numbers are Kafka's, so Kafka's
+// tools can print the records.
 const (
 	keyGroup   = 3 // ConsumerGroupMetadata
 	keyProfile = 5 // ConsumerGroupMemberMetadata
 	keyHolding = 8 // ConsumerGroupCurrentMemberAssignment
-	version    = 0 // of all three values
+	version    = 0 // the value version of all three record types
 )
 
-// The tagged fields. Those from 10,000 are ours.
+// These are the tagged fields of the records. Tags from 10,000 up are Holdfast extensions.
 const (
-	tagClassic   = 0      // of a profile
-	tagPrincipal = 10_000 // of a profile
-	tagEpochs    = 10_000 // of a topic in a holding
+	tagClassic   = 0      // in a member metadata record: the classic protocol's fields
+	tagPrincipal = 10_000 // in a member metadata record: the member's principal
+	tagEpochs    = 10_000 // in an assignment record: the epoch of each partition of a topic
 )
 
-// Kafka's states of a member. A replay needs none of them.
+// These are Kafka's member states in an assignment record. Holdfast writes the state but ignores it on replay.
 const (
 	stateStable   = 0
 	stateRevoking = 1
 )
 
-// groupName is the name of a group, which all its keys begin with.
+// groupName is a group id. Every record key of the group contains the group id, directly after the record type.
 type groupName string
 
 func (n groupName) key(kind int16, id string) []byte {
@@ -47,7 +48,7 @@ func (n groupName) tombstones(id string) []effect.Record {
 	return []effect.Record{{Key: n.key(keyHolding, id)}, {Key: n.key(keyProfile, id)}}
 }
 
-// Tombstones are the records that delete the group with its members.
+// Tombstones returns the records that delete the group and all its members.
 func (g *Group) Tombstones() (records []effect.Record) {
 	for _, m := range g.ordered() {
 		records = append(records, g.name.tombstones(m.id)...)
@@ -60,7 +61,8 @@ func appendTag(dst []byte, tag uint32, payload []byte) []byte {
 	return append(bin.AppendUvarint(bin.AppendUvarint(dst, tag), uint32(len(payload))), payload...)
 }
 
-// readTags reads the tagged fields of a struct. read reports whether it knows the tag and has read its payload.
+// readTags reads the tagged fields of a struct and calls `read` for each tag. `read` returns true if it has
+// consumed the payload, and false to have an unknown tag skipped.
 func readTags(r *bin.Reader, read func(tag int64) bool) {
 	last := int64(-1)
 	for n := r.TagCount(); n > 0 && r.OK(); n-- {
@@ -115,7 +117,7 @@ func (n groupName) profileRecord(id string, p *profile) effect.Record {
 }
 
 func classicPayload(p *profile) []byte {
-	dst := bin.AppendInt32([]byte{1}, p.sessionTimeout) // 1: the struct is not null
+	dst := bin.AppendInt32([]byte{1}, p.sessionTimeout) // the leading 1 marks the nullable struct as present
 	dst = bin.AppendCount(dst, len(p.protocols), true)
 	for _, protocol := range p.protocols {
 		dst = bin.AppendString(dst, protocol.Name, true)
@@ -221,7 +223,8 @@ func readHolding(r *bin.Reader) *holding {
 
 var errEpochs = errors.New("the partitions of a topic and their epochs differ in number")
 
-// readGrants takes the member's epoch for partitions that have none of their own.
+// readGrants decodes a list of partitions, each with the epoch in which the member got the partition. Partitions
+// without a stored epoch get `epoch`, the member epoch.
 func readGrants(r *bin.Reader, epoch int32) (grants []grant) {
 	for n := r.Count(true, 18); n > 0 && r.OK(); n-- {
 		id := kafka.TopicID(r.UUID())

@@ -7,16 +7,18 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Classic is a stable classic group of consumers.
+// Classic describes a stable classic consumer group. FromClassic takes it for an upgrade, and ToClassic returns it
+// for a downgrade.
 type Classic struct {
 	Generation int32
-	Protocol   string // one that all members support; only ToClassic sets it
+	Protocol   string // a protocol that all members support; set only by ToClassic
 	Members    []ClassicMember
 }
 
-// FromClassic makes a group whose members go on with the generation and the partitions that they have, and writes all its
-// records. They must be in one batch with the tombstone of the classic group, so that the log always has exactly one of the
-// two. After a refusal the caller drops s.
+// FromClassic upgrades a classic group to the consumer protocol and adds all records of the new group to s. The
+// members keep their generation and partitions. The caller must write the records in one batch with the tombstone
+// of the classic group, so that the log always has exactly one of the two groups. After a refusal, the caller must
+// discard s.
 func FromClassic(s *Step, name string, from Classic) (*Group, *Refusal) {
 	if no := checkUpgrade(s, from); no != nil {
 		return nil, no
@@ -34,7 +36,8 @@ func FromClassic(s *Step, name string, from Classic) (*Group, *Refusal) {
 		g.restore(s, &member{id: c.ID, profile: p, holding: holding{epoch: g.epoch, assigned: grantsOf(assigned, g.epoch)}})
 	}
 	for i := range from.Members {
-		// A cooperative member may still read what the last generation took from it and gave to nobody yet.
+		// A cooperative member may still be reading partitions that the last generation revoked and has not
+		// reassigned yet. Record those partitions as being revoked.
 		m := g.members[from.Members[i].ID]
 		leaving := slices.DeleteFunc(claims[i], func(p partition) bool { return g.holders[p] != nil })
 		g.unlink(m)
@@ -69,13 +72,15 @@ func stillClassic(why string) *Refusal {
 		"Set group.protocol=classic, or stop all its members first", why)
 }
 
-// mayBecomeClassic reports whether only classic members are left, and each holds its target.
+// mayBecomeClassic reports whether the group may be downgraded: the migration policy allows it, only classic
+// members are left, and each member owns an up-to-date target assignment.
 func (g *Group) mayBecomeClassic(s *Step) bool {
 	return s.Downgrade && g.classics > 0 && g.classics == len(g.members) && g.behind == 0 && !g.isPending()
 }
 
-// ToClassic returns the group as a classic one, once all its members are classic and have the same epoch. That epoch is the
-// generation, so none of them is fenced. Nothing changes: the caller writes Tombstones with the classic record, or neither.
+// ToClassic returns the group in the form of a classic group, once all members are classic and have the group
+// epoch. That epoch becomes the generation, so no member is fenced. ToClassic does not change the group. The caller
+// writes both Tombstones and the classic group's record, or neither.
 func (g *Group) ToClassic(s *Step) (to Classic, ok bool) {
 	if !g.mayBecomeClassic(s) || !s.Writable || !s.Current ||
 		slices.ContainsFunc(g.deadlines, func(m *member) bool { return m.epoch != g.epoch }) {

@@ -9,15 +9,15 @@ import (
 // State is the state of a group as clients see it.
 type State string
 
-// The states.
+// These are the group states that ConsumerGroupDescribe reports.
 const (
 	Empty       State = "Empty"
-	Assigning   State = "Assigning"   // a new target assignment is due
-	Reconciling State = "Reconciling" // some member does not hold exactly its target
+	Assigning   State = "Assigning"   // a new target assignment has to be computed
+	Reconciling State = "Reconciling" // some member does not own exactly its target assignment
 	Stable      State = "Stable"
 )
 
-// State tells how the group is.
+// State returns the current state of the group.
 func (g *Group) State() State {
 	switch {
 	case len(g.members) == 0:
@@ -30,14 +30,14 @@ func (g *Group) State() State {
 	return Stable
 }
 
-// The kinds of members in ConsumerGroupDescribe (KIP-1099).
+// These are the member types in a ConsumerGroupDescribe response (KIP-1099).
 const (
 	typeClassic  = 0
 	typeConsumer = 1
 )
 
-// Describe handles one group of ConsumerGroupDescribe. A member's assignment is all that it holds, also what it has been told
-// to give up. Topics that do not exist are left out.
+// Describe returns this group's entry of a ConsumerGroupDescribe response. A member's assignment includes the
+// partitions that the member is still revoking. Topics that do not exist are omitted.
 func (g *Group) Describe(s *Step) wire.ConsumerGroupDescribeResponseGroup {
 	d := wire.ConsumerGroupDescribeResponseGroup{
 		Group: string(g.name), State: string(g.State()), Epoch: g.epoch, AssignmentEpoch: g.assignmentEpoch,
@@ -72,10 +72,11 @@ func named(list []partition, metadata Metadata) (a wire.Assignment) {
 	return a
 }
 
-// classicStates are the nearest states of a classic group.
+// classicStates maps each group state to the closest state of a classic group.
 var classicStates = map[State]string{Empty: "Empty", Assigning: "PreparingRebalance", Reconciling: "CompletingRebalance", Stable: "Stable"}
 
-// DescribeClassic handles one group of DescribeGroups, for the tools that know no other request.
+// DescribeClassic fills in this group's entry of a DescribeGroups response, for tools that do not support
+// ConsumerGroupDescribe.
 func (g *Group) DescribeClassic(s *Step, to *wire.DescribeGroupsResponseGroup) {
 	to.State, to.ProtocolType = classicStates[g.State()], ProtocolType
 	if len(g.members) > 0 {

@@ -4,17 +4,19 @@ import (
 	"holdfast/internal/protocol/bin"
 )
 
-// ProtocolType is the protocol type of consumers. Classic members embed their subscriptions and assignments in its formats.
+// ProtocolType is the protocol type of consumer groups. It defines the formats in which classic members embed their
+// subscriptions and assignments in requests.
 const ProtocolType = "consumer"
 
-// newestEmbedded is the last version of those formats that is known here. Later ones only add fields at the end.
+// newestEmbedded is the highest known version of the embedded subscription and assignment formats. Later versions
+// only add fields at the end.
 const newestEmbedded = 3
 
-// subscription is the metadata of a classic consumer.
+// subscription is the decoded protocol metadata from the JoinGroup request of a classic consumer.
 type subscription struct {
 	version int16
 	topics  []string
-	owned   []partition // of topics that exist
+	owned   []partition // omits partitions that do not exist
 	rack    string
 }
 
@@ -25,12 +27,12 @@ func readSubscription(b []byte, metadata Metadata) (sub subscription, ok bool) {
 		sub.topics = append(sub.topics, r.String(false))
 	}
 	sub.topics = sortedNames(sub.topics)
-	r.NullableBytes(false) // for the client's assignor
+	r.NullableBytes(false) // skip the user data, which is meant for the client-side assignor
 	if sub.version >= 1 {
 		sub.owned = readNamed(&r, metadata)
 	}
 	if sub.version >= 2 {
-		r.Int32() // the generation
+		r.Int32() // skip the generation
 	}
 	if sub.version >= 3 {
 		sub.rack = text(r.NullableString(false))
@@ -38,7 +40,7 @@ func readSubscription(b []byte, metadata Metadata) (sub subscription, ok bool) {
 	return sub, r.OK() && sub.version >= 0
 }
 
-// readNamed reads partitions by the names of their topics, and leaves out those that do not exist.
+// readNamed decodes partitions that are listed by topic name, and omits partitions that do not exist.
 func readNamed(r *bin.Reader, metadata Metadata) (list []partition) {
 	for n := r.Count(false, 6); n > 0 && r.OK(); n-- {
 		id, partitions := metadata.Topic(r.String(false))
@@ -51,8 +53,9 @@ func readNamed(r *bin.Reader, metadata Metadata) (list []partition) {
 	return sorted(list)
 }
 
-// readAssignment reads what a classic leader gave a member. One with data of the client's assignor, as Kafka Streams sends,
-// is not ok: no assignor here could go on making it.
+// readAssignment decodes the assignment that the leader of a classic group gave a member. ok is false if the
+// assignment is malformed or carries user data, as with Kafka Streams, because no server-side assignor could keep
+// producing that data.
 func readAssignment(b []byte, metadata Metadata) (list []partition, ok bool) {
 	if len(b) == 0 {
 		return nil, true
@@ -64,7 +67,8 @@ func readAssignment(b []byte, metadata Metadata) (list []partition, ok bool) {
 	return list, r.OK() && version >= 0 && len(data) == 0
 }
 
-// embeddedAssignment is what m is assigned, in the version of its subscription.
+// embeddedAssignment encodes the assignment of member m in the classic consumer format, using the version of the
+// member's subscription.
 func embeddedAssignment(m *member, metadata Metadata) []byte {
 	var version int16
 	if m.isClassic() {
@@ -83,7 +87,8 @@ func embeddedAssignment(m *member, metadata Metadata) []byte {
 	return bin.AppendNullableBytes(dst, nil, false)
 }
 
-// embeddedSubscription is the metadata that m has sent, or would have as a classic member.
+// embeddedSubscription returns the protocol metadata that the classic member m sent. For a member of the consumer
+// protocol, it encodes the subscribed topics in the same format.
 func embeddedSubscription(m *member) []byte {
 	if m.isClassic() {
 		return m.protocols[0].Metadata

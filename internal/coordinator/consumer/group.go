@@ -12,31 +12,33 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Group is one group of the consumer protocol. Its methods are called one after the other, with a time that does not go back.
+// Group is one group that uses the consumer protocol. Group is not safe for concurrent use, and Step.Now must never
+// decrease between calls.
 type Group struct {
 	plant.None[fault]
 	name groupName
-	// epoch is in the log. It is above assignmentEpoch while a new target assignment is due.
+	// epoch is the group epoch, which is stored in the log. It is above assignmentEpoch while a new target
+	// assignment is pending.
 	epoch           int32
 	assignmentEpoch int32
-	emptySince      kafka.Timestamp // by the wall clock
+	emptySince      kafka.Timestamp // wall-clock time at which the last member left
 
 	members   map[string]*member
-	static    map[string]*member // by instance id
+	static    map[string]*member // static members by instance id
 	holders   map[partition]*member
 	deadlines deadlines
 
-	// How many members name each of these.
+	// These fields count how many members use each topic, pattern, assignor and classic protocol.
 	topics, patterns, assignors, protocols tally
-	classics                               int // members that speak the classic protocol
-	behind                                 int // members that do not hold exactly their target
+	classics                               int // number of members that use the classic protocol
+	behind                                 int // number of members that do not own exactly their target assignment
 
 	plan      plan
-	changedAt kafka.Timestamp // when the target or the members last changed
+	changedAt kafka.Timestamp // when the target assignment or the membership last changed
 	weight    int64
 }
 
-// tally counts names.
+// nameCounts maps a name to a reference count. It has no entries for the empty name or with a count of zero.
 type tally map[string]int
 
 func (t tally) add(name string, by int) {
@@ -45,7 +47,7 @@ func (t tally) add(name string, by int) {
 	}
 }
 
-// New returns a group without members and records. Its epochs will be above the one given.
+// New returns an empty group and writes no records. All future epochs of the group are above `epoch`.
 func New(name string, epoch int32) *Group {
 	epoch = max(epoch, 0)
 	return &Group{
@@ -55,19 +57,19 @@ func New(name string, epoch int32) *Group {
 	}
 }
 
-// Size is the number of members.
+// Size returns the number of members.
 func (g *Group) Size() int { return len(g.members) }
 
-// Epoch is the group epoch. No member has had a higher one.
+// Epoch returns the group epoch. No member has ever had a higher epoch.
 func (g *Group) Epoch() int32 { return g.epoch }
 
-// EmptySince is when the last member left, by the wall clock.
+// EmptySince returns the wall-clock time at which the last member left.
 func (g *Group) EmptySince() kafka.Timestamp { return g.emptySince }
 
-// Weight is what the members hold in memory, in bytes, never less than it is by much.
+// Weight estimates the memory that the members use, in bytes. The estimate is never far below the real use.
 func (g *Group) Weight() int64 { return g.weight }
 
-// ordered lists the members by id.
+// ordered returns the members, sorted by member id.
 func (g *Group) ordered() []*member {
 	list := make([]*member, 0, len(g.members))
 	for _, id := range slices.Sorted(maps.Keys(g.members)) {
@@ -76,7 +78,8 @@ func (g *Group) ordered() []*member {
 	return list
 }
 
-// link enters m in everything that is derived from the members, and unlink takes it out. A member changes between the two.
+// register adds member m to the group's maps, counters and deadline heap, and unregister removes m from them. To
+// change a member, call unregister, make the change, and call register.
 func (g *Group) link(s *Step, m *member) {
 	g.members[m.id] = m
 	if m.instance != "" {
@@ -124,15 +127,18 @@ func (g *Group) count(m *member, by int) {
 	g.weight += int64(by) * m.weight()
 }
 
-// holdsUp reports whether m holds a partition that is not in its target.
+// ownsSurplus reports whether member m is revoking partitions or owns a partition that is not in its target
+// assignment.
 func (m *member) holdsUp() bool {
 	return len(m.revoking) > 0 || slices.ContainsFunc(m.assigned, func(g grant) bool { return !has(m.target, g.partition) })
 }
 
-// lastJoinEpoch leaves the members that a group has enough epochs to finish.
+// lastJoinEpoch is the highest group epoch at which members may still join. The margin below the int32 maximum
+// leaves enough epochs for the existing members to finish.
 const lastJoinEpoch = math.MaxInt32 - 1<<20
 
-// nextEpoch is the epoch of the next target assignment: above that of every member, now or before a `cluster recover`.
+// nextEpoch returns the epoch for the next target assignment. The epoch is above that of every member, including
+// members from before a `cluster recover`.
 func (g *Group) nextEpoch(s *Step) int32 {
 	floor := max(g.assignmentEpoch, s.EpochFloor)
 	if g.Plants(mutantNoFloor) {
@@ -141,7 +147,7 @@ func (g *Group) nextEpoch(s *Step) int32 {
 	return max(g.epoch, min(floor, math.MaxInt32-1)+1)
 }
 
-// setEpoch writes the group's record if the epoch is new.
+// setEpoch sets the group epoch, and writes the group's record if the epoch has changed.
 func (g *Group) setEpoch(s *Step, epoch int32) {
 	if epoch != g.epoch {
 		g.epoch = epoch
@@ -149,7 +155,8 @@ func (g *Group) setEpoch(s *Step, epoch int32) {
 	}
 }
 
-// changed makes a new target assignment due.
+// requestTarget bumps the group epoch and schedules a new target assignment, after a change of members or
+// subscriptions.
 func (g *Group) changed(s *Step) {
 	g.setEpoch(s, g.nextEpoch(s))
 	g.plan.version++
@@ -157,10 +164,10 @@ func (g *Group) changed(s *Step) {
 	g.changedAt = s.Now
 }
 
-// isPending reports whether a new target assignment is due.
+// isTargetPending reports whether the group is waiting for a new target assignment.
 func (g *Group) isPending() bool { return !g.plan.known || g.epoch > g.assignmentEpoch }
 
-// renew starts the session of m again.
+// renew restarts the session timeout of member m.
 func (g *Group) renew(s *Step, m *member) {
 	m.sessionEnds = s.Now + s.sessionOf(m)
 	heap.Fix(&g.deadlines, m.place)
@@ -178,7 +185,8 @@ func (d *deadlines) setRevokeBy(m *member, at kafka.Timestamp) {
 	heap.Fix(d, m.place)
 }
 
-// remove takes m out and frees its partitions. It reports false, and changes nothing, if the batch has no room for that.
+// remove deletes member m from the group and frees the member's partitions. If the tombstones do not fit into the
+// batch, remove changes nothing and returns false.
 func (g *Group) remove(s *Step, m *member) bool {
 	records := g.name.tombstones(m.id)
 	if sizeOf(records)+sizeOf([]effect.Record{g.record()}) > s.Room {
@@ -198,10 +206,11 @@ func (g *Group) remove(s *Step, m *member) bool {
 	return true
 }
 
-// retryAfter is how long a deadline waits when the log takes no records, in ms.
+// retryAfter is the delay, in milliseconds, before work is retried that could not be done because the log accepts
+// no records or memory is short.
 const retryAfter = 1000
 
-// Next is the time at which Tick has something to do, if ever.
+// Next returns the time at which Tick next has work to do. ok is false if the group has no members.
 func (g *Group) Next() (at kafka.Timestamp, ok bool) {
 	if len(g.members) == 0 {
 		return 0, false
@@ -213,8 +222,8 @@ func (g *Group) Next() (at kafka.Timestamp, ok bool) {
 	return at, true
 }
 
-// Tick removes the members whose session has ended or that did not give up their partitions in time. Afterwards Next is
-// later than s.Now. If it returns a job, the caller runs it and brings the result to Adopt.
+// Tick removes the members whose session has expired or that did not revoke their partitions in time. Afterwards,
+// Next returns a time after s.Now. If Tick returns a job, the caller must run the job and pass the result to Adopt.
 func (g *Group) Tick(s *Step) *Job {
 	for len(g.members) > 0 && g.deadlines[0].due() <= s.Now {
 		m := g.deadlines[0]
@@ -228,7 +237,7 @@ func (g *Group) Tick(s *Step) *Job {
 	return g.startJob(s)
 }
 
-// EndSessions has the next Tick remove all members.
+// EndSessions expires the sessions of all members, so that the next Tick removes them.
 func (g *Group) EndSessions(s *Step) {
 	for _, m := range g.deadlines {
 		m.sessionEnds = s.Now

@@ -9,8 +9,9 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Heartbeat handles ConsumerGroupHeartbeat. A refusal writes nothing. A reply may leave when the records numbered after are
-// committed: those of its member, so that a stalled log does not end the sessions of the others.
+// Heartbeat handles a ConsumerGroupHeartbeat request. A rejected request writes nothing. The reply may be sent once
+// the records with the sequence number `after` are committed. Those are normally only the member's own records, so
+// that a stalled log does not expire the sessions of the other members.
 func (g *Group) Heartbeat(s *Step, r *Request) (reply *wire.ConsumerGroupHeartbeatResponse, after effect.Seq, no *Refusal) {
 	if name := r.q.ServerAssignor; name != nil && !slices.Contains(s.Assignors, *name) {
 		return nil, 0, refuse(kafka.ErrUnsupportedAssignor, "there is no assignor %.100q: set group.remote.assignor to one of %s",
@@ -37,7 +38,8 @@ func (g *Group) Heartbeat(s *Step, r *Request) (reply *wire.ConsumerGroupHeartbe
 	return g.answer(s, m, r), m.seq, nil
 }
 
-// identify finds the member that a request names.
+// identify returns the member with the given member id and instance id, or an UNKNOWN_MEMBER_ID or
+// FENCED_INSTANCE_ID refusal.
 func (g *Group) identify(id, instance string) (*member, *Refusal) {
 	m := g.members[id]
 	switch owner := g.static[instance]; {
@@ -61,11 +63,13 @@ func (g *Group) join(s *Step, r *Request) (*member, *Refusal) {
 		return nil, refuse(kafka.ErrUnreleasedInstanceID, "another member has this instance id and has not left: "+
 			"give each process its own group.instance.id, or wait until the other's session has ended")
 	}
-	// A join under a known id may be a late copy of an earlier one, while the member reads on.
+	// A join with a known member id may be a delayed duplicate of an earlier join, so the member may still be
+	// reading its partitions.
 	return g.admit(s, old, r.id, p, old == nil || old.away || old.id != r.id)
 }
 
-// leave removes m, or keeps the partitions of a static member for its next run.
+// leave removes member m. If m is a static member that leaves temporarily (epoch -2), leave instead keeps the
+// member's partitions for its restart.
 func (g *Group) leave(s *Step, m *member, epoch int32) *Refusal {
 	if !s.Writable {
 		return Unwritable()
@@ -78,21 +82,25 @@ func (g *Group) leave(s *Step, m *member, epoch int32) *Refusal {
 	}
 	next := *m
 	next.away, next.revoking, next.revokeBy = true, nil, 0
-	if m.away { // the reply was lost, and this one must wait for a record too
+	// This request is a retry after a lost reply. Write the record again, so that this reply also waits for a
+	// commit.
+	if m.away {
 		s.Write(g.name.holdingRecord(m.id, &m.holding))
 	}
 	_, no := g.store(s, m, next)
 	return no
 }
 
-// beat is the heartbeat of a member that stays.
+// regularHeartbeat handles a heartbeat that neither joins nor leaves the group.
 func (g *Group) beat(s *Step, m *member, r *Request) *Refusal {
-	// A claim of a partition that is not its own changes nothing, and the reply repeats its assignment.
+	// Only the epoch can fence a member. If the member claims to own a partition that it was not assigned, nothing
+	// changes and the reply repeats the assignment.
 	if epoch := r.q.MemberEpoch; m.away || epoch != m.epoch && epoch != m.previous {
 		return refuse(kafka.ErrFencedMemberEpoch, "member epoch %d is not the member's: give up all partitions and join again", epoch)
 	}
 	heard := r.report
-	saidBefore := heard.fingerprint() == m.reported || m.reported == 0 // after a load, any report may be the last one
+	// After a coordinator load the member's previous report is unknown (0), so any report may be a repetition.
+	saidBefore := heard.fingerprint() == m.reported || m.reported == 0
 	heard.repeated = heard.given && r.q.RebalanceTimeoutMillis >= 0 && saidBefore
 	if s.Writable || !g.Plants(mutantNoRenewal) {
 		g.renew(s, m)
@@ -105,17 +113,21 @@ func (g *Group) beat(s *Step, m *member, r *Request) *Refusal {
 	switch {
 	case !s.Writable && g.Plants(mutantFalseSuccess):
 	case !s.Writable && len(m.revoking) > 0 && r.report.releases(m):
-		g.deadlines.setRevokeBy(m, s.Now+kafka.Timestamp(m.rebalanceTimeout)) // it has done its part
+		// The member has revoked in time and only the write fails, so restart the member's rebalance timeout.
+		g.deadlines.setRevokeBy(m, s.Now+kafka.Timestamp(m.rebalanceTimeout))
 		return Unwritable()
 	case !s.Writable && said:
-		return Unwritable() // clients say it only once, unless they get an error
+		// The change cannot be stored, so fail the request: a client sends a changed field only once unless it gets
+		// an error.
+		return Unwritable()
 	case s.Writable && (said || m.behind || m.epoch != g.assignmentEpoch && !g.isPending()):
 		if no := g.move(s, m, p, heard, r.q.MemberEpoch); no != nil {
 			return no
 		}
 	}
 	if r.report.given {
-		// A report confirms no assignment that is newer than itself: the member may be about to take up the one before.
+		// The reported partitions cannot confirm an assignment that this heartbeat has just changed, because the
+		// member may be about to apply the previous assignment.
 		m.confirmed = same(m.assigned, r.report.holds) && slices.Equal(told, m.assigned)
 		m.reported = heard.fingerprint()
 	}
@@ -124,7 +136,8 @@ func (g *Group) beat(s *Step, m *member, r *Request) *Refusal {
 
 func (g *Group) answer(s *Step, m *member, r *Request) *wire.ConsumerGroupHeartbeatResponse {
 	reply := &wire.ConsumerGroupHeartbeatResponse{MemberID: &r.id, MemberEpoch: m.epoch, HeartbeatIntervalMillis: int32(g.interval(s, m))}
-	// A client repeats its rebalance timeout when it joins and after an error.
+	// Omit the assignment if the member has confirmed it, unless the request is a full one. A client sends its
+	// rebalance timeout when it joins and after an error.
 	if m.confirmed && r.q.RebalanceTimeoutMillis < 0 && r.q.MemberEpoch == m.epoch {
 		return reply
 	}
@@ -136,15 +149,16 @@ func (g *Group) answer(s *Step, m *member, r *Request) *wire.ConsumerGroupHeartb
 	return reply
 }
 
-// The heartbeat intervals of a group that is changing, in ms.
+// These are the shortened heartbeat intervals for a group that is rebalancing, in milliseconds.
 const (
 	shortestInterval = 100
-	waitingInterval  = 500 // the longest for a member that has not reached its target
+	waitingInterval  = 500 // upper limit for a member that has not reached its target
 )
 
-// interval is when m should come again. A member hears of a move only at its next heartbeat, and one change seldom comes
-// alone. So the interval is a quarter of the time since the last change, and back at 5 s after 20 s. A group of any size
-// sends at most 2,000 heartbeats a second because of this.
+// interval returns the heartbeat interval for member m. A member learns of a new assignment only at its next
+// heartbeat, and changes tend to come in bursts. The interval is therefore a quarter of the time since the last
+// change, and is back at the default of 5 s after 20 s. A lower limit that grows with the group keeps the shortened
+// intervals from causing more than 2,000 heartbeats per second.
 func (g *Group) interval(s *Step, m *member) kafka.Timestamp {
 	interval := (s.Now - g.changedAt) / 4
 	if m.behind || g.isPending() {

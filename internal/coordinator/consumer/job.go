@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Run computes the target assignment, from metadata that is not older than the job.
+// Run computes the target assignment. `metadata` must be at least as recent as the metadata at the time when the
+// job was created.
 func (j *Job) Run(metadata Metadata) *Result {
 	slices.SortFunc(j.members, func(a, b candidate) int { return strings.Compare(a.id, b.id) })
 	v := newView(metadata)
@@ -34,19 +35,23 @@ func (j *Job) Run(metadata Metadata) *Result {
 	return result
 }
 
-// view is a group in the words of package assignor, while it is being made.
+// assignorInput builds the groupassignor.Group for one job from the members' subscriptions and the cluster
+// metadata.
 type view struct {
 	metadata Metadata
-	racks    bool // some member has a rack
+	racks    bool // true if any member has a rack
 	group    assignor.Group
-	ids      []kafka.TopicID         // of group.Topics
-	places   map[kafka.TopicID]int32 // in group.Topics
+	ids      []kafka.TopicID         // the topic id of each entry of group.Topics
+	places   map[kafka.TopicID]int32 // each topic's index in group.Topics
 	wishes   []*wish
-	// What is known about patterns so far. Members share a wish: 1,000 of them may each match 10,000 topics.
-	matches  map[string][]string // by pattern
-	matched  map[string]struct{}
-	byAsker  map[asker]*wish
-	variants map[string][]*wish // by profile.patternKey; they differ by rights
+	// The following fields cache the results of pattern matching. Members with the same result share one topicSet,
+	// because each of 1,000 members may match 10,000 topics.
+	matches map[string][]string // the matching topic names for each pattern
+	matched map[string]struct{}
+	byAsker map[asker]*wish
+	// variants holds the topic sets for each profile.patternKey. One pattern can have several sets, because members
+	// have different ACLs.
+	variants map[string][]*wish
 }
 
 func newView(metadata Metadata) *view {
@@ -56,13 +61,14 @@ func newView(metadata Metadata) *view {
 	}
 }
 
-// wish is the topics of one or more members.
+// topicSet is the resolved list of subscribed topics of one or more members.
 type wish struct {
 	names  []string // sorted
-	places []int32  // of those that exist
+	places []int32  // indexes into group.Topics of the topics that exist
 }
 
-// asker is all that the topics of a member with a pattern depend on.
+// patternSubscriber holds everything that determines the topics of a member with a regex subscription: the pattern
+// key, and the host and principal that ACLs are checked against.
 type asker struct {
 	key, host string
 	principal kafka.Principal
@@ -74,11 +80,14 @@ func (v *view) newWish(names []string) *wish {
 	return w
 }
 
-// wishOf finds a member's topics. Those that a heartbeat names were checked against its rights when it came. A pattern, and
-// the subscription in a JoinGroup, must not tell a member about topics that it may not describe.
+// topicSetOf returns the topics that a member with the profile p subscribes to. Topics named in a heartbeat were
+// authorized when the heartbeat arrived. Topics that come from a pattern or a JoinGroup subscription are filtered
+// here, so that a member never learns of a topic that it may not describe.
 func (v *view) wishOf(p *profile) *wish {
 	hidden := func(name string) bool { return !v.metadata.MayDescribe(p.Caller, name) }
-	if p.isClassic() && p.Principal != "" { // one that joined before the group was converted has none
+	// A classic member that joined before the group was upgraded has no stored principal, so its topics are not
+	// filtered.
+	if p.isClassic() && p.Principal != "" {
 		return v.newWish(slices.DeleteFunc(slices.Clone(p.topics), hidden))
 	}
 	if p.pattern == "" {
@@ -106,7 +115,7 @@ func (v *view) match(expression string) []string {
 	if done {
 		return names
 	}
-	// Every pattern was compiled before it was written to the log.
+	// Compile is not expected to fail, because every pattern was compiled once before it was written to the log.
 	if re, err := pattern.Compile(expression); err == nil {
 		for name := range v.metadata.Names() {
 			if re.MatchString(name) {
@@ -118,7 +127,8 @@ func (v *view) match(expression string) []string {
 	return names
 }
 
-// addTopics adds the topics of all wishes, in the order of their names.
+// addTopics adds the topics of all topic sets to the assignor's input, sorted by name, and fills in each set's
+// indexes.
 func (v *view) addTopics() {
 	all := map[string]int32{}
 	for _, w := range v.wishes {
@@ -138,7 +148,8 @@ func (v *view) addTopics() {
 	}
 }
 
-// add returns the place of a new topic, or -1 if it does not exist.
+// add appends the named topic to the assignor's input and returns the topic's index, or -1 if the topic does not
+// exist.
 func (v *view) add(name string) int32 {
 	id, partitions := v.metadata.Topic(name)
 	if partitions == 0 {

@@ -10,22 +10,24 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// profile is what a member has said about itself. It is one record.
+// profile holds a member's identity, subscription and timeouts. It is stored as one ConsumerGroupMemberMetadata
+// record.
 type profile struct {
 	Caller
 	instance, rack   string
 	topics           []string // sorted
 	pattern          string
 	assignor         string
-	rebalanceTimeout int32 // ms
-	// A member that speaks the classic protocol has these two.
-	sessionTimeout int32 // ms
+	rebalanceTimeout int32 // in milliseconds
+	// sessionTimeout and protocols are set only for a member that uses the classic protocol.
+	sessionTimeout int32 // in milliseconds
 	protocols      []wire.JoinGroupRequestProtocol
 }
 
 func (p *profile) isClassic() bool { return len(p.protocols) > 0 }
 
-// patternKey is the same for members with the same pattern and the same topics beside it, and empty without a pattern.
+// patternKey returns a key that is equal for members with the same pattern and the same explicitly named topics.
+// The key is empty if the member has no pattern.
 func (p *profile) patternKey() string {
 	if p.pattern == "" || len(p.topics) == 0 {
 		return p.pattern
@@ -33,7 +35,8 @@ func (p *profile) patternKey() string {
 	return fmt.Sprintf("%q%q", p.pattern, p.topics)
 }
 
-// asksLike reports whether an assignor sees no difference between two profiles.
+// sameSubscription reports whether the profiles p and q give the assignor the same input, so that replacing one
+// with the other needs no new target assignment.
 func (p *profile) asksLike(q *profile) bool {
 	rights := p.pattern == "" && !p.isClassic() && !q.isClassic() || p.Principal == q.Principal && p.Host == q.Host
 	return rights && p.instance == q.instance && p.rack == q.rack && p.pattern == q.pattern && p.assignor == q.assignor &&
@@ -47,13 +50,16 @@ func (p *profile) equal(q *profile) bool {
 		})
 }
 
-// holding is what a member has been given. It is one record.
+// currentAssignment holds a member's epoch and partitions. It is stored as one ConsumerGroupCurrentMemberAssignment
+// record.
 type holding struct {
-	epoch    int32
-	previous int32 // the epoch that it may still come with, if a reply was lost; 0: none
-	away     bool  // a static member that has left for a restart
+	epoch int32
+	// previous is the member's previous epoch, which heartbeats may still carry if a reply was lost. It is 0 if
+	// there is none.
+	previous int32
+	away     bool // true for a static member that has left with epoch -2
 	assigned []grant
-	revoking []grant // it was told to give them up, and has not said that it has
+	revoking []grant // revoking lists the partitions that the member was asked to revoke and has not yet reported as revoked.
 }
 
 func (h *holding) equal(o *holding) bool {
@@ -63,27 +69,31 @@ func (h *holding) equal(o *holding) bool {
 
 func (h *holding) held() []grant { return sortedGrants(slices.Concat(h.assigned, h.revoking)) }
 
-// member is one member of a group.
+// member holds the stored and the in-memory state of one group member.
 type member struct {
 	id string
 	profile
 	holding
-	seq effect.Seq // of its newest record
+	seq effect.Seq // sequence number of the member's newest record
 
-	// The rest is not in the log.
+	// The remaining fields are kept only in memory, and are not written to the log.
 	target  []partition
-	askedAt uint64 // the group's version when its subscription last changed
-	behind  bool   // it does not hold exactly its target
-	// holdsUpSince is since when it has held a partition that is not in its target; 0: it does not.
+	askedAt uint64 // subscribedVersion is the group's targetState.version at the last change of the member's subscription.
+	behind  bool   // true if the member does not own exactly its target assignment
+	// surplusSince is the time since which the member has owned a partition outside its target assignment, or 0 if
+	// the member owns no such partition.
 	holdsUpSince kafka.Timestamp
-	// confirmed: it has reported exactly what it is assigned. Until then every reply repeats that, since one may be lost.
+	// confirmed is true once the member has reported owning exactly its assigned partitions. Until then, every
+	// reply repeats the assignment, because a reply may be lost.
 	confirmed bool
-	reported  uint64 // the fingerprint of its last report; 0: unknown
+	reported  uint64 // hash of the owned partitions that the member last reported; 0 if unknown
 	release
 
 	sessionEnds kafka.Timestamp
-	revokeBy    kafka.Timestamp // 0: it has nothing to do
-	place       int             // in deadlines
+	// revokeBy is the deadline by which the member must revoke partitions or, for a classic member, rejoin. It is 0
+	// if there is no deadline.
+	revokeBy kafka.Timestamp
+	place    int // the member's index in Group.deadlines
 }
 
 func (m *member) due() kafka.Timestamp {
@@ -93,10 +103,11 @@ func (m *member) due() kafka.Timestamp {
 	return m.sessionEnds
 }
 
-// What one of a kind takes in memory besides its strings, at most. A member may have a group to itself.
+// These are upper bounds, in bytes, on the memory of one member, name or partition, not counting strings.
+// memberWeight allows for a member that is alone in its group.
 const (
 	memberWeight = 2560
-	nameWeight   = 112 // of a topic or a protocol, with its count in the group
+	nameWeight   = 112 // per topic or protocol name, including the group's counter for the name
 	heldWeight   = 128
 	targetWeight = 48
 )
@@ -112,13 +123,15 @@ func (p *profile) weight() int64 {
 	return int64(n)
 }
 
-// weight counts a partition of the target as held already, so that the member can always be given it.
+// weight estimates the member's memory in bytes. Partitions of the target assignment count as already owned, so
+// that the memory limit never prevents the member from getting them.
 func (m *member) weight() int64 {
 	held := max(len(m.target), len(m.assigned)+len(m.revoking))
 	return int64(memberWeight+len(m.id)+heldWeight*held+targetWeight*len(m.target)) + m.profile.weight()
 }
 
-// deadlines is the members of a group as a heap, with the one first whose time ends first.
+// deadlines is a heap of a group's members, ordered by the earlier of each member's session and revocation
+// deadlines.
 type deadlines []*member
 
 // Len implements heap.Interface.

@@ -6,7 +6,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Commit is who commits offsets, and for which partitions.
+// Commit identifies the sender and the partitions of an offset commit, for CheckCommit.
 type Commit struct {
 	MemberID   string
 	Instance   *string
@@ -14,12 +14,17 @@ type Commit struct {
 	Partitions iter.Seq[kafka.TopicIDPartition]
 }
 
-// CheckCommit decides whether a member may commit. For a partition that it holds, every epoch counts from that in which it
-// got the partition to its own (KIP-1251): a commit that crosses a heartbeat is good, and one from before the partition left
-// and came back is not. For a partition that nobody holds, only its own epoch counts; for one that another member holds, none.
+// CheckCommit returns ErrNone if the member may commit offsets for the partitions. For a partition that the member
+// owns, every epoch from the one in which the member got the partition up to the current member epoch is accepted
+// (KIP-1251). So a commit that races with a heartbeat succeeds, while a commit from before the partition moved away
+// and back fails.
+//
+// A partition without an owner requires the current member epoch. A partition that another member owns is always
+// rejected.
 func (g *Group) CheckCommit(c Commit) kafka.ErrorCode {
 	if owner := g.static[text(c.Instance)]; owner != nil && !owner.isClassic() && g.members[c.MemberID] == nil {
-		// It may be the owner's own, from before it joined again. Clients abort at this code, and give up at FENCED_INSTANCE_ID.
+		// The commit may come from the instance's current owner, sent before it rejoined with a new member id. On
+		// UNKNOWN_MEMBER_ID clients only abort, whereas FENCED_INSTANCE_ID is fatal.
 		return kafka.ErrUnknownMemberID
 	}
 	m, no := g.identify(c.MemberID, text(c.Instance))
@@ -57,8 +62,9 @@ func (m *member) stale() kafka.ErrorCode {
 	return kafka.ErrStaleMemberEpoch
 }
 
-// CheckFetch decides whether a member is told the committed offsets. An older epoch is as good as its own: some clients
-// take a refusal for "no offset", and skip to the end of the partition. Who names no member or no epoch is always told.
+// CheckFetch returns ErrNone if the member may fetch committed offsets. An older member epoch is accepted, because
+// some clients treat an error as "no offset" and skip to the end of the partition. A request without a member id or
+// an epoch is always accepted.
 func (g *Group) CheckFetch(memberID *string, epoch int32) kafka.ErrorCode {
 	if text(memberID) == "" || epoch < 0 {
 		return kafka.ErrNone
@@ -73,12 +79,14 @@ func (g *Group) CheckFetch(memberID *string, epoch int32) kafka.ErrorCode {
 	return kafka.ErrNone
 }
 
-// Subscribes reports whether members may be reading the topic. Where patterns have not been matched yet, they may.
+// Subscribes reports whether any member may be reading the topic. While the group's patterns have not been matched
+// against the current metadata, it returns true for every topic.
 func (g *Group) Subscribes(topic string) bool {
 	return g.IsKnownToSubscribe(topic) || len(g.patterns) > 0 && (g.isPending() || g.plan.outdated || g.plan.running)
 }
 
-// IsKnownToSubscribe reports whether a member names the topic, or a pattern was found to match it.
+// IsKnownToSubscribe reports whether a member subscribes to the topic by name, or whether the last target
+// assignment found a pattern that matches the topic.
 func (g *Group) IsKnownToSubscribe(topic string) bool {
 	_, matched := g.plan.matched[topic]
 	return g.topics[topic] > 0 || matched

@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// partition is a partition by the id of its topic. Every list of them is sorted, and never changed once it is made.
+// partition identifies a partition by topic id and partition number. Every list of partitions in this package is
+// sorted, and is never modified after it is built.
 type partition = kafka.TopicIDPartition
 
 func compare(a, b partition) int {
@@ -26,7 +27,7 @@ func sorted(list []partition) []partition {
 	return slices.Compact(list)
 }
 
-// grant is a partition with the member epoch in which its holder got it.
+// grant is an assigned partition, together with the member epoch in which the owner got the partition.
 type grant struct {
 	partition
 	epoch int32
@@ -65,7 +66,7 @@ func same(grants []grant, list []partition) bool {
 	return slices.EqualFunc(grants, list, func(g grant, p partition) bool { return g.partition == p })
 }
 
-// split parts grants into those that are in list and the others.
+// split divides `grants` into the grants whose partition is in `list` and all other grants.
 func split(grants []grant, list []partition) (in, out []grant) {
 	for _, g := range grants {
 		if has(list, g.partition) {
@@ -77,7 +78,7 @@ func split(grants []grant, list []partition) (in, out []grant) {
 	return in, out
 }
 
-// byTopic yields the partition numbers of each topic.
+// byTopic iterates over the topics of a sorted list, and yields each topic's id and partition numbers.
 func byTopic(list []partition) iter.Seq2[kafka.TopicID, []int32] {
 	return func(yield func(kafka.TopicID, []int32) bool) {
 		for rest := list; len(rest) > 0; {

@@ -7,11 +7,14 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// advance is the next step of m towards its target. It first gives up what it has too much, in its old epoch. Then it
-// gets the assignment epoch, and each partition of its target as soon as nobody holds it.
+// advance returns the assignment of member m after one reconciliation step. The member first revokes, in its old
+// epoch, the partitions that are not in its target. The member then moves to the assignment epoch, and gets each
+// target partition as soon as no other member owns the partition.
 func (g *Group) advance(m *member, r report) holding {
 	h := m.holding
-	if !g.plan.known { // after a load: what it gives up now, it would give up without a new epoch
+	// After a coordinator load the target is unknown until a job has run. Change nothing, because partitions
+	// revoked now would be released without an epoch bump.
+	if !g.plan.known {
 		return h
 	}
 	if m.behind {
@@ -25,14 +28,16 @@ func (g *Group) advance(m *member, r report) holding {
 		h.revoking = nil
 		h.assigned = g.withFree(m, h.assigned, g.assignmentEpoch)
 	}
-	// While members come and go, only those follow the epoch whose partitions change: each step is a record.
+	// While a new target is pending, bump the epoch only for members whose partitions change, because every bump
+	// writes a record.
 	if !g.isPending() || !h.equal(&m.holding) {
 		h.epoch = g.assignmentEpoch
 	}
 	return h
 }
 
-// withFree adds to assigned the partitions of the target of m that nobody holds.
+// withUnowned returns `assigned` plus those target partitions of member m that no member owns. The added partitions
+// get the epoch `epoch`.
 func (g *Group) withFree(m *member, assigned []grant, epoch int32) []grant {
 	var free []grant
 	for _, p := range m.target {
@@ -47,7 +52,8 @@ func (g *Group) withFree(m *member, assigned []grant, epoch int32) []grant {
 	return sortedGrants(append(free, assigned...))
 }
 
-// store makes m what next is, in memory and in the log. m is nil for a new member. A refusal changes nothing.
+// store replaces the state of member m with `next`, in memory and in the log. m is nil for a new member. If store
+// returns a refusal, nothing has changed.
 func (g *Group) store(s *Step, m *member, next member) (*member, *Refusal) {
 	records := g.changes(m, &next)
 	more := next.weight()
@@ -78,7 +84,7 @@ func (g *Group) store(s *Step, m *member, next member) (*member, *Refusal) {
 	return m, nil
 }
 
-// changes are the records that turn m, perhaps nil, into next.
+// changes returns the records that turn the stored state of member m into `next`. m is nil for a new member.
 func (g *Group) changes(m, next *member) (records []effect.Record) {
 	fresh := m == nil || m.id != next.id
 	if m != nil && fresh {
@@ -97,7 +103,8 @@ func (g *Group) changes(m, next *member) (records []effect.Record) {
 	return records
 }
 
-// move takes a known member one step on, with the profile given.
+// reconcile gives the existing member m the profile p, and moves the member one step towards its target assignment.
+// r is the member's report of owned partitions, and cameWith is the member epoch in the request.
 func (g *Group) move(s *Step, m *member, p profile, r report, cameWith int32) *Refusal {
 	next := *m
 	next.profile = p
@@ -130,15 +137,17 @@ func (g *Group) move(s *Step, m *member, p profile, r report, cameWith int32) *R
 	return nil
 }
 
-// holdStill gives a member whose subscription has changed nothing new until a target has been computed from it.
+// freezeTarget limits the target of member m to partitions that the member already owns. A member whose
+// subscription has changed gets no new partitions until a target has been computed from the new subscription.
 func (g *Group) holdStill(m *member) {
 	kept, _ := split(m.assigned, m.target)
 	m.target = partitionsOf(kept)
 	m.askedAt = g.plan.version + 1
 }
 
-// admit lets a member in. old is the member whose place it takes, if any: itself, or an earlier run of a static member.
-// final says that nobody reads the partitions of old any more.
+// admit adds a joining member to the group. `old` is the member that is replaced, if any: the same member when it
+// rejoins, or the previous incarnation of a static member. `final` is true if no consumer is still reading the
+// partitions of `old`.
 func (g *Group) admit(s *Step, old *member, id string, p profile, final bool) (*member, *Refusal) {
 	if no := g.checkRoom(s, old, &p); no != nil {
 		return nil, no
@@ -148,7 +157,8 @@ func (g *Group) admit(s *Step, old *member, id string, p profile, final bool) (*
 		next.target, next.askedAt, next.holdsUpSince = old.target, old.askedAt, old.holdsUpSince
 		next.assigned, next.revoking = split(old.held(), old.target)
 	}
-	// A static member that comes back under a new id disturbs nobody. Any other gets an epoch that its id never had.
+	// A static member that returns with a new member id and the same subscription causes no rebalance. Every other
+	// joining member gets an epoch that its member id never had.
 	quiet := old != nil && old.id != id && old.asksLike(&p) && g.assignmentEpoch > s.EpochFloor
 	next.epoch = g.assignmentEpoch
 	if !quiet {
@@ -166,17 +176,20 @@ func (g *Group) admit(s *Step, old *member, id string, p profile, final bool) (*
 	}
 	m, no := g.store(s, old, next)
 	if no == nil && !quiet {
-		g.assignmentEpoch = m.epoch // of the target as it is, in which the member has nothing new
+		// The existing target assignment, which gives the joining member no new partitions, takes on the new epoch.
+		g.assignmentEpoch = m.epoch
 		g.changed(s)
 	}
 	return m, no
 }
 
-// maxPatterns is how many different patterns the members of one group may have. One with other topics beside it
-// counts as another: each is a list of up to all topics while a target is computed.
+// maxPatterns limits how many different regex subscriptions the members of one group may have. The same pattern
+// combined with different named topics counts separately, because each combination can expand to a list of all
+// topics while a target is computed.
 const maxPatterns = 100
 
-// checkRoom holds a group to its bounds when old, perhaps nil, gets the profile p.
+// checkRoom checks the group's limits on size, epochs and patterns before a member with the profile p joins. `old`
+// is the member that is replaced, or nil.
 func (g *Group) checkRoom(s *Step, old *member, p *profile) *Refusal {
 	switch {
 	case old == nil && len(g.members) >= s.MaxSize:

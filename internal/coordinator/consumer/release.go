@@ -8,15 +8,15 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// report is what a request says that its member holds.
+// ownedReport lists the partitions that a member claims to own in a request.
 type report struct {
-	given bool // otherwise: the same as last time
+	given bool // false if the request omits the list, which means that the list is unchanged
 	holds []partition
-	// final: the member takes up nothing until it has the reply. A heartbeat is not final: its sender may be about to
-	// take up a partition of an earlier reply.
+	// final is true if the member starts reading no partition until it has the reply, as with JoinGroup. A
+	// heartbeat is never final, because the sender may be about to start on a partition from an earlier reply.
 	final bool
-	// repeated: it acknowledges nothing, and only says the last report again among all other fields. librdkafka does so
-	// while its program takes up an assignment.
+	// repeated is true if a full heartbeat only resends the member's previous list of owned partitions, and so
+	// acknowledges nothing. librdkafka sends such heartbeats while the application is applying an assignment.
 	repeated bool
 }
 
@@ -24,28 +24,32 @@ func (r report) listsAny(grants []grant) bool {
 	return slices.ContainsFunc(grants, func(g grant) bool { return has(r.holds, g.partition) })
 }
 
-// fingerprint tells reports apart. Two that collide only delay a release.
+// fingerprint returns a hash of the reported partitions, which is used to detect a repeated report. A hash
+// collision only delays a revocation.
 func (r report) fingerprint() uint64 {
 	sum := fnv.New64a()
 	var b []byte
 	for _, p := range r.holds {
 		b = binary.BigEndian.AppendUint32(append(b[:0], p.TopicID[:]...), uint32(p.Partition))
-		_, _ = sum.Write(b) // it never fails
+		_, _ = sum.Write(b) // writing to a hash never fails
 	}
 	return sum.Sum64()
 }
 
-// releases reports whether m has given up what it was told to.
+// releases reports whether this report completes the revocation of all partitions that member m was asked to
+// revoke.
 func (r report) releases(m *member) bool {
 	return !r.listsAny(m.revoking) && (r.given && !r.repeated || m.unclaimed)
 }
 
-// release is what reports have said of the partitions that a member is to give up.
+// revocation tracks what a member has reported about the partitions that it was asked to revoke.
 type release struct {
-	// unclaimed: its last report listed none of them, so a heartbeat without a report gives them up.
+	// unclaimed is true if the member's last report listed none of the partitions to be revoked. A heartbeat that
+	// omits the list of owned partitions then completes the revocation.
 	unclaimed bool
-	// quietUntil is when they count as unclaimed although only repeated reports have left them out; 0: none has. The member
-	// may still be taking them up. Or it has never heard of them, and will acknowledge nothing.
+	// quietUntil is the time at which the partitions count as unclaimed if only repeated reports have omitted them,
+	// or 0 if there was no such report. The wait is needed because the member may still be starting to read the
+	// partitions. The wait must end because a member that never received the assignment will never acknowledge.
 	quietUntil kafka.Timestamp
 }
 
@@ -56,7 +60,8 @@ func (x release) at(now kafka.Timestamp) release {
 	return x
 }
 
-// after takes in a report. until is the end of a wait that begins with it.
+// after returns the revocation state after the report r. If r is the first repeated report that omits the
+// partitions in `revoking`, a wait begins that ends at `until`.
 func (x release) after(r report, revoking []grant, until kafka.Timestamp) release {
 	switch {
 	case len(revoking) == 0, r.listsAny(revoking):

@@ -11,27 +11,29 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Replay gathers the last record of every key. Nothing is derived from them before Load: a compacted log may say "B holds p"
-// before its last record that says "A holds p" is replaced. The zero value is ready.
+// Replay collects the last record of every key while the log is read. Nothing is derived from the records before
+// Load, because a compacted log may say "B owns p" before the last record that says "A owns p" is replaced. The
+// zero value is ready to use.
 type Replay struct {
 	groups map[string]*stored
 }
 
-// stored is what the log says of one group.
+// replayedGroup holds the latest records of one group that were read from the log.
 type stored struct {
 	epoch    *int32
 	profiles map[string]*profile
 	holdings map[string]*holding
-	written  kafka.Timestamp // of its last record: in an empty group, when the last member left
+	// written is the timestamp of the group's last record. For an empty group, this is when the last member left.
+	written kafka.Timestamp
 }
 
-// Takes reports whether a key is of a kind that Apply knows.
+// HandlesKey reports whether a record key has one of the record types that Replay.Apply understands.
 func Takes(key []byte) bool {
 	return len(key) >= 2 && key[0] == 0 && (key[1] == keyGroup || key[1] == keyProfile || key[1] == keyHolding)
 }
 
-// Apply takes one record whose key it Takes. known is false for a value of a later version, which is skipped. A damaged
-// record is an error and changes nothing. Nothing of the record is kept.
+// Apply replays one record whose key HandlesKey accepts. A value with a newer version is skipped, and `known` is
+// then false. A corrupt record returns an error and changes nothing. Apply does not retain the record's bytes.
 func (p *Replay) Apply(record effect.Record, written kafka.Timestamp) (known bool, err error) {
 	key := bin.NewReader(record.Key)
 	kind, name, id := key.Int16(), key.String(false), ""
@@ -65,7 +67,7 @@ func (p *Replay) Apply(record effect.Record, written kafka.Timestamp) (known boo
 	return true, nil
 }
 
-// parts is a value: one of them, or none for a tombstone.
+// decodedValue is the value of one record. Exactly one field is set, or none for a tombstone.
 type parts struct {
 	epoch   *int32
 	profile *profile
@@ -102,14 +104,15 @@ func (p *Replay) group(name string) *stored {
 	return p.groups[name]
 }
 
-// Names lists the groups that the log has, in order.
+// Names returns the sorted ids of the groups that were found in the log.
 func (p *Replay) Names() []string { return slices.Sorted(maps.Keys(p.groups)) }
 
-// Load makes one of Names a group, whose members have fresh sessions. It writes nothing. Until a job has run, the target of
-// each member is what it is assigned.
+// Load builds the group called `name`, which must be one of Names, and gives all members fresh sessions. Load
+// writes no records. Until a job has run, each member's target is its current assignment.
 //
-// The records of a log that has given some up may contradict each other. A member that lacks one of its two is fenced at its
-// next heartbeat, and of two holders of a partition the one with the higher epoch keeps it.
+// If the log has lost records, the remaining records may contradict each other. A member that lacks one of its two
+// records is fenced at its next heartbeat. If two members own the same partition, the member with the higher epoch
+// keeps the partition.
 func (p *Replay) Load(s *Step, name string) *Group {
 	from := p.groups[name]
 	g := New(name, 0)
@@ -140,7 +143,7 @@ func (p *Replay) Load(s *Step, name string) *Group {
 	return g
 }
 
-// members lists the members with the highest epoch first.
+// members builds the group's members from the replayed records, and returns them with the highest epoch first.
 func (from *stored) members() []*member {
 	byID := map[string]*member{}
 	for id, p := range from.profiles {
@@ -157,7 +160,8 @@ func (from *stored) members() []*member {
 	})
 }
 
-// restore adds a member whose target is not known.
+// restore adds a loaded or converted member, whose target assignment is unknown. The current assignment serves as
+// the target, and a job is scheduled to compute the real one.
 func (g *Group) restore(s *Step, m *member) {
 	m.target = partitionsOf(m.assigned)
 	m.sessionEnds = s.Now + s.sessionOf(m)

@@ -10,30 +10,32 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// The member epochs with which a heartbeat joins, leaves, and leaves for a restart of a static member.
+// These special member epochs in a heartbeat mean join, leave, and the temporary leave of a static member that
+// restarts.
 const (
 	epochJoin  = 0
 	epochLeave = -1
 	epochAway  = -2
 )
 
-// Request is a heartbeat that is well-formed.
+// Request is a ConsumerGroupHeartbeat request that NewRequest has validated.
 type Request struct {
 	q      *wire.ConsumerGroupHeartbeatRequest
 	id     string
 	caller Caller
-	topics []string // sorted; nil: the same as last time
+	topics []string // sorted; nil if the subscribed topics are unchanged
 	report report
 }
 
-// Group is the name of the group.
+// Group returns the group id of the request.
 func (r *Request) Group() string { return r.q.Group }
 
 // Joins reports whether the sender wants to become a member.
 func (r *Request) Joins() bool { return r.q.MemberEpoch == epochJoin }
 
-// NewRequest checks all that needs no group, which may take a while: call it without a lock. newID is used for a member that
-// joins with version 0 and without an id.
+// NewRequest validates a ConsumerGroupHeartbeat request as far as is possible without the group's state. Compiling
+// a pattern may be slow, so call NewRequest without holding a lock. newID generates the member id for a version 0
+// request that joins without one.
 func NewRequest(q *wire.ConsumerGroupHeartbeatRequest, version int16, caller Caller, newID func() string) (*Request, *Refusal) {
 	r := &Request{q: q, id: q.MemberID, caller: caller, report: report{given: q.Topics != nil}}
 	if r.id == "" && version == 0 && r.Joins() {
@@ -51,7 +53,8 @@ func NewRequest(q *wire.ConsumerGroupHeartbeatRequest, version int16, caller Cal
 		r.topics = sortedNames(q.SubscribedTopicNames)
 	}
 	for _, t := range q.Topics {
-		if id := kafka.TopicID(t.TopicID); !id.IsZero() { // a client that has lost track of a topic
+		// Ignore a zero topic id, which comes from a client that has lost track of a topic.
+		if id := kafka.TopicID(t.TopicID); !id.IsZero() {
 			r.report.holds = appendNumbers(r.report.holds, id, t.Partitions)
 		}
 	}
@@ -74,7 +77,7 @@ func text(s *string) string {
 
 func blank(s *string) bool { return s != nil && strings.TrimSpace(*s) == "" }
 
-// malformed says what is wrong with the request, if anything.
+// malformed returns the reason why the request is invalid, or "" if the request is valid.
 func (r *Request) malformed() string {
 	q := r.q
 	switch {
@@ -106,7 +109,8 @@ func (r *Request) malformed() string {
 	return ""
 }
 
-// over is the profile after the request: what it leaves out stays as in p.
+// updatedProfile returns the profile p with the fields of the request applied. Fields that the request omits keep
+// their values from p.
 func (r *Request) over(p profile) profile {
 	q := r.q
 	p.Caller = r.caller

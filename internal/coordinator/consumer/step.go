@@ -8,53 +8,59 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Settings are what holds for all groups of one partition of __consumer_offsets.
+// Settings holds the configuration that applies to all groups in one partition of __consumer_offsets.
 type Settings struct {
 	MaxSize   int      // group.consumer.max.size
 	Assignors []string // group.consumer.assignors; the first is the default
-	// Upgrade and Downgrade are group.consumer.migration.policy.
+	// Upgrade and Downgrade are the directions of protocol conversion that group.consumer.migration.policy allows.
 	Upgrade, Downgrade bool
-	EpochFloor         int32 // new epochs are above it, see kafka.LeaderEpoch.FoundingFloor
+	// EpochFloor is a lower bound for new epochs, so that no epoch from before a cluster recovery is reused. See
+	// kafka.LeaderEpoch.FoundingFloor.
+	EpochFloor int32
 }
 
-// Metadata is one version of the cluster's metadata. It does not change.
+// Metadata is an immutable snapshot of the cluster metadata.
 type Metadata interface {
-	// Topic finds a topic by its name. One that does not exist has no partitions.
+	// Topic returns the id and the partition count of the named topic. The count is 0 if the topic does not exist.
 	Topic(name string) (id kafka.TopicID, partitions int)
-	// Name is empty for a topic that does not exist.
+	// Name returns the name of the topic with the given id, or "" if the topic does not exist.
 	Name(id kafka.TopicID) string
 	Names() iter.Seq[string]
-	// Racks has the racks of the replicas of each partition.
+	// Racks returns the racks of each partition's replicas, indexed by partition.
 	Racks(name string) [][]string
 	MayDescribe(who Caller, topic string) bool
 }
 
-// Caller says who sent a request.
+// Caller identifies the client that sent a request.
 type Caller struct {
 	ClientID  string
-	Host      string // as Kafka shows it: "/127.0.0.1"
+	Host      string // the client's address in Kafka's format, such as "/127.0.0.1"
 	Principal kafka.Principal
 }
 
-// Step is one call of a group: what surrounds it, and the records that it leaves.
+// Step carries the inputs of one call to a Group, such as the time, the settings and the metadata, and collects the
+// records that the call writes.
 type Step struct {
 	Settings
-	Now, Wall kafka.Timestamp // for deadlines; for the log
-	// Session and Interval are the group's session timeout and heartbeat interval, in ms.
+	// Now is the monotonic time that deadlines use. Wall is the wall-clock time, which matches the timestamps in
+	// the log.
+	Now, Wall kafka.Timestamp
+	// Session and Interval are the group's session timeout and heartbeat interval, in milliseconds.
 	Session, Interval kafka.Timestamp
 	Metadata          Metadata
-	// Current: Metadata is not older than anything that was loaded, so a topic that it lacks is gone.
+	// Current is true if Metadata is at least as recent as everything that was loaded from the log. Only then is a
+	// topic that Metadata lacks known to be deleted.
 	Current  bool
-	Writable bool       // the log takes records
-	Seq      effect.Seq // the number that Records will have
-	Room     int        // the bytes that Records may still take
-	Spare    int64      // the bytes that the group may still grow by in memory
+	Writable bool       // true if the log accepts records
+	Seq      effect.Seq // the sequence number that the batch of Records will get
+	Room     int        // how many more bytes of records fit into the batch
+	Spare    int64      // how many more bytes of memory the group may use
 
 	Records []effect.Record
-	Crowded bool // something was refused because of Spare
+	Crowded bool // set if something was rejected because FreeMemory was too small
 }
 
-// recordOverhead is what a record takes in a batch besides its key and value, at most.
+// recordOverhead is the maximum number of bytes that a record takes in a batch in addition to its key and value.
 const recordOverhead = 32
 
 func sizeOf(records []effect.Record) (n int) {
@@ -64,20 +70,20 @@ func sizeOf(records []effect.Record) (n int) {
 	return n
 }
 
-// Write adds records to those of the step.
+// Write appends records to s.Records and subtracts their size from s.Room.
 func (s *Step) Write(records ...effect.Record) {
 	s.Records = append(s.Records, records...)
 	s.Room -= sizeOf(records)
 }
 
-// crowds reports whether so much more memory is too much.
+// exceedsMemory reports whether `more` additional bytes would exceed s.FreeMemory, and if so sets s.HitMemoryLimit.
 func (s *Step) crowds(more int64) bool {
 	over := more > 0 && more > s.Spare
 	s.Crowded = s.Crowded || over
 	return over
 }
 
-// Refusal is the error that a client gets.
+// Refusal is the error code and the message that are returned to a client for a rejected request.
 type Refusal struct {
 	Code kafka.ErrorCode
 	Why  string
@@ -89,12 +95,13 @@ func refuse(code kafka.ErrorCode, format string, args ...any) *Refusal {
 	return &Refusal{Code: code, Why: fmt.Sprintf(format, args...)}
 }
 
-// Unwritable refuses a call that would write while the log has no room.
+// Unwritable returns the COORDINATOR_NOT_AVAILABLE refusal for a request that needs to write while the log accepts
+// no records.
 func Unwritable() *Refusal {
 	return refuse(kafka.ErrCoordinatorNotAvailable, "the coordinator cannot write, for lack of disk space or of replicas: try again")
 }
 
-// fault is a rule that a test breaks on purpose.
+// fault identifies a bug that a test injects on purpose, to check that the model test detects the bug.
 type fault uint8
 
 const (

@@ -7,25 +7,29 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// plan is the state of the target assignment, which is not in the log.
+// targetState tracks when a group's target assignment has to be computed. The state is kept only in memory.
 type plan struct {
-	known    bool   // one has been adopted since the group was made or loaded
-	version  uint64 // counts the changes of members and subscriptions
-	outdated bool   // the metadata has changed since the last job began
+	known    bool   // true once a target has been adopted since the group was created or loaded
+	version  uint64 // incremented on every change of members or subscriptions
+	outdated bool   // true if the metadata has changed since the last job began
 	wanted   bool
-	running  bool                // a job is out
-	at       kafka.Timestamp     // when a job that is wanted begins
-	began    kafka.Timestamp     // of the last job
-	rested   kafka.Timestamp     // before this, none does
-	matched  map[string]struct{} // the topics that patterns match
+	running  bool                // true while a job is computing a target assignment
+	at       kafka.Timestamp     // start time of the next job, if wanted is true
+	began    kafka.Timestamp     // start time of the last job
+	rested   kafka.Timestamp     // earliest time at which the next job may start
+	matched  map[string]struct{} // the topics that matched the members' patterns in the last job
 }
 
-// The times between two jobs of a group, in ms. Changes that come meanwhile share the next one.
+// These are the delays between two assignment jobs of a group, in milliseconds. All changes that arrive during a
+// delay are handled by the next job.
 const (
-	jobPause       = 50
-	longestPause   = 5000   // after a slow job, which is followed by a pause of its own length
-	metadataPause  = 200    // after a change of topics or rights
-	patternRefresh = 60_000 // rights also depend on the settings of the broker, whose changes nobody reports
+	jobPause = 50
+	// longestPause caps the delay after a job. A slow job is followed by a delay as long as the job took.
+	longestPause  = 5000
+	metadataPause = 200 // delay before a job after a change of topics or ACLs
+	// patternRefresh is how often patterns are matched again without a known change. Permissions also depend on
+	// broker settings, whose changes are not reported to the group.
+	patternRefresh = 60_000
 )
 
 func (p *plan) want(at kafka.Timestamp) {
@@ -35,7 +39,8 @@ func (p *plan) want(at kafka.Timestamp) {
 	}
 }
 
-// Reconsider tells that topics were created, deleted or given more partitions, or with nil that rights have changed.
+// MetadataChanged schedules a new target assignment if a metadata change may affect the group. `topics` lists the
+// topics that were created, deleted or given more partitions. A nil list means that ACLs have changed.
 func (g *Group) Reconsider(s *Step, topics []string) {
 	subscribed := slices.ContainsFunc(topics, func(t string) bool { return g.topics[t] > 0 })
 	if subscribed || len(g.patterns) > 0 || topics == nil && g.classics > 0 {
@@ -44,7 +49,7 @@ func (g *Group) Reconsider(s *Step, topics []string) {
 	}
 }
 
-// Job is the computation of a target assignment. It shares nothing with its group that may change, so it runs without a lock.
+// Job computes one target assignment. A job shares no mutable state with its group, so it can run without a lock.
 type Job struct {
 	group    *Group
 	version  uint64
@@ -53,29 +58,31 @@ type Job struct {
 	members  []candidate
 }
 
-// HasPatterns reports whether the job matches patterns against all topics, which may take long.
+// HasPatterns reports whether the job has to match regex subscriptions against all topics, which may be slow.
 func (j *Job) HasPatterns() bool { return j.patterns }
 
-// candidate is a member as it was when a job began.
+// memberSnapshot is a copy of a member's state from the time when a job was created.
 type candidate struct {
-	member *member // only to find it again
+	member *member // used only to apply the result; the job must not read the member
 	id     string
 	profile
 	assigned []grant
 	target   []partition
 }
 
-// Result is a target assignment.
+// Result is the target assignment that a Job has computed.
 type Result struct {
 	job     *Job
-	targets [][]partition // in the order of the job's members
+	targets [][]partition // each member's target, in the order of job.members
 	matched map[string]struct{}
 }
 
-// Group is the name of the group that the result is for.
+// Group returns the id of the group that the result belongs to.
 func (r *Result) Group() string { return string(r.job.group.name) }
 
-// startJob waits for current metadata: a coordinator that has not heard of a topic yet would take it away from everybody.
+// startJob returns a new assignment job if one is due, and otherwise nil. The job is postponed until the log is
+// writable and the metadata is current, because a coordinator that does not know a topic yet would revoke the topic
+// from all members.
 func (g *Group) startJob(s *Step) *Job {
 	if len(g.members) == 0 || !g.plan.wanted || g.plan.running || s.Now < g.plan.at {
 		return nil
@@ -93,7 +100,8 @@ func (g *Group) startJob(s *Step) *Job {
 	return job
 }
 
-// chosenAssignor is the one that most members ask for, and of those the first in the settings.
+// chosenAssignor returns the assignor that most members request. On a tie, the assignor that comes first in
+// Settings.Assignors wins.
 func (g *Group) chosenAssignor(s *Step) string {
 	chosen := assignor.NameUniform
 	for i, name := range s.Assignors {
@@ -104,10 +112,11 @@ func (g *Group) chosenAssignor(s *Step) string {
 	return chosen
 }
 
-// Adopt makes a result the target assignment. One that later changes have overtaken is taken too, and the next is due at
-// once: a group whose members keep coming would otherwise never get any.
+// Adopt installs a job's result as the target assignment. The result is installed even if members or subscriptions
+// have changed since the job began, and another job then follows. Otherwise a group whose members keep changing
+// would never get a target.
 func (g *Group) Adopt(s *Step, r *Result) {
-	if r.job.group != g { // of an earlier group of this name
+	if r.job.group != g { // the result belongs to an earlier group with the same id
 		return
 	}
 	took := s.Now - g.plan.began
@@ -144,20 +153,22 @@ func (g *Group) Adopt(s *Step, r *Result) {
 	}
 }
 
-// retarget is a new target of a member.
+// targetChange pairs a member with the member's new target assignment.
 type retarget struct {
 	member *member
 	target []partition
 }
 
-// movesOf lists the members whose target a result changes, and how much more memory they take with it.
+// targetChanges returns the members whose target assignment the result r changes, and the additional bytes of
+// memory that the new targets need.
 func (g *Group) movesOf(r *Result) (moves []retarget, more int64) {
 	for i, c := range r.job.members {
 		m, target := c.member, r.targets[i]
 		if g.members[m.id] != m {
 			continue
 		}
-		if m.askedAt > r.job.version { // it has subscribed to something else since
+		// The member's subscription changed after the job began, so give the member no new partitions.
+		if m.askedAt > r.job.version {
 			kept, _ := split(m.assigned, target)
 			target = partitionsOf(kept)
 		}

@@ -13,21 +13,26 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// assigner has target assignments computed outside the shards' locks, and tells groups when their topics have changed.
+// assigner queues the jobs that compute target assignments outside the shard locks. It also collects changes of
+// topics and ACLs and passes them on to the groups.
 type assigner struct {
 	kick chan struct{}
-	// matching bounds the jobs that match patterns side by side. Those without never wait for them.
+	// matching is a semaphore that limits how many jobs with regex subscriptions run concurrently. Jobs without
+	// patterns never wait for it.
 	matching chan struct{}
 
 	mu struct {
-		sync.Mutex // a leaf
+		sync.Mutex // no other lock is acquired while this one is held
 		jobs       []assignment
-		topics     map[string]struct{} // created, deleted or grown since groups were told
-		rights     bool                // rules or settings have changed since
+		// topics holds the topics that were created, deleted or given more partitions since the groups were last
+		// notified.
+		topics map[string]struct{}
+		rights bool // true if ACLs or broker settings changed since the groups were last notified
 	}
 }
 
-// assignment is a job with the shard that its result goes to. A group has at most one.
+// queuedJob is an assignment job together with the shard that gets the result. A group has at most one job at a
+// time.
 type assignment struct {
 	shard *shard
 	job   *consumer.Job
@@ -43,7 +48,7 @@ func newAssigner() *assigner {
 
 func (a *assigner) poke() { clock.Signal(a.kick) }
 
-// add never waits.
+// add queues assignment jobs of the shard s. It never blocks.
 func (a *assigner) add(s *shard, jobs []*consumer.Job) {
 	if len(jobs) == 0 {
 		return
@@ -56,7 +61,8 @@ func (a *assigner) add(s *shard, jobs []*consumer.Job) {
 	a.poke()
 }
 
-// changed notes what an entry of the metadata means for assignments. New leaders and replicas mean nothing.
+// changed records the parts of a metadata delta that affect target assignments: topics, partition counts, ACLs and
+// broker settings. Changes of leaders and replicas are ignored.
 func (a *assigner) changed(delta meta.Delta, image *meta.Image) {
 	if image.FeatureLevel() < meta.LevelTransactions {
 		return
@@ -65,7 +71,9 @@ func (a *assigner) changed(delta meta.Delta, image *meta.Image) {
 	defer a.mu.Unlock()
 	for _, id := range delta.TopicIDs() {
 		before, after := delta.From().Served().TopicByID(id), image.Served().TopicByID(id)
-		same := before != nil && after != nil && before.Name == after.Name // a snapshot can skip a deletion and its undoing
+		// Compare the names too, because a metadata snapshot can skip over a deletion and an undelete under another
+		// name.
+		same := before != nil && after != nil && before.Name == after.Name
 		if before != nil && !same {
 			a.mu.topics[before.Name] = struct{}{}
 		}
@@ -79,7 +87,7 @@ func (a *assigner) changed(delta meta.Delta, image *meta.Image) {
 	}
 }
 
-// take tells the groups of shards what has changed, and returns the jobs that wait.
+// take notifies the groups in `shards` of the collected metadata changes, and removes and returns the queued jobs.
 func (a *assigner) take(shards []*shard) []assignment {
 	a.mu.Lock()
 	jobs, topics, rights := a.mu.jobs, slices.Sorted(maps.Keys(a.mu.topics)), a.mu.rights
@@ -96,7 +104,7 @@ func (a *assigner) take(shards []*shard) []assignment {
 	return jobs
 }
 
-// assign runs a job and brings the result to its group.
+// assign runs an assignment job and passes the result to the job's group.
 func (c *Coordinator) assign(ctx context.Context, a assignment) {
 	if a.job.HasPatterns() {
 		select {

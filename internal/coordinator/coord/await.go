@@ -7,7 +7,8 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// Wait calls begin with a waiter for one arrival, and returns when that has come or ctx has ended.
+// Wait calls `begin` with a waiter that expects one arrival, and blocks until the waiter is notified or ctx is
+// done.
 func Wait(ctx context.Context, begin func(*purgatory.Waiter)) {
 	arrived := make(chan struct{})
 	w := purgatory.New(1, func() { close(arrived) })
@@ -19,8 +20,8 @@ func Wait(ctx context.Context, begin func(*purgatory.Waiter)) {
 	w.Finish()
 }
 
-// Await makes one call of the coordinator, and waits for its outcome. If ctx ends first, the code is ErrRequestTimedOut, and what
-// the call has asked for may still happen.
+// Await makes one coordinator call and blocks until the outcome is known. If ctx is done first, the outcome's code
+// is ErrRequestTimedOut, and the call may still take effect.
 func Await(ctx context.Context, call func(*purgatory.Waiter) *Ticket) Outcome {
 	var ticket *Ticket
 	Wait(ctx, func(w *purgatory.Waiter) { ticket = call(w) })

@@ -13,25 +13,28 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// ConsumerHeartbeat handles ConsumerGroupHeartbeat: *wire.ConsumerGroupHeartbeatResponse. The machine sees it even when the
-// log has no room, so that sessions go on.
+// ConsumerHeartbeat handles a ConsumerGroupHeartbeat request. The ticket's value is a
+// *wire.ConsumerGroupHeartbeatResponse. The request reaches the state machine even while the log accepts no
+// records, so that sessions are still renewed.
 func (c *Coordinator) ConsumerHeartbeat(w *purgatory.Waiter, r *consumer.Request) *Ticket {
 	return c.shardOf(r.Group()).Call(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
 		return m.Consumers().Heartbeat(now, id, r)
 	})
 }
 
-// NewMemberID draws an id for a member that brings none.
+// NewMemberID generates a random member id for a member that joins without one.
 func (c *Coordinator) NewMemberID() string { return c.freshUUID() }
 
-// DescribeConsumers handles one group of ConsumerGroupDescribe: wire.ConsumerGroupDescribeResponseGroup.
+// DescribeConsumers handles one group of a ConsumerGroupDescribe request. The ticket's value is a
+// wire.ConsumerGroupDescribeResponseGroup.
 func (c *Coordinator) DescribeConsumers(w *purgatory.Waiter, name string) *Ticket {
 	return host.Read(c.shardOf(name), w, func(m *groups) group.Read[wire.ConsumerGroupDescribeResponseGroup] {
 		return m.Consumers().Describe(c.host.Now(), name)
 	})
 }
 
-// surroundings is what a machine asks for its groups of the consumer protocol, under the shard's lock.
+// surroundings gives a group state machine the time, the metadata and the settings that consumer-protocol groups
+// need. The methods are called with the shard's lock held.
 type surroundings struct{ m *groups }
 
 // Moment implements group.Surroundings.

@@ -13,28 +13,33 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// doubtsAtOnce bounds the doubts that one shard adds to a round of questions.
+// maxChecksPerShard limits how many truncation checks one shard contributes to one round of requests to the
+// partition leaders.
 const doubtsAtOnce = 2000
 
-// logs is one image, as package group wants it for the offsets that it checks.
+// logsView implements group.Logs for one metadata image. Package group uses the view to find committed offsets
+// whose log may have been truncated.
 type logs struct {
 	image    *meta.Image
 	settings *config.Broker
-	// cachedByDefault: topics without a durability of their own are in page-cache mode.
+	// cachedByDefault is true if topics without their own durability setting are in page-cache mode.
 	cachedByDefault bool
-	// openLosses are those that no operator has accepted. A replicated partition has no other trace of them.
+	// openLosses lists the loss ledger entries that no operator has accepted yet. For a replicated partition, the
+	// ledger entry is the only evidence of such a loss.
 	openLosses []*meta.Incident
 }
 
-// cuts remembers what was worked out of the newest image.
+// truncationCache caches the logsView and the fingerprint that were computed from the newest metadata image.
 type cuts struct {
 	logs atomic.Pointer[logs]
-	// fingerprint is of these logs. Only the caller of AllDoubts uses the two.
+	// fingerprint is the value of logsView.fingerprint for the view `fingerprinted`. Only the goroutine that calls
+	// AllTruncationChecks uses these two fields.
 	fingerprint   uint64
 	fingerprinted *logs
 }
 
-// logs is nil below the level at which offsets are checked: an older leader could not be asked.
+// logs returns the current view of the partition logs, or nil if committed offsets are not checked for truncation.
+// The check needs the feature level meta.LevelReach, because older leaders cannot answer the request.
 func (c *Coordinator) logs() group.Logs {
 	if l := c.currentLogs(); l != nil {
 		return l
@@ -50,7 +55,7 @@ func (c *Coordinator) currentLogs() *logs {
 	if l := c.cuts.logs.Load(); l != nil && l.image == image && l.settings == settings {
 		return l
 	}
-	defaults, _ := settings.TopicInForce(nil) // the broker reports the doubts
+	defaults, _ := settings.TopicInForce(nil) // invalid settings are reported by the broker, so they are ignored here
 	l := &logs{image: image, settings: settings, cachedByDefault: defaults.Durability == config.DurabilityPageCache}
 	l.openLosses = slices.DeleteFunc(slices.Clone(image.Losses()), func(x *meta.Incident) bool { return !x.IsOpen() })
 	c.cuts.logs.Store(l)
@@ -72,7 +77,8 @@ func (l *logs) Log(id kafka.TopicIDPartition) (group.Log, bool) {
 
 func (l *logs) logOf(t *meta.Topic, p meta.Partition) group.Log {
 	x := group.Log{Epoch: p.LeaderEpoch, IsLed: p.Leader != kafka.NoBroker, IsCopy: t.Mirror != nil, IsUndeleted: t.Restored}
-	if x.IsCopying = t.Mirror.IsCopying(); x.IsCopying { // it copies the same records to the same offsets again
+	// A mirror that is still copying restores lost records at the same offsets, so committed offsets stay valid.
+	if x.IsCopying = t.Mirror.IsCopying(); x.IsCopying {
 		return x
 	}
 	if m := t.Mirror; m != nil && m.Phase == meta.Forced && m.End(p.Index) != kafka.NoOffset {
@@ -94,7 +100,8 @@ func (l *logs) isCached(t *meta.Topic) bool {
 	return l.cachedByDefault
 }
 
-// openLoss is the time of the newest one. An incident that has no room to name all its partitions counts for each.
+// openLoss returns the time of the newest unaccepted loss ledger entry for a partition. An entry that was too large
+// to list all its partitions counts for every partition.
 func (l *logs) openLoss(topic string, index kafka.PartitionIndex) (at kafka.Timestamp, found bool) {
 	names := func(r meta.Range) bool { return r.Topic == topic && r.Partition == index }
 	for _, x := range l.openLosses {
@@ -105,8 +112,9 @@ func (l *logs) openLoss(topic string, index kafka.PartitionIndex) (at kafka.Time
 	return at, found
 }
 
-// fingerprint changes whenever an offset may have come into doubt, or its leader can be asked. It is 0 if none can be in doubt.
-// It is the sum of those of the topics.
+// fingerprint returns a hash of the leader epochs of the partitions that may have been truncated, or 0 if there are
+// none. The hash changes whenever a committed offset may need a new truncation check or a partition gets a leader
+// that can answer one. It is a sum over the topics, so it can be updated incrementally.
 func (l *logs) fingerprint(topics []*meta.Topic) (sum uint64) {
 	const prime = 1099511628211
 	for _, t := range topics {
@@ -121,7 +129,8 @@ func (l *logs) fingerprint(topics []*meta.Topic) (sum uint64) {
 	return sum
 }
 
-// follow brings the fingerprint up to date. It looks only at changed topics, unless something has changed for all.
+// updateFingerprint brings the cached fingerprint up to date with the view l. Only changed topics are examined,
+// unless the default durability or the open losses have changed.
 func (c *cuts) follow(l *logs) {
 	if old := c.fingerprinted; old != nil && old.cachedByDefault == l.cachedByDefault && slices.Equal(old.openLosses, l.openLosses) {
 		c.fingerprint -= old.fingerprint(old.image.TopicsNotIn(l.image))
@@ -132,13 +141,16 @@ func (c *cuts) follow(l *logs) {
 	c.fingerprinted = l
 }
 
-// Doubts are those of a group in some partitions.
+// TruncationChecks returns the truncation checks that the named group's committed offsets need in the given
+// partitions.
 func (c *Coordinator) Doubts(name string, partitions iter.Seq[kafka.TopicIDPartition]) (doubts []group.Doubt) {
 	l := c.currentLogs()
 	if l == nil {
 		return nil
 	}
-	var suspects []kafka.TopicIDPartition // nearly always none, which saves a commit the shard's lock
+	// suspects lists the partitions that may have been truncated. The list is nearly always empty, so that an
+	// offset commit need not take the shard's lock here.
+	var suspects []kafka.TopicIDPartition
 	for id := range partitions {
 		if x, _ := l.Log(id); x.MayBeCut() {
 			suspects = append(suspects, id)
@@ -150,13 +162,15 @@ func (c *Coordinator) Doubts(name string, partitions iter.Seq[kafka.TopicIDParti
 	return doubts
 }
 
-// DoubtsOfGroup is Doubts for all partitions.
+// GroupTruncationChecks returns the truncation checks that the named group's committed offsets need in any
+// partition.
 func (c *Coordinator) DoubtsOfGroup(name string) (doubts []group.Doubt) {
 	c.shardOf(name).Look(func(m *groups) { doubts = m.DoubtsOfGroup(name) })
 	return doubts
 }
 
-// AllDoubts are some of those of all groups here, if they have any. It is for one goroutine.
+// AllTruncationChecks returns a limited batch of the truncation checks that the groups on this broker need. The
+// result is empty only if no check is needed. Only one goroutine may call this method.
 func (c *Coordinator) AllDoubts() (doubts []group.Doubt) {
 	l := c.currentLogs()
 	if l == nil {
@@ -181,7 +195,8 @@ func (c *Coordinator) AllDoubts() (doubts []group.Doubt) {
 	return doubts
 }
 
-// Settle tells the groups what the leaders have answered.
+// ApplyTruncations passes the leaders' replies to truncation checks to the groups, and logs every committed offset
+// that is rewound.
 func (c *Coordinator) Settle(answers []group.Cut) {
 	c.logUncheckedPositions(answers)
 	byGroup := map[string][]group.Cut{}
@@ -201,7 +216,9 @@ func (c *Coordinator) Settle(answers []group.Cut) {
 	}
 }
 
-// logUncheckedPositions says what no coordinator can check. It is no warning: in page-cache mode most elections lose nothing.
+// logUncheckedPositions logs that running consumers may skip records after a truncation, which the coordinator
+// cannot verify. The level is Info rather than Warn, because in page-cache mode most leader elections lose no
+// records.
 func (c *Coordinator) logUncheckedPositions(answers []group.Cut) {
 	if len(answers) == 0 {
 		return
@@ -214,7 +231,8 @@ func (c *Coordinator) logUncheckedPositions(answers []group.Cut) {
 	}
 }
 
-// Beginnings are the partitions of an OffsetFetch in which the group begins at the start of a topic that was made anew.
+// RecreatedPartitions returns the partitions of an OffsetFetch request in which the group starts from the beginning
+// because the topic was deleted and recreated.
 func (c *Coordinator) Beginnings(q wire.OffsetFetchRequestGroup) (ids []kafka.TopicIDPartition) {
 	if len(q.Topics) > 0 && c.currentLogs() != nil {
 		c.shardOf(q.Group).Look(func(m *groups) { ids = m.Beginnings(q) })
@@ -222,7 +240,8 @@ func (c *Coordinator) Beginnings(q wire.OffsetFetchRequestGroup) (ids []kafka.To
 	return ids
 }
 
-// NoteStarts tells a group where the logs of its Beginnings start.
+// NoteLogStarts gives a group the log start offsets of the partitions from RecreatedPartitions, so that records
+// already deleted there are recorded as missed.
 func (c *Coordinator) NoteStarts(name string, ids []kafka.TopicIDPartition, starts map[kafka.TopicIDPartition]kafka.Offset) {
 	c.shardOf(name).Tell(func(m *groups, now kafka.Timestamp) group.Effects { return m.NoteStarts(now, name, ids, starts) })
 }

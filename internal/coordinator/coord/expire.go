@@ -9,7 +9,8 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// expire deletes the offsets that are due, in every partition that is led here.
+// expire deletes the expired committed offsets in every partition of __consumer_offsets that this broker leads.
+// Nothing expires unless the controller confirms the time and the settings first.
 func (c *Coordinator) expire(ctx context.Context) {
 	if len(c.host.Shards()) == 0 {
 		return
@@ -30,11 +31,14 @@ func (c *Coordinator) expire(ctx context.Context) {
 	}
 }
 
-// expire begins a sweep. Until the first one nothing expires, and later ticks delete no more than was due at its time.
+// expire starts a sweep for expired offsets, using the time that the controller has confirmed. No offset expires
+// before the first such call, and later ticks delete only offsets that had expired at the confirmed time.
 func (m *groups) expire(now kafka.Timestamp, confirmed permit.Confirmed) group.Effects {
 	at, err := confirmed.Time()
 	retention := m.c.settings().OffsetsRetention
-	if err != nil || retention == config.Unbounded { // then not even those go that were committed with a retention of their own
+	// With unlimited retention no offset expires, not even an offset that was committed with its own retention
+	// time.
+	if err != nil || retention == config.Unbounded {
 		return group.Effects{}
 	}
 	m.confirmed = at

@@ -10,23 +10,27 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// groups is the machine of one shard, with what the broker has to tell it. The shard's lock guards it.
+// groups wraps the group.Machine of one shard with the broker-side state that the machine needs. The shard's lock
+// guards all fields.
 type groups struct {
 	*group.Machine
 	c     *Coordinator
 	shard *shard
-	// moment is that of the use that is under way.
+	// moment holds the time and the log's writability for the state machine call that is in progress.
 	moment effect.Moment
-	// confirmed is the time that offsets expire by, see expire; 0: none yet, or none since a pause.
+	// confirmed is the controller-confirmed time against which offsets expire; see expire. It is 0 before the first
+	// confirmation, and again after expiry was paused by an unlimited retention.
 	confirmed kafka.Timestamp
-	// touched are the keys that were written since a cleaning began; nil while
-	// there is none.
+	// touched holds the record keys that were written since the current cleaning of the log began. It is nil while
+	// no cleaning runs.
 	touched map[string]struct{}
-	// looked is where the closed segments ended when a cleaning found nothing worth its while.
+	// cleanCheckedEnd is the end offset of the closed segments at the last time that the cleaner found too little
+	// to reclaim.
 	looked  kafka.Offset
-	weight  group.Weight // of the machine, as it is counted in the coordinator
-	crowded int          // calls turned away, as told to the log
-	// checked is the fingerprint of the cuts under which no offset was in doubt, see AllDoubts.
+	weight  group.Weight // the machine's memory use as last added to the coordinator's totals
+	crowded int          // number of calls rejected at the memory limit, as last logged
+	// checkedFingerprint is the truncation fingerprint for which no committed offset of this shard needed a check.
+	// See AllTruncationChecks.
 	checked uint64
 }
 
@@ -51,17 +55,20 @@ func (c *Coordinator) newGroups(s *shard) *groups {
 	return m
 }
 
-// Replay applies a record of the log.
+// Replay applies one record of __consumer_offsets to the state machine during a load.
 func (m *groups) Replay(r effect.Stored) error { return m.ReplayStored(r) }
 
-// At tells the machine the wall clock's time and its limit. Offsets expire by the time that
-// was confirmed last, and by none before.
+// At gives the state machine the wall-clock time and the memory limit before each call. Offsets expire only against
+// the time that the controller last confirmed, and not at all before the first confirmation.
 func (m *groups) At(moment effect.Moment) {
 	m.moment = moment
 	if m.c.settings().OffsetsRetention == config.Unbounded {
-		m.confirmed = 0 // the machine sweeps by itself, too, and some offsets have a retention of their own
+		// Clear the confirmed time to stop all expiry. The machine also starts sweeps by itself, and some offsets
+		// have their own retention time.
+		m.confirmed = 0
 	}
-	m.SetWall(moment.Wall, min(moment.Wall, m.confirmed)) // a clock that was set back counts at once
+	// Using the minimum makes expiry respect a wall clock that was set back immediately.
+	m.SetWall(moment.Wall, min(moment.Wall, m.confirmed))
 	m.limit()
 }
 
@@ -84,9 +91,9 @@ func (m *groups) used(e group.Effects) {
 
 func (m *groups) dropped() { m.count(group.Weight{}) }
 
-// forgetTopics drops the offsets of topics that the metadata does not know although it is
-// current. Until then nobody takes them for those of a topic of the same name, which has
-// another id. Those of a deleted topic stay until it is purged, unless they have no id.
+// forgetTopics deletes the committed offsets of topics that the current metadata does not contain. Until then, the
+// topic id keeps those offsets from being used for a new topic with the same name. The offsets of a deleted topic
+// are kept until the topic is purged, unless they were stored without a topic id.
 func (m *groups) forgetTopics(now kafka.Timestamp) group.Effects {
 	image := m.c.o.Image()
 	m.Shares().TopicsGone(now, func(id kafka.TopicID) bool { return image.TopicByID(id) == nil })

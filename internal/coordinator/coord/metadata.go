@@ -14,18 +14,18 @@ import (
 	"holdfast/internal/security/access"
 )
 
-// metadata is one image, as package consumer wants it.
+// metadata implements groupconsumer.Metadata for one metadata image.
 type metadata struct {
 	image    *meta.Image
 	settings *config.Broker
-	stopped  <-chan struct{} // cuts Names short; the result must then be dropped
+	stopped  <-chan struct{} // Closing stopped ends an iteration over Names early. The caller must then discard the result.
 }
 
 func (c *Coordinator) metadata(stopped <-chan struct{}) metadata {
 	return metadata{image: c.o.Image(), settings: c.settings(), stopped: stopped}
 }
 
-// Topic implements consumer.Metadata.
+// Topic implements groupconsumer.Metadata.
 func (m metadata) Topic(name string) (kafka.TopicID, int) {
 	if t := m.image.Served().TopicByName(name); t != nil {
 		return t.ID, len(t.Partitions)
@@ -33,7 +33,7 @@ func (m metadata) Topic(name string) (kafka.TopicID, int) {
 	return kafka.TopicID{}, 0
 }
 
-// Name implements consumer.Metadata.
+// Name implements groupconsumer.Metadata.
 func (m metadata) Name(id kafka.TopicID) string {
 	if t := m.image.Served().TopicByID(id); t != nil {
 		return t.Name
@@ -41,7 +41,7 @@ func (m metadata) Name(id kafka.TopicID) string {
 	return ""
 }
 
-// Names implements consumer.Metadata.
+// Names implements groupconsumer.Metadata.
 func (m metadata) Names() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for t := range m.image.EachTopic() {
@@ -57,7 +57,7 @@ func (m metadata) Names() iter.Seq[string] {
 	}
 }
 
-// Racks implements consumer.Metadata.
+// Racks implements groupconsumer.Metadata.
 func (m metadata) Racks(name string) [][]string {
 	partitions := m.image.TopicByName(name).Partitions
 	racks := make([][]string, len(partitions))
@@ -71,7 +71,8 @@ func (m metadata) Racks(name string) [][]string {
 	return racks
 }
 
-// MayDescribe implements consumer.Metadata. It says what a Metadata request of that client would show.
+// MayDescribe implements groupconsumer.Metadata. It reports whether a Metadata request from the client `who` would
+// show the topic.
 func (m metadata) MayDescribe(who consumer.Caller, topic string) bool {
 	s := &m.settings.Access
 	if s.Mode != config.SecurityEnforce {
@@ -82,13 +83,14 @@ func (m metadata) MayDescribe(who consumer.Caller, topic string) bool {
 	return meta.Permissions{Image: m.image, SuperUsers: s.SuperUsers, OpenUnruled: s.OpenUnruled}.Allow(q, (*access.Rules).Decide)
 }
 
-// catalog is one image, as package group wants it.
+// catalog implements group.Catalog for one metadata image.
 type catalog struct {
 	image *meta.Image
 	of    *Coordinator
 }
 
-// catalog is nil below the level at which topics come back: an older broker may have to read what is written.
+// catalog returns the current topic catalog, or nil below the feature level that allows undeleting topics. Below
+// that level, an older broker may have to read the records that the groups write.
 func (c *Coordinator) catalog() group.Catalog {
 	if image := c.o.Image(); image.FeatureLevel() >= meta.LevelUndelete {
 		return catalog{image, c}
@@ -108,18 +110,21 @@ func (c catalog) Topic(id kafka.TopicID) group.Standing {
 	return group.Standing{}
 }
 
-// isAwaited reports whether a mirror's groups may have come ahead of their consumers, so that their offsets must not expire.
-// Those of a standby do while its rounds succeed, which renew every offset that the source still has.
+// awaitsConsumers reports whether the topic is a mirror whose group offsets may have been copied before the
+// consumers have migrated, so that the offsets must not expire. Offsets on a standby do expire while its copy
+// rounds succeed, because the rounds renew every offset that the source cluster still has.
 func (c catalog) isAwaited(t *meta.Topic) bool {
 	if !t.Mirror.IsStandby() {
 		return t.Mirror.IsCopying()
 	}
 	l := c.image.Link(t.Mirror.Link)
 	age := c.of.o.Broker.Confirmer().Stamp() - l.RoundAt
-	return l.Listed > 0 || age > roundsFail || c.of.settings().OffsetsRetention < 2*time.Hour // rounds renew them once an hour
+	// A standby's copy rounds renew offsets only once an hour, so a retention below two hours is not safe.
+	return l.Listed > 0 || age > roundsFail || c.of.settings().OffsetsRetention < 2*time.Hour
 }
 
-// roundsFail is the age, in milliseconds, at which the last round of a standby no longer counts.
+// maxRoundAge is the age, in milliseconds, of a standby's last finished copy round above which the rounds count as
+// failing.
 const roundsFail = 10 * 60 * 1000
 
 // ID implements group.Catalog.

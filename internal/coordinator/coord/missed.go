@@ -13,14 +13,16 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// KeepsMissed reports whether gaps may be stored: an older broker may have to load what is written.
+// KeepsMissed reports whether the feature level allows storing gaps, the offset ranges that groups have missed.
+// Below that level, an older broker may have to load the log.
 func (c *Coordinator) KeepsMissed() bool { return c.o.Image().FeatureLevel() >= meta.LevelUnread }
 
-// NoteRemovals handles TellRemovals, with one ticket for each of its coordinators: kafka.ErrorCode.
+// NoteRemovals handles a TellRemovals request, in which a partition leader reports deleted offset ranges. It
+// returns one ticket for each entry of q.Coordinators. Each ticket's value is a kafka.ErrorCode.
 func (c *Coordinator) NoteRemovals(w *purgatory.Waiter, q *wire.TellRemovalsRequest) []*Ticket {
 	removals, tickets := group.NewRemovals(q.Removals), make([]*Ticket, len(q.Coordinators))
 	for i, to := range q.Coordinators {
-		if !c.KeepsMissed() { // the metadata here is behind the leader's
+		if !c.KeepsMissed() { // this broker's metadata is older than the sender's
 			tickets[i] = Refused(w, kafka.ErrCoordinatorLoadInProgress)
 			continue
 		}
@@ -32,14 +34,16 @@ func (c *Coordinator) NoteRemovals(w *purgatory.Waiter, q *wire.TellRemovalsRequ
 	return tickets
 }
 
-// NoteRest stores the gap of an offset that has expired, if its group is still coordinated here.
+// NoteUnread records as missed the unread records after a committed offset that has already expired. It does
+// nothing if this broker does not coordinate the group any more.
 func (c *Coordinator) NoteRest(r group.Rest) {
 	if c.KeepsMissed() {
 		c.shardOf(r.Group).Tell(func(m *groups, now kafka.Timestamp) group.Effects { return m.NoteRest(now, r) })
 	}
 }
 
-// EndExpiry deletes offsets that were due, and stores their gaps.
+// EndExpiry deletes the committed offsets whose retention has ended, and records the unread records after each
+// offset as missed.
 func (c *Coordinator) EndExpiry(rests []group.Rest) {
 	byGroup := map[string][]group.Rest{}
 	for _, r := range rests {
@@ -50,21 +54,23 @@ func (c *Coordinator) EndExpiry(rests []group.Rest) {
 	}
 }
 
-// AcceptMissed drops the gaps that an operator has seen: kafka.ErrorCode.
+// AcceptMissed deletes the group's gaps (missed offset ranges) that an operator has acknowledged. The ticket's
+// value is a kafka.ErrorCode.
 func (c *Coordinator) AcceptMissed(w *purgatory.Waiter, name string, seen []wire.DeleteGroupsRequestAccepted) *Ticket {
 	return c.shardOf(name).CallWrite(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
 		return m.AcceptMissed(now, id, name, seen)
 	})
 }
 
-// DescribeMissed is Describe with the group's gaps.
+// DescribeMissed works like Describe, and also returns the offset ranges that the group has missed.
 func (c *Coordinator) DescribeMissed(w *purgatory.Waiter, version int16, name string) *Ticket {
 	return host.Read(c.shardOf(name), w, func(m *groups) group.Read[wire.DescribeGroupsResponseGroup] {
 		return m.DescribeMissed(version, name)
 	})
 }
 
-// Missed lists what the groups that are coordinated here and loaded have missed, the largest first.
+// Missed returns the number of missed offsets per group and topic, largest first, for the groups that are loaded on
+// this broker.
 func (c *Coordinator) Missed() (all []group.MissedTotal) {
 	for _, s := range c.host.Shards() {
 		s.Look(func(m *groups) { all = m.AppendMissed(all) })
@@ -75,5 +81,5 @@ func (c *Coordinator) Missed() (all []group.MissedTotal) {
 	return all
 }
 
-// MissedCount is how many offsets groups were found to have missed since this broker started.
+// MissedCount returns the total number of offsets that groups were found to have missed since this broker started.
 func (c *Coordinator) MissedCount() int64 { return c.missed.Load() }

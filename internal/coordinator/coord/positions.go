@@ -8,8 +8,9 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// Positions handles FindPositions. The waiter gets one arrival for each group. Call response once, after them or in their place:
-// a group that still waits then has an error.
+// Positions handles a FindPositions request, in which a partition leader asks for the committed offsets of groups.
+// The waiter w gets one arrival per group. Call `response` once, after all arrivals or after a timeout. A group
+// whose result is not ready by then gets REQUEST_TIMED_OUT.
 func (c *Coordinator) Positions(w *purgatory.Waiter, q *wire.FindPositionsRequest) (response func() *wire.FindPositionsResponse) {
 	tickets := make([]*Ticket, len(q.Groups))
 	for i := range q.Groups {
@@ -38,7 +39,8 @@ func (c *Coordinator) Positions(w *purgatory.Waiter, q *wire.FindPositionsReques
 	}
 }
 
-// Committed has the offsets of all groups in one partition of the internal topic, for a backup: []group.Committed.
+// Committed reads the committed offsets of all groups in one partition of __consumer_offsets, for a backup. The
+// ticket's value is a []group.Committed.
 func (c *Coordinator) Committed(w *purgatory.Waiter, index kafka.PartitionIndex) *Ticket {
 	return host.Read(c.host.Shard(index), w, func(m *groups) group.Read[[]group.Committed] { return m.Committed() })
 }

@@ -7,7 +7,8 @@ import (
 	"holdfast/internal/storage/permit"
 )
 
-// recordRemoved leaves a trace of the offsets whose tombstones were appended, one for each group, topic and cause.
+// recordRemoved logs the committed offsets whose tombstones were appended, with one log entry for each group, topic
+// and cause.
 func recordRemoved(log *slog.Logger, removed []group.Removed) {
 	for len(removed) > 0 {
 		of := removed[0].Of

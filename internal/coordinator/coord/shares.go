@@ -21,28 +21,31 @@ func (c *Coordinator) shareSettings(name string) group.ShareSettings {
 		Interval: kafka.Timestamp(g.HeartbeatInterval.Milliseconds()), MaxSize: b.ShareGroups.MaxSize}
 }
 
-// ShareHeartbeat handles a well-formed ShareGroupHeartbeat: *wire.ShareGroupHeartbeatResponse. The machine sees it even when the
-// log has no room, so that sessions go on.
+// ShareHeartbeat handles a validated ShareGroupHeartbeat request. The ticket's value is a
+// *wire.ShareGroupHeartbeatResponse. The request reaches the state machine even while the log accepts no records,
+// so that sessions are still renewed.
 func (c *Coordinator) ShareHeartbeat(w *purgatory.Waiter, who consumer.Caller, q *wire.ShareGroupHeartbeatRequest) *Ticket {
 	return c.shardOf(q.GroupID).Call(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
 		return m.Shares().Heartbeat(now, id, who, q)
 	})
 }
 
-// StoreQueue handles one load or write of StoreQueues: wire.StoreQueuesResponseQueue.
+// StoreSharePartition handles one entry of a StoreQueues request, in which a partition leader loads or writes the
+// state of a share-partition. The ticket's value is a wire.StoreQueuesResponseQueue.
 func (c *Coordinator) StoreQueue(w *purgatory.Waiter, q *wire.StoreQueuesRequestQueue) *Ticket {
 	var random [8]byte
 	if q.Number == 0 {
 		c.o.Rand.Read(random[:])
 	}
-	token := int64(binary.BigEndian.Uint64(random[:])) | 1 // 0 is nobody's
+	token := int64(binary.BigEndian.Uint64(random[:])) | 1 // set the low bit, because the token 0 means "no owner"
 	return c.shardOf(q.Group).CallWrite(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
 		return m.Shares().Store(now, id, q, token)
 	})
 }
 
-// ResetShares sets where share-partitions start: kafka.ErrorCode. The targets' epochs are filled in here. Where a partition
-// does not exist any more the caller has to look again: COORDINATOR_LOAD_IN_PROGRESS.
+// ResetShares sets the start offsets of share-partitions, and fills in the leader epoch of each entry of `to`. The
+// ticket's value is a kafka.ErrorCode. If a partition does not exist any more, the call fails with
+// COORDINATOR_LOAD_IN_PROGRESS so that the caller looks up the partitions again.
 func (c *Coordinator) ResetShares(w *purgatory.Waiter, name string, to []share.Target) *Ticket {
 	withEpochs := func() kafka.ErrorCode {
 		image := c.o.Image()
@@ -60,38 +63,44 @@ func (c *Coordinator) ResetShares(w *purgatory.Waiter, name string, to []share.T
 	}, withEpochs)
 }
 
-// InheritShares stores the subscriptions that a share group has in another cluster: kafka.ErrorCode.
+// InheritShares stores the topic subscriptions that a share group has in another cluster. The ticket's value is a
+// kafka.ErrorCode.
 func (c *Coordinator) InheritShares(w *purgatory.Waiter, name string, topics []string) *Ticket {
 	return c.shardOf(name).CallWrite(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
 		return m.Shares().Inherit(now, id, name, topics)
 	})
 }
 
-// DeleteShares handles DeleteShareGroupOffsets for topics, with their names: kafka.ErrorCode.
+// DeleteShares handles DeleteShareGroupOffsets for `topics`, which maps topic ids to names. The ticket's value is a
+// kafka.ErrorCode.
 func (c *Coordinator) DeleteShares(w *purgatory.Waiter, name string, topics map[kafka.TopicID]string) *Ticket {
 	return c.shardOf(name).CallWrite(w, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
 		return m.Shares().DeleteStates(now, id, name, topics)
 	})
 }
 
-// DescribeShares handles one group of ShareGroupDescribe: wire.ShareGroupDescribeResponseGroup.
+// DescribeShares handles one group of a ShareGroupDescribe request. The ticket's value is a
+// wire.ShareGroupDescribeResponseGroup.
 func (c *Coordinator) DescribeShares(w *purgatory.Waiter, name string) *Ticket {
 	return host.Read(c.shardOf(name), w, func(m *groups) group.Read[wire.ShareGroupDescribeResponseGroup] {
 		return m.Shares().Describe(name)
 	})
 }
 
-// ShareStates has the share-partitions of a group, also those that have not begun: []share.State.
+// ShareStates reads the share-partitions of a group, including those that have no stored state yet. The ticket's
+// value is a []sharegroup.State.
 func (c *Coordinator) ShareStates(w *purgatory.Waiter, name string) *Ticket {
 	return host.Read(c.shardOf(name), w, func(m *groups) group.Read[[]share.State] { return m.Shares().States(name) })
 }
 
-// ShareSubscriptions has the topics that a group reads, whether or not they exist: []string.
+// ShareSubscriptions reads the names of the topics that a share group subscribes to, whether or not the topics
+// exist. The ticket's value is a []string.
 func (c *Coordinator) ShareSubscriptions(w *purgatory.Waiter, name string) *Ticket {
 	return host.Read(c.shardOf(name), w, func(m *groups) group.Read[[]string] { return m.Shares().Subscriptions(name) })
 }
 
-// AllShareStates lists those of the groups that are coordinated here and loaded. They may not be committed yet.
+// AllShareStates returns the stored share-partition states of all groups that are loaded on this broker. The states
+// may include changes that are not committed yet.
 func (c *Coordinator) AllShareStates() (all []share.State) {
 	for _, s := range c.host.Shards() {
 		s.Look(func(m *groups) { all = append(all, m.Shares().AllStates().Value...) })
@@ -99,7 +108,8 @@ func (c *Coordinator) AllShareStates() (all []share.State) {
 	return all
 }
 
-// AllQueues is AllShareStates with those that have not begun. It looks at both at once, or one that begins could be in neither.
+// AllSharePartitions returns the entries of both AllShareStates and UninitializedShares. Both lists of a shard are
+// read under one lock, so that a share-partition that is just being initialized is not missed.
 func (c *Coordinator) AllQueues() (all []share.State) {
 	for _, s := range c.host.Shards() {
 		s.Look(func(m *groups) { all = append(append(all, m.Shares().AllStates().Value...), m.Shares().Unbegun()...) })
@@ -107,7 +117,8 @@ func (c *Coordinator) AllQueues() (all []share.State) {
 	return all
 }
 
-// Unbegun lists the partitions that the share groups here read, and that have no state yet.
+// UninitializedShares returns the partitions that share groups on this broker subscribe to and that have no stored
+// share-partition state yet.
 func (c *Coordinator) Unbegun() (all []share.State) {
 	for _, s := range c.host.Shards() {
 		s.Look(func(m *groups) { all = append(all, m.Shares().Unbegun()...) })
@@ -115,7 +126,8 @@ func (c *Coordinator) Unbegun() (all []share.State) {
 	return all
 }
 
-// DoubtedShares lists the share-partitions whose logs may have been cut since they were stored, without their states.
+// UnverifiedShares returns the share-partitions whose log may have been truncated since their state was stored. The
+// entries only identify the group and the partition.
 func (c *Coordinator) DoubtedShares() (all []share.State) {
 	for _, s := range c.host.Shards() {
 		s.Look(func(m *groups) { all = append(all, m.Shares().Doubted()...) })
@@ -123,7 +135,8 @@ func (c *Coordinator) DoubtedShares() (all []share.State) {
 	return all
 }
 
-// MayBeUnbegun signals that Unbegun or DoubtedShares may have grown.
+// SharesToLoad returns a channel that is signalled when UninitializedShares or UnverifiedShares may have new
+// entries.
 func (c *Coordinator) MayBeUnbegun() <-chan struct{} { return c.unbegun }
 
 func (c *Coordinator) signalUnbegun() { clock.Signal(c.unbegun) }

@@ -5,16 +5,16 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// State is how the groups of one broker are.
+// State describes the health of one broker's group coordinator.
 type State struct {
-	// Unloaded are the partitions of OffsetsTopic that the metadata has this broker lead, and whose
-	// groups get no answer: they are loading, or cannot be loaded.
+	// Unloaded lists the partitions of OffsetsTopic that this broker leads according to the metadata but cannot
+	// serve, because they are loading or have failed to load.
 	Unloaded []kafka.PartitionIndex
-	// Held is the memory that all groups take, and Most its limit.
+	// Held is the memory that all groups on this broker use. Most is the limit above which new groups are rejected.
 	Held, Most group.Weight
 }
 
-// State tells how the groups of this broker, self, are.
+// State returns the health of this group coordinator. `self` is this broker's id.
 func (c *Coordinator) State(self kafka.BrokerID) State {
 	return State{Unloaded: c.host.Unloaded(self), Held: group.Weight{Members: c.members.Load(), Offsets: c.offsets.Load()},
 		Most: forNewGroups(c.o.Memory)}

@@ -11,13 +11,15 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Stepped is a coordinator that one goroutine drives, as the seeded world does. It is not started, and no offset expires.
+// Stepped is a Coordinator without goroutines of its own, which a deterministic simulation drives by calling Step.
+// Start is never called, and no offsets expire.
 type Stepped struct {
 	*Coordinator
-	current []*shard // those that know the metadata to be current
+	current []*shard // the shards that have been told that the metadata is current
 }
 
-// NewStepped uses neither Options.Broker nor Options.Submit.
+// NewStepped returns a coordinator that the caller drives with Step. Options.Broker and Options.Submit are not
+// used.
 func NewStepped(o Options, partitions host.Partitions, settings func() *config.Broker, wall func() kafka.Timestamp) *Stepped {
 	o.Submit = func(context.Context, controller.Command) (controller.Reply, error) {
 		return controller.Reply{}, errors.New("a stepped coordinator cannot wait for the controller; use Unconfirmed")
@@ -25,7 +27,8 @@ func NewStepped(o Options, partitions host.Partitions, settings func() *config.B
 	return &Stepped{Coordinator: newOn(o, partitions, settings, wall)}
 }
 
-// Step does what is due, and returns the assignments that are to be computed. They may run at any later time.
+// Step does the work that is due, and returns the jobs that compute target assignments. The caller may run the jobs
+// at any later time.
 func (c *Stepped) Step(ctx context.Context) (jobs []func()) {
 	c.host.Step()
 	select {
@@ -38,8 +41,9 @@ func (c *Stepped) Step(ctx context.Context) (jobs []func()) {
 	return jobs
 }
 
-// Unconfirmed is nil unless a shard waits to hear that the metadata is current. Call what it returns once the metadata
-// holds everything that is committed now.
+// Unconfirmed returns nil unless the set of active shards has changed, so that a shard may be waiting to learn that
+// the metadata is current. The caller must call the returned function once the local metadata contains everything
+// that was committed at the time of this call.
 func (c *Stepped) Unconfirmed() (confirm func()) {
 	active := slices.DeleteFunc(slices.Clone(c.host.Shards()), func(s *shard) bool { return !s.Active() })
 	if slices.Equal(active, c.current) {

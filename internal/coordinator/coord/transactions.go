@@ -9,18 +9,21 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// Joining is a producer that wants to commit offsets of one group in its transaction.
+// TxnCommit is a TxnOffsetCommit in progress: a producer wants to commit one group's offsets as part of its
+// transaction.
 type Joining struct {
 	c     *Coordinator
 	shard *shard
-	// Partition of the internal topic, which has to be part of the transaction.
+	// Partition is the group's partition of __consumer_offsets, which must be part of the transaction.
 	Partition kafka.TopicIDPartition
-	// Claim needs its Txn from the transaction's coordinator, if Verify is set.
+	// Claim identifies the producer's transaction. If Verify is true, the caller must first get Claim.Txn from the
+	// transaction coordinator.
 	Claim  producer.Claim
 	Verify bool
 }
 
-// BeginTransactional is the first half of a TxnOffsetCommit. It refuses as a call would.
+// BeginTransactional is the first step of a TxnOffsetCommit, before the transaction is verified. It returns
+// NOT_COORDINATOR if this broker cannot serve the group.
 func (c *Coordinator) BeginTransactional(name, transactionalID string, by effect.Producer) (Joining, kafka.ErrorCode) {
 	s := c.shardOf(name)
 	if s == nil {
@@ -33,23 +36,26 @@ func (c *Coordinator) BeginTransactional(name, transactionalID string, by effect
 	return Joining{c: c, shard: s, Partition: s.Partition().ID(), Claim: claim, Verify: verify}, kafka.ErrNone
 }
 
-// Commit is the second half, and like Coordinator.Commit: *wire.OffsetCommitResponse, or group.OldConnection.
-// It refuses with the codes of partition.Transactions.Admit as well.
+// Commit is the second step of a TxnOffsetCommit, and writes the offsets. The ticket's value is a
+// *wire.OffsetCommitResponse or a group.OldConnection. The call can fail with the error codes of Coordinator.Commit
+// and of partition.Transactions.Admit.
 func (j Joining) Commit(w *purgatory.Waiter, r group.TxnCommitRequest) *Ticket {
 	return j.shard.CallInTransaction(w, j.Claim, func(m *groups, now kafka.Timestamp, id group.CallID) group.Effects {
 		return m.CommitInTransaction(now, id, r)
 	}, func() kafka.ErrorCode { return j.c.topicsGone(r.OffsetCommitRequest) })
 }
 
-// Mark is partition.Transactions.End for a partition of the internal topic, whose markers all have to come this way:
-// its groups would not hear of any other. The code is ErrNone when the marker is committed. It is that of End, or that
-// of any call, which the sender may repeat. The caller has the flush round begun.
+// WriteMarker writes a transaction marker to a partition of __consumer_offsets through partition.Transactions.End.
+// All markers for that topic must be written this way, or the groups would not learn of them. The ticket's code is
+// ErrNone once the marker is committed. Otherwise it is an error of End, or a coordinator error after which the
+// sender may retry. The caller must start the flush round.
 func (c *Coordinator) Mark(w *purgatory.Waiter, index kafka.PartitionIndex, m producer.Marker) *Ticket {
 	return c.end(w, index, group.Marker{Producer: m.Producer, Commit: m.Commit},
 		func(t partition.Transactions, w *purgatory.Waiter) partition.Ending { return t.End(m, w) })
 }
 
-// Resolve is to partition.Transactions.Resolve what Mark is to End.
+// Resolve ends an in-doubt transaction in a partition of __consumer_offsets. It works like WriteMarker, but calls
+// partition.Transactions.Resolve.
 func (c *Coordinator) Resolve(w *purgatory.Waiter, index kafka.PartitionIndex, id kafka.ProducerID, first kafka.Offset,
 	commit bool) *Ticket {
 	return c.end(w, index, group.Marker{Producer: id, Commit: commit},
@@ -58,7 +64,8 @@ func (c *Coordinator) Resolve(w *purgatory.Waiter, index kafka.PartitionIndex, i
 		})
 }
 
-// end writes a marker and tells the machine, under one hold of the shard's lock.
+// end writes a transaction marker and passes the marker to the group state machine, without releasing the shard's
+// lock in between.
 func (c *Coordinator) end(w *purgatory.Waiter, index kafka.PartitionIndex, marker group.Marker,
 	write func(partition.Transactions, *purgatory.Waiter) partition.Ending) *Ticket {
 	s := c.host.Shard(index)

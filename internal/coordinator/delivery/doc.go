@@ -1,21 +1,27 @@
-// Package delivery decides what coordinators of transactions and leaders of partitions say to each other, and what an
-// answer means: which marker goes to which broker and when it goes again, and what becomes of a transaction that has been
-// open in a partition for long.
+// Package txnmarker holds the logic of the exchanges between transaction coordinators and partition leaders. It
+// decides which marker is sent to which broker, when a marker is retried, and what happens to a transaction that
+// has been open in a partition for a long time.
 //
-// It is pure. What it is not: it does not decide how a transaction ends (package txn does) or whether a marker is written
-// (package producer does), and it sends nothing (package txncoord does).
+// The package is pure. Package txnsvc calls it and sends the requests. Package txn decides whether a transaction
+// commits, and package producer decides whether a partition writes a marker.
 //
 // # Invariants
 //
-//  1. A marker is done when a leader has answered that it is committed, or when its topic is missing from metadata that was
-//     confirmed as current after the marker came. Until then it is sent again, for as long as its coordinator lasts.
-//  2. A marker is in one request at a time, so an answer of an earlier leader never ends it while a later one has it.
-//     Once a later load of the shard has added markers, those of earlier loads are sent no more.
-//  3. A marker that a leader has kept waiting goes on in other requests than new ones, which it would hold up.
-//  4. A transaction is in doubt only if every coordinator has answered, and none knows it. A leader ends one by itself only
-//     with a result that the producer's epoch or the transaction's number proves, whatever the durability of its topic.
-//  5. An operator ends a transaction against a stored decision only if it is another one: by its number, or, where nobody can
-//     tell, by the operator's word for that one partition.
+//  1. A marker is done when a leader has replied that the marker is committed, or when the marker's topic is
+//     missing from metadata that was confirmed as current after the marker was added. Until then, the marker is
+//     retried for as long as this broker remains its coordinator.
+//  2. A marker is in at most one request at a time, so a reply from an earlier leader never completes a marker that
+//     a later leader is still writing. Once a later load of a shard has added markers, the markers of earlier loads
+//     are not sent again.
+//  3. A marker that has timed out at a leader is retried in separate requests, so that it does not delay new
+//     markers.
+//  4. A transaction is declared in doubt only if every coordinator has replied and none knows the transaction. A
+//     leader ends a transaction by itself only with a result that the producer epoch or the transaction number
+//     proves, whatever the topic's durability setting is.
+//  5. An operator can end a transaction against a stored decision only if the decision is about a different
+//     transaction. The transaction number proves that. Where the number is unknown, the operator must assert it for
+//     that one partition.
 //
-// What one coordinator says of an open transaction is in finding.go; what a leader makes of all their answers, in inquiry.go.
+// finding.go decides what one coordinator replies about an open transaction. inquiry.go decides what a leader does
+// with the replies of all coordinators. outbox.go queues and retries markers.
 package delivery

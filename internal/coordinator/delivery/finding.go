@@ -9,47 +9,54 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Action is what a leader wants of the coordinators. The numbers are on the wire.
+// Action is what a partition leader asks the transaction coordinators to do with an open transaction. The numeric
+// values are part of the wire format.
 type Action int8
 
-// The actions. Abort and Commit are an operator's.
+// These are the actions. Query only asks for the transaction's state, while Abort and Commit come from an operator.
 const (
 	Ask Action = iota
 	Abort
 	Commit
 )
 
-// CoordinatorOnly, as the coordinator epoch of an operator's WriteTxnMarkers, means the transaction that the coordinator has,
-// whichever one of the same producer epoch is open in the partition that the request names.
+// CoordinatorOnly is a special coordinator epoch in an operator's WriteTxnMarkers request. It selects the
+// transaction that the coordinator knows, even if a different transaction with the same producer epoch is open in
+// the named partition.
 const CoordinatorOnly = -2
 
-// PartitionOnly, in the same place, is the operator's word that the partition has another transaction open than the coordinator's.
+// PartitionOnly is a special coordinator epoch in an operator's WriteTxnMarkers request. With it, the operator
+// asserts that the transaction open in the partition is not the one that the coordinator knows.
 const PartitionOnly = -3
 
-// AnotherNumber stands for that word in a Question. No transaction has it.
+// AnotherNumber is the value of Question.Number that carries an operator's PartitionOnly assertion. No real
+// transaction has this number.
 const AnotherNumber = -1
 
-// Question is a transaction as one partition knows it.
+// Question describes a transaction that is open in one partition, and about which the leader asks the coordinators.
 type Question struct {
 	Partition kafka.TopicIDPartition
 	Producer  txn.Producer
-	Number    int64 // 0: the leader has not verified it in this leader epoch
-	InDoubt   bool  // in the partition
+	// Number is the transaction number, or 0 if the leader has not verified the transaction in this leader epoch.
+	Number  int64
+	InDoubt bool // true if the partition has marked the transaction as in doubt
 }
 
-// Finding is what coordinators say of it. The numbers are on the wire.
+// Finding is a coordinator's reply about a transaction that is open in a partition. The numeric values are part of
+// the wire format.
 type Finding int8
 
-// The findings.
+// These are the findings that a coordinator can report.
 const (
-	Unknown   Finding = iota // they have no such transaction, or cannot tell it from another
-	Pending                  // its coordinator will send a marker
-	Doubted                  // it is in doubt at its coordinator
-	Committed                // and no other transaction can be meant
-	Aborted                  // the same
+	// Unknown means that the coordinator has no such transaction, or cannot distinguish it from another one.
+	Unknown   Finding = iota
+	Pending           // the transaction's coordinator will send a marker
+	Doubted           // the transaction is in doubt at its coordinator
+	Committed         // exactly this transaction is known to have committed
+	Aborted           // exactly this transaction is known to have aborted
 )
 
-// Answer is a finding, or the refusal of an action.
+// Answer is a coordinator's reply to a Question: a Finding, or an error if the requested action was rejected.
 type Answer struct {
 	Finding         Finding
 	TransactionalID string
@@ -57,19 +64,21 @@ type Answer struct {
 	Message         string
 }
 
-// Step is what a coordinator does before it answers.
+// Step is the operation that a coordinator must perform on a transaction before it replies to a Question.
 type Step int8
 
-// The steps.
+// These are the steps that Evaluate can return.
 const (
 	NoStep      Step = iota
-	AbortStep        // txn.Machine.Abort
-	ResolveStep      // txn.Machine.Resolve, as the action says
+	AbortStep        // call txn.Machine.Abort
+	ResolveStep      // call txn.Machine.Resolve, to commit or abort as the Action says
 )
 
-// Judge answers a question by what one machine has found under the question's producer.
+// Evaluate returns a coordinator's reply to the question q, and the step that the coordinator must perform first. f
+// is what the coordinator's state machine found for the question's producer id and epoch.
 func Judge(action Action, q Question, f txn.Finding) (Answer, Step) {
-	// Version 1 has many transactions in one epoch: the partition may still be in an earlier one, whose marker it has lost.
+	// In transaction version 1, many transactions share one producer epoch. A partition that has lost a marker may
+	// therefore be asking about an earlier transaction than the coordinator's.
 	same := f.Sole || q.Number == f.Transaction.Number
 	listed := slices.ContainsFunc(f.Partitions, func(p txn.Partition) bool {
 		return p.ID == q.Partition.TopicID && p.Index == q.Partition.Partition
@@ -105,7 +114,8 @@ func Judge(action Action, q Question, f txn.Finding) (Answer, Step) {
 	return answer, NoStep
 }
 
-// contradiction says why an action goes against the stored decision; it is empty if it does not.
+// contradiction returns the reason why the action conflicts with the transaction's stored decision, or "" if there
+// is no conflict.
 func contradiction(action Action, f txn.Finding) string {
 	switch {
 	case f.Decision == txn.Committed && action == Abort:
@@ -116,7 +126,8 @@ func contradiction(action Action, f txn.Finding) string {
 	return ""
 }
 
-// decided answers for a transaction whose result stands. coming says that the partition will get its marker.
+// decided returns the answer for a transaction whose result is final. If `coming` is true, the coordinator will
+// still send the marker to the partition, and the finding stays Pending.
 func (a Answer) decided(f txn.Finding, coming bool) Answer {
 	switch {
 	case coming:
@@ -133,7 +144,7 @@ func (a Answer) refused(why string) Answer {
 	return a
 }
 
-// outstanding names the first few partitions that wait for their markers.
+// outstanding formats up to five partitions that are still waiting for their markers, for an error message.
 func outstanding(partitions []txn.Partition) string {
 	const most = 5
 	if len(partitions) == 0 {

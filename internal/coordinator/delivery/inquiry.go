@@ -7,20 +7,21 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Inquiry gathers what the coordinators of all brokers say to some questions.
+// Inquiry collects the replies of all transaction coordinators to a leader's questions about open transactions.
 type Inquiry struct {
 	action    Action
 	questions []Question
 	answers   []Answer
-	heard     []bool // for each partition of __transaction_state
+	heard     []bool // for each partition of __transaction_state, whether its coordinator has replied
 }
 
-// NewInquiry begins one in a cluster that has so many coordinator partitions.
+// NewInquiry starts an inquiry. `shards` is the number of partitions of __transaction_state.
 func NewInquiry(action Action, questions []Question, shards int) *Inquiry {
 	return &Inquiry{action: action, questions: questions, answers: make([]Answer, len(questions)), heard: make([]bool, shards)}
 }
 
-// Request is for each broker that leads a coordinator partition.
+// Request returns the FindTransactions request to send to every broker that leads a partition of
+// __transaction_state.
 func (in *Inquiry) Request() *wire.FindTransactionsRequest {
 	out := &wire.FindTransactionsRequest{Action: int8(in.action)}
 	for _, q := range in.questions {
@@ -31,7 +32,7 @@ func (in *Inquiry) Request() *wire.FindTransactionsRequest {
 	return out
 }
 
-// QuestionOf reads a question of such a request.
+// QuestionOf converts one entry of a FindTransactions request to a Question.
 func QuestionOf(t *wire.FindTransactionsRequestTransaction) Question {
 	q := Question{Number: t.Number, InDoubt: t.InDoubt}
 	q.Partition = kafka.TopicIDPartition{TopicID: t.TopicID, Partition: kafka.PartitionIndex(t.Partition)}
@@ -39,13 +40,13 @@ func QuestionOf(t *wire.FindTransactionsRequestTransaction) Question {
 	return q
 }
 
-// Wire is the answer as a response has it.
+// Wire converts the answer to an entry of a FindTransactions response.
 func (a Answer) Wire() wire.FindTransactionsResponseResult {
 	return wire.FindTransactionsResponseResult{Finding: int8(a.Finding), TransactionalID: a.TransactionalID,
 		ErrorCode: int16(a.Code), Message: a.Message}
 }
 
-// Hear takes the response of one broker.
+// AddResponse records the FindTransactions response of one broker. A failed or malformed response is ignored.
 func (in *Inquiry) Hear(r *wire.FindTransactionsResponse) {
 	if r.ErrorCode != 0 || len(r.Results) != len(in.questions) {
 		return
@@ -63,8 +64,9 @@ func (in *Inquiry) Hear(r *wire.FindTransactionsResponse) {
 	}
 }
 
-// Answer is what the coordinators say to question i. One that has not answered may know the transaction, so Unknown
-// comes with an error then.
+// Answer returns the coordinators' combined reply to the question with index i. If no coordinator knows the
+// transaction but one has not replied, the answer is COORDINATOR_NOT_AVAILABLE, because that coordinator may know
+// the transaction.
 func (in *Inquiry) Answer(i int) Answer {
 	for shard, heard := range in.heard {
 		if !heard && in.answers[i].Finding == Unknown {
@@ -75,10 +77,11 @@ func (in *Inquiry) Answer(i int) Answer {
 	return in.answers[i]
 }
 
-// Move is what a leader does with a transaction that is open in its partition.
+// Resolution is what a leader does with a transaction that is open in its partition, after asking the coordinators.
 type Move int8
 
-// The moves.
+// A leader can leave the transaction open, mark it as in doubt, or commit or abort it in the leader's own
+// partition.
 const (
 	Leave Move = iota
 	Doubt
@@ -86,10 +89,11 @@ const (
 	AbortHere
 )
 
-// Move is what follows for question i.
+// Resolution returns what the leader should do with the transaction of the question with index i.
 func (in *Inquiry) Move(i int) Move {
 	answer := in.Answer(i)
-	open := answer.Finding == Unknown || in.questions[i].InDoubt // to an operator's decision
+	// open is true if an operator's commit or abort may end the transaction directly in this partition.
+	open := answer.Finding == Unknown || in.questions[i].InDoubt
 	switch {
 	case answer.Code != kafka.ErrNone:
 		return Leave

@@ -10,48 +10,54 @@ import (
 )
 
 const (
-	// markersMax is how many markers one request holds.
+	// markersMax is the maximum number of markers in one request.
 	markersMax = 1000
-	// requestsMax is how many requests are under way on one route. What comes meanwhile shares the next one.
+	// requestsMax is the maximum number of in-flight requests per Route. Markers that arrive while the limit is
+	// reached are batched into the next request.
 	requestsMax = 4
-	// After a refusal a marker rests, twice as long each time, in milliseconds.
+	// backoffMin and backoffMax bound the delay, in milliseconds, before a rejected marker is retried. The delay
+	// doubles with each rejection.
 	restMin, restMax = 5, 250
 )
 
-// Marker is the end of one transaction in one partition.
+// Marker is a commit or abort marker that has to be written for one transaction in one partition.
 type Marker struct {
-	// Shard is the partition of __transaction_state whose leader in CoordinatorEpoch waits for it, in that Load only.
+	// Shard is the partition of __transaction_state that decided the transaction. Only the coordinator instance
+	// identified by CoordinatorEpoch and Load waits for this marker.
 	Shard            kafka.PartitionIndex
 	CoordinatorEpoch kafka.LeaderEpoch
 	Load             uint64
 	TransactionalID  string
 	Transaction      txn.Transaction
 	Partition        txn.Partition
-	Epoch            kafka.ProducerEpoch // of the marker's batch
+	Epoch            kafka.ProducerEpoch // the producer epoch to write in the marker's batch
 	Commit           bool
 }
 
-// Leader is who leads a partition, kafka.NoBroker if nobody does.
+// Leader identifies the leader of a partition. Broker is kafka.NoBroker if the partition has no leader.
 type Leader struct {
 	Broker kafka.BrokerID
 	Epoch  kafka.LeaderEpoch
 }
 
-// View is what a broker knows of the cluster. Its leader epochs never go down.
+// View is a broker's view of the cluster metadata. The leader epochs in successive views never decrease.
 type View interface {
-	// Leader is false for a partition that the metadata does not have.
+	// Leader returns the leader of a partition, and false if the metadata does not contain the partition.
 	Leader(kafka.TopicIDPartition) (Leader, bool)
-	// Coordinates reports whether this broker still leads the shard in that epoch.
+	// Coordinates reports whether this broker still leads the given partition of __transaction_state in the given
+	// leader epoch.
 	Coordinates(shard kafka.PartitionIndex, epoch kafka.LeaderEpoch) bool
 }
 
-// Route is a way to a broker. A connection answers in order, so overdue markers have their own.
+// Route selects a connection to a broker. Responses on a connection arrive in order, so overdue markers use a
+// separate connection and do not delay new markers.
 type Route struct {
 	Broker  kafka.BrokerID
 	Overdue bool
 }
 
-// Request is to be sent, and then to be handed to Answered, whatever becomes of it.
+// Request is a WriteMarkers request that the caller must send. The caller must then pass the request to
+// Outbox.Answered, even if sending has failed.
 type Request struct {
 	Route
 	Body    wire.WriteMarkersRequest
@@ -59,32 +65,35 @@ type Request struct {
 	sent    kafka.Timestamp
 }
 
-// Confirmation asks for metadata that is current from now on. It is handed to Confirmed.
+// Confirmation asks the caller to bring the local metadata up to date, to find out whether the missing topics of
+// some markers are really deleted. The caller must then pass the Confirmation to Outbox.Confirmed.
 type Confirmation struct{ entries []*entry }
 
 type entry struct {
 	Marker
-	refusal kafka.ErrorCode // the last one
+	refusal kafka.ErrorCode // the error of the last attempt to send the marker
 	overdue bool
-	rest    kafka.Timestamp // how long the last one was
-	until   kafka.Timestamp // of a resting one
+	rest    kafka.Timestamp // the last retry delay, in milliseconds
+	until   kafka.Timestamp // when a marker that is backing off is sent again
 }
 
-// Outbox has the markers that the coordinators of one broker wait for. Their machines bound how many there are. The zero
-// Outbox is empty.
+// Outbox holds the unfinished markers of all transaction coordinators on one broker. The memory limits of the
+// coordinators' state machines bound the number of markers. The zero value is an empty outbox.
 type Outbox struct {
 	all   map[Marker]*entry
-	loads map[kafka.PartitionIndex]uint64 // the newest of each shard that has added a marker
-	// An entry is due, resting, missing, or in a Request or a Confirmation.
+	loads map[kafka.PartitionIndex]uint64 // for each shard, the newest load that has added a marker
+	// Every entry is in exactly one place: in due, backingOff or missing, or in an in-flight Request or
+	// Confirmation.
 	due        []*entry
 	resting    byTime
-	missing    []*entry // their partitions are not in the metadata
+	missing    []*entry // markers whose partitions are not in the local metadata
 	confirming bool
 	underWay   map[Route]int
 }
 
-// Add takes the markers of a decision that is committed. Those that it has already count once. From now on, no marker of
-// an earlier load of the shard is sent: this load completes transactions without waiting for them.
+// Add queues one marker per partition for a transaction whose decision is committed. Markers that are already
+// queued are ignored. After the call, no marker from an earlier load of the shard is sent, because the new load
+// completes transactions without waiting for those markers.
 func (o *Outbox) Add(shard kafka.PartitionIndex, m txn.Marker) {
 	if o.all == nil {
 		o.all, o.underWay = make(map[Marker]*entry), make(map[Route]int)
@@ -102,8 +111,8 @@ func (o *Outbox) Add(shard kafka.PartitionIndex, m txn.Marker) {
 	}
 }
 
-// Take returns what is to be sent now: all markers for one broker in one request. confirm is nil unless a partition is
-// missing from the metadata.
+// Take returns the requests to send now, with the markers for each broker batched together. `confirm` is nil unless
+// the partition of some marker is missing from the metadata.
 func (o *Outbox) Take(now kafka.Timestamp, view View) (requests []*Request, confirm *Confirmation) {
 	for len(o.resting) > 0 && o.resting[0].until <= now {
 		o.due = append(o.due, heap.Pop(&o.resting).(*entry))
@@ -114,7 +123,8 @@ func (o *Outbox) Take(now kafka.Timestamp, view View) (requests []*Request, conf
 		leader, known := view.Leader(e.place())
 		switch {
 		case !view.Coordinates(e.Shard, e.CoordinatorEpoch), e.Load < o.loads[e.Shard]:
-			delete(o.all, e.Marker) // the next coordinator finds the decision in the log
+			// Drop the marker. The next coordinator finds the decision in the log and sends the marker itself.
+			delete(o.all, e.Marker)
 		case !known:
 			e.refusal = kafka.ErrUnknownTopicID
 			o.missing = append(o.missing, e)
@@ -138,7 +148,8 @@ func (m *Marker) place() kafka.TopicIDPartition {
 	return kafka.TopicIDPartition{TopicID: m.Partition.ID, Partition: m.Partition.Index}
 }
 
-// pack puts a marker into the request for its leader, or leaves it due while the route is busy.
+// pack adds the marker e to a request for the partition's leader. If that needs a new request and the route is at
+// its in-flight limit, the marker stays due.
 func (o *Outbox) pack(requests []*Request, e *entry, leader Leader) []*Request {
 	route := Route{Broker: leader.Broker, Overdue: e.overdue}
 	var r *Request
@@ -164,7 +175,8 @@ func (o *Outbox) pack(requests []*Request, e *entry, leader Leader) []*Request {
 	return requests
 }
 
-// Answered takes the answer to a request, nil if there was none, and returns the markers that are done.
+// Answered processes the response to the request r, and returns the markers that are now committed. `answer` is nil
+// if no response arrived. The other markers are queued for a retry.
 func (o *Outbox) Answered(now kafka.Timestamp, r *Request, answer *wire.WriteMarkersResponse) (done []Marker) {
 	if o.underWay[r.Route]--; o.underWay[r.Route] == 0 {
 		delete(o.underWay, r.Route)
@@ -178,7 +190,8 @@ func (o *Outbox) Answered(now kafka.Timestamp, r *Request, answer *wire.WriteMar
 		case code == kafka.ErrNone:
 			delete(o.all, e.Marker)
 			done = append(done, e.Marker)
-		// The leader has waited, and answers as soon as the marker is committed. One that has not waited must not be asked without a pause.
+		// The leader timed out waiting for the commit, so retry at once: the leader replies as soon as the marker
+		// is committed. If a retry timed out almost immediately, back off instead, to avoid a busy loop.
 		case code == kafka.ErrRequestTimedOut && (!e.overdue || now-r.sent >= restMin):
 			e.refusal, e.overdue = code, true
 			o.due = append(o.due, e)
@@ -189,8 +202,8 @@ func (o *Outbox) Answered(now kafka.Timestamp, r *Request, answer *wire.WriteMar
 	return done
 }
 
-// Confirmed takes the metadata that a confirmation has led to, nil if it failed, and returns the markers that are done
-// because their topics are gone.
+// Confirmed completes the confirmation c. `current` is the up-to-date metadata, or nil if the update failed.
+// Confirmed returns the markers that are done because their topics do not exist any more.
 func (o *Outbox) Confirmed(now kafka.Timestamp, c *Confirmation, current View) (done []Marker) {
 	o.confirming = false
 	for _, e := range c.entries {
@@ -213,7 +226,8 @@ func (o *Outbox) refused(now kafka.Timestamp, e *entry, code kafka.ErrorCode) {
 	heap.Push(&o.resting, e)
 }
 
-// Next is when Take has something to do, unless an answer or a marker comes before.
+// Next returns the time of the earliest marker retry, and false if no marker is backing off. A response or a new
+// marker can give Take work before then.
 func (o *Outbox) Next() (kafka.Timestamp, bool) {
 	if len(o.resting) == 0 {
 		return 0, false
@@ -221,7 +235,8 @@ func (o *Outbox) Next() (kafka.Timestamp, bool) {
 	return o.resting[0].until, true
 }
 
-// Outstanding yields every marker that is not done, in no order, with the last refusal that it met, or ErrNone.
+// Outstanding iterates, in no particular order, over all unfinished markers. Each marker comes with the error of
+// its last attempt, or ErrNone.
 func (o *Outbox) Outstanding() iter.Seq2[Marker, kafka.ErrorCode] {
 	return func(yield func(Marker, kafka.ErrorCode) bool) {
 		for m, e := range o.all {
@@ -232,7 +247,7 @@ func (o *Outbox) Outstanding() iter.Seq2[Marker, kafka.ErrorCode] {
 	}
 }
 
-// byTime is a heap of resting markers.
+// retryHeap is a heap of the markers that are backing off, with the earliest retry first.
 type byTime []*entry
 
 func (h byTime) Len() int           { return len(h) }

@@ -1,20 +1,21 @@
-// Package effect has the words that a coordinator's state machine and its host share. A machine is pure: requests and
-// the time go in, and Effects come out, which the host executes.
+// Package effect defines the types that the coordinators' state machines share with their host, package
+// coordruntime. A state machine is pure: requests and the time go in, and Effects come out, which the host
+// executes.
 //
-// A machine changes its state at once and returns the records that say so. Whatever leaves it, a reply or an action,
-// names the records that it rests on, and leaves when they are committed. So nobody sees a fact that a crash could take
-// back, and there is nothing to tell a machine when its records commit. There is no roll-back either: a machine whose
-// append failed is dropped, and a new one is loaded from the log.
+// A state machine changes its state immediately and returns the records that describe the change. Every reply and
+// action names the records that it depends on, and the host releases it once those records are committed. So no
+// client sees a fact that a crash could undo, and the machine needs no notification of commits. There is no
+// rollback either: if an append fails, the host drops the machine and loads a new one from the log.
 package effect
 
 import "holdfast/internal/protocol/kafka"
 
-// CallID names one request that waits for its reply. The host chooses it; it is
-// unique among the calls that a machine owes a reply.
+// CallID identifies one request that is waiting for its reply. The host chooses the id, which is unique among a
+// state machine's unanswered calls.
 type CallID uint64
 
-// Seq numbers the effects that carry records, from 1, in the order in which their
-// records must be appended. 0 is "nothing to wait for".
+// Seq is the sequence number of an Effects value that carries records. The numbers start at 1 and give the order in
+// which the records must be appended. In an After field, 0 means that there is nothing to wait for.
 type Seq uint64
 
 // Record is one record of an internal topic. A nil Value is a tombstone.
@@ -22,92 +23,99 @@ type Record struct {
 	Key, Value []byte
 }
 
-// Reply is the answer to one call. Every call gets exactly one, perhaps out of a
-// later call or a tick.
+// Reply is a state machine's response to one call. Every call gets exactly one reply, which may be returned by a
+// later call or by a tick.
 type Reply struct {
 	Call CallID
-	// After is the effects number whose records must be committed before the
-	// reply is sent; 0 means at once.
+	// After is the sequence number of the records that must be committed before the reply is sent. With 0, the
+	// reply is sent immediately.
 	After    Seq
 	Response any
 }
 
-// Action is something other than a reply that a machine wants done, such as sending a marker.
+// Action is work other than a reply that a state machine asks its host to do, such as sending a transaction marker.
 type Action[A any] struct {
-	// After is the effects number whose records must be committed first; 0 means as soon as
-	// the records that came with the action are appended.
+	// After is the sequence number of the records that must be committed before the action runs. With 0, the action
+	// runs as soon as the records of the same Effects are appended.
 	After Seq
 	Value A
 }
 
-// Effects is what the host has to do after a call: append Records as one batch (all or nothing, stamped
-// with the wall clock's time), then release each reply and action when its After is committed.
+// Effects is the work that the host must do after a call to a state machine. The host appends Records atomically as
+// one batch, stamped with the wall-clock time. It then releases each reply and action once the records named by its
+// After field are committed.
 type Effects[A any] struct {
-	Seq     Seq // number of Records; 0 when there are none
+	Seq     Seq // the sequence number of Records, or 0 if there are no records
 	Records []Record
-	// Reserve lets Records use the disk reserve: they end a transaction, which would otherwise hold back retention.
+	// Reserve allows Records to use the reserved disk space when the disk is full. It is meant for records that end
+	// a transaction, because an open transaction holds back retention.
 	Reserve bool
-	// Transaction is whose open transaction Records belong to; nil: they count at once.
+	// Transaction is the producer whose open transaction Records belong to. It is nil for non-transactional
+	// records, which take effect immediately.
 	Transaction *Producer
 	Replies     []Reply
 	Actions     []Action[A]
 }
 
-// Producer is a transactional producer.
+// Producer identifies a transactional producer by producer id and epoch.
 type Producer struct {
 	ID    kafka.ProducerID
 	Epoch kafka.ProducerEpoch
 }
 
-// Read is a reply that could be computed at once; it may be sent when the
-// records numbered After are committed.
+// Read is the result of a read-only call to a state machine. Value may be sent to the client once the records with
+// the sequence number After are committed.
 type Read[T any] struct {
 	After Seq
 	Value T
 }
 
-// Stored is a record as a replay finds it in the log.
+// Stored is a record that was read from the log of an internal topic, together with its offset and batch
+// information.
 type Stored struct {
 	Record
 	Kind        Kind
 	Offset      kafka.Offset
 	Timestamp   kafka.Timestamp
-	LeaderEpoch kafka.LeaderEpoch // in which it was appended
-	Producer    Producer          // unless Kind is Plain or Gap
+	LeaderEpoch kafka.LeaderEpoch // the leader epoch in which the record was appended
+	Producer    Producer          // set only for transactional records and markers
 }
 
-// Kind is what a stored record has to do with transactions.
+// Kind distinguishes plain records, transactional records, transaction markers and gaps in the log.
 type Kind uint8
 
-// The kinds. Markers and gaps have neither key nor value.
+// These are the kinds of stored records. Markers and gaps have neither a key nor a value.
 const (
 	Plain Kind = iota
 	Transactional
 	CommitMarker
 	AbortMarker
-	Gap // stands for records that an operator has given up
+	Gap // a placeholder for records that an operator has recorded as lost
 )
 
-// Moment is what the host knows of the world when it uses a machine.
+// Moment holds the time, the log's writability and the metadata's freshness. The host passes a Moment to a state
+// machine before each call.
 type Moment struct {
-	// Now is the time that deadlines count by. It passes evenly and never goes back.
+	// Now is the monotonic time that deadlines are measured in.
 	Now kafka.Timestamp
-	// Wall is the time that records are dated by.
+	// Wall is the wall-clock time that is used for record timestamps.
 	Wall kafka.Timestamp
-	// Doubted is how much of Wall does not count for the age of anything yet.
+	// UntrustedTime is how far Wall is ahead of the time that can be trusted for expiry. Subtract it from Wall
+	// before computing an age.
 	Doubted kafka.Timestamp
 	Room    Room
-	// Current: the metadata here is not older than anything that was loaded. Before that, a topic
-	// that it does not know may be one that it has not heard of.
+	// Current is true if the local metadata is at least as recent as everything that was loaded from the log. Until
+	// then, a topic that the metadata lacks may be new rather than deleted.
 	Current bool
 }
 
-// Room is which appends the log takes. One that it refuses costs the machine.
+// Room says which appends the log currently accepts. A state machine must respect it, because the host drops the
+// machine if an append is rejected.
 type Room uint8
 
-// The amounts of room, from the most to the least.
+// These are the levels of Room, ordered from the most to the least permissive.
 const (
 	HasRoom     Room = iota
-	ReserveOnly      // the disk is full, but for Effects.Reserve
-	NoRoom           // too few replicas are in sync, or the reserve is used up as well
+	ReserveOnly      // the disk is full, and only records with Effects.Reserve are accepted
+	NoRoom           // the ISR is too small, or the reserved disk space is used up too
 )

@@ -8,11 +8,13 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// amended are the offsets that the machine has changed by itself, and that the log does not have so yet. They count at once, also
-// on a full disk. A machine that is lost before they are written comes to the same changes again.
+// amended tracks the committed offsets that the coordinator has changed by itself and has not written to the log
+// yet. The changes take effect immediately, even on a full disk. If the state machine is lost before the write, the
+// next machine makes the same changes again.
 type amended struct {
 	due map[offsetKey]struct{}
-	// postponed wait for a marker, because a record would end the pending offsets of their key.
+	// postponed holds the keys whose write waits for a transaction marker, because a new record would supersede the
+	// key's pending transactional offsets.
 	postponed map[offsetKey]struct{}
 }
 
@@ -25,7 +27,8 @@ func (a *amended) postpone(k offsetKey) {
 	a.postponed[k] = struct{}{}
 }
 
-// retry takes a marker of a key.
+// retry is called when a transaction marker arrives for the key k. If the key's write was postponed, the write
+// becomes due again.
 func (a *amended) retry(k offsetKey) {
 	if _, waits := a.postponed[k]; waits {
 		delete(a.postponed, k)
@@ -33,19 +36,20 @@ func (a *amended) retry(k offsetKey) {
 	}
 }
 
-// forget takes a newer record of a key.
+// forget cancels the outstanding write for the key k, because a newer record of that key has been written.
 func (a *amended) forget(k offsetKey) {
 	delete(a.due, k)
 	delete(a.postponed, k)
 }
 
-// amend replaces an offset. saveAmended writes it.
+// amend replaces a committed offset in memory. saveAmended later writes the change to the log.
 func (o *operation) amend(g *group, tp kafka.TopicPartition, c committed) {
 	g.keep(tp, c)
 	o.amended.due[offsetKey{g.name, tp}] = struct{}{}
 }
 
-// saveAmended writes as far as the batch and the log have room. Tick does the rest.
+// saveAmended writes the offsets that amend has changed, as far as the batch and the log have room. Tick writes the
+// remaining ones.
 func (o *operation) saveAmended() {
 	if len(o.amended.due) == 0 || o.noRoom() {
 		return

@@ -11,28 +11,28 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Surroundings is what groups of the consumer protocol have to know about the broker and the cluster. For classic groups
-// only the moment is asked for.
+// Surroundings gives consumer-protocol groups the information that they need about the broker and the cluster.
+// Classic groups use only the Moment method.
 type Surroundings interface {
-	// Moment is that of the call that is under way.
+	// Moment returns the time and the log's writability for the call that is in progress.
 	Moment() effect.Moment
 	Metadata() consumer.Metadata
-	// Timing is the session timeout and the heartbeat interval of a group.
+	// Timing returns the session timeout and the heartbeat interval of a group.
 	Timing(group string) (session, interval time.Duration)
 }
 
-// Consumers is the part of a machine for groups of the consumer protocol (KIP-848). Package consumer decides about their
-// members. Their offsets, their expiry and their deletion are those of any group.
+// Consumers is the part of a Machine that handles groups of the consumer protocol (KIP-848). Package groupconsumer
+// manages their members. Offsets, expiry and deletion work as for classic groups.
 type Consumers struct {
 	m      *Machine
 	replay consumer.Replay
 	jobs   []*consumer.Job
 }
 
-// Consumers returns that part of the machine.
+// Consumers returns the part of the machine that handles groups of the consumer protocol.
 func (m *Machine) Consumers() *Consumers { return &m.consumers }
 
-// step begins a call of package consumer.
+// step builds the input for one call into package groupconsumer for the named group.
 func (c *Consumers) step(name string, now kafka.Timestamp) *consumer.Step {
 	m := c.m
 	s := &consumer.Step{Settings: m.settings.Consumer, Now: now, Seq: m.seq + 1, Spare: m.limitFor(name).Members - m.weight.Members}
@@ -46,7 +46,7 @@ func (c *Consumers) step(name string, now kafka.Timestamp) *consumer.Step {
 	return s
 }
 
-// delegation is one call of package consumer within an operation.
+// consumerCall is one call into package groupconsumer for one group, made as part of an operation.
 type delegation struct {
 	o    *operation
 	g    *group
@@ -59,7 +59,8 @@ func (o *operation) delegate(g *group) delegation {
 	return delegation{o, g, s}
 }
 
-// end takes over the records of the step, and brings in line what the machine keeps of every group.
+// end adds the records that package groupconsumer has produced to the operation. It also updates the group's memory
+// use, phase and timer, which the machine keeps for groups of every protocol.
 func (d delegation) end() {
 	o, g := d.o, d.g
 	for _, r := range d.step.Records {
@@ -81,7 +82,8 @@ func (d delegation) end() {
 	o.timers.cancel(&g.deadline)
 }
 
-// Heartbeat handles ConsumerGroupHeartbeat. It makes the group if there is none, and converts a classic one.
+// Heartbeat handles a ConsumerGroupHeartbeat request. It creates the group if necessary, and upgrades a classic
+// group to the consumer protocol.
 func (c *Consumers) Heartbeat(now kafka.Timestamp, call CallID, r *consumer.Request) Effects {
 	o := c.m.begin(now)
 	if o.shares.owns(r.Group()) {
@@ -96,7 +98,8 @@ func (c *Consumers) Heartbeat(now kafka.Timestamp, call CallID, r *consumer.Requ
 	if no != nil {
 		o.reply(call, RefusedHeartbeat(no))
 		e := o.finish()
-		if no.Code == kafka.ErrCoordinatorNotAvailable { // it rests on no record, and the log may be stalled
+		// Send this error at once. It depends on no record, and the log may be stalled.
+		if no.Code == kafka.ErrCoordinatorNotAvailable {
 			e.Replies[0].After = 0
 		}
 		return e
@@ -109,7 +112,7 @@ func (c *Consumers) Heartbeat(now kafka.Timestamp, call CallID, r *consumer.Requ
 	return e
 }
 
-// RefusedHeartbeat is the reply that tells a refusal.
+// RefusedHeartbeat returns the ConsumerGroupHeartbeat error response for the refusal `no`.
 func RefusedHeartbeat(no *consumer.Refusal) *wire.ConsumerGroupHeartbeatResponse {
 	return &wire.ConsumerGroupHeartbeatResponse{ErrorCode: int16(no.Code), ErrorMessage: &no.Why}
 }
@@ -119,7 +122,7 @@ func (d delegation) heartbeat(r *consumer.Request) (*wire.ConsumerGroupHeartbeat
 		defer d.end()
 		return d.g.consumer.Heartbeat(d.step, r)
 	}
-	// The group is converted aside, and stays as it is unless the member gets in.
+	// Upgrade a copy of the group. The classic group is replaced only if the new member joins successfully.
 	converted, no := d.upgraded(r)
 	if no != nil {
 		return nil, 0, no
@@ -138,7 +141,7 @@ func (d delegation) heartbeat(r *consumer.Request) (*wire.ConsumerGroupHeartbeat
 	return response, after, nil
 }
 
-// tick is called when the deadline of the group has come.
+// tick runs when the group's timer fires. It removes timed-out members and queues an assignment job if one is due.
 func (d delegation) tick() {
 	if job := d.g.consumer.Tick(d.step); job != nil {
 		d.o.consumers.jobs = append(d.o.consumers.jobs, job)
@@ -146,15 +149,15 @@ func (d delegation) tick() {
 	d.end()
 }
 
-// TakeJobs returns the target assignments that are to be computed. The host runs each job without its lock, and brings
-// the result to Adopt.
+// TakeJobs removes and returns the queued jobs that compute target assignments. The caller runs each job without
+// holding the shard's lock, and passes the result to Adopt.
 func (c *Consumers) TakeJobs() []*consumer.Job {
 	jobs := c.jobs
 	c.jobs = nil
 	return jobs
 }
 
-// Adopt takes the result of a job.
+// Adopt installs the target assignment that a job has computed.
 func (c *Consumers) Adopt(now kafka.Timestamp, result *consumer.Result) Effects {
 	o := c.m.begin(now)
 	if g := o.groups[result.Group()]; g != nil && g.consumer != nil {
@@ -167,7 +170,8 @@ func (c *Consumers) Adopt(now kafka.Timestamp, result *consumer.Result) Effects 
 	return o.finish()
 }
 
-// Reconsider tells that topics were created, deleted or given more partitions, or with nil that rights have changed.
+// MetadataChanged notifies all consumer-protocol groups of a metadata change. `topics` lists the topics that were
+// created, deleted or given more partitions. A nil list means that ACLs have changed.
 func (c *Consumers) Reconsider(now kafka.Timestamp, topics []string) Effects {
 	o := c.m.begin(now)
 	var names []string
@@ -185,7 +189,7 @@ func (c *Consumers) Reconsider(now kafka.Timestamp, topics []string) Effects {
 	return o.finish()
 }
 
-// Describe handles one group of ConsumerGroupDescribe.
+// Describe handles one group of a ConsumerGroupDescribe request.
 func (c *Consumers) Describe(now kafka.Timestamp, name string) Read[wire.ConsumerGroupDescribeResponseGroup] {
 	answer := wire.ConsumerGroupDescribeResponseGroup{Group: name, ErrorCode: int16(kafka.ErrGroupIDNotFound)}
 	switch g := c.m.groups[name]; {
@@ -201,7 +205,7 @@ func (c *Consumers) Describe(now kafka.Timestamp, name string) Read[wire.Consume
 
 func notConsumer(name string) string { return fmt.Sprintf("Group %s is not a consumer group.", name) }
 
-// apply replays a record that package consumer takes.
+// apply replays one record of a consumer-protocol group.
 func (c *Consumers) apply(record Record, written kafka.Timestamp) error {
 	known, err := c.replay.Apply(record, written)
 	if err != nil {
@@ -213,8 +217,8 @@ func (c *Consumers) apply(record Record, written kafka.Timestamp) error {
 	return nil
 }
 
-// load makes the groups that were replayed. Only a log that has given up records can have a classic record of the same name;
-// its members count for nothing.
+// load builds the consumer-protocol groups from the replayed records. A classic group with the same id can exist
+// only if the log has lost records. The members of that classic group are then discarded.
 func (c *Consumers) load(o *operation) {
 	for _, name := range c.replay.Names() {
 		d := o.delegate(o.make(name))
@@ -227,10 +231,12 @@ func (c *Consumers) load(o *operation) {
 	c.replay = consumer.Replay{}
 }
 
-// commitHasMemberEpoch is the first version of OffsetCommit whose generation may be a member epoch. No TxnOffsetCommit is as high.
+// commitHasMemberEpoch is the first version of OffsetCommit whose generation field may hold a member epoch. All
+// versions of TxnOffsetCommit are below this number.
 const commitHasMemberEpoch = 9
 
-// checkCommit decides whether the sender of an OffsetCommit or TxnOffsetCommit is a member that may commit.
+// checkCommit returns ErrNone if the sender of an OffsetCommit or TxnOffsetCommit is a member that may commit
+// offsets for the partitions in `topics`.
 func (c *Consumers) checkCommit(g *group, r *CommitRequest, topics ...wire.OffsetCommitRequestTopic) kafka.ErrorCode {
 	commit := consumer.Commit{MemberID: r.MemberID, Instance: r.InstanceID, Epoch: r.Generation, Partitions: PartitionsOf(topics)}
 	code := g.consumer.CheckCommit(commit)
@@ -240,10 +246,11 @@ func (c *Consumers) checkCommit(g *group, r *CommitRequest, topics ...wire.Offse
 	return code
 }
 
-// checkPartition is checkCommit for one partition. A program may go on naming one that has moved, beside its own.
+// checkPartition runs checkCommit for a single partition. Partitions are checked one by one because an application
+// may keep committing a partition that has moved to another member, together with its own partitions.
 func (c *Consumers) checkPartition(g *group, r *CommitRequest, topic kafka.TopicID, partition int32) kafka.ErrorCode {
 	if g.consumer == nil || g.phase == empty || r.Generation < 0 && r.MemberID == "" && r.InstanceID == nil {
-		return kafka.ErrNone // it is no member's
+		return kafka.ErrNone // the commit does not come from a member of a consumer-protocol group
 	}
 	one := []wire.OffsetCommitRequestTopicPartition{{Partition: partition}}
 	return c.checkCommit(g, r, wire.OffsetCommitRequestTopic{TopicID: topic, Partitions: one})

@@ -7,57 +7,71 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// A log that loses records gives their offsets to new ones, and a group that had read further would skip those. So every offset is
-// stored with the leader epoch that its partition had. If the log may have been cut since, the offset is in doubt until the leader
-// has said where that epoch ends today. An offset beyond that place goes back to it.
+// When a log loses records, new records reuse their offsets, and a group that had read further would skip the new
+// records. To prevent this, every committed offset is stored with the partition's leader epoch. If the log may have
+// been truncated since the commit, the offset is unverified until the leader has reported where that epoch ends (a
+// truncation check). An offset beyond the epoch's end is rewound to the end.
 
-// Logs is what the metadata here says of partitions. It may be behind, and it does not change.
+// Logs is an immutable view of the partitions in the local metadata, used to detect possible truncations. The view
+// may be stale.
 type Logs interface {
 	Log(kafka.TopicIDPartition) (Log, bool)
 }
 
-// Log is what may have happened to the records of a partition.
+// Log describes the events that may have removed or replaced records of a partition, such as forced recoveries and
+// data losses.
 type Log struct {
 	Epoch kafka.LeaderEpoch
 	IsLed bool
-	// RecoveredIn is the leader epoch that the last forced recovery began, at RecoveredAt; 0: there was none.
+	// RecoveredIn is the leader epoch that began with the last forced recovery, or 0 if there was none. RecoveredAt
+	// is the time of that recovery.
 	RecoveredIn kafka.LeaderEpoch
 	RecoveredAt kafka.Timestamp
-	// LostBefore is the same for the last one whose replica was not known to have every record.
+	// LostBefore is the leader epoch that began with the last forced recovery from a replica that may have lacked
+	// records, or 0 if there was none.
 	LostBefore kafka.LeaderEpoch
-	// KeptTo is an offset below which no recovery has cut the log.
+	// KeptTo is an offset below which no forced recovery has truncated the log.
 	KeptTo kafka.Offset
-	// OpenLossAt is the time of the newest loss in the ledger that nobody has accepted; 0: there is none.
+	// OpenLossAt is the time of the partition's newest loss ledger entry that no operator has accepted, or 0 if
+	// there is none.
 	OpenLossAt kafka.Timestamp
-	// IsVolatile: every new leader may lack records, as in page-cache mode.
+	// IsVolatile is true if any new leader may lack committed records, as in page-cache mode.
 	IsVolatile bool
-	// IsCopy: it is a mirror, or was restored. IsCopying: only its link writes to it.
+	// IsCopy is true if the topic is a mirror or was restored from a backup. IsCopying is true while only the
+	// mirror's link writes to the topic.
 	IsCopy, IsCopying bool
-	// IsUndeleted: groups may have offsets from before it got its name.
+	// IsUndeleted is true if the topic was undeleted. Groups may then have offsets from before the topic got its
+	// current name.
 	IsUndeleted bool
-	// OpenedAt is when it was promoted by force, and ended at OpenedEnd; 0: it was not. Groups may have read further in an earlier copy.
+	// ForcePromotedAt is the time at which the mirror was promoted by force, or 0 if it was not. ForcePromotedEnd
+	// is the log end offset at that time. Groups may have read beyond that offset in an earlier copy of the topic.
 	OpenedAt  kafka.Timestamp
 	OpenedEnd kafka.Offset
 }
 
-// MayBeCut reports whether any offset can be in doubt.
+// MayBeTruncated reports whether the log may have been truncated, so that committed offsets may need a truncation
+// check.
 func (l Log) MayBeCut() bool {
 	return l.RecoveredIn > 0 || (l.IsVolatile || l.OpenedAt > 0) && l.Epoch > 0
 }
 
-// openedSlack allows for the clocks of two brokers, in milliseconds. A commit that is doubted without cause stays as it is.
+// promotionClockSlack is the clock skew between two brokers, in milliseconds, that is allowed for when a commit
+// time is compared with the time of a forced promotion. A generous value is harmless, because an unnecessary
+// truncation check leaves the offset unchanged.
 const openedSlack = 3_600_000
 
 func (l Log) mayBeInherited(c committed) bool {
 	return l.OpenedAt > 0 && c.offset > l.OpenedEnd && c.at <= l.OpenedAt+openedSlack
 }
 
-// doubtsQueue reports whether the log may have been cut since a leader stored the state of a share-partition in an epoch.
+// shareNeedsCheck reports whether the log may have been truncated since a share-partition's state was stored in the
+// leader epoch `stored`.
 func (l Log) doubtsQueue(stored kafka.LeaderEpoch) bool {
 	return stored < l.RecoveredIn || (l.IsVolatile || l.OpenedAt > 0) && stored < l.readable()
 }
 
-// surely lowers an offset of an epoch that nobody has checked to where the log cannot have been cut.
+// safeOffset returns a value for an unverified offset that cannot lie beyond a truncation by a forced recovery. If
+// the offset's leader epoch `meant` predates such a recovery, the offset is lowered to at most KeptTo.
 func (l Log) surely(offset kafka.Offset, meant kafka.LeaderEpoch) kafka.Offset {
 	if meant < l.LostBefore {
 		return min(offset, l.KeptTo)
@@ -65,7 +79,7 @@ func (l Log) surely(offset kafka.Offset, meant kafka.LeaderEpoch) kafka.Offset {
 	return offset
 }
 
-// readable is the newest epoch whose records a consumer can have read.
+// readableEpoch returns the newest leader epoch from which a consumer can have read records.
 func (l Log) readable() kafka.LeaderEpoch {
 	if l.IsLed {
 		return l.Epoch
@@ -73,44 +87,50 @@ func (l Log) readable() kafka.LeaderEpoch {
 	return l.Epoch - 1
 }
 
-// doubts reports whether the log may have been cut since c was committed, and in which epoch the records end that c meant.
+// needsCheck reports whether the log may have been truncated since the offset c was committed. It also returns the
+// leader epoch to check: the newest epoch whose records the consumer can have read before the commit.
 func (l Log) doubts(c committed) (meant kafka.LeaderEpoch, doubted bool) {
 	meant = kafka.LeaderEpoch(c.logEpoch.value())
 	switch {
 	case c.offset < 0:
 		return 0, false
-	case !c.logEpoch.isSet(): // from before the upgrade. The client's epoch would not do: sarama names the one with which it began
+	// The offset was committed before leader epochs were stored with offsets. The client's leader epoch is no
+	// substitute, because sarama sends the epoch with which it started.
+	case !c.logEpoch.isSet():
 		return l.RecoveredIn - 1, l.RecoveredIn > 0 && c.at <= l.RecoveredAt
 	case meant < l.RecoveredIn:
 		return meant, true
-	case c.leaderEpoch <= l.Epoch: // the client may have heard of a new leader before the coordinator did
+	case c.leaderEpoch <= l.Epoch: // the client may have learned of a new leader before the coordinator did
 		meant = max(meant, c.leaderEpoch)
 	}
 	return meant, (l.IsVolatile || l.mayBeInherited(c)) && meant < l.readable()
 }
 
-// Doubt is a question to the leader of a partition in the epoch Current: where does the epoch Meant end?
+// TruncationCheck asks a partition's leader where the leader epoch OffsetEpoch ends, in order to verify a group's
+// committed offset. CurrentEpoch is the epoch of the leader that is asked.
 type Doubt struct {
 	Group          string
 	ID             kafka.TopicIDPartition
 	Meant, Current kafka.LeaderEpoch
 }
 
-// Cut is a doubt with its answer.
+// TruncationResult is the leader's reply to a TruncationCheck. End is the offset at which the committed offset's
+// leader epoch ends in the leader's log.
 type Cut struct {
 	Doubt
 	End kafka.Offset
-	// Start is that of the log, no earlier than End was found. A log forgets where epochs end below it.
+	// Start is the log start offset, read no earlier than End. Start is needed because a log forgets the ends of
+	// leader epochs below its start offset.
 	Start kafka.Offset
 }
 
-// Rewind is an offset that has gone back.
+// Rewind describes a committed offset that was moved back because the log was truncated.
 type Rewind struct {
 	kafka.TopicPartition
 	From, To kafka.Offset
 }
 
-// logs is nil where offsets are not checked.
+// logs returns the current view of the partition logs, or nil if committed offsets are not checked for truncation.
 func (m *Machine) logs() Logs {
 	if m.settings.Logs == nil {
 		return nil
@@ -125,7 +145,7 @@ func (m *Machine) logOf(id kafka.TopicIDPartition) (Log, bool) {
 	return Log{}, false
 }
 
-// stored is the committed offset of a group in a partition.
+// stored returns the group's committed offset for a partition, looked up by topic id.
 func (g *group) stored(id kafka.TopicIDPartition) (c committed, there bool) {
 	if key, found := g.find(id.TopicID, id.Partition); found {
 		c, there = g.offsets[key.Topic].partitions[id.Partition]
@@ -133,7 +153,8 @@ func (g *group) stored(id kafka.TopicIDPartition) (c committed, there bool) {
 	return c, there && c.topicID == id.TopicID
 }
 
-// doubtedIn reports whether the committed offset of a group in a log is in doubt, as Log.doubts does.
+// needsCheckIn applies Log.needsCheck to the group's committed offset for the partition `id`. It returns false if
+// the group has no offset there.
 func (g *group) doubtedIn(log Log, id kafka.TopicIDPartition) (meant kafka.LeaderEpoch, doubted bool) {
 	if !log.MayBeCut() {
 		return 0, false
@@ -150,8 +171,9 @@ func (m *Machine) isDoubted(g *group, id kafka.TopicIDPartition) bool {
 	return doubted
 }
 
-// logEpochOf is the logEpoch of a new commit. One that replaces an offset in doubt is in doubt itself: its consumer may have
-// run all the while.
+// logEpochOf returns the leader epoch to store with a new offset commit. A commit that replaces an unverified
+// offset inherits the old epoch and so stays unverified, because the consumer may have kept running through the
+// truncation.
 func (m *Machine) logEpochOf(g *group, conn string, e *offsetEntry) (epoch optional) {
 	id := e.id()
 	log, known := m.logOf(id)
@@ -167,8 +189,9 @@ func (m *Machine) logEpochOf(g *group, conn string, e *offsetEntry) (epoch optio
 	return some(log.readable())
 }
 
-// isFirstCommitAcross reports whether a classic member has run through a loss, and its group commits only now for the first time,
-// with no sign that it has noticed. A rebalance is no such sign: members commit in it, and cooperative ones keep their positions.
+// isFirstCommitAfterLoss reports whether e is the group's first commit for a partition, made while a classic member
+// from before a data loss is still running, with no evidence that the member noticed the loss. A rebalance alone is
+// not evidence, because members commit during a rebalance and cooperative members keep their positions.
 func (m *Machine) isFirstCommitAcross(g *group, conn string, log Log, e *offsetEntry) bool {
 	if !g.ranThroughLoss(log, e.id()) || e.value.leaderEpoch >= log.RecoveredIn {
 		return false
@@ -176,10 +199,12 @@ func (m *Machine) isFirstCommitAcross(g *group, conn string, log Log, e *offsetE
 	return g.isStableSince(log.RecoveredAt) || !m.restarts.hasAsked(g.name, e.id(), askerAfter(log, conn))
 }
 
-// isStableSince reports whether a classic group has had the same generation since a time, so that no member has begun anew.
+// isStableSince reports whether a classic group has been stable in one generation since the time `at`, which means
+// that no member has restarted since then.
 func (g *group) isStableSince(at kafka.Timestamp) bool { return g.phase == stable && g.since <= at }
 
-// ranThroughLoss reports whether a group has no offset in a partition, and a classic member from before its last loss.
+// ranThroughLoss reports whether the group has no offset for the partition and has a classic member that joined
+// before the partition's last data loss.
 func (g *group) ranThroughLoss(log Log, id kafka.TopicIDPartition) bool {
 	if log.LostBefore == 0 || log.LostBefore < log.RecoveredIn || g.first == nil || g.first.since > log.RecoveredAt {
 		return false
@@ -188,7 +213,8 @@ func (g *group) ranThroughLoss(log Log, id kafka.TopicIDPartition) bool {
 	return !hasOffset
 }
 
-// withholdDoubted has a consumer ask again for the offsets that are in doubt.
+// withholdUnverified replaces each offset that still needs a truncation check with UNSTABLE_OFFSET_COMMIT in an
+// OffsetFetch response, so that the consumer retries.
 func (m *Machine) withholdDoubted(g *group, topics []wire.OffsetFetchResponseGroupTopic) {
 	for _, t := range topics {
 		for i := range t.Partitions {
@@ -201,7 +227,8 @@ func (m *Machine) withholdDoubted(g *group, topics []wire.OffsetFetchResponseGro
 	}
 }
 
-// Doubts are those about the offsets of a group in some partitions, pending ones included, that a leader can answer.
+// TruncationChecks returns the truncation checks that the named group's committed and pending offsets need in the
+// given partitions. Partitions without a leader are omitted.
 func (m *Machine) Doubts(name string, partitions []kafka.TopicIDPartition) (doubts []Doubt) {
 	g := m.groups[name]
 	if g == nil {
@@ -216,7 +243,7 @@ func (m *Machine) Doubts(name string, partitions []kafka.TopicIDPartition) (doub
 	return doubts
 }
 
-// DoubtsOfGroup is Doubts for all partitions.
+// GroupTruncationChecks returns the truncation checks that the named group's offsets need in any partition.
 func (m *Machine) DoubtsOfGroup(name string) (doubts []Doubt) {
 	if g := m.groups[name]; g != nil && m.logs() != nil {
 		for _, key := range g.keys() {
@@ -226,7 +253,8 @@ func (m *Machine) DoubtsOfGroup(name string) (doubts []Doubt) {
 	return doubts
 }
 
-// AllDoubts is DoubtsOfGroup for one group after the other, until there are enough.
+// AllTruncationChecks collects the truncation checks of one group after another, and stops once it has at least
+// `enough` checks.
 func (m *Machine) AllDoubts(enough int) (doubts []Doubt) {
 	for _, name := range m.names() {
 		if doubts = append(doubts, m.DoubtsOfGroup(name)...); len(doubts) >= enough {
@@ -249,8 +277,9 @@ func (m *Machine) appendDoubts(doubts []Doubt, g *group, key kafka.TopicPartitio
 	return doubts
 }
 
-// Settle takes the answers to doubts of one group. If its members may have read records that are gone, they have to join again:
-// only then do they ask for the offsets, and not every client notices by itself that a log was cut.
+// ApplyTruncations applies the leaders' replies to one group's truncation checks, and returns the offsets that were
+// rewound. If the members may have read records that are lost, they are forced to rejoin. Consumers fetch committed
+// offsets only after joining, and not every client detects a truncation by itself.
 func (m *Machine) Settle(now kafka.Timestamp, name string, cuts []Cut) (Effects, []Rewind) {
 	o := m.begin(now)
 	g := m.groups[name]
@@ -269,12 +298,12 @@ func (m *Machine) Settle(now kafka.Timestamp, name string, cuts []Cut) (Effects,
 	return o.finish(), s.rewinds
 }
 
-// settling is one call of Settle.
+// truncationPass holds the state of one call of ApplyTruncations.
 type settling struct {
 	o           *operation
 	g           *group
 	rewinds     []Rewind
-	isOvertaken bool // members may stand beyond a cut
+	isOvertaken bool // true if a member's position may be beyond a truncation point
 }
 
 func (s *settling) settlePartition(cut Cut) {
@@ -294,17 +323,21 @@ func (s *settling) settlePartition(cut Cut) {
 	}
 }
 
-// settleOffset reports whether the cut is the answer to a doubt about c, which it then has changed.
+// applyToOffset applies a truncation result to the offset c: it marks the offset as verified, and rewinds the
+// offset if necessary. It returns false and changes nothing if the result does not answer the check that c needs.
 func (s *settling) settleOffset(key kafka.TopicPartition, c *committed, cut Cut) bool {
 	log, _ := s.o.logOf(cut.ID)
 	if meant, doubted := log.doubts(*c); !doubted || meant != cut.Meant || c.topicID != cut.ID.TopicID {
 		return false
 	}
 	c.logEpoch = some(cut.Current)
-	if log.mayBeInherited(*c) && cut.Meant >= log.RecoveredIn { // the mirror has got the same records in its later epochs
+	// A mirror recopies the same records in its later leader epochs, so offsets up to the log end at the promotion
+	// remain valid.
+	if log.mayBeInherited(*c) && cut.Meant >= log.RecoveredIn {
 		cut.End = max(cut.End, log.OpenedEnd)
 	}
-	// After a loss, a consumer may have read beyond the cut although its last commit lies below.
+	// After a data loss, a consumer may have read beyond the truncation point even if its last commit is below that
+	// point.
 	hasLost := cut.Meant < log.LostBefore || log.OpenLossAt > 0 && c.at <= log.OpenLossAt
 	if c.offset <= cut.End && !hasLost {
 		return true
@@ -315,7 +348,8 @@ func (s *settling) settleOffset(key kafka.TopicPartition, c *committed, cut Cut)
 	isBeyond := c.offset > cut.End
 	topic := listedAs(s.o.catalog(), key.Topic, c.topicID)
 	if isBeyond {
-		to := max(cut.End, cut.Start) // below the log start, "latest" would skip what is left
+		// Never rewind below the log start offset, where auto.offset.reset=latest would skip the remaining records.
+		to := max(cut.End, cut.Start)
 		s.rewinds = append(s.rewinds, Rewind{kafka.TopicPartition{Topic: topic, Partition: key.Partition}, c.offset, to})
 		c.offset, c.leaderEpoch = to, kafka.NoLeaderEpoch
 	}
@@ -332,7 +366,8 @@ func (s *settling) settleOffset(key kafka.TopicPartition, c *committed, cut Cut)
 	return true
 }
 
-// expelMembers removes the members that may hold a position. Their commits are refused, and they join again.
+// expelMembers removes all members that may have a fetch position. Their commits are then rejected, so they rejoin
+// and fetch the committed offsets again.
 func (o *operation) expelMembers(g *group) {
 	if g.consumer != nil {
 		d := o.delegate(g)

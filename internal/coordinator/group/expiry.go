@@ -5,23 +5,27 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// An offset that is due goes only together with its gap, so it stays until the leader has said what lies behind it. Every sweep
-// asks again.
+// A committed offset whose retention has ended is deleted only together with a record of the gap that the group has
+// not read. The offset therefore stays until the partition's leader has reported which records follow the offset.
+// Every expiry sweep asks the leader again.
 
 func (s Standing) keeps(group string) bool { return s.Held || s.Waits != nil && s.Waits(group) }
 
-// hasLeft reports whether the offsets under a key may expire although the group runs.
+// hasLeft reports whether the group has unsubscribed from the topic whose offsets are stored under `key`, so that
+// those offsets may expire although the group is active.
 func (g *group) hasLeft(key string, s Standing) bool {
 	return !s.keeps(g.name) && s.Name == key && g.offsets[key].isLeft
 }
 
-// isDue reports whether the retention of an offset has ended.
+// isDue reports whether the retention time of the committed offset c has ended.
 func (o *operation) isDue(g *group, tp kafka.TopicPartition, c committed) bool {
 	s := o.standing(c.topicID)
 	return !s.keeps(g.name) && o.expired(g, c) || g.hasLeft(tp.Topic, s) && o.expiredAsLeft(g, tp.Topic, c)
 }
 
-// beginExpiry has the leader asked. Where there is nobody to ask, the offset goes at once.
+// beginExpiry starts deleting an expired offset by emitting an action that asks the partition's leader for the
+// unread records. The offset is deleted at once if it is negative, if the partition is unknown, or if leaders are
+// not asked at this feature level.
 func (o *operation) beginExpiry(g *group, tp kafka.TopicPartition, c committed) {
 	log, known := o.logOf(kafka.TopicIDPartition{TopicID: c.topicID, Partition: tp.Partition})
 	if !known || c.offset < 0 {
@@ -34,7 +38,8 @@ func (o *operation) beginExpiry(g *group, tp kafka.TopicPartition, c committed) 
 	}
 }
 
-// EndExpiry takes the answers about offsets of one group that were Due, and deletes those that still are.
+// EndExpiry takes the leaders' replies about one group's expired offsets. It deletes each offset that is unchanged
+// and still expired, and records the unread records after the offset as missed.
 func (m *Machine) EndExpiry(now kafka.Timestamp, name string, rests []Rest) Effects {
 	o := m.begin(now)
 	g := m.groups[name]

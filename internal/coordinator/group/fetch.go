@@ -8,14 +8,15 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Fetch handles one group of an OffsetFetch. nil Topics asks for all. Every topic
-// of the request has its name set; TopicID is copied to the answer, and an offset
-// that was committed under another id belongs to another topic and is not
-// returned. In the answer to nil Topics, TopicID is the id of the commit (perhaps
-// zero). With requireStable a partition that has a pending offset is UNSTABLE_OFFSET_COMMIT: who
-// began at the offset before would process again what the transaction commits (KIP-447).
+// Fetch handles one group of an OffsetFetch request. If r.Topics is nil, all offsets are returned, each with the
+// topic id of its commit, which may be zero. Otherwise every topic of the request must have its name set, and
+// TopicID is copied to the response. An offset that was committed under another topic id is not returned.
 //
-// An offset in a deleted topic whose name is free is told: "no offset" would skip records after an undelete.
+// With requireStable, a partition that has a pending transactional offset gets UNSTABLE_OFFSET_COMMIT. A consumer
+// that started at the previous offset would reprocess the records that the transaction commits (KIP-447).
+//
+// The offsets of a deleted topic are returned as long as no other topic has its name, because "no offset" would
+// make consumers skip records after an undelete.
 func (m *Machine) Fetch(r wire.OffsetFetchRequestGroup, requireStable bool) Read[wire.OffsetFetchResponseGroup] {
 	answer := wire.OffsetFetchResponseGroup{Group: r.Group}
 	g := m.groups[r.Group]
@@ -36,8 +37,9 @@ func (m *Machine) Fetch(r wire.OffsetFetchRequestGroup, requireStable bool) Read
 	return Read[wire.OffsetFetchResponseGroup]{After: m.seq, Value: answer}
 }
 
-// IsInDoubt reports whether the answer of Fetch may be wrong if the catalog has not heard of an undelete. A consumer that
-// is told "no offset" begins at the end of the topic, so the shell makes the metadata current first.
+// NeedsCurrentMetadata reports whether the result of Fetch could be wrong if the local metadata has missed the
+// undelete of a topic. The caller must then update the metadata first, because a consumer that gets "no offset" may
+// start at the end of the topic.
 func (m *Machine) IsInDoubt(r wire.OffsetFetchRequestGroup) bool {
 	g, catalog := m.groups[r.Group], m.catalog()
 	if g == nil || len(g.offsets) == 0 || catalog == nil {
@@ -46,7 +48,7 @@ func (m *Machine) IsInDoubt(r wire.OffsetFetchRequestGroup) bool {
 	lacks, asked := r.Topics == nil, make(map[string]bool, len(r.Topics))
 	for _, t := range r.Topics {
 		if id := catalog.ID(t.Topic); id.IsZero() || id != t.TopicID {
-			return true // any topic of the group may have got this name
+			return true // any of the group's topics may have been undeleted under this name
 		}
 		asked[t.Topic] = true
 		lacks = lacks || slices.ContainsFunc(t.Partitions, func(p int32) bool {
@@ -82,7 +84,8 @@ func (g *group) fetch(catalog Catalog, topics []wire.OffsetFetchRequestGroupTopi
 	return answers
 }
 
-// latestAmong is where the group has its last commit for a partition of any of these topics, or nil.
+// latestAmong returns the offsets entry that holds the group's most recent commit for partition p of any topic in
+// `ids`, or nil if there is no such commit.
 func (g *group) latestAmong(ids []kafka.TopicID, p kafka.PartitionIndex) (latest *topicOffsets) {
 	for _, id := range ids {
 		if key, found := g.find(id, p); found && (latest == nil || g.offsets[key.Topic].partitions[p].at > latest.partitions[p].at) {
@@ -92,7 +95,8 @@ func (g *group) latestAmong(ids []kafka.TopicID, p kafka.PartitionIndex) (latest
 	return latest
 }
 
-// deletedByName lists the topics that can come back under the names that are asked for, and that no topic has.
+// deletedByName maps each requested name that no existing topic has to the ids of the deleted topics that had this
+// name and can still be undeleted.
 func deletedByName(catalog Catalog, topics []wire.OffsetFetchRequestGroupTopic) map[string][]kafka.TopicID {
 	free := map[string][]kafka.TopicID{}
 	for _, t := range topics {
@@ -111,7 +115,8 @@ func deletedByName(catalog Catalog, topics []wire.OffsetFetchRequestGroupTopic) 
 	return free
 }
 
-// offsetsFor is where a partition is looked up, perhaps nil. A name without an id finds only what is listed under it.
+// offsetsFor returns the entry in which the group's offset for partition p is looked up, or nil. The lookup goes by
+// topic id first. Without a topic id, only an offset that a listing would show under `name` is found.
 func (g *group) offsetsFor(catalog Catalog, name string, id kafka.TopicID, p kafka.PartitionIndex) *topicOffsets {
 	if key, found := g.find(id, p); found {
 		return g.offsets[key.Topic]
@@ -143,10 +148,11 @@ func (t *topicOffsets) answer(p kafka.PartitionIndex, id kafka.TopicID, requireS
 	return a
 }
 
-// otherTopic reports whether two ids are of different topics; zero is not known.
+// otherTopic reports whether the ids a and b are known to belong to different topics. A zero id is unknown, and
+// never counts as different.
 func otherTopic(a, b kafka.TopicID) bool { return !a.IsZero() && !b.IsZero() && a != b }
 
-// listed is the answer for one partition, with its topic.
+// listedOffset is one partition's entry of an OffsetFetch response, together with the partition's topic.
 type listed struct {
 	topic  TopicRef
 	answer wire.OffsetFetchResponseGroupTopicPartition

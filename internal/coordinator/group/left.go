@@ -2,11 +2,13 @@ package group
 
 import "holdfast/internal/protocol/kafka"
 
-// A group that runs on would keep its offsets in a topic that it has left for ever, and miss records there for ever. The first sweep
-// that finds such an offset stores the time with it, and it expires a whole retention later. A commit or a subscription takes that
-// time away.
+// Without the code in this file, an active group would keep its offsets forever in a topic from which it has
+// unsubscribed, and would keep being reported as missing records there. The first expiry sweep that finds such an
+// offset stores the current time with the offset, and the offset expires one full retention period later. A new
+// commit or subscription clears the stored time.
 
-// noteSubscription looks which of the group's topics its members subscribe to. A group without members keeps what was noted last.
+// noteSubscription records, for each topic in which the group has offsets, whether any member subscribes to the
+// topic. While the group is empty or preparing a rebalance, the previous values are kept.
 func (o *operation) noteSubscription(g *group) {
 	if len(g.offsets) == 0 || o.logs() == nil {
 		return
@@ -21,7 +23,7 @@ func (o *operation) noteSubscription(g *group) {
 		topics := g.subscription()
 		subscribes = func(topic string) bool {
 			_, named := topics[topic]
-			return named || topics == nil // what cannot be read counts as all topics
+			return named || topics == nil // a subscription that cannot be decoded counts as all topics
 		}
 	}
 	for topic, t := range g.offsets {
@@ -39,7 +41,8 @@ func (o *operation) unmarkLeft(g *group, topic string) {
 	}
 }
 
-// markLeft begins or ends the time for which the topic of an offset is left.
+// markUnsubscribed stores with a committed offset the time at which the group was found not to subscribe to the
+// topic. If isLeft is false, it clears that time.
 func (o *operation) markLeft(g *group, tp kafka.TopicPartition, isLeft bool) {
 	c := g.offsets[tp.Topic].partitions[tp.Partition]
 	if c.leftAt.isSet() == isLeft {
@@ -52,7 +55,9 @@ func (o *operation) markLeft(g *group, tp kafka.TopicPartition, isLeft bool) {
 	o.amend(g, tp, c)
 }
 
-// expiredAsLeft waits while members gather, or patterns are being matched: the topic may be wanted again.
+// expiredUnsubscribed reports whether the offset c has expired because the group has not subscribed to the topic
+// for a full retention period. It returns false while a rebalance is being prepared or patterns are being matched,
+// because a member may be about to subscribe again.
 func (o *operation) expiredAsLeft(g *group, topic string, c committed) bool {
 	if !c.leftAt.isSet() || g.phase == preparing || g.phase == delegated && g.consumer.Subscribes(topic) {
 		return false

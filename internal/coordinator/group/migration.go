@@ -9,23 +9,25 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// A group changes its protocol in one batch, which has the records of the new kind and the tombstones of the old. So every
-// compaction and every new coordinator finds it in exactly one of them.
+// A group is converted between the classic and the consumer protocol in a single batch, which holds the records of
+// the new format and the tombstones of the old format. After any compaction or coordinator failover, the group
+// therefore exists in exactly one format.
 
-// upgraded is the group, classic or new, as one of the consumer protocol. Only the step is changed.
+// upgraded returns a consumer-protocol group built from the classic or newly created group d.g. It changes only
+// d.step, so the caller can still discard the result.
 func (d delegation) upgraded(r *consumer.Request) (*consumer.Group, *consumer.Refusal) {
 	g := d.g
 	d.step.Room -= len(encodeGroupKey(g.name)) + recordOverhead
 	switch {
 	case !r.Joins():
-		// Clients join again after this one. GROUP_ID_NOT_FOUND would end them.
+		// Return UNKNOWN_MEMBER_ID, after which clients rejoin. GROUP_ID_NOT_FOUND would be fatal for them.
 		return nil, &consumer.Refusal{Code: kafka.ErrUnknownMemberID, Why: "the group has no members of the consumer protocol: join again"}
 	case g.phase == empty:
 		return consumer.New(g.name, g.generation), nil
 	case g.protocolType != consumerProtocol:
 		return nil, &consumer.Refusal{Code: kafka.ErrGroupIDNotFound, Why: "the group is not one of consumers: use another group.id"}
 	case g.phase != stable && (d.step.Upgrade || len(g.members) == 0):
-		// Only between two rebalances is it known who holds which partition.
+		// Postpone the upgrade, because the owner of each partition is known only between two rebalances.
 		return nil, &consumer.Refusal{Code: kafka.ErrCoordinatorLoadInProgress, Why: "try again after the group's rebalance"}
 	}
 	from := consumer.Classic{Generation: g.generation}
@@ -38,7 +40,8 @@ func (d delegation) upgraded(r *consumer.Request) (*consumer.Group, *consumer.Re
 	return consumer.FromClassic(d.step, g.name, from)
 }
 
-// endClassic drops what a stable or empty group has of the classic protocol. No call of such a group is parked.
+// endClassic removes the classic members, pending member ids and classic record of a group that is being upgraded.
+// The group is stable or empty, so no JoinGroup or SyncGroup request is waiting.
 func (d delegation) endClassic() {
 	o, g := d.o, d.g
 	for g.first != nil {
@@ -54,14 +57,16 @@ func (d delegation) endClassic() {
 	g.saved, g.protocol, g.subscribed = false, nil, nil
 }
 
-// downgrade makes the group a classic one if only classic members are left and all have settled. A group that does not fit into
-// one batch stays as it is, which serves them as well.
+// downgrade converts the group to a classic group if only classic members are left and all of them have reconciled.
+// If the records do not fit into one batch, the group keeps the consumer protocol, which serves classic members
+// too.
 func (d delegation) downgrade() {
 	to, ok := d.g.consumer.ToClassic(d.step)
 	if !ok {
 		return
 	}
-	// The record names no leader, since no member knows that it is one. A rebalance finds one, here or after a load.
+	// The classic record names no group leader, because no member knows that it would be the leader. A rebalance
+	// elects one, either below or after a coordinator load.
 	s := &saved{protocolType: consumerProtocol, generation: to.Generation, protocol: &to.Protocol, since: d.o.wall}
 	for _, m := range to.Members {
 		i := slices.IndexFunc(m.Protocols, func(p wire.JoinGroupRequestProtocol) bool { return p.Name == to.Protocol })
@@ -79,7 +84,8 @@ func (d delegation) downgrade() {
 	d.o.rebalance(d.g)
 }
 
-// becomeClassic reports false, and changes nothing, if the records do not fit into the batch.
+// becomeClassic replaces the consumer-protocol group with the classic group s, in memory and in the log. It returns
+// false and changes nothing if the records do not fit into the batch.
 func (d delegation) becomeClassic(s *saved) bool {
 	o, g := d.o, d.g
 	records := append(g.consumer.Tombstones(), Record{Key: encodeGroupKey(g.name), Value: encodeGroup(s)})
@@ -99,7 +105,8 @@ func (d delegation) becomeClassic(s *saved) bool {
 	return true
 }
 
-// join handles a JoinGroup. It reports false if the group was empty, and is now a classic one that has yet to handle it.
+// join handles a JoinGroup request for a consumer-protocol group. If the group is empty, join converts it to a
+// classic group and returns false. The caller must then handle the request as for any classic group.
 func (d delegation) join(call CallID, r *JoinRequest) (answered bool) {
 	o, g := d.o, d.g
 	switch {
@@ -113,7 +120,8 @@ func (d delegation) join(call CallID, r *JoinRequest) (answered bool) {
 		}
 		o.refuseJoin(call, r.MemberID, kafka.ErrCoordinatorNotAvailable)
 	case r.MemberID == "" && r.InstanceID == nil && r.Version >= joinNeedsID:
-		o.refuseJoin(call, r.NewMemberID, kafka.ErrMemberIDRequired) // the group takes any id, so nothing is kept
+		// A consumer-protocol group accepts any member id, so the new id does not have to be remembered.
+		o.refuseJoin(call, r.NewMemberID, kafka.ErrMemberIDRequired)
 	default:
 		d.joinMember(call, r)
 	}

@@ -10,31 +10,37 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// What a group has missed lies beside the groups, not in them: it outlives one whose offsets have expired.
+// The offset ranges that a group has missed (gaps) are stored separately from the group, so that they outlive a
+// group whose offsets have expired.
 
 const (
-	// gapsKept is how many gaps are kept of one group and topic.
+	// gapsKept is the maximum number of gaps that are kept per group and topic.
 	gapsKept = 16
-	// missedLife is how long they are kept after the newest.
+	// missedLife is how long a group's gaps in a topic are kept after the newest gap was recorded.
 	missedLife = 30 * 24 * time.Hour
-	// missedRoom is the memory of one machine for gaps. It is no part of Weight, so no commit is ever refused because of them.
+	// missedRoom is the memory limit, in bytes, for the gaps of one state machine. Gaps do not count towards
+	// Weight, so they never cause an offset commit to be rejected.
 	missedRoom = 4 << 20
-	// What a history with all its gaps takes, and one entry of its told.
+	// historyWeight is the memory of one gapHistory with all its gaps, and countedWeight that of one entry of
+	// gapHistory.countedTo. Both are in bytes.
 	historyWeight, toldWeight = 1536, 32
 )
 
-// gap is offsets [from, to) of a partition that a group had not committed when they, or its offset, went.
+// gap is a range of offsets [from, to) in a partition that a group has missed: the group had not committed the
+// range when the records were deleted or when the group's offset expired.
 type gap struct {
 	partition kafka.PartitionIndex
 	from, to  kafka.Offset
 	at        kafka.Timestamp
 	cause     wire.MissedCause
-	// skippedTo is the first commit after the gap; kafka.NoOffset: none has come. A Fetch names no group, so nobody knows whether the
-	// offsets from back to there were read.
+	// skippedTo is the group's first committed offset after the gap, or kafka.NoOffset if no commit has arrived
+	// yet. A Fetch request names no group, so the broker cannot know whether the records from skippedFrom() up to
+	// skippedTo were read.
 	skippedTo kafka.Offset
 }
 
-// back is where records may be left that the group has not read.
+// skippedFrom returns the first offset at which the log may still have records that the group has skipped because
+// of this gap.
 func (x *gap) back() kafka.Offset {
 	if x.cause.LeavesRecords() {
 		return x.from
@@ -44,27 +50,30 @@ func (x *gap) back() kafka.Offset {
 
 func (x *gap) isOpen() bool { return x.skippedTo == kafka.NoOffset }
 
-// resume takes a commit, and reports whether that changes the gap.
+// applyCommit updates skippedTo for a newly committed offset, and reports whether the gap has changed.
 func (x *gap) resume(offset kafka.Offset) bool {
 	before := x.skippedTo
 	switch {
-	case !x.isOpen(): // a group that goes back reads those records after all
+	case !x.isOpen(): // a group that commits a lower offset will read the skipped records after all
 		x.skippedTo = min(x.skippedTo, max(offset, x.back()))
-	case offset >= x.to, x.cause.LeavesRecords(): // below that it works off what it had fetched, and may still jump
+	// If the gap's records are gone, a commit below the gap's end is ignored: the consumer is processing records
+	// that it had already fetched, and may still jump ahead.
+	case offset >= x.to, x.cause.LeavesRecords():
 		x.skippedTo = max(offset, x.back())
 	}
 	return x.skippedTo != before
 }
 
-// gapHistory is what one group has missed of one topic.
+// gapHistory holds the offset ranges that one group has missed in one topic.
 type gapHistory struct {
-	total int64 // offsets, also of gaps that are no longer kept
-	gaps  []gap // the oldest first, and never none
-	// told is up to where removals have been counted in each partition, since a leader repeats itself. It is not stored.
+	total int64 // number of missed offsets, including those of gaps that were evicted
+	gaps  []gap // oldest first; never empty
+	// countedTo holds, for each partition, the offset up to which deleted records have been counted, because a
+	// leader may report a deletion more than once. The map is not written to the log.
 	told map[kafka.PartitionIndex]kafka.Offset
 }
 
-// counted is up to where removals have been counted in a partition. h may be nil.
+// counted returns the offset up to which deleted records of partition p have been counted as missed. h may be nil.
 func (h *gapHistory) counted(p kafka.PartitionIndex) (end kafka.Offset) {
 	if h == nil {
 		return 0
@@ -80,7 +89,7 @@ func (h *gapHistory) counted(p kafka.PartitionIndex) (end kafka.Offset) {
 	return end
 }
 
-// hasLoss reports whether offsets that were given up have been counted. h may be nil.
+// hasLoss reports whether x is a range of lost records that the history already contains. h may be nil.
 func (h *gapHistory) hasLoss(x gap) bool {
 	return h != nil && x.cause == wire.MissedByLoss && slices.ContainsFunc(h.gaps, func(old gap) bool {
 		return old.cause == x.cause && old.partition == x.partition && old.from <= x.from && old.to == x.to
@@ -94,13 +103,13 @@ func (h *gapHistory) setCounted(p kafka.PartitionIndex, end kafka.Offset) {
 	h.told[p] = end
 }
 
-// add makes x the newest gap, and returns by how many offsets the total has grown. It is merged with the open gap of its partition
-// if that has the same cause: the group has committed nothing in between.
+// add appends x as the newest gap, and returns by how many offsets the total has grown. If the partition has an
+// open gap with the same cause, the two gaps are merged, because the group has committed nothing in between.
 func (h *gapHistory) add(x gap, committed kafka.Offset) int64 {
 	more := int64(x.to - x.from)
 	if i := slices.IndexFunc(h.gaps, func(old gap) bool { return old.partition == x.partition && old.isOpen() }); i >= 0 && x.isOpen() {
 		old := &h.gaps[i]
-		old.skippedTo = old.back() // the next commit belongs to the newer gap
+		old.skippedTo = old.back() // close the older gap, because the next commit belongs to the newer one
 		if old.cause == x.cause && !x.cause.LeavesRecords() && committed <= old.to {
 			more, x.from = int64(x.to-old.to), old.from
 			h.gaps = slices.Delete(h.gaps, i, i+1)
@@ -113,7 +122,7 @@ func (h *gapHistory) add(x gap, committed kafka.Offset) int64 {
 	return more
 }
 
-// missedKey is the key of a history.
+// missedKey identifies a gapHistory by group and topic id.
 type missedKey struct {
 	group string
 	topic kafka.TopicID
@@ -127,12 +136,14 @@ func (k missedKey) weight(h *gapHistory) int64 {
 	return int64(historyWeight + len(k.group) + toldWeight*len(h.told))
 }
 
-// missed has the histories of a machine.
+// missed holds the gap histories of all groups in one state machine.
 type missed struct {
 	of      map[string]map[kafka.TopicID]*gapHistory
-	unsaved map[missedKey]struct{} // the log says something else of them
+	unsaved map[missedKey]struct{} // the histories that have changed since they were written to the log
 	weight  int64
-	found   int64 // offsets since TakeMissedCount, also those that had no room
+	// found counts the missed offsets since the last TakeMissedCount, including gaps that were not stored for lack
+	// of memory.
+	found int64
 }
 
 func newMissed() missed {
@@ -141,7 +152,7 @@ func newMissed() missed {
 
 func (s *missed) get(k missedKey) *gapHistory { return s.of[k.group][k.topic] }
 
-// set replaces a history; nil: there is none.
+// set replaces the gap history for the key k. A nil h deletes the history.
 func (s *missed) set(k missedKey, h *gapHistory) {
 	if old := s.get(k); old != nil {
 		s.weight -= k.weight(old)
@@ -165,7 +176,8 @@ func (s *missed) drop(k missedKey) {
 	s.unsaved[k] = struct{}{}
 }
 
-// add takes a gap of a group that stands at committed. Without a history it needs room for one.
+// add records the gap x for a group whose committed offset is `committed`. If a new history is needed and would
+// exceed the memory limit, the gap is only counted and not stored.
 func (s *missed) add(k missedKey, x gap, committed kafka.Offset, room int64) {
 	h := s.get(k)
 	if h == nil {
@@ -185,7 +197,8 @@ func (s *missed) add(k missedKey, x gap, committed kafka.Offset, room int64) {
 	s.unsaved[k] = struct{}{}
 }
 
-// countAgain takes the news that other records have the offsets from cut on, so that their removal is no repetition.
+// rewindCounted handles a truncation of partition p at the offset `cut`. New records reuse the offsets from there
+// on, so a later deletion of those offsets must not be ignored as a duplicate report.
 func (s *missed) countAgain(k missedKey, p kafka.PartitionIndex, cut kafka.Offset) {
 	if h := s.get(k); h.counted(p) > cut {
 		s.weight -= k.weight(h)
@@ -194,7 +207,8 @@ func (s *missed) countAgain(k missedKey, p kafka.PartitionIndex, cut kafka.Offse
 	}
 }
 
-// endSkippedAt takes the same news, so that no gap leads back to records that are gone.
+// capSkipped handles a truncation of partition p at the offset `cut`. It lowers skippedTo in the partition's gaps,
+// so that no gap points an operator to skipped records that do not exist any more.
 func (s *missed) endSkippedAt(k missedKey, p kafka.PartitionIndex, cut kafka.Offset) {
 	h := s.get(k)
 	if h == nil {
@@ -209,7 +223,8 @@ func (s *missed) endSkippedAt(k missedKey, p kafka.PartitionIndex, cut kafka.Off
 	}
 }
 
-// reopenLoss lets the next commit say what was skipped behind the records that were given up below end.
+// reopenLoss reopens the gap for lost records that ends at the offset `end`, so that the group's next commit
+// records how far the consumer skipped beyond the loss.
 func (s *missed) reopenLoss(k missedKey, p kafka.PartitionIndex, end kafka.Offset) {
 	h := s.get(k)
 	if h == nil {
@@ -223,7 +238,7 @@ func (s *missed) reopenLoss(k missedKey, p kafka.PartitionIndex, end kafka.Offse
 	}
 }
 
-// resume takes a commit.
+// applyCommit updates the group's gaps in partition p for the newly committed offset c.
 func (s *missed) resume(group string, p kafka.PartitionIndex, c committed) {
 	k := missedKey{group, c.topicID}
 	h := s.get(k)
@@ -237,7 +252,8 @@ func (s *missed) resume(group string, p kafka.PartitionIndex, c committed) {
 	}
 }
 
-// saveMissed writes the histories that have changed, as far as the batch and the log have room. Tick does the rest.
+// saveMissed writes the changed gap histories, as far as the batch and the log have room. Tick writes the remaining
+// ones.
 func (o *operation) saveMissed() {
 	if len(o.missed.unsaved) == 0 || o.noRoom() {
 		return
@@ -251,7 +267,7 @@ func (o *operation) saveMissed() {
 	}
 }
 
-// expireMissed drops the histories that are old, and those of topics that are gone for good.
+// expireMissed deletes the gap histories that are older than missedLife or whose topic has been purged.
 func (o *operation) expireMissed() {
 	for group, topics := range o.missed.of {
 		for id, h := range topics {
@@ -262,7 +278,8 @@ func (o *operation) expireMissed() {
 	}
 }
 
-// deleteMissed ends the deletion of a group, which has got so far as code says. One of which only gaps are left exists for that.
+// deleteMissed deletes a group's gaps as the last step of DeleteGroups. `code` is the result of the earlier steps,
+// and the final result is returned. A group of which only gaps are left counts as existing.
 func (o *operation) deleteMissed(group string, code kafka.ErrorCode) kafka.ErrorCode {
 	if len(o.missed.of[group]) == 0 || code != kafka.ErrNone && code != kafka.ErrGroupIDNotFound {
 		return code
@@ -274,7 +291,8 @@ func (o *operation) deleteMissed(group string, code kafka.ErrorCode) kafka.Error
 	return o.savedCode()
 }
 
-// savedCode asks the caller to come again while the log lacks something.
+// savedCode returns COORDINATOR_LOAD_IN_PROGRESS, so that the caller retries, while some gap history is not written
+// to the log yet. Otherwise it returns ErrNone.
 func (o *operation) savedCode() kafka.ErrorCode {
 	if len(o.missed.unsaved) > 0 {
 		return kafka.ErrCoordinatorLoadInProgress

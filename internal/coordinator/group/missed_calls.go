@@ -9,13 +9,14 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Removals is a TellRemovals request, arranged once for all the machines that it is for.
+// Removals holds the deleted offset ranges of a TellRemovals request, indexed by partition. The index is built once
+// and shared by all state machines that the request addresses.
 type Removals struct {
 	list []wire.TellRemovalsRequestRemoval
-	at   map[kafka.TopicID]map[kafka.PartitionIndex][]int // indexes of list
+	at   map[kafka.TopicID]map[kafka.PartitionIndex][]int // for each topic and partition, indexes into list
 }
 
-// NewRemovals keeps the list.
+// NewRemovals indexes the deleted offset ranges in `list`. The result retains the slice.
 func NewRemovals(list []wire.TellRemovalsRequestRemoval) *Removals {
 	r := &Removals{list: list, at: map[kafka.TopicID]map[kafka.PartitionIndex][]int{}}
 	for i, x := range list {
@@ -28,15 +29,16 @@ func NewRemovals(list []wire.TellRemovalsRequestRemoval) *Removals {
 	return r
 }
 
-// overtaken is a group that stood below the end of a removal.
+// laggingGroup is a group whose committed offset is below the end of a deleted offset range.
 type overtaken struct {
 	group     string
 	committed kafka.Offset
 	removal   int
 }
 
-// NoteRemovals stores a gap for each group that stands below the end of a removal, but for the first heard of those. The reply is a
-// kafka.ErrorCode. A removal that comes again counts once.
+// NoteRemovals records a gap for each group whose committed offset is below the end of a deleted range in r. The
+// first `heard` ranges were processed earlier and are skipped. A range that is reported twice is counted once. The
+// reply is a kafka.ErrorCode.
 func (m *Machine) NoteRemovals(now kafka.Timestamp, call CallID, r *Removals, heard int) Effects {
 	o := m.begin(now)
 	for _, found := range m.overtakenBy(r, heard) {
@@ -46,7 +48,8 @@ func (m *Machine) NoteRemovals(now kafka.Timestamp, call CallID, r *Removals, he
 			o.passLostStart(m.groups[found.group], kafka.TopicIDPartition{TopicID: x.TopicID, Partition: p}, kafka.Offset(x.To))
 			continue
 		}
-		// What lies below From went earlier, and may have been accepted since.
+		// Do not count offsets below x.From. They were deleted earlier, and an operator may have accepted that gap
+		// since.
 		from := max(found.committed, kafka.Offset(x.From), m.missed.get(k).counted(p))
 		news := gap{partition: p, from: from, to: kafka.Offset(x.To), cause: wire.MissedCause(x.Cause)}
 		if news.from < news.to && !m.missed.get(k).hasLoss(news) {
@@ -59,8 +62,9 @@ func (m *Machine) NoteRemovals(now kafka.Timestamp, call CallID, r *Removals, he
 	return o.finish()
 }
 
-// passLostStart moves a group to the start of a log whose oldest records were given up. Below it, "latest" would skip the rest.
-// A consumer that runs may still do so, as after retention, so the gap waits for the next commit.
+// advanceToLogStart moves a group's committed offset up to the log start offset after the log's oldest records were
+// lost. Below the log start, auto.offset.reset=latest would skip the remaining records. A running consumer may
+// still skip them, as after retention, so the gap stays open until the next commit.
 func (o *operation) passLostStart(g *group, id kafka.TopicIDPartition, start kafka.Offset) {
 	key, _ := g.find(id.TopicID, id.Partition)
 	if c, there := g.stored(id); there && c.offset < start {
@@ -70,7 +74,9 @@ func (o *operation) passLostStart(g *group, id kafka.TopicIDPartition, start kaf
 	o.missed.reopenLoss(missedKey{g.name, id.TopicID}, id.Partition, start)
 }
 
-// overtakenBy looks only at the offsets of the topics that r names, and at no group if there are none.
+// laggingGroups returns the groups whose committed offsets are below the end of a deleted range in r, ignoring the
+// first `heard` ranges. It examines only the topics that r names, and returns at once if no group has offsets in
+// those topics.
 func (m *Machine) overtakenBy(r *Removals, heard int) (list []overtaken) {
 	names := map[string]bool{}
 	for id := range r.at {
@@ -107,13 +113,14 @@ func (r *Removals) appendOvertaken(list []overtaken, group string, t *topicOffse
 
 func (o *operation) addGap(k missedKey, x gap, committed kafka.Offset) {
 	x.at, x.skippedTo = o.wall, kafka.NoOffset
-	if x.cause == wire.MissedByLoss { // consumers read across it, and do not jump
+	if x.cause == wire.MissedByLoss { // consumers read across lost records without an offset reset, so nothing is skipped
 		x.skippedTo = x.to
 	}
 	o.missed.add(k, x, committed, o.limit.Offsets-o.weight.Offsets)
 }
 
-// Rest is the offsets [From, To) that lay behind the offset Behind of a group when that expired.
+// UnreadRange is the range of offsets [From, To) that a group had not read when its committed offset,
+// ExpiredOffset, expired.
 type Rest struct {
 	Group    string
 	ID       kafka.TopicIDPartition
@@ -128,18 +135,19 @@ func (o *operation) addRest(r Rest) {
 	}
 }
 
-// NoteRest stores the gap of an offset that has expired without Logs. Tick writes it, together with the others.
+// NoteUnread records the gap for a committed offset that was deleted without waiting for the leader, as happens
+// when Settings.Logs gives no view. Tick later writes the gap, together with other gaps.
 func (m *Machine) NoteRest(now kafka.Timestamp, r Rest) Effects {
 	o := m.begin(now)
 	o.addRest(r)
-	if g := m.groups[r.Group]; g != nil { // it may have come back while the leader was asked
+	if g := m.groups[r.Group]; g != nil { // the group may have committed again while the leader was being asked
 		m.missed.resume(r.Group, r.ID.Partition, g.position(r.ID.TopicID, r.ID.Partition))
 	}
 	return o.finish()
 }
 
-// AcceptMissed drops the gaps of a group in some topics. Those of a topic stay if their total is not the one that the operator has
-// seen. The reply is a kafka.ErrorCode.
+// AcceptMissed deletes a group's gaps in the topics listed in `seen`. A topic's gaps are kept if their total
+// differs from the total that the operator has seen. The reply is a kafka.ErrorCode.
 func (m *Machine) AcceptMissed(now kafka.Timestamp, call CallID, group string, seen []wire.DeleteGroupsRequestAccepted) Effects {
 	o := m.begin(now)
 	for _, t := range seen {
@@ -153,7 +161,7 @@ func (m *Machine) AcceptMissed(now kafka.Timestamp, call CallID, group string, s
 	return o.finish()
 }
 
-// Missed is what a group has missed, by the names of the topics. Those that are deleted are left out.
+// Missed returns the offset ranges that a group has missed, sorted by topic name. Deleted topics are omitted.
 func (m *Machine) Missed(group string) (list []wire.DescribeGroupsResponseGroupMissed) {
 	for id, h := range m.missed.of[group] {
 		s := m.standing(id)
@@ -172,14 +180,15 @@ func (m *Machine) Missed(group string) (list []wire.DescribeGroupsResponseGroupM
 	return list
 }
 
-// DescribeMissed is Describe with Missed, also for a group of which nothing else is left.
+// DescribeMissed returns the result of Describe with the group's gaps added. The gaps are included even if the
+// group itself does not exist any more.
 func (m *Machine) DescribeMissed(version int16, group string) Read[wire.DescribeGroupsResponseGroup] {
 	answer := m.Describe(version, group)
 	answer.Value.Missed = m.Missed(group)
 	return answer
 }
 
-// ListMissed is List for the groups that have gaps. It has only their names.
+// ListMissed returns a ListGroups result for the groups that have gaps. Only the group ids are filled in.
 func (m *Machine) ListMissed() Read[[]wire.ListGroupsResponseGroup] {
 	groups := []wire.ListGroupsResponseGroup{}
 	for _, name := range slices.Sorted(maps.Keys(m.missed.of)) {
@@ -188,14 +197,15 @@ func (m *Machine) ListMissed() Read[[]wire.ListGroupsResponseGroup] {
 	return Read[[]wire.ListGroupsResponseGroup]{After: m.seq, Value: groups}
 }
 
-// MissedTotal is how many offsets of a topic a group has missed. Like a Summary it may be ahead of what is committed.
+// MissedTotal is the number of offsets that a group has missed in one topic. Like a Summary, it may include changes
+// that are not committed yet.
 type MissedTotal struct {
 	Group, Topic string
 	Offsets      int64
-	IsNamed      bool // in retention.groups
+	IsNamed      bool // true if the topic lists the group in retention.groups
 }
 
-// AppendMissed appends the totals of all groups, in no order.
+// AppendMissed appends a MissedTotal for every group and topic with gaps to `all`, in no particular order.
 func (m *Machine) AppendMissed(all []MissedTotal) []MissedTotal {
 	for group, topics := range m.missed.of {
 		for id, h := range topics {
@@ -207,7 +217,8 @@ func (m *Machine) AppendMissed(all []MissedTotal) []MissedTotal {
 	return all
 }
 
-// TakeMissedCount is how many offsets groups were found to have missed since the last call.
+// TakeMissedCount returns how many offsets groups were found to have missed since the last call, and resets the
+// count.
 func (m *Machine) TakeMissedCount() int64 {
 	found := m.missed.found
 	m.missed.found = 0

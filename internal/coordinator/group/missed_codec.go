@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	// keyMissed is a kind of ours, far from Kafka's. Kafka's tools pass over kinds that they do not know.
+	// keyMissed is the record type of a gap history. It is a Holdfast extension, numbered far above Kafka's types.
+	// Kafka's tools skip record types that they do not know.
 	keyMissed   = 10_000
 	missedValue = 0
 	gapBytes    = 37
@@ -24,7 +25,7 @@ func encodeMissedKey(k missedKey) []byte {
 	return bin.AppendUUID(bin.AppendString(bin.AppendInt16(nil, keyMissed), k.group, false), k.topic)
 }
 
-// encodeHistory is a tombstone for nil.
+// encodeHistory returns the record value for a gap history. For a nil history it returns nil, which is a tombstone.
 func encodeHistory(h *gapHistory) []byte {
 	if h == nil {
 		return nil
@@ -43,7 +44,8 @@ func encodeHistory(h *gapHistory) []byte {
 	return dst
 }
 
-// decodeHistory reports known=false for a version that is newer than ours.
+// decodeHistory decodes the record value of a gap history. `known` is false if the value has a version that this
+// code does not support.
 func decodeHistory(b []byte) (h *gapHistory, known bool, err error) {
 	r := bin.NewReader(b)
 	if version := r.Int16(); r.OK() && version != missedValue {

@@ -8,34 +8,36 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// An offset that a transaction has written is pending until the transaction's marker comes. The value of a key is its
-// committed record that is latest in the log, whichever marker came last: compaction keeps that one. So a record that
-// counts, a tombstone too, ends the pending offsets before it, and their markers find nothing to do.
+// An offset that is committed in a transaction is pending until the transaction's marker arrives. The value of a
+// key is the key's last committed record in log order, regardless of the order of the markers, because compaction
+// keeps that record. So any record that takes effect, including a tombstone, supersedes the earlier pending offsets
+// of its key, and their markers then change nothing.
 
-// pendingOffset is what one open transaction has written last for a partition.
+// pendingOffset is the last offset that one open transaction has written for a partition.
 type pendingOffset struct {
 	committed
 	producer effect.Producer
 }
 
-// offsetKey is the key of an offset's records.
+// offsetKey is the record key of a committed offset: group, topic name and partition.
 type offsetKey struct {
 	group string
 	kafka.TopicPartition
 }
 
-// transactions are the producers that have pending offsets, with where those are.
+// transactions maps each producer with an open transaction to the keys of the producer's pending offsets.
 type transactions map[kafka.ProducerID]map[offsetKey]struct{}
 
-// What a pending offset takes beyond a committed one, with its entry in transactions,
-// and the maps of a transaction and of a topic, which it may have to itself.
+// pendingOffsetWeight is the memory, in bytes, that a pending offset needs in addition to that of a committed
+// offset. It covers the entry in transactions, and the per-transaction and per-topic maps in case this offset is
+// their only entry.
 const pendingOffsetWeight = 1280
 
 func pendingBytes(k offsetKey, c committed) int {
 	return pendingOffsetWeight + offsetBytes(c) + len(k.group) + len(k.Topic)
 }
 
-// pendingAt are the pending offsets of a partition in the order of the log. t may be nil.
+// pendingAt returns the pending transactional offsets of partition p, in log order. t may be nil.
 func (t *topicOffsets) pendingAt(p kafka.PartitionIndex) []pendingOffset {
 	if t == nil {
 		return nil
@@ -47,7 +49,8 @@ func indexOfProducer(list []pendingOffset, id kafka.ProducerID) int {
 	return slices.IndexFunc(list, func(p pendingOffset) bool { return p.producer.ID == id })
 }
 
-// add makes p the latest pending offset of a partition.
+// add appends p as the latest pending offset of a partition, replacing any earlier pending offset from the same
+// producer.
 func (x transactions) add(g *group, tp kafka.TopicPartition, p pendingOffset) {
 	if i := indexOfProducer(g.offsets[tp.Topic].pendingAt(tp.Partition), p.producer.ID); i >= 0 {
 		x.remove(g, tp, i, i+1)
@@ -65,7 +68,7 @@ func (x transactions) add(g *group, tp kafka.TopicPartition, p pendingOffset) {
 	g.places.count(p.topicID, tp.Topic, 1)
 }
 
-// remove takes [from, to) out of the pending offsets of a partition.
+// remove deletes the entries with the indexes [from, to) from the pending offsets of a partition.
 func (x transactions) remove(g *group, tp kafka.TopicPartition, from, to int) {
 	t, k := g.offsets[tp.Topic], offsetKey{g.name, tp}
 	list := t.pending[tp.Partition]
@@ -88,7 +91,8 @@ func (x transactions) remove(g *group, tp kafka.TopicPartition, from, to int) {
 	g.release(tp.Topic)
 }
 
-// overtake ends all pending offsets of a partition: the log has a later record that counts.
+// supersede discards all pending offsets of a partition. It is called when a later record for the same key takes
+// effect.
 func (x transactions) overtake(g *group, tp kafka.TopicPartition) {
 	if len(x) == 0 {
 		return
@@ -98,15 +102,16 @@ func (x transactions) overtake(g *group, tp kafka.TopicPartition) {
 	}
 }
 
-// applyMarker ends the pending offsets of a producer id. Like readers and the cleaner, it does not look at epochs.
+// applyMarker commits or aborts the pending offsets of a producer id. Like consumers and log compaction, it ignores
+// the producer epoch.
 func (m *Machine) applyMarker(id kafka.ProducerID, commit bool) {
-	for k := range m.transactions[id] { // in any order: no key depends on another
+	for k := range m.transactions[id] { // map order is fine, because the keys are independent
 		g := m.groups[k.group]
 		list := g.offsets[k.Topic].pending[k.Partition]
 		i := indexOfProducer(list, id)
 		if commit {
 			g.keep(k.TopicPartition, list[i].committed)
-			if m.loaded { // a replay finds what became of the gaps in their own records
+			if m.loaded { // Skip this during replay, where the state of the gaps comes from the gap records.
 				m.missed.resume(g.name, k.Partition, list[i].committed)
 			}
 			m.transactions.remove(g, k.TopicPartition, 0, i+1)
@@ -118,7 +123,8 @@ func (m *Machine) applyMarker(id kafka.ProducerID, commit bool) {
 	}
 }
 
-// keys lists what has an offset, committed or pending, in order.
+// keys returns, in sorted order, the topic names and partitions under which the group has a committed or pending
+// offset.
 func (g *group) keys() []kafka.TopicPartition {
 	var all []kafka.TopicPartition
 	for _, topic := range slices.Sorted(maps.Keys(g.offsets)) {
@@ -132,17 +138,18 @@ func (g *group) keys() []kafka.TopicPartition {
 	return all
 }
 
-// PendingOffset is an offset that counts if its transaction commits. Until that has ended, consumers
-// that ask for stable offsets do not begin with the partition.
+// PendingOffset is an offset that takes effect if its transaction commits. Until the transaction ends, consumers
+// that require stable offsets cannot start reading the partition.
 type PendingOffset struct {
 	Group string
 	kafka.TopicPartition
 	Offset   kafka.Offset
 	Producer effect.Producer
-	Since    kafka.Timestamp // by the wall clock
+	Since    kafka.Timestamp // wall-clock time of the TxnOffsetCommit
 }
 
-// AppendPending appends the pending offsets of all groups, in no order. Like a Summary they may be ahead of what is committed.
+// AppendPending appends the pending offsets of all groups to `all`, in no particular order. Like a Summary, the
+// result may include records that are not committed yet.
 func (m *Machine) AppendPending(all []PendingOffset) []PendingOffset {
 	catalog := m.catalog()
 	for id, keys := range m.transactions {

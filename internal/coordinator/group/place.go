@@ -8,36 +8,43 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// The key of an offset has the name of a topic, and its value the id. A deleted topic gives up its name, and may come back
-// under another. So offsets are found by id, wherever they lie, and two rules keep them apart:
+// The record key of an offset contains the topic name, and the value contains the topic id. A deleted topic
+// releases its name and may be undeleted under another name. Offsets are therefore looked up by topic id, under
+// whichever key they are stored. Two rules keep the offsets of different topics apart:
 //
-//   - What a group has for one partition of one topic id, committed or pending, lies under one key.
-//   - One key has the offsets of one topic at most that is still in the metadata.
+//   - A group's committed and pending offsets for one partition of one topic id are stored under a single key.
+//   - A key holds the offsets of at most one topic that is still in the metadata.
 //
-// A commit goes where its partition lies already; the first one goes under the topic's name or, if that is taken, under
-// "~" and the id. Moving it to the name afterwards serves programs that read the log, and tells under which name the group has
-// committed last (see restart.go). No offset that is told depends on it.
+// A commit uses the key that the partition already has. The first commit uses the topic's name or, if that key is
+// taken, "~" followed by the topic id. The offset is later moved to the topic's name. The move helps programs that
+// read the log, and shows under which name the group last committed (see carry_over.go). No OffsetFetch result
+// depends on the move.
 
-// Catalog is what the metadata here says of topics. It may be behind, and it does not change.
+// Catalog is an immutable view of the topics in the local metadata. The view may be stale.
 type Catalog interface {
-	// Topic describes the topic of an id.
+	// Topic returns the state of the topic with the given id.
 	Topic(kafka.TopicID) Standing
-	// ID is that of the topic that clients reach by a name; zero: there is none.
+	// ID returns the id of the topic that clients see under `name`, or the zero id if there is no such topic.
 	ID(name string) kafka.TopicID
-	// Deleted goes over the topics that are deleted and can come back, with the names that they had.
+	// Deleted iterates over the ids and former names of the deleted topics that can still be undeleted.
 	Deleted() iter.Seq2[kafka.TopicID, string]
 }
 
-// Standing is how a topic stands in the metadata. It is zero for one that is not there.
+// TopicState is the part of a topic's metadata that affects committed offsets. It is the zero value for an unknown
+// topic.
 type Standing struct {
-	Name    string // that it has, or had until it was deleted
+	Name    string // the topic's current name, or its last name if it is deleted
 	Deleted bool
-	Held    bool // it is deleted, or has come back a short while ago: its offsets do not expire
-	// Waits reports whether the topic names a group in retention.groups, whose offsets do not expire either. Nil: it names none.
+	// Held is true if the topic's offsets must not expire, for example because the topic is deleted or was recently
+	// undeleted.
+	Held bool
+	// ListsGroup reports whether the topic lists a group in retention.groups. The offsets of such a group do not
+	// expire. ListsGroup is nil if the topic lists no groups.
 	Waits func(group string) bool
 }
 
-// catalog is nil where deletions are final, so that a topic has one name for life.
+// catalog returns the current view of the topics. It returns nil if topics cannot be undeleted, in which case a
+// topic never changes its name.
 func (m *Machine) catalog() Catalog {
 	if m.settings.Catalog == nil {
 		return nil
@@ -52,14 +59,16 @@ func (m *Machine) standing(id kafka.TopicID) Standing {
 	return Standing{}
 }
 
-// idMark begins the keys that stand for a topic id. No topic has such a name.
+// idMark is the prefix of offset keys that hold a topic id in place of a topic name. No valid topic name starts
+// with this prefix.
 const idMark = "~"
 
 func keyOfID(id kafka.TopicID, p kafka.PartitionIndex) kafka.TopicPartition {
 	return kafka.TopicPartition{Topic: idMark + id.String(), Partition: p}
 }
 
-// places has, for each topic id, the names under which any group of a machine has offsets of it. Nearly always that is one.
+// keyNames maps a topic id to the topic names in the keys under which any group of the machine stores offsets of
+// that topic. Nearly always there is exactly one name.
 type places map[kafka.TopicID][]place
 
 type place struct {
@@ -67,7 +76,8 @@ type place struct {
 	offsets int
 }
 
-// count notes that an offset has come or gone.
+// count adds `by` to the number of offsets of the topic `id` that are stored under `name`, and removes the name
+// when the number reaches zero.
 func (x places) count(id kafka.TopicID, name string, by int) {
 	list := x[id]
 	i := slices.IndexFunc(list, func(p place) bool { return p.name == name })
@@ -83,7 +93,8 @@ func (x places) count(id kafka.TopicID, name string, by int) {
 	}
 }
 
-// each goes over the offset of a partition, then the pending ones. t may be nil.
+// each calls `yield` with the committed offset of partition p, if any, and then with each pending offset. t may be
+// nil.
 func (t *topicOffsets) each(p kafka.PartitionIndex, yield func(committed)) {
 	if t == nil {
 		return
@@ -96,8 +107,8 @@ func (t *topicOffsets) each(p kafka.PartitionIndex, yield func(committed)) {
 	}
 }
 
-// find says where the group has offsets of a partition of a topic id. Only a log that has given up records can have them
-// under two keys; then the later commit counts.
+// find returns the key under which the group stores offsets for partition p of the topic `id`. Two such keys can
+// exist only if the log has lost records. The key with the later commit is then returned.
 func (g *group) find(id kafka.TopicID, p kafka.PartitionIndex) (key kafka.TopicPartition, found bool) {
 	if id.IsZero() {
 		return key, false
@@ -113,7 +124,7 @@ func (g *group) find(id kafka.TopicID, p kafka.PartitionIndex) (key kafka.TopicP
 	return key, found
 }
 
-// keyFor is the key of the next offset of a partition of a topic.
+// keyFor returns the key under which the group's next offset commit for a partition must be stored.
 func (m *Machine) keyFor(g *group, name string, id kafka.TopicID, partition int32) kafka.TopicPartition {
 	p := kafka.PartitionIndex(partition)
 	if key, found := g.find(id, p); found {
@@ -125,20 +136,22 @@ func (m *Machine) keyFor(g *group, name string, id kafka.TopicID, partition int3
 	return keyOfID(id, p)
 }
 
-// isTaken reports whether a key has an offset of another topic than id that may still be wanted.
+// isTaken reports whether `key` holds an offset of a topic other than `id` that may still exist or be undeleted.
 func (m *Machine) isTaken(g *group, key kafka.TopicPartition, id kafka.TopicID) (taken bool) {
 	g.offsets[key.Topic].each(key.Partition, func(c committed) { taken = taken || c.topicID != id && m.mayExist(c.topicID) })
 	return taken
 }
 
-// mayExist: metadata that is older than the log may not have heard of a topic yet.
+// mayExist reports whether the topic `id` is in the metadata, deleted or not, or may be missing only because the
+// local metadata is not current yet.
 func (m *Machine) mayExist(id kafka.TopicID) bool {
 	c, around := m.catalog(), m.settings.Surroundings
 	return c != nil && !id.IsZero() && (c.Topic(id).Name != "" || around != nil && !around.Moment().Current)
 }
 
-// moveToName brings an offset under the name of its topic, and the one that lies there under its id. It leaves both alone
-// while either key has pending offsets, which a later record would end, and where room is short. Each sweep tries again.
+// moveToName moves the offset stored under the key `from` to the key with the topic's name. An offset of another
+// topic that occupies that key is moved to a key with its own topic id. Nothing moves while either key has pending
+// offsets, which a new record would supersede, or while space is short. Every expiry sweep tries again.
 func (o *operation) moveToName(g *group, from kafka.TopicPartition, name string) {
 	to := kafka.TopicPartition{Topic: name, Partition: from.Partition}
 	if from == to || len(g.offsets[from.Topic].pendingAt(from.Partition))+len(g.offsets[name].pendingAt(to.Partition)) > 0 {
@@ -168,9 +181,12 @@ func (o *operation) moveToName(g *group, from kafka.TopicPartition, name string)
 	delete(o.restarts.resumed, restartKeyOf(g.name, c.topicID[:], from.Partition))
 }
 
-// hasRoomToMove reports whether the batch stays half empty, and the machine within its limit.
+// hasRoomToMove reports whether, after writing `moves`, the batch would be at most half full and the machine within
+// its memory limit.
 func (o *operation) hasRoomToMove(g *group, moves []offsetEntry) bool {
-	const recordMost = 512 // with the longest name of a topic, without the group's and the metadata
+	// recordMost bounds the size of an offset record with the longest topic name, not counting the group id and the
+	// commit metadata.
+	const recordMost = 512
 	size, more := o.bytes+recordMost+len(g.name), 0
 	for _, e := range moves {
 		size += recordMost + len(g.name) + len(e.value.metadata)
@@ -181,7 +197,8 @@ func (o *operation) hasRoomToMove(g *group, moves []offsetEntry) bool {
 	return 2*size <= o.settings.MaxBatchBytes && (more == 0 || o.weight.Offsets <= o.limit.Offsets-int64(more))
 }
 
-// listedAs is the name that an offset of a topic id is listed under; empty: it is not listed.
+// listedAs returns the topic name to show for an offset of the topic `id` that is stored under `key`. It returns ""
+// if the offset must be hidden, for example because the topic is deleted.
 func listedAs(catalog Catalog, key string, id kafka.TopicID) string {
 	var s Standing
 	if catalog != nil {
@@ -196,7 +213,7 @@ func listedAs(catalog Catalog, key string, id kafka.TopicID) string {
 	return s.Name
 }
 
-// hasOffsetsOf reports whether the group has any offset of a topic id.
+// hasOffsetsOf reports whether the group has any committed or pending offset in the topic `id`.
 func (g *group) hasOffsetsOf(id kafka.TopicID) bool {
 	for _, at := range g.places[id] {
 		t := g.offsets[at.name]

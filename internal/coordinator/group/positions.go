@@ -5,7 +5,9 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Positions tells a leader how far a group has released its partitions. An offset counts only with the id of its topic.
+// Positions returns a group's committed offsets to a partition leader whose retention waits for the group. For a
+// share group, it returns the share-partition start offsets. Offsets that lack the topic's id or still need a
+// truncation check are reported as absent.
 func (m *Machine) Positions(q *wire.FindPositionsRequestGroup) Read[wire.FindPositionsResponseGroup] {
 	g := m.groups[q.Group]
 	answer := wire.FindPositionsResponseGroup{Exists: g != nil || m.shares.owns(q.Group)}
@@ -28,7 +30,8 @@ func (m *Machine) Positions(q *wire.FindPositionsRequestGroup) Read[wire.FindPos
 	return Read[wire.FindPositionsResponseGroup]{After: m.seq, Value: answer}
 }
 
-// position is the committed offset, or one that is pending and lower: its transaction may commit at any moment.
+// lowestOffset returns the group's committed offset for a partition, or a pending transactional offset if that is
+// lower, because the transaction may commit at any moment.
 func (g *group) position(id kafka.TopicID, p kafka.PartitionIndex) committed {
 	none := committed{offset: kafka.NoOffset, leaderEpoch: kafka.NoLeaderEpoch}
 	key, found := g.find(id, p)
@@ -48,19 +51,21 @@ func (g *group) position(id kafka.TopicID, p kafka.PartitionIndex) committed {
 	return least
 }
 
-// Committed is one offset of a group.
+// Committed is one committed offset of a group, in the form that backups use.
 type Committed struct {
 	Group string
 	kafka.TopicIDPartition
 	Offset   kafka.Offset
 	Metadata string
-	Share    bool // it is the start offset of a share group
-	// Queues are all topics that a share group reads. Such an entry has no partition, and NoOffset.
+	Share    bool // true if Offset is the start offset of a share-partition
+	// ShareTopics lists all topics that a share group subscribes to. An entry with this field set names no
+	// partition, and its Offset is kafka.NoOffset.
 	Queues []string
 }
 
-// Committed lists all of them, group by group, also those of deleted topics. None of an open transaction is among them.
-// They go into other logs, where no doubt about them could be settled, so one that is in doubt is given as low as it may turn out.
+// Committed returns the committed offsets of all groups, including offsets in deleted topics but not those of open
+// transactions. The offsets will be applied to other logs, where a truncation check is impossible. An unverified
+// offset is therefore lowered to the smallest value that the check could give.
 func (m *Machine) Committed() Read[[]Committed] {
 	var all []Committed
 	catalog := m.catalog()

@@ -5,10 +5,12 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// A group that has read a topic goes on at the start of the next topic of that name, in every partition. Told "no offset", or one
-// below the log start, its consumers might begin at the end.
+// When a topic is deleted and recreated, a group that has read the old topic continues at the start of the new
+// topic, in every partition. If the consumers got "no offset", or an offset below the log start offset, they might
+// start at the end instead.
 
-// noteReplaced remembers the topic of the offset under a key, before that goes or one of the topic next takes its place.
+// noteReplaced remembers the topic id of the offset that is stored under the key tp. It is called before that
+// offset is deleted or is replaced by an offset of the topic `next`.
 func (r *restarts) noteReplaced(g *group, tp kafka.TopicPartition, next kafka.TopicID) {
 	t := g.offsets[tp.Topic]
 	if t == nil {
@@ -24,7 +26,8 @@ func (r *restarts) noteReplaced(g *group, tp kafka.TopicPartition, next kafka.To
 	r.earlier[restartKeyOf(g.name, []byte(tp.Topic), 0)] = old
 }
 
-// isRemade reports whether a group has had an offset in any partition of an earlier topic of that name.
+// isRecreated reports whether the group has had an offset in any partition of an earlier topic with the name
+// `topic` and an id other than `id`.
 func (m *Machine) isRemade(g *group, topic string, id kafka.TopicID) bool {
 	if len(m.restarts.earlier) > 0 && otherTopic(m.restarts.earlier[restartKeyOf(g.name, []byte(topic), 0)], id) {
 		return true
@@ -46,7 +49,8 @@ func (m *Machine) isRemade(g *group, topic string, id kafka.TopicID) bool {
 	return false
 }
 
-// beginsAnew reports whether a group has committed nothing itself in a partition of a topic that was made anew.
+// hasNoOwnCommit reports whether the partition is known and the group has committed nothing there itself. An offset
+// 0 that the coordinator stored for a recreated topic does not count as a commit.
 func (m *Machine) beginsAnew(g *group, id kafka.TopicIDPartition) bool {
 	if c, there := g.stored(id); there && (c.offset > 0 || !c.reusedFrom.isSet()) {
 		return false
@@ -55,10 +59,12 @@ func (m *Machine) beginsAnew(g *group, id kafka.TopicIDPartition) bool {
 	return known
 }
 
-// hasMembersIn reports whether members subscribe to a topic. Whoever else asks may be a tool, which expects "no offset" as from Kafka.
+// hasMembersIn reports whether the group has members that subscribe to the topic. If not, an OffsetFetch may come
+// from a tool, which expects "no offset" as Kafka would return.
 func (g *group) hasMembersIn(topic string) bool { return g.phase != empty && g.subscribes(topic) }
 
-// wasToldNoOffset reports whether a commit is the first in a topic that was made anew, of a consumer that may have begun at its end.
+// mayHaveStartedAtEnd reports whether e is the group's first commit in a recreated topic and comes from a consumer
+// outside the group's membership. Such a consumer got "no offset", and may have started at the end of the topic.
 func (m *Machine) wasToldNoOffset(g *group, e *offsetEntry) bool {
 	if _, own := g.find(e.value.topicID, e.tp.Partition); own || g.hasMembersIn(e.topic) {
 		return false
@@ -66,7 +72,8 @@ func (m *Machine) wasToldNoOffset(g *group, e *offsetEntry) bool {
 	return m.beginsAnew(g, e.id()) && m.isRemade(g, e.topic, e.value.topicID)
 }
 
-// Beginnings are the partitions of an OffsetFetch in which the group begins anew. Their log starts are for NoteStarts.
+// RecreatedPartitions returns the partitions of an OffsetFetch request in which the group starts from the beginning
+// because the topic was recreated. The caller passes their log start offsets to NoteLogStarts.
 func (m *Machine) Beginnings(r wire.OffsetFetchRequestGroup) (ids []kafka.TopicIDPartition) {
 	g := m.groups[r.Group]
 	if g == nil {
@@ -85,7 +92,8 @@ func (m *Machine) Beginnings(r wire.OffsetFetchRequestGroup) (ids []kafka.TopicI
 	return ids
 }
 
-// NoteStarts stores a gap for what has gone from those partitions before the group came.
+// NoteLogStarts records a gap for the records that were deleted from the partitions `ids` of a recreated topic
+// before the group started reading. `starts` holds the log start offsets.
 func (m *Machine) NoteStarts(now kafka.Timestamp, group string, ids []kafka.TopicIDPartition,
 	starts map[kafka.TopicIDPartition]kafka.Offset) Effects {
 	o := m.begin(now)
@@ -96,7 +104,8 @@ func (m *Machine) NoteStarts(now kafka.Timestamp, group string, ids []kafka.Topi
 	return o.finish()
 }
 
-// noteBelowStart stores the gap of a group that is put below the log start. No leader remembers why that has risen.
+// noteBelowStart records a gap for a group whose offset is set to `at`, below the log start offset `start`. The
+// cause is always recorded as a trim, because no leader remembers why the log start offset rose.
 func (o *operation) noteBelowStart(group string, id kafka.TopicIDPartition, at, start kafka.Offset) {
 	k := missedKey{group, id.TopicID}
 	if from := max(at, o.missed.get(k).counted(id.Partition)); from < start {

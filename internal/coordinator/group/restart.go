@@ -11,39 +11,46 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// A consumer that runs while its log is cut, or its topic is made anew, may carry its position over to the new records. A Fetch
-// names no group, so the only sign is a commit from a connection that has not asked for the offset since. A host would not do: a
-// lag check may run beside the consumer.
+// A consumer that keeps running while a log is truncated, or while a topic is recreated, may carry its old position
+// over to the new records and skip some of them. A Fetch request names no group, so the only evidence is a commit
+// from a connection that has not sent an OffsetFetch since the event. Tracking hosts instead of connections would
+// not work, because a lag monitor may run on the consumer's host.
 
 const (
-	// restartsMax bounds each map of restarts, which is emptied when it is full.
+	// maxTrackedOffsets limits the size of each map in carryOverTracker. A map that reaches the limit is cleared.
 	restartsMax = 20_000
-	// askersMax is how many askers are remembered for one offset.
+	// maxFetchers is how many connections are remembered as having fetched one committed offset.
 	askersMax = 8
-	// anyMember stands among the askers for whoever asks while members subscribe. No connection has that name.
+	// anyMember is a pseudo connection name in carryOverTracker.fetchers. It records that some client fetched the
+	// offset while members subscribed to the topic. No real connection has this name.
 	anyMember = "a member"
 )
 
-// restarts is not stored. A coordinator that lacks a connection reports a gap too many.
+// carryOverTracker holds the state for detecting consumers that carry an old position over to a truncated log or a
+// recreated topic. The state is kept only in memory. A coordinator that has forgotten a connection errs by
+// reporting a gap that did not happen.
 type restarts struct {
-	// askers are the connections that have asked for an offset since other records got the offsets of its log. The latest is last.
+	// fetchers lists, oldest first, the connections that have fetched a committed offset since the partition's
+	// offsets were reused for other records.
 	askers map[restartKey][]string
-	// purged are the offsets of topics that are gone for good. Their names may come again.
+	// purged remembers the last commits in topics that have been purged, because a new topic may reuse the name.
 	purged map[restartKey]trace
-	// resumed are the offsets that were committed under their topic's name, and still lie under another key.
+	// resumed marks the offsets that the group has committed using the topic's current name, but that are still
+	// stored under another key.
 	resumed map[restartKey]struct{}
-	// earlier is the topic that had a name when a group last lost an offset under it. Its keys have the partition 0. The replay
-	// finds it again until the log is compacted.
+	// earlier maps a group and a topic name to the id of the topic whose offset was last deleted or replaced under
+	// that name. All keys use partition 0. A replay rebuilds the map, unless compaction has removed the records.
 	earlier map[restartKey]kafka.TopicID
 }
 
-// trace is what is needed of an offset in an earlier topic.
+// earlierCommit holds what is remembered of a group's last commit in an earlier topic with the same name.
 type trace struct {
-	leaderEpoch kafka.LeaderEpoch // the client's
+	leaderEpoch kafka.LeaderEpoch // the leader epoch that the client sent with the commit
 	at          kafka.Timestamp
 }
 
-// restartKey has a hash for the group and the topic, because nothing else bounds the memory of names that are gone.
+// carryOverKey identifies a group, a topic and a partition. The group and the topic are hashed, because no other
+// limit bounds the memory for the names of deleted groups and topics.
 type restartKey struct {
 	names     uint64
 	partition kafka.PartitionIndex
@@ -51,7 +58,7 @@ type restartKey struct {
 
 func restartKeyOf(group string, topic []byte, p kafka.PartitionIndex) restartKey {
 	h := fnv.New64a()
-	_, _ = h.Write(append(bin.AppendString(nil, group, true), topic...)) // a hash takes everything
+	_, _ = h.Write(append(bin.AppendString(nil, group, true), topic...)) // writing to a hash never fails
 	return restartKey{h.Sum64(), p}
 }
 
@@ -71,10 +78,12 @@ func (r *restarts) hasAsked(group string, id kafka.TopicIDPartition, conn string
 	return slices.Contains(r.askers[restartKeyOf(group, id.TopicID[:], id.Partition)], conn)
 }
 
-// askerAfter names a connection that asks where there is no offset. Without one nothing forgets the connection at the next recovery.
+// fetcherAfterRecovery returns the name under which a connection is remembered when it fetches an offset that the
+// group does not have. The name includes the epoch of the last forced recovery, because without a stored offset
+// nothing clears the entry at the next recovery.
 func askerAfter(log Log, conn string) string { return conn + " " + strconv.Itoa(int(log.RecoveredIn)) }
 
-// forget drops the askers of an offset.
+// forget clears the list of connections that have fetched the group's offset for a partition.
 func (r *restarts) forget(group string, id kafka.TopicIDPartition) {
 	if len(r.askers) > 0 {
 		delete(r.askers, restartKeyOf(group, id.TopicID[:], id.Partition))
@@ -95,7 +104,7 @@ func (r *restarts) noteResumed(group string, id kafka.TopicIDPartition) {
 	r.resumed[restartKeyOf(group, id.TopicID[:], id.Partition)] = struct{}{}
 }
 
-// PartitionsOf goes over the partitions of a commit.
+// PartitionsOf iterates over all partitions of an OffsetCommit request.
 func PartitionsOf(topics []wire.OffsetCommitRequestTopic) iter.Seq[kafka.TopicIDPartition] {
 	return func(yield func(kafka.TopicIDPartition) bool) {
 		for _, t := range topics {
@@ -108,7 +117,9 @@ func PartitionsOf(topics []wire.OffsetCommitRequestTopic) iter.Seq[kafka.TopicID
 	}
 }
 
-// FetchFrom is Fetch for a client on a connection. Consumers name their partitions; tools that ask for all start no consumer.
+// FetchFrom works like Fetch, and also records that the client connection `conn` has fetched the offsets. In a
+// recreated topic, a group that read the old topic gets offset 0 instead of "no offset". A request for all offsets
+// is passed to Fetch unchanged, because it comes from a tool: consumers name their partitions.
 func (m *Machine) FetchFrom(conn string, r wire.OffsetFetchRequestGroup, requireStable bool) Read[wire.OffsetFetchResponseGroup] {
 	answer := m.Fetch(r, requireStable)
 	if r.Topics == nil || m.logs() == nil {
@@ -147,15 +158,17 @@ func (m *Machine) noteAsking(g *group, conn, topic string, id kafka.TopicIDParti
 	}
 }
 
-// beganAtOffset reports whether a commit comes from a consumer that has asked for the marked offset. A transaction comes on the
-// producer's connection, so there its member counts: an offset in a copy is marked only while the group has no members, or as
-// they are expelled, so each has joined since.
+// beganAtOffset reports whether a commit comes from a consumer that has fetched the committed offset since the
+// offset was marked with reusedFrom. A transactional commit arrives on the producer's connection, so there it is
+// enough that the commit names a member. In a mirrored or restored topic an offset is marked only while the group
+// is empty or its members are being expelled, so every member has joined after the mark.
 func (m *Machine) beganAtOffset(g *group, r *CommitRequest, id kafka.TopicIDPartition) bool {
 	return m.restarts.hasAsked(g.name, id, r.Connection) ||
 		r.isInTransaction && r.Generation >= 0 && m.restarts.hasAsked(g.name, id, anyMember)
 }
 
-// predecessor is the last commit of a group in a partition of an earlier topic of that name, if its consumers may still stand there.
+// predecessor returns the group's last commit for the same partition of an earlier topic with the name `topic`.
+// `found` is true only if the group's consumers may still hold a position from that earlier topic.
 func (m *Machine) predecessor(g *group, topic string, id kafka.TopicIDPartition) (last trace, found bool) {
 	if key, own := g.find(id.TopicID, id.Partition); own && (key.Topic == topic || !m.isBroughtAlong(g, id)) {
 		return last, false
@@ -169,7 +182,8 @@ func (m *Machine) predecessor(g *group, topic string, id kafka.TopicIDPartition)
 	return last, found
 }
 
-// isBroughtAlong reports whether an offset that does not lie under its topic's name is from before an undelete, and not marked yet.
+// predatesUndelete reports whether an offset that is not stored under its topic's current name was committed before
+// the topic was undeleted, and has not been marked with reusedFrom yet.
 func (m *Machine) isBroughtAlong(g *group, id kafka.TopicIDPartition) bool {
 	c, there := g.stored(id)
 	log, _ := m.logOf(id)
@@ -177,7 +191,9 @@ func (m *Machine) isBroughtAlong(g *group, id kafka.TopicIDPartition) bool {
 	return there && log.IsUndeleted && !c.reusedFrom.isSet() && !isResumed
 }
 
-// markBroughtAlong comes before such an offset moves under its topic's name, where nothing else would tell of the predecessor.
+// markPreUndelete sets reusedFrom on an offset of an undeleted topic if the group has also read an earlier topic
+// with the same name. It must be called before the offset moves to the key with that name, because the move erases
+// the evidence of the earlier topic.
 func (o *operation) markBroughtAlong(g *group, key kafka.TopicPartition, topic string) {
 	c := g.offsets[key.Topic].partitions[key.Partition]
 	if _, found := o.predecessor(g, topic, kafka.TopicIDPartition{TopicID: c.topicID, Partition: key.Partition}); found {
@@ -186,23 +202,28 @@ func (o *operation) markBroughtAlong(g *group, key kafka.TopicPartition, topic s
 	}
 }
 
-// comesFromPredecessor reports whether the first commit under a topic's name may be a position in an earlier topic of that name.
+// comesFromPredecessor reports whether e, the first commit under a topic's name, may be a position that the
+// consumer carried over from an earlier topic with the same name.
 func (m *Machine) comesFromPredecessor(g *group, conn string, e *offsetEntry) bool {
 	before, found := m.predecessor(g, e.topic, e.id())
 	if !found || conn == "" || e.value.offset <= g.beginning(e.id()) {
 		return false
 	}
-	// A member asks for its position after a rebalance. Without one it has only looked at the offset, as committed() does.
+	// An OffsetFetch proves a restart only if the group has rebalanced since the old commit. Without a rebalance,
+	// the consumer has merely read the offset, as committed() does.
 	if m.restarts.hasAsked(g.name, e.id(), conn) && !g.isStableSince(before.at) {
 		return false
 	}
-	// A client that keeps epochs validates its position (KIP-320). That finds nothing in a log that has epochs from earlier times.
+	// A client that tracks leader epochs validates its position (KIP-320), so a higher epoch shows that it has
+	// noticed the new topic. The validation detects nothing in a mirrored, restored or undeleted log, which
+	// contains epochs from earlier times.
 	log, known := m.logOf(e.id())
 	hasNoticed := before.leaderEpoch >= 0 && e.value.leaderEpoch > before.leaderEpoch && !log.IsCopy && !log.IsUndeleted
 	return known && !hasNoticed
 }
 
-// beginning is where a group goes on in a topic that has taken the name of another.
+// restartOffset returns the offset at which the group should continue in a topic that has taken over another
+// topic's name: the group's stored offset in the new topic, or else 0.
 func (g *group) beginning(id kafka.TopicIDPartition) kafka.Offset {
 	if c, there := g.stored(id); there {
 		return max(c.offset, 0)
@@ -210,8 +231,9 @@ func (g *group) beginning(id kafka.TopicIDPartition) kafka.Offset {
 	return 0
 }
 
-// reusedFromOf is the reusedFrom of a new commit. One that is not a member's may come from a tool or a mirror, while a consumer
-// with an old position has yet to commit. So it speaks only for its own connection.
+// reusedFromOf returns the reusedFrom mark to store with a new commit. A member's commit clears the mark. A commit
+// from outside the group may come from a tool or a mirror while a consumer with an old position has yet to commit,
+// so it clears the mark only if its connection has fetched the offset.
 func (m *Machine) reusedFromOf(g *group, r *CommitRequest, e *offsetEntry) (from optional) {
 	if _, known := m.logOf(e.id()); !known || r.Generation >= 0 || e.value.offset < 0 {
 		return from
@@ -227,7 +249,8 @@ func (m *Machine) reusedFromOf(g *group, r *CommitRequest, e *offsetEntry) (from
 	return some(e.value.offset)
 }
 
-// noteIfCarriedOver stores a gap if a commit, which g does not have yet, may have jumped over records that got old offsets.
+// noteIfCarriedOver records a gap if the commit e may have skipped records that reuse old offsets after a
+// truncation or in a recreated topic. It must be called before the commit is applied to the group g.
 func (o *operation) noteIfCarriedOver(g *group, r *CommitRequest, e offsetEntry) {
 	from, conn := e.value.offset, r.Connection
 	if old, there := g.stored(e.id()); there && old.reusedFrom.isSet() && conn != "" && !o.beganAtOffset(g, r, e.id()) {
@@ -252,8 +275,9 @@ func (o *operation) noteIfCarriedOver(g *group, r *CommitRequest, e offsetEntry)
 	}
 }
 
-// restartInRemade reports whether a member commits positions of an earlier topic. Its group then keeps the offsets that it has in
-// this one, or gets the offset 0, and the members have to join again.
+// restartInRecreated reports whether a member is committing positions from an earlier topic with the same name. If
+// so, the group keeps the offsets that it has in the new topic or gets offset 0, and all members are forced to
+// rejoin.
 func (o *operation) restartInRemade(g *group, r *CommitRequest) (restarted bool) {
 	if r.Generation < 0 {
 		return false

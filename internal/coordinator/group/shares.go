@@ -10,20 +10,21 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// ShareSettings are those of one share group.
+// ShareSettings holds the configuration of one share group.
 type ShareSettings struct {
-	Session, Interval kafka.Timestamp // in milliseconds
+	Session, Interval kafka.Timestamp // session timeout and heartbeat interval, in milliseconds
 	MaxSize           int
 }
 
-// Shares is the part of a machine for share groups (KIP-932). Package share decides about them. They have nothing in common with
-// other groups but the log, the memory limit, and that a name belongs to one group.
+// Shares is the part of a Machine that handles share groups (KIP-932), whose logic is in package sharegroup. Share
+// groups have only three things in common with other groups: the log, the memory limit and the namespace of group
+// ids.
 type Shares struct {
 	m     *Machine
 	table share.Table
 }
 
-// Shares returns that part of the machine.
+// Shares returns the part of the machine that handles share groups.
 func (m *Machine) Shares() *Shares { return &m.shares }
 
 func (c *Shares) isMirror(id kafka.TopicID) bool {
@@ -31,7 +32,8 @@ func (c *Shares) isMirror(id kafka.TopicID) bool {
 	return log.IsCopying
 }
 
-// run makes one call of package share within an operation.
+// run makes one call into package sharegroup, and adds the resulting records, removed offsets and memory use to the
+// operation o.
 func (c *Shares) run(o *operation, limit Weight, call func(s *share.Step)) {
 	s := &share.Step{Step: *o.consumers.step("", o.now), SpareStates: limit.Offsets - o.weight.Offsets}
 	s.Spare = limit.Members - o.weight.Members
@@ -79,15 +81,16 @@ func (c *Shares) tick(o *operation) {
 	}
 }
 
-// owns reports whether a name is a share group's, so that no other kind of group may take it.
+// owns reports whether the group id belongs to a share group, so that no other type of group may use the id.
 func (c *Shares) owns(name string) bool { return c.table.Has(name) && c.m.groups[name] == nil }
 
-// isForeign reports whether a name is another kind of group's.
+// isForeign reports whether the group id belongs to a group that is not a share group.
 func (c *Shares) isForeign(name string) bool { return !c.table.Has(name) && c.m.groups[name] != nil }
 
 func notShare(name string) string { return fmt.Sprintf("Group %s is not a share group.", name) }
 
-// replyAfter ends an operation whose one reply rests on these records only, and need not wait for later ones.
+// replyAfter finishes an operation with a single reply. The reply waits only for the records with the sequence
+// number `after`, and not for later records.
 func (o *operation) replyAfter(after Seq, call CallID, response any) Effects {
 	o.reply(call, response)
 	e := o.finish()
@@ -95,7 +98,7 @@ func (o *operation) replyAfter(after Seq, call CallID, response any) Effects {
 	return e
 }
 
-// Heartbeat handles a well-formed ShareGroupHeartbeat: *wire.ShareGroupHeartbeatResponse.
+// Heartbeat handles a validated ShareGroupHeartbeat request. The reply is a *wire.ShareGroupHeartbeatResponse.
 func (c *Shares) Heartbeat(now kafka.Timestamp, call CallID, who consumer.Caller, q *wire.ShareGroupHeartbeatRequest) Effects {
 	o := c.m.begin(now)
 	var (
@@ -113,13 +116,16 @@ func (c *Shares) Heartbeat(now kafka.Timestamp, call CallID, who consumer.Caller
 	if no != nil {
 		response = &wire.ShareGroupHeartbeatResponse{ErrorCode: int16(no.Code), ErrorMessage: &no.Why}
 	}
-	if no != nil && no.Code != kafka.ErrCoordinatorNotAvailable { // that one rests on no record, and the log may be stalled
+	// COORDINATOR_NOT_AVAILABLE does not wait for a commit, because it depends on no record and the log may be
+	// stalled.
+	if no != nil && no.Code != kafka.ErrCoordinatorNotAvailable {
 		after = o.seq
 	}
 	return o.replyAfter(after, call, response)
 }
 
-// Store handles a load or a write of a leader: wire.StoreQueuesResponseQueue. fresh is a token that was never used.
+// Store handles a partition leader's request to load or write the state of a share-partition. `fresh` is an
+// ownership token that was never used before. The reply is a wire.StoreQueuesResponseQueue.
 func (c *Shares) Store(now kafka.Timestamp, call CallID, q *wire.StoreQueuesRequestQueue, fresh int64) Effects {
 	o := c.m.begin(now)
 	var stored share.Stored
@@ -127,17 +133,17 @@ func (c *Shares) Store(now kafka.Timestamp, call CallID, q *wire.StoreQueuesRequ
 	return o.replyAfter(stored.After, call, stored.Value)
 }
 
-// Reset handles AlterShareGroupOffsets: kafka.ErrorCode.
+// Reset handles an AlterShareGroupOffsets request. The reply is a kafka.ErrorCode.
 func (c *Shares) Reset(now kafka.Timestamp, call CallID, name string, to []share.Target) Effects {
 	return c.change(now, call, name, func(s *share.Step) kafka.ErrorCode { return c.table.Reset(s, name, to) })
 }
 
-// Inherit stores the subscriptions that a group has in another cluster: kafka.ErrorCode.
+// Inherit stores the topic subscriptions that a share group has in another cluster. The reply is a kafka.ErrorCode.
 func (c *Shares) Inherit(now kafka.Timestamp, call CallID, name string, topics []string) Effects {
 	return c.change(now, call, name, func(s *share.Step) kafka.ErrorCode { return c.table.Inherit(s, name, topics) })
 }
 
-// DeleteStates handles DeleteShareGroupOffsets: kafka.ErrorCode.
+// DeleteStates handles a DeleteShareGroupOffsets request. The reply is a kafka.ErrorCode.
 func (c *Shares) DeleteStates(now kafka.Timestamp, call CallID, name string, topics map[kafka.TopicID]string) Effects {
 	return c.change(now, call, name, func(s *share.Step) kafka.ErrorCode { return c.table.DeleteStates(s, name, topics) })
 }
@@ -157,12 +163,13 @@ func (c *Shares) change(now kafka.Timestamp, call CallID, name string, do func(*
 	return o.finish()
 }
 
-// TopicsGone has the next ticks remove the states of topics that are purged.
+// TopicsGone schedules the removal of the share-partition states of purged topics. The following ticks remove the
+// states.
 func (c *Shares) TopicsGone(now kafka.Timestamp, isGone func(kafka.TopicID) bool) {
 	c.table.TopicsGone(now, isGone)
 }
 
-// Describe handles one group of ShareGroupDescribe.
+// Describe handles one group of a ShareGroupDescribe request.
 func (c *Shares) Describe(name string) Read[wire.ShareGroupDescribeResponseGroup] {
 	answer := wire.NewShareGroupDescribeResponseGroup()
 	answer.GroupID, answer.ErrorCode = name, int16(kafka.ErrGroupIDNotFound)
@@ -177,28 +184,31 @@ func (c *Shares) Describe(name string) Read[wire.ShareGroupDescribeResponseGroup
 	return Read[wire.ShareGroupDescribeResponseGroup]{After: c.m.seq, Value: answer}
 }
 
-// States lists the share-partitions of a group, also those of deleted topics, and then those that have not begun.
+// States returns the stored share-partitions of a group, including those of deleted topics, followed by the
+// share-partitions that have no stored state yet.
 func (c *Shares) States(name string) Read[[]share.State] {
 	unbegun := c.table.UnbegunOf(c.m.settings.Surroundings.Metadata(), c.isMirror, name)
 	return Read[[]share.State]{After: c.m.seq, Value: append(c.table.States(name), unbegun...)}
 }
 
-// Subscriptions are the topics that a group reads, whether or not they exist.
+// Subscriptions returns the names of the topics that a share group subscribes to, whether or not the topics exist.
 func (c *Shares) Subscriptions(name string) Read[[]string] {
 	return Read[[]string]{After: c.m.seq, Value: c.table.Subscriptions(name)}
 }
 
-// AllStates lists those of all groups.
+// AllStates returns the stored share-partition states of all share groups.
 func (c *Shares) AllStates() Read[[]share.State] {
 	return Read[[]share.State]{After: c.m.seq, Value: c.table.AllStates()}
 }
 
-// Unbegun lists the partitions of the groups' topics that have no state yet.
+// Uninitialized returns the partitions that share groups subscribe to and that have no stored share-partition state
+// yet.
 func (c *Shares) Unbegun() []share.State {
 	return c.table.Unbegun(c.m.settings.Surroundings.Metadata(), c.isMirror)
 }
 
-// Doubted lists the share-partitions whose logs may have been cut since they were stored. Only a load by the leader settles that.
+// Unverified returns the share-partitions whose log may have been truncated since their state was stored. A
+// share-partition is verified only when the partition's leader loads its state.
 func (c *Shares) Doubted() (list []share.State) {
 	logs := c.m.logs()
 	if logs == nil {
@@ -214,5 +224,5 @@ func (c *Shares) Doubted() (list []share.State) {
 	return list
 }
 
-// TakeGrown reports whether a group has got a topic since the last call.
+// TakeGrown reports whether any share group has subscribed to a new topic since the last call.
 func (c *Shares) TakeGrown() bool { return c.table.TakeGrown() }

@@ -9,24 +9,27 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// TxnCommitRequest is a TxnOffsetCommit in the form of an OffsetCommit, with its own Version. The
-// shell has made sure that the producer has an open transaction with this partition of the log.
+// TxnCommitRequest is a TxnOffsetCommit request converted to the form of an OffsetCommit. Version is the
+// TxnOffsetCommit version. The caller has verified that this partition of __consumer_offsets is part of the
+// producer's open transaction.
 type TxnCommitRequest struct {
 	CommitRequest
 	Producer effect.Producer
-	// Connection rises with every connection that the broker accepts.
+	// Connection is the number of the connection on which the request arrived. The broker numbers connections in
+	// the order in which it accepts them.
 	Connection uint64
 }
 
-// OldConnection is the reply to a TxnOffsetCommit whose connection has to be closed: its producer has committed on a
-// newer one since. In transaction version 1 nothing else tells a delayed request of an earlier transaction, which would
-// take the group back, from one of the open transaction.
+// OldConnection is the reply to a TxnOffsetCommit that arrives after the same producer has committed offsets on a
+// newer connection. The caller must close the old connection. In transaction version 1, this is the only way to
+// recognize a delayed request from an earlier transaction, which would move the group's offsets back.
 type OldConnection struct{}
 
-// txnCommitOwnEpoch is the first version of TxnOffsetCommit whose epoch belongs to one transaction (KIP-890).
+// txnCommitOwnEpoch is the first version of TxnOffsetCommit in which each transaction has its own producer epoch
+// (KIP-890).
 const txnCommitOwnEpoch = 5
 
-// pendingMax is how many open transactions may have an offset for one partition of one group.
+// pendingMax limits how many open transactions may have a pending offset for the same group and partition.
 const pendingMax = 1000
 
 // CommitInTransaction handles TxnOffsetCommit. The reply is a *wire.OffsetCommitResponse, or OldConnection.
@@ -59,8 +62,9 @@ func (m *Machine) CommitInTransaction(now kafka.Timestamp, call CallID, r TxnCom
 	return o.finish()
 }
 
-// checkTxnMember is checkCommit for a producer. One that names no member is fenced by its transactional id alone. One
-// that does may commit while the group waits for its assignment: with a cooperative assignor, work goes on meanwhile.
+// checkTxnMember validates the group membership in a TxnOffsetCommit, and returns the group. A producer that names
+// no member is fenced only by its transactional id. A member may commit while the group is waiting for its
+// assignment, because with a cooperative assignor processing continues during a rebalance.
 func (o *operation) checkTxnMember(r *CommitRequest) (*group, kafka.ErrorCode) {
 	if len(r.Group) > math.MaxInt16 {
 		return nil, kafka.ErrInvalidGroupID
@@ -76,7 +80,8 @@ func (o *operation) checkTxnMember(r *CommitRequest) (*group, kafka.ErrorCode) {
 	case r.Generation < 0 && (g.phase == empty || r.MemberID == "" && r.InstanceID == nil):
 		return g, kafka.ErrNone
 	case g.consumer != nil:
-		return g, o.consumers.checkCommit(g, r, r.Topics...) // all or nothing: its output may come from any of them
+		// Accept or reject all partitions together, because the transaction's output may derive from any of them.
+		return g, o.consumers.checkCommit(g, r, r.Topics...)
 	}
 	if _, code := g.validate(r.MemberID, r.InstanceID); code != kafka.ErrNone {
 		return nil, code
@@ -87,7 +92,8 @@ func (o *operation) checkTxnMember(r *CommitRequest) (*group, kafka.ErrorCode) {
 	return g, kafka.ErrNone
 }
 
-// hasRoomFor reports whether the offsets of r stay within pendingMax and the machine's limit.
+// hasRoomFor reports whether the offsets of the request r can be stored without exceeding pendingMax or the
+// machine's memory limit.
 func (o *operation) hasRoomFor(g *group, r *TxnCommitRequest) bool {
 	more := 0
 	if _, known := o.senders[r.Producer.ID]; !known && r.Version < txnCommitOwnEpoch {
@@ -114,7 +120,8 @@ func (o *operation) hasRoomFor(g *group, r *TxnCommitRequest) bool {
 	return !o.crowds(g.name, Weight{Offsets: int64(more)})
 }
 
-// sender is the last accepted TxnOffsetCommit of a producer in transaction version 1.
+// sender records the connection and the time of a producer's last accepted TxnOffsetCommit in transaction version
+// 1.
 type sender struct {
 	connection uint64
 	at         kafka.Timestamp
@@ -122,11 +129,13 @@ type sender struct {
 
 const (
 	senderWeight = 128
-	// senderMemory is longer than TCP keeps repeating what was not delivered, about 15 minutes.
+	// senderMemory is how long a producer's last connection is remembered. It exceeds the roughly 15 minutes for
+	// which TCP retransmits undelivered data.
 	senderMemory = time.Hour
 )
 
-// loadSenders: nobody knows on which connections the pending offsets came, so only new ones may replace them.
+// loadSenders runs after a coordinator load, when it is unknown on which connections the pending offsets arrived.
+// It allows only connections accepted after the load to replace those offsets.
 func (o *operation) loadSenders() {
 	if o.settings.FirstConnection == 0 {
 		return
@@ -148,17 +157,18 @@ func (o *operation) forgetSenders() {
 	o.weight.Offsets -= int64(before-len(o.senders)) * senderWeight
 }
 
-// Marker is what the partition has done with a request to end a transaction.
+// Marker describes what the partition of __consumer_offsets did with a request to write a transaction marker.
 type Marker struct {
 	Producer kafka.ProducerID
 	Commit   bool
-	// Written is false for a request that came again or too late. The producer's pending offsets, if there are
-	// any, are then those of a later transaction.
+	// Written is false if no marker was appended because the request was a duplicate or came too late. Any pending
+	// offsets of the producer then belong to a later transaction.
 	Written bool
 }
 
-// EndTransaction follows a marker that the shell has appended. The effects have a number although they have no records:
-// it stands for the marker, which the reply (nil) and all later ones wait for.
+// EndTransaction applies a transaction marker that the caller has appended to the log. The returned effects have no
+// records, but get a sequence number that stands for the marker. The reply, which is nil, and all later replies
+// wait until the marker is committed.
 func (m *Machine) EndTransaction(now kafka.Timestamp, call CallID, marker Marker) Effects {
 	o := m.begin(now)
 	if marker.Written {

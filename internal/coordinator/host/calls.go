@@ -8,33 +8,37 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// Every call names the waiter that is told when the outcome is there; it must wait for one arrival per
-// ticket. A nil shard is one that is not here.
+// Every call in this file takes a waiter, which is notified when the call's outcome is known. The waiter must
+// expect one arrival per ticket. A nil shard stands for a partition that this broker does not lead.
 
-// callsMax is the most calls that one partition owes an answer, and appends that it waits for. What comes above
-// is told to come again.
+// callsMax limits the sum of one shard's unanswered calls and uncommitted appends. Further calls get
+// COORDINATOR_LOAD_IN_PROGRESS, so that the client retries.
 const callsMax = 100_000
 
-// Ask is a request to a machine, which replies to id now or later.
+// CallFunc passes one request to the state machine m. The machine replies to the call `id` in the returned effects
+// or in later ones.
 type Ask[M, A any] = func(m M, now kafka.Timestamp, id effect.CallID) effect.Effects[A]
 
-// Check may refuse a call. It is made under the shard's lock, just before the machine sees the call.
+// Check can reject a call by returning an error code. It runs under the shard's lock, just before the state machine
+// sees the call.
 type Check = func() kafka.ErrorCode
 
-// Call hands a request to the machine, whatever room the log has.
+// Call passes a request to the state machine, even if the log currently accepts no records.
 func (s *Shard[M, A]) Call(w *purgatory.Waiter, ask Ask[M, A], checks ...Check) *Ticket {
 	return s.call(w, effect.NoRoom, nil, ask, checks)
 }
 
-// CallWrite hands a request that writes to the machine, while the log has room: a machine whose append is
-// refused is lost, with all that its other clients are about, and what has no room can be refused before.
+// CallWrite passes a request that writes records to the state machine. If the log accepts no records, the request
+// is rejected first with COORDINATOR_NOT_AVAILABLE. A failed append would drop the machine, and with it the
+// requests of all other clients.
 func (s *Shard[M, A]) CallWrite(w *purgatory.Waiter, ask Ask[M, A], checks ...Check) *Ticket {
 	return s.call(w, effect.HasRoom, nil, ask, checks)
 }
 
-// CallInTransaction is CallWrite for a request whose records are part of a producer's transaction, which claim proves.
-// Whether that is still open is decided before the machine sees the request, so a fenced producer costs nobody else
-// anything. No marker comes in between: all go through CallAfter. The codes are those of partition.Transactions.Admit.
+// CallInTransaction works like CallWrite for a request whose records belong to the producer's transaction that
+// `claim` identifies. It checks that the transaction is still open before the state machine sees the request, so a
+// fenced producer cannot cause a failed append. No marker can be written in between, because all markers go through
+// CallAfter. The error codes are those of partition.Transactions.Admit.
 func (s *Shard[M, A]) CallInTransaction(w *purgatory.Waiter, claim producer.Claim, ask Ask[M, A], checks ...Check) *Ticket {
 	admit := func() kafka.ErrorCode {
 		return s.part.Transactions().Admit(claim, claim.Txn.Producer, claim.Txn.Epoch)
@@ -65,12 +69,13 @@ func (s *Shard[M, A]) call(w *purgatory.Waiter, least effect.Room, claim *produc
 	return t
 }
 
-// Write appends something to the shard's partition without waiting, and has w told when the outcome may be known.
-// If it refuses, it has appended nothing.
+// Write is a function that appends to the shard's partition without blocking, and arranges for w to be notified
+// when the outcome may be known. If it returns an error code, nothing was appended.
 type Write = func(w *purgatory.Waiter) (partition.Receipt, kafka.ErrorCode)
 
-// CallAfter is a call about something that the partition writes by itself, a marker. The machine hears of it in the order
-// of the log, and returns effects that have the next number and no records. That number is committed with the receipt.
+// CallAfter runs `write`, in which the partition itself appends a transaction marker, and then passes `ask` to the
+// state machine, so that the machine sees the marker in log order. `ask` must return effects with the next sequence
+// number and no records. That number counts as committed when the marker is committed.
 func (s *Shard[M, A]) CallAfter(w *purgatory.Waiter, write Write, ask Ask[M, A]) *Ticket {
 	room, code := s.enter()
 	if code != kafka.ErrNone {
@@ -90,7 +95,8 @@ func (s *Shard[M, A]) CallAfter(w *purgatory.Waiter, write Write, ask Ask[M, A])
 	return t
 }
 
-// Read asks the machine for something that it knows. The outcome's value is a T.
+// Read runs the read-only function `ask` on the state machine. The ticket completes with a value of type T once the
+// records that the result depends on are committed.
 func Read[M Machine[A], A, T any](s *Shard[M, A], w *purgatory.Waiter, ask func(m M) effect.Read[T]) *Ticket {
 	if _, code := s.enter(); code != kafka.ErrNone {
 		return Refused(w, code)
@@ -102,7 +108,8 @@ func Read[M Machine[A], A, T any](s *Shard[M, A], w *purgatory.Waiter, ask func(
 	return t
 }
 
-// Tell gives the machine a command that has no reply. It reports false if the shard does not answer.
+// Command runs a function that has no reply on the state machine, and executes the resulting effects. It returns
+// false if the shard is nil or not active.
 func (s *Shard[M, A]) Tell(command func(m M, now kafka.Timestamp) effect.Effects[A]) bool {
 	if s == nil {
 		return false
@@ -116,8 +123,8 @@ func (s *Shard[M, A]) Tell(command func(m M, now kafka.Timestamp) effect.Effects
 	return true
 }
 
-// Look calls see under the shard's lock. What it sees may not be committed, so it is not for clients.
-// It reports false if the shard does not answer.
+// Inspect calls `see` with the state machine, under the shard's lock. The state may include uncommitted changes, so
+// it must not be returned to clients. Inspect returns false if the shard is nil or not active.
 func (s *Shard[M, A]) Look(see func(m M)) bool {
 	if s == nil {
 		return false
@@ -131,16 +138,18 @@ func (s *Shard[M, A]) Look(see func(m M)) bool {
 	return true
 }
 
-// enter takes the lock for a client's request, unless it returns a refusal.
+// enter locks the shard for a client request, and returns which appends the log accepts. If enter returns an error
+// code, the lock is not held.
 func (s *Shard[M, A]) enter() (effect.Room, kafka.ErrorCode) {
 	if s == nil {
 		return effect.NoRoom, kafka.ErrNotCoordinator
 	}
 	s.mu.Lock()
-	code := kafka.ErrCoordinatorLoadInProgress // every client comes again after a pause
+	code := kafka.ErrCoordinatorLoadInProgress // all clients retry after a backoff on this error
 	switch admits := s.part.Admits(); {
 	case s.mu.state == loading:
-	case s.mu.state == dead, admits == kafka.ErrNotLeaderOrFollower: // also one that is cut off: somebody else may lead
+	// This includes a leader that is isolated from the cluster, because another broker may have taken over.
+	case s.mu.state == dead, admits == kafka.ErrNotLeaderOrFollower:
 		code = kafka.ErrNotCoordinator
 	case len(s.mu.calls)+len(s.mu.batches) < callsMax:
 		return s.room(admits), kafka.ErrNone
@@ -154,7 +163,7 @@ func (s *Shard[M, A]) ticketLocked(w *purgatory.Waiter) *Ticket {
 	return &Ticket{shard: s, id: s.mu.nextCall, waiter: w}
 }
 
-// abandon forgets a call that nobody waits for. The machine's reply, if one comes, finds nobody.
+// abandon forgets a call whose caller has stopped waiting. A later reply from the state machine is discarded.
 func (s *Shard[M, A]) abandon(t *Ticket) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -10,7 +10,8 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// waiting is what leaves together.
+// deferred holds replies and actions that are released together, once the records that they depend on are
+// committed.
 type waiting[A any] struct {
 	replies []done
 	actions []A
@@ -20,14 +21,15 @@ func (w *waiting[A]) reply(t *Ticket, value any) {
 	w.replies = append(w.replies, done{t, Outcome{Value: value}})
 }
 
-// batch is one append, with what waits for it.
+// batch is one uncommitted append, together with the replies and actions that wait for its commit.
 type batch[A any] struct {
-	seq     effect.Seq // of its effects; 0 for records that only move
+	seq     effect.Seq // sequence number of the batch's effects; 0 for records from AppendCopies
 	receipt partition.Receipt
 	waiting[A]
 }
 
-// doLocked executes effects: append, then reply and act. claim is that of a call in a transaction.
+// doLocked executes the effects e: it appends the records, and then queues the replies and actions for release.
+// `claim` is nil unless the call is part of a producer's transaction.
 func (s *Shard[M, A]) doLocked(e effect.Effects[A], claim *producer.Claim) {
 	if s.h.o.Used != nil {
 		s.h.o.Used(s.mu.machine, e)
@@ -54,7 +56,7 @@ func (s *Shard[M, A]) doLocked(e effect.Effects[A], claim *producer.Claim) {
 	s.settleLocked()
 }
 
-// appendLocked appends the records of effects as one batch, with the wall clock's time.
+// appendLocked appends the records of e as one batch, stamped with the wall-clock time.
 func (s *Shard[M, A]) appendLocked(e effect.Effects[A], claim *producer.Claim) kafka.ErrorCode {
 	invariant.Check((e.Transaction != nil) == (claim != nil), "records of transaction %v with the claim %v", e.Transaction, claim)
 	var options record.Options
@@ -69,8 +71,9 @@ func (s *Shard[M, A]) appendLocked(e effect.Effects[A], claim *producer.Claim) k
 	return s.appendBuiltLocked(e.Seq, partition.AppendRequest{Reserve: e.Reserve, Claim: claim})
 }
 
-// AppendCopies appends records that say what the log says already, so the machine does not hear of them. pick
-// chooses them under the shard's lock. A refused append has written nothing, and the shard goes on.
+// AppendCopies appends copies of records that are already in the log, without passing them to the state machine.
+// `pick` chooses the records under the shard's lock. AppendCopies returns the number of records appended. If the
+// append is rejected, nothing is written and the shard stays active.
 func (s *Shard[M, A]) AppendCopies(pick func(m M) ([]record.Record, error)) (int, error) {
 	s.mu.Lock()
 	defer s.unlock()
@@ -91,7 +94,8 @@ func (s *Shard[M, A]) AppendCopies(pick func(m M) ([]record.Record, error)) (int
 	return len(records), nil
 }
 
-// appendBuiltLocked appends what the builder holds, with r. seq is the number of the effects that it is.
+// appendBuiltLocked appends the batch in the shard's builder, with the options in r. `seq` is the sequence number
+// of the effects that the batch belongs to.
 func (s *Shard[M, A]) appendBuiltLocked(seq effect.Seq, r partition.AppendRequest) kafka.ErrorCode {
 	bytes, err := s.mu.builder.Build(nil)
 	if err != nil {
@@ -109,7 +113,8 @@ func (s *Shard[M, A]) appendBuiltLocked(seq effect.Seq, r partition.AppendReques
 	return kafka.ErrNone
 }
 
-// waiter tells the runner when the outcome of an append is known. It takes no lock.
+// waiter returns a waiter that wakes the host's goroutine when the outcome of an append is known. The waiter's
+// callback takes no lock.
 func (s *Shard[M, A]) waiter() *purgatory.Waiter {
 	return purgatory.New(1, func() {
 		s.stirred.Store(true)
@@ -126,7 +131,8 @@ func (s *Shard[M, A]) appendedLocked(seq effect.Seq, receipt partition.Receipt) 
 	s.mu.batches = append(s.mu.batches, batch[A]{seq: seq, receipt: receipt})
 }
 
-// behindLocked is what leaves when effects number after is committed.
+// deferredUntilLocked returns the list of replies and actions that is released when the records with the sequence
+// number `after` are committed.
 func (s *Shard[M, A]) behindLocked(after effect.Seq) *waiting[A] {
 	if after <= s.mu.committed {
 		return &s.mu.released
@@ -139,7 +145,8 @@ func (s *Shard[M, A]) behindLocked(after effect.Seq) *waiting[A] {
 	return &s.mu.batches[i].waiting
 }
 
-// settle releases what the high watermark has passed.
+// releaseCommitted releases the replies and actions of all batches that are below the high watermark. If a batch
+// has failed, the shard is dropped.
 func (s *Shard[M, A]) settle() {
 	s.mu.Lock()
 	defer s.unlock()
@@ -155,7 +162,7 @@ func (s *Shard[M, A]) settleLocked() {
 			s.mu.released.actions = append(s.mu.released.actions, b.actions...)
 			s.mu.committed = max(s.mu.committed, b.seq)
 			s.mu.batches = s.mu.batches[1:]
-		case kafka.ErrRequestTimedOut, kafka.ErrNotEnoughReplicasAfterAppend: // not yet
+		case kafka.ErrRequestTimedOut, kafka.ErrNotEnoughReplicasAfterAppend: // the batch is not committed yet
 			return
 		default:
 			s.dropLocked("commit: "+code.Error(), retryAfter)

@@ -8,32 +8,33 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// Faults are planted on purpose, in builds made for proving that the rigs can
-// fail. The zero value plants none.
+// Faults selects bugs that are injected on purpose, to prove that the test harnesses detect them. The faults work
+// only in builds with the faults tag. The zero value injects none.
 type Faults struct {
 	plant.None[bool]
-	// CommitEarly answers before the records are written, and writes them a
-	// little later.
+	// CommitEarly sends replies before the records are written, and writes the records a little later.
 	CommitEarly bool
-	// CommitAtLeader answers when the leader alone has the records, before the high
-	// watermark: invisible with one broker.
+	// CommitAtLeader sends replies as soon as the leader has the records, without waiting for the high watermark.
+	// The fault cannot be observed with a single broker.
 	CommitAtLeader bool
 }
 
 func (f Faults) commitEarly() bool    { return f.Plants(f.CommitEarly) }
 func (f Faults) commitAtLeader() bool { return f.Plants(f.CommitAtLeader) }
 
-// writtenLate is what a kill or a power cut within that time loses.
+// writtenLate is how long the CommitEarly fault delays a write. A crash or a power cut within this time loses the
+// acknowledged records.
 const writtenLate = 30 * time.Millisecond
 
-// appendLateLocked answers now and writes later.
+// appendLateLocked implements the CommitEarly fault: it treats the records as committed now, and appends them after
+// the delay writtenLate.
 func (s *Shard[M, A]) appendLateLocked(e effect.Effects[A], claim *producer.Claim) {
 	s.mu.committed, s.mu.last = e.Seq, e.Seq
 	s.h.o.Clock.AfterFunc(writtenLate, func() {
 		s.mu.Lock()
 		defer s.unlock()
 		if s.mu.state == active {
-			_ = s.appendLocked(e, claim) // it was answered already
+			_ = s.appendLocked(e, claim) // the reply was already sent, so an error cannot be reported
 		}
 	})
 }

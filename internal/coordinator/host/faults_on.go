@@ -2,5 +2,5 @@
 
 package host
 
-// Plants hides that of plant.None: this build has the faults that are asked for.
+// Plants overrides plant.None.Plants, so that builds with the faults tag inject the requested faults.
 func (Faults) Plants(asked bool) bool { return asked }

@@ -18,83 +18,87 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// Machine is the state of one partition of an internal topic, with actions of type A. Its
-// methods are called one after the other.
+// Machine is the state machine for one partition of an internal topic. A is the type of the machine's actions. The
+// host never calls two methods concurrently.
 type Machine[A any] interface {
-	// Replay applies one committed record, in log order, before Loaded.
+	// Replay applies one committed record during a load. Records are replayed in log order, before Loaded is
+	// called.
 	Replay(effect.Stored) error
-	// At comes before Loaded, and before every call, command and tick.
+	// At passes the current time and the log's writability. The host calls At before Loaded, and before every call,
+	// command and tick.
 	At(effect.Moment)
-	// Loaded ends the replay.
+	// Loaded is called once, after the last record has been replayed.
 	Loaded(now kafka.Timestamp) effect.Effects[A]
-	// Tick does what is due. It is repeated until Next is later than now.
+	// Tick does the work that is due at the time `now`. The host repeats Tick until Next returns a later time.
 	Tick(now kafka.Timestamp) effect.Effects[A]
-	// Next is when Tick has something to do, if ever.
+	// Next returns the time at which Tick next has work to do, and false if there is none.
 	Next() (kafka.Timestamp, bool)
 }
 
-// Partitions are those of this broker, see broker.Broker.
+// Partitions gives access to this broker's partitions. *broker.Broker implements it.
 type Partitions interface {
 	ByID(kafka.TopicID, kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode)
 	Failed() map[kafka.TopicIDPartition]error
 }
 
-// Options are what a host is made of.
+// Options holds the dependencies and callbacks of a Host.
 type Options[M Machine[A], A any] struct {
 	Topic  string
-	Noun   string // what the machines hold, for the broker's log: "consumer groups"
+	Noun   string // what the machines hold, for log messages, such as "consumer groups"
 	Broker Partitions
 	Image  func() *meta.Image
-	// Submit has the controller of the cluster decide on a command, wherever it is
-	// (Quorum.Submit). Nil: the metadata here is never behind.
+	// Submit sends a command to the active controller and returns the controller's decision (see Quorum.Submit). If
+	// Submit is nil, the local metadata is assumed to be always current.
 	Submit func(context.Context, controller.Command) (controller.Reply, error)
-	Wall   func() kafka.Timestamp // dates records
-	// Judge, when set, is the time that age is measured by. With an error nothing is old.
+	Wall   func() kafka.Timestamp // returns the wall-clock time for record timestamps
+	// TrustedNow, if set, returns the time against which ages are measured for expiry. While it returns an error,
+	// nothing counts as old.
 	Judge  func() (kafka.Timestamp, error)
 	Clock  clock.Clock
 	Log    *slog.Logger
 	Faults Faults
 
-	// New makes an empty machine, for each load.
+	// New returns an empty state machine. It is called for every load of a shard.
 	New func(*Shard[M, A]) M
-	// Act does actions whose records are committed. It is called outside the shard's lock, and must not wait.
+	// Act runs the actions whose records are committed. It is called outside the shard's lock, and must not block.
 	Act func(*Shard[M, A], []A)
 
-	// The rest may be nil, and is called under the shard's lock.
+	// The following callbacks are optional, and are called under the shard's lock.
 
-	// Used sees the effects of each use of a machine, before they are executed.
+	// Used is called with the effects of every state machine call, before the host executes them.
 	Used func(M, effect.Effects[A])
-	// Dropped ends the life of a machine that was loaded.
+	// Dropped is called when a fully loaded state machine is discarded.
 	Dropped func(M)
-	// TopicsGone lets a machine forget topics that the metadata does not know. It is called when the
-	// metadata has become current and when a topic was deleted or purged, as soon as the log has room.
+	// TopicsGone lets a state machine delete its data about topics that are not in the metadata. It is called when
+	// the metadata has become current and after a topic was deleted or purged, as soon as the log accepts records.
 	TopicsGone func(m M, now kafka.Timestamp) effect.Effects[A]
 }
 
-// Host has a shard for each partition of one internal topic that is led here. It is safe for concurrent use.
+// Host manages one Shard for each partition of an internal topic that this broker leads. It is safe for concurrent
+// use.
 type Host[M Machine[A], A any] struct {
 	o      Options[M, A]
 	shards atomic.Pointer[shards[M, A]]
-	began  time.Time // when the host was made
+	began  time.Time // when the host was created
 
-	made    atomic.Uint64 // how many shards there have been
-	changed atomic.Bool   // partitions or leaders changed
-	removed atomic.Bool   // topics were deleted
-	// armed is when the runner wakes up by itself, in milliseconds.
+	made    atomic.Uint64 // number of shards created so far
+	changed atomic.Bool   // set when partitions or leaders may have changed
+	removed atomic.Bool   // set when topics were deleted or purged
+	// nextWake is the time, in milliseconds, at which the timer of the host's goroutine fires next.
 	armed atomic.Int64
 	kick  chan struct{}
-	// loads bounds how many partitions are loaded side by side.
+	// loads is a semaphore that limits how many partitions are loaded concurrently.
 	loads chan struct{}
 	group sync.WaitGroup
 	stop  context.CancelFunc
 }
 
-// shards is immutable: a change makes another one.
+// shards is an immutable snapshot of a host's shards. Every change stores a new snapshot.
 type shards[M Machine[A], A any] struct {
 	topic   kafka.TopicID
-	byIndex []*Shard[M, A] // for each partition of the topic; nil where it is not led here
-	led     []*Shard[M, A] // those that are not nil
-	// offline are how many belong here and have a log that does not open.
+	byIndex []*Shard[M, A] // indexed by partition; nil where this broker is not the leader
+	led     []*Shard[M, A] // the entries of byIndex that are not nil
+	// offline is the number of this broker's partitions of the topic whose log cannot be opened.
 	offline int
 }
 
@@ -105,10 +109,10 @@ func (t *shards[M, A]) at(index kafka.PartitionIndex) *Shard[M, A] {
 	return t.byIndex[index]
 }
 
-// loadsAtOnce is how many partitions are replayed side by side.
+// loadsAtOnce is the maximum number of partitions that are replayed concurrently.
 const loadsAtOnce = 4
 
-// New makes a host without shards. Start or Step begins its work.
+// New returns a host without shards. The host does nothing until Start or Step is called.
 func New[M Machine[A], A any](o Options[M, A]) *Host[M, A] {
 	h := &Host[M, A]{o: o, began: o.Clock.Now(), kick: make(chan struct{}, 1), loads: make(chan struct{}, loadsAtOnce)}
 	h.shards.Store(&shards[M, A]{})
@@ -116,13 +120,14 @@ func New[M Machine[A], A any](o Options[M, A]) *Host[M, A] {
 	return h
 }
 
-// Reconciled tells that the partitions here may have changed. It never waits.
+// Reconciled notifies the host that this broker's partitions or their leaders may have changed. It never blocks.
 func (h *Host[M, A]) Reconciled() {
 	h.changed.Store(true)
 	h.poke()
 }
 
-// Changed tells that the metadata has moved to image. It never waits.
+// Changed notifies the host of a new metadata image, so that state machines can forget deleted topics. It never
+// blocks.
 func (h *Host[M, A]) Changed(delta meta.Delta, image *meta.Image) {
 	gone := func(id kafka.TopicID) bool {
 		t := image.TopicByID(id)
@@ -136,20 +141,21 @@ func (h *Host[M, A]) Changed(delta meta.Delta, image *meta.Image) {
 
 func (h *Host[M, A]) poke() { clock.Signal(h.kick) }
 
-// alarm makes the runner wake up at the latest at due.
+// wakeBy ensures that the host's goroutine wakes up no later than the time `due`, in milliseconds.
 func (h *Host[M, A]) alarm(due int64) {
 	if due < h.armed.Load() {
 		h.poke()
 	}
 }
 
-// Now is the time that deadlines count by. It began as the wall clock's and passes evenly: a wall
-// clock that is set ends no session and no transaction, and nobody waits for it.
+// Now returns the monotonic time that deadlines are measured in. It equals the wall-clock time when the host is
+// created. Setting the wall clock therefore neither shortens nor extends any session or transaction timeout.
 func (h *Host[M, A]) Now() kafka.Timestamp {
 	return kafka.Timestamp(h.began.Add(h.o.Clock.Since(h.began)).UnixMilli())
 }
 
-// doubted is how much of the wall clock's time does not count for ages.
+// untrustedTime returns how far the wall-clock time `wall` is ahead of Options.TrustedNow. If TrustedNow fails, it
+// returns all of `wall`, so that nothing expires.
 func (h *Host[M, A]) doubted(wall kafka.Timestamp) kafka.Timestamp {
 	if h.o.Judge == nil {
 		return 0
@@ -161,20 +167,20 @@ func (h *Host[M, A]) doubted(wall kafka.Timestamp) kafka.Timestamp {
 	return max(wall-judged, 0)
 }
 
-// PartitionOf is the partition of an internal topic, of so many, that a group or a
-// transactional id lives in: Kafka's own rule.
+// PartitionOf returns the partition of an internal topic with `count` partitions that holds a group id or a
+// transactional id. It uses the same hash as Kafka.
 func PartitionOf(key string, count int) kafka.PartitionIndex {
 	var hash int32
 	for _, unit := range utf16.Encode([]rune(key)) {
 		hash = 31*hash + int32(unit)
 	}
-	if hash == math.MinInt32 { // has no absolute value in 32 bits
+	if hash == math.MinInt32 { // the absolute value of MinInt32 does not fit into an int32
 		hash = 0
 	}
 	return kafka.PartitionIndex(int(max(hash, -hash)) % count)
 }
 
-// ShardOf finds the shard of a key; nil when it is not coordinated here.
+// ShardOf returns the shard for a group id or a transactional id, or nil if this broker is not the coordinator.
 func (h *Host[M, A]) ShardOf(key string) *Shard[M, A] {
 	t := h.shards.Load()
 	if len(t.byIndex) == 0 {
@@ -183,17 +189,18 @@ func (h *Host[M, A]) ShardOf(key string) *Shard[M, A] {
 	return t.at(PartitionOf(key, len(t.byIndex)))
 }
 
-// Shard is the shard of a partition; nil when that is not led here.
+// Shard returns the shard of a partition, or nil if this broker does not lead the partition.
 func (h *Host[M, A]) Shard(index kafka.PartitionIndex) *Shard[M, A] { return h.shards.Load().at(index) }
 
-// Shards are those of the partitions that are led here, in order. The caller must not change the list.
+// Shards returns the shards of all partitions that this broker leads, in partition order. The caller must not
+// modify the slice.
 func (h *Host[M, A]) Shards() []*Shard[M, A] { return slices.Clip(h.shards.Load().led) }
 
-// Offline is how many partitions belong here and have a log that does not open.
+// Offline returns the number of this broker's partitions of the internal topic whose log cannot be opened.
 func (h *Host[M, A]) Offline() int { return h.shards.Load().offline }
 
-// Unloaded are the partitions that the metadata has this broker, self, lead, and that give no answer:
-// they are loading, or cannot be loaded.
+// Unloaded returns the partitions that this broker, `self`, leads according to the metadata but cannot serve,
+// because they are loading or have failed to load.
 func (h *Host[M, A]) Unloaded(self kafka.BrokerID) (list []kafka.PartitionIndex) {
 	topic := h.o.Image().InternalTopic(h.o.Topic)
 	if topic == nil {
@@ -208,8 +215,9 @@ func (h *Host[M, A]) Unloaded(self kafka.BrokerID) (list []kafka.PartitionIndex)
 	return list
 }
 
-// reconcile makes the shards what the metadata and the broker say: one for each partition that is led
-// here, a new one where the epoch is new or the old one broke long enough ago. It returns the new ones.
+// reconcile updates the shards to match the partitions that this broker leads, and returns the newly created
+// shards. A shard is replaced when the leader epoch has changed, or when the shard has failed and its retry delay
+// has passed.
 func (h *Host[M, A]) reconcile() (made []*Shard[M, A]) {
 	old, next := h.shards.Load(), &shards[M, A]{}
 	failed := h.o.Broker.Failed()
@@ -238,7 +246,8 @@ func (h *Host[M, A]) reconcile() (made []*Shard[M, A]) {
 	return made
 }
 
-// shardFor is the shard of a partition, nil where it is not led here.
+// shardFor returns the shard to use for a partition: `before` if that shard is still valid, a new shard otherwise,
+// or nil if this broker does not lead the partition.
 func (h *Host[M, A]) shardFor(before *Shard[M, A], topic kafka.TopicID, state meta.Partition) *Shard[M, A] {
 	p, code := h.o.Broker.ByID(topic, state.Index)
 	if code != kafka.ErrNone {
@@ -249,14 +258,16 @@ func (h *Host[M, A]) shardFor(before *Shard[M, A], topic kafka.TopicID, state me
 		if before.part == p && before.epoch == o.Epoch && !before.replaceable(h.Now()) {
 			return before
 		}
-		// It must append nothing behind the end that its successor loads to.
+		// Drop the old shard before reading the log end offset, so that it cannot append records that the new shard
+		// would not load.
 		before.drop("a new leader epoch, or what broke is tried again")
 		o = p.Offsets()
 	}
 	if !o.Leading {
 		return nil
 	}
-	// A later image than the one of state: the partition may have taken its epoch from that.
+	// Read the metadata again, because the partition may have got its leader epoch from a newer image than the one
+	// that `state` came from.
 	state, known := h.o.Image().Partition(p.ID())
 	if !known {
 		return nil
@@ -264,10 +275,11 @@ func (h *Host[M, A]) shardFor(before *Shard[M, A], topic kafka.TopicID, state me
 	return newShard(h, p, o, state.Forced)
 }
 
-// idleWake is how often the runner looks even where nothing is due.
+// idleWake is how often the host's goroutine wakes up when no work is due.
 const idleWake = time.Minute
 
-// work does what is due, loading apart. It returns the shards that it has made, and when to look again.
+// work does all work that is due, except loading. It returns the newly created shards and the delay until work is
+// next due.
 func (h *Host[M, A]) work() (made []*Shard[M, A], next time.Duration) {
 	now := h.Now()
 	if h.changed.Swap(false) || slices.ContainsFunc(h.Shards(), func(s *Shard[M, A]) bool { return s.replaceable(now) }) {
@@ -294,9 +306,9 @@ func (h *Host[M, A]) work() (made []*Shard[M, A], next time.Duration) {
 	return made, time.Duration(max(0, due-h.Now())) * time.Millisecond
 }
 
-// Step is the host's work for a caller that does not Start it: it does what is due, loads a piece of each shard whose
-// log is committed, and returns how long nothing is due unless something else happens. It never waits for another
-// goroutine. With Options.Submit set, the caller says when the metadata is current (Shard.MetadataIsCurrent).
+// Step runs the host on the caller's goroutine, as an alternative to Start. It does the work that is due, and
+// replays one piece of each loading shard whose log is committed. It returns the delay until work is next due, and
+// never waits for another goroutine. If Options.Submit is set, the caller must call Shard.MetadataIsCurrent itself.
 func (h *Host[M, A]) Step() time.Duration {
 	_, next := h.work()
 	for _, s := range h.Shards() {

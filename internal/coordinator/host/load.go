@@ -8,16 +8,16 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// load is a replay under way. Requests are told to wait meanwhile.
+// load is the state of a shard's replay of its log. During the load, requests get COORDINATOR_LOAD_IN_PROGRESS.
 type load[M any] struct {
 	part  *partition.Partition
 	epoch kafka.LeaderEpoch
-	end   kafka.Offset // of the log, when the shard was made: what is loaded
+	end   kafka.Offset // the log end offset when the shard was created; the replay stops there
 	began time.Time
-	pass  *pass[M] // nil: the next step begins one
+	pass  *pass[M] // the current read of the log; if nil, the next step starts a new one
 }
 
-// pass is one reading of the log.
+// pass is one attempt to read the log into a new state machine, starting at the log start offset.
 type pass[M any] struct {
 	machine    M
 	from, next kafka.Offset
@@ -25,14 +25,16 @@ type pass[M any] struct {
 	reapings   int32
 }
 
-// ready reports whether the load has nothing to wait for. A record that is seen must not be taken
-// back, so all of them are committed first. That can take as long as replicas are away.
+// ready reports whether the load can stop waiting, because all records to be loaded are committed or the leader
+// epoch has ended. Only committed records are replayed, since others could still be truncated. The wait can last as
+// long as replicas are unavailable.
 func (l *load[M]) ready() bool {
 	o := l.part.Offsets()
 	return o.HighWatermark >= l.end || !o.Leading || o.Epoch != l.epoch
 }
 
-// loadStep replays a piece of the log once the load is ready, and reports whether the load has ended, well or not.
+// loadStep replays the next piece of the log, and reports whether the load has ended, successfully or not. The load
+// must be ready.
 func (s *Shard[M, A]) loadStep() bool {
 	l := s.load
 	whole, err := s.replay(l)
@@ -70,7 +72,8 @@ func (s *Shard[M, A]) replay(l *load[M]) (whole bool, err error) {
 	if err != nil || p.next < l.end {
 		return false, err
 	}
-	// A tombstone or a marker that compaction has removed meanwhile may be one of a record that was read before.
+	// Start over if compaction removed tombstones or markers during this pass, because they may have applied to
+	// records that were already replayed.
 	if s.part.Log().Told().Reapings != p.reapings {
 		l.pass = nil
 		return false, nil

@@ -10,17 +10,17 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// Start begins the work, until Close. When it returns, every partition that is led here
-// is at least loading: who asks then is told to wait, not that there is nothing.
+// Start runs the host in the background until Close is called. When Start returns, every partition that this broker
+// leads is at least loading, so clients get COORDINATOR_LOAD_IN_PROGRESS rather than NOT_COORDINATOR.
 func (h *Host[M, A]) Start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	h.stop = cancel
 	h.startLoads(ctx, h.reconcile())
-	h.Reconciled() // the partitions may have moved meanwhile
+	h.Reconciled() // leadership may have changed since the reconcile above
 	h.group.Go(func() { h.run(ctx) })
 }
 
-// Close ends the work. Whoever waits is told to find the coordinator again.
+// Close stops the host and drops all shards. Waiting callers get NOT_COORDINATOR.
 func (h *Host[M, A]) Close() {
 	if h.stop != nil {
 		h.stop()
@@ -31,8 +31,8 @@ func (h *Host[M, A]) Close() {
 	}
 }
 
-// run is the only goroutine that makes shards, moves their time on and releases
-// what the high watermark has passed.
+// run is the host's main goroutine. After Start, it alone creates shards and fires their timers, and it releases
+// replies and actions when the high watermark advances.
 func (h *Host[M, A]) run(ctx context.Context) {
 	t := h.o.Clock.NewTimer(0)
 	defer t.Stop()
@@ -46,15 +46,16 @@ func (h *Host[M, A]) run(ctx context.Context) {
 		made, next := h.work()
 		h.startLoads(ctx, made)
 		t.Reset(next)
-		// What came due between the look and the arming has poked already or is
-		// seen here.
+		// A shard's deadline may have moved up while the timer was being set. Either the shard has already woken
+		// this goroutine, or this loop sees the new deadline.
 		for _, s := range h.Shards() {
 			h.alarm(s.due.Load())
 		}
 	}
 }
 
-// startLoads replays partitions in the background, and then waits for the metadata to be current.
+// startLoads starts a goroutine for each new shard. The goroutine replays the partition, waits until the local
+// metadata is current, and then calls MetadataIsCurrent.
 func (h *Host[M, A]) startLoads(ctx context.Context, made []*Shard[M, A]) {
 	for _, s := range made {
 		h.group.Go(func() {
@@ -73,9 +74,12 @@ func (h *Host[M, A]) startLoads(ctx context.Context, made []*Shard[M, A]) {
 	}
 }
 
-// runLoad takes its turn only when it has no replica to wait for, so that it holds up no other partition.
+// runLoad loads the shard. It waits for the log to be committed before it takes one of the limited load slots, so
+// that a partition with slow replicas does not delay other partitions.
 func (s *Shard[M, A]) runLoad(ctx context.Context) {
-	_ = s.AwaitCommitted(ctx, s.load.end) // the end of ctx is seen below, and that of the epoch by the first step
+	// The error can be ignored: a cancelled ctx is detected below, and the first loadStep detects the end of the
+	// leader epoch.
+	_ = s.AwaitCommitted(ctx, s.load.end)
 	select {
 	case s.h.loads <- struct{}{}:
 	case <-ctx.Done():
@@ -87,7 +91,8 @@ func (s *Shard[M, A]) runLoad(ctx context.Context) {
 	}
 }
 
-// AwaitCommitted waits until the high watermark has reached end, in the shard's epoch.
+// AwaitCommitted blocks until the high watermark has reached the offset `end`. It returns an error if ctx is done
+// or the shard's leader epoch ends first.
 func (s *Shard[M, A]) AwaitCommitted(ctx context.Context, end kafka.Offset) error {
 	for end > 0 {
 		moved := make(chan struct{})
@@ -109,14 +114,14 @@ func (s *Shard[M, A]) AwaitCommitted(ctx context.Context, end kafka.Offset) erro
 }
 
 const (
-	// currentWait bounds an attempt to learn what is committed.
+	// confirmTimeout limits one attempt to bring the local metadata up to date with the controller.
 	currentWait = 10 * time.Second
-	// currentPause is how long a look at the metadata waits for the next.
+	// metadataPollInterval is how often AwaitCurrent checks whether the local metadata has caught up.
 	currentPause = 20 * time.Millisecond
 )
 
-// AwaitCurrent waits until the metadata here holds everything that was committed
-// before the call. Only then is a topic that it does not know one that is gone.
+// AwaitCurrent blocks until the local metadata contains everything that the controller had committed before the
+// call. Only then is a topic that the metadata lacks known to be deleted.
 func (h *Host[M, A]) AwaitCurrent(ctx context.Context) error {
 	if h.o.Submit == nil {
 		return nil

@@ -10,10 +10,11 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// pieceBytes is how many bytes are read at a time.
+// pieceBytes is how many bytes of the log are read at a time during a scan or a load.
 const pieceBytes = 1 << 20
 
-// Scan calls fn with every record, marker and gap of [from, to), in order. fn may keep what it gets.
+// Scan calls fn, in log order, with every record, transaction marker and gap in the offset range [from, to). fn may
+// retain its argument.
 func Scan(ctx context.Context, p *partition.Partition, from, to kafka.Offset, fn func(effect.Stored) error) (err error) {
 	for from < to && err == nil {
 		if err = ctx.Err(); err == nil {
@@ -23,8 +24,9 @@ func Scan(ctx context.Context, p *partition.Partition, from, to kafka.Offset, fn
 	return err
 }
 
-// scanPiece is Scan of the first batches, and returns where they end. Corruption that it meets is repaired
-// from another replica: no client reads this log, and the scrub leaves the open segment out.
+// scanPiece works like Scan, but reads only about pieceBytes, and returns the offset at which to continue. A read
+// error is reported to the partition, so that corruption is repaired from another replica. Nothing else might find
+// the corruption, because no client reads this log and the scrub skips the active segment.
 func scanPiece(p *partition.Partition, from, to kafka.Offset, fn func(effect.Stored) error) (kafka.Offset, error) {
 	batches, end, err := readBatches(p, from, to)
 	if err != nil {
@@ -47,7 +49,8 @@ func scanPiece(p *partition.Partition, from, to kafka.Offset, fn func(effect.Sto
 	return end, nil
 }
 
-// EachOf calls fn with every record of one batch, or with its marker or gap.
+// EachOf verifies the batch b, whose header is h, and calls fn with each record, or with the batch's transaction
+// marker or gap.
 func EachOf(b []byte, h record.Header, fn func(effect.Stored) error) error {
 	if err := record.Verify(b); err != nil {
 		return err
@@ -78,8 +81,8 @@ func EachOf(b []byte, h record.Header, fn func(effect.Stored) error) error {
 	})
 }
 
-// readBatches reads whole batches of [from, to) from one segment. The bytes are
-// fresh: who gets them may keep parts.
+// readBatches reads whole batches in the offset range [from, to) from one segment, and returns them with their end
+// offset. The buffer is newly allocated, so the caller may retain parts of it.
 func readBatches(p *partition.Partition, from, to kafka.Offset) ([]byte, kafka.Offset, error) {
 	rng, err := p.Log().ReadVerified(from, to, pieceBytes, true)
 	if err != nil {

@@ -14,14 +14,14 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// How long a shard that broke stays broken, and one that could not be loaded,
-// which costs a look at the whole log, in milliseconds.
+// These are the delays, in milliseconds, before a failed shard is replaced. The delay after a failed load is
+// longer, because every load reads the whole log.
 const (
 	retryAfter     = 1000
 	loadRetryAfter = 5000
 )
 
-// never is a deadline that does not come.
+// never is the deadline value that means that nothing is scheduled.
 const never = math.MaxInt64
 
 type state uint8
@@ -29,11 +29,11 @@ type state uint8
 const (
 	loading state = iota
 	active
-	dead // somebody else takes over: a new shard, or another broker
+	dead // the shard was dropped; a new shard or another broker takes over
 )
 
-// Shard is the machine of one partition in one leader epoch. A shard that broke
-// is replaced, never repaired. It is safe for concurrent use.
+// Shard runs the state machine of one partition in one leader epoch. A shard that has failed is replaced by a new
+// one, and is never repaired. Shard is safe for concurrent use.
 type Shard[M Machine[A], A any] struct {
 	h      *Host[M, A]
 	part   *partition.Partition
@@ -41,36 +41,38 @@ type Shard[M Machine[A], A any] struct {
 	number uint64
 	forced *meta.ForcedRecovery
 	done   chan struct{}
-	// load is nil once the loading has ended. It is the loader's.
+	// load is the state of the replay, or nil once loading has ended. Only the loading goroutine uses this field.
 	load *load[M]
-	// due is when tick has something to do, in milliseconds; of a dead shard, when
-	// it is replaced.
+	// due is the time, in milliseconds, at which tick next has work to do. For a dead shard, it is the time at
+	// which the shard is replaced.
 	due atomic.Int64
-	// stirred: the outcome of an append may be known.
+	// appendDone is set when the outcome of an append may be known, so that the host's goroutine checks for
+	// committed batches.
 	stirred atomic.Bool
-	// owesTopics: topics are gone that the machine could not forget yet.
+	// topicsGonePending is true if Options.TopicsGone still has to be called, because the log accepted no records
+	// when topics were deleted.
 	owesTopics atomic.Bool
 
 	mu struct {
 		sync.Mutex
 		state    state
-		retryAt  kafka.Timestamp // of a dead one: when it may be replaced
+		retryAt  kafka.Timestamp // when a dead shard may be replaced
 		machine  M
-		now      kafka.Timestamp // the machine's time, which does not go back
-		current  bool            // see effect.Moment
+		now      kafka.Timestamp // the last time given to the machine; never decreases
+		current  bool            // true once the local metadata is known to be current; see effect.Moment
 		nextCall effect.CallID
-		calls    map[effect.CallID]*Ticket // the machine owes them a reply
-		// batches are appended and not committed yet, in order; the numbers of those
-		// with effects are (committed, last].
+		calls    map[effect.CallID]*Ticket // the calls to which the machine has not replied yet
+		// batches lists the uncommitted appends in log order. Those that came from effects have the sequence
+		// numbers in the range (committed, last].
 		batches         []batch[A]
 		committed, last effect.Seq
-		released        waiting[A] // leaves when the lock is released
+		released        waiting[A] // the replies and actions that unlock will send and run
 		builder         *record.Builder
 	}
 }
 
-// newShard is called when whoever had the partition before has stopped: what that has
-// written is below o.LogEnd, also if it wrote it in the new epoch.
+// newShard returns a shard in the loading state. The partition's previous shard must have stopped, so that all its
+// records are below o.LogEnd, even records written in the new leader epoch.
 func newShard[M Machine[A], A any](h *Host[M, A], p *partition.Partition, o partition.Offsets, forced *meta.ForcedRecovery) *Shard[M, A] {
 	s := &Shard[M, A]{h: h, part: p, epoch: o.Epoch, number: h.made.Add(1), forced: forced, done: make(chan struct{})}
 	s.load = &load[M]{part: p, epoch: o.Epoch, end: o.LogEnd, began: h.o.Clock.Now()}
@@ -80,28 +82,30 @@ func newShard[M Machine[A], A any](h *Host[M, A], p *partition.Partition, o part
 	return s
 }
 
-// Partition is where the shard's records are.
+// Partition returns the partition that stores the shard's records.
 func (s *Shard[M, A]) Partition() *partition.Partition { return s.part }
 
-// Index is that of the partition.
+// Index returns the shard's partition number in the internal topic.
 func (s *Shard[M, A]) Index() kafka.PartitionIndex { return s.part.ID().Partition }
 
-// Epoch is the leader epoch that the shard lives in, which markers call the coordinator epoch.
+// Epoch returns the shard's leader epoch, which transaction markers carry as the coordinator epoch.
 func (s *Shard[M, A]) Epoch() kafka.LeaderEpoch { return s.epoch }
 
-// Load numbers the shards of a host in the order in which it made them. One leader epoch may have several.
+// Load returns a number that increases with every shard that the host creates. The number distinguishes several
+// loads of a partition within one leader epoch.
 func (s *Shard[M, A]) Load() uint64 { return s.number }
 
-// Forced is the partition's last forced recovery, nil if there was none.
+// Forced returns the partition's last forced recovery, or nil if there was none.
 func (s *Shard[M, A]) Forced() *meta.ForcedRecovery { return s.forced }
 
-// Done is closed when the shard is dropped.
+// Done returns a channel that is closed when the shard is dropped.
 func (s *Shard[M, A]) Done() <-chan struct{} { return s.done }
 
-// Active reports whether the shard answers. A nil one does not.
+// Active reports whether the shard is loaded and serves requests. It returns false for a nil shard.
 func (s *Shard[M, A]) Active() bool { return s.Look(func(M) {}) }
 
-// unlock releases mu, and lets go what was released under it.
+// unlock releases s.mu, and then runs the actions and sends the replies that became ready while the lock was held.
+// It also updates the shard's next deadline.
 func (s *Shard[M, A]) unlock() {
 	released := s.mu.released
 	s.mu.released = waiting[A]{}
@@ -123,8 +127,8 @@ func (s *Shard[M, A]) unlock() {
 	s.h.alarm(due)
 }
 
-// room is what the log takes, given what the partition says to an ordinary append. Refusals that do not
-// pass by themselves count as room: the append fails, and the shard goes.
+// room returns which appends the log accepts. `admits` is the partition's error code for an ordinary append. Errors
+// that are not temporary count as HasRoom, so that the append fails and the shard is dropped.
 func (s *Shard[M, A]) room(admits kafka.ErrorCode) effect.Room {
 	switch {
 	case admits != kafka.ErrNotEnoughReplicas:
@@ -135,7 +139,7 @@ func (s *Shard[M, A]) room(admits kafka.ErrorCode) effect.Room {
 	return effect.NoRoom
 }
 
-// beginLocked tells the machine the moment, and returns its time.
+// beginLocked passes the current effect.Moment to the state machine, and returns the time to use for the call.
 func (s *Shard[M, A]) beginLocked(room effect.Room) kafka.Timestamp {
 	s.mu.now = max(s.mu.now, s.h.Now())
 	wall := s.h.o.Wall()
@@ -143,13 +147,14 @@ func (s *Shard[M, A]) beginLocked(room effect.Room) kafka.Timestamp {
 	return s.mu.now
 }
 
-// commandLocked uses the machine without a call.
+// commandLocked runs a command that has no client call on the state machine, and executes the effects.
 func (s *Shard[M, A]) commandLocked(command func(m M, now kafka.Timestamp) effect.Effects[A]) {
 	now := s.beginLocked(s.room(s.part.Admits()))
 	s.doLocked(command(s.mu.machine, now), nil)
 }
 
-// activate begins to answer with a loaded machine.
+// activate installs the loaded state machine m and starts serving requests, unless the shard was dropped during the
+// load.
 func (s *Shard[M, A]) activate(m M) {
 	s.mu.Lock()
 	defer s.unlock()
@@ -159,7 +164,7 @@ func (s *Shard[M, A]) activate(m M) {
 	}
 }
 
-// tick does what is due.
+// tick calls the state machine's Tick until no work is due at the time `now`.
 func (s *Shard[M, A]) tick(now kafka.Timestamp) {
 	s.mu.Lock()
 	defer s.unlock()
@@ -172,7 +177,8 @@ func (s *Shard[M, A]) tick(now kafka.Timestamp) {
 	}
 }
 
-// MetadataIsCurrent tells that the metadata here is not older than anything that was loaded.
+// MetadataIsCurrent notifies the shard that the local metadata is at least as recent as every loaded record. The
+// state machine may then forget topics that the metadata lacks.
 func (s *Shard[M, A]) MetadataIsCurrent() {
 	s.mu.Lock()
 	defer s.unlock()
@@ -190,7 +196,9 @@ func (s *Shard[M, A]) forgetTopicsLocked() {
 	if s.mu.state != active || !s.mu.current || s.h.o.TopicsGone == nil {
 		return
 	}
-	if s.room(s.part.Admits()) != effect.HasRoom { // a topic may go because the disk is full
+	// Retry later if the log accepts no records. The topic may have been deleted precisely because the disk is
+	// full.
+	if s.room(s.part.Admits()) != effect.HasRoom {
 		if !s.owesTopics.Swap(true) {
 			s.h.poke()
 		}
@@ -200,14 +208,15 @@ func (s *Shard[M, A]) forgetTopicsLocked() {
 	s.commandLocked(s.h.o.TopicsGone)
 }
 
-// drop ends the shard: whoever waits finds the coordinator again.
+// drop ends the shard. Waiting callers get NOT_COORDINATOR, so that clients look up the coordinator again.
 func (s *Shard[M, A]) drop(why string) {
 	s.mu.Lock()
 	defer s.unlock()
 	s.dropLocked(why, retryAfter)
 }
 
-// dropLocked ends the shard, which may be replaced after a pause.
+// dropLocked ends the shard and fails all waiting calls with NOT_COORDINATOR. The host may replace the shard after
+// `pause` milliseconds.
 func (s *Shard[M, A]) dropLocked(why string, pause kafka.Timestamp) {
 	if s.mu.state == dead {
 		return
@@ -234,7 +243,7 @@ func (s *Shard[M, A]) dropLocked(why string, pause kafka.Timestamp) {
 	close(s.done)
 }
 
-// replaceable reports whether the shard broke long enough ago.
+// replaceable reports whether the shard was dropped and its retry delay has passed.
 func (s *Shard[M, A]) replaceable(now kafka.Timestamp) bool {
 	select {
 	case <-s.done:

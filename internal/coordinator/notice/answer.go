@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// Answer answers TellRemovals or FindRests, and anything else with nil.
+// Handle serves a TellRemovals or FindRests request from a broker. It returns nil for any other request.
 func (c *Courier) Answer(ctx context.Context, request wire.Request) wire.Message {
 	switch q := request.(type) {
 	case *wire.TellRemovalsRequest:
@@ -20,7 +20,8 @@ func (c *Courier) Answer(ctx context.Context, request wire.Request) wire.Message
 	return nil
 }
 
-// hear answers when the gaps are committed.
+// handleRemovals passes a leader's deleted offset ranges to the group coordinator, and returns the response once
+// the resulting gaps are committed or handlerTimeout has passed.
 func (c *Courier) hear(ctx context.Context, q *wire.TellRemovalsRequest) *wire.TellRemovalsResponse {
 	answered := make(chan struct{})
 	waiter := purgatory.New(len(q.Coordinators)+1, func() { close(answered) })

@@ -1,13 +1,15 @@
-// Package notice brings coordinators what they need to store the gaps of their groups. Leaders tell them what retention and trims
-// have taken, and they ask leaders what lay behind offsets that expire. Removals are kept only in memory: a leader that dies at
-// once leaves no gap. An offset waits for its answer from meta.LevelReach on.
+// Package groupgaps gives group coordinators the information that they need to record gaps, the offset ranges that
+// a group has missed. Partition leaders report which offsets retention and DeleteRecords have removed. Coordinators
+// ask leaders which records follow a committed offset that expires. Each broker runs one Notifier for both
+// directions. Package group decides what counts as a gap.
 //
-// What it is not: it does not decide what a gap is (package group does).
+// Removals are queued only in memory, so no gap is recorded if a leader crashes right after a deletion. From the
+// feature level meta.LevelReach on, an expired offset is kept until the leader has replied.
 //
-//	outbox.go  which coordinator has yet to hear of which removal
-//	rests.go   the offsets that have expired, until their leaders have answered
-//	answer.go  the other end of both requests
-//	run.go     the goroutines that send
+//	outbox.go   which coordinator has not yet confirmed which removal
+//	expired.go  the queue of expired offsets that wait for a leader's reply
+//	handler.go  the receiving side of both requests
+//	run.go      the goroutines that send the requests
 package notice
 
 import (
@@ -18,24 +20,28 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// removalsMax bounds an outbox, and with it a request. Beyond it the oldest removals go untold.
+// removalsMax limits the number of removals in the outbox, and therefore in one request. Above the limit, the
+// oldest removals are dropped and never reported.
 const removalsMax = 20_000
 
-// outbox numbers the removals, and keeps each until every partition of __consumer_offsets has heard of it. It goes by partitions and
-// not by brokers, because a coordinator may move before it has answered. It does no I/O, and its zero value is empty.
+// outbox numbers the deleted offset ranges (removals), and keeps each one until every partition of
+// __consumer_offsets has confirmed it. Progress is tracked per partition rather than per broker, because a
+// coordinator may move before it replies. The outbox does no I/O, and its zero value is empty.
 type outbox struct {
 	mu    sync.Mutex
-	first int // the number of list[0]
+	first int // the sequence number of list[0]
 	list  []wire.TellRemovalsRequestRemoval
-	heard map[kafka.PartitionIndex]int // the number of the first removal that each has not confirmed
-	busy  map[kafka.BrokerID]bool      // a telling is under way
+	// confirmed holds, for each partition of __consumer_offsets, the number of the first removal that the partition
+	// has not confirmed.
+	heard map[kafka.PartitionIndex]int
+	busy  map[kafka.BrokerID]bool // the brokers to which a request is in flight
 }
 
-// telling is one request.
+// removalsRequest is one TellRemovals request to one broker.
 type telling struct {
 	to      kafka.BrokerID
 	request wire.TellRemovalsRequest
-	end     int // the number after its last removal
+	end     int // the sequence number that follows the request's last removal
 }
 
 func (o *outbox) add(x wire.TellRemovalsRequestRemoval) {
@@ -47,7 +53,9 @@ func (o *outbox) add(x wire.TellRemovalsRequestRemoval) {
 	o.list = append(o.list, x)
 }
 
-// begin makes a telling for each broker that has something to hear and none under way. isEmpty: all have heard everything.
+// begin returns a request for each broker that coordinates a partition with unconfirmed removals and has no request
+// in flight. `homes` lists the partitions of __consumer_offsets. isEmpty is true if all partitions have confirmed
+// all removals.
 func (o *outbox) begin(homes []meta.Partition) (all []*telling, isEmpty bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -77,7 +85,7 @@ func (o *outbox) tellingLocked(to kafka.BrokerID, partitions []kafka.PartitionIn
 	for _, p := range partitions {
 		from = min(from, o.heard[p])
 	}
-	t.request.Removals = o.list[from-o.first:] // its entries never change
+	t.request.Removals = o.list[from-o.first:] // sharing the slice is safe, because its entries are never modified
 	for _, p := range partitions {
 		t.request.Coordinators = append(t.request.Coordinators,
 			wire.TellRemovalsRequestCoordinator{Partition: int32(p), Heard: int32(o.heard[p] - from)})
@@ -85,7 +93,8 @@ func (o *outbox) tellingLocked(to kafka.BrokerID, partitions []kafka.PartitionIn
 	return t
 }
 
-// take takes the response to a telling, or nil, and reports whether all its coordinators have confirmed it.
+// applyResponse records the response to the request t, and reports whether all addressed coordinators have
+// confirmed the removals. `response` is nil if none arrived.
 func (o *outbox) take(t *telling, response *wire.TellRemovalsResponse) bool {
 	if response == nil || response.ErrorCode != 0 || len(response.Codes) != len(t.request.Coordinators) {
 		return false
@@ -103,7 +112,7 @@ func (o *outbox) take(t *telling, response *wire.TellRemovalsResponse) bool {
 	return all
 }
 
-// end lets the broker of a telling have the next one.
+// end marks the request t as finished, so that the next request can be sent to the same broker.
 func (o *outbox) end(t *telling) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

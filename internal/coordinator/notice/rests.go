@@ -8,24 +8,30 @@ import (
 )
 
 const (
-	// expiredMax bounds the queue. Beyond it, offsets wait for the next sweep, or have expired without a gap.
+	// expiredMax limits the queue of expired offsets. An offset that does not fit is retried by the next expiry
+	// sweep or, if it is already deleted, gets no gap.
 	expiredMax = 100_000
-	// restsAtOnce bounds a round of questions, each of which may read from the leader's disk.
+	// lookupsPerRound limits how many expired offsets are sent to the leaders in one round, because each lookup may
+	// read from the leader's disk.
 	restsAtOnce = 256
-	// restTries is how often a leader is asked: for longer than an election takes.
+	// maxLookupTries is how many times a leader is asked about one expired offset. Together, the attempts last
+	// longer than a leader election.
 	restTries = 60
 )
 
-// expired is an offset that has gone, or is due.
+// expiredOffset is a committed offset whose retention has ended, and for which the leader must be asked about
+// unread records.
 type expired struct {
 	group  string
 	id     kafka.TopicIDPartition
 	offset kafka.Offset
-	isDue  bool // it stays until the leader has answered, and the next sweep asks again
-	tries  int
+	// isDue is true if the offset is kept until the leader has replied. A failed lookup is then repeated by the
+	// next expiry sweep.
+	isDue bool
+	tries int
 }
 
-// expiries is a queue of them. Its zero value is empty.
+// expiryQueue is a bounded queue of expired offsets. The zero value is an empty queue.
 type expiries struct {
 	mu   sync.Mutex
 	list []expired
@@ -40,7 +46,7 @@ func (q *expiries) add(x expired) {
 	}
 }
 
-// take removes those of the next round.
+// take removes and returns up to lookupsPerRound offsets from the front of the queue.
 func (q *expiries) take() []expired {
 	q.mu.Lock()
 	defer q.mu.Unlock()

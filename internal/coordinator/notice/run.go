@@ -17,21 +17,23 @@ import (
 )
 
 const (
-	// tellEvery gathers the removals of a pass of retention into a few requests.
+	// sendInterval is the delay between rounds of TellRemovals requests. It batches the removals of one retention
+	// pass into a few requests.
 	tellEvery = 200 * time.Millisecond
-	// againAfter is the pause after a request that has failed.
+	// retryDelay is the pause after a failed request.
 	againAfter = 500 * time.Millisecond
-	// answerLimit is how long a broker works on an answer, and askLimit how long the other one waits for it.
+	// handlerTimeout is how long a broker works on a request, and requestTimeout is how long the sender waits for
+	// the response.
 	answerLimit = 2 * time.Second
 	askLimit    = 2 * answerLimit
 )
 
-// Partitions are those of this broker; *broker.Broker is the real one.
+// Partitions gives access to this broker's partitions. *broker.Broker implements it.
 type Partitions interface {
 	ByID(kafka.TopicID, kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode)
 }
 
-// Options are what a Courier is made of. All are set before its first use.
+// Options holds the dependencies of a Notifier. All fields must be set before the first use.
 type Options struct {
 	Self       kafka.BrokerID
 	Groups     *coord.Coordinator
@@ -42,15 +44,16 @@ type Options struct {
 	Log        *slog.Logger
 }
 
-// Courier sends the requests of one broker, and answers those of others. It is safe for concurrent use.
+// Notifier sends one broker's TellRemovals and FindRests requests, and serves these requests for other brokers. It
+// is safe for concurrent use.
 type Courier struct {
 	Options
 	outbox           outbox
 	expiries         expiries
-	removed, expired chan struct{} // something was added
+	removed, expired chan struct{} // signalled when an entry is added to outbox or to expiries
 }
 
-// New makes a courier. It sends nothing before Run.
+// New returns a Notifier, which sends nothing until Run is called.
 func New(o Options) *Courier {
 	return &Courier{Options: o, removed: make(chan struct{}, 1), expired: make(chan struct{}, 1)}
 }
@@ -75,7 +78,8 @@ func (c *Courier) Removed(r partition.Removal) {
 	clock.Signal(c.removed)
 }
 
-// OffsetsGone is coord.Options.OffsetsGone.
+// OffsetsGone is the callback for groupsvc.Options.OffsetsGone. It queues expired offsets, so that the leaders are
+// asked which records the groups had not read.
 func (c *Courier) OffsetsGone(list []group.Removed) {
 	for _, x := range list {
 		isDue := x.Of.Cause == group.Due
@@ -88,7 +92,7 @@ func (c *Courier) OffsetsGone(list []group.Removed) {
 	}
 }
 
-// Run sends until ctx ends.
+// Run sends the queued removals and the lookups for expired offsets until ctx is done.
 func (c *Courier) Run(ctx context.Context) {
 	var all sync.WaitGroup
 	all.Go(func() { whenKicked(ctx, c.expired, c.findRests) })
@@ -107,11 +111,14 @@ func whenKicked(ctx context.Context, kicked <-chan struct{}, work func(context.C
 	}
 }
 
-// tellAll empties the outbox. Each broker is told by a goroutine of its own, so that a silent one delays no other.
+// sendRemovals sends TellRemovals requests until the outbox is empty. Each request runs on its own goroutine, so
+// that an unresponsive broker does not delay the others.
 func (c *Courier) tellAll(ctx context.Context) {
 	var all sync.WaitGroup
 	defer all.Wait()
-	ctx, cancel := context.WithCancel(ctx) // a coordinator that has moved may have answered before the broker that it has left
+	// Cancel leftover requests on return: after a coordinator has moved, the new broker may confirm while the
+	// request to the old broker is still waiting.
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	for {
 		var homes []meta.Partition
@@ -136,7 +143,8 @@ func (c *Courier) tell(ctx context.Context, t *telling) {
 	}
 }
 
-// findRests empties the queue of expired offsets. Those of a topic that is gone leave no gap.
+// findUnread drains the queue of expired offsets, and asks the leaders which records follow each offset. No gap is
+// recorded for a topic that does not exist any more.
 func (c *Courier) findRests(ctx context.Context) {
 	for some := c.expiries.take(); len(some) > 0 && ctx.Err() == nil; some = c.expiries.take() {
 		image, led := c.Image(), map[kafka.BrokerID][]expired{}
@@ -157,7 +165,9 @@ func (c *Courier) findRests(ctx context.Context) {
 	}
 }
 
-// findRestsAt reports whether the leader has answered for all. The others go back into the queue, unless they are due.
+// findUnreadAt asks one leader about the expired offsets in `list`, and passes the replies to the group
+// coordinator. It reports whether the leader replied for all offsets. An unanswered offset is queued again, unless
+// isDue is set and the next expiry sweep will repeat it.
 func (c *Courier) findRestsAt(ctx context.Context, leader kafka.BrokerID, list []expired) bool {
 	q := &wire.FindRestsRequest{}
 	for _, x := range list {
@@ -187,7 +197,8 @@ func (c *Courier) findRestsAt(ctx context.Context, leader kafka.BrokerID, list [
 	return all
 }
 
-// ask has a broker answer, which may be this one. The response is nil if none has come.
+// request sends q to the broker `to`, or handles q locally if `to` is this broker. It returns nil if no response
+// arrives.
 func (c *Courier) ask(ctx context.Context, to kafka.BrokerID, q wire.Request) wire.Message {
 	switch to {
 	case kafka.NoBroker:

@@ -1,5 +1,6 @@
-// Package pattern compiles the regular expressions that clients send: subscriptions of consumers, and the filter of
-// ListTransactions. The syntax is RE2, and a pattern matches whole names only. What it costs to parse and to match is bounded.
+// Package clientregex compiles the regular expressions that clients send: the regex subscriptions of consumers
+// (package groupconsumer) and the filter of ListTransactions (package txn). The syntax is RE2, and a pattern
+// matches whole names only. The package bounds the cost of parsing and of matching.
 //
-// It is pure, and has one file: pattern.go.
+// The package is pure, and has one file, pattern.go.
 package pattern

@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// byLeader sorts doubts by who can answer them.
+// byLeader groups truncation checks by the leader of their partition. Partitions without a leader are omitted.
 func byLeader(image *meta.Image, doubts []group.Doubt) map[kafka.BrokerID][]group.Doubt {
 	led := map[kafka.BrokerID][]group.Doubt{}
 	for _, d := range doubts {
@@ -29,7 +29,8 @@ func cutsRequest(doubts []group.Doubt) *wire.FindCutsRequest {
 	return q
 }
 
-// cutsOf leaves out the doubts that the leader has not answered.
+// truncationResults pairs each truncation check with the epoch end offset from the leader's response. Checks that
+// the leader could not answer are omitted.
 func cutsOf(doubts []group.Doubt, response *wire.FindCutsResponse) (cuts []group.Cut) {
 	if len(response.Ends) != len(doubts) {
 		return nil
@@ -42,7 +43,8 @@ func cutsOf(doubts []group.Doubt, response *wire.FindCutsResponse) (cuts []group
 	return cuts
 }
 
-// withStarts adds where the logs start, and leaves out the cuts for which no leader says it.
+// withStarts asks the leaders for the log start offsets and adds them to the truncation results. A result is
+// omitted if its log start offset could not be obtained.
 func (a *Asker) withStarts(ctx context.Context, cuts []group.Cut) (complete []group.Cut) {
 	ids := make([]kafka.TopicIDPartition, len(cuts))
 	for i := range cuts {

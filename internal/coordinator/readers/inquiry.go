@@ -8,16 +8,19 @@ import (
 	"holdfast/internal/replication/unread"
 )
 
-// Inquiry is one request for each broker that coordinates a group of some questions. It does no I/O.
+// Inquiry builds one FindPositions request per coordinating broker for a list of questions about committed offsets,
+// and collects the responses. It does no I/O.
 type Inquiry struct {
 	Requests map[kafka.BrokerID]*wire.FindPositionsRequest
-	// Answers has an entry for each question. A position is silent until Take has heard of it.
+	// Answers has one entry per question, with one position for each group of the question. A position stays marked
+	// as unanswered until AddResponse fills it in.
 	Answers [][]unread.Position
-	// places are where each group's positions go, in the order of its partitions in the request.
+	// slots holds, for each group, pointers to the group's positions in Answers, in the order of the group's
+	// partitions in the request.
 	places map[string][]*unread.Position
 }
 
-// NewInquiry finds the coordinators in an image.
+// NewInquiry looks up each group's coordinator in the metadata image, and builds the requests for the questions.
 func NewInquiry(image *meta.Image, questions []unread.Question) *Inquiry {
 	x := &Inquiry{Requests: map[kafka.BrokerID]*wire.FindPositionsRequest{}, Answers: unread.Unanswered(questions),
 		places: map[string][]*unread.Position{}}
@@ -35,7 +38,7 @@ func NewInquiry(image *meta.Image, questions []unread.Question) *Inquiry {
 	}
 	offsets := image.TopicByName(kafka.OffsetsTopic)
 	for _, group := range groups {
-		if offsets == nil { // no group has ever looked for its coordinator
+		if offsets == nil { // without __consumer_offsets, no group exists yet
 			x.take(group, wire.FindPositionsResponseGroup{})
 			continue
 		}
@@ -53,7 +56,8 @@ func NewInquiry(image *meta.Image, questions []unread.Question) *Inquiry {
 	return x
 }
 
-// Take takes a broker's response. Those of different brokers may be taken side by side.
+// AddResponse stores the response of the broker `from` in Answers. It may be called concurrently for different
+// brokers.
 func (x *Inquiry) Take(from kafka.BrokerID, response *wire.FindPositionsResponse) {
 	asked := x.Requests[from].Groups
 	if response.ErrorCode != 0 || len(response.Groups) != len(asked) {

@@ -1,7 +1,9 @@
-// Package readers carries the questions between the leaders of partitions and the coordinators of the groups that their topics name
-// in retention.groups: where a group stands, and where a log starts. For all groups, coordinators also ask where a log was cut.
+// Package groupquery carries queries between partition leaders and group coordinators. A leader asks for the
+// committed offsets of the groups that a topic lists in retention.groups. A coordinator asks leaders for log start
+// offsets, and for the end offsets of leader epochs in order to detect truncations. Each broker runs one Querier,
+// which both sends and serves these requests.
 //
-// What it is not: it judges no answer (package unread does), and remembers none.
+// The package neither evaluates nor caches the replies. Packages groupretention and group evaluate them.
 package readers
 
 import (
@@ -22,18 +24,20 @@ import (
 	"holdfast/internal/replication/unread"
 )
 
-// A coordinator answers when what it has appended is committed.
+// A coordinator replies to FindPositions once its appended records are committed. commitTimeout limits that wait,
+// and positionsTimeout limits the sender's wait for the response.
 const (
 	commitLimit    = 2 * time.Second
 	positionsLimit = 2 * commitLimit
 )
 
-// Partitions are those of this broker; *broker.Broker is the real one.
+// Partitions gives access to this broker's partitions. *broker.Broker implements it.
 type Partitions interface {
 	ByID(kafka.TopicID, kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode)
 }
 
-// Asker asks other brokers, and answers them. All fields are set before its first use. It is safe for concurrent use.
+// Querier sends FindPositions, FindStarts and FindCuts requests to brokers, and serves these requests. All fields
+// must be set before the first use. Querier is safe for concurrent use.
 type Asker struct {
 	Self       kafka.BrokerID
 	Groups     *coord.Coordinator
@@ -44,7 +48,8 @@ type Asker struct {
 	Log        *slog.Logger
 }
 
-// Positions implements broker.Readers.
+// Positions implements broker.Readers. It asks the group coordinators concurrently for the committed offsets that
+// the questions name.
 func (a *Asker) Positions(ctx context.Context, image *meta.Image, questions []unread.Question) [][]unread.Position {
 	ctx, cancel := clock.Within(ctx, a.Clock, positionsLimit)
 	defer cancel()
@@ -61,7 +66,8 @@ func (a *Asker) Positions(ctx context.Context, image *meta.Image, questions []un
 	return inquiry.Answers
 }
 
-// Starts asks the leaders where their logs start. A partition whose leader has not answered when ctx ends has no entry.
+// Starts asks the partitions' leaders for their log start offsets. The result has no entry for a partition whose
+// leader has not replied by the time ctx is done.
 func (a *Asker) Starts(ctx context.Context, image *meta.Image, ids []kafka.TopicIDPartition) map[kafka.TopicIDPartition]kafka.Offset {
 	led := map[kafka.BrokerID][]wire.FindStartsRequestPartition{}
 	for _, id := range ids {
@@ -94,7 +100,8 @@ func (a *Asker) Starts(ctx context.Context, image *meta.Image, ids []kafka.Topic
 	return starts
 }
 
-// ask has a broker answer, which may be this one. The response is nil if none has come.
+// request sends q to the broker `to`, or handles q locally if `to` is this broker. It returns nil if no response
+// arrives.
 func (a *Asker) ask(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, q wire.Request) wire.Message {
 	if to == a.Self {
 		return a.Answer(ctx, q)
@@ -107,7 +114,7 @@ func (a *Asker) ask(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose
 	return response
 }
 
-// Answer answers FindPositions, FindStarts or FindCuts.
+// Handle serves a FindPositions, FindStarts or FindCuts request from a broker.
 func (a *Asker) Answer(ctx context.Context, request wire.Request) wire.Message {
 	switch q := request.(type) {
 	case *wire.FindPositionsRequest:
@@ -142,10 +149,11 @@ func (a *Asker) starts(q *wire.FindStartsRequest) *wire.FindStartsResponse {
 	return response
 }
 
-// checkEvery is how often Run looks for offsets in doubt.
+// checkEvery is how often Run looks for committed offsets that need a truncation check.
 const checkEvery = time.Second
 
-// Run checks the offsets that are in doubt, until ctx ends. Retention, backups and metrics go by them while no consumer asks.
+// Run periodically checks committed offsets whose log may have been truncated, until ctx is done. Retention,
+// backups and metrics rely on those offsets even while no consumer triggers a check by fetching them.
 func (a *Asker) Run(ctx context.Context) {
 	for clock.Wait(ctx, a.Clock, clock.ToNext(a.Clock, checkEvery), nil) {
 		bounded, cancel := clock.Within(ctx, a.Clock, positionsLimit)
@@ -154,7 +162,8 @@ func (a *Asker) Run(ctx context.Context) {
 	}
 }
 
-// Check asks the leaders about offsets in doubt, and tells their groups. Those without an answer when ctx ends stay in doubt.
+// Check sends truncation checks to the partitions' leaders, and passes the results to the groups. An offset stays
+// unverified if its leader has not replied by the time ctx is done.
 func (a *Asker) Check(ctx context.Context, doubts []group.Doubt) {
 	var all sync.WaitGroup
 	for to, list := range byLeader(a.Image(), doubts) {

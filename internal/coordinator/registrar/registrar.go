@@ -1,9 +1,11 @@
-// Package registrar runs the schema registry's machine (package subjects) on the broker that leads __schemas.
+// Package schemastoresvc runs the schema registry's state machine (package schemastore) on the broker that leads
+// __schemas. A caller opens a Session for each request to the registry.
 //
 // # Invariants
 //
-//  1. A session shows only what is committed. That a thing is absent, or the newest, is known only after Session.Confirm.
-//  2. Only a change that writes creates the topic.
+//  1. A session shows only committed state. That something is absent, or is the newest version, is certain only
+//     after Session.Confirm.
+//  2. The topic __schemas is created only by a change that writes records.
 package registrar
 
 import (
@@ -22,37 +24,39 @@ import (
 )
 
 const (
-	// bytesMax is what all schemas, subjects and versions may take together.
+	// bytesMax limits the memory of all schemas, subjects and versions together.
 	bytesMax = 256 << 20
-	// memoryShare is the part of a limited memory, one in so many, that they may take.
+	// memoryShare further limits the registry to 1/memoryShare of Options.Memory, if the process has a memory
+	// limit.
 	memoryShare = 4
 )
 
-// Options are what a registrar is made of. All fields are set.
+// Options holds the dependencies of a Registrar. All fields must be set.
 type Options struct {
 	Self   kafka.BrokerID
 	Broker *broker.Broker
 	Image  func() *meta.Image
 	Submit func(context.Context, controller.Command) (controller.Reply, error)
-	// IsFollowed reports whether a link still copies a subject that it has brought. It never waits.
+	// IsFollowed reports whether a mirror link is still copying a subject that the link imported. It must not
+	// block.
 	IsFollowed func(link, subject string) bool
 	Clock      clock.Clock
 	Log        *slog.Logger
-	// Memory is the most that the process may use, in bytes; 0: as much as there is.
+	// Memory is the memory limit of the process in bytes, or 0 if there is no limit.
 	Memory int64
 	Faults host.Faults
 }
 
 type shard = host.Shard[*machine, subjects.Snapshot]
 
-// machine has the committed state beside the one that changes.
+// machine wraps the registry's state machine, and also keeps the last committed snapshot for readers.
 type machine struct {
 	*subjects.Machine
-	life      string // no other load, on any broker, has the same
+	life      string // identifies this load of __schemas uniquely across all brokers
 	committed subjects.Snapshot
 }
 
-// Registrar is safe for concurrent use.
+// Registrar runs the schema registry on one broker. It is safe for concurrent use.
 type Registrar struct {
 	o    Options
 	life context.Context
@@ -63,15 +67,16 @@ type Registrar struct {
 	end  context.CancelFunc
 }
 
-// Term is who answers for the registry.
+// Term describes the period during which one broker leads __schemas and serves the registry.
 type Term struct {
-	// Leader is this broker while there is no topic, and NoBroker during an election.
+	// Leader is the broker that leads __schemas. It is this broker while the topic does not exist, and NoBroker
+	// during a leader election.
 	Leader kafka.BrokerID
-	// Lasts ends when the metadata names another leader.
+	// Context is cancelled when the metadata names a different leader.
 	Lasts context.Context
 }
 
-// New makes one. Start begins its work, and every term ends with ctx.
+// New returns a Registrar, which does nothing until Start is called. The context of every Term is derived from ctx.
 func New(ctx context.Context, o Options) *Registrar {
 	r := &Registrar{o: o, life: ctx}
 	r.host = host.New(host.Options[*machine, subjects.Snapshot]{Topic: kafka.SchemasTopic, Noun: "schemas", Broker: o.Broker,
@@ -87,7 +92,8 @@ func newMachine(s *shard) *machine {
 	return &machine{Machine: subjects.New(), life: fmt.Sprintf("%s.%d.%d.%d", p.ID().TopicID, s.Epoch(), s.Load(), p.Offsets().LogEnd)}
 }
 
-// publish may be called out of order.
+// publish makes a committed snapshot visible to new sessions. Calls may arrive out of order, so an older snapshot
+// never replaces a newer one.
 func publish(s *shard, committed subjects.Snapshot) {
 	s.Look(func(m *machine) {
 		if committed.Seq >= m.committed.Seq {
@@ -96,23 +102,25 @@ func publish(s *shard, committed subjects.Snapshot) {
 	})
 }
 
-// Start begins the work, until Close.
+// Start runs the registrar in the background until Close is called.
 func (r *Registrar) Start() { r.host.Start() }
 
-// Close ends it.
+// Close stops the registrar.
 func (r *Registrar) Close() { r.host.Close() }
 
-// Reconciled tells that partitions or leaders may have changed. It never waits.
+// Reconciled notifies the registrar that this broker's partitions or their leaders may have changed. It never
+// blocks.
 func (r *Registrar) Reconciled() {
 	if r.topic() != nil {
 		r.host.Reconciled()
 	}
 }
 
-// topic is nil until a schema is registered.
+// topic returns the metadata of __schemas, or nil if the first write to the registry has not created the topic yet.
 func (r *Registrar) topic() *meta.Topic { return r.o.Image().InternalTopic(kafka.SchemasTopic) }
 
-// Changed tells that the metadata has moved to image. It never waits.
+// Changed notifies the registrar of a new metadata image, and starts a new Term if the leader of __schemas has
+// changed. It never blocks.
 func (r *Registrar) Changed(image *meta.Image) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -122,7 +130,7 @@ func (r *Registrar) Changed(image *meta.Image) {
 	}
 }
 
-// Term is the one that the metadata here knows.
+// Term returns the current leadership of __schemas according to the local metadata.
 func (r *Registrar) Term() Term {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -134,14 +142,15 @@ func (r *Registrar) beginTermLocked(leader kafka.BrokerID) {
 	r.term.Lasts, r.end = context.WithCancel(r.life)
 }
 
-// Standing is how the registry is on this broker. It is zero where another one leads it.
+// Status describes the load state and the size of the registry on this broker. It is the zero value if another
+// broker leads __schemas.
 type Standing struct {
 	IsUnloaded      bool
 	IDs             int
 	Bytes, BytesMax int64
 }
 
-// Standing never waits.
+// Status returns the load state and the size of the registry on this broker. It does not wait for I/O.
 func (r *Registrar) Standing() Standing {
 	s := Standing{IsUnloaded: len(r.host.Unloaded(r.o.Self)) > 0}
 	r.host.Shard(0).Look(func(m *machine) {

@@ -15,16 +15,17 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// Session is the registry as one request sees it. Its errors are those of package schema.
+// Session is one request's view of the schema registry. Its methods return the errors of package schema.
 type Session struct {
 	subjects.Snapshot
 	r          *Registrar
-	shard      *shard // nil: there is no topic
+	shard      *shard // nil if __schemas does not exist yet
 	life       string
 	hasWritten bool
 }
 
-// Open never waits.
+// Open returns a session on the last committed state, without waiting for I/O. It fails if this broker does not
+// lead __schemas or has not loaded the topic yet.
 func (r *Registrar) Open() (*Session, error) {
 	s := &Session{r: r, shard: r.host.Shard(0)}
 	if s.shard == nil && r.topic() == nil {
@@ -41,13 +42,14 @@ func (r *Registrar) notLeading() error {
 	return schema.Errorf(schema.Unavailable, "broker %d does not lead %s, or has not loaded it yet", r.o.Self, kafka.SchemasTopic)
 }
 
-// Revision is another after any change.
+// Revision returns an opaque string that differs after every change of the registry.
 func (s *Session) Revision() string { return fmt.Sprintf("%s.%d", s.life, s.Seq) }
 
-// HasWritten reports whether a change of this session is committed.
+// HasWritten reports whether this session has committed a change that wrote records.
 func (s *Session) HasWritten() bool { return s.hasWritten }
 
-// Confirm proves that no other broker had taken over when the session was opened. A deposed leader would deny a new id.
+// Confirm verifies with the controller that this broker was still the leader of __schemas when the session was
+// opened. Without the check, a deposed leader could report a newly registered id as unknown.
 func (s *Session) Confirm(ctx context.Context) error {
 	if s.hasWritten {
 		return nil
@@ -63,7 +65,8 @@ func (s *Session) Confirm(ctx context.Context) error {
 	return nil
 }
 
-// SourceOf is the id of the cluster from which a link copies a subject now, if any.
+// SourceOf returns the id of the cluster from which a mirror link is currently copying the subject, or "" if no
+// link copies the subject.
 func (s *Session) SourceOf(subject string) string {
 	if l := s.r.o.Image().Link(s.Settings(subject).Link); l != nil && s.r.o.IsFollowed(l.Name, subject) {
 		return l.Source
@@ -71,12 +74,13 @@ func (s *Session) SourceOf(subject string) string {
 	return ""
 }
 
-// Trial is a change that is never written.
+// DryRun returns a Change on the session's state that is never written to the log.
 func (s *Session) Trial() *subjects.Change {
 	return &subjects.Change{State: *s.State, IsFollowed: s.r.o.IsFollowed}
 }
 
-// Change decides on the newest state, and waits until that is committed. The session then shows it. decide must not wait.
+// Change runs `decide` on the newest state, writes the resulting records, and waits until they are committed. The
+// session then shows the new state. `decide` runs under the shard's lock and must not block.
 func (s *Session) Change(ctx context.Context, decide func(*subjects.Change) error) error {
 	if ctx.Err() != nil {
 		return schema.Errorf(schema.Unavailable, "the request's time was up before the change began")
@@ -101,7 +105,8 @@ func (s *Session) Change(ctx context.Context, decide func(*subjects.Change) erro
 	if !isDone {
 		return failure
 	}
-	publish(s.shard, done.Snapshot) // the goroutine that has seen its commit may not have come to that
+	// Publish here as well, because the goroutine that saw the commit may not have published the snapshot yet.
+	publish(s.shard, done.Snapshot)
 	s.Snapshot, s.hasWritten = done.Snapshot, s.hasWritten || done.HasWritten
 	return done.Err
 }
@@ -114,7 +119,8 @@ func await(ctx context.Context, s *shard, ask host.Ask[*machine, subjects.Snapsh
 	return outcome
 }
 
-// createTopic always fails, since the request has to find the topic's leader.
+// createTopic asks the controller to create __schemas. It returns an error even on success, because the request has
+// to be retried at the new topic's leader.
 func (r *Registrar) createTopic(ctx context.Context) error {
 	if level := r.o.Image().FeatureLevel(); level < meta.LevelSchemas {
 		return schema.Errorf(schema.NotPermitted, "the registry takes no schemas until the upgrade is finalised: "+
@@ -130,7 +136,8 @@ func (r *Registrar) createTopic(ctx context.Context) error {
 	return r.notLeading()
 }
 
-// Erase removes the schema of an id. The loss ledger has it first, as a request: the write can still fail.
+// Erase removes the schema with the given id. The erasure is first recorded in the loss ledger, and only as a
+// request, because the write to __schemas can still fail.
 func (s *Session) Erase(ctx context.Context, id schema.ID, by kafka.Principal, reason string) error {
 	if err := s.checkErasure(ctx, id); err != nil {
 		return err
@@ -141,7 +148,7 @@ func (s *Session) Erase(ctx context.Context, id schema.ID, by kafka.Principal, r
 	}
 	err := s.Change(ctx, func(c *subjects.Change) error { return c.Erase(id) })
 	switch code := schema.CodeOf(err); code {
-	case 0, schema.NoSchema: // another request has just erased it
+	case 0, schema.NoSchema: // NoSchema means that a concurrent request has just erased the schema
 		return nil
 	case schema.Unsettled:
 		return schema.Errorf(code, "the loss ledger has the request, but id %d may not be erased: %v. Erase it again", id, err)
@@ -150,7 +157,7 @@ func (s *Session) Erase(ctx context.Context, id schema.ID, by kafka.Principal, r
 	}
 }
 
-// checkErasure asks everything that can refuse.
+// checkErasure runs every check that could reject the erasure of `id`, without writing anything.
 func (s *Session) checkErasure(ctx context.Context, id schema.ID) error {
 	if err := s.Confirm(ctx); err != nil {
 		return err

@@ -6,16 +6,17 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// Deletion says how far a version goes. Its id keeps its schema either way.
+// Deletion selects a soft or a permanent deletion of versions. In both cases, the schema can still be fetched by
+// its id.
 type Deletion uint8
 
-// The deletions. A permanent one needs a soft one before it.
+// These are the kinds of deletion. A version must be soft-deleted before it can be deleted permanently.
 const (
 	Soft Deletion = iota
 	Permanent
 )
 
-// DeleteVersion returns the number of the version.
+// DeleteVersion deletes one version of a subject, and returns the version's number. `number` may be schema.Latest.
 func (c *Change) DeleteVersion(subject string, number int32, how Deletion) (int32, error) {
 	scope := WithDeleted
 	if number == schema.Latest && how == Soft {
@@ -34,7 +35,7 @@ func (c *Change) DeleteVersion(subject string, number int32, how Deletion) (int3
 	return v.Number, c.delete(subject, []schema.Version{v}, how)
 }
 
-// DeleteSubject returns the numbers of the versions that it has deleted.
+// DeleteSubject deletes all versions of a subject, and returns the numbers of the deleted versions.
 func (c *Change) DeleteSubject(subject string, how Deletion) (numbers []int32, _ error) {
 	going, live := c.Versions(subject, WithDeleted), c.Versions(subject, Live)
 	switch {
@@ -69,10 +70,13 @@ func (c *Change) delete(subject string, going []schema.Version, how Deletion) er
 			c.write(effect.Record{Key: keyOf(versionKind, v.Number, subject)})
 		}
 	}
-	if c.InForce(subject).Mode == schema.Importing { // it is deleted where it comes from, and its pin keeps it readable
+	// In IMPORT mode, skip the check for references. The version is already deleted at the source, and a referenced
+	// version stays readable through State.Pinned.
+	if c.InForce(subject).Mode == schema.Importing {
 		return nil
 	}
-	for _, v := range going { // afterwards, for they may refer to each other
+	// Check for references only after all deletions, because the deleted versions may reference each other.
+	for _, v := range going {
 		for _, id := range c.Referrers(subject, v.Number) {
 			for other, by := range c.Places(id, Live) {
 				return schema.Errorf(schema.Referenced, "version %d of subject %q is referred to by version %d of subject %q: "+
@@ -83,7 +87,8 @@ func (c *Change) delete(subject string, going []schema.Version, how Deletion) er
 	return nil
 }
 
-// Erase removes the schema of an id that no version has and no id refers to. Records that name it can no longer be decoded.
+// Erase removes the schema with the given id. It fails if a version still has the id or another schema references
+// the id. Records that were serialized with the id cannot be decoded afterwards.
 func (c *Change) Erase(id schema.ID) error {
 	x := c.Schema(id)
 	if x == nil {
@@ -101,5 +106,5 @@ func (c *Change) Erase(id schema.ID) error {
 	return c.CheckWritable(schema.Global)
 }
 
-// NoSchema is the error for an unknown id or GUID.
+// NoSchema returns the error for an unknown schema id or GUID.
 func NoSchema(id any) error { return schema.Errorf(schema.NoSchema, "Schema %v not found", id) }

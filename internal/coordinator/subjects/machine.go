@@ -9,17 +9,18 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// Change is a state that is being changed, with the records that say so. One that ends with an error is thrown away.
+// Change is a working copy of the registry's state, together with the records of the modifications made so far. A
+// Change must be discarded if one of its methods returns an error.
 type Change struct {
 	State
-	// IsFollowed reports whether a link still copies a subject that it has brought.
+	// IsFollowed reports whether a mirror link is still copying a subject that the link imported.
 	IsFollowed func(link, subject string) bool
-	// IsDry has the machine refuse what it would refuse, and write nothing.
+	// IsDry makes the change a dry run: Machine.Do applies all checks but writes nothing.
 	IsDry   bool
 	records []effect.Record
 }
 
-// IsEmpty reports whether nothing has changed.
+// IsEmpty reports whether the change has produced no records.
 func (c *Change) IsEmpty() bool { return len(c.records) == 0 }
 
 func (c *Change) write(r effect.Record) {
@@ -28,35 +29,39 @@ func (c *Change) write(r effect.Record) {
 	c.records = append(c.records, r)
 }
 
-// Limits bound what a change may add. What is stored always loads.
+// Limits bounds what a change may add to the registry. The limits do not apply to loading, so stored data always
+// loads.
 type Limits struct {
-	Bytes      int64 // of the state
+	Bytes      int64 // maximum memory of the whole state
 	BatchBytes int64
 }
 
-// Snapshot is the state after the effects of a number. As the action of a machine, it says that the state is committed.
+// Snapshot is the registry's state after the effects with the sequence number Seq. Machine emits a Snapshot as an
+// action to announce that the state is committed.
 type Snapshot struct {
 	*State
 	Seq effect.Seq
 }
 
-// Outcome is the reply to a change. It leaves when its snapshot is committed, so a refusal rests on nothing that can be lost.
+// Outcome is the reply to a change. The reply is sent only when its snapshot is committed, so even a rejection
+// never depends on state that could be lost.
 type Outcome struct {
 	Snapshot
 	HasWritten bool
 	Err        error
 }
 
-// Machine is the registry as package host runs it.
+// Machine is the schema registry's state machine, which package coordruntime runs.
 type Machine struct {
 	head Snapshot
 	room effect.Room
 }
 
-// New makes an empty one.
+// New returns a machine with an empty registry.
 func New() *Machine { return &Machine{head: Snapshot{State: Empty()}} }
 
-// Replay implements host.Machine. What a gap has taken comes back when it is registered again.
+// Replay implements coordruntime.Machine. A gap in the log is skipped. Schemas that were lost in the gap return
+// when clients register them again.
 func (m *Machine) Replay(r effect.Stored) error {
 	if r.Kind == effect.Gap {
 		return nil
@@ -67,24 +72,26 @@ func (m *Machine) Replay(r effect.Stored) error {
 	return nil
 }
 
-// Replayed is the state of a machine that no host runs. The next Replay changes it.
+// Replayed returns the state replayed so far, for callers that use a Machine without package coordruntime. The next
+// call of Replay modifies the returned state.
 func (m *Machine) Replayed() *State { return m.head.State }
 
-// At implements host.Machine.
+// At implements coordruntime.Machine.
 func (m *Machine) At(now effect.Moment) { m.room = now.Room }
 
-// Loaded implements host.Machine.
+// Loaded implements coordruntime.Machine.
 func (m *Machine) Loaded(kafka.Timestamp) effect.Effects[Snapshot] {
 	return effect.Effects[Snapshot]{Actions: []effect.Action[Snapshot]{{Value: m.head}}}
 }
 
-// Tick implements host.Machine. Nothing expires.
+// Tick implements coordruntime.Machine. It does nothing, because nothing in the registry expires.
 func (*Machine) Tick(kafka.Timestamp) (none effect.Effects[Snapshot]) { return none }
 
-// Next implements host.Machine.
+// Next implements coordruntime.Machine.
 func (*Machine) Next() (kafka.Timestamp, bool) { return 0, false }
 
-// Do makes a change, whole or not at all, and replies with an Outcome.
+// Do runs `decide` on a copy of the newest state, and applies the resulting change completely or not at all. The
+// reply is an Outcome.
 func (m *Machine) Do(call effect.CallID, limits Limits, decide func(*Change) error) (e effect.Effects[Snapshot]) {
 	c := &Change{State: *m.head.State}
 	err := decide(c)

@@ -10,8 +10,9 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// asideFrom is where the numbers begin under which a merge keeps the target of a reference, if its own stands for another
-// schema here. No subject counts so far, and no sum depends on the number.
+// firstAliasVersion is the first of the substitute version numbers for merged references. A merge uses such a
+// number if the referenced version number already means a different schema in this registry. No real subject has
+// that many versions, and no schema checksum depends on the number.
 const asideFrom = 1_000_000_000
 
 type merging struct {
@@ -20,7 +21,8 @@ type merging struct {
 	out schema.Merged
 }
 
-// Merge adds what another registry had. It heeds no mode and compares nothing: records that need these schemas exist.
+// Merge adds the schemas and subjects of another registry. It ignores modes and skips compatibility checks, because
+// records that need these schemas already exist.
 func (c *Change) Merge(of *schema.Merge) schema.Merged {
 	m := merging{Change: c, of: of}
 	for _, x := range of.Schemas {
@@ -50,7 +52,9 @@ func (c *Change) Merge(of *schema.Merge) schema.Merged {
 	return m.out
 }
 
-// noteDispute outlasts the link or the restore that brings records with the other meaning. An import brings none.
+// markDisputed marks a local schema as disputed if the other registry uses the same id for a different schema. The
+// mark is stored, so it outlasts the mirror link or the restore that brings records with the other meaning. An
+// import brings no records, and sets no mark.
 func (m *merging) noteDispute(x schema.Schema) {
 	if here := m.entry(x.ID); m.of.Manner != schema.Extending && here != nil && here.Sum != x.Sum && !here.IsDisputed {
 		marked := *here
@@ -59,7 +63,8 @@ func (m *merging) noteDispute(x schema.Schema) {
 	}
 }
 
-// lacks reports whether an id does not stand for a sum here, and will not.
+// lacks reports whether, even after this merge, `id` does not identify the schema with the checksum `sum` in this
+// registry.
 func (m *merging) lacks(id schema.ID, sum schema.Sum) bool {
 	x := m.entry(id)
 	return x != nil && x.Sum != sum || !m.of.IsDry && m.Schema(id) == nil
@@ -151,7 +156,9 @@ func checkShape(s schema.Subject) error {
 	return s.Settings.Check()
 }
 
-// checkVersion lets a link replace what it has brought, because its source may have deleted a subject and begun it anew.
+// checkVersion returns an error if the merged version v refers to a missing schema or conflicts with a local
+// version. A mirror link may replace an unreferenced version that the link imported itself, because the source may
+// have deleted and recreated the subject.
 func (m *merging) checkVersion(subject string, v schema.Version, isOfLink bool) (schema.Cause, error) {
 	old, isTaken := m.meaning(place{subject, v.Number})
 	_, isPinned := m.Pinned(subject, v.Number)
@@ -164,8 +171,9 @@ func (m *merging) checkVersion(subject string, v schema.Version, isOfLink bool) 
 	return "", nil
 }
 
-// settingsOf leaves out the modes that a move sets: they would keep producers from registering afterwards. What was set here
-// for all subjects stays.
+// settingsOf returns the settings that subject s gets in a merge. The source's global mode and IMPORT mode are not
+// copied, because a migration sets those modes and they would keep producers from registering schemas afterwards. A
+// global configuration that was set locally is kept.
 func (m *merging) settingsOf(s schema.Subject, here schema.Settings, isOfLink bool) schema.Settings {
 	next := s.Settings
 	next.Link = m.of.Link

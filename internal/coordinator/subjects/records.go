@@ -14,7 +14,8 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// A key is KIND/NUMBER/SUBJECT; docs/internals/format/schemas.md has the values.
+// These are the record kinds in __schemas. A record key has the form KIND/NUMBER/SUBJECT.
+// docs/internals/format/schemas.md describes the values.
 const (
 	schemaKind   = "schema"
 	versionKind  = "version"
@@ -22,7 +23,7 @@ const (
 	settingsKind = "settings"
 )
 
-// entryBytes is about the memory of an entry in one map, without its texts.
+// entryBytes is the approximate memory of one map entry of State, not counting strings.
 const entryBytes = 160
 
 func keyOf[N ~int32](kind string, number N, subject string) []byte {
@@ -35,14 +36,16 @@ func encode(v any) []byte {
 	return text
 }
 
-// schemaRecord has the text behind a line of JSON, so that a start need not unescape it.
+// schemaRecord returns the record for a schema. The value is one line of JSON followed by the raw schema text, so
+// that loading does not have to unescape the text.
 func schemaRecord(x schema.Schema) effect.Record {
 	text := x.Text
 	x.Text = ""
 	return effect.Record{Key: keyOf(schemaKind, x.ID, ""), Value: append(append(encode(x), '\n'), text...)}
 }
 
-// apply is the only way in which a state changes, at a replay and at a change alike. Nobody else may have s yet.
+// apply modifies the state according to one record. Every modification goes through apply, both in a replay and in
+// a Change. The state s must not be visible to readers yet.
 func (s *State) apply(r effect.Record) error {
 	kind, rest, _ := strings.Cut(string(r.Key), "/")
 	digits, subject, _ := strings.Cut(rest, "/")
@@ -67,7 +70,8 @@ func (s *State) apply(r effect.Record) error {
 	return err
 }
 
-// applyTo returns by how many entries the map has grown.
+// applyTo stores the JSON-encoded value under `key` in the map m, or deletes the key if the value is nil. It
+// returns the change in the number of entries: -1, 0 or 1.
 func applyTo[K, V any](m *ordered.Map[K, V], key K, value []byte) (grown int, _ error) {
 	if _, had := ordered.Get(*m, key); had {
 		grown--

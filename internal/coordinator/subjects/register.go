@@ -9,13 +9,14 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// Basis is what a new version has to be compared with.
+// Basis holds the compatibility settings and the existing versions against which a new version must be checked.
 type Basis struct {
 	Config schema.Config
 	Older  []schema.Version
 }
 
-// Basis is that of a subject.
+// Basis returns the compatibility settings of a subject and the versions against which a new version must be
+// checked.
 func (s *State) Basis(subject string) Basis {
 	b := Basis{Config: s.InForce(subject).Config}
 	if b.Config.Level != schema.None {
@@ -27,7 +28,8 @@ func (s *State) Basis(subject string) Basis {
 	return b
 }
 
-// LookUp finds the newest version that is a schema, a live one before a deleted one.
+// LookUp returns the newest version of a subject whose schema has the checksum `sum`. A live version is preferred
+// to a soft-deleted one.
 func (s *State) LookUp(subject string, sum schema.Sum, scope Scope) (found schema.Version, ok bool) {
 	for _, v := range s.Versions(subject, scope) {
 		if v.Sum == sum && (!ok || found.IsDeleted || !v.IsDeleted) {
@@ -37,26 +39,30 @@ func (s *State) LookUp(subject string, sum schema.Sum, scope Scope) (found schem
 	return found, ok
 }
 
-// Knows finds the version that registering a schema would return without writing anything.
+// Registered returns the existing version of a schema in a subject. The boolean is true only if registering the
+// schema again would return this version without writing any record.
 func (s *State) Knows(subject string, sum schema.Sum) (schema.Version, bool) {
 	v, ok := s.LookUp(subject, sum, Live)
 	_, isUsed := ordered.Get(s.uses, use{v.ID, subject})
 	return v, ok && isUsed && s.Schema(v.ID) != nil
 }
 
-// Registration asks for a new version. Only in the mode IMPORT may it name the schema's id, and any number.
+// Registration is a request to register a schema under a subject. Only in IMPORT mode may the request choose the
+// schema's id or an arbitrary version number.
 type Registration struct {
 	Subject string
 	Schema  schema.Schema
-	Number  int32 // 0: the next one
-	// Compared is what the schema was found to be compatible with.
+	Number  int32 // the requested version number, or 0 for the next one
+	// Compared holds the settings and versions against which the caller has checked the schema's compatibility.
 	Compared Basis
 }
 
-// ErrStale says that the subject or a reference has changed since the schema was compared: compare it again.
+// ErrStale means that the subject or a referenced version has changed since the compatibility check. The caller
+// must repeat the check.
 var ErrStale = errors.New("the subject has changed meanwhile")
 
-// Register returns the version that a schema has or gets.
+// Register adds a schema to a subject and returns the new version. If the subject already has the schema, Register
+// returns the existing version.
 func (c *Change) Register(r Registration) (schema.Version, error) {
 	x := r.Schema
 	if slices.ContainsFunc(x.References, c.isStale) {
@@ -65,7 +71,7 @@ func (c *Change) Register(r Registration) (schema.Version, error) {
 	v, isKnown := c.LookUp(r.Subject, x.Sum, Live)
 	if isKnown && (x.ID == 0 || x.ID == v.ID && (r.Number == 0 || r.Number == v.Number)) {
 		x.ID = v.ID
-		return v, c.add(r.Subject, x, v) // which writes what a gap has taken
+		return v, c.add(r.Subject, x, v) // add rewrites any records of this version that the log has lost
 	}
 	if err := c.checkRegistration(r); err != nil {
 		return v, err
@@ -112,14 +118,16 @@ func (c *Change) checkRegistration(r Registration) error {
 	return nil
 }
 
-// numberEnd bounds the versions that come from outside, so that a subject can count on.
+// versionLimit is the exclusive upper bound for version numbers that a client or another registry supplies. It
+// leaves room for a subject to add further versions.
 const numberEnd = 2_000_000_000
 
 func (s *State) nextNumber(subject string, sum schema.Sum) int32 {
 	return s.freeNumber(place{subject, s.lastNumber(subject) + 1}, sum)
 }
 
-// freeNumber passes over the numbers that stand for other schemas.
+// freeNumber returns the first version number, starting at from.version, that is unused or already means the schema
+// with the checksum `sum`.
 func (s *State) freeNumber(from place, sum schema.Sum) int32 {
 	for !s.isFreeFor(from, sum) {
 		from.version++
@@ -127,7 +135,8 @@ func (s *State) freeNumber(from place, sum schema.Sum) int32 {
 	return from.version
 }
 
-// idFor is the id that a sum has, or else the first of its own that is free.
+// idFor returns the id of the schema with the checksum `sum`. For a new schema, it returns the first unused id
+// among the candidates derived from the checksum.
 func (s *State) idFor(sum schema.Sum) (id schema.ID) {
 	if ids := s.IDsOf(sum.GUID()); len(ids) > 0 {
 		return ids[0]
@@ -149,7 +158,8 @@ func (c *Change) add(subject string, x schema.Schema, v schema.Version) error {
 	return nil
 }
 
-// putSchema writes what is new of a schema. It is the one place that keeps ids and GUIDs from getting a second meaning.
+// putSchema writes the schema x if it is new or if its GUID or flags have changed. This function alone enforces
+// that an id or a GUID never identifies a second schema.
 func (c *Change) putSchema(x schema.Schema) error {
 	own, old := x.Sum.GUID(), c.entry(x.ID)
 	if x.GUID == "" {

@@ -5,7 +5,8 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// CheckWritable refuses a subject, or schema.Global, that is read-only by its mode or its link.
+// CheckWritable returns an error if the subject is read-only, because of its mode or because a mirror link copies
+// it. `subject` may be schema.Global.
 func (c *Change) CheckWritable(subject string) error {
 	switch mode := c.InForce(subject).Mode; {
 	case mode != schema.ReadOnly && mode != schema.ReadOnlyOverride:
@@ -16,7 +17,8 @@ func (c *Change) CheckWritable(subject string) error {
 	return schema.Errorf(schema.NotPermitted, "Subject %s is in read-only mode", subject)
 }
 
-// followerOf is the link that copies a subject now, if any. Global settings stay open, since subjects of this cluster need them.
+// copyingLink returns the name of the mirror link that is currently copying the subject, or "" if there is none.
+// The global settings never count as copied, because this cluster's own subjects need them to stay writable.
 func (c *Change) followerOf(subject string) string {
 	if link := c.Settings(subject).Link; link != "" && subject != schema.Global && c.IsFollowed(link, subject) {
 		return link
@@ -32,14 +34,16 @@ func (c *Change) checkOwn(subject string) error {
 	return nil
 }
 
-// makeOwn takes a subject that is changed here from its link, which would undo the change if it got another mirror.
+// detachFromLink clears the mirror link in the settings of a subject that is changed locally. Otherwise the link
+// would undo the change if it started copying again for a new mirror.
 func (c *Change) makeOwn(subject string) {
 	next := c.Settings(subject)
 	next.Link = ""
 	c.putSettings(subject, next)
 }
 
-// SetConfig replaces that of a subject, or the global one.
+// SetConfig replaces the compatibility configuration of a subject, or the global configuration if `subject` is
+// schema.Global.
 func (c *Change) SetConfig(subject string, config schema.Config) error {
 	next := c.Settings(subject)
 	if next.Config == config {
@@ -53,7 +57,8 @@ func (c *Change) SetConfig(subject string, config schema.Config) error {
 	return next.Check()
 }
 
-// SetMode replaces that of a subject, or the global one. Where there are versions, IMPORT has to be forced.
+// SetMode replaces the mode of a subject, or the global mode if `subject` is schema.Global. Switching to IMPORT
+// while live versions exist requires isForced.
 func (c *Change) SetMode(subject string, mode schema.Mode, isForced bool) error {
 	if err := c.checkOwn(subject); err != nil {
 		return err

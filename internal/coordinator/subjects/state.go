@@ -9,7 +9,7 @@ import (
 	"holdfast/internal/protocol/schema"
 )
 
-// place is a version of a subject.
+// subjectVersion identifies one version of a subject.
 type place struct {
 	subject string
 	version int32
@@ -19,7 +19,8 @@ func comparePlaces(a, b place) int {
 	return cmp.Or(cmp.Compare(a.subject, b.subject), cmp.Compare(a.version, b.version))
 }
 
-// pin says that an id refers to a place.
+// pin records that the schema with the id `by` references a subject version. The pin keeps that version readable
+// after its deletion.
 type pin struct {
 	place
 	by schema.ID
@@ -30,15 +31,17 @@ type use struct {
 	subject string
 }
 
-// State is all that the registry holds. What its methods return must not be changed.
+// State is an immutable snapshot of everything in the schema registry. Callers must not modify the values that its
+// methods return.
 type State struct {
-	// Each entry of these is a record.
+	// Each entry of the following four maps corresponds to one record in __schemas.
 	schemas  ordered.Map[schema.ID, *schema.Schema]
 	versions ordered.Map[place, schema.Version]
 	uses     ordered.Map[use, struct{}]
 	settings ordered.Map[string, schema.Settings]
 
-	// These follow from the schemas. An imported schema is in guids twice: also under the GUID of its sum.
+	// The following indexes are derived from the schemas. An imported schema appears in guids twice: under its
+	// imported GUID, and under the GUID derived from its checksum.
 	guids ordered.Map[named, struct{}]
 	pins  ordered.Map[pin, schema.Version]
 
@@ -46,13 +49,14 @@ type State struct {
 	bytes int64
 }
 
-// named is an id under a GUID. Another registry may have given one schema several ids.
+// guidEntry is a key of the index from GUIDs to schema ids. A GUID can have several ids, because another registry
+// may have given one schema several ids.
 type named struct {
 	guid string
 	id   schema.ID
 }
 
-// Empty is the state of a registry that was never used.
+// Empty returns the state of a registry that has never been used.
 func Empty() *State {
 	byID := func(a, b use) int { return cmp.Or(cmp.Compare(a.id, b.id), cmp.Compare(a.subject, b.subject)) }
 	byGUID := func(a, b named) int { return cmp.Or(cmp.Compare(a.guid, b.guid), cmp.Compare(a.id, b.id)) }
@@ -62,16 +66,16 @@ func Empty() *State {
 		guids: ordered.New[named, struct{}](byGUID), pins: ordered.New[pin, schema.Version](byPlace)}
 }
 
-// Size is how many ids there are, and about how much memory everything takes.
+// Size returns the number of schema ids and the approximate memory of the whole state, in bytes.
 func (s *State) Size() (ids int, bytes int64) { return s.count, s.bytes }
 
-// entry is nil for a free id.
+// entry returns the schema with the given id, even if the schema is erased. It returns nil for an unused id.
 func (s *State) entry(id schema.ID) *schema.Schema {
 	x, _ := ordered.Get(s.schemas, id)
 	return x
 }
 
-// Schema is nil for an id that is unknown or erased.
+// Schema returns the schema with the given id, or nil if the id is unknown or erased.
 func (s *State) Schema(id schema.ID) *schema.Schema {
 	if x := s.entry(id); x != nil && !x.IsErased {
 		return x
@@ -79,12 +83,13 @@ func (s *State) Schema(id schema.ID) *schema.Schema {
 	return nil
 }
 
-// SchemasFrom goes through the ids, the erased ones too.
+// SchemasFrom iterates in id order over the schemas, including erased ones, starting at the id `first`.
 func (s *State) SchemasFrom(first schema.ID) iter.Seq2[schema.ID, *schema.Schema] {
 	return ordered.From(s.schemas, first)
 }
 
-// IDsOf are the ids of a GUID, the erased ones too. All have one sum.
+// IDsOf returns the schema ids that have the given GUID, including erased ones. All of the ids have the same
+// checksum.
 func (s *State) IDsOf(guid string) (ids []schema.ID) {
 	for n := range ordered.From(s.guids, named{guid: guid}) {
 		if n.guid != guid {
@@ -95,7 +100,7 @@ func (s *State) IDsOf(guid string) (ids []schema.ID) {
 	return ids
 }
 
-// Users are the subjects that have or had an id.
+// SubjectsOf iterates over the subjects that have, or once had, a version with the given schema id.
 func (s *State) Users(id schema.ID) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for u := range ordered.From(s.uses, use{id: id}) {
@@ -106,7 +111,8 @@ func (s *State) Users(id schema.ID) iter.Seq[string] {
 	}
 }
 
-// UsesFrom goes through the uses of all ids that have a schema.
+// UsesFrom iterates in order over the pairs of a schema id and a subject that has used the id, starting at the
+// given pair. Ids that are not in the registry are skipped.
 func (s *State) UsesFrom(id schema.ID, subject string) iter.Seq[schema.Use] {
 	return func(yield func(schema.Use) bool) {
 		for u := range ordered.From(s.uses, use{id, subject}) {
@@ -117,7 +123,8 @@ func (s *State) UsesFrom(id schema.ID, subject string) iter.Seq[schema.Use] {
 	}
 }
 
-// NamesFrom are the subjects that have versions or settings, in their order. The first may be schema.Global.
+// NamesFrom iterates in sorted order over the subjects that have versions or settings, starting at `first`. The
+// first name may be schema.Global.
 func (s *State) NamesFrom(first string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for name, ok := s.firstName(first); ok && yield(name); {
@@ -140,10 +147,10 @@ func (s *State) firstName(from string) (name string, ok bool) {
 	return name, ok
 }
 
-// Scope says which versions count.
+// Scope selects whether a lookup considers live versions, soft-deleted versions, or both.
 type Scope uint8
 
-// The scopes.
+// These are the scopes of a version lookup. "Deleted" means soft-deleted.
 const (
 	Live Scope = iota
 	WithDeleted
@@ -154,7 +161,7 @@ func (c Scope) has(v schema.Version) bool {
 	return c == WithDeleted || v.IsDeleted == (c == OnlyDeleted)
 }
 
-// Versions are those of a subject, the oldest first.
+// Versions returns the versions of a subject that are in the given scope, oldest first.
 func (s *State) Versions(subject string, scope Scope) (list []schema.Version) {
 	for p, v := range ordered.From(s.versions, place{subject: subject}) {
 		if p.subject != subject {
@@ -167,7 +174,7 @@ func (s *State) Versions(subject string, scope Scope) (list []schema.Version) {
 	return list
 }
 
-// Version finds one by its number, or schema.Latest.
+// Version returns the version of a subject with the given number. `number` may be schema.Latest.
 func (s *State) Version(subject string, number int32, scope Scope) (schema.Version, error) {
 	if v, ok := ordered.Get(s.versions, place{subject, number}); ok && scope.has(v) {
 		return v, nil
@@ -181,17 +188,18 @@ func (s *State) Version(subject string, number int32, scope Scope) (schema.Versi
 	return schema.Version{}, NoVersion(number)
 }
 
-// NoVersion is the error for a number that a subject lacks.
+// NoVersion returns the error for a version number that a subject does not have.
 func NoVersion(number int32) error {
 	return schema.Errorf(schema.NoVersion, "Version %d not found.", number)
 }
 
-// NoSubject is the error for a subject without versions.
+// NoSubject returns the error for a subject that has no versions.
 func NoSubject(name string) error {
 	return schema.Errorf(schema.NoSubject, "Subject '%s' not found.", name)
 }
 
-// Pinned is a version as the ids know it that refer to it, whatever has become of it since.
+// Pinned returns a subject version as the schemas that reference it have recorded it, even if the version has been
+// deleted since. The boolean is false if no schema references the version.
 func (s *State) Pinned(subject string, number int32) (schema.Version, bool) {
 	at := place{subject, number}
 	for p, v := range ordered.From(s.pins, pin{place: at}) {
@@ -200,7 +208,8 @@ func (s *State) Pinned(subject string, number int32) (schema.Version, bool) {
 	return schema.Version{}, false
 }
 
-// meaning is what a place stands for, if anything.
+// resolveVersion returns the version that is stored for the subject and number `at`, or else the version that a
+// reference has pinned there.
 func (s *State) meaning(at place) (schema.Version, bool) {
 	if v, ok := ordered.Get(s.versions, at); ok {
 		return v, true
@@ -208,13 +217,14 @@ func (s *State) meaning(at place) (schema.Version, bool) {
 	return s.Pinned(at.subject, at.version)
 }
 
-// isFreeFor reports whether a place may stand for a sum.
+// isFreeFor reports whether the subject version `at` is unused or already means the schema with the checksum `sum`.
 func (s *State) isFreeFor(at place, sum schema.Sum) bool {
 	v, isTaken := s.meaning(at)
 	return !isTaken || v.Sum == sum
 }
 
-// Referrers are the ids of live versions that refer to a version.
+// Referrers returns the ids of the schemas that reference the given subject version and that have a live version
+// themselves.
 func (s *State) Referrers(subject string, number int32) (ids []schema.ID) {
 	at := place{subject, number}
 	for p := range ordered.From(s.pins, pin{place: at}) {
@@ -229,7 +239,7 @@ func (s *State) Referrers(subject string, number int32) (ids []schema.ID) {
 	return ids
 }
 
-// Places are the subjects and versions that have an id.
+// VersionsWithID iterates over all subjects and versions in the given scope that have the schema id `id`.
 func (s *State) Places(id schema.ID, scope Scope) iter.Seq2[string, schema.Version] {
 	return func(yield func(string, schema.Version) bool) {
 		for subject := range s.Users(id) {
@@ -242,7 +252,7 @@ func (s *State) Places(id schema.ID, scope Scope) iter.Seq2[string, schema.Versi
 	}
 }
 
-// lastNumber is 0 for a subject without versions.
+// lastNumber returns the highest version number of a subject, or 0 if the subject has no versions.
 func (s *State) lastNumber(subject string) int32 {
 	if p, ok := ordered.Below(s.versions, place{subject, math.MaxInt32}); ok && p.subject == subject {
 		return p.version
@@ -250,13 +260,14 @@ func (s *State) lastNumber(subject string) int32 {
 	return 0
 }
 
-// Settings are what was set for a subject, or for schema.Global.
+// Settings returns the settings that were set explicitly for a subject, or for schema.Global.
 func (s *State) Settings(subject string) schema.Settings {
 	x, _ := ordered.Get(s.settings, subject)
 	return x
 }
 
-// InForce are the settings of a subject, filled from the global ones and the defaults.
+// EffectiveSettings returns the settings of a subject, with unset values filled in from the global settings and the
+// defaults.
 func (s *State) InForce(subject string) schema.Settings {
 	x, global := s.Settings(subject), s.Settings(schema.Global)
 	x.Level = cmp.Or(x.Level, global.Level, schema.Backward)

@@ -8,8 +8,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// AddPartitions is AddPartitionsToTxn, and AddOffsetsToTxn for the group's partition of __consumer_offsets. If nothing is
-// open, it begins a transaction of version 1. The reply is an *Admission.
+// AddPartitions handles AddPartitionsToTxn, and also AddOffsetsToTxn, for which the caller passes the group's
+// partition of __consumer_offsets. If no transaction is open, a transaction of version 1 begins. The reply is an
+// *Admission.
 func (m *Machine) AddPartitions(now kafka.Timestamp, id effect.CallID, from Client, q AddRequest) Effects {
 	try := func(o *operation, e *entry) kafka.ErrorCode {
 		code := o.add(e, q, 1)
@@ -21,8 +22,9 @@ func (m *Machine) AddPartitions(now kafka.Timestamp, id effect.CallID, from Clie
 	return m.serve(now, q.TransactionalID, &call{id: id, until: now + millis(patience), try: try, respond: admission})
 }
 
-// Verify tells a leader whether it may append a producer's first batch, and to which transaction that belongs. The reply
-// is an *Admission; CONCURRENT_TRANSACTIONS means "not yet". ProduceError and OffsetCommitError translate its code.
+// Verify tells a partition leader whether it may append a producer's first batch of a transaction, and which
+// transaction the batch belongs to. The reply is an *Admission, in which CONCURRENT_TRANSACTIONS means that the
+// leader should retry. ProduceError and OffsetCommitError translate the reply's code for the client.
 func (m *Machine) Verify(now kafka.Timestamp, id effect.CallID, q VerifyRequest) Effects {
 	try := func(o *operation, e *entry) kafka.ErrorCode {
 		var code kafka.ErrorCode
@@ -39,7 +41,9 @@ func (m *Machine) Verify(now kafka.Timestamp, id effect.CallID, q VerifyRequest)
 	return m.serve(now, q.TransactionalID, &call{id: id, until: now + millis(q.Patience), try: try, respond: admission})
 }
 
-// verify never waits. A batch of version 1 that meets an ending transaction is late, and after the wait it would join the next.
+// verify checks, for transaction version 1, that the partitions of q belong to the open transaction. It never waits
+// for an ending transaction: a batch that arrives then is late, and after a wait it would become part of the next
+// transaction.
 func verify(e *entry, q AddRequest) kafka.ErrorCode {
 	if e == nil {
 		return kafka.ErrInvalidProducerIDMapping
@@ -79,15 +83,17 @@ func (o *operation) add(e *entry, q AddRequest, version int8) kafka.ErrorCode {
 	if e.state != Ongoing {
 		o.open(e, version)
 	}
-	e.partitions = slices.Clone(all) // without the room that repeated partitions took
+	e.partitions = slices.Clone(all) // clone to free the capacity that duplicate partitions took
 	o.save(e)
 	return kafka.ErrNone
 }
 
-// partitionLimit lies above the limit for new ids, so that a flood of ids leaves room for the transactions of the others.
+// partitionLimit returns the memory limit for adding partitions to transactions. It is above the limit for new ids,
+// so that a flood of new ids cannot block the transactions of existing ids.
 func (m *Machine) partitionLimit() int { return m.settings.MaxBytes + m.settings.MaxBytes/4 }
 
-// missing are those of the partitions that the transaction does not have. They share no memory with the request.
+// missing returns the entries of `partitions` that the transaction does not include yet. The topic names are
+// copied, so that the result does not retain the request's memory.
 func (e *entry) missing(partitions []Partition) []Partition {
 	var missing []Partition
 	for _, p := range partitions {
@@ -99,7 +105,8 @@ func (e *entry) missing(partitions []Partition) []Partition {
 	return missing
 }
 
-// open begins a transaction.
+// open begins a new transaction for the id e, with the given transaction version, and starts the transaction
+// timeout.
 func (o *operation) open(e *entry, version int8) {
 	o.unlist(e)
 	e.sole = e.txn.Producer != e.producer
@@ -107,7 +114,8 @@ func (o *operation) open(e *entry, version int8) {
 	o.byProducer[e.txn.ID] = e
 	e.state, e.began = Ongoing, o.wall
 	e.deadline = o.now + kafka.Timestamp(e.timeout)
-	// An EndTxn can still be told from that of the new transaction if it had another epoch.
+	// Keep the remembered EndTxn only if it had a different producer epoch. Otherwise a retry of that request could
+	// not be distinguished from the EndTxn of the new transaction.
 	if ended := e.last.step == committed || e.last.step == aborted; !ended || e.last.of == e.producer {
 		e.last = noMemory
 	}

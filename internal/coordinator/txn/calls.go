@@ -9,27 +9,31 @@ import (
 )
 
 const (
-	// patience is how long a client's request waits for the markers of the previous transaction. Told to retry at
-	// once, clients would sleep for 20 ms or more in every transaction.
+	// markerWaitTimeout is how long a client's request waits for the markers of the previous transaction. If
+	// clients got CONCURRENT_TRANSACTIONS at once, they would back off for 20 ms or more in every transaction.
 	patience = time.Second
-	// mostParked bounds the calls that wait for one id. One more is told to retry.
+	// maxParked limits the number of calls that wait for the markers of one transactional id. Further calls get
+	// CONCURRENT_TRANSACTIONS.
 	mostParked = 256
 )
 
-// wait is the outcome of a request that must be tried again when the markers are written.
+// waitForMarkers is an internal result code. It parks the request until the markers of the ending transaction are
+// written, and is never sent to a client.
 const wait kafka.ErrorCode = -102
 
-// call is a request about one transactional id.
+// call is a request about one transactional id, in a form that can be parked and tried again.
 type call struct {
 	id    effect.CallID
 	until kafka.Timestamp
-	// try decides the request. e is nil for an unknown id.
+	// try processes the request and returns the error code, or waitForMarkers to park the call. e is nil for an
+	// unknown transactional id.
 	try func(o *operation, e *entry) kafka.ErrorCode
-	// respond makes the response. e is not nil if code is none.
+	// respond builds the response for the result `code`. e is never nil if code is ErrNone.
 	respond func(e *entry, code kafka.ErrorCode) any
 }
 
-// serve answers c, or parks it.
+// serve processes the call c and replies, or parks the call until the markers of the id's ending transaction are
+// written.
 func (m *Machine) serve(now kafka.Timestamp, transactionalID string, c *call) Effects {
 	o := m.begin(now)
 	o.attempt(transactionalID, c)
@@ -56,7 +60,7 @@ func (o *operation) reply(e *entry, c *call, code kafka.ErrorCode) {
 	o.effects.Replies = append(o.effects.Replies, effect.Reply{Call: c.id, After: o.after(e), Response: c.respond(e, code)})
 }
 
-// resume tries the parked calls of e again, in the order in which they came.
+// resume retries the parked calls of the transactional id e, in the order of their arrival.
 func (o *operation) resume(e *entry) {
 	parked := e.parked
 	e.parked = nil
@@ -65,7 +69,7 @@ func (o *operation) resume(e *entry) {
 	}
 }
 
-// Owed are the calls that are parked, in rising order.
+// ParkedCalls returns the ids of all calls that are waiting for markers, in ascending order.
 func (m *Machine) Owed() []effect.CallID {
 	var calls []effect.CallID
 	for e := range m.busy {

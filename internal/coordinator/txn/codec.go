@@ -9,21 +9,23 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// The records are Kafka's TransactionLogKey and TransactionLogValue; see docs/internals/format/transaction-state.md.
+// The records use Kafka's TransactionLogKey and TransactionLogValue formats. See
+// docs/internals/format/transaction-state.md.
 const (
 	keyVersion   = 0
-	valueVersion = 1 // the first with tagged fields
+	valueVersion = 1 // the first value version with tagged fields
 
-	tagNextProducer = 1 // Kafka's
-	tagVersion      = 2 // Kafka's
+	tagNextProducer = 1 // Kafka's tag for the next producer id
+	tagVersion      = 2 // Kafka's tag for the transaction version
 	tagOurs         = 10_000
 
-	leastTopic = 3 // bytes of a topic in a value
+	leastTopic = 3 // the smallest encoded size of one topic in a record value
 )
 
-// CorruptionError is a record of __transaction_state that this version cannot have written.
+// CorruptionError reports a record of __transaction_state that is damaged or that this version of the broker cannot
+// have written.
 type CorruptionError struct {
-	What  string // "key" or "value"
+	What  string // the damaged part of the record: "key" or "value"
 	Cause error
 }
 
@@ -56,7 +58,8 @@ func decodeKey(b []byte) (id string, known bool, err error) {
 	return id, true, nil
 }
 
-// recordBytes is the most that the record of an id with these partitions takes in a batch, in any state.
+// recordBytes returns the maximum size in a batch of the record for a transactional id with these partitions, in
+// any transaction state.
 func recordBytes(id string, partitions []Partition) int {
 	const fixed, perTopic = 128, 36
 	size := recordOverhead + fixed + len(id) + 8*len(partitions)
@@ -66,7 +69,7 @@ func recordBytes(id string, partitions []Partition) int {
 	return size
 }
 
-// topicRun is the number of partitions at the start that have the same topic.
+// topicRun returns how many entries at the start of `partitions` belong to the same topic.
 func topicRun(partitions []Partition) int {
 	n := 1
 	for n < len(partitions) && partitions[n].ID == partitions[0].ID && partitions[n].Topic == partitions[0].Topic {
@@ -75,7 +78,8 @@ func topicRun(partitions []Partition) int {
 	return n
 }
 
-// head is the producer in Kafka's own fields: while a transaction ends, that of its markers.
+// recordProducer returns the producer id and epoch for Kafka's standard fields of the record. While a transaction
+// is ending, these are the id and epoch of the markers.
 func (s *saved) head() Producer {
 	if s.state.Ending() {
 		return Producer{ID: s.txn.ID, Epoch: s.markerEpoch}
@@ -185,14 +189,15 @@ func readPartitions(r *bin.Reader) []Partition {
 			}
 		})
 		if id.IsZero() {
-			r.Fail(errImpossible) // its marker would count as one for a topic that is gone
+			r.Fail(errImpossible) // Without a topic id, the marker would be treated as done, as if its topic were deleted.
 		}
 	}
 	slices.SortFunc(partitions, comparePartitions)
 	return slices.CompactFunc(partitions, samePartition)
 }
 
-// readTags lets read take what it knows of each tagged field. A later version may append to a field.
+// readTags calls `read` for each tagged field, and skips the bytes that `read` does not consume. A later version
+// may therefore append data to a field.
 func readTags(r *bin.Reader, read func(tag int64)) {
 	last := int64(-1)
 	for n := r.TagCount(); n > 0 && r.OK(); n-- {

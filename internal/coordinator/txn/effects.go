@@ -9,21 +9,23 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Effects is what the host has to do after a call. Its actions are the markers to send.
+// Effects is the work that the host must do after a call to a Machine. The actions are the transaction markers to
+// send.
 type Effects = effect.Effects[Marker]
 
-// Producer is a producer id with one of its epochs.
+// Producer is a pair of a producer id and a producer epoch.
 type Producer = effect.Producer
 
 var nobody = Producer{ID: kafka.NoProducerID, Epoch: kafka.NoProducerEpoch}
 
-// Partition is a partition that takes part in a transaction. The id counts; the name is for people and for Kafka's tools.
+// Partition is a partition that is part of a transaction. The topic id identifies the topic. The name is kept only
+// for operators and for Kafka's tools.
 type Partition struct {
 	Topic string
 	ID    kafka.TopicID
 	Index kafka.PartitionIndex
-	// LeaderEpoch is the partition's when it first joined the transaction: its batches are not older. It is only kept,
-	// for Client.Truncated.
+	// LeaderEpoch is the partition's leader epoch when the partition was first added to the transaction, so no
+	// batch of the transaction is older. The machine only stores the value, for Client.Truncated.
 	LeaderEpoch kafka.LeaderEpoch
 }
 
@@ -33,73 +35,87 @@ func comparePartitions(a, b Partition) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), bytes.Compare(a.ID[:], b.ID[:]), cmp.Compare(a.Index, b.Index))
 }
 
-// Transaction names one transaction.
+// Transaction identifies one transaction of a transactional id.
 type Transaction struct {
-	Producer       // as in its batches
-	Number   int64 // from 1, rising with each transaction of a transactional id; version 1 has nothing else to tell two apart
-	Version  int8  // 1 or 2 (KIP-890), by the request that began it
+	Producer // the producer id and epoch in the transaction's batches
+	// Number counts the transactions of a transactional id, starting at 1. In transaction version 1, only the
+	// number distinguishes consecutive transactions.
+	Number  int64
+	Version int8 // transaction version 1 or 2 (KIP-890), set by the first request
 }
 
-// Marker is the order to end a transaction in its partitions. A machine gives it once. The shell repeats it to each
-// partition until it can report MarkerDone.
+// Marker is the action that tells the caller to write commit or abort markers to a transaction's partitions. A
+// machine emits the action once. The caller retries each partition until it can call MarkerDone.
 type Marker struct {
 	TransactionalID string
 	Transaction
-	MarkerEpoch      kafka.ProducerEpoch // of the marker's batch: that of the transaction, or the next one
+	// MarkerEpoch is the producer epoch to write in the marker batches: the transaction's epoch, or the next epoch.
+	MarkerEpoch      kafka.ProducerEpoch
 	Commit           bool
 	CoordinatorEpoch kafka.LeaderEpoch
 	Partitions       []Partition
 	Cause            Cause
-	Again            bool   // an earlier coordinator has decided, and may have sent it
-	Load             uint64 // which load of the shard gave it, rising; the shell fills it in
+	// IsResend is true if an earlier coordinator made the decision and may already have sent the markers.
+	Again bool
+	// Load identifies the load of the shard that emitted the marker, and increases with each load. The caller fills
+	// it in.
+	Load uint64
 }
 
-// Cause is who ended a transaction. The numbers are stored.
+// Cause says what ended a transaction. The numeric values are stored in the log.
 type Cause int8
 
-// The causes.
+// These are the causes for which a transaction ends.
 const (
-	ByClient     Cause = iota // EndTxn
-	ByTimeout                 // it was open for too long
-	ByFencing                 // InitProducerId
-	ByOperator                // Abort
-	ByResolution              // Resolve: it was in doubt
+	ByClient     Cause = iota // the producer sent EndTxn
+	ByTimeout                 // the transaction timeout expired
+	ByFencing                 // InitProducerId fenced the transaction's producer
+	ByOperator                // an operator aborted the transaction through Machine.Abort
+	ByResolution              // an operator ended an in-doubt transaction through Machine.Resolve
 )
 
 var causeNames = [...]string{"client", "timeout", "new producer", "operator", "resolution"}
 
 func (c Cause) String() string { return causeNames[c] }
 
-// Client is what the shell knows of a request besides its body.
+// Client holds what the broker knows about a client's request in addition to the request body.
 type Client struct {
-	Version int16 // of the request
-	// Connection numbers the connections in the order in which this broker accepted them, from 1. 0: unknown.
+	Version int16 // the API version of the request
+	// Connection is the number of the request's connection, or 0 if unknown. The broker numbers connections from 1,
+	// in the order in which it accepts them.
 	Connection uint64
-	// Fresh is a producer id that nobody has had. It is nil until the machine asks for one: ErrNeedsProducerID.
+	// Fresh is a producer id that has never been used. The caller leaves Fresh nil until the machine replies with
+	// ErrNeedsProducerID.
 	Fresh *kafka.ProducerID
-	// NoNewProducers: the broker has no memory for more producers. An id that exists may still fence and end its transaction.
+	// NoNewProducers is true if the broker has no memory for more producers. An existing transactional id may still
+	// fence its old producer and end its transaction.
 	NoNewProducers bool
-	// Truncated reports whether a forced recovery has cut the partition since its LeaderEpoch. A transaction with such a
-	// partition may have lost batches, and can only abort. nil: none was. It is asked during EndTxn.
+	// Truncated reports whether a forced recovery has truncated the partition since Partition.LeaderEpoch. EndTxn
+	// calls it, because a transaction with such a partition may have lost batches and can only abort. A nil
+	// function means that no partition was truncated.
 	Truncated func(Partition) bool
 }
 
-// AddRequest is an AddPartitionsToTxn or an AddOffsetsToTxn, for partitions that exist and that the client may write to.
+// AddRequest is an AddPartitionsToTxn or AddOffsetsToTxn request. The caller has checked that the partitions exist
+// and that the client may write to them.
 type AddRequest struct {
 	TransactionalID string
 	Producer        Producer
 	Partitions      []Partition
 }
 
-// VerifyRequest is a leader's question whether a batch belongs to an open transaction.
+// VerifyRequest is a partition leader's request to verify that a producer's batch belongs to an open transaction.
 type VerifyRequest struct {
 	AddRequest
-	Add      bool          // version 2: the partitions join the transaction, which begins if need be
-	Patience time.Duration // how long the answer may wait for the previous transaction's markers
+	// Add is true for transaction version 2: the partitions are added to the transaction, which begins if none is
+	// open.
+	Add      bool
+	Patience time.Duration // how long the reply may wait for the previous transaction's markers
 }
 
-// Admission is the reply to AddPartitions, Verify, Abort and Resolve. It holds for all partitions of the request.
+// Admission is the reply to AddPartitions, Verify, Abort and Resolve. The one result applies to all partitions of
+// the request.
 type Admission struct {
 	Code        kafka.ErrorCode
-	Transaction Transaction // if Code is none
+	Transaction Transaction // set only if Code is ErrNone
 }

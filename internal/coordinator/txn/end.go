@@ -8,7 +8,8 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// EndTxn commits or aborts. The reply, a *wire.EndTxnResponse, waits for the record of the decision and not for the markers.
+// EndTxn commits or aborts a transaction. The reply is a *wire.EndTxnResponse. It waits until the record of the
+// decision is committed, but does not wait for the markers.
 func (m *Machine) EndTxn(now kafka.Timestamp, id effect.CallID, from Client, request *wire.EndTxnRequest) Effects {
 	q := endRequest{
 		Client: from, step: aborted,
@@ -23,14 +24,15 @@ func (m *Machine) EndTxn(now kafka.Timestamp, id effect.CallID, from Client, req
 type endRequest struct {
 	Client
 	producer Producer
-	step     step // committed or aborted
+	step     step // the requested result: committed or aborted
 }
 
 func (q endRequest) try(o *operation, e *entry) kafka.ErrorCode {
 	code := q.judge(o, e)
 	if code == kafka.ErrInvalidProducerIDMapping && q.step == committed && (o.recovered || e != nil && e.trust == outdated) {
-		// The commit may have succeeded before the recovery. At the other code a client aborts and writes the records again,
-		// and Flink, which repeats the commit of its checkpoint at every start, never starts.
+		// Return PRODUCER_FENCED, because the commit may have succeeded before the forced recovery. On
+		// INVALID_PRODUCER_ID_MAPPING a client would abort and write the records again. Flink, which repeats its
+		// checkpoint's commit at every start, would never start.
 		return kafka.ErrProducerFenced
 	}
 	return code
@@ -40,11 +42,12 @@ func (q endRequest) judge(o *operation, e *entry) kafka.ErrorCode {
 	if e == nil {
 		return kafka.ErrInvalidProducerIDMapping
 	}
-	// A client of version 2 aborts whenever it is not sure what has arrived, and needs a new epoch even if nothing has.
+	// A client of transaction version 2 aborts whenever it is unsure which requests have arrived. It needs a new
+	// epoch even if no transaction is open.
 	wantsEpoch := q.step == aborted && q.Version >= endTakesEpoch
 	if q.producer == e.last.of && q.producer != nobody {
 		switch {
-		case wantsEpoch && q.producer == e.producer: // what is remembered was of version 1
+		case wantsEpoch && q.producer == e.producer: // not a retry: the remembered EndTxn was of version 1 and kept the epoch
 		case wantsEpoch && e.last.step == interrupted && e.trust == whole:
 			return q.abortNothing(o, e)
 		case e.last.step == q.step:
@@ -68,8 +71,9 @@ func (q endRequest) judge(o *operation, e *entry) kafka.ErrorCode {
 	return kafka.ErrInvalidTxnState
 }
 
-// endInherited answers for the newest transaction from before a recovery, unless it is in doubt. In version 1 the request
-// may mean a later transaction of the same epoch, which only the lost brokers knew.
+// endAfterRecovery handles an EndTxn for the newest transaction from before a forced recovery, if that transaction
+// is not in doubt. In transaction version 1, the request may refer to a later transaction with the same epoch,
+// which only the lost brokers knew.
 func (q endRequest) endInherited(o *operation, e *entry) kafka.ErrorCode {
 	switch {
 	case e.state == Ongoing && q.step == committed && !e.sole:
@@ -82,13 +86,13 @@ func (q endRequest) endInherited(o *operation, e *entry) kafka.ErrorCode {
 		return kafka.ErrInvalidTxnState
 	case q.Version >= endTakesEpoch && q.producer == e.producer:
 		return q.renew(o, e)
-	case q.Version >= endTakesEpoch: // the answer would name the producer that has taken its place
+	case q.Version >= endTakesEpoch: // a successful reply would reveal the id and epoch of the succeeding producer
 		return kafka.ErrInvalidProducerIDMapping
 	}
 	return kafka.ErrNone
 }
 
-// renew gives a new producer id to the producer of a transaction that an operator has resolved.
+// renew gives a new producer id to a producer whose transaction an operator has resolved after a forced recovery.
 func (q endRequest) renew(o *operation, e *entry) kafka.ErrorCode {
 	switch {
 	case !o.mayEnd():
@@ -118,7 +122,8 @@ func (q endRequest) end(o *operation, e *entry) kafka.ErrorCode {
 		e.producer, e.trust = next, whole
 		markerEpoch++
 	} else if q.Connection != 0 && q.Connection < e.connection {
-		// The client has left that connection, so this may be a delayed request for the previous transaction.
+		// The client has since used a newer connection, so this may be a delayed request for the previous
+		// transaction.
 		return ErrOldConnection
 	}
 	e.markerEpoch = markerEpoch
@@ -128,7 +133,8 @@ func (q endRequest) end(o *operation, e *entry) kafka.ErrorCode {
 	return kafka.ErrNone
 }
 
-// abortNothing raises the epoch, so that no batch that is still on its way can begin a transaction.
+// abortEmpty handles an abort in transaction version 2 when no transaction is open. It bumps the producer epoch, so
+// that no batch that is still in flight can begin a transaction.
 func (q endRequest) abortNothing(o *operation, e *entry) kafka.ErrorCode {
 	if e.state.Ending() {
 		return wait
@@ -156,7 +162,8 @@ func (q endRequest) respond(e *entry, code kafka.ErrorCode) any {
 	return &wire.EndTxnResponse{ErrorCode: int16(code), ProducerID: int64(p.ID), ProducerEpoch: int16(p.Epoch)}
 }
 
-// interrupt aborts the open transaction without its producer, and fences that. heir may take up the id again.
+// abortAndFence aborts the open transaction on the coordinator's initiative, and bumps the epoch to fence the
+// producer. `heir` is the producer that may still reclaim the transactional id with InitProducerId.
 func (o *operation) interrupt(e *entry, cause Cause, heir Producer) {
 	e.markerEpoch = e.txn.Epoch + 1
 	e.producer.Epoch = e.markerEpoch
@@ -164,7 +171,8 @@ func (o *operation) interrupt(e *entry, cause Cause, heir Producer) {
 	o.decide(e, false, cause)
 }
 
-// decide writes the result of the transaction. Its markers leave when that record is committed.
+// decide writes the PrepareCommit or PrepareAbort record of a transaction. The markers are sent once that record is
+// committed.
 func (o *operation) decide(e *entry, commit bool, cause Cause) {
 	e.state, e.commit, e.cause = PrepareAbort, commit, cause
 	if commit {
@@ -174,7 +182,8 @@ func (o *operation) decide(e *entry, commit bool, cause Cause) {
 	o.mark(e, false)
 }
 
-// mark sends the markers of a transaction that is decided.
+// sendMarkers emits the action that sends the markers of a decided transaction. A transaction without partitions is
+// completed at once. `again` is true if an earlier coordinator made the decision.
 func (o *operation) mark(e *entry, again bool) {
 	if len(e.partitions) == 0 {
 		o.complete(e)
@@ -186,8 +195,8 @@ func (o *operation) mark(e *entry, again bool) {
 	}})
 }
 
-// MarkerDone reports that the marker of t is committed in these partitions, or that their topic no longer exists. A report
-// that is repeated, or that is about another transaction, changes nothing.
+// MarkerDone tells the machine that the marker of transaction t is committed in the given partitions, or that their
+// topic does not exist any more. A repeated call, or a call about another transaction, changes nothing.
 func (m *Machine) MarkerDone(now kafka.Timestamp, transactionalID string, t Transaction, partitions []Partition) Effects {
 	o := m.begin(now)
 	e := o.entries[transactionalID]
@@ -207,7 +216,8 @@ func (m *Machine) MarkerDone(now kafka.Timestamp, transactionalID string, t Tran
 	return o.finish()
 }
 
-// complete writes nothing: the id's next record implies it, and a coordinator that misses it only repeats the markers.
+// complete moves a transaction to CompleteCommit or CompleteAbort without writing a record yet. The id's next
+// record implies the completion, and a coordinator that does not know of the completion only resends the markers.
 func (o *operation) complete(e *entry) {
 	e.state, e.partitions = CompleteAbort, nil
 	if e.commit {

@@ -2,18 +2,19 @@ package txn
 
 import "holdfast/internal/protocol/kafka"
 
-// Two codes in replies are for the shell, and never go to a client.
+// These two reply codes are instructions to the caller of the machine, and are never sent to a client.
 const (
-	// ErrNeedsProducerID asks for the same call again, with Client.Fresh.
+	// ErrNeedsProducerID tells the caller to allocate a producer id and to repeat the call with Client.Fresh set.
 	ErrNeedsProducerID kafka.ErrorCode = -100
-	// ErrOldConnection asks to close the connection: its EndTxn may be meant for an earlier transaction.
+	// ErrOldConnection tells the caller to close the client's connection, because the EndTxn on it may be a delayed
+	// request for an earlier transaction.
 	ErrOldConnection kafka.ErrorCode = -101
 )
 
-// The first versions of requests that know an error or a behaviour.
+// These are the first API versions of each request that support an error code or a behaviour.
 const (
 	initKnowsFenced      = 4
-	addKnowsFenced       = 2 // AddPartitionsToTxn and AddOffsetsToTxn
+	addKnowsFenced       = 2 // applies to both AddPartitionsToTxn and AddOffsetsToTxn
 	endKnowsFenced       = 2
 	endKnowsAbortable    = 4
 	endTakesEpoch        = 5
@@ -37,7 +38,8 @@ func abortableFor(version, first int16) kafka.ErrorCode {
 	return kafka.ErrTransactionAbortable
 }
 
-// ProduceError is what a Produce of that version says for the outcome of a verification.
+// ProduceError translates the result of a transaction verification into the error code for a Produce response of
+// the given version.
 func ProduceError(code kafka.ErrorCode, version int16) kafka.ErrorCode {
 	switch {
 	case code == kafka.ErrProducerFenced:
@@ -50,7 +52,8 @@ func ProduceError(code kafka.ErrorCode, version int16) kafka.ErrorCode {
 	return code
 }
 
-// OffsetCommitError is what a TxnOffsetCommit of that version says for the outcome of a verification.
+// OffsetCommitError translates the result of a transaction verification into the error code for a TxnOffsetCommit
+// response of the given version.
 func OffsetCommitError(code kafka.ErrorCode, version int16) kafka.ErrorCode {
 	switch {
 	case code == kafka.ErrProducerFenced:
@@ -58,13 +61,14 @@ func OffsetCommitError(code kafka.ErrorCode, version int16) kafka.ErrorCode {
 	case code == kafka.ErrTransactionAbortable:
 		return abortableFor(version, offsetsKnowAbortable)
 	case code == kafka.ErrConcurrentTransactions && version < offsetsKnowRetry, isAway(code):
-		// Clients retry this one without looking for another group coordinator.
+		// Clients retry COORDINATOR_LOAD_IN_PROGRESS without looking up the group coordinator again.
 		return kafka.ErrCoordinatorLoadInProgress
 	}
 	return code
 }
 
-// isAway reports whether the code says that no coordinator has answered.
+// isCoordinatorUnavailable reports whether the error code means that no transaction coordinator could process the
+// request.
 func isAway(code kafka.ErrorCode) bool {
 	return code == kafka.ErrNotCoordinator || code == kafka.ErrCoordinatorNotAvailable || code == kafka.ErrCoordinatorLoadInProgress
 }

@@ -9,9 +9,9 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// InitProducerID gives a producer the transactional id: it aborts what is open and fences whoever had the id. A producer
-// that names its id and epoch keeps its place only if nobody has taken it (KIP-360). The reply is a
-// *wire.InitProducerIDResponse.
+// InitProducerID gives a producer ownership of a transactional id. It aborts any open transaction and fences the
+// previous owner. A producer that sends its current producer id and epoch succeeds only if no other producer has
+// taken over the id (KIP-360). The reply is a *wire.InitProducerIDResponse.
 func (m *Machine) InitProducerID(now kafka.Timestamp, id effect.CallID, from Client, request *wire.InitProducerIDRequest) Effects {
 	q := initRequest{
 		Client: from, timeout: request.TransactionTimeoutMillis,
@@ -27,7 +27,7 @@ type initRequest struct {
 	Client
 	id       string
 	timeout  int32
-	producer Producer // nobody: a new instance
+	producer Producer // the producer's current id and epoch, or noProducer for a new instance
 }
 
 func (q initRequest) try(o *operation, e *entry) kafka.ErrorCode {
@@ -62,10 +62,11 @@ func (q initRequest) try(o *operation, e *entry) kafka.ErrorCode {
 	return kafka.ErrNone
 }
 
-// mayResume reports whether p is the id's newest instance, even if it has missed a change of the epoch.
+// mayResume reports whether the producer p is the latest owner of the transactional id, even if p has missed an
+// epoch bump.
 func (e *entry) mayResume(p Producer) bool {
 	if e.trust == outdated && p.ID == e.producer.ID && p.Epoch > e.producer.Epoch {
-		return true // the record of its epoch is lost
+		return true // the record with the producer's newer epoch was lost in a forced recovery
 	}
 	return p == e.producer || p == e.last.of && e.state != Ongoing
 }
@@ -81,7 +82,7 @@ func (q initRequest) create(o *operation) kafka.ErrorCode {
 	case q.Fresh == nil:
 		return ErrNeedsProducerID
 	}
-	// The clone lets go of the request, with which the name may share its memory.
+	// Clone the transactional id, because the string may share memory with the request buffer.
 	e := &entry{id: strings.Clone(q.id), saved: saved{txn: Transaction{Producer: nobody}, began: kafka.NoTimestamp}}
 	o.entries[e.id] = e
 	q.grant(o, e, Producer{ID: *q.Fresh})

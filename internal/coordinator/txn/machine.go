@@ -9,49 +9,54 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Settings are the broker's settings for transactions, and the shard's place in its log.
+// Settings holds the broker's transaction settings, and the leader epoch and recovery history of the machine's
+// partition.
 type Settings struct {
 	MaxTimeout   time.Duration // transaction.max.timeout.ms
 	IDExpiration time.Duration // transactional.id.expiration.ms
-	// MaxBatchBytes is the most that one append takes; less than LeastBatchBytes counts as that. A transaction has as
-	// many partitions as a record of half that size holds.
+	// MaxBatchBytes is the maximum size of one append. Values below LeastBatchBytes are raised to LeastBatchBytes.
+	// A transaction may have as many partitions as fit into a record of half this size.
 	MaxBatchBytes int
-	// MaxBytes bounds the heap that clients can make this machine hold. 0 means DefaultMaxBytes.
+	// MaxBytes limits the heap memory that clients can make this machine use. 0 means DefaultMaxBytes.
 	MaxBytes int
-	// NewIDBytes is a smaller limit, above which only new ids are refused. 0 means MaxBytes.
+	// NewIDBytes is a lower memory limit, above which only new transactional ids are rejected. 0 means MaxBytes.
 	NewIDBytes int
 
-	Epoch kafka.LeaderEpoch // the shard's leader epoch, which is the coordinator epoch of its markers
-	// TruncatedAt is the first leader epoch after the last recovery that may have cut the shard's log. 0: there was none.
+	Epoch kafka.LeaderEpoch // the partition's leader epoch, which markers carry as the coordinator epoch
+	// TruncatedAt is the first leader epoch after the last forced recovery that may have truncated this partition
+	// of __transaction_state, or 0 if there was none.
 	TruncatedAt kafka.LeaderEpoch
-	// RecoveredAt is the same for any recovery, also from a copy that had every record.
+	// RecoveredAt is the first leader epoch after the last forced recovery of any kind, even one from a replica
+	// that had every record. It is 0 if there was none.
 	RecoveredAt kafka.LeaderEpoch
-	// FirstConnection is the Client.Connection that the broker gives next, at the time of the load. 0: unknown.
+	// FirstConnection is the Client.Connection number of the first connection that the broker accepts after the
+	// load, or 0 if unknown.
 	FirstConnection uint64
 }
 
 const (
-	// LeastBatchBytes is room for the record of the longest transactional id with some thousand partitions.
+	// LeastBatchBytes is the minimum for Settings.MaxBatchBytes. It fits the record of the longest transactional id
+	// with a few thousand partitions.
 	LeastBatchBytes = 256 << 10
-	// DefaultMaxBytes holds about 140,000 idle ids.
+	// DefaultMaxBytes is the default for Settings.MaxBytes. It is enough for about 140,000 idle transactional ids.
 	DefaultMaxBytes = 64 << 20
 )
 
-// Machine is the state of one partition of __transaction_state. Its methods are called one after the other, with a
-// time that does not go back.
+// Machine is the state of one partition of __transaction_state. Machine is not safe for concurrent use, and the
+// time passed to its methods must never decrease.
 type Machine struct {
 	settings   Settings
 	entries    map[string]*entry
-	byProducer map[kafka.ProducerID]*entry // by the producer id of the newest transaction
-	busy       map[*entry]struct{}         // those that are not idle
+	byProducer map[kafka.ProducerID]*entry // the ids, indexed by the producer id of their newest transaction
+	busy       map[*entry]struct{}         // the ids whose transaction is open or ending
 	queue      queue
-	seq        effect.Seq // of the newest records
+	seq        effect.Seq // sequence number of the newest records
 	weight     int
 	skipped    int
 	loaded     bool
-	recovered  bool // the log has had a forced recovery or a gap
+	recovered  bool // true if the log has had a forced recovery or contains a gap
 	moment     effect.Moment
-	paused     kafka.Timestamp // Tick has found no room, and looks again then
+	paused     kafka.Timestamp // when Tick runs again after finding that the log accepts no records
 }
 
 // New returns an empty machine.
@@ -69,18 +74,18 @@ func New(settings Settings) *Machine {
 	}
 }
 
-// At tells the wall clock's time and the room in the log, for all calls until it is told again. The times in records count
-// by the wall clock. Timeouts count by the time of the calls, so setting a clock aborts nothing. A request whose record the
-// log would refuse gets COORDINATOR_NOT_AVAILABLE.
+// At sets the wall-clock time and the log's writability for all following calls. Timestamps in records use the wall
+// clock. Timeouts use the time passed to each call, so setting the wall clock aborts no transaction. A request
+// whose record the log would reject gets COORDINATOR_NOT_AVAILABLE.
 func (m *Machine) At(moment effect.Moment) { m.moment = moment }
 
-// operation gathers what one call does.
+// operation collects the records, replies and markers of one call to the machine.
 type operation struct {
 	*Machine
-	now     kafka.Timestamp // for deadlines
-	wall    kafka.Timestamp // for what goes to the log
+	now     kafka.Timestamp // monotonic time, for deadlines
+	wall    kafka.Timestamp // wall-clock time, for the timestamps in records
 	effects Effects
-	bytes   int // of the records, at most
+	bytes   int // upper bound on the size of the batch so far
 }
 
 func (m *Machine) begin(now kafka.Timestamp) *operation {
@@ -88,17 +93,20 @@ func (m *Machine) begin(now kafka.Timestamp) *operation {
 	return &operation{Machine: m, now: now, wall: m.moment.Wall, bytes: batchOverhead}
 }
 
-// mayGrow reports whether the log takes any record, and mayEnd whether it takes one that ends a transaction.
+// mayGrow reports whether the log accepts every kind of record. mayEnd reports whether the log accepts at least the
+// records that end a transaction.
 func (m *Machine) mayGrow() bool { return m.moment.Room == effect.HasRoom }
 func (m *Machine) mayEnd() bool  { return m.moment.Room != effect.NoRoom }
 
-// What a batch takes besides its records, and a record besides its key and value, at most.
+// These are the maximum overheads, in bytes, of a batch apart from its records, and of a record apart from its key
+// and value.
 const (
 	batchOverhead  = 61
 	recordOverhead = 32
 )
 
-// save writes e as it is now, and makes everything about it wait for that record.
+// save writes the current state of the transactional id e, and makes later replies and markers for the id wait
+// until that record is committed.
 func (o *operation) save(e *entry) {
 	e.updated = o.wall
 	e.seq = o.seq + 1
@@ -106,7 +114,8 @@ func (o *operation) save(e *entry) {
 	o.account(e)
 }
 
-// write puts e into the batch. A record of e that is there already is replaced, so that one id never fills a batch.
+// write adds the record of the transactional id e to the batch. If the batch's last record is for the same id, that
+// record is replaced, so that one id never fills a batch.
 func (o *operation) write(e *entry) {
 	e.unwritten = false
 	r := effect.Record{Key: encodeKey(e.id), Value: encodeValue(&e.saved)}
@@ -121,7 +130,7 @@ func (o *operation) record(r effect.Record) {
 	o.bytes += len(r.Key) + len(r.Value) + recordOverhead
 }
 
-// account brings the machine's totals in line with e.
+// account updates the machine's memory total and the set of busy ids after the entry e has changed.
 func (m *Machine) account(e *entry) {
 	weight := weigh(e.id, e.partitions)
 	m.weight += weight - e.weight
@@ -133,7 +142,7 @@ func (m *Machine) account(e *entry) {
 	}
 }
 
-// forget drops an id.
+// forget removes the transactional id e from the machine's memory.
 func (m *Machine) forget(e *entry) {
 	m.weight -= e.weight
 	m.queue.cancel(e)
@@ -148,8 +157,8 @@ func (m *Machine) unlist(e *entry) {
 	}
 }
 
-// after is what an answer about e waits for: its own records, not those of other ids. That an id is unknown may rest
-// on any tombstone.
+// after returns the sequence number that a reply about the id e must wait for. A reply waits only for the id's own
+// records. If e is nil, the reply waits for all records, because any of them may be the id's tombstone.
 func (m *Machine) after(e *entry) effect.Seq {
 	if e == nil {
 		return m.seq
@@ -159,7 +168,8 @@ func (m *Machine) after(e *entry) effect.Seq {
 
 func (o *operation) finish() Effects {
 	if len(o.effects.Records) > 0 {
-		// Whoever wrote has asked for room. If the disk fills up meanwhile, a refusal would unload the shard.
+		// Every writer has already checked that the log accepts its record. Allow the reserved disk space in case
+		// the disk has filled up since then, because a rejected append would unload the shard.
 		o.effects.Reserve = true
 		o.seq++
 		o.effects.Seq = o.seq

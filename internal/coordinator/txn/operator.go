@@ -5,9 +5,13 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Abort aborts the open transaction of an id as its timeout would. With only, it must be that producer's. The reply is an
-// *Admission: none if the transaction is being aborted; INVALID_TXN_STATE if nothing is open, if the commit is decided, or if it
-// is in doubt; INVALID_PRODUCER_EPOCH if it is another's; TRANSACTIONAL_ID_NOT_FOUND.
+// Abort aborts the open transaction of a transactional id for an operator, in the same way as a timeout would. If
+// `only` is not nil, the transaction must belong to that producer. The reply is an *Admission with one of these
+// codes:
+//   - ErrNone if the transaction is being aborted.
+//   - INVALID_TXN_STATE if no transaction is open, the commit is already decided, or the transaction is in doubt.
+//   - INVALID_PRODUCER_EPOCH if the transaction belongs to another producer.
+//   - TRANSACTIONAL_ID_NOT_FOUND if the id is unknown.
 func (m *Machine) Abort(now kafka.Timestamp, id effect.CallID, transactionalID string, only *Producer) Effects {
 	try := func(o *operation, e *entry) kafka.ErrorCode {
 		switch {
@@ -27,8 +31,9 @@ func (m *Machine) Abort(now kafka.Timestamp, id effect.CallID, transactionalID s
 	return m.serve(now, transactionalID, &call{id: id, try: try, respond: admission})
 }
 
-// Resolve ends a transaction that is in doubt as an operator says. The reply is an *Admission: none, also for a repetition;
-// INVALID_TXN_STATE if it is not in doubt, or if the opposite is stored; TRANSACTIONAL_ID_NOT_FOUND.
+// Resolve commits or aborts an in-doubt transaction for an operator. The reply is an *Admission. Its code is
+// ErrNone on success, also for a repeated call. The code is INVALID_TXN_STATE if the transaction is not in doubt or
+// the opposite decision is stored, and TRANSACTIONAL_ID_NOT_FOUND if the id is unknown.
 func (m *Machine) Resolve(now kafka.Timestamp, id effect.CallID, transactionalID string, commit bool) Effects {
 	try := func(o *operation, e *entry) kafka.ErrorCode {
 		switch {
@@ -49,12 +54,14 @@ func (m *Machine) Resolve(now kafka.Timestamp, id effect.CallID, transactionalID
 	return m.serve(now, transactionalID, &call{id: id, try: try, respond: admission})
 }
 
-// Outcome is what a coordinator knows of a transaction that a partition shows as open.
+// Outcome is the state, according to the coordinator, of a transaction that a partition shows as open.
 type Outcome int8
 
-// The outcomes.
+// These are the outcomes that Inquire can report.
 const (
-	Unknown Outcome = iota // it has no such transaction, or cannot tell it from another of the same epoch
+	// Unknown means that the coordinator has no such transaction, or cannot distinguish it from another transaction
+	// with the same producer epoch.
+	Unknown Outcome = iota
 	Open
 	Committing
 	Aborting
@@ -63,26 +70,30 @@ const (
 	InDoubt
 )
 
-// Finding answers Inquire. It is zero if no id knows a transaction with that producer id and epoch.
+// Finding is the result of Inquire. It is the zero value if no transactional id has a transaction with the given
+// producer id and epoch.
 type Finding struct {
 	Outcome         Outcome
 	TransactionalID string
 	Transaction     Transaction
-	MarkerEpoch     kafka.ProducerEpoch // once it is decided
-	Partitions      []Partition         // while it is ending, those whose marker is outstanding
-	// Sole says that no other transaction has had this producer id and epoch. Without it, a partition that has lost
-	// markers may be asking about an earlier transaction than the one that is open or ending.
+	MarkerEpoch     kafka.ProducerEpoch // the producer epoch of the markers; valid once the transaction is decided
+	// Partitions lists the transaction's partitions. While the transaction is ending, it lists only those whose
+	// marker is outstanding.
+	Partitions []Partition
+	// Sole is true if no other transaction has used this producer id and epoch. If Sole is false, a partition that
+	// has lost markers may be asking about an earlier transaction than the one that is open or ending.
 	Sole bool
-	// Decision is the result that the log has for Transaction, whatever Outcome says: Committed, Aborted or Unknown.
+	// Decision is the result that the log stores for Transaction, regardless of Outcome: Committed, Aborted or
+	// Unknown.
 	Decision Outcome
 }
 
-// Inquire finds the transaction whose batches carry p.
+// Inquire looks up the transaction whose batches carry the producer id and epoch p.
 func (m *Machine) Inquire(p Producer) effect.Read[Finding] {
 	e := m.byProducer[p.ID]
 	switch {
 	case e != nil && e.txn.Producer == p:
-	case e != nil && e.last == memory{p, committed}: // the one before the newest
+	case e != nil && e.last == memory{p, committed}: // p committed the transaction just before the id's newest one
 		before := Transaction{Producer: p, Number: e.txn.Number - 1}
 		return effect.Read[Finding]{After: e.seq, Value: Finding{TransactionalID: e.id, Transaction: before, Decision: Committed}}
 	default:

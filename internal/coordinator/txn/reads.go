@@ -12,21 +12,27 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Description is what an operator sees of a transactional id.
+// Description is the state of a transactional id as it is shown to operators.
 type Description struct {
 	TransactionalID string
 	Found           bool
 	State           State
-	Producer        Producer    // as in the batches of a transaction that is open or ending; otherwise the id's present one
-	Transaction     Transaction // the newest
-	Timeout         time.Duration
-	Began           kafka.Timestamp // of the newest transaction, by the wall clock; NoTimestamp if there was none
-	Updated         kafka.Timestamp // by the wall clock; while it is ending, the time of the decision
-	Partitions      []Partition     // while it is ending, those whose marker is outstanding
-	InDoubt         bool
+	// Producer is the producer id and epoch in the batches of an open or ending transaction. For an idle id, it is
+	// the id's current producer.
+	Producer    Producer
+	Transaction Transaction // the id's newest transaction
+	Timeout     time.Duration
+	Began       kafka.Timestamp // wall-clock start of the newest transaction, or NoTimestamp if there was none
+	// Updated is the wall-clock time of the last change. While the transaction is ending, this is the time of the
+	// decision.
+	Updated kafka.Timestamp
+	// Partitions lists the transaction's partitions. While the transaction is ending, it lists only those whose
+	// marker is outstanding.
+	Partitions []Partition
+	InDoubt    bool
 }
 
-// Describe describes one id.
+// Describe returns the description of one transactional id. Found is false if the id is unknown.
 func (m *Machine) Describe(transactionalID string) effect.Read[Description] {
 	e := m.entries[transactionalID]
 	if e == nil {
@@ -43,7 +49,8 @@ func (e *entry) describe() Description {
 	}
 }
 
-// shown is the producer that an operator can match with what DescribeProducers says.
+// displayedProducer returns the producer id and epoch to show to operators. For an open or ending transaction, the
+// values match what DescribeProducers reports for the partitions.
 func (e *entry) shown() Producer {
 	if e.state.idle() {
 		return e.producer
@@ -51,7 +58,7 @@ func (e *entry) shown() Producer {
 	return e.txn.Producer
 }
 
-// Wire is d as DescribeTransactions gives it.
+// Wire converts the description to an entry of a DescribeTransactions response.
 func (d Description) Wire() wire.DescribeTransactionsResponseTransactionState {
 	out := wire.DescribeTransactionsResponseTransactionState{TransactionalID: d.TransactionalID}
 	if !d.Found {
@@ -70,16 +77,19 @@ func (d Description) Wire() wire.DescribeTransactionsResponseTransactionState {
 	return out
 }
 
-// Filter selects ids for List. The zero value selects all.
+// Filter selects transactional ids for List. The zero value selects all ids.
 type Filter struct {
-	states    map[State]bool            // nil: all
-	producers map[kafka.ProducerID]bool // nil: all
-	longer    *kafka.Timestamp          // only transactions that have not completed after that many milliseconds
-	pattern   *regexp.Regexp
+	states    map[State]bool            // nil selects all states
+	producers map[kafka.ProducerID]bool // nil selects all producer ids
+	// If minDuration is set, only transactions that are still open or ending after this many milliseconds are
+	// selected.
+	longer  *kafka.Timestamp
+	pattern *regexp.Regexp
 }
 
-// NewFilter compiles the filters of a ListTransactions. The code is INVALID_REGULAR_EXPRESSION for a pattern that is not
-// RE2 or is too large. A pattern must match the whole id.
+// NewFilter builds a Filter from a ListTransactions request, and returns the requested state names that do not
+// exist. A pattern must match the whole transactional id. The code is INVALID_REGULAR_EXPRESSION if the pattern is
+// not valid RE2 or is too large.
 func NewFilter(q *wire.ListTransactionsRequest) (f Filter, unknownStates []string, code kafka.ErrorCode) {
 	if len(q.StateFilters) > 0 {
 		f.states = map[State]bool{}
@@ -121,18 +131,20 @@ func (f Filter) selects(e *entry, wall kafka.Timestamp) bool {
 	return f.Matches(e.id)
 }
 
-// WithoutPattern is the rest of f. A pattern can take long, so whoever holds up a machine lists by this, and asks Matches later.
+// WithoutPattern returns a copy of the filter without the regular expression. Matching can be slow, so a caller
+// that holds the shard's lock lists with this copy, and calls Matches after releasing the lock.
 func (f Filter) WithoutPattern() Filter {
 	f.pattern = nil
 	return f
 }
 
-// Matches reports whether the pattern selects an id.
+// Matches reports whether the transactional id matches the filter's pattern. A filter without a pattern matches
+// every id.
 func (f Filter) Matches(transactionalID string) bool {
 	return f.pattern == nil || f.pattern.MatchString(transactionalID)
 }
 
-// List describes the ids that f selects, by name.
+// List returns the descriptions of the transactional ids that the filter f selects, sorted by id.
 func (m *Machine) List(f Filter) effect.Read[[]Description] {
 	wall := m.moment.Wall
 	var list []Description
@@ -147,24 +159,26 @@ func (m *Machine) List(f Filter) effect.Read[[]Description] {
 
 func byName(a, b Description) int { return strings.Compare(a.TransactionalID, b.TransactionalID) }
 
-// Summary is what metrics and health show of a machine.
+// Summary holds the counts of one machine for metrics and health reports.
 type Summary struct {
 	IDs, Open, Ending int
-	Bytes, MaxBytes   int           // of the heap; at MaxBytes new ids are refused
-	Oldest            time.Duration // since the oldest transaction that is open or ending began
-	Unfinished        []Description // those that are open or ending, by name
+	Bytes, MaxBytes   int           // heap memory in use, and the limit at which new ids are rejected
+	Oldest            time.Duration // age of the oldest transaction that is open or ending
+	Unfinished        []Description // the open or ending transactions, sorted by transactional id
 }
 
-// Summary counts. Its work does not grow with the number of idle ids.
+// Summary returns the machine's counts and all open or ending transactions. The cost does not grow with the number
+// of idle ids.
 func (m *Machine) Summary() Summary { return m.summarize(func(*entry) bool { return true }) }
 
-// Trouble selects transactions that are in doubt, or whose markers are late.
+// ProblemFilter selects transactions that are in doubt or whose markers are late.
 type Trouble struct {
-	DecidedBefore kafka.Timestamp // by the wall clock: markers are late
-	InDoubt, Late int             // how many more of each kind are wanted
+	DecidedBefore kafka.Timestamp // markers are late if the decision is older than this wall-clock time
+	InDoubt, Late int             // how many more in-doubt and late transactions may be listed
 }
 
-// Troubled is a Summary that lists only what t selects, and takes that off its numbers.
+// ProblemSummary works like Summary, but lists only the transactions that the filter t selects. It decrements
+// t.InDoubt or t.Late for each match, so that one filter can limit the total over several machines.
 func (m *Machine) Troubled(t *Trouble) Summary {
 	return m.summarize(func(e *entry) bool {
 		switch {

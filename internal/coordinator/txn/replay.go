@@ -9,15 +9,15 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Replay applies one committed record of the log, in log order, before Loaded. An id is what its last record says, so
-// every compaction of the log gives the same state. A key of an unknown kind is skipped and counted. A record that is
-// damaged, or whose value this version cannot read, gives a *CorruptionError: to go on with an older value could take
-// back a commit. Nothing of key and value is kept.
+// Replay applies one committed record, in log order, before Loaded is called. The state of an id depends only on
+// the id's last record, so every compaction of the log gives the same state. A key of an unknown type is skipped
+// and counted. A damaged record, or a value that this version cannot read, returns a *CorruptionError, because
+// continuing with an older value could undo a commit. Replay does not retain the record's bytes.
 func (m *Machine) Replay(r effect.Stored) error {
 	invariant.Check(!m.loaded, "txn: replay after Loaded")
 	if r.Kind == effect.Gap {
 		m.recovered = true
-		for _, e := range m.entries { // the next record of any of them may have been there
+		for _, e := range m.entries { // the gap may have held a newer record of any transactional id
 			e.distrust()
 		}
 		return nil
@@ -47,22 +47,26 @@ func (m *Machine) Replay(r effect.Stored) error {
 	case r.LeaderEpoch < m.settings.TruncatedAt:
 		e.distrust()
 	case r.LeaderEpoch < m.settings.RecoveredAt:
-		// Its transaction ends as it would have. But nobody can rule out that the lost brokers gave out later epochs.
+		// No record is known to be lost, so the transaction can end normally. The producer id is still retired,
+		// because the lost brokers may have handed out later epochs.
 		e.trust = max(e.trust, outdated)
 	}
 	m.entries[id] = e
 	return nil
 }
 
-// distrust is for a record whose successors may be lost. A decision stands, and markers that raise the epoch can end no
-// other transaction. Markers that keep the epoch could end a later one of which the log knows nothing.
+// markPossiblyStale marks a transactional id whose later records may have been lost. An open transaction becomes in
+// doubt. A stored decision remains valid, and its markers are safe to send if they bump the epoch. Markers that
+// keep the epoch could end a later transaction that the log has lost, so that case is in doubt too.
 func (e *entry) distrust() {
 	e.unwritten = true
 	e.trust = outdated
 	if e.state == Ongoing || e.state.Ending() && e.markerEpoch == e.txn.Epoch {
 		e.trust = inDoubt
 	}
-	if e.txn.Version == 1 && e.producer == e.txn.Producer { // otherwise its epoch was over
+	// In transaction version 1, lost transactions may have used the same epoch, unless the epoch had already been
+	// bumped.
+	if e.txn.Version == 1 && e.producer == e.txn.Producer {
 		e.sole = false
 	}
 	if e.last.of == e.producer {
@@ -70,8 +74,9 @@ func (e *entry) distrust() {
 	}
 }
 
-// Loaded ends the replay. Decided transactions send their markers again. An open one gets its whole timeout anew: no two
-// brokers' clocks are compared, and the time without a coordinator is not held against the producer.
+// Loaded ends the replay, and resends the markers of decided transactions. An open transaction gets its whole
+// timeout again, so that the clocks of two brokers are never compared and the time without a coordinator does not
+// count against the producer.
 func (m *Machine) Loaded(now kafka.Timestamp) Effects {
 	invariant.Check(!m.loaded, "txn: loaded twice")
 	m.loaded = true
@@ -86,7 +91,9 @@ func (m *Machine) Loaded(now kafka.Timestamp) Effects {
 		case e.trust == inDoubt:
 		case e.state == Ongoing:
 			e.deadline = now + kafka.Timestamp(e.timeout)
-			e.connection = m.settings.FirstConnection // nobody knows on which one it began
+			// The connection on which the transaction began is unknown, so treat all connections from before the
+			// load as old.
+			e.connection = m.settings.FirstConnection
 		case e.state.Ending():
 			o.mark(e, true)
 		case e.unwritten:
@@ -99,5 +106,5 @@ func (m *Machine) Loaded(now kafka.Timestamp) Effects {
 	return o.finish()
 }
 
-// Skipped is the number of replayed records whose kind is unknown.
+// Skipped returns the number of records that Replay skipped because their type is unknown.
 func (m *Machine) Skipped() int { return m.skipped }

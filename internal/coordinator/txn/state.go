@@ -5,10 +5,10 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// State is what a transactional id is doing. Numbers and names are Kafka's.
+// State is the transaction state of a transactional id. The numeric values and the names are the same as in Kafka.
 type State int8
 
-// The states.
+// These are the transaction states, as in Kafka.
 const (
 	Empty State = iota
 	Ongoing
@@ -18,33 +18,40 @@ const (
 	CompleteAbort
 )
 
-// stateNames ends with two states that only Kafka has; a filter may name them.
+// stateNames holds the name of each State. The last two states exist only in Kafka, and are listed because a
+// ListTransactions filter may name them.
 var stateNames = [...]string{
 	"Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort", "Dead", "PrepareEpochFence",
 }
 
 func (s State) String() string { return stateNames[s] }
 
-// Ending reports whether the result is decided and markers are outstanding.
+// Ending reports whether the transaction is decided but its markers are still outstanding (PrepareCommit or
+// PrepareAbort).
 func (s State) Ending() bool { return s == PrepareCommit || s == PrepareAbort }
 
 func (s State) idle() bool { return s != Ongoing && !s.Ending() }
 
-// lastEpoch is the highest epoch in which a transaction begins. It leaves one to end it, and one to fence its producer.
+// lastEpoch is the highest producer epoch in which a transaction may begin. It leaves one epoch for ending the
+// transaction, and one for fencing the producer.
 const lastEpoch kafka.ProducerEpoch = 32765
 
-// step is the last thing that a producer did, or that was done to it. The numbers are stored.
+// step is the kind of the last event that ended a producer's transaction or bumped its epoch. The numeric values
+// are stored in the log.
 type step int8
 
 const (
-	noStep      step = iota
-	committed        // its EndTxn was accepted
-	aborted          // the same
-	interrupted      // the coordinator aborted its transaction and raised the epoch; nobody has taken its place
-	raised           // its InitProducerId was accepted
+	noStep    step = iota
+	committed      // the producer's EndTxn committed the transaction
+	aborted        // the producer's EndTxn aborted the transaction
+	// interrupted means that the coordinator aborted the producer's transaction and bumped the epoch, and that no
+	// other producer has taken over the id.
+	interrupted
+	raised // the producer's InitProducerId was accepted
 )
 
-// memory lets any coordinator answer a producer that has not heard of its last step.
+// lastAction records a producer's last step. It is stored in the log, so that any coordinator can answer the retry
+// of a producer that missed the reply.
 type memory struct {
 	of   Producer
 	step step
@@ -52,52 +59,60 @@ type memory struct {
 
 var noMemory = memory{of: nobody}
 
-// trust is what a forced recovery of the coordinator's log has left of a record. The numbers are stored.
+// trust says how reliable a transactional id's record is after a forced recovery of __transaction_state. The
+// numeric values are stored in the log.
 type trust int8
 
 const (
-	whole    trust = iota
-	outdated       // later records may be lost, so epochs may have gone back: the producer id is used no more
-	inDoubt        // the same, and they may have ended its transaction
+	whole trust = iota
+	// outdated means that later records may be lost and epochs may have gone back, so the producer id is retired.
+	outdated
+	// inDoubt means that later records may be lost and may have ended the transaction. The producer id is retired
+	// too.
+	inDoubt
 )
 
-// saved is a transactional id as it stands in the log.
+// saved holds the fields of a transactional id that are stored in the log.
 type saved struct {
 	state    State
-	producer Producer // who may act next
-	timeout  int32    // in milliseconds
+	producer Producer // the producer id and epoch that the next request must carry
+	timeout  int32    // the transaction timeout, in milliseconds
 	updated  kafka.Timestamp
 	last     memory
 	trust    trust
 
-	// The newest transaction. Its Number is 0 if there has been none.
-	txn        Transaction
-	began      kafka.Timestamp
-	partitions []Partition // sorted; while it is ending, those whose marker is outstanding
-	sole       bool        // no other transaction has had its producer id and epoch
+	// txn, began, partitions and sole describe the id's newest transaction. txn.Number is 0 if the id has had no
+	// transaction.
+	txn   Transaction
+	began kafka.Timestamp
+	// partitions is sorted. While the transaction is ending, it lists only the partitions whose marker is
+	// outstanding.
+	partitions []Partition
+	sole       bool // true if no other transaction has used this producer id and epoch
 
-	// How it was decided.
+	// commit, cause and markerEpoch describe how the newest transaction was decided.
 	commit      bool
 	cause       Cause
 	markerEpoch kafka.ProducerEpoch
 }
 
-// entry is a transactional id.
+// entry holds the stored and the in-memory state of one transactional id.
 type entry struct {
 	saved
 	id         string
-	seq        effect.Seq // of the newest record that replies must wait for
-	connection uint64     // the newest on which a request was accepted
-	unwritten  bool       // the log is behind in something that nobody waits for
+	seq        effect.Seq // sequence number of the newest record that replies about this id wait for
+	connection uint64     // the newest connection on which a request for this id was accepted
+	unwritten  bool       // true if a change that no reply waits for is not in the log yet
 	deadline   kafka.Timestamp
 	parked     []*call
 	weight     int
 
-	due   kafka.Timestamp // the deadline, or that of a parked call
-	place int             // in the queue plus one; 0: not in it
+	due   kafka.Timestamp // when Tick next handles the id: at deadline, or when a parked call times out
+	place int             // the index in Machine.queue plus one, or 0 if the entry is not queued
 }
 
-// check says why p may not add to a transaction or end it.
+// check returns ErrNone if the producer p may add partitions to a transaction or end it, and otherwise the error
+// code for the client.
 func (e *entry) check(p Producer) kafka.ErrorCode {
 	switch {
 	case e.trust == inDoubt:
@@ -112,7 +127,8 @@ func (e *entry) check(p Producer) kafka.ErrorCode {
 	return kafka.ErrInvalidProducerIDMapping
 }
 
-// decision is the stored result of the newest transaction.
+// decision returns the stored result of the id's newest transaction: committed, aborted, or noStep if there is no
+// decision.
 func (e *entry) decision() step {
 	switch {
 	case e.txn.Number == 0, e.state == Ongoing:
@@ -123,7 +139,9 @@ func (e *entry) decision() step {
 	return aborted
 }
 
-// successor is the producer that follows the present one. ok is false if that takes a new producer id and there is none.
+// successor returns the next producer for the transactional id: the same producer id with a bumped epoch, or
+// `fresh` if the epochs are exhausted or the producer id is retired. ok is false if a new producer id is needed and
+// `fresh` is nil.
 func (e *entry) successor(fresh *kafka.ProducerID) (next Producer, ok bool) {
 	if e.producer.Epoch < lastEpoch && e.trust == whole {
 		return Producer{ID: e.producer.ID, Epoch: e.producer.Epoch + 1}, true
@@ -134,7 +152,8 @@ func (e *entry) successor(fresh *kafka.ProducerID) (next Producer, ok bool) {
 	return Producer{ID: *fresh}, true
 }
 
-// What an id and a partition of a transaction take of the heap besides their names, at most.
+// These are upper bounds, in bytes, on the heap memory of one transactional id and of one partition in a
+// transaction, not counting the names.
 const (
 	entryWeight     = 448
 	partitionWeight = 112

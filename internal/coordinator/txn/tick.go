@@ -11,16 +11,18 @@ import (
 )
 
 const (
-	// writeLater is how long an id is idle before the log learns that its transaction is complete.
+	// completeWriteDelay is how long a transactional id must be idle before the Complete state of its last
+	// transaction is written to the log.
 	writeLater = time.Second
-	// lookAgain is how often Tick looks whether the log has room again.
+	// roomRetryDelay is how often Tick checks whether a log that rejected records accepts them again.
 	lookAgain = 100 * time.Millisecond
-	// leastKeep is how long an id is kept after a load, whatever the wall clock says, unless the setting is less. A
-	// producer that comes back after a long outage still learns that its commit has succeeded.
+	// minKeepAfterLoad is how long a transactional id is kept after a coordinator load regardless of its age,
+	// unless Settings.IDExpiration is shorter. A producer that returns after a long outage can then still learn
+	// that its commit succeeded.
 	leastKeep = 10 * time.Minute
 )
 
-// Next is the time at which Tick has something to do.
+// Next returns the time at which Tick next has work to do. ok is false if nothing is scheduled.
 func (m *Machine) Next() (deadline kafka.Timestamp, ok bool) {
 	if len(m.queue) == 0 {
 		return 0, false
@@ -28,21 +30,24 @@ func (m *Machine) Next() (deadline kafka.Timestamp, ok bool) {
 	return max(m.queue[0].due, m.paused), true
 }
 
-// Tick does what is due, as far as one batch holds it. Next says when there is more.
+// Tick handles the transaction timeouts, delayed writes, id expiries and parked calls that are due, as far as one
+// batch has room. Next reports when more work is due.
 func (m *Machine) Tick(now kafka.Timestamp) Effects {
 	o := m.begin(now)
 	if !o.mayEnd() {
 		o.pause()
 		return o.finish()
 	}
-	// These records may use the reserve: an id has at most three of them before it is gone.
+	// These records may use the reserved disk space, because Tick writes at most three records for an id before the
+	// id is deleted.
 	for len(o.queue) > 0 && o.queue[0].due <= now && o.bytes < o.settings.MaxBatchBytes/2 {
 		o.fire(o.queue[0])
 	}
 	return o.finish()
 }
 
-// pause only answers the parked calls whose time is over.
+// pause replaces the work of Tick while the log accepts no records. It only replies to parked calls that have timed
+// out, and schedules another attempt.
 func (o *operation) pause() {
 	o.paused = o.now + millis(lookAgain)
 	var waiting []*entry
@@ -79,7 +84,8 @@ func (o *operation) fire(e *entry) {
 	o.schedule(e)
 }
 
-// ExpireAfter changes Settings.IDExpiration. A lower one counts as after a load, a higher one when an id is due.
+// SetIDExpiration changes Settings.IDExpiration. A lower value reschedules all idle ids at once, with the same
+// minimum delay as after a load. A higher value takes effect for each id when its old deadline comes.
 func (m *Machine) ExpireAfter(now kafka.Timestamp, idle time.Duration) Effects {
 	o := m.begin(now)
 	isLower := idle < m.settings.IDExpiration
@@ -96,13 +102,15 @@ func (m *Machine) ExpireAfter(now kafka.Timestamp, idle time.Duration) Effects {
 	return o.finish()
 }
 
-// rest sets the deadline of an idle id to its expiry. It goes when that has come and the wall clock agrees.
+// scheduleExpiry sets the deadline of an idle transactional id to its expiry time. Tick deletes the id once the
+// deadline has passed and the id is also old enough by the wall clock.
 func (o *operation) rest(e *entry) {
 	keep := millis(o.settings.IDExpiration)
 	e.deadline = o.now + max(min(max(e.updated+keep-o.wall, millis(leastKeep)), keep), 1)
 }
 
-// schedule puts e in its place in the queue. Whatever changes an id ends with it.
+// schedule updates the position of the entry e in the deadline heap. Every operation that changes a transactional
+// id must call schedule at the end.
 func (o *operation) schedule(e *entry) {
 	switch {
 	case e.trust == inDoubt && e.unwritten:
@@ -120,7 +128,8 @@ func (o *operation) schedule(e *entry) {
 	}
 }
 
-// queue is a heap of ids by the time at which each is due. The name breaks ties, so that every run is the same.
+// deadlineHeap is a heap of transactional ids, ordered by the time at which each is due. Ties are broken by the id,
+// so that the order is deterministic.
 type queue []*entry
 
 func (q *queue) set(e *entry, due kafka.Timestamp) {
@@ -152,7 +161,7 @@ func (q *queue) Swap(i, j int) {
 }
 
 func (q *queue) Push(x any) {
-	e, _ := x.(*entry) // set is the only caller
+	e, _ := x.(*entry) // the assertion cannot fail, because only the method set pushes entries
 	*q = append(*q, e)
 	e.place = len(*q)
 }

@@ -14,14 +14,14 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// callLimit bounds the wait for a shard where the caller's context does not.
+// callTimeout limits the wait for a shard's reply, in case the caller's context has no earlier deadline.
 const callLimit = time.Minute
 
-// Call is a client's request that a shard has been given.
+// Call is a client request that has been passed to a shard. Wait returns the reply.
 type Call struct {
 	c      *Coordinator
 	from   txn.Client
-	id     string // the transactional one
+	id     string // the transactional id
 	hand   func(*shard, *purgatory.Waiter, txn.Client) *host.Ticket
 	shard  *shard
 	waiter arrivals
@@ -40,8 +40,9 @@ func (call *Call) begin() {
 	call.ticket = call.hand(call.shard, call.waiter.Waiter, call.from)
 }
 
-// Wait returns the machine's reply and the code in it; without a reply, a code that sends the client back to
-// FindCoordinator. draw gives a new producer id, if the machine needs one.
+// Wait blocks until the state machine replies, and returns the reply and its error code. If there is no reply, the
+// code makes the client retry or look up the coordinator again. Wait calls `draw` to allocate a producer id if the
+// machine needs one.
 func (call *Call) Wait(ctx context.Context, draw func(context.Context) (kafka.ProducerID, error)) (reply any, code kafka.ErrorCode) {
 	for {
 		call.waiter.await(ctx, call.c.o.Clock, callLimit)
@@ -55,7 +56,7 @@ func (call *Call) Wait(ctx context.Context, draw func(context.Context) (kafka.Pr
 		id, err := draw(ctx)
 		if err != nil {
 			call.c.o.Log.Warn("no producer ids", "error", err)
-			return nil, kafka.ErrCoordinatorLoadInProgress // retriable for every client
+			return nil, kafka.ErrCoordinatorLoadInProgress // every client retries on this error
 		}
 		call.from.Fresh = &id
 		call.begin()
@@ -74,7 +75,8 @@ func codeIn(o host.Outcome) kafka.ErrorCode {
 	return o.Code
 }
 
-// InitProducerID handles a request with a transactional id: *wire.InitProducerIDResponse.
+// InitProducerID starts handling an InitProducerId request that has a transactional id. Call.Wait returns a
+// *wire.InitProducerIDResponse.
 func (c *Coordinator) InitProducerID(from txn.Client, q *wire.InitProducerIDRequest) *Call {
 	return c.call(from, *q.TransactionalID, func(s *shard, w *purgatory.Waiter, from txn.Client) *host.Ticket {
 		return s.Call(w, func(m *txn.Machine, now kafka.Timestamp, id effect.CallID) txn.Effects {
@@ -83,7 +85,8 @@ func (c *Coordinator) InitProducerID(from txn.Client, q *wire.InitProducerIDRequ
 	})
 }
 
-// AddPartitions handles AddPartitionsToTxn and AddOffsetsToTxn: *txn.Admission. It needs no producer id.
+// AddPartitions starts handling an AddPartitionsToTxn or AddOffsetsToTxn request. Call.Wait returns a
+// *txn.Admission, and never needs to allocate a producer id.
 func (c *Coordinator) AddPartitions(from txn.Client, q txn.AddRequest) *Call {
 	return c.call(from, q.TransactionalID, func(s *shard, w *purgatory.Waiter, from txn.Client) *host.Ticket {
 		return s.Call(w, func(m *txn.Machine, now kafka.Timestamp, id effect.CallID) txn.Effects {
@@ -92,7 +95,7 @@ func (c *Coordinator) AddPartitions(from txn.Client, q txn.AddRequest) *Call {
 	})
 }
 
-// EndTxn handles EndTxn: *wire.EndTxnResponse.
+// EndTxn starts handling an EndTxn request. Call.Wait returns a *wire.EndTxnResponse.
 func (c *Coordinator) EndTxn(from txn.Client, q *wire.EndTxnRequest) *Call {
 	id := q.TransactionalID
 	from.Truncated = func(p txn.Partition) bool {
@@ -110,13 +113,15 @@ func (c *Coordinator) EndTxn(from txn.Client, q *wire.EndTxnRequest) *Call {
 	})
 }
 
-// truncated reports whether a partition may have lost records since it joined a transaction.
+// truncated reports whether a forced recovery may have removed records from partition p since p was added to its
+// transaction.
 func (c *Coordinator) truncated(p txn.Partition) bool {
 	state, known := c.o.Image().Partition(kafka.TopicIDPartition{TopicID: p.ID, Partition: p.Index})
 	return known && state.Forced.LostAt() > p.LeaderEpoch
 }
 
-// PartitionIn is a partition of a topic as a transaction keeps it. The topic may be nil.
+// PartitionIn returns the txn.Partition, with the current leader epoch, for a partition of topic t. `known` is
+// false if t is nil or has no such partition.
 func PartitionIn(t *meta.Topic, index kafka.PartitionIndex) (p txn.Partition, known bool) {
 	if t == nil {
 		return p, false
@@ -128,12 +133,13 @@ func PartitionIn(t *meta.Topic, index kafka.PartitionIndex) (p txn.Partition, kn
 	return txn.Partition{Topic: t.Name, ID: t.ID, Index: index, LeaderEpoch: state.LeaderEpoch}, true
 }
 
-// Describe handles one id of DescribeTransactions.
+// Describe handles one transactional id of a DescribeTransactions request.
 func (c *Coordinator) Describe(ctx context.Context, id string) (txn.Description, kafka.ErrorCode) {
 	return read(ctx, c, c.host.ShardOf(id), func(m *txn.Machine) effect.Read[txn.Description] { return m.Describe(id) })
 }
 
-// List handles ListTransactions. If a shard does not answer, nothing is listed: the list would be wrong, not short.
+// List handles a ListTransactions request. If any shard is unavailable, List returns an error, because a client
+// would mistake a partial list for a complete one.
 func (c *Coordinator) List(ctx context.Context, filter txn.Filter) (all []txn.Description, code kafka.ErrorCode) {
 	if c.host.Offline() > 0 {
 		return nil, kafka.ErrCoordinatorNotAvailable
@@ -141,18 +147,20 @@ func (c *Coordinator) List(ctx context.Context, filter txn.Filter) (all []txn.De
 	if len(c.host.Unloaded(c.o.Self)) > 0 {
 		return nil, kafka.ErrCoordinatorLoadInProgress
 	}
-	quick := filter.WithoutPattern() // a pattern may take seconds, and is matched outside the shard's lock
+	quick := filter.WithoutPattern() // matching a pattern may take seconds, so it is done outside the shard's lock
 	for _, s := range c.host.Shards() {
 		some, code := read(ctx, c, s, func(m *txn.Machine) effect.Read[[]txn.Description] { return m.List(quick) })
 		if code != kafka.ErrNone {
-			return nil, kafka.ErrCoordinatorLoadInProgress // the only one at which every client asks this broker again
+			// This is the only error code on which every client retries at the same broker.
+			return nil, kafka.ErrCoordinatorLoadInProgress
 		}
 		all = append(all, slices.DeleteFunc(some, func(d txn.Description) bool { return !filter.Matches(d.TransactionalID) })...)
 	}
 	return all, kafka.ErrNone
 }
 
-// read returns what a machine knows, once that is committed.
+// read runs the read-only function `ask` on a shard's state machine, and returns the result once the records that
+// it depends on are committed.
 func read[T any](ctx context.Context, c *Coordinator, s *shard, ask func(*txn.Machine) effect.Read[T]) (value T, code kafka.ErrorCode) {
 	w := expect(1)
 	t := host.Read(s, w.Waiter, ask)

@@ -21,39 +21,43 @@ import (
 )
 
 const (
-	// answerWithin is how long a request of another broker waits here. Those behind it on the connection wait as well.
+	// handlerTimeout limits how long a request from another broker waits on this broker. The limit is short because
+	// later requests on the same connection wait as well.
 	answerWithin = 100 * time.Millisecond
-	// askLimit is how long this broker waits for such an answer.
+	// requestTimeout is how long this broker waits for another broker's response.
 	askLimit = time.Second
-	// heapMax is what the machines of all partitions may hold together, which is about a million ids.
+	// heapMax limits the memory of the state machines of all partitions of __transaction_state together. It is
+	// enough for about a million transactional ids.
 	heapMax = 512 << 20
-	// memoryShare is the part of a limited memory, one in so many, above which they take no new ids.
+	// memoryShare makes the state machines reject new transactional ids above 1/memoryShare of Options.Memory, if
+	// the process has a memory limit.
 	memoryShare = 8
 )
 
-// Options are what a coordinator is made of. All fields are set.
+// Options holds the dependencies of a Coordinator. All fields must be set.
 type Options struct {
 	Self   kafka.BrokerID
 	Broker *broker.Broker
 	Groups *coord.Coordinator
 	Image  func() *meta.Image
-	// Submit has the controller of the cluster decide on a command, wherever it is.
+	// Submit sends a command to the active controller and returns the controller's decision.
 	Submit func(context.Context, controller.Command) (controller.Reply, error)
-	// Send asks another broker.
+	// Send sends a request to another broker and waits for the response.
 	Send func(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, request, response wire.Message) error
-	// Flush has a flush round begun. It never waits.
+	// Flush starts a flush round, which makes appended records durable. It must not block.
 	Flush func()
-	// Accepted is the number of the newest connection of a client.
+	// Accepted returns the number of the most recently accepted client connection.
 	Accepted func() uint64
 	Clock    clock.Clock
 	Log      *slog.Logger
-	// Memory is the most that the process may use, in bytes; 0: as much as there is.
+	// Memory is the memory limit of the process in bytes, or 0 if there is no limit.
 	Memory int64
 }
 
 type shard = host.Shard[*txn.Machine, txn.Marker]
 
-// Coordinator holds the transactions of the partitions that are led here. It is safe for concurrent use.
+// Coordinator is the transaction coordinator for the partitions of __transaction_state that this broker leads. It
+// is safe for concurrent use.
 type Coordinator struct {
 	o          Options
 	host       *host.Host[*txn.Machine, txn.Marker]
@@ -67,7 +71,7 @@ type Coordinator struct {
 	group sync.WaitGroup
 }
 
-// New makes a coordinator without transactions. Start begins its work.
+// New returns a coordinator that has loaded no transactions yet. It does nothing until Start is called.
 func New(o Options) *Coordinator {
 	c := &Coordinator{o: o, reconciled: make(chan struct{}, 1)}
 	c.host = host.New(host.Options[*txn.Machine, txn.Marker]{Topic: kafka.TransactionsTopic, Noun: "transactions",
@@ -79,14 +83,15 @@ func New(o Options) *Coordinator {
 	return c
 }
 
-// Reconciled tells that the partitions here may have changed. It never waits.
+// Reconciled notifies the coordinator that this broker's partitions or their leaders may have changed. It never
+// blocks.
 func (c *Coordinator) Reconciled() {
 	c.host.Reconciled()
 	c.inspector.noticeRecovery()
 	clock.Signal(c.reconciled)
 }
 
-// Inspector is the one of this broker.
+// Inspector returns this broker's Inspector, which finds and ends hanging transactions.
 func (c *Coordinator) Inspector() *Inspector { return c.inspector }
 
 func (c *Coordinator) newMachine(s *shard) *txn.Machine {
@@ -102,7 +107,7 @@ func (c *Coordinator) newMachine(s *shard) *txn.Machine {
 		FirstConnection: c.o.Accepted() + 1})
 }
 
-// act sends the markers of decisions that are committed.
+// act counts the transactions whose decision has just been committed, and queues their markers for sending.
 func (c *Coordinator) act(s *shard, markers []txn.Marker) {
 	for i := range markers {
 		markers[i].Load = s.Load()
@@ -111,7 +116,7 @@ func (c *Coordinator) act(s *shard, markers []txn.Marker) {
 	c.sender.add(s.Index(), markers)
 }
 
-// Answer answers a WriteMarkers, VerifyTransaction or FindTransactions of a broker.
+// Handle serves a WriteMarkers, VerifyTransaction or FindTransactions request from a broker.
 func (c *Coordinator) Answer(ctx context.Context, request wire.Request) wire.Message {
 	switch q := request.(type) {
 	case *wire.WriteMarkersRequest:
@@ -125,7 +130,8 @@ func (c *Coordinator) Answer(ctx context.Context, request wire.Request) wire.Mes
 	return nil
 }
 
-// ask has a broker answer one of these, which may be this broker. The response is nil if none has come.
+// requestBroker sends q to the broker `to`, or handles q locally if `to` is this broker. It returns nil if no
+// response arrives.
 func ask[R wire.Message](ctx context.Context, c *Coordinator, to kafka.BrokerID, purpose peer.Purpose, q wire.Request) (response R) {
 	if to == c.o.Self {
 		return c.Answer(ctx, q).(R)
@@ -140,19 +146,20 @@ func ask[R wire.Message](ctx context.Context, c *Coordinator, to kafka.BrokerID,
 	return out.(R)
 }
 
-// arrivals is a waiter that a goroutine can wait for.
+// arrivals wraps a purgatory.Waiter with a channel, so that a goroutine can block until all expected arrivals have
+// happened.
 type arrivals struct {
 	*purgatory.Waiter
 	all chan struct{}
 }
 
-// expect makes one for n arrivals.
+// expect returns a waiter that completes after n arrivals.
 func expect(n int) arrivals {
 	all := make(chan struct{})
 	return arrivals{Waiter: purgatory.New(n+1, func() { close(all) }), all: all}
 }
 
-// await waits for them, until the limit or the end of ctx. It is called once.
+// await blocks until all arrivals have happened, `limit` has passed, or ctx is done. It must be called only once.
 func (a arrivals) await(ctx context.Context, by clock.Clock, limit time.Duration) {
 	a.Arrive()
 	if !a.Done() {
@@ -161,7 +168,8 @@ func (a arrivals) await(ctx context.Context, by clock.Clock, limit time.Duration
 	}
 }
 
-// outcomeOf is what became of a call. One that still waits is given up, with the code late.
+// outcomeOf returns the outcome of the ticket t. If the call is still waiting, outcomeOf abandons the call and
+// returns the error code `late`.
 func outcomeOf(t *host.Ticket, late kafka.ErrorCode) host.Outcome {
 	o, ok := t.Outcome()
 	if !ok {

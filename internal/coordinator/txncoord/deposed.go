@@ -8,9 +8,9 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// term is a coordinator's leadership of its partition, as the metadata here has it.
+// term is the leader and the leader epoch of a partition of __transaction_state, according to the local metadata.
 type term struct {
-	leader kafka.BrokerID // NoBroker: there is none
+	leader kafka.BrokerID // NoBroker if the partition has no leader
 	epoch  kafka.LeaderEpoch
 }
 
@@ -23,14 +23,16 @@ func termOf(image *meta.Image, transactionalID string) term {
 	return term{p.Leader, p.LeaderEpoch}
 }
 
-// endsProducer reports whether a code ends a producer or its transaction because of what the coordinator remembers.
+// isFatalForProducer reports whether the error code ends a producer or its transaction on the basis of the
+// coordinator's state. A deposed coordinator must not return such a code.
 func endsProducer(code kafka.ErrorCode) bool {
 	return code == kafka.ErrInvalidTxnState || code == kafka.ErrInvalidProducerIDMapping || code == kafka.ErrProducerFenced ||
 		code == kafka.ErrInvalidProducerEpoch || code == kafka.ErrTransactionAbortable
 }
 
-// mayBeDeposed asks the controller whether a leader epoch has ended. A refusal writes nothing, so the log does not tell
-// its coordinator of a successor, and with a slow disk the metadata does so seconds late.
+// mayBeDeposed asks the controller whether the coordinator's leader epoch `epoch` has ended, and also returns true
+// if the controller does not reply. A rejected request writes no record, so no failed append reveals a new leader.
+// With a slow disk, the local metadata shows the new leader only seconds later.
 func (c *Coordinator) mayBeDeposed(ctx context.Context, transactionalID string, epoch kafka.LeaderEpoch) bool {
 	ctx, cancel := context.WithTimeout(ctx, verifyLimit)
 	defer cancel()

@@ -12,13 +12,15 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// found is a transaction that a shard knows, and the number of the question about it.
+// foundTxn is a transaction that a shard knows, together with the index of the FindTransactions entry that asked
+// about it.
 type found struct {
 	question int
 	txn.Finding
 }
 
-// find has every shard here look for the transactions of a leader's questions, and do what follows for them.
+// find handles a FindTransactions request from a partition leader. Every shard on this broker looks up the
+// transactions, and aborts or resolves them if the request's action calls for that.
 func (c *Coordinator) find(ctx context.Context, q *wire.FindTransactionsRequest) *wire.FindTransactionsResponse {
 	out := &wire.FindTransactionsResponse{Results: make([]wire.FindTransactionsResponseResult, len(q.Transactions))}
 	action := delivery.Action(q.Action)
@@ -61,7 +63,8 @@ func inquire(m *txn.Machine, q *wire.FindTransactionsRequest) (all effect.Read[[
 	return all
 }
 
-// takeStep aborts or resolves a transaction that was found.
+// takeStep aborts or resolves the transaction f on the shard s, for an operator. On failure it returns an error
+// code and a message.
 func (c *Coordinator) takeStep(ctx context.Context, s *shard, step delivery.Step, action delivery.Action,
 	f *txn.Finding) (code kafka.ErrorCode, why string) {
 	w := expect(1)

@@ -18,47 +18,56 @@ import (
 )
 
 const (
-	// inspectEvery is how often the open transactions of the partitions here are looked at.
+	// inspectEvery is how often the inspector scans the open transactions in this broker's partitions.
 	inspectEvery = 15 * time.Second
-	// inspectAfter is how long one is open before the coordinators are asked about it.
+	// inspectAfter is how long a transaction must be open before the inspector asks the coordinators about it.
 	inspectAfter = time.Minute
-	// After a loss they are asked about all, every hurryEvery for hurryFor: a coordinator has to load first.
+	// After a data loss, the inspector asks about all open transactions every afterLossInterval, for the duration
+	// afterLossPeriod. The repetition is needed because a coordinator has to load before it can reply.
 	hurryEvery, hurryFor = time.Second, 15 * time.Second
-	// vouchedFor is how long the word of a coordinator counts that it will end one. It outlasts inspectAfter and a fail-over.
+	// hangingAfter is how long an open transaction may go without a coordinator confirming that it will send a
+	// marker, before the transaction counts as hanging. It is longer than inspectAfter plus a coordinator failover.
 	vouchedFor = 2 * time.Minute
-	// An operator's wish is repeated for orderFor: a coordinator answers after answerWithin, and its disk may need longer.
+	// An operator's commit or abort is retried for operatorRetryFor, with operatorRetryPause between attempts. A
+	// coordinator replies within handlerTimeout, but its disk may need longer to store the decision.
 	orderFor, orderPause = 5 * time.Second, 10 * time.Millisecond
-	// questionsMax is how many transactions one request asks about.
+	// questionsMax is the maximum number of transactions in one FindTransactions request.
 	questionsMax = 500
 )
 
-// Why the inspector puts a transaction in doubt.
+// These are the reasons that the inspector records when it marks a transaction as in doubt.
 const (
 	doubtUnknown = "no coordinator knows it"
 	doubtEnded   = "its coordinator has ended it, and the marker is lost"
 )
 
-// Inspector finds the transactions in this broker's partitions that nobody would end, and ends transactions for operators.
+// Inspector finds hanging transactions in this broker's partitions, which no coordinator would ever end. It also
+// commits and aborts transactions for operators.
 type Inspector struct {
 	c    *Coordinator
 	kick chan struct{}
-	// recoveries is what countRecoveries gave when the inspector last hurried.
+	// recoveries is the value of countRecoveries when the inspector last switched to frequent scans after a data
+	// loss.
 	recoveries atomic.Int64
 
 	mu struct {
 		sync.Mutex
-		seen map[place]sighting // only inspect changes it
+		seen map[place]sighting // the open transactions found by the last scan; only inspect modifies the map
 	}
 }
 
-// sighting is what the inspector knows of an open transaction.
+// observation holds what the inspector remembers about one open transaction.
 type sighting struct {
-	since   time.Time // when it was first seen; a batch's own time is the client's word
-	vouched time.Time // when a coordinator last said that it will end it; until then, since
+	// since is when the inspector first saw the transaction. Batch timestamps are not used, because the client sets
+	// them.
+	since time.Time
+	// pendingAt is when a coordinator last confirmed that it will send the marker. It initially equals `since`.
+	vouched time.Time
 }
 
-// Disowned reports whether coordinators have been asked about an open transaction, and for some time none has said that it
-// will end it. Its age says nothing about that: each load of its coordinator gives it the whole timeout again.
+// IsHanging reports whether no coordinator has confirmed for the time hangingAfter that it will end the open
+// transaction that starts at the offset `first`. The transaction's age alone proves nothing, because every
+// coordinator load restarts the transaction timeout.
 func (in *Inspector) Disowned(id kafka.TopicIDPartition, first kafka.Offset) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -73,13 +82,13 @@ func (in *Inspector) vouch(t *open) {
 	in.mu.seen[at] = sighting{since: in.mu.seen[at].since, vouched: in.c.o.Clock.Now()}
 }
 
-// place names a transaction in a partition.
+// txnKey identifies an open transaction by its partition and its first offset.
 type place struct {
 	partition kafka.TopicIDPartition
 	first     kafka.Offset
 }
 
-// open is a transaction that is open in a partition here.
+// openTxn is a transaction that is open in one of this broker's partitions.
 type open struct {
 	partition.OpenTransaction
 	partition *partition.Partition
@@ -90,8 +99,9 @@ func (t *open) question() delivery.Question {
 		Number: t.Number, InDoubt: t.Doubt != ""}
 }
 
-// countRecoveries gives a number that rises with each forced recovery of a coordinator, and with each entry of the loss ledger:
-// a coordinator's log also loses records under its leader, and an entry need not name every partition.
+// countRecoveries returns a number that increases with every forced recovery of __transaction_state and with every
+// loss ledger entry. All ledger entries count, because a coordinator's log can also lose records without a leader
+// change, and an entry does not always list every affected partition.
 func countRecoveries(image *meta.Image) (sum int64) {
 	if losses := image.Losses(); len(losses) > 0 {
 		sum = losses[len(losses)-1].Number
@@ -106,7 +116,8 @@ func countRecoveries(image *meta.Image) (sum int64) {
 	return sum
 }
 
-// noticeRecovery wakes the inspector if a coordinator may have lost records since it last looked. It never waits.
+// noticeRecovery wakes the inspector if a transaction coordinator may have lost records since the last scan. It
+// never blocks.
 func (in *Inspector) noticeRecovery() {
 	if countRecoveries(in.c.o.Image()) == in.recoveries.Load() {
 		return
@@ -114,7 +125,8 @@ func (in *Inspector) noticeRecovery() {
 	clock.Signal(in.kick)
 }
 
-// inspect asks the coordinators about the transactions that are in doubt, or have been seen open for so long.
+// inspect asks the coordinators about the transactions that are in doubt or have been open for at least the
+// duration `after`, and acts on the replies.
 func (in *Inspector) inspect(ctx context.Context, after time.Duration) {
 	for some := range slices.Chunk(in.suspects(after), questionsMax) {
 		questions := make([]delivery.Question, len(some))
@@ -123,13 +135,14 @@ func (in *Inspector) inspect(ctx context.Context, after time.Duration) {
 		}
 		inquiry, err := in.inquire(ctx, delivery.Ask, questions)
 		if err != nil {
-			return // nothing is decided by old metadata; the next look asks again
+			return // never decide with stale metadata; the next scan asks again
 		}
 		for i := range some {
 			if inquiry.Answer(i).Finding == delivery.Pending {
 				in.vouch(&some[i])
 			}
-			_ = in.move(ctx, &some[i], inquiry.Move(i), inquiry.Answer(i)) // what stays open is asked about again
+			// on an error the transaction stays open, and the next scan retries
+			_ = in.move(ctx, &some[i], inquiry.Move(i), inquiry.Answer(i))
 		}
 	}
 }
@@ -137,7 +150,7 @@ func (in *Inspector) inspect(ctx context.Context, after time.Duration) {
 func (in *Inspector) suspects(after time.Duration) (list []open) {
 	o := &in.c.o
 	if o.Image().TopicByName(kafka.TransactionsTopic) == nil {
-		return nil // there has never been a transaction
+		return nil // without __transaction_state, there has never been a transaction
 	}
 	before, now := in.mu.seen, o.Clock.Now()
 	seen := make(map[place]sighting, len(before))
@@ -160,8 +173,8 @@ func (in *Inspector) suspects(after time.Duration) (list []open) {
 	return list
 }
 
-// inquire asks every coordinator of the cluster. The metadata is made current first: a coordinator that has been replaced
-// does not know the newest transactions.
+// inquire sends the questions to every transaction coordinator in the cluster. It first brings the local metadata
+// up to date, because a deposed coordinator does not know the newest transactions.
 func (in *Inspector) inquire(ctx context.Context, action delivery.Action, questions []delivery.Question) (*delivery.Inquiry, error) {
 	confirming, cancel := context.WithTimeout(ctx, confirmLimit)
 	defer cancel()
@@ -187,7 +200,9 @@ func (in *Inspector) inquire(ctx context.Context, action delivery.Action, questi
 	return inquiry, nil
 }
 
-// move carries out what an inquiry has led to. The partition ignores all of it if the transaction has ended meanwhile.
+// applyResolution acts on the result of an inquiry: it leaves the transaction open, marks it as in doubt, or
+// commits or aborts it in the partition. The partition ignores the action if the transaction has ended in the
+// meantime.
 func (in *Inspector) move(ctx context.Context, t *open, move delivery.Move, answer delivery.Answer) kafka.ErrorCode {
 	if move == delivery.Leave {
 		return kafka.ErrNone
@@ -200,7 +215,7 @@ func (in *Inspector) move(ctx context.Context, t *open, move delivery.Move, answ
 		t.partition.Transactions().Doubt(t.Producer, t.First, why)
 	}
 	if move == delivery.Doubt {
-		return kafka.ErrNone // health shows it
+		return kafka.ErrNone // the health report shows in-doubt transactions to the operator
 	}
 	code := in.c.leader.resolve(ctx, t, move == delivery.CommitHere)
 	if code != kafka.ErrInvalidTxnState {
@@ -211,26 +226,29 @@ func (in *Inspector) move(ctx context.Context, t *open, move delivery.Move, answ
 	return code
 }
 
-// Result is what became of an operator's wish. A refusal has a message.
+// Result is the outcome of an operator's request to commit or abort a transaction. Message explains an error code.
 type Result struct {
 	Code            kafka.ErrorCode
 	Message         string
-	TransactionalID string // empty: no coordinator knows the transaction
+	TransactionalID string // empty if no coordinator knows the transaction
 }
 
-// End commits or aborts a producer's transaction that has written to a partition. Any broker can have the coordinator do
-// it; one that is in doubt in the partition needs the partition's leader.
+// End commits or aborts, for an operator, the transaction of the producer `by` that has written to the partition
+// `at`. Any broker can ask the coordinator to end the transaction. A transaction that is in doubt in the partition
+// can be ended only on the partition's leader.
 func (in *Inspector) End(ctx context.Context, at kafka.TopicPartition, by txn.Producer, commit bool) Result {
 	return in.end(ctx, at, by, commit, 0)
 }
 
-// EndInPartition is End on the operator's word that the partition has another transaction open than the coordinator's.
-// The word does not count where the epoch or the number proves it wrong.
+// EndInPartition works like End, with the operator's assertion that the transaction open in the partition is not
+// the one that the coordinator knows. The request is rejected if the producer epoch or the transaction number
+// disproves the assertion.
 func (in *Inspector) EndInPartition(ctx context.Context, at kafka.TopicPartition, by txn.Producer, commit bool) Result {
 	return in.end(ctx, at, by, commit, delivery.AnotherNumber)
 }
 
-// end takes number for that of the open transaction, unless the leader knows it.
+// end implements End and EndInPartition. `number` is used as the number of the open transaction if the leader does
+// not know the real one.
 func (in *Inspector) end(ctx context.Context, at kafka.TopicPartition, by txn.Producer, commit bool, number int64) Result {
 	question, here, code := in.lookUp(at, by)
 	question.Number = cmp.Or(question.Number, number)
@@ -257,7 +275,8 @@ func (in *Inspector) end(ctx context.Context, at kafka.TopicPartition, by txn.Pr
 	return result
 }
 
-// EndAtCoordinator is End for the coordinator's transaction only. The partition may have another one of the same epoch open.
+// EndAtCoordinator works like End, but ends only the transaction that the coordinator knows. A different
+// transaction with the same producer epoch may stay open in the partition.
 func (in *Inspector) EndAtCoordinator(ctx context.Context, at kafka.TopicPartition, by txn.Producer, commit bool) Result {
 	answer, _ := in.order(ctx, in.about(at, by), commit)
 	if answer.Code == kafka.ErrNone && answer.Finding == delivery.Unknown {
@@ -267,7 +286,8 @@ func (in *Inspector) EndAtCoordinator(ctx context.Context, at kafka.TopicPartiti
 	return Result{Code: answer.Code, Message: answer.Message, TransactionalID: answer.TransactionalID}
 }
 
-// order takes an operator's wish to the coordinators.
+// sendOperatorAction sends an operator's commit or abort to the coordinators, and retries retriable errors for up
+// to operatorRetryFor. It returns the coordinators' reply and what the partition's leader should do.
 func (in *Inspector) order(ctx context.Context, q delivery.Question, commit bool) (delivery.Answer, delivery.Move) {
 	action := delivery.Abort
 	if commit {
@@ -287,7 +307,8 @@ func (in *Inspector) order(ctx context.Context, q delivery.Question, commit bool
 	}
 }
 
-// about is a question with nothing that the partition knows.
+// baseQuestion returns a Question that has only the partition and the producer set, without the details that only
+// the partition's leader knows.
 func (in *Inspector) about(at kafka.TopicPartition, by txn.Producer) (q delivery.Question) {
 	q.Producer, q.Partition.Partition = by, at.Partition
 	if t := in.c.o.Image().TopicByName(at.Topic); t != nil {
@@ -296,7 +317,8 @@ func (in *Inspector) about(at kafka.TopicPartition, by txn.Producer) (q delivery
 	return q
 }
 
-// lookUp finds a producer's open transaction in a partition. The code says why the partition is not led here.
+// lookUp finds the open transaction of the producer `by` in a partition. `here` is nil if there is none. `code` is
+// an error if this broker does not lead the partition.
 func (in *Inspector) lookUp(at kafka.TopicPartition, by txn.Producer) (q delivery.Question, here *open, code kafka.ErrorCode) {
 	q = in.about(at, by)
 	p, code := in.c.o.Broker.ByName(at.Topic, at.Partition)

@@ -12,16 +12,18 @@ import (
 	"holdfast/internal/storage/producer"
 )
 
-// leader writes markers into the partitions that are led here.
+// leader writes transaction markers to the partitions that this broker leads.
 type leader struct {
 	o          *Options
 	partitions host.Partitions
 }
 
-// outcome says what has become of a marker: ErrNone once it is committed, REQUEST_TIMED_OUT while it may still be.
+// outcome returns the current result of a marker write: ErrNone once the marker is committed, REQUEST_TIMED_OUT
+// while the commit is still pending, or another error.
 type outcome func() kafka.ErrorCode
 
-// write appends all markers of a request, which share one flush, and waits for their commit.
+// write handles a WriteMarkers request. It appends all markers, starts one flush for them, and waits up to
+// handlerTimeout for their commit.
 func (l leader) write(ctx context.Context, q *wire.WriteMarkersRequest) *wire.WriteMarkersResponse {
 	w, outcomes := expect(len(q.Markers)), make([]outcome, len(q.Markers))
 	for i := range q.Markers {
@@ -51,10 +53,11 @@ func (l leader) end(w *purgatory.Waiter, in *wire.WriteMarkersRequestMarker) out
 	return ending(w, p, p.Transactions().End(m, w))
 }
 
-// resolveLimit is how long the marker of a transaction in doubt is waited for.
+// resolveTimeout is how long the leader waits for the marker of an in-doubt transaction to be committed.
 const resolveLimit = 5 * time.Second
 
-// resolve ends a transaction in doubt without its coordinator.
+// resolve writes the commit or abort marker for an in-doubt transaction directly to the partition, without the
+// transaction's coordinator.
 func (l leader) resolve(ctx context.Context, t *open, commit bool) kafka.ErrorCode {
 	var code outcome
 	w := expect(1)

@@ -10,36 +10,43 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Report is how the transactions of this broker's coordinators are. It may show what is not committed yet.
+// Report describes the transactions that this broker coordinates, for metrics and health checks. It may include
+// changes that are not committed yet.
 type Report struct {
-	// Unloaded are the partitions of __transaction_state that the metadata has this broker lead, and whose ids get no answer.
+	// Unloaded lists the partitions of __transaction_state that this broker leads according to the metadata but
+	// cannot serve, because they are not loaded.
 	Unloaded []kafka.PartitionIndex
-	// Full are those that have no room for another id.
+	// Full lists the partitions of __transaction_state that have no memory left for another transactional id.
 	Full []kafka.PartitionIndex
-	// Fill is the share of its room for ids that the fullest one uses.
+	// Fill is the fraction of its memory limit for ids that the fullest partition of __transaction_state uses.
 	Fill float64
 
 	IDs, Open, Ending, InDoubt int
-	Markers                    int // outstanding ones
-	// Unfinished are the transactions that are open or ending: those in doubt, then the oldest.
+	Markers                    int // number of transaction markers that are not committed yet
+	// Unfinished lists the open or ending transactions. In-doubt transactions come first, followed by the others
+	// from oldest to newest.
 	Unfinished []Unfinished
-	// Decisions since the broker's start. TimedOut are among Aborted.
+	// Committed, Aborted and TimedOut count the transactions that were decided since the broker started. Aborted
+	// includes TimedOut.
 	Committed, Aborted, TimedOut int64
 }
 
-// Unfinished is a transaction that is open or ending.
+// Unfinished describes a transaction that is open or whose markers are still being written.
 type Unfinished struct {
 	txn.Description
-	// Refusals has the last answer for each outstanding marker that has had one.
+	// Refusals holds the last error for each partition whose outstanding marker has failed at least once.
 	Refusals map[kafka.TopicPartition]kafka.ErrorCode
-	// Cut are the partitions of an open one that have lost records since they joined it.
+	// Truncated lists the partitions of an open transaction that may have lost records since they were added to the
+	// transaction.
 	Cut []kafka.TopicPartition
 }
 
-// Report tells how things are, with every unfinished transaction. Its work does not grow with the idle ids.
+// Report returns the coordinator's counts and all open or ending transactions. The cost does not grow with the
+// number of idle transactional ids.
 func (c *Coordinator) Report() Report { return c.report((*txn.Machine).Summary) }
 
-// Troubled is a Report that lists, and counts as InDoubt, only the transactions that t selects.
+// ProblemReport works like Report, but lists only the transactions that the filter t selects. Report.InDoubt counts
+// only the listed transactions.
 func (c *Coordinator) Troubled(t txn.Trouble) Report {
 	return c.report(func(m *txn.Machine) txn.Summary { return m.Troubled(&t) })
 }
@@ -80,7 +87,7 @@ func (r *Report) add(index kafka.PartitionIndex, s *txn.Summary) {
 	r.Open += s.Open
 	r.Ending += s.Ending
 	r.Fill = max(r.Fill, float64(s.Bytes)/float64(s.MaxBytes))
-	if s.Bytes >= s.MaxBytes-s.MaxBytes/100 { // the next id may be a long one
+	if s.Bytes >= s.MaxBytes-s.MaxBytes/100 { // count 99 % as full, because the next transactional id may be long
 		r.Full = append(r.Full, index)
 	}
 	for _, d := range s.Unfinished {
@@ -91,7 +98,7 @@ func (r *Report) add(index kafka.PartitionIndex, s *txn.Summary) {
 	}
 }
 
-// explain adds what the outstanding markers have met.
+// addMarkerErrors adds the number of outstanding markers, and the last error of each marker, to the report r.
 func (s *sender) explain(r *Report) {
 	byID := make(map[string]*Unfinished, len(r.Unfinished))
 	for i := range r.Unfinished {
@@ -107,10 +114,11 @@ func (s *sender) explain(r *Report) {
 	}
 }
 
-// endings counts decisions.
+// decisionCounts counts committed, aborted and timed-out transactions.
 type endings struct{ committed, aborted, timedOut atomic.Int64 }
 
-// note counts one, and says in the log what its producer did not ask for.
+// note counts one decided transaction, and logs the decision if the producer did not request it. A decision of an
+// earlier coordinator is ignored.
 func (e *endings) note(log *slog.Logger, m *txn.Marker) {
 	if m.Again {
 		return

@@ -12,7 +12,7 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Start begins the work, until Close.
+// Start runs the coordinator in the background until Close is called.
 func (c *Coordinator) Start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	c.stop = cancel
@@ -22,7 +22,8 @@ func (c *Coordinator) Start() {
 	c.group.Go(func() { c.followSettings(ctx) })
 }
 
-// followSettings tells the machines of a new expiry. One that is loading hears of it in the next round.
+// followSettings periodically passes the current transactional.id.expiration.ms to the state machines. A shard that
+// is still loading gets the value in a later round.
 func (c *Coordinator) followSettings(ctx context.Context) {
 	for clock.Wait(ctx, c.o.Clock, inspectEvery, c.reconciled) {
 		for _, s := range c.host.Shards() {
@@ -49,7 +50,8 @@ func (in *Inspector) run(ctx context.Context) {
 	}
 }
 
-// Close ends the work. Whoever waits is told to find the coordinator again, and the next coordinators send the markers.
+// Close stops the coordinator. Waiting callers get NOT_COORDINATOR, and the next coordinators send the outstanding
+// markers.
 func (c *Coordinator) Close() {
 	if c.stop == nil {
 		return
@@ -59,7 +61,8 @@ func (c *Coordinator) Close() {
 	c.host.Close()
 }
 
-// run gives each request a goroutine. The outbox bounds how many there are.
+// run sends the outbox's marker requests until ctx is done, each on its own goroutine. The outbox limits the number
+// of requests in flight.
 func (s *sender) run(ctx context.Context) {
 	t := s.c.o.Clock.NewTimer(idleWake)
 	defer t.Stop()
@@ -80,7 +83,8 @@ func (s *sender) run(ctx context.Context) {
 	}
 }
 
-// askAll asks brokers side by side. A response is nil where none has come.
+// requestAll sends the request q to all the given brokers concurrently, and returns the responses in the same
+// order. An entry is nil if that broker did not respond.
 func (c *Coordinator) askAll(ctx context.Context, brokers []kafka.BrokerID,
 	q *wire.FindTransactionsRequest) []*wire.FindTransactionsResponse {
 	responses := make([]*wire.FindTransactionsResponse, len(brokers))

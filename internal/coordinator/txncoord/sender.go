@@ -14,10 +14,12 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// confirmLimit bounds an attempt to make the metadata current. It outlasts an election of the controller.
+// confirmTimeout limits one attempt to bring the local metadata up to date. It is longer than a controller election
+// takes.
 const confirmLimit = 10 * time.Second
 
-// sender carries out what the outbox decides.
+// sender sends the WriteMarkers requests that the txnmarker.Outbox produces, and reports finished markers to the
+// state machines.
 type sender struct {
 	c    *Coordinator
 	kick chan struct{}
@@ -30,7 +32,7 @@ type sender struct {
 
 func newSender(c *Coordinator) *sender { return &sender{c: c, kick: make(chan struct{}, 1)} }
 
-// add takes markers. It never waits.
+// add queues the markers of decided transactions for sending. It never blocks.
 func (s *sender) add(shard kafka.PartitionIndex, markers []txn.Marker) {
 	s.mu.Lock()
 	for _, m := range markers {
@@ -42,10 +44,11 @@ func (s *sender) add(shard kafka.PartitionIndex, markers []txn.Marker) {
 
 func (s *sender) poke() { clock.Signal(s.kick) }
 
-// idleWake is how often the sender looks although nothing rests.
+// idleWake is how often the sender wakes up when no marker is waiting for a retry.
 const idleWake = time.Hour
 
-// take returns what is to be done now, and when to look again.
+// take returns the marker requests to send now, a metadata confirmation to perform if one is needed, and the delay
+// until the next retry is due.
 func (s *sender) take() ([]*delivery.Request, *delivery.Confirmation, time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -57,7 +60,7 @@ func (s *sender) take() ([]*delivery.Request, *delivery.Confirmation, time.Durat
 	return requests, confirmation, idleWake
 }
 
-// send sends one request and waits for its answer.
+// send sends one WriteMarkers request, waits for the response, and passes the response to the outbox.
 func (s *sender) send(ctx context.Context, r *delivery.Request) {
 	purpose := peer.Marker
 	if r.Overdue {
@@ -70,7 +73,8 @@ func (s *sender) send(ctx context.Context, r *delivery.Request) {
 	s.report(done)
 }
 
-// confirm finds out whether topics are gone, or only not known here yet.
+// confirm brings the local metadata up to date, to find out whether the missing topics of some markers are deleted
+// or just not known to this broker yet.
 func (s *sender) confirm(ctx context.Context, c *delivery.Confirmation) {
 	ctx, cancel := context.WithTimeout(ctx, confirmLimit)
 	defer cancel()
@@ -84,8 +88,9 @@ func (s *sender) confirm(ctx context.Context, c *delivery.Confirmation) {
 	s.report(done)
 }
 
-// report tells the machines of markers that are done. A later load of the shard has its own in the outbox, and waits
-// for those: one that outlived its transaction could end the next one in version 1.
+// report calls MarkerDone for finished markers, but only on the load of the shard that emitted them. A later load
+// has queued its own markers and must wait for those. Otherwise a marker could outlive its transaction and, in
+// transaction version 1, end the next transaction.
 func (s *sender) report(done []delivery.Marker) {
 	s.poke()
 	for len(done) > 0 {
@@ -109,7 +114,7 @@ func sameDecision(a, b delivery.Marker) bool {
 
 func (s *sender) view() delivery.View { return view{s.c, s.c.o.Image()} }
 
-// view is a delivery.View.
+// view implements txnmarker.View for one metadata image.
 type view struct {
 	c     *Coordinator
 	image *meta.Image

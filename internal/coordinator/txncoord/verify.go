@@ -14,32 +14,37 @@ import (
 )
 
 const (
-	// verifyLimit is how long a verification is repeated before the client is told to retry.
+	// verifyTimeout is how long a leader retries a transaction verification before the client gets a retriable
+	// error.
 	verifyLimit = time.Second
-	// verifyPace is the least time from one attempt to the next. One that was answered "not yet" has taken longer.
+	// verifyRetryInterval is the minimum time between the starts of two verification attempts. An attempt that
+	// waited for markers at the coordinator has already taken longer, and is repeated at once.
 	verifyPace = 20 * time.Millisecond
-	// verifiedMax is how many partitions one verification names, which is under 3 MB. The batches for others come again.
+	// verifiedMax limits the partitions in one verification request, which keeps the request under 3 MB. Batches
+	// for further partitions get a retriable error.
 	verifiedMax = 10_000
 )
 
-// Claim is what a producer's first batch in a partition says: that the partition belongs to its open transaction.
+// Claim is what a producer's first transactional batch in a partition implies: that the partition is part of the
+// producer's open transaction. The leader must verify the claim with the coordinator.
 type Claim struct {
 	Partition     kafka.TopicIDPartition
-	LeaderEpoch   kafka.LeaderEpoch // of the partition, at the leader that asks
+	LeaderEpoch   kafka.LeaderEpoch // the partition's leader epoch at the leader that requests the verification
 	ProducerID    kafka.ProducerID
 	ProducerEpoch kafka.ProducerEpoch
 }
 
-// Verdict is the coordinator's answer to a claim. CONCURRENT_TRANSACTIONS stands for everything that may pass by itself.
+// Verdict is the coordinator's reply to a Claim. All temporary failures are reported as CONCURRENT_TRANSACTIONS.
 type Verdict struct {
 	Code kafka.ErrorCode
-	// Version and Number name the transaction, if the claim is true.
+	// Version and Number identify the transaction. They are valid only if Code is ErrNone.
 	Version int8
 	Number  int64
 }
 
-// Verify asks the coordinator of a transactional id whether partitions belong to its open transaction; with add, that they
-// shall. It returns a verdict for each claim, and waits about two seconds at most.
+// Verify asks the coordinator of a transactional id whether the claimed partitions are part of the id's open
+// transaction. If `add` is true (transaction version 2), the coordinator adds the partitions. Verify returns one
+// verdict per claim, and blocks for about two seconds at most.
 func (c *Coordinator) Verify(ctx context.Context, transactionalID string, add bool, claims []Claim) []Verdict {
 	q, verdicts := gather(claims, c.o.Image().Served().TopicByID)
 	if len(q.Partitions) == 0 {
@@ -55,15 +60,17 @@ func (c *Coordinator) Verify(ctx context.Context, transactionalID string, add bo
 	return verdicts
 }
 
-// gather makes one request of the claims. Those that are not in it have a refusal as their verdict.
+// buildVerifyRequest combines the claims into one VerifyTransaction request. A claim that cannot be included gets
+// an error in `verdicts`, and all other verdicts are left at ErrNone.
 func gather(claims []Claim, topicOf func(kafka.TopicID) *meta.Topic) (q wire.VerifyTransactionRequest, verdicts []Verdict) {
 	verdicts = make([]Verdict, len(claims))
 	asked := make(map[kafka.TopicIDPartition]bool)
 	for i, claim := range claims {
 		switch topic := topicOf(claim.Partition.TopicID); {
-		case claim.ProducerID != claims[0].ProducerID: // a transactional id has one producer at a time
+		case claim.ProducerID != claims[0].ProducerID: // a transactional id has only one producer id at a time
 			verdicts[i].Code = kafka.ErrInvalidProducerIDMapping
-		case claim.ProducerEpoch != claims[0].ProducerEpoch, topic == nil: // a retry finds out which epoch counts, or that it is gone
+		// Return a retriable error. The retry finds out which epoch is valid, or that the topic is deleted.
+		case claim.ProducerEpoch != claims[0].ProducerEpoch, topic == nil:
 			verdicts[i].Code = kafka.ErrConcurrentTransactions
 		case asked[claim.Partition]:
 		case len(asked) == verifiedMax:
@@ -78,7 +85,8 @@ func gather(claims []Claim, topicOf func(kafka.TopicID) *meta.Topic) (q wire.Ver
 	return q, verdicts
 }
 
-// verifyPatiently repeats a verification while the coordinator says "not yet", or is away.
+// verifyWithRetries repeats a verification while the coordinator is unavailable or returns a retriable error, for
+// up to verifyTimeout.
 func (c *Coordinator) verifyPatiently(ctx context.Context, q *wire.VerifyTransactionRequest) Verdict {
 	began := c.o.Clock.Now()
 	for purpose := peer.Verification; ; purpose = peer.Overdue {
@@ -108,7 +116,7 @@ func (c *Coordinator) verifyOnce(ctx context.Context, purpose peer.Purpose, q *w
 	return v, !v.Code.Retriable() && v.Code != kafka.ErrBrokerNotAvailable
 }
 
-// verify is the coordinator's side.
+// verify handles a VerifyTransaction request from a partition leader, on the coordinator.
 func (c *Coordinator) verify(ctx context.Context, q *wire.VerifyTransactionRequest) *wire.VerifyTransactionResponse {
 	request := txn.VerifyRequest{Add: q.Add, Patience: answerWithin, AddRequest: txn.AddRequest{TransactionalID: q.TransactionalID,
 		Producer: txn.Producer{ID: kafka.ProducerID(q.ProducerID), Epoch: kafka.ProducerEpoch(q.ProducerEpoch)}}}

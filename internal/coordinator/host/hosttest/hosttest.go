@@ -1,4 +1,5 @@
-// Package hosttest is as much of a broker as a host needs, for tests in a testing/synctest bubble.
+// Package runtimetest provides a fake broker with just enough behaviour to run a coordruntime.Host. Tests use it
+// inside a testing/synctest bubble.
 package hosttest
 
 import (
@@ -17,8 +18,8 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// Broker is broker 1, which leads every partition of one topic in epoch 1. Broker 2 is in sync, and
-// has what Commit says: until then nothing is committed.
+// Broker is a fake broker with id 1, which leads every partition of one topic in leader epoch 1. A simulated broker
+// 2 is in the ISR and replicates only when the test calls Commit, so no record is committed before then.
 type Broker struct {
 	*env.Test
 	Partitions []*partition.Partition
@@ -27,10 +28,10 @@ type Broker struct {
 	dir        *disk
 }
 
-// disk is a data directory that is as full as a test says.
+// disk wraps a data directory so that a test can simulate a full disk.
 type disk struct {
 	*datadir.Dir
-	used atomic.Int64 // eighths of the reserve
+	used atomic.Int64 // how many eighths of the reserved disk space are used
 }
 
 // Full implements partition.Storage.
@@ -47,7 +48,7 @@ func (d *disk) Space() (free, total int64) {
 
 var topicID = kafka.TopicID{0xff}
 
-// New makes a broker with a topic of so many partitions.
+// New returns a fake broker that leads all partitions of a new topic with the given name and partition count.
 func New(t *testing.T, topic string, partitions int) *Broker {
 	t.Helper()
 	b := &Broker{Test: env.NewTest(1), t: t, image: meta.Empty()}
@@ -81,7 +82,7 @@ func (b *Broker) must(err error) {
 	}
 }
 
-// Apply moves the metadata on.
+// Apply applies metadata records to the broker's image, and returns the resulting delta.
 func (b *Broker) Apply(records ...meta.Record) meta.Delta {
 	b.t.Helper()
 	image, delta, err := b.image.Apply(b.image.Offset()+1, records)
@@ -90,20 +91,23 @@ func (b *Broker) Apply(records ...meta.Record) meta.Delta {
 	return delta
 }
 
-// Lead begins a leader epoch. With a min ISR above 2 the partition takes no writes.
+// Lead starts a new leader epoch for a partition. The ISR has two brokers, so a minISR above 2 makes the partition
+// reject writes.
 func (b *Broker) Lead(index kafka.PartitionIndex, epoch kafka.LeaderEpoch, minISR int) {
 	both := []kafka.BrokerID{1, 2}
 	b.Partitions[index].Lead(partition.Leadership{Epoch: epoch, Replicas: both, ISR: both, MinISR: minISR,
 		Candidates: []isr.Candidate{{ID: 1}, {ID: 2}}})
 }
 
-// Fill has the disk use so many eighths of its reserve. With 0 it has room again.
+// Fill simulates a full disk on which the given number of eighths of the reserved space is used. Fill(0) frees the
+// disk again.
 func (b *Broker) Fill(eighths int64) { b.dir.used.Store(eighths) }
 
-// Commit has broker 2 report that it has the partition's whole log.
+// Commit flushes the log and has broker 2 report that it has replicated the whole partition, which advances the
+// high watermark to the log end.
 func (b *Broker) Commit(index kafka.PartitionIndex) {
 	b.t.Helper()
-	synctest.Wait() // or a goroutine that has just woken appends behind the flush
+	synctest.Wait() // Wait first, or a goroutine that has just woken up could append after the flush.
 	b.dir.Flush()
 	synctest.Wait()
 	p := b.Partitions[index]
@@ -116,16 +120,16 @@ func (b *Broker) Commit(index kafka.PartitionIndex) {
 	}
 }
 
-// Image is the metadata.
+// Image returns the current metadata image.
 func (b *Broker) Image() *meta.Image { return b.image }
 
-// Wall is the wall clock's time.
+// Wall returns the wall-clock time of the test clock.
 func (b *Broker) Wall() kafka.Timestamp { return kafka.Timestamp(b.Clock.Now().UnixMilli()) }
 
-// ByID finds a partition.
+// ByID returns the partition with the given index. The topic id is ignored.
 func (b *Broker) ByID(_ kafka.TopicID, index kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode) {
 	return b.Partitions[index], kafka.ErrNone
 }
 
-// Failed is empty: every log opens.
+// Failed returns nil, because every log of the fake broker opens successfully.
 func (b *Broker) Failed() map[kafka.TopicIDPartition]error { return nil }
