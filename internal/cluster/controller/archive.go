@@ -34,7 +34,7 @@ type TakeArchive struct {
 	At       kafka.Timestamp `json:"At"`
 }
 
-// GiveUpArchive is the command that ends this cluster's ownership of the archive.
+// ReleaseArchive is the command that ends this cluster's ownership of the archive.
 type GiveUpArchive struct {
 	Claim
 	Why meta.Ownership `json:"Why"`

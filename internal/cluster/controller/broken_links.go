@@ -12,8 +12,8 @@ import (
 )
 
 // NoteBrokenLinks is the command that replaces the stored list of broker pairs that cannot reach each other.
-// Leaders then shrink their ISRs to exclude unreachable followers, and MoveLeaders replaces leaders that reach too
-// few replicas.
+// Leaders then shrink their ISRs to exclude unreachable followers, and ReplaceLeaders replaces leaders that reach
+// too few replicas.
 type NoteBrokenLinks struct {
 	Pairs []reach.Pair `json:"Pairs"`
 }
@@ -29,7 +29,7 @@ func (l Leadership) Compare(m Leadership) int {
 	return cmp.Or(bytes.Compare(l.ID.TopicID[:], m.ID.TopicID[:]), cmp.Compare(l.ID.Partition, m.ID.Partition))
 }
 
-// MoveLeaders is the command that replaces leaders that reach too few replicas (see Stranded) and have agreed to
+// ReplaceLeaders is the command that replaces leaders that reach too few replicas (see Stranded) and have agreed to
 // step down. Each such leader has promised that it has acknowledged nothing above its high watermark, and will not
 // do so in that leader epoch.
 type MoveLeaders struct {

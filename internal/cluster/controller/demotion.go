@@ -18,7 +18,7 @@ const (
 )
 
 // DemoteBroker is the command that marks a slow or unreachable broker so that writes do not wait for it.
-// RelieveLeaders or MoveLeaders then moves its leaderships, and the leaders shrink their ISRs to exclude it. A
+// RelieveLeaders or ReplaceLeaders then moves its leaderships, and the leaders shrink their ISRs to exclude it. A
 // manual demotion also replaces the broker, without its consent, wherever it is a stranded leader (see Stranded).
 type DemoteBroker struct {
 	Broker kafka.BrokerID   `json:"Broker"`
@@ -36,8 +36,8 @@ type PromoteBroker struct {
 	ByHand bool           `json:"ByHand"`
 }
 
-// NoteGoing is the command that records which brokers are full or about to stop, in meta.Demotion.Departing of the
-// demoted broker. It does nothing if no broker is demoted.
+// NoteDeparting is the command that records which brokers are full or about to stop, in meta.Demotion.Departing of
+// the demoted broker. It does nothing if no broker is demoted.
 type NoteGoing struct {
 	Brokers []kafka.BrokerID `json:"Brokers"`
 }

@@ -11,7 +11,7 @@ import (
 // individually. If there are more, all restore points count as unverified until a scrub finds no unlisted damage.
 const FlawsMax = 10_000
 
-// NoteFlaws is the command that records damaged archive objects. It also marks for repair the partitions whose
+// NoteDamage is the command that records damaged archive objects. It also marks for repair the partitions whose
 // current manifests may list those objects.
 type NoteFlaws struct {
 	Claim
@@ -25,7 +25,7 @@ type FoundFlaw struct {
 	Made int64 `json:"Made"` // Made is the manifest version in the object's name.
 }
 
-// SettleFlaws is the command that records which restore points list damaged objects (Traced), and which objects
+// SettleDamage is the command that records which restore points list damaged objects (Traced), and which objects
 // have become readable again (Healed).
 type SettleFlaws struct {
 	Claim

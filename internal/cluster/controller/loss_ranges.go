@@ -38,11 +38,12 @@ type PartitionRange struct {
 	// Recreated is the id of the source's recreated topic. It is set when a meta.RangeRecreated range is recorded
 	// or saved.
 	Recreated kafka.TopicID `json:"Recreated"`
-	// IsRewound marks offsets that the source cluster has lost. Witness is the last saved record of a
+	// IsRewound marks offsets that the source cluster has lost. Sentinel is the last saved record of a
 	// meta.RangeLate range; in NoteRanges it replaces the stored sentinel record.
 	IsRewound bool         `json:"IsRewound"`
 	Witness   meta.Witness `json:"Witness"`
-	Doubted   kafka.Offset `json:"Doubted"` // Doubted applies to a range that becomes rewound; see meta.LossRanges.UnverifiedBelow.
+	// UnverifiedBelow applies to a range that becomes rewound; see meta.LossRanges.UnverifiedBelow.
+	Doubted kafka.Offset `json:"Doubted"`
 }
 
 // RangesAtOnce is the maximum number of ranges in one command.

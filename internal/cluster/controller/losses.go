@@ -25,7 +25,7 @@ type ShortCopy struct {
 	Cached bool `json:"Cached"`
 }
 
-// GiveUpRecords is the command that records in the loss ledger that a leader is about to skip records that no
+// DeclareRecordsLost is the command that records in the loss ledger that a leader is about to skip records that no
 // replica can read. It requires meta.LevelDeletion.
 type GiveUpRecords struct {
 	Broker  kafka.BrokerID         `json:"Broker"`

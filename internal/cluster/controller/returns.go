@@ -8,7 +8,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// ReturnTopics is the command that atomically moves promoted topics to the next phase of their failback to the
+// AdvanceFailback is the command that atomically moves promoted topics to the next phase of their failback to the
 // source cluster.
 type ReturnTopics struct {
 	Link   string           `json:"Link"`
@@ -23,13 +23,13 @@ type ReturnTopics struct {
 	Staying []StayingTopic `json:"Staying"`
 }
 
-// StayingTopic holds the new meta.Mirror.GroupMarks (in Even) for a promoted topic that is not failing back.
+// StayingTopic holds the new meta.Mirror.GroupMarks for a promoted topic that is not failing back.
 type StayingTopic struct {
 	ID   kafka.TopicID `json:"ID"`
 	Even []uint64      `json:"Even"`
 }
 
-// JudgeReturned is the command that records whether the source cluster still has the records that a failback wrote
+// VerifyFailback is the command that records whether the source cluster still has the records that a failback wrote
 // to it. Verdicts about another failback attempt are ignored.
 type JudgeReturned struct {
 	Verdicts []ReturnedVerdict `json:"Verdicts"`

@@ -7,8 +7,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// StartMoves is the command that starts the reassignments chosen by the automatic planner. Each reassignment is
-// accepted or rejected independently.
+// StartReassignments is the command that starts the reassignments chosen by the automatic planner. Each
+// reassignment is accepted or rejected independently.
 type StartMoves struct {
 	Moves []Move `json:"Moves"`
 }

@@ -97,8 +97,8 @@ type Manifest struct {
 	Whole   int64           `json:"Whole"`
 	WholeAt kafka.Timestamp `json:"WholeAt"`
 	Used    kafka.Offset    `json:"Used"`
-	// Flaws counts the damaged objects found so far in the partition's manifests. A leader repeats the count in its
-	// next manifest to prove that it knew about all of them.
+	// DamageCount counts the damaged objects found so far in the partition's manifests. A leader repeats the count
+	// in its next manifest to prove that it knew about all of them.
 	Flaws int64 `json:"Flaws"`
 }
 
