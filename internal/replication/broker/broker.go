@@ -5,10 +5,8 @@ import (
 	"context"
 	"log/slog"
 	"math"
-	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
@@ -18,6 +16,7 @@ import (
 	"holdfast/internal/platform/ordered"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/replication/repair"
 	"holdfast/internal/storage/compaction"
 	"holdfast/internal/storage/datadir"
 )
@@ -86,11 +85,11 @@ func (nobody) Follow(*partition.Partition, kafka.BrokerID) {}
 func (nobody) Forget(*partition.Partition)                 {}
 func (nobody) Progressed(*partition.Partition)             {}
 func (nobody) Copy(context.Context, kafka.BrokerID, kafka.TopicIDPartition, kafka.Offset, int) ([]byte, compaction.Told, error) {
-	return nil, compaction.Told{}, errNoReplica
+	return nil, compaction.Told{}, repair.ErrNoReplica
 }
 
 func (nobody) LacksUpTo(_ context.Context, _ kafka.BrokerID, _ kafka.TopicIDPartition, at kafka.Offset) (kafka.Offset, error) {
-	return at, errNoReplica
+	return at, repair.ErrNoReplica
 }
 
 // Broker is the set of partitions hosted here. Look-ups are safe at any time.
@@ -111,6 +110,8 @@ type Broker struct {
 	Fills   *partition.Fills
 	waiting waiting
 	stater  stater
+	// repairer finds and repairs corrupt records. The mutex mu also guards the state of repairer.
+	repairer *repair.Repairer
 
 	mu struct {
 		sync.Mutex
@@ -136,14 +137,8 @@ type Broker struct {
 		spares map[kafka.TopicIDPartition]*spare
 		// joining are the replicas that moves add here.
 		joining map[kafka.TopicIDPartition]*joining
-		// suspect are the segments that were corrupt before the start, and are not read again yet.
-		suspect []datadir.ScrubSpot
 		// candidates: a broker's registration changed, and with it who may be in sync.
 		candidates bool
-		// corrupt are the segments in which the scrub or a reader has found rot.
-		corrupt map[corruptBlock]*corruption
-		// unreadable is when a failing read was reported last.
-		unreadable time.Time
 		// damaged are replicas here that have lost records.
 		damaged Damages
 		// starved are replicas here that follow and have no space.
@@ -154,22 +149,16 @@ type Broker struct {
 	proposals proposals
 	ticking   ticking
 	yields    partition.Yields
-	yielding  sync.Mutex   // held by who adds to yields, and taken before the lock of a partition
-	scrubbed  atomic.Int64 // bytes
-	// scrubMark is where the run before has left the scrub, and scrubStock what this one has counted last.
-	scrubMark  datadir.ScrubMark
-	scrubStock atomic.Pointer[scrubStock]
+	yielding  sync.Mutex // held by who adds to yields, and taken before the lock of a partition
 	// parked are the spares whose logs are open. They are of the goroutine that reconciles.
 	parked                 map[kafka.TopicIDPartition]*partition.Partition
 	spareKick, joiningKick chan struct{}
 
 	shed     atomic.Int64 // see ProducerMemory.Forgotten
 	compacts atomic.Bool  // see Compacts
-	missed   atomic.Bool  // a reader did not find a file
 	strays   atomic.Pointer[strays]
 	kick     chan struct{}
-	mend     struct{ kick chan struct{} } // somebody waits for records that are corrupt here
-	isolated atomic.Bool                  // see Isolate
+	isolated atomic.Bool // see Isolate
 	// listStays: forgetCached has failed, and said so. It is of the goroutine that reconciles.
 	listStays bool
 	// setAsideSince: a directory was set aside after the last look for strays.
@@ -225,12 +214,10 @@ func New(o Options) *Broker {
 	}
 	b := &Broker{o: o, kick: make(chan struct{}, 1)}
 	b.proposals.kick = make(chan struct{}, 1)
-	b.mend.kick = make(chan struct{}, 1)
 	b.proposals.mu.of = Proposals{}
 	b.settings.Store(o.Config)
 	b.strays.Store(&strays{err: errNotListed})
-	b.scrubMark = b.readScrubMark()
-	b.mu.suspect = slices.Clone(b.scrubMark.Rot)
+	b.repairer = newRepairer(b)
 	b.parked, b.spareKick = make(map[kafka.TopicIDPartition]*partition.Partition), make(chan struct{}, 1)
 	b.mu.joining, b.joiningKick = make(map[kafka.TopicIDPartition]*joining), make(chan struct{}, 1)
 	b.readings.of, b.readings.kick = make(map[kafka.TopicIDPartition]*reading), make(chan struct{}, 1)
@@ -241,7 +228,7 @@ func New(o Options) *Broker {
 	b.Fills = partition.NewFills(o.Dir, func() int { return b.Settings().Growth.GroupsFill })
 	b.forPartitions = partition.Options{Self: o.Self, Storage: renewing{o.Dir, b}, Clock: o.Env.Clock, Faults: o.Faults, Totals: &b.Totals,
 		FullFollowers: &b.FullFollowers, Fills: b.Fills, Listener: o.Listener, ISR: b.propose, Blind: BlindAfter(o.LastRun),
-		Ticks: b.ticking.add, Progressed: o.Followers.Progressed, Starved: b.noteStarved, Unreadable: b.noteUnreadable,
+		Ticks: b.ticking.add, Progressed: o.Followers.Progressed, Starved: b.noteStarved, Unreadable: b.repairer.NoteUnreadable,
 		Missed: b.noteMissed, SendThrottle: b.sending, CopyThrottle: b.copying, Stamp: o.Time.Stamp, RecordTime: o.Time.RecordTime,
 		Yields: &b.yields, Pace: partition.NewPace(o.Env.Clock, func() int64 { return b.Settings().Growth.MoveRate })}.Shared()
 	b.table.Store(&table{
@@ -255,7 +242,6 @@ func New(o Options) *Broker {
 	b.mu.deleted = make(map[kafka.TopicID]deletedTopic)
 	b.mu.dropped = make(map[kafka.TopicIDPartition]string)
 	b.mu.witnesses = newWitnesses(&b.o)
-	b.mu.corrupt = make(map[corruptBlock]*corruption)
 	b.mu.damaged = make(Damages)
 	b.mu.starved = make(map[kafka.TopicIDPartition]struct{})
 	b.mu.closed = make(map[kafka.TopicIDPartition]struct{})
@@ -332,4 +318,16 @@ func (b *Broker) Failed() map[kafka.TopicIDPartition]error {
 		out[k] = v
 	}
 	return out
+}
+
+// stateOf is what the metadata says of a partition, as it was reconciled last.
+func (b *Broker) stateOf(id kafka.TopicIDPartition) (*meta.Image, meta.Partition, bool) {
+	b.mu.Lock()
+	image := b.mu.last
+	b.mu.Unlock()
+	if image == nil {
+		return nil, meta.Partition{}, false
+	}
+	state, ok := image.Partition(id)
+	return image, state, ok
 }

@@ -46,17 +46,12 @@
 //	damage.go     the same, told to the controller, and filled again
 //	starved.go    followers whose disk is full
 //	cached.go     partitions in page-cache mode: noted before they are
-//	mend.go       rot in open logs: another replica's copy in its place
-//	remake.go     the same for a whole segment, where the copies differ
-//	hopeless.go   which corrupt records may be given up
-//	gapping.go    putting gaps in their place
-//	goon.go       going on without records that nobody has
+//	repair.go     the broker's side of package repair, which finds and repairs corrupt records
 //	losses.go     what goes into the loss ledger before a leader goes on
 //	witnesses.go  whether a replica that was replaced meanwhile may be deleted
 //	spares.go     removed replicas that stay until the others have been read
 //	joining.go    replicas that a move adds read the files that they have from before
 //	tails.go      what followers have set aside, on its way into the loss ledger
-//	elsewhere.go  who else may have what a closed log lacks
 //	deleted.go    directories of deleted topics and replicas
 //	strays.go     directories that belong to no replica
 //	renamed.go    topics that are deleted and kept, or undeleted
@@ -66,11 +61,6 @@
 //	upkeep.go     retention, expiry and lagging replicas, on timers
 //	yield.go      a leadership that the controller asks this broker to give up
 //	confirm.go    when settings may be deleted by: the time, and the word of the controller
-//	vanished.go   files that somebody has deleted
-//	scrub.go      closed segments compared with their checksums
-//	scrub_pace.go how fast that goes
-//	scrub_age.go  how old its oldest check is
-//	scrub_recheck.go segments that are read again: after a repair, and after a start
 //	directory.go  the data directory, described
 //	isolated.go   cut off from the controller
 //	run.go        the goroutines

@@ -11,6 +11,7 @@ import (
 	"holdfast/internal/platform/clock"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/replication/repair"
 )
 
 // The replicas that a move replaces are deleted when the new ones are in sync, because those have read every record. One that
@@ -109,10 +110,10 @@ func (b *Broker) advanceJoining(ctx context.Context, j *joining) {
 	next, end := max(j.Next, l.Start()), min(j.End, l.End())
 	var err error
 	if next < end {
-		next, err = l.Verify(next, scrubStep)
+		next, err = l.Verify(next, repair.ScrubStep)
 	}
 	if err != nil {
-		b.noteUnreadable(j.p, err) // the scrub repairs rot
+		b.repairer.NoteUnreadable(j.p, err) // the scrub repairs rot
 		if needed := b.firstNeeded(ctx, j.p, next); needed > next {
 			next, err = needed, nil
 		}

@@ -20,7 +20,7 @@ const retryEvery = time.Second
 // Run reconciles metadata and looks after the logs until ctx ends.
 func (b *Broker) Run(ctx context.Context) {
 	var group sync.WaitGroup
-	group.Go(func() { b.runScrub(ctx) })
+	group.Go(func() { b.repairer.RunScrub(ctx) })
 	group.Go(func() { b.runUpkeep(ctx) })
 	group.Go(func() { b.runTicks(ctx) })
 	group.Go(func() { b.runShedding(ctx) })
@@ -50,25 +50,6 @@ func (b *Broker) runReconcile(ctx context.Context) {
 		case <-retry.C():
 			b.retryOpens(ctx)
 			retry.Reset(retryEvery)
-		}
-	}
-}
-
-// runScrub is the goroutine that reads closed segments, a little every second.
-func (b *Broker) runScrub(ctx context.Context) {
-	s := newScrub(b)
-	t := b.o.Env.Clock.NewTimer(scrubEvery)
-	defer t.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			s.store()
-			return
-		case <-t.C():
-			s.tick(ctx)
-			t.Reset(scrubEvery)
-		case <-b.mend.kick:
-			s.mendAll(ctx)
 		}
 	}
 }

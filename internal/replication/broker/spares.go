@@ -12,8 +12,8 @@ import (
 	"holdfast/internal/cluster/controller"
 	"holdfast/internal/cluster/meta"
 	"holdfast/internal/protocol/kafka"
-	"holdfast/internal/protocol/record"
 	"holdfast/internal/replication/partition"
+	"holdfast/internal/replication/repair"
 )
 
 // A replica that is removed without a new copy in its place may be the only good one: nobody knows of rot before it is read. It
@@ -23,10 +23,7 @@ import (
 // spareRetry is the pause of a spare whose reading has failed.
 const spareRetry = 5 * time.Second
 
-var (
-	errNoLeaderTells = errors.New("no leader tells what the partition holds")
-	errNothingSound  = errors.New("it has sent no sound batch; the records may not be committed yet")
-)
+var errNoLeaderTells = errors.New("no leader tells what the partition holds")
 
 // Spare is a removed replica that is kept.
 type Spare struct {
@@ -275,30 +272,19 @@ func (b *Broker) logOf(ctx context.Context, replica kafka.BrokerID, id kafka.Top
 // readOthers asks one replica after the other for the next records.
 func (b *Broker) readOthers(ctx context.Context, s *Spare) (read int, err error) {
 	var failed []error
-	for _, from := range b.donors(s.ID) {
-		batches, _, err := b.o.Followers.Copy(ctx, from, s.ID, s.Next, mendBytes)
-		if end := soundEnd(batches); err == nil && end > s.Next {
+	for _, from := range b.repairer.Donors(s.ID) {
+		batches, _, err := b.o.Followers.Copy(ctx, from, s.ID, s.Next, repair.MendBytes)
+		if end := repair.SoundEnd(batches); err == nil && end > s.Next {
 			s.Next = end
 			return len(batches), nil
 		}
 		if err == nil {
-			err = fmt.Errorf("broker %d: %w", from, errNothingSound)
+			err = fmt.Errorf("broker %d: %w", from, repair.ErrNothingSound)
 		}
 		failed = append(failed, err)
 	}
 	if len(failed) == 0 {
-		return 0, errNoReplica
+		return 0, repair.ErrNoReplica
 	}
 	return 0, errors.Join(failed...)
-}
-
-// soundEnd is the offset behind the leading batches that are whole and match their checksums; NoOffset: there is none.
-func soundEnd(batches []byte) kafka.Offset {
-	for end := kafka.NoOffset; ; {
-		h, err := record.ParseHeader(batches)
-		if err != nil || h.Size() > len(batches) || record.Verify(batches[:h.Size()]) != nil {
-			return end
-		}
-		end, batches = h.End(), batches[h.Size():]
-	}
 }

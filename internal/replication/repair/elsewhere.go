@@ -1,4 +1,4 @@
-package broker
+package repair
 
 import (
 	"context"
@@ -43,7 +43,7 @@ func (*ElsewhereError) Unwrap() error { return kafka.ErrPolicyViolation }
 
 // elsewhere asks every other replica whether it has some of the records that the log here
 // lacks. Not only committed ones count: a follower may not have heard yet what is.
-func (b *Broker) elsewhere(ctx context.Context, id kafka.TopicIDPartition, state meta.Partition, lost log.Losses) *ElsewhereError {
+func (b *Repairer) elsewhere(ctx context.Context, id kafka.TopicIDPartition, state meta.Partition, lost log.Losses) *ElsewhereError {
 	if len(state.Replicas) < 2 || len(lost) == 0 || b.o.Logs == nil {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package broker
+package repair
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 
 // remake makes the segment of a wound anew of what another replica has, and others with it where one
 // of the two has removed tombstones. donor is what that replica has told last.
-func (b *Broker) remake(ctx context.Context, p *partition.Partition, w *log.Wound, from kafka.BrokerID, donor compaction.Told) error {
+func (b *Repairer) remake(ctx context.Context, p *partition.Partition, w *log.Wound, from kafka.BrokerID, donor compaction.Told) error {
 	r, err := beginRemake(p, w, donor)
 	if err != nil {
 		return err
@@ -22,7 +22,7 @@ func (b *Broker) remake(ctx context.Context, p *partition.Partition, w *log.Woun
 	// What the donor cannot read may come from here, unless one of the two has values whose tombstones the other has removed.
 	mayMix := max(donor.Reaped, p.Log().Told().Reaped) <= r.Left().From
 	for left := r.Left(); left.From < left.To; {
-		batches, told, err := b.o.Followers.Copy(ctx, from, p.ID(), left.From, mendBytes)
+		batches, told, err := b.o.Followers.Copy(ctx, from, p.ID(), left.From, MendBytes)
 		if errors.Is(err, kafka.ErrKafkaStorageError) && mayMix {
 			batches, err = ownBatches(p.Log(), left, 1)
 			told = donor

@@ -1,4 +1,4 @@
-package broker
+package repair
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 
 // hopeless are the first of some wounds that no replica fills: the ledger must name no others. The error says why
 // the next one cannot be given up.
-func (b *Broker) hopeless(ctx context.Context, p *partition.Partition, wounds []log.Wound) ([]log.Wound, error) {
+func (b *Repairer) hopeless(ctx context.Context, p *partition.Partition, wounds []log.Wound) ([]log.Wound, error) {
 	for i := range wounds {
 		w := &wounds[i]
 		err := b.fill(ctx, p, w)
@@ -35,7 +35,7 @@ func heldBy(donor kafka.BrokerID, lost log.Lost, what string) error {
 }
 
 // checkNobodyHas also asks replicas that do not count as live: they would copy the gap when they return.
-func (b *Broker) checkNobodyHas(ctx context.Context, id kafka.TopicIDPartition, lost ...log.Lost) error {
+func (b *Repairer) checkNobodyHas(ctx context.Context, id kafka.TopicIDPartition, lost ...log.Lost) error {
 	_, state, exists := b.stateOf(id)
 	if !exists {
 		return kafka.ErrUnknownTopicOrPartition
@@ -54,7 +54,7 @@ func (b *Broker) checkNobodyHas(ctx context.Context, id kafka.TopicIDPartition, 
 }
 
 // checkLacks makes sure that a replica has no record of some offsets: a gap would take their place there, too.
-func (b *Broker) checkLacks(ctx context.Context, replica kafka.BrokerID, id kafka.TopicIDPartition, lost log.Lost) error {
+func (b *Repairer) checkLacks(ctx context.Context, replica kafka.BrokerID, id kafka.TopicIDPartition, lost log.Lost) error {
 	for at := lost.From; at < lost.To; {
 		next, err := b.o.Followers.LacksUpTo(ctx, replica, id, at)
 		if err != nil { // its code is not the answer to the operator's request

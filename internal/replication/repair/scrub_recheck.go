@@ -1,4 +1,4 @@
-package broker
+package repair
 
 import (
 	"cmp"
@@ -30,12 +30,12 @@ func rotSpot(p *partition.Partition, place log.ScrubPlace) datadir.ScrubSpot {
 }
 
 // partitionOf finds that of a rotSpot; nil: it is not open here.
-func (b *Broker) partitionOf(spot datadir.ScrubSpot) (*partition.Partition, kafka.ErrorCode) {
+func (b *Repairer) partitionOf(spot datadir.ScrubSpot) (*partition.Partition, kafka.ErrorCode) {
 	id, err := kafka.ParseUUID(spot.Topic)
 	if err != nil {
 		return nil, kafka.ErrUnknownTopicID
 	}
-	return b.ByID(kafka.TopicID(id), spot.Partition)
+	return b.host.ByID(kafka.TopicID(id), spot.Partition)
 }
 
 // again has the scrub look at a segment once more, from a place on: there may be more that is wrong.
@@ -60,14 +60,14 @@ func (s *scrub) recheck(maxBytes int64) (read int64) {
 }
 
 // suspects are what the run before knew to be corrupt, and this one has not read again.
-func (b *Broker) suspects() []datadir.ScrubSpot {
+func (b *Repairer) suspects() []datadir.ScrubSpot {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.mu.suspect
 }
 
 // setSuspects takes a list that nobody changes.
-func (b *Broker) setSuspects(list []datadir.ScrubSpot) {
+func (b *Repairer) setSuspects(list []datadir.ScrubSpot) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.mu.suspect = list
@@ -103,7 +103,7 @@ func (s *scrub) recheckSuspects(ctx context.Context) {
 func (s *scrub) recheckSuspect(at *datadir.ScrubSpot) (read int64, found finding) {
 	switch p, code := s.b.partitionOf(*at); {
 	case p != nil:
-		return s.compare(p, p.Log().Recheck, &at.ScrubPlace, scrubStep)
+		return s.compare(p, p.Log().Recheck, &at.ScrubPlace, ScrubStep)
 	case code == kafka.ErrKafkaStorageError:
 		return 0, readFailed
 	}
@@ -111,12 +111,12 @@ func (s *scrub) recheckSuspect(at *datadir.ScrubSpot) (read int64, found finding
 }
 
 // recheckNow reads the suspect segments of a partition for somebody who has to know what that lacks.
-func (b *Broker) recheckNow(ctx context.Context, p *partition.Partition) error {
+func (b *Repairer) recheckNow(ctx context.Context, p *partition.Partition) error {
 	for _, spot := range b.suspects() {
 		of, _ := b.partitionOf(spot)
 		for at := spot.ScrubPlace; at.Segment == spot.Segment && of == p; {
 			var err error
-			at, _, err = p.Log().Recheck(at, scrubStep)
+			at, _, err = p.Log().Recheck(at, ScrubStep)
 			if rot, is := errors.AsType[*log.CorruptionError](err); is {
 				b.noteCorrupt(p, rot)
 			} else if err = cmp.Or(err, ctx.Err()); err != nil {
@@ -129,7 +129,7 @@ func (b *Broker) recheckNow(ctx context.Context, p *partition.Partition) error {
 }
 
 // Suspect lists the segments that were corrupt before the start and are not read again yet, except those that Corrupt has.
-func (b *Broker) Suspect() (spots []datadir.ScrubSpot) {
+func (b *Repairer) Suspect() (spots []datadir.ScrubSpot) {
 	former := b.suspects() // first: a recheck notes what it finds before it counts
 	if len(former) == 0 {
 		return nil
@@ -141,7 +141,7 @@ func (b *Broker) Suspect() (spots []datadir.ScrubSpot) {
 		if p == nil || slices.Contains(counted, spot) {
 			continue
 		}
-		if served, _ := b.ServedByID(p.ID().TopicID, p.ID().Partition); served != nil {
+		if served, _ := b.host.ServedByID(p.ID().TopicID, p.ID().Partition); served != nil {
 			counted = append(counted, spot)
 			spots = append(spots, datadir.ScrubSpot{TopicPartition: topicPartition(p), ScrubPlace: spot.ScrubPlace})
 		}
@@ -150,12 +150,12 @@ func (b *Broker) Suspect() (spots []datadir.ScrubSpot) {
 }
 
 // knownRot are the segments in which this run has found rot that is not mended.
-func (b *Broker) knownRot() (spots []datadir.ScrubSpot) {
+func (b *Repairer) knownRot() (spots []datadir.ScrubSpot) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for key := range b.mu.corrupt {
 		name, _, ok := logfile.ParseName(path.Base(key.file))
-		if p, _ := b.ByID(key.id.TopicID, key.id.Partition); p != nil && ok {
+		if p, _ := b.host.ByID(key.id.TopicID, key.id.Partition); p != nil && ok {
 			spots = append(spots, rotSpot(p, log.ScrubPlace{Segment: name.Base}))
 		}
 	}

@@ -1,4 +1,4 @@
-package broker
+package repair
 
 import (
 	"cmp"
@@ -104,7 +104,7 @@ func (x *gapping) fillInPlace(wounds []log.Wound) error {
 		return err
 	}
 	x.p.Log().NoteGap(gap, x.kept)
-	x.given = append(x.given, log.Wound{From: w.From, To: soundEnd(gap)})
+	x.given = append(x.given, log.Wound{From: w.From, To: SoundEnd(gap)})
 	return nil
 }
 
@@ -143,7 +143,7 @@ func (x *gapping) remakeFirst(ctx context.Context, wounds []log.Wound) error {
 			batches = gaps[used]
 			used++
 		} else {
-			batches, err = ownBatches(l, left, mendBytes)
+			batches, err = ownBatches(l, left, MendBytes)
 		}
 		if err := cmp.Or(err, r.AddCopy(batches, own), ctx.Err()); err != nil {
 			return err

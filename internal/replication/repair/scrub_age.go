@@ -1,4 +1,4 @@
-package broker
+package repair
 
 import (
 	"math"
@@ -31,13 +31,11 @@ type scrubStock struct {
 }
 
 // takeStock looks at every log. It is false while they are not open yet.
-func (b *Broker) takeStock(mark datadir.ScrubMark) (scrubStock, bool) {
-	b.mu.Lock()
-	opened := b.mu.last != nil
-	b.mu.Unlock()
+func (b *Repairer) takeStock(mark datadir.ScrubMark) (scrubStock, bool) {
+	opened := b.host.LastImage() != nil
 	stock := scrubStock{mark: mark, oldest: math.MaxInt64}
 	reached := datadir.ScrubSpot{TopicPartition: mark.At.TopicPartition}
-	for _, p := range b.Partitions() {
+	for _, p := range b.partitions() {
 		stored, oldest := p.Log().Sealed(log.ScrubPlace{})
 		stock.stored, stock.oldest = stock.stored+stored, min(stock.oldest, oldest)
 		switch order := compareSpots(datadir.ScrubSpot{TopicPartition: topicPartition(p)}, reached); {
@@ -51,14 +49,14 @@ func (b *Broker) takeStock(mark datadir.ScrubMark) (scrubStock, bool) {
 	return stock, opened
 }
 
-func (b *Broker) scrubPace(stored int64) scrubPace {
-	settings := b.Settings()
+func (b *Repairer) scrubPace(stored int64) scrubPace {
+	settings := b.host.Settings()
 	return scrubPace{limit: settings.ScrubBytesPerSecond, interval: settings.ScrubInterval, stored: stored}
 }
 
 // ScrubAge is false while the logs are not open, and so nothing is known. It does not wait for the disk, and the age grows while
 // the scrub does.
-func (b *Broker) ScrubAge() (ScrubAge, bool) {
+func (b *Repairer) ScrubAge() (ScrubAge, bool) {
 	stock := b.scrubStock.Load()
 	if stock == nil {
 		first, opened := b.takeStock(b.scrubMark)
@@ -76,7 +74,7 @@ func (b *Broker) ScrubAge() (ScrubAge, bool) {
 }
 
 // readScrubMark is where the run before has stopped. Times that lie ahead were a wrong clock's, and prove nothing.
-func (b *Broker) readScrubMark() datadir.ScrubMark {
+func (b *Repairer) readScrubMark() datadir.ScrubMark {
 	mark, err := b.o.Dir.Runs().Scrub()
 	if err != nil {
 		b.o.Log.Warn("cannot read how far the scrub has come; it begins anew", "error", err)

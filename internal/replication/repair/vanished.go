@@ -1,4 +1,4 @@
-package broker
+package repair
 
 import (
 	"errors"
@@ -31,7 +31,7 @@ func (s *scrub) lookForFiles() {
 		s.lookAgain = now.Add(vanishedWithin)
 	}
 	var list []*partition.Partition
-	list, s.looked = s.b.from(s.looked, n)
+	list, s.looked = s.b.host.PartitionsFrom(s.looked, n)
 	for _, p := range list {
 		s.b.putFilesBack(p)
 	}
@@ -39,7 +39,7 @@ func (s *scrub) lookForFiles() {
 
 // putFilesBack makes deleted files anew, from what the system keeps of open ones, and has the
 // others mended as corrupt ones are.
-func (b *Broker) putFilesBack(p *partition.Partition) {
+func (b *Repairer) putFilesBack(p *partition.Partition) {
 	gone, err := p.Log().Vanished()
 	if len(gone) == 0 {
 		if err != nil {

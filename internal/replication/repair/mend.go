@@ -1,4 +1,4 @@
-package broker
+package repair
 
 import (
 	"cmp"
@@ -38,11 +38,11 @@ const (
 	mendFirst = time.Second
 	mendOften = 5 * time.Second
 	mendMost  = time.Minute
-	mendBytes = 1 << 20
+	MendBytes = 1 << 20
 )
 
 var (
-	errNoReplica = errors.New("no other replica can be asked")
+	ErrNoReplica = errors.New("no other replica can be asked")
 	errNotKept   = errors.New("the disk does not keep what is written to that place")
 	// errNowhere: every replica was asked, and none has what is missing.
 	errNowhere = errors.New("no replica has a good copy")
@@ -58,7 +58,7 @@ func (e *unfitError) Error() string {
 }
 
 // hurryMending has a repair made soon that somebody waits for.
-func (b *Broker) hurryMending(c *corruption) {
+func (b *Repairer) hurryMending(c *corruption) {
 	if soon := c.tried.Add(mendFirst); soon.Before(c.due) {
 		c.due = soon
 	}
@@ -73,7 +73,7 @@ func (s *scrub) mendAll(ctx context.Context) {
 		if ctx.Err() != nil || s.b.o.Env.Clock.Since(began) > scrubEvery {
 			return
 		}
-		p, _ := s.b.ByID(key.id.TopicID, key.id.Partition)
+		p, _ := s.b.host.ByID(key.id.TopicID, key.id.Partition)
 		if p == nil {
 			s.b.forgetCorruption(key)
 			continue
@@ -94,7 +94,7 @@ func (s *scrub) mendAll(ctx context.Context) {
 }
 
 // dueCorruption lists what is to be mended now, what has waited longest first.
-func (b *Broker) dueCorruption() (keys []corruptBlock) {
+func (b *Repairer) dueCorruption() (keys []corruptBlock) {
 	now := b.o.Env.Clock.Now()
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -109,7 +109,7 @@ func (b *Broker) dueCorruption() (keys []corruptBlock) {
 	return keys
 }
 
-func (b *Broker) forgetCorruption(key corruptBlock) {
+func (b *Repairer) forgetCorruption(key corruptBlock) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.mu.corrupt, key)
@@ -118,7 +118,7 @@ func (b *Broker) forgetCorruption(key corruptBlock) {
 // sayFailure is the time between two reports of the same failure.
 const sayFailure = 30 * time.Minute
 
-func (b *Broker) postponeMending(p *partition.Partition, key corruptBlock, err error) {
+func (b *Repairer) postponeMending(p *partition.Partition, key corruptBlock, err error) {
 	b.mu.Lock()
 	say := false
 	if c := b.mu.corrupt[key]; c != nil {
@@ -139,7 +139,7 @@ func (b *Broker) postponeMending(p *partition.Partition, key corruptBlock, err e
 
 // mendOne replaces what is wrong in a segment, from where rot was found to the end of its
 // block, and returns where the scrub has to look once more; nil where nothing was wrong.
-func (b *Broker) mendOne(ctx context.Context, p *partition.Partition, key corruptBlock) (place *log.ScrubPlace, err error) {
+func (b *Repairer) mendOne(ctx context.Context, p *partition.Partition, key corruptBlock) (place *log.ScrubPlace, err error) {
 	b.mu.Lock()
 	c := b.mu.corrupt[key]
 	b.mu.Unlock()
@@ -174,7 +174,7 @@ func (b *Broker) mendOne(ctx context.Context, p *partition.Partition, key corrup
 }
 
 // fillBehind tries each known wound that begins behind an offset.
-func (b *Broker) fillBehind(ctx context.Context, p *partition.Partition, asked kafka.Offset) {
+func (b *Repairer) fillBehind(ctx context.Context, p *partition.Partition, asked kafka.Offset) {
 	for ctx.Err() == nil {
 		wounds := p.Log().Wounds()
 		next := slices.IndexFunc(wounds, func(w log.Wound) bool { return w.From > asked })
@@ -187,12 +187,12 @@ func (b *Broker) fillBehind(ctx context.Context, p *partition.Partition, asked k
 }
 
 // fill asks one replica after the other for what is missing.
-func (b *Broker) fill(ctx context.Context, p *partition.Partition, w *log.Wound) error {
-	failed := []error{errNoReplica}
-	for _, from := range b.donors(p.ID()) {
-		batches, told, err := b.o.Followers.Copy(ctx, from, p.ID(), w.From, int(min(w.Size, mendBytes)))
+func (b *Repairer) fill(ctx context.Context, p *partition.Partition, w *log.Wound) error {
+	failed := []error{ErrNoReplica}
+	for _, from := range b.Donors(p.ID()) {
+		batches, told, err := b.o.Followers.Copy(ctx, from, p.ID(), w.From, int(min(w.Size, MendBytes)))
 		if err == nil && len(batches) == 0 { // as a replica does that ends before them
-			err = fmt.Errorf("broker %d: %w", from, errNothingSound)
+			err = fmt.Errorf("broker %d: %w", from, ErrNothingSound)
 		}
 		if err == nil {
 			err = p.Log().Admit(w, batches, told)
@@ -224,7 +224,7 @@ func (b *Broker) fill(ctx context.Context, p *partition.Partition, w *log.Wound)
 }
 
 // isNowhere reports whether every other replica has answered that it cannot read the records.
-func (b *Broker) isNowhere(id kafka.TopicIDPartition, answers []error) bool {
+func (b *Repairer) isNowhere(id kafka.TopicIDPartition, answers []error) bool {
 	_, state, ok := b.stateOf(id)
 	refuses := func(err error) bool {
 		_, hasThem := errors.AsType[*unfitError](err)
@@ -234,7 +234,7 @@ func (b *Broker) isNowhere(id kafka.TopicIDPartition, answers []error) bool {
 }
 
 // heal puts batches in the place of a wound. Where they give records up, the segment is closed first.
-func (b *Broker) heal(p *partition.Partition, w *log.Wound, batches []byte) error {
+func (b *Repairer) heal(p *partition.Partition, w *log.Wound, batches []byte) error {
 	err := b.o.Dir.Heal(p.Log(), w, batches)
 	if !errors.Is(err, log.ErrOpen) {
 		return err
@@ -254,14 +254,14 @@ type Unmended struct {
 }
 
 // Unmended lists them by partition and offset.
-func (b *Broker) Unmended() (list []Unmended) {
+func (b *Repairer) Unmended() (list []Unmended) {
 	nowhere := make(map[kafka.TopicIDPartition]bool)
 	b.mu.Lock()
 	for key, c := range b.mu.corrupt {
 		nowhere[key.id] = nowhere[key.id] || errors.Is(c.why, errNowhere)
 	}
 	b.mu.Unlock()
-	for _, p := range b.Partitions() {
+	for _, p := range b.partitions() {
 		lost, known := nowhere[p.ID()]
 		if !known {
 			continue
@@ -282,9 +282,9 @@ func (b *Broker) Unmended() (list []Unmended) {
 	return list
 }
 
-// donors are the live replicas elsewhere, the leader first. What a replica calls committed
+// Donors are the live replicas elsewhere, the leader first. What a replica calls committed
 // is the same everywhere, whether it is in sync or not.
-func (b *Broker) donors(id kafka.TopicIDPartition) (list []kafka.BrokerID) {
+func (b *Repairer) Donors(id kafka.TopicIDPartition) (list []kafka.BrokerID) {
 	image, state, ok := b.stateOf(id)
 	if !ok {
 		return nil
@@ -311,10 +311,8 @@ func rank(state meta.Partition, id kafka.BrokerID) int {
 }
 
 // stateOf is what the metadata says of a partition, as it was reconciled last.
-func (b *Broker) stateOf(id kafka.TopicIDPartition) (*meta.Image, meta.Partition, bool) {
-	b.mu.Lock()
-	image := b.mu.last
-	b.mu.Unlock()
+func (b *Repairer) stateOf(id kafka.TopicIDPartition) (*meta.Image, meta.Partition, bool) {
+	image := b.host.LastImage()
 	if image == nil {
 		return nil, meta.Partition{}, false
 	}

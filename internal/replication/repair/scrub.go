@@ -1,4 +1,4 @@
-package broker
+package repair
 
 import (
 	"cmp"
@@ -8,7 +8,6 @@ import (
 	"math"
 	"time"
 
-	"holdfast/internal/platform/ordered"
 	"holdfast/internal/protocol/kafka"
 	"holdfast/internal/replication/partition"
 	"holdfast/internal/storage/datadir"
@@ -17,9 +16,9 @@ import (
 )
 
 const (
-	// Every scrubEvery the scrub reads as many bytes as that time is worth, in steps of scrubStep, after each of which a stop is noticed.
+	// Every scrubEvery the scrub reads as many bytes as that time is worth, in steps of ScrubStep, after each of which a stop is noticed.
 	scrubEvery = time.Second
-	scrubStep  = 1 << 20
+	ScrubStep  = 1 << 20
 	// stockEvery it counts what is left, and stores how far it has come.
 	stockEvery = time.Minute
 )
@@ -34,7 +33,7 @@ type corruptBlock struct {
 // scrub goes through the closed segments of every partition, one after the other.
 // Its goroutine owns it.
 type scrub struct {
-	b *Broker
+	b *Repairer
 	// stock has the mark that the scrub goes by, and is taken anew at restock. stored is the mark on the disk.
 	stock   scrubStock
 	restock time.Time
@@ -60,7 +59,7 @@ type scrub struct {
 	lookAgain time.Time
 }
 
-func newScrub(b *Broker) *scrub {
+func newScrub(b *Repairer) *scrub {
 	mark := b.scrubMark
 	return &scrub{b: b, stock: scrubStock{mark: mark}, stored: mark, offered: mark.Rot, ticked: b.o.Env.Clock.Now()}
 }
@@ -69,7 +68,7 @@ func newScrub(b *Broker) *scrub {
 func (s *scrub) tick(ctx context.Context) {
 	s.lookForFiles()
 	s.mendAll(ctx)
-	s.b.findLeaders(ctx)
+	s.b.host.FindLeaders(ctx)
 	now, load, mark := s.b.o.Env.Clock.Now(), s.load(), &s.stock.mark
 	worth := min(now.Sub(s.ticked), 2*scrubEvery)
 	s.ticked, s.pressed = now, false
@@ -128,7 +127,7 @@ func (s *scrub) store() {
 // read reads about so many bytes, if there is that much to do, and returns how many.
 func (s *scrub) read(ctx context.Context, budget int64) (read int64) {
 	for read < budget && ctx.Err() == nil {
-		switch most := min(budget-read, scrubStep); {
+		switch most := min(budget-read, ScrubStep); {
 		case len(s.rechecks) > 0:
 			read += s.recheck(most)
 		case s.stock.mark.Stage != datadir.ScrubRests:
@@ -143,7 +142,7 @@ func (s *scrub) read(ctx context.Context, budget int64) (read int64) {
 // step reads a little of the pass and returns how much, or goes on to the next partition.
 func (s *scrub) step(maxBytes int64) int64 {
 	at := &s.stock.mark.At
-	name, p, isLeft := s.b.nextHosted(at.TopicPartition)
+	name, p, isLeft := s.b.host.NextHosted(at.TopicPartition)
 	if !isLeft {
 		s.endPass()
 		return 0
@@ -171,22 +170,6 @@ func (s *scrub) step(maxBytes int64) int64 {
 func (s *scrub) leave() {
 	at := &s.stock.mark.At
 	at.Partition, at.ScrubPlace, s.until = at.Partition+1, log.ScrubPlace{}, 0
-}
-
-// nextHosted finds the first partition from a place on that has a replica here. p is nil where its log is not open.
-func (b *Broker) nextHosted(at kafka.TopicPartition) (name kafka.TopicPartition, p *partition.Partition, found bool) {
-	for topic, t := range ordered.From(b.table.Load().byName, at.Topic) {
-		first := 0
-		if topic == at.Topic {
-			first = int(at.Partition)
-		}
-		for i := first; i < len(t.partitions); i++ {
-			if t.partitions[i] != nil || t.hosted[i] {
-				return kafka.TopicPartition{Topic: topic, Partition: kafka.PartitionIndex(i)}, t.partitions[i], true
-			}
-		}
-	}
-	return name, nil, false
 }
 
 func (s *scrub) beginPass(now time.Time) {
@@ -226,7 +209,7 @@ func (s *scrub) compare(p *partition.Partition, with comparison, place *log.Scru
 	s.b.scrubbed.Add(read)
 	*place = next
 	rot, bad := errors.AsType[*log.CorruptionError](err)
-	switch here, _ := s.b.ByID(p.ID().TopicID, p.ID().Partition); {
+	switch here, _ := s.b.host.ByID(p.ID().TopicID, p.ID().Partition); {
 	case err == nil && read > 0:
 	case err == nil, here != p: // deleted meanwhile
 		return read, logEnded
@@ -257,7 +240,7 @@ func blockOf(p *partition.Partition, rot *log.CorruptionError) corruptBlock {
 }
 
 // noteCorrupt keeps what was found, and says so once.
-func (b *Broker) noteCorrupt(p *partition.Partition, rot *log.CorruptionError) {
+func (b *Repairer) noteCorrupt(p *partition.Partition, rot *log.CorruptionError) {
 	key := blockOf(p, rot)
 	b.mu.Lock()
 	_, known := b.mu.corrupt[key]
@@ -274,9 +257,9 @@ func (b *Broker) noteCorrupt(p *partition.Partition, rot *log.CorruptionError) {
 // unreadableEvery is the least time between two reports of reads that fail.
 const unreadableEvery = time.Minute
 
-// noteUnreadable takes down why a reader did not get records that are stored here.
+// NoteUnreadable takes down why a reader did not get records that are stored here.
 // Rot in a segment that is still open is found by nobody else. It never waits.
-func (b *Broker) noteUnreadable(p *partition.Partition, err error) {
+func (b *Repairer) NoteUnreadable(p *partition.Partition, err error) {
 	if rot, ok := errors.AsType[*log.CorruptionError](err); ok {
 		b.noteCorrupt(p, rot)
 		b.mu.Lock()
@@ -303,13 +286,13 @@ func (b *Broker) noteUnreadable(p *partition.Partition, err error) {
 
 // Corrupt lists the segments in which rot was found and is not mended, by file, of
 // partitions that clients can ask for.
-func (b *Broker) Corrupt() map[string]error {
+func (b *Repairer) Corrupt() map[string]error {
 	b.mu.Lock()
 	all := maps.Clone(b.mu.corrupt)
 	b.mu.Unlock()
 	out := make(map[string]error, len(all))
 	for key, c := range all {
-		if p, _ := b.ServedByID(key.id.TopicID, key.id.Partition); p != nil {
+		if p, _ := b.host.ServedByID(key.id.TopicID, key.id.Partition); p != nil {
 			out[key.file] = c.rot
 		}
 	}
@@ -317,4 +300,4 @@ func (b *Broker) Corrupt() map[string]error {
 }
 
 // Scrubbed is how many bytes the scrub has compared since the start.
-func (b *Broker) Scrubbed() int64 { return b.scrubbed.Load() }
+func (b *Repairer) Scrubbed() int64 { return b.scrubbed.Load() }

@@ -1,4 +1,4 @@
-package broker
+package repair
 
 import (
 	"cmp"
@@ -23,7 +23,7 @@ var ErrNothingMissing = errors.New("no record is known to be missing; the partit
 
 // GoOn says what a partition that is led here lacks, and with do goes on without it. The
 // decision goes into the loss ledger first, and its reason is kept in the log.
-func (b *Broker) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision Decision, do bool) (string, error) {
+func (b *Repairer) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision Decision, do bool) (string, error) {
 	image, state, ok := b.stateOf(id)
 	switch {
 	case !ok:
@@ -37,20 +37,18 @@ func (b *Broker) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision D
 		}
 	}
 	g, reason := &givingUp{b: b, id: id, level: image.FeatureLevel(), Decision: decision}, decision.Reason
-	p, _ := b.ByID(id.TopicID, id.Partition)
+	p, _ := b.host.ByID(id.TopicID, id.Partition)
 	if p != nil {
 		return b.giveUp(ctx, p, state, g, do)
 	}
-	b.mu.Lock()
-	cause := b.mu.failed[id]
-	b.mu.Unlock()
+	cause := b.host.Failed()[id]
 	if cause == nil {
 		return "", ErrNothingMissing
 	}
 	topic := image.TopicByID(id.TopicID)
-	settings, _ := policy.InForce(b.Settings(), topic) // reconcile reports the doubts
+	settings, _ := policy.InForce(b.host.Settings(), topic) // reconcile reports the doubts
 	kept := log.Consent{Reason: log.Decision(b.o.Env.Clock.Now(), reason), Undecided: decision.Undecided}
-	lost, err := b.o.Dir.Salvage(topic.Dir(), id, LogConfig(&settings), kept, false)
+	lost, err := b.o.Dir.Salvage(topic.Dir(), id, b.host.LogConfig(&settings), kept, false)
 	if _, undecided := errors.AsType[*log.UndecidedError](err); undecided {
 		return askToDecide(lost.String(), err, do)
 	}
@@ -66,7 +64,7 @@ func (b *Broker) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision D
 		if err := g.note(ctx, lost); err != nil {
 			return "", err
 		}
-		lost, err = b.o.Dir.Salvage(topic.Dir(), id, LogConfig(&settings), kept, true)
+		lost, err = b.o.Dir.Salvage(topic.Dir(), id, b.host.LogConfig(&settings), kept, true)
 	}
 	if err != nil {
 		return "", fmt.Errorf("%w; the log cannot be opened: %w", err, cause)
@@ -78,12 +76,7 @@ func (b *Broker) GoOn(ctx context.Context, id kafka.TopicIDPartition, decision D
 		b.o.Log.Warn("an operator continued a partition without the records that its log is missing", "topic", topic.Name,
 			"partition", id.Partition, "lacks", lost.String(), "reason", reason)
 		g.tellNewStart(topic.Dir(), lost[0])
-		b.mu.Lock()
-		delete(b.mu.failed, id)
-		delete(b.mu.damaged, id)
-		b.againLocked([]kafka.TopicIDPartition{id})
-		b.mu.Unlock()
-		b.poke()
+		b.host.Reopen(id)
 	}
 	return lost.String(), nil
 }
@@ -135,7 +128,7 @@ func (*OlderBrokersError) Unwrap() error { return kafka.ErrUnsupportedVersion }
 
 // giveUp puts gaps in the place of corrupt records that no replica has. One that does not
 // answer may have them.
-func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.Partition, g *givingUp, do bool) (string, error) {
+func (b *Repairer) giveUp(ctx context.Context, p *partition.Partition, state meta.Partition, g *givingUp, do bool) (string, error) {
 	if err := b.recheckNow(ctx, p); err != nil {
 		return "", err
 	}
@@ -185,7 +178,7 @@ func (b *Broker) giveUp(ctx context.Context, p *partition.Partition, state meta.
 }
 
 // mendNow tries once more to get what is wrong in a partition from other replicas.
-func (b *Broker) mendNow(ctx context.Context, p *partition.Partition) {
+func (b *Repairer) mendNow(ctx context.Context, p *partition.Partition) {
 	for key := range b.rotOf(p.ID()) {
 		if _, err := b.mendOne(ctx, p, key); err == nil {
 			b.forgetCorruption(key)
@@ -195,7 +188,7 @@ func (b *Broker) mendNow(ctx context.Context, p *partition.Partition) {
 }
 
 // rotOf is what was found corrupt in a partition, and is not mended.
-func (b *Broker) rotOf(id kafka.TopicIDPartition) map[corruptBlock]*log.CorruptionError {
+func (b *Repairer) rotOf(id kafka.TopicIDPartition) map[corruptBlock]*log.CorruptionError {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	found := map[corruptBlock]*log.CorruptionError{}
@@ -208,7 +201,7 @@ func (b *Broker) rotOf(id kafka.TopicIDPartition) map[corruptBlock]*log.Corrupti
 }
 
 // unnamedRot is the answer for a partition without wounds, if health still counts it as corrupt.
-func (b *Broker) unnamedRot(id kafka.TopicIDPartition) error {
+func (b *Repairer) unnamedRot(id kafka.TopicIDPartition) error {
 	for _, rot := range b.rotOf(id) {
 		return fmt.Errorf("nothing was given up: a segment is corrupt, but it is not known which records that concerns. "+
 			"Ask again; if this stays, the broker's log says why the repair fails: %w", rot)

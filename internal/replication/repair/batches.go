@@ -1,0 +1,22 @@
+package repair
+
+import (
+	"errors"
+
+	"holdfast/internal/protocol/kafka"
+	"holdfast/internal/protocol/record"
+)
+
+// ErrNothingSound means that a replica replied to a request for records without a complete, valid batch.
+var ErrNothingSound = errors.New("it has sent no sound batch; the records may not be committed yet")
+
+// SoundEnd is the offset behind the leading batches that are whole and match their checksums; NoOffset: there is none.
+func SoundEnd(batches []byte) kafka.Offset {
+	for end := kafka.NoOffset; ; {
+		h, err := record.ParseHeader(batches)
+		if err != nil || h.Size() > len(batches) || record.Verify(batches[:h.Size()]) != nil {
+			return end
+		}
+		end, batches = h.End(), batches[h.Size():]
+	}
+}
