@@ -137,20 +137,18 @@ const (
 
 const changelog = "CHANGELOG.md"
 
-// checkManual bounds each hand-written page. The changelog grows for ever, and is read one version at a time.
+// isLookedUp reports whether readers search the page instead of reading it through. Such a page may have any length,
+// because a limit would make writers compress their sentences or leave facts out.
+func isLookedUp(name string) bool {
+	return name == changelog || strings.HasPrefix(name, "docs/reference/") || strings.HasPrefix(name, "docs/internals/")
+}
+
+// checkManual bounds each hand-written page that is meant to be read through.
 func checkManual(t *tree) (found []finding) {
 	for _, name := range sortedKeys(t.markdown) {
-		switch text := t.markdown[name]; {
-		case name == changelog:
-			for _, section := range strings.Split(text, "\n## ") {
-				if version, _, _ := strings.Cut(section, "\n"); len(section) > pageMax {
-					found = append(found, finding{name + "#" + slug(version), 0,
-						fmt.Sprintf("version %s has %d bytes, at most %d: leave details to the manual", version, len(section), pageMax)})
-				}
-			}
-		case len(text) > pageMax && !isGeneratedPage(text):
+		if text := t.markdown[name]; len(text) > pageMax && !isLookedUp(name) && !isGeneratedPage(text) {
 			found = append(found, finding{name, 0,
-				fmt.Sprintf("the page has %d bytes, at most %d: shorten it, or give one of its topics a page", len(text), pageMax)})
+				fmt.Sprintf("the page has %d bytes, at most %d: move rare cases to the reference, or split the page", len(text), pageMax)})
 		}
 	}
 	return found

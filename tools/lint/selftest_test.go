@@ -99,8 +99,9 @@ var plants = map[string]planted{
 	"long page outside docs": {checkManual, "tests/README.md", longText, "at most 20000"},
 	"long page by a program": {checkManual, "docs/a.md", "# A\n\n`make gen` writes this; never edit it by hand.\n" + longText, ""},
 	"mark far down":          {checkManual, "docs/a.md", "\n\n\n\n\nnever edit it by hand\n" + longText, "at most 20000"},
-	"long version":           {checkManual, changelog, "# Changelog\n## 0.2.0\n" + longText, "version 0.2.0 has"},
-	"many short versions":    {checkManual, changelog, strings.Repeat("\n## 0.1.0\n"+longText[:9_000], 3), ""},
+	"long changelog":         {checkManual, changelog, "# Changelog\n## 0.2.0\n" + longText, ""},
+	"long reference":         {checkManual, "docs/reference/a.md", longText, ""},
+	"long internals":         {checkManual, "docs/internals/format/a.md", longText, ""},
 
 	"branch of a mutant":      {checkPlanted, "internal/log/a.go", mutants + "func f() { if o.mutant != skipSync {} }", "skipSync is in the released"},
 	"case of a mutant":        {checkPlanted, "internal/log/a.go", mutants + "func f() { switch m { case skipSync: } }", "skipSync is in the released"},
