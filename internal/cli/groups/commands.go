@@ -6,10 +6,10 @@ import (
 	"holdfast/internal/cli/connect"
 )
 
-// app runs the commands of this package.
+// app holds the cluster connection and the output streams that the commands of this package use.
 type app struct{ *connect.App }
 
-// Commands are the commands that this package adds to the root command.
+// Commands returns the `holdfast group` command, which the caller adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
 	a := &app{App: with}
 	return []*cobra.Command{a.groupCommand()}

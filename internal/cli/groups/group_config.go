@@ -24,12 +24,12 @@ func (a *app) groupConfigCommand() *cobra.Command {
 	return command.Parent("config", "Show and change the settings of single groups", nil, a.configGetCommand(), a.configSetCommand())
 }
 
-// groupSetting is one setting of a group.
+// groupSetting is one row of the output of `group config get`.
 type groupSetting struct {
 	Group  string `json:"group"`
 	Key    string `json:"key"`
 	Value  string `json:"value"`
-	Source string `json:"source"` // group, broker or default
+	Source string `json:"source"` // Source says where the value is configured: "group", "broker" or "default".
 }
 
 func (a *app) configGetCommand() *cobra.Command {
@@ -176,7 +176,8 @@ func changesOf(set, del []string) (changes []settingChange, err error) {
 		changes = append(changes, settingChange{Name: key, Op: kmsg.IncrementalAlterConfigOpSet, Value: &value})
 	}
 	for _, key := range del {
-		if _, known := config.GroupKey(key); !known { // the broker would remove nothing, and say yes
+		// The broker would report success for an unknown key, although it removes nothing.
+		if _, known := config.GroupKey(key); !known {
 			return nil, failure.Usagef("--delete %s: expected a setting that `holdfast group config get GROUP` shows, such as %s",
 				display.Clean(key), config.GroupSessionKey)
 		}
@@ -218,7 +219,8 @@ func (a *app) setConfig(ctx context.Context, group string, changes []settingChan
 	return nil
 }
 
-// warnOfSetting says when a setting of a share group cannot do its job as things are.
+// warnOfSetting prints a warning if a changed share group setting will not work as intended: the dead letter topic
+// cannot accept dead letters, or share.auto.offset.reset is set for a group that already has start offsets.
 func (a *app) warnOfSetting(ctx context.Context, group string, c settingChange) {
 	switch adm, value := kadm.NewClient(a.Client), display.Deref(c.Value); {
 	case value == "":

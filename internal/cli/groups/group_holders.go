@@ -11,7 +11,9 @@ import (
 	"holdfast/internal/ops/txns"
 )
 
-// heldText has a line for each transaction that holds readers of the group's partitions back.
+// blockingTxnsText formats the group's lag up to the last stable offsets, and one line for each open transaction
+// that blocks read_committed consumers of the group's partitions. The result is empty if no transaction blocks
+// them.
 func heldText(g lag.Group) string {
 	var order []string
 	places := map[string][]string{}
@@ -39,7 +41,8 @@ func heldText(g lag.Group) string {
 	return b.String()
 }
 
-// pendingText names the transaction with the oldest pending offset.
+// pendingText formats a line about the transaction with the group's oldest pending offset commit. The result is
+// empty if no commit is pending.
 func pendingText(g lag.Group) string {
 	oldest, places := g.OldestPending()
 	if oldest == nil {
@@ -64,7 +67,8 @@ func placesText(places []lag.Place) string {
 	return display.SomeNames(names)
 }
 
-// tellGaps warns of what has not been found out, and reports whether an answer is missing that the user has the right to.
+// warnOfFailedLookups prints a warning for each detail of a group that could not be fetched. It reports whether any
+// lookup failed for a reason other than missing permissions.
 func (a *app) tellGaps(gaps []lag.Gap) (isPartial bool) {
 	for _, g := range gaps {
 		isPartial = isPartial || g.Err != nil && !lag.IsDenied(g.Err)
@@ -91,7 +95,8 @@ func (a *app) tellGaps(gaps []lag.Gap) (isPartial bool) {
 	return isPartial
 }
 
-// tellUnanswered warns of the groups of which leaders have left something unknown, and reports whether there are any.
+// warnOfUnknownLag prints warnings that name the groups whose lag, in records or in time, is unknown because
+// partition leaders did not reply. It reports whether there are such groups.
 func (a *app) tellUnanswered(list []lag.Group) (isPartial bool) {
 	var noLag, noAge []string
 	for i := range list {

@@ -16,8 +16,8 @@ import (
 	"holdfast/internal/platform/shell"
 )
 
-// warnOfLetterTopic names every reason for which a topic would refuse a group's dead letters. The brokers do not let a name
-// without the prefix be set.
+// warnOfDeadLetterTopic prints a warning for every reason why `topic` would refuse the group's dead letters. The
+// required name prefix is not checked here, because the brokers reject a setting without it.
 func (a *app) warnOfLetterTopic(ctx context.Context, adm *kadm.Client, group, topic string) {
 	topics, err := adm.ListTopics(ctx, topic)
 	if errors.Is(topics[topic].Err, kerr.UnknownTopicOrPartition) {

@@ -18,7 +18,8 @@ import (
 	"holdfast/internal/ops/plan"
 )
 
-// printMissed is the end of group describe.
+// printMissed prints the last section of `group describe`: the offset ranges that the group has missed, and the
+// commands to read or accept them.
 func (a *app) printMissed(g lag.Group) error {
 	if len(g.Missed) == 0 {
 		return nil
@@ -83,7 +84,8 @@ func (a *app) groupAcceptCommand() *cobra.Command {
 	return cmd
 }
 
-// withMissed has groups with their gaps. Err is set where those are not known.
+// withMissed returns the named groups together with their gaps (the offset ranges that they have missed). A group
+// has Err set if its gaps could not be fetched.
 func (a *app) withMissed(ctx context.Context, names []string) ([]lag.Group, error) {
 	list, err := a.lags(ctx, names)
 	if err != nil {
@@ -97,7 +99,8 @@ func (a *app) withMissed(ctx context.Context, names []string) ([]lag.Group, erro
 	return list, nil
 }
 
-// groupsToAccept replaces patterns by the groups with gaps that match them. That none does is no error: a script repeats the command.
+// groupsToAccept replaces each glob pattern in `names` with the matching groups that have missed records. A pattern
+// that matches no group is not an error, so that a script can repeat the command.
 func (a *app) groupsToAccept(ctx context.Context, names []string) (chosen []string, err error) {
 	var withGaps []string
 	if slices.ContainsFunc(names, command.IsPattern) {
@@ -122,9 +125,9 @@ func (a *app) groupsToAccept(ctx context.Context, names []string) (chosen []stri
 	return slices.Compact(chosen), nil
 }
 
-// acceptance is one run of group accept.
+// acceptRun holds the plan and the results of one run of `group accept`.
 type acceptance struct {
-	groups   []lag.Group // that have gaps to accept
+	groups   []lag.Group // groups are the groups that have missed offset ranges to accept.
 	results  []groupResult
 	firstErr error
 }
@@ -134,7 +137,7 @@ func (x *acceptance) fail(group, topic string, err error) {
 	x.firstErr = display.CmpOr(x.firstErr, fmt.Errorf("group %s: %w", display.Clean(group), err))
 }
 
-// planned lists the gaps of the groups.
+// planned returns one "would-accept" result for each group and topic with missed offsets.
 func (x *acceptance) planned() (results []groupResult) {
 	for _, g := range x.groups {
 		for _, m := range g.Missed {
@@ -194,7 +197,8 @@ func (a *app) acceptMissed(ctx context.Context, names []string, o groupAccept) e
 	return a.groupResults(x.results, x.firstErr)
 }
 
-// acceptGroup looks again afterwards, since a topic keeps its gaps if they have grown after the plan.
+// acceptGroup accepts the missed offset ranges of one group and records the results in x. It fetches the ranges
+// again afterwards, because the coordinator keeps the ranges of a topic if they have grown since the plan was made.
 func (a *app) acceptGroup(ctx context.Context, x *acceptance, g *lag.Group) {
 	source, after := a.source(describeMax), []lag.Group{{Group: g.Group}}
 	if err := source.Accept(ctx, g); err != nil {
@@ -217,8 +221,9 @@ func (a *app) acceptGroup(ctx context.Context, x *acceptance, g *lag.Group) {
 	}
 }
 
-// warnOfDue tells where a seek goes back to records that are past their retention. Even for a named group, a pass of retention
-// that is under way has asked before the seek.
+// warnOfPastRetention prints a warning if a seek goes back to records that are already past their retention. Even a
+// group listed in retention.groups may lose these records, because a running retention pass has read the group's
+// offsets before the seek.
 func (a *app) warnOfDue(ctx context.Context, steps []plan.Step) {
 	back := map[string]map[int32]int64{}
 	for _, step := range steps {

@@ -15,7 +15,7 @@ import (
 	"holdfast/internal/ops/txns"
 )
 
-// assignmentText is such as "orders:0,1 refunds:2".
+// assignmentText formats an assignment, for example "orders:0,1 refunds:2".
 func assignmentText(a lag.Assignment) string {
 	var words []string
 	for _, topic := range slices.Sorted(maps.Keys(a)) {
@@ -24,14 +24,16 @@ func assignmentText(a lag.Assignment) string {
 	return display.Dash(strings.Join(words, " "))
 }
 
-// stateOf is the state of a group as group describe has it.
+// stateOf returns the state of a group under the name that `group describe` prints. It prints a warning if the
+// lookup fails.
 func (a *app) stateOf(ctx context.Context, g kadm.DescribedGroup) string {
 	state, gaps := a.source(ops.AnswerMax).StateOf(ctx, g)
 	a.tellGaps(gaps)
 	return state
 }
 
-// heldUpText has a line for each of the first few members that others wait for.
+// pendingRevocationsText formats one line for each member that has not yet revoked partitions that other members
+// wait for. Only the first few members are named.
 func heldUpText(g lag.Group) string {
 	var lines []string
 	for _, m := range g.Members {
@@ -51,7 +53,8 @@ func heldUpText(g lag.Group) string {
 	return strings.Join(lines, "")
 }
 
-// printAssignments prints the members of a group of the consumer protocol.
+// printAssignments prints a table with the current and the target assignment of each member of a KIP-848 consumer
+// group.
 func (a *app) printAssignments(g lag.Group, wide bool) error {
 	header := []any{"MEMBER", "CLIENT", "HOST", "CURRENT", "TARGET"}
 	if wide || slices.ContainsFunc(g.Members, func(m lag.Member) bool { return m.Protocol == lag.Classic }) {

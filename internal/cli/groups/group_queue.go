@@ -18,7 +18,7 @@ import (
 
 var queueHeader = []any{"WAITING", "IN-FLIGHT", "OLDEST", "DEAD-LETTERS", "GIVEN-UP", "EXPIRED"}
 
-// signs fills the columns of queueHeader with one sign.
+// placeholderCells returns the same placeholder, such as "?" or "-", for every column of shareHeader.
 func signs(sign string) []any { return slices.Repeat([]any{sign}, len(queueHeader)) }
 
 func queueCells(q *lag.Queue, behindMs int64) []any {
@@ -39,7 +39,8 @@ func boundCell(n int64, isAtMost bool) any {
 	return n
 }
 
-// queueText is the head of group describe.
+// shareSummaryText formats the summary that `group describe` prints for a share group above the table of
+// partitions.
 func queueText(g lag.Group) string {
 	var b strings.Builder
 	line := func(name, text string) { fmt.Fprintf(&b, "%-17s%s\n", name+":", text) }
@@ -118,7 +119,7 @@ func (a *app) printQueue(g lag.Group, wide bool) error {
 	var grid [][]any
 	for _, p := range g.Offsets {
 		start, cells := command.Offset(p.Committed), queueCells(p.Queue, p.BehindMs)
-		if p.Queue == nil { // the group has not begun here
+		if p.Queue == nil { // The group has no state in this partition yet.
 			start = "-"
 		}
 		if p.Queue == nil && p.IsIdle() && p.End != lag.Unknown {
@@ -145,14 +146,16 @@ func (a *app) printQueue(g lag.Group, wide bool) error {
 	return err
 }
 
-// queuePlan is what offset-delete is to take from a share group.
+// shareDeletePlan names the topics whose state `group offset-delete` is to delete from a share group, and holds the
+// group's current start offsets.
 type queuePlan struct {
 	group    string
 	topics   []string
 	progress plan.Progress
 }
 
-// deleteQueues deletes the state of whole topics: the protocol has no way to name a partition.
+// deleteShareOffsets deletes a share group's state for whole topics, after confirmation. The
+// DeleteShareGroupOffsets request cannot name single partitions.
 func (a *app) deleteQueues(ctx context.Context, adm *kadm.Client, p queuePlan, yes, dryRun bool) error {
 	var list []groupResult
 	for _, o := range p.progress.Committed.Sorted() {

@@ -64,7 +64,8 @@ func (a *app) groupResendCommand() *cobra.Command {
 	return cmd
 }
 
-// refuseEmpty keeps a variable that a script has not set from picking every letter.
+// refuseEmpty returns a usage error if one of the flags was given with an empty value. Otherwise an unset variable
+// in a script would disable the filter and select every dead letter.
 func refuseEmpty(cmd *cobra.Command, flags ...string) error {
 	for _, name := range flags {
 		if f := cmd.Flag(name); f.Changed && strings.Trim(f.Value.String(), "[] ") == "" {
@@ -76,12 +77,14 @@ func refuseEmpty(cmd *cobra.Command, flags ...string) error {
 
 type resendResult struct {
 	resend.Report
-	Result  string `json:"result"`  // would-send, sent, or stopped
-	Cluster string `json:"cluster"` // its profile and address
+	Result  string `json:"result"`  // Result is "would-send", "sent" or "stopped".
+	Cluster string `json:"cluster"` // Cluster is the profile name and the address of the cluster.
 }
 
 func (a *app) resend(ctx context.Context, order resend.Order, yes, dryRun bool) error {
-	a.Silence.Stop() // reading many letters takes long, and each question has a bound of its own
+	// Stop the timer for an unresponsive cluster: reading many dead letters takes long, and each request has its
+	// own timeout.
+	a.Silence.Stop()
 	p, err := resend.Prepare(ctx, a.Conn, order)
 	if err != nil {
 		return err

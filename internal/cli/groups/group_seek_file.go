@@ -12,13 +12,15 @@ import (
 	"holdfast/internal/ops/display"
 )
 
-// offsetRow is a line [GROUP,]TOPIC,PARTITION,OFFSET. Kafka's tool puts the group first where it
-// exports several.
+// offsetRow is one line of an offsets file, in the form [GROUP,]TOPIC,PARTITION,OFFSET. Kafka's tool adds the GROUP
+// column when it exports several groups.
 type offsetRow struct {
 	group, topic, partition, offset string
 }
 
-// splitOffsetRow goes by the last separator in the line: only the name of a group can contain another.
+// splitOffsetRow parses one line of an offsets file, and reports whether the line is valid. The last separator
+// character in the line is used as the CSV delimiter, because only the group name, which comes first, can contain
+// other separator characters.
 func splitOffsetRow(line string) (row offsetRow, ok bool) {
 	at := strings.LastIndexAny(line, command.CsvCommas)
 	if at < 0 {
@@ -27,7 +29,7 @@ func splitOffsetRow(line string) (row offsetRow, ok bool) {
 	r := csv.NewReader(strings.NewReader(line))
 	r.Comma, r.TrimLeadingSpace = rune(line[at]), line[at] != '\t'
 	fields, err := r.Read()
-	for len(fields) > 0 && fields[len(fields)-1] == "" { // a spreadsheet may add empty columns
+	for len(fields) > 0 && fields[len(fields)-1] == "" { // A spreadsheet may add empty trailing columns.
 		fields = fields[:len(fields)-1]
 	}
 	if len(fields) == 3 {
@@ -43,23 +45,23 @@ func splitOffsetRow(line string) (row offsetRow, ok bool) {
 	return row, row.topic != ""
 }
 
-// offsetsOfGroup reads the rows that name the group, or no group. Those of another group would
-// make this one skip records.
+// offsetsOfGroup parses an offsets file and returns the offsets by topic and partition. It uses only the rows that
+// name `group` or no group at all, because another group's offsets would make this group skip records.
 func offsetsOfGroup(text, group string, say func(format string, args ...any)) (map[string]map[int32]int64, error) {
 	found := map[string]map[int32]int64{}
 	var other string
-	var skipped []int // lines
+	var skipped []int // skipped holds the line numbers of the rows of other groups.
 	for i, line := range strings.Split(text, "\n") {
 		if line = strings.TrimSpace(line); line == "" || len(found) == 0 && strings.HasPrefix(line, "sep=") {
 			continue
 		}
 		row, ok := splitOffsetRow(line)
 		switch {
-		case strings.HasPrefix(line, "#") && row.group != group: // a comment
+		case strings.HasPrefix(line, "#") && row.group != group: // The line is a comment.
 			continue
 		case !ok:
 			return nil, fmt.Errorf("line %d: expected TOPIC,PARTITION,OFFSET", i+1)
-		case len(found) == 0 && strings.EqualFold(row.partition, "partition"): // the names of the columns
+		case len(found) == 0 && strings.EqualFold(row.partition, "partition"): // The line is a header with the column names.
 			continue
 		}
 		partition, err := strconv.ParseInt(row.partition, 10, 32)

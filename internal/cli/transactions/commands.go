@@ -12,17 +12,18 @@ import (
 	"holdfast/internal/ops/txns"
 )
 
-// app runs the commands of this package.
+// app holds the cluster connection and the output streams that the commands of this package use.
 type app struct{ *connect.App }
 
-// Commands are the commands that this package adds to the root command.
+// Commands returns the `holdfast txn` command, which the caller adds to the root command.
 func Commands(with *connect.App) []*cobra.Command {
 	a := &app{App: with}
 	return []*cobra.Command{command.Parent("txn", "List, describe and end transactions", []string{"transaction", "transactions"},
 		a.listCommand(), a.describeCommand(), a.abortCommand(), a.resolveCommand())}
 }
 
-// choose lets a command take an id, or the producer of a transaction whose id nobody knows any more.
+// addSelectorFlags lets a command select a transaction by its transactional id, or by producer id and epoch if no
+// broker knows the transactional id any more. The selection is stored in c.
 func (a *app) choose(cmd *cobra.Command, c *txns.Choice) {
 	cmd.Flags().Int64Var(&c.Producer, "producer-id", -1, "the transaction of this producer, in place of an id or beside it")
 	cmd.Flags().Int16Var(&c.Epoch, "producer-epoch", -1, "only that of this producer epoch")

@@ -24,14 +24,15 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// ending is what an operator asks for.
+// endOptions holds the arguments and flags of `txn abort` and `txn resolve`.
 type ending struct {
 	txns.Choice
-	resolve       bool // it is in doubt
-	commit, abort bool // how, if it is
+	resolve       bool // resolve is true for `txn resolve`, which ends a transaction that is in doubt.
+	commit, abort bool // commit and abort are the outcome that the operator chose for `txn resolve`.
 	yes, dryRun   bool
-	force         bool     // against a marker
-	other         []string // partitions that have another transaction open than the coordinator
+	force         bool // force proceeds although a partition has the opposite marker, or cannot be searched for a marker.
+	// other names the partitions in which the open transaction is not the one that the coordinator knows.
+	other []string
 }
 
 const abortLong = `Abort an open transaction now, as its timeout would. Readers of committed records never see what
@@ -87,11 +88,11 @@ func (a *app) endCommand(cmd *cobra.Command, o *ending) *cobra.Command {
 	return cmd
 }
 
-// ended is what became of a transaction.
+// endResult is the output of `txn abort` and `txn resolve`.
 type ended struct {
 	*txns.Transaction
-	Result  string `json:"result"`  // would-abort, would-commit, aborted, committed
-	Cluster string `json:"cluster"` // its profile and address
+	Result  string `json:"result"`  // Result is "would-abort", "would-commit", "aborted" or "committed".
+	Cluster string `json:"cluster"` // Cluster is the profile name and the address of the cluster.
 }
 
 func (a *app) end(ctx context.Context, adm *kadm.Client, o ending) error {
@@ -121,7 +122,9 @@ func (a *app) end(ctx context.Context, adm *kadm.Client, o ending) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, ops.AnswerMax)
 	defer cancel()
-	if !o.yes { // a person takes a while, and version 1 gives the next transaction the same producer epoch
+	// Look the transaction up again after the prompt. The producer may have begun a new transaction meanwhile,
+	// which has the same producer epoch in transaction version 1.
+	if !o.yes {
 		again, err := a.target(ctx, adm, o)
 		if err != nil {
 			return err
@@ -134,7 +137,9 @@ func (a *app) end(ctx context.Context, adm *kadm.Client, o ending) error {
 	if err := a.decide(ctx, t, o); err != nil {
 		return fmt.Errorf("%s %s: %w", verb, o.Choice, err)
 	}
-	if len(o.other) == 0 { // otherwise the leaders have answered for their markers, and the rest stays open
+	// With --other there is nothing to wait for: the leaders have confirmed their markers, and the other partitions
+	// stay open.
+	if len(o.other) == 0 {
 		a.awaitMarkers(ctx, adm, t)
 	}
 	return a.printEnded(ended{t, done, a.Target})
@@ -147,7 +152,8 @@ func (a *app) printEnded(e ended) error {
 	}})
 }
 
-// target is the one transaction that the command line means, if it can be ended in that way.
+// selectTransaction returns the single transaction that the command line selects. It returns an error if there is
+// no match or several, or if the transaction cannot be ended in the requested way.
 func (a *app) target(ctx context.Context, adm *kadm.Client, o ending) (*txns.Transaction, error) {
 	f, err := a.find(ctx, adm, o.Choice)
 	if err != nil {
@@ -161,7 +167,8 @@ func (a *app) target(ctx context.Context, adm *kadm.Client, o ending) (*txns.Tra
 		return nil, fmt.Errorf("the brokers at %s are not Holdfast's: use their own tool to end a transaction", a.Target)
 	case f.Denied:
 		return nil, failure.WithFix(fmt.Errorf("nothing was changed, because %s", strings.Join(f.Missing, "; ")), rightsNeeded)
-	case !f.Ours, o.resolve && len(f.Missing) > 0: // it may be in doubt in more partitions than are known
+	// If a broker has not replied, the transaction may be in doubt in more partitions than are known.
+	case !f.Ours, o.resolve && len(f.Missing) > 0:
 		return nil, failure.WithFix(fmt.Errorf("nothing was changed, because %s", strings.Join(f.Missing, "; ")),
 			"`holdfast cluster health` says what is wrong. "+rightsNeeded)
 	case len(fits) > 1:
@@ -177,7 +184,8 @@ func (a *app) target(ctx context.Context, adm *kadm.Client, o ending) (*txns.Tra
 	return fits[0], nil
 }
 
-// decide has the coordinator end it, and then each leader that has it in doubt.
+// writeDecision sends the commit or abort to the transaction's coordinator first, and then to the leader of each
+// partition in which the transaction is in doubt or that --other names.
 func (a *app) decide(ctx context.Context, t *txns.Transaction, o ending) error {
 	commit, scope := o.commit, int32(-1)
 	if len(o.other) > 0 {
@@ -195,7 +203,7 @@ func (a *app) decide(ctx context.Context, t *txns.Transaction, o ending) error {
 		}
 		err := a.writeMarker(ctx, p.Leader, t.Marker(p, commit, scope))
 		if t.Coordinator >= 0 && errors.Is(err, kerr.InvalidTxnState) {
-			continue // the coordinator's own marker was faster
+			continue // The coordinator's own marker arrived first.
 		}
 		if p.Ambiguous && len(o.other) == 0 && errors.Is(err, kerr.InvalidTxnState) {
 			return failure.WithFix(fmt.Errorf("topic %s partition %d: %w", p.Topic, p.Partition, err),
@@ -232,7 +240,7 @@ func (a *app) writeMarker(ctx context.Context, broker int32, m kmsg.WriteTxnMark
 	return &refused{code, display.Detailed(code, message)}
 }
 
-// refused is an error code in the broker's words.
+// markerError is an error code from a WriteTxnMarkers response, together with the broker's error message.
 type refused struct {
 	code error
 	text string
@@ -241,10 +249,11 @@ type refused struct {
 func (r *refused) Error() string { return r.text }
 func (r *refused) Unwrap() error { return r.code }
 
-// markersMax is how long a command waits for the markers of what it has decided.
+// markerWaitTimeout is how long a command waits for the markers to be written after it has ended a transaction.
 const markersMax = 5 * time.Second
 
-// awaitMarkers returns when readers go on, or says that they do not yet.
+// awaitMarkers waits until all markers of the transaction are written, so that read_committed consumers can
+// proceed. After markerWaitTimeout it prints that markers may be outstanding, and returns.
 func (a *app) awaitMarkers(ctx context.Context, adm *kadm.Client, t *txns.Transaction) {
 	if a.Silence != nil {
 		a.Silence.Stop()

@@ -71,7 +71,8 @@ func (a *app) list(ctx context.Context, adm *kadm.Client, all bool, topics []str
 	})
 }
 
-// print prints findings, and then what they lack.
+// print prints the transactions in f. If the list may be incomplete, it also prints the reasons and returns exit
+// status 11.
 func (a *app) print(f *txns.Findings, text func(wide bool) error) error {
 	rows := make([]any, len(f.List))
 	for i, t := range f.List {
@@ -127,7 +128,7 @@ func (a *app) describeCommand() *cobra.Command {
 
 const rightsNeeded = "To see a transaction, a login needs Describe on its id; to end one, also Describe and Alter on the cluster."
 
-// find fails unless it finds a transaction.
+// find returns the transactions that c selects. It returns an error if there are none.
 func (a *app) find(ctx context.Context, adm *kadm.Client, c txns.Choice) (*txns.Findings, error) {
 	f, err := txns.SurveyOf(ctx, a.Conn, adm, c)
 	switch {
@@ -169,7 +170,8 @@ func headOf(t *txns.Transaction) string {
 		if !t.IsFinished() {
 			fmt.Fprintf(&b, ", %s ago", txns.Spell(t.AgeMs))
 		}
-		if t.Coordinator < 0 { // a leader that has restarted counts from its start
+		// Only partition leaders know this transaction, and a restarted leader measures its age from the restart.
+		if t.Coordinator < 0 {
 			b.WriteString(", or earlier")
 		}
 		b.WriteString("\n")

@@ -6,12 +6,13 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// alarms is a heap of the terms that have something to do at a time. An alarm may ring too early, never too late.
+// alarms is a min-heap of the share-partitions that have timed work, ordered by due time. An alarm may fire too
+// early, but never too late.
 type alarms []*term
 
-// alarm is a term's place in it.
+// alarm is the due time of a share-partition and its index in the alarms heap.
 type alarm struct {
-	at    kafka.Timestamp // 0: it is not in it
+	at    kafka.Timestamp // at is 0 if the share-partition is not in the heap.
 	place int
 }
 
@@ -37,7 +38,7 @@ func (a *alarms) Pop() any {
 	return t
 }
 
-// ringBy has a term looked at by a time.
+// scheduleAlarm makes the share-partition's alarm fire no later than the time `at`.
 func (t *term) ringBy(at kafka.Timestamp) {
 	d := t.of.d
 	switch {
@@ -61,7 +62,8 @@ func (a *alarms) cancel(t *term) {
 	}
 }
 
-// ring ends the locks and the pauses whose time is up.
+// fireAlarms processes every share-partition whose alarm is due, and ends its expired acquisition locks and retry
+// backoffs.
 func (d *Dispatcher) ring(now kafka.Timestamp) {
 	for len(d.alarms) > 0 && d.alarms[0].alarm.at <= now {
 		t := heap.Pop(&d.alarms).(*term)

@@ -8,13 +8,15 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// arrivals are those of terms that have ended before their queues began. A controller that comes back begins a new leader epoch.
+// initPointCache keeps the InitPoint of each share-partition whose leadership ended before its start offset was
+// chosen, so that the next leadership on this broker uses the same point. A controller that comes back, for
+// example, starts a new leader epoch.
 type arrivals struct {
 	of    map[partitionKey]*queue.Arrival
-	until kafka.Timestamp // they are forgotten together
+	until kafka.Timestamp // until is the time at which all cached entries expire together.
 }
 
-// arrivalsLinger is how long arrivals wait for the next term, in milliseconds.
+// initPointLinger is how long a cached InitPoint is kept for the next leadership, in milliseconds.
 const arrivalsLinger = 60_000
 
 func (a *arrivals) keep(now kafka.Timestamp, key partitionKey, x *queue.Arrival) {
@@ -26,7 +28,7 @@ func (a *arrivals) keep(now kafka.Timestamp, key partitionKey, x *queue.Arrival)
 	}
 }
 
-// take returns nil if there is none.
+// take removes and returns the cached InitPoint of a share-partition. It returns nil if there is none.
 func (a *arrivals) take(now kafka.Timestamp, key partitionKey) *queue.Arrival {
 	if now > a.until {
 		a.of = nil
@@ -36,13 +38,17 @@ func (a *arrivals) take(now kafka.Timestamp, key partitionKey) *queue.Arrival {
 	return x
 }
 
-// arrive notes the end of the log for a queue that has no state yet. It is stored first, for a leader that may follow.
+// recordInitPoint notes the current time and end offsets for a share-partition that has no state yet. From feature
+// level LevelPauses on, the point is stored at the coordinator before the start offset is chosen, so that a later
+// leader uses the same point.
 func (t *term) arrive() {
 	d := t.of.d
 	if t.arrival == nil {
 		o := t.part.Offsets()
 		t.arrival = &queue.Arrival{Wall: d.o.Wall(), High: o.HighWatermark, Stable: o.LastStable}
-		if o.HighWatermark < o.EpochStart { // a new leader does not know yet that all of its log is committed
+		// A new leader does not know yet that its whole log is committed, so use the start offset of its leader
+		// epoch.
+		if o.HighWatermark < o.EpochStart {
 			t.arrival.High, t.arrival.Stable = o.EpochStart, o.EpochStart
 		}
 	}
@@ -54,7 +60,8 @@ func (t *term) arrive() {
 	t.store = chore{}
 }
 
-// arrived takes the arrival that is stored.
+// adoptInitPoint decodes the InitPoint that the coordinator has stored, and goes on to choose the start offset from
+// it.
 func (t *term) arrived(now kafka.Timestamp, stored []byte) {
 	a, err := queue.DecodeArrival(stored)
 	if err != nil {
@@ -65,7 +72,8 @@ func (t *term) arrived(now kafka.Timestamp, stored []byte) {
 	t.beginQueue()
 }
 
-// beginQueue has a first offset proposed.
+// requestStartOffset schedules the lookup of the share-partition's first offset, once a controller has confirmed
+// the group's settings.
 func (t *term) beginQueue() {
 	d := t.of.d
 	t.whenConfirmed(&t.store, func(kafka.Timestamp) {
@@ -74,7 +82,8 @@ func (t *term) beginQueue() {
 	})
 }
 
-// proposal finds where the queue begins.
+// startOffsetTask returns a task that looks up the first offset of a new share-partition and proposes it to the
+// coordinator.
 func (t *term) proposal() *Errand {
 	settings, named, arrived := *t.settings(), t.part.Config().Groups.Has(t.of.group.name), *t.arrival
 	return &Errand{Prepare: func() wire.Request {
@@ -91,13 +100,16 @@ func (t *term) proposal() *Errand {
 	}}
 }
 
-// beginning is the log start for a group that retention waits for: with "latest" it would release records that it has not read.
+// findStartOffset returns the first offset of a new share-partition according to share.auto.offset.reset, but no
+// later than the end offset in `arrived`. A group listed in retention.groups (`named`) starts at the log start
+// offset, because "latest" would let retention delete records that the group has not read.
 func (t *term) beginning(s *config.ShareGroup, named bool, arrived queue.Arrival) (kafka.Offset, error) {
 	times := []kafka.Timestamp{kafka.TimestampLatest}
 	switch {
 	case named || s.Reset.Earliest:
 		times[0] = kafka.TimestampEarliest
-	case s.Reset.Back > 0: // the end first: a record may come between the two
+	// Look up the end offset before the timestamp, because a record may be appended between the two lookups.
+	case s.Reset.Back > 0:
 		times = append(times, max(0, arrived.Wall-millis(s.Reset.Back)))
 	}
 	start := kafka.NoOffset

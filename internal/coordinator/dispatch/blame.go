@@ -8,12 +8,14 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// isExcused reports whether workers could not have acknowledged.
+// isBrokerAtFault reports whether consumers were unable to acknowledge because of this broker: it is stopping, it
+// cannot store the share-partition's state, or its leadership is suspended.
 func (t *term) isExcused(now kafka.Timestamp) bool {
 	return t.of.d.stopping || t.store.isFailing(now) || t.isSuspended()
 }
 
-// blame is for the records of a session that come back without a word.
+// failureKind classifies the failed delivery of records whose locks end without an acknowledgement from the session
+// s.
 func (t *term) blame(s *session, now kafka.Timestamp) queue.Blame {
 	switch {
 	case t.isExcused(now):
@@ -24,7 +26,8 @@ func (t *term) blame(s *session, now kafka.Timestamp) queue.Blame {
 	return queue.Shared
 }
 
-// expire ends the locks and the pauses whose time is up.
+// expire ends the share-partition's expired acquisition locks and retry backoffs, and lowers the record limit of
+// the sessions that let locks expire.
 func (t *term) expire(now kafka.Timestamp) {
 	q := t.lease.Queue()
 	if q == nil {
@@ -47,7 +50,8 @@ func (t *term) expire(now kafka.Timestamp) {
 	}
 }
 
-// lapsesQuiet is the least time between two lines about the expired locks of a group, in milliseconds.
+// expiryWarnInterval is the minimum time between two log lines about the expired locks of one group, in
+// milliseconds.
 const lapsesQuiet = 60_000
 
 func (t *term) warnOfLapse(records int, now kafka.Timestamp) {
@@ -64,7 +68,8 @@ func (t *term) warnOfLapse(records int, now kafka.Timestamp) {
 		", or have the workers "+remedy, "records", records, "lock", t.settings().LockDuration)
 }
 
-// sessionOf finds a holder of locks: its seat stays as long as it has any.
+// sessionOf returns the session with the lock holder id h, or an empty session if there is none. A session stays
+// attached to a share-partition as long as it holds locks there.
 func (p *sharePartition) sessionOf(h queue.Holder) *session {
 	for _, s := range p.seats {
 		if s.session.holder == h {
@@ -74,17 +79,18 @@ func (p *sharePartition) sessionOf(h queue.Holder) *session {
 	return &session{}
 }
 
-// job is a record of a partition.
+// recordID identifies a record by partition and offset.
 type job struct {
 	id     kafka.TopicIDPartition
 	offset kafka.Offset
 }
 
-// debt is the records whose locks have ended while their worker was silent. It may still be busy with them, or hang in one.
-// Any acknowledgement shows that it goes on.
+// overdueAcks tracks the records whose locks expired without an acknowledgement from a consumer. The consumer may
+// still be processing these records, or hang on one of them. Any acknowledgement shows that the consumer is making
+// progress, and resets this value.
 type debt struct {
-	until kafka.Timestamp // 0: there is none
-	only  job             // zero: there are several
+	until kafka.Timestamp // until is the time up to which the records count as overdue, or 0 if there are none.
+	only  job             // only is the overdue record if there is exactly one, and zero if there are several.
 }
 
 func (d *debt) add(id kafka.TopicIDPartition, r queue.Range) {
@@ -95,14 +101,16 @@ func (d *debt) add(id kafka.TopicIDPartition, r queue.Range) {
 	*d = debt{until: math.MaxInt64, only: only}
 }
 
-// addUnknown is for the locks that end with a term. Their acknowledgements may go to another broker, so this debt passes.
+// addUnknown notes that the holder h had locks when this broker's leadership ended. The acknowledgements may go to
+// another broker, so these records count as overdue for only one lock duration.
 func (d *debt) addUnknown(q *queue.Queue, h queue.Holder, l queue.Limits, now kafka.Timestamp) {
 	if records, _ := q.Holding(h, l); records > 0 {
 		*d = debt{until: max(d.until, now+l.Lock)}
 	}
 }
 
-// hasBeside reports whether the worker owes the answer for any other record. The zero job is none.
+// hasOtherThan reports whether the consumer has an overdue acknowledgement for any record other than j. With a zero
+// j, every overdue record counts.
 func (d *debt) hasBeside(j job, now kafka.Timestamp) bool {
 	return now < d.until && (d.only != j || j == job{})
 }

@@ -10,36 +10,42 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Faults are planted on purpose, in builds made for proving that the tests can fail. The zero value plants none.
+// Faults are bugs that can be injected in test builds, to prove that the tests detect them. The zero value injects
+// none.
 type Faults struct {
 	plant.None[bool]
-	// Unconfirmed lets a leader pass records by whatever settings it has.
+	// Unconfirmed lets a leader skip or drop records based on group settings that no controller has confirmed.
 	Unconfirmed bool
-	// AnyCrashCounts lets a last attempt count although its worker has held other records.
+	// AnyCrashCounts lets an unacknowledged last delivery attempt count even if the consumer held other records
+	// too.
 	AnyCrashCounts bool
-	// PausesForgotten lets a leader that loads a queue end its pauses.
+	// PausesForgotten makes a leader end all retry backoffs when it loads a share-partition.
 	PausesForgotten bool
 }
 
-// decision passes records for good: it begins a queue behind them, gives them up, or drops their bodies. A change of the group's
-// settings is answered before every broker has it, so the decision waits until a controller has confirmed the settings here.
+// pendingDecision is an irreversible step that waits until a controller has confirmed that this broker's group
+// settings are current. Such a step starts a share-partition after existing records, drops records, or omits their
+// content from dead letters. The wait is needed because a settings change is acknowledged before every broker has
+// received it.
 type decision struct {
 	term  *term
-	chore *chore // stays busy meanwhile, and shows why it waits
+	chore *chore // retry stays busy while the decision waits, and records why a confirmation failed.
 	make  func(now kafka.Timestamp)
 }
 
-// codeUnconfirmed marks a chore whose decision no controller has answered for.
+// codeUnconfirmed is the error code in a retryState whose decision waits because no controller has confirmed the
+// group's settings.
 const codeUnconfirmed = kafka.ErrNotController
 
-// confirmPause lies between an attempt that has failed and the next.
+// confirmRetryDelay is the delay before a failed confirmation of the settings is retried.
 const confirmPause = 200 * time.Millisecond
 
 func (d *Dispatcher) confirms() bool {
 	return d.o.Confirm != nil && !d.o.Faults.Plants(d.o.Faults.Unconfirmed)
 }
 
-// whenConfirmed calls decide under the lock, once every setting is in effect that was committed before now.
+// whenConfirmed calls `decide` with Dispatcher.mu held, once every setting that was committed before this call is
+// in effect on this broker.
 func (t *term) whenConfirmed(c *chore, decide func(now kafka.Timestamp)) {
 	d := t.of.d
 	if !d.confirms() {
@@ -50,7 +56,8 @@ func (t *term) whenConfirmed(c *chore, decide func(now kafka.Timestamp)) {
 	clock.Signal(d.undecided)
 }
 
-// runConfirmations asks one question at a time, for all the decisions that were waiting when it was asked.
+// runConfirmations has a controller confirm that this broker's settings are current, one request at a time. Each
+// confirmation releases all decisions that were already waiting when it was requested.
 func (d *Dispatcher) runConfirmations(ctx context.Context) {
 	for ctx.Err() == nil {
 		decisions := d.takeDecisions()

@@ -17,12 +17,13 @@ import (
 	"holdfast/internal/replication/partition"
 )
 
-// Partitions are those of this broker that clients reach; *broker.Broker is the real one.
+// Partitions looks up the partitions that this broker serves to clients. *broker.Broker implements it.
 type Partitions interface {
 	ServedByID(kafka.TopicID, kafka.PartitionIndex) (*partition.Partition, kafka.ErrorCode)
 }
 
-// Options are what a dispatcher is made of. All fields are set, but for Send and Confirm where it does not Run.
+// Options holds the dependencies of a Dispatcher. All fields must be set, except that Send and Confirm may be nil
+// if Run is not called.
 type Options struct {
 	Self       kafka.BrokerID
 	Partitions Partitions
@@ -30,11 +31,12 @@ type Options struct {
 	Image      func() *meta.Image
 	Settings   func() *config.Broker
 	Send       func(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, request, response wire.Message) error
-	Wall       func() kafka.Timestamp // dates dead letters
+	Wall       func() kafka.Timestamp // Wall returns the wall-clock time, for example for the timestamps of dead letters.
 	Clock      clock.Clock
 	Rand       interface{ Uint64() uint64 }
 	Log        *slog.Logger
-	// Confirm waits, for a bounded time, until every setting is in effect here that was committed before the call.
+	// Confirm waits, with a timeout, until every setting that was committed before the call is in effect on this
+	// broker.
 	Confirm func(context.Context) error
 	Faults  Faults
 }
@@ -43,45 +45,48 @@ type Options struct {
 type Dispatcher struct {
 	o         Options
 	began     time.Time
-	clock     int64 // names the time that passes since then
+	clock     int64 // clockID is a random, nonzero id of the monotonic clock that counts from `began`.
 	kick      chan struct{}
-	undecided chan struct{} // decisions has grown
+	undecided chan struct{} // decisionAdded is signalled when a decision starts to wait for confirmed settings.
 
 	mu         sync.Mutex
 	sessions   map[sessionKey]*session
 	groups     map[string]*group
 	partitions map[partitionKey]*sharePartition
-	holders    queue.Holder // the last one that was given
-	seats      int          // of all sessions
-	held       int          // bytes of records in replies that have not left
+	holders    queue.Holder // lastHolder is the lock holder id that was given to the newest session.
+	seats      int          // memberships is the total number of partitions in all sessions.
+	held       int          // heldBytes is the size of the records in responses that have not been sent yet.
 	stopping   bool
 	alarms     alarms
 	outbox     outbox
-	decisions  []decision      // that wait for the next confirmation
-	confirmed  kafka.Timestamp // when the last one that has come was asked for; 0: none has
-	arrivals   arrivals
-	leavers    leavers
-	solos      []*solo
-	reserved   map[sessionKey][]reservation // by other brokers
-	farewells  []*Errand                    // that end this broker's reservations
-	wakes      []func()                     // are called when mu is released
+	decisions  []decision // decisions wait for the next confirmation of the group settings.
+	// confirmedAt is when the last successful confirmation of the settings was requested, or 0 if there was none.
+	confirmed kafka.Timestamp
+	arrivals  arrivals
+	leavers   leavers
+	solos     []*solo
+	reserved  map[sessionKey][]reservation // reserved holds the reservations of consumers that other brokers have requested.
+	// releaseTasks are the requests that end this broker's reservations of consumers on the other brokers.
+	farewells []*Errand
+	wakes     []func() // wakes are callbacks that unlock calls after it has released mu.
 }
 
-// New makes a dispatcher without sessions.
+// New returns a Dispatcher without sessions.
 func New(o Options) *Dispatcher {
 	return &Dispatcher{o: o, began: o.Clock.Now(), kick: make(chan struct{}, 1), undecided: make(chan struct{}, 1),
 		sessions: map[sessionKey]*session{}, groups: map[string]*group{}, partitions: map[partitionKey]*sharePartition{},
 		outbox: outbox{underWay: map[route]int{}}, reserved: map[sessionKey][]reservation{}, clock: int64(o.Rand.Uint64()>>1) | 1}
 }
 
-// Stopping tells that this broker is about to close its connections. That is no failure of their workers.
+// Stopping notifies the Dispatcher that this broker is about to close its connections. Locks that end from then on
+// do not count as failed deliveries.
 func (d *Dispatcher) Stopping() {
 	d.mu.Lock()
 	defer d.unlock()
 	d.stopping = true
 }
 
-// Sessions is how many are open.
+// Sessions returns the number of open share sessions.
 func (d *Dispatcher) Sessions() int {
 	d.mu.Lock()
 	defer d.unlock()
@@ -99,10 +104,11 @@ func (d *Dispatcher) unlock() {
 
 func (d *Dispatcher) poke() { clock.Signal(d.kick) }
 
-// now is in milliseconds, passes evenly, and is never 0.
+// now returns the time on the Dispatcher's monotonic clock, in milliseconds. The result is never 0.
 func (d *Dispatcher) now() kafka.Timestamp { return 1 + millis(d.o.Clock.Since(d.began)) }
 
-// moment is now, for a state. It names no clock while a broker may be there that could not read pauses.
+// clockReading returns the current time for storing or restoring a share-partition state. Below feature level
+// LevelPauses the clock id is 0, because the cluster may contain a broker that cannot read stored retry backoffs.
 func (d *Dispatcher) moment() queue.Moment {
 	if d.o.Image().FeatureLevel() < meta.LevelPauses {
 		return queue.Moment{Now: d.now()}
@@ -112,16 +118,17 @@ func (d *Dispatcher) moment() queue.Moment {
 
 func millis(d time.Duration) kafka.Timestamp { return kafka.Timestamp(d.Milliseconds()) }
 
-// group is what the share-partitions of one group have in common.
+// group holds the settings and other data that all share-partitions of one share group have in common on this
+// broker.
 type group struct {
 	name  string
-	users int // share-partitions
+	users int // users is the number of the group's share-partitions in memory.
 
-	warnAfter kafka.Timestamp // of locks that expire
+	warnAfter kafka.Timestamp // warnAfter is the earliest time for the next warning about expired locks.
 
 	inForce config.ShareGroup
-	limits  queue.Limits // of inForce
-	image   kafka.Offset // of the metadata that inForce is from
+	limits  queue.Limits // limits is derived from settings.
+	image   kafka.Offset // imageOffset is the offset of the metadata image from which settings was computed.
 	broker  *config.Broker
 }
 

@@ -8,30 +8,32 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Errand is work that waits for a disk or a broker, which may be this one. Errands run side by side.
+// Task is work that waits for the disk or for a broker, which may be this broker. Tasks run concurrently.
 type Errand struct {
 	To      kafka.BrokerID
 	Purpose peer.Purpose
-	// Prepare makes the request. It may read the disk. Nil: the errand is done.
+	// Prepare builds the request, and may read the disk. It returns nil if the task is complete without a request.
 	Prepare func() wire.Request
-	// Answered takes the response, or nil if none has come.
+	// OnResponse is called with the response, or with nil if no response arrived.
 	Answered func(wire.Message)
 }
 
-// outbox has the terms whose chores wait for their turn.
+// outbox holds the share-partitions that wait to store their state, to look up their start offset, or to write dead
+// letters.
 type outbox struct {
 	stores, proposals, letters []*term
-	underWay                   map[route]int // requests with states
-	reading                    int           // errands that read the disk
+	underWay                   map[route]int // inFlight counts the outstanding state requests on each route.
+	reading                    int           // diskTasks counts the running tasks that read the disk.
 }
 
-// readingMax bounds the errands that read the disk, and with them the memory of dead letters.
+// diskTasksMax limits the concurrent tasks that read the disk, and thereby the memory used for dead letters.
 const readingMax = 16
 
-// idleWake is how often Take is called although nothing is due.
+// idleWake is the interval at which Take is called when nothing is due.
 const idleWake = time.Hour
 
-// Take does what is due, and returns the errands to run and when to call it again. Whatever makes that earlier wakes Run.
+// Take does the work that is due. It returns the tasks that the caller must run, and the delay until Take must be
+// called again. Any event that shortens this delay wakes Run.
 func (d *Dispatcher) Take() (errands []*Errand, next time.Duration) {
 	d.mu.Lock()
 	defer d.unlock()
@@ -63,7 +65,8 @@ func (d *Dispatcher) takeReading(errands []*Errand, list *[]*term, errandOf func
 	return errands
 }
 
-// afterReading ends such an errand. then is called under the lock, if the term has lasted.
+// finishDiskTask ends a task that has read the disk. If the leadership has not ended meanwhile, it calls `then`
+// with Dispatcher.mu held.
 func (t *term) afterReading(then func(now kafka.Timestamp)) {
 	d := t.of.d
 	d.mu.Lock()
@@ -76,16 +79,18 @@ func (t *term) afterReading(then func(now kafka.Timestamp)) {
 	}
 }
 
-// chore is something that a term does through errands, one at a time, until it succeeds.
+// retryState tracks an operation of a share-partition, such as storing its state, that is retried with one task at
+// a time until it succeeds.
 type chore struct {
-	why   string          // it has failed the last time
-	since kafka.Timestamp // it has been failing; 0: it has not
-	again kafka.Timestamp // when it may be tried
-	code  kafka.ErrorCode // of the last failure
-	busy  bool            // it is in the outbox, or under way
+	why   string          // why describes the last failure.
+	since kafka.Timestamp // since is when the operation began to fail, or 0 if it is not failing.
+	again kafka.Timestamp // retryAt is the earliest time for the next attempt.
+	code  kafka.ErrorCode // code is the error code of the last failure.
+	busy  bool            // busy is true while the operation is in the outbox or running.
 }
 
-// begin puts a chore into the outbox, unless it is there or has to pause.
+// enqueue adds the share-partition to an outbox list, unless the operation c is already busy. If c must wait for
+// its retry delay, enqueue schedules an alarm instead.
 func (t *term) begin(c *chore, list *[]*term, now kafka.Timestamp) {
 	switch {
 	case c.busy:
@@ -97,7 +102,8 @@ func (t *term) begin(c *chore, list *[]*term, now kafka.Timestamp) {
 	}
 }
 
-// failed pauses a chore for half as long as it has been failing, from 20 ms to a second.
+// failed records a failure. The next attempt is delayed by half the time for which the operation has been failing,
+// but by at least 20 ms and at most one second.
 func (c *chore) failed(now kafka.Timestamp, code kafka.ErrorCode, why string) {
 	if c.since == 0 {
 		c.since = now
@@ -113,7 +119,8 @@ func (c *chore) failedFor(now kafka.Timestamp) kafka.Timestamp {
 	return now - c.since
 }
 
-// slowMax is for how long "not committed yet" is only a slow disk, in milliseconds.
+// slowCommitMax is how long, in milliseconds, "not committed yet" responses are put down to a slow disk before the
+// operation counts as failing.
 const slowMax = 1000
 
 func (c *chore) isFailing(now kafka.Timestamp) bool {

@@ -9,51 +9,53 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// ackWait is how long an acknowledgement waits to be committed. Kafka's share coordinator has the same bound.
+// ackWait is how long an acknowledgement waits to be committed. Kafka's share coordinator has the same timeout.
 const ackWait = 5 * time.Second
 
-// Request is a ShareFetch or a ShareAcknowledge of a client that may read the group.
+// Request is a ShareFetch or ShareAcknowledge request from a client that is authorized to read the group.
 type Request struct {
 	Group, Member string
 	Principal     kafka.Principal
 	Connection    *Connection
 	Epoch         int32
-	Partitions    []Named // each once
-	Renews        bool    // its acknowledgements may renew locks
-	Fetch         *Fetch  // nil: it only acknowledges
-	// Refusal says whether a partition exists, and the client may read it. It is called under the dispatcher's lock.
+	Partitions    []Named // Partitions lists each partition at most once.
+	Renews        bool    // Renews is true if the request's acknowledgements may renew locks.
+	Fetch         *Fetch  // Fetch is nil if the request only acknowledges records.
+	// CheckAccess returns an error code if the partition does not exist or the client may not read it. It is called
+	// with Dispatcher.mu held.
 	Refusal func(kafka.TopicIDPartition) kafka.ErrorCode
-	// Wake announces that Poll may be worth calling. It never waits.
+	// Wake notifies the caller that it should call Exchange.Poll again. Wake must not block.
 	Wake func()
 }
 
-// Named is a partition that a request names.
+// RequestPartition is a partition in a request, with the acknowledgements for that partition.
 type Named struct {
 	kafka.TopicIDPartition
 	Acks []queue.Ack
 }
 
-// Fetch is what a request wants to get. The partitions that it names join its session.
+// Fetch holds the fetch parameters of a ShareFetch request. The partitions of a request that has a Fetch are added
+// to the share session.
 type Fetch struct {
 	Forget         []kafka.TopicIDPartition
 	Records, Bytes int
-	Exact          bool // it takes no more than Records, even if a batch has to be parted
+	Exact          bool // Exact is true if no more than Records records may be acquired, even if that splits a batch.
 	Wait           time.Duration
 }
 
-// Outcome is what a reply says about a partition.
+// Outcome is the part of a response that concerns one partition.
 type Outcome struct {
 	kafka.TopicIDPartition
 	Code, AckCode kafka.ErrorCode
 	AckWhy        string
-	Records       []byte // whole batches, valid until Release
+	Records       []byte // Records holds whole batches, and is valid until Exchange.Release is called.
 	Deliveries    []queue.Delivery
 
 	x        *Exchange
 	pledge   queue.Pledge
-	pending  bool  // the pledge has no answer yet
-	term     *term // of the deliveries
-	from, to int   // where their batches are in the buffer
+	pending  bool  // pending is true while the acknowledgements wait to be committed.
+	term     *term // leader is the leadership under which Deliveries were acquired.
+	from, to int   // from and to delimit this partition's batches in the Exchange's buffer.
 }
 
 func (o *Outcome) confirm(code kafka.ErrorCode, why string) {
@@ -66,8 +68,9 @@ func (o *Outcome) confirm(code kafka.ErrorCode, why string) {
 	}
 }
 
-// Exchange is a request from its acknowledgements to its reply. Its methods are called by one goroutine at a time: Poll until it
-// is true, End and Release; or Abandon.
+// Exchange is one request in progress, from its acknowledgements to its response. The caller calls Poll until it
+// returns true, and then End and Release. To cancel the request, it calls Abandon instead. Only one goroutine at a
+// time may call these methods.
 type Exchange struct {
 	d        *Dispatcher
 	r        Request
@@ -76,25 +79,25 @@ type Exchange struct {
 	lock     time.Duration
 	outcomes []*Outcome
 	byID     map[kafka.TopicIDPartition]*Outcome
-	pledges  int // that have no answer yet
+	pledges  int // pendingAcks counts the partitions whose acknowledgements wait to be committed.
 
 	looks    looks
 	calledBy []*sharePartition
 	records  int
-	buffer   *[]byte // the batches of the deliveries
-	held     int     // of it, what the dispatcher counts
+	buffer   *[]byte // buffer holds the batches of the acquired records.
+	held     int     // heldBytes is how many bytes of buffer are counted in Dispatcher.heldBytes.
 }
 
-// looks is whether an exchange looks for records.
+// fetchPhase says whether a request is still trying to acquire records.
 type looks uint8
 
 const (
-	hasLooked looks = iota // it has an answer, or wants none
+	hasLooked looks = iota // fetchDone means that the fetch has its result, or that the request does not fetch.
 	firstLook
 	looksAgain
 )
 
-// Begin applies the acknowledgements of a request. It never waits.
+// Begin starts a request: it finds or opens the share session and applies the acknowledgements. It never blocks.
 func (d *Dispatcher) Begin(r Request) (*Exchange, *Refusal) {
 	d.mu.Lock()
 	defer d.unlock()
@@ -153,7 +156,8 @@ func (x *Exchange) outcome(id kafka.TopicIDPartition) *Outcome {
 	return o
 }
 
-// acknowledge returns how many records the worker is done with.
+// acknowledge applies the acknowledgements for one partition, and sets the error code in o if they are refused. It
+// returns the number of records that the consumer has finished processing.
 func (x *Exchange) acknowledge(o *Outcome, acks []queue.Ack) int {
 	if len(acks) == 0 {
 		return 0
@@ -175,7 +179,9 @@ func (x *Exchange) acknowledge(o *Outcome, acks []queue.Ack) int {
 		return 0
 	}
 	now, released := x.d.now(), queue.Released
-	if x.r.Epoch == EpochClose { // a client releases what it has fetched ahead, and never shown to its program
+	// A closing client releases records that it prefetched and never passed to the application. Such a release is
+	// treated like a lock that ends without an acknowledgement.
+	if x.r.Epoch == EpochClose {
 		released = max(queue.Shared, t.blame(x.session, now))
 	}
 	if o.pledge, o.pending = t.lease.Acknowledge(x.session.holder, acks, t.limits(), now, released); !o.pending {
@@ -190,7 +196,8 @@ func (x *Exchange) acknowledge(o *Outcome, acks []queue.Ack) int {
 
 const notHeld = "the member does not hold all of these records: a lock has expired, or the leader or the session has changed"
 
-// termFor is nil, and has set the code, where acknowledgements cannot be taken.
+// leaderFor returns the leader state to which the acknowledgements apply. If they cannot be accepted, it sets the
+// error code in o and returns nil.
 func (x *Exchange) termFor(o *Outcome, acks []queue.Ack) *term {
 	renews := func(a queue.Ack) bool { return slices.Contains(a.Verdicts, queue.Renew) }
 	switch p := x.d.partitions[partitionKey{x.r.Group, o.TopicIDPartition}]; {
@@ -208,7 +215,8 @@ func (x *Exchange) termFor(o *Outcome, acks []queue.Ack) *term {
 
 func (x *Exchange) wake() { x.d.wakes = append(x.d.wakes, x.r.Wake) }
 
-// Poll looks for records, and reports whether the reply can leave. It may read the disk. With hurry it waits for no more records.
+// Poll tries to acquire records, and reports whether the response is ready to be sent. It may read the disk. If
+// noWait is true, the request does not wait for more records.
 func (x *Exchange) Poll(hurry bool) bool {
 	x.d.mu.Lock()
 	defer x.d.unlock()
@@ -222,7 +230,7 @@ func (x *Exchange) Poll(hurry bool) bool {
 	return x.looks == hasLooked && (x.pledges == 0 || waited >= ackWait)
 }
 
-// Deadline is when Poll has to be called again at the latest.
+// Deadline returns the latest time at which Poll must be called again.
 func (x *Exchange) Deadline() time.Time {
 	x.d.mu.Lock()
 	defer x.d.unlock()
@@ -232,20 +240,22 @@ func (x *Exchange) Deadline() time.Time {
 	return x.began.Add(ackWait)
 }
 
-// IsIdle reports whether the exchange waits for nothing but records.
+// IsIdle reports whether no acknowledgement of the request is waiting to be committed, so that the request waits at
+// most for records.
 func (x *Exchange) IsIdle() bool {
 	x.d.mu.Lock()
 	defer x.d.unlock()
 	return x.pledges == 0
 }
 
-// Bytes is the size of the records that it has got.
+// Bytes returns the size of the batches that the request has acquired.
 func (x *Exchange) Bytes() int { return x.held }
 
-// LockDuration is the group's.
+// LockDuration returns the group's acquisition lock duration.
 func (x *Exchange) LockDuration() time.Duration { return x.lock }
 
-// End begins the locks, and returns what the reply says. muted is how long a quota keeps the client from being heard.
+// End starts the acquisition locks of the acquired records, and returns the response for each partition. `muted` is
+// how long a quota throttles the client's connection; the session's locks are extended by that time.
 func (x *Exchange) End(muted time.Duration) []*Outcome {
 	d, s := x.d, x.session
 	d.mu.Lock()
@@ -287,7 +297,8 @@ func (x *Exchange) finish() {
 	}
 }
 
-// Abandon gives up a reply. Its records count as not delivered, and its acknowledgements stay.
+// Abandon cancels a request whose response will not be sent. The acquired records count as not delivered, and the
+// acknowledgements stay in effect.
 func (x *Exchange) Abandon() {
 	defer x.Release()
 	x.d.mu.Lock()
@@ -303,7 +314,7 @@ func (x *Exchange) Abandon() {
 
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// Release ends the use of the outcomes' records.
+// Release returns the record buffer to its pool. Outcome.Records must not be used afterwards.
 func (x *Exchange) Release() {
 	if x.buffer != nil && cap(*x.buffer) <= 2*replyBytesMax {
 		*x.buffer = (*x.buffer)[:0]

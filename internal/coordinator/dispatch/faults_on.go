@@ -2,5 +2,6 @@
 
 package dispatch
 
-// Plants hides that of plant.None: this build has the faults that are asked for.
+// Plants reports whether a fault is injected. It overrides the method of plant.None, so that builds with the tag
+// "faults" inject every fault that is requested.
 func (Faults) Plants(asked bool) bool { return asked }

@@ -7,18 +7,21 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// SettingsLease is for how long after a confirmation was asked for a leader delivers records of open and aborted transactions.
-// A change to read_committed is answered that much later, so no worker gets such a record after the answer.
+// SettingsLease is how long a leader may deliver records of open and aborted transactions, counted from when it
+// requested the last confirmation of its settings. The response to a change to read_committed is delayed by the
+// same time, so no consumer gets such a record after that response.
 const SettingsLease = 2 * time.Second
 
-// readsUncommitted reports whether the group is known to take records of open and aborted transactions now.
+// readsUncommitted reports whether records of open and aborted transactions may be delivered now. The group must be
+// read_uncommitted, and the settings must have been confirmed within SettingsLease.
 func (t *term) readsUncommitted() bool {
 	d := t.of.d
 	isLeased := d.confirmed != 0 && d.now() < d.confirmed+millis(SettingsLease)
 	return !t.settings().ReadCommitted && (isLeased || !d.confirms())
 }
 
-// visible is how far the group's settings here let it read.
+// readLimit returns the offset up to which the group may read: the last stable offset for read_committed, and
+// otherwise the high watermark.
 func (t *term) visible() kafka.Offset {
 	if t.settings().ReadCommitted {
 		return t.stable
@@ -26,7 +29,9 @@ func (t *term) visible() kafka.Offset {
 	return t.high
 }
 
-// wanted is the first records that a fetch could get. Where those need a new lease, it asks for one.
+// nextEligible returns the first range of records that a fetch in the given mode could acquire. If the range starts
+// at or after the last stable offset and the settings lease has expired, nextEligible requests a new lease and
+// returns an empty range.
 func (t *term) wanted(diet queue.Diet) queue.Range {
 	wanted := t.lease.Queue().Wanted(diet, t.limits(), t.visible())
 	if wanted.Len() > 0 && wanted.First >= t.stable && !t.readsUncommitted() {
@@ -36,7 +41,9 @@ func (t *term) wanted(diet queue.Diet) queue.Range {
 	return wanted
 }
 
-// keepDoubtful ends a read of committed records before the first aborted ones, unless the group passes those.
+// stopBeforeAborted shortens the result of a read_committed read so that it ends before the first aborted batch,
+// and requests a new settings lease. It does so only for read_uncommitted groups, which must not skip aborted
+// records merely because the lease has expired.
 func (t *term) keepDoubtful(got *batches) {
 	if got.firstAborted == kafka.NoOffset || t.settings().ReadCommitted {
 		return

@@ -15,10 +15,11 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// buryDoomed has the records that are archiving written to the dead letter topic. Without one, it gives them up.
+// processArchiving schedules the writing of dead letters for the records in the Archiving state. If the group has
+// no dead letter topic, the records are dropped once a controller has confirmed the group's settings.
 func (t *term) buryDoomed(now kafka.Timestamp) {
 	switch doomed := t.lease.Queue().Doomed(); {
-	case t.letters.busy: // its letters may still be committed
+	case t.letters.busy: // Dead letters are being processed and may still be committed.
 	case len(doomed) == 0:
 		t.letters, t.posting, t.bodiless = chore{}, nil, nil
 	case t.settings().DeadLetterTopic != "" && (t.settings().CopyRecord || len(t.bodiless) > 0 || t.posting != nil):
@@ -34,7 +35,9 @@ func (t *term) buryDoomed(now kafka.Timestamp) {
 	t.logGivenUp()
 }
 
-// decideOn goes by confirmed settings. Without a dead letter topic it gives records up, unless their limit was raised.
+// decideArchiving handles records in the Archiving state after the group's settings were confirmed. With a dead
+// letter topic, it allows their dead letters to be written without the records' content. Without such a topic it
+// drops the records, except those for which the delivery limit has been raised.
 func (t *term) decideOn(now kafka.Timestamp, doomed []queue.Doomed) {
 	t.letters = chore{}
 	if t.settings().DeadLetterTopic != "" {
@@ -53,7 +56,8 @@ func (t *term) decideOn(now kafka.Timestamp, doomed []queue.Doomed) {
 	}
 }
 
-// givenUp is what the log has not been told yet. It gets a line a second, or one for so many ranges.
+// droppedRanges collects the offsets of dropped records that have not been logged yet. One line is logged per
+// second, or earlier when droppedRangesMax ranges have accumulated.
 type givenUp struct {
 	ranges []queue.Range
 	due    kafka.Timestamp
@@ -78,18 +82,22 @@ func (t *term) logGivenUp() {
 		"offsets", strings.Join(offsets, ","))
 }
 
-// posting is one batch of dead letters.
+// deadLetterBatch is one batch of dead letters, with the request that writes it and the source records that it
+// covers.
 type posting struct {
 	topic   string
 	to      kafka.BrokerID
 	request wire.WriteLettersRequest
-	letters []queue.Range // the records that they are about
-	read    queue.Range   // whatever else is among doomed here has no record any more
-	lost    []queue.Range // what an operator has given up there
-	doomed  []queue.Doomed
+	letters []queue.Range // written are the offsets of the source records that have a dead letter in the batch.
+	// read is the source range that was read. An archiving offset in it that is in neither written nor lost was
+	// removed by compaction.
+	read   queue.Range
+	lost   []queue.Range // lost are the offsets in `read` that an operator has recorded as lost.
+	doomed []queue.Doomed
 }
 
-// post makes the errand for the next dead letters, or asks for the fate of the last ones. It is nil if there is none.
+// deadLetterTask returns a task that writes the next batch of dead letters, or that checks whether the previous
+// batch is committed. It returns nil if there is nothing to write, or if the dead letter topic cannot be used.
 func (t *term) post() *Errand {
 	if p := t.posting; p != nil {
 		return &Errand{To: p.to, Purpose: peer.Letter, Prepare: func() wire.Request { return &p.request }, Answered: t.posted(p)}
@@ -109,7 +117,8 @@ func (t *term) post() *Errand {
 		t.of.settle()
 		return nil
 	}
-	// A batch of several may be too large for a segment that would take each.
+	// A batch of several dead letters may exceed the segment size although each one alone would fit. After that
+	// error, write one dead letter per batch.
 	w := letterWriter{posting: p, of: t.of, source: t.part.Name().Plain, copies: settings.CopyRecord, most: lettersBytesMax}
 	if t.letters.code == kafka.ErrRecordListTooLarge {
 		w.most = 1
@@ -130,7 +139,8 @@ func (t *term) post() *Errand {
 	}}
 }
 
-// within keeps those that lie in one of the others.
+// intersectArchiving returns the parts of the ranges in `archiving` that overlap a range in `others`. Both lists
+// must be sorted.
 func within(doomed, others []queue.Doomed) (kept []queue.Doomed) {
 	for len(doomed) > 0 && len(others) > 0 {
 		x := doomed[0]
@@ -147,7 +157,8 @@ func within(doomed, others []queue.Doomed) (kept []queue.Doomed) {
 	return kept
 }
 
-// address finds the partition for a term's dead letters, and its leader.
+// routeDeadLetters chooses the partition of the dead letter topic and its leader, and stores them in p. It returns
+// an error code and a message if the topic cannot be used.
 func (t *term) address(p *posting) (kafka.ErrorCode, string) {
 	d := t.of.d
 	prefix, topic := d.o.Settings().ShareGroups.DeadLetterPrefix, d.o.Image().Served().TopicByName(p.topic)
@@ -196,7 +207,8 @@ func (t *term) posted(p *posting) func(wire.Message) {
 	}
 }
 
-// bury leaves alone what has begun to be archiving since the records were read.
+// finishRecords finishes the source records of a committed batch of dead letters. Records that entered the
+// Archiving state after the batch was built are left unchanged.
 func (p *posting) bury(q *queue.Queue) {
 	for _, r := range p.letters {
 		q.Bury(r, queue.Lettered)
@@ -209,16 +221,17 @@ func (p *posting) bury(q *queue.Queue) {
 	}
 }
 
-// lettersBytesMax bounds a batch of dead letters, its last record apart.
+// deadLetterBytesMax limits the size of a batch of dead letters. The last record may exceed the limit.
 const lettersBytesMax = 512 << 10
 
-// letterWriter reads the records of a posting, and makes their batch. It runs without the lock.
+// deadLetterWriter reads failed records from the log and builds the batch of their dead letters. It runs without
+// Dispatcher.mu.
 type letterWriter struct {
 	*posting
 	of      *sharePartition
 	source  string
 	copies  bool
-	most    int // bytes
+	most    int // maxBytes is the batch size at which no further dead letter is added.
 	builder *record.Builder
 	rest    []queue.Doomed
 }
@@ -262,7 +275,8 @@ func (w *letterWriter) skipTo(offset kafka.Offset) {
 	}
 }
 
-// Programs compare these texts with Kafka's.
+// causes holds the values of the dead letter header "message". They must equal Kafka's texts, because applications
+// compare them.
 var causes = map[queue.Cause]string{
 	queue.Rejected:  "Offset rejected by client.",
 	queue.Exhausted: "Offset delivery count exceeded the threshold.",
@@ -276,7 +290,8 @@ func (w *letterWriter) add(r record.Record) error {
 		r = record.Record{Offset: r.Offset}
 	}
 	const prefix = "__dlq.errors."
-	// A job that was sent again has those of its last letter.
+	// A record that was resent from the dead letter topic may still carry the headers of its previous dead letter.
+	// Remove them.
 	r.Headers = slices.DeleteFunc(r.Headers, func(h record.KeyValue) bool { return strings.HasPrefix(h.Key, prefix) })
 	header := func(name string, value any) record.KeyValue {
 		return record.KeyValue{Key: prefix + name, Value: fmt.Append(nil, value)}

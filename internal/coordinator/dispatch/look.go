@@ -8,28 +8,30 @@ import (
 )
 
 const (
-	// replyBytesMax bounds the records of a reply, its first batch apart.
+	// replyBytesMax limits the size of the records in one response. The first batch may exceed the limit.
 	replyBytesMax = 4 << 20
-	// heldMax bounds the records of all replies that wait for acknowledgements to be committed. Above it, they wait first.
+	// heldBytesMax limits the total size of the records in responses that wait for acknowledgements to be
+	// committed. Above the limit, a request acquires records only after its acknowledgements are committed.
 	heldMax = 64 << 20
-	// readsMax bounds the reads of one look.
+	// readsMax limits the number of log reads in one pass of a fetch over its session's partitions.
 	readsMax = 64
 )
 
-// looking is one look of a fetch at its session's partitions.
+// fetchPass is one attempt of a ShareFetch to acquire records from the partitions of its session.
 type looking struct {
 	*Exchange
 	now   kafka.Timestamp
-	worst queue.Attempt // that the session holds
-	had   int           // records, before this look
+	worst queue.Attempt // worst is the highest delivery attempt among the records that the session holds.
+	had   int           // heldBefore is the number of records that the session held before this pass.
 	reads int
 	full  bool
 }
 
-// look is called under the lock, and releases it for each read.
+// tryFetch makes one pass over the session's partitions and acquires records. The caller holds Dispatcher.mu, which
+// tryFetch releases during each log read.
 func (x *Exchange) look() {
 	s := x.session
-	if s.conn == nil || s.waiting != nil && s.waiting != x { // the session has ended, or gone on
+	if s.conn == nil || s.waiting != nil && s.waiting != x { // The session has ended, or a newer request has replaced this one.
 		x.stopLooking()
 		return
 	}
@@ -56,7 +58,8 @@ func (x *Exchange) look() {
 	default:
 		x.looks = looksAgain
 		x.answerCalls()
-		if l.reads >= readsMax { // all of it was aborted, and there is more
+		// The read limit was reached on aborted records alone, and more may follow, so try again at once.
+		if l.reads >= readsMax {
 			x.wake()
 		}
 	}
@@ -69,7 +72,7 @@ func (x *Exchange) stopLooking() {
 	x.answerCalls()
 }
 
-// answerCalls lets the partitions that have called this fetch call the next one.
+// passWakeupsOn lets each share-partition that has woken this fetch wake the next waiting fetch.
 func (x *Exchange) answerCalls() {
 	called := x.calledBy
 	x.calledBy = nil
@@ -79,7 +82,8 @@ func (x *Exchange) answerCalls() {
 	}
 }
 
-// at looks at one partition. It reports an error that the client has not heard yet: an old one is worth no hurry.
+// fetchFrom acquires records from one partition of the session. It reports whether the partition has an error that
+// the client has not received yet. Only such a new error makes the response leave early.
 func (l *looking) at(s *seat) (news bool) {
 	code := l.standing(s)
 	if code == kafka.ErrNone {
@@ -94,7 +98,7 @@ func (l *looking) at(s *seat) (news bool) {
 	return news
 }
 
-// standing is why a session cannot fetch from a partition.
+// checkPartition returns the error that prevents the session from fetching from a partition, or ErrNone.
 func (l *looking) standing(s *seat) kafka.ErrorCode {
 	p := s.p
 	if l.looks == firstLook || p.term == nil || s.told != kafka.ErrNone {
@@ -109,7 +113,7 @@ func (l *looking) standing(s *seat) kafka.ErrorCode {
 	return p.term.refusal()
 }
 
-// take acquires what the fetch wants of a partition.
+// acquireFrom acquires records from one partition, in as many reads as the limits of the fetch allow.
 func (l *looking) take(s *seat) kafka.ErrorCode {
 	p, t := s.p, s.p.term
 	q := t.lease.Queue()
@@ -130,7 +134,7 @@ func (l *looking) take(s *seat) kafka.ErrorCode {
 	for after := kafka.Offset(0); !l.full && l.reads < readsMax; {
 		a := l.appetite(s)
 		wanted := t.wanted(a.Diet)
-		if a.Most <= 0 || wanted.Len() == 0 || wanted.First < after { // the batches of a reply ascend
+		if a.Most <= 0 || wanted.Len() == 0 || wanted.First < after { // The offsets of the batches in a response must ascend.
 			break
 		}
 		if !l.mayGet(a.Diet, job{p.id, wanted.First}) {
@@ -151,7 +155,8 @@ func (l *looking) take(s *seat) kafka.ErrorCode {
 	return kafka.ErrNone
 }
 
-// mayGet is asked again after a read, during which the worker may have been reserved, or freed.
+// mayGet reports whether the consumer may acquire records in the given mode, beginning with the record `first`. It
+// is called again after a log read, because a reservation of the consumer may have begun or ended during the read.
 func (l *looking) mayGet(diet queue.Diet, first job) bool {
 	switch solo := l.session.solo; {
 	case l.d.isReserved(l.session), (solo != nil) != (diet == queue.Solo):
@@ -170,7 +175,9 @@ func (l *looking) appetite(s *seat) queue.Appetite {
 	} else {
 		a.Most = min(a.Most, session.pace.allowance(f.Records, session.brokers, millis(l.lock))-l.records)
 	}
-	if len(s.p.seats) > 1 { // a worker that never answers, or renews for ever, leaves room for the others
+	// A session gets at most half of the in-flight limit, so that a consumer that never acknowledges, or renews
+	// forever, leaves room for the others.
+	if len(s.p.seats) > 1 {
 		held, _ := s.holding()
 		a.Most = min(a.Most, (t.limits().InFlight+1)/2-held)
 	}
@@ -183,7 +190,8 @@ func (l *looking) appetite(s *seat) queue.Appetite {
 	return a
 }
 
-// acquire makes one read, and returns where it has ended.
+// readAndAcquire makes one log read, with Dispatcher.mu released, and acquires records from it. It returns the
+// offset at which the read ended, or 0 if the read was not used.
 func (l *looking) acquire(s *seat, a queue.Appetite, wanted queue.Range) (kafka.Offset, kafka.ErrorCode) {
 	d, t := l.d, s.p.term
 	if l.buffer == nil {
@@ -203,12 +211,13 @@ func (l *looking) acquire(s *seat, a queue.Appetite, wanted queue.Range) (kafka.
 	}
 	defer s.p.settle()
 	switch {
-	case code == kafka.ErrOffsetOutOfRange, code == kafka.ErrFencedLeaderEpoch, !t.isCurrent(): // it is trimmed, or begins anew
+	// The log start offset has advanced or the leadership has changed, so the fetch must try again.
+	case code == kafka.ErrOffsetOutOfRange, code == kafka.ErrFencedLeaderEpoch, !t.isCurrent():
 		l.wake()
 		return 0, kafka.ErrNone
 	case code != kafka.ErrNone, l.looks == hasLooked:
 		return 0, code
-	case l.held > 0 && len(got.buffer)-l.held > room: // only the first batch of a reply may be larger
+	case l.held > 0 && len(got.buffer)-l.held > room: // Only the first batch of a response may exceed the byte limit.
 		l.full = true
 		return 0, kafka.ErrNone
 	}
@@ -221,7 +230,8 @@ func (l *looking) acquire(s *seat, a queue.Appetite, wanted queue.Range) (kafka.
 	return got.found.End, kafka.ErrNone
 }
 
-// offer acquires what the worker may have of a read. It is false if that has changed during the read.
+// acquireRead acquires as many of the records in `got` as the consumer may have. It returns false, and acquires
+// nothing, if the consumer became ineligible for them during the read.
 func (l *looking) offer(s *seat, a queue.Appetite, got *batches) bool {
 	t, solo, first := s.p.term, l.session.solo, job{s.p.id, got.found.First}
 	if !l.mayGet(a.Diet, first) {
@@ -237,12 +247,12 @@ func (l *looking) offer(s *seat, a queue.Appetite, got *batches) bool {
 	return true
 }
 
-// keep adds deliveries to the reply, with the batches that hold them.
+// addToResponse adds the acquired records to the response, and keeps only the batches that contain them.
 func (l *looking) keep(s *seat, got *batches, taken queue.Taken) {
 	buffer := got.buffer[:l.held]
 	for _, b := range got.list {
 		if slices.ContainsFunc(taken.Deliveries, func(d queue.Delivery) bool { return d.Overlaps(b.Range) }) {
-			buffer = append(buffer, b.bytes...) // in place
+			buffer = append(buffer, b.bytes...) // This moves the batch within the same buffer.
 		}
 	}
 	*l.buffer = buffer

@@ -15,15 +15,15 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// Measured is a share-partition with its figures.
+// PartitionStats names a share-partition and holds its statistics.
 type Measured struct {
 	Group, Topic string
 	Partition    kafka.PartitionIndex
 	wire.QueueFigures
 }
 
-// Survey measures the share-partitions of all groups that this broker coordinates, but for those of deleted topics.
-// Those that have not begun are not Known.
+// MeasureAll returns the statistics of the share-partitions of all groups that this broker coordinates, except for
+// deleted topics. Known is false for a share-partition that has no state yet.
 func (d *Dispatcher) Survey(ctx context.Context) (list []Measured) {
 	image, states := d.o.Image().Served(), d.o.Groups.AllQueues()
 	for i, figures := range d.Measure(ctx, states) {
@@ -34,14 +34,15 @@ func (d *Dispatcher) Survey(ctx context.Context) (list []Measured) {
 	return list
 }
 
-// measuring is one request, and where its answers go.
+// measureRequest is one request for share-partition statistics, with a pointer to the destination of each result.
 type measuring struct {
 	request wire.MeasureQueuesRequest
 	places  []*wire.QueueFigures
 	bytes   int
 }
 
-// byLeader makes the requests for each broker.
+// byLeader groups the share-partitions into statistics requests for their leaders. The result for states[i] is to
+// be written to figures[i].
 func (d *Dispatcher) byLeader(states []share.State, figures []wire.QueueFigures) map[kafka.BrokerID][]*measuring {
 	image, requests := d.o.Image(), map[kafka.BrokerID][]*measuring{}
 	for i := range states {
@@ -71,15 +72,15 @@ func (m *measuring) take(response wire.Message) {
 	}
 }
 
-// headersMax is how many batch headers are read for one request, to tell jobs from offsets that have none. Each queue may
-// use its part of what is left.
+// headersMax limits how many batch headers one statistics request reads to distinguish deliverable records from
+// other offsets, such as transaction markers. Each share-partition may use an equal part of the remaining budget.
 const headersMax = 500_000
 
-// MeasureHere answers MeasureQueues. It may read the disk.
+// MeasureHere serves a request for the statistics of share-partitions that this broker leads. It may read the disk.
 func (d *Dispatcher) MeasureHere(ctx context.Context, q *wire.MeasureQueuesRequest) *wire.MeasureQueuesResponse {
 	out := &wire.MeasureQueuesResponse{Queues: make([]wire.QueueFigures, len(q.Queues))}
 	left, began := headersMax, d.now()
-	// On a slow disk, a figure that is too high is better than none.
+	// On a slow disk, stop reading headers early: a count that is too high is better than no response.
 	isLate := func() bool { return d.now()-began > millis(measureLimit)/4 }
 	for i := range q.Queues {
 		x, f := &q.Queues[i], &out.Queues[i]
@@ -92,7 +93,7 @@ func (d *Dispatcher) MeasureHere(ctx context.Context, q *wire.MeasureQueuesReque
 		if *f = m.figures; m.needsLoad {
 			d.begin(key)
 		}
-		if f.Known && x.Group != "" { // without a group, only the ends of the log are asked for
+		if f.Known && x.Group != "" { // An entry without a group requests only the offsets of the log.
 			allowed := left / (len(q.Queues) - i)
 			budget := log.Budget{Headers: allowed, IsLate: isLate}
 			m.readLog(f, part, &budget)
@@ -102,16 +103,18 @@ func (d *Dispatcher) MeasureHere(ctx context.Context, q *wire.MeasureQueuesReque
 	return out
 }
 
-// measurement is what is known of a share-partition without the disk.
+// measurement holds the statistics of a share-partition that are known without reading the disk.
 type measurement struct {
 	figures wire.QueueFigures
 	next    kafka.Offset
 	reader  log.Reader
-	// needsLoad: it has no state, or one that does not say yet which of the deleted offsets had no job. No other leader knows that.
+	// needsLoad is true if the share-partition has no state, or if its stored state does not reflect yet which
+	// deleted offsets held no deliverable record. Only this leader knows those offsets.
 	needsLoad bool
 }
 
-// measureQueue goes by the queue in memory. While the workers are away there is none, and the stored one is held against the log.
+// measurePartition computes the statistics of a share-partition from its state in memory. If no state is loaded,
+// because no consumer is connected, it uses the stored state from the request and adjusts it to the log.
 func (d *Dispatcher) measureQueue(key partitionKey, part *partition.Partition, x *wire.MeasureQueuesRequestQueue) (m measurement) {
 	d.mu.Lock()
 	defer d.unlock()
@@ -144,14 +147,16 @@ func (d *Dispatcher) measureQueue(key partitionKey, part *partition.Partition, x
 	out.Waiting, out.InFlight, out.Archiving = f.Waiting, f.InFlight, f.Archiving
 	out.Accepted, out.DeadLetters, out.GivenUp, out.Expired = f.Accepted, f.DeadLetters, f.GivenUp, f.Expired
 	out.IsExpiredExact = f.Expired == 0 || d.hadOnlyJobs(part)
-	if out.HasAttempts = d.moment().Clock != 0; out.HasAttempts { // below that level, each load begins them anew
+	// Below feature level LevelPauses these counters are not stored, and restart at every load.
+	if out.HasAttempts = d.moment().Clock != 0; out.HasAttempts {
 		out.ExpiredLocks, out.Redeliveries, out.Paused = f.ExpiredLocks, f.Redeliveries, f.Paused
 	}
 	return m
 }
 
-// hadOnlyJobs reports whether every offset that a partition ever had is known to have been a job. A stored count does not say
-// whether the leader that raised it could tell jobs from other offsets, so only this makes it exact.
+// hadOnlyRecords reports whether every offset that the partition ever had is known to have held a deliverable
+// record. Only then is the count of expired records exact, because a stored count does not say whether the leader
+// that raised it could distinguish records from other offsets.
 func (d *Dispatcher) hadOnlyJobs(part *partition.Partition) bool {
 	if part.Config().Mirrored || part.Log().Told().Used > 0 {
 		return false
@@ -159,7 +164,8 @@ func (d *Dispatcher) hadOnlyJobs(part *partition.Partition) bool {
 	return d.o.Image().TopicByName(kafka.TransactionsTopic) == nil || part.Log().Hollows().HadNoTransactions()
 }
 
-// readLog takes the offsets without a job out of those that wait, and finds the oldest job.
+// readLog subtracts the offsets that hold no deliverable record from f.Waiting, and sets f.Oldest to the timestamp
+// of the oldest unfinished record.
 func (m *measurement) readLog(f *wire.QueueFigures, part *partition.Partition, budget *log.Budget) {
 	hollows, first := part.Log().Hollows(), kafka.Offset(f.Start)
 	if first == m.next {
@@ -168,14 +174,16 @@ func (m *measurement) readLog(f *wire.QueueFigures, part *partition.Partition, b
 	}
 	hollow, isExact := hollows.Ahead(max(first, m.next), m.reader, budget)
 	f.Waiting -= hollow
-	mayBeCompacted := first < min(m.next, part.Log().Told().Used) // a job that has been delivered before
+	// Compaction may have removed an unfinished record that was delivered before.
+	mayBeCompacted := first < min(m.next, part.Log().Told().Used)
 	f.IsWaitingExact = f.Waiting == 0 || isExact && !mayBeCompacted
 	if f.Oldest = int64(kafka.NoTimestamp); f.Lag() > 0 {
 		f.Oldest = int64(oldest(part, first))
 	}
 }
 
-// oldest is the time of the first batch with a record from an offset on. It reads a few headers at most.
+// oldestTimestamp returns the timestamp of the first batch with records at or after the offset `from`. It reads at
+// most eight batch headers, and returns NoTimestamp if it finds no such batch.
 func oldest(part *partition.Partition, from kafka.Offset) kafka.Timestamp {
 	from = max(from, part.Offsets().LogStart)
 	for range 8 {
@@ -201,7 +209,7 @@ func oldest(part *partition.Partition, from kafka.Offset) kafka.Timestamp {
 	return kafka.NoTimestamp
 }
 
-// Trouble is a share-partition that is led here, and does not get on.
+// Problem describes a share-partition that this broker leads and that cannot make progress.
 type Trouble struct {
 	Group, Topic string
 	Partition    kafka.PartitionIndex
@@ -210,7 +218,8 @@ type Trouble struct {
 	For          time.Duration
 }
 
-// Troubles lists them, the longest first.
+// Problems returns the share-partitions led by this broker that cannot make progress, with the longest-lasting
+// problem first.
 func (d *Dispatcher) Troubles() (list []Trouble) {
 	d.mu.Lock()
 	defer d.unlock()
@@ -230,7 +239,8 @@ func (d *Dispatcher) Troubles() (list []Trouble) {
 	return list
 }
 
-// trouble leaves out a client that fetches without being a member.
+// problem returns why the share-partition cannot make progress, and the failing operation, or nil if none is
+// failing. A load that fails only because a client fetches without being a group member does not count.
 func (t *term) trouble(now kafka.Timestamp) (wire.QueueTrouble, *chore) {
 	for _, c := range []*chore{&t.store, &t.letters, &t.isolation} {
 		if c.code == codeUnconfirmed {

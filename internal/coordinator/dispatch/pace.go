@@ -7,19 +7,23 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// pace is how fast a worker is. It fetches from all brokers at once, and takes whole batches, so it could get far more than it
-// can finish: 200 jobs of a second each where it has asked for 5.
+// consumerPace measures how fast a share consumer processes records, in order to limit how many it gets. A consumer
+// fetches from all brokers at once and receives whole batches, so it could otherwise get far more than it can
+// finish: for example 200 records of one second each when it requested 5.
 type pace struct {
 	handedAt  kafka.Timestamp
-	perRecord float64 // milliseconds; 0: not known
-	// ceiling is the most that it may hold here, since its locks have expired; 0: there is none.
+	perRecord float64 // perRecord is the processing time per record in milliseconds, or 0 if it is unknown.
+	// ceiling is the maximum number of records that the consumer may hold on this broker after its locks have
+	// expired. 0 means no limit.
 	ceiling int
 }
 
-// earnedMax is how many times what it asks for a quick worker may get. The next jobs may be slow ones.
+// overfetchFactor limits a fast consumer to this multiple of the number of records that it requested, because the
+// next records may take longer to process.
 const earnedMax = 3
 
-// fits is how many records the worker has shown to finish in half a lock.
+// capacity returns how many records the consumer can process in half a lock duration at its measured speed, or 0 if
+// the speed is unknown.
 func (p *pace) fits(lock kafka.Timestamp) int {
 	if p.perRecord == 0 {
 		return 0
@@ -27,7 +31,8 @@ func (p *pace) fits(lock kafka.Timestamp) int {
 	return int(min(float64(lock)/2/p.perRecord, math.MaxInt32))
 }
 
-// answered is told of records that were acknowledged in time.
+// onAcknowledged updates the consumer's measured speed after it has acknowledged records in time, and raises its
+// ceiling if the speed allows.
 func (p *pace) answered(now kafka.Timestamp, records int, lock kafka.Timestamp) {
 	if records == 0 || p.handedAt == 0 {
 		return
@@ -38,7 +43,8 @@ func (p *pace) answered(now kafka.Timestamp, records int, lock kafka.Timestamp) 
 	}
 }
 
-// lapsed is told how much the worker held when locks expired.
+// onLocksExpired limits the consumer to half of the `held` records that it had when its locks expired, and discards
+// its measured speed.
 func (p *pace) lapsed(held int) {
 	if p.ceiling != 0 {
 		held = min(held, p.ceiling)
@@ -46,13 +52,14 @@ func (p *pace) lapsed(held int) {
 	p.ceiling, p.perRecord = max(1, held/2), 0
 }
 
-// allowance is the most that one of several brokers gives a worker at once: its part of what that has asked for, or has earned.
+// allowance returns how many records this broker gives the consumer in one fetch. The total is the number `asked`
+// for, or more for a fast consumer, and is divided among the brokers that the consumer fetches from.
 func (p *pace) allowance(asked, brokers int, lock kafka.Timestamp) int {
 	all := max(asked, min(p.fits(lock), earnedMax*asked))
 	return (all + brokers - 1) / brokers
 }
 
-// room is how many more records a worker may get that holds so many.
+// room returns how many more records the consumer may get if it already holds `held` records.
 func (p *pace) room(held int) int {
 	if p.ceiling == 0 {
 		return math.MaxInt32

@@ -14,21 +14,25 @@ type partitionKey struct {
 	id    kafka.TopicIDPartition
 }
 
-// sharePartition is one group's view of one partition. It is in memory while a session has it, or something is to be written.
+// sharePartition is one share group's view of one partition. It stays in memory while it belongs to a session or
+// has data to write.
 type sharePartition struct {
 	d     *Dispatcher
 	group *group
 	id    kafka.TopicIDPartition
-	term  *term // nil while it is not led here
+	term  *term // leader is nil while this broker does not lead the partition.
 
-	// One fetch is called at a time, and calls the next if it leaves records. Otherwise each batch would wake 200 workers.
+	// sessions are the sessions that include this partition. Only one waiting fetch is woken at a time, and that
+	// fetch wakes the next if it leaves records. Otherwise every new batch would wake all consumers, which can be
+	// hundreds.
 	seats  []*seat
-	turn   int    // the seat to try first
-	news   uint64 // counts whatever may have made records available
+	turn   int    // nextSession is the index in sessions at which the search for a fetch to wake begins.
+	news   uint64 // changes counts the events that may have made records available.
 	called bool
 }
 
-// term is the life of a share-partition under one lease. Its locks end with it, and count as no delivery.
+// leaderState is the state of a share-partition during one leadership, that is, under one sharepartition.Lease.
+// Acquisition locks end with the leadership, and do not count as deliveries then.
 type term struct {
 	of    *sharePartition
 	part  *partition.Partition
@@ -36,18 +40,20 @@ type term struct {
 
 	logStart, high, stable kafka.Offset
 
-	arrival   *queue.Arrival // nil unless the queue had no state
+	arrival   *queue.Arrival // initPoint is nil unless the share-partition had no stored state.
 	pledges   []*Outcome
 	store     chore
 	letters   chore
 	isolation chore
-	posting   *posting       // dead letters that are appended, and not committed yet
-	bodiless  []queue.Doomed // had failed when the settings were last confirmed, so their letters may lack bodies
+	posting   *posting // uncommitted is the batch of dead letters that is appended but not committed yet, or nil.
+	// mayOmitContent are the records that had already failed when the settings were last confirmed. Their dead
+	// letters may be written without the records' content.
+	bodiless  []queue.Doomed
 	givenUp   *givenUp
 	alarm     alarm
-	backoff   queue.Backoff   // that its pauses keep to
-	storedAt  kafka.Timestamp // of its last call
-	soloAfter kafka.Timestamp // when it may reserve one more worker
+	backoff   queue.Backoff   // backoff is the retry backoff setting that was last applied to the waiting records.
+	storedAt  kafka.Timestamp // storedAt is the time of the last request to load or store the state.
+	soloAfter kafka.Timestamp // reserveAfter is the earliest time at which this share-partition may reserve another consumer.
 	reader    reader
 }
 
@@ -68,7 +74,8 @@ func (d *Dispatcher) partitionFor(key partitionKey) *sharePartition {
 
 func (p *sharePartition) key() partitionKey { return partitionKey{p.group.name, p.id} }
 
-// begin loads a share-partition that no session may have asked for, which creates its state.
+// load loads a share-partition even if no session has requested it. Loading creates the state at the coordinator if
+// there is none.
 func (d *Dispatcher) begin(key partitionKey) {
 	d.mu.Lock()
 	defer d.unlock()
@@ -82,7 +89,8 @@ func (d *Dispatcher) begin(key partitionKey) {
 	p.settle()
 }
 
-// lead begins a term unless there is one. It is false where this broker does not lead the partition.
+// ensureLeader creates the share-partition's leader state if it has none. It returns false if this broker does not
+// lead the partition.
 func (p *sharePartition) lead() bool {
 	if p.term != nil {
 		return true
@@ -95,14 +103,15 @@ func (p *sharePartition) lead() bool {
 	part.Subscribe(t)
 	p.term, t.lease = t, queue.NewLease(part.Offsets().Epoch, int64(p.d.o.Rand.Uint64())|1)
 	for _, s := range p.seats {
-		s.ready = 1 // the load
+		s.ready = 1 // Revision 1 is the initial load of the state.
 	}
 	t.refresh()
 	p.stir()
 	return p.term != nil
 }
 
-// check has the coordinator asked again, which may have got a member, or lost the state, since its last answer.
+// revalidate schedules a new request to the coordinator, because the group may have gained a member or lost the
+// state since the last response. It returns the revision that must be stored before a joining session gets records.
 func (t *term) check() queue.Revision {
 	if t.store.code == kafka.ErrGroupIDNotFound {
 		t.store = chore{busy: t.store.busy}
@@ -110,7 +119,8 @@ func (t *term) check() queue.Revision {
 	return t.lease.Join()
 }
 
-// Changed implements partition.Subscriber.
+// Changed implements partition.Subscriber. It updates the share-partition when records are committed or the
+// partition is altered.
 func (t *term) Changed(c partition.Change) {
 	if c&(partition.Committed|partition.Altered) == 0 {
 		return
@@ -124,12 +134,13 @@ func (t *term) Changed(c partition.Change) {
 	}
 }
 
-// Waits implements partition.Subscriber.
+// Waits implements partition.Subscriber, and always returns false.
 func (*term) Waits() bool { return false }
 
 func (t *term) isCurrent() bool { return t.of.term == t }
 
-// refresh looks at the partition, and ends the term with its leader epoch or its topic.
+// refresh reads the partition's current offsets. It ends this leader state if the broker has stopped leading, the
+// leader epoch has changed, or the topic is deleted.
 func (t *term) refresh() {
 	o := t.part.Offsets()
 	t.logStart, t.high, t.stable = o.LogStart, o.HighWatermark, o.LastStable
@@ -138,7 +149,8 @@ func (t *term) refresh() {
 	}
 }
 
-// end tells everybody who waits to look again.
+// end discards the leader state. Pending acknowledgements fail with NOT_LEADER_OR_FOLLOWER, and all waiting fetches
+// are woken.
 func (t *term) end() {
 	p := t.of
 	p.term = nil
@@ -163,20 +175,23 @@ func (t *term) end() {
 func (t *term) settings() *config.ShareGroup { return t.of.d.settingsOf(t.of.group) }
 
 func (t *term) limits() queue.Limits {
-	t.settings() // follows a change
+	t.settings() // This recomputes the limits if the settings have changed.
 	return t.of.group.limits
 }
 
-// isSuspended heeds no other refusal of writes: a mirror is read too, and so is a topic whose producers wait for this very group.
+// isSuspended reports whether the partition refuses writes because this broker's leadership is suspended. Other
+// reasons to refuse writes do not stop deliveries: a mirror topic can be read, and so can a topic whose producers
+// wait for this very group.
 func (t *term) isSuspended() bool { return t.part.Admits() == kafka.ErrNotLeaderOrFollower }
 
-// stir is settle after something that may have made records available.
+// notifyChanged records an event that may have made records available, and then calls advance.
 func (p *sharePartition) stir() {
 	p.news++
 	p.settle()
 }
 
-// settle does what follows from any change.
+// advance does the work that follows from any change of the share-partition. It schedules writes, wakes a waiting
+// fetch, and removes the share-partition from memory once it is unused.
 func (p *sharePartition) settle() {
 	d, now := p.d, p.d.now()
 	if t := p.term; t != nil {
@@ -225,12 +240,14 @@ func (t *term) warnOfExpired(from kafka.Offset, n int64) {
 		"expired_at_most", n, "from", from, "below", t.logStart)
 }
 
-// trim counts as expired what the log has lost of a queue, but for the offsets of which this broker has noted that they had no job.
+// trim advances q to the log start offset, and returns how many unfinished records it counted as expired. Deleted
+// offsets that this broker knows held no deliverable record are not counted.
 func trim(q *queue.Queue, part *partition.Partition, logStart kafka.Offset, s *config.ShareGroup) (expired int64) {
 	return q.Trim(logStart, part.Log().Hollows().Gone(q.Next(), logStart, s.ReadCommitted))
 }
 
-// followSettings applies a lower backoff, and a higher delivery limit, to the records that have failed before.
+// followSettings applies a lowered retry backoff and a raised delivery limit to the records that have already
+// failed.
 func (t *term) followSettings(q *queue.Queue, now kafka.Timestamp) {
 	limits := t.limits()
 	if faults := t.of.d.o.Faults; faults.Plants(faults.PausesForgotten) && t.backoff == (queue.Backoff{}) {
@@ -245,7 +262,8 @@ func (t *term) followSettings(q *queue.Queue, now kafka.Timestamp) {
 	}
 }
 
-// pausesAge is how often what is left of pauses is stored, in milliseconds. A new leader begins that anew.
+// backoffStoreInterval is how often the remaining retry backoffs are stored, in milliseconds. A new leader waits
+// for the whole stored remainder again.
 const pausesAge = 30_000
 
 func (t *term) renewPauses(q *queue.Queue, now kafka.Timestamp) {
@@ -258,25 +276,28 @@ func (t *term) renewPauses(q *queue.Queue, now kafka.Timestamp) {
 	}
 }
 
-// answers reports whether an acknowledgement has got its answer.
+// resolveAck sets the result of the pending acknowledgements in o if it is known by now. It reports whether they
+// have a result.
 func (t *term) answers(o *Outcome) bool {
 	switch progress := t.lease.Progress(&o.pledge); {
 	case !o.pending:
 	case progress == queue.Kept:
 		o.confirm(kafka.ErrNone, "")
-	case progress == queue.AwaitsLetters && t.letters.code == kafka.ErrPolicyViolation: // waiting would only slow the worker down
+	// The dead letter topic is misconfigured, so waiting would only slow the consumer down.
+	case progress == queue.AwaitsLetters && t.letters.code == kafka.ErrPolicyViolation:
 		o.confirm(kafka.ErrRequestTimedOut, t.letters.why)
 	}
 	return !o.pending
 }
 
-// lettersLinger is how long refused dead letters are tried without a session, in milliseconds. Their records are delivered
-// again when a worker comes.
+// deadLetterLinger is how long, in milliseconds, refused dead letters are retried when no session uses the
+// share-partition. After that, their records are delivered again when a consumer connects.
 const lettersLinger = 60_000
 
-// isDone reports whether nothing is left to write.
+// isDone reports whether the share-partition has nothing left to write, so that its leader state may be discarded.
 func (t *term) isDone(now kafka.Timestamp) bool {
-	if t.lease.Queue() == nil { // a load that has failed is asked for again, by the coordinator or a session
+	// A failed load need not be retried here, because the coordinator or a session requests it again.
+	if t.lease.Queue() == nil {
 		hasToBeSeen := t.store.code == codeUnconfirmed || t.store.code == kafka.ErrGroupMaxSizeReached
 		return t.store.isFailing(now) && !hasToBeSeen
 	}

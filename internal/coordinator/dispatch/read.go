@@ -11,15 +11,17 @@ import (
 	"holdfast/internal/storage/log"
 )
 
-// reader is how the fetches of a term read: one at a time, or all would read the same batch, and no more than they will take.
+// reader coordinates the log reads of a share-partition. Only one fetch reads at a time, because otherwise all
+// fetches would read the same batch. Each read is sized to the number of records that the fetch will acquire.
 type reader struct {
 	busy      bool
-	perRecord int32 // bytes, in the last read
+	perRecord int32 // perRecord is the average size of a record in the last read, in bytes.
 }
 
 func (r *reader) sizeOf(records int) int { return records*int(r.perRecord) + readSlack }
 
-// readSlack lets a read see the marker behind its last record, so that the start offset passes it before the worker has gone.
+// readSlack is the number of bytes added to each read so that it includes a transaction marker after the last
+// record. The start offset can then pass the marker before the consumer disconnects.
 const readSlack = 1024
 
 func (r *reader) saw(got *batches) {
@@ -32,25 +34,25 @@ func (r *reader) saw(got *batches) {
 	}
 }
 
-// readAsk is one read of a leader's log.
+// readRequest describes one read of the leader's log.
 type readAsk struct {
 	part      *partition.Partition
 	epoch     kafka.LeaderEpoch
 	from      kafka.Offset
-	bytes     int // it reads one batch at least
+	bytes     int // bytes limits the size of the read, but at least one batch is read.
 	committed bool
 }
 
-// batches are what it has found.
+// batches is the result of one log read.
 type batches struct {
 	found  queue.Found
 	list   []batch
-	buffer []byte // has their bytes at its end
-	// firstAborted is where a read of committed records has first left out aborted ones, or NoOffset.
+	buffer []byte // buffer is the caller's buffer with the bytes of the batches appended.
+	// firstAborted is the offset of the first aborted batch that a read_committed read has skipped, or NoOffset.
 	firstAborted kafka.Offset
 }
 
-// endAt forgets what was found from the batch at an offset on.
+// endAt discards the records found at or after `offset`, which must be the first offset of a batch.
 func (g *batches) endAt(offset kafka.Offset) {
 	isBeyond := func(r queue.Range) bool { return r.First >= offset }
 	g.found.Records, g.found.Lost = slices.DeleteFunc(g.found.Records, isBeyond), slices.DeleteFunc(g.found.Lost, isBeyond)
@@ -63,8 +65,9 @@ type batch struct {
 	bytes  []byte
 }
 
-// read appends whole batches to a buffer. One wrong bit would make the Java client reject all records of its batch, so damaged
-// records wait for their repair, which the second read asks for.
+// read appends whole, verified batches to `buffer`. Corrupt batches are never delivered, because one wrong bit
+// would make the Java client reject every record of the batch. If verification fails, a second read is made, which
+// requests the repair of the corrupt data.
 func (a *readAsk) read(buffer []byte) (batches, kafka.ErrorCode) {
 	for _, again := range []bool{false, true} {
 		result := a.part.Read(partition.ReadRequest{From: a.from, MaxBytes: a.bytes, MinOne: true, CurrentEpoch: a.epoch,
@@ -86,12 +89,13 @@ func (a *readAsk) read(buffer []byte) (batches, kafka.ErrorCode) {
 	return batches{}, kafka.ErrKafkaStorageError
 }
 
-// inflatedMax is what a producer's batch may decompress to.
+// inflatedMax returns the maximum size in bytes to which a producer's batch may be decompressed.
 func (a *readAsk) inflatedMax() int {
 	return max(record.MaxDecompressedDefault, 8*a.part.Config().MaxMessageBytes)
 }
 
-// parse verifies the batches. No checksum covers their offsets, but they follow each other.
+// parse splits `rest` into batches, and reports whether they are all intact. The checksum does not cover a batch's
+// base offset, so parse also checks that the offsets are contiguous.
 func (g *batches) parse(rest []byte, rng log.Range) bool {
 	at := rng.Base
 	for len(rest) > 0 {
@@ -105,7 +109,8 @@ func (g *batches) parse(rest []byte, rng log.Range) bool {
 	return at == rng.End
 }
 
-// findRecords leaves out markers, aborted transactions and what compaction has removed.
+// findRecords fills g.found with the offsets of the deliverable records. It leaves out transaction markers, aborted
+// transactions and offsets that compaction has removed.
 func (g *batches) findRecords(aborted []log.Aborted, inflatedMax int) {
 	aborted = slices.SortedFunc(slices.Values(aborted), func(a, b log.Aborted) int { return cmp.Compare(a.First, b.First) })
 	open := map[kafka.ProducerID]bool{}
@@ -132,7 +137,8 @@ func (g *batches) findRecords(aborted []log.Aborted, inflatedMax int) {
 	}
 }
 
-// records are the offsets that a compacted batch still has. In doubt, that is all.
+// records returns the offsets that a compacted batch still contains. If the batch cannot be decoded, it returns all
+// offsets of the batch.
 func (b *batch) records(inflatedMax int) (list []queue.Range) {
 	err := record.Iterate(b.bytes, inflatedMax, func(r record.Record) error {
 		list = extended(list, r.Offset)
@@ -144,7 +150,7 @@ func (b *batch) records(inflatedMax int) (list []queue.Range) {
 	return list
 }
 
-// extended adds an offset behind ranges.
+// appendOffset appends an offset to a sorted list of ranges, and extends the last range if the offset is adjacent.
 func extended(list []queue.Range, offset kafka.Offset) []queue.Range {
 	if n := len(list); n > 0 && list[n-1].End == offset {
 		list[n-1].End++
@@ -153,7 +159,7 @@ func extended(list []queue.Range, offset kafka.Offset) []queue.Range {
 	return append(list, queue.Range{First: offset, End: offset + 1})
 }
 
-// led is a partition that this broker leads, or nil.
+// ledPartition returns the partition if this broker leads it, and nil otherwise.
 func (d *Dispatcher) led(id kafka.TopicIDPartition) *partition.Partition {
 	if part, code := d.o.Partitions.ServedByID(id.TopicID, id.Partition); code == kafka.ErrNone && part.Offsets().Leading {
 		return part

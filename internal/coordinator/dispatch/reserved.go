@@ -8,13 +8,15 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// reservation is another broker's solo with a worker, which gets nothing here meanwhile. It may have no session here yet.
+// remoteReservation records that another broker has reserved a consumer to test a suspected poison record. This
+// broker gives the consumer no records meanwhile. The consumer need not have a session on this broker yet.
 type reservation struct {
 	id    int64
 	until kafka.Timestamp
 }
 
-// reserveWorker answers ReserveWorker.
+// reserveConsumer serves another broker's request to begin, renew or end the reservation of a consumer. It returns
+// whether the consumer is idle on this broker, is busy, or is already reserved by this broker.
 func (d *Dispatcher) reserveWorker(q *wire.ReserveWorkerRequest) wire.Reservation {
 	d.mu.Lock()
 	defer d.unlock()
@@ -37,7 +39,8 @@ func (d *Dispatcher) reserveWorker(q *wire.ReserveWorkerRequest) wire.Reservatio
 
 func (d *Dispatcher) isReserved(s *session) bool { return len(d.reserved[s.key]) > 0 }
 
-// endReservations drops those whose time is up, and says when the next one's is.
+// endReservations removes the expired reservations of other brokers, and returns the delay until the next one
+// expires.
 func (d *Dispatcher) endReservations(now kafka.Timestamp) (next time.Duration) {
 	next = idleWake
 	for key, list := range d.reserved {
@@ -56,14 +59,15 @@ func (d *Dispatcher) endReservations(now kafka.Timestamp) (next time.Duration) {
 	return next
 }
 
-// leavers are the workers whose sessions have just ended. One that dies of a job closes its sessions one after the other, and would
-// seem to hold nothing in between.
+// closedSessions remembers the consumers whose sessions ended recently. A consumer that crashes on a record loses
+// its sessions one after the other, and would otherwise appear to hold no records in between.
 type leavers struct {
 	newer, older map[sessionKey]bool
-	since        kafka.Timestamp // of newer
+	since        kafka.Timestamp // since is when the map `newer` was started.
 }
 
-// A worker counts as leaving for leavingLasts milliseconds, up to twice that. Beyond leaversMax in that time, all do.
+// A closed session is remembered for one to two times closedSessionLinger, in milliseconds. If closedSessionsMax
+// sessions close within one such period, every session counts as recently closed.
 const (
 	leavingLasts = 10_000
 	leaversMax   = 50_000

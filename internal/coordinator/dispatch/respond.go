@@ -11,17 +11,19 @@ import (
 	"holdfast/internal/replication/purgatory"
 )
 
-// AnswerWithin is how long a broker waits for a commit before it answers "not yet". Other groups wait behind it on the connection.
+// RespondWithin is how long a broker waits for a commit before it responds "not committed yet". The time is short
+// because requests of other groups wait on the same connection.
 const AnswerWithin = 100 * time.Millisecond
 
-// Response is an answer in the making.
+// Response is a response to another broker that may still be waiting for a commit.
 type Response struct {
 	waiter *purgatory.Waiter
 	finish func() wire.Message
 }
 
-// Respond begins to answer StoreQueues, WriteLetters or ReserveWorker. It never waits, and keeps no bytes of the request.
-// wake is called when the response is complete.
+// Respond starts to serve a broker's request to store share-partition states, to write dead letters, or to reserve
+// a consumer. It never blocks, and keeps no reference to the request's bytes. `wake` is called when the response is
+// complete.
 func (d *Dispatcher) Respond(request wire.Request, wake func()) *Response {
 	r := &Response{}
 	switch q := request.(type) {
@@ -40,10 +42,11 @@ func (d *Dispatcher) Respond(request wire.Request, wake func()) *Response {
 	return r
 }
 
-// IsComplete reports whether nothing is waited for any more.
+// IsComplete reports whether the response has stopped waiting for commits.
 func (r *Response) IsComplete() bool { return r.waiter.Done() }
 
-// Finish is called once, when the response is complete or after AnswerWithin.
+// Finish returns the response message. It must be called once, when the response is complete or after
+// RespondWithin.
 func (r *Response) Finish() wire.Message {
 	r.waiter.Finish()
 	return r.finish()

@@ -12,13 +12,15 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// askLimit bounds a request to a broker that answers within AnswerWithin, and measureLimit all that Measure asks.
+// requestTimeout limits one request to another broker, which normally responds within RespondWithin. measureTimeout
+// limits all requests of one Measure call together.
 const (
 	askLimit     = 3 * time.Second
 	measureLimit = 2 * time.Second
 )
 
-// Run ends locks and runs errands, until ctx ends. The outbox bounds how many goroutines that takes.
+// Run expires acquisition locks and runs tasks until ctx is done. The limits of the outbox bound the number of
+// goroutines.
 func (d *Dispatcher) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -44,14 +46,16 @@ func (d *Dispatcher) Run(ctx context.Context) {
 	}
 }
 
-// The pause between two looks for partitions that have not begun doubles from the first to the last, while there are any.
+// While there are share-partitions without a state, the delay between two checks for them doubles from initDelayMin
+// up to initDelayMax.
 const (
 	beginFirst = 50 * time.Millisecond
 	beginLast  = 2 * time.Second
 )
 
-// runBeginnings has the leaders create the states that the groups coordinated here lack, and hold those against their logs
-// that may have been cut. Backups go by what is stored, and a log forgets a cut when its start passes it.
+// runInitialization makes the partition leaders create the share-partition states that the groups coordinated by
+// this broker lack, and check the states whose logs may have been truncated. This cannot wait for a consumer:
+// backups copy only stored states, and a log forgets a truncation once its start offset has passed it.
 func (d *Dispatcher) runBeginnings(ctx context.Context) {
 	for pause := beginFirst; clock.Wait(ctx, d.o.Clock, pause, d.o.Groups.MayBeUnbegun()); {
 		unbegun := append(d.o.Groups.Unbegun(), d.o.Groups.DoubtedShares()...)
@@ -63,11 +67,12 @@ func (d *Dispatcher) runBeginnings(ctx context.Context) {
 		default:
 			pause = min(2*pause, beginLast)
 		}
-		clock.Wait(ctx, d.o.Clock, beginFirst/5, nil) // each change of an ISR is a signal too
+		clock.Wait(ctx, d.o.Clock, beginFirst/5, nil) // Limit the rate of this loop, because every ISR change also triggers it.
 	}
 }
 
-// ask has a broker answer, which may be this one. The response is nil if none has come.
+// sendRequest sends a request to a broker, which may be this broker, and returns the response. It returns nil if no
+// response arrives.
 func (d *Dispatcher) ask(ctx context.Context, to kafka.BrokerID, purpose peer.Purpose, q wire.Request) wire.Message {
 	if to == d.o.Self {
 		return d.answer(ctx, q)
@@ -94,7 +99,8 @@ func (d *Dispatcher) answer(ctx context.Context, q wire.Request) wire.Message {
 	return response.Finish()
 }
 
-// Measure asks the leaders for the figures of share-partitions. Those of a leader that does not answer in time are not Known.
+// Measure requests the statistics of share-partitions from their leaders, and returns them in the order of
+// `states`. Known is false where the leader did not respond in time.
 func (d *Dispatcher) Measure(ctx context.Context, states []share.State) []wire.QueueFigures {
 	ctx, cancel := clock.Within(ctx, d.o.Clock, measureLimit)
 	defer cancel()

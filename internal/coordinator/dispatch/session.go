@@ -11,13 +11,14 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// The session epochs with which a request opens and closes its session.
+// EpochOpen and EpochClose are the share session epochs with which a request opens and closes its session.
 const (
 	EpochOpen  = 0
 	EpochClose = -1
 )
 
-// What all sessions of a broker may have. A seat takes about 100 bytes.
+// These limits apply to all share sessions of a broker together. membershipsMax limits the sessionPartition
+// entries, of about 100 bytes each, and partitionsMax the share-partitions in memory.
 const (
 	seatsMax      = 2_000_000
 	partitionsMax = 200_000
@@ -28,42 +29,45 @@ type sessionKey struct {
 	principal     kafka.Principal
 }
 
-// session is one worker on this broker.
+// session is the share session of one consumer on this broker.
 type session struct {
 	key     sessionKey
 	holder  queue.Holder
-	conn    *Connection // nil: the session has ended
-	epoch   int32       // of its next request
+	conn    *Connection // conn is nil once the session has ended.
+	epoch   int32       // epoch is the session epoch that the next request must carry.
 	seats   []*seat
 	byID    map[kafka.TopicIDPartition]*seat
-	turn    int       // the seat that the next fetch looks at first
-	waiting *Exchange // its fetch that has looked, and has no records yet
+	turn    int       // nextPartition is the index in partitions at which the next fetch begins.
+	waiting *Exchange // waiting is the session's fetch that is waiting for records, or nil.
 
-	brokers int // how many lead its topics, about
+	brokers int // brokers estimates how many brokers lead the partitions of the session's topics.
 	pace    pace
 	debt    debt
-	solo    *solo // nil unless this broker has reserved it
+	solo    *solo // reservation is nil unless this broker has reserved the consumer to test a suspected poison record.
 }
 
-// seat is a partition in a session.
+// sessionPartition is the membership of one share-partition in one share session.
 type seat struct {
 	session *session
 	p       *sharePartition
-	ready   queue.Revision  // that must be stored before it gets records
-	seen    uint64          // the news of its last look
-	told    kafka.ErrorCode // in its last reply
-	fetches bool            // false: it was forgotten, and stays for its locks
-	holds   bool            // it may have locks
+	ready   queue.Revision  // ready is the state revision that must be stored before the session gets records.
+	seen    uint64          // seenChanges is the value of sharePartition.changes when the session last tried to fetch.
+	told    kafka.ErrorCode // lastError is the partition's error code in the session's last response.
+	// fetches is false if the client has removed the partition from the session, and the entry remains only for its
+	// locks.
+	fetches bool
+	holds   bool // holds is true if the session may hold locks in the partition.
 }
 
-// Connection has the sessions that were opened on one, and that end with it. The zero value is ready.
+// Connection tracks the share sessions that were opened on one client connection, and that end when it closes. The
+// zero value is ready to use.
 type Connection struct {
 	d        atomic.Pointer[Dispatcher]
 	closed   atomic.Bool
 	sessions []*session
 }
 
-// Close ends them, and releases their locks.
+// Close ends the connection's share sessions and releases their acquisition locks.
 func (c *Connection) Close() {
 	c.closed.Store(true)
 	d := c.d.Load()
@@ -77,14 +81,14 @@ func (c *Connection) Close() {
 	}
 }
 
-// Refusal is the error of a whole request.
+// Refusal is a top-level error, which fails a whole request.
 type Refusal = share.Refusal
 
 func refuse(code kafka.ErrorCode, format string, args ...any) *Refusal {
 	return &Refusal{Code: code, Why: fmt.Sprintf(format, args...)}
 }
 
-// sessionFor opens or finds the session of a request, and counts its epoch.
+// sessionFor opens or finds the share session of a request. It validates and increments the session epoch.
 func (d *Dispatcher) sessionFor(r *Request) (*session, *Refusal) {
 	key := sessionKey{r.Group, r.Member, r.Principal}
 	s := d.sessions[key]
@@ -140,7 +144,7 @@ func (d *Dispatcher) endSession(s *session) {
 	s.solo.end(d)
 }
 
-// interrupt has the fetch that waits answered.
+// interrupt makes the session's waiting fetch, if any, respond without waiting for more records.
 func (s *session) interrupt() {
 	if x := s.waiting; x != nil {
 		x.stopLooking()
@@ -148,7 +152,7 @@ func (s *session) interrupt() {
 	}
 }
 
-// lookAgain wakes the fetch that waits.
+// wakeFetch wakes the session's waiting fetch, if any, so that it tries to acquire records again.
 func (s *session) lookAgain() {
 	if x := s.waiting; x != nil {
 		x.wake()
@@ -162,7 +166,8 @@ func (s *seat) leave() {
 	p.stir()
 }
 
-// add lets a session fetch from a partition. It is false at the bound.
+// add adds a partition to a session for fetching. It returns false if that would exceed membershipsMax or
+// partitionsMax.
 func (d *Dispatcher) add(s *session, id kafka.TopicIDPartition) bool {
 	x := s.byID[id]
 	if x == nil {
@@ -185,7 +190,7 @@ func (d *Dispatcher) add(s *session, id kafka.TopicIDPartition) bool {
 	return true
 }
 
-// leadersOf counts the brokers that lead the first partitions of a topic.
+// leadersOf returns the number of distinct leaders of the first 64 partitions of a topic.
 func (d *Dispatcher) leadersOf(id kafka.TopicID) int {
 	var leaders []kafka.BrokerID
 	if t := d.o.Image().TopicByID(id); t != nil {
@@ -198,7 +203,8 @@ func (d *Dispatcher) leadersOf(id kafka.TopicID) int {
 	return len(leaders)
 }
 
-// forget ends the fetching from partitions, and drops the seats that have no other use.
+// forget stops the session from fetching from the given partitions. A partition stays in the session as long as the
+// session holds locks there.
 func (s *session) forget(ids []kafka.TopicIDPartition) {
 	for _, id := range ids {
 		if x := s.byID[id]; x != nil {
@@ -226,7 +232,8 @@ func (s *seat) holding() (records int, worst queue.Attempt) {
 	return records, worst
 }
 
-// holding is the same for all its seats.
+// holding returns how many records the session holds in all its partitions, and the highest delivery attempt among
+// them.
 func (s *session) holding() (records int, worst queue.Attempt) {
 	for _, x := range s.seats {
 		n, attempt := x.holding()

@@ -11,54 +11,63 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// A worker fetches from all brokers at once, so no broker knows alone what else it holds when it dies. A leader that has suspects
-// therefore reserves a worker: all brokers give it nothing more, and say when it holds nothing. Then it gets one suspect at a time.
+// This file finds out whether a record crashes its consumer. A suspect is a record whose last delivery ended
+// without an acknowledgement. A consumer fetches from all brokers at once, so no single broker knows which other
+// records it held when it crashed. A leader with suspects therefore reserves a consumer: all brokers stop giving it
+// records, and report when it holds none. The consumer then gets one suspect at a time.
 
-// The times of a solo, in milliseconds.
+// The timeouts and intervals for reserving a consumer, in milliseconds.
 const (
-	reservationLasts = 5000   // at another broker, unless it is renewed
-	roundsApartMax   = 1000   // between two renewals
-	solosApart       = 1000   // a term reserves one more worker after that: the first may be busy for long
-	soloIdleMax      = 10_000 // for a worker that is free, and does not fetch here
+	reservationLasts = 5000 // reservationTTL is how long another broker keeps a reservation that is not renewed.
+	roundsApartMax   = 1000 // renewIntervalMax is the longest interval between two renewals of a reservation.
+	// reserveInterval is the delay before a share-partition reserves a further consumer, because the first one may
+	// stay busy for long.
+	solosApart = 1000
+	// reservedIdleMax is how long a reservation is kept for a consumer that holds no records and does not fetch
+	// from this broker.
+	soloIdleMax = 10_000
 )
 
-// solo is this broker's reservation of a worker.
+// localReservation is this broker's reservation of a consumer, which then gets only suspected poison records, one
+// at a time.
 type solo struct {
 	session *session
-	id      int64 // of two brokers that begin at once, the higher one goes on
+	id      int64 // id is random. If two brokers reserve the same consumer at once, the higher id wins.
 	began   kafka.Timestamp
-	// impatient is when the worker gets suspects although it is not free. It may hold a job for hours, beside which it does others.
+	// forceAt is the time from which the consumer gets suspected poison records even if it still holds other
+	// records. A consumer may hold one record for hours while it processes others.
 	impatient kafka.Timestamp
-	active    kafka.Timestamp // when it was last seen to be busy
+	active    kafka.Timestamp // activeAt is when the consumer was last seen to be busy.
 
 	elsewhere elsewhere
-	until     kafka.Timestamp // up to then, every other broker keeps the reservation
-	round     *round          // that is under way
+	until     kafka.Timestamp // until is the time up to which every other broker is known to keep the reservation.
+	round     *round          // round is the round of reservation requests in progress, or nil.
 	nextRound kafka.Timestamp
 
-	term     *term // of the suspect that it has got last
+	term     *term // leader is the leader state of the share-partition from which the consumer got its latest suspect record.
 	job      job
-	isProven bool // it has held nothing else since
+	isProven bool // isProven is true if the consumer has held no other record, on any broker, since it got the suspect record.
 }
 
-// elsewhere is what the other brokers have said of a worker, from the best to the worst.
+// remoteStatus is what the other brokers have reported about a reserved consumer. The values are ordered from best
+// to worst.
 type elsewhere uint8
 
 const (
 	freeElsewhere    elsewhere = iota
-	unknownElsewhere           // one does not answer, or cannot
+	unknownElsewhere           // unknownElsewhere means that a broker did not respond, or does not support reservations.
 	busyElsewhere
 	unasked
 )
 
-// round is one question to all other brokers.
+// reserveRound tracks one round of reservation requests to all other brokers.
 type round struct {
 	began   kafka.Timestamp
 	pending int
 	worst   elsewhere
 }
 
-// reserve begins a solo if a partition has a suspect for one.
+// reserve reserves the consumer of the session s if the share-partition has a suspected poison record to test.
 func (t *term) reserve(s *session, now kafka.Timestamp) {
 	if s.solo != nil || !t.hasSuspect() {
 		return
@@ -80,41 +89,45 @@ func (t *term) hasSuspect() bool {
 	return t.lease.Queue() != nil && t.wanted(queue.Solo).Len() > 0
 }
 
-// isRunning reports whether the worker still has its suspect.
+// isRunning reports whether the reserved consumer still holds the suspected poison record that it was given.
 func (x *solo) isRunning() bool {
 	return x.term != nil && x.term.isCurrent() && x.term.lease.Queue().Has(x.session.holder, x.job.offset)
 }
 
-// isNeeded reports whether the worker has a suspect, or could get one.
+// isNeeded reports whether the reserved consumer holds a suspected poison record, or could get one.
 func (x *solo) isNeeded() bool {
 	return x.isRunning() || slices.ContainsFunc(x.session.seats, func(s *seat) bool {
 		return s.fetches && s.told == kafka.ErrNone && s.p.term != nil && s.p.term.hasSuspect()
 	})
 }
 
-// isFreeFor reports whether the worker is known to have no other job on this broker.
+// isFreeFor reports whether the consumer holds no locks on this broker, and has no overdue acknowledgement for any
+// record other than j.
 func (s *session) isFreeFor(j job, now kafka.Timestamp) bool {
 	held, _ := s.holding()
 	return held == 0 && !s.debt.hasBeside(j, now)
 }
 
-// mayGet reports whether the worker gets a suspect now. A broker that is silent stops no queue: the attempt then proves nothing.
+// mayGet reports whether the reserved consumer may get the suspected poison record j now. A broker that does not
+// respond does not block the delivery, but a failure then proves nothing about the record.
 func (x *solo) mayGet(j job, now kafka.Timestamp) bool {
 	return !x.isRunning() && (x.elsewhere <= unknownElsewhere && x.session.isFreeFor(j, now) || now >= x.impatient)
 }
 
-// gets is told of the suspect that the worker gets, and whether that is all that it has here.
+// noteDelivery records that the reserved consumer gets the suspected poison record j. isAll is true if j is the
+// consumer's only record on this broker.
 func (x *solo) gets(t *term, j job, isAll bool, now kafka.Timestamp) {
 	x.term, x.job, x.active = t, j, now
 	x.isProven = x.elsewhere == freeElsewhere && now < x.until && isAll
 }
 
-// proves reports whether what the worker holds in a term is its only job. x may be nil.
+// proves reports whether the record that the consumer holds in the share-partition t is known to be its only record
+// on any broker. The receiver may be nil.
 func (x *solo) proves(t *term, now kafka.Timestamp) bool {
 	return x != nil && x.isProven && x.term == t && now < x.until
 }
 
-// end frees the worker. x may be nil.
+// end ends the reservation, and schedules requests that end it on the other brokers. The receiver may be nil.
 func (x *solo) end(d *Dispatcher) {
 	if x == nil {
 		return
@@ -129,7 +142,8 @@ func (x *solo) end(d *Dispatcher) {
 	d.poke()
 }
 
-// otherLeaders are the brokers that may give a worker records, and can be asked not to. areAll is false if there are older ones.
+// otherLeaders returns the other brokers that may deliver records and that support reservations. areAll is false if
+// a broker is left out because its version is too old.
 func (d *Dispatcher) otherLeaders() (list []kafka.BrokerID, areAll bool) {
 	areAll = true
 	for _, b := range d.o.Image().Brokers() {
@@ -150,7 +164,8 @@ func (x *solo) errand(to kafka.BrokerID, lasts int32, answered func(wire.Message
 	return &Errand{To: to, Purpose: peer.Queue, Prepare: func() wire.Request { return q }, Answered: answered}
 }
 
-// takeSolos begins the rounds that are due, and says when the next one is.
+// takeReservationTasks appends the reservation requests that are due to `tasks`, and returns the delay until the
+// next round is due.
 func (d *Dispatcher) takeSolos(errands []*Errand, now kafka.Timestamp) (_ []*Errand, next time.Duration) {
 	next = idleWake
 	for _, x := range slices.Clone(d.solos) {

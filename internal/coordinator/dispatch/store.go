@@ -11,20 +11,22 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// route is a connection. What was answered "not yet" takes another one, so that a stalled coordinator holds up only its own groups.
+// route identifies the connection on which states are sent to a coordinator. Retries, such as those after "not
+// committed yet", use a separate connection, so that a stalled coordinator partition delays only its own groups.
 type route struct {
 	to      kafka.BrokerID
 	purpose peer.Purpose
 }
 
-// The bounds of the requests on one route. What comes meanwhile shares the next request.
+// These constants limit the concurrent state requests on one route, and the size of each request. States that
+// become due meanwhile are batched into the next request.
 const (
 	routeRequestsMax = 2
 	requestQueuesMax = 1000
 	requestBytesMax  = 1 << 20
 )
 
-// storing is one request.
+// storeRequest is one request that loads or stores the states of several share-partitions at a coordinator.
 type storing struct {
 	route
 	terms   []*term
@@ -109,9 +111,9 @@ func (d *Dispatcher) stored(s *storing, response wire.Message) {
 
 func (t *term) stored(now kafka.Timestamp, answer wire.StoreQueuesResponseQueue) {
 	switch code, told := kafka.ErrorCode(answer.ErrorCode), t.refusal(); {
-	case code == kafka.ErrFencedStateEpoch: // a reset, a deletion or another leader
+	case code == kafka.ErrFencedStateEpoch: // The state was reset or deleted, or another leader has loaded it.
 		t.end()
-	case code == kafka.ErrRequestTimedOut: // the coordinator has waited already
+	case code == kafka.ErrRequestTimedOut: // The coordinator has already waited for the commit, so retry without a delay.
 		t.store.failed(now, code, "its partition of "+kafka.OffsetsTopic+" does not commit")
 		t.store.again = now
 	case code != kafka.ErrNone:
@@ -142,10 +144,11 @@ func whyUnstored(code kafka.ErrorCode) string {
 	return fmt.Sprintf("its coordinator answers %v", code)
 }
 
-// refusal is what workers are told about a state that cannot be loaded. Most causes pass, and they only get no records meanwhile.
+// fetchError returns the error that consumers get when the share-partition's state cannot be loaded. It returns
+// ErrNone for most causes, because they are transient; consumers then merely get no records.
 func (t *term) refusal() kafka.ErrorCode {
 	switch t.store.code {
-	case kafka.ErrGroupIDNotFound: // no member has subscribed to the topic
+	case kafka.ErrGroupIDNotFound: // No member of the group has subscribed to the topic.
 		return kafka.ErrUnknownTopicOrPartition
 	case kafka.ErrFencedLeaderEpoch:
 		return kafka.ErrNotLeaderOrFollower
@@ -160,7 +163,8 @@ func (t *term) loaded(now kafka.Timestamp, answer wire.StoreQueuesResponseQueue)
 		return
 	}
 	end := t.part.CutFor(s.Epoch, s.Next)
-	if t.refresh(); !t.isCurrent() { // the log may have been cut as a follower's
+	// If the leadership has ended, the log may have been truncated as a follower's, and `end` is unreliable.
+	if t.refresh(); !t.isCurrent() {
 		return
 	}
 	if end < s.Next {

@@ -7,26 +7,28 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Verdict is what a worker says about a record. The numbers are the protocol's.
+// AckType is the type with which a share consumer acknowledges a record. The values are those of the Kafka
+// protocol.
 type Verdict = int8
 
-// The verdicts.
+// The acknowledgement types of KIP-932.
 const (
-	Gap Verdict = iota // the worker has found no record there
+	Gap Verdict = iota // Gap means that the consumer found no record at the offset.
 	Accept
 	Release
 	Reject
 	Renew
 )
 
-// Ack acknowledges the offsets First to Last with one verdict for all, or with one for each.
+// Ack acknowledges the offsets from First to Last, inclusive. Types holds either one type for all offsets or one
+// type for each offset.
 type Ack struct {
 	First, Last kafka.Offset
 	Verdicts    []Verdict
 }
 
-// Malformed says what is wrong with the acknowledgements for one partition, if anything. highest is the highest verdict that
-// the request may have.
+// Malformed describes what is wrong with the acknowledgements for one partition, or returns "" if they are valid.
+// `highest` is the highest acknowledgement type that the request may use.
 func Malformed(acks []Ack, highest Verdict) string {
 	before := kafka.Offset(-1)
 	for _, a := range acks {
@@ -48,7 +50,8 @@ func Malformed(acks []Ack, highest Verdict) string {
 	return ""
 }
 
-// verdicts goes over well-formed acknowledgements, with neighbours of one verdict together.
+// ackRanges iterates over well-formed acknowledgements, and merges adjacent offsets of the same type within an Ack
+// into one range.
 func verdicts(acks []Ack) iter.Seq2[Range, Verdict] {
 	return func(yield func(Range, Verdict) bool) {
 		for _, a := range acks {
@@ -69,8 +72,9 @@ func verdicts(acks []Ack) iter.Seq2[Range, Verdict] {
 	}
 }
 
-// acknowledge applies all acknowledgements, or none. It returns the records that are archiving because of them, and whether any
-// has to be stored. released is the blame of those that are released.
+// acknowledge applies all acknowledgements, or none if h does not hold all their locks (ok is false). It returns
+// the records that have entered the Archiving state, and whether the change must be stored. `released` is the kind
+// of failure that a Release counts as.
 func (q *Queue) acknowledge(h Holder, acks []Ack, l Limits, now kafka.Timestamp, released Blame) (doomed []Range, durable, ok bool) {
 	for r, v := range verdicts(acks) {
 		if !q.holds(h, r, v == Gap) {
@@ -88,7 +92,9 @@ func (q *Queue) acknowledge(h Holder, acks []Ack, l Limits, now kafka.Timestamp,
 				r.state, r.until = renewed, max(r.until, now+l.Lock)
 			case Release:
 				r.fail(released, l, now)
-			default: // also a gap: only records are delivered, so the worker has failed to read this one
+			// Reject, or Gap. Only offsets with records are delivered, so a Gap means that the consumer failed to
+			// read the record.
+			default:
 				r.fate = fate{state: archiving, count: r.count, cause: Rejected}
 			}
 			if r.state == archiving {
@@ -101,7 +107,7 @@ func (q *Queue) acknowledge(h Holder, acks []Ack, l Limits, now kafka.Timestamp,
 	return doomed, durable, true
 }
 
-// Answered counts the offsets of well-formed acknowledgements that a worker is done with.
+// CountProcessed returns the number of offsets in well-formed acknowledgements, not counting lock renewals.
 func Answered(acks []Ack) (n int) {
 	for r, v := range verdicts(acks) {
 		if v != Renew {
@@ -111,7 +117,8 @@ func Answered(acks []Ack) (n int) {
 	return n
 }
 
-// holds reports whether a holder has the lock of every offset in a range; with orFinished, of each that is not finished.
+// holds reports whether h holds the lock of every offset in the range. If orFinished is true, offsets that are
+// already finished are allowed too.
 func (q *Queue) holds(h Holder, within Range, orFinished bool) bool {
 	held := 0
 	for _, r := range q.from(within.First) {

@@ -2,27 +2,29 @@ package queue
 
 import "holdfast/internal/protocol/kafka"
 
-// Appetite is what a fetch would still take.
+// FetchLimit says how many more records a fetch may acquire, and of which kind.
 type Appetite struct {
-	Records int // it has enough with so many, but takes the rest of a batch
-	Most    int // it takes no more than this
+	Records int // Records is a soft limit: once it is reached, the fetch only completes the current batch.
+	Most    int // Max is a hard limit, which may split a batch.
 	Diet    Diet
 }
 
-// Diet is which records a fetch may get.
+// FetchMode says which records a fetch may acquire, depending on how their earlier deliveries failed.
 type Diet uint8
 
-// The diets.
+// The fetch modes. ModeNormal acquires neither records in their last attempt nor the suspects that need
+// ModeSuspect.
 const (
 	Plain Diet = iota
-	// OrLast may get a record for the last time, too. It then gets nothing else.
+	// ModeLastAttempt may also acquire a record for its last delivery attempt. The fetch then gets no other record.
 	OrLast
-	// Solo gets one suspect, in one of its last two attempts. Its worker has to hold nothing else, on any broker. With only one
-	// such attempt, a worker that is stopped at a bad moment would take a good record to the dead letters.
+	// ModeSuspect acquires a single suspected poison record for one of its last two delivery attempts. The consumer
+	// must hold no other record on any broker. There are two such attempts, because otherwise one badly timed
+	// consumer shutdown would send a good record to the dead letter topic.
 	Solo
 )
 
-// dietFor is the least diet that gets an available record.
+// modeFor returns the fetch mode that is needed to acquire the available records in r.
 func (l Limits) dietFor(r *run) Diet {
 	switch {
 	case r.isSuspect && l.isLast(r.count+1):
@@ -38,28 +40,28 @@ func (d Diet) takes(r *run, l Limits) bool {
 	return r.state == available && (needed == d || needed == Plain && d == OrLast)
 }
 
-// Found is what a read has found.
+// ReadResult describes which offsets of a log read hold deliverable records.
 type Found struct {
-	Range           // that was read
-	Records []Range // in order, each within a batch; the other offsets hold nothing that may be delivered
-	Lost    []Range // in order: those of the others whose records an operator has given up
+	Range           // Range is the range of offsets that was read.
+	Records []Range // Records are the deliverable offsets, in order. Each range lies within one batch.
+	Lost    []Range // Lost are the offsets, in order, whose records an operator has recorded as lost.
 }
 
-// Delivery is records that go to a worker.
+// Delivery is a range of records that are delivered to a consumer, with their delivery count.
 type Delivery struct {
 	Range
 	Count int16
 }
 
-// Taken is what a fetch has got.
+// Acquisition holds the records that one call of Acquire has given to a fetch.
 type Taken struct {
 	Deliveries []Delivery
 	Records    int
-	// Enough: they have failed so often that the fetch should take nothing beside them.
+	// Enough is true if the records have failed so often that the fetch should acquire no others with them.
 	Enough bool
 }
 
-// Append adds a delivery behind others, or makes the last one longer.
+// Append appends d to the list, or extends the last element if d is adjacent to it and has the same delivery count.
 func Append(list []Delivery, d Delivery) []Delivery {
 	if n := len(list); n > 0 && list[n-1].End == d.First && list[n-1].Count == d.Count {
 		list[n-1].End = d.End
@@ -70,7 +72,8 @@ func Append(list []Delivery, d Delivery) []Delivery {
 
 func (l Limits) isLast(failed int16) bool { return int(failed)+1 >= l.Deliveries }
 
-// Wanted is the first records that a fetch could get from a log that may be read up to end. It is empty if there are none.
+// NextEligible returns the first range of offsets that a fetch in mode d could acquire if the log is readable up to
+// the offset `end`. The range is empty if there are none.
 func (q *Queue) Wanted(d Diet, l Limits, end kafka.Offset) Range {
 	left := q.in[available]
 	if d == Solo && q.suspects == 0 {
@@ -92,15 +95,16 @@ func (q *Queue) Wanted(d Diet, l Limits, end kafka.Offset) Range {
 	return Range{q.next, max(q.next, min(end, q.next+kafka.Offset(q.room(l))))}
 }
 
-// Offers reports whether a fetch of any diet could get a record.
+// HasEligible reports whether a fetch in any mode could acquire a record below the offset `end`.
 func (q *Queue) Offers(l Limits, end kafka.Offset) bool {
 	return q.Wanted(OrLast, l, end).Len() > 0 || q.Wanted(Solo, l, end).Len() > 0
 }
 
-// room is how many more records may be delivered for the first time.
+// room returns how many more records may be delivered for the first time without exceeding the in-flight limit.
 func (q *Queue) room(l Limits) int { return max(0, min(l.InFlight, InFlightMax)-q.unfinished()) }
 
-// Acquire offers a holder what it may have of a read that began within Wanted. Hand or Withdraw follows.
+// Acquire moves records from a log read to the offered state for the holder h, as far as the limits allow. The read
+// must begin within the range from NextEligible. The caller must then call StartLocks or Withdraw.
 func (q *Queue) Acquire(h Holder, a Appetite, l Limits, found Found) Taken {
 	x := acquiring{q: q, holder: h, appetite: a, limits: l}
 	at := found.First
@@ -115,7 +119,8 @@ func (q *Queue) Acquire(h Holder, a Appetite, l Limits, found Found) Taken {
 	return x.Taken
 }
 
-// passLost is pass, and counts what is lost in the hole as expired.
+// skipCountingLost finishes the offsets in `hole`, which hold no records, and counts those that are in `lost` as
+// expired.
 func (q *Queue) passLost(hole Range, lost []Range) {
 	for _, r := range lost {
 		if r.Overlaps(hole) {
@@ -128,7 +133,8 @@ func (q *Queue) passLost(hole Range, lost []Range) {
 	q.pass(hole)
 }
 
-// pass finishes offsets that hold no record, and returns how many.
+// skip finishes the available and the never delivered offsets in `hole`, which holds no records. It returns how
+// many offsets it finished.
 func (q *Queue) pass(hole Range) (finished int64) {
 	q.edit(hole, func(r *run) bool {
 		if r.state == available {
@@ -144,7 +150,7 @@ func (q *Queue) pass(hole Range) (finished int64) {
 	return finished
 }
 
-// acquiring is one call of Acquire.
+// acquirer holds the arguments and the result of one call of Acquire.
 type acquiring struct {
 	Taken
 	q        *Queue
@@ -157,7 +163,8 @@ func (x *acquiring) isFull() bool {
 	return x.Enough || x.Records >= min(x.appetite.Records, x.appetite.Most)
 }
 
-// again takes the records of a batch that were delivered before. It reports whether the fetch wants more.
+// acquireRetries acquires the available records of a batch that were delivered before. It reports whether Acquire
+// should continue.
 func (x *acquiring) again(batch Range) bool {
 	for at := batch.First; !x.isFull(); {
 		rest := x.q.from(at)
@@ -176,11 +183,14 @@ func (x *acquiring) again(batch Range) bool {
 	return false
 }
 
-// lastLot bounds the last attempt that a record makes beside others: each one that fails in it costs a round trip of its own.
+// lastGroupMax limits how many records are delivered together in the last attempt before they are delivered one by
+// one. Each record that fails in that attempt costs a round trip of its own.
 const lastLot = 16
 
-// share is how many records of a run the fetch may get. A record that crashes its worker fails with all that came along, so with
-// a limit of 5 a run of 100 is delivered whole twice, then 16 at a time, and then one by one. Released ones get there a step later.
+// allowedCount returns how many records of the run r the fetch may acquire. A record that crashes its consumer
+// makes all records delivered with it fail too, so repeated failures shrink the deliveries. With a delivery limit
+// of 5, a run of 100 records is delivered whole twice, then 16 at a time, and then one by one. Explicitly released
+// records reach each stage one attempt later.
 func (x *acquiring) share(r *run) int {
 	half, failed := (x.limits.Deliveries+1)/2, r.count
 	if r.isSuspect {
@@ -214,7 +224,8 @@ func (x *acquiring) offer(part Range, count int16) {
 	x.Records += part.Len()
 }
 
-// first takes the records of a batch that were never delivered. It reports whether the batch is done with.
+// acquireNew acquires the records of a batch that were never delivered. It reports whether the whole batch has been
+// handled.
 func (x *acquiring) first(batch Range) bool {
 	q := x.q
 	rest := Range{q.next, batch.End}
@@ -225,7 +236,9 @@ func (x *acquiring) first(batch Range) bool {
 	if x.appetite.Diet == Solo {
 		return false
 	}
-	if x.isFull() || q.next < batch.First || room == 0 || room < rest.Len() && x.Records > 0 { // a part costs the whole batch again
+	// A fetch that already has records does not split a batch, because delivering the remainder would send the
+	// whole batch again.
+	if x.isFull() || q.next < batch.First || room == 0 || room < rest.Len() && x.Records > 0 {
 		return false
 	}
 	part := Range{rest.First, rest.First + kafka.Offset(min(rest.Len(), room, x.appetite.Most-x.Records))}

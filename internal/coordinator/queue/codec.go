@@ -10,21 +10,21 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// What the first byte says.
+// The first byte of an encoded share-partition state is one of these format versions.
 const (
 	plainState  = 0
-	pausedState = 1 // with pauses, suspects and the counters of attempts
-	noStateYet  = 2 // an Arrival
+	pausedState = 1 // formatBackoff adds retry backoffs, suspect flags, and the counters of expired locks and redeliveries.
+	noStateYet  = 2 // formatInitPoint marks an InitPoint, which is stored until there is a state.
 )
 
-// What a run of a pausedState has below its count.
+// In formatBackoff, these flags are stored in the bits below the delivery count of each run.
 const (
 	hasPause = 1 << iota
 	hasSuspects
 	markBits = iota
 )
 
-// pauseMax bounds a pause that is believed, in milliseconds.
+// pauseMax is the longest retry backoff that the decoder accepts, in milliseconds.
 const pauseMax = 1<<28 - 1
 
 func (s *Stored) version() byte {
@@ -42,8 +42,8 @@ func appendNumbers(dst []byte, numbers ...int64) []byte {
 	return dst
 }
 
-// Encode writes the state as varints, in the oldest version that holds it. Each run is told by its distance from the end of the
-// one before, its length and its count.
+// Encode returns the state as varints, in the oldest format version that can represent it. Each run is written as
+// its distance from the end of the previous run, its length and its delivery count.
 func (s *Stored) Encode() []byte {
 	version := s.version()
 	dst := bin.AppendVarint(append(make([]byte, 0, 64+4*len(s.Unfinished)), version), int32(s.Epoch))
@@ -65,7 +65,8 @@ func (s *Stored) Encode() []byte {
 	return dst
 }
 
-// marked is the count, with what the version has below it.
+// countWithFlags returns the delivery count as it is encoded. In formatBackoff, the low bits hold the flags
+// hasPause and hasSuspects.
 func (u *Unfinished) marked(version byte) uint64 {
 	if version == plainState {
 		return uint64(u.Count)
@@ -82,7 +83,7 @@ func (u *Unfinished) marked(version byte) uint64 {
 
 var errImpossible = errors.New("it has a number that no state can have")
 
-// numbers reads them with their bounds.
+// boundedReader reads varints, and fails if a value is out of range.
 type numbers struct{ *bin.Reader }
 
 func (r numbers) upTo(most int64) int64 {
@@ -96,7 +97,8 @@ func (r numbers) upTo(most int64) int64 {
 
 func (r numbers) natural() int64 { return r.upTo(math.MaxInt64) }
 
-// Decode reads what Encode has written. A newer version is an error: to skip it would start the queue anew.
+// Decode parses a state that Encode has written. An unknown version is an error, because ignoring the state would
+// restart the share-partition from scratch.
 func Decode(b []byte) (Stored, error) {
 	list := make([]Unfinished, 0, min(len(b)/runBytesMin, InFlightMax))
 	s, err := decode(b, func(u Unfinished) { list = append(list, u) })
@@ -108,7 +110,7 @@ func Decode(b []byte) (Stored, error) {
 
 const runBytesMin = 3
 
-// decode hands the runs over, and keeps none.
+// decode parses a state and calls `each` for every run. The returned state has no Unfinished list.
 func decode(b []byte, each func(Unfinished)) (Stored, error) {
 	reader := bin.NewReader(b)
 	r := numbers{&reader}
@@ -154,15 +156,15 @@ func (r numbers) runs(version int8, next kafka.Offset, each func(Unfinished)) {
 	}
 }
 
-// Encode writes what stands in the place of a state.
+// Encode returns the bytes that are stored in place of a state until the start offset is chosen.
 func (a Arrival) Encode() []byte {
 	return appendNumbers([]byte{noStateYet}, int64(max(0, a.Wall)), int64(a.High), int64(a.Stable))
 }
 
-// IsArrival reports whether bytes claim to be an Arrival, and no state.
+// IsInitPoint reports whether the first byte of b marks an encoded InitPoint rather than a state.
 func IsArrival(b []byte) bool { return len(b) > 0 && b[0] == noStateYet }
 
-// DecodeArrival reads bytes of which IsArrival is true.
+// DecodeInitPoint parses an encoded InitPoint. IsInitPoint(b) must be true.
 func DecodeArrival(b []byte) (Arrival, error) {
 	reader := bin.NewReader(b[1:])
 	r := numbers{&reader}
@@ -173,7 +175,7 @@ func DecodeArrival(b []byte) (Arrival, error) {
 	return a, nil
 }
 
-// Check says what is wrong with a state or an Arrival, if anything.
+// Check returns an error unless b is a valid encoded state or InitPoint.
 func Check(b []byte) (err error) {
 	if IsArrival(b) {
 		_, err = DecodeArrival(b)

@@ -2,33 +2,38 @@ package queue
 
 import "holdfast/internal/protocol/kafka"
 
-// Blame is how far a record answers for a delivery that has failed.
+// FailureKind says how a delivery has failed, which decides whether it counts towards the record's delivery limit.
 type Blame uint8
 
-// The degrees.
+// The kinds of failed deliveries.
 const (
-	// Forgiven: the worker could not have acknowledged it. Otherwise an outage of a broker would use up all attempts.
+	// BrokerFault means that the broker prevented the consumer from acknowledging. The delivery is not counted,
+	// because otherwise a broker outage would use up all attempts.
 	Forgiven Blame = iota
-	// Shared: it came back without a word, from a worker that may have held others. That uses up any attempt but the last.
+	// SilentShared means that the lock ended without an acknowledgement, and the consumer may have held other
+	// records too. The delivery is counted unless it was the last attempt.
 	Shared
-	// Sole: the same, from a worker that held no other record on any broker.
+	// SilentSole means that the lock ended without an acknowledgement, and the consumer held no other record on any
+	// broker. The delivery is always counted.
 	Sole
-	// Released: its worker has said so.
+	// Released means that the consumer released the record explicitly.
 	Released
 )
 
-// Backoff is the pause after a record's first failure, which doubles with each further one up to Most. The zero value is none.
+// Backoff configures the delay before a failed record is delivered again. The delay is First after the first
+// failure, and doubles with each further failure up to Max. The zero value means no delay.
 type Backoff struct{ First, Most kafka.Timestamp }
 
-// after is the pause after so many failures.
+// delayAfter returns the retry delay for a record whose delivery has failed `failed` times.
 func (b Backoff) after(failed int16) kafka.Timestamp {
 	return min(b.First<<min(max(failed-1, 0), 30), max(b.First, b.Most))
 }
 
-// pauseSteps is into how many steps a pause is rounded up. Records that fail one after the other then stay one run.
+// pauseSteps sets the granularity of retry backoffs: the end time is rounded up to a multiple of 1/pauseSteps of
+// the delay. Records that fail shortly after each other then remain one run.
 const pauseSteps = 32
 
-// end is when a pause ends that begins now; 0: there is none.
+// end returns when a retry backoff that begins at `now` ends, or 0 if no backoff is configured.
 func (b Backoff) end(failed int16, now kafka.Timestamp) kafka.Timestamp {
 	pause := b.after(failed)
 	if pause == 0 {
@@ -38,14 +43,16 @@ func (b Backoff) end(failed int16, now kafka.Timestamp) kafka.Timestamp {
 	return (now + pause + step - 1) / step * step
 }
 
-// fail ends a delivery.
+// fail ends a failed delivery. The records wait for another attempt, or enter the Archiving state if they have
+// reached the delivery limit.
 func (r *run) fail(b Blame, l Limits, now kafka.Timestamp) {
 	if b == Forgiven {
 		r.forgive()
 		return
 	}
-	// A suspect that is released has crashed nothing, so it may have lost its attempts to the job beside it. It gets one back, and
-	// with it a pause: after three such crashes, its last attempt would otherwise come in an outage that the others outlast.
+	// A suspected poison record that is released has not crashed its consumer, so it may have lost its attempts
+	// because of another record. It gets one attempt back, and thereby one more backoff. Otherwise, after three
+	// such crashes, its last attempt could fall into an outage that the other records outlast.
 	if b == Released && r.isSuspect && l.Backoff.First > 0 {
 		r.count--
 	}
@@ -61,7 +68,7 @@ func (r *run) fail(b Blame, l Limits, now kafka.Timestamp) {
 	}
 }
 
-// retry has a record wait for its next attempt.
+// retry makes the records wait for their retry backoff, or makes them available at once if there is no backoff.
 func (r *run) retry(l Limits, now kafka.Timestamp) {
 	r.fate = fate{count: r.count, isSuspect: r.isSuspect, until: l.Backoff.end(r.count, now)}
 	if r.until != 0 {
@@ -69,10 +76,11 @@ func (r *run) retry(l Limits, now kafka.Timestamp) {
 	}
 }
 
-// forgive ends a delivery as if it had not begun.
+// undoDelivery makes the records available again, without counting the current delivery.
 func (r *run) forgive() { r.fate = fate{count: r.count - 1, isSuspect: r.isSuspect} }
 
-// Shorten lets no pause last longer than one that would begin now.
+// ShortenBackoffs shortens every running retry backoff that would end later than one that begins now under the
+// limits l.
 func (q *Queue) Shorten(l Limits, now kafka.Timestamp) {
 	if q.in[paused] == 0 {
 		return

@@ -2,38 +2,40 @@ package queue
 
 import "holdfast/internal/protocol/kafka"
 
-// Call is a load or a write, as the coordinator gets it.
+// StoreCall is a request to the group coordinator to load or write the state of a share-partition.
 type Call struct {
-	Token  int64 // of a load: a nonce, by which the coordinator knows that it is repeated
-	Number int64 // 0: a load
+	Token  int64 // Token is the fencing token in a write. In a load it is a nonce, by which the coordinator recognizes a retry.
+	Number int64 // Number is the sequence number of a write, or 0 for a load.
 	State  []byte
 }
 
-// Revision counts the changes that a lease has to store.
+// Revision numbers the changes of a share-partition that its Lease must store at the coordinator.
 type Revision uint64
 
-// Lease is one leader's hold on the stored state of a queue, from its load until the coordinator refuses the token or the
-// leader epoch ends. It makes one call at a time, and repeats it until it is committed.
+// Lease is one leader's exclusive right to write the stored state of a share-partition. It lasts from the load
+// until the coordinator refuses its token or the leader epoch ends. A Lease makes one call to the coordinator at a
+// time, and repeats the call until it is committed.
 type Lease struct {
-	queue *Queue // nil until it is loaded
+	queue *Queue // state is nil until the load has completed.
 	epoch kafka.LeaderEpoch
 	call  Call
-	// covers is what the call will have stored; 0: there is no call.
+	// revision is the current revision, and stored the last committed one. covers is the revision that the
+	// outstanding call will store, or 0 if there is no call.
 	revision, covers, stored Revision
 }
 
-// NewLease begins with a load.
+// NewLease returns a Lease whose first call loads the state from the coordinator.
 func NewLease(epoch kafka.LeaderEpoch, nonce int64) *Lease {
 	return &Lease{epoch: epoch, call: Call{Token: nonce}, revision: 1}
 }
 
-// Queue is nil until the lease is loaded.
+// State returns the share-partition's state, or nil until it has been loaded.
 func (l *Lease) Queue() *Queue { return l.queue }
 
-// Epoch is the leader epoch that the lease lives in.
+// Epoch returns the leader epoch to which the lease belongs.
 func (l *Lease) Epoch() kafka.LeaderEpoch { return l.epoch }
 
-// Has reports whether the lease was loaded under a token.
+// HasToken reports whether the state has been loaded, and the coordinator issued `token` for that load.
 func (l *Lease) Has(token int64) bool { return l.queue != nil && l.call.Token == token }
 
 func (l *Lease) mark() Revision {
@@ -44,23 +46,25 @@ func (l *Lease) mark() Revision {
 	return l.revision
 }
 
-// Join is called for a session that begins to fetch. It gets records when IsStored says so of the result. The group may have
-// been reset while nobody fetched, and a leader with nothing to deliver would never find out.
+// Join is called when a session begins to fetch. It returns the revision that must be stored (see IsStored) before
+// the session gets records. This forces a call to the coordinator: the group's offsets may have been reset while no
+// consumer fetched, and a leader with nothing to deliver would never notice.
 func (l *Lease) Join() Revision {
 	l.revision++
 	return l.revision
 }
 
-// Refresh has the state stored again, although nothing has changed but the time.
+// Refresh makes the lease store the state again, although only time has passed.
 func (l *Lease) Refresh() { l.revision++ }
 
-// IsStored reports whether the coordinator has committed a call that was made at or after a revision.
+// IsStored reports whether the coordinator has committed a call that was made at or after the revision r.
 func (l *Lease) IsStored(r Revision) bool { return l.stored >= r }
 
-// IsDue reports whether there is a call to make.
+// IsDue reports whether the lease needs to make a call to the coordinator.
 func (l *Lease) IsDue() bool { return !l.IsStored(l.mark()) }
 
-// Call is the call that is due.
+// Call returns the load or write to send to the coordinator. It returns the same call until Loaded or Written is
+// called.
 func (l *Lease) Call(m Moment) Call {
 	if l.covers != 0 {
 		return l.call
@@ -74,15 +78,17 @@ func (l *Lease) Call(m Moment) Call {
 	return l.call
 }
 
-// Propose adds to the load where a queue begins that has no state yet.
+// Propose adds an initial state with the start offset `start` to the load, for a share-partition that has no state
+// yet.
 func (l *Lease) Propose(start kafka.Offset) {
 	l.call.State = (&Stored{Epoch: l.epoch, Next: start}).Encode()
 }
 
-// Arrive adds to the load when a leader has first heard of a queue that has no state yet.
+// ProposeInitPoint adds an InitPoint to the load, for a share-partition that has no state yet.
 func (l *Lease) Arrive(a Arrival) { l.call.State = a.Encode() }
 
-// Loaded takes the answer to the load; see Restore. The result is as that of Join, for a queue that the log has changed.
+// Loaded applies the coordinator's response to the load; see Restore for the parameters. It returns the revision
+// that must be stored before sessions get records. That is a new revision if restoring has changed the state.
 func (l *Lease) Loaded(token int64, s Stored, epochEnd kafka.Offset, m Moment) (wait Revision) {
 	l.queue, l.call.Token = Restore(s, epochEnd, m), token
 	l.Written()
@@ -92,16 +98,17 @@ func (l *Lease) Loaded(token int64, s Stored, epochEnd kafka.Offset, m Moment) (
 	return l.stored
 }
 
-// Written tells that the write is committed.
+// Written records that the coordinator has committed the outstanding call.
 func (l *Lease) Written() { l.stored, l.covers, l.call.State = l.covers, 0, nil }
 
-// Pledge is acknowledgements that have taken effect, and are not confirmed yet.
+// PendingAck tracks acknowledgements that are applied in memory but not yet confirmed to the consumer.
 type Pledge struct {
 	revision Revision
-	doomed   []Range // whose dead letters it waits for
+	doomed   []Range // archiving are the records whose dead letters must be committed before the confirmation.
 }
 
-// Acknowledge applies well-formed acknowledgements. It changes nothing, and returns false, unless the holder has all their locks.
+// Acknowledge applies well-formed acknowledgements, and returns a PendingAck to pass to Progress. It changes
+// nothing and returns false unless h holds the locks of all the records.
 func (l *Lease) Acknowledge(h Holder, acks []Ack, limits Limits, now kafka.Timestamp, released Blame) (Pledge, bool) {
 	if l.queue == nil {
 		return Pledge{}, false
@@ -113,17 +120,17 @@ func (l *Lease) Acknowledge(h Holder, acks []Ack, limits Limits, now kafka.Times
 	return Pledge{revision: l.mark(), doomed: doomed}, true
 }
 
-// Progress is how far a pledge has come.
+// AckProgress says what a PendingAck is still waiting for.
 type Progress uint8
 
-// The steps.
+// The stages of a PendingAck: it waits for the state to be stored, waits for dead letters, or is committed.
 const (
 	AwaitsState   Progress = iota
-	AwaitsLetters          // all else is stored
+	AwaitsLetters          // AwaitsDeadLetters means that the state is stored, and only dead letters are outstanding.
 	Kept
 )
 
-// Progress may be asked at any time.
+// Progress returns what the acknowledgements in p are still waiting for. It may be called at any time.
 func (l *Lease) Progress(p *Pledge) Progress {
 	for len(p.doomed) > 0 && !l.queue.isArchiving(p.doomed[0]) {
 		p.doomed, p.revision = p.doomed[1:], l.mark()
@@ -137,7 +144,7 @@ func (l *Lease) Progress(p *Pledge) Progress {
 	return Kept
 }
 
-// isArchiving reports whether any record of a range is.
+// isArchiving reports whether any record in the range is in the Archiving state.
 func (q *Queue) isArchiving(within Range) bool {
 	for _, r := range q.from(within.First) {
 		if r.First >= within.End || r.state == archiving {

@@ -2,7 +2,8 @@ package queue
 
 import "holdfast/internal/protocol/kafka"
 
-// Hand begins the locks of what was offered, as its reply leaves.
+// StartLocks starts the acquisition locks of the records offered to h, at the moment when the response is sent. The
+// locks expire at `until`.
 func (q *Queue) Hand(h Holder, deliveries []Delivery, until kafka.Timestamp) {
 	q.editOffered(h, deliveries, func(r *run) {
 		r.state, r.until = acquired, until
@@ -12,7 +13,7 @@ func (q *Queue) Hand(h Holder, deliveries []Delivery, until kafka.Timestamp) {
 	})
 }
 
-// Withdraw takes back what was offered in a reply that will not leave. No delivery is counted.
+// Withdraw makes offered records available again because their response will not be sent. No delivery is counted.
 func (q *Queue) Withdraw(h Holder, deliveries []Delivery) {
 	q.editOffered(h, deliveries, (*run).forgive)
 }
@@ -28,7 +29,7 @@ func (q *Queue) editOffered(h Holder, deliveries []Delivery, change func(*run)) 
 	}
 }
 
-// Extend makes a holder's locks last longer.
+// Extend extends all acquisition locks of the holder h by `by` milliseconds.
 func (q *Queue) Extend(h Holder, by kafka.Timestamp) {
 	for i := range q.runs {
 		if r := &q.runs[i]; r.holder == h && r.isLocked() {
@@ -37,7 +38,8 @@ func (q *Queue) Extend(h Holder, by kafka.Timestamp) {
 	}
 }
 
-// Expire ends the locks and the pauses whose time is up. blame is asked for each lock that ends.
+// Expire ends the acquisition locks and retry backoffs that have expired. It calls `blame` for each expired lock to
+// classify the failure.
 func (q *Queue) Expire(now kafka.Timestamp, l Limits, blame func(Holder, Range) Blame) {
 	if q.due == 0 || q.due > now {
 		return
@@ -48,7 +50,7 @@ func (q *Queue) Expire(now kafka.Timestamp, l Limits, blame func(Holder, Range) 
 		case r.until == 0 || r.until > now:
 		case r.state == paused:
 			r.state, r.until = available, 0
-			q.changed = true // or the next leader would pause it again
+			q.changed = true // Store the end of the backoff, or the next leader would delay the records again.
 		default:
 			b := blame(r.holder, r.Range)
 			if b != Forgiven {
@@ -61,7 +63,8 @@ func (q *Queue) Expire(now kafka.Timestamp, l Limits, blame func(Holder, Range) 
 	})
 }
 
-// Leave ends all that a holder has.
+// ReleaseAll takes back all records of the holder h. Acquired records fail with the kind b, and records that were
+// only offered count as not delivered.
 func (q *Queue) Leave(h Holder, l Limits, now kafka.Timestamp, b Blame) {
 	q.edit(q.all(), func(r *run) bool {
 		switch {
@@ -76,23 +79,25 @@ func (q *Queue) Leave(h Holder, l Limits, now kafka.Timestamp, b Blame) {
 	})
 }
 
-// NextExpiry is a time before which no lock and no pause ends.
+// NextExpiry returns a time before which no lock and no retry backoff ends. If ok is false, no lock or backoff is
+// running.
 func (q *Queue) NextExpiry() (at kafka.Timestamp, ok bool) { return q.due, q.due != 0 }
 
-// Attempt is how near a delivery is to the limit.
+// Attempt classifies a delivery by how close the record is to the delivery limit.
 type Attempt uint8
 
-// The attempts, by rising risk.
+// The classes of delivery attempts, in order of increasing closeness to the delivery limit.
 const (
 	FirstAttempt Attempt = iota
 	Retry
 	LastAttempt
 )
 
-// Holding counts the records that a holder has, and tells the riskiest attempt among them. A record whose lock was renewed
-// has not crashed its worker, and may take an hour, so it counts as a first attempt.
+// Holding returns how many records h holds, and the highest Attempt among them. A record whose lock was renewed
+// counts as a first attempt, because it has not crashed its consumer and may take an hour to process.
 func (q *Queue) Holding(h Holder, l Limits) (records int, worst Attempt) {
-	for i, left := len(q.runs)-1, q.held(); left > 0; i-- { // paused runs are mostly the older ones
+	// Search from the end, because the runs that wait for a retry are mostly the older ones.
+	for i, left := len(q.runs)-1, q.held(); left > 0; i-- {
 		r := &q.runs[i]
 		if r.holder != 0 {
 			left -= r.Len()
@@ -112,7 +117,7 @@ func (q *Queue) Holding(h Holder, l Limits) (records int, worst Attempt) {
 	return records, worst
 }
 
-// Has reports whether a holder has a record.
+// Has reports whether the record at `offset` is offered to or acquired by the holder h.
 func (q *Queue) Has(h Holder, offset kafka.Offset) bool {
 	rest := q.from(offset)
 	return len(rest) > 0 && rest[0].First <= offset && rest[0].holder == h

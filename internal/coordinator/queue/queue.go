@@ -7,89 +7,94 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Range is the offsets [First, End).
+// Range is the half-open range of offsets [First, End).
 type Range struct{ First, End kafka.Offset }
 
-// Len is how many offsets that is.
+// Len returns the number of offsets in the range.
 func (r Range) Len() int { return int(r.End - r.First) }
 
 // Overlaps reports whether two ranges have an offset in common.
 func (r Range) Overlaps(other Range) bool { return r.First < other.End && other.First < r.End }
 
-// Holder names a session. None is 0.
+// Holder identifies the share session that holds a record. 0 means no session.
 type Holder uint64
 
-// Limits are the group's settings. They may change from call to call.
+// Limits are the share group's settings that apply to a share-partition. They may change from one call to the next.
 type Limits struct {
-	Deliveries int // at least 2
-	InFlight   int // unfinished records, at most InFlightMax
+	Deliveries int // Deliveries is the delivery count limit, which is at least 2.
+	InFlight   int // InFlight limits the number of unfinished records, and is at most InFlightMax.
 	Lock       kafka.Timestamp
 	Backoff    Backoff
 }
 
-// InFlightMax keeps the stored form below 180 KB, which any batch of __consumer_offsets takes.
+// InFlightMax is the highest allowed number of unfinished records in a share-partition. It keeps the encoded state
+// below 180 KB, which fits into any batch of __consumer_offsets.
 const InFlightMax = 10_000
 
 type state uint8
 
 const (
 	available state = iota
-	offered         // it is in a reply that has not left
+	offered         // offered means that the record is in a response that has not been sent yet.
 	acquired
-	renewed // acquired, and its worker has asked for more time
+	renewed // renewed means that the record is acquired, and its consumer has renewed the lock.
 	archiving
-	paused // it has failed, and waits for its next attempt
+	paused // paused means that a delivery has failed, and the record waits for its retry backoff.
 	states
 )
 
-// Cause is why a record is archiving.
+// Cause is the reason why a record is in the Archiving state.
 type Cause uint8
 
-// The causes.
+// A record enters the Archiving state because a consumer rejected it, or because it has exhausted its delivery
+// attempts.
 const (
 	Rejected Cause = iota + 1
 	Exhausted
 )
 
-// run is unfinished records that follow each other, and fare alike.
+// run is a range of consecutive unfinished records that have the same state, holder and delivery count.
 type run struct {
 	Range
 	fate
 }
 
 type fate struct {
-	until  kafka.Timestamp // of the lock or the pause
+	until  kafka.Timestamp // until is when the acquisition lock or the retry backoff ends.
 	holder Holder
-	count  int16 // deliveries, with the one that is under way
+	count  int16 // count is the delivery count, including a delivery in progress.
 	state  state
 	cause  Cause
-	// isSuspect: its last failure came without a word, so it may crash or hang its worker.
+	// isSuspect is true if the last delivery ended without an acknowledgement, so the record may crash or hang its
+	// consumer.
 	isSuspect bool
 }
 
 func (f *fate) isLocked() bool { return f.state == acquired || f.state == renewed }
 
-// Counters run from the beginning of a queue.
+// Counters are the totals of a share-partition since it was created.
 type Counters struct {
-	Accepted, DeadLetters, GivenUp, Expired int64 // what has become of the finished records
-	// ExpiredLocks counts records, and Redeliveries the deliveries after a failed one.
+	Accepted, DeadLetters, GivenUp, Expired int64 // These four fields count the finished records by outcome.
+	// ExpiredLocks counts the records whose locks expired. Redeliveries counts the deliveries that followed a
+	// failed one.
 	ExpiredLocks, Redeliveries int64
 }
 
-// Queue is one share-partition.
+// State is the in-memory state of one share-partition: its unfinished records and its counters.
 type Queue struct {
-	runs     []run        // in order
-	next     kafka.Offset // the first offset that was never looked at
+	runs     []run        // runs holds the unfinished records in offset order.
+	next     kafka.Offset // next is the first offset that was never delivered or skipped.
 	counters Counters
-	changed  bool // since the lease has last asked, in a way that is to be stored
+	changed  bool // changed is true if there is a change to store that the Lease has not yet given a revision.
 
-	// These follow from the runs. They spare a fetch the look at thousands of paused ones.
-	in       [states]int32   // offsets in each state
-	suspects int32           // those that are available
-	due      kafka.Timestamp // no lock or pause ends earlier; 0: there is none
+	// The following fields are derived from runs, so that a fetch need not scan thousands of runs that wait for a
+	// retry.
+	in       [states]int32   // countByState is the number of offsets in each record state.
+	suspects int32           // suspects is the number of available records that are suspected of crashing consumers.
+	due      kafka.Timestamp // due is a time before which no lock or retry backoff ends, or 0 if none is running.
 }
 
-// tally counts a run in with 1, and out with -1.
+// tally adds the run r to the derived counts if sign is 1, and subtracts it if sign is -1.
 func (q *Queue) tally(r *run, sign int32) {
 	n := sign * int32(r.Len())
 	q.in[r.state] += n
@@ -110,7 +115,7 @@ func (q *Queue) held() int { return int(q.in[offered] + q.in[acquired] + q.in[re
 
 func (q *Queue) unfinished() int { return q.held() + int(q.in[available]+q.in[archiving]+q.in[paused]) }
 
-// Start is the lowest unfinished offset.
+// Start returns the share-partition start offset, which is the lowest unfinished offset.
 func (q *Queue) Start() kafka.Offset {
 	if len(q.runs) > 0 {
 		return q.runs[0].First
@@ -118,24 +123,26 @@ func (q *Queue) Start() kafka.Offset {
 	return q.next
 }
 
-// Next is the first offset that was never looked at.
+// Next returns the first offset that was never delivered or skipped.
 func (q *Queue) Next() kafka.Offset { return q.next }
 
-// Figures are what operators see of a queue.
+// Stats are the record counts of a share-partition that are shown to operators.
 type Figures struct {
 	Counters
 	Waiting, InFlight, Archiving int64
-	Paused                       int64 // of those that wait
+	Paused                       int64 // Paused is how many of the Waiting records are in a retry backoff.
 }
 
-// Figures counts the unfinished offsets of a log that ends there. From Next on, it takes each for a job.
+// Stats returns the record counts for a log that ends at the offset `end`. Every offset from Next on is counted as
+// a waiting record, even if it holds a transaction marker.
 func (q *Queue) Figures(end kafka.Offset) Figures {
 	return Figures{Counters: q.counters, Waiting: int64(max(0, end-q.next)) + int64(q.in[available]+q.in[paused]),
 		InFlight: int64(q.held()), Archiving: int64(q.in[archiving]), Paused: int64(q.in[paused])}
 }
 
-// Trim counts what the log has lost at its start as expired, and returns how much that is. A worker keeps what it holds.
-// hollow is how many offsets from Next to the log start are known to have had no job.
+// Trim finishes the unfinished records below the log start offset, counts them as expired, and returns their
+// number. Records that a consumer holds are kept. nonRecords is how many offsets between Next and logStart are
+// known to have held no deliverable record.
 func (q *Queue) Trim(logStart kafka.Offset, hollow int64) int64 {
 	if q.Start() >= logStart {
 		return 0
@@ -155,14 +162,15 @@ func (q *Queue) Trim(logStart kafka.Offset, hollow int64) int64 {
 	return gone
 }
 
-// Doomed is records that are archiving.
+// ArchivingRange is a range of records in the Archiving state, which wait to be written to the dead letter topic or
+// dropped.
 type Doomed struct {
 	Range
 	Count int16
 	Cause Cause
 }
 
-// Doomed lists them all, in order.
+// Archiving returns all records in the Archiving state, in offset order.
 func (q *Queue) Doomed() (list []Doomed) {
 	if q.in[archiving] == 0 {
 		return nil
@@ -175,10 +183,12 @@ func (q *Queue) Doomed() (list []Doomed) {
 	return list
 }
 
-// Spares reports whether records are archiving by a delivery limit that has been raised since.
+// AllowsRetry reports whether the records in x exhausted a delivery limit that has since been raised, so that they
+// may be delivered again.
 func (l Limits) Spares(x Doomed) bool { return x.Cause == Exhausted && int(x.Count) < l.Deliveries }
 
-// Reprieve takes those back.
+// RetryArchiving takes records out of the Archiving state and schedules another attempt if their delivery limit has
+// been raised.
 func (q *Queue) Reprieve(l Limits, now kafka.Timestamp) {
 	for _, x := range q.Doomed() {
 		if !l.Spares(x) {
@@ -192,18 +202,19 @@ func (q *Queue) Reprieve(l Limits, now kafka.Timestamp) {
 	}
 }
 
-// Ending is how a record that is archiving gets finished.
+// ArchiveOutcome says how a record in the Archiving state is finished.
 type Ending uint8
 
-// The endings.
+// The outcomes of records in the Archiving state.
 const (
-	Lettered  Ending = iota // its dead letter is committed
-	GivenUp                 // the group has no dead letter topic
-	Compacted               // the log no longer has it
-	Lost                    // an operator has given it up in the log
+	Lettered  Ending = iota // DeadLettered means that the record's dead letter is committed.
+	GivenUp                 // Dropped means that the record is discarded because the group has no dead letter topic.
+	Compacted               // Compacted means that compaction has removed the record from the log.
+	Lost                    // Lost means that an operator has recorded the record as lost from the log.
 )
 
-// Bury finishes what is archiving in a range.
+// FinishArchiving finishes the records in the range that are in the Archiving state, and counts them according to
+// the outcome `how`.
 func (q *Queue) Bury(within Range, how Ending) {
 	q.edit(within, func(r *run) bool {
 		if r.state != archiving {
@@ -222,12 +233,13 @@ func (q *Queue) Bury(within Range, how Ending) {
 	})
 }
 
-// from is the runs that end after an offset.
+// runsFrom returns the runs that contain `offset` or lie after it.
 func (q *Queue) from(offset kafka.Offset) []run {
 	return q.runs[sort.Search(len(q.runs), func(i int) bool { return q.runs[i].End > offset }):]
 }
 
-// split makes a run begin at an offset, if one has it, and returns the place of the first run at or after it.
+// split splits the run that contains the offset `at`, if any, so that a run begins there. It returns the index of
+// the first run at or after `at`.
 func (q *Queue) split(at kafka.Offset) int {
 	i := len(q.runs) - len(q.from(at))
 	if i == len(q.runs) || q.runs[i].First >= at {
@@ -238,7 +250,8 @@ func (q *Queue) split(at kafka.Offset) int {
 	return i + 1
 }
 
-// edit lets change see the runs within a range. Those for which it returns false are finished.
+// edit calls `change` for each run in the range, after splitting the runs at the range's boundaries. Runs for which
+// `change` returns false are finished and removed. Adjacent runs with equal status are merged.
 func (q *Queue) edit(within Range, change func(*run) (stays bool)) {
 	if within.First >= within.End {
 		return
@@ -246,7 +259,8 @@ func (q *Queue) edit(within Range, change func(*run) (stays bool)) {
 	first := q.split(within.First)
 	end := q.split(within.End)
 	kept := first
-	for i := first; i < min(end+1, len(q.runs)); i++ { // the run behind the range may join the last one
+	// Include the first run after the range, because it may merge with the last changed run.
+	for i := first; i < min(end+1, len(q.runs)); i++ {
 		r := &q.runs[i]
 		switch {
 		case i < end && !q.change(r, change):
@@ -258,7 +272,7 @@ func (q *Queue) edit(within Range, change func(*run) (stays bool)) {
 		}
 	}
 	q.runs = slices.Delete(q.runs, kept, min(end+1, len(q.runs)))
-	if len(q.runs) == 0 { // an idle queue takes no room
+	if len(q.runs) == 0 { // Free the slice, so that an idle share-partition uses no memory for runs.
 		q.runs = nil
 	}
 }
@@ -271,5 +285,5 @@ func (q *Queue) change(r *run, change func(*run) bool) (stays bool) {
 	return stays
 }
 
-// all is the range of every run.
+// all returns a range that covers every run.
 func (q *Queue) all() Range { return Range{q.Start(), q.next} }

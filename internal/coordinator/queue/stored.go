@@ -2,33 +2,36 @@ package queue
 
 import "holdfast/internal/protocol/kafka"
 
-// Stored is the whole state of a share-partition as it outlives its leader.
+// Stored is the persistent form of a share-partition's state. The group coordinator keeps it across leader changes.
 type Stored struct {
-	// Epoch is a leader epoch of the partition. All offsets below Next were in the log when it ended.
+	// Epoch is a leader epoch of the partition. All offsets below Next were in the log when that epoch ended.
 	Epoch kafka.LeaderEpoch
 	Next  kafka.Offset
 	Counters
-	// Written is when the pauses had what they have left.
+	// Written is the time from which the remaining retry backoffs in Unfinished are measured.
 	Written Moment
-	// Unfinished are in order, and below Next.
+	// Unfinished holds the unfinished records in offset order. All of them are below Next.
 	Unfinished []Unfinished
 }
 
-// Unfinished is stored records that follow each other, and fare alike. Their Count is of the deliveries that have failed.
+// Unfinished is a stored range of consecutive unfinished records with the same status. Its Count includes only the
+// deliveries that have failed.
 type Unfinished struct {
 	Delivery
-	Pause     kafka.Timestamp // that is left
+	Pause     kafka.Timestamp // Pause is the remaining retry backoff, in milliseconds.
 	IsSuspect bool
 }
 
-// Moment is a time on the monotonic clock of one process. No wall clock times a pause: one that is ahead would end it early.
+// ClockReading is a time on the monotonic clock of one broker process. Retry backoffs never use the wall clock,
+// because a wall clock that runs ahead would end them early.
 type Moment struct {
-	// Clock names the process. With 0 a state is written as brokers read it that know no pauses.
+	// Clock identifies the process. If it is 0, states are written in the older format, for brokers that do not
+	// support retry backoffs.
 	Clock int64
 	Now   kafka.Timestamp
 }
 
-// Start is the lowest unfinished offset.
+// Start returns the share-partition start offset, which is the lowest unfinished offset.
 func (s *Stored) Start() kafka.Offset {
 	if len(s.Unfinished) > 0 {
 		return s.Unfinished[0].First
@@ -36,8 +39,10 @@ func (s *Stored) Start() kafka.Offset {
 	return s.Next
 }
 
-// Restore makes the queue of a stored state. epochEnd is where the state's epoch ends in the log now. What lies beyond was lost,
-// and the records that have those offsets today were never delivered. On another clock, what was left of a pause begins anew.
+// Restore builds the in-memory state from a stored state. epochEnd is the offset at which the state's leader epoch
+// now ends in the log. Records beyond epochEnd were lost by truncation, so the records that now have those offsets
+// count as never delivered. If another process wrote the state, the remaining retry backoffs are counted from
+// m.Now.
 func Restore(s Stored, epochEnd kafka.Offset, m Moment) *Queue {
 	q := &Queue{next: min(s.Next, epochEnd), counters: s.Counters, changed: epochEnd < s.Next, runs: make([]run, 0, len(s.Unfinished))}
 	since := m.Now
@@ -45,7 +50,8 @@ func Restore(s Stored, epochEnd kafka.Offset, m Moment) *Queue {
 		since = s.Written.Now
 	}
 	for _, u := range s.Unfinished {
-		isSuspect := u.IsSuspect || m.Clock == 0 && u.Count > 0 // such a state cannot say it
+		// The older format has no suspect flag, so every record that has failed is treated as a suspect.
+		isSuspect := u.IsSuspect || m.Clock == 0 && u.Count > 0
 		r := run{Range{u.First, min(u.End, q.next)}, fate{count: u.Count, isSuspect: isSuspect}}
 		if r.Len() <= 0 {
 			continue
@@ -93,8 +99,9 @@ func (u *Unfinished) isContinuedBy(next *Unfinished) bool {
 	return u.End == next.First && u.Count == next.Count && u.Pause == next.Pause && u.IsSuspect == next.IsSuspect
 }
 
-// Arrival is the moment at which a leader first hears that a queue has no state. "latest" and a time back count from it, or the
-// jobs that come while the settings are being confirmed would be skipped. It is stored in the place of the state.
+// InitPoint is the time, high watermark and last stable offset at which a leader first learned that a
+// share-partition has no state. The resets "latest" and "by_duration" are measured from this point, so that records
+// produced while the settings are being confirmed are not skipped. The coordinator stores it in place of the state.
 type Arrival struct {
 	Wall         kafka.Timestamp
 	High, Stable kafka.Offset

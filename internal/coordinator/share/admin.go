@@ -9,34 +9,40 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Position is where a share-partition starts, in a leader epoch of its partition.
+// StartOffset is the start offset of a share-partition, together with the partition's leader epoch to which the
+// offset belongs.
 type Position struct {
 	kafka.TopicIDPartition
 	Start kafka.Offset
 	Epoch kafka.LeaderEpoch
 }
 
-// Target is where a reset puts a share-partition.
+// ResetTarget is the new start offset of one share-partition in an offset reset.
 type Target struct {
 	Position
-	// LogStart is that of the partition, or 0 if it is not known. What the group has lost below it stays counted.
+	// LogStart is the partition's log start offset, or 0 if it is unknown. Unfinished records below it are still
+	// counted as expired after the reset.
 	LogStart kafka.Offset
-	// Copied: it is another cluster's. A standby sets those every few seconds, so they leave no trace where no worker has been.
+	// Copied is true if the offset was copied from another cluster. A standby copies offsets every few seconds, so
+	// such a reset is reported in Step.Removed only if a leader had loaded the state.
 	Copied bool
-	// Measured is what the leader has made of the state. Only the leader knows which of the deleted offsets had no job.
+	// Measured is the leader's count of expired records for the current state. Only the leader knows which deleted
+	// offsets held no deliverable record.
 	Measured Measured
 }
 
-// Measured is how many records have expired by a stored state.
+// ExpiredCount is the number of expired records that a partition leader has computed for one stored state.
 type Measured struct {
-	Stored  []byte // nil: it is not known
+	Stored  []byte // Stored is the encoded state to which the count applies, or nil if the count is unknown.
 	Expired int64
 }
 
-// A change that needs more than one batch is done in steps. Clients come again after this code.
+// codeRetry is returned when a change needs more than one batch and is only partly done. Clients retry after this
+// error code, which continues the change.
 const comeAgain = kafka.ErrCoordinatorLoadInProgress
 
-// idle finds a group that may be changed. The code is ErrNone with it.
+// emptyGroup returns the named group and ErrNone if the group exists and has no members. Otherwise it returns nil
+// and the error code.
 func (t *Table) idle(name string) (*group, kafka.ErrorCode) {
 	switch g := t.groups[name]; {
 	case g == nil:
@@ -48,8 +54,9 @@ func (t *Table) idle(name string) (*group, kafka.ErrorCode) {
 	}
 }
 
-// Reset makes every record from a position on unfinished, and all before it finished. The counters stay. It creates the
-// group and the states that do not exist. Beside members it only takes copied offsets, in partitions that have no state yet.
+// Reset sets the start offsets of share-partitions: all records before a target become finished, and all others
+// unfinished. The counters are kept, and a missing group or state is created. If the group has members, Reset
+// accepts only offsets copied from another cluster, for partitions that have no state yet.
 func (t *Table) Reset(s *Step, name string, to []Target) kafka.ErrorCode {
 	disturbs := func(p Target) bool { return !p.Copied || t.state(stateKey{name, p.TopicIDPartition}) != nil }
 	if _, code := t.idle(name); code == kafka.ErrNonEmptyGroup && (len(to) == 0 || slices.ContainsFunc(to, disturbs)) {
@@ -74,8 +81,9 @@ func (t *Table) Reset(s *Step, name string, to []Target) kafka.ErrorCode {
 	return kafka.ErrNone
 }
 
-// noteTopic has the group read the topic of a reset. The other partitions of a copied one begin at their starts: the source may
-// have added them, and a copy only ever raises offsets.
+// noteTopic adds the topic of a reset to the group's topics. If the offset was copied from another cluster, the
+// topic's other partitions are read from their log start offsets: the source may have added these partitions, and
+// later copies only raise offsets.
 func (t *Table) noteTopic(s *Step, name string, p Target) {
 	topic := s.Metadata.Name(p.TopicID)
 	if topic == "" || t.groups[name].reads(topic) {
@@ -110,20 +118,23 @@ func (t *Table) reset(s *Step, key stateKey, to Target) {
 	t.write(s, stateEntry{key, &state{fence: old.fence, stored: next.Encode()}})
 }
 
-// DeleteStates makes a group forget topics, as if it had never subscribed to them.
+// DeleteStates deletes a group's states and subscriptions for the given topics, as if the group had never
+// subscribed to them. The group must have no members.
 func (t *Table) DeleteStates(s *Step, name string, topics map[kafka.TopicID]string) kafka.ErrorCode {
 	g, code := t.idle(name)
 	if g == nil {
 		return code
 	}
-	if g.epoch == 0 { // it was made by a reset, and would go with its last state
+	// A group that was created by a reset has no group record. Write one, or the group would vanish with its last
+	// state.
+	if g.epoch == 0 {
 		t.write(s, groupEntry{name, s.EpochFloor + 1})
 	}
 	ids := slices.DeleteFunc(g.partitions(), func(id kafka.TopicIDPartition) bool { return topics[id.TopicID] == "" })
 	return t.forget(s, g, ids, slices.Sorted(maps.Values(topics)), StatesDeleted)
 }
 
-// Delete removes a group.
+// Delete removes a group that has no members, with all its states.
 func (t *Table) Delete(s *Step, name string) kafka.ErrorCode {
 	g, code := t.idle(name)
 	if g == nil {
@@ -135,7 +146,8 @@ func (t *Table) Delete(s *Step, name string) kafka.ErrorCode {
 	return code
 }
 
-// forget leaves room for one more tombstone.
+// deleteTopics writes tombstones for the states `ids` and the subscriptions `topics`. It returns codeRetry if the
+// batch becomes full. After success, the batch has room for one more tombstone.
 func (t *Table) forget(s *Step, g *group, ids []kafka.TopicIDPartition, topics []string, cause Cause) kafka.ErrorCode {
 	for _, id := range ids {
 		if t.remove(s, stateKey{g.name, id}, cause); s.isFull() {
@@ -164,7 +176,7 @@ func (t *Table) remove(s *Step, key stateKey, cause Cause) {
 	}
 }
 
-// TopicsGone has the next ticks remove the states of topics that are purged.
+// TopicsGone schedules the removal of the states of purged topics. The following calls of Tick remove them.
 func (t *Table) TopicsGone(now kafka.Timestamp, isGone func(kafka.TopicID) bool) {
 	t.doomed = nil
 	for _, g := range t.sorted() {

@@ -12,7 +12,8 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// The kinds of keys. They are ours, far from Kafka's, whose tools pass over kinds that they do not know.
+// The key types of share group records in __consumer_offsets. They are specific to Holdfast and far from Kafka's
+// numbers. Kafka's tools skip key types that they do not know.
 const (
 	keyGroup = 10_001 + iota
 	keyMember
@@ -22,10 +23,10 @@ const (
 
 const valueVersion = 0
 
-// partitionsMax is more than any topic has.
+// partitionsMax is a sanity limit for decoded partition counts. No topic has that many partitions.
 const partitionsMax = 1 << 24
 
-// entry is a record, decoded. Without a value it is a tombstone.
+// entry is a decoded share group record of __consumer_offsets. An entry whose value is nil is a tombstone.
 type entry interface {
 	key() []byte
 	value() []byte
@@ -52,7 +53,7 @@ func readExtent(r *bin.Reader) extent {
 
 type groupEntry struct {
 	name  string
-	epoch int32 // 0: a tombstone
+	epoch int32 // epoch is 0 in a tombstone.
 }
 
 func (e groupEntry) key() []byte { return beginKey(keyGroup, e.name) }
@@ -197,12 +198,13 @@ func (e stateEntry) apply(t *Table, seq effect.Seq) {
 	g.states[e.id], e.x.seq = e.x, seq
 }
 
-// Takes reports whether a key is of this package's kinds.
+// OwnsKey reports whether a record key of __consumer_offsets has one of the share group key types.
 func Takes(key []byte) bool {
 	return len(key) >= 2 && binary.BigEndian.Uint16(key) >= keyGroup && binary.BigEndian.Uint16(key) <= keyState
 }
 
-// Replay applies a record whose key it Takes. A newer version is an error: a queue without its state would skip records.
+// Replay applies a record for whose key OwnsKey is true. An unknown value version is an error, because a
+// share-partition that loses its state would skip records.
 func (t *Table) Replay(record effect.Record) error {
 	k, v, has := bin.NewReader(record.Key), bin.NewReader(record.Value), record.Value != nil
 	kind, name := k.Int16(), k.String(false)

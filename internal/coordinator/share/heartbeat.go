@@ -13,28 +13,30 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// The member epochs with which a heartbeat joins and leaves.
+// The member epochs with which a heartbeat joins and leaves the group.
 const (
 	epochJoin  = 0
 	epochLeave = -1
 )
 
-// The longest member id is a UUID with dashes, as in Kafka. The longest name of a group is what a key can hold.
+// MemberIDMax is the length of a UUID with dashes, as in Kafka. NameMax is the length of the longest group name
+// that fits into a record key.
 const (
 	MemberIDMax = 36
 	NameMax     = math.MaxInt16
 )
 
-// member is replaced, not changed, but for its deadline.
+// member is a member of a share group. Except for its deadline, a stored member is never modified; a change
+// replaces it with a copy.
 type member struct {
 	consumer.Caller
 	rack            string
-	topics          []string // sorted
+	topics          []string // topics are the subscribed topic names, sorted.
 	assigned        []extent
 	epoch, previous int32
 
 	deadline kafka.Timestamp
-	seq      effect.Seq // of its record
+	seq      effect.Seq // seq is the sequence number of the write that stored this member.
 }
 
 func (m *member) weight() int64 {
@@ -45,7 +47,7 @@ func (m *member) weight() int64 {
 	return int64(n)
 }
 
-// Malformed says what is wrong with a heartbeat, if anything.
+// Malformed describes what is wrong with a heartbeat request, or returns "" if the request is valid.
 func Malformed(q *wire.ShareGroupHeartbeatRequest) string {
 	blank := func(s string) bool { return strings.TrimSpace(s) == "" }
 	switch {
@@ -71,7 +73,8 @@ func refuse(code kafka.ErrorCode, format string, args ...any) *Refusal {
 	return &Refusal{Code: code, Why: fmt.Sprintf(format, args...)}
 }
 
-// Heartbeat handles a well-formed ShareGroupHeartbeat for a name that no other kind of group has. The reply rests on after.
+// Heartbeat handles a well-formed ShareGroupHeartbeat request. The caller has checked that no group of another type
+// has the same name. The reply may be sent once the write `after` is committed.
 func (t *Table) Heartbeat(s *Step, who consumer.Caller, q *wire.ShareGroupHeartbeatRequest) (
 	reply *wire.ShareGroupHeartbeatResponse, after effect.Seq, no *Refusal) {
 	old, no := t.admit(s, q)
@@ -90,7 +93,8 @@ func (t *Table) Heartbeat(s *Step, who consumer.Caller, q *wire.ShareGroupHeartb
 	switch asked := m.Caller != old.Caller || m.rack != old.rack || !slices.Equal(m.topics, old.topics); {
 	case !asked && (slices.Equal(m.assigned, old.assigned) || !s.Writable):
 		m = old
-	case !s.Writable: // Java sends a new subscription once, so a false success would lose it
+	// The Java client sends a new subscription only once, so reporting success without storing it would lose it.
+	case !s.Writable:
 		return nil, 0, consumer.Unwritable()
 	default:
 		if no := t.save(s, key, old, m); no != nil {
@@ -116,7 +120,8 @@ func (x extent) numbers() []int32 {
 	return list
 }
 
-// admit finds the sender and renews its session. One that is new gets a blank member.
+// admit validates the member id and epoch of a heartbeat, renews the member's session, and returns the member. For
+// a new member it returns an empty member.
 func (t *Table) admit(s *Step, q *wire.ShareGroupHeartbeatRequest) (*member, *Refusal) {
 	var members map[string]*member
 	if g := t.groups[q.GroupID]; g != nil {
@@ -137,7 +142,8 @@ func (t *Table) admit(s *Step, q *wire.ShareGroupHeartbeatRequest) (*member, *Re
 	return m, nil
 }
 
-// after is the member as a heartbeat and the metadata would have it.
+// updatedBy returns a copy of the member with the heartbeat applied, and with an assignment computed from the
+// metadata.
 func (m *member) after(s *Step, who consumer.Caller, q *wire.ShareGroupHeartbeatRequest) *member {
 	next := *m
 	next.Caller, next.assigned = who, nil
@@ -158,7 +164,7 @@ func (m *member) after(s *Step, who consumer.Caller, q *wire.ShareGroupHeartbeat
 	return &next
 }
 
-// save stores a member that has changed, with the topics that are new to its group.
+// save writes a new or changed member, together with the subscribed topics that are new to its group.
 func (t *Table) save(s *Step, key memberKey, old, m *member) *Refusal {
 	g, more := t.groups[key.group], Weight{Members: m.weight()}
 	if g == nil {
@@ -191,12 +197,13 @@ func (t *Table) save(s *Step, key memberKey, old, m *member) *Refusal {
 	for _, e := range entries {
 		t.write(s, e)
 	}
-	t.grown = t.grown || !slices.Equal(m.topics, old.topics) // a mirror may have waited for this member
+	// The creation of states for a mirror topic may have been waiting for a member to subscribe.
+	t.grown = t.grown || !slices.Equal(m.topics, old.topics)
 	t.renew(s, m)
 	return nil
 }
 
-// recordWeight is what a record takes in a batch besides its names, at most.
+// recordWeight is the maximum size of a record in a batch, in bytes, not counting its group and topic names.
 const recordWeight = 128
 
 func (t *Table) renew(s *Step, m *member) {
@@ -206,7 +213,7 @@ func (t *Table) renew(s *Step, m *member) {
 	}
 }
 
-// Loaded ends the replay: each member of a group gets a fresh session.
+// Loaded is called when the replay is complete. It restarts the session timeout of every member.
 func (t *Table) Loaded(now kafka.Timestamp, session func(group string) kafka.Timestamp) {
 	for _, g := range t.groups {
 		s := &Step{Step: consumer.Step{Now: now, Session: session(g.name)}}
@@ -216,13 +223,13 @@ func (t *Table) Loaded(now kafka.Timestamp, session func(group string) kafka.Tim
 	}
 }
 
-// Next is when Tick has something to do, if ever.
+// Next returns the time at which Tick must be called next. The second result is false if nothing is scheduled.
 func (t *Table) Next() (kafka.Timestamp, bool) { return t.due, t.due != 0 }
 
-// tickGap is the least time between two looks at all members, in milliseconds.
+// tickIntervalMin is the minimum time between two scans of all members for expired sessions, in milliseconds.
 const tickGap = 250
 
-// Tick removes the members whose sessions have ended, and the states of topics that are gone.
+// Tick removes the members whose sessions have expired, and the states of purged topics.
 func (t *Table) Tick(s *Step) {
 	if t.due == 0 || s.Now < t.due {
 		return

@@ -10,7 +10,7 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// Kind is the type and the protocol type of a share group in ListGroups.
+// Kind is the group type and the protocol type that ListGroups reports for a share group.
 const Kind = "share"
 
 func (g *group) shown() string {
@@ -20,13 +20,13 @@ func (g *group) shown() string {
 	return "Stable"
 }
 
-// Summary is a group in a list.
+// Summary describes a share group in a ListGroups response.
 type Summary struct {
 	Group, State string
 	Members      int
 }
 
-// Summaries lists the groups by name.
+// Summaries returns a summary of every share group, sorted by name.
 func (t *Table) Summaries() (list []Summary) {
 	for _, g := range t.sorted() {
 		list = append(list, Summary{g.name, g.shown(), len(g.members)})
@@ -34,7 +34,7 @@ func (t *Table) Summaries() (list []Summary) {
 	return list
 }
 
-// Describe handles one group of ShareGroupDescribe, which exists.
+// Describe returns the ShareGroupDescribe result for one group, which must exist.
 func (t *Table) Describe(metadata consumer.Metadata, name string) wire.ShareGroupDescribeResponseGroup {
 	g := t.groups[name]
 	out := wire.NewShareGroupDescribeResponseGroup()
@@ -58,18 +58,19 @@ func (t *Table) Describe(metadata consumer.Metadata, name string) wire.ShareGrou
 	return out
 }
 
-// State is a stored share-partition.
+// State is the stored state of one share-partition, as the coordinator returns it to callers.
 type State struct {
 	Group string
 	Position
 	Token  int64
-	Stored []byte // a queue.Stored, which must not be changed
+	Stored []byte // Stored is an encoded sharepartition.Stored. Callers must not modify it.
 }
 
-// HasBegun is false for what Unbegun lists.
+// IsInitialized reports whether the share-partition has a stored state. It is false for the entries that
+// Uninitialized returns.
 func (s *State) HasBegun() bool { return len(s.Stored) > 0 }
 
-// State finds one.
+// State returns the stored state of one share-partition of the group `name`, and whether there is one.
 func (t *Table) State(name string, id kafka.TopicIDPartition) (State, bool) {
 	x := t.state(stateKey{name, id})
 	if !x.hasBegun() {
@@ -80,7 +81,7 @@ func (t *Table) State(name string, id kafka.TopicIDPartition) (State, bool) {
 		Token: x.token, Stored: x.stored}, true
 }
 
-// States lists those of a group, also of deleted topics.
+// States returns the stored states of all share-partitions of a group, including those of deleted topics.
 func (t *Table) States(name string) (list []State) {
 	if g := t.groups[name]; g != nil {
 		for _, id := range g.partitions() {
@@ -92,7 +93,7 @@ func (t *Table) States(name string) (list []State) {
 	return list
 }
 
-// Partitions goes over the share-partitions of all groups, and decodes none.
+// Partitions iterates over the group name and partition of every share-partition, without decoding any state.
 func (t *Table) Partitions() iter.Seq2[string, kafka.TopicIDPartition] {
 	return func(yield func(string, kafka.TopicIDPartition) bool) {
 		for name, g := range t.groups {
@@ -105,7 +106,7 @@ func (t *Table) Partitions() iter.Seq2[string, kafka.TopicIDPartition] {
 	}
 }
 
-// AllStates lists those of all groups.
+// AllStates returns the stored share-partition states of all groups.
 func (t *Table) AllStates() (list []State) {
 	for _, g := range t.sorted() {
 		list = append(list, t.States(g.name)...)
@@ -113,9 +114,10 @@ func (t *Table) AllStates() (list []State) {
 	return list
 }
 
-// Unbegun lists the partitions of the groups' topics that have no state yet. Nothing would count their records, and "latest"
-// would move on, until a worker happened to fetch from them. A group does not begin at the start of a mirror that no member
-// reads: its offsets are still to come, and what the source has deleted would count as its expired jobs.
+// Uninitialized returns the partitions of the groups' topics that have no state yet. Until a state is created,
+// their records are in no lag figure, and the "latest" offset keeps moving. A mirror topic that the group has not
+// started to use is left out: its offsets are still to be copied, and records that the source has deleted would
+// count as expired.
 func (t *Table) Unbegun(metadata consumer.Metadata, isMirror func(kafka.TopicID) bool) (list []State) {
 	for _, g := range t.sorted() {
 		list = append(list, t.UnbegunOf(metadata, isMirror, g.name)...)
@@ -123,7 +125,7 @@ func (t *Table) Unbegun(metadata consumer.Metadata, isMirror func(kafka.TopicID)
 	return list
 }
 
-// UnbegunOf lists those of one group.
+// UninitializedOf returns the partitions of one group's topics that have no state yet. See Uninitialized.
 func (t *Table) UnbegunOf(metadata consumer.Metadata, isMirror func(kafka.TopicID) bool, name string) (list []State) {
 	g := t.groups[name]
 	if g == nil {
@@ -143,7 +145,7 @@ func (t *Table) UnbegunOf(metadata consumer.Metadata, isMirror func(kafka.TopicI
 	return list
 }
 
-// TakeGrown reports whether a group has got a topic since the last call.
+// TakeTopicAdded reports whether any group has gained a topic since the last call.
 func (t *Table) TakeGrown() bool {
 	grown := t.grown
 	t.grown = false

@@ -9,33 +9,38 @@ import (
 	"holdfast/internal/protocol/wire"
 )
 
-// state is a share-partition as its group keeps it.
+// state is the stored state of a share-partition at the coordinator, with the data that fences its writers.
 type state struct {
-	fence  kafka.LeaderEpoch // of the last load
-	token  int64             // of that load; 0: nobody may write
-	number int64             // of the last write
-	stored []byte            // a queue.Stored, or a queue.Arrival until it begins; it is replaced, never changed
+	fence kafka.LeaderEpoch // fence is the leader epoch of the last load. Loads with a lower epoch are refused.
+	// token was issued by the last load, and every write must carry it. If it is 0, no leader may write.
+	token  int64
+	number int64 // number is the sequence number of the last write.
+	// stored is an encoded sharepartition.Stored, or an encoded InitPoint until the start offset is chosen. The
+	// slice is replaced, never modified.
+	stored []byte
 
-	nonce int64      // of the last load, until a write follows
-	seq   effect.Seq // of its record
+	nonce int64      // nonce identifies the last load until a write follows, so that a retried load gets the same token.
+	seq   effect.Seq // seq is the sequence number of the write that stored this state in __consumer_offsets.
 }
 
 func (x *state) weight() int64 { return stateWeight + int64(len(x.stored)) }
 
-// hasBegun takes nil.
+// isInitialized reports whether x holds a state rather than only an InitPoint. The receiver may be nil.
 func (x *state) hasBegun() bool { return x != nil && !queue.IsArrival(x.stored) }
 
-// decoded is for a state that has begun. It cannot fail: whatever comes in is decoded first.
+// decoded returns the decoded form of an initialized state. Decoding cannot fail, because every state is validated
+// before it is stored.
 func (x *state) decoded() queue.Stored {
 	s, _ := queue.Decode(x.stored)
 	return s
 }
 
-// Stored is the answer to a load or a write, and the records that it rests on.
+// StoreResult is the response to a state load or write, with the write that must be committed before the response
+// is sent.
 type Stored = effect.Read[wire.StoreQueuesResponseQueue]
 
-// Store handles a load or a write. fresh is a token that was never used. A leader must load again after FENCED_STATE_EPOCH, and
-// repeats its call after any other error.
+// Store handles a leader's request to load or write a share-partition state. `fresh` is a token that was never
+// used. A leader must load the state again after FENCED_STATE_EPOCH, and repeats its request after any other error.
 func (t *Table) Store(s *Step, q *wire.StoreQueuesRequestQueue, fresh int64) Stored {
 	key := stateKey{q.Group, kafka.TopicIDPartition{TopicID: q.TopicID, Partition: kafka.PartitionIndex(q.Partition)}}
 	if q.Number != 0 || len(q.State) > 0 {
@@ -51,7 +56,8 @@ func (t *Table) Store(s *Step, q *wire.StoreQueuesRequestQueue, fresh int64) Sto
 		return t.create(s, key, q, fresh)
 	case kafka.LeaderEpoch(q.LeaderEpoch) < old.fence:
 		return refusedStore(kafka.ErrFencedLeaderEpoch, old.seq)
-	case !old.hasBegun() && (len(q.State) == 0 || queue.IsArrival(q.State)): // the first arrival counts
+	// An InitPoint is already stored. The first one is kept and returned.
+	case !old.hasBegun() && (len(q.State) == 0 || queue.IsArrival(q.State)):
 	case !old.hasBegun():
 		return t.create(s, key, q, fresh)
 	case old.nonce != q.Token || old.token == 0:
@@ -80,7 +86,7 @@ func (t *Table) update(s *Step, key stateKey, old *state, q *wire.StoreQueuesReq
 	switch {
 	case old == nil || old.token == 0 || old.token != q.Token:
 		return refusedStore(kafka.ErrFencedStateEpoch, s.Seq-1)
-	case q.Number <= old.number: // it is repeated, or was overtaken and nobody waits for it
+	case q.Number <= old.number: // The write is a retry, or a later write has overtaken it and no leader waits for it.
 		return Stored{After: old.seq}
 	}
 	t.write(s, stateEntry{key, &state{fence: old.fence, token: old.token, number: q.Number, stored: bytes.Clone(q.State)}})
@@ -96,7 +102,8 @@ func (t *Table) create(s *Step, key stateKey, q *wire.StoreQueuesRequestQueue, f
 		return refusedStore(kafka.ErrGroupIDNotFound, 0)
 	}
 	x := &state{fence: kafka.LeaderEpoch(q.LeaderEpoch), token: fresh, stored: bytes.Clone(q.State), nonce: q.Token}
-	// Producers reach a new partition before the workers do, so "latest" would skip its first records.
+	// A partition that was created after the subscription is read from its log start offset. Producers reach it
+	// before the consumers do, so "latest" would skip its first records.
 	if first := g.topics[topic]; first.id != key.id.TopicID || int(key.id.Partition) >= first.partitions {
 		x.stored = (&queue.Stored{Epoch: x.fence, Next: kafka.Offset(max(0, q.LogStart))}).Encode()
 	}

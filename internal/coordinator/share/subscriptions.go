@@ -7,7 +7,7 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Subscriptions are the topics that a group reads, sorted, whether or not they exist.
+// Subscriptions returns the sorted names of the topics that a group reads, including topics that do not exist.
 func (t *Table) Subscriptions(name string) []string {
 	if g := t.groups[name]; g != nil {
 		return slices.Sorted(maps.Keys(g.topics))
@@ -15,8 +15,9 @@ func (t *Table) Subscriptions(name string) []string {
 	return nil
 }
 
-// Inherit has a group read topics that it has subscribed to in another cluster. Their jobs may be here before an offset or a worker
-// is, so they are read from their starts. It creates the group, and changes nothing of a topic that it reads already.
+// Inherit subscribes a group to topics that it has subscribed to in another cluster. These topics are read from
+// their log start offsets, because their records may arrive before an offset or a consumer does. Inherit creates
+// the group if necessary, and leaves topics that the group already reads unchanged.
 func (t *Table) Inherit(s *Step, name string, topics []string) kafka.ErrorCode {
 	for _, topic := range topics {
 		more := Weight{States: topicWeight + int64(len(topic))}
@@ -37,13 +38,16 @@ func (t *Table) Inherit(s *Step, name string, topics []string) kafka.ErrorCode {
 	return kafka.ErrNone
 }
 
-// mayBeCopied reports whether a group reads any topic from its start, as all that were copied do.
+// mayBeCopied reports whether the group may have been copied from another cluster. That is assumed if the group
+// reads any whole topic from its log start offsets, as every copied group does.
 func (g *group) mayBeCopied() bool {
 	return slices.Contains(slices.Collect(maps.Values(g.topics)), extent{})
 }
 
-// firstExtent is what a topic has when the group first subscribes to it. The rest is read from its start. Not every source tells
-// what a group has subscribed to, so one that was copied reads all of it if this is its first member here, or the topic a mirror.
+// initialTopicSize returns the id and partition count to record when the group first subscribes to a topic.
+// Partitions beyond that count are read from their log start offsets. Not every source cluster reports
+// subscriptions, so a possibly copied group reads the whole topic from the start (a zero result) if this is its
+// first member here, or if the topic is a mirror.
 func (g *group) firstExtent(s *Step, name string, mayBeCopied bool) *extent {
 	id, partitions := s.Metadata.Topic(name)
 	if mayBeCopied && (g.epoch == 0 || s.IsMirror != nil && s.IsMirror(id)) {
@@ -52,7 +56,7 @@ func (g *group) firstExtent(s *Step, name string, mayBeCopied bool) *extent {
 	return &extent{id, partitions}
 }
 
-// hasTakenUp reports whether a member subscribes to a topic, or the group has begun in any of its partitions.
+// usesTopic reports whether a member subscribes to the topic, or the group has a state for any of its partitions.
 func (g *group) hasTakenUp(name string, topic extent) bool {
 	for p := range kafka.PartitionIndex(topic.partitions) {
 		if g.states[kafka.TopicIDPartition{TopicID: topic.id, Partition: p}] != nil {

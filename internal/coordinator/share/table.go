@@ -11,19 +11,19 @@ import (
 	"holdfast/internal/protocol/kafka"
 )
 
-// Table is the share groups of one partition of __consumer_offsets. The zero value is empty.
+// Table holds the share groups of one partition of __consumer_offsets. The zero value is an empty table.
 type Table struct {
 	groups map[string]*group
 	weight Weight
-	due    kafka.Timestamp // no session ends before; 0: there is none
-	grown  bool            // a group has got a topic since TakeGrown
-	doomed []stateKey      // whose topics are gone
+	due    kafka.Timestamp // due is when Tick next has work, or 0 if it has none.
+	grown  bool            // topicAdded is true if a group has gained a topic since the last call of TakeTopicAdded.
+	doomed []stateKey      // orphaned are the states of purged topics, which Tick will remove.
 }
 
-// Weight is bytes of memory.
+// Weight is the memory used by members and by share-partition states, in bytes.
 type Weight struct{ Members, States int64 }
 
-// What one of a kind takes at most besides its strings.
+// The maximum memory in bytes that one group, member, topic or state uses, not counting its strings.
 const (
 	groupWeight  = 1024
 	memberWeight = 512
@@ -33,28 +33,31 @@ const (
 
 type group struct {
 	name    string
-	epoch   int32 // the highest that a member has got
+	epoch   int32 // epoch is the highest epoch that any member has been given.
 	members map[string]*member
-	topics  map[string]extent // as they were when it began to read them
+	topics  map[string]extent // topics holds the id and partition count that each topic had when the group began to read it.
 	states  map[kafka.TopicIDPartition]*state
 }
 
-// extent is a topic and how many partitions it has. It is zero for a topic that does not exist.
+// topicSize is a topic id with the topic's partition count. It is zero for a topic that does not exist.
 type extent struct {
 	id         kafka.TopicID
 	partitions int
 }
 
-// Step is one call: what surrounds it, and what it leaves. Of the settings only MaxSize and EpochFloor count. Spare is for members.
+// Step holds the inputs and collects the outputs of one call into a Table. Of the embedded settings, only MaxSize
+// and EpochFloor apply to share groups. The embedded memory budget is for members, and FreeStateBytes is the budget
+// for states.
 type Step struct {
 	consumer.Step
 	SpareStates int64
 	Removed     []Removed
-	// IsMirror reports whether a link still copies a topic. Nil: none does.
+	// IsMirror reports whether a topic is still being mirrored from another cluster. If the function is nil, no
+	// topic is.
 	IsMirror func(kafka.TopicID) bool
 }
 
-// Removed is a state that is replaced or deleted.
+// Removed describes a share-partition state that was reset or deleted, with its previous start offset.
 type Removed struct {
 	Group string
 	kafka.TopicIDPartition
@@ -62,10 +65,10 @@ type Removed struct {
 	Cause Cause
 }
 
-// Cause is why.
+// Cause is the reason why a share-partition state was reset or deleted.
 type Cause uint8
 
-// The causes.
+// The reasons for replacing or deleting a share-partition state.
 const (
 	WasReset Cause = iota
 	StatesDeleted
@@ -73,20 +76,22 @@ const (
 	TopicDeleted
 )
 
-// Refusal is the error that a client gets.
+// Refusal is an error code with a message for the client.
 type Refusal = consumer.Refusal
 
-// crowds reports whether so much more memory is too much.
+// exceedsMemory reports whether the additional memory `more` would exceed the remaining budget, and notes that in
+// the Step.
 func (s *Step) crowds(more Weight) bool {
 	over := more.Members > max(0, s.Spare) || more.States > max(0, s.SpareStates)
 	s.Crowded = s.Crowded || over
 	return over
 }
 
-// isFull reports whether the batch may have no room for another tombstone, or a state without runs and its topic.
+// isFull reports whether the batch may lack room for another tombstone, or for an empty state together with its
+// topic record.
 func (s *Step) isFull() bool { return s.Room < 2*math.MaxInt16+1024 }
 
-// write makes a record, and applies it as a replay would.
+// write adds a record to the step's batch, and applies it to the table in the same way as a replay.
 func (t *Table) write(s *Step, r entry) {
 	before := t.weight
 	r.apply(t, s.Seq)
@@ -95,13 +100,13 @@ func (t *Table) write(s *Step, r entry) {
 	s.Write(effect.Record{Key: r.key(), Value: r.value()})
 }
 
-// Has reports whether a share group has that name.
+// Has reports whether a share group with the given name exists.
 func (t *Table) Has(name string) bool { return t.groups[name] != nil }
 
-// Weight is what the table holds.
+// Weight returns the memory that the table uses.
 func (t *Table) Weight() Weight { return t.weight }
 
-// make returns the group, which exists from now on.
+// getOrCreate returns the named group, and creates it if it does not exist.
 func (t *Table) make(name string) *group {
 	if g := t.groups[name]; g != nil {
 		return g
@@ -115,7 +120,7 @@ func (t *Table) make(name string) *group {
 	return g
 }
 
-// settle drops a group of which no record is left.
+// removeIfEmpty removes a group from memory if none of its records is left.
 func (t *Table) settle(g *group) {
 	if g.epoch == 0 && len(g.members)+len(g.topics)+len(g.states) == 0 {
 		delete(t.groups, g.name)
@@ -133,7 +138,8 @@ func (g *group) partitions() []kafka.TopicIDPartition {
 	})
 }
 
-// reads reports whether the group has subscribed to a topic, or was set in it, and has not been told to forget it.
+// reads reports whether the topic is among the group's topics. A subscription or an offset reset adds a topic, and
+// deleting its offsets removes it.
 func (g *group) reads(topic string) bool {
 	_, known := g.topics[topic]
 	return known
